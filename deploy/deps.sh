@@ -2,7 +2,9 @@
 # Installs what Weir needs to build, run and test on Debian 12. Idempotent: asks dpkg what is missing and installs only
 # that. Without root it names them, and what to run, and exits 3.
 #
-#   deps.sh [--lint]      --lint: also the linters, which only `make lint` and `make test` need
+#   deps.sh [--lint | --tests]
+#       --lint     also the linters, which only `make lint` and `make test` need
+#       --tests    also the servers and clients that tests and demonstrations of connectors run
 set -euo pipefail
 
 packages=(
@@ -20,17 +22,24 @@ packages=(
     libedit-dev                               # line editing in `weir sql`
     zlib1g-dev libbz2-dev liblzma-dev libzstd-dev zstd # compressed input
     libraft-dev                               # consensus among JobManagers (see raft_version)
+    libpq-dev libmariadb-dev                  # PostgreSQL, MariaDB and MySQL
+    libhiredis-dev libmaxminddb-dev           # Redis, GeoIP
     check                                     # unit tests
     zsh                                       # the test of shell completion
     python3 jq curl procps gawk               # integration tests and the demo's independent count
     iproute2 strace                           # chaos tests: networks of their own, disks that fail
 )
 
+test_packages=(
+    postgresql mariadb-server redis-server mosquitto mosquitto-clients
+)
+
 case $* in
+--tests) packages+=("${test_packages[@]}") ;;
 "") ;;
 --lint) packages+=(shellcheck node-typescript python3-venv) ;;
 *)
-    echo "usage: deps.sh [--lint]" >&2
+    echo "usage: deps.sh [--lint | --tests]" >&2
     exit 2
     ;;
 esac

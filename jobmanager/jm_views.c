@@ -3,6 +3,7 @@
 #include "common/base/assert.h"
 #include "common/base/hash.h"
 #include "common/base/mem.h"
+#include "common/catalog/connector_desc.h"
 #include "common/plan/result_table.h"
 #include "jobmanager/jm_internal.h"
 #include "jobmanager/jobfile/jobfile.h"
@@ -144,8 +145,8 @@ enum weir_rc weir_jm_refuse_below_level(const char *what, uint32_t needed, struc
 enum weir_rc weir_jm_graph_encode(struct weir_jobgraph *graph, uint32_t level, struct weir_buf *out, struct weir_error *err)
 {
     graph->settings.level = level;
-    if (weir_jobgraph_level(graph) > level) {
-        return weir_jm_refuse_below_level("a step, type, function or option of this job", weir_jobgraph_level(graph), err);
+    if (weir_connector_job_level(graph) > level) {
+        return weir_jm_refuse_below_level("a step, type, function or option of this job", weir_connector_job_level(graph), err);
     }
     weir_plan_encode(graph, out);
     if (out->len > GRAPH_BYTES_MAX) {

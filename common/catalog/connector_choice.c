@@ -9,12 +9,12 @@ enum weir_rc weir_connector_choose(struct weir_slice name, const struct weir_con
                                    struct weir_error *err)
 {
     const struct weir_connector_desc *connector = weir_connector_desc_find(name);
-    if (connector != NULL && (connector->roles & WEIR_ROLE_BOTH) != 0) {
+    if (connector != NULL && (connector->roles & WEIR_ROLE_ALL) != 0) {
         *out_connector = connector;
         return WEIR_OK;
     }
     struct weir_buf list = {0};
-    weir_connector_desc_list(WEIR_ROLE_BOTH, &list);
+    weir_connector_desc_list(WEIR_ROLE_ALL, &list);
     (void)weir_error_set(err, WEIR_INVALID, "there is no connector \"%.*s\"; expected one of %.*s", WEIR_SLICE_ARG(name),
                          WEIR_SLICE_ARG(weir_buf_slice(&list)));
     weir_buf_fini(&list);
@@ -70,7 +70,7 @@ enum weir_rc weir_connector_choose_format(const struct weir_connector_desc *conn
                               connector->name, key, connector->format_keys);
     }
     const struct weir_format_desc *format = name == NULL ? NULL : weir_format_desc_find(weir_slice_str(name));
-    if (format == NULL && connector->format_keys != NULL) {
+    if (format == NULL && connector->format_keys != NULL && (name != NULL || !connector->format_is_optional)) {
         return ask_for_format(connector, name, err);
     }
     *out_format = format;

@@ -2,11 +2,10 @@
 
 #include "common/base/assert.h"
 #include "common/base/config.h"
-#include "common/catalog/format_options.h"
+#include "common/base/level.h"
+#include "common/catalog/connector_checks.h"
 #include "common/catalog/kafka_props.h"
-#include "common/catalog/kafka_table.h"
-#include "common/catalog/nexmark_table.h"
-#include "common/catalog/partition_commit.h"
+#include "common/catalog/secret.h"
 #include "common/data/datetime.h"
 
 #include <ctype.h>
@@ -32,54 +31,28 @@ enum {
 enum { SUGGESTIONS_MAX = 128, SHOWN_MAX = 80, NUMBER_TEXT_MAX = 64 };
 
 static const struct weir_connector_desc connectors[] = {
-#define CONNECTOR(id, name, roles, format_keys, changes, bounded_by, help) \
-    {name, WEIR_ROLE_##roles, format_keys, WEIR_SINK_##changes, bounded_by, help},
-#define OPTION(...)
-#define FORMAT(...)
-#define FORMAT_OPTION(...)
+#define CONNECTOR(id, name, roles, format_keys, changes, bounded_by, text, ...) \
+    {name, WEIR_ROLE_##roles, format_keys, WEIR_SINK_##changes, bounded_by, .help = text, __VA_ARGS__},
 #include "common/catalog/connector_desc.def"
-#undef CONNECTOR
-#undef OPTION
-#undef FORMAT
-#undef FORMAT_OPTION
 };
 
 static const struct weir_format_desc formats[] = {
-#define CONNECTOR(...)
-#define OPTION(...)
-#define FORMAT(id, name, help) {name, help},
-#define FORMAT_OPTION(...)
+#define FORMAT(id, name, text, ...) {name, .help = text, __VA_ARGS__},
 #include "common/catalog/connector_desc.def"
-#undef CONNECTOR
-#undef OPTION
-#undef FORMAT
-#undef FORMAT_OPTION
 };
 
 /* The owners' names under their ids, for the table of options. */
-enum { OWNER_NAME_MAX = 16 };
-#define CONNECTOR(id, name, ...) static const char owner_##id[OWNER_NAME_MAX] = name;
-#define OPTION(...)
-#define FORMAT(id, name, ...) static const char owner_##id[OWNER_NAME_MAX] = name;
-#define FORMAT_OPTION(...)
+#define CONNECTOR(id, name, ...) static const char owner_##id[] = name;
+#define FORMAT(id, name, ...) static const char owner_##id[] = name;
 #include "common/catalog/connector_desc.def"
-#undef CONNECTOR
-#undef OPTION
-#undef FORMAT
-#undef FORMAT_OPTION
 
 static const struct weir_option_desc options[] = {
-#define CONNECTOR(...)
-#define OPTION(owner, name, type, required, def, values, min, max, columns, roles, help) \
-    {owner_##owner, name, WEIR_OPTION_##type, required, def, values, min, max, COLUMN_##columns, WEIR_ROLE_##roles, help},
-#define FORMAT(...)
-#define FORMAT_OPTION(owner, name, type, def, values, help) \
-    {owner_##owner, name, WEIR_OPTION_##type, false, def, values, 0, 0, COLUMN_NONE, WEIR_ROLE_BOTH, help},
+#define OPTION(owner, name, type, required, def, values, min, max, columns, roles, text, ...) \
+    {owner_##owner, name, WEIR_OPTION_##type, required, def, values, min, max, COLUMN_##columns, WEIR_ROLE_##roles, \
+     .help = text, __VA_ARGS__},
+#define FORMAT_OPTION(owner, name, type, def, values, text, ...) \
+    {owner_##owner, name, WEIR_OPTION_##type, false, def, values, 0, 0, COLUMN_NONE, WEIR_ROLE_ALL, .help = text, __VA_ARGS__},
 #include "common/catalog/connector_desc.def"
-#undef CONNECTOR
-#undef OPTION
-#undef FORMAT
-#undef FORMAT_OPTION
 };
 
 enum {
@@ -163,6 +136,12 @@ static bool name_matches(const char *name, struct weir_slice key, struct weir_sl
     }
     *out_column = weir_slice(key.data + before, key.len - before - after);
     return true;
+}
+
+bool weir_option_name_matches(const char *name, const char *key)
+{
+    struct weir_slice column;
+    return name_matches(name, weir_slice_str(key), &column);
 }
 
 static bool owned_by(const struct weir_option_desc *desc, const struct weir_connector_desc *connector,
@@ -250,7 +229,7 @@ uint32_t weir_connector_option_roles(const char *connector, const char *key)
             return property ? weir_kafka_prop_roles(key + strlen(options[i].name) - 1) : options[i].roles;
         }
     }
-    return WEIR_ROLE_BOTH;
+    return WEIR_ROLE_ALL;
 }
 
 const struct weir_option_desc *weir_connector_find_option(const struct weir_connector_desc *connector,
@@ -307,7 +286,7 @@ bool weir_option_next_column(struct weir_slice *rest, struct weir_slice *out_nam
     return next_part(rest, ';', out_name);
 }
 
-static bool parse_int(struct weir_slice text, int64_t *out_value)
+bool weir_option_parse_int(struct weir_slice text, int64_t *out_value)
 {
     text = trim(text);
     char copy[NUMBER_TEXT_MAX];
@@ -326,7 +305,7 @@ static bool parse_int(struct weir_slice text, int64_t *out_value)
     return true;
 }
 
-static bool parse_double(struct weir_slice text, double *out_value)
+bool weir_option_parse_double(struct weir_slice text, double *out_value)
 {
     text = trim(text);
     char copy[NUMBER_TEXT_MAX];
@@ -354,7 +333,7 @@ enum weir_rc weir_option_parse_time(struct weir_slice text, int64_t *out_micros,
     int64_t ms;
     int64_t micros;
     text = trim(text);
-    if (parse_int(text, &ms) && !__builtin_mul_overflow(ms, 1000, &micros)) {
+    if (weir_option_parse_int(text, &ms) && !__builtin_mul_overflow(ms, 1000, &micros)) {
         *out_micros = micros;
         return WEIR_OK;
     }
@@ -382,8 +361,8 @@ static enum weir_rc check_column_value(const struct weir_option *option, struct 
     int64_t number;
     double real;
     bool whole = weir_type_is_integer(type.id) || type.id == WEIR_TYPE_VARCHAR;
-    if (whole ? parse_int(text, &number) && (type.id == WEIR_TYPE_VARCHAR || in_integer_range(type.id, number))
-              : parse_double(text, &real)) {
+    if (whole ? weir_option_parse_int(text, &number) && (type.id == WEIR_TYPE_VARCHAR || in_integer_range(type.id, number))
+              : weir_option_parse_double(text, &real)) {
         return WEIR_OK;
     }
     return weir_error_set(err, WEIR_INVALID, "option \"%s\": \"%.*s\" is not %s", option->key,
@@ -451,6 +430,15 @@ static enum weir_rc check_format_name(const struct weir_option *option, struct w
     return rc;
 }
 
+static enum weir_rc check_secret(const struct weir_option *option, struct weir_error *err)
+{
+    if (weir_secret_whole(option->value)) {
+        return WEIR_OK;
+    }
+    return weir_error_set(err, WEIR_INVALID, "option \"%s\" is a secret, which would be stored with the job; expected "
+                          "${file:/path} or ${env:NAME}, which the TaskManagers read", option->key);
+}
+
 static enum weir_rc check_scalar(const struct weir_option_desc *desc, const struct weir_option *option, struct weir_type type,
                                  struct weir_error *err)
 {
@@ -461,8 +449,9 @@ static enum weir_rc check_scalar(const struct weir_option_desc *desc, const stru
     double real = 0;
     bool flag;
     switch (desc->type) {
-    case WEIR_OPTION_STRING:
     case WEIR_OPTION_SECRET:
+        return check_secret(option, err);
+    case WEIR_OPTION_STRING:
         return text.len > 0 ? WEIR_OK : weir_error_set(err, WEIR_INVALID, "option \"%s\" is empty; expected a text", option->key);
     case WEIR_OPTION_TEXT:
         return WEIR_OK;
@@ -479,11 +468,11 @@ static enum weir_rc check_scalar(const struct weir_option_desc *desc, const stru
     case WEIR_OPTION_LIST:
         return check_list(option, type, err);
     case WEIR_OPTION_INT:
-        return parse_int(text, &number) ? check_range(desc, option, number, err)
+        return weir_option_parse_int(text, &number) ? check_range(desc, option, number, err)
                                         : weir_error_set(err, WEIR_INVALID, "option \"%s\": \"%.*s\" is not a whole number",
                                                          option->key, SHOWN_MAX, option->value);
     case WEIR_OPTION_DOUBLE:
-        if (parse_double(text, &real) && real >= (double)desc->min && real <= (double)desc->max) {
+        if (weir_option_parse_double(text, &real) && real >= (double)desc->min && real <= (double)desc->max) {
             return WEIR_OK;
         }
         return weir_error_set(err, WEIR_INVALID, "option \"%s\": \"%.*s\" is not a number from %lld to %lld", option->key,
@@ -691,7 +680,7 @@ enum weir_rc weir_connector_check_option(const struct weir_connector_desc *conne
     return rc;
 }
 
-/* --- whole tables ----------------------------------------------------------------------------------------------------- */
+/* --- a table's options ------------------------------------------------------------------------------------------------ */
 
 const char *weir_connector_default(const struct weir_table_spec *table, const char *name)
 {
@@ -738,7 +727,7 @@ enum weir_rc weir_connector_number(const struct weir_table_spec *table, const ch
     }
     struct weir_slice text = weir_slice_str(option.value);
     enum weir_rc rc = check_scalar(desc, &option, weir_type_of(WEIR_TYPE_BIGINT), err);
-    if (rc != WEIR_OK || (desc->type == WEIR_OPTION_INT && parse_int(text, out_value))) {
+    if (rc != WEIR_OK || (desc->type == WEIR_OPTION_INT && weir_option_parse_int(text, out_value))) {
         return rc;
     }
     return desc->type == WEIR_OPTION_BYTES      ? weir_config_parse_bytes(text, out_value, err)
@@ -755,8 +744,8 @@ static bool field_option_is(const char *key, const char *prefix, const char *col
            strcmp(key + prefix_len + column_len + 2, suffix) == 0;
 }
 
-static const char *field_option_set(const struct weir_table_spec *table, const char *prefix, const char *column,
-                                    const char *suffix)
+const char *weir_connector_field_option_given(const struct weir_table_spec *table, const char *prefix, const char *column,
+                                              const char *suffix)
 {
     for (uint32_t i = 0; i < table->noptions; i++) {
         if (field_option_is(table->options[i].key, prefix, column, suffix)) {
@@ -769,214 +758,11 @@ static const char *field_option_set(const struct weir_table_spec *table, const c
 const char *weir_connector_field_option(const struct weir_table_spec *table, const char *prefix, const char *column,
                                         const char *suffix)
 {
-    const char *value = field_option_set(table, prefix, column, suffix);
+    const char *value = weir_connector_field_option_given(table, prefix, column, suffix);
     if (value != NULL) {
         return value;
     }
     char name[NUMBER_TEXT_MAX];
     (void)snprintf(name, sizeof(name), "%s.#.%s", prefix, suffix);
     return weir_connector_default(table, name);
-}
-
-/* The options that only mean something with one kind of value. */
-static enum weir_rc check_datagen_kinds(const struct weir_table_spec *table, const char *column, const char *kind,
-                                        struct weir_error *err)
-{
-    static const struct {
-        const char *option, *kind;
-        bool required;
-    } rules[] = {
-        {"min", "random", false},   {"max", "random", false},   {"length", "random", false}, {"values", "random", false},
-        {"max-past", "random", false}, {"start", "sequence", true}, {"end", "sequence", true},  {"step", "time", true},
-        {"jitter", "time", false},  {"var-len", "random", false},
-    };
-    for (size_t i = 0; i < sizeof(rules) / sizeof(rules[0]); i++) {
-        bool set = field_option_set(table, "fields", column, rules[i].option) != NULL;
-        bool same = strcmp(kind, rules[i].kind) == 0;
-        if (set && !same) {
-            return weir_error_set(err, WEIR_INVALID, "option \"fields.%s.%s\" is for kind %s, and \"fields.%s.kind\" is %s", column,
-                                  rules[i].option, rules[i].kind, column, kind);
-        }
-        if (rules[i].required && same && !set) {
-            return weir_error_set(err, WEIR_INVALID, "option \"fields.%s.%s\" is missing; kind %s needs it", column,
-                                  rules[i].option, kind);
-        }
-    }
-    return WEIR_OK;
-}
-
-/* Both texts are valid numbers: compared as whole numbers where they are, which doubles are too coarse for. */
-static bool in_order(const char *low, const char *high)
-{
-    int64_t a, b;
-    double x = 0;
-    double y = 0;
-    if (parse_int(weir_slice_str(low), &a) && parse_int(weir_slice_str(high), &b)) {
-        return a <= b;
-    }
-    (void)parse_double(weir_slice_str(low), &x);
-    (void)parse_double(weir_slice_str(high), &y);
-    return x <= y;
-}
-
-static enum weir_rc check_datagen_field(const struct weir_table_spec *table, const struct weir_field *field, struct weir_error *err)
-{
-    const char *kind = weir_connector_field_option(table, "fields", field->name, "kind");
-    uint32_t column = column_kind(field->type);
-    bool time = strcmp(kind, "time") == 0;
-    if ((time && column != COLUMN_TIMESTAMP) || (strcmp(kind, "sequence") == 0 && (column & COLUMN_VALUES) == 0)) {
-        return weir_error_set(err, WEIR_INVALID, "option \"fields.%s.kind\": %s is for %s columns; \"%s\" is %s", field->name, kind,
-                              time ? "TIMESTAMP" : "numeric and STRING", field->name, weir_type_text(field->type).text);
-    }
-    enum weir_rc rc = check_datagen_kinds(table, field->name, kind, err);
-    if (rc != WEIR_OK) {
-        return rc;
-    }
-    static const char *const pairs[][2] = {{"min", "max"}, {"start", "end"}};
-    for (size_t i = 0; i < sizeof(pairs) / sizeof(pairs[0]); i++) {
-        const char *low = field_option_set(table, "fields", field->name, pairs[i][0]);
-        const char *high = field_option_set(table, "fields", field->name, pairs[i][1]);
-        if (low != NULL && high != NULL && !in_order(low, high)) {
-            return weir_error_set(err, WEIR_INVALID, "option \"fields.%s.%s\": %s is greater than %s, its \"%s\"", field->name,
-                                  pairs[i][0], low, high, pairs[i][1]);
-        }
-    }
-    double null_rate = 0;
-    (void)parse_double(weir_slice_str(weir_connector_field_option(table, "fields", field->name, "null-rate")), &null_rate);
-    if (null_rate > 0 && field->type.not_null) {
-        return weir_error_set(err, WEIR_INVALID, "option \"fields.%s.null-rate\": the column is NOT NULL", field->name);
-    }
-    for (uint32_t i = 0; weir_type_is_nested(field->type.id) && i < field->type.parts->count && rc == WEIR_OK; i++) {
-        char *path = weir_strfmt("%s.%s", field->name, weir_option_part_name(field->type, i));
-        rc = check_datagen_field(table, &(struct weir_field){.name = path, .type = field->type.parts->fields[i].type}, err);
-        weir_free(path);
-    }
-    return rc;
-}
-
-/* An option of a sink says nothing on a table that is only read. */
-static enum weir_rc check_roles(const struct weir_table_spec *table, uint32_t roles, struct weir_error *err)
-{
-    for (uint32_t i = 0; i < table->noptions; i++) {
-        for (uint32_t k = 0; k < OPTIONS; k++) {
-            struct weir_slice column;
-            if (strcmp(options[k].owner, table->connector) == 0 && (options[k].roles & roles) == 0 &&
-                name_matches(options[k].name, weir_slice_str(table->options[i].key), &column)) {
-                return weir_error_set(err, WEIR_INVALID, "option \"%s\" is for %s, and the table is only used as a %s",
-                                      table->options[i].key, options[k].roles == WEIR_ROLE_SINK ? "sinks" : "sources",
-                                      roles == WEIR_ROLE_SINK ? "sink" : "source");
-            }
-        }
-    }
-    return WEIR_OK;
-}
-
-enum weir_rc weir_connector_check_partitions(const struct weir_table_spec *table, struct weir_error *err)
-{
-    if (table->npartition_keys == 0) {
-        return WEIR_OK;
-    }
-    if (strcmp(table->connector, owner_FILESYSTEM) != 0) {
-        return weir_error_set(err, WEIR_INVALID, "connector \"%s\" does not support PARTITIONED BY; only \"filesystem\" does",
-                              table->connector);
-    }
-    if (table->npartition_keys >= weir_schema_count(weir_table_physical(table))) {
-        return weir_error_set(err, WEIR_INVALID, "PARTITIONED BY names every column; at least one must be left for the files");
-    }
-    for (uint32_t i = 0; i < table->npartition_keys; i++) {
-        const struct weir_field *field = weir_schema_field(weir_table_physical(table), table->partition_keys[i]);
-        if (weir_type_is_nested(field->type.id) || field->type.id == WEIR_TYPE_VARBINARY) {
-            return weir_error_set(err, WEIR_INVALID, "PARTITIONED BY: \"%s\" is %s, which cannot name a folder", field->name,
-                                  weir_type_text(field->type).text);
-        }
-        if (field->name[0] == '.' || field->name[0] == '_') {
-            return weir_error_set(err, WEIR_INVALID, "PARTITIONED BY: the folders of \"%s\" would be hidden; use a name that "
-                                  "begins with a letter", field->name);
-        }
-    }
-    return weir_partition_commit_check(table, err);
-}
-
-enum weir_rc weir_connector_check_table(const struct weir_table_spec *table, uint32_t roles, struct weir_error *err)
-{
-    for (uint32_t i = 0; i < OPTIONS; i++) {
-        bool mine = strcmp(options[i].owner, table->connector) == 0 ||
-                    (table->format != NULL && strcmp(options[i].owner, table->format) == 0);
-        if (mine && options[i].required && (options[i].roles & roles) != 0 && weir_table_option(table, options[i].name) == NULL) {
-            return weir_error_set(err, WEIR_INVALID, "connector \"%s\" needs the option \"%s\" (%s)", table->connector,
-                                  options[i].name, options[i].help);
-        }
-    }
-    bool kafka = strcmp(table->connector, owner_KAFKA) == 0 || strcmp(table->connector, owner_UPSERT_KAFKA) == 0;
-    if (check_roles(table, roles, err) != WEIR_OK || weir_connector_check_partitions(table, err) != WEIR_OK ||
-        (kafka && weir__kafka_table_check(table, roles, err) != WEIR_OK) || weir__format_options_check(table, err) != WEIR_OK) {
-        return err->rc;
-    }
-    if (strcmp(table->connector, owner_NEXMARK) == 0) {
-        struct weir_nexmark_options nexmark;
-        return weir_nexmark_options_read(table, &nexmark, err);
-    }
-    if (strcmp(table->connector, owner_DATAGEN) == 0) {
-        for (uint32_t i = 0; i < weir_schema_count(weir_table_physical(table)); i++) {
-            enum weir_rc rc = check_datagen_field(table, weir_schema_field(weir_table_physical(table), i), err);
-            if (rc != WEIR_OK) {
-                return rc;
-            }
-        }
-    }
-    return WEIR_OK;
-}
-
-bool weir_connector_bounded(const struct weir_table_spec *table)
-{
-    const struct weir_connector_desc *connector = weir_connector_desc_find(weir_slice_str(table->connector));
-    if (connector == NULL || connector->bounded_by == NULL) {
-        return strcmp(table->connector, WEIR_VALUES_CONNECTOR) == 0;
-    }
-    if (connector->bounded_by[0] == '\0') {
-        return true;
-    }
-    for (const char *name = connector->bounded_by; name != NULL;) {
-        const char *bar = strchr(name, '|');
-        char one[SHOWN_MAX];
-        (void)snprintf(one, sizeof(one), "%.*s", bar == NULL ? SHOWN_MAX - 1 : (int)(bar - name), name);
-        char *unless = strstr(one, "!=");
-        if (unless != NULL) {
-            *unless = '\0';
-            unless += 2;
-        }
-        for (uint32_t i = 0; i < table->noptions; i++) {
-            struct weir_slice column;
-            if (name_matches(one, weir_slice_str(table->options[i].key), &column) &&
-                (unless == NULL || strcmp(table->options[i].value, unless) != 0)) {
-                return true;
-            }
-        }
-        name = bar == NULL ? NULL : bar + 1;
-    }
-    return false;
-}
-
-int64_t weir_connector_idle_timeout_ms(const struct weir_table_spec *table, int64_t of_job_ms)
-{
-    const char *text = weir_table_option(table, "scan.watermark.idle-timeout");
-    int64_t own_ms = 0;
-    struct weir_error err;
-    return text != NULL && weir_config_parse_duration(weir_slice_str(text), &own_ms, &err) == WEIR_OK ? own_ms : of_job_ms;
-}
-
-bool weir_connector_needs_checkpoints(const struct weir_table_spec *table)
-{
-    const char *guarantee = weir_connector_option(table, "sink.delivery-guarantee");
-    return guarantee != NULL && strcmp(guarantee, "exactly-once") == 0;
-}
-
-bool weir_connector_sink_drains(const struct weir_table_spec *table)
-{
-    return strcmp(table->connector, owner_FILESYSTEM) == 0 || weir_connector_needs_checkpoints(table);
-}
-
-const char *weir_connector_source_group(const struct weir_table_spec *table)
-{
-    return strcmp(table->connector, owner_KAFKA) == 0 ? weir_connector_option(table, "properties.group.id") : NULL;
 }

@@ -22,7 +22,7 @@ enum weir_option_type {
     WEIR_OPTION_TIME,     /* weir_option_parse_time */
     WEIR_OPTION_VALUE,    /* a number of the column's type (of a string column: a whole number) */
     WEIR_OPTION_LIST,     /* values of the column's type, separated by commas; spaces around them do not count */
-    WEIR_OPTION_SECRET,
+    WEIR_OPTION_SECRET,  /* one reference (secret.h), never the secret itself */
     WEIR_OPTION_FORMAT,  /* the name of a format */
     WEIR_OPTION_COLUMNS, /* names of columns, separated by semicolons */
     WEIR_OPTION_KAFKA_PROPERTY, /* kafka_props.h */
@@ -32,7 +32,19 @@ enum weir_option_type {
 /* The one format option that holds for keys as well as values when it has no prefix. */
 #define WEIR_OPTION_JSON_FORM "json.encode.form"
 
-enum weir_table_role { WEIR_ROLE_SOURCE = 1, WEIR_ROLE_SINK = 2, WEIR_ROLE_BOTH = 3, WEIR_ROLE_RESULT = 4 };
+enum weir_table_role {
+    WEIR_ROLE_SOURCE = 1,
+    WEIR_ROLE_SINK = 2,
+    WEIR_ROLE_RESULT = 4, /* a sink that only a SELECT can write */
+    WEIR_ROLE_LOOKUP = 8, /* a lookup join asks it for keys */
+    WEIR_ROLE_BOTH = WEIR_ROLE_SOURCE | WEIR_ROLE_SINK,
+    WEIR_ROLE_SOURCE_LOOKUP = WEIR_ROLE_SOURCE | WEIR_ROLE_LOOKUP,
+    WEIR_ROLE_SINK_LOOKUP = WEIR_ROLE_SINK | WEIR_ROLE_LOOKUP,
+    WEIR_ROLE_ALL = WEIR_ROLE_BOTH | WEIR_ROLE_LOOKUP,
+};
+
+/* Checks a table whose options are each valid, as a whole and in the given roles. INVALID. Pure. */
+typedef enum weir_rc weir_table_check_fn(const struct weir_table_spec *table, uint32_t roles, struct weir_error *err);
 
 struct weir_option_desc {
     const char *owner; /* the connector or format it belongs to */
@@ -45,11 +57,14 @@ struct weir_option_desc {
     uint32_t columns;   /* with `#`: bits of the kinds of column that take it */
     uint32_t roles;     /* of enum weir_table_role */
     const char *help;
+    uint32_t level; /* the first level that has it; 0: its owner's */
 };
 
 struct weir_format_desc {
     const char *name;
     const char *help;
+    uint32_t level;             /* the first level that has it, if later than WEIR_LEVEL_0_2 */
+    weir_table_check_fn *check; /* of a table whose values have this format; may be NULL */
 };
 
 /* What a connector takes as a sink. */
@@ -66,6 +81,11 @@ struct weir_connector_desc {
     enum weir_sink_changes changes;
     const char *bounded_by;
     const char *help;
+    uint32_t level;             /* the first level that has it, if later than WEIR_LEVEL_0_2 */
+    weir_table_check_fn *check; /* may be NULL */
+    bool format_is_optional;
+    const char *reads, *writes; /* its guarantees, for docs/connectors.md */
+    const char *tested;         /* the servers and their versions, likewise */
 };
 
 /* By index (for lists, documentation and the parity test; NULL behind the last) and by name (NULL: none). */
@@ -118,6 +138,10 @@ enum weir_rc weir_connector_check_table(const struct weir_table_spec *table, uin
 /* The part of that check that concerns PARTITIONED BY. INVALID. */
 enum weir_rc weir_connector_check_partitions(const struct weir_table_spec *table, struct weir_error *err) WEIR_CHECKED;
 
+/* The level that a cluster needs for the graph, with its connectors, formats and options. */
+struct weir_jobgraph;
+uint32_t weir_connector_job_level(const struct weir_jobgraph *graph);
+
 /* Whether the (checked) table ends by itself when it is read. */
 bool weir_connector_bounded(const struct weir_table_spec *table);
 
@@ -151,6 +175,17 @@ const char *weir_connector_default(const struct weir_table_spec *table, const ch
 /* The table's value of `prefix.COLUMN.suffix` ("fields", "speed", "min"), else the option's default (may be NULL). */
 const char *weir_connector_field_option(const struct weir_table_spec *table, const char *prefix, const char *column,
                                         const char *suffix);
+
+/* The same without the default. */
+const char *weir_connector_field_option_given(const struct weir_table_spec *table, const char *prefix, const char *column,
+                                              const char *suffix);
+
+/* True if `key` fits an option's name, which may hold `#` or end with `*`. */
+bool weir_option_name_matches(const char *name, const char *key);
+
+/* False if the text, without the spaces around it, is no such number. */
+bool weir_option_parse_int(struct weir_slice text, int64_t *out_value);
+bool weir_option_parse_double(struct weir_slice text, double *out_value);
 
 /* "2026-11-21 07:11:52" (or with T and Z) or epoch milliseconds; in microseconds since 1970. INVALID. */
 enum weir_rc weir_option_parse_time(struct weir_slice text, int64_t *out_micros, struct weir_error *err) WEIR_CHECKED;

@@ -1,4 +1,5 @@
-#include "common/catalog/kafka_table.h"
+/* What the options of a kafka or upsert-kafka table must be together. */
+#include "common/catalog/connector_checks.h"
 
 #include "common/catalog/kafka_clash.h"
 #include "common/catalog/kafka_props.h"

@@ -1,4 +1,4 @@
-#include "common/catalog/kafka_table.h"
+#include "common/catalog/connector_desc.h"
 
 #include <check.h>
 

@@ -1,6 +1,6 @@
 #include "common/catalog/nexmark_table.h"
 
-#include "common/catalog/connector_desc.h"
+#include "common/catalog/connector_checks.h"
 
 static const struct {
     enum weir_nexmark_kind kind;
@@ -116,4 +116,11 @@ enum weir_rc weir_nexmark_options_read(const struct weir_table_spec *table, stru
         *out_options = options;
     }
     return rc;
+}
+
+enum weir_rc weir__nexmark_table_check(const struct weir_table_spec *table, uint32_t roles, struct weir_error *err)
+{
+    (void)roles;
+    struct weir_nexmark_options options;
+    return weir_nexmark_options_read(table, &options, err);
 }

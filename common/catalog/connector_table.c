@@ -1,0 +1,179 @@
+/* What the descriptors say of a whole table: whether it is valid, bounded, and needs a newer level. */
+#include "common/catalog/connector_desc.h"
+
+#include "common/base/config.h"
+#include "common/catalog/format_options.h"
+#include "common/catalog/partition_commit.h"
+#include "common/plan/jobgraph.h"
+
+#include <stdio.h>
+
+enum { NAME_BYTES_MAX = 80 };
+
+static const struct weir_connector_desc *connector_of(const struct weir_table_spec *table)
+{
+    return weir_connector_desc_find(weir_slice_str(table->connector));
+}
+
+static const struct weir_format_desc *format_named(const char *name)
+{
+    return name == NULL ? NULL : weir_format_desc_find(weir_slice_str(name));
+}
+
+static const char *role_name(uint32_t roles)
+{
+    return (roles & WEIR_ROLE_SOURCE) != 0 ? "source" : (roles & WEIR_ROLE_SINK) != 0 ? "sink" : "lookup table";
+}
+
+/* An option of a sink says nothing on a table that is only read. */
+static enum weir_rc check_roles(const struct weir_table_spec *table, uint32_t roles, struct weir_error *err)
+{
+    const struct weir_connector_desc *connector = connector_of(table);
+    for (uint32_t i = 0; connector != NULL && i < table->noptions; i++) {
+        const struct weir_option_desc *option = weir_connector_find_option(connector, NULL, table->options[i].key);
+        if (option != NULL && (option->roles & roles) == 0) {
+            return weir_error_set(err, WEIR_INVALID, "option \"%s\" is for %ss, and the table is only used as a %s",
+                                  table->options[i].key, role_name(option->roles), role_name(roles));
+        }
+    }
+    return WEIR_OK;
+}
+
+enum weir_rc weir_connector_check_partitions(const struct weir_table_spec *table, struct weir_error *err)
+{
+    if (table->npartition_keys == 0) {
+        return WEIR_OK;
+    }
+    if (strcmp(table->connector, "filesystem") != 0) {
+        return weir_error_set(err, WEIR_INVALID, "connector \"%s\" does not support PARTITIONED BY; only \"filesystem\" does",
+                              table->connector);
+    }
+    if (table->npartition_keys >= weir_schema_count(weir_table_physical(table))) {
+        return weir_error_set(err, WEIR_INVALID, "PARTITIONED BY names every column; at least one must be left for the files");
+    }
+    for (uint32_t i = 0; i < table->npartition_keys; i++) {
+        const struct weir_field *field = weir_schema_field(weir_table_physical(table), table->partition_keys[i]);
+        if (weir_type_is_nested(field->type.id) || field->type.id == WEIR_TYPE_VARBINARY) {
+            return weir_error_set(err, WEIR_INVALID, "PARTITIONED BY: \"%s\" is %s, which cannot name a folder", field->name,
+                                  weir_type_text(field->type).text);
+        }
+        if (field->name[0] == '.' || field->name[0] == '_') {
+            return weir_error_set(err, WEIR_INVALID, "PARTITIONED BY: the folders of \"%s\" would be hidden; use a name that "
+                                  "begins with a letter", field->name);
+        }
+    }
+    return weir_partition_commit_check(table, err);
+}
+
+static enum weir_rc check_required(const struct weir_table_spec *table, uint32_t roles, struct weir_error *err)
+{
+    const struct weir_option_desc *option;
+    for (uint32_t i = 0; (option = weir_option_desc_at(i)) != NULL; i++) {
+        if (option->required && (option->roles & roles) != 0 && strcmp(option->owner, table->connector) == 0 &&
+            weir_table_option(table, option->name) == NULL) {
+            return weir_error_set(err, WEIR_INVALID, "connector \"%s\" needs the option \"%s\" (%s)", table->connector,
+                                  option->name, option->help);
+        }
+    }
+    return WEIR_OK;
+}
+
+enum weir_rc weir_connector_check_table(const struct weir_table_spec *table, uint32_t roles, struct weir_error *err)
+{
+    const struct weir_connector_desc *connector = connector_of(table);
+    const struct weir_format_desc *format = format_named(table->format);
+    enum weir_rc rc = check_required(table, roles, err);
+    rc = rc == WEIR_OK ? check_roles(table, roles, err) : rc;
+    rc = rc == WEIR_OK ? weir_connector_check_partitions(table, err) : rc;
+    rc = rc == WEIR_OK && connector != NULL && connector->check != NULL ? connector->check(table, roles, err) : rc;
+    rc = rc == WEIR_OK && format != NULL && format->check != NULL ? format->check(table, roles, err) : rc;
+    return rc == WEIR_OK ? weir__format_options_check(table, err) : rc;
+}
+
+static uint32_t higher(uint32_t a, uint32_t b)
+{
+    return a > b ? a : b;
+}
+
+static uint32_t table_level(const struct weir_table_spec *table)
+{
+    const struct weir_connector_desc *connector = connector_of(table);
+    if (connector == NULL) {
+        return 0; /* VALUES */
+    }
+    const struct weir_format_desc *format = format_named(table->format);
+    const struct weir_format_desc *key_format = format_named(weir_table_option(table, "key.format"));
+    uint32_t level = higher(format == NULL ? 0 : format->level, key_format == NULL ? 0 : key_format->level);
+    for (uint32_t i = 0; i < table->noptions; i++) {
+        const struct weir_option_desc *option = weir_connector_find_option(connector, format, table->options[i].key);
+        level = higher(level, option == NULL ? 0 : option->level);
+    }
+    return higher(level, connector->level);
+}
+
+uint32_t weir_connector_job_level(const struct weir_jobgraph *graph)
+{
+    uint32_t level = weir_jobgraph_level(graph);
+    for (uint32_t v = 0; v < graph->nvertices; v++) {
+        for (uint32_t i = 0; i < graph->vertices[v].nops; i++) {
+            const struct weir_opspec *op = graph->vertices[v].ops[i];
+            if (op->tag == WEIR_OP_SOURCE || op->tag == WEIR_OP_SINK) {
+                level = higher(level, table_level(op->u.io.table));
+            }
+        }
+    }
+    return level;
+}
+
+bool weir_connector_bounded(const struct weir_table_spec *table)
+{
+    const struct weir_connector_desc *connector = connector_of(table);
+    if (connector == NULL || connector->bounded_by == NULL) {
+        return strcmp(table->connector, WEIR_VALUES_CONNECTOR) == 0;
+    }
+    if (connector->bounded_by[0] == '\0') {
+        return true;
+    }
+    for (const char *name = connector->bounded_by; name != NULL;) {
+        const char *bar = strchr(name, '|');
+        char one[NAME_BYTES_MAX];
+        (void)snprintf(one, sizeof(one), "%.*s", bar == NULL ? NAME_BYTES_MAX - 1 : (int)(bar - name), name);
+        char *unless = strstr(one, "!=");
+        if (unless != NULL) {
+            *unless = '\0';
+            unless += 2;
+        }
+        for (uint32_t i = 0; i < table->noptions; i++) {
+            if (weir_option_name_matches(one, table->options[i].key) &&
+                (unless == NULL || strcmp(table->options[i].value, unless) != 0)) {
+                return true;
+            }
+        }
+        name = bar == NULL ? NULL : bar + 1;
+    }
+    return false;
+}
+
+int64_t weir_connector_idle_timeout_ms(const struct weir_table_spec *table, int64_t of_job_ms)
+{
+    const char *text = weir_table_option(table, "scan.watermark.idle-timeout");
+    int64_t own_ms = 0;
+    struct weir_error err;
+    return text != NULL && weir_config_parse_duration(weir_slice_str(text), &own_ms, &err) == WEIR_OK ? own_ms : of_job_ms;
+}
+
+bool weir_connector_needs_checkpoints(const struct weir_table_spec *table)
+{
+    const char *guarantee = weir_connector_option(table, "sink.delivery-guarantee");
+    return guarantee != NULL && strcmp(guarantee, "exactly-once") == 0;
+}
+
+bool weir_connector_sink_drains(const struct weir_table_spec *table)
+{
+    return strcmp(table->connector, "filesystem") == 0 || weir_connector_needs_checkpoints(table);
+}
+
+const char *weir_connector_source_group(const struct weir_table_spec *table)
+{
+    return strcmp(table->connector, "kafka") == 0 ? weir_connector_option(table, "properties.group.id") : NULL;
+}

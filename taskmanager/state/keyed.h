@@ -28,7 +28,7 @@
 #include "common/fs/fs.h"
 #include "common/runtime/executor.h"
 #include "taskmanager/state/delta_snap.h"
-#include "taskmanager/state/store.h"
+#include "taskmanager/state/backend.h"
 
 /* Where it runs; everything outlives it. */
 struct weir_keyed_env {

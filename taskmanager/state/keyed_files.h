@@ -19,7 +19,7 @@
 #include "common/base/arena.h"
 #include "common/fs/fs.h"
 #include "taskmanager/state/local_store.h"
-#include "taskmanager/state/store.h"
+#include "taskmanager/state/backend.h"
 
 enum { WEIR_KEYED_FILES_VERSION = 2 };
 

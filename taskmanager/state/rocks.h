@@ -1,5 +1,5 @@
 /*
- * State stores in RocksDB (state/store.h): the only user of RocksDB.
+ * State stores in RocksDB (state/backend.h): the only user of RocksDB.
  *
  * [ROCKS-1] A process has one directory, <tmp dir>/weir-state-XXXXXX, locked as long as the process
  *     lives, with one database a store in it. A store is working memory: no log, never opened again
@@ -15,7 +15,7 @@
 #ifndef WEIR_TASKMANAGER_STATE_ROCKS_H
 #define WEIR_TASKMANAGER_STATE_ROCKS_H
 
-#include "taskmanager/state/store.h"
+#include "taskmanager/state/backend.h"
 
 /* Makes the process's directory and removes those that dead ones left. mem (may be NULL) is charged for the cache, and outlives it. No database
  * is opened yet. IO, RESOURCE. */

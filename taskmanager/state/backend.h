@@ -2,20 +2,20 @@
  * Where keyed state goes at checkpoints: an ordered store of keys and values in a local directory, whose files can be listed as of a moment.
  * Behind it is RocksDB (state/rocks.h), and a plain one for tests (tests/lib/plain_store.h).
  *
- * [STORE-1] A key is: i64 namespace (big endian, sign bit flipped) | u64 hash (big endian) | the
+ * [BACKEND-1] A key is: i64 namespace (big endian, sign bit flipped) | u64 hash (big endian) | the
  *     key's bytes; the store's order is memcmp's. So the order is that in which a delta gives its
  *     entries out, a dropped namespace is one range, and the key groups of a subtask (the top of
  *     the hash) are one range in each namespace.
- * [STORE-2] Between two commits keys are put and erased in ascending order, each once, after all
+ * [BACKEND-2] Between two commits keys are put and erased in ascending order, each once, after all
  *     drops. Nothing of it is to be seen before commit.
- * [STORE-3] Every file is either immutable once it has its name (*.sst) or small.
- * [STORE-4] A store is working memory: it is never opened again by another process, and close
+ * [BACKEND-3] Every file is either immutable once it has its name (*.sst) or small.
+ * [BACKEND-4] A store is working memory: it is never opened again by another process, and close
  *     removes it.
  *
  * All calls block. One thread at a time; a backend any number.
  */
-#ifndef WEIR_TASKMANAGER_STATE_STORE_H
-#define WEIR_TASKMANAGER_STATE_STORE_H
+#ifndef WEIR_TASKMANAGER_STATE_BACKEND_H
+#define WEIR_TASKMANAGER_STATE_BACKEND_H
 
 #include "common/base/buf.h"
 #include "common/base/error.h"
@@ -57,7 +57,7 @@ struct weir_state_backend {
 
 enum { WEIR_STATE_KEY_HEAD = 16 };
 
-/* Replaces out by the key of STORE-1. */
+/* Replaces out by the key of BACKEND-1. */
 static inline void weir_state_key_make(struct weir_buf *out, int64_t space, uint64_t hash, struct weir_slice key)
 {
     uint8_t head[WEIR_STATE_KEY_HEAD];

@@ -52,7 +52,7 @@ enum weir_rc weir_fs_rename(struct weir_fs *fs, const char *from, const char *to
     return fs->ops->rename(fs, from, to, err);
 }
 
-static void unlink_quietly(struct weir_fs *fs, const char *path)
+void weir_fs_discard(struct weir_fs *fs, const char *path)
 {
     struct weir_error ignored;
     if (weir_fs_unlink(fs, path, &ignored) != WEIR_OK) {
@@ -89,26 +89,43 @@ enum weir_rc weir_fs_rename_new(struct weir_fs *fs, const char *from, const char
     return rc == WEIR_OK ? weir_fs_unlink(fs, from, err) : rc;
 }
 
-static enum weir_rc copy_bytes(struct weir_fs *fs, const char *from, const char *to, struct weir_error *err)
+enum weir_rc weir_fs_append_file(struct weir_fs *fs, const char *from, struct weir_fs_file *to, struct weir_error *err)
 {
     enum { PIECE_BYTES = 256 << 10 };
     struct weir_fs_file *source = NULL;
-    struct weir_fs_file *copy = NULL;
     uint64_t offset = 0;
     size_t got = 1;
     uint8_t *piece = weir_malloc(PIECE_BYTES);
     enum weir_rc rc = weir_fs_open(fs, from, WEIR_FS_READ, &source, err);
-    rc = rc != WEIR_OK ? rc : weir_fs_open(fs, to, WEIR_FS_CREATE, &copy, err);
     while (rc == WEIR_OK && got > 0) {
         rc = weir_fs_pread(source, offset, piece, PIECE_BYTES, &got, err);
-        rc = rc != WEIR_OK ? rc : weir_fs_append(copy, weir_slice(piece, got), err);
+        if (rc == WEIR_OK && got > 0) {
+            rc = weir_fs_append(to, weir_slice(piece, got), err);
+        }
         offset += got;
     }
-    rc = rc != WEIR_OK ? rc : weir_fs_fsync(copy, err);
-    weir_fs_close(copy);
     weir_fs_close(source);
     weir_free(piece);
     return rc;
+}
+
+static enum weir_rc copy_bytes(struct weir_fs *fs, const char *from, const char *to, struct weir_error *err)
+{
+    struct weir_fs_file *copy = NULL;
+    enum weir_rc rc = weir_fs_open(fs, to, WEIR_FS_CREATE, &copy, err);
+    if (rc == WEIR_OK) {
+        rc = weir_fs_append_file(fs, from, copy, err);
+    }
+    if (rc == WEIR_OK) {
+        rc = weir_fs_fsync(copy, err);
+    }
+    weir_fs_close(copy);
+    return rc;
+}
+
+enum weir_rc weir_fs_hard_link(struct weir_fs *fs, const char *from, const char *to, struct weir_error *err)
+{
+    return fs->ops->link(fs, from, to, err);
 }
 
 enum weir_rc weir_fs_link(struct weir_fs *fs, const char *from, const char *to, struct weir_error *err)
@@ -121,7 +138,7 @@ enum weir_rc weir_fs_link(struct weir_fs *fs, const char *from, const char *to, 
     rc = copy_bytes(fs, from, temporary, err);
     rc = rc != WEIR_OK ? rc : look_and_rename(fs, temporary, to, err);
     if (rc != WEIR_OK) {
-        unlink_quietly(fs, temporary);
+        weir_fs_discard(fs, temporary);
     }
     weir_free(temporary);
     return rc;
@@ -206,7 +223,7 @@ enum weir_rc weir_fs_write_atomic(struct weir_fs *fs, const char *path, struct w
     if (rc == WEIR_OK) {
         rc = weir_fs_fsync_dir(fs, dir, err);
     } else {
-        unlink_quietly(fs, temporary);
+        weir_fs_discard(fs, temporary);
     }
 out:
     weir_free(dir);

@@ -97,7 +97,14 @@ enum weir_rc weir_fs_rename_new(struct weir_fs *fs, const char *from, const char
 /* A second name for a file that does not change any more; EXISTS when `to` is there: exactly one of several contenders wins. Many network and FUSE file
  * systems have no hard links: there `to` becomes a durable copy, which takes as long as writing the file did, and as much room. */
 enum weir_rc weir_fs_link(struct weir_fs *fs, const char *from, const char *to, struct weir_error *err) WEIR_CHECKED;
+/* The same, but never copies. UNSUPPORTED: the file system has no hard links. */
+enum weir_rc weir_fs_hard_link(struct weir_fs *fs, const char *from, const char *to, struct weir_error *err) WEIR_CHECKED;
 enum weir_rc weir_fs_unlink(struct weir_fs *fs, const char *path, struct weir_error *err) WEIR_CHECKED;
+/* Unlinks a file if that is possible, for callers who can do nothing about an error. */
+void weir_fs_discard(struct weir_fs *fs, const char *path);
+
+/* Appends all bytes of the file `from`. */
+enum weir_rc weir_fs_append_file(struct weir_fs *fs, const char *from, struct weir_fs_file *to, struct weir_error *err) WEIR_CHECKED;
 
 /* The directory and all above it, each made durable in its parent; one that exists is fine. */
 enum weir_rc weir_fs_mkdirs(struct weir_fs *fs, const char *path, struct weir_error *err) WEIR_CHECKED;

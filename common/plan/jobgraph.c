@@ -16,9 +16,18 @@ struct weir_jobgraph *weir_jobgraph_create(void)
     return graph;
 }
 
+struct weir_jobgraph *weir_jobgraph_ref(const struct weir_jobgraph *graph)
+{
+    struct weir_jobgraph *counted = (struct weir_jobgraph *)(uintptr_t)graph;
+    if (counted != NULL) {
+        counted->extra_refs++;
+    }
+    return counted;
+}
+
 void weir_jobgraph_destroy(struct weir_jobgraph *graph)
 {
-    if (graph == NULL) {
+    if (graph == NULL || graph->extra_refs-- > 0) {
         return;
     }
     for (uint32_t i = 0; i < graph->nschemas; i++) {

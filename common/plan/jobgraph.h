@@ -91,11 +91,15 @@ struct weir_jobgraph {
     uint32_t nschemas;
     uint32_t schemas_cap;
     struct weir_type_scope *types; /* in which the graph was made; owned, may be NULL */
+    _Atomic uint32_t extra_refs;   /* references besides the creator's */
 };
 
 /* An empty graph with an arena. */
 struct weir_jobgraph *weir_jobgraph_create(void);
 void weir_jobgraph_destroy(struct weir_jobgraph *graph); /* accepts NULL */
+
+/* Keeps the graph until one more call of destroy. Both on any thread. Accepts NULL. */
+struct weir_jobgraph *weir_jobgraph_ref(const struct weir_jobgraph *graph);
 
 /* The graph takes over the caller's reference. Returns schema, for chaining. */
 const struct weir_schema *weir_jobgraph_own_schema_take(struct weir_jobgraph *graph, const struct weir_schema *schema);

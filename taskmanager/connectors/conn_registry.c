@@ -1,38 +1,41 @@
 #include "taskmanager/connectors/conn_registry.h"
 
-static const struct weir_source_vtable *const sources[] = {
-    &weir__datagen_source,
-    &weir__file_source,
-    &weir__kafka_source,
-    &weir__nexmark_source,
-    &weir__values_source,
+static const struct weir_connector connectors[] = {
+    {"blackhole", .sink = &weir__blackhole_sink},
+    {"collect", .sink = &weir__collect_sink},
+    {"datagen", .source = &weir__datagen_source},
+    {"filesystem", .source = &weir__file_source, .sink = &weir__file_sink},
+    {"kafka", .source = &weir__kafka_source, .sink = &weir__kafka_sink},
+    {"nexmark", .source = &weir__nexmark_source},
+    {"print", .sink = &weir__print_sink},
+    {"upsert-kafka", .sink = &weir__upsert_kafka_sink},
+    {"values", .source = &weir__values_source},
 };
 
-static const struct weir_sink_vtable *const sinks[] = {
-    &weir__blackhole_sink,
-    &weir__collect_sink,
-    &weir__file_sink,
-    &weir__kafka_sink,
-    &weir__print_sink,
-    &weir__upsert_kafka_sink,
-};
-
-const struct weir_source_vtable *weir_conn_source(const char *connector)
+const struct weir_connector *weir_conn_find(const char *name)
 {
-    for (size_t i = 0; i < sizeof(sources) / sizeof(sources[0]); i++) {
-        if (strcmp(sources[i]->connector, connector) == 0) {
-            return sources[i];
+    for (size_t i = 0; i < sizeof(connectors) / sizeof(connectors[0]); i++) {
+        if (strcmp(connectors[i].name, name) == 0) {
+            return &connectors[i];
         }
     }
     return NULL;
 }
 
+const struct weir_source_vtable *weir_conn_source(const char *connector)
+{
+    const struct weir_connector *found = weir_conn_find(connector);
+    if (found == NULL) {
+        return NULL;
+    }
+    return found->source;
+}
+
 const struct weir_sink_vtable *weir_conn_sink(const char *connector)
 {
-    for (size_t i = 0; i < sizeof(sinks) / sizeof(sinks[0]); i++) {
-        if (strcmp(sinks[i]->connector, connector) == 0) {
-            return sinks[i];
-        }
+    const struct weir_connector *found = weir_conn_find(connector);
+    if (found == NULL) {
+        return NULL;
     }
-    return NULL;
+    return found->sink;
 }

@@ -1,10 +1,25 @@
 /*
- * The implementations behind the table in conn_registry.c.
+ * The code of each connector. A connector implements a source or a sink itself, or it gives the
+ * smaller table of functions that an adapter in client/ turns into one.
  */
 #ifndef WEIR_TASKMANAGER_CONNECTORS_CONN_REGISTRY_H
 #define WEIR_TASKMANAGER_CONNECTORS_CONN_REGISTRY_H
 
 #include "taskmanager/connectors/connector.h"
+
+struct weir_connector {
+    const char *name;
+    const struct weir_source_vtable *source;
+    const struct weir_sink_vtable *sink;
+    const struct weir_writer_vtable *writer;
+    const struct weir_fetcher_vtable *fetcher;
+    const struct weir_receiver_vtable *receiver;
+    const struct weir_lookup_vtable *lookup;
+    const struct weir_predict_vtable *predict;
+};
+
+/* The connector of that name, or NULL. Static; any thread. */
+const struct weir_connector *weir_conn_find(const char *name);
 
 extern const struct weir_source_vtable weir__datagen_source;
 extern const struct weir_source_vtable weir__file_source;

@@ -34,10 +34,16 @@ struct weir_lease {
 struct weir_conn_ctx {
     const struct weir_table_spec *table;
     const struct weir_job_settings *settings;
+    /* Owns table and settings; a thread that may outlive its task references it. NULL in tests. */
+    const struct weir_jobgraph *graph;
     const char *job_id;
+    const char *job_name;
     const char *checkpoints_dir;     /* state.checkpoints.dir; the job's files are below <dir>/<job-id>/ */
     const char *uid;                 /* of the operator: stable across attempts, unique in the job */
     uint32_t attempt;
+    /* When the attempt began, in microseconds since 1970. It is above that of every earlier attempt
+     * of the task, whichever JobManager led and whatever its clock said. 0 below WEIR_LEVEL_0_3. */
+    uint64_t attempt_start_us;
     uint32_t run; /* which attempt gave the job its present parallelism; 0: it always had it */
     /* What the cluster's daemons can read: whatever goes into a checkpoint, a file or a message in another form than 0.1.0 wrote asks for it first
      * (common/base/level.h). It does not change while the task lives. */
@@ -52,7 +58,8 @@ struct weir_conn_ctx {
     const struct weir_clock *clock;  /* for pacing and time-outs only: results must not depend on it */
     const struct weir_log *log;      /* bound to job and task */
     uint64_t *errors_skipped;        /* counter of bad records left out, or given to bad_records */
-    struct weir_bad_records *bad_records; /* of a source whose on_error is TABLE */
+    struct weir_bad_records *bad_records; /* of a table whose on_error is TABLE */
+    struct weir_health_board *health;     /* where clients show their health; may be NULL */
     /* Makes the task step again soon. Any thread. */
     void (*wake)(void *wake_ctx);
     void *wake_ctx;
@@ -198,6 +205,14 @@ struct weir_sink_vtable {
      * the fence is closed: what it sets going looks at that itself; it does not say AGAIN. NULL: never; else prepare, too, may say that its checkpoint
      * cannot be, by RESOURCE: what was written so far stays, and belongs to a later one. */
     bool (*stalled)(const struct weir_sink *sink, int64_t *out_wait_ms, struct weir_error *out_why);
+
+    /* For sinks that work in the background. It is called after a wake while no other call is under
+     * way, so that a failure or a bad row need not wait for the next batch. Never AGAIN. May be NULL. */
+    enum weir_rc (*attend)(struct weir_sink *sink, struct weir_error *err);
+
+    /* Of a sink that waits for a server: while prepare says AGAIN, `stalled` is asked too, and a
+     * checkpoint that it declines does not count as a failure of the job. */
+    bool outlasts_outages;
 };
 
 /* The connector's side of that name, or NULL. Static; any thread. */

@@ -1,0 +1,50 @@
+/*
+ * A parcel is a batch of rows on its way to a writer. It reduces the rows to the newest change of
+ * each key, encodes them and hands out requests, one at a time, until each row is written or bad.
+ * It is pure: one thread, no clock, no connection.
+ *
+ * [PARCEL-1] Requests take the rows in order, and no row that was reported written is sent again.
+ * [PARCEL-2] A request that is too large, or has a bad row in an unknown place, is halved. A row is
+ *     bad only if the writer names it or refuses it alone.
+ * [PARCEL-3] The same batch and the same answers give the same requests.
+ */
+#ifndef WEIR_TASKMANAGER_CONNECTORS_CLIENT_PARCEL_H
+#define WEIR_TASKMANAGER_CONNECTORS_CLIENT_PARCEL_H
+
+#include "taskmanager/connectors/client/bad_rows.h"
+#include "taskmanager/connectors/client/writer.h"
+
+struct weir_parcel;
+
+/* Whether the table's rows are reduced by key, and the writer's limits for it. INVALID. */
+bool weir_parcel_is_by_key(const struct weir_table_spec *table);
+enum weir_rc weir_parcel_limits(const struct weir_writer_vtable *writer, const struct weir_table_spec *table,
+                                struct weir_writer_limits *out_limits, struct weir_error *err) WEIR_CHECKED;
+
+/* Makes an empty parcel, which can be filled many times. table and bad_rows outlive it. INVALID. */
+enum weir_rc weir_parcel_create(const struct weir_table_spec *table, struct weir_writer_limits limits,
+                                struct weir_bad_rows *bad_rows, struct weir_parcel **out_parcel,
+                                struct weir_error *err) WEIR_CHECKED;
+void weir_parcel_destroy(struct weir_parcel *parcel); /* accepts NULL */
+
+/* Replaces the parcel's rows with those of the batch, which it references. Each request is a copy of
+ * `model` with its own batch, records, count and offsets. Errors are those of the format. */
+enum weir_rc weir_parcel_fill(struct weir_parcel *parcel, struct weir_batch *batch, const struct weir_rows *model,
+                              struct weir_error *err) WEIR_CHECKED;
+
+bool weir_parcel_is_empty(const struct weir_parcel *parcel);
+
+/* Gives the next request of a parcel that is not empty, valid until the next one or its answer. To
+ * repeat a request, call this again without an answer. */
+void weir_parcel_next(struct weir_parcel *parcel, struct weir_rows *out_rows);
+
+/* Notes that one row of the request was not written. With DATA or LIMIT it is bad, else it is sent
+ * again. Errors are those of weir_bad_rows_add. */
+enum weir_rc weir_parcel_refuse(struct weir_parcel *parcel, uint32_t row, const struct weir_error *why,
+                                struct weir_error *err) WEIR_CHECKED;
+
+/* Takes the answer to the request: OK, DATA or LIMIT, as in weir_rows_done. Errors as above. */
+enum weir_rc weir_parcel_answer(struct weir_parcel *parcel, enum weir_rc rc, int32_t bad_row,
+                                const struct weir_error *why, struct weir_error *err) WEIR_CHECKED;
+
+#endif

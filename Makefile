@@ -356,7 +356,7 @@ test-kafka-newest:
 	+tests/kafka/newest_librdkafka.sh build-rdkafka
 	$(MAKE) RDKAFKA=build-rdkafka/prefix test-kafka; result=$$?; $(MAKE) all && exit $$result
 
-# The release before, from this repository's history: for the rolling upgrade, and what else needs both.
+# Earlier releases, from this repository's history: for the rolling upgrade, and what else needs both.
 released:
 	@python3 tests/integration/release.py
 
@@ -394,7 +394,7 @@ soak: all test-asan test-tsan
 	for i in $$(seq $(ROUNDS)); do $(MAKE) fuzz SECONDS=60 SEED=$$(date +%s) || exit 1; done
 	for i in $$(seq $(ROUNDS)); do $(MAKE) conformance nexmark sqlgen QUERIES=2000 SEED=$$(date +%s) || exit 1; done
 	for i in $$(seq $(ROUNDS)); do first=$$(date +%s); $(MAKE) sim SIM_FLAGS=--ledger SEEDS=$$first..$$((first + 9999)) || exit 1; done
-	for i in $$(seq $(ROUNDS)); do WEIR_ISOLATION_JOBS=10000 $(MAKE) integration || exit 1; $(MAKE) integration-asan integration-tsan || exit 1; done
+	for i in $$(seq $(ROUNDS)); do WEIR_SOAK=1 WEIR_ISOLATION_JOBS=10000 $(MAKE) integration || exit 1; $(MAKE) integration-asan integration-tsan || exit 1; done
 	for i in $$(seq $(ROUNDS)); do WEIR_UPGRADE_FAULTS=$$(date +%s) python3 tests/integration/run.py test_upgrade || exit 1; done
 	first=$$(date +%s); $(MAKE) mutants T="--seeds $$first..$$((first + 59))"
 

@@ -12,7 +12,8 @@ import unittest
 
 from cluster import ROOT
 
-RELEASED = "2aa1b1b"  # 0.1.0
+FIRST = "2aa1b1b"  # 0.1.0
+PREVIOUS = "6d1069f"  # 0.2.0
 FOLDER = ROOT / "build-releases"
 
 
@@ -38,16 +39,16 @@ def source(commit):
     return folder
 
 
-def build(commit=RELEASED):
-    """The folder with the release's programs. Whoever comes while they are being built waits."""
+def build(commit=FIRST):
+    """The folder with the release's programs, unoptimised to save time. Whoever comes while they are being built waits."""
     FOLDER.mkdir(exist_ok=True)
     with open(FOLDER / "lock", "w", encoding="ascii") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         folder = source(commit)
         if not (folder / "build" / "built").exists():
             environment = {name: value for name, value in os.environ.items() if not name.startswith(("MAKE", "MFLAGS"))}
-            done = subprocess.run(["make", "-C", folder, f"-j{os.cpu_count()}", "all"], env=environment, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-                                  stderr=subprocess.STDOUT, text=True, check=False)
+            done = subprocess.run(["make", "-C", folder, f"-j{os.cpu_count()}", "OPT=-O0 -g1", "all"], env=environment, stdin=subprocess.DEVNULL,
+                                  stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
             if done.returncode != 0:
                 raise AssertionError(f"release {commit} cannot be built in {folder}:\n{done.stdout[-3000:]}")
             (folder / "build" / "built").touch()
@@ -56,6 +57,7 @@ def build(commit=RELEASED):
 
 if __name__ == "__main__":
     try:
-        print(build(*sys.argv[1:2]))
+        for wanted in sys.argv[1:] or (FIRST, PREVIOUS):
+            print(build(wanted))
     except unittest.SkipTest as why:
         print(why)

@@ -1,6 +1,7 @@
 """Runs the integration tests, in lanes beside each other, and ends with one line: `N passed, N failed, N skipped`.
 
 run.py [--lanes N] [PATTERN]: only tests whose name contains PATTERN, such as `test_first_jobs` or `Slots`. Ctrl-C or SIGTERM ends all that it started.
+With WEIR_SOAK=1 the tests that are marked `soak_only` run too.
 
 Most tests wait most of the time. A lane is a process of its own with temporary files and a range of ports of its own, which takes the next test, or the
 next class whose tests share a fixture, whenever it is through with one. The first lane has the Kafka broker: it takes what needs that, then helps with
@@ -28,6 +29,7 @@ import uuid
 
 import kafka
 from cluster import DEADLINE_S, poll
+from servers import SOAK
 
 ENDING = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
 
@@ -281,6 +283,10 @@ def flatten(suite):
             yield test
 
 
+def is_soak_only(test):
+    return any(getattr(marked, "soak_only", False) for marked in (test, getattr(test, test._testMethodName, None)))
+
+
 def split(tests):
     """What a lane takes at a time: a test, or all of a class where they share what the class has set up."""
     units, classes = [], {}
@@ -315,6 +321,7 @@ def main():
     parser.add_argument("pattern", nargs="?", default="")
     arguments = parser.parse_args()
     tests = [test for test in flatten(unittest.defaultTestLoader.discover(arguments.folder, pattern="test_*.py")) if arguments.pattern in test.id()]
+    tests = [test for test in tests if SOAK or not is_soak_only(test)]
     folder = pathlib.Path(tempfile.mkdtemp(prefix="weir-lanes-"))
     run = Run(tests, arguments.lanes, arguments.patience, folder)
     began = time.monotonic()

@@ -18,6 +18,7 @@ import stored_jobs as stored
 import test_ha
 import test_tls
 from cluster import BUILD, Cluster, read_rows, wait_for
+from servers import soak_only
 
 FAULTS = os.environ.get("WEIR_UPGRADE_FAULTS")
 
@@ -65,8 +66,10 @@ def milliseconds(text):
 
 
 class Upgrade(test_ha.Ha, unittest.TestCase):
+    commit = release.PREVIOUS
+
     def setUp(self):
-        self.old = release.build()
+        self.old = release.build(self.commit)
         self.random = random.Random(FAULTS)
 
     def test_there_and_back_and_there(self):
@@ -162,6 +165,11 @@ class Upgrade(test_ha.Ha, unittest.TestCase):
         self.assertEqual(found, {place: value for place, value in expected.items() if place[0] <= last})
 
 
+@soak_only
+class UpgradeFromTheFirstRelease(Upgrade):
+    commit = release.FIRST
+
+
 class UpgradeOfKafkaJob(unittest.TestCase):
     """Positions and cursors that one release has left with the brokers are the other's, in both directions."""
 
@@ -177,7 +185,7 @@ class UpgradeOfKafkaJob(unittest.TestCase):
             result = cluster.weir("run", "-d", str(cluster.write("kafka.yaml", stored.kafka_job(source, results, newest))), build=old)
             self.assertEqual(result.returncode, 0, result.stderr)
             delivered = stored.KafkaResults(readers)
-            for step, build in enumerate((old, BUILD, old, BUILD)):
+            for step, build in enumerate((old, BUILD, old, release.build(release.PREVIOUS), BUILD)):
                 if step > 0:
                     cluster.jobmanager.stop()
                     cluster.start_jobmanager(build=build)

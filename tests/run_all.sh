@@ -19,6 +19,7 @@ computing_stages() {
 }
 
 begin_stages
+stage packages deploy/deps.sh --tests
 stage build make -j"$(nproc)" all failpoints released build/kafka-tool chaos-tools
 stage lint make lint
 if [ "${BESIDE:-1}" = 0 ]; then

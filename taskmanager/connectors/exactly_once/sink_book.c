@@ -9,6 +9,7 @@
 #include <stdio.h>
 
 #define STATE_MAGIC 0x324c4557u /* "WEL2": the digit is the version */
+#define STATE_MAGIC_CUTS 0x334c4557u /* "WEL3": the same, followed by the cuts of a log by name */
 
 enum { CRC_BYTES = 4, SEGMENT_BYTES_MIN = 4 + 4 * 8 };
 
@@ -18,6 +19,7 @@ void weir__sink_book_fini(struct weir__sink_book *book)
 {
     weir_free(book->segments);
     weir_free(book->prepared);
+    weir__cuts_fini(&book->cuts);
     *book = (struct weir__sink_book){0};
 }
 
@@ -74,6 +76,7 @@ void weir__sink_book_advance(struct weir__sink_book *book, uint64_t cursor, uint
     weir_assert(cursor >= book->cursor);
     weir_assert(cursor <= book->committed);
     book->cursor = cursor;
+    weir__cut_list_drop(&book->cuts.ended, cursor);
     size_t done = 0;
     for (; done < book->nsegments && book->segments[done].end <= cursor; done++) {
         *numbers = weir_vec_grow(*numbers, cap, sizeof(**numbers), *len + 1);
@@ -88,6 +91,10 @@ void weir__sink_book_advance(struct weir__sink_book *book, uint64_t cursor, uint
 
 bool weir__sink_book_full(const struct weir__sink_book *book, uint64_t bytes_max)
 {
+    const struct weir__cut_list *cuts = &book->cuts.ended;
+    if (book->by_name && (cuts->len == 0 || cuts->items[0].end > book->committed)) {
+        return false; /* the oldest cut waits for more input, or for a barrier behind it */
+    }
     return book->cursor < book->committed && book->held_bytes + book->open_bytes > bytes_max;
 }
 
@@ -103,7 +110,7 @@ void weir__sink_book_encode(const struct weir__sink_book *book, struct weir__seg
     size_t start = out->len;
     weir_assert(book->sealed == book->next);
     weir_assert(book->nsegments > 0 || book->cursor == book->sealed);
-    weir_buf_put_u32(out, STATE_MAGIC);
+    weir_buf_put_u32(out, book->by_name ? STATE_MAGIC_CUTS : STATE_MAGIC);
     weir_buf_put_u32(out, owner.run);
     weir_buf_put_u32(out, owner.subtask);
     weir_buf_put_u64(out, book->sealed);
@@ -118,6 +125,9 @@ void weir__sink_book_encode(const struct weir__sink_book *book, struct weir__seg
         weir_buf_put_u64(out, segment->end);
         weir_buf_put_u64(out, segment->bytes);
         weir_buf_put_u64(out, segment->hash);
+    }
+    if (book->by_name) {
+        weir__cuts_encode(&book->cuts, out);
     }
     weir_buf_put_u32(out, weir_crc32c(0, out->data + start, out->len - start));
 }
@@ -162,10 +172,11 @@ bool weir__book_state_decode(struct weir_slice bytes, struct weir__book_state *o
         return false;
     }
     struct weir_reader reader = weir_reader(weir_slice(bytes.data, bytes.len - CRC_BYTES));
-    if (weir_read_u32(&reader) != STATE_MAGIC) {
+    uint32_t magic = weir_read_u32(&reader);
+    if (magic != STATE_MAGIC && magic != STATE_MAGIC_CUTS) {
         return false;
     }
-    struct weir__book_state state = {0};
+    struct weir__book_state state = {.by_name = magic == STATE_MAGIC_CUTS};
     state.run = weir_read_u32(&reader);
     state.subtask = weir_read_u32(&reader);
     state.end = weir_read_u64(&reader);
@@ -177,7 +188,9 @@ bool weir__book_state_decode(struct weir_slice bytes, struct weir__book_state *o
     state.nsegments = (size_t)count;
     state.segments = weir_calloc(state.nsegments, sizeof(*state.segments));
     state.names = weir_calloc(state.nsegments, sizeof(*state.names));
-    if (!decode_segments(&reader, &state) || reader.failed || reader.rest.len != 0) {
+    bool decoded = decode_segments(&reader, &state) &&
+                   (!state.by_name || weir__cuts_decode(&reader, state.cursor, state.end, &state.cuts));
+    if (!decoded || reader.failed || reader.rest.len != 0) {
         weir__book_state_fini(&state);
         return false;
     }
@@ -189,6 +202,7 @@ void weir__book_state_fini(struct weir__book_state *state)
 {
     weir_free(state->segments);
     weir_free(state->names);
+    weir__cut_list_fini(&state->cuts);
     *state = (struct weir__book_state){0};
 }
 
@@ -201,6 +215,9 @@ void weir__sink_book_restore(struct weir__sink_book *book, const struct weir__bo
     book->next_number = (uint32_t)state->nsegments;
     book->next = book->sealed = book->committed = state->end;
     book->cursor = state->cursor;
+    if (book->by_name) {
+        weir__cuts_restore(&book->cuts, &state->cuts, state->end);
+    }
 }
 
 /* --- the cursor ------------------------------------------------------------------------------------------------------- */
@@ -219,27 +236,27 @@ enum weir_rc weir__book_cursor_check(struct weir__cursor_seen seen, struct weir_
         return weir_error_set(err, WEIR_CORRUPT,
                               "the cursor outside stands at record %" PRIu64 ", but no checkpoint is being restored: the checkpoints that led there "
                               "are lost or belong to another job; writing from record 0 would write twice. Submit the job anew: a new job has a "
-                              "transactional id and a cursor of its own",
+                              "cursor of its own",
                               cursor);
     }
     if (!seen.found) {
         return weir_error_set(err, WEIR_CORRUPT,
-                              "the cursor outside is gone (an expired or deleted consumer group, or a deleted topic), "
+                              "the cursor outside is gone (an expired or deleted consumer group, a deleted topic or table), "
                               "and checkpoint %" PRIu64 " holds %" PRIu64 " records that may or may not be written: going "
                               "on would lose them or write them twice. Submit the job anew: a new job has a "
-                              "transactional id and a cursor of its own, but its records come again",
+                              "cursor of its own, but its records come again",
                               checkpoint, end - known);
     }
     if (cursor < known) {
         return weir_error_set(err, WEIR_CORRUPT,
                               "the cursor outside stands at record %" PRIu64 ", but checkpoint %" PRIu64 " says that %" PRIu64 " are written: it was "
-                              "set back, or the topic was made anew. Submit the job anew: a new job has a transactional id and a cursor of its own, "
+                              "set back, as by a backup, or the topic was made anew. Submit the job anew: a new job has a cursor of its own, "
                               "but its records come again",
                               cursor, checkpoint, known);
     }
     return weir_error_set(err, WEIR_CORRUPT,
                           "the cursor outside stands at record %" PRIu64 ", beyond %" PRIu64 ", the end of the restored checkpoint %" PRIu64
                           ": a newer one was written out already, and an older one would write other records again. Restore the newest checkpoint, "
-                          "or submit the job anew: a new job has a transactional id and a cursor of its own, but its records come again",
+                          "or submit the job anew: a new job has a cursor of its own, but its records come again",
                           cursor, end, checkpoint);
 }

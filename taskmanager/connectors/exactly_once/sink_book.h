@@ -16,6 +16,7 @@
 
 #include "common/base/buf.h"
 #include "common/base/error.h"
+#include "taskmanager/connectors/exactly_once/sink_cuts.h"
 
 enum { WEIR__SEGMENT_NAME_MAX = 64 };
 
@@ -41,6 +42,8 @@ struct weir__sink_book {
     size_t nsegments, segments_cap;
     struct weir__period_end *prepared; /* not committed, oldest first */
     size_t nprepared, prepared_cap;
+    bool by_name;           /* SINKLOG-13 */
+    struct weir__cuts cuts; /* by_name: they cover [cursor, next) */
 };
 
 /* {0} is the book of a new log. */
@@ -79,6 +82,8 @@ struct weir__book_state {
     struct weir__segment *segments;
     char (*names)[WEIR__SEGMENT_NAME_MAX];
     size_t nsegments;
+    bool by_name;
+    struct weir__cut_list cuts; /* by_name: they cover [cursor, end) */
 };
 
 void weir__sink_book_encode(const struct weir__sink_book *book, struct weir__segment_owner owner, struct weir_buf *out);
@@ -87,7 +92,7 @@ void weir__sink_book_encode(const struct weir__sink_book *book, struct weir__seg
 bool weir__book_state_decode(struct weir_slice bytes, struct weir__book_state *out_state) WEIR_CHECKED;
 void weir__book_state_fini(struct weir__book_state *state);
 
-/* The book of an attempt that restores the state; book is {0}. */
+/* The book of an attempt that restores the state; book is new. */
 void weir__sink_book_restore(struct weir__sink_book *book, const struct weir__book_state *state);
 
 struct weir__cursor_seen {

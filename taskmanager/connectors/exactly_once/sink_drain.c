@@ -23,11 +23,13 @@ struct inbox {
 
 struct weir__drain {
     struct weir_mutex mutex; /* guards from here ... */
-    struct weir_cond cond;   /* the inbox has changed */
+    struct weir_cond cond;   /* the inbox has changed, or the thread has left */
     struct inbox inbox;
     uint64_t said;           /* changes of the inbox */
     struct queued *queue;    /* not drained, oldest first */
     size_t nqueue, queue_cap;
+    struct weir__cut_list cuts; /* ended and not written */
+    uint64_t cuts_end;       /* of the newest cut that was added */
     char **doomed;           /* to unlink at the end */
     size_t ndoomed;
     struct weir__drain_view view;
@@ -49,7 +51,9 @@ struct weir__drain {
     struct weir__drain_limits limits;
     int64_t call_ms_max; /* the target's */
     int64_t renew_ms;    /* the target's */
+    int64_t end_ms_max;  /* the target's */
     bool cursor_first;   /* SINKLOG-12 holds for this log */
+    bool by_name;        /* SINKLOG-13 */
 
     /* The thread's. */
     struct weir_drain_target *target;
@@ -81,8 +85,11 @@ struct weir__drain *weir__drain_create(const struct weir_conn_ctx *ctx, struct w
     drain->target = target_take;
     drain->call_ms_max = target_take->call_ms_max;
     drain->renew_ms = target_take->renew_ms;
+    drain->end_ms_max = target_take->end_ms_max;
     drain->cursor_first = drain->renew_ms > 0 && ctx->table->level >= WEIR_LEVEL_0_2;
     drain->view.awaits_cursor = drain->cursor_first;
+    drain->by_name = target_take->vtable->write_cut != NULL;
+    drain->fenced = drain->by_name;
     drain->fs = ctx->fs;
     drain->clock = ctx->clock;
     drain->lease = ctx->lease == NULL ? NULL : ctx->lease->ref(ctx->lease);
@@ -127,6 +134,20 @@ void weir__drain_add(struct weir__drain *drain, char *path_take, const struct we
     weir_mutex_unlock(&drain->mutex); /* nothing to do for it before commit */
 }
 
+void weir__drain_add_cuts(struct weir__drain *drain, const struct weir__cut_list *cuts)
+{
+    weir_mutex_lock(&drain->mutex);
+    size_t known = cuts->len;
+    while (known > 0 && cuts->items[known - 1].end > drain->cuts_end) {
+        known--;
+    }
+    for (size_t i = known; i < cuts->len; i++) {
+        weir__cut_list_add(&drain->cuts, &cuts->items[i]);
+        drain->cuts_end = cuts->items[i].end;
+    }
+    say(drain);
+}
+
 void weir__drain_commit(struct weir__drain *drain, uint64_t checkpoint, uint64_t end)
 {
     weir_mutex_lock(&drain->mutex);
@@ -161,6 +182,7 @@ static void drain_free(struct weir__drain *drain)
         weir_free(drain->queue[i].path);
     }
     weir_free(drain->queue);
+    weir__cut_list_fini(&drain->cuts);
     weir_cond_fini(&drain->cond);
     weir_mutex_fini(&drain->mutex);
     weir_log_destroy(drain->log);
@@ -175,6 +197,7 @@ static void drain_unref(struct weir__drain *drain)
     weir_assert(drain->users > 0);
     drain->users--;
     bool last = drain->users == 0;
+    weir_cond_signal(&drain->cond);
     weir_mutex_unlock(&drain->mutex);
     if (last) {
         drain_free(drain);
@@ -202,6 +225,17 @@ static void finish(struct weir__drain *drain)
     drain->target->vtable->destroy(drain->target); /* last: it may take its time, and a test waits for it */
 }
 
+static void await_thread(struct weir__drain *drain)
+{
+    int64_t deadline_ns = weir_clock_mono_ns(drain->clock) + drain->end_ms_max * 1000000;
+    bool in_time = true;
+    weir_mutex_lock(&drain->mutex);
+    while (drain->users > 1 && in_time) {
+        in_time = weir_cond_wait_until(&drain->cond, &drain->mutex, deadline_ns);
+    }
+    weir_mutex_unlock(&drain->mutex);
+}
+
 void weir__drain_stop(struct weir__drain *drain, char **paths_take, size_t npaths)
 {
     int64_t now_ms = weir_clock_mono_ms(drain->clock);
@@ -220,6 +254,8 @@ void weir__drain_stop(struct weir__drain *drain, char **paths_take, size_t npath
     }
     if (alone) {
         finish(drain);
+    } else if (drain->end_ms_max > 0) {
+        await_thread(drain);
     }
     drain_unref(drain);
 }
@@ -245,6 +281,7 @@ static void publish(struct weir__drain *drain)
         .awaits_cursor = drain->cursor_first && !drain->cursor_exists,
         .held_bytes = drain->bytes.cap + drain->ends_cap * sizeof(*drain->ends) + drain->reader.head.cap,
     };
+    weir__cut_list_drop(&drain->cuts, drain->cursor);
     size_t done = 0;
     while (drain->judged && done < drain->nqueue && drain->queue[done].segment.end <= drain->cursor) {
         weir_free(drain->queue[done++].path);
@@ -316,8 +353,8 @@ static enum weir_rc resolve(struct weir__drain *drain, struct weir_error *err)
     if (cursor < drain->chunk.first || gone_in_doubt) {
         return weir_error_set(err, WEIR_CORRUPT,
                               "the cursor outside stands at record %" PRIu64 "%s, but the outside system has acknowledged all below %" PRIu64 ": it was set "
-                              "back, or lost, and nobody knows what became of the next transaction. Submit the job anew: a new job has a transactional "
-                              "id and a cursor of its own, but its records come again",
+                              "back, or lost, and nobody knows what became of the next transaction. Submit the job anew: a new job has "
+                              "a cursor of its own, but its records come again",
                               cursor, drain->seen.found ? "" : " (there is none)", drain->chunk.first);
     }
     if (cursor > committed) {
@@ -382,6 +419,9 @@ static enum weir_rc judge(struct weir__drain *drain, const struct inbox *inbox, 
     const struct weir__cursor_bounds bounds = {
         .checkpoint = inbox->restored, .known = inbox->known, .end = inbox->end, .written_first = drain->cursor_first,
     };
+    if (drain->by_name) {
+        drain->seen = (struct weir__cursor_seen){.found = true, .cursor = inbox->known};
+    }
     uint64_t cursor = 0;
     enum weir_rc rc = weir__book_cursor_check(drain->seen, bounds, &cursor, err);
     if (rc != WEIR_OK) {
@@ -497,21 +537,21 @@ static enum weir_rc add_block(struct weir__drain *drain, struct weir__drain_limi
     return rc;
 }
 
-/* Records [cursor, ...), at most to `committed`, which is a segment's end. */
-static enum weir_rc fill_chunk(struct weir__drain *drain, uint64_t committed, struct weir_error *err)
+/* Makes the first records of [first, end) the chunk. They are committed, and not drained. */
+static enum weir_rc fill_chunk(struct weir__drain *drain, uint64_t first, uint64_t end, struct weir_error *err)
 {
     struct weir__segment_reader *reader = &drain->reader;
     struct weir__drain_limits limits = limits_now(drain);
     enum weir_rc rc = WEIR_OK;
     bool full = false;
     weir_buf_clear(&drain->bytes);
-    drain->chunk = (struct weir_drain_chunk){.first = drain->cursor};
+    drain->chunk = (struct weir_drain_chunk){.first = first};
     while (rc == WEIR_OK && !full && drain->chunk.count < limits.records_max && drain->bytes.len <= limits.bytes_max) {
         uint64_t position = drain->chunk.first + drain->chunk.count;
         if (reader->file != NULL && reader->next == reader->segment.end) {
             weir__segment_close(reader);
         }
-        if (position >= committed) {
+        if (position >= end) {
             break;
         }
         rc = reader->file == NULL ? open_segment(drain, position, err) : WEIR_OK;
@@ -524,7 +564,11 @@ static enum weir_rc fill_chunk(struct weir__drain *drain, uint64_t committed, st
     drain->chunk.bytes = drain->bytes.data;
     drain->chunk.ends = drain->ends;
     weir_assert(drain->chunk.count > 0);
-    weir_assert(drain->chunk.first + drain->chunk.count <= committed);
+    if (first + drain->chunk.count > end) { /* a cut ends inside the block, so the next cut reads it again */
+        weir_assert(drain->by_name);
+        drain->chunk.count = (uint32_t)(end - first);
+        weir__segment_close(reader);
+    }
     publish(drain); /* for the memory it holds now */
     return WEIR_OK;
 }
@@ -562,7 +606,7 @@ static enum weir_rc renew_cursor(struct weir__drain *drain, const struct inbox *
 static enum weir_rc drain_chunk(struct weir__drain *drain, const struct inbox *inbox, struct weir_error *err)
 {
     if (drain->chunk.count == 0) {
-        enum weir_rc rc = fill_chunk(drain, inbox->committed, err);
+        enum weir_rc rc = fill_chunk(drain, drain->cursor, inbox->committed, err);
         if (rc != WEIR_OK) {
             return rc;
         }
@@ -591,6 +635,70 @@ static enum weir_rc drain_chunk(struct weir__drain *drain, const struct inbox *i
     return rc;
 }
 
+/* --- by name ---------------------------------------------------------------------------------------------------------- */
+
+struct weir_cut_reader {
+    struct weir__drain *drain;
+    uint64_t next, end;
+};
+
+enum weir_rc weir_cut_read(struct weir_cut_reader *reader, struct weir_drain_chunk *out_chunk, struct weir_error *err)
+{
+    struct weir__drain *drain = reader->drain;
+    if (listen(drain).stop) {
+        return weir_error_set(err, WEIR_CANCELED, "the attempt is over");
+    }
+    enter(drain);
+    if (reader->next == reader->end) {
+        return WEIR_END;
+    }
+    enum weir_rc rc = fill_chunk(drain, reader->next, reader->end, err);
+    if (rc == WEIR_OK) {
+        reader->next += drain->chunk.count;
+        *out_chunk = drain->chunk;
+    }
+    return rc;
+}
+
+/* Finds the oldest cut, if it may be written (CUT-3). */
+static bool find_cut(struct weir__drain *drain, uint64_t committed, struct weir_cut *out_cut)
+{
+    weir_mutex_lock(&drain->mutex);
+    bool found = drain->cuts.len > 0 && drain->cuts.items[0].end <= committed;
+    if (found) {
+        *out_cut = drain->cuts.items[0];
+    }
+    weir_mutex_unlock(&drain->mutex);
+    return found;
+}
+
+static enum weir_rc write_cut(struct weir__drain *drain, struct weir_cut cut, struct weir_error *err)
+{
+    struct weir_cut_reader reader = {.drain = drain, .next = cut.first, .end = cut.end};
+    weir_assert(cut.first == drain->cursor);
+#ifdef WEIR_FAILPOINTS
+    if (weir_failpoint_is("sink.no_names")) {
+        cut.origin += (uint64_t)weir_clock_mono_ns(drain->clock);
+    }
+#endif
+    WEIR_FAILPOINT("sink.before_cut");
+    enter(drain);
+    enum weir_rc rc = drain->target->vtable->write_cut(drain->target, &cut, &reader, err);
+    leave(drain);
+    if (rc != WEIR_OK || reader.next != cut.end) {
+        weir__segment_close(&drain->reader); /* it does not stand at the cursor */
+    }
+    if (rc == WEIR_AGAIN) {
+        note(drain, "sink_cut_not_written", err);
+    } else if (rc == WEIR_OK) {
+        WEIR_FAILPOINT("sink.after_cut");
+        drain->cursor = cut.end;
+        drain->backoff_ms = WEIR__DRAIN_BACKOFF_MS_MIN;
+        publish(drain);
+    }
+    return rc;
+}
+
 /* --- the thread ------------------------------------------------------------------------------------------------------- */
 
 enum weir__drain_next weir__drain_step(struct weir__drain *drain)
@@ -611,6 +719,12 @@ enum weir__drain_next weir__drain_step(struct weir__drain *drain)
         return WEIR__DRAIN_IDLE;
     } else if (!drain->judged) {
         rc = judge(drain, &inbox, &err);
+    } else if (drain->by_name) {
+        struct weir_cut cut = {0};
+        if (!find_cut(drain, inbox.committed, &cut)) {
+            return WEIR__DRAIN_IDLE;
+        }
+        rc = write_cut(drain, cut, &err);
     } else if (drain->cursor >= inbox.committed) {
         if (drain->renew_ms == 0 || weir_clock_mono_ms(drain->clock) < drain->renew_at_ms) {
             return WEIR__DRAIN_IDLE;

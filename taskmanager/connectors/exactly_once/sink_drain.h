@@ -7,6 +7,7 @@
  *      +------------------------ the target said AGAIN ----------------------------+
  *   While the attempt's fence is closed it begins nothing, neither to recover nor a chunk. (What recover has begun may go on in the target's own
  *   threads, as librdkafka's do: it may still fence a successor then, which starts again; it writes nothing.)
+ *   A drain by name (SINKLOG-13) starts FENCED and never goes back.
  *   Any error of lease, target, cursor or file ends it: every call of the log says it from then on.
  *
  * [DRAIN-1] It recovers as soon as it is started, also when a checkpoint will be restored: reading
@@ -62,6 +63,9 @@ void weir__drain_begin(struct weir__drain *drain, uint64_t checkpoint, uint64_t 
 
 /* The next segment, by path. */
 void weir__drain_add(struct weir__drain *drain, char *path_take, const struct weir__segment *segment);
+
+/* Takes note of those cuts of the list that are new to it. */
+void weir__drain_add_cuts(struct weir__drain *drain, const struct weir__cut_list *cuts);
 
 /* Below end it may be drained now. */
 void weir__drain_commit(struct weir__drain *drain, uint64_t checkpoint, uint64_t end);

@@ -20,6 +20,7 @@
  */
 #include "taskmanager/connectors/exactly_once/sink_log_private.h"
 
+#include "common/base/hash.h"
 #include "common/base/vec.h"
 #include "proto/ckpt_codec.h"
 
@@ -330,6 +331,7 @@ static void restored(struct weir_sink_log *log)
     for (size_t i = 0; i < log->state.nsegments; i++) {
         weir__drain_add(log->drain, own_path(log, log->state.segments[i].number), &log->state.segments[i]);
     }
+    weir__drain_add_cuts(log->drain, &log->state.cuts);
     weir__drain_begin(log->drain, log->checkpoint, log->state.cursor, log->state.end);
     weir__sink_book_restore(&log->book, &log->state);
     weir__book_state_fini(&log->state);
@@ -535,6 +537,15 @@ void weir_sink_log_destroy(struct weir_sink_log *log)
     weir_free(log);
 }
 
+/* (CUT-4) The time tells two attempts apart even if a cluster was set back to a backup of its log. */
+static uint64_t origin_of(const struct weir_conn_ctx *ctx)
+{
+    char *text = weir_strfmt("%s/%s/%u/%u", ctx->job_id, ctx->uid, ctx->subtask, ctx->attempt);
+    uint64_t origin = weir_hash_slice(weir_slice_str(text), (uint64_t)weir_clock_wall_ms(ctx->clock));
+    weir_free(text);
+    return origin;
+}
+
 enum weir_rc weir__sink_log_create(const struct weir_conn_ctx *ctx, const struct weir__sink_log_options *options,
                                     struct weir_drain_target *target_take, struct weir_sink_log **out_log, struct weir_error *err)
 {
@@ -545,6 +556,10 @@ enum weir_rc weir__sink_log_create(const struct weir_conn_ctx *ctx, const struct
     log->owner = (struct weir__segment_owner){.vertex = ctx->vertex, .subtask = ctx->subtask, .attempt = ctx->attempt, .run = ctx->run};
     log->work = (struct weir_work){.run = run, .done = done};
     log->dir = weir_strfmt("%s/%s/log", ctx->checkpoints_dir, ctx->job_id);
+    log->book.by_name = target_take->vtable->write_cut != NULL;
+    if (log->book.by_name) {
+        weir__cuts_init(&log->book.cuts, &target_take->cuts, origin_of(ctx));
+    }
     log->drain = weir__drain_create(ctx, options->chunk, target_take);
     enum weir_rc rc = options->stepped ? WEIR_OK : weir__drain_start(log->drain, err);
     if (rc != WEIR_OK) {
@@ -595,6 +610,9 @@ enum weir_rc weir_sink_log_append(struct weir_sink_log *log, struct weir_slice b
     }
     fill_rows(&log->fill, bytes, ends, count);
     weir__sink_book_append(&log->book, count, bytes.len + (uint64_t)count * sizeof(*ends));
+    if (log->book.by_name) {
+        weir__cuts_append(&log->book.cuts, ends, count, weir_clock_mono_ms(log->ctx->clock));
+    }
     if (!log->work.in_flight) {
         charge(log, view.held_bytes);
         if (log->fill.bytes.len >= log->options.fill_bytes) {
@@ -602,6 +620,30 @@ enum weir_rc weir_sink_log_append(struct weir_sink_log *log, struct weir_slice b
         }
     }
     return WEIR_OK;
+}
+
+/* Ends the open cut at the position, and tells the drain of all cuts that have ended. */
+static void end_cut_at(struct weir_sink_log *log, uint64_t position)
+{
+    if (log->book.by_name) {
+        weir__cuts_end_at(&log->book.cuts, position);
+        weir__drain_add_cuts(log->drain, &log->book.cuts.ended);
+    }
+}
+
+void weir_sink_log_end_cut(struct weir_sink_log *log)
+{
+    end_cut_at(log, log->book.next);
+}
+
+struct weir_sink_log_progress weir_sink_log_progress(const struct weir_sink_log *log)
+{
+    return (struct weir_sink_log_progress){
+        .appended = log->book.next,
+        .drained = log->book.cursor,
+        .held_bytes = log->book.held_bytes + log->book.open_bytes,
+        .full = weir__sink_book_full(&log->book, log->options.bytes_max),
+    };
 }
 
 /* Catches up with the drain. AGAIN: the log's first records wait for the cursor (SINKLOG-12). */
@@ -636,6 +678,10 @@ enum weir_rc weir_sink_log_prepare(struct weir_sink_log *log, uint64_t checkpoin
         *err = log->why;
         return err->rc;
     }
+    if (log->book.by_name) {
+        weir__cuts_barrier(&log->book.cuts, weir_clock_mono_ms(log->ctx->clock));
+        weir__drain_add_cuts(log->drain, &log->book.cuts.ended);
+    }
     weir__sink_book_encode(&log->book, log->owner, out);
     return WEIR_OK;
 }
@@ -659,6 +705,11 @@ static enum weir_rc own_state(const struct weir_sink_log *log, const struct weir
                               struct weir_error *err)
 {
     *out_own = state->run == log->owner.run && state->subtask == log->owner.subtask;
+    if (*out_own && state->by_name != log->book.by_name) {
+        return weir_error_set(err, WEIR_CORRUPT,
+                              "table %s: the sink's log in checkpoint %" PRIu64 " was written for another kind of "
+                              "system: was the table's connector changed?", log->ctx->table->name, checkpoint);
+    }
     if (*out_own || state->run < log->owner.run) {
         return WEIR_OK;
     }
@@ -701,6 +752,7 @@ enum weir_rc weir_sink_log_drain(struct weir_sink_log *log, struct weir_error *e
 {
     struct weir__drain_view view;
     begin_new(log);
+    end_cut_at(log, log->book.committed); /* as a restore of that checkpoint would (CUT-2) */
     enum weir_rc rc = settled(log, err);
     rc = rc != WEIR_OK ? rc : look(log, true, &view, err);
     if (rc != WEIR_OK) {

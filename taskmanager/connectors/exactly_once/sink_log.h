@@ -4,6 +4,7 @@
  *
  * A sink appends its output records here instead of sending them; once their checkpoint is
  * committed, a thread of the log drains them outside in short transactions, each of which also moves a cursor there.
+ * A system without transactions is written by name instead (SINKLOG-13).
  *
  * [SINKLOG-1] A record's position is its number in the log since the job began, or got its present
  *     parallelism (a run). What lies below the end e(k) of a completed checkpoint k is the same in
@@ -58,6 +59,9 @@
  *     cursor 0 is written. So a missing cursor never means "nothing was drained yet" to a
  *     checkpoint that has records. Release 0.1.0 did not do that: in jobs submitted at its level, a
  *     missing cursor counts as 0 while the state knows of no higher one.
+ * [SINKLOG-13] A log by name is divided into cuts (sink_cuts.h), which its target writes one after
+ *     the other. There is no cursor outside, and nobody is fenced: an attempt goes on at the cursor
+ *     of its checkpoint, and may write some cuts again. An open cut never makes the log full.
  *
  * All calls on the task's thread. The drain thread owns the target.
  */
@@ -65,6 +69,7 @@
 #define WEIR_TASKMANAGER_CONNECTORS_EXACTLY_ONCE_SINK_LOG_H
 
 #include "taskmanager/connectors/connector.h"
+#include "taskmanager/connectors/exactly_once/sink_cuts.h"
 
 enum {
     WEIR_DRAIN_RECORDS_MAX = 50000,
@@ -84,7 +89,17 @@ struct weir_drain_target {
     const struct weir_drain_vtable *vtable;
     int64_t call_ms_max; /* what lasts longer will never come back (SINKLOG-10); constant */
     int64_t renew_ms;    /* how often an unmoved cursor is written again (SINKLOG-11); 0: the target never forgets it */
+    int64_t end_ms_max;  /* how long weir_sink_log_destroy waits for the drain thread to destroy the target */
+    struct weir_cut_rules cuts; /* for a target with write_cut; constant */
 };
+
+struct weir_cut_reader;
+
+/* Gives the next records of the cut that is being written, about 1 MB of them, borrowed until the
+ * next call. The target's call_ms_max counts anew. Drain thread; blocks. END: the cut has no more.
+ * CANCELED: the log was destroyed. write_cut returns that, and any other error, as it is. */
+enum weir_rc weir_cut_read(struct weir_cut_reader *reader, struct weir_drain_chunk *out_chunk,
+                           struct weir_error *err) WEIR_CHECKED;
 
 /* What records are drained into. Every call is made by one thread, the drain thread, and may block, for call_ms_max at most. */
 struct weir_drain_vtable {
@@ -94,8 +109,14 @@ struct weir_drain_vtable {
     /* One transaction: all records of the chunk become visible and the cursor first + count, or neither. OK: it is committed. AGAIN: it is not, and
      * never will be, or, with *out_in_doubt (false before), nobody knows: recover comes next, and the cursor it reads says which. TIMEOUT: the
      * same, and it took so long that a smaller chunk may do better. STALE, anything else: as above.
-     * The chunk may be empty (SINKLOG-11). */
+     * The chunk may be empty (SINKLOG-11). A target may make several transactions of a chunk, in
+     * order, if it reports every failure as in doubt. */
     enum weir_rc (*drain)(struct weir_drain_target *target, const struct weir_drain_chunk *chunk, bool *out_in_doubt, struct weir_error *err);
+    /* A target by name has this instead of recover and drain. It writes the cut's records under the
+     * cut's name; if it finds them written already, it need not read them. OK: they are durable.
+     * AGAIN: the call is repeated after a pause. Anything else ends the task. */
+    enum weir_rc (*write_cut)(struct weir_drain_target *target, const struct weir_cut *cut,
+                              struct weir_cut_reader *reader, struct weir_error *err);
     void (*destroy)(struct weir_drain_target *target);
 };
 
@@ -106,7 +127,7 @@ struct weir_sink_log;
  * is borrowed for the log's life; the target is the drain thread's now, destroyed also on error. bytes_max: SINKLOG-6. */
 enum weir_rc weir_sink_log_create(const struct weir_conn_ctx *ctx, uint64_t bytes_max, struct weir_drain_target *target_take,
                                    struct weir_sink_log **out_log, struct weir_error *err) WEIR_CHECKED;
-/* None of its work is in flight with the executor. Does not wait for the target (SINKLOG-7). Accepts NULL. */
+/* None of its work is in flight with the executor. Waits for the target only as long as its end_ms_max says (SINKLOG-7). Accepts NULL. */
 void weir_sink_log_destroy(struct weir_sink_log *log);
 
 /* Appends count records: bytes, cut at ends[0..count), as a chunk has them. AGAIN: nothing was taken; later after a wake. Any error, here and
@@ -116,12 +137,25 @@ enum weir_rc weir_sink_log_append(struct weir_sink_log *log, struct weir_slice b
 
 /* The sink's hooks of the same names (connector.h). commit never says AGAIN: it lets the drain thread go on up to e(checkpoint). restore lets it
  * drain up to the restored end; it may come again with further states of another run, never of this one (SINKLOG-8). drain: OK when everything
- * committed has been drained, and then the cursor stands at its end. prepare: SINKLOG-9. */
+ * committed has been drained, and then the cursor stands at its end; it ends the open cut there, so no
+ * further records may be committed afterwards. prepare: SINKLOG-9. */
 enum weir_rc weir_sink_log_prepare(struct weir_sink_log *log, uint64_t checkpoint, struct weir_buf *out, struct weir_error *err) WEIR_CHECKED;
 enum weir_rc weir_sink_log_commit(struct weir_sink_log *log, uint64_t checkpoint, struct weir_error *err) WEIR_CHECKED;
 enum weir_rc weir_sink_log_restore(struct weir_sink_log *log, uint64_t checkpoint, struct weir_slice state, struct weir_error *err) WEIR_CHECKED;
 enum weir_rc weir_sink_log_drain(struct weir_sink_log *log, struct weir_error *err) WEIR_CHECKED;
 /* Whether what it holds waits for room (SINKLOG-9): append and restore say AGAIN at least *out_wait_ms longer, and no wake comes; why: no room for what. */
 bool weir_sink_log_stalled(const struct weir_sink_log *log, int64_t *out_wait_ms, struct weir_error *out_why);
+
+/* Ends the open cut behind the records appended so far. Does nothing in a log by cursor. */
+void weir_sink_log_end_cut(struct weir_sink_log *log);
+
+struct weir_sink_log_progress {
+    uint64_t appended, drained; /* positions */
+    uint64_t held_bytes;        /* on disk */
+    bool full;                  /* append waits for the target (SINKLOG-6) */
+};
+
+/* How far the log was at its last append, prepare, commit or drain. */
+struct weir_sink_log_progress weir_sink_log_progress(const struct weir_sink_log *log);
 
 #endif

@@ -253,6 +253,7 @@ struct model {
     bool violated;           /* the oracle's word */
     bool calm;               /* nothing goes wrong any more */
     uint64_t room;           /* on the disk; about */
+    struct weir_drain_target *(*create_target)(struct model *model); /* NULL: one of the broker */
 };
 
 static inline void give_room(struct model *model, uint64_t bytes)
@@ -336,7 +337,9 @@ static inline struct attempt *attempt_create(struct model *model)
     attempt->ctx.lease = model->attempts % 4 == 0 ? NULL : &attempt->lease;
     attempt->ctx.wake = attempt_wake;
     attempt->ctx.wake_ctx = attempt;
-    ck_assert_int_eq(weir__sink_log_create(&attempt->ctx, &model->options, &target_create(&model->broker, attempt->number)->base, &attempt->log, &err), WEIR_OK);
+    struct weir_drain_target *target = model->create_target != NULL ? model->create_target(model)
+                                                                    : &target_create(&model->broker, attempt->number)->base;
+    ck_assert_int_eq(weir__sink_log_create(&attempt->ctx, &model->options, target, &attempt->log, &err), WEIR_OK);
     return attempt;
 }
 

@@ -65,6 +65,13 @@ struct weir_writer_limits {
     uint32_t requests_max; /* under way at once; default 1, and always 1 by key, which keeps the order */
 };
 
+/* The place in the outside system that says how many of a subtask's rows are written. */
+struct weir_cursor {
+    const char *name;  /* job/sink/run/subtask: ASCII, at most 100 bytes */
+    uint64_t attempt;  /* the attempt's start in microseconds; a newer attempt has a larger number */
+    uint64_t from, to; /* for commit */
+};
+
 struct weir_writer_vtable {
     struct weir_client_vtable client;
     uint32_t rows_max, bytes_max, requests_max; /* 0: the default */
@@ -76,11 +83,17 @@ struct weir_writer_vtable {
     /* Starts the request. weir_rows_done ends it, within this call or later. */
     void (*write)(void *state, struct weir_rows *rows);
 
-    /* Exactly once by cursor; NULL if the system cannot. Both block. fence stops all earlier attempts
-     * and then reads the cursor. commit writes the rows (there may be none) and moves the cursor from
-     * rows->position to `cursor`, or does neither. */
-    enum weir_rc (*fence)(void *state, bool *out_found, uint64_t *out_cursor, struct weir_error *err);
-    enum weir_rc (*commit)(void *state, const struct weir_rows *rows, uint64_t cursor, struct weir_error *err);
+    /*
+     * Exactly once by cursor; NULL if the system cannot. Both block, and both return STALE if a newer
+     * attempt has the cursor. After any error of commit, fence comes before the next one.
+     * fence: stops all earlier attempts, and earlier connections of this one, and then reads the
+     *   cursor. A cursor that is missing is created at 0.
+     * commit: writes the rows and moves the cursor from `from` to `to`, or does neither. There may be
+     *   no rows, and then no batch. EXTERNAL if the cursor does not stand at `from`.
+     */
+    enum weir_rc (*fence)(void *state, const struct weir_cursor *cursor, uint64_t *out_position, struct weir_error *err);
+    enum weir_rc (*commit)(void *state, const struct weir_cursor *cursor, const struct weir_rows *rows,
+                           struct weir_error *err);
 
     bool names; /* exactly once by name: writing the same name and position again changes nothing */
 };

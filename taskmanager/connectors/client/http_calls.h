@@ -1,0 +1,77 @@
+/*
+ * HTTP requests on a client's loop, for every connector that speaks HTTP. Each request under way has
+ * a connection, which is kept for the next one; the connector limits their number. Only http and
+ * https are spoken, no proxy is used and no redirect is followed.
+ *
+ * A connector opens the calls in its `open`, which contacts nobody, closes them in its `close`, and
+ * sets `stays_open`. Everything but weir_http_calls_name_server runs on the client's thread.
+ */
+#ifndef WEIR_TASKMANAGER_CONNECTORS_CLIENT_HTTP_CALLS_H
+#define WEIR_TASKMANAGER_CONNECTORS_CLIENT_HTTP_CALLS_H
+
+#include "taskmanager/connectors/client/client.h"
+
+enum { WEIR_HTTP_ANSWER_BYTES_MAX = 16 << 20 };
+
+struct weir_http_calls;
+
+/* What holds for all requests. Each text may be NULL, and stays valid until the calls are closed. */
+struct weir_http_calls_setup {
+    const char *header_prefix; /* the table's options that begin so are headers: "http.sink.header." */
+    const char *content_type;  /* of bodies, unless one of those headers names another */
+    const char *username, *password;
+    const char *aws_sigv4;      /* signs with those two instead of sending them: "aws:amz:eu-west-1:kinesis" */
+    const char *trusted_path;   /* PEM; NULL: the option http.security.cert.server, else the machine's */
+    size_t answer_bytes_max;    /* 0: WEIR_HTTP_ANSWER_BYTES_MAX */
+    bool shortens_answers;      /* a longer body is cut off instead of being an error */
+};
+
+struct weir_http_calls_request {
+    const char *method, *url;
+    const char *const *headers; /* "Name: value", up to a NULL; may be NULL */
+    struct weir_slice body;     /* copied */
+    int64_t timeout_ms;         /* 0: the client's request_timeout_ms */
+};
+
+/*
+ * How a request has ended. err.rc has the meaning that client.h gives it:
+ *
+ *   OK         2xx                              EXTERNAL  408, 425, 429, 5xx but 501 and 505; no connection
+ *   DATA       400, 422                         TIMEOUT   no whole answer in time
+ *   LIMIT      413, 414; too long an answer     REFUSED   401, 403; an untrusted certificate
+ *   NOT_FOUND  404                              INVALID   any other status; a wrong URL or TLS file
+ *
+ * The client has been told of a Retry-After.
+ */
+struct weir_http_calls_answer {
+    unsigned status;        /* 0: no whole answer has come */
+    struct weir_slice body;
+    struct weir_error err;  /* the text names the status, also with OK */
+};
+
+/* For a connector's `configure`: makes the URL's host and port the settings' server. Pure. */
+void weir_http_calls_name_server(const char *url, struct weir_client_settings *settings);
+
+/* Also applies the options of catalog/groups/http_tls.def, if the table has them. REFUSED: a secret
+ * cannot be read. INVALID: a header. */
+enum weir_rc weir_http_calls_open(struct weir_client *client, const struct weir_http_calls_setup *setup,
+                                  struct weir_http_calls **out_calls, struct weir_error *err) WEIR_CHECKED;
+
+/* Drops the requests under way without answering them. Not from on_answer. Accepts NULL. */
+void weir_http_calls_close(struct weir_http_calls *calls);
+
+/* Starts a request. The client's loop calls on_answer once, never within this call. The answer is
+ * borrowed for that call, which may change it and start further requests. */
+typedef void weir_http_calls_answer_fn(void *arg, struct weir_http_calls_answer *answer);
+void weir_http_calls_start(struct weir_http_calls *calls, const struct weir_http_calls_request *request,
+                           weir_http_calls_answer_fn *on_answer, void *arg);
+
+/* Makes a request and blocks until it has ended; not from a callback. It returns the answer's
+ * err.rc, which may also be CANCELED. The body is borrowed until the next request. */
+enum weir_rc weir_http_calls_ask(struct weir_http_calls *calls, const struct weir_http_calls_request *request,
+                                 struct weir_http_calls_answer *out_answer) WEIR_CHECKED;
+
+/* Appends the text percent-encoded, as a segment of a path or a value in a query. */
+void weir_http_calls_escape(struct weir_slice text, struct weir_buf *out);
+
+#endif

@@ -266,13 +266,23 @@ $(BUILD)/headers/%.ok: %.h | $(GEN_HEADERS)
 
 headers: $(HEADERS:%.h=$(BUILD)/headers/%.ok)
 
-tidy: headers $(BUILD)/weir-tidy
+$(BUILD)/connectors-page: $(BUILD)/obj/tests/docs/main.o $(BUILD)/libcommon.a
+	@echo LD $@
+	@$(CC) $(LDFLAGS_ALL) -o $@ $^ $(LIBS_COMMON)
+
+# Writes docs/connectors.md anew from the descriptors in common/catalog.
+.PHONY: connectors
+connectors: $(BUILD)/connectors-page
+	$< >docs/connectors.md
+
+tidy: headers $(BUILD)/weir-tidy $(BUILD)/connectors-page
 	$(BUILD)/weir-tidy
 	python3 tests/tidy/labels.py
 	python3 tests/tidy/problems.py
 	python3 tests/mutants/run.py --check
 	python3 tests/limits/make_page.py --check
 	python3 tests/tidy/functions_page.py --check
+	$(BUILD)/connectors-page | cmp -s - docs/connectors.md || { echo 'docs/connectors.md is out of date: run `make connectors`'; exit 1; }
 
 # Writes the tables of docs/sql/functions.md anew from common/expr/fn.def.
 functions:

@@ -1,4 +1,4 @@
-"""The user's page on job files names every connector, option, format option and function that there is."""
+"""The pages that are written by hand name every Kafka property and function, and their links lead somewhere."""
 
 import pathlib
 import re
@@ -10,18 +10,17 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 class Docs(unittest.TestCase):
     def test_job_file_page_is_complete(self):
         page = (ROOT / "docs/job-file.md").read_text()
-        tables = [p for folder in ("connectors", "formats") for p in sorted((ROOT / "common/catalog" / folder).glob("*.def"))]
-        catalog = "\n".join(path.read_text() for path in tables)
-        names = re.findall(r'^(?:CONNECTOR|FORMAT)\(\w+, "([^"]+)"(?!, RESULT)', catalog, re.M)
-        names += re.findall(r'^OPTION\(\w+, "([^"]+)"', catalog, re.M) + re.findall(r'^FORMAT_OPTION\(\w+, "([^"]+)"', catalog, re.M)
-        self.assertGreater(len(names), 20)
-        for name in names:
-            self.assertIn(f"`{name}`", page)
         props = (ROOT / "common/catalog/kafka_props.def").read_text()
         names = re.findall(r'^(?!REFUSED)[A-Z_]+\("([^"]+)"', props, re.M)
         self.assertGreater(len(names), 40)
         for name in names:
             self.assertIn(f"`{name}`", page)
+
+    def test_links_lead_to_files(self):
+        pages = [*ROOT.glob("*.md"), *ROOT.glob("docs/**/*.md"), *ROOT.glob("examples/**/*.md")]
+        links = [(page, link) for page in pages for link in re.findall(r"\]\(([\w./-]+\.\w+)(?:#[\w-]+)?\)", page.read_text())]
+        self.assertGreater(len(links), 20)
+        self.assertEqual([(page.name, link) for page, link in links if not (page.parent / link).exists()], [])
 
     def test_every_function_is_described(self):
         rows = (ROOT / "common/expr/fn.def").read_text().partition("--- Internal ---")[0]

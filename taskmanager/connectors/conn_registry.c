@@ -1,5 +1,7 @@
 #include "taskmanager/connectors/conn_registry.h"
 
+#include "taskmanager/connectors/client/writer_sink.h"
+
 static const struct weir_connector connectors[] = {
     {"blackhole", .sink = &weir__blackhole_sink},
     {"collect", .sink = &weir__collect_sink},
@@ -31,11 +33,21 @@ const struct weir_source_vtable *weir_conn_source(const char *connector)
     return found->source;
 }
 
+static enum weir_rc create_writer_sink(const struct weir_conn_ctx *ctx, struct weir_sink **out_sink, struct weir_error *err)
+{
+    const struct weir_connector *found = weir_conn_find(ctx->table->connector);
+    weir_assert(found != NULL);
+    return weir_writer_sink_create(ctx, found->writer, out_sink, err);
+}
+
+/* The sink that it creates brings its own vtable. */
+static const struct weir_sink_vtable writer_sink = {.connector = "writer", .create = create_writer_sink};
+
 const struct weir_sink_vtable *weir_conn_sink(const char *connector)
 {
     const struct weir_connector *found = weir_conn_find(connector);
     if (found == NULL) {
         return NULL;
     }
-    return found->sink;
+    return found->sink == NULL && found->writer != NULL ? &writer_sink : found->sink;
 }

@@ -44,7 +44,7 @@ enum weir_rc weir_client_start(struct weir_client *client, const struct weir_ada
  * takes. Accepts NULL. */
 void weir_client_destroy(struct weir_client *client);
 
-/* --- any thread; the caller does not hold the lock --- */
+/* --- any thread, with or without the lock --- */
 
 /* Ends all waits, now and later. Afterwards the client wakes no task and reports no health. */
 void weir_client_cancel(struct weir_client *client);
@@ -91,6 +91,9 @@ void weir_client_begin(struct weir_client *client, struct weir_request *request)
  * client has failed with err, or is canceled. It never calls the connector or the adapter. */
 enum weir_rc weir_client_end(struct weir_client *client, struct weir_request *request, enum weir_rc rc,
                              struct weir_error *err) WEIR_CHECKED;
+
+/* Makes a message of the connector one line without secrets, as weir_client_end does. */
+void weir_client_clean(const struct weir_client *client, struct weir_error *err);
 
 /* Fails the client for a reason of the adapter's own. No step follows. */
 void weir_client_fail(struct weir_client *client, const struct weir_error *why);

@@ -1,0 +1,50 @@
+#include "common/plan/table_health.h"
+
+#include "common/base/assert.h"
+#include "common/base/text.h"
+
+bool weir_table_health_merge(struct weir_table_health *health, const struct weir_table_health *other)
+{
+    if (strcmp(health->job_id, other->job_id) != 0 || strcmp(health->table, other->table) != 0 ||
+        strcmp(health->server, other->server) != 0) {
+        return false;
+    }
+    if (other->waiting_ms > health->waiting_ms || health->reason[0] == '\0') {
+        memcpy(health->reason, other->reason, sizeof(health->reason));
+    }
+    if (other->waiting_ms > health->waiting_ms) {
+        health->waiting_ms = other->waiting_ms;
+        health->retry_in_ms = other->retry_in_ms;
+    }
+    if (health->remark[0] == '\0') {
+        memcpy(health->remark, other->remark, sizeof(health->remark));
+    }
+    health->p99_ms = other->p99_ms > health->p99_ms ? other->p99_ms : health->p99_ms;
+    health->clients += other->clients;
+    health->connected += other->connected;
+    health->rows_held += other->rows_held;
+    health->bytes_held += other->bytes_held;
+    health->requests_under_way += other->requests_under_way;
+    health->requests += other->requests;
+    health->failures += other->failures;
+    return true;
+}
+
+void weir_table_health_set_text(char *to, uint32_t to_bytes, const char *text)
+{
+    weir_assert(to_bytes > 0);
+    struct weir_slice rest = weir_slice_str(text != NULL ? text : "");
+    size_t len = 0;
+    while (rest.len > 0) {
+        uint32_t code = 0;
+        size_t valid = weir_text_decode(rest, &code);
+        size_t taken = valid > 0 ? valid : 1;
+        if (len + taken >= to_bytes) {
+            break;
+        }
+        memcpy(to + len, valid == 0 ? "?" : code < ' ' ? " " : (const char *)rest.data, taken);
+        len += taken;
+        rest = weir_slice(rest.data + taken, rest.len - taken);
+    }
+    to[len] = '\0';
+}

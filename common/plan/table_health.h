@@ -1,0 +1,40 @@
+/*
+ * How a job fares with the server behind one of its tables. Each client of a TaskManager reports such
+ * a record, and the JobManager merges those of one table. Pure.
+ */
+#ifndef WEIR_COMMON_PLAN_TABLE_HEALTH_H
+#define WEIR_COMMON_PLAN_TABLE_HEALTH_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+enum { WEIR_HEALTH_NAME_MAX = 128, WEIR_HEALTH_WORD_MAX = 40, WEIR_HEALTH_REASON_MAX = 256 };
+
+struct weir_table_health {
+    char job_id[WEIR_HEALTH_WORD_MAX];
+    char table[WEIR_HEALTH_NAME_MAX];
+    char connector[WEIR_HEALTH_WORD_MAX];
+    char system[WEIR_HEALTH_WORD_MAX];
+    char server[WEIR_HEALTH_NAME_MAX];
+    char remark[WEIR_HEALTH_NAME_MAX];
+    char reason[WEIR_HEALTH_REASON_MAX]; /* why it waits, or else the last error; may be empty */
+
+    int64_t waiting_ms;  /* for how long the server has been failing or silent; 0: it is well */
+    int64_t retry_in_ms; /* until the next try */
+    int64_t p99_ms;      /* of the latest requests */
+    uint32_t clients, connected;
+    uint64_t rows_held, bytes_held;
+    uint64_t requests_under_way;
+    uint64_t requests, failures; /* since the attempt began */
+};
+
+/* Adds `other` to `health` if both are about the same job, table and server. The longer wait gives
+ * the reason. */
+bool weir_table_health_merge(struct weir_table_health *health, const struct weir_table_health *other);
+
+/* Sets a text of the record. What is no UTF-8 or would break the line is replaced, and the rest is
+ * cut between two characters. */
+void weir_table_health_set_text(char *to, uint32_t to_bytes, const char *text);
+#define WEIR_HEALTH_SET(member, text) weir_table_health_set_text((member), sizeof(member), (text))
+
+#endif

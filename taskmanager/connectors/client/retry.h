@@ -1,0 +1,48 @@
+/*
+ * Decides whether and when a client tries its server again. Pure: the caller tells the time.
+ *
+ * [RETRY-1] The pause doubles from 100 ms to a second. It then grows only to a tenth of the outage so
+ *     far, and to 30 s at most, so that a job does not sleep long after its server has returned.
+ * [RETRY-2] Requests that were under way together count as one failure.
+ * [RETRY-3] A login that is refused for a minute is a wrong setting.
+ */
+#ifndef WEIR_TASKMANAGER_CONNECTORS_CLIENT_RETRY_H
+#define WEIR_TASKMANAGER_CONNECTORS_CLIENT_RETRY_H
+
+#include "common/base/rand.h"
+#include "common/base/rc.h"
+
+enum {
+    WEIR_RETRY_FIRST_MS = 100,
+    WEIR_RETRY_BRISK_MS = 1000,
+    WEIR_RETRY_LONGEST_MS = 30000,
+    WEIR_RETRY_REFUSED_MS = 60000,
+    WEIR_RETRY_ASKED_LONGEST_MS = 600000, /* that a server may ask for */
+};
+
+struct weir_retry {
+    struct weir_rand rand;
+    int64_t failures;      /* in a row; 0: the server is well */
+    int64_t down_since_ms; /* valid while there are failures */
+    int64_t refused_since_ms;
+    bool is_refused;
+    int64_t pause_ms;
+    int64_t not_before_ms; /* of the next try */
+};
+
+struct weir_retry_failure {
+    enum weir_rc rc;
+    int64_t began_ms, now_ms;
+    int64_t asked_pause_ms; /* by the server; else 0 */
+    int64_t retries_max;    /* -1: no limit */
+};
+
+enum weir_retry_verdict { WEIR_RETRY_LATER, WEIR_RETRY_EXHAUSTED, WEIR_RETRY_HOPELESS };
+
+void weir_retry_init(struct weir_retry *retry, uint64_t seed);
+enum weir_retry_verdict weir_retry_failed(struct weir_retry *retry, struct weir_retry_failure failure);
+
+/* Ends the outage. A pause that has begun still holds. */
+void weir_retry_succeeded(struct weir_retry *retry);
+
+#endif

@@ -1,0 +1,336 @@
+#include "taskmanager/connectors/client/writer_sink.h"
+
+#include "common/base/failpoint.h"
+#include "common/catalog/connector_desc.h"
+#include "taskmanager/connectors/client/client_adapter.h"
+#include "taskmanager/connectors/client/parcel.h"
+#include "taskmanager/connectors/client/row_backlog.h"
+
+enum {
+    PARCEL_ROWS_MIN = 8,
+    HELD_PARCELS = 4, /* WRITE-3, for each request that may be under way */
+    HELD_BYTES_MAX = 8 << 20,
+    PATIENCE_MIN_MS = 1000, /* WRITE-4 */
+    PATIENCE_MAX_MS = 60000,
+};
+
+/* A parcel with its request. A sink has as many lanes as requests may be under way. */
+struct lane {
+    struct weir_rows rows; /* first, so that the callbacks find the lane */
+    struct sender *sender;
+    struct weir_parcel *parcel;
+    struct weir_request request;
+    bool is_under_way;
+    struct weir_error refusal; /* the worst reason why a row that is not bad was not written */
+    uint32_t rows_taken;       /* from the backlog; 0: the lane is free */
+    size_t bytes_taken;
+};
+
+/* The half that the client owns. */
+struct sender {
+    const struct weir_writer_vtable *writer;
+    struct weir_client *client;
+    struct weir_bad_rows *bad_rows;
+    struct lane *lanes;
+    uint32_t nlanes;
+    uint64_t version, position; /* of the next parcel */
+    bool has_opened;
+
+    /* Under the client's lock. */
+    struct weir_row_backlog backlog;
+    uint64_t rows_held; /* in the backlog and in the lanes */
+    size_t lane_bytes;
+};
+
+struct writer_sink {
+    struct weir_sink sink;
+    const struct weir_conn_ctx *ctx;
+    struct weir_client *client;
+    struct sender *sender;
+    uint64_t rows_held_max;
+    int64_t waited_ms, patience_ms; /* WRITE-4 */
+    struct weir_error waits_for;
+};
+
+/* Both need the lock. */
+static size_t bytes_held(const struct sender *sender)
+{
+    return sender->lane_bytes + weir_row_backlog_bytes(&sender->backlog);
+}
+
+static void report_held(const struct sender *sender)
+{
+    weir_client_report_held(sender->client, sender->rows_held, bytes_held(sender));
+}
+
+/* --- the client's thread --- */
+
+static void on_refused(struct weir_rows *rows, uint32_t row, const struct weir_error *why)
+{
+    struct lane *lane = (struct lane *)rows;
+    weir_assert(lane->is_under_way);
+    struct weir_error reason = *why, err;
+    weir_client_clean(lane->sender->client, &reason);
+    if (weir_parcel_refuse(lane->parcel, row, &reason, &err) != WEIR_OK) {
+        weir_client_fail(lane->sender->client, &err);
+    }
+    bool is_bad = why->rc == WEIR_DATA || why->rc == WEIR_LIMIT;
+    if (!is_bad && (lane->refusal.rc == WEIR_OK || !weir_rc_retryable(why->rc))) {
+        lane->refusal = reason;
+    }
+}
+
+static void on_done(struct weir_rows *rows, enum weir_rc rc, int32_t bad_row, const struct weir_error *why)
+{
+    struct lane *lane = (struct lane *)rows;
+    struct weir_client *client = lane->sender->client;
+    weir_assert(lane->is_under_way);
+    WEIR_FAILPOINT("writer.after_answer");
+    lane->is_under_way = false;
+    struct weir_error reason = rc == WEIR_OK ? lane->refusal : *why, err;
+    enum weir_rc verdict = weir_client_end(client, &lane->request, rc == WEIR_OK ? reason.rc : rc, &reason);
+    bool is_answer = rc == WEIR_OK || (verdict == rc && (rc == WEIR_DATA || rc == WEIR_LIMIT));
+    if (is_answer && weir_parcel_answer(lane->parcel, rc, bad_row, &reason, &err) != WEIR_OK) {
+        weir_client_fail(client, &err);
+    }
+}
+
+/* Frees the lane if its parcel is done, and says whether it could send something. */
+static bool has_work(struct sender *sender, struct lane *lane)
+{
+    if (lane->is_under_way || !weir_parcel_is_empty(lane->parcel)) {
+        return !lane->is_under_way;
+    }
+    weir_client_lock(sender->client);
+    sender->rows_held -= lane->rows_taken;
+    sender->lane_bytes -= lane->bytes_taken;
+    bool has_backlog = !weir_row_backlog_is_empty(&sender->backlog);
+    if (lane->rows_taken > 0) {
+        report_held(sender);
+    }
+    weir_client_unlock(sender->client);
+    if (lane->rows_taken > 0) {
+        weir_client_wake_task(sender->client);
+    }
+    lane->rows_taken = 0;
+    lane->bytes_taken = 0;
+    return has_backlog;
+}
+
+static enum weir_rc fill_lane(struct sender *sender, struct lane *lane, struct weir_error *err)
+{
+    weir_client_lock(sender->client);
+    struct weir_batch *batch = weir_row_backlog_take(&sender->backlog);
+    weir_assert(batch != NULL);
+    lane->rows_taken = batch->nrows;
+    lane->bytes_taken = weir_batch_bytes(batch);
+    sender->lane_bytes += lane->bytes_taken;
+    weir_client_unlock(sender->client);
+
+    struct weir_rows model = {
+        .version = sender->version++, .position = sender->position, .on_refused = on_refused, .on_done = on_done};
+    sender->position += batch->nrows;
+    enum weir_rc rc = weir_parcel_fill(lane->parcel, batch, &model, err);
+    weir_batch_unref(batch);
+    return rc;
+}
+
+static enum weir_rc send_next(struct sender *sender, struct lane *lane, struct weir_error *err)
+{
+    enum weir_rc rc = weir_client_ready(sender->client, err);
+    if (rc == WEIR_OK && lane->rows_taken == 0) {
+        rc = fill_lane(sender, lane, err);
+    }
+    if (rc != WEIR_OK) {
+        return rc;
+    }
+    weir_parcel_next(lane->parcel, &lane->rows);
+    lane->is_under_way = true;
+    lane->refusal.rc = WEIR_OK;
+    WEIR_FAILPOINT("writer.before_send");
+    weir_client_begin(sender->client, &lane->request);
+    sender->writer->write(weir_client_state(sender->client), &lane->rows);
+    return WEIR_OK;
+}
+
+static enum weir_rc sender_step(void *shared, struct weir_client *client, struct weir_error *err)
+{
+    struct sender *sender = shared;
+    enum weir_rc rc = WEIR_OK;
+    if (!sender->has_opened) { /* a wrong setting shows at once, not with the first row */
+        rc = weir_client_ready(client, err);
+        sender->has_opened = rc == WEIR_OK;
+    }
+    for (uint32_t i = 0; i < sender->nlanes; i++) {
+        if (has_work(sender, &sender->lanes[i]) && rc == WEIR_OK) {
+            rc = send_next(sender, &sender->lanes[i], err);
+        }
+    }
+    return rc;
+}
+
+static void sender_closed(void *shared)
+{
+    struct sender *sender = shared;
+    for (uint32_t i = 0; i < sender->nlanes; i++) {
+        sender->lanes[i].is_under_way = false;
+    }
+}
+
+static void sender_destroy(void *shared)
+{
+    struct sender *sender = shared;
+    for (uint32_t i = 0; i < sender->nlanes; i++) {
+        weir_parcel_destroy(sender->lanes[i].parcel);
+    }
+    weir_free(sender->lanes);
+    weir_row_backlog_fini(&sender->backlog);
+    weir_bad_rows_destroy(sender->bad_rows);
+    weir_free(sender);
+}
+
+/* --- the task's thread --- */
+
+static enum weir_rc sink_attend(struct weir_sink *base, struct weir_error *err)
+{
+    struct writer_sink *sink = (struct writer_sink *)base;
+    weir_bad_rows_deliver(sink->sender->bad_rows, sink->ctx);
+    return weir_client_check(sink->client, err);
+}
+
+/* Ends a call of the sink. A wait that has ended shows how slow the server may be (WRITE-4). */
+static enum weir_rc conclude(struct writer_sink *sink, bool must_wait, struct weir_error *err)
+{
+    int64_t waited_ms = must_wait ? weir_client_waiting_ms(sink->client, &sink->waits_for) : 0;
+    if (waited_ms < sink->waited_ms && 2 * sink->waited_ms > sink->patience_ms) {
+        sink->patience_ms = 2 * sink->waited_ms < PATIENCE_MAX_MS ? 2 * sink->waited_ms : PATIENCE_MAX_MS;
+    }
+    sink->waited_ms = waited_ms;
+    enum weir_rc rc = sink_attend(&sink->sink, err);
+    return rc == WEIR_OK && must_wait ? WEIR_AGAIN : rc;
+}
+
+static enum weir_rc sink_write(struct weir_sink *base, const struct weir_batch *batch, struct weir_error *err)
+{
+    struct writer_sink *sink = (struct writer_sink *)base;
+    struct sender *sender = sink->sender;
+    weir_client_lock(sink->client);
+    bool is_full = sender->rows_held >= sink->rows_held_max || bytes_held(sender) >= HELD_BYTES_MAX ||
+                   (sender->rows_held > 0 && weir_mem_half_full(sink->ctx->mem));
+    if (!is_full) {
+        weir_row_backlog_append(&sender->backlog, batch);
+        sender->rows_held += weir_batch_rows(batch);
+        report_held(sender);
+    }
+    weir_client_unlock(sink->client);
+    if (!is_full) {
+        weir_client_notify(sink->client);
+    }
+    return conclude(sink, is_full, err);
+}
+
+/* WRITE-1. Bad rows are fetched after the count is read, so none is left behind. */
+static enum weir_rc sink_finish(struct weir_sink *base, struct weir_error *err)
+{
+    struct writer_sink *sink = (struct writer_sink *)base;
+    weir_client_lock(sink->client);
+    bool holds_rows = sink->sender->rows_held > 0;
+    weir_client_unlock(sink->client);
+    return conclude(sink, holds_rows, err);
+}
+
+static enum weir_rc sink_prepare(struct weir_sink *base, uint64_t checkpoint, struct weir_buf *out, struct weir_error *err)
+{
+    struct writer_sink *sink = (struct writer_sink *)base;
+    (void)checkpoint;
+    (void)out;
+    enum weir_rc rc = sink_finish(base, err);
+    if (rc == WEIR_OK) {
+        sink->patience_ms -= (sink->patience_ms - PATIENCE_MIN_MS) / 4;
+    }
+    return rc;
+}
+
+static bool sink_stalled(const struct weir_sink *base, int64_t *out_wait_ms, struct weir_error *out_why)
+{
+    const struct writer_sink *sink = (const struct writer_sink *)base;
+    if (sink->waited_ms < sink->patience_ms) {
+        return false;
+    }
+    *out_wait_ms = PATIENCE_MIN_MS;
+    *out_why = sink->waits_for;
+    return true;
+}
+
+static void sink_destroy(struct weir_sink *base)
+{
+    struct writer_sink *sink = (struct writer_sink *)base;
+    weir_client_destroy(sink->client);
+    weir_free(sink);
+}
+
+static const struct weir_sink_vtable sink_vtable = {
+    .connector = "writer",
+    .destroy = sink_destroy,
+    .write = sink_write,
+    .finish = sink_finish,
+    .prepare = sink_prepare,
+    .stalled = sink_stalled,
+    .attend = sink_attend,
+    .outlasts_outages = true,
+};
+
+static enum weir_rc start_sender(struct writer_sink *sink, const struct weir_writer_vtable *writer, struct weir_error *err)
+{
+    static const struct weir_adapter_vtable adapter = {.step = sender_step, .closed = sender_closed, .destroy = sender_destroy};
+    const struct weir_conn_ctx *ctx = weir_client_ctx(sink->client);
+    struct weir_writer_limits limits = {0};
+    if (weir_parcel_limits(writer, ctx->table, &limits, err) != WEIR_OK) {
+        return weir_error_prefix(err, "table %s", ctx->table->name);
+    }
+    struct sender *sender = weir_malloc(sizeof(*sender));
+    *sender = (struct sender){.writer = writer, .client = sink->client, .bad_rows = weir_bad_rows_create(ctx),
+                              .lanes = weir_calloc(limits.requests_max, sizeof(struct lane)), .nlanes = limits.requests_max,
+                              .version = ctx->attempt_start_us, .has_opened = ctx->drain_only};
+    uint32_t parcel_rows = limits.rows_max > PARCEL_ROWS_MIN ? limits.rows_max : PARCEL_ROWS_MIN;
+    weir_row_backlog_init(&sender->backlog, parcel_rows, ctx->mem);
+    for (uint32_t i = 0; i < sender->nlanes; i++) {
+        sender->lanes[i].sender = sender;
+        if (weir_parcel_create(ctx->table, limits, sender->bad_rows, &sender->lanes[i].parcel, err) != WEIR_OK) {
+            sender_destroy(sender);
+            return err->rc;
+        }
+    }
+    sink->sender = sender;
+    sink->rows_held_max = (uint64_t)HELD_PARCELS * parcel_rows * limits.requests_max;
+    return weir_client_start(sink->client, &adapter, sender, err);
+}
+
+enum weir_rc weir_writer_client_create(const struct weir_conn_ctx *ctx, const struct weir_writer_vtable *writer,
+                                       struct weir_client **out_client, struct weir_error *err)
+{
+    static const char retries_option[] = "sink.max-retries";
+    int64_t retries_max = -1;
+    if (weir_connector_option(ctx->table, retries_option) != NULL &&
+        weir_connector_number(ctx->table, retries_option, &retries_max, err) != WEIR_OK) {
+        return weir_error_prefix(err, "table %s", ctx->table->name);
+    }
+    enum weir_rc rc = weir_client_create(ctx, &writer->client, out_client, err);
+    if (rc == WEIR_OK && retries_max >= 0) {
+        weir_client_edit_settings(*out_client)->retries_max = retries_max;
+    }
+    return rc;
+}
+
+enum weir_rc weir_writer_sink_create(const struct weir_conn_ctx *ctx, const struct weir_writer_vtable *writer,
+                                     struct weir_sink **out_sink, struct weir_error *err)
+{
+    struct writer_sink *sink = weir_malloc(sizeof(*sink));
+    *sink = (struct writer_sink){.sink.vtable = &sink_vtable, .ctx = ctx, .patience_ms = PATIENCE_MIN_MS};
+    if (weir_writer_client_create(ctx, writer, &sink->client, err) != WEIR_OK || start_sender(sink, writer, err) != WEIR_OK) {
+        sink_destroy(&sink->sink);
+        return err->rc;
+    }
+    *out_sink = &sink->sink;
+    return WEIR_OK;
+}

@@ -2,6 +2,7 @@
 #include "common/catalog/connector_desc.h"
 
 #include "common/base/config.h"
+#include "common/base/level.h"
 #include "common/catalog/format_options.h"
 #include "common/catalog/partition_commit.h"
 #include "common/plan/jobgraph.h"
@@ -78,12 +79,25 @@ static enum weir_rc check_required(const struct weir_table_spec *table, uint32_t
     return WEIR_OK;
 }
 
+/* The server may refuse a row after the job's last checkpoint, when no other table takes rows any more. */
+static enum weir_rc check_error_table(const struct weir_table_spec *table, uint32_t roles, struct weir_error *err)
+{
+    const struct weir_connector_desc *connector = connector_of(table);
+    bool has_bad_rows = (roles & WEIR_ROLE_SINK) != 0 && connector != NULL && connector->level >= WEIR_LEVEL_0_3;
+    if (has_bad_rows && table->on_error == WEIR_ON_ERROR_TABLE && weir_connector_needs_checkpoints(table)) {
+        return weir_error_set(err, WEIR_INVALID, "an exactly-once sink cannot have an error table; set on-error to skip, "
+                              "which counts and logs the rows that the server refuses");
+    }
+    return WEIR_OK;
+}
+
 enum weir_rc weir_connector_check_table(const struct weir_table_spec *table, uint32_t roles, struct weir_error *err)
 {
     const struct weir_connector_desc *connector = connector_of(table);
     const struct weir_format_desc *format = format_named(table->format);
     enum weir_rc rc = check_required(table, roles, err);
     rc = rc == WEIR_OK ? check_roles(table, roles, err) : rc;
+    rc = rc == WEIR_OK ? check_error_table(table, roles, err) : rc;
     rc = rc == WEIR_OK ? weir_connector_check_partitions(table, err) : rc;
     rc = rc == WEIR_OK && connector != NULL && connector->check != NULL ? connector->check(table, roles, err) : rc;
     rc = rc == WEIR_OK && format != NULL && format->check != NULL ? format->check(table, roles, err) : rc;

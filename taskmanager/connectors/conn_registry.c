@@ -1,5 +1,7 @@
 #include "taskmanager/connectors/conn_registry.h"
 
+#include "common/catalog/connector_desc.h"
+#include "taskmanager/connectors/client/once_sink.h"
 #include "taskmanager/connectors/client/writer_sink.h"
 
 static const struct weir_connector connectors[] = {
@@ -7,6 +9,9 @@ static const struct weir_connector connectors[] = {
     {"collect", .sink = &weir__collect_sink},
     {"datagen", .source = &weir__datagen_source},
     {"filesystem", .source = &weir__file_source, .sink = &weir__file_sink},
+    {.name = "http"},
+    {"http-async-sink", .writer = &weir__http_writer},
+    {"http-sink", .writer = &weir__http_writer},
     {"kafka", .source = &weir__kafka_source, .sink = &weir__kafka_sink},
     {"nexmark", .source = &weir__nexmark_source},
     {"print", .sink = &weir__print_sink},
@@ -37,6 +42,9 @@ static enum weir_rc create_writer_sink(const struct weir_conn_ctx *ctx, struct w
 {
     const struct weir_connector *found = weir_conn_find(ctx->table->connector);
     weir_assert(found != NULL);
+    if (weir_connector_needs_checkpoints(ctx->table)) {
+        return weir_once_sink_create(ctx, found->writer, out_sink, err);
+    }
     return weir_writer_sink_create(ctx, found->writer, out_sink, err);
 }
 

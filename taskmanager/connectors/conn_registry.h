@@ -29,6 +29,7 @@ extern const struct weir_source_vtable weir__values_source;
 extern const struct weir_sink_vtable weir__blackhole_sink;
 extern const struct weir_sink_vtable weir__collect_sink;
 extern const struct weir_sink_vtable weir__file_sink;
+extern const struct weir_writer_vtable weir__http_writer;
 extern const struct weir_sink_vtable weir__kafka_sink;
 extern const struct weir_sink_vtable weir__print_sink;
 extern const struct weir_sink_vtable weir__upsert_kafka_sink;

@@ -234,7 +234,11 @@ class BadRows:
         self.fails(self.copy(failed, rows), "(?s)outside.*617")
         self.finish(self.copy(skipped, rows, {"on-error": "skip"}))
         bad = {"record": "STRING", "reason": "STRING"}
-        self.finish([self.files("bad", bad), *self.copy(kept, rows, {"on-error.table": "bad"})])
-        for target in (skipped, kept):
-            self.expect(target, rows[:617] + rows[618:])
+        self.expect(skipped, rows[:617] + rows[618:])
+        with_table = [self.files("bad", bad), *self.copy(kept, rows, {"on-error.table": "bad"})]
+        if self.options(kept).get("sink.delivery-guarantee") == "exactly-once":
+            self.fails(with_table, "an exactly-once sink cannot have an error table")
+            return
+        self.finish(with_table)
+        self.expect(kept, rows[:617] + rows[618:])
         self.assertEqual({"617" in row["record"] for row in self.in_files("bad", bad)}, {True})

@@ -59,7 +59,8 @@ struct weir_client_vtable {
     void (*fini)(void *state);
 
     /* False: after a request has failed, the connection is closed and opened before the next one.
-     * True: the connector repairs its connections itself, or calls weir_client_lost. */
+     * True: the connector repairs its connections itself, or calls weir_client_lost. After REFUSED
+     * it is opened anew all the same, so that it reads its secrets again. */
     bool stays_open;
 };
 

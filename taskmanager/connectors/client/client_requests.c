@@ -304,7 +304,7 @@ enum weir_rc weir_client_end(struct weir_client *client, struct weir_request *re
         return rc;
     }
     client->owes_answer = true;
-    if (client->connection == WEIR__CONNECTION_OPEN && !client->vtable->stays_open) {
+    if (client->connection == WEIR__CONNECTION_OPEN && (!client->vtable->stays_open || rc == WEIR_REFUSED)) {
         client->connection = WEIR__CONNECTION_SUSPECT;
     }
     note_failure(client, request->began_ms, err);

@@ -1,0 +1,27 @@
+/*
+ * A writer as the target of a sink log. The log's drain thread acts as the client's thread, and has
+ * one request under way at a time. docs/internals/exactly-once.md has the proof.
+ *
+ * [TARGET-1] By cursor, a transaction covers a run of the log's rows, reduced by key, and moves the
+ *     cursor across exactly that run. A run that is refused is halved, and a bad row is passed by a
+ *     transaction without rows.
+ * [TARGET-2] After any failure, the writer fences and reads the cursor before it commits again.
+ * [TARGET-3] By name, a cut becomes one parcel, so every attempt makes the same requests of it as
+ *     long as the server gives the same answers (PARCEL-3).
+ * [TARGET-4] A bad row that may not be skipped ends the job. It is part of a checkpoint, so every
+ *     restart would meet it again.
+ */
+#ifndef WEIR_TASKMANAGER_CONNECTORS_CLIENT_ONCE_TARGET_H
+#define WEIR_TASKMANAGER_CONNECTORS_CLIENT_ONCE_TARGET_H
+
+#include "taskmanager/connectors/client/bad_rows.h"
+#include "taskmanager/connectors/client/writer.h"
+#include "taskmanager/connectors/exactly_once/sink_log.h"
+
+/* The target owns the client, which has no thread, and bad_rows; it destroys them on error too.
+ * Its calls wait for the server until the client is canceled. INVALID. */
+enum weir_rc weir__once_target_create(const struct weir_writer_vtable *writer, struct weir_client *client_take,
+                                      struct weir_bad_rows *bad_rows_take, struct weir_drain_target **out_target,
+                                      struct weir_error *err) WEIR_CHECKED;
+
+#endif

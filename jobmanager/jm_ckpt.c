@@ -4,6 +4,7 @@
 #include "common/base/assert.h"
 #include "common/base/failpoint.h"
 #include "common/base/mem.h"
+#include "jobmanager/checkpoint/collector.h"
 #include "jobmanager/checkpoint/storage.h"
 #include "jobmanager/jm_internal.h"
 
@@ -42,7 +43,10 @@ static void sweep(struct disk_work *work)
     for (uint32_t i = 0; i < nkeep; i++) {
         keep[i] = weir_le_get_u64(work->bytes.data + i * sizeof(uint64_t));
     }
-    work->rc = weir_ckpt_sweep(work->jm->options.fs, work->root, work->job_id, keep, nkeep, work->below, &work->err);
+    const struct weir_ckpt_roots roots = {
+        .dir = work->root, .job_id = work->job_id, .keep = keep, .nkeep = nkeep, .below = work->below};
+    struct weir_ckpt_removed removed = {0};
+    work->rc = weir_ckpt_sweep(work->jm->options.fs, &roots, &removed, &work->err);
     weir_free(keep);
 }
 

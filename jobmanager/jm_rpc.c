@@ -215,6 +215,20 @@ static enum weir_rc check_handle(const struct weir_jm *jm, const struct weir_ckp
     return rc;
 }
 
+static enum weir_rc read_shared(const Weir__Control__CheckpointAckRequest *message, struct weir_shared_files *files,
+                                struct weir_error *err)
+{
+    for (size_t i = 0; i < message->n_shared; i++) {
+        const Weir__Control__SharedFile *from = message->shared[i];
+        struct weir_shared_file file = {.content = {.bytes = from->bytes, .hash = from->hash}};
+        if (!weir_shared_file_set_name(&file, weir_slice_str(from->name))) {
+            return weir_error_set(err, WEIR_INVALID, "\"%s\" is no name of a shared file", from->name);
+        }
+        weir_shared_files_add(files, &file);
+    }
+    return WEIR_OK;
+}
+
 static void handle_ckpt_ack(struct weir_jm *jm, struct weir_rpc_request *request)
 {
     Weir__Control__CheckpointAckRequest *message = NULL;
@@ -235,7 +249,13 @@ static void handle_ckpt_ack(struct weir_jm *jm, struct weir_rpc_request *request
         report.handle.state_bytes = message->state_bytes;
         report.handle.new_bytes = message->new_bytes;
         rc = check_handle(jm, &report, message->state, &err);
-        rc = rc == WEIR_OK ? weir_dispatcher_ckpt_report(jm->dispatcher, message->tm_id, message->leader_epoch, &report, weir__jm_now(jm), &err) : rc;
+        if (rc == WEIR_OK) {
+            rc = read_shared(message, &report.handle.shared, &err);
+        }
+        if (rc == WEIR_OK) {
+            rc = weir_dispatcher_ckpt_report(jm->dispatcher, message->tm_id, message->leader_epoch, &report, weir__jm_now(jm), &err);
+        }
+        weir_shared_files_fini(&report.handle.shared);
     }
     reply_ack(request, rc, &err);
     weir_pb_free(message);

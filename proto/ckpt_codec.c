@@ -14,12 +14,44 @@ static char *unconst(const char *text)
     return (char *)(uintptr_t)text;
 }
 
+const char *weir_ckpt_handle_name(const struct weir_ckpt_handle *handle)
+{
+    const char *slash = strrchr(handle->path, '/');
+    return slash == NULL ? handle->path : slash + 1;
+}
+
+static void encode_shared(const struct weir_shared_files *files, struct weir_arena *arena, Weir__Checkpoint__Handle *to)
+{
+    to->shared = weir_arena_alloc(arena, files->len * sizeof(*to->shared));
+    for (size_t i = 0; i < files->len; i++) {
+        Weir__Checkpoint__SharedFile *file = weir_arena_alloc(arena, sizeof(*file));
+        weir__checkpoint__shared_file__init(file);
+        file->name = files->items[i].name;
+        file->bytes = files->items[i].content.bytes;
+        file->hash = files->items[i].content.hash;
+        to->shared[to->n_shared++] = file;
+    }
+}
+
+static bool decode_shared(const Weir__Checkpoint__Handle *from, struct weir_arena *arena, struct weir_shared_files *files)
+{
+    files->items = weir_arena_alloc(arena, from->n_shared * sizeof(*files->items));
+    files->len = from->n_shared;
+    for (size_t i = 0; i < files->len; i++) {
+        files->items[i].content = (struct weir_content){.bytes = from->shared[i]->bytes, .hash = from->shared[i]->hash};
+        if (!weir_shared_file_set_name(&files->items[i], weir_slice_str(from->shared[i]->name))) {
+            return false;
+        }
+    }
+    return true;
+}
+
 void weir_ckpt_encode(const struct weir_ckpt_manifest *manifest, struct weir_buf *out)
 {
     struct weir_arena *arena = weir_arena_create(0);
     Weir__Checkpoint__Manifest message;
     weir__checkpoint__manifest__init(&message);
-    message.version = WEIR_CKPT_MANIFEST_VERSION;
+    message.version = manifest->lists_shared ? WEIR_CKPT_MANIFEST_VERSION : 1;
     message.job_id = unconst(manifest->job_id);
     message.checkpoint_id = manifest->checkpoint_id;
     message.attempt = manifest->attempt;
@@ -34,6 +66,10 @@ void weir_ckpt_encode(const struct weir_ckpt_manifest *manifest, struct weir_buf
         handle->path = unconst(manifest->handles[i].path);
         handle->bytes = manifest->handles[i].bytes;
         handle->hash = manifest->handles[i].hash;
+        if (manifest->lists_shared) {
+            handle->path = unconst(weir_ckpt_handle_name(&manifest->handles[i]));
+            encode_shared(&manifest->handles[i].shared, arena, handle);
+        }
         message.handles[i] = handle;
     }
     message.n_vertex_ids = manifest->nvertices;
@@ -52,8 +88,8 @@ enum weir_rc weir_ckpt_decode(struct weir_slice bytes, struct weir_arena *arena,
     if (rc != WEIR_OK) {
         return rc;
     }
-    if (message->version != WEIR_CKPT_MANIFEST_VERSION) {
-        rc = weir_error_set(err, WEIR_UNSUPPORTED, "a checkpoint manifest of version %u; this Weir reads version %d", message->version,
+    if (message->version == 0 || message->version > WEIR_CKPT_MANIFEST_VERSION) {
+        rc = weir_error_set(err, WEIR_UNSUPPORTED, "a checkpoint manifest of version %u; this Weir reads versions 1 to %d", message->version,
                             WEIR_CKPT_MANIFEST_VERSION);
         goto out;
     }
@@ -65,12 +101,17 @@ enum weir_rc weir_ckpt_decode(struct weir_slice bytes, struct weir_arena *arena,
                                                .path = weir_arena_strdup(arena, from->path),
                                                .bytes = from->bytes,
                                                .hash = from->hash};
+        if (!decode_shared(from, arena, &handles[i].shared)) {
+            rc = weir_error_set(err, WEIR_CORRUPT, "the manifest lists a file under an impossible name");
+            goto out;
+        }
     }
     const char **vertex_ids = weir_arena_alloc(arena, message->n_vertex_ids * sizeof(*vertex_ids));
     for (size_t i = 0; i < message->n_vertex_ids; i++) {
         vertex_ids[i] = weir_arena_strdup(arena, message->vertex_ids[i]);
     }
     *out_manifest = (struct weir_ckpt_manifest){.job_id = weir_arena_strdup(arena, message->job_id),
+                                                .lists_shared = message->version > 1,
                                                 .checkpoint_id = message->checkpoint_id,
                                                 .attempt = message->attempt,
                                                 .at_ms = message->at_ms,

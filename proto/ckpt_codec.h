@@ -7,8 +7,10 @@
 #include "common/base/arena.h"
 #include "common/base/buf.h"
 #include "common/base/error.h"
+#include "common/store/shared_files.h"
 
-enum { WEIR_CKPT_MANIFEST_VERSION = 1 };
+/* Version 2 lists shared files, and has no absolute paths. */
+enum { WEIR_CKPT_MANIFEST_VERSION = 2 };
 
 /* What one task wrote in a checkpoint. */
 struct weir_ckpt_handle {
@@ -16,9 +18,11 @@ struct weir_ckpt_handle {
     const char *path;
     uint64_t bytes, hash;
     uint64_t state_bytes, new_bytes; /* with the files beside it; in a task's report only, 0 elsewhere */
+    struct weir_shared_files shared; /* owned by whoever owns the path */
 };
 
 struct weir_ckpt_manifest {
+    bool lists_shared; /* it is of version 2, which needs WEIR_LEVEL_0_3 */
     const char *job_id;
     uint64_t checkpoint_id;
     uint32_t attempt;
@@ -31,6 +35,9 @@ struct weir_ckpt_manifest {
 
 /* Where JobManager and tasks put a checkpoint: `<root>/<job-id>/chk-<n>`; the caller frees it. */
 char *weir_ckpt_dir_copy(const char *root, const char *job_id, uint64_t checkpoint_id);
+
+/* The last part of the handle's path. */
+const char *weir_ckpt_handle_name(const struct weir_ckpt_handle *handle);
 
 /* Appends the encoded manifest. Any thread. */
 void weir_ckpt_encode(const struct weir_ckpt_manifest *manifest, struct weir_buf *out);

@@ -313,6 +313,19 @@ static void report_take(struct weir_tm_link *link, uint16_t method, const Protob
     send_unanswered(link);
 }
 
+static void add_shared(const struct weir_shared_files *files, struct weir_arena *arena, Weir__Control__CheckpointAckRequest *ack)
+{
+    ack->shared = weir_arena_alloc(arena, files->len * sizeof(*ack->shared));
+    for (size_t i = 0; i < files->len; i++) {
+        Weir__Control__SharedFile *file = weir_arena_alloc(arena, sizeof(*file));
+        weir__control__shared_file__init(file);
+        file->name = files->items[i].name;
+        file->bytes = files->items[i].content.bytes;
+        file->hash = files->items[i].content.hash;
+        ack->shared[ack->n_shared++] = file;
+    }
+}
+
 void weir_tm_link_snapshot(struct weir_tm_link *link, const struct weir_tm_status *status, const struct weir_task_snapshot *snapshot)
 {
     struct weir_arena *arena = weir_arena_create(0);
@@ -335,6 +348,7 @@ void weir_tm_link_snapshot(struct weir_tm_link *link, const struct weir_tm_statu
         ack.ended = snapshot->ended;
         ack.state_bytes = snapshot->state_bytes;
         ack.new_bytes = snapshot->new_bytes;
+        add_shared(&snapshot->shared, arena, &ack);
         report_take(link, WEIR_METHOD_CHECKPOINT_ACK, &ack.base);
     } else {
         Weir__Control__Failure failure = WEIR__CONTROL__FAILURE__INIT;

@@ -39,7 +39,7 @@ struct weir_ckpt_coordinator {
     bool sources_ended; /* before it began */
     char *doom;         /* BEGINNING: why it is aborted as soon as it has begun */
     int64_t began_mono_ms, began_wall_ms;
-    struct weir_ckpt_handle *handles; /* by task; paths owned */
+    struct weir_ckpt_handle *handles; /* by task; paths and lists owned */
     uint32_t nacked;
     uint64_t state_bytes;
     int64_t next_ms, pause_until_ms, last_retry_ms;
@@ -198,6 +198,7 @@ static void clear_pending(struct weir_ckpt_coordinator *coord)
 {
     for (uint32_t i = 0; i < coord->ntasks; i++) {
         weir_free((char *)(uintptr_t)coord->handles[i].path);
+        weir_shared_files_fini(&coord->handles[i].shared);
         coord->handles[i] = (struct weir_ckpt_handle){0};
         coord->tasks[i].acked = false;
         coord->tasks[i].acked_ended = false;
@@ -420,6 +421,7 @@ enum weir_rc weir_ckpt_coordinator_ack(struct weir_ckpt_coordinator *coord, uint
     coord->tasks[task].acked_ended = ended;
     coord->handles[task] = *handle;
     coord->handles[task].path = weir_strdup(handle->path);
+    coord->handles[task].shared = weir_shared_files_copy(&handle->shared);
     coord->nacked++;
     coord->state_bytes += handle->state_bytes > handle->bytes ? handle->state_bytes : handle->bytes;
     struct weir_ckpt_view *view = history_pending(coord);

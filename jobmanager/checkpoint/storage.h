@@ -1,16 +1,12 @@
 /*
- * Checkpoints on disk: `<root>/<job-id>/chk-<n>/` holds the files of the tasks and `_metadata`, which names them all. All calls block.
+ * Checkpoints on disk: `<root>/<job-id>/chk-<n>/` holds a file of each task, and `_metadata`.
+ * That file holds the manifest, which names the tasks' files and what they need of `shared/`
+ * (common/store/shared_files.h). All calls block.
  *
  * `_metadata`, little endian: 8 bytes magic | u32 version | u32 payload bytes | u32 CRC32C of all this and the payload | payload
  * (checkpoint.proto). The cluster log holds the file's length and hash besides.
  *
  * [STORAGE-1] `_metadata` is whole and durable before write returns OK.
- * [STORAGE-2] sweep removes only directories that the caller's view of the cluster log excludes for
- *     ever: numbers below a bound (ids only grow) and not retained. So it may run late, twice, or
- *     by a deposed leader.
- * [STORAGE-3] `log/` holds what tasks need while they run (the sinks' sink logs); what a
- *     checkpoint needs of it has a link in the checkpoint's own directory. So it goes when the job
- *     is over, whatever checkpoints are kept.
  */
 #ifndef WEIR_JOBMANAGER_CHECKPOINT_STORAGE_H
 #define WEIR_JOBMANAGER_CHECKPOINT_STORAGE_H
@@ -35,9 +31,13 @@ enum weir_rc weir_ckpt_write(struct weir_fs *fs, const char *dir, struct weir_sl
 enum weir_rc weir_ckpt_read(struct weir_fs *fs, const char *path, uint64_t bytes, uint64_t hash, struct weir_arena *arena,
                             struct weir_ckpt_manifest *out_manifest, struct weir_error *err) WEIR_CHECKED;
 
-/* (STORAGE-2) Removes the job's checkpoint directories with numbers below `below` that are not in `keep`; when below is UINT64_MAX the job is over:
- * `log/` too (STORAGE-3), and the job's own directory when it is then empty. Goes on after an error and returns the first. */
-enum weir_rc weir_ckpt_sweep(struct weir_fs *fs, const char *root, const char *job_id, const uint64_t *keep, uint32_t nkeep, uint64_t below,
-                             struct weir_error *err) WEIR_CHECKED;
+/* The same for a checkpoint or savepoint that no log vouches for. Both functions give the tasks'
+ * files the paths that they have now, even if the folder was moved. dir does not end in "/". */
+enum weir_rc weir_ckpt_open(struct weir_fs *fs, const char *dir, struct weir_arena *arena,
+                            struct weir_ckpt_manifest *out_manifest, struct weir_error *err) WEIR_CHECKED;
+
+/* Reads a task's own file. NOT_FOUND, CORRUPT, IO: the text names the path. */
+enum weir_rc weir_ckpt_verify_part(struct weir_fs *fs, const struct weir_ckpt_handle *handle,
+                                   struct weir_error *err) WEIR_CHECKED;
 
 #endif

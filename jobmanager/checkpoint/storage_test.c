@@ -11,6 +11,7 @@
 #include "common/base/hash.h"
 #include "common/base/mem.h"
 #include "common/fs/fs_local.h"
+#include "jobmanager/checkpoint/collector.h"
 #include "tests/lib/temp_dir.h"
 
 /* --- a file system that is dead after a number of changes --------------------------------------------------------------- */
@@ -113,6 +114,11 @@ static enum weir_rc shim_list(struct weir_fs *fs, const char *path, weir_fs_list
     return weir_fs_list(((struct shim *)fs)->real, path, each, ctx, err);
 }
 
+static enum weir_rc shim_stat(struct weir_fs *fs, const char *path, struct weir_fs_stat *out_stat, struct weir_error *err)
+{
+    return weir_fs_stat(((struct shim *)fs)->real, path, out_stat, err);
+}
+
 static enum weir_rc shim_fsync_dir(struct weir_fs *fs, const char *path, struct weir_error *err)
 {
     struct shim *shim = (struct shim *)fs;
@@ -146,6 +152,7 @@ static void init(struct store *s)
                                        .mkdirs = shim_mkdirs,
                                        .rmdir = shim_rmdir,
                                        .list = shim_list,
+                                       .stat = shim_stat,
                                        .fsync_dir = shim_fsync_dir};
     s->shim.fs.ops = &s->shim.ops;
     static const struct weir_ckpt_handle handles[] = {{.vertex = 0, .subtask = 0, .path = "/c/0-0", .bytes = 5, .hash = UINT64_MAX},
@@ -156,11 +163,19 @@ static void init(struct store *s)
     weir_ckpt_encode(&manifest, &s->manifest);
 }
 
+static enum weir_rc sweep(struct weir_fs *fs, const char *root, const char *job_id, const uint64_t *keep, uint32_t nkeep,
+                          uint64_t below, struct weir_error *err)
+{
+    const struct weir_ckpt_roots roots = {.dir = root, .job_id = job_id, .keep = keep, .nkeep = nkeep, .below = below};
+    struct weir_ckpt_removed removed = {0};
+    return weir_ckpt_sweep(fs, &roots, &removed, err);
+}
+
 static void fini(struct store *s)
 {
     struct weir_error err;
     (void)weir_error_set(&err, WEIR_IO, "unset");
-    ck_assert_int_eq(weir_ckpt_sweep(s->real, s->root, job, NULL, 0, UINT64_MAX, &err), WEIR_OK);
+    ck_assert_int_eq(sweep(s->real, s->root, job, NULL, 0, UINT64_MAX, &err), WEIR_OK);
     (void)rmdir(s->root);
     weir_fs_local_destroy(s->real);
     weir_buf_fini(&s->manifest);
@@ -195,7 +210,7 @@ static enum weir_rc load(struct store *s, uint64_t id, uint64_t bytes, uint64_t 
         ck_assert_uint_eq(manifest.nhandles, 2);
         ck_assert_uint_eq(manifest.handles[0].hash, UINT64_MAX);
         ck_assert_uint_eq(manifest.handles[1].subtask, 2);
-        ck_assert_str_eq(manifest.handles[1].path, "/c/1-2");
+        ck_assert_str_eq(manifest.handles[1].path, weir_arena_fmt(arena, "%s/1-2", dir));
         ck_assert_str_eq(manifest.vertex_ids[1], "v1");
     } else {
         ck_assert_ptr_nonnull(strstr(err->text, path));
@@ -231,7 +246,7 @@ START_TEST(a_crash_at_each_operation)
         }
         s.shim.left = UINT32_MAX; /* a new life: 7 was aborted, or completed and 6 is dropped */
         const uint64_t keep = ok ? 7 : 6;
-        ck_assert_int_eq(weir_ckpt_sweep(&s.shim.fs, s.root, job, &keep, 1, 8, &err), WEIR_OK);
+        ck_assert_int_eq(sweep(&s.shim.fs, s.root, job, &keep, 1, 8, &err), WEIR_OK);
         ck_assert_int_eq(there(&s, 6), !ok);
         ck_assert_int_eq(there(&s, 7), ok);
         ck_assert_int_eq(load(&s, keep, s.bytes, s.hash, &err), WEIR_OK);
@@ -240,7 +255,7 @@ START_TEST(a_crash_at_each_operation)
 }
 END_TEST
 
-/* (STORAGE-2) */
+/* (COLLECT-1) */
 START_TEST(a_sweep_removes_nothing_else_and_can_be_repeated)
 {
     bool completed = false;
@@ -257,19 +272,19 @@ START_TEST(a_sweep_removes_nothing_else_and_can_be_repeated)
         ck_assert_int_eq(weir_fs_mkdirs(s.real, odd, &err), WEIR_OK);
         const uint64_t keep[] = {3, 10};
         s.shim.left = crash_at;
-        completed = weir_ckpt_sweep(&s.shim.fs, s.root, job, keep, 2, 11, &err) == WEIR_OK;
+        completed = sweep(&s.shim.fs, s.root, job, keep, 2, 11, &err) == WEIR_OK;
         for (int again = 0; again < 2; again++) {
             ck_assert(load(&s, 3, s.bytes, s.hash, &err) == WEIR_OK && load(&s, 10, s.bytes, s.hash, &err) == WEIR_OK);
             ck_assert(there(&s, 11) && there(&s, 12));
             ck_assert(access(other, F_OK) == 0 && access(odd, F_OK) == 0);
-            ck_assert_int_eq(weir_ckpt_sweep(s.real, s.root, job, keep, 2, 11, &err), WEIR_OK);
+            ck_assert_int_eq(sweep(s.real, s.root, job, keep, 2, 11, &err), WEIR_OK);
         }
         for (uint64_t id = 1; id <= 10; id++) {
             ck_assert_int_eq(there(&s, id), id == 3 || id == 10);
         }
         ck_assert_int_eq(rmdir(other), 0);
         ck_assert_int_eq(rmdir(odd), 0);
-        ck_assert_int_eq(weir_ckpt_sweep(s.real, s.root, "no-such-job", NULL, 0, UINT64_MAX, &err), WEIR_OK);
+        ck_assert_int_eq(sweep(s.real, s.root, "no-such-job", NULL, 0, UINT64_MAX, &err), WEIR_OK);
         fini(&s);
         weir_free(odd);
         weir_free(other);
@@ -278,7 +293,7 @@ START_TEST(a_sweep_removes_nothing_else_and_can_be_repeated)
 }
 END_TEST
 
-/* (STORAGE-3) */
+/* (COLLECT-4) */
 START_TEST(the_tasks_logs_go_when_the_job_is_over)
 {
     bool completed = false;
@@ -293,12 +308,12 @@ START_TEST(the_tasks_logs_go_when_the_job_is_over)
         ck_assert_int_eq(weir_fs_mkdirs(s.real, logs, &err), WEIR_OK);
         ck_assert_int_eq(weir_fs_write_atomic(s.real, segment, weir_slice("records", 7), &err), WEIR_OK);
         const uint64_t keep = 8;
-        ck_assert_int_eq(weir_ckpt_sweep(s.real, s.root, job, &keep, 1, 9, &err), WEIR_OK); /* it runs */
+        ck_assert_int_eq(sweep(s.real, s.root, job, &keep, 1, 9, &err), WEIR_OK); /* it runs */
         ck_assert(!there(&s, 7) && there(&s, 8));
         ck_assert_int_eq(access(segment, F_OK), 0);
         s.shim.left = crash_at;
-        completed = weir_ckpt_sweep(&s.shim.fs, s.root, job, &keep, 1, UINT64_MAX, &err) == WEIR_OK; /* it has failed: 8 is kept */
-        ck_assert_int_eq(weir_ckpt_sweep(s.real, s.root, job, &keep, 1, UINT64_MAX, &err), WEIR_OK);
+        completed = sweep(&s.shim.fs, s.root, job, &keep, 1, UINT64_MAX, &err) == WEIR_OK; /* it has failed: 8 is kept */
+        ck_assert_int_eq(sweep(s.real, s.root, job, &keep, 1, UINT64_MAX, &err), WEIR_OK);
         ck_assert_int_ne(access(logs, F_OK), 0);
         ck_assert_int_eq(load(&s, 8, s.bytes, s.hash, &err), WEIR_OK);
         weir_free(segment);

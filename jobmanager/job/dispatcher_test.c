@@ -685,7 +685,7 @@ START_TEST(a_restart_begins_from_the_newest_checkpoint)
         const struct weir_ckpt_manifest *restore = weir_job_restore(weir_dispatcher_job(sim->d, weir_slice_str(job_id(0))), 2);
         ck_assert_uint_eq(restore->checkpoint_id, meta->restored_ckpt_id);
         ck_assert_uint_eq(restore->nhandles, 3);
-        ck_assert_str_eq(restore->handles[2].path, "/c/state");
+        ck_assert_str_eq(weir_ckpt_handle_name(&restore->handles[2]), "state");
         ck_assert_uint_eq(view.checkpoints->restored, 1);
         ck_assert_uint_eq(view.checkpoints->latest_restored->id, meta->restored_ckpt_id);
         ck_assert_uint_gt(view.checkpoints->latest_completed->id, meta->restored_ckpt_id); /* and goes on */

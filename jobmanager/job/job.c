@@ -61,6 +61,7 @@ struct weir_job *weir_job_create(const struct weir_job_env *env, const struct we
     const struct weir_job_ckpt_env ckpt_env = {.effects = env->effects,
                                                .propose = env->propose,
                                                .tm_registered = env->tm_registered,
+                                               .level = env->level,
                                                .ctx = env->ctx,
                                                .retained_max = env->retained_max,
                                                .parallelism_max = &job->parallelism_max,
@@ -403,6 +404,7 @@ static void keep_restore(struct weir_job *job, const struct weir_ckpt_manifest *
     for (uint32_t i = 0; i < manifest->nhandles; i++) {
         handles[i] = manifest->handles[i];
         handles[i].path = weir_arena_strdup(job->restore_arena, manifest->handles[i].path);
+        handles[i].shared = (struct weir_shared_files){0}; /* a task finds them in its own file */
     }
     job->restore = (struct weir_ckpt_manifest){
         .job_id = job->id, .checkpoint_id = manifest->checkpoint_id, .attempt = manifest->attempt, .handles = handles, .nhandles = manifest->nhandles};

@@ -1,5 +1,6 @@
 #include "jobmanager/job/job_ckpt.h"
 
+#include "common/base/level.h"
 #include "common/base/mem.h"
 
 struct weir_job_ckpt {
@@ -67,6 +68,7 @@ static void store(struct weir_job_ckpt *ckpt, const struct weir_ckpt_effect *eff
         vertex_ids[v] = graph->vertices[v].id;
     }
     const struct weir_ckpt_manifest manifest = {.job_id = ckpt->job_id,
+                                                .lists_shared = ckpt->env.level(ckpt->env.ctx) >= WEIR_LEVEL_0_3,
                                                 .checkpoint_id = effect->id,
                                                 .attempt = effect->attempt,
                                                 .at_ms = effect->began_ms,

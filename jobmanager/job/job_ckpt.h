@@ -13,6 +13,7 @@ struct weir_job_ckpt_env {
     struct weir_effects *effects;
     void (*propose)(void *ctx, const struct weir_ha_record *record);
     bool (*tm_registered)(void *ctx, const char *tm_id);
+    uint32_t (*level)(void *ctx);
     void *ctx;
     uint32_t retained_max;
     const uint32_t *parallelism_max, *run; /* of the present attempt */

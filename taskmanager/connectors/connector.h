@@ -14,6 +14,7 @@
 #include "common/fs/fs.h"
 #include "common/plan/jobgraph.h"
 #include "common/runtime/executor.h"
+#include "common/store/shared_files.h"
 #include "taskmanager/connectors/bad_records.h"
 #include "taskmanager/connectors/fence.h"
 
@@ -39,6 +40,8 @@ struct weir_conn_ctx {
     const char *job_id;
     const char *job_name;
     const char *checkpoints_dir;     /* state.checkpoints.dir; the job's files are below <dir>/<job-id>/ */
+    const char *restore_dir;         /* holds the state to restore; NULL: the job's own chk-<n> does */
+    struct weir_shared_files *shared; /* whoever writes a state lists here the shared files that it refers to */
     const char *uid;                 /* of the operator: stable across attempts, unique in the job */
     uint32_t attempt;
     /* When the attempt began, in microseconds since 1970. It is above that of every earlier attempt

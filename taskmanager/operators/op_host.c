@@ -16,6 +16,8 @@ enum weir_rc weir_op_open(const struct weir_op_vtable *vtable, const struct weir
                   .job_id = conn->job_id,
                   .uid = spec->uid,
                   .log = conn->log,
+                  .level = conn->level,
+                  .shared = conn->shared,
                   .attempt = conn->attempt,
                   .vertex = conn->vertex},
         .subtask = conn->subtask,

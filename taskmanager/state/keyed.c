@@ -58,6 +58,7 @@ struct weir_keyed {
     struct weir_keyed_env env;
     char *prefix; /* of files in a checkpoint's directory */
     enum phase phase;
+    bool imports; /* what is restored is another job's */
     /* Lent to the work while it is in flight. */
     struct weir_state_store *store;   /* NULL: none yet */
     struct weir_state_store *retired; /* to be closed */
@@ -566,6 +567,7 @@ static void run_reading(struct weir_work *work)
         rc = create_store(keyed, err);
         if (rc == WEIR_OK) {
             struct weir_keyed_local local = local_of(keyed);
+            local.store = keyed->imports ? NULL : local.store;
             rc = weir_keyed_fetch(keyed->env.fs, &local, reading->manifest, keyed->store->dir, err);
         }
         if (rc == WEIR_OK) {
@@ -680,7 +682,7 @@ static enum weir_rc end_restore(struct weir_keyed *keyed, struct weir_error *err
             return corrupt(err, "entries are missing, or too many");
         }
     }
-    if (first == manifest->first_group && end == manifest->end_group && total == weir_delta_entries(keyed->delta)) {
+    if (!keyed->imports && first == manifest->first_group && end == manifest->end_group && total == weir_delta_entries(keyed->delta)) {
         weir_delta_set_durable(keyed->delta);
         keyed->whole_bytes = manifest->bytes;
         keyed->whole_live_bytes = live_bytes(keyed);
@@ -802,4 +804,10 @@ enum weir_rc weir_keyed_restore(struct weir_keyed *keyed, uint64_t checkpoint, c
     keyed->phase = PHASE_RESTORING;
     submit(keyed, run_reading, was_read);
     return WEIR_AGAIN;
+}
+
+enum weir_rc weir_keyed_import(struct weir_keyed *keyed, const char *dir, struct weir_slice bytes, struct weir_error *err)
+{
+    keyed->imports = true;
+    return weir_keyed_restore(keyed, 0, dir, bytes, err);
 }

@@ -27,6 +27,7 @@
 
 #include "common/fs/fs.h"
 #include "common/runtime/executor.h"
+#include "common/store/shared_files.h"
 #include "taskmanager/state/delta_snap.h"
 #include "taskmanager/state/backend.h"
 
@@ -41,6 +42,8 @@ struct weir_keyed_env {
     const char *uid;
     const struct weir_log *log; /* the task's; may be NULL */
     uint32_t attempt, vertex;
+    uint32_t level;                   /* decides the form in which snapshots are written */
+    struct weir_shared_files *shared; /* a snapshot lists its runs here; may be NULL */
 };
 
 struct weir_keyed;
@@ -66,6 +69,10 @@ void weir_keyed_notify(struct weir_keyed *keyed, uint64_t checkpoint);
 /* Adds the entries of own key groups from bytes that snapshot and background made at `checkpoint`, their files in dir: a part, KEYED-6. AGAIN:
  * weir_keyed_resume goes on. CORRUPT, INVALID, RESOURCE, IO. */
 enum weir_rc weir_keyed_restore(struct weir_keyed *keyed, uint64_t checkpoint, const char *dir, struct weir_slice bytes, struct weir_error *err)
+    WEIR_CHECKED;
+/* The same for a part that another job wrote; dir is a savepoint or that job's checkpoint. The codec
+ * may change the values, so no file is taken over, and the next snapshot writes every entry. */
+enum weir_rc weir_keyed_import(struct weir_keyed *keyed, const char *dir, struct weir_slice bytes, struct weir_error *err)
     WEIR_CHECKED;
 enum weir_rc weir_keyed_resume(struct weir_keyed *keyed, struct weir_error *err) WEIR_CHECKED;
 /* After the last part. CORRUPT: own key groups are in none. */

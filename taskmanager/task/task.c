@@ -55,6 +55,7 @@ struct weir_task {
     struct weir_buf source_state;       /* from SNAP_CHAIN on: taken when the barrier began */
     struct weir_snap snap;              /* from SNAP_CAPTURE on: what else is as of the barrier */
     struct weir_op_files files;         /* of the snapshot */
+    struct weir_shared_files shared;    /* that the snapshot refers to */
     struct weir_snap_io io;             /* writing a snapshot, or reading the one to restore */
     int64_t snap_began_ms, snap_wrote_ms;
     uint64_t aligning;        /* the checkpoint the gate was last seen aligning */
@@ -143,6 +144,7 @@ struct weir_task *weir_task_create(const struct weir_task_spec *spec)
     task->ctx.late_dropped = &task->late_dropped;
     task->ctx.state_bytes = &task->state_bytes;
     task->ctx.backend = spec->backend;
+    task->ctx.conn.shared = &task->shared;
     task->ctx.files = &task->files;
     task->ctx.effort = &task->effort;
     atomic_init(&task->counts.watermark_ms, INT64_MIN);
@@ -162,6 +164,7 @@ void weir_task_destroy(struct weir_task *task)
     weir_gate_destroy(task->gate);
     weir_writer_destroy(task->writer);
     weir_buf_fini(&task->source_state);
+    weir_shared_files_fini(&task->shared);
     weir_buf_fini(&task->io.buf);
     weir_free(task->io.handle.path);
     weir_arena_destroy(task->arena);
@@ -363,6 +366,7 @@ static enum weir_rc begin_snapshot(struct weir_task *task, uint64_t checkpoint, 
         task->snapshot.alignment_ms = (uint64_t)(task->snap_began_ms - task->aligning_since_ms);
     }
     task->files = (struct weir_op_files){0};
+    task->shared.len = 0;
     weir_buf_clear(&task->source_state);
     if (task->source != NULL) {
         weir_source_op_snapshot(task->source, checkpoint, &task->source_state);
@@ -376,6 +380,7 @@ static void snapshot_written(struct weir_work *work)
     task->snapping = SNAP_NONE;
     task->snapshot.taken = task->io.rc == WEIR_OK;
     task->snapshot.handle = task->io.handle;
+    task->snapshot.shared = task->shared;
     task->snapshot.state_bytes = task->io.handle.bytes + task->files.bytes;
     task->snapshot.new_bytes = task->io.handle.bytes + task->files.new_bytes;
     task->snapshot.async_ms = (uint64_t)(now_ms(task) - task->snap_wrote_ms);

@@ -592,11 +592,15 @@ void __wrap_weir_job_tell_stuck(struct weir_job *job, int64_t for_ms, struct wei
 
 /* --- what is broken on purpose -------------------------------------------------------------------------------------------- */
 
-enum weir_rc __wrap_weir_ckpt_sweep(struct weir_fs *fs, const char *root, const char *job_id, const uint64_t *keep, uint32_t nkeep, uint64_t below,
+enum weir_rc __wrap_weir_ckpt_sweep(struct weir_fs *fs, const struct weir_ckpt_roots *roots, struct weir_ckpt_removed *removed,
                                     struct weir_error *err)
 {
-    bool all = hooks.sabotage == WEIR_SIM_SABOTAGE_SWEEP_ALL;
-    return __real_weir_ckpt_sweep(fs, root, job_id, keep, all ? 0 : nkeep, all ? below + 1 : below, err);
+    struct weir_ckpt_roots told = *roots;
+    if (hooks.sabotage == WEIR_SIM_SABOTAGE_SWEEP_ALL) {
+        told.nkeep = 0;
+        told.below++;
+    }
+    return __real_weir_ckpt_sweep(fs, &told, removed, err);
 }
 
 bool __wrap_weir_job_drains_first(struct weir_job *job, uint32_t slots, struct weir_now now)

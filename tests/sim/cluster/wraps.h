@@ -6,6 +6,7 @@
 #define WEIR_TESTS_SIM_CLUSTER_WRAPS_H
 
 #include "common/net/rpc.h"
+#include "jobmanager/checkpoint/collector.h"
 #include "jobmanager/checkpoint/storage.h"
 #include "jobmanager/cluster/tm_registry.h"
 #include "jobmanager/ha/raft_log.h"

@@ -1,0 +1,158 @@
+#include "common/store/shared_files.h"
+
+#include "common/base/assert.h"
+#include "common/base/failpoint.h"
+#include "common/base/mem.h"
+#include "common/base/vec.h"
+#include "common/store/store_dir.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+void weir_shared_files_add(struct weir_shared_files *files, const struct weir_shared_file *file)
+{
+    files->items = weir_vec_grow(files->items, &files->cap, sizeof(*files->items), files->len + 1);
+    files->items[files->len++] = *file;
+}
+
+struct weir_shared_files weir_shared_files_copy(const struct weir_shared_files *files)
+{
+    struct weir_shared_files copy = {0};
+    for (size_t i = 0; i < files->len; i++) {
+        weir_shared_files_add(&copy, &files->items[i]);
+    }
+    return copy;
+}
+
+void weir_shared_files_fini(struct weir_shared_files *files)
+{
+    weir_free(files->items);
+    *files = (struct weir_shared_files){0};
+}
+
+/* --- names ------------------------------------------------------------------------------------- */
+
+uint64_t weir_shared_checkpoint(const char *name)
+{
+    uint64_t checkpoint = 0;
+    const char *at = name[0] == '.' ? name + 1 : name;
+    for (; *at >= '0' && *at <= '9' && checkpoint <= (UINT64_MAX - 9) / 10; at++) {
+        checkpoint = 10 * checkpoint + (uint64_t)(*at - '0');
+    }
+    bool fits = *at == '-' && at[strspn(at, "abcdefghijklmnopqrstuvwxyz0123456789-.")] == '\0';
+    return fits ? checkpoint : 0;
+}
+
+bool weir_shared_file_set_name(struct weir_shared_file *file, struct weir_slice name)
+{
+    if (name.len == 0 || name.len >= sizeof(file->name) || name.data[0] == '.') {
+        return false;
+    }
+    memcpy(file->name, name.data, name.len);
+    file->name[name.len] = '\0';
+    return strlen(file->name) == name.len && weir_shared_checkpoint(file->name) != 0;
+}
+
+static char *dir_beside_copy(const char *checkpoint_dir)
+{
+    char *job_dir = weir_fs_dirname_copy(checkpoint_dir);
+    char *dir = weir_strfmt("%s/shared", job_dir);
+    weir_free(job_dir);
+    return dir;
+}
+
+static enum weir_rc look_for(struct weir_fs *fs, const char *dir, const char *name, struct weir_fs_stat *out_stat,
+                             struct weir_error *err)
+{
+    char *path = weir_strfmt("%s/%s", dir, name);
+    enum weir_rc rc = weir_fs_stat(fs, path, out_stat, err);
+    weir_free(path);
+    return rc;
+}
+
+char *weir_shared_dir_copy(struct weir_fs *fs, const char *dir, const char *name)
+{
+    struct weir_fs_stat stat;
+    struct weir_error ignored;
+    const char *slash = strrchr(dir, '/');
+    bool is_checkpoint = slash != NULL && strncmp(slash, "/chk-", strlen("/chk-")) == 0 &&
+                         look_for(fs, dir, name, &stat, &ignored) != WEIR_OK; /* a savepoint may be called so, too */
+    return is_checkpoint ? dir_beside_copy(dir) : weir_strdup(dir);
+}
+
+/* --- putting ----------------------------------------------------------------------------------- */
+
+void weir_shared_ref_commit(struct weir_shared_ref *ref, uint64_t checkpoint)
+{
+    if (!ref->committed && checkpoint != 0) {
+        ref->committed = weir_shared_checkpoint(ref->file.name) == checkpoint;
+    }
+}
+
+static enum weir_rc check_not_aborted(const struct weir_shared_put *put, struct weir_error *err)
+{
+    struct weir_fs_stat stat;
+    enum weir_rc rc = weir_fs_stat(put->fs, put->checkpoint_dir, &stat, err);
+    if (rc == WEIR_NOT_FOUND) {
+        return weir_error_set(err, WEIR_STALE, "there is no folder %s: the checkpoint was aborted, or this machine "
+                              "does not see the JobManager's state.checkpoints.dir", put->checkpoint_dir);
+    }
+    return rc;
+}
+
+static enum weir_rc measure_copy(const struct weir_shared_ref *ref, const struct weir_shared_put *put,
+                                 struct weir_content *out_content, struct weir_error *err)
+{
+    enum weir_rc rc = weir_content_of_file(put->fs, put->path, out_content, err);
+    if (rc == WEIR_NOT_FOUND) {
+        return weir_error_set(err, WEIR_CORRUPT, "the working file %s is gone", put->path);
+    }
+    if (rc == WEIR_OK && ref->file.name[0] != '\0' && !weir_content_equal(*out_content, ref->file.content)) {
+        return weir_error_set(err, WEIR_CORRUPT, "the working file %s is damaged", put->path);
+    }
+    return rc;
+}
+
+static enum weir_rc put_anew(struct weir_store *store, struct weir_shared_ref *ref, const struct weir_shared_put *put,
+                             struct weir_error *err)
+{
+    struct weir_shared_file file = {0};
+    int len = snprintf(file.name, sizeof(file.name), "%" PRIu64 "-%s", put->checkpoint, put->rest);
+    weir_assert(len < (int)sizeof(file.name));
+    weir_assert(weir_shared_checkpoint(file.name) == put->checkpoint);
+    enum weir_rc rc = check_not_aborted(put, err);
+    if (rc == WEIR_OK) {
+        rc = measure_copy(ref, put, &file.content, err);
+    }
+    if (rc != WEIR_OK) {
+        return rc;
+    }
+    WEIR_FAILPOINT("ckpt.upload");
+    rc = weir_store_put(store, file.name, put->path, err);
+    WEIR_FAILPOINT("ckpt.after_upload");
+    struct weir_error aborted;
+    if (check_not_aborted(put, &aborted) == WEIR_STALE) { /* the job's last sweep may be over */
+        struct weir_error ignored;
+        (void)!weir_store_remove(store, file.name, &ignored);
+        *err = aborted;
+        return WEIR_STALE;
+    }
+    if (rc == WEIR_OK) {
+        *ref = (struct weir_shared_ref){.file = file};
+    }
+    return rc;
+}
+
+enum weir_rc weir_shared_ref_put(struct weir_shared_ref *ref, const struct weir_shared_put *put, struct weir_error *err)
+{
+    char *dir = dir_beside_copy(put->checkpoint_dir);
+    struct weir_fs_stat stat = {0};
+    enum weir_rc rc = ref->committed ? look_for(put->fs, dir, ref->file.name, &stat, err) : WEIR_NOT_FOUND;
+    if (rc == WEIR_NOT_FOUND || (rc == WEIR_OK && stat.bytes != ref->file.content.bytes)) { /* (SHARED-3) */
+        struct weir_store *store = weir_store_dir_create(put->fs, dir);
+        rc = put_anew(store, ref, put, err);
+        weir_store_destroy(store);
+    }
+    weir_free(dir);
+    return rc;
+}

@@ -1,0 +1,73 @@
+/*
+ * Files that several checkpoints of a job need, such as runs of keyed state and segments of sink
+ * logs, lie once in `<job>/shared/`, beside the folders `chk-<n>/`. Tasks put them there, manifests
+ * list them, and only the collector removes them (jobmanager/checkpoint/collector.h).
+ *
+ * [SHARED-1] A file's name is `<checkpoint>-<rest>`. It begins with the checkpoint for which it was
+ *     put, and the rest names task and attempt, so no name is used twice.
+ * [SHARED-2] A task refers to a file of an earlier checkpoint only if it knows that a checkpoint
+ *     with this file was committed, and has listed the file in each of its snapshots since. It puts
+ *     every other file again, under a new name. So a file that the newest completed checkpoint does
+ *     not list is never needed again, unless it was put for a checkpoint that is still to end.
+ * [SHARED-3] A task keeps a working copy of each file while it refers to it. If the shared file
+ *     disappears, the next checkpoint puts it again.
+ * [SHARED-4] In a savepoint the same files lie beside the tasks' files.
+ *
+ * Calls that take an fs block.
+ */
+#ifndef WEIR_COMMON_STORE_SHARED_FILES_H
+#define WEIR_COMMON_STORE_SHARED_FILES_H
+
+#include "common/store/store.h"
+
+enum { WEIR_SHARED_NAME_BYTES = 112 }; /* with the NUL */
+
+struct weir_shared_file {
+    char name[WEIR_SHARED_NAME_BYTES]; /* empty: it was not put yet */
+    struct weir_content content;
+};
+
+/* {0} is the empty list. */
+struct weir_shared_files {
+    struct weir_shared_file *items;
+    size_t len, cap;
+};
+
+void weir_shared_files_add(struct weir_shared_files *files, const struct weir_shared_file *file);
+struct weir_shared_files weir_shared_files_copy(const struct weir_shared_files *files);
+void weir_shared_files_fini(struct weir_shared_files *files);
+
+/* Takes a name that came from outside. False: no shared file can have it. */
+bool weir_shared_file_set_name(struct weir_shared_file *file, struct weir_slice name) WEIR_CHECKED;
+
+/* The checkpoint for which a file, or a temporary file of the store, was put. 0: it is neither. */
+uint64_t weir_shared_checkpoint(const char *name);
+
+/* The folder with the shared files of the checkpoint or savepoint in `dir`, of which `name` is one
+ * (SHARED-4). The caller frees it. */
+char *weir_shared_dir_copy(struct weir_fs *fs, const char *dir, const char *name);
+
+/* A file as the task knows it that refers to it. {0} is a file that was not put yet. */
+struct weir_shared_ref {
+    struct weir_shared_file file;
+    bool committed; /* SHARED-2 */
+};
+
+/* Notes that a checkpoint is committed. */
+void weir_shared_ref_commit(struct weir_shared_ref *ref, uint64_t checkpoint);
+
+struct weir_shared_put {
+    struct weir_fs *fs;
+    uint64_t checkpoint;
+    const char *checkpoint_dir;
+    const char *rest; /* of the name: letters, digits, "-" and "." */
+    const char *path; /* of the working copy, which never changes */
+};
+
+/* Makes ref->file a durable file that the checkpoint may list, by putting it if need be.
+ * STALE: the checkpoint's folder is gone, so it was aborted. CORRUPT: the working copy is gone or
+ * has changed. Otherwise the errors of a store. */
+enum weir_rc weir_shared_ref_put(struct weir_shared_ref *ref, const struct weir_shared_put *put,
+                                 struct weir_error *err) WEIR_CHECKED;
+
+#endif

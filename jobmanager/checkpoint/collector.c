@@ -1,0 +1,193 @@
+#include "jobmanager/checkpoint/collector.h"
+
+#include "common/base/failpoint.h"
+#include "common/base/hmap.h"
+#include "common/base/mem.h"
+#include "common/store/store_dir.h"
+#include "jobmanager/checkpoint/storage.h"
+
+enum { DEPTH_MAX = 4 };
+
+struct sweep {
+    struct weir_fs *fs;
+    const struct weir_ckpt_roots *roots;
+    struct weir_ckpt_removed *removed;
+    struct weir_store *shared;
+    struct weir_hmap *listed; /* the names in the retained manifests */
+    struct weir_error last;   /* of the last call */
+    struct weir_error first;
+};
+
+/* Keeps the first error. NOT_FOUND is none: another sweep was faster. */
+static bool succeeded(struct sweep *sweep, enum weir_rc rc)
+{
+    bool failed = rc != WEIR_OK && rc != WEIR_NOT_FOUND;
+    if (failed && sweep->first.rc == WEIR_OK) {
+        sweep->first = sweep->last;
+        sweep->first.rc = rc;
+    }
+    return !failed;
+}
+
+/* --- folders ----------------------------------------------------------------------------------- */
+
+/* Removes everything below dir, then dir. */
+static bool remove_dir(struct sweep *sweep, const char *dir, int depth)
+{
+    struct weir_fs_names names = {0};
+    bool emptied = succeeded(sweep, weir_fs_names_read(sweep->fs, dir, &names, &sweep->last));
+    for (size_t i = 0; i < names.len; i++) {
+        char *path = weir_strfmt("%s/%s", dir, names.items[i].name);
+        if (!names.items[i].is_dir) {
+            emptied &= succeeded(sweep, weir_fs_unlink(sweep->fs, path, &sweep->last));
+        } else if (depth < DEPTH_MAX) {
+            emptied &= remove_dir(sweep, path, depth + 1);
+        }
+        weir_free(path);
+    }
+    weir_fs_names_fini(&names);
+    return emptied && succeeded(sweep, weir_fs_rmdir(sweep->fs, dir, &sweep->last));
+}
+
+enum weir_rc weir_ckpt_remove_dir(struct weir_fs *fs, const char *dir, struct weir_error *err)
+{
+    struct sweep sweep = {.fs = fs};
+    if (!remove_dir(&sweep, dir, 0)) {
+        *err = sweep.first;
+    }
+    return sweep.first.rc;
+}
+
+static void remove_if_empty(struct sweep *sweep, const char *dir)
+{
+    struct weir_fs_names names = {0};
+    if (succeeded(sweep, weir_fs_names_read(sweep->fs, dir, &names, &sweep->last)) && names.len == 0) {
+        (void)succeeded(sweep, weir_fs_rmdir(sweep->fs, dir, &sweep->last));
+    }
+    weir_fs_names_fini(&names);
+}
+
+/* The n of "chk-<n>", without leading zeros; 0: another name. */
+static uint64_t checkpoint_number(const char *name)
+{
+    uint64_t number = 0;
+    size_t prefix = strlen("chk-");
+    if (strncmp(name, "chk-", prefix) != 0 || name[prefix] == '0') {
+        return 0;
+    }
+    for (const char *at = name + prefix; *at != '\0'; at++) {
+        if (*at < '0' || *at > '9' || number > (UINT64_MAX - 9) / 10) {
+            return 0;
+        }
+        number = 10 * number + (uint64_t)(*at - '0');
+    }
+    return number;
+}
+
+static bool is_wanted(const struct weir_ckpt_roots *roots, uint64_t number)
+{
+    bool wanted = number >= roots->below;
+    for (uint32_t k = 0; !wanted && k < roots->nkeep; k++) {
+        wanted = roots->keep[k] == number;
+    }
+    return wanted;
+}
+
+static void sweep_folder(struct sweep *sweep, const char *job_dir, const char *name)
+{
+    uint64_t number = checkpoint_number(name);
+    char *dir = weir_strfmt("%s/%s", job_dir, name);
+    if (number != 0 && !is_wanted(sweep->roots, number)) { /* (COLLECT-2) */
+        char *metadata = weir_ckpt_metadata_path_copy(dir);
+        (void)succeeded(sweep, weir_fs_unlink(sweep->fs, metadata, &sweep->last));
+        weir_free(metadata);
+        WEIR_FAILPOINT("jm.collect_folder");
+        sweep->removed->checkpoints += remove_dir(sweep, dir, 0);
+    } else if (strcmp(name, "log") == 0 && sweep->roots->below == UINT64_MAX) { /* (COLLECT-4) */
+        (void)remove_dir(sweep, dir, 0);
+    }
+    weir_free(dir);
+}
+
+/* --- shared files (COLLECT-3) ------------------------------------------------------------------ */
+
+static enum weir_rc note_listed(struct sweep *sweep, uint64_t checkpoint, struct weir_error *err)
+{
+    struct weir_arena *arena = weir_arena_create(0);
+    struct weir_ckpt_manifest manifest = {0};
+    char *dir = weir_ckpt_dir_copy(sweep->roots->dir, sweep->roots->job_id, checkpoint);
+    enum weir_rc rc = weir_ckpt_open(sweep->fs, dir, arena, &manifest, err);
+    if (rc == WEIR_OK && (manifest.checkpoint_id != checkpoint || strcmp(manifest.job_id, sweep->roots->job_id) != 0)) {
+        rc = weir_error_set(err, WEIR_CORRUPT, "%s holds the manifest of another checkpoint", dir);
+    }
+    for (uint32_t h = 0; rc == WEIR_OK && h < manifest.nhandles; h++) {
+        const struct weir_shared_files *files = &manifest.handles[h].shared;
+        for (size_t i = 0; i < files->len; i++) {
+            (void)weir_hmap_put(sweep->listed, weir_slice_str(files->items[i].name), sweep);
+        }
+    }
+    weir_free(dir);
+    weir_arena_destroy(arena);
+    return rc;
+}
+
+static void sweep_on_object(void *ctx, const struct weir_store_object *object)
+{
+    struct sweep *sweep = ctx;
+    uint64_t put_for = weir_shared_checkpoint(object->name);
+    bool has_ended = put_for != 0 && put_for < sweep->roots->below;
+    if (!has_ended || weir_hmap_get(sweep->listed, weir_slice_str(object->name)) != NULL) {
+        return;
+    }
+    WEIR_FAILPOINT("jm.collect_file");
+    if (succeeded(sweep, weir_store_remove(sweep->shared, object->name, &sweep->last))) {
+        sweep->removed->shared_files++;
+        sweep->removed->shared_bytes += object->bytes;
+    }
+}
+
+static void sweep_shared(struct sweep *sweep, const char *job_dir)
+{
+    char *dir = weir_strfmt("%s/shared", job_dir);
+    struct weir_fs_stat stat;
+    sweep->shared = weir_store_dir_create(sweep->fs, dir);
+    sweep->listed = weir_hmap_create(0);
+    enum weir_rc rc = weir_fs_stat(sweep->fs, dir, &stat, &sweep->last);
+    for (uint32_t k = 0; rc == WEIR_OK && k < sweep->roots->nkeep; k++) {
+        rc = note_listed(sweep, sweep->roots->keep[k], &sweep->last);
+    }
+    if (rc == WEIR_OK) {
+        rc = weir_store_list(sweep->shared, "", sweep_on_object, sweep, &sweep->last);
+    }
+    if (succeeded(sweep, rc) && sweep->roots->below == UINT64_MAX) {
+        remove_if_empty(sweep, dir);
+    }
+    weir_hmap_destroy(sweep->listed);
+    weir_store_destroy(sweep->shared);
+    weir_free(dir);
+}
+
+enum weir_rc weir_ckpt_sweep(struct weir_fs *fs, const struct weir_ckpt_roots *roots, struct weir_ckpt_removed *removed,
+                             struct weir_error *err)
+{
+    struct sweep sweep = {.fs = fs, .roots = roots, .removed = removed};
+    char *job_dir = weir_strfmt("%s/%s", roots->dir, roots->job_id);
+    struct weir_fs_names names = {0};
+    bool is_over = roots->below == UINT64_MAX;
+    (void)succeeded(&sweep, weir_fs_names_read(fs, job_dir, &names, &sweep.last));
+    for (size_t i = 0; i < names.len; i++) {
+        if (names.items[i].is_dir) {
+            sweep_folder(&sweep, job_dir, names.items[i].name);
+        }
+    }
+    sweep_shared(&sweep, job_dir); /* last: a task puts files until its checkpoint's folder is gone */
+    if (is_over && sweep.first.rc == WEIR_OK) {
+        remove_if_empty(&sweep, job_dir);
+    }
+    weir_fs_names_fini(&names);
+    weir_free(job_dir);
+    if (sweep.first.rc != WEIR_OK) {
+        *err = sweep.first;
+    }
+    return sweep.first.rc;
+}

@@ -1,0 +1,45 @@
+/*
+ * Removes the files of a job's checkpoints that nothing needs any more. It counts no references and
+ * remembers nothing: each sweep compares the folder with the manifests of the checkpoints that the
+ * cluster log retains. So one rule covers files that were replaced and files that a crash left.
+ *
+ * [COLLECT-1] A sweep removes only what the caller's view of the log excludes for ever. So it may
+ *     run late, twice, halfway, or in a deposed leader.
+ * [COLLECT-2] A folder `chk-<n>/` goes if checkpoint n has ended and is not retained. Its
+ *     `_metadata` goes first, so a folder that has one is a whole checkpoint.
+ * [COLLECT-3] A file of `shared/` goes if the checkpoint that it was put for has ended and no
+ *     retained manifest lists it (SHARED-2 in common/store/shared_files.h). None goes while a
+ *     retained manifest cannot be read.
+ * [COLLECT-4] `log/` holds the working files of sinks. No checkpoint refers to them, so it goes
+ *     when the job is over.
+ *
+ * Names of any other form are left alone. All calls block.
+ */
+#ifndef WEIR_JOBMANAGER_CHECKPOINT_COLLECTOR_H
+#define WEIR_JOBMANAGER_CHECKPOINT_COLLECTOR_H
+
+#include "common/fs/fs.h"
+
+/* What the cluster log said of a job's checkpoints at some moment. */
+struct weir_ckpt_roots {
+    const char *dir; /* state.checkpoints.dir */
+    const char *job_id;
+    const uint64_t *keep; /* the retained checkpoints */
+    uint32_t nkeep;
+    uint64_t below; /* every checkpoint with a lower id has ended; UINT64_MAX: the job is over */
+};
+
+struct weir_ckpt_removed {
+    uint64_t checkpoints;
+    uint64_t shared_files, shared_bytes;
+};
+
+/* Adds what it removes to *removed. The folder of a job that is over goes too, once it is empty.
+ * Goes on after an error where that is safe, and returns the first. */
+enum weir_rc weir_ckpt_sweep(struct weir_fs *fs, const struct weir_ckpt_roots *roots, struct weir_ckpt_removed *removed,
+                             struct weir_error *err) WEIR_CHECKED;
+
+/* Removes a folder with all that is in it; one that is absent is fine. */
+enum weir_rc weir_ckpt_remove_dir(struct weir_fs *fs, const char *dir, struct weir_error *err) WEIR_CHECKED;
+
+#endif

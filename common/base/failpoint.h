@@ -18,6 +18,8 @@
  *
  * sink.cursor_before_init: kafka_txn reads the cursor, waits until there is such a file, and only then fences its predecessors: the order that
  * protocol B forbids.
+ * sink.no_names: a cut gets a new name each time it is written. The points around that write are
+ * sink.before_cut and sink.after_cut.
  *
  * What a thread comes to after its wait is in the log, too (event=failpoint_reached name=...): a test sees what the one that was late has done.
  */

@@ -5,6 +5,7 @@
  */
 #include "common/base/mem.h"
 #include "taskmanager/formats/format.h"
+#include "taskmanager/formats/json_items.h"
 #include "tests/fuzz/fuzz.h"
 
 enum { TABLES = 4, LINES_MAX = 40, RECORDS_MAX = 2 * LINES_MAX + 1, COLUMNS_MAX = 20 };
@@ -148,6 +149,18 @@ static void check_round_trip(const struct json *json, const struct table *table,
     weir_batch_unref(again);
 }
 
+/* The same bytes as the body of an HTTP message: its items follow each other within it. */
+static void check_items(struct weir_slice text)
+{
+    struct weir_json_items items;
+    struct weir_slice item;
+    struct weir_error err;
+    weir_json_items_init(&items, text);
+    for (const uint8_t *end = text.data; weir_json_items_next(&items, &item, &err) == WEIR_OK; end = item.data + item.len) {
+        weir_assert(item.len > 0 && item.data >= end && item.data + item.len <= text.data + text.len);
+    }
+}
+
 static void run(void *state, struct weir_slice input)
 {
     const struct json *json = state;
@@ -155,6 +168,7 @@ static void run(void *state, struct weir_slice input)
     struct weir_slice rest = weir_slice(input.data + (input.len > 0), input.len - (input.len > 0));
     struct weir_slice records[RECORDS_MAX];
     uint32_t count = 0, good = 1;
+    check_items(rest);
     records[count++] = weir_slice_str(table->good);
     for (uint32_t lines = 0; lines < LINES_MAX && rest.len > 0; lines++, good++) {
         const uint8_t *end = memchr(rest.data, '\n', rest.len);

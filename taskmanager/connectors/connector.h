@@ -63,6 +63,7 @@ struct weir_conn_ctx {
     uint64_t *errors_skipped;        /* counter of bad records left out, or given to bad_records */
     struct weir_bad_records *bad_records; /* of a table whose on_error is TABLE */
     struct weir_health_board *health;     /* where clients show their health; may be NULL */
+    struct weir_models *models;           /* the stored models as they are now; may be NULL */
     /* Makes the task step again soon. Any thread. */
     void (*wake)(void *wake_ctx);
     void *wake_ctx;

@@ -27,6 +27,7 @@ struct weir_channel {
     _Atomic bool producer_waits;
     _Atomic bool producer_gone;
     _Atomic bool consumer_gone;
+    _Atomic bool paused;
 };
 
 _Static_assert(sizeof(struct weir_channel) + sizeof(struct segment) + 128 <= WEIR_CHANNEL_BYTES, "what a channel is said to cost covers it");
@@ -199,6 +200,18 @@ struct weir_element weir_channel_pop(struct weir_channel *channel)
 bool weir_channel_closed(struct weir_channel *channel)
 {
     return atomic_load_explicit(&channel->producer_gone, memory_order_acquire) && queued(channel) == 0;
+}
+
+bool weir_channel_is_paused(const struct weir_channel *channel)
+{
+    return atomic_load(&channel->paused);
+}
+
+void weir_channel_set_paused(struct weir_channel *channel, bool paused)
+{
+    if (atomic_exchange(&channel->paused, paused) != paused) {
+        call_wake(channel->producer);
+    }
 }
 
 static void drop_end(struct weir_channel *channel)

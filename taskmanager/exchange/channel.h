@@ -12,6 +12,8 @@
  *     (exchange/link.h); neither end notices.
  * [CHANNEL-4] After END only barriers come. A channel that is closed without END was broken: the
  *     consumer gets CLOSED, never END.
+ * [CHANNEL-5] A consumer that empties a channel only to reach a barrier asks for a pause. The request
+ *     travels up to the sources, which then read nothing new. It blocks no element that is under way.
  *
  * The producer end belongs to one thread, the consumer end to another; each end is released by its owner, the memory goes with the second.
  */
@@ -70,6 +72,9 @@ bool weir_channel_push(struct weir_channel *channel, struct weir_element element
 void weir_channel_wake_on_pop(struct weir_channel *channel);
 uint32_t weir_channel_queued_batches(const struct weir_channel *channel);
 
+/* Whether the consumer asks for a pause (CHANNEL-5). The producer is woken when that changes. */
+bool weir_channel_is_paused(const struct weir_channel *channel);
+
 /* The producer will push no more; without END before it the consumer sees CLOSED. Frees its end. Accepts NULL. */
 void weir_channel_release_producer(struct weir_channel *channel);
 
@@ -80,6 +85,8 @@ struct weir_element weir_channel_pop(struct weir_channel *channel);
 
 /* Whether the producer is gone and nothing is left (then END was popped, or the channel was broken). */
 bool weir_channel_closed(struct weir_channel *channel);
+
+void weir_channel_set_paused(struct weir_channel *channel, bool paused); /* CHANNEL-5 */
 
 /* Drops what is queued; the producer's pushes go nowhere from now on. Frees its end. Accepts NULL. */
 void weir_channel_release_consumer(struct weir_channel *channel);

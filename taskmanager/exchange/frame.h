@@ -17,6 +17,7 @@ enum weir_frame_type {
     WEIR_FRAME_CONTROL = 4, /* producer's: u8 element kind, i64 value */
     WEIR_FRAME_CREDIT = 5, /* consumer's: u32 batches, u64 bytes that may be sent further */
     WEIR_FRAME_CLOSED = 6, /* consumer's: nobody wants this channel any more (bytes: why) */
+    WEIR_FRAME_PAUSE = 7,  /* consumer's: u8 1 or 0 (CHANNEL-5); only in jobs that need WEIR_LEVEL_0_3 */
 };
 
 struct weir_frame {

@@ -42,6 +42,7 @@ struct weir_gate {
     uint64_t settled;  /* the newest checkpoint handed out or given up */
     size_t arrived;    /* channels before this one have delivered the barrier, or have ended and closed */
     bool barrier_due;
+    bool paused;
 };
 
 static uint32_t find_or_add_family(struct weir_gate *gate, struct weir_ancestry ancestry)
@@ -199,6 +200,14 @@ void weir_gate_abort(struct weir_gate *gate, uint64_t checkpoint)
         release_blocked(gate);
     }
     gate->settled = checkpoint > gate->settled ? checkpoint : gate->settled;
+}
+
+void weir_gate_set_paused(struct weir_gate *gate, bool paused)
+{
+    for (size_t i = 0; gate->paused != paused && i < gate->nchannels; i++) {
+        weir_channel_set_paused(gate->channels[i].channel, paused);
+    }
+    gate->paused = paused;
 }
 
 uint64_t weir_gate_aligning(const struct weir_gate *gate)

@@ -68,6 +68,9 @@ enum weir_rc weir_gate_poll(struct weir_gate *gate, struct weir_gate_event *out_
 /* Gives up on a checkpoint: channels that wait for it go on; a later barrier of it is let fall. */
 void weir_gate_abort(struct weir_gate *gate, uint64_t checkpoint);
 
+/* Asks all producers for a pause, or ends it (CHANNEL-5). */
+void weir_gate_set_paused(struct weir_gate *gate, bool paused);
+
 /* True if the input has not ended, and poll has met END on every channel of the others. */
 bool weir_gate_is_last_input(const struct weir_gate *gate, uint32_t input);
 

@@ -94,6 +94,17 @@ static void put_credit(struct weir_in_peer *peer, uint32_t number, uint32_t batc
     peer->env->frames_sent++;
 }
 
+/* CHANNEL-5. It goes ahead of credit, so that the producer does not refill what is being emptied. */
+static void pass_pause_on(struct weir_in_peer *peer, struct weir_in_channel *channel)
+{
+    if (channel->paused != weir_channel_is_paused(channel->outlet.channel)) {
+        channel->paused = !channel->paused;
+        weir_frame_put_header(weir_conn_out(peer->conn), WEIR_FRAME_PAUSE, channel->number, 1);
+        weir_buf_put_u8(weir_conn_out(peer->conn), channel->paused);
+        peer->env->frames_sent++;
+    }
+}
+
 static void attach(struct weir_in_peer *peer, struct weir_in_channel *channel, uint32_t number)
 {
     channel->peer = peer;
@@ -102,6 +113,7 @@ static void attach(struct weir_in_peer *peer, struct weir_in_channel *channel, u
     (void)weir_hmap_put(peer->by_number, weir_slice(&channel->number, sizeof(channel->number)), channel);
     peer->channels = weir_vec_grow(peer->channels, &peer->cap, sizeof(struct weir_in_channel *), peer->nchannels + 1);
     peer->channels[peer->nchannels++] = channel;
+    pass_pause_on(peer, channel);
     put_credit(peer, number, WEIR_LINK_CREDIT_BATCHES, peer->env->options->credit_bytes);
 }
 
@@ -234,6 +246,7 @@ static enum weir_rc on_frame(void *ctx, const struct weir_frame *frame, struct w
     case WEIR_FRAME_HELLO:
     case WEIR_FRAME_CREDIT:
     case WEIR_FRAME_CLOSED:
+    case WEIR_FRAME_PAUSE:
         break;
     }
     return weir_error_set(err, WEIR_CORRUPT, "frame type %d is not for the receiver's side", (int)frame->type);
@@ -351,6 +364,7 @@ int64_t weir_in_peer_pump(struct weir_in_peer *peer, int64_t now_ms)
         if (peer->due[i] != NULL) { /* else detached meanwhile */
             peer->due[i]->due = 0;
             (void)weir_outlet_drain(&peer->due[i]->outlet);
+            pass_pause_on(peer, peer->due[i]);
             give_back(peer, peer->due[i]);
         }
     }

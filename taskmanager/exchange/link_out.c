@@ -128,6 +128,13 @@ static enum weir_rc on_frame(void *ctx, const struct weir_frame *frame, struct w
         }
         return WEIR_OK;
     }
+    if (frame->type == WEIR_FRAME_PAUSE) {
+        bool paused = weir_read_u8(&reader) != 0;
+        if (channel != NULL && channel->channel != NULL) {
+            weir_channel_set_paused(channel->channel, paused);
+        }
+        return reader.failed ? weir_error_set(err, WEIR_CORRUPT, "a pause frame is too short") : WEIR_OK;
+    }
     if (frame->type == WEIR_FRAME_CLOSED) {
         if (channel != NULL && channel->channel != NULL) {
             end_channel(channel);

@@ -23,6 +23,7 @@ struct weir_writer {
     uint32_t subtask;
     uint64_t rows;
     uint64_t bytes;
+    bool paused;
 };
 
 struct weir_writer *weir_writer_create(uint32_t max_parallelism, uint32_t subtask)
@@ -216,12 +217,19 @@ bool weir_writer_ready(struct weir_writer *writer)
         return false;
     }
     bool room = true;
+    writer->paused = false;
     for (size_t e = 0; e < writer->nedges; e++) {
         for (uint32_t i = 0; i < writer->edges[e].count; i++) {
             room &= weir_channel_has_room(writer->edges[e].outlets[i].channel);
+            writer->paused |= weir_channel_is_paused(writer->edges[e].outlets[i].channel);
         }
     }
     return room;
+}
+
+bool weir_writer_is_paused(const struct weir_writer *writer)
+{
+    return writer->paused;
 }
 
 uint64_t weir_writer_rows(const struct weir_writer *writer)

@@ -11,6 +11,9 @@
  *     ctx->effort, and returns AGAIN when the task's step is over.
  * [OP-5] An operator with keyed state declares it in ctx->states (state/state.h), and has no
  *     `snapshot` or `restore` hook. It may have `restored`.
+ * [OP-6] An operator that waits for answers from outside keeps its input in a backlog, which is part
+ *     of its state. It never returns AGAIN, so barriers pass it at once. Its `poll` hook emits the
+ *     rows and releases the watermarks behind them. OP-1 does not hold for it.
  *
  * common/plan/op_class.h says how an operator is added.
  */
@@ -42,6 +45,27 @@ struct weir_op_part {
     uint32_t parallelism; /* of so many. With as many now, it is this subtask's own; else all of them are handed over, in this order */
 };
 
+enum weir_backlog_fill {
+    WEIR_BACKLOG_EMPTY,
+    WEIR_BACKLOG_OPEN,
+    WEIR_BACKLOG_FULL,     /* input stops, except for the rows in front of a barrier */
+    WEIR_BACKLOG_OVERFULL, /* all input stops */
+};
+
+/* What an operator tells the chain about its backlog (OP-6). */
+struct weir_op_backlog {
+    enum weir_backlog_fill fill;
+    bool has_watermark; /* all rows before watermark_ms were emitted; the chain passes it on and resets this */
+    int64_t watermark_ms;
+    int64_t wait_ms; /* `poll` is due after so long even without a wake; -1: it is not */
+};
+
+/* The shorter of two waits, where -1 is a wait without end. */
+static inline int64_t weir_shorter_wait_ms(int64_t a_ms, int64_t b_ms)
+{
+    return a_ms < 0 || (b_ms >= 0 && b_ms < a_ms) ? b_ms : a_ms;
+}
+
 /* What an operator may touch; filled by the task. */
 struct weir_op_ctx {
     struct weir_conn_ctx conn; /* table set for SOURCE and SINK only */
@@ -57,6 +81,7 @@ struct weir_op_ctx {
      * after each tick that has raised it. The input's idleness and its watermarks, except the
      * maximal one, go no further than the operator. */
     const int64_t *own_watermark_ms;
+    struct weir_op_backlog *backlog; /* set by `open` if the operator has one (OP-6) */
     /* True if all inputs but that of the present batch have ended. They have no more rows after a
      * restore of a later checkpoint either, although this is false then until they say so again. */
     bool is_last_input;
@@ -95,6 +120,8 @@ struct weir_op_vtable {
     /* Processing time has reached now_ms, which never falls while the task runs. Called between other
      * events until the input ends, about every WEIR_OP_TICK_MS, if ctx->wants_ticks. AGAIN allowed. */
     enum weir_rc (*tick)(struct weir_op *op, int64_t now_ms, struct weir_error *err);
+    /* Works on the backlog, between other events (OP-6). Sets *out_any if rows have left it. */
+    enum weir_rc (*poll)(struct weir_op *op, bool *out_any, struct weir_error *err);
     /* Before a barrier, watermark or end is passed on: give out what is held back (pre-aggregation). NULL: nothing. AGAIN allowed. */
     enum weir_rc (*flush)(struct weir_op *op, struct weir_error *err);
     /* All inputs have ended (after the maximal watermark). AGAIN allowed: sinks commit here when the job takes no checkpoints. */

@@ -457,6 +457,11 @@ static enum weir_rc add_discovered(struct weir_source_op *op, struct weir_error 
     return WEIR_OK;
 }
 
+void weir_source_op_note_held_up(struct weir_source_op *op)
+{
+    op->held_up = true;
+}
+
 enum weir_rc weir_source_op_poll(struct weir_source_op *op, int64_t now_ms, struct weir_source_event *out_event, struct weir_error *err)
 {
     int64_t passed_ms = now_ms - op->now_ms;

@@ -89,6 +89,9 @@ enum weir_rc weir_source_op_restore(struct weir_source_op *op, const struct weir
 enum weir_rc weir_source_op_restored(struct weir_source_op *op, const struct weir_split *splits, uint32_t nsplits, struct weir_error *err)
     WEIR_CHECKED;
 
+/* The task does not poll for a while because of back pressure, which makes no split idle (SOURCE-2). */
+void weir_source_op_note_held_up(struct weir_source_op *op);
+
 /* As of the last poll. */
 struct weir_source_stats weir_source_op_stats(const struct weir_source_op *op);
 

@@ -26,6 +26,7 @@ struct link {
     bool background;           /* and is still writing */
     int64_t passed_ms;         /* the last watermark passed on, if the operator has its own */
     struct weir_slice restore; /* what RESTORE hands over */
+    enum weir_chain_control held; /* IDLE or END, which waits for the backlog (CHAIN-5); else NONE */
 };
 
 /* How far the control event in flight has come at its operator. */
@@ -37,9 +38,12 @@ struct weir_chain {
     struct weir_writer *writer;
     struct weir_effort *effort;
     bool needs_ticks;
+    uint32_t backlogs_end; /* no operator from this one on has a backlog */
+    uint32_t end_reached;  /* the operator behind the last backlog that END has passed */
+    bool awaits_barrier;
     int64_t now_ms; /* the wall clock at the last batch or tick */
     enum weir_chain_control control; /* in flight, NONE otherwise */
-    bool from_tick;                  /* it is a tick, or an operator's own watermark behind one */
+    bool from_tick;                  /* it is a tick, or comes from an operator and not from the input */
     bool stops_here;                 /* it goes no further than the operator that it is at */
     enum control_step step;
     uint32_t at; /* operator the control event is at; nlinks = the writer */
@@ -67,13 +71,19 @@ static void chain_emit(void *emit_ctx, struct weir_batch *batch)
     }
 }
 
+static bool backlog_has_room(const struct link *link)
+{
+    const struct weir_op_backlog *backlog = link->ctx.backlog;
+    return backlog == NULL || backlog->fill < (link->chain->awaits_barrier ? WEIR_BACKLOG_OVERFULL : WEIR_BACKLOG_FULL);
+}
+
 /* Room for a firing operator's next batch: nobody behind it is busy and the writer has room. */
 static bool chain_output_ready(void *emit_ctx)
 {
     const struct link *link = emit_ctx;
     const struct weir_chain *chain = link->chain;
     for (uint32_t i = link->index + 1; i < chain->nlinks; i++) {
-        if (chain->links[i].busy || chain->links[i].inbox_head < chain->links[i].inbox_len) {
+        if (chain->links[i].busy || chain->links[i].inbox_head < chain->links[i].inbox_len || !backlog_has_room(&chain->links[i])) {
             return false;
         }
     }
@@ -119,6 +129,7 @@ enum weir_rc weir_chain_open(const struct weir_opspec *const *ops, uint32_t nops
             return rc;
         }
         chain->needs_ticks = chain->needs_ticks || weir_op_needs_ticks(chain->links[i].op);
+        chain->backlogs_end = chain->links[i].ctx.backlog != NULL ? i + 1 : chain->backlogs_end;
     }
     *out_chain = chain;
     return WEIR_OK;
@@ -272,6 +283,7 @@ static enum weir_rc deliver_take(struct weir_chain *chain, uint32_t index, uint3
     struct link *link = &chain->links[index];
     weir_assert(input == 0 || link->inbox_len == 0); /* only the head has other inputs, and it is fed when the chain is clear */
     link->input = input;
+    link->held = WEIR_CHAIN_NONE; /* rows end idleness */
     link->inbox = weir_vec_grow(link->inbox, &link->inbox_cap, sizeof(*link->inbox), link->inbox_len + 1);
     link->inbox[link->inbox_len++] = batch;
     return feed(chain, link, err);
@@ -394,6 +406,11 @@ static void end_control(struct weir_chain *chain)
 static void pass_control(struct weir_chain *chain, struct link *link)
 {
     bool is_watermark = chain->control == WEIR_CHAIN_WATERMARK;
+    if (link->ctx.backlog != NULL && (is_watermark || chain->control == WEIR_CHAIN_IDLE || chain->control == WEIR_CHAIN_END)) {
+        link->held = is_watermark ? WEIR_CHAIN_NONE : chain->control; /* CHAIN-5 */
+        end_control(chain);
+        return;
+    }
     if (is_watermark && chain->value == WEIR_WATERMARK_MAX) {
         link->passed_ms = WEIR_WATERMARK_MAX;
     } else if (chain->stops_here || (link->ctx.own_watermark_ms != NULL && (is_watermark || chain->control == WEIR_CHAIN_IDLE))) {
@@ -453,6 +470,63 @@ static void set_time(struct weir_chain *chain, int64_t now_wall_ms)
     if (!chain->needs_ticks || now_wall_ms > chain->now_ms) {
         chain->now_ms = now_wall_ms;
     }
+}
+
+/* Sends one event on that has waited for the link's backlog, if it may go now (CHAIN-5). */
+static enum weir_rc release_control(struct weir_chain *chain, struct link *link, bool *out_any, struct weir_error *err)
+{
+    struct weir_op_backlog *backlog = link->ctx.backlog;
+    if (backlog->has_watermark) {
+        backlog->has_watermark = false;
+        chain->control = WEIR_CHAIN_WATERMARK;
+        chain->value = backlog->watermark_ms;
+    } else if (backlog->fill == WEIR_BACKLOG_EMPTY && link->held != WEIR_CHAIN_NONE) {
+        chain->control = link->held;
+        chain->end_reached = link->held == WEIR_CHAIN_END ? link->index + 1 : chain->end_reached;
+        link->held = WEIR_CHAIN_NONE;
+    } else {
+        return WEIR_OK;
+    }
+    *out_any = true;
+    chain->from_tick = true;
+    chain->stops_here = false;
+    chain->step = STEP_FLUSH;
+    chain->at = link->index + 1;
+    return advance_control(chain, err);
+}
+
+static enum weir_rc poll_link(struct weir_chain *chain, struct link *link, bool *out_any, struct weir_error *err)
+{
+    enum weir_rc rc = weir_chain_clear(chain) ? release_control(chain, link, out_any, err) : WEIR_OK;
+    if (rc != WEIR_OK || (chain->control != WEIR_CHAIN_NONE && chain->at >= link->index)) { /* CHAIN-6 */
+        return rc;
+    }
+    set_time(chain, weir_clock_wall_ms(link->ctx.conn.clock));
+    return settle(chain, link, link->op->vtable->poll(link->op, out_any, err), err);
+}
+
+enum weir_rc weir_chain_poll(struct weir_chain *chain, bool awaits_barrier, bool *out_any, struct weir_error *err)
+{
+    *out_any |= chain->backlogs_end > 0 && awaits_barrier && !chain->awaits_barrier; /* a firing may go on now */
+    chain->awaits_barrier = awaits_barrier;
+    enum weir_rc rc = WEIR_OK;
+    for (uint32_t i = chain->backlogs_end; rc == WEIR_OK && i-- > 0;) {
+        rc = chain->links[i].ctx.backlog != NULL ? poll_link(chain, &chain->links[i], out_any, err) : WEIR_OK;
+    }
+    return rc;
+}
+
+struct weir_chain_backlog weir_chain_backlog(const struct weir_chain *chain)
+{
+    struct weir_chain_backlog all = {.wait_ms = -1, .awaits_end = chain->end_reached < chain->backlogs_end};
+    for (uint32_t i = 0; i < chain->backlogs_end; i++) {
+        const struct weir_op_backlog *backlog = chain->links[i].ctx.backlog;
+        if (backlog != NULL) {
+            all.fill = backlog->fill > all.fill ? backlog->fill : all.fill;
+            all.wait_ms = weir_shorter_wait_ms(all.wait_ms, backlog->wait_ms);
+        }
+    }
+    return all;
 }
 
 enum weir_rc weir_chain_batch_take(struct weir_chain *chain, uint32_t input, struct weir_batch *batch, int64_t now_wall_ms,

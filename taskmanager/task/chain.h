@@ -10,6 +10,10 @@
  * [CHAIN-3] A new event is pushed only when the chain is clear.
  * [CHAIN-4] No operator is given rows or resumed once the task's step is over (ctx->effort). A
  *     batch that is too much work at once reaches its operator in pieces, down to single rows.
+ * [CHAIN-5] Watermarks, IDLE and END wait at an operator with a backlog (OP-6) until it has emitted
+ *     the rows before them. The chain is clear meanwhile, so barriers overtake them.
+ * [CHAIN-6] A backlog emits nothing while a control event is further down the chain. Otherwise a row
+ *     could be in its snapshot and also get ahead of the barrier.
  */
 #ifndef WEIR_TASKMANAGER_TASK_CHAIN_H
 #define WEIR_TASKMANAGER_TASK_CHAIN_H
@@ -71,6 +75,19 @@ bool weir_chain_needs_ticks(const struct weir_chain *chain);
 
 /* Resumes what is unfinished as far as it goes. */
 enum weir_rc weir_chain_pump(struct weir_chain *chain, struct weir_error *err) WEIR_CHECKED;
+
+/* Lets the backlogs emit, and passes on what has waited for them; also while the chain is not clear.
+ * Sets *out_any if something has moved. While a barrier is awaited, a full backlog does not hold up
+ * the operators in front of it. */
+enum weir_rc weir_chain_poll(struct weir_chain *chain, bool awaits_barrier, bool *out_any, struct weir_error *err) WEIR_CHECKED;
+
+/* All backlogs of a chain together. */
+struct weir_chain_backlog {
+    enum weir_backlog_fill fill; /* of the fullest */
+    int64_t wait_ms;             /* until the next poll is due; -1: after a wake */
+    bool awaits_end;             /* END has not yet passed all of them */
+};
+struct weir_chain_backlog weir_chain_backlog(const struct weir_chain *chain);
 
 /* If an operator is in the middle of a WATERMARK, has it finish early, with a lower watermark of at
  * least at_least_ms. That one is passed on instead, unless it replaces the maximal one: in batch

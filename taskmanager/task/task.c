@@ -36,7 +36,10 @@ struct weir_task {
     enum weir_task_phase phase;
     struct weir_error failure;
     bool failing;  /* an error happened: over once nothing is in flight */
-    bool end_seen; /* END has been pushed into the chain */
+    bool end_pushed; /* END has been pushed into the chain */
+    bool end_seen;   /* END has also passed all backlogs (CHAIN-5) */
+    bool overdraws;  /* a backlog took rows for a barrier while it was full, and still is full */
+    bool held_up;    /* the input was last left alone because of a backlog, here or downstream */
     bool flushed;  /* FLUSH has been pushed since the last batch */
     int64_t unflushed_since_ms; /* while not flushed: when the first batch since came */
     uint32_t in_flight;
@@ -549,15 +552,28 @@ static void add(_Atomic uint64_t *counter, uint64_t value)
     atomic_store_explicit(counter, atomic_load_explicit(counter, memory_order_relaxed) + value, memory_order_relaxed);
 }
 
+static void note_unflushed(struct weir_task *task)
+{
+    if (task->flushed) {
+        task->flushed = false;
+        task->unflushed_since_ms = now_ms(task);
+    }
+}
+
+static void note_end(struct weir_task *task)
+{
+    if (task->end_pushed && !weir_chain_backlog(task->chain).awaits_end) {
+        task->end_seen = true;
+        atomic_store_explicit(&task->counts.ended, true, memory_order_relaxed);
+    }
+}
+
 static enum weir_rc push_batch_take(struct weir_task *task, uint32_t input, struct weir_batch *batch, struct weir_error *err)
 {
     add(&task->counts.records_in, weir_batch_rows(batch));
     add(&task->counts.bytes_in, weir_batch_bytes(batch));
     weir_overtake_note_rows(&task->overtake);
-    if (task->flushed) {
-        task->flushed = false;
-        task->unflushed_since_ms = now_ms(task);
-    }
+    note_unflushed(task);
     return weir_chain_batch_take(task->chain, input, batch, weir_clock_wall_ms(task->spec.env.clock), err);
 }
 
@@ -568,8 +584,8 @@ static enum weir_rc push_control(struct weir_task *task, enum weir_chain_control
         atomic_store_explicit(&task->counts.watermark_ms, watermark_ms, memory_order_relaxed);
     }
     if (control == WEIR_CHAIN_END) {
-        task->end_seen = true;
-        atomic_store_explicit(&task->counts.ended, true, memory_order_relaxed);
+        task->end_pushed = true;
+        note_end(task);
     }
     return weir_chain_control(task->chain, control, watermark_ms, err);
 }
@@ -643,10 +659,48 @@ static enum weir_rc take_from_source(struct weir_task *task, bool *out_any, int6
     weir_assert(false);
 }
 
+static bool awaits_barrier(const struct weir_task *task)
+{
+    return task->triggered != 0 || task->snapping == SNAP_CHAIN;
+}
+
+/* A full backlog stops the input, but the barrier of a checkpoint may be queued behind that input. The
+ * task then reads on up to the barrier, and has the sources pause (CHANNEL-5). So the backlog takes
+ * what was under way once, and does not grow with each further checkpoint. */
+static bool regulate_input(struct weir_task *task)
+{
+    enum weir_backlog_fill fill = weir_chain_backlog(task->chain).fill;
+    bool is_full = fill >= WEIR_BACKLOG_FULL && !task->end_pushed;
+    bool is_paused = task->writer != NULL && weir_writer_is_paused(task->writer);
+    if (task->source != NULL) {
+        task->held_up = is_full || is_paused;
+        if (task->held_up) {
+            weir_source_op_note_held_up(task->source);
+        }
+    } else {
+        task->held_up = is_full && (fill == WEIR_BACKLOG_OVERFULL || !awaits_barrier(task));
+        task->overdraws = is_full && (task->overdraws || !task->held_up);
+        weir_gate_set_paused(task->gate, task->overdraws || is_paused);
+    }
+    return !task->held_up;
+}
+
+static enum weir_rc poll_backlogs(struct weir_task *task, bool *out_any, struct weir_error *err)
+{
+    bool moved = false;
+    enum weir_rc rc = task->spec.drain_only ? WEIR_OK : weir_chain_poll(task->chain, awaits_barrier(task), &moved, err);
+    if (moved) {
+        *out_any = true;
+        note_unflushed(task);
+        note_end(task);
+    }
+    return rc;
+}
+
 /* Takes one event from the input, or else one that was held back for a barrier. */
 static enum weir_rc take_event(struct weir_task *task, bool *out_any, int64_t *out_wait_ms, struct weir_error *err)
 {
-    if (weir_overtake_may_read(&task->overtake, task->triggered)) {
+    if (regulate_input(task) && weir_overtake_may_read(&task->overtake, task->triggered)) {
         enum weir_rc rc = task->source != NULL ? take_from_source(task, out_any, out_wait_ms, err)
                                                : take_from_gate(task, out_any, err);
         if (rc != WEIR_OK || *out_any) {
@@ -674,7 +728,7 @@ static bool flush_is_due(const struct weir_task *task)
 /* Pushes a tick if one is due, or else takes an event and waits no longer than until the next tick. */
 static enum weir_rc take_event_or_tick(struct weir_task *task, bool *out_any, int64_t *out_wait_ms, struct weir_error *err)
 {
-    if (!weir_chain_needs_ticks(task->chain) || task->end_seen) {
+    if (!weir_chain_needs_ticks(task->chain) || task->end_pushed) {
         return take_event(task, out_any, out_wait_ms, err);
     }
     int64_t left_ms = task->next_tick_ms - now_ms(task);
@@ -738,6 +792,9 @@ static enum weir_rc run_once(struct weir_task *task, enum weir_task_wait *out_wa
     }
     bool captured = false;
     capture_snapshot(task, &captured);
+    if (!any && poll_backlogs(task, &captured, err) != WEIR_OK) {
+        return err->rc;
+    }
     *out_wait_ms = -1;
     if (any || weir_effort_step_is_over(&task->effort)) { /* the rounds that are left serve the snapshot */
         *out_wait = WEIR_TASK_RAN;
@@ -763,7 +820,7 @@ static enum weir_rc run_once(struct weir_task *task, enum weir_task_wait *out_wa
     if (rc == WEIR_OK && !any && !task->flushed) {
         rc = flush(task, &any, err);
     }
-    *out_wait = any || captured || *out_wait_ms == 0 ? WEIR_TASK_RAN : WEIR_TASK_IDLE;
+    *out_wait = any || captured || *out_wait_ms == 0 ? WEIR_TASK_RAN : task->held_up ? WEIR_TASK_BLOCKED : WEIR_TASK_IDLE;
     return rc;
 }
 
@@ -828,6 +885,7 @@ static enum weir_task_wait run(struct weir_task *task, int64_t *out_wait_ms)
         }
     }
     limit_wait(task, wait, out_wait_ms);
+    *out_wait_ms = weir_shorter_wait_ms(*out_wait_ms, weir_chain_backlog(task->chain).wait_ms);
     return wait;
 }
 

@@ -37,6 +37,7 @@ enum weir_table_role {
     WEIR_ROLE_SINK = 2,
     WEIR_ROLE_RESULT = 4, /* a sink that only a SELECT can write */
     WEIR_ROLE_LOOKUP = 8, /* a lookup join asks it for keys */
+    WEIR_ROLE_MODEL = 16, /* it is a provider of models, which ML_PREDICT calls */
     WEIR_ROLE_BOTH = WEIR_ROLE_SOURCE | WEIR_ROLE_SINK,
     WEIR_ROLE_SOURCE_LOOKUP = WEIR_ROLE_SOURCE | WEIR_ROLE_LOOKUP,
     WEIR_ROLE_SINK_LOOKUP = WEIR_ROLE_SINK | WEIR_ROLE_LOOKUP,
@@ -74,6 +75,13 @@ enum weir_sink_changes {
     WEIR_SINK_UPSERTS,  /* all changes, but it needs no -U in front of a +U of the same primary key */
 };
 
+/* The columns by which a connector can look rows up. */
+enum weir_lookup_by {
+    WEIR_LOOKUP_BY_ANY,
+    WEIR_LOOKUP_BY_PRIMARY_KEY,
+    WEIR_LOOKUP_BY_IP, /* the column `ip` */
+};
+
 struct weir_connector_desc {
     const char *name;
     uint32_t roles;
@@ -84,6 +92,7 @@ struct weir_connector_desc {
     uint32_t level;             /* the first level that has it, if later than WEIR_LEVEL_0_2 */
     weir_table_check_fn *check; /* may be NULL */
     bool format_is_optional;
+    enum weir_lookup_by lookup_by;
     const char *reads, *writes; /* its guarantees, for docs/connectors.md */
     const char *tested;         /* the servers and their versions, likewise */
 };

@@ -127,7 +127,7 @@ class Lane:
             for descriptor in (1, 2):
                 os.dup2(output, descriptor)
             os.close(output)
-            faulthandler.register(signal.SIGUSR1)
+            faulthandler.register(signal.SIGUSR1, chain=True)  # the signal then ends the process
             faulthandler.enable()
             os.environ.update({"WEIR_TEST_LANE": f"{self.number}/{lanes}", "TMPDIR": str(self.folder),
                                "WEIR_TEST_TAGS": f"{os.environ.get('WEIR_TEST_TAGS', '')} {self.tag}"})
@@ -163,11 +163,10 @@ class Lane:
             self.control.sendall(json.dumps(number).encode() + b"\n")
 
     def dump(self):
-        """Has it print where it hangs."""
-        size = self.output.stat().st_size
+        """Has it print where it hangs. It ends once the stacks are whole."""
         os.kill(self.pid, signal.SIGUSR1)
         with contextlib.suppress(AssertionError):
-            poll(lambda: b"File " in self.output.read_bytes()[size:], "its threads' stacks", 5)
+            poll(lambda: os.waitid(os.P_PID, self.pid, os.WEXITED | os.WNOHANG | os.WNOWAIT), "its threads' stacks", DEADLINE_S)
 
     def nothing_lives(self):
         """Whether there was no process with its tag in the environment, whatever session it is in; those that there are get a SIGKILL."""

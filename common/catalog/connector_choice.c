@@ -69,6 +69,7 @@ enum weir_rc weir_connector_choose_format(const struct weir_connector_desc *conn
         return weir_error_set(err, WEIR_INVALID, "connector \"%s\" has no option \"%s\"; did you mean \"%s\"?",
                               connector->name, key, connector->format_keys);
     }
+    name = name != NULL ? name : connector->default_format;
     const struct weir_format_desc *format = name == NULL ? NULL : weir_format_desc_find(weir_slice_str(name));
     if (format == NULL && connector->format_keys != NULL && (name != NULL || !connector->format_is_optional)) {
         return ask_for_format(connector, name, err);

@@ -91,6 +91,7 @@ struct weir_connector_desc {
     const char *help;
     uint32_t level;             /* the first level that has it, if later than WEIR_LEVEL_0_2 */
     weir_table_check_fn *check; /* may be NULL */
+    const char *default_format; /* may be NULL */
     bool format_is_optional;
     enum weir_lookup_by lookup_by;
     const char *reads, *writes; /* its guarantees, for docs/connectors.md */

@@ -33,5 +33,6 @@ extern const struct weir_writer_vtable weir__http_writer;
 extern const struct weir_sink_vtable weir__kafka_sink;
 extern const struct weir_sink_vtable weir__print_sink;
 extern const struct weir_sink_vtable weir__upsert_kafka_sink;
+extern const struct weir_writer_vtable weir__search_writer;
 
 #endif

@@ -1,0 +1,27 @@
+/*
+ * The bodies of a _bulk request and of its answer. Pure.
+ *
+ * A row with a PRIMARY KEY has an id made of it, and an external version, so the server refuses what an
+ * older attempt sends. Any other row is created: under its name if it has one, so that a repeat is
+ * refused, or else under an id that the server chooses.
+ */
+#ifndef WEIR_TASKMANAGER_CONNECTORS_SEARCH_BULK_H
+#define WEIR_TASKMANAGER_CONNECTORS_SEARCH_BULK_H
+
+#include "common/catalog/search_table.h"
+#include "taskmanager/connectors/client/writer.h"
+
+struct weir_bulk_form {
+    const struct weir_table_spec *table;
+    const char *key_delimiter;
+    struct weir_index_part index[WEIR_INDEX_PARTS_MAX];
+};
+
+void weir__bulk_write(const struct weir_bulk_form *form, const struct weir_rows *rows, struct weir_buf *out);
+
+/* Calls weir_rows_refuse for each item that has failed, and adds to *conflicts the rows that the
+ * server had already, or in a newer version. INVALID: the body is no answer to these rows. */
+enum weir_rc weir__bulk_judge(struct weir_slice body, struct weir_rows *rows, uint64_t *conflicts,
+                              struct weir_error *err) WEIR_CHECKED;
+
+#endif

@@ -1,0 +1,136 @@
+/* The sink for Elasticsearch and OpenSearch. After a failure it turns to the next of `hosts`. */
+#include "common/catalog/connector_desc.h"
+#include "taskmanager/connectors/client/client_adapter.h"
+#include "taskmanager/connectors/client/http_calls.h"
+#include "taskmanager/connectors/conn_registry.h"
+#include "taskmanager/connectors/search/bulk.h"
+
+#include <inttypes.h>
+
+struct search {
+    struct weir_client *client;
+    struct weir_bulk_form form;
+    struct weir_http_calls *calls;
+    char *url;
+    uint32_t opened; /* so many times */
+    uint64_t conflicts;
+};
+
+static struct weir_slice without_slashes(struct weir_slice text)
+{
+    while (text.len > 0 && text.data[0] == '/') {
+        text = weir_slice(text.data + 1, text.len - 1);
+    }
+    while (text.len > 0 && text.data[text.len - 1] == '/') {
+        text.len--;
+    }
+    return text;
+}
+
+/* The URL of _bulk at a host; the list repeats. The caller frees it. */
+static char *bulk_url(const struct weir_table_spec *table, const char *hosts, uint32_t number)
+{
+    uint32_t count = 1;
+    for (const char *at = hosts; *at != '\0'; at++) {
+        count += *at == ';';
+    }
+    struct weir_slice rest = weir_slice_str(hosts), host = rest;
+    for (uint32_t i = 0; i <= number % count; i++) {
+        (void)weir_option_next_column(&rest, &host);
+    }
+    struct weir_slice prefix = without_slashes(weir_slice_str(weir_connector_option(table, "connection.path-prefix")));
+    return weir_strfmt("%.*s/%.*s%s_bulk?filter_path=errors,error,items.*.status,items.*.error.type,items.*.error.reason",
+                       WEIR_SLICE_ARG(without_slashes(host)), WEIR_SLICE_ARG(prefix), prefix.len > 0 ? "/" : "");
+}
+
+static void name_server(const struct weir_table_spec *table, uint32_t number, struct weir_client_settings *settings)
+{
+    char *url = bulk_url(table, weir_connector_option(table, "hosts"), number);
+    weir_http_calls_name_server(url, settings);
+    weir_free(url);
+}
+
+static enum weir_rc configure(const struct weir_table_spec *table, struct weir_client_settings *settings, struct weir_error *err)
+{
+    name_server(table, 0, settings);
+    enum weir_rc rc = weir_connector_number(table, "connection.timeout", &settings->connect_timeout_ms, err);
+    return rc == WEIR_OK ? weir_connector_number(table, "socket.timeout", &settings->request_timeout_ms, err) : rc;
+}
+
+static enum weir_rc limit(const struct weir_table_spec *table, struct weir_writer_limits *limits, struct weir_error *err)
+{
+    int64_t rows = 0, bytes = 0;
+    if (weir_connector_number(table, "sink.bulk-flush.max-actions", &rows, err) != WEIR_OK ||
+        weir_connector_number(table, "sink.bulk-flush.max-size", &bytes, err) != WEIR_OK) {
+        return err->rc;
+    }
+    limits->rows_max = rows > 0 && rows < WEIR_BATCH_ROWS_MAX ? (uint32_t)rows : WEIR_BATCH_ROWS_MAX;
+    limits->bytes_max = bytes > 0 ? (uint32_t)bytes : limits->bytes_max;
+    return WEIR_OK;
+}
+
+static enum weir_rc open_search(void *state, struct weir_client *client, struct weir_error *err)
+{
+    struct search *search = state;
+    const struct weir_table_spec *table = weir_client_table(client);
+    struct weir_http_calls_setup setup = {.content_type = "application/x-ndjson"};
+    const char *hosts = NULL;
+    search->client = client;
+    search->form = (struct weir_bulk_form){.table = table, .key_delimiter = weir_connector_option(table, "document-id.key-delimiter")};
+    if (weir_index_parts_read(table, search->form.index, err) != WEIR_OK || weir_client_option(client, "hosts", &hosts, err) != WEIR_OK ||
+        weir_client_option(client, "username", &setup.username, err) != WEIR_OK ||
+        weir_client_option(client, "password", &setup.password, err) != WEIR_OK) {
+        return err->rc;
+    }
+    uint32_t number = weir_client_ctx(client)->subtask + search->opened++;
+    search->url = bulk_url(table, hosts, number);
+    name_server(table, number, weir_client_edit_settings(client));
+    return weir_http_calls_open(client, &setup, &search->calls, err);
+}
+
+static void close_search(void *state)
+{
+    struct search *search = state;
+    weir_http_calls_close(search->calls);
+    weir_free(search->url);
+    search->calls = NULL;
+    search->url = NULL;
+}
+
+/* The server refuses a whole request for one id that is empty or too long. Any other 400 is no row's fault. */
+static bool blames_an_id(struct weir_slice body)
+{
+    static const char *const signs[] = {"action_request_validation_exception", "if _id is specified"};
+    return body.len > 0 && (memmem(body.data, body.len, signs[0], strlen(signs[0])) != NULL ||
+                            memmem(body.data, body.len, signs[1], strlen(signs[1])) != NULL);
+}
+
+static void write_rows(void *state, struct weir_rows *rows)
+{
+    struct search *search = state;
+    struct weir_buf body = {0};
+    weir__bulk_write(&search->form, rows, &body);
+    const struct weir_http_calls_request request = {.method = "POST", .url = search->url, .body = weir_buf_slice(&body)};
+    struct weir_http_calls_answer answer;
+    enum weir_rc rc = weir_http_calls_ask(search->calls, &request, &answer);
+    weir_buf_fini(&body);
+    struct weir_error err = answer.err;
+    if (rc == WEIR_OK) {
+        rc = weir__bulk_judge(answer.body, rows, &search->conflicts, &err);
+    } else if (rc == WEIR_NOT_FOUND || rc == WEIR_INVALID || (rc == WEIR_DATA && !blames_an_id(answer.body))) {
+        rc = weir_error_set(&err, WEIR_INVALID, "%.300s; check the options \"hosts\" and \"connection.path-prefix\"", answer.err.text);
+    }
+    if (search->conflicts > 0) {
+        char *remark = weir_strfmt("%" PRIu64 " rows were there already, or newer ones", search->conflicts);
+        weir_client_report_remark(search->client, remark);
+        weir_free(remark);
+    }
+    weir_rows_done(rows, rc, WEIR_ROW_UNKNOWN, &err);
+}
+
+const struct weir_writer_vtable weir__search_writer = {
+    .client = {.state_bytes = sizeof(struct search), .configure = configure, .open = open_search, .close = close_search},
+    .limit = limit,
+    .write = write_rows,
+    .names = true,
+};

@@ -8,6 +8,7 @@
 #include "common/catalog/table_edit.h"
 #include "common/expr/expr_facts.h"
 #include "common/plan/table_columns.h"
+#include "common/plan/table_server.h"
 
 #include <strings.h>
 
@@ -366,7 +367,7 @@ static void read_on_error(struct draft *draft, struct weir_sql_options options)
         weir_sql_problem(draft->problems, mode->value.pos,
                          "expected either 'on-error' = 'fail' or 'skip', or '" WEIR_OPTION_ERROR_TABLE "' = 'NAME'");
     }
-    if (draft->role == WEIR_ROLE_SOURCE) {
+    if (draft->role == WEIR_ROLE_SOURCE || draft->role == WEIR_ROLE_SINK) {
         draft->spec->on_error_given = to_table || mode != NULL;
         draft->spec->on_error = to_table ? WEIR_ON_ERROR_TABLE : skip ? WEIR_ON_ERROR_SKIP : WEIR_ON_ERROR_FAIL;
     }
@@ -452,6 +453,9 @@ static void read_options(struct draft *draft, struct weir_sql_options options)
         if (slip.text[0] != '\0' && value.pos.line != 0) {
             weir_sql_problem(draft->context->notices, value.pos, "option \"%s\": %s", key.text, slip.text);
         }
+    }
+    if (draft->role == WEIR_ROLE_SINK && !weir_table_has_server(draft->spec)) {
+        draft->spec->on_error = WEIR_ON_ERROR_FAIL; /* only a server refuses rows */
     }
 }
 

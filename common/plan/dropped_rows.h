@@ -7,8 +7,8 @@
 
 #include "common/data/schema.h"
 
-/* Numbers are on the wire. */
-enum weir_side { WEIR_SIDE_NONE, WEIR_SIDE_BAD_RECORDS, WEIR_SIDE_LATE_ROWS };
+/* Numbers are on the wire. Bad records come from a source, refused rows from a sink. */
+enum weir_side { WEIR_SIDE_NONE, WEIR_SIDE_BAD_RECORDS, WEIR_SIDE_LATE_ROWS, WEIR_SIDE_REFUSED_ROWS };
 
 enum { WEIR_LATE_RECORD, WEIR_LATE_KIND, WEIR_LATE_OPERATOR }; /* the columns of job$late */
 

@@ -4,6 +4,7 @@
 #include "common/base/mem.h"
 #include "common/data/type_parts.h"
 #include "common/plan/op_class.h"
+#include "common/plan/table_server.h"
 
 #include <ctype.h>
 
@@ -212,6 +213,12 @@ static const struct weir_schema *side_schema(const struct weir_vertex *from)
     return has ? head->u.io.table->error_table->schema : NULL;
 }
 
+static const struct weir_schema *refused_schema(const struct weir_vertex *from)
+{
+    const struct weir_table_spec *table = weir_op_refused_rows_table(tail_op(from));
+    return table != NULL ? table->schema : NULL;
+}
+
 /* What `from` sends along the edge; NULL: nothing that the edge could carry. */
 static const struct weir_schema *sent_schema(const struct weir_vertex *from, const struct weir_edge *edge)
 {
@@ -219,6 +226,7 @@ static const struct weir_schema *sent_schema(const struct weir_vertex *from, con
     case WEIR_SIDE_NONE: return tail_op(from)->output;
     case WEIR_SIDE_BAD_RECORDS: return side_schema(from);
     case WEIR_SIDE_LATE_ROWS: return weir_dropped_table_is_late(edge->schema) ? edge->schema : NULL;
+    case WEIR_SIDE_REFUSED_ROWS: return refused_schema(from);
     }
     return NULL;
 }
@@ -282,12 +290,14 @@ static enum weir_rc check_vertex_edges(const struct weir_jobgraph *graph, uint32
                                        const uint32_t *out_count, struct weir_error *err)
 {
     const struct weir_vertex *vertex = &graph->vertices[index];
-    uint32_t bad = 0, late = 0;
+    uint32_t bad = 0, late = 0, refused = 0;
     for (uint32_t i = 0; i < vertex->noutputs && vertex->outputs[i] < graph->nedges; i++) {
         bad += graph->edges[vertex->outputs[i]].side == WEIR_SIDE_BAD_RECORDS;
         late += graph->edges[vertex->outputs[i]].side == WEIR_SIDE_LATE_ROWS;
+        refused += graph->edges[vertex->outputs[i]].side == WEIR_SIDE_REFUSED_ROWS;
     }
-    bool outputs_ok = (tail_op(vertex)->tag == WEIR_OP_SINK) == (vertex->noutputs == bad + late) &&
+    bool outputs_ok = (tail_op(vertex)->tag == WEIR_OP_SINK) == (vertex->noutputs == bad + late + refused) &&
+                      refused == (refused_schema(vertex) != NULL ? 1 : 0) &&
                       bad == (side_schema(vertex) != NULL ? 1 : 0) && late <= 1;
     bool inputs_ok = takes_inputs(head_op(vertex), vertex->ninputs) && vertex->ninputs == in_count[index];
     outputs_ok = outputs_ok && vertex->noutputs == out_count[index];

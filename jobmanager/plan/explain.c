@@ -2,6 +2,7 @@
 
 #include "common/json/json.h"
 #include "common/plan/op_class.h"
+#include "common/plan/table_server.h"
 
 enum { INDENT_MAX = 200 };
 
@@ -73,6 +74,16 @@ static void print_exchange(const struct weir_node *node, const struct weir_node_
     }
 }
 
+static void print_connections(const struct weir_node *node, int indent, struct weir_buf *out)
+{
+    const struct weir_table_spec *table = weir_op_server_table(&node->op);
+    if (table != NULL) {
+        bool has_pool = strncmp(table->connector, "http", 4) == 0;
+        weir_buf_put_fmt(out, "%*s| opens %s%u connection%s to %.*s\n", indent, "", has_pool ? "at least " : "",
+                         node->parallelism, node->parallelism == 1 ? "" : "s", WEIR_SLICE_ARG(weir_table_server(table)));
+    }
+}
+
 static void print_node(struct printer *printer, const struct weir_node *node, int indent)
 {
     struct weir_buf *out = printer->out;
@@ -93,6 +104,7 @@ static void print_node(struct printer *printer, const struct weir_node *node, in
     if (node->note != NULL) {
         weir_buf_put_fmt(out, "%*s| %s\n", indent, "", node->note);
     }
+    print_connections(node, indent, out);
     indent = indent < INDENT_MAX ? indent + 2 : indent;
     for (uint32_t i = 0; i < node->nlinks; i++) {
         if (node->links[i].side != WEIR_SIDE_NONE) {

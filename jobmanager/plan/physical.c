@@ -6,6 +6,7 @@
 #include "common/catalog/partition_commit.h"
 #include "common/plan/result_table.h"
 #include "common/plan/spec_proctime.h"
+#include "common/plan/table_server.h"
 #include "jobmanager/plan/rel_class.h"
 
 struct weir_node *weir__physical_refuse(struct weir_physical *physical, const char *format, ...)
@@ -229,7 +230,7 @@ struct weir_node *weir__node_add_proctime(struct weir_physical *physical, struct
 
 static const struct weir_table_spec *error_table_of(const struct weir_node *node)
 {
-    return node->op.tag == WEIR_OP_SOURCE ? node->op.u.io.table->error_table : NULL;
+    return node->op.tag == WEIR_OP_SOURCE ? node->op.u.io.table->error_table : weir_op_refused_rows_table(&node->op);
 }
 
 void weir__physical_add_error_sink(struct weir_physical *physical, const struct weir_table_spec *table)
@@ -258,7 +259,8 @@ void weir__physical_add_error_sink(struct weir_physical *physical, const struct 
     }
     for (struct weir_node *node = physical->first; node != NULL; node = node->next) {
         if (error_table_of(node) == table) {
-            weir__node_read_side(physical, all != NULL ? all : sink, node, WEIR_SIDE_BAD_RECORDS);
+            enum weir_side side = node->op.tag == WEIR_OP_SINK ? WEIR_SIDE_REFUSED_ROWS : WEIR_SIDE_BAD_RECORDS;
+            weir__node_read_side(physical, all != NULL ? all : sink, node, side);
         }
     }
 }

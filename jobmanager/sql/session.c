@@ -236,7 +236,18 @@ const struct weir_sql_object *weir_sql_session_find_near(struct weir_sql_session
 
 /* --- sources and sinks --- */
 
-/* The sink for the source's bad records. NULL after a problem. */
+/* Whether the table, as a sink, has an error table itself. Two such tables could name each other. */
+static bool passes_rows_on(struct weir_sql_session *session, const struct weir_sql_object *object, struct weir_expr_pos pos)
+{
+    if (weir_table_edit_option(object->table->declared.options, WEIR_OPTION_ERROR_TABLE) == NULL) {
+        return false;
+    }
+    const struct weir_table_spec *spec =
+        weir_table_def_spec(&session->context, object->table, WEIR_ROLE_SINK, (struct weir_sql_options){0}, pos);
+    return spec != NULL && spec->on_error == WEIR_ON_ERROR_TABLE;
+}
+
+/* The sink for a table's bad records. NULL after a problem. */
 static const struct weir_table_spec *find_error_table(struct weir_sql_session *session, const struct weir_sql_object *source,
                                                       struct weir_sql_options overrides)
 {
@@ -250,6 +261,10 @@ static const struct weir_table_spec *find_error_table(struct weir_sql_session *s
     }
     if (object == source || object->table == NULL) {
         weir_sql_problem(session->problems, path.pos, "`%s` cannot receive bad records; expected another table", path.name);
+        return NULL;
+    }
+    if (passes_rows_on(session, object, path.pos)) {
+        weir_sql_problem(session->problems, path.pos, "`%s` cannot receive bad records, since its own go to a table", path.name);
         return NULL;
     }
     const struct weir_table_spec *spec =

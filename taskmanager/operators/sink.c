@@ -1,6 +1,7 @@
 #include "taskmanager/operators/sink.h"
 
 #include "common/base/assert.h"
+#include "common/plan/table_server.h"
 
 #include <inttypes.h>
 
@@ -13,6 +14,7 @@ enum doing { DOING_NOTHING, DOING_WRITE, DOING_FINISH, DOING_PREPARE, DOING_COMM
 struct sink {
     struct weir_op op;
     struct weir_sink *sink;
+    struct weir_bad_records *refused_rows; /* NULL without an error table */
     size_t names_bytes;       /* of all columns; a format may repeat them in each row */
     struct weir_batch *large; /* the batch that is written in pieces, until its last one is cut */
     uint32_t rows_cut;
@@ -38,6 +40,11 @@ static enum weir_rc sink_open(struct weir_op *op, const struct weir_opspec *spec
     for (uint32_t i = 0; i < weir_schema_count(table->schema); i++) {
         sink->names_bytes += strlen(weir_schema_field(table->schema, i)->name);
     }
+    if (weir_op_refused_rows_table(spec) != NULL &&
+        weir_bad_records_create(table, op->ctx->conn.mem, &sink->refused_rows, err) != WEIR_OK) {
+        return err->rc;
+    }
+    op->ctx->conn.bad_records = sink->refused_rows;
     return vtable->create(&op->ctx->conn, &sink->sink, err);
 }
 
@@ -50,6 +57,25 @@ static void sink_close(struct weir_op *op)
     if (sink->sink != NULL) {
         sink->sink->vtable->destroy(sink->sink);
     }
+    weir_bad_records_destroy(sink->refused_rows);
+}
+
+static void emit_refused_rows(struct sink *sink)
+{
+    for (struct weir_batch *rows; sink->refused_rows != NULL && (rows = weir_bad_records_take(sink->refused_rows)) != NULL;) {
+        weir_op_emit(&sink->op, rows);
+    }
+}
+
+enum weir_rc weir_sink_op_attend(struct weir_op *op, struct weir_error *err)
+{
+    struct sink *sink = (struct sink *)op;
+    if (sink->sink->vtable->attend == NULL || sink->doing != DOING_NOTHING) {
+        return WEIR_OK;
+    }
+    enum weir_rc rc = sink->sink->vtable->attend(sink->sink, err);
+    emit_refused_rows(sink);
+    return rc;
 }
 
 /* A checkpoint that the connector refuses is no failure of the task: background says it. */
@@ -82,6 +108,7 @@ static enum weir_rc go_on(struct sink *sink, struct weir_error *err)
     case DOING_RESTORE: rc = conn->vtable->restore(conn, sink->checkpoint, weir_buf_slice(&sink->state), sink->last, err); break;
     case DOING_DRAIN: rc = conn->vtable->drain(conn, err); break;
     }
+    emit_refused_rows(sink);
     if (rc != WEIR_AGAIN) {
         sink->doing = DOING_NOTHING;
         weir_batch_unref(sink->unwritten);
@@ -168,7 +195,8 @@ static enum weir_rc sink_end_input(struct weir_op *op, struct weir_error *err)
 {
     struct sink *sink = (struct sink *)op;
     bool checkpoint_follows = op->ctx->conn.settings->checkpoint_interval_ms > 0;
-    if (checkpoint_follows && sink->sink->vtable->prepare != NULL) {
+    /* Refused rows must reach the error table before the end of input does. */
+    if (checkpoint_follows && sink->sink->vtable->prepare != NULL && sink->refused_rows == NULL) {
         return WEIR_OK; /* it commits */
     }
     return begin(sink, DOING_FINISH, 0, err);
@@ -236,14 +264,15 @@ static enum weir_rc sink_drain(struct weir_op *op, struct weir_error *err)
 static bool sink_stalled(const struct weir_op *op, int64_t *out_wait_ms, struct weir_error *out_why)
 {
     const struct sink *sink = (const struct sink *)op;
-    bool may = sink->doing == DOING_WRITE || sink->doing == DOING_RESTORE;
+    bool flushes = sink->doing == DOING_PREPARE || sink->doing == DOING_FINISH;
+    bool may = sink->doing == DOING_WRITE || sink->doing == DOING_RESTORE || (flushes && sink->sink->vtable->outlasts_outages);
     return may && sink->sink->vtable->stalled != NULL && sink->sink->vtable->stalled(sink->sink, out_wait_ms, out_why);
 }
 
 static enum weir_rc sink_notify_stalled(struct weir_op *op, uint64_t checkpoint, struct weir_error *err)
 {
     struct sink *sink = (struct sink *)op;
-    weir_assert(sink->doing == DOING_WRITE);
+    weir_assert(sink->doing != DOING_NOTHING);
     return sink->sink->vtable->commit == NULL ? WEIR_OK : sink->sink->vtable->commit(sink->sink, checkpoint, err);
 }
 

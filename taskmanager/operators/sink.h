@@ -3,6 +3,8 @@
  *
  * Without checkpoints it commits what was written at END. With checkpoints the rows before a barrier are made durable by snapshot and become
  * visible by notify; those before END by the last checkpoint, the one taken after END.
+ *
+ * All that it emits are the rows which its server has refused, as rows of the error table.
  */
 #ifndef WEIR_TASKMANAGER_OPERATORS_SINK_H
 #define WEIR_TASKMANAGER_OPERATORS_SINK_H
@@ -10,5 +12,8 @@
 #include "taskmanager/operators/op.h"
 
 extern const struct weir_op_vtable weir_sink_op;
+
+/* Between events: takes up what the connector has met in the background. Never AGAIN. */
+enum weir_rc weir_sink_op_attend(struct weir_op *op, struct weir_error *err) WEIR_CHECKED;
 
 #endif

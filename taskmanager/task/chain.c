@@ -3,6 +3,7 @@
 #include "common/base/assert.h"
 #include "common/base/vec.h"
 #include "taskmanager/operators/op_host.h"
+#include "taskmanager/operators/sink.h"
 #include "taskmanager/task/late_rows.h"
 
 enum { VALUE_EFFORT = 16 };
@@ -41,6 +42,7 @@ struct weir_chain {
     uint32_t backlogs_end; /* no operator from this one on has a backlog */
     uint32_t end_reached;  /* the operator behind the last backlog that END has passed */
     bool awaits_barrier;
+    bool ends_in_sink;
     int64_t now_ms; /* the wall clock at the last batch or tick */
     enum weir_chain_control control; /* in flight, NONE otherwise */
     bool from_tick;                  /* it is a tick, or comes from an operator and not from the input */
@@ -121,6 +123,7 @@ enum weir_rc weir_chain_open(const struct weir_opspec *const *ops, uint32_t nops
     chain->links = weir_calloc(nops, sizeof(*chain->links));
     chain->nlinks = nops;
     chain->writer = writer;
+    chain->ends_in_sink = nops > 0 && ops[nops - 1]->tag == WEIR_OP_SINK;
     chain->effort = ctx->effort;
     for (uint32_t i = 0; i < nops; i++) {
         enum weir_rc rc = open_link(chain, i, ops[i], ctx, err);
@@ -277,7 +280,11 @@ static enum weir_rc deliver_take(struct weir_chain *chain, uint32_t index, uint3
     if (index == chain->nlinks) {
         weir_assert(chain->writer != NULL);
         chain->effort->spent += batch_effort(batch);
-        weir_writer_emit_take(chain->writer, batch);
+        if (chain->ends_in_sink) {
+            weir_writer_emit_side_take(chain->writer, WEIR_SIDE_REFUSED_ROWS, batch);
+        } else {
+            weir_writer_emit_take(chain->writer, batch);
+        }
         return WEIR_OK;
     }
     struct link *link = &chain->links[index];
@@ -450,6 +457,9 @@ static enum weir_rc advance_control(struct weir_chain *chain, struct weir_error 
 
 enum weir_rc weir_chain_pump(struct weir_chain *chain, struct weir_error *err)
 {
+    if (chain->ends_in_sink && weir_sink_op_attend(chain->links[chain->nlinks - 1].op, err) != WEIR_OK) {
+        return err->rc;
+    }
     for (uint32_t i = chain->nlinks; i-- > 0;) {
         enum weir_rc rc = pump_link(chain, &chain->links[i], err);
         if (rc != WEIR_OK) {

@@ -1,0 +1,98 @@
+#include "common/plan/table_server.h"
+
+#include "common/base/assert.h"
+
+static const char *address_of(const struct weir_table_spec *table)
+{
+    static const char *const keys[] = {"url", "hosts", "endpoint"};
+    const char *address = NULL;
+    for (size_t i = 0; address == NULL && i < sizeof(keys) / sizeof(keys[0]); i++) {
+        address = weir_table_option(table, keys[i]);
+    }
+    return address;
+}
+
+bool weir_table_has_server(const struct weir_table_spec *table)
+{
+    return address_of(table) != NULL;
+}
+
+struct weir_slice weir_table_server(const struct weir_table_spec *table)
+{
+    const char *address = address_of(table);
+    weir_assert(address != NULL);
+    const char *scheme_end = strstr(address, "://");
+    const char *start = scheme_end != NULL ? scheme_end + 3 : address;
+    const char *end = start;
+    for (bool in_reference = false; *end != '\0' && (in_reference || strchr("/?#;,", *end) == NULL); end++) {
+        in_reference = *end == '{' || (in_reference && *end != '}');
+        start = *end == '@' && !in_reference ? end + 1 : start;
+    }
+    return weir_slice(start, (size_t)(end - start));
+}
+
+static bool may_be_loopback(struct weir_slice server)
+{
+    const char *text = (const char *)server.data;
+    struct weir_slice host = weir_slice(text, strcspn(text, ":/?#;,"));
+    bool is_numeric = strspn(text, "0123456789.") == host.len;
+    return host.len == 0 || weir_slice_eq_str(host, "localhost") || (is_numeric && strncmp(text, "127.", 4) == 0) ||
+           strncmp(text, "[::1]", 5) == 0 || text[0] == '$';
+}
+
+static bool demands_tls(const struct weir_table_spec *table, const char *address)
+{
+    static const char *const marks[] = {"https://", "rediss://", "mqtts://", "amqps://", "ssl://",
+                                        "ssl=true", "sslmode=require", "sslmode=verify", "sslmode=trust"};
+    for (size_t i = 0; i < sizeof(marks) / sizeof(marks[0]); i++) {
+        if (strcasestr(address, marks[i]) != NULL) {
+            return true;
+        }
+    }
+    /* An address without a scheme leaves it to options of their own. */
+    for (uint32_t i = 0; strstr(address, "://") == NULL && i < table->noptions; i++) {
+        if (strncmp(table->options[i].key, "ssl", 3) == 0 && strcmp(table->options[i].value, "false") != 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool weir_table_exposes_secret(const struct weir_table_spec *table)
+{
+    const char *address = address_of(table);
+    if (address == NULL || may_be_loopback(weir_table_server(table)) || demands_tls(table, address)) {
+        return false;
+    }
+    for (uint32_t i = 0; i < table->noptions; i++) {
+        if (strstr(table->options[i].value, "${") != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
+const struct weir_table_spec *weir_op_server_table(const struct weir_opspec *op)
+{
+    const struct weir_table_spec *table = op->tag == WEIR_OP_SOURCE || op->tag == WEIR_OP_SINK ? op->u.io.table : NULL;
+    return table != NULL && weir_table_has_server(table) ? table : NULL;
+}
+
+const struct weir_table_spec *weir_op_refused_rows_table(const struct weir_opspec *op)
+{
+    return op->tag == WEIR_OP_SINK && weir_table_has_server(op->u.io.table) ? op->u.io.table->error_table : NULL;
+}
+
+const struct weir_opspec *weir_jobgraph_next_server_op(const struct weir_jobgraph *graph, struct weir_server_walk *walk)
+{
+    for (; walk->vertex < graph->nvertices; walk->vertex++, walk->op = 0) {
+        const struct weir_vertex *vertex = &graph->vertices[walk->vertex];
+        while (walk->op < vertex->nops) {
+            const struct weir_opspec *op = vertex->ops[walk->op++];
+            if (weir_op_server_table(op) != NULL) {
+                return op;
+            }
+        }
+    }
+    return NULL;
+}

@@ -101,6 +101,31 @@ static void put_quiet_splits(const json_t *job, struct weir_buf *out)
     }
 }
 
+static void put_server(const json_t *server, struct weir_buf *out)
+{
+    char text[WEIR_RENDER_TEXT];
+    weir_buf_put_fmt(out, "table     %s  %s %s  %s", weir_json_text(server, "table"), weir_json_text(server, "system"),
+                     weir_json_text(server, "server"), weir_json_text(server, "state"));
+    if (weir_json_int(server, "waiting-ms") > 0) {
+        weir_buf_put_fmt(out, " for %s: %s", weir_render_duration(weir_json_int(server, "waiting-ms"), text),
+                         weir_json_text(server, "reason"));
+    } else if (weir_json_int(server, "requests") > 0) {
+        weir_buf_put_fmt(out, "; %lld requests, p99 %lld ms", (long long)weir_json_int(server, "requests"),
+                         (long long)weir_json_int(server, "p99-ms"));
+    }
+    if (weir_json_int(server, "retry-in-ms") > 0) {
+        weir_buf_put_fmt(out, "; next try in %s", weir_render_duration(weir_json_int(server, "retry-in-ms"), text));
+    }
+    if (weir_json_int(server, "rows-held") > 0) {
+        weir_buf_put_fmt(out, "; %lld rows held", (long long)weir_json_int(server, "rows-held"));
+    }
+    if (weir_json_int(server, "rows-held") > 0 && weir_json_int(server, "bytes-held") > 0) {
+        weir_buf_put_fmt(out, " (%s)", weir_render_bytes(weir_json_int(server, "bytes-held"), text));
+    }
+    const char *remark = weir_json_text(server, "remark");
+    weir_buf_put_fmt(out, "%s%s\n", remark[0] != '\0' ? "; " : "", remark);
+}
+
 static void print_status(const json_t *job, const json_t *exceptions, const json_t *checkpoints)
 {
     struct weir_buf out = {0};
@@ -128,6 +153,10 @@ static void print_status(const json_t *job, const json_t *exceptions, const json
     }
     if (weir_json_text(exceptions, "root-exception")[0] != '\0') {
         weir_buf_put_fmt(&out, "failure   %s\n", weir_json_text(exceptions, "root-exception"));
+    }
+    const json_t *servers = json_object_get(job, "servers");
+    for (size_t i = 0; i < json_array_size(servers); i++) {
+        put_server(json_array_get(servers, i), &out);
     }
     put_quiet_splits(job, &out);
     put_failing_checkpoint(checkpoints, &out);

@@ -49,6 +49,7 @@ static enum weir_rc run_job_file(const struct weir_options *options, struct weir
     weir_watch_announce(&watch, detached);
     *out_exit = WEIR_EXIT_OK;
     if (detached) {
+        *out_exit = weir_watch_leave(&watch);
         goto out;
     }
     rc = weir_watch_follow(&watch, out_exit, err);

@@ -15,6 +15,8 @@ enum { POLL_INTERVAL_MS = 100, POLLS_PER_CHECKPOINT_LOOK = 10, POLL_DEADLINE_MS 
  * is under way, so a directory that never answers delays only the first. */
 enum { DIR_CHECK_WAIT_MS = 1000, DIR_CHECK_LOOK_MS = 10 };
 
+enum { SERVER_CHECK_WAIT_MS = 4000, SERVER_CHECK_LOOK_MS = 50 };
+
 void weir_watch_init(struct weir_watch *watch, struct weir_gateway *gateway, const char *job_id, bool as_json)
 {
     *watch = (struct weir_watch){
@@ -83,9 +85,32 @@ static void check_checkpoint_dir(struct weir_watch *watch)
     weir_free(path);
 }
 
+/* Waits a little until the job has tried the servers behind its tables, and adds the warnings. */
+static void check_servers(struct weir_watch *watch)
+{
+    int64_t deadline_ms = weir_clock_mono_ms(weir_clock_real()) + SERVER_CHECK_WAIT_MS;
+    struct weir_error err;
+    json_t *answer = NULL;
+    bool is_pending = true;
+    weir_gateway_set_deadline(watch->gateway, WEIR_GATEWAY_ANSWER_MS);
+    while (is_pending && weir_remote_job_get(watch->gateway, watch->job_id, "/server-check", &answer, &err) == WEIR_OK) {
+        is_pending = json_is_true(json_object_get(answer, "pending")) && !weir_interrupt_pending() &&
+                     weir_clock_mono_ms(weir_clock_real()) < deadline_ms;
+        if (is_pending) {
+            (void)poll(NULL, 0, SERVER_CHECK_LOOK_MS);
+        } else {
+            (void)json_array_extend(watch->warnings, json_object_get(answer, "warnings"));
+            watch->failed_at_once = json_is_true(json_object_get(answer, "failed"));
+        }
+        json_decref(answer);
+    }
+    weir_gateway_set_deadline(watch->gateway, 0);
+}
+
 void weir_watch_print_warnings(struct weir_watch *watch)
 {
     check_checkpoint_dir(watch);
+    check_servers(watch);
     for (size_t i = 0; i < json_array_size(watch->warnings); i++) {
         const char *text = json_string_value(json_array_get(watch->warnings, i));
         weir_print_warning(text != NULL ? text : "?");
@@ -99,6 +124,26 @@ void weir_watch_announce(const struct weir_watch *watch, bool detached)
     } else if (detached) {
         weir_print_json_take(result_document(watch, "jobid"));
     }
+}
+
+static void print_failure(const struct weir_watch *watch)
+{
+    json_t *exceptions = NULL;
+    struct weir_error err;
+    if (weir_remote_job_get(watch->gateway, watch->job_id, "/exceptions", &exceptions, &err) == WEIR_OK &&
+        weir_json_text(exceptions, "root-exception")[0] != '\0') {
+        weir_printf(stderr, "weir: %s\n", weir_json_text(exceptions, "root-exception"));
+    }
+    json_decref(exceptions);
+}
+
+enum weir_exit weir_watch_leave(const struct weir_watch *watch)
+{
+    if (!watch->failed_at_once) {
+        return WEIR_EXIT_OK;
+    }
+    print_failure(watch);
+    return WEIR_EXIT_FAILED;
 }
 
 static void add_records(const json_t *job, int64_t *out_read, int64_t *out_written)
@@ -228,17 +273,6 @@ static enum weir_rc follow(struct weir_watch *watch, struct weir_error *err)
         }
         (void)poll(NULL, 0, POLL_INTERVAL_MS);
     }
-}
-
-static void print_failure(const struct weir_watch *watch)
-{
-    json_t *exceptions = NULL;
-    struct weir_error err;
-    if (weir_remote_job_get(watch->gateway, watch->job_id, "/exceptions", &exceptions, &err) == WEIR_OK &&
-        weir_json_text(exceptions, "root-exception")[0] != '\0') {
-        weir_printf(stderr, "weir: %s\n", weir_json_text(exceptions, "root-exception"));
-    }
-    json_decref(exceptions);
 }
 
 /* The end of the line that tells the outcome. */

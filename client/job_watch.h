@@ -14,6 +14,7 @@ struct weir_watch {
     struct json_t *warnings; /* an array; those of the submission, for --json */
     struct json_t *job;      /* the newest document */
     bool terminal;           /* standard error is one: progress is one line, written over */
+    bool failed_at_once; /* while the servers behind its tables were checked */
     bool checkpoints_fail;   /* a warning has said so, and no checkpoint has completed since */
     char cause[512];         /* the beginning of the failure that was told last */
     char shown[160];         /* the newest progress line */
@@ -28,6 +29,9 @@ void weir_watch_prepare_interrupt(const struct weir_watch *watch, const char *fa
 
 /* Prints the warnings about a job that was just submitted. */
 void weir_watch_print_warnings(struct weir_watch *watch);
+
+/* After the warnings, for a job that is not followed: says why if it has failed already. */
+enum weir_exit weir_watch_leave(const struct weir_watch *watch);
 
 /* Prints the job's id: as the command's result if it is detached, else as a remark. */
 void weir_watch_announce(const struct weir_watch *watch, bool detached);

@@ -61,7 +61,7 @@ static enum weir_exit show_rows(const struct run *run, const json_t *result)
     return rc == WEIR_OK ? WEIR_EXIT_OK : fail(run, &err);
 }
 
-static void announce_job(const struct run *run, const json_t *result)
+static enum weir_exit announce_job(const struct run *run, const json_t *result)
 {
     struct weir_watch watch;
     weir_watch_init(&watch, run->client->gateway, weir_json_text(result, "jobId"), run->as_json);
@@ -74,7 +74,9 @@ static void announce_job(const struct run *run, const json_t *result)
     } else {
         weir_printf(stdout, "submitted job %s %s\n", watch.job_id, weir_json_text(result, "jobName"));
     }
+    enum weir_exit exit = weir_watch_leave(&watch);
     weir_watch_fini(&watch);
+    return exit;
 }
 
 static enum weir_exit follow_job(const struct run *run, const json_t *result)
@@ -114,8 +116,8 @@ static enum weir_exit show_result(struct run *run, json_t *result, bool more)
     if (is_kind(result, "ROWS")) {
         return show_rows(run, result);
     }
-    if (is_kind(result, "JOB")) {
-        announce_job(run, result);
+    if (is_kind(result, "JOB") && announce_job(run, result) != WEIR_EXIT_OK) {
+        return WEIR_EXIT_FAILED;
     }
     if (json_is_true(json_object_get(result, "wait")) && (more || !run->detached)) {
         return follow_job(run, result);

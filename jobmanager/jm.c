@@ -442,6 +442,7 @@ void weir_jm_destroy(struct weir_jm *jm)
     weir_dispatcher_destroy(jm->dispatcher);
     weir_dir_lock_close(jm->lock);
     weir_hmap_destroy(jm->links);
+    weir_free(jm->health.records);
     weir__jm_results_fini(jm);
     weir_mailbox_destroy(jm->mailbox);
     weir_waker_destroy(jm->waker);

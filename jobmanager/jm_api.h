@@ -127,6 +127,8 @@ struct weir_job_view {
     const struct weir_failure_view *failures; /* oldest first */
     uint32_t nfailures;
     const struct weir_ckpts_view *checkpoints; /* NULL: the job takes none */
+    const struct weir_table_health *health;    /* of the servers behind its tables, by table */
+    uint32_t nhealth;
 };
 
 struct weir_tm_view {

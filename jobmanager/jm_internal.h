@@ -108,6 +108,11 @@ struct weir_jm {
         struct weir_error problem; /* its text is empty if there is none */
     } dir_check;                   /* jm_dir_check.c */
     struct {
+        struct weir_table_health *records; /* those of all links, merged and sorted by job */
+        size_t count;
+        bool is_stale;
+    } health; /* jm_health.c */
+    struct {
         struct weir_hmap *readers; /* by job id */
         uint64_t epoch;            /* in which the jobs were last searched for SELECTs */
         int64_t sweep_ms;          /* when readers are next looked at */
@@ -125,6 +130,8 @@ struct weir_jm_link {
     char *address;
     struct weir_rpc_client *client;
     uint64_t peer;     /* its connection to us: newest registration */
+    struct weir_table_health *health; /* from its latest heartbeat */
+    size_t nhealth;
 };
 
 struct weir_now weir__jm_now(const struct weir_jm *jm);
@@ -218,6 +225,11 @@ void weir__jm_link_set(struct weir_jm *jm, const char *tm_id, const char *addres
 void weir__jm_link_drop(struct weir_jm *jm, const char *tm_id);
 void weir__jm_links_stop(struct weir_jm *jm);
 void weir__jm_links_destroy(struct weir_jm *jm);
+
+/* jm_health.c. set replaces a TaskManager's records, and show adds a job's to its view. */
+void weir__jm_health_set_take(struct weir_jm *jm, struct weir_jm_link *link, struct weir_table_health *records, size_t count);
+void weir__jm_health_show(struct weir_jm *jm, struct weir_job_view *view);
+void weir__jm_health_note_outage(struct weir_jm *jm, const char *job_id); /* CKPT-7 */
 void weir__jm_order(struct weir_jm *jm, const struct weir_effect *effect);
 /* jm_ckpt.c: an effect on the checkpoint store. */
 void weir__jm_ckpt_disk(struct weir_jm *jm, const struct weir_effect *effect);

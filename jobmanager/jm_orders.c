@@ -268,6 +268,7 @@ static void send_deploy(struct weir_jm *jm, struct call *call, const struct weir
     order.run = job->run;
     order.checkpoints_dir = text(weir_config_string(jm->options.config, WEIR_CFG_CHECKPOINTS_DIR));
     order.level = weir_meta_level(weir_dispatcher_meta(jm->dispatcher));
+    order.attempt_start_us = order.level >= WEIR_LEVEL_0_3 ? (uint64_t)job->attempt_ms * 1000 : 0;
     order.tasks = weir_arena_alloc(arena, exec->ntasks * sizeof(*order.tasks));
     order.locations = weir_arena_alloc(arena, exec->ntasks * sizeof(*order.locations));
     for (uint32_t i = 0; i < exec->ntasks; i++) {
@@ -418,6 +419,7 @@ void weir__jm_tell_log_level(struct weir_jm *jm, const char *level)
 static void link_destroy(struct weir_jm *jm, struct weir_jm_link *link)
 {
     weir_jm_client_retire(link->client, NULL, jm->stopping ? NULL : jm->pool, jm->mailbox);
+    weir__jm_health_set_take(jm, link, NULL, 0);
     weir_free(link->address);
     weir_free(link->tm_id);
     weir_free(link);

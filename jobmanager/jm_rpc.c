@@ -4,6 +4,7 @@
 #include "jobmanager/jm_internal.h"
 #include "proto/ckpt_codec.h"
 #include "proto/control.pb-c.h"
+#include "proto/health_codec.h"
 #include "proto/methods.h"
 #include "proto/pb.h"
 
@@ -132,6 +133,20 @@ static void handle_register(struct weir_jm *jm, struct weir_rpc_request *request
     weir_pb_free(message);
 }
 
+static void take_health(struct weir_jm *jm, const Weir__Control__HeartbeatRequest *message)
+{
+    struct weir_jm_link *link = weir_hmap_get(jm->links, weir_slice_str(message->tm_id));
+    if (link == NULL) {
+        return;
+    }
+    size_t count = message->n_health < WEIR_HEALTH_RECORDS_REPORTED ? message->n_health : WEIR_HEALTH_RECORDS_REPORTED;
+    struct weir_table_health *records = weir_calloc(count, sizeof(*records));
+    for (size_t i = 0; i < count; i++) {
+        weir_health_decode(message->health[i], &records[i]);
+    }
+    weir__jm_health_set_take(jm, link, records, count);
+}
+
 static void handle_heartbeat(struct weir_jm *jm, struct weir_rpc_request *request)
 {
     Weir__Control__HeartbeatRequest *message = NULL;
@@ -144,6 +159,7 @@ static void handle_heartbeat(struct weir_jm *jm, struct weir_rpc_request *reques
         weir_free(reports);
     }
     if (rc == WEIR_OK) {
+        take_health(jm, message);
         Weir__Control__HeartbeatReply reply;
         weir__control__heartbeat_reply__init(&reply);
         reply.level = weir_meta_level(weir_dispatcher_meta(jm->dispatcher));
@@ -273,6 +289,9 @@ static void handle_ckpt_decline(struct weir_jm *jm, struct weir_rpc_request *req
         struct weir_ckpt_report report = ckpt_report_of(message->task, message->checkpoint_id);
         bool told = message->failure != NULL && message->failure->text[0] != '\0';
         report.declined = told ? message->failure->text : "a task declined it";
+        if (told && message->failure->rc == WEIR_EXTERNAL) {
+            weir__jm_health_note_outage(jm, message->task->job_id);
+        }
         rc = weir_dispatcher_ckpt_report(jm->dispatcher, message->tm_id, message->leader_epoch, &report, weir__jm_now(jm), &err);
     }
     reply_ack(request, rc, &err);

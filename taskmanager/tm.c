@@ -8,7 +8,9 @@
 #include "proto/methods.h"
 #include "proto/pb.h"
 #include "proto/plan_codec.h"
+#include "taskmanager/connectors/client/health_board.h"
 #include "taskmanager/connectors/collect.h"
+#include "taskmanager/connectors/first_look.h"
 #include "taskmanager/state/rocks.h"
 #include "taskmanager/tm_attempts.h"
 #include "taskmanager/tm_link.h"
@@ -50,6 +52,7 @@ struct weir_tm {
     struct weir_tm_leases *leases;
     struct weir_tm_fences *fences;
     struct weir_collectors *collectors;
+    struct weir_health_board *health;
     struct weir_tm_attempts *attempts;
     struct weir_rpc_server *server;
     struct weir_tls *tls; /* NULL: plaintext */
@@ -144,6 +147,10 @@ static enum weir_rc enumerate(struct enumerate_job *job, const Weir__Control__En
     const struct weir_source_vtable *source = weir_conn_source(table->connector);
     if (source == NULL) {
         rc = weir_error_set(err, WEIR_UNSUPPORTED, "table %s: this TaskManager has no source connector \"%s\"", table->name, table->connector);
+        goto out;
+    }
+    rc = order->vertex == 0 ? weir_first_look(graph, err) : WEIR_OK; /* once a job: the first vertex is a source */
+    if (rc != WEIR_OK) {
         goto out;
     }
     rc = source->enumerate(table, vertex->parallelism, weir_level_from_wire(order->level), job->tm->fs, add_split, &list, err);
@@ -608,6 +615,7 @@ static enum weir_rc open_services(struct weir_tm *tm, struct weir_error *err)
         .leases = tm->leases,
         .fences = tm->fences,
         .collectors = tm->collectors,
+        .health = tm->health,
         .channel_bytes = CHANNEL_BYTES,
         .checkpoints_dir = weir_config_string(tm->config, WEIR_CFG_CHECKPOINTS_DIR),
         .checkpoints_dir_is_default = !weir_config_is_set(tm->config, WEIR_CFG_CHECKPOINTS_DIR),
@@ -629,6 +637,7 @@ static enum weir_rc open_services(struct weir_tm *tm, struct weir_error *err)
                                    .timers = &tm->timers,
                                    .attempts = tm->attempts,
                                    .mem = tm->mem,
+                                   .health = tm->health,
                                    .machine = tm->machine,
                                    .on_expelled = on_expelled,
                                    .on_heard = on_heard,
@@ -658,6 +667,7 @@ enum weir_rc weir_tm_create(const struct weir_config *config, struct weir_machin
     tm->clock = weir_clock_real();
     tm->fs = weir_fs_local_create();
     tm->machine = machine;
+    tm->health = weir_health_board_create();
     tm->mem = weir_mem_create("taskmanager", weir_tm_memory_limit(config, &machine, log), NULL);
     weir_timers_init(&tm->timers);
     tm->stop_timer = (struct weir_timer){.fire = stop_deadline, .ctx = tm};
@@ -743,6 +753,7 @@ void weir_tm_destroy(struct weir_tm *tm)
     weir_tm_link_destroy(tm->jm);
     weir_tm_attempts_destroy(tm->attempts);
     weir_collectors_destroy(tm->collectors);
+    weir_health_board_destroy(tm->health);
     weir_tm_memory_fini(&tm->memory);
     weir_tm_fences_destroy(tm->fences);
     weir_pool_destroy(tm->pool);

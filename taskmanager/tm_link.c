@@ -5,8 +5,10 @@
 #include "common/base/vec.h"
 #include "common/base/version.h"
 #include "common/net/address.h"
+#include "proto/health_codec.h"
 #include "proto/methods.h"
 #include "proto/pb.h"
+#include "taskmanager/connectors/client/health_board.h"
 #include "taskmanager/tm_leaders.h"
 
 #include <stdatomic.h>
@@ -387,6 +389,17 @@ static void send_register(struct weir_tm_link *link, struct peer *to)
     weir_arena_destroy(arena);
 }
 
+static void add_health(struct weir_health_board *board, Weir__Control__HeartbeatRequest *request, struct weir_arena *arena)
+{
+    size_t count = 0;
+    struct weir_table_health *records = board != NULL ? weir_health_board_read(board, &count) : NULL;
+    request->health = weir_arena_alloc(arena, count * sizeof(*request->health));
+    for (size_t i = 0; i < count && i < WEIR_HEALTH_RECORDS_REPORTED; i++) {
+        request->health[request->n_health++] = weir_health_encode(&records[i], arena);
+    }
+    weir_free(records);
+}
+
 static void send_heartbeat(struct weir_tm_link *link, struct peer *to)
 {
     struct weir_arena *arena = weir_arena_create(0);
@@ -395,6 +408,7 @@ static void send_heartbeat(struct weir_tm_link *link, struct peer *to)
     request.tm_id = weir_arena_strdup(arena, link->options.tm_id);
     request.leader_epoch = weir_tm_leaders_epoch(link->leaders);
     request.memory_used_bytes = weir_mem_used(link->options.mem);
+    add_health(link->options.health, &request, arena);
     request.tasks = all_statuses(link, call, &request.n_tasks, arena);
     link->calling = send_take(to, call, WEIR_METHOD_HEARTBEAT, &request.base, CALL_DEADLINE_MS);
     weir_arena_destroy(arena);

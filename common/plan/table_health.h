@@ -9,6 +9,7 @@
 #include <stdint.h>
 
 enum { WEIR_HEALTH_NAME_MAX = 128, WEIR_HEALTH_WORD_MAX = 40, WEIR_HEALTH_REASON_MAX = 256 };
+enum { WEIR_HEALTH_RECORDS_REPORTED = 1024 }; /* by one TaskManager */
 
 struct weir_table_health {
     char job_id[WEIR_HEALTH_WORD_MAX];
@@ -24,7 +25,7 @@ struct weir_table_health {
     int64_t p99_ms;      /* of the latest requests */
     uint32_t clients, connected;
     uint64_t rows_held, bytes_held;
-    uint64_t requests_under_way;
+    uint64_t requests_under_way; /* opening a connection counts as one */
     uint64_t requests, failures; /* since the attempt began */
 };
 

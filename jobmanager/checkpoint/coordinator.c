@@ -45,6 +45,7 @@ struct weir_ckpt_coordinator {
     int64_t next_ms, pause_until_ms, last_retry_ms;
     bool last_done; /* (CKPT-5) */
     int64_t failures; /* in a row */
+    int64_t excused_until_ms; /* CKPT-7 */
     struct notice notices[NOTICES];
     struct weir_ckpt_view history[WEIR_CKPT_HISTORY_MAX]; /* strings owned */
     uint32_t nhistory;
@@ -441,6 +442,11 @@ enum weir_rc weir_ckpt_coordinator_ack(struct weir_ckpt_coordinator *coord, uint
     return WEIR_OK;
 }
 
+void weir_ckpt_coordinator_outage(struct weir_ckpt_coordinator *coord, struct weir_now now)
+{
+    coord->excused_until_ms = now.mono_ms + WEIR_CKPT_OUTAGE_MS;
+}
+
 void weir_ckpt_coordinator_decline(struct weir_ckpt_coordinator *coord, uint32_t attempt, uint64_t id, const char *text, struct weir_now now)
 {
     if (attempt == coord->attempt && id == coord->id && coord->phase == COLLECTING) {
@@ -565,7 +571,7 @@ void weir_ckpt_coordinator_aborted(struct weir_ckpt_coordinator *coord, uint64_t
     struct weir_ckpt_view *view = history_pending(coord);
     char *text = weir_strdup(view == NULL ? "" : view->failure);
     bool last_try = coord->sources_ended;
-    coord->failures += coord->counts;
+    coord->failures += coord->counts && now.mono_ms >= coord->excused_until_ms;
     history_failed(coord, text, now);
     clear_pending(coord);
     coord->notices[ABORTED_NOTICE] = (struct notice){.id = id, .attempt = coord->attempt, .again_ms = INT64_MAX};

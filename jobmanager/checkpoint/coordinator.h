@@ -25,6 +25,8 @@
  *     attempt of any of them ends what is pending. A notification carries the number that its
  *     checkpoint began with: regions that have a later one restored a checkpoint, and are not told.
  *     While some regions restart nothing begins, but the others are told, and told again.
+ * [CKPT-7] A checkpoint that fails while a task waits for a server, or within a minute of that, does
+ *     not count towards tolerable-failed-checkpoints: a restart would not bring the server back.
  */
 #ifndef WEIR_JOBMANAGER_CHECKPOINT_COORDINATOR_H
 #define WEIR_JOBMANAGER_CHECKPOINT_COORDINATOR_H
@@ -34,6 +36,7 @@
 
 enum {
     WEIR_CKPT_NOTIFY_REPEAT_MS = 1000,
+    WEIR_CKPT_OUTAGE_MS = 60000,    /* CKPT-7 */
     WEIR_CKPT_LAST_RETRY_MS = 1000, /* between attempts at the last checkpoint, if the interval is not shorter */
 };
 
@@ -116,6 +119,8 @@ void weir_ckpt_coordinator_task(struct weir_ckpt_coordinator *coord, uint32_t ta
 enum weir_rc weir_ckpt_coordinator_ack(struct weir_ckpt_coordinator *coord, uint32_t attempt, uint64_t id, uint32_t task,
                                        const struct weir_ckpt_handle *handle, bool ended, struct weir_now now, struct weir_error *err) WEIR_CHECKED;
 void weir_ckpt_coordinator_decline(struct weir_ckpt_coordinator *coord, uint32_t attempt, uint64_t id, const char *text, struct weir_now now);
+/* A task waits for a server now (CKPT-7). It has no effects. */
+void weir_ckpt_coordinator_outage(struct weir_ckpt_coordinator *coord, struct weir_now now);
 
 /* --- answers ---------------------------------------------------------------------------------------------------------- */
 void weir_ckpt_coordinator_prepared(struct weir_ckpt_coordinator *coord, uint64_t id, enum weir_rc rc, const char *text, struct weir_now now);

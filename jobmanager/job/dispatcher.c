@@ -6,6 +6,7 @@
 #include "common/base/hmap.h"
 #include "common/base/mem.h"
 #include "common/base/vec.h"
+#include "jobmanager/job/attempt_start.h"
 #include "jobmanager/job/ended.h"
 #include "jobmanager/job/job_ckpt.h"
 #include "jobmanager/job/slot_pool.h"
@@ -72,6 +73,9 @@ static struct proposal *propose(struct weir_dispatcher *d, const struct weir_ha_
     struct weir_ha_record stamped = *record;
     stamped.epoch = d->epoch;
     stamped.at_ms = d->now.wall_ms;
+    if (stamped.kind == WEIR_HA_ATTEMPT) {
+        stamped.at_ms = weir_attempt_start_ms(weir_meta_job(d->meta, weir_slice_str(stamped.job_id)), d->now.wall_ms);
+    }
     struct proposal *p = weir_calloc(1, sizeof(*p));
     p->kind = stamped.kind;
     p->to = stamped.kind == WEIR_HA_JOB_STATE ? (enum weir_meta_state)stamped.u.job_state.state : WEIR_META_LIVE;

@@ -5,6 +5,7 @@
 #include "common/base/mem.h"
 #include "common/plan/spec_join.h"
 #include "common/plan/spec_rank.h"
+#include "common/plan/table_health.h"
 
 enum { BLOCK_BYTES = 256 << 10 };
 
@@ -172,6 +173,7 @@ static struct weir_job_view copy_job(struct weir_arena *arena, const struct weir
     copy.tasks = tasks;
     copy.waiting_for = copy_text(arena, job->waiting_for);
     copy.undrained = copy_text(arena, job->undrained);
+    copy.health = copy_array(arena, job->health, job->nhealth * sizeof(*job->health));
     copy.failures = NULL;
     copy.nfailures = 0;
     copy.checkpoints = NULL;

@@ -6,6 +6,7 @@
 #include "common/net/http_server.h"
 #include "jobmanager/rest/rest_catalog.h"
 #include "jobmanager/rest/rest_cluster.h"
+#include "jobmanager/rest/rest_health.h"
 #include "jobmanager/rest/rest_job.h"
 #include "jobmanager/rest/rest_level.h"
 #include "jobmanager/rest/rest_metrics.h"
@@ -204,6 +205,14 @@ static void ask_dir_check(struct weir_rest_request *request)
     json_t *document = weir_rest_errors(needed ? weir_jm_dir_check_result(request->jm, &pending_ms) : "");
     (void)json_object_set_new(document, "pending-ms", json_integer(pending_ms));
     weir_rest_reply_json_take(request, 200, document);
+}
+
+static void get_server_check(struct weir_rest_request *request)
+{
+    struct weir_job_view job;
+    if (find_job(request, &job)) {
+        weir_rest_reply_json_take(request, 200, weir_rest_server_check(&job));
+    }
 }
 
 static void write_job_vertex(struct weir_rest_request *request, const struct weir_rest_copy *copy)
@@ -522,6 +531,7 @@ const struct weir_rest_route weir_rest_routes[] = {
     {"GET", "/jobs/:jobid/exceptions", get_job_exceptions, WEIR_REST_LEADER},
     {"GET", "/jobs/:jobid/checkpoints", get_job_checkpoints, WEIR_REST_LEADER},
     {"GET", "/jobs/:jobid/checkpoints/config", get_job_checkpoints_config, WEIR_REST_LEADER},
+    {"GET", "/jobs/:jobid/server-check", get_server_check, WEIR_REST_LEADER},
     {"GET", "/jobs/:jobid/checkpoints/dir-check", ask_dir_check, WEIR_REST_LEADER},
     {"POST", "/jobs/:jobid/checkpoints/dir-check", ask_dir_check, WEIR_REST_LEADER},
     {"GET", "/jobs/:jobid/vertices/:vertexid", get_job_vertex, WEIR_REST_LEADER_AT_LENGTH},

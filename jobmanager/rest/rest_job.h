@@ -2,7 +2,8 @@
  * Jobs as the JSON documents of Flink's REST API: pure functions from views to JSON, so that each can be held against a body that a
  * real Flink answered (tests/data/flink-rest). Field names, their mixed spelling and their types are Flink's.
  *
- * Fields that Flink does not have and that we add: "waiting-for" (why nothing runs yet), "waiting-windows" (rest_waits.h) and "restarts" in
+ * Fields that Flink does not have and that we add: "waiting-for" (why nothing runs yet), "waiting-windows" (rest_waits.h),
+ * "servers" (rest_health.h) and "restarts" in
  * the job's detail; "late-records-dropped", "errors-skipped", "idle-splits" and "idle-split-records" in the metrics of vertices and subtasks.
  * Not here: times spent in each task state ("status-duration"): views do not carry them, so the object is empty.
  *

@@ -1,6 +1,7 @@
 #include "jobmanager/rest/rest_metrics.h"
 
 #include "common/base/buf.h"
+#include "common/plan/table_health.h"
 
 #include <inttypes.h>
 
@@ -32,14 +33,14 @@ static void put_single(struct weir_buf *out, const char *name, const char *help,
     weir_buf_put_fmt(out, "%s %" PRIu64 "\n", name, value);
 }
 
-struct task_metric {
+struct metric {
     const char *name;
     const char *help;
-    size_t offset; /* of a uint64_t in weir_task_counters */
+    size_t offset; /* of 64 bits in weir_task_counters or weir_table_health */
 };
 
 /* Gauges, as Flink's reporter types them: a restart sets them back. */
-static const struct task_metric task_metrics[] = {
+static const struct metric task_metrics[] = {
     {"flink_taskmanager_job_task_numRecordsIn", "records received", offsetof(struct weir_task_counters, records_in)},
     {"flink_taskmanager_job_task_numRecordsOut", "records emitted", offsetof(struct weir_task_counters, records_out)},
     {"flink_taskmanager_job_task_numBytesIn", "bytes received", offsetof(struct weir_task_counters, bytes_in)},
@@ -70,7 +71,7 @@ static void put_task_labels(struct weir_buf *out, const struct weir_job_view *jo
     weir_buf_put_str(out, "} ");
 }
 
-static void put_task_metric(struct weir_buf *out, const struct weir_rest_cluster *cluster, const struct task_metric *metric)
+static void put_task_metric(struct weir_buf *out, const struct weir_rest_cluster *cluster, const struct metric *metric)
 {
     put_type(out, metric->name, metric->help);
     for (uint32_t j = 0; j < cluster->njobs; j++) {
@@ -119,6 +120,38 @@ static void put_jobs(struct weir_buf *out, const struct weir_rest_cluster *clust
     }
 }
 
+static const struct metric table_metrics[] = {
+    {"weir_job_table_waitingTimeMs", "time since the server began to fail", offsetof(struct weir_table_health, waiting_ms)},
+    {"weir_job_table_numRowsHeld", "rows that wait for the server", offsetof(struct weir_table_health, rows_held)},
+    {"weir_job_table_numBytesHeld", "bytes that wait for the server", offsetof(struct weir_table_health, bytes_held)},
+    {"weir_job_table_numRequests", "requests that have ended", offsetof(struct weir_table_health, requests)},
+    {"weir_job_table_numRequestsUnderWay", "open requests", offsetof(struct weir_table_health, requests_under_way)},
+    {"weir_job_table_numFailures", "failed requests and connections", offsetof(struct weir_table_health, failures)},
+    {"weir_job_table_requestTimeP99Ms", "99th percentile of the latest requests", offsetof(struct weir_table_health, p99_ms)},
+};
+
+static void put_table_metric(struct weir_buf *out, const struct weir_rest_cluster *cluster, const struct metric *metric)
+{
+    size_t start = out->len;
+    for (uint32_t j = 0; j < cluster->njobs; j++) {
+        const struct weir_job_view *job = &cluster->jobs[j];
+        for (uint32_t i = 0; i < job->nhealth; i++) {
+            if (out->len == start) {
+                put_type(out, metric->name, metric->help);
+            }
+            uint64_t value;
+            memcpy(&value, (const char *)&job->health[i] + metric->offset, sizeof(value));
+            weir_buf_put_str(out, metric->name);
+            put_label(out, "job_id", job->id, "{");
+            put_label(out, "job_name", job->name, ",");
+            put_label(out, "table", job->health[i].table, ",");
+            put_label(out, "system", job->health[i].system, ",");
+            put_label(out, "server", job->health[i].server, ",");
+            weir_buf_put_fmt(out, "} %" PRIu64 "\n", value);
+        }
+    }
+}
+
 static void put_tm_memory(struct weir_buf *out, const struct weir_rest_cluster *cluster, const char *name, const char *help,
                           size_t offset)
 {
@@ -157,4 +190,7 @@ void weir_rest_metrics_put(const struct weir_rest_cluster *cluster, int64_t now_
         put_task_metric(out, cluster, &task_metrics[i]);
     }
     put_watermarks(out, cluster);
+    for (size_t i = 0; i < sizeof(table_metrics) / sizeof(table_metrics[0]); i++) {
+        put_table_metric(out, cluster, &table_metrics[i]);
+    }
 }

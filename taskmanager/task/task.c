@@ -133,8 +133,11 @@ struct weir_task *weir_task_create(const struct weir_task_spec *spec)
     task->ctx.conn = spec->env;
     task->ctx.conn.settings = &spec->graph->settings;
     task->ctx.conn.job_id = spec->job_id;
+    task->ctx.conn.job_name = spec->graph->name;
+    task->ctx.conn.graph = spec->graph;
     task->ctx.conn.checkpoints_dir = spec->checkpoints_dir;
     task->ctx.conn.attempt = spec->attempt;
+    task->ctx.conn.attempt_start_us = spec->attempt_start_us;
     task->ctx.conn.run = spec->run;
     task->ctx.conn.drain_only = spec->drain_only;
     task->ctx.conn.skip_groups = spec->skip_groups;
@@ -342,12 +345,12 @@ static int64_t now_ms(const struct weir_task *task)
     return weir_clock_mono_ms(task->spec.env.clock);
 }
 
-static void decline(struct weir_task *task, uint64_t checkpoint, const char *why)
+static void decline(struct weir_task *task, uint64_t checkpoint, enum weir_rc rc, const char *why)
 {
     task->begun = checkpoint > task->begun ? checkpoint : task->begun;
     task->triggered = task->triggered > checkpoint ? task->triggered : 0;
     struct weir_task_snapshot snapshot = {.checkpoint = checkpoint};
-    (void)weir_error_set(&snapshot.err, WEIR_AGAIN, "%s: %s", task->name, why);
+    (void)weir_error_set(&snapshot.err, rc, "%s: %s", task->name, why);
     task->spec.on_snapshot(task->spec.on_snapshot_ctx, &snapshot);
 }
 
@@ -355,7 +358,7 @@ static void decline(struct weir_task *task, uint64_t checkpoint, const char *why
 static enum weir_rc begin_snapshot(struct weir_task *task, uint64_t checkpoint, struct weir_error *err)
 {
     if (task->snapping != SNAP_NONE) {
-        decline(task, checkpoint, "the snapshot of an earlier checkpoint is still being written");
+        decline(task, checkpoint, WEIR_AGAIN, "the snapshot of an earlier checkpoint is still being written");
         return WEIR_OK;
     }
     WEIR_FAILPOINT("task.before_barrier");
@@ -461,7 +464,7 @@ static void capture_snapshot(struct weir_task *task, bool *out_any)
 void weir_task_trigger(struct weir_task *task, uint64_t checkpoint)
 {
     if (task->phase != WEIR_TASK_PHASE_RUNNING || task->failing) {
-        decline(task, checkpoint, "the task is not running");
+        decline(task, checkpoint, WEIR_AGAIN, "the task is not running");
         return;
     }
     if (checkpoint > task->begun) { /* a barrier may be faster than this order */
@@ -518,12 +521,13 @@ static enum weir_rc stall_work(struct weir_task *task, int64_t *out_wait_ms, str
     if (!weir_chain_stalled(task->chain, out_wait_ms, &why)) {
         return WEIR_OK;
     }
+    enum weir_rc cause = why.rc == WEIR_EXTERNAL ? WEIR_EXTERNAL : WEIR_AGAIN; /* CKPT-7 */
     if (task->triggered != 0) {
-        decline(task, task->triggered, why.text);
+        decline(task, task->triggered, cause, why.text);
     }
     if (task->snapping == SNAP_CHAIN && !task->given_up) {
         task->given_up = true;
-        decline(task, task->snapshot.checkpoint, why.text);
+        decline(task, task->snapshot.checkpoint, cause, why.text);
     }
     if (task->to_notify == 0 || task->to_notify == task->notified_early) {
         return WEIR_OK;

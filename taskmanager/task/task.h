@@ -75,6 +75,7 @@ struct weir_task_spec {
     /* Nothing is read: the operators take over the checkpoint, commit and drain what it owes, and the task is FINISHED. No inputs are added. */
     bool drain_only;
     bool skip_groups; /* with drain_only: a source tells its consumer group nothing */
+    uint64_t attempt_start_us; /* see struct weir_conn_ctx */
     /* Its part of a checkpoint is durable, or was declined. On the task's thread. */
     void (*on_snapshot)(void *ctx, const struct weir_task_snapshot *snapshot);
     void *on_snapshot_ctx;

@@ -117,7 +117,7 @@ void weir_client_retry_after(struct weir_client *client, int64_t delay_ms)
 static void publish(struct weir_client *client)
 {
     int64_t asked_ms = client->connection == WEIR__CONNECTION_OPENING ? client->used_ms : WEIR__CLIENT_NEVER;
-    uint64_t count = 0;
+    uint64_t count = client->connection == WEIR__CONNECTION_OPENING;
     for (const struct weir_request *request = client->requests; request != NULL; request = request->next) {
         asked_ms = request->began_ms;
         count++;

@@ -328,6 +328,26 @@ START_TEST(a_checkpoint_fails)
 }
 END_TEST
 
+START_TEST(checkpoints_that_expire_during_an_outage_do_not_count)
+{
+    struct world w;
+    init(&w);
+    run_tasks(&w);
+    for (int i = 0; i < 8; i++) { /* five during the outage, three after it */
+        ck_assert_uint_eq(w.fails, 0);
+        advance(&w, WEIR_CKPT_OUTAGE_MS);
+        take_to(&w, PREPARED, false);
+        advance(&w, TIMEOUT_MS);
+        if (i < 5) {
+            weir_ckpt_coordinator_outage(w.coord, w.now);
+        }
+        ck_assert(commit(&w));
+    }
+    ck_assert_uint_eq(w.fails, 1);
+    fini(&w);
+}
+END_TEST
+
 START_TEST(too_many_failures_in_a_row_fail_the_job)
 {
     struct world w;
@@ -614,6 +634,7 @@ Suite *coordinator_suite(void)
     TCase *tcase = tcase_create("coordinator");
     tcase_add_test(tcase, a_checkpoint_completes);
     tcase_add_test(tcase, a_checkpoint_fails);
+    tcase_add_test(tcase, checkpoints_that_expire_during_an_outage_do_not_count);
     tcase_add_test(tcase, too_many_failures_in_a_row_fail_the_job);
     tcase_add_loop_test(tcase, the_log_decides, 0, 2);
     tcase_add_loop_test(tcase, a_new_leader_between_any_two_steps, 0, 2);

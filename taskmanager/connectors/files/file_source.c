@@ -7,9 +7,7 @@
  * [FILESOURCE-2] A split's position is the file and the offset of the first line that was not
  *     handed out, the number of lines before it, and whether that line is to be dropped. A split
  *     that was read to its end says so: its files may be gone after that.
- * [FILESOURCE-3] A last line without newline counts. The format says whether a blank line is a
- *     record, and whether a line goes on behind a line break. What is appended to a file while it
- *     is read may or may not be seen.
+ * [FILESOURCE-3] What is appended to a file while it is read may or may not be seen.
  * [FILESOURCE-4] Splits are read one after the other. One read is in flight at a time; while it is,
  *     the other chunk is decoded. Several small files share a chunk.
  * [FILESOURCE-5] Rows of a later file may be older than those of an earlier one. So only the last
@@ -20,29 +18,19 @@
 
 #include "common/base/assert.h"
 #include "common/base/vec.h"
-#include "taskmanager/connectors/files/input.h"
-#include "taskmanager/connectors/files/partitions.h"
+#include "taskmanager/connectors/files/file_lines.h"
 #include "taskmanager/connectors/files/splits.h"
-#include "taskmanager/connectors/records.h"
 
-#include <inttypes.h>
-#include <stdio.h>
-
-enum { CHUNK_BYTES = 512 << 10, CHUNKS = 2, PIECES_MAX = 256, PIECE_ROOM_MIN = 16 << 10, LINES_MAX = 1024, MEM_FULL_WAIT_MS = 10 };
+enum { CHUNK_BYTES = 512 << 10, CHUNKS = 2, PIECES_MAX = 256, PIECE_ROOM_MIN = 16 << 10, MEM_FULL_WAIT_MS = 10 };
 
 struct file_split {
     struct weir_slice data; /* what splits.h reads; the memory is the split's */
     uint64_t start, end; /* UINT64_MAX: to the end of the file */
     uint32_t file;       /* being handed out, of `files` */
     uint32_t files;
-    uint64_t offset;     /* in it: of the next line to hand out */
-    uint64_t line;       /* lines before it, since start */
+    struct weir_line_place place; /* in that file */
     uint8_t version;     /* of data and position */
-    bool dropping;       /* what is at offset, up to the next newline, is not to be handed out: the line before the range, or the rest of one
-                          * that is too long */
-    struct weir_record_scan dropped; /* how far the search for that line's end has come */
     bool finished;
-    struct weir_input_tail tail; /* before `offset` */
 };
 
 /* Bytes of one file in a chunk: those behind the piece before. */
@@ -60,19 +48,11 @@ struct chunk {
     bool full; /* holds bytes to be decoded */
 };
 
-/* Where a line of `lines` stands, behind the split's offset. */
-struct mark {
-    uint32_t start, next; /* bytes */
-    uint32_t number;      /* lines before it */
-};
-
 struct file_source {
     struct weir_source base;
     const struct weir_conn_ctx *ctx;
-    struct weir_records *records;
-    const struct weir_decoder *decoder;
-    bool skips_headers, reads_modified;
-    struct weir_buf partition_value;
+    struct weir_lines *lines;
+    bool reads_modified;
     struct weir_batch_builder builder;
     struct file_split *splits;
     uint32_t nsplits;
@@ -99,13 +79,6 @@ struct file_source {
     size_t decoded;     /* bytes of it that are done */
     bool opened;        /* the current split is being read */
     uint32_t rows_held; /* in the builder: of files before the split's last (FILESOURCE-5) */
-    struct weir_buf carry; /* the beginning of a line that goes on in the next chunk */
-    struct weir_record_scan carry_scan;
-    struct weir_buf passed; /* the last bytes of the file that were handed out */
-    bool carry_whole;   /* carry is a line that waits for room in the builder */
-    bool carry_newline; /* and had a newline */
-    struct weir_slice lines[LINES_MAX];
-    struct mark marks[LINES_MAX];
 };
 
 /* --- reading --------------------------------------------------------------------------------------------------------- */
@@ -206,13 +179,11 @@ static void split_begin(struct file_source *source)
     source->piece = 0;
     source->decoded = 0;
     source->rows_held = 0;
-    source->carry_whole = false;
     source->chunks[0].full = false;
     source->chunks[1].full = false;
-    weir_buf_clear(&source->carry);
-    source->read_offset = split->offset;
-    source->read_tail = split->tail;
-    weir_buf_clear(&source->passed);
+    source->read_offset = split->place.offset;
+    source->read_tail = split->place.tail;
+    weir__lines_reset(source->lines);
 }
 
 static void split_end(struct file_source *source)
@@ -226,228 +197,6 @@ static void split_end(struct file_source *source)
 
 /* --- lines ----------------------------------------------------------------------------------------------------------- */
 
-/* Moves the current split's position behind `bytes`, which stand at its offset. */
-static void move_past(struct file_source *source, struct weir_slice bytes)
-{
-    struct file_split *split = &source->splits[source->current];
-    struct weir_buf *passed = &source->passed;
-    if (bytes.len == 0) {
-        return;
-    }
-    size_t added = bytes.len < WEIR_INPUT_TAIL_BYTES ? bytes.len : WEIR_INPUT_TAIL_BYTES;
-    size_t kept = WEIR_INPUT_TAIL_BYTES - added;
-    if (passed->len > kept) {
-        memmove(passed->data, passed->data + passed->len - kept, kept);
-        passed->len = kept;
-    }
-    weir_buf_put(passed, bytes.data + bytes.len - added, added);
-    split->offset += bytes.len;
-    split->tail = weir__input_tail(weir_buf_slice(passed));
-}
-
-static void position_format(void *ctx, uint32_t idx, char out[WEIR_RECORD_POSITION_MAX])
-{
-    const struct file_source *source = ctx;
-    const struct file_split *split = &source->splits[source->current];
-    const char *path = weir__split_files_path(&source->handing);
-    if (split->start == 0) {
-        (void)snprintf(out, WEIR_RECORD_POSITION_MAX, "%s: line %" PRIu64, path, split->line + source->marks[idx].number + 1);
-    } else {
-        (void)snprintf(out, WEIR_RECORD_POSITION_MAX, "%s: byte %" PRIu64, path, split->offset + source->marks[idx].start);
-    }
-}
-
-/* A line that is too long begins with `head`: skipped or an error. */
-static enum weir_rc line_too_long(struct file_source *source, struct weir_slice head, struct weir_error *err)
-{
-    char position[WEIR_RECORD_POSITION_MAX];
-    source->marks[0] = (struct mark){0};
-    position_format(source, 0, position);
-    (void)weir_error_set(err, WEIR_LIMIT, "the line is longer than record.bytes.max (%lld bytes)",
-                         (long long)source->ctx->settings->record_bytes_max);
-    return weir__records_bad(source->records, head, position, err);
-}
-
-static enum weir_rc file_column(void *ctx, uint32_t idx, const struct weir_outer_column *column, struct weir_value *value,
-                                struct weir_error *err)
-{
-    (void)idx;
-    struct file_source *source = ctx;
-    const char *path = weir__split_files_path(&source->handing);
-    if (column->metadata == WEIR_METADATA_NONE) {
-        return weir__partitions_read(source->ctx->table, path, column->field, &source->partition_value, value, err);
-    }
-    if (column->metadata == WEIR_METADATA_FILE_SIZE) {
-        value->u.i64 = (int64_t)source->handing.known.bytes;
-    } else if (column->metadata == WEIR_METADATA_FILE_MODIFIED) {
-        value->u.i64 = source->chunks[source->decoding].pieces[source->piece].modified_ms * 1000;
-    } else {
-        const char *slash = column->metadata == WEIR_METADATA_FILE_NAME ? strrchr(path, '/') : NULL;
-        value->u.str = weir_slice_str(slash == NULL ? path : slash + 1);
-    }
-    return WEIR_OK;
-}
-
-/* The line break that ends a record, or NULL. */
-static const uint8_t *find_end(const struct file_source *source, const uint8_t *at, size_t bytes, struct weir_record_scan *scan)
-{
-    const struct weir_format *format = source->decoder->format;
-    return format->find_end == NULL ? memchr(at, '\n', bytes) : format->find_end(source->decoder, weir_slice(at, bytes), scan);
-}
-
-static enum weir_rc decode_lines(struct file_source *source, uint32_t count, uint32_t *out_used, struct weir_error *err)
-{
-    struct weir_record_envelope envelope = {.position = position_format, .outer = file_column, .ctx = source};
-    return weir__records_decode(source->records, source->lines, count, envelope, &source->builder, out_used, err);
-}
-
-/* FILESOURCE-3. A byte order mark is nothing, either. */
-static bool is_blank(const struct file_source *source, struct weir_slice line)
-{
-    size_t i = line.len >= 3 && memcmp(line.data, "\xef\xbb\xbf", 3) == 0 ? 3 : 0;
-    while (i < line.len && (line.data[i] == ' ' || line.data[i] == '\t' || line.data[i] == '\r')) {
-        i++;
-    }
-    return i == line.len && !source->decoder->format->takes_blank_lines;
-}
-
-/* The first line of a file goes through carry if the format wants to see it. It may be a header. */
-static bool checks_next_line(const struct file_source *source)
-{
-    return source->splits[source->current].offset == 0 && source->decoder->format->check_file != NULL;
-}
-
-static enum weir_rc check_carry(const struct file_source *source, struct weir_error *err)
-{
-    const struct weir_decoder *decoder = source->decoder;
-    if (checks_next_line(source) && decoder->format->check_file(decoder, weir_buf_slice(&source->carry), err) != WEIR_OK) {
-        return weir_error_prefix(err, "%s", weir__split_files_path(&source->handing));
-    }
-    return WEIR_OK;
-}
-
-/* Hands the line in carry to the decoder; it stays there while the builder has no room. */
-static enum weir_rc decode_carry(struct file_source *source, struct weir_error *err)
-{
-    struct file_split *split = &source->splits[source->current];
-    if (check_carry(source, err) != WEIR_OK) {
-        return err->rc;
-    }
-    bool is_header = source->skips_headers && split->offset == 0;
-    uint32_t used = 1;
-    source->lines[0] = source->carry.len > 0 ? weir_buf_slice(&source->carry) : weir_slice_str("");
-    source->marks[0] = (struct mark){0};
-    enum weir_rc rc = is_header || is_blank(source, source->lines[0]) ? WEIR_OK : decode_lines(source, 1, &used, err);
-    source->carry_whole = rc == WEIR_OK && used == 0;
-    if (rc == WEIR_OK && used == 1) {
-        move_past(source, weir_buf_slice(&source->carry));
-        move_past(source, weir_slice("\n", source->carry_newline));
-        split->line += 1 + source->carry_scan.line_breaks;
-        weir_buf_clear(&source->carry);
-    }
-    return rc;
-}
-
-/* Drops up to and with the newline that ends the record. */
-static void drop_line(struct file_source *source, const struct chunk *chunk, size_t end)
-{
-    struct file_split *split = &source->splits[source->current];
-    const uint8_t *at = chunk->data + source->decoded;
-    const uint8_t *newline = find_end(source, at, end - source->decoded, &split->dropped);
-    size_t bytes = newline == NULL ? end - source->decoded : (size_t)(newline - at) + 1;
-    source->decoded += bytes;
-    move_past(source, weir_slice(at, bytes));
-    split->dropping = newline == NULL;
-    if (newline != NULL) {
-        split->line += split->dropped.line_breaks;
-        split->dropped = (struct weir_record_scan){0};
-    }
-}
-
-/* The file has ended. Skipping one record must not have cost all that followed a stray quote. */
-static enum weir_rc end_dropping(struct file_source *source, struct weir_error *err)
-{
-    struct file_split *split = &source->splits[source->current];
-    if (split->dropping && find_end(source, (const uint8_t *)"\n", 1, &split->dropped) == NULL) {
-        return weir_error_set(err, WEIR_DATA, "%s: line %" PRIu64 ": a quote is never closed, so the rest of the file cannot be "
-                              "read; close it, or set 'csv.disable-quote-character' = 'true'",
-                              weir__split_files_path(&source->handing), split->line);
-    }
-    split->dropped = (struct weir_record_scan){0};
-    return WEIR_OK;
-}
-
-/* Appends what is left of the piece's first line to carry: the line goes on in the next chunk, or ends here. */
-static enum weir_rc take_into_carry(struct file_source *source, const struct chunk *chunk, size_t end, struct weir_error *err)
-{
-    enum { HEAD_BYTES = 64 };
-    const uint8_t *at = chunk->data + source->decoded;
-    if (source->carry.len == 0) {
-        source->carry_scan = (struct weir_record_scan){0};
-    }
-    struct weir_record_scan scan_before = source->carry_scan;
-    const uint8_t *newline = find_end(source, at, end - source->decoded, &source->carry_scan);
-    size_t bytes = newline == NULL ? end - source->decoded : (size_t)(newline - at);
-    if (source->carry.len + bytes > (size_t)source->ctx->settings->record_bytes_max) {
-        size_t shown = bytes < HEAD_BYTES ? bytes : HEAD_BYTES;
-        weir_buf_put(&source->carry, at, shown);
-        if (check_carry(source, err) != WEIR_OK) {
-            return err->rc;
-        }
-        enum weir_rc rc = line_too_long(source, weir_buf_slice(&source->carry), err);
-        struct file_split *split = &source->splits[source->current];
-        move_past(source, weir_slice(source->carry.data, source->carry.len - shown));
-        split->line++;
-        split->dropping = true;
-        split->dropped = scan_before;
-        weir_buf_clear(&source->carry);
-        return rc;
-    }
-    weir_buf_put(&source->carry, at, bytes);
-    source->decoded += bytes + (newline != NULL);
-    source->carry_newline = newline != NULL;
-    return newline == NULL ? WEIR_OK : decode_carry(source, err);
-}
-
-/* Decodes the whole lines at the front of the piece, as many as there are and have room. */
-static enum weir_rc decode_piece_lines(struct file_source *source, const struct chunk *chunk, size_t end, struct weir_error *err)
-{
-    struct file_split *split = &source->splits[source->current];
-    const uint8_t *first = chunk->data + source->decoded;
-    size_t bytes = end - source->decoded;
-    struct mark past = {0}; /* what was looked at */
-    uint32_t count = 0;
-    while (count < LINES_MAX && split->offset + past.next < split->end) {
-        const uint8_t *line = first + past.next;
-        struct weir_record_scan scan = {0};
-        const uint8_t *newline = find_end(source, line, bytes - past.next, &scan);
-        size_t len = newline == NULL ? 0 : (size_t)(newline - line);
-        if (newline == NULL || len > (size_t)source->ctx->settings->record_bytes_max) {
-            break;
-        }
-        past = (struct mark){.start = past.next, .next = past.next + (uint32_t)len + 1, .number = past.number};
-        if (!is_blank(source, weir_slice(line, len))) {
-            source->lines[count] = weir_slice(line, len);
-            source->marks[count++] = past;
-        }
-        past.number += 1 + scan.line_breaks;
-    }
-    if (past.next == 0) {
-        return take_into_carry(source, chunk, end, err);
-    }
-    uint32_t used = 0;
-    enum weir_rc rc = count == 0 ? WEIR_OK : decode_lines(source, count, &used, err);
-    if (rc == WEIR_OK && used < count) {
-        past = (struct mark){.next = source->marks[used].start, .number = source->marks[used].number};
-    }
-    if (rc == WEIR_OK) {
-        source->decoded += past.next;
-        move_past(source, weir_slice(first, past.next));
-        split->line += past.number;
-    }
-    return rc;
-}
-
 /* All lines of the file at hand are handed out. */
 static void file_ended(struct file_source *source)
 {
@@ -458,11 +207,8 @@ static void file_ended(struct file_source *source)
         return;
     }
     split->file++;
-    split->offset = 0;
-    split->tail = (struct weir_input_tail){0};
-    weir_buf_clear(&source->passed);
-    split->line = 0;
-    split->dropping = false;
+    split->place = (struct weir_line_place){0};
+    weir__lines_reset(source->lines);
     bool whole = weir__split_files_next(&source->handing);
     weir_assert(whole); /* add_split has looked */
     source->rows_held = split->file + 1 == split->files ? source->builder.nrows : 0;
@@ -472,16 +218,6 @@ static void file_ended(struct file_source *source)
 static enum weir_rc decode_step(struct file_source *source, struct chunk *chunk, bool *out_stuck, struct weir_error *err)
 {
     struct file_split *split = &source->splits[source->current];
-    enum weir_rc rc = WEIR_OK;
-    if (source->carry_whole) {
-        rc = decode_carry(source, err);
-        *out_stuck = source->carry_whole;
-        return rc;
-    }
-    if (source->carry.len == 0 && !split->dropping && split->offset >= split->end) {
-        split->finished = true;
-        return WEIR_OK;
-    }
     if (source->piece == chunk->npieces) {
         chunk->full = false;
         source->piece = 0;
@@ -490,27 +226,26 @@ static enum weir_rc decode_step(struct file_source *source, struct chunk *chunk,
         return WEIR_OK;
     }
     const struct piece *piece = &chunk->pieces[source->piece];
-    if (source->decoded < piece->end) {
-        size_t before = source->decoded;
-        if (split->dropping) {
-            drop_line(source, chunk, piece->end);
-        } else if (source->carry.len > 0 || checks_next_line(source)) {
-            rc = take_into_carry(source, chunk, piece->end, err);
-        } else {
-            rc = decode_piece_lines(source, chunk, piece->end, err);
-        }
-        *out_stuck = source->carry_whole || (source->decoded == before && !split->dropping);
-    } else if (!piece->last) {
+    struct weir_file_piece rest = {
+        .bytes = weir_slice(chunk->data + source->decoded, piece->end - source->decoded),
+        .last = piece->last,
+        .place = &split->place,
+        .start = split->start,
+        .end = split->end,
+        .path = weir__split_files_path(&source->handing),
+        .file_bytes = source->handing.known.bytes,
+        .modified_ms = piece->modified_ms,
+    };
+    enum weir_rc rc = weir__lines_take(source->lines, &rest, err);
+    source->decoded = piece->end - rest.bytes.len;
+    *out_stuck = rc == WEIR_AGAIN;
+    split->finished = rc == WEIR_END;
+    if (rc == WEIR_OK && piece->last) {
+        file_ended(source);
+    } else if (rc == WEIR_OK) {
         source->piece++;
-    } else {
-        source->carry_newline = false;
-        rc = source->carry.len > 0 ? decode_carry(source, err) : end_dropping(source, err);
-        *out_stuck = source->carry_whole;
-        if (rc == WEIR_OK && !source->carry_whole) {
-            file_ended(source);
-        }
     }
-    return rc;
+    return rc == WEIR_AGAIN || rc == WEIR_END ? WEIR_OK : rc;
 }
 
 /* --- the source ------------------------------------------------------------------------------------------------------ */
@@ -534,27 +269,21 @@ static void destroy(struct weir_source *base)
     weir_free(source->renamed);
     weir__split_files_fini(&source->handing);
     weir__split_files_fini(&source->reading);
-    weir_buf_fini(&source->partition_value);
-    weir_buf_fini(&source->carry);
-    weir_buf_fini(&source->passed);
     weir_batch_builder_fini(&source->builder);
-    weir__records_destroy(source->records);
+    weir__lines_destroy(source->lines);
     weir_free(source);
 }
 
 static enum weir_rc create(const struct weir_conn_ctx *ctx, struct weir_source **out_source, struct weir_error *err)
 {
-    struct weir_records *records;
-    enum weir_rc rc = weir__records_create(ctx, &records, err);
+    struct file_source *source = weir_calloc(1, sizeof(*source));
+    enum weir_rc rc = weir__lines_create(ctx, &source->builder, &source->lines, err);
     if (rc != WEIR_OK) {
+        weir_free(source);
         return rc;
     }
-    struct file_source *source = weir_calloc(1, sizeof(*source));
     source->base.vtable = &weir__file_source;
     source->ctx = ctx;
-    source->records = records;
-    source->decoder = weir__records_decoder(records);
-    source->skips_headers = weir_connector_flag(ctx->table, "csv.ignore-first-line");
     for (uint32_t i = 0; i < weir_schema_count(ctx->table->schema); i++) {
         const char *key = weir_table_origin(ctx->table, i).metadata;
         source->reads_modified |= key != NULL && weir_metadata_find(ctx->table->connector, key) == WEIR_METADATA_FILE_MODIFIED;
@@ -589,19 +318,19 @@ static bool read_data(struct file_split *split, struct weir_slice data)
 static bool read_position(struct file_split *split, struct weir_slice position)
 {
     struct weir_reader at = weir_reader(position);
-    split->offset = weir_read_u64(&at);
-    split->line = weir_read_u64(&at);
+    split->place.offset = weir_read_u64(&at);
+    split->place.line = weir_read_u64(&at);
     uint8_t dropping = weir_read_u8(&at);
-    split->dropping = dropping != 0;
-    split->dropped.state = dropping == 0 ? 0 : dropping - 1u;
+    split->place.dropping = dropping != 0;
+    split->place.dropped.state = dropping == 0 ? 0 : dropping - 1u;
     if (split->version > 1) {
         split->file = weir_read_u32(&at);
         split->finished = weir_read_u8(&at) != 0;
-        split->tail.bytes = weir_read_u32(&at);
-        split->tail.crc = weir_read_u32(&at);
+        split->place.tail.bytes = weir_read_u32(&at);
+        split->place.tail.crc = weir_read_u32(&at);
     }
     return !at.failed && at.rest.len == 0 && split->file < split->files &&
-           split->tail.bytes <= WEIR_INPUT_TAIL_BYTES && split->tail.bytes <= split->offset;
+           split->place.tail.bytes <= WEIR_INPUT_TAIL_BYTES && split->place.tail.bytes <= split->place.offset;
 }
 
 static enum weir_rc add_split(struct weir_source *base, struct weir_split split, struct weir_slice position, uint32_t *out_split,
@@ -615,8 +344,8 @@ static enum weir_rc add_split(struct weir_source *base, struct weir_split split,
                               WEIR_SLICE_ARG(split.id));
     }
     /* FILESOURCE-1: a line that begins at `start` has its newline before it, at start - 1. */
-    made.dropping = made.start > 0;
-    made.offset = made.start - made.dropping;
+    made.place.dropping = made.start > 0;
+    made.place.offset = made.start - made.place.dropping;
     if (!whole || (position.len > 0 && !read_position(&made, position))) {
         return weir_error_set(err, WEIR_CORRUPT, "table %s: split %.*s or its position is damaged", source->ctx->table->name,
                               WEIR_SLICE_ARG(split.id));
@@ -712,14 +441,14 @@ static void split_position(const struct weir_source *base, uint32_t split, struc
     const struct file_source *source = (const struct file_source *)base;
     weir_assert(split < source->nsplits);
     const struct file_split *of = &source->splits[split];
-    weir_buf_put_u64(out, of->offset);
-    weir_buf_put_u64(out, of->line);
-    weir_buf_put_u8(out, of->dropping ? (uint8_t)(1 + of->dropped.state) : 0);
+    weir_buf_put_u64(out, of->place.offset);
+    weir_buf_put_u64(out, of->place.line);
+    weir_buf_put_u8(out, of->place.dropping ? (uint8_t)(1 + of->place.dropped.state) : 0);
     if (of->version > 1) {
         weir_buf_put_u32(out, of->file);
         weir_buf_put_u8(out, of->finished);
-        weir_buf_put_u32(out, of->tail.bytes);
-        weir_buf_put_u32(out, of->tail.crc);
+        weir_buf_put_u32(out, of->place.tail.bytes);
+        weir_buf_put_u32(out, of->place.tail.crc);
     }
 }
 

@@ -1,0 +1,328 @@
+#include "taskmanager/connectors/files/file_lines.h"
+
+#include "common/base/assert.h"
+#include "taskmanager/connectors/files/partitions.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+enum { LINES_MAX = 1024 };
+
+/* Where a line of `found` stands, behind the place's offset. */
+struct mark {
+    uint32_t start, next; /* bytes */
+    uint32_t number;      /* lines before it */
+};
+
+struct weir_lines {
+    const struct weir_conn_ctx *ctx;
+    struct weir_batch_builder *builder;
+    struct weir_records *records;
+    const struct weir_decoder *decoder;
+    bool skips_headers;
+    struct weir_file_piece *piece; /* during weir__lines_take */
+    struct weir_buf partition_value;
+    struct weir_buf passed; /* the last bytes of the file that were handed out */
+    struct weir_buf carry;  /* the beginning of a line that goes on in the next piece */
+    struct weir_record_scan carry_scan;
+    bool carry_whole;   /* carry is a line that waits for room in the builder */
+    bool carry_newline; /* that line had a line break */
+    struct weir_slice found[LINES_MAX];
+    struct mark marks[LINES_MAX];
+};
+
+enum weir_rc weir__lines_create(const struct weir_conn_ctx *ctx, struct weir_batch_builder *builder,
+                                struct weir_lines **out_lines, struct weir_error *err)
+{
+    struct weir_records *records;
+    enum weir_rc rc = weir__records_create(ctx, &records, err);
+    if (rc != WEIR_OK) {
+        return rc;
+    }
+    struct weir_lines *lines = weir_calloc(1, sizeof(*lines));
+    lines->ctx = ctx;
+    lines->builder = builder;
+    lines->records = records;
+    lines->decoder = weir__records_decoder(records);
+    lines->skips_headers = weir_connector_flag(ctx->table, "csv.ignore-first-line");
+    *out_lines = lines;
+    return WEIR_OK;
+}
+
+void weir__lines_destroy(struct weir_lines *lines)
+{
+    if (lines != NULL) {
+        weir_buf_fini(&lines->partition_value);
+        weir_buf_fini(&lines->carry);
+        weir_buf_fini(&lines->passed);
+        weir__records_destroy(lines->records);
+        weir_free(lines);
+    }
+}
+
+void weir__lines_reset(struct weir_lines *lines)
+{
+    lines->carry_whole = false;
+    weir_buf_clear(&lines->carry);
+    weir_buf_clear(&lines->passed);
+}
+
+static void consume(struct weir_lines *lines, size_t bytes)
+{
+    struct weir_slice *rest = &lines->piece->bytes;
+    weir_assert(bytes <= rest->len);
+    *rest = weir_slice(rest->data + bytes, rest->len - bytes);
+}
+
+/* Moves the place behind `bytes`, which stand at its offset. */
+static void move_past(struct weir_lines *lines, struct weir_slice bytes)
+{
+    struct weir_line_place *place = lines->piece->place;
+    struct weir_buf *passed = &lines->passed;
+    if (bytes.len == 0) {
+        return;
+    }
+    size_t added = bytes.len < WEIR_INPUT_TAIL_BYTES ? bytes.len : WEIR_INPUT_TAIL_BYTES;
+    size_t kept = WEIR_INPUT_TAIL_BYTES - added;
+    if (passed->len > kept) {
+        memmove(passed->data, passed->data + passed->len - kept, kept);
+        passed->len = kept;
+    }
+    weir_buf_put(passed, bytes.data + bytes.len - added, added);
+    place->offset += bytes.len;
+    place->tail = weir__input_tail(weir_buf_slice(passed));
+}
+
+static void position_format(void *ctx, uint32_t idx, char out[WEIR_RECORD_POSITION_MAX])
+{
+    const struct weir_lines *lines = ctx;
+    const struct weir_line_place *place = lines->piece->place;
+    const char *path = lines->piece->path;
+    if (lines->piece->start == 0) {
+        (void)snprintf(out, WEIR_RECORD_POSITION_MAX, "%s: line %" PRIu64, path, place->line + lines->marks[idx].number + 1);
+    } else {
+        (void)snprintf(out, WEIR_RECORD_POSITION_MAX, "%s: byte %" PRIu64, path, place->offset + lines->marks[idx].start);
+    }
+}
+
+/* A line that is too long begins with `head`: skipped or an error. */
+static enum weir_rc line_too_long(struct weir_lines *lines, struct weir_slice head, struct weir_error *err)
+{
+    char position[WEIR_RECORD_POSITION_MAX];
+    lines->marks[0] = (struct mark){0};
+    position_format(lines, 0, position);
+    (void)weir_error_set(err, WEIR_LIMIT, "the line is longer than record.bytes.max (%lld bytes)",
+                         (long long)lines->ctx->settings->record_bytes_max);
+    return weir__records_bad(lines->records, head, position, err);
+}
+
+static enum weir_rc file_column(void *ctx, uint32_t idx, const struct weir_outer_column *column, struct weir_value *value,
+                                struct weir_error *err)
+{
+    (void)idx;
+    struct weir_lines *lines = ctx;
+    const char *path = lines->piece->path;
+    if (column->metadata == WEIR_METADATA_NONE) {
+        return weir__partitions_read(lines->ctx->table, path, column->field, &lines->partition_value, value, err);
+    }
+    if (column->metadata == WEIR_METADATA_FILE_SIZE) {
+        value->u.i64 = (int64_t)lines->piece->file_bytes;
+    } else if (column->metadata == WEIR_METADATA_FILE_MODIFIED) {
+        value->u.i64 = lines->piece->modified_ms * 1000;
+    } else {
+        const char *slash = column->metadata == WEIR_METADATA_FILE_NAME ? strrchr(path, '/') : NULL;
+        value->u.str = weir_slice_str(slash == NULL ? path : slash + 1);
+    }
+    return WEIR_OK;
+}
+
+/* The line break that ends a record, or NULL. */
+static const uint8_t *find_end(const struct weir_lines *lines, const uint8_t *at, size_t bytes, struct weir_record_scan *scan)
+{
+    const struct weir_format *format = lines->decoder->format;
+    return format->find_end == NULL ? memchr(at, '\n', bytes) : format->find_end(lines->decoder, weir_slice(at, bytes), scan);
+}
+
+static enum weir_rc decode_lines(struct weir_lines *lines, uint32_t count, uint32_t *out_used, struct weir_error *err)
+{
+    struct weir_record_envelope envelope = {.position = position_format, .outer = file_column, .ctx = lines};
+    return weir__records_decode(lines->records, lines->found, count, envelope, lines->builder, out_used, err);
+}
+
+/* LINES-2. A byte order mark is nothing, either. */
+static bool is_blank(const struct weir_lines *lines, struct weir_slice line)
+{
+    size_t i = line.len >= 3 && memcmp(line.data, "\xef\xbb\xbf", 3) == 0 ? 3 : 0;
+    while (i < line.len && (line.data[i] == ' ' || line.data[i] == '\t' || line.data[i] == '\r')) {
+        i++;
+    }
+    return i == line.len && !lines->decoder->format->takes_blank_lines;
+}
+
+/* The first line of a file goes through carry if the format wants to see it. It may be a header. */
+static bool checks_next_line(const struct weir_lines *lines)
+{
+    return lines->piece->place->offset == 0 && lines->decoder->format->check_file != NULL;
+}
+
+static enum weir_rc check_carry(const struct weir_lines *lines, struct weir_error *err)
+{
+    const struct weir_decoder *decoder = lines->decoder;
+    if (checks_next_line(lines) && decoder->format->check_file(decoder, weir_buf_slice(&lines->carry), err) != WEIR_OK) {
+        return weir_error_prefix(err, "%s", lines->piece->path);
+    }
+    return WEIR_OK;
+}
+
+/* Hands the line in carry to the decoder; it stays there while the builder has no room. */
+static enum weir_rc decode_carry(struct weir_lines *lines, struct weir_error *err)
+{
+    struct weir_line_place *place = lines->piece->place;
+    if (check_carry(lines, err) != WEIR_OK) {
+        return err->rc;
+    }
+    bool is_header = lines->skips_headers && place->offset == 0;
+    uint32_t used = 1;
+    lines->found[0] = lines->carry.len > 0 ? weir_buf_slice(&lines->carry) : weir_slice_str("");
+    lines->marks[0] = (struct mark){0};
+    enum weir_rc rc = is_header || is_blank(lines, lines->found[0]) ? WEIR_OK : decode_lines(lines, 1, &used, err);
+    lines->carry_whole = rc == WEIR_OK && used == 0;
+    if (rc == WEIR_OK && used == 1) {
+        move_past(lines, weir_buf_slice(&lines->carry));
+        move_past(lines, weir_slice("\n", lines->carry_newline));
+        place->line += 1 + lines->carry_scan.line_breaks;
+        weir_buf_clear(&lines->carry);
+    }
+    return rc;
+}
+
+/* Drops up to and with the newline that ends the record. */
+static void drop_line(struct weir_lines *lines)
+{
+    struct weir_line_place *place = lines->piece->place;
+    const uint8_t *at = lines->piece->bytes.data;
+    const uint8_t *newline = find_end(lines, at, lines->piece->bytes.len, &place->dropped);
+    size_t bytes = newline == NULL ? lines->piece->bytes.len : (size_t)(newline - at) + 1;
+    consume(lines, bytes);
+    move_past(lines, weir_slice(at, bytes));
+    place->dropping = newline == NULL;
+    if (newline != NULL) {
+        place->line += place->dropped.line_breaks;
+        place->dropped = (struct weir_record_scan){0};
+    }
+}
+
+/* The file has ended. Skipping one record must not have cost all that followed a stray quote. */
+static enum weir_rc end_dropping(struct weir_lines *lines, struct weir_error *err)
+{
+    struct weir_line_place *place = lines->piece->place;
+    if (place->dropping && find_end(lines, (const uint8_t *)"\n", 1, &place->dropped) == NULL) {
+        return weir_error_set(err, WEIR_DATA, "%s: line %" PRIu64 ": a quote is never closed, so the rest of the file cannot be "
+                              "read; close it, or set 'csv.disable-quote-character' = 'true'",
+                              lines->piece->path, place->line);
+    }
+    place->dropped = (struct weir_record_scan){0};
+    return WEIR_OK;
+}
+
+/* Appends what is left of the piece's first line to carry: the line goes on in the next piece, or ends here. */
+static enum weir_rc take_into_carry(struct weir_lines *lines, struct weir_error *err)
+{
+    enum { HEAD_BYTES = 64 };
+    const uint8_t *at = lines->piece->bytes.data;
+    if (lines->carry.len == 0) {
+        lines->carry_scan = (struct weir_record_scan){0};
+    }
+    struct weir_record_scan scan_before = lines->carry_scan;
+    const uint8_t *newline = find_end(lines, at, lines->piece->bytes.len, &lines->carry_scan);
+    size_t bytes = newline == NULL ? lines->piece->bytes.len : (size_t)(newline - at);
+    if (lines->carry.len + bytes > (size_t)lines->ctx->settings->record_bytes_max) {
+        size_t shown = bytes < HEAD_BYTES ? bytes : HEAD_BYTES;
+        weir_buf_put(&lines->carry, at, shown);
+        if (check_carry(lines, err) != WEIR_OK) {
+            return err->rc;
+        }
+        enum weir_rc rc = line_too_long(lines, weir_buf_slice(&lines->carry), err);
+        struct weir_line_place *place = lines->piece->place;
+        move_past(lines, weir_slice(lines->carry.data, lines->carry.len - shown));
+        place->line++;
+        place->dropping = true;
+        place->dropped = scan_before;
+        weir_buf_clear(&lines->carry);
+        return rc;
+    }
+    weir_buf_put(&lines->carry, at, bytes);
+    consume(lines, bytes + (newline != NULL));
+    lines->carry_newline = newline != NULL;
+    return newline == NULL ? WEIR_OK : decode_carry(lines, err);
+}
+
+/* Decodes the whole lines at the front of the piece, as many as there are and have room. */
+static enum weir_rc decode_piece_lines(struct weir_lines *lines, struct weir_error *err)
+{
+    struct weir_line_place *place = lines->piece->place;
+    const uint8_t *first = lines->piece->bytes.data;
+    size_t bytes = lines->piece->bytes.len;
+    struct mark past = {0}; /* what was looked at */
+    uint32_t count = 0;
+    while (count < LINES_MAX && place->offset + past.next < lines->piece->end) {
+        const uint8_t *line = first + past.next;
+        struct weir_record_scan scan = {0};
+        const uint8_t *newline = find_end(lines, line, bytes - past.next, &scan);
+        size_t len = newline == NULL ? 0 : (size_t)(newline - line);
+        if (newline == NULL || len > (size_t)lines->ctx->settings->record_bytes_max) {
+            break;
+        }
+        past = (struct mark){.start = past.next, .next = past.next + (uint32_t)len + 1, .number = past.number};
+        if (!is_blank(lines, weir_slice(line, len))) {
+            lines->found[count] = weir_slice(line, len);
+            lines->marks[count++] = past;
+        }
+        past.number += 1 + scan.line_breaks;
+    }
+    if (past.next == 0) {
+        return take_into_carry(lines, err);
+    }
+    uint32_t used = 0;
+    enum weir_rc rc = count == 0 ? WEIR_OK : decode_lines(lines, count, &used, err);
+    if (rc == WEIR_OK && used < count) {
+        past = (struct mark){.next = lines->marks[used].start, .number = lines->marks[used].number};
+    }
+    if (rc == WEIR_OK) {
+        consume(lines, past.next);
+        move_past(lines, weir_slice(first, past.next));
+        place->line += past.number;
+    }
+    return rc;
+}
+
+enum weir_rc weir__lines_take(struct weir_lines *lines, struct weir_file_piece *piece, struct weir_error *err)
+{
+    const struct weir_line_place *place = piece->place;
+    lines->piece = piece;
+    enum weir_rc rc = lines->carry_whole ? decode_carry(lines, err) : WEIR_OK;
+    while (rc == WEIR_OK && !lines->carry_whole) {
+        size_t before = piece->bytes.len;
+        if (lines->carry.len == 0 && !place->dropping && place->offset >= piece->end) {
+            return WEIR_END;
+        }
+        if (before == 0) {
+            break;
+        }
+        if (place->dropping) {
+            drop_line(lines);
+        } else if (lines->carry.len > 0 || checks_next_line(lines)) {
+            rc = take_into_carry(lines, err);
+        } else {
+            rc = decode_piece_lines(lines, err);
+        }
+        if (rc == WEIR_OK && piece->bytes.len == before && !place->dropping) {
+            return WEIR_AGAIN;
+        }
+    }
+    if (rc == WEIR_OK && !lines->carry_whole && piece->last) {
+        lines->carry_newline = false;
+        rc = lines->carry.len > 0 ? decode_carry(lines, err) : end_dropping(lines, err);
+    }
+    return rc == WEIR_OK && lines->carry_whole ? WEIR_AGAIN : rc;
+}

@@ -1,6 +1,6 @@
 #include "common/catalog/format_options.h"
 
-#include "common/catalog/connector_desc.h"
+#include "common/catalog/connector_checks.h"
 #include "common/catalog/record_part.h"
 
 #include <stdlib.h>
@@ -49,6 +49,11 @@ static enum weir_rc check_csv_columns(const struct weir_schema *physical, struct
     return WEIR_OK;
 }
 
+bool weir_csv_skips_header(const struct weir_table_spec *table)
+{
+    return weir_connector_flag(table, "csv.ignore-first-line") || weir_connector_flag(table, "csv.skip-header");
+}
+
 enum weir_rc weir_csv_options_read(const struct weir_table_spec *table, struct weir_csv_options *out_csv, struct weir_error *err)
 {
     const char *null_literal = weir_table_option(table, "csv.null-literal");
@@ -78,8 +83,9 @@ enum weir_rc weir_csv_options_read(const struct weir_table_spec *table, struct w
     if (csv.item_delimiter.len == 0) {
         return weir_error_set(err, WEIR_INVALID, "option \"csv.array-element-delimiter\" is empty; expected a text");
     }
-    if (weir_connector_flag(table, "csv.ignore-first-line") && !is_in_files(table)) {
-        return weir_error_set(err, WEIR_INVALID, "option \"csv.ignore-first-line\" is for the connector \"filesystem\"");
+    if (weir_csv_skips_header(table) && !is_in_files(table)) {
+        return weir_error_set(err, WEIR_INVALID, "option \"csv.%s\" is for the connector \"filesystem\"",
+                              weir_connector_flag(table, "csv.skip-header") ? "skip-header" : "ignore-first-line");
     }
     csv.escape = csv.escape == csv.quote ? WEIR_CSV_NONE : csv.escape; /* a quote escapes a quote anyway */
     *out_csv = csv;
@@ -105,6 +111,42 @@ enum weir_rc weir_raw_options_read(const struct weir_table_spec *table, struct w
     return WEIR_OK;
 }
 
+enum weir_rc weir_grok_options_read(const struct weir_table_spec *table, struct weir_grok **out_grok, struct weir_error *err)
+{
+    bool is_grok = strcmp(table->format, "grok") == 0;
+    const char *key = is_grok ? "grok.pattern" : "regex.pattern";
+    const char *pattern = weir_table_option(table, key);
+    if (pattern == NULL) {
+        return weir_error_set(err, WEIR_INVALID, "format \"%s\" needs the option \"%s\"", table->format, key);
+    }
+    const struct weir_schema *physical = weir_table_physical(table);
+    struct weir_grok *grok = NULL;
+    enum weir_rc rc = weir_grok_create(pattern, is_grok ? WEIR_GROK_NAMES : WEIR_GROK_REGEX, &grok, err);
+    for (uint32_t i = 0; rc == WEIR_OK && i < weir_schema_count(physical); i++) {
+        const struct weir_field *column = weir_schema_field(physical, i);
+        uint32_t field;
+        rc = weir_grok_find_field(grok, column->name, &field, err);
+        if (rc == WEIR_OK && weir_type_is_nested(column->type.id)) {
+            rc = weir_error_set(err, WEIR_INVALID, "a field cannot fill the column \"%s\" (%s); read it as STRING",
+                                column->name, weir_type_text(column->type).text);
+        }
+    }
+    if (rc != WEIR_OK) {
+        weir_grok_destroy(grok);
+        return weir_error_prefix(err, "option \"%s\"", key);
+    }
+    *out_grok = grok;
+    return WEIR_OK;
+}
+
+enum weir_rc weir__grok_table_check(const struct weir_table_spec *table, uint32_t roles, struct weir_error *err)
+{
+    if ((roles & WEIR_ROLE_SINK) != 0) {
+        return weir_error_set(err, WEIR_INVALID, "format \"%s\" can only be read; to write lines, use \"raw\"", table->format);
+    }
+    return WEIR_OK;
+}
+
 static enum weir_rc check_part(const struct weir_table_spec *table, enum weir_record_side side, struct weir_error *err)
 {
     struct weir_record_part part;
@@ -115,6 +157,10 @@ static enum weir_rc check_part(const struct weir_table_spec *table, enum weir_re
         rc = weir_csv_options_read(&part.table, &csv, err);
     } else if (rc == WEIR_OK && strcmp(part.table.format, "raw") == 0) {
         rc = weir_raw_options_read(&part.table, &raw, err);
+    } else if (rc == WEIR_OK && (strcmp(part.table.format, "grok") == 0 || strcmp(part.table.format, "regex") == 0)) {
+        struct weir_grok *grok = NULL;
+        rc = weir_grok_options_read(&part.table, &grok, err);
+        weir_grok_destroy(grok);
     }
     weir_record_part_fini(&part);
     return rc;

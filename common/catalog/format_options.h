@@ -1,7 +1,8 @@
-/* The options of the formats csv and raw, and which columns these formats take. Pure. */
+/* The options of the formats csv, raw, grok and regex, and which columns these formats take. Pure. */
 #ifndef WEIR_COMMON_CATALOG_FORMAT_OPTIONS_H
 #define WEIR_COMMON_CATALOG_FORMAT_OPTIONS_H
 
+#include "common/expr/grok.h"
 #include "common/plan/table_spec.h"
 
 enum { WEIR_CSV_NONE = -1 };
@@ -25,6 +26,13 @@ enum weir_rc weir_csv_options_read(const struct weir_table_spec *table, struct w
                                    struct weir_error *err) WEIR_CHECKED;
 enum weir_rc weir_raw_options_read(const struct weir_table_spec *table, struct weir_raw_options *out_raw,
                                    struct weir_error *err) WEIR_CHECKED;
+
+/* Likewise. The caller destroys the pattern, which has a field for each physical column. */
+enum weir_rc weir_grok_options_read(const struct weir_table_spec *table, struct weir_grok **out_grok,
+                                    struct weir_error *err) WEIR_CHECKED;
+
+/* Whether the first line of each file is left out. */
+bool weir_csv_skips_header(const struct weir_table_spec *table);
 
 /* Checks key and value of a whole table against their formats. INVALID. */
 enum weir_rc weir__format_options_check(const struct weir_table_spec *table, struct weir_error *err) WEIR_CHECKED;

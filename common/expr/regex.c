@@ -96,6 +96,22 @@ void weir__regex_destroy(struct weir_regex *regex)
     }
 }
 
+const char *weir__regex_named_group(const struct weir_regex *regex, uint32_t idx, uint32_t *out_group)
+{
+    uint32_t count = 0;
+    uint32_t entry_bytes = 0;
+    const uint8_t *entries = NULL;
+    (void)pcre2_pattern_info(regex->quick, PCRE2_INFO_NAMECOUNT, &count);
+    (void)pcre2_pattern_info(regex->quick, PCRE2_INFO_NAMEENTRYSIZE, &entry_bytes);
+    (void)pcre2_pattern_info(regex->quick, PCRE2_INFO_NAMETABLE, &entries);
+    if (idx >= count) {
+        return NULL;
+    }
+    const uint8_t *entry = entries + (size_t)idx * entry_bytes;
+    *out_group = (uint32_t)entry[0] << 8 | entry[1];
+    return (const char *)entry + 2;
+}
+
 static int run(struct weir_regex_search *search, const pcre2_code *code, uint32_t options)
 {
     struct weir_regex *regex = search->regex;

@@ -25,6 +25,9 @@ enum weir_rc weir__regex_create(struct weir_slice pattern, struct weir_regex **o
     WEIR_CHECKED;
 void weir__regex_destroy(struct weir_regex *regex); /* accepts NULL */
 
+/* The name and the number of each named group, by an index from 0; NULL behind the last. */
+const char *weir__regex_named_group(const struct weir_regex *regex, uint32_t idx, uint32_t *out_group);
+
 /* The matches in one text, from left to right. The caller sets the first three members. */
 struct weir_regex_search {
     struct weir_regex *regex;

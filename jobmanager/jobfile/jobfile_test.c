@@ -180,10 +180,10 @@ static const struct {
      "job.yaml:10:11: table \"out\": connector \"filesystem\" needs the option \"path\" (directory (as a source also a single file))"},
     {", format: json",
      "",
-     "job.yaml:10:11: connector \"filesystem\" needs a format; expected format: one of json, csv, raw"},
+     "job.yaml:10:11: connector \"filesystem\" needs a format; expected format: one of json, csv, raw, grok, regex"},
     {"format: json",
      "format: avro",
-     "job.yaml:10:57: there is no format \"avro\"; expected one of json, csv, raw"},
+     "job.yaml:10:57: there is no format \"avro\"; expected one of json, csv, raw, grok, regex"},
     {"format: json",
      "format: json, json.timestamp-format.standard: iso",
      "job.yaml:10:63: option \"json.timestamp-format.standard\": \"iso\" is not one of SQL|ISO-8601"},
@@ -367,7 +367,7 @@ static const struct {
      "job.yaml:10:101: format and value.format are the same option; expected one of them"},
     {"{connector: filesystem, path: /tmp/x, format: json}",
      "{connector: upsert-kafka, topic: t, properties.bootstrap.servers: a, key.format: json}",
-     "job.yaml:10:11: connector \"upsert-kafka\" needs a format; expected value.format: one of json, csv, raw\n"
+     "job.yaml:10:11: connector \"upsert-kafka\" needs a format; expected value.format: one of json, csv, raw, grok, regex\n"
      "job.yaml:8:3: table \"out\" has no primary key, but connector \"upsert-kafka\" writes each row under its key; expected primary_key: "
      "[COLUMN, ...] beside columns"},
     {"{connector: filesystem, path: /tmp/x, format: json}",

@@ -29,7 +29,7 @@ static enum weir_rc decoder_create(const struct weir_table_spec *table, struct w
     struct csv_decoder *decoder = weir_calloc(1, sizeof(*decoder) + nfields * sizeof(decoder->columns[0]));
     decoder->base.format = &weir__fmt_csv;
     decoder->csv = csv;
-    decoder->skips_header = weir_connector_flag(table, "csv.ignore-first-line");
+    decoder->skips_header = weir_csv_skips_header(table);
     decoder->physical = weir_table_physical(table);
     decoder->nfields = nfields;
     for (uint32_t i = 0; i < nfields; i++) {

@@ -131,9 +131,16 @@ static const char *read_real(struct weir_slice text, struct weir_value *value)
     return infinite || is_word(text, "NaN") ? NULL : "a number";
 }
 
-static const char *read_time(struct weir_slice text, struct weir_value *value)
+int64_t weir__fmt_text_cut_time(struct weir_type type, int64_t micros)
 {
     static const int64_t units[] = {1000000, 100000, 10000, 1000, 100, 10, 1};
+    int64_t unit = units[type.precision];
+    int64_t rest = micros % unit;
+    return micros - rest - (rest < 0 ? unit : 0);
+}
+
+static const char *read_time(struct weir_slice text, struct weir_value *value)
+{
     if (value->type.id == WEIR_TYPE_DATE) {
         int32_t days = 0;
         enum weir_rc rc = weir_date_read_loose(text, &days);
@@ -145,9 +152,7 @@ static const char *read_time(struct weir_slice text, struct weir_value *value)
     if ((of_day ? weir_time_read_loose(text, &micros) : weir_timestamp_read(text, &micros)) != WEIR_OK) {
         return of_day ? "a time such as 07:11:52" : "a timestamp such as 2026-11-21 07:11:52.123";
     }
-    int64_t unit = units[value->type.precision];
-    int64_t rest = micros % unit;
-    value->u.i64 = micros - rest - (rest < 0 ? unit : 0);
+    value->u.i64 = weir__fmt_text_cut_time(value->type, micros);
     return NULL;
 }
 

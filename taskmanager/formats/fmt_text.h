@@ -14,6 +14,9 @@ struct weir_slice weir_fmt_text_write(const struct weir_value *value, bool plain
 /* The text without a byte order mark in front and a carriage return at the end. */
 struct weir_slice weir__fmt_text_line(struct weir_slice line);
 
+/* Rounds a time down to the precision of its type. */
+int64_t weir__fmt_text_cut_time(struct weir_type type, int64_t micros);
+
 /* These write at `to` and return the end. A DECIMAL loses its trailing zeros as in Java: 1E+2, 12.5,
  * 1E-8, or without an exponent if `plain`. A time has only the fraction digits that it needs. Both
  * take at most WEIR_NUMBER_TEXT_MAX bytes. */

@@ -1,12 +1,19 @@
 #include "taskmanager/formats/format.h"
 
 #include "taskmanager/formats/fmt_csv.h"
+#include "taskmanager/formats/fmt_grok.h"
 #include "taskmanager/formats/fmt_json.h"
 #include "taskmanager/formats/fmt_raw.h"
 
 const struct weir_format *weir_format_find(const char *name)
 {
-    static const struct weir_format *const formats[] = {&weir__fmt_json, &weir__fmt_csv, &weir__fmt_raw};
+    static const struct weir_format *const formats[] = {
+        &weir__fmt_json,
+        &weir__fmt_csv,
+        &weir__fmt_raw,
+        &weir__fmt_grok,
+        &weir__fmt_regex,
+    };
     for (size_t i = 0; i < sizeof(formats) / sizeof(formats[0]); i++) {
         if (strcmp(formats[i]->name, name) == 0) {
             return formats[i];

@@ -25,6 +25,7 @@ static const struct example {
     {"csv", PAIR, LIST("csv.disable-quote-character", "true"), "1,\"a\n2,b c\n", "1|\"a;2|b c;", "1,\"a\n2,b c\n"},
     {"csv", PAIR, LIST("csv.allow-comments", "true", "csv.ignore-first-line", "true"), "n,s\n#,\"\n1,a\n", "1|a;", "1,a\n"},
     {"csv", PAIR, LIST("csv.ignore-first-line", "true"), "n,\"size\n(cm)\"\n1,a\n", "1|a;", "1,a\n"},
+    {"csv", PAIR, LIST("csv.skip-header", "true"), "n,s\n1,a\n", "1|a;", "1,a\n"},
     {"csv", PAIR, LIST("csv.ignore-parse-errors", "true"), "x,a\n2\n3,c,more\n", "NULL|a;2|NULL;", ",a\n2,\n"},
     {"csv", LIST("n", "TINYINT"), NULL, "-128\n\n+127\n", "-128;NULL;127;", "-128\n\n127\n"},
     {"csv", LIST("d", "DECIMAL(5, 2)", "f", "DOUBLE", "g", "FLOAT", "day", "DATE", "t", "TIME", "at", "TIMESTAMP_LTZ(3)"), NULL,

@@ -1,6 +1,7 @@
 #include "taskmanager/connectors/files/file_lines.h"
 
 #include "common/base/assert.h"
+#include "common/catalog/format_options.h"
 #include "taskmanager/connectors/files/partitions.h"
 
 #include <inttypes.h>
@@ -44,7 +45,7 @@ enum weir_rc weir__lines_create(const struct weir_conn_ctx *ctx, struct weir_bat
     lines->builder = builder;
     lines->records = records;
     lines->decoder = weir__records_decoder(records);
-    lines->skips_headers = weir_connector_flag(ctx->table, "csv.ignore-first-line");
+    lines->skips_headers = weir_csv_skips_header(ctx->table);
     *out_lines = lines;
     return WEIR_OK;
 }

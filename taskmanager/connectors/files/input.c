@@ -223,7 +223,7 @@ const char *weir__input_found_at(const struct weir_input *input)
 /* INPUT-4: by how its content begins. */
 static enum weir_rc check_kind(const struct weir_input *input, const uint8_t *content, size_t len, struct weir_error *err)
 {
-    static const char packed[] = "let its name end with .gz, .bz2, .xz or .zst, each as its kind";
+    static const char packed[] = "let its name end with .gz, .bz2, .xz, .zst or .lz4, each as its kind";
     static const struct {
         const char *bytes;
         size_t len;
@@ -234,7 +234,7 @@ static enum weir_rc check_kind(const struct weir_input *input, const uint8_t *co
         {"\x28\xb5\x2f\xfd", 4, "compressed by zstd", packed},
         {"1AY&SY", 6, "compressed by bzip2", packed}, /* behind "BZh9" */
         {"PK\x03\x04", 4, "a zip archive", "unpack it, or compress each file by gzip"},
-        {"\x04\x22\x4d\x18", 4, "compressed by lz4", "compress it by zstd or gzip"},
+        {"\x04\x22\x4d\x18", 4, "compressed by lz4", packed},
         {"\xff\xfe", 2, "text in UTF-16", "convert it: iconv -f UTF-16 -t UTF-8"},
         {"\xfe\xff", 2, "text in UTF-16", "convert it: iconv -f UTF-16 -t UTF-8"},
         {"PAR1", 4, "a Parquet file", "convert it to lines of text"},

@@ -122,6 +122,9 @@ static enum weir_rc take_file(struct listing *list, char *path_take, const struc
     } else if (weir__unpack_knows(path_take) && stat->bytes > 0 && list->level < WEIR_LEVEL_0_2) {
         rc = weir_error_set(err, WEIR_UNSUPPORTED, "%s is compressed, which release 0.1.0 cannot read, and daemons of that release are still in the cluster: "
                             "upgrade them first", path_take);
+    } else if (weir__unpack_knows(path_take) && strcmp(strrchr(path_take, '.'), ".lz4") == 0 && list->level < WEIR_LEVEL_0_3) {
+        rc = weir_error_set(err, WEIR_UNSUPPORTED, "%s is compressed by lz4, which releases before 0.3.0 cannot read, and daemons "
+                            "of such a release are still in the cluster: upgrade them first", path_take);
     } else if (stat->bytes > 0 && list->level >= WEIR_LEVEL_0_2) {
         rc = weir__input_sum(list->fs, path_take, stat->bytes, &found.sum, err);
     }

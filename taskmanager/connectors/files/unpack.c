@@ -5,6 +5,7 @@
 
 #include <bzlib.h>
 #include <limits.h>
+#include <lz4frame.h>
 #include <lzma.h>
 #include <zlib.h>
 #include <zstd.h>
@@ -28,6 +29,7 @@ struct weir_unpack {
         bz_stream bz2;
         lzma_stream xz;
         ZSTD_DStream *zst;
+        LZ4F_dctx *lz4;
     } u;
     bool in_member; /* a compressed file was begun whose end has not come */
     bool any;       /* one was read to its end */
@@ -167,6 +169,31 @@ static enum step zst_step(struct weir_unpack *unpack, struct lent *lent)
     return rc == 0 ? MEMBER_ENDS : GOES_ON;
 }
 
+/* --- lz4 ------------------------------------------------------------------------------------------------------------- */
+
+static void lz4_begin(struct weir_unpack *unpack)
+{
+    size_t rc = LZ4F_createDecompressionContext(&unpack->u.lz4, LZ4F_VERSION);
+    weir_assert(!LZ4F_isError(rc));
+}
+
+static void lz4_end(struct weir_unpack *unpack)
+{
+    (void)LZ4F_freeDecompressionContext(unpack->u.lz4);
+}
+
+static enum step lz4_step(struct weir_unpack *unpack, struct lent *lent)
+{
+    size_t in = lent->in_bytes;
+    size_t out = lent->out_bytes;
+    size_t rc = LZ4F_decompress(unpack->u.lz4, lent->out, &out, lent->in, &in, NULL);
+    lent->in += in;
+    lent->in_bytes -= in;
+    lent->out += out;
+    lent->out_bytes -= out;
+    return LZ4F_isError(rc) ? DAMAGED : rc == 0 ? MEMBER_ENDS : GOES_ON;
+}
+
 /* --- all of them ----------------------------------------------------------------------------------------------------- */
 
 static const struct codec codecs[] = {
@@ -174,6 +201,7 @@ static const struct codec codecs[] = {
     {".bz2", "bzip2", bz2_begin, bz2_end, bz2_step},
     {".xz", "xz", xz_begin, xz_end, xz_step},
     {".zst", "zstd", zst_begin, zst_end, zst_step},
+    {".lz4", "lz4", lz4_begin, lz4_end, lz4_step},
 };
 
 static const struct codec *codec_of(const char *name)

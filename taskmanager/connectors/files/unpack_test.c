@@ -7,13 +7,14 @@
 
 #include <bzlib.h>
 #include <check.h>
+#include <lz4frame.h>
 #include <lzma.h>
 #include <zlib.h>
 #include <zstd.h>
 
-enum { GZ, BZ2, XZ, ZST, KINDS };
+enum { GZ, BZ2, XZ, ZST, LZ4, KINDS };
 
-static const char *const names[KINDS] = {"a.gz", "b.json.bz2", "c.xz", "d.zst"};
+static const char *const names[KINDS] = {"a.gz", "b.json.bz2", "c.xz", "d.zst", "e.lz4"};
 
 static void pack(int kind, struct weir_slice text, struct weir_buf *out)
 {
@@ -32,6 +33,9 @@ static void pack(int kind, struct weir_slice text, struct weir_buf *out)
         len = got;
     } else if (kind == XZ) {
         ck_assert_int_eq(lzma_easy_buffer_encode(0, LZMA_CHECK_CRC32, NULL, text.data, text.len, to, &len, room), LZMA_OK);
+    } else if (kind == LZ4) {
+        len = LZ4F_compressFrame(to, room, text.data, text.len, NULL);
+        ck_assert(!LZ4F_isError(len));
     } else {
         len = ZSTD_compress(to, room, text.data, text.len, 1);
         ck_assert(!ZSTD_isError(len));

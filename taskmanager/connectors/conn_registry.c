@@ -61,3 +61,9 @@ const struct weir_sink_vtable *weir_conn_sink(const char *connector)
     }
     return found->sink == NULL && found->writer != NULL ? &writer_sink : found->sink;
 }
+
+bool weir_conn_has_client(const struct weir_table_spec *table)
+{
+    const struct weir_connector *found = weir_conn_find(table->connector);
+    return found != NULL && (found->writer != NULL || found->fetcher != NULL || found->receiver != NULL);
+}

@@ -21,6 +21,9 @@ struct weir_connector {
 /* The connector of that name, or NULL. Static; any thread. */
 const struct weir_connector *weir_conn_find(const char *name);
 
+/* Whether the table, as a source or a sink, may have a client with a thread (client/client.h). */
+bool weir_conn_has_client(const struct weir_table_spec *table);
+
 extern const struct weir_source_vtable weir__datagen_source;
 extern const struct weir_source_vtable weir__file_source;
 extern const struct weir_source_vtable weir__kafka_source;

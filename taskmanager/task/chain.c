@@ -2,6 +2,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/vec.h"
+#include "taskmanager/connectors/conn_registry.h"
 #include "taskmanager/operators/op_host.h"
 #include "taskmanager/operators/sink.h"
 #include "taskmanager/task/late_rows.h"
@@ -138,11 +139,16 @@ enum weir_rc weir_chain_open(const struct weir_opspec *const *ops, uint32_t nops
     return WEIR_OK;
 }
 
+static bool has_client(const struct link *link)
+{
+    return link->ctx.backlog != NULL || (link->op->spec->tag == WEIR_OP_SINK && weir_conn_has_client(link->ctx.conn.table));
+}
+
 void weir_chain_free_state(struct weir_chain *chain)
 {
     for (uint32_t i = 0; chain != NULL && i < chain->nlinks; i++) {
         struct link *link = &chain->links[i];
-        if (link->op != NULL && weir_op_has_keyed_state(link->op)) {
+        if (link->op != NULL && (weir_op_has_keyed_state(link->op) || has_client(link))) {
             weir_op_close(link->op);
             link->op = NULL;
         }

@@ -44,8 +44,8 @@ enum weir_rc weir_chain_open(const struct weir_opspec *const *ops, uint32_t nops
                              struct weir_chain **out_chain, struct weir_error *err) WEIR_CHECKED;
 void weir_chain_close(struct weir_chain *chain); /* accepts NULL; none of its work is in flight */
 
-/* Closes the operators that have keyed state, which can take seconds. None of their work is in
- * flight. Only this function and weir_chain_close may be called afterwards. Accepts NULL. */
+/* Closes the operators that have keyed state or a client, which can take seconds. None of their work
+ * is in flight. Only this function and weir_chain_close may be called afterwards. Accepts NULL. */
 void weir_chain_free_state(struct weir_chain *chain);
 
 /* Pushes an event; only when clear. The batch's reference is taken. Any error fails the task. value: a WATERMARK's or TICK's milliseconds, a BARRIER's,

@@ -5,6 +5,7 @@
 #include "common/base/mem.h"
 #include "common/catalog/connector_desc.h"
 #include "proto/ckpt_codec.h"
+#include "taskmanager/connectors/conn_registry.h"
 #include "taskmanager/exchange/gate.h"
 #include "taskmanager/exchange/writer.h"
 #include "taskmanager/operators/source.h"
@@ -948,6 +949,10 @@ enum weir_task_wait weir_task_step(struct weir_task *task, int64_t *out_wait_ms)
     publish_counts(task);
     if (wait == WEIR_TASK_OVER) { /* the thread that destroys the task must not miss its heartbeats */
         weir_chain_free_state(task->chain);
+        if (task->source != NULL && weir_conn_has_client(task->ctx.conn.table)) {
+            weir_source_op_close(task->source);
+            task->source = NULL;
+        }
     }
     account_time(task, began_ns, wait);
     return wait;

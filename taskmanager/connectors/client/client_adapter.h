@@ -41,7 +41,7 @@ enum weir_rc weir_client_start(struct weir_client *client, const struct weir_ada
                                struct weir_error *err) WEIR_CHECKED;
 
 /* Cancels the client and waits for its thread (CLIENT-2); without ctx->graph, for as long as that
- * takes. Accepts NULL. */
+ * takes. Never on a daemon's main thread, if the client has a thread. Accepts NULL. */
 void weir_client_destroy(struct weir_client *client);
 
 /* --- any thread, with or without the lock --- */
@@ -94,6 +94,9 @@ enum weir_rc weir_client_end(struct weir_client *client, struct weir_request *re
 
 /* Makes a message of the connector one line without secrets, as weir_client_end does. */
 void weir_client_clean(const struct weir_client *client, struct weir_error *err);
+
+/* How often the server has failed in a row. */
+int64_t weir_client_failures(const struct weir_client *client);
 
 /* Fails the client for a reason of the adapter's own. No step follows. */
 void weir_client_fail(struct weir_client *client, const struct weir_error *why);

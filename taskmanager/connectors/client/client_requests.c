@@ -106,6 +106,11 @@ static enum weir_rc tell_failure(struct weir_client *client, struct weir_error *
     return WEIR_AGAIN;
 }
 
+int64_t weir_client_failures(const struct weir_client *client)
+{
+    return client->retry.failures;
+}
+
 void weir_client_retry_after(struct weir_client *client, int64_t delay_ms)
 {
     client->asked_pause_ms = delay_ms;

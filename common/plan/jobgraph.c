@@ -388,3 +388,17 @@ enum weir_rc weir_jobgraph_check(const struct weir_jobgraph *graph, struct weir_
     }
     return check_edges(graph, err);
 }
+
+const struct weir_opspec *weir_jobgraph_next_server_op(const struct weir_jobgraph *graph, struct weir_server_walk *walk)
+{
+    for (; walk->vertex < graph->nvertices; walk->vertex++, walk->op = 0) {
+        const struct weir_vertex *vertex = &graph->vertices[walk->vertex];
+        while (walk->op < vertex->nops) {
+            const struct weir_opspec *op = vertex->ops[walk->op++];
+            if (weir_op_server_table(op) != NULL) {
+                return op;
+            }
+        }
+    }
+    return NULL;
+}

@@ -133,4 +133,11 @@ uint32_t weir_jobgraph_task_index(const struct weir_jobgraph *graph, uint32_t ve
 /* Slots needed: with Flink's slot sharing, one slot holds a subtask of every vertex, so the greatest parallelism. */
 uint32_t weir_jobgraph_slots(const struct weir_jobgraph *graph);
 
+/* Walks over the operators that have a table with a server (table_server.h); NULL behind the last.
+ * Start with {0}. */
+struct weir_server_walk {
+    uint32_t vertex, op;
+};
+const struct weir_opspec *weir_jobgraph_next_server_op(const struct weir_jobgraph *graph, struct weir_server_walk *walk);
+
 #endif

@@ -82,17 +82,3 @@ const struct weir_table_spec *weir_op_refused_rows_table(const struct weir_opspe
 {
     return op->tag == WEIR_OP_SINK && weir_table_has_server(op->u.io.table) ? op->u.io.table->error_table : NULL;
 }
-
-const struct weir_opspec *weir_jobgraph_next_server_op(const struct weir_jobgraph *graph, struct weir_server_walk *walk)
-{
-    for (; walk->vertex < graph->nvertices; walk->vertex++, walk->op = 0) {
-        const struct weir_vertex *vertex = &graph->vertices[walk->vertex];
-        while (walk->op < vertex->nops) {
-            const struct weir_opspec *op = vertex->ops[walk->op++];
-            if (weir_op_server_table(op) != NULL) {
-                return op;
-            }
-        }
-    }
-    return NULL;
-}

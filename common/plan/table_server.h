@@ -5,7 +5,7 @@
 #ifndef WEIR_COMMON_PLAN_TABLE_SERVER_H
 #define WEIR_COMMON_PLAN_TABLE_SERVER_H
 
-#include "common/plan/jobgraph.h"
+#include "common/plan/opspec.h"
 
 bool weir_table_has_server(const struct weir_table_spec *table);
 
@@ -20,11 +20,5 @@ const struct weir_table_spec *weir_op_server_table(const struct weir_opspec *op)
 
 /* The table that receives the rows which a sink's server refuses; NULL for any other operator. */
 const struct weir_table_spec *weir_op_refused_rows_table(const struct weir_opspec *op);
-
-/* Walks over the operators that have a table with a server; NULL behind the last. Start with {0}. */
-struct weir_server_walk {
-    uint32_t vertex, op;
-};
-const struct weir_opspec *weir_jobgraph_next_server_op(const struct weir_jobgraph *graph, struct weir_server_walk *walk);
 
 #endif

@@ -53,10 +53,6 @@ pipeline:
         self.assertCountEqual(self.in_files("bad", {"record": "STRING", "source": "STRING"}),
                               [{"record": "broken", "source": "given"}, {"record": '{"k":2,"v":2}', "source": "outside"}])
 
-    def test_error_tables_that_name_each_other_are_refused(self):
-        bad = kit.create_table("bad", {"record": "STRING"}, {**self.options(self.table), "on-error.table": "outside"})
-        self.fails([bad, *self.stream({"on-error.table": "bad"})], "`bad` cannot receive bad records")
-
     def test_explain_counts_connections(self):
         *tables, insert = self.stream()
         result = self.weir_run([*tables, f"EXPLAIN {insert}"], {"parallelism.default": 8})

@@ -1,9 +1,11 @@
 #include "taskmanager/connectors/client/client_adapter.h"
 
 #include "common/runtime/thread.h"
+#include "taskmanager/connectors/client/client_socket.h"
 #include "taskmanager/connectors/client/health_board.h"
 #include "taskmanager/connectors/conn_test_kit.h"
 
+#include <arpa/inet.h>
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -166,6 +168,34 @@ START_TEST(waits_watches_and_timers)
 }
 END_TEST
 
+START_TEST(a_socket_talks_and_notices_the_end)
+{
+    struct sockaddr_in address = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+    int listener = socket(AF_INET, SOCK_STREAM, 0);
+    ck_assert_int_eq(bind(listener, &address, sizeof(address)), 0);
+    ck_assert_int_eq(getsockname(listener, &address, &(socklen_t){sizeof(address)}), 0);
+    struct weir_socket_options options = {.host = "127.0.0.1", .port = ntohs(address.sin_port)};
+    struct weir_socket *own = NULL;
+    ck_assert_int_eq(weir_socket_open(client, &options, &own, &err), WEIR_EXTERNAL);
+    ck_assert_int_eq(listen(listener, 1), 0);
+    ck_assert_int_eq(weir_socket_open(client, &options, &own, &err), WEIR_OK);
+
+    int peer = accept(listener, NULL, NULL);
+    struct weir_buf got = {0};
+    char byte;
+    ck_assert_int_eq(weir_socket_send(own, weir_slice_str("x"), INT64_MAX, &err), WEIR_OK);
+    ck_assert_int_eq(weir_socket_receive(own, &got, 0, &err), WEIR_TIMEOUT);
+    ck_assert(read(peer, &byte, 1) == 1 && write(peer, &byte, 1) == 1);
+    close(peer);
+    ck_assert_int_eq(weir_socket_receive(own, &got, INT64_MAX, &err), WEIR_OK);
+    ck_assert_int_eq(weir_socket_receive(own, &got, INT64_MAX, &err), WEIR_EXTERNAL);
+    ck_assert(weir_slice_eq_str(weir_buf_slice(&got), "x"));
+    weir_buf_fini(&got);
+    weir_socket_close(own);
+    close(listener);
+}
+END_TEST
+
 static atomic_bool is_stuck, may_return, saw_its_table, was_freed;
 
 static void await(const atomic_bool *flag)
@@ -227,6 +257,7 @@ Suite *client_suite(void)
     tcase_add_test(tc, an_idle_connection_is_closed_and_a_closed_fence_opens_none);
     tcase_add_test(tc, a_wrong_login_ends_the_job_and_a_visit_repeats_nothing);
     tcase_add_test(tc, waits_watches_and_timers);
+    tcase_add_test(tc, a_socket_talks_and_notices_the_end);
     tcase_add_test(tc, an_abandoned_thread_keeps_its_table_and_wakes_nobody);
     suite_add_tcase(suite, tc);
     return suite;

@@ -2,7 +2,7 @@
 
 #include "common/plan/table_server.h"
 #include "taskmanager/connectors/client/client_adapter.h"
-#include "taskmanager/connectors/client/writer.h"
+#include "taskmanager/connectors/client/table_writer.h"
 #include "taskmanager/connectors/conn_registry.h"
 
 enum { TABLE_MS = 1000, ALL_TABLES_MS = 2000 };

@@ -7,7 +7,7 @@
 #ifndef WEIR_TASKMANAGER_CONNECTORS_CLIENT_ONCE_SINK_H
 #define WEIR_TASKMANAGER_CONNECTORS_CLIENT_ONCE_SINK_H
 
-#include "taskmanager/connectors/client/writer.h"
+#include "taskmanager/connectors/client/table_writer.h"
 
 /* The table has the options of catalog/groups/exactly_once.def. INVALID, UNSUPPORTED, RESOURCE. */
 enum weir_rc weir_once_sink_create(const struct weir_conn_ctx *ctx, const struct weir_writer_vtable *writer,

@@ -15,7 +15,7 @@
 #define WEIR_TASKMANAGER_CONNECTORS_CLIENT_ONCE_TARGET_H
 
 #include "taskmanager/connectors/client/bad_rows.h"
-#include "taskmanager/connectors/client/writer.h"
+#include "taskmanager/connectors/client/table_writer.h"
 #include "taskmanager/connectors/exactly_once/sink_log.h"
 
 /* The target owns the client, which has no thread, and bad_rows; it destroys them on error too.

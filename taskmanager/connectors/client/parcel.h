@@ -12,7 +12,7 @@
 #define WEIR_TASKMANAGER_CONNECTORS_CLIENT_PARCEL_H
 
 #include "taskmanager/connectors/client/bad_rows.h"
-#include "taskmanager/connectors/client/writer.h"
+#include "taskmanager/connectors/client/table_writer.h"
 
 struct weir_parcel;
 

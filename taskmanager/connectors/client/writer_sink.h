@@ -13,7 +13,7 @@
 #ifndef WEIR_TASKMANAGER_CONNECTORS_CLIENT_WRITER_SINK_H
 #define WEIR_TASKMANAGER_CONNECTORS_CLIENT_WRITER_SINK_H
 
-#include "taskmanager/connectors/client/writer.h"
+#include "taskmanager/connectors/client/table_writer.h"
 
 /* As a sink's `create`. */
 enum weir_rc weir_writer_sink_create(const struct weir_conn_ctx *ctx, const struct weir_writer_vtable *writer,

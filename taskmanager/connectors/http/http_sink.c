@@ -4,7 +4,7 @@
  */
 #include "common/base/assert.h"
 #include "common/catalog/http_table.h"
-#include "taskmanager/connectors/client/writer.h"
+#include "taskmanager/connectors/client/table_writer.h"
 #include "taskmanager/connectors/conn_registry.h"
 #include "taskmanager/connectors/http/http_service.h"
 

@@ -3,8 +3,8 @@
  * writer_sink adds batching, order, repeats, bad rows and checkpoints. The client's thread makes
  * every call but `limit`. client.h lists the codes of errors.
  */
-#ifndef WEIR_TASKMANAGER_CONNECTORS_CLIENT_WRITER_H
-#define WEIR_TASKMANAGER_CONNECTORS_CLIENT_WRITER_H
+#ifndef WEIR_TASKMANAGER_CONNECTORS_CLIENT_TABLE_WRITER_H
+#define WEIR_TASKMANAGER_CONNECTORS_CLIENT_TABLE_WRITER_H
 
 #include "taskmanager/connectors/client/client.h"
 

@@ -303,6 +303,7 @@ static void set_request(struct call *call, const struct weir_http_calls_request 
 
 static struct call *call_of(struct weir_list *link)
 {
+    weir_assert(link != NULL);
     return WEIR_CONTAINER_OF(link, struct call, link);
 }
 

@@ -51,6 +51,20 @@ class HttpSinkExactlyOnce(Web, kit_sink.ExactlyOnce, kit_sink.BadRows, unittest.
         return {**super().options(target), "sink.delivery-guarantee": "exactly-once"}
 
     @soak_only
+    def test_each_row_arrives_once_while_everything_is_killed(self):
+        taskmanager = self.start(["heartbeat.timeout=5 s"])
+        self.stream({"parallelism.default": 2})
+        self.advance()
+        self.server.freeze()
+        self.await_checkpoint()  # its rows are owed
+        for process in (self.cluster.jobmanager, taskmanager, self.server):
+            process.kill()
+        self.cluster.start_jobmanager()
+        self.add_taskmanager()
+        self.server.start()
+        self.judge()
+
+    @soak_only
     def test_a_full_log_stops_the_input_and_costs_no_restart(self):
         self.start()
         self.server.kill()

@@ -57,8 +57,8 @@ struct weir_http_request {
     struct pair *query;
     struct pair *headers;
     struct weir_buf body;
-    bool body_too_large;
-    uint64_t discarded_bytes; /* of a body too large */
+    bool body_too_large, out_of_memory; /* why the body was dropped */
+    uint64_t discarded_bytes;           /* since then */
     uint32_t refs;
     enum request_state state;
     unsigned status;
@@ -70,6 +70,7 @@ struct weir_http_server {
     uint16_t port;
     uint64_t body_bytes_max;
     int64_t header_timeout_ms;
+    struct weir_mem *mem; /* outlives all requests */
     const struct weir_log *log;
     weir_http_handler_fn *handler;
     void *ctx;
@@ -95,6 +96,12 @@ static void server_unref_unlock(struct weir_http_server *server)
     }
 }
 
+static void drop_body(struct weir_http_request *request)
+{
+    weir_mem_uncharge(request->server->mem, request->body.len);
+    weir_buf_fini(&request->body);
+}
+
 static void request_unref_unlock(struct weir_http_request *request)
 {
     struct weir_http_server *server = request->server;
@@ -107,7 +114,7 @@ static void request_unref_unlock(struct weir_http_request *request)
     if (request->response != NULL) {
         MHD_destroy_response(request->response);
     }
-    weir_buf_fini(&request->body);
+    drop_body(request);
     weir_arena_destroy(request->arena);
     weir_free(request);
     server_unref_unlock(server);
@@ -336,16 +343,20 @@ static enum MHD_Result on_headers(struct weir_http_server *server, struct MHD_Co
 static enum MHD_Result on_body(struct weir_http_request *request, const char *data, size_t *bytes)
 {
     uint64_t max = request->server->body_bytes_max;
-    if (request->body.len + *bytes <= max && !request->body_too_large) {
-        weir_buf_put(&request->body, data, *bytes);
-    } else if (!request->body_too_large) {
-        request->body_too_large = true; /* of unannounced length: read on, so that the client sees the answer */
-        weir_buf_fini(&request->body);
-    } else {
+    struct weir_mem *mem = request->server->mem;
+    if (request->body_too_large || request->out_of_memory) { /* read on, so that the client sees the answer */
         request->discarded_bytes += *bytes;
         if (request->discarded_bytes > max) {
             return MHD_NO; /* enough patience */
         }
+    } else if (request->body.len + *bytes > max) {
+        request->body_too_large = true;
+        drop_body(request);
+    } else if (mem != NULL && !weir_mem_try_charge(mem, *bytes)) {
+        request->out_of_memory = true;
+        drop_body(request);
+    } else {
+        weir_buf_put(&request->body, data, *bytes);
     }
     *bytes = 0;
     return MHD_YES;
@@ -358,6 +369,9 @@ static enum MHD_Result on_whole(struct weir_http_request *request)
     struct MHD_Connection *connection = request->connection;
     if (request->body_too_large) {
         return queue_too_large(connection, server->body_bytes_max);
+    }
+    if (request->out_of_memory) {
+        return queue_error(connection, MHD_HTTP_TOO_MANY_REQUESTS, "there is no memory for the body: try again later");
     }
     weir_mutex_lock(&server->mutex);
     if (server->stopping) {
@@ -584,6 +598,7 @@ enum weir_rc weir_http_server_create(const struct weir_http_server_options *opti
     server->body_bytes_max = options->body_bytes_max == 0 ? WEIR_HTTP_BODY_BYTES_MAX : options->body_bytes_max;
     server->connections_max = options->connections_max == 0 ? WEIR_HTTP_CONNECTIONS_MAX : options->connections_max;
     server->header_timeout_ms = options->header_timeout_ms == 0 ? WEIR_HTTP_HEADER_TIMEOUT_S * 1000 : options->header_timeout_ms;
+    server->mem = options->mem;
     server->log = options->log;
     server->handler = handler;
     server->ctx = ctx;

@@ -38,6 +38,7 @@ struct weir_http_server_options {
     uint32_t connections_max;   /* 0: WEIR_HTTP_CONNECTIONS_MAX */
     uint64_t body_bytes_max;    /* 0: WEIR_HTTP_BODY_BYTES_MAX */
     uint32_t header_timeout_ms; /* 0: WEIR_HTTP_HEADER_TIMEOUT_S; silence is measured in seconds all the same */
+    struct weir_mem *mem;       /* bodies are charged here, and one that does not fit gets 429; may be NULL */
     const struct weir_log *log; /* borrowed until destroy; may be NULL */
 };
 

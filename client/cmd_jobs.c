@@ -282,6 +282,23 @@ static enum weir_rc print_end(const json_t *job, bool as_json, struct weir_error
     return WEIR_OK;
 }
 
+/* Says nothing if the JobManager cannot tell: the job is cancelled all the same. */
+static void print_inboxes(struct weir_gateway *gateway, const char *id)
+{
+    json_t *answer = NULL;
+    struct weir_error err;
+    char *path = weir_job_path(id, "/inboxes");
+    json_t *inboxes = weir_gateway_get(gateway, path, &answer, &err) == WEIR_OK ? json_object_get(answer, "inboxes") : NULL;
+    for (size_t i = 0; i < json_array_size(inboxes); i++) {
+        json_t *inbox = json_array_get(inboxes, i);
+        long long waiting = json_integer_value(json_object_get(inbox, "waiting"));
+        weir_printf(stdout, "table %s: %lld %s for the next job in the inbox %s\n", weir_json_text(inbox, "table"), waiting,
+                    waiting == 1 ? "message waits" : "messages wait", weir_json_text(inbox, "path"));
+    }
+    json_decref(answer);
+    weir_free(path);
+}
+
 /* By id: a name may pass to another job. */
 static enum weir_rc order_cancel(struct weir_gateway *gateway, const char *id, bool now, struct weir_error *err)
 {
@@ -317,6 +334,9 @@ enum weir_rc weir_cmd_cancel(const struct weir_options *options, struct weir_gat
         id_path = weir_job_path(id, "");
         rc = await_end(gateway, id_path, as_json, &over, err);
         rc = rc == WEIR_OK ? print_end(over, as_json, err) : weir_error_prefix(err, "job %s is being cancelled, but its state is not known", id);
+    }
+    if (rc == WEIR_OK && !detached && !as_json) {
+        print_inboxes(gateway, id);
     }
     if (rc == WEIR_OK) {
         bool canceled = over == NULL || strcmp(weir_json_text(over, "state"), "CANCELED") == 0;

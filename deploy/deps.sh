@@ -32,6 +32,7 @@ packages=(
 
 test_packages=(
     postgresql mariadb-server redis-server mosquitto mosquitto-clients
+    rabbitmq-server python3-pika              # only for the soak
 )
 
 case $* in

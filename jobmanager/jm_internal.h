@@ -102,6 +102,7 @@ struct weir_jm {
     struct weir_hmap *links; /* struct weir_jm_link by TaskManager id */
     uint64_t orders;         /* given to TaskManagers by this process: the sequence in its epochs */
     uint32_t calls;          /* orders, and work on checkpoints, whose answers have not come */
+    uint32_t file_reads; /* of the calls, those of weir_jm_read_files */
     struct {
         bool pending;
         int64_t began_ms;

@@ -165,8 +165,9 @@ const struct weir_lacking_option *weir_connector_lacking_option(const struct wei
     };
     for (size_t i = 0; i < sizeof(lacking) / sizeof(lacking[0]); i++) {
         struct weir_slice column;
-        if ((lacking[i].connector[0] == '\0' || strcmp(lacking[i].connector, connector->name) == 0) &&
-            name_matches(lacking[i].name, weir_slice_str(key), &column)) {
+        if (name_matches(lacking[i].name, weir_slice_str(key), &column) &&
+            (lacking[i].connector[0] == '\0' ? weir_connector_find_option(connector, NULL, key) == NULL
+                                             : strcmp(lacking[i].connector, connector->name) == 0)) {
             return &lacking[i];
         }
     }

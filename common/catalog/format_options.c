@@ -83,7 +83,7 @@ enum weir_rc weir_csv_options_read(const struct weir_table_spec *table, struct w
     if (csv.item_delimiter.len == 0) {
         return weir_error_set(err, WEIR_INVALID, "option \"csv.array-element-delimiter\" is empty; expected a text");
     }
-    if (weir_csv_skips_header(table) && !is_in_files(table)) {
+    if (weir_csv_skips_header(table) && !is_in_files(table) && strcmp(table->connector, "http") != 0) {
         return weir_error_set(err, WEIR_INVALID, "option \"csv.%s\" is for the connector \"filesystem\"",
                               weir_connector_flag(table, "csv.skip-header") ? "skip-header" : "ignore-first-line");
     }

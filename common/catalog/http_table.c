@@ -1,6 +1,7 @@
 #include "common/catalog/http_table.h"
 
 #include "common/catalog/connector_checks.h"
+#include "common/catalog/http_source_table.h"
 #include "common/catalog/secret.h"
 
 #include <ctype.h>
@@ -228,5 +229,8 @@ static enum weir_rc check_lookup(const struct weir_table_spec *table, struct wei
 
 enum weir_rc weir__http_table_check(const struct weir_table_spec *table, uint32_t roles, struct weir_error *err)
 {
+    if ((roles & WEIR_ROLE_SOURCE) != 0 && weir__http_source_check(table, err) != WEIR_OK) {
+        return err->rc;
+    }
     return (roles & WEIR_ROLE_LOOKUP) != 0 ? check_lookup(table, err) : WEIR_OK;
 }

@@ -4,6 +4,7 @@
 
 #include "common/base/mem.h"
 #include "common/catalog/connector_desc.h"
+#include "common/catalog/inbox_table.h"
 
 /* The operator's table when it is a sink that drains, else NULL. */
 static const struct weir_table_spec *draining_table(const struct weir_opspec *op)
@@ -17,6 +18,12 @@ static const char *group_told(const struct weir_opspec *op)
     return op->tag == WEIR_OP_SOURCE ? weir_connector_source_group(op->u.io.table) : NULL;
 }
 
+/* An inbox is told how far it was read, as a consumer group is. */
+static bool tells_position(const struct weir_opspec *op)
+{
+    return group_told(op) != NULL || weir_inbox_table(op) != NULL;
+}
+
 bool weir_job_drain_vertices(const struct weir_jobgraph *graph, bool *out_drains, bool *out_sinks)
 {
     bool any = false;
@@ -26,7 +33,7 @@ bool weir_job_drain_vertices(const struct weir_jobgraph *graph, bool *out_drains
         for (uint32_t i = 0; i < graph->vertices[v].nops; i++) {
             bool sink = draining_table(graph->vertices[v].ops[i]) != NULL;
             *out_sinks = *out_sinks || sink;
-            out_drains[v] = out_drains[v] || sink || group_told(graph->vertices[v].ops[i]) != NULL;
+            out_drains[v] = out_drains[v] || sink || tells_position(graph->vertices[v].ops[i]);
         }
         any = any || out_drains[v];
     }
@@ -47,7 +54,7 @@ bool weir_job_drain_has_groups(const struct weir_jobgraph *graph)
 {
     for (uint32_t v = 0; v < graph->nvertices; v++) {
         for (uint32_t i = 0; i < graph->vertices[v].nops; i++) {
-            if (group_told(graph->vertices[v].ops[i]) != NULL) {
+            if (tells_position(graph->vertices[v].ops[i])) {
                 return true;
             }
         }
@@ -73,6 +80,9 @@ char *weir_job_drain_text(const struct weir_jobgraph *graph, uint64_t checkpoint
                 weir_buf_put_fmt(&out, "%ssink %s (%s)", count++ == 0 ? "" : ", ", op->uid, table->name);
             } else if (group != NULL && with_groups) {
                 weir_buf_put_fmt(&out, "%soffsets of group %s for source %s (%s)", count++ == 0 ? "" : ", ", group, op->uid, op->u.io.table->name);
+            } else if (weir_inbox_table(op) != NULL && with_groups) {
+                weir_buf_put_fmt(&out, "%sposition in the inbox of source %s (%s)", count++ == 0 ? "" : ", ", op->uid,
+                                 op->u.io.table->name);
             }
         }
     }

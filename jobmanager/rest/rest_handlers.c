@@ -7,6 +7,7 @@
 #include "jobmanager/rest/rest_catalog.h"
 #include "jobmanager/rest/rest_cluster.h"
 #include "jobmanager/rest/rest_health.h"
+#include "jobmanager/rest/rest_inbox.h"
 #include "jobmanager/rest/rest_job.h"
 #include "jobmanager/rest/rest_level.h"
 #include "jobmanager/rest/rest_metrics.h"
@@ -527,6 +528,7 @@ const struct weir_rest_route weir_rest_routes[] = {
     {"GET", "/jobs/:jobid", get_job, WEIR_REST_LEADER},
     {"PATCH", "/jobs/:jobid", patch_job, WEIR_REST_LEADER},
     {"GET", "/jobs/:jobid/status", get_job_status, WEIR_REST_LEADER},
+    {"GET", "/jobs/:jobid/inboxes", weir_rest_inboxes_get, WEIR_REST_LEADER},
     {"GET", "/jobs/:jobid/plan", get_job_plan, WEIR_REST_LEADER},
     {"GET", "/jobs/:jobid/exceptions", get_job_exceptions, WEIR_REST_LEADER},
     {"GET", "/jobs/:jobid/checkpoints", get_job_checkpoints, WEIR_REST_LEADER},
@@ -535,6 +537,7 @@ const struct weir_rest_route weir_rest_routes[] = {
     {"GET", "/jobs/:jobid/checkpoints/dir-check", ask_dir_check, WEIR_REST_LEADER},
     {"POST", "/jobs/:jobid/checkpoints/dir-check", ask_dir_check, WEIR_REST_LEADER},
     {"GET", "/jobs/:jobid/vertices/:vertexid", get_job_vertex, WEIR_REST_LEADER_AT_LENGTH},
+    {"POST", "/ingest/:table", weir_rest_ingest, WEIR_REST_LEADER},
     {"GET", "/catalog", weir_rest_catalog_get, WEIR_REST_LEADER},
     {"GET", "/catalog/:name", weir_rest_catalog_get, WEIR_REST_LEADER},
     {"POST", "/sql", weir_rest_sql_post, WEIR_REST_LEADER},

@@ -67,6 +67,9 @@ void weir_rest_reply_errors(struct weir_rest_request *request, unsigned status, 
 /* The same for a failed operation: the status follows from err->rc. */
 void weir_rest_reply_failure(struct weir_rest_request *request, const struct weir_error *err);
 
+/* Redirects to the same path at "host:port". */
+void weir_rest_reply_elsewhere(struct weir_rest_request *request, const char *address, const char *text);
+
 /* A JobManager that does not lead sends the client to the one that does, or says that there is none. */
 void weir_rest_reply_not_leading(struct weir_rest_request *request);
 

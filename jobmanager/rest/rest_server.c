@@ -146,10 +146,15 @@ void weir_rest_reply_not_leading(struct weir_rest_request *request)
                                "no leader is elected: a majority of the JobManagers has to run and reach each other; running jobs go on, try again");
         return;
     }
-    char *origin = weir_strfmt("http://%s", leader);
     char *text = weir_strfmt("the JobManager at %s leads", leader);
-    weir_http_respond_elsewhere(request->http, 307, origin, text);
+    weir_rest_reply_elsewhere(request, leader, text);
     weir_free(text);
+}
+
+void weir_rest_reply_elsewhere(struct weir_rest_request *request, const char *address, const char *text)
+{
+    char *origin = weir_strfmt("http://%s", address);
+    weir_http_respond_elsewhere(request->http, 307, origin, text);
     weir_free(origin);
     weir_free(request);
 }

@@ -10,13 +10,15 @@ static const struct weir_connector connectors[] = {
     {"datagen", .source = &weir__datagen_source},
     {"elasticsearch-7", .writer = &weir__search_writer},
     {"filesystem", .source = &weir__file_source, .sink = &weir__file_sink},
-    {.name = "http"},
+    {"http", .receiver = &weir__http_receiver},
     {"http-async-sink", .writer = &weir__http_writer},
     {"http-sink", .writer = &weir__http_writer},
     {"kafka", .source = &weir__kafka_source, .sink = &weir__kafka_sink},
+    {"mqtt", .receiver = &weir__mqtt_receiver, .writer = &weir__mqtt_writer},
     {"nexmark", .source = &weir__nexmark_source},
     {"opensearch", .writer = &weir__search_writer},
     {"print", .sink = &weir__print_sink},
+    {"rabbitmq", .receiver = &weir__rabbitmq_receiver, .writer = &weir__rabbitmq_writer},
     {"upsert-kafka", .sink = &weir__upsert_kafka_sink},
     {"values", .source = &weir__values_source},
 };
@@ -36,6 +38,9 @@ const struct weir_source_vtable *weir_conn_source(const char *connector)
     const struct weir_connector *found = weir_conn_find(connector);
     if (found == NULL) {
         return NULL;
+    }
+    if (found->receiver != NULL) {
+        return &weir__receiver_source;
     }
     return found->source;
 }

@@ -28,6 +28,7 @@ extern const struct weir_source_vtable weir__datagen_source;
 extern const struct weir_source_vtable weir__file_source;
 extern const struct weir_source_vtable weir__kafka_source;
 extern const struct weir_source_vtable weir__nexmark_source;
+extern const struct weir_source_vtable weir__receiver_source;
 extern const struct weir_source_vtable weir__values_source;
 extern const struct weir_sink_vtable weir__blackhole_sink;
 extern const struct weir_sink_vtable weir__collect_sink;
@@ -37,5 +38,10 @@ extern const struct weir_sink_vtable weir__kafka_sink;
 extern const struct weir_sink_vtable weir__print_sink;
 extern const struct weir_sink_vtable weir__upsert_kafka_sink;
 extern const struct weir_writer_vtable weir__search_writer;
+extern const struct weir_receiver_vtable weir__http_receiver;
+extern const struct weir_receiver_vtable weir__mqtt_receiver;
+extern const struct weir_receiver_vtable weir__rabbitmq_receiver;
+extern const struct weir_writer_vtable weir__mqtt_writer;
+extern const struct weir_writer_vtable weir__rabbitmq_writer;
 
 #endif

@@ -4,6 +4,7 @@
 #include "common/base/failpoint.h"
 #include "common/base/mem.h"
 #include "common/catalog/connector_desc.h"
+#include "common/catalog/inbox_table.h"
 #include "proto/ckpt_codec.h"
 #include "taskmanager/connectors/conn_registry.h"
 #include "taskmanager/exchange/gate.h"
@@ -211,7 +212,8 @@ static enum weir_rc open_all(struct weir_task *task, struct weir_error *err)
     uint32_t first = is_source(task) ? 1 : 0;
     enum weir_rc rc = weir_chain_open(task->vertex->ops + first, task->vertex->nops - first, &task->ctx, task->writer, &task->chain, err);
     bool reads = is_source(task) && !task->spec.drain_only;
-    bool settles = is_source(task) && weir_connector_source_group(task->vertex->ops[0]->u.io.table) != NULL;
+    bool settles = is_source(task) && (weir_connector_source_group(task->vertex->ops[0]->u.io.table) != NULL ||
+                                       weir_inbox_table(task->vertex->ops[0]) != NULL);
     return rc == WEIR_OK && (reads || settles) ? open_source(task, err) : rc;
 }
 

@@ -21,6 +21,8 @@ struct weir_adapter_vtable {
      * after watches and timers have fired, after a request has ended and when a back-off is over.
      * Any code but OK and AGAIN fails the client. */
     enum weir_rc (*step)(void *shared, struct weir_client *client, struct weir_error *err);
+    /* Precedes each `open` of the connector, and its error counts as one of `open`. May be NULL. */
+    enum weir_rc (*before_open)(void *shared, struct weir_error *err);
     /* The connection was closed. Requests that were under way have ended, and are to be repeated
      * without a call of weir_client_end. May be NULL. */
     void (*closed)(void *shared);

@@ -154,7 +154,12 @@ static enum weir_rc open_connection(struct weir_client *client, struct weir_erro
     client->used_ms = weir_client_now_ms(client);
     publish(client);
     struct weir_error why = {0};
-    why.rc = client->vtable->open(client->state, client, &why);
+    if (client->adapter != NULL && client->adapter->before_open != NULL) {
+        why.rc = client->adapter->before_open(client->shared, &why);
+    }
+    if (why.rc == WEIR_OK) {
+        why.rc = client->vtable->open(client->state, client, &why);
+    }
     if (why.rc != WEIR_OK || client->connection == WEIR__CONNECTION_LOST) {
         if (client->connection != WEIR__CONNECTION_LOST) {
             note_failure(client, client->used_ms, &why);

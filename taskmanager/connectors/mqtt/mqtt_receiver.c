@@ -1,0 +1,150 @@
+/*
+ * Reads MQTT topics. Each slot has a session that outlives its connections, so the broker repeats what
+ * was not acknowledged. Several slots share their subscriptions.
+ */
+#include "common/catalog/broker_table.h"
+#include "taskmanager/connectors/conn_registry.h"
+#include "taskmanager/connectors/mqtt/mqtt_session.h"
+
+struct mqtt_receiver {
+    struct weir_receiver *receiver;
+    struct weir_mqtt_session session;
+    uint32_t unconfirmed_filters;
+    size_t skip_bytes; /* the rest of a message that is too long */
+    uint64_t safe_ticket;
+    bool had_session;
+};
+
+static void attach(void *state, struct weir_receiver *receiver)
+{
+    ((struct mqtt_receiver *)state)->receiver = receiver;
+}
+
+/* The session may have each filter unshared, from a job with only one slot. */
+static void subscribe(struct mqtt_receiver *mqtt)
+{
+    const struct weir_receiver_slot *slot = weir_receiver_slot(mqtt->receiver);
+    struct weir_mqtt_session *session = &mqtt->session;
+    uint16_t id = 0;
+    for (struct weir_slice rest = session->filters, filter; weir_option_next_column(&rest, &filter);) {
+        char *shared = weir_strfmt("$share/%s/%.*s", slot->inbox_id, WEIR_SLICE_ARG(filter));
+        bool shares = slot->count > 1 && !weir_mqtt_is_shared(filter);
+        weir__mqtt_put_subscribe(&session->link.out, ++id, shares ? weir_slice_str(shared) : filter, session->qos);
+        if (session->terms.has_session && shares) {
+            weir__mqtt_put_unsubscribe(&session->link.out, ++id, filter);
+        }
+        mqtt->unconfirmed_filters++;
+        weir_free(shared);
+    }
+}
+
+static enum weir_rc open_session(void *state, struct weir_client *client, struct weir_error *err)
+{
+    struct mqtt_receiver *mqtt = state;
+    if (weir_client_is_visit(client)) {
+        return weir__mqtt_open(&mqtt->session, client, NULL, err);
+    }
+    const struct weir_receiver_slot *slot = weir_receiver_slot(mqtt->receiver);
+    if (weir__mqtt_open(&mqtt->session, client, slot->is_transient ? NULL : slot, err) != WEIR_OK) {
+        return err->rc;
+    }
+    if (mqtt->had_session && !mqtt->session.terms.has_session) {
+        weir_log(weir_client_ctx(client)->log, WEIR_LOG_WARN, "mqtt_session_lost", "effect",
+                 "the broker has kept no messages for this job while it was away", NULL);
+    }
+    mqtt->had_session = true;
+    mqtt->unconfirmed_filters = 0;
+    mqtt->skip_bytes = 0;
+    subscribe(mqtt);
+    return weir_broker_flush(&mqtt->session.link, err);
+}
+
+static void close_session(void *state)
+{
+    weir__mqtt_close(&((struct mqtt_receiver *)state)->session);
+}
+
+/* The session may also have the subscriptions of an earlier job with another `topic`. */
+static void take_message(struct mqtt_receiver *mqtt, const struct weir_mqtt_packet *packet)
+{
+    if (weir_mqtt_matches(mqtt->session.filters, packet->message.topic)) {
+        struct weir_message message = {.record = packet->message.payload, .is_cut = packet->missing_bytes > 0,
+                                       .metadata = {packet->message.topic, weir_slice("1", packet->message.retained)}};
+        weir_receiver_put(mqtt->receiver, &message);
+    }
+    if (packet->message.id != 0) {
+        weir_broker_owe(&mqtt->session.link, mqtt->receiver, packet->message.id);
+    }
+    mqtt->skip_bytes = packet->missing_bytes;
+}
+
+static enum weir_rc take_suback(struct mqtt_receiver *mqtt, uint8_t reason, struct weir_error *err)
+{
+    if (reason >= WEIR_MQTT_FAILURE || reason < mqtt->session.qos) {
+        if (weir__mqtt_explain(reason >= WEIR_MQTT_FAILURE ? reason : WEIR_MQTT_QOS_NOT_OFFERED, err) == WEIR_REFUSED) {
+            err->rc = WEIR_INVALID; /* the login was accepted, so no new password will help */
+        }
+        return weir_error_prefix(err, "cannot subscribe");
+    }
+    if (--mqtt->unconfirmed_filters == 0) {
+        weir_log(weir_client_ctx(mqtt->session.link.client)->log, WEIR_LOG_INFO, "mqtt_subscribed", NULL);
+    }
+    return WEIR_OK;
+}
+
+static enum weir_rc take_packet(struct mqtt_receiver *mqtt, struct weir_error *err)
+{
+    struct weir_broker_link *link = &mqtt->session.link;
+    size_t skipped = mqtt->skip_bytes < link->unread.len ? mqtt->skip_bytes : link->unread.len;
+    mqtt->skip_bytes -= skipped;
+    link->unread = weir_slice(link->unread.data + skipped, link->unread.len - skipped);
+
+    size_t bytes_max = (size_t)weir_client_ctx(link->client)->settings->record_bytes_max + WEIR_MQTT_OVERHEAD_BYTES_MAX;
+    struct weir_mqtt_packet packet;
+    enum weir_rc rc = weir__mqtt_decode(&link->unread, bytes_max, &packet, err);
+    if (rc != WEIR_OK || packet.type == WEIR_MQTT_PINGRESP || packet.type == WEIR_MQTT_UNSUBACK) {
+        return rc;
+    }
+    if (packet.type == WEIR_MQTT_PUBLISH) {
+        take_message(mqtt, &packet);
+        return WEIR_OK;
+    }
+    return packet.type == WEIR_MQTT_SUBACK ? take_suback(mqtt, packet.reason, err) : weir__mqtt_unexpected(&packet, err);
+}
+
+static enum weir_rc acknowledge(void *state, uint64_t ticket, struct weir_error *err)
+{
+    struct mqtt_receiver *mqtt = state;
+    mqtt->safe_ticket = ticket;
+    for (uint64_t id; weir_broker_next_owed(&mqtt->session.link, ticket, &id);) {
+        weir__mqtt_put_puback(&mqtt->session.link.out, (uint16_t)id);
+    }
+    return weir_broker_flush(&mqtt->session.link, err);
+}
+
+static enum weir_rc take_packets(void *state, struct weir_error *err)
+{
+    struct mqtt_receiver *mqtt = state;
+    enum weir_rc rc = WEIR_OK;
+    while (rc == WEIR_OK) {
+        rc = take_packet(mqtt, err);
+    }
+    /* A message that was left out has no ticket of its own to wait for. */
+    return rc == WEIR_AGAIN ? acknowledge(mqtt, mqtt->safe_ticket, err) : rc;
+}
+
+static enum weir_rc receive(void *state, struct weir_error *err)
+{
+    struct mqtt_receiver *mqtt = state;
+    return weir_broker_receive(&mqtt->session.link, mqtt->receiver, WEIR_MQTT_PING, take_packets, mqtt, err);
+}
+
+const struct weir_receiver_vtable weir__mqtt_receiver = {
+    .client = {.system = "mqtt", .state_bytes = sizeof(struct mqtt_receiver), .configure = weir_broker_configure,
+               .open = open_session, .close = close_session},
+    .metadata = {WEIR_METADATA_MQTT_TOPIC, WEIR_METADATA_MQTT_RETAINED},
+    .has_sessions = true,
+    .attach = attach,
+    .receive = receive,
+    .acknowledge = acknowledge,
+};

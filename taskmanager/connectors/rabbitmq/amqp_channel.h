@@ -1,0 +1,29 @@
+/* A connection to RabbitMQ with one channel, as source and sink both need it. Calls but close block. */
+#ifndef WEIR_TASKMANAGER_CONNECTORS_RABBITMQ_AMQP_CHANNEL_H
+#define WEIR_TASKMANAGER_CONNECTORS_RABBITMQ_AMQP_CHANNEL_H
+
+#include "taskmanager/connectors/client/broker_link.h"
+#include "taskmanager/connectors/rabbitmq/amqp_frames.h"
+
+struct weir_amqp_channel {
+    struct weir_broker_link link;
+    uint32_t frame_bytes_max;
+};
+
+/* Logs in, and makes sure that the exchange exists, or with NULL the table's queue. */
+enum weir_rc weir__amqp_open(struct weir_amqp_channel *channel, struct weir_client *client, const char *exchange,
+                             struct weir_error *err) WEIR_CHECKED;
+void weir__amqp_close(struct weir_amqp_channel *channel);
+
+/* Sends a method and waits for its answer. */
+enum weir_rc weir__amqp_call(struct weir_amqp_channel *channel, uint32_t method, const struct weir_amqp_field *fields,
+                             struct weir_error *err) WEIR_CHECKED;
+
+/* Sends what is in the link's `out`, and gives the next frame that is no heartbeat. */
+enum weir_rc weir__amqp_await(struct weir_amqp_channel *channel, struct weir_amqp_frame *out_frame,
+                              struct weir_error *err) WEIR_CHECKED;
+
+/* The error for a frame that was not asked for, such as CLOSE. */
+enum weir_rc weir__amqp_unexpected(const struct weir_amqp_frame *frame, struct weir_error *err);
+
+#endif

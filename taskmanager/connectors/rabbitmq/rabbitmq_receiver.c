@@ -1,0 +1,131 @@
+/* Consumes a RabbitMQ queue. A message comes as a DELIVER, a HEADER and the parts of its body. */
+#include "taskmanager/connectors/conn_registry.h"
+#include "taskmanager/connectors/rabbitmq/amqp_channel.h"
+
+enum { PREFETCH = 2000, ALL_UP_TO_TAG = 1 };
+enum { ROUTING_KEY, MESSAGE_ID, EXCHANGE, REDELIVERED };
+
+struct rabbitmq_receiver {
+    struct weir_receiver *receiver;
+    struct weir_amqp_channel channel;
+    uint32_t expected; /* the kind of the next frame */
+    /* The message that is arriving. */
+    uint64_t tag, missing_bytes;
+    bool is_cut;
+    struct weir_buf body, metadata[WEIR_MESSAGE_METADATA_MAX];
+};
+
+static void attach(void *state, struct weir_receiver *receiver)
+{
+    ((struct rabbitmq_receiver *)state)->receiver = receiver;
+}
+
+static enum weir_rc open_consumer(void *state, struct weir_client *client, struct weir_error *err)
+{
+    struct rabbitmq_receiver *rabbit = state;
+    enum weir_rc rc = weir__amqp_open(&rabbit->channel, client, NULL, err);
+    if (rc != WEIR_OK || weir_client_is_visit(client)) {
+        return rc;
+    }
+    const struct weir_amqp_field no_flags = weir__amqp_number(1, 0);
+    const char *queue = weir_table_option(weir_client_table(client), "queue");
+    rabbit->expected = WEIR_AMQP_DELIVER;
+    if (weir__amqp_call(&rabbit->channel, WEIR_AMQP_QOS,
+                        WEIR_AMQP_FIELDS(weir__amqp_number(4, 0), weir__amqp_number(2, PREFETCH), no_flags), err) != WEIR_OK) {
+        return err->rc;
+    }
+    return weir__amqp_call(&rabbit->channel, WEIR_AMQP_CONSUME,
+                           WEIR_AMQP_FIELDS(WEIR_AMQP_RESERVED, weir__amqp_name(queue), weir__amqp_name("weir"), no_flags,
+                                            WEIR_AMQP_NO_TABLE), err);
+}
+
+static void close_consumer(void *state)
+{
+    struct rabbitmq_receiver *rabbit = state;
+    weir__amqp_close(&rabbit->channel);
+    weir_buf_fini(&rabbit->body);
+    for (size_t i = 0; i < WEIR_MESSAGE_METADATA_MAX; i++) {
+        weir_buf_fini(&rabbit->metadata[i]);
+    }
+}
+
+static void put_message(struct rabbitmq_receiver *rabbit)
+{
+    struct weir_message message = {.record = weir_buf_slice(&rabbit->body), .is_cut = rabbit->is_cut};
+    for (size_t i = 0; i < WEIR_MESSAGE_METADATA_MAX; i++) {
+        message.metadata[i] = weir_buf_slice(&rabbit->metadata[i]);
+        weir_buf_clear(&rabbit->metadata[i]);
+    }
+    weir_receiver_put(rabbit->receiver, &message);
+    weir_broker_owe(&rabbit->channel.link, rabbit->receiver, rabbit->tag);
+    weir_buf_clear(&rabbit->body);
+}
+
+static void take_part(struct rabbitmq_receiver *rabbit, const struct weir_amqp_frame *frame)
+{
+    if (frame->kind == WEIR_AMQP_DELIVER) {
+        rabbit->tag = frame->tag;
+        weir_buf_put_slice(&rabbit->metadata[ROUTING_KEY], frame->message.routing_key);
+        weir_buf_put_slice(&rabbit->metadata[EXCHANGE], frame->message.exchange);
+        weir_buf_put(&rabbit->metadata[REDELIVERED], "1", frame->flag);
+        rabbit->expected = WEIR_AMQP_HEADER;
+        return;
+    }
+    if (frame->kind == WEIR_AMQP_HEADER) {
+        weir_buf_put_slice(&rabbit->metadata[MESSAGE_ID], frame->message.id);
+        rabbit->missing_bytes = frame->bytes;
+        rabbit->is_cut = frame->bytes > (uint64_t)weir_client_ctx(rabbit->channel.link.client)->settings->record_bytes_max;
+    } else if (!rabbit->is_cut || rabbit->body.len < WEIR_MESSAGE_HEAD_BYTES) {
+        weir_buf_put_slice(&rabbit->body, frame->message.body);
+    }
+    rabbit->missing_bytes -= frame->message.body.len;
+    rabbit->expected = rabbit->missing_bytes > 0 ? WEIR_AMQP_BODY : WEIR_AMQP_DELIVER;
+    if (rabbit->missing_bytes == 0) {
+        put_message(rabbit);
+    }
+}
+
+static enum weir_rc take_frames(void *state, struct weir_error *err)
+{
+    struct rabbitmq_receiver *rabbit = state;
+    struct weir_amqp_frame frame;
+    enum weir_rc rc;
+    while ((rc = weir__amqp_decode(&rabbit->channel.link.unread, &frame, err)) == WEIR_OK) {
+        if (frame.kind == rabbit->expected && frame.message.body.len <= rabbit->missing_bytes) {
+            take_part(rabbit, &frame);
+        } else if (frame.kind != WEIR_AMQP_HEARTBEAT) {
+            return weir__amqp_unexpected(&frame, err);
+        }
+    }
+    return rc == WEIR_AGAIN ? WEIR_OK : rc;
+}
+
+static enum weir_rc receive(void *state, struct weir_error *err)
+{
+    struct rabbitmq_receiver *rabbit = state;
+    return weir_broker_receive(&rabbit->channel.link, rabbit->receiver, WEIR_AMQP_PING, take_frames, rabbit, err);
+}
+
+static enum weir_rc acknowledge(void *state, uint64_t ticket, struct weir_error *err)
+{
+    struct weir_broker_link *link = &((struct rabbitmq_receiver *)state)->channel.link;
+    uint64_t newest = 0;
+    for (uint64_t tag; weir_broker_next_owed(link, ticket, &tag);) {
+        newest = tag;
+    }
+    if (newest > 0) {
+        weir__amqp_put_method(&link->out, WEIR_AMQP_ACK,
+                              WEIR_AMQP_FIELDS(weir__amqp_number(8, newest), weir__amqp_number(1, ALL_UP_TO_TAG)));
+    }
+    return weir_broker_flush(link, err);
+}
+
+const struct weir_receiver_vtable weir__rabbitmq_receiver = {
+    .client = {.system = "rabbitmq", .state_bytes = sizeof(struct rabbitmq_receiver), .configure = weir_broker_configure,
+               .open = open_consumer, .close = close_consumer},
+    .metadata = {[ROUTING_KEY] = WEIR_METADATA_RABBITMQ_ROUTING_KEY, [MESSAGE_ID] = WEIR_METADATA_RABBITMQ_MESSAGE_ID,
+                 [EXCHANGE] = WEIR_METADATA_RABBITMQ_EXCHANGE, [REDELIVERED] = WEIR_METADATA_RABBITMQ_REDELIVERED},
+    .attach = attach,
+    .receive = receive,
+    .acknowledge = acknowledge,
+};

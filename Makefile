@@ -32,6 +32,7 @@ LIBS_COMMON := -lyaml -ljansson -lmicrohttpd -lcurl -lnng -lmbedtls -lmbedx509 -
 LIBS_CLIENT := $(LIBS_COMMON) -ledit
 LIBS_JM := $(LIBS_COMMON) -lraft
 LIBS_TM := $(LIBS_COMMON) $(LIB_RDKAFKA) -lrocksdb -lz -lbz2 -llzma -lzstd -llz4 -lsnappy
+LIBS_TM += -lmaxminddb
 
 # --- sources ---------------------------------------------------------------------------------------------------------
 sources_in = $(sort $(shell find $(1) -name '*.c' ! -name '*_test.c' 2>/dev/null))
@@ -239,7 +240,7 @@ mutants: $(BUILD)/weir-sim $(BUILD)/weir-unit
 $(BUILD)/weir-slt: $(call obj,$(call sources_in,tests/harness) tests/lib/plain_store.c) \
                    $(BUILD)/libjm.a $(BUILD)/libtm.a $(BUILD)/libproto.a $(BUILD)/libcommon.a
 	@echo LD $@
-	@$(CC) $(LDFLAGS_ALL) -Wl,--wrap=weir_conn_source,--wrap=weir_conn_sink -o $@ $^ $(LIBS_TM) -lraft
+	@$(CC) $(LDFLAGS_ALL) -Wl,--wrap=weir_conn_source,--wrap=weir_conn_sink,--wrap=weir_caller_create -o $@ $^ $(LIBS_TM) -lraft
 
 conformance: $(BUILD)/weir-slt
 	$< --seed $(SEED) tests/conformance/$(or $(T),*).slt

@@ -60,7 +60,7 @@ bool weir_submission_is_sql(const char *path, struct weir_slice text)
     if (memcmp(word, "/*", 2) == 0 || memcmp(word, "--", 2) == 0) {
         return !weir_slice_eq_str(weir_slice(word, end - start), "---"); /* which begins a YAML document */
     }
-    static const char *const openers[] = {"CREATE", "DROP", "SET", "USE", "INSERT", "SELECT", "WITH", "EXPLAIN", "SHOW", "STOP"};
+    static const char *const openers[] = {"CREATE", "ALTER", "DROP", "SET", "USE", "INSERT", "SELECT", "WITH", "EXPLAIN", "SHOW", "STOP"};
     for (size_t i = 0; i < sizeof(openers) / sizeof(openers[0]); i++) {
         if (strlen(openers[i]) == end - start && strncasecmp(word, openers[i], end - start) == 0) {
             return true;

@@ -12,6 +12,7 @@
 #include "proto/ckpt_codec.h"
 #include "proto/control.pb-c.h"
 #include "proto/methods.h"
+#include "proto/models_codec.h"
 #include "proto/pb.h"
 
 enum { DEPLOY_DEADLINE_MS = 10000, ENUMERATE_DEADLINE_MS = 30000, CANCEL_DEADLINE_MS = 5000, LOGS_DEADLINE_MS = 5000, CHECKPOINT_DEADLINE_MS = 5000 };
@@ -269,6 +270,7 @@ static void send_deploy(struct weir_jm *jm, struct call *call, const struct weir
     order.checkpoints_dir = text(weir_config_string(jm->options.config, WEIR_CFG_CHECKPOINTS_DIR));
     order.level = weir_meta_level(weir_dispatcher_meta(jm->dispatcher));
     order.attempt_start_us = order.level >= WEIR_LEVEL_0_3 ? (uint64_t)job->attempt_ms * 1000 : 0;
+    order.models = weir_pb_bytes(weir_models_encode(weir_jm_catalog(jm), arena));
     order.tasks = weir_arena_alloc(arena, exec->ntasks * sizeof(*order.tasks));
     order.locations = weir_arena_alloc(arena, exec->ntasks * sizeof(*order.locations));
     for (uint32_t i = 0; i < exec->ntasks; i++) {

@@ -6,6 +6,7 @@
 #include "proto/control.pb-c.h"
 #include "proto/health_codec.h"
 #include "proto/methods.h"
+#include "proto/models_codec.h"
 #include "proto/pb.h"
 
 /* A request, or a closed connection, on its way to the mailbox thread. */
@@ -164,7 +165,12 @@ static void handle_heartbeat(struct weir_jm *jm, struct weir_rpc_request *reques
         weir__control__heartbeat_reply__init(&reply);
         reply.level = weir_meta_level(weir_dispatcher_meta(jm->dispatcher));
         reply.leader_epoch = weir_dispatcher_epoch(jm->dispatcher);
+        struct weir_arena *arena = weir_arena_create(0);
+        if (message->models_version < weir_jm_catalog(jm)->version) {
+            reply.models = weir_pb_bytes(weir_models_encode(weir_jm_catalog(jm), arena));
+        }
         weir__jm_reply_message(request, &reply.base);
+        weir_arena_destroy(arena);
     } else {
         weir__jm_reply_error(request, &err);
     }

@@ -193,6 +193,9 @@ static void encode_members(struct encoder *encoder, const struct weir_opspec *op
     for (size_t i = 0; i < members.exprs.count; i++) {
         message->member_exprs[message->n_member_exprs++] = weir_expr_encode(members.exprs.items[i].expr, arena);
     }
+    if (members.table != NULL) {
+        message->table_ref = table_ref(encoder, members.table);
+    }
     weir_members_fini(&members);
 }
 
@@ -559,6 +562,9 @@ static enum weir_rc decode_agg(const struct decoder *decoder, const Weir__Plan__
 static enum weir_rc decode_members(const struct decoder *decoder, const Weir__Plan__Op *message, struct weir_opspec *op)
 {
     struct weir_spec_members members = {.arena = decoder->arena};
+    if (message->table_ref > 0 && message->table_ref <= decoder->message->n_tables) {
+        members.table = &decoder->tables[message->table_ref - 1];
+    }
     union weir_member item = {0};
     enum weir_rc rc = WEIR_OK;
     for (size_t i = 0; i < message->n_member_numbers; i++) {

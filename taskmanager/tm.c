@@ -11,6 +11,7 @@
 #include "taskmanager/connectors/client/health_board.h"
 #include "taskmanager/connectors/collect.h"
 #include "taskmanager/connectors/first_look.h"
+#include "taskmanager/operators/models.h"
 #include "taskmanager/state/rocks.h"
 #include "taskmanager/tm_attempts.h"
 #include "taskmanager/tm_link.h"
@@ -53,6 +54,7 @@ struct weir_tm {
     struct weir_tm_fences *fences;
     struct weir_collectors *collectors;
     struct weir_health_board *health;
+    struct weir_models *models;
     struct weir_tm_attempts *attempts;
     struct weir_rpc_server *server;
     struct weir_tls *tls; /* NULL: plaintext */
@@ -252,7 +254,11 @@ static enum weir_rc deploy(struct weir_tm *tm, const void *message, struct weir_
     if (rc == WEIR_OK && tm->stopping) {
         return weir_error_set(err, WEIR_REFUSED, "the TaskManager is shutting down");
     }
-    return rc == WEIR_OK ? weir_tm_attempts_deploy(tm->attempts, order, err) : rc;
+    if (rc != WEIR_OK) {
+        return rc;
+    }
+    weir_models_update(tm->models, weir_slice(order->models.data, order->models.len), 0);
+    return weir_tm_attempts_deploy(tm->attempts, order, err);
 }
 
 static enum weir_rc cancel(struct weir_tm *tm, const void *message, struct weir_error *err)
@@ -616,6 +622,7 @@ static enum weir_rc open_services(struct weir_tm *tm, struct weir_error *err)
         .fences = tm->fences,
         .collectors = tm->collectors,
         .health = tm->health,
+        .models = tm->models,
         .channel_bytes = CHANNEL_BYTES,
         .checkpoints_dir = weir_config_string(tm->config, WEIR_CFG_CHECKPOINTS_DIR),
         .checkpoints_dir_is_default = !weir_config_is_set(tm->config, WEIR_CFG_CHECKPOINTS_DIR),
@@ -638,6 +645,7 @@ static enum weir_rc open_services(struct weir_tm *tm, struct weir_error *err)
                                    .attempts = tm->attempts,
                                    .mem = tm->mem,
                                    .health = tm->health,
+                                   .models = tm->models,
                                    .machine = tm->machine,
                                    .on_expelled = on_expelled,
                                    .on_heard = on_heard,
@@ -668,6 +676,7 @@ enum weir_rc weir_tm_create(const struct weir_config *config, struct weir_machin
     tm->fs = weir_fs_local_create();
     tm->machine = machine;
     tm->health = weir_health_board_create();
+    tm->models = weir_models_create();
     tm->mem = weir_mem_create("taskmanager", weir_tm_memory_limit(config, &machine, log), NULL);
     weir_timers_init(&tm->timers);
     tm->stop_timer = (struct weir_timer){.fire = stop_deadline, .ctx = tm};
@@ -754,6 +763,7 @@ void weir_tm_destroy(struct weir_tm *tm)
     weir_tm_attempts_destroy(tm->attempts);
     weir_collectors_destroy(tm->collectors);
     weir_health_board_destroy(tm->health);
+    weir_models_destroy(tm->models);
     weir_tm_memory_fini(&tm->memory);
     weir_tm_fences_destroy(tm->fences);
     weir_pool_destroy(tm->pool);

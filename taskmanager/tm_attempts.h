@@ -62,6 +62,7 @@ struct weir_tm_attempts_options {
     struct weir_tm_leases *leases;
     struct weir_collectors *collectors;
     struct weir_health_board *health;
+    struct weir_models *models;
     struct weir_tm_fences *fences;
     uint64_t channel_bytes; /* credit of one channel */
     const char *checkpoints_dir;

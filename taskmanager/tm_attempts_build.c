@@ -273,6 +273,7 @@ static struct attempt *make_attempt(struct build *build, uint32_t region, struct
         .cluster_level = &attempts->cluster_level,
         .collectors = attempts->options.collectors,
         .health = attempts->options.health,
+        .models = attempts->options.models,
         .pool = attempts->options.pool,
         .fs = attempts->options.fs,
         .clock = attempts->options.clock,

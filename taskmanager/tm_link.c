@@ -9,6 +9,7 @@
 #include "proto/methods.h"
 #include "proto/pb.h"
 #include "taskmanager/connectors/client/health_board.h"
+#include "taskmanager/operators/models.h"
 #include "taskmanager/tm_leaders.h"
 
 #include <stdatomic.h>
@@ -409,6 +410,7 @@ static void send_heartbeat(struct weir_tm_link *link, struct peer *to)
     request.leader_epoch = weir_tm_leaders_epoch(link->leaders);
     request.memory_used_bytes = weir_mem_used(link->options.mem);
     add_health(link->options.health, &request, arena);
+    request.models_version = weir_models_version(link->options.models);
     request.tasks = all_statuses(link, call, &request.n_tasks, arena);
     link->calling = send_take(to, call, WEIR_METHOD_HEARTBEAT, &request.base, CALL_DEADLINE_MS);
     weir_arena_destroy(arena);
@@ -507,13 +509,15 @@ static void register_ended(struct weir_tm_link *link, const struct call *call)
     }
 }
 
-static void note_level(struct weir_tm_link *link, const struct call *heartbeat)
+static void note_level_and_models(struct weir_tm_link *link, const struct call *heartbeat)
 {
     Weir__Control__HeartbeatReply *reply = NULL;
     struct weir_error err;
     struct weir_slice body = weir_buf_slice(&heartbeat->body);
     if (weir_pb_decode(&weir__control__heartbeat_reply__descriptor, body, &reply, &err) == WEIR_OK) {
         weir_tm_attempts_raise_level(link->options.attempts, weir_level_from_wire(reply->level));
+        struct weir_models *models = link->options.models;
+        weir_models_update(models, weir_slice(reply->models.data, reply->models.len), weir_models_version(models));
     }
     weir_pb_free(reply);
 }
@@ -523,7 +527,7 @@ static void heartbeat_ended(struct weir_tm_link *link, const struct call *call)
     link->calling = false;
     if (call->rc == WEIR_OK) {
         weir_tm_leaders_heard(link->leaders, now_ms(link));
-        note_level(link, call);
+        note_level_and_models(link, call);
         heard(link, call);
     } else if (call->rc != WEIR_TIMEOUT && call->rc != WEIR_CANCELED) {
         weir_log(link->options.log, WEIR_LOG_INFO, "heartbeat_refused", "why", call->text, NULL);

@@ -31,6 +31,7 @@ struct weir_tm_link_options {
     struct weir_timers *timers;
     struct weir_tm_attempts *attempts;
     const struct weir_mem *mem;
+    struct weir_models *models;       /* may be NULL */
     struct weir_health_board *health; /* may be NULL */
     struct weir_machine machine;
     /* The leader has given this incarnation up and its tasks with it: cancel them and take a new id (what tm_id points to changes). It

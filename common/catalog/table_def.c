@@ -4,6 +4,7 @@
 #include "common/base/hash.h"
 #include "common/base/slip.h"
 #include "common/catalog/connector_choice.h"
+#include "common/catalog/lookup_options.h"
 #include "common/catalog/metadata.h"
 #include "common/catalog/table_edit.h"
 #include "common/expr/expr_facts.h"
@@ -34,6 +35,11 @@ struct draft {
 static bool failed(const struct draft *draft)
 {
     return draft->problems->reported != draft->reported_before;
+}
+
+static bool is_model(const struct draft *draft)
+{
+    return draft->declared->inputs.count > 0;
 }
 
 /* --- columns --- */
@@ -312,6 +318,33 @@ static bool has_formats(struct draft *draft, struct weir_sql_options options)
     return true;
 }
 
+/* The provider NAME of models is described as the connector NAME-model. NULL after a problem. */
+static const struct weir_connector_desc *choose_provider(struct draft *draft, struct weir_sql_options options)
+{
+    const struct weir_sql_option *option = weir_table_edit_option(options, "provider");
+    const char *name = weir_arena_fmt(draft->arena, "%s-model", option != NULL ? option->value.text : "");
+    const struct weir_connector_desc *provider = weir_connector_desc_find(weir_slice_str(name));
+    if (option == NULL) {
+        weir_sql_problem(draft->problems, draft->pos, "model `%s` has no provider; add 'provider' = 'http'", draft->spec->name);
+    } else if (provider == NULL) {
+        weir_sql_problem(draft->problems, option->value.pos, "the provider \"%s\" is not supported; expected http", option->value.text);
+    } else {
+        draft->spec->connector = provider->name;
+    }
+    return provider;
+}
+
+static const char *lacking_role_text(const struct weir_connector_desc *connector, uint32_t role)
+{
+    if (role == WEIR_ROLE_LOOKUP) {
+        return "looked up; join it as of event time, or without FOR SYSTEM_TIME AS OF";
+    }
+    if (role == WEIR_ROLE_SOURCE && (connector->roles & WEIR_ROLE_LOOKUP) != 0) {
+        return "read as a whole; join it with FOR SYSTEM_TIME AS OF a PROCTIME() column";
+    }
+    return role == WEIR_ROLE_SOURCE ? "read" : "written";
+}
+
 /* Returns NULL after a problem. A table that is only being defined may lack its connector, and its
  * format, because LIKE, ALTER or a hint can add them. */
 static const struct weir_connector_desc *choose_connector(struct draft *draft, struct weir_sql_options options)
@@ -332,7 +365,7 @@ static const struct weir_connector_desc *choose_connector(struct draft *draft, s
     }
     if ((connector->roles & draft->role) != draft->role) {
         weir_sql_problem(draft->problems, draft->pos, "table `%s` has connector \"%s\", which cannot be %s", draft->spec->name,
-                         connector->name, draft->role == WEIR_ROLE_SOURCE ? "read" : "written");
+                         connector->name, lacking_role_text(connector, draft->role));
         return NULL;
     }
     draft->spec->connector = connector->name;
@@ -347,6 +380,7 @@ static bool choose_format(struct draft *draft, struct weir_sql_options options, 
     const struct weir_sql_option *named = of_value != NULL ? of_value : plain;
     struct weir_format_choice choice = {.format = plain != NULL ? plain->value.text : NULL,
                                         .value_format = of_value != NULL ? of_value->value.text : NULL};
+    choice.format = named == NULL && is_model(draft) ? "json" : choice.format;
     struct weir_error err;
     if (weir_connector_choose_format(connector, choice, out_format, &err) == WEIR_OK) {
         draft->spec->format = *out_format != NULL ? (*out_format)->name : NULL;
@@ -415,10 +449,21 @@ static bool has_no_effect(const struct weir_lacking_option *lacking, const char 
     return lacking->only_tunes || (lacking->harmless_value != NULL && strcasecmp(value, lacking->harmless_value) == 0);
 }
 
+/* False for the options that this file reads itself. */
+static bool is_for_connector(const struct draft *draft, const char *key)
+{
+    if (is_model(draft)) {
+        return strcmp(key, "provider") != 0 && strcmp(key, "format") != 0;
+    }
+    return !weir_connector_is_choice(weir_slice_str(key)) && strcmp(key, "on-error") != 0 && strcmp(key, WEIR_OPTION_ERROR_TABLE) != 0;
+}
+
 static void read_options(struct draft *draft, struct weir_sql_options options)
 {
-    read_on_error(draft, options);
-    const struct weir_connector_desc *connector = choose_connector(draft, options);
+    if (!is_model(draft)) {
+        read_on_error(draft, options);
+    }
+    const struct weir_connector_desc *connector = is_model(draft) ? choose_provider(draft, options) : choose_connector(draft, options);
     const struct weir_format_desc *format = NULL;
     if (connector == NULL || !has_formats(draft, options) || !choose_format(draft, options, connector, &format)) {
         return;
@@ -428,8 +473,7 @@ static void read_options(struct draft *draft, struct weir_sql_options options)
     draft->spec->noptions = put_presets(draft, connector, options, checked);
     for (uint32_t i = 0; i < options.count; i++) {
         struct weir_sql_name key = options.items[i].key, value = options.items[i].value;
-        if (weir_connector_is_choice(weir_slice_str(key.text)) || strcmp(key.text, "on-error") == 0 ||
-            strcmp(key.text, WEIR_OPTION_ERROR_TABLE) == 0) {
+        if (!is_for_connector(draft, key.text)) {
             continue;
         }
         const struct weir_lacking_option *lacking = weir_connector_lacking_option(connector, key.text);
@@ -486,6 +530,19 @@ static bool check_table(struct draft *draft, const char *name, struct weir_sql_o
     return !failed(draft);
 }
 
+/* A model is checked whole when it is defined, since ALTER MODEL reaches running jobs. */
+static bool complete_model(struct draft *draft, struct weir_table_def *def)
+{
+    draft->declared = &(struct weir_sql_table){.columns = def->declared.inputs};
+    read_fields(draft);
+    for (uint32_t i = 0; !failed(draft) && i < def->declared.inputs.count; i++) {
+        draft->fields[i].type.not_null = false; /* the service judges a NULL */
+    }
+    def->inputs = failed(draft) ? NULL : make_schema(draft, NULL, WEIR_NO_COLUMN);
+    draft->declared = &def->declared;
+    return def->inputs != NULL && weir_table_def_spec(draft->context, def, WEIR_ROLE_MODEL, (struct weir_sql_options){0}, draft->pos) != NULL;
+}
+
 const struct weir_table_def *weir_table_def_make(const struct weir_table_context *context, struct weir_sql_name name,
                                                  const struct weir_sql_table *declared)
 {
@@ -495,7 +552,7 @@ const struct weir_table_def *weir_table_def_make(const struct weir_table_context
     }
     struct weir_table_def *def = weir_arena_alloc(draft.arena, sizeof(*def));
     *def = (struct weir_table_def){.name = name, .declared = *declared, .schema = draft.spec->schema};
-    return def;
+    return !is_model(&draft) || complete_model(&draft, def) ? def : NULL;
 }
 
 /* Leaves in draft->columns those that the role has, with their metadata. */
@@ -578,7 +635,7 @@ struct weir_table_spec *weir_table_def_spec(const struct weir_table_context *con
                                             enum weir_table_role role, struct weir_sql_options overrides,
                                             struct weir_expr_pos pos)
 {
-    weir_assert(role == WEIR_ROLE_SOURCE || role == WEIR_ROLE_SINK);
+    weir_assert((role == WEIR_ROLE_MODEL) == (def->inputs != NULL));
     struct draft draft = {.context = context, .declared = &def->declared, .pos = pos, .role = role};
     if (!check_table(&draft, def->name.text, overrides)) {
         return NULL;
@@ -601,10 +658,13 @@ struct weir_table_spec *weir_table_def_spec(const struct weir_table_context *con
         draft.columns[i].zone = context->exprs.zone;
     }
     struct weir_error err;
-    enum weir_rc rc = role == WEIR_ROLE_SOURCE ? weir_table_declare_source(context->owner, spec, draft.columns, &err)
-                                               : weir_table_declare_sink(context->owner, spec, draft.columns, &err);
+    enum weir_rc rc = role != WEIR_ROLE_SINK ? weir_table_declare_source(context->owner, spec, draft.columns, &err)
+                                             : weir_table_declare_sink(context->owner, spec, draft.columns, &err);
+    if (rc == WEIR_OK && role == WEIR_ROLE_LOOKUP) {
+        rc = weir_cache_options_read(spec, &(struct weir_cache_options){0}, &err);
+    }
     if (rc != WEIR_OK || weir_connector_check_table(spec, role, &err) != WEIR_OK) {
-        weir_sql_problem(context->problems, pos, "table `%s`: %s", spec->name, err.text);
+        weir_sql_problem(context->problems, pos, "%s `%s`: %s", is_model(&draft) ? "model" : "table", spec->name, err.text);
         return NULL;
     }
     return spec;

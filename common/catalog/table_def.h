@@ -21,6 +21,7 @@ struct weir_table_def {
     /* The columns that a query sees, one for each of declared.columns. The time column is the
      * watermark's. */
     const struct weir_schema *schema;
+    const struct weir_schema *inputs; /* of a model, whose outputs are `schema`; NULL for a table */
 };
 
 /* Where definitions and specifications are allocated, and where their problems go. */
@@ -35,7 +36,7 @@ struct weir_table_context {
 const struct weir_table_def *weir_table_def_make(const struct weir_table_context *context, struct weir_sql_name name,
                                                  const struct weir_sql_table *declared);
 
-/* The table as a source or as a sink, with `overrides` laid over its options. pos is where it is
+/* The table in one role, with `overrides` laid over its options. pos is where it is
  * used. Returns NULL after it has reported problems. */
 struct weir_table_spec *weir_table_def_spec(const struct weir_table_context *context, const struct weir_table_def *def,
                                             enum weir_table_role role, struct weir_sql_options overrides,

@@ -357,7 +357,7 @@ static struct weir_sql_options options_without(struct weir_arena *arena, struct 
 bool weir_table_edit_alter(struct weir_sql_problems *problems, const struct weir_sql_statement *alter,
                            struct weir_sql_table *table)
 {
-    weir_assert(alter->kind == WEIR_SQL_ALTER_TABLE);
+    weir_assert(alter->kind == WEIR_SQL_ALTER_TABLE || alter->kind == WEIR_SQL_ALTER_MODEL);
     uint32_t reported = problems->reported;
     if (!copy_columns(problems, table, &alter->table)) {
         return false;

@@ -40,6 +40,16 @@ enum weir_rc weir_rowkey_decode(struct weir_slice key, struct weir_batch_builder
  * so that each change of a key shows the same. */
 void weir_rowkey_make_canonical(struct weir_column *col, uint32_t count);
 
+/* Whether a physical row has NULL in its key, so that `=` matches it with no other row. */
+static inline bool weir_rowkey_has_null(const struct weir_batch *batch, const uint32_t *cols, uint32_t ncols, uint32_t row)
+{
+    bool has_null = false;
+    for (uint32_t i = 0; i < ncols; i++) {
+        has_null |= weir_column_is_null(&batch->cols[cols[i]], row);
+    }
+    return has_null;
+}
+
 /* The key group of a hash: its top bits scaled to max_parallelism, so that hash order is group order. */
 static inline uint32_t weir_key_group(uint64_t hash, uint32_t max_parallelism)
 {

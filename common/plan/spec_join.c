@@ -22,21 +22,6 @@ static void join_members(struct weir_spec_members *members, struct weir_opspec *
     spec->is_interval = weir_members_bool(members, spec->is_interval);
 }
 
-static bool keys_fit(const struct weir_opspec *op, struct weir_spec_keys left, struct weir_spec_keys right)
-{
-    if (!weir_spec_has_keys(op->input, left) || !weir_spec_has_keys(op->right_input, right) ||
-        left.count != right.count || left.nspread != right.nspread || left.count > WEIR_JOIN_KEYS_MAX) {
-        return false;
-    }
-    for (uint32_t i = 0; i < left.count; i++) {
-        if (!weir_spec_same_encoding(weir_schema_field(op->input, left.columns[i])->type,
-                                     weir_schema_field(op->right_input, right.columns[i])->type)) {
-            return false;
-        }
-    }
-    return true;
-}
-
 static bool expiry_fits(const struct weir_join_spec *spec, uint32_t side)
 {
     const struct weir_expr *expiry = spec->sides[side].expiry;
@@ -58,7 +43,7 @@ static enum weir_rc check_join(const struct weir_opspec *op, struct weir_error *
         !weir_spec_same_types(op->output, weir_join_emits_pairs(spec->kind) ? spec->pairs : op->input)) {
         return weir_opspec_invalid(op, "its columns are not those of its inputs", err);
     }
-    if (!keys_fit(op, spec->sides[0].keys, spec->sides[1].keys)) {
+    if (!weir_spec_keys_compare(op, spec->sides[0].keys, spec->sides[1].keys) || spec->sides[0].keys.count > WEIR_JOIN_KEYS_MAX) {
         return weir_opspec_invalid(op, "the keys of its inputs cannot be compared", err);
     }
     if (spec->rest != NULL && spec->rest->type.id != WEIR_TYPE_BOOLEAN) {

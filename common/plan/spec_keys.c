@@ -60,6 +60,21 @@ bool weir_spec_same_encoding(struct weir_type a, struct weir_type b)
     return weir_type_is_nested(a.id) ? weir_type_same(a, b) : a.id == b.id && a.scale == b.scale;
 }
 
+bool weir_spec_keys_compare(const struct weir_opspec *op, struct weir_spec_keys left, struct weir_spec_keys right)
+{
+    if (!weir_spec_has_keys(op->input, left) || !weir_spec_has_keys(op->right_input, right) ||
+        left.count != right.count || left.nspread != right.nspread) {
+        return false;
+    }
+    for (uint32_t i = 0; i < left.count; i++) {
+        if (!weir_spec_same_encoding(weir_schema_field(op->input, left.columns[i])->type,
+                                     weir_schema_field(op->right_input, right.columns[i])->type)) {
+            return false;
+        }
+    }
+    return true;
+}
+
 void weir_spec_format_keys(const struct weir_schema *schema, struct weir_spec_keys keys, struct weir_buf *out)
 {
     weir_buf_put_str(out, " by ");

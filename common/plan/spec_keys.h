@@ -34,6 +34,9 @@ bool weir_spec_same_types(const struct weir_schema *a, const struct weir_schema 
 /* For `check`: whether equal values of both types have equal bytes. */
 bool weir_spec_same_encoding(struct weir_type a, struct weir_type b);
 
+/* For `check`: whether the two inputs have these keys, pairwise of the same encoding. */
+bool weir_spec_keys_compare(const struct weir_opspec *op, struct weir_spec_keys left, struct weir_spec_keys right);
+
 /* For `format`: append " by (a, b)" and " order (c DESC, d)". */
 void weir_spec_format_keys(const struct weir_schema *schema, struct weir_spec_keys keys, struct weir_buf *out);
 void weir_spec_format_order(const struct weir_schema *schema, struct weir_spec_order order, struct weir_buf *out);

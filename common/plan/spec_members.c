@@ -90,6 +90,12 @@ const struct weir_schema *weir_members_schema(struct weir_spec_members *members,
     return there ? pass(members, &members->schemas, (union weir_member){.schema = schema}).schema : NULL;
 }
 
+const struct weir_table_spec *weir_members_table(struct weir_spec_members *members, const struct weir_table_spec *table)
+{
+    members->table = members->reading ? members->table : table;
+    return weir_members_bool(members, table != NULL) ? members->table : NULL;
+}
+
 static const struct weir_expr *pass_expr(struct weir_spec_members *members, const struct weir_expr *expr,
                                          const struct weir_schema *input, bool aggregate)
 {

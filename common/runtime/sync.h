@@ -12,6 +12,8 @@ struct weir_mutex {
     pthread_mutex_t priv;
 };
 
+#define WEIR_MUTEX_INIT {PTHREAD_MUTEX_INITIALIZER} /* for a static one, in place of init */
+
 /* Not recursive. fini: nobody holds it. */
 void weir_mutex_init(struct weir_mutex *mutex);
 void weir_mutex_fini(struct weir_mutex *mutex);

@@ -79,7 +79,7 @@ static void weir_sql_error(const struct weir_sql_span *span, struct weir_sql_sta
 %token PARTITIONED PLACING PLAN POSITION PRECEDING PRIMARY RANGE RENAME REPLACE RESET RESPECT RESTRICT RETURNING
 %token RIGHT ROW ROWS SCALAR SET SETS SHOW SIMILAR SOME STATEMENT STOP SUBSTRING SYSTEM_TIME TEMPORARY TIME
 %token TIMESTAMP TIMESTAMPADD TIMESTAMPDIFF TRIM TRY_CAST UNBOUNDED UNCONDITIONAL UNNEST USE VALUE VIEW VIRTUAL
-%token WATERMARK WINDOW WITHOUT WRAPPER
+%token WATERMARK WINDOW WITHOUT WRAPPER MODEL INPUT OUTPUT
 %token EQ "=" NE "<>" LT "<" LE "<=" GT ">" GE ">=" CONCAT "||" PLUS "+" MINUS "-" STAR "*" SLASH "/"
 %token PERCENT "%" OPEN "(" CLOSE ")" OPEN_BRACKET "[" CLOSE_BRACKET "]" COMMA "," DOT "." COLON ":"
 %token SEMICOLON ";" ARROW "=>" HINT_OPEN "/*+" HINT_CLOSE "*/" START_EXPR START_STATEMENT
@@ -133,7 +133,9 @@ static void weir_sql_error(const struct weir_sql_span *span, struct weir_sql_sta
 %type <struct weir_sql_insert *> insert_target
 %type <struct weir_sql_column *> column column_body metadata_column
 %type <enum weir_sql_statement_kind> statement
-%type <enum weir_sql_alter> table_change view_change
+%type <enum weir_sql_alter> table_change view_change model_change
+%type <struct weir_sql_columns> model_columns
+%type <struct weir_sql_column *> model_column
 
 %%
 
@@ -151,11 +153,14 @@ statement: query { $$ = WEIR_SQL_SELECT; THIS->query = $query; }
     | create TABLE if_not_exists target table_definition { $$ = WEIR_SQL_CREATE_TABLE; }
     | create VIEW if_not_exists target column_names comment view_query
         { $$ = WEIR_SQL_CREATE_VIEW; THIS->names = $column_names; THIS->table.comment = $comment; }
+    | create MODEL if_not_exists target model_definition { $$ = WEIR_SQL_CREATE_MODEL; }
     | CREATE DATABASE if_not_exists target comment with_options { $$ = WEIR_SQL_CREATE_DATABASE; }
     | ALTER TABLE if_exists target table_change { $$ = WEIR_SQL_ALTER_TABLE; THIS->alter = $table_change; }
     | ALTER VIEW if_exists target view_change { $$ = WEIR_SQL_ALTER_VIEW; THIS->alter = $view_change; }
+    | ALTER MODEL if_exists target model_change { $$ = WEIR_SQL_ALTER_MODEL; THIS->alter = $model_change; }
     | DROP temporary TABLE if_exists target { $$ = WEIR_SQL_DROP_TABLE; }
     | DROP temporary VIEW if_exists target { $$ = WEIR_SQL_DROP_VIEW; }
+    | DROP temporary MODEL if_exists target { $$ = WEIR_SQL_DROP_MODEL; }
     | DROP DATABASE if_exists target cascade { $$ = WEIR_SQL_DROP_DATABASE; }
     | USE target { $$ = WEIR_SQL_USE; }
     | USE CATALOG target { $$ = WEIR_SQL_USE_CATALOG; }
@@ -166,6 +171,7 @@ statement: query { $$ = WEIR_SQL_SELECT; THIS->query = $query; }
     | SHOW show_subject show_place show_filter { $$ = WEIR_SQL_SHOW; THIS->subject = UPPER(@2); }
     | SHOW show_create target { $$ = WEIR_SQL_SHOW; THIS->subject = UPPER(@2); }
     | describe extended target { $$ = WEIR_SQL_DESCRIBE; }
+    | describe MODEL extended target { $$ = WEIR_SQL_DESCRIBE_MODEL; }
     | ADD JAR string { $$ = WEIR_SQL_ADD_JAR; }
     | STOP JOB string { $$ = WEIR_SQL_STOP_JOB; THIS->subject = $string; };
 
@@ -183,7 +189,7 @@ explain: EXPLAIN | EXPLAIN PLAN FOR | EXPLAIN details { THIS->names = $details; 
 details: word { ONE($$, $word); } | details "," word { $$ = $1; ADD($$, $word); };
 
 show_subject: IDENT | IDENT IDENT;
-show_create: CREATE TABLE | CREATE VIEW;
+show_create: CREATE TABLE | CREATE VIEW | CREATE MODEL;
 show_place: %empty | FROM target | IN target;
 show_filter: %empty
     | not LIKE string { THIS->filter = (struct weir_sql_filter){$string.text, $not, false}; }
@@ -235,10 +241,8 @@ metadata_column: IDENT type METADATA { $$ = WEIR__SQL_NEW(state, column, WEIR_SQ
         { $$ = WEIR__SQL_NEW(state, column, WEIR_SQL_COLUMN_METADATA, $IDENT, $type, .metadata_key = $string.text); };
 comment: %empty { $$ = NULL; } | COMMENT string { $$ = $string.text; };
 
-table_change: RENAME TO path { $$ = WEIR_SQL_ALTER_RENAME; THIS->other = $path; }
+table_change: model_change
     | RENAME IDENT TO IDENT { $$ = WEIR_SQL_ALTER_RENAME_COLUMN; ADD(THIS->names, $2); ADD(THIS->names, $4); }
-    | SET options { $$ = WEIR_SQL_ALTER_SET; THIS->table.options = $options; }
-    | RESET "(" strings ")" { $$ = WEIR_SQL_ALTER_RESET; THIS->names = $strings; }
     | ADD changed_elements { $$ = WEIR_SQL_ALTER_ADD; }
     | MODIFY changed_elements { $$ = WEIR_SQL_ALTER_MODIFY; }
     | DROP one_or_more_names { $$ = WEIR_SQL_ALTER_DROP_COLUMNS; THIS->names = $2; }
@@ -260,6 +264,16 @@ type_suffix: IDENT | WITH | TO | NULL | NOT NULL | type_parameters;
 type_parameters: "(" type_parts ")" | "<" type_parts ">";
 type_parts: type_part | type_parts "," type_part;
 type_part: NUMBER | type_text | type_text STRING;
+
+/* --- models --- */
+
+model_definition: INPUT "(" model_columns[inputs] ")" OUTPUT "(" model_columns[outputs] ")" comment with_options
+        { THIS->table.inputs = $inputs; THIS->table.columns = $outputs; THIS->table.comment = $comment; };
+model_columns: model_column { ONE($$, *$1); } | model_columns "," model_column { $$ = $1; ADD($$, *$3); };
+model_column: IDENT type comment { $$ = WEIR__SQL_NEW(state, column, .name = $IDENT, .type = $type, .comment = $comment); };
+model_change: RENAME TO path { $$ = WEIR_SQL_ALTER_RENAME; THIS->other = $path; }
+    | SET options { $$ = WEIR_SQL_ALTER_SET; THIS->table.options = $options; }
+    | RESET "(" strings ")" { $$ = WEIR_SQL_ALTER_RESET; THIS->names = $strings; };
 
 /* --- names, options and hints --- */
 
@@ -415,6 +429,7 @@ table_function: word "(" table_args ")" { $$ = FROM(FUNCTION, @1, .function = $w
 table_args: table_arg { ONE($$, *$1); } | table_args "," table_arg { $$ = $1; ADD($$, *$3); };
 table_arg: table_arg_value | word "=>" table_arg_value { $$ = $3; $$->name = $word; };
 table_arg_value: expr { $$ = weir__sql_table_arg(state, POS(@$), $expr); }
+    | MODEL path { $$ = WEIR__SQL_NEW(state, arg, POS(@$), .model = $path); }
     | DESCRIPTOR name_list { $$ = WEIR__SQL_NEW(state, arg, POS(@$), .descriptor = $name_list); }
     | TABLE named_table { $$ = WEIR__SQL_NEW(state, arg, POS(@$), .table = $2); }
     | TABLE named_table PARTITION BY one_or_more_names

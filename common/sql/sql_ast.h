@@ -110,12 +110,13 @@ enum weir_sql_join_kind {
     WEIR_SQL_JOIN_CROSS, /* CROSS JOIN, or a comma; as in Flink, both bind like other joins */
 };
 
-/* An argument of a table function. Exactly one of table, descriptor and expr is set. */
+/* An argument of a table function. Exactly one of table, model, descriptor and expr is set. */
 struct weir_sql_arg {
     struct weir_expr_pos pos;
     struct weir_sql_name name;        /* NAME => argument, in upper case */
     struct weir_sql_from *table;      /* TABLE t, or (query) */
     struct weir_sql_names partition;  /* TABLE t PARTITION BY a, or BY (a, b) */
+    struct weir_sql_path model;       /* MODEL m */
     struct weir_sql_names descriptor; /* DESCRIPTOR(ts) */
     struct weir_expr *expr;
 };

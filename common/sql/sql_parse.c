@@ -107,7 +107,8 @@ static bool is_follower(const struct weir_sql_token *token, const char *follower
     struct weir_slice text = follower_text(token);
     while (*followers != '\0') {
         size_t len = strcspn(followers, " ");
-        if (*followers == '*' || (len == text.len && strncasecmp(followers, (const char *)text.data, len) == 0)) {
+        bool is_name = *followers == '`' && (token->kind == TOK_WORD || token->kind == TOK_IDENT);
+        if (*followers == '*' || is_name || (len == text.len && strncasecmp(followers, (const char *)text.data, len) == 0)) {
             return true;
         }
         followers += len + (followers[len] == ' ');

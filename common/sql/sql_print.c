@@ -62,6 +62,11 @@ static void print_column(struct weir_buf *out, const struct weir_sql_column *col
 
 void weir_sql_print_table(struct weir_buf *out, const struct weir_sql_table *table)
 {
+    for (uint32_t i = 0; i < table->inputs.count; i++) {
+        weir_buf_put_str(out, i == 0 ? "INPUT (\n  " : ",\n  ");
+        print_column(out, &table->inputs.items[i]);
+    }
+    weir_buf_put_str(out, table->inputs.count > 0 ? "\n) OUTPUT " : "");
     for (uint32_t i = 0; i < table->columns.count; i++) {
         weir_buf_put_str(out, i == 0 ? "(\n  " : ",\n  ");
         print_column(out, &table->columns.items[i]);

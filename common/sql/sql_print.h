@@ -17,7 +17,7 @@ void weir_sql_print_names(struct weir_buf *out, struct weir_sql_names names);
 /* "AS expression" or "METADATA ..."; nothing for a physical column. */
 void weir_sql_print_origin(struct weir_buf *out, const struct weir_sql_column *column);
 
-/* What follows the table's name in CREATE TABLE. */
+/* What follows the name in CREATE TABLE or CREATE MODEL. */
 void weir_sql_print_table(struct weir_buf *out, const struct weir_sql_table *table);
 
 #endif

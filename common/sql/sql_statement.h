@@ -35,9 +35,11 @@ struct weir_sql_key {
     struct weir_sql_names columns; /* none: the table has no key */
 };
 
-/* What CREATE TABLE says about a table, or the parts that ALTER TABLE adds or changes. */
+/* What CREATE TABLE says about a table, or the parts that ALTER TABLE adds or changes. A model is
+ * declared like a table that has inputs; its columns are its OUTPUT. */
 struct weir_sql_table {
     struct weir_sql_columns columns;
+    struct weir_sql_columns inputs;
     struct weir_sql_watermark watermark;
     struct weir_sql_key key;
     struct weir_sql_names partitioned_by;
@@ -80,6 +82,10 @@ enum weir_sql_statement_kind {
     WEIR_SQL_DESCRIBE,        /* path */
     WEIR_SQL_STOP_JOB,        /* subject: the job's id */
     WEIR_SQL_ADD_JAR,
+    WEIR_SQL_CREATE_MODEL,    /* path, table */
+    WEIR_SQL_ALTER_MODEL,     /* path, alter */
+    WEIR_SQL_DROP_MODEL,      /* path */
+    WEIR_SQL_DESCRIBE_MODEL,  /* path */
 };
 
 /* [NOT] LIKE 'pattern', or ILIKE */

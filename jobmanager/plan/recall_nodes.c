@@ -10,12 +10,12 @@ bool weir__recall_is_needed(const struct weir_physical *physical)
            (rel->kind != WEIR_REL_PROJECT || physical->old_values_read[rel->id]);
 }
 
-static struct weir_node *add_recall(struct weir_physical *physical, struct weir_node *from)
+static struct weir_node *add_recall(struct weir_physical *physical, struct weir_node *from, bool by_key, const char *origin)
 {
     struct weir_planner *planner = physical->planner;
     const struct weir_rel *input = physical->rel->inputs.items[0];
-    struct weir_columns keys = input->traits->has_key ? weir_column_set_list(planner, input->traits->key)
-                                                      : weir_columns_range(planner, 0, weir_rel_width(input));
+    struct weir_columns keys = by_key ? weir_column_set_list(planner, input->traits->key)
+                                      : weir_columns_range(planner, 0, weir_rel_width(input));
     struct weir_recall_spec *spec = weir_arena_zalloc(planner->arena, sizeof(*spec));
     const char *uid = weir__physical_uid(physical, "recall", weir__meaning_of_keys(input, keys));
     struct weir_node *node = weir__node_add_keyed(physical, WEIR_OP_RECALL, uid, from, keys, &spec->keys);
@@ -23,8 +23,7 @@ static struct weir_node *add_recall(struct weir_physical *physical, struct weir_
     node->op.u.own = spec;
     node->op.state_ttl_ms[0] = weir__physical_ttl_ms(physical, 0);
     node->state = "the live rows";
-    node->note = weir_arena_fmt(planner->arena, "a retraction needs the value that %s had for its row",
-                                physical->rel->traits->unrepeatable->name);
+    node->note = weir_arena_fmt(planner->arena, "a retraction needs the value that %s had for its row", origin);
     return node;
 }
 
@@ -48,5 +47,11 @@ struct weir_node *weir__recall_append(struct weir_physical *physical, struct wei
         weir_exprs_add(planner, &replaced, recalled ? weir_bound_column(planner, from->op.output, column++) : exprs->items[i]);
     }
     *exprs = replaced;
-    return add_recall(physical, from);
+    return add_recall(physical, from, physical->rel->inputs.items[0]->traits->has_key, physical->rel->traits->unrepeatable->name);
+}
+
+/* Whole rows are the keys, since rescaling may change the order of the rows that waited. */
+struct weir_node *weir__recall_answers(struct weir_physical *physical, struct weir_node *from, const char *name)
+{
+    return add_recall(physical, from, false, name);
 }

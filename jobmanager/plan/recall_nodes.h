@@ -14,4 +14,7 @@ bool weir__recall_is_needed(const struct weir_physical *physical);
  * of `exprs`. In `exprs`, these are replaced by their columns. NULL after a reported problem. */
 struct weir_node *weir__recall_append(struct weir_physical *physical, struct weir_node *from, struct weir_exprs *exprs);
 
+/* Adds a RECALL behind `from`, which gives the rel's input and what the table or model `name` answered. */
+struct weir_node *weir__recall_answers(struct weir_physical *physical, struct weir_node *from, const char *name);
+
 #endif

@@ -16,6 +16,7 @@
 #ifndef WEIR_JOBMANAGER_PLAN_REL_H
 #define WEIR_JOBMANAGER_PLAN_REL_H
 
+#include "common/plan/spec_call.h"
 #include "common/plan/spec_join.h"
 #include "common/plan/spec_over.h"
 #include "common/plan/spec_rank.h"
@@ -92,6 +93,32 @@ struct weir_rel_join {
     const struct weir_expr *condition; /* TRUE for a cross join */
 };
 
+/* LOOKUP and PREDICT give the input's columns, then the matches that a table or model answers. */
+struct weir_rel_call {
+    const struct weir_table_spec *table;
+    const struct weir_schema *parameters; /* the table's key columns, or the model's INPUT */
+    struct weir_columns arguments;
+    struct weir_call_options options;
+    bool shuffles;        /* equal arguments go to one subtask, so that the caches do not overlap */
+    const char *database; /* of a model in the stored catalog; else NULL */
+};
+
+/* AS_OF gives the first input's columns, then the version from the second input as its matches.
+ * Each input numbers its own columns. */
+struct weir_rel_as_of {
+    struct weir_columns keys[2];
+    uint32_t time_columns[2];
+};
+
+/* MATCHES gives a row for each match in a column: the input's columns, then those of `row`. */
+struct weir_rel_matches {
+    uint32_t column;
+    const struct weir_schema *row;
+    bool outer;
+    struct weir_columns reads;
+    const struct weir_expr *condition; /* over the columns of `row`, then those in `reads`; or NULL */
+};
+
 /* OVER gives the input's columns, then the calls. Each is a typed node of kind WEIR_EXPR_AGG, also
  * ROW_NUMBER, RANK, DENSE_RANK, LAG and LEAD. Calls with another window need another rel. */
 struct weir_rel_over {
@@ -165,6 +192,9 @@ struct weir_rel {
         struct weir_rel_window window;
         struct weir_rel_agg agg; /* AGG, WINDOW_AGG */
         struct weir_rel_join join;
+        struct weir_rel_call call; /* LOOKUP, PREDICT */
+        struct weir_rel_as_of as_of;
+        struct weir_rel_matches matches;
         struct weir_rel_over over;
         struct weir_rel_rank rank;
         struct weir_rel_set_op set_op;

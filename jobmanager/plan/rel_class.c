@@ -16,6 +16,11 @@ const struct weir_rel_class *weir__rel_class(const struct weir_rel *rel)
     return kinds[rel->kind].class;
 }
 
+bool weir__rel_is_side_input(const struct weir_rel *rel, uint32_t input)
+{
+    return input == 1 && weir__rel_class(rel)->has_side_input;
+}
+
 const char *weir__rel_kind_name(const struct weir_rel *rel)
 {
     return kinds[rel->kind].name;

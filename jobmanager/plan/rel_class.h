@@ -21,6 +21,7 @@ enum weir_rel_columns {
 struct weir_rel_class {
     enum weir_rel_columns columns;
     bool stores_columns; /* it may store, copy or shuffle rows, so unused columns are dropped first */
+    bool has_side_input; /* its second input is outside its scope, and is needed as it is */
     /* Passes each expression and column number that refers to the input through `refs`, and
      * assigns the result. NULL: there are none. */
     void (*refs)(struct weir_rel *draft, struct weir_refs *refs);
@@ -46,6 +47,7 @@ struct weir_rel_class {
 #undef X
 
 const struct weir_rel_class *weir__rel_class(const struct weir_rel *rel);
+bool weir__rel_is_side_input(const struct weir_rel *rel, uint32_t input);
 const char *weir__rel_kind_name(const struct weir_rel *rel);
 
 /* Appends the kind's name and the members. */

@@ -61,6 +61,10 @@ static void note_needs(struct weir_planner *planner, const struct weir_rel *rel,
     }
     for (uint32_t i = 0; i < rel->inputs.count; i++) {
         const struct weir_rel *input = rel->inputs.items[i];
+        if (weir__rel_is_side_input(rel, i)) {
+            all[input->id]->wanted = weir_column_set_range(0, weir_rel_width(input));
+            continue;
+        }
         if (class->stores_columns) {
             keep_a_column(input->schema, first_column(rel, i), &own->needed);
         }
@@ -74,6 +78,9 @@ static const struct weir_rel *connect_input(struct weir_planner *planner, const 
                                             struct pruning *const *all, const struct weir_rel *replacement,
                                             struct weir_column_set *scope)
 {
+    if (weir__rel_is_side_input(rel, index)) {
+        return replacement;
+    }
     struct weir_columns given = weir_column_set_list(planner, all[rel->inputs.items[index]->id]->given);
     struct weir_column_set taken = {0};
     for (uint32_t i = 0; i < given.count; i++) {

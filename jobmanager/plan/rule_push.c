@@ -4,6 +4,7 @@
  * A conjunct that may fail moves only where it meets the same rows as before: through projections
  * and unions, and together with all conjuncts in front of it (REL-4).
  */
+#include "jobmanager/plan/rel_class.h"
 #include "jobmanager/plan/rule.h"
 
 enum { CHEAP_NODES_MAX = 8 };
@@ -72,7 +73,8 @@ static const struct weir_rel *push_through(struct weir_pass *pass, const struct 
     struct weir_rel draft = *rel;
     draft.inputs = (struct weir_rels){0};
     for (uint32_t i = 0; i < rel->inputs.count; i++) {
-        weir_rels_add(planner, &draft.inputs, weir__pass_filter(pass, rel->inputs.items[i], moving));
+        const struct weir_rel *input = rel->inputs.items[i];
+        weir_rels_add(planner, &draft.inputs, weir__rel_is_side_input(rel, i) ? input : weir__pass_filter(pass, input, moving));
     }
     return weir_rel_filter(planner, weir_rel_make(planner, draft), weir_bound_and(planner, staying));
 }

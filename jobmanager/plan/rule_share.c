@@ -11,6 +11,8 @@ static void write_signature(const struct weir_rel *rel, struct weir_buf *out)
     }
     if (rel->kind == WEIR_REL_SCAN) { /* hints and databases give different tables of one name */
         weir_buf_put(out, &rel->u.scan.table, sizeof(rel->u.scan.table));
+    } else if (rel->kind == WEIR_REL_LOOKUP || rel->kind == WEIR_REL_PREDICT) {
+        weir_buf_put(out, &rel->u.call.table, sizeof(rel->u.call.table));
     }
 }
 
@@ -20,6 +22,10 @@ static bool are_interchangeable(struct weir_planner *planner, const struct weir_
     struct weir_exprs of_a = a->kind == WEIR_REL_VALUES ? a->u.values.cells : weir__rel_refs(planner, a);
     struct weir_exprs of_b = b->kind == WEIR_REL_VALUES ? b->u.values.cells : weir__rel_refs(planner, b);
     bool same = a->kind != WEIR_REL_SINK && of_a.count == of_b.count && weir_spec_same_types(a->schema, b->schema);
+    if (same && a->kind == WEIR_REL_MATCHES && a->u.matches.condition != NULL) {
+        same = weir_bound_equal(a->u.matches.condition, b->u.matches.condition) &&
+               weir_bound_find_volatile(a->u.matches.condition) == NULL;
+    }
     for (uint32_t i = 0; same && i < of_a.count; i++) {
         same = weir_bound_equal(of_a.items[i], of_b.items[i]) && weir_bound_find_volatile(of_a.items[i]) == NULL;
     }

@@ -36,6 +36,11 @@ void weir__shape_add_calls(struct weir_shape *shape, const struct weir_rel *inpu
     }
 }
 
+void weir__shape_add_matches(struct weir_shape *shape, uint64_t meaning)
+{
+    weir__shape_add(shape, (struct weir_field){"$matches", weir_type_of(WEIR_TYPE_VARBINARY)}, meaning);
+}
+
 void weir__shape_delay(struct weir_shape *shape, bool within_window)
 {
     for (uint32_t i = 0; i < shape->count; i++) {

@@ -63,6 +63,9 @@ void weir__shape_pass_all(struct weir_shape *shape, const struct weir_rel *input
 void weir__shape_add_calls(struct weir_shape *shape, const struct weir_rel *input, struct weir_exprs calls,
                            const char *const *names);
 
+/* Adds a column of matches (common/plan/spec_matches.h). */
+void weir__shape_add_matches(struct weir_shape *shape, uint64_t meaning);
+
 /* For a rel that holds rows back: the columns so far lose their time traits. If it emits rows by
  * the end of their window, the window's columns keep theirs. */
 void weir__shape_delay(struct weir_shape *shape, bool within_window);

@@ -21,7 +21,7 @@ static json_t *text_of(const char *text)
 static json_t *summary_of(const struct weir_stored_entry *entry)
 {
     return json_pack("{s:o, s:o, s:s, s:I}", "database", text_of(entry->database), "name", text_of(entry->name), "kind",
-                     entry->kind == WEIR_STORED_TABLE ? "TABLE" : "VIEW", "version", (json_int_t)entry->since_version);
+                     weir_stored_kind_word(entry->kind), "version", (json_int_t)entry->since_version);
 }
 
 static json_t *list_all(const struct weir_stored_catalog *catalog)

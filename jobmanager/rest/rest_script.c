@@ -168,6 +168,19 @@ static void check_changes(struct weir_script *script, const struct question *que
     }
 }
 
+/* An older JobManager would take a stored model for a damaged view. */
+static void check_stored_models(struct weir_sql_plan *plan, uint32_t level)
+{
+    for (uint32_t i = 0; level < WEIR_LEVEL_0_3 && i < plan->nresults; i++) {
+        const struct weir_sql_result *result = &plan->results[i];
+        if (result->change.count > 0 && result->change.entries[0].kind == WEIR_STORED_MODEL) {
+            struct weir_error err;
+            weir_jm_refuse_below_level("a stored model", WEIR_LEVEL_0_3, &err);
+            weir_sql_problem_of_error(&plan->problems, result->pos, &err);
+        }
+    }
+}
+
 static enum weir_rc plan_question(struct weir_script *script, const struct question *question,
                                   const struct weir_script_options *options, struct weir_error *err)
 {
@@ -196,6 +209,7 @@ static enum weir_rc plan_question(struct weir_script *script, const struct quest
     script->end = end_of_request(script->plan, question->from);
     if (!options->only_checks) {
         check_changes(script, question, options->catalog);
+        check_stored_models(script->plan, options->level);
     }
     prepare_jobs(script, question->request_id, options->level);
     return WEIR_OK;

@@ -40,8 +40,8 @@ static struct weir_selection scan(struct weir_binding *binding, const struct wei
 {
     const struct weir_schema *schema = object->table->schema;
     struct weir_rel draft = {.kind = WEIR_REL_SCAN, .pos = from->path.pos};
-    draft.u.scan.table =
-        weir_sql_session_table_spec(binding->session, object, WEIR_ROLE_SOURCE, from->hints, from->path.pos);
+    enum weir_table_role role = binding->looks_up ? WEIR_ROLE_LOOKUP : WEIR_ROLE_SOURCE;
+    draft.u.scan.table = weir_sql_session_table_spec(binding->session, object, role, from->hints, from->path.pos);
     struct weir_selection selection = {0};
     selection.rows =
         weir__relation_of(binding, draft.u.scan.table == NULL ? NULL : weir_rel_make(binding->planner, draft));
@@ -70,6 +70,12 @@ static const struct weir_scope *outermost(const struct weir_scope *scope)
         scope = scope->outer;
     }
     return scope;
+}
+
+const struct weir_sql_database *weir__view_database(const struct weir_scope *scope)
+{
+    const struct weir_sql_view *view = outermost(scope)->view;
+    return view != NULL ? &view->database : NULL;
 }
 
 static struct weir_selection use_view(const struct weir_scope *scope, const struct weir_sql_object *object,
@@ -107,8 +113,7 @@ static struct weir_scope_tables bind_table(const struct weir_scope *scope, const
     struct weir_binding *binding = scope->binding;
     struct weir_selection selection = {0};
     if (from->as_of != NULL) {
-        weir__problem(binding, from->as_of->pos, "temporal and lookup joins (FOR SYSTEM_TIME AS OF) are not supported; "
-                                                 "a plain JOIN follows the table's changes");
+        weir__problem(binding, from->as_of->pos, "FOR SYSTEM_TIME AS OF is supported only on the right side of a join");
     }
     if (weir__bind_cte(scope, &from->path, &selection)) {
         weir__check_table_hints(binding, from->hints, false);
@@ -119,9 +124,8 @@ static struct weir_scope_tables bind_table(const struct weir_scope *scope, const
         weir__check_table_hints(binding, from->hints, false);
         return aliased(binding, from, read_dropped(binding, side, from->path.pos));
     }
-    const struct weir_sql_view *view = outermost(scope)->view;
     const struct weir_sql_object *object = weir_sql_session_find_near(
-        binding->session, &from->path, view != NULL ? &view->database : NULL, similar_cte(scope, from->path.name));
+        binding->session, &from->path, weir__view_database(scope), similar_cte(scope, from->path.name));
     if (object == NULL) {
         return (struct weir_scope_tables){.incomplete = true};
     }
@@ -205,7 +209,8 @@ struct weir_scope_tables weir__bind_from(const struct weir_scope *scope, const s
         tables = weir__bind_join(scope, from);
         break;
     case WEIR_SQL_FROM_FUNCTION:
-        tables = aliased(binding, from, weir__bind_window_table(scope, from));
+        tables = aliased(binding, from, strcmp(from->function.text, "ML_PREDICT") == 0 ? weir__bind_predict(scope, from)
+                                                                                       : weir__bind_window_table(scope, from));
         break;
     case WEIR_SQL_FROM_UNNEST: {
         struct weir_scope unit = weir__scope_within(scope);

@@ -1,8 +1,8 @@
 /* Hints. The session applies OPTIONS, and joins and aggregates ask here for STATE_TTL. */
 #include "jobmanager/sql/bind_parts.h"
 
-/* The hints behind STATE_TTL choose among Flink's join algorithms. They change no row, and Weir has
- * one algorithm, so a script may keep them. */
+/* The hints between STATE_TTL and LOOKUP choose among Flink's join algorithms. They change no row, and
+ * Weir has one algorithm, so a script may keep them. */
 static const char *const select_hints[] = {"STATE_TTL",     "BROADCAST", "SHUFFLE_HASH",
                                            "SHUFFLE_MERGE", "NEST_LOOP", "LOOKUP"};
 
@@ -52,6 +52,8 @@ void weir__check_select_hints(struct weir_binding *binding, const struct weir_sq
         if (known == SELECT_HINTS) {
             weir__problem(binding, hint->name.pos, "SELECT takes no hint %s%s", hint->name.text,
                           weir__suggest(binding, hint->name.text, select_hints, SELECT_HINTS));
+        } else if (strcmp(hint->name.text, "LOOKUP") == 0) {
+            weir__check_lookup_hint(binding, select, hint);
         }
         for (uint32_t j = 0; strcmp(hint->name.text, "STATE_TTL") == 0 && j < hint->options.count; j++) {
             const struct weir_sql_option *option = &hint->options.items[j];

@@ -6,6 +6,7 @@ struct join {
     const struct weir_sql_from *written;
     struct weir_scope_tables left, right;
     struct weir_rel draft;
+    struct weir_temporal *as_of; /* NULL without FOR SYSTEM_TIME AS OF */
     /* USING and NATURAL: the names, and each side's variables. */
     struct weir_sql_names shared;
     struct weir_exprs left_shared, right_shared;
@@ -129,7 +130,7 @@ static struct weir_scope_tables join_using(struct join *join)
         return (struct weir_scope_tables){.incomplete = true};
     }
     join->draft.u.join.condition = weir_bound_and(binding->planner, equalities);
-    weir__relation_join(binding, &join->left.rows, join->right.rows, join->draft);
+    weir__relation_join_as_of(binding, &join->left.rows, join->right.rows, join->draft, join->as_of);
     for (uint32_t i = 0; i < join->shared.count; i++) {
         weir_exprs_add(binding->planner, &values, shared_value(join, i));
     }
@@ -144,6 +145,10 @@ static struct weir_scope_tables join_on(const struct weir_scope *scope, struct j
     const struct weir_expr *on = join->written->on;
     bool as_filter =
         on == NULL || (join->draft.u.join.kind == WEIR_JOIN_INNER && weir__contains(on, WEIR_EXPR_SUBQUERY));
+    if (join->as_of != NULL && on != NULL && weir__contains(on, WEIR_EXPR_SUBQUERY)) {
+        weir__problem(join->binding, on->pos, "a subquery in ON is not supported with FOR SYSTEM_TIME AS OF; put it into WHERE");
+        return (struct weir_scope_tables){.incomplete = true};
+    }
     struct weir_scope both = weir__scope_within(scope);
     both.from = joined_names(join, (struct weir_exprs){0});
     both.right = &join->right.rows;
@@ -151,9 +156,39 @@ static struct weir_scope_tables join_on(const struct weir_scope *scope, struct j
     join->draft.u.join.condition =
         as_filter ? weir_bound_bool(join->binding->planner, true) : weir__bind_condition(&both, on);
     both.right = NULL;
-    weir__relation_join(join->binding, &both.from.rows, join->right.rows, join->draft);
+    weir__relation_join_as_of(join->binding, &both.from.rows, join->right.rows, join->draft, join->as_of);
     weir__bind_filter(&both, as_filter ? on : NULL, "ON");
     return both.from;
+}
+
+/* Binds a right side with FOR SYSTEM_TIME AS OF. `lateral` has the names of the left side. */
+static struct weir_scope_tables bind_as_of(const struct weir_scope *scope, struct weir_scope lateral, struct join *join)
+{
+    struct weir_binding *binding = join->binding;
+    struct weir_sql_from table = *join->written->right;
+    if (join->draft.u.join.kind != WEIR_JOIN_INNER && join->draft.u.join.kind != WEIR_JOIN_LEFT) {
+        weir__problem(binding, join->written->pos, "FOR SYSTEM_TIME AS OF needs JOIN or LEFT JOIN");
+        return (struct weir_scope_tables){.incomplete = true};
+    }
+    lateral.clause = "FOR SYSTEM_TIME AS OF";
+    const struct weir_expr *time = weir__bind_expr(&lateral, table.as_of);
+    if (time == NULL || join->left.rows.rel == NULL) {
+        return (struct weir_scope_tables){.incomplete = true};
+    }
+    uint32_t column = time->kind == WEIR_EXPR_COLUMN ? weir__place_of(join->left.rows.variables, time) : WEIR_NOWHERE;
+    if (column == WEIR_NOWHERE && !weir_bound_is_call(time, "PROCTIME")) {
+        weir__problem(binding, table.as_of->pos, "FOR SYSTEM_TIME AS OF needs a time attribute of the left side, or PROCTIME()");
+        return (struct weir_scope_tables){.incomplete = true};
+    }
+    bool looked_up_before = binding->looks_up;
+    binding->looks_up = column == WEIR_NOWHERE || weir_temporal_is_clock(binding->planner, join->left.rows.rel, column);
+    join->as_of = weir_planner_array(binding->planner, 1, sizeof(*join->as_of));
+    *join->as_of = (struct weir_temporal){.event_time = binding->looks_up ? NULL : time, .name = table.path.name};
+    weir__apply_lookup_hint(scope, &table, join->as_of);
+    table.as_of = NULL;
+    struct weir_scope_tables right = weir__bind_from(scope, &table);
+    binding->looks_up = looked_up_before;
+    return right;
 }
 
 /* Whether the join needs nothing but UNNEST of the left rows, and then perhaps a filter. */
@@ -188,8 +223,9 @@ struct weir_scope_tables weir__bind_join(const struct weir_scope *scope, const s
         return lateral.from;
     }
     weir__relation_export(binding, &join.left.rows);
-    join.right = weir__bind_from(from->right->lateral || from->right->kind == WEIR_SQL_FROM_UNNEST ? &lateral : scope,
-                                 from->right);
+    bool is_lateral = from->right->lateral || from->right->kind == WEIR_SQL_FROM_UNNEST;
+    join.right = from->right->as_of != NULL ? bind_as_of(scope, lateral, &join)
+                                            : weir__bind_from(is_lateral ? &lateral : scope, from->right);
     join.right = weir__narrow(scope, join.right, true);
     if ((from->join == WEIR_SQL_JOIN_RIGHT || from->join == WEIR_SQL_JOIN_FULL) &&
         weir__relation_is_read(binding, &join.left.rows, join.right.rows.links)) {

@@ -77,6 +77,7 @@ static void note_from(struct mentions *mentions, const struct weir_sql_from *fro
     note_from(mentions, from->left);
     note_from(mentions, from->right);
     note_expr(mentions, from->on);
+    note_expr(mentions, from->as_of);
     note_list(mentions, from->exprs);
 }
 

@@ -87,7 +87,36 @@ struct weir_scope_tables weir__tables_of(struct weir_binding *binding, struct we
 /* The alias or name by which the query knows a part of FROM, or NULL. */
 const char *weir__from_name(const struct weir_sql_from *from);
 
+/* Within a view, the database in which its names are looked up; else NULL. */
+const struct weir_sql_database *weir__view_database(const struct weir_scope *scope);
+
+/* --- bind_call.c: the hint LOOKUP, and ML_PREDICT --- */
+
+void weir__check_lookup_hint(struct weir_binding *binding, const struct weir_sql_query *select, const struct weir_sql_hint *hint);
+
+/* Sets the options of `how` from the SELECT's first hint that names the table, or to their defaults. */
+void weir__apply_lookup_hint(const struct weir_scope *scope, const struct weir_sql_from *table, struct weir_temporal *how);
+
+/* The items are variables. */
+struct weir_selection weir__bind_predict(const struct weir_scope *scope, const struct weir_sql_from *from);
+
 /* --- bind_window.c: TUMBLE, HOP, CUMULATE and SESSION --- */
+
+/* The parameters of a table function. */
+struct weir_table_parameters {
+    const char *const *names;
+    uint32_t required, count;
+    bool (*fits)(const struct weir_sql_arg *arg, uint32_t idx);
+    const char *usage; /* for messages */
+};
+
+/* Puts each argument at the place of its parameter in `args`, which is zeroed. False after a problem. */
+bool weir__arrange_args(struct weir_binding *binding, const struct weir_table_parameters *parameters,
+                        const struct weir_sql_from *from, const struct weir_sql_arg **args);
+
+/* The variables of the columns that DESCRIPTOR or PARTITION BY names. */
+struct weir_exprs weir__variables_named(struct weir_binding *binding, const struct weir_scope_tables *input,
+                                        struct weir_sql_names names);
 
 /* A window table function. The items are variables. */
 struct weir_selection weir__bind_window_table(const struct weir_scope *scope, const struct weir_sql_from *from);

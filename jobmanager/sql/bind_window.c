@@ -67,39 +67,37 @@ static bool fits(const struct weir_sql_arg *arg, uint32_t idx)
     return idx == DATA ? arg->table != NULL : idx == TIMECOL ? arg->descriptor.count == 1 : arg->expr != NULL;
 }
 
-/* Puts each argument at the place of its parameter. False after a problem. */
-static bool arrange_args(struct weir_binding *binding, const struct function *function,
-                         const struct weir_sql_from *from, const struct weir_sql_arg *args[PARAMETERS_MAX])
+bool weir__arrange_args(struct weir_binding *binding, const struct weir_table_parameters *parameters,
+                        const struct weir_sql_from *from, const struct weir_sql_arg **args)
 {
     const struct weir_expr_pos *wrong = NULL;
     for (uint32_t i = 0; i < from->args.count && wrong == NULL; i++) {
         const struct weir_sql_arg *arg = &from->args.items[i];
         uint32_t idx = arg->name.text == NULL ? i : 0;
-        while (arg->name.text != NULL && strcmp(function->parameters[idx], arg->name.text) != 0) {
-            if (++idx == function->count) {
-                weir__problem(binding, arg->name.pos, "%s has no parameter `%s`%s", function->name, arg->name.text,
-                              weir__suggest(binding, arg->name.text, function->parameters, function->count));
+        while (arg->name.text != NULL && strcmp(parameters->names[idx], arg->name.text) != 0) {
+            if (++idx == parameters->count) {
+                weir__problem(binding, arg->name.pos, "%s has no parameter `%s`%s", from->function.text, arg->name.text,
+                              weir__suggest(binding, arg->name.text, parameters->names, parameters->count));
                 return false;
             }
         }
-        if (idx < function->count && args[idx] == NULL && fits(arg, idx)) {
+        if (idx < parameters->count && args[idx] == NULL && parameters->fits(arg, idx)) {
             args[idx] = arg;
         } else {
             wrong = &arg->pos;
         }
     }
-    for (uint32_t i = 0; i < function->required && wrong == NULL; i++) {
+    for (uint32_t i = 0; i < parameters->required && wrong == NULL; i++) {
         wrong = args[i] == NULL ? &from->function.pos : NULL;
     }
     if (wrong != NULL) {
-        weir__problem(binding, *wrong, "wrong arguments; write %s(TABLE name, DESCRIPTOR(time_column), %s)",
-                      function->name, function->lengths);
+        weir__problem(binding, *wrong, "wrong arguments; write %s(%s)", from->function.text, parameters->usage);
     }
     return wrong == NULL;
 }
 
-static struct weir_exprs variables_named(struct weir_binding *binding, const struct weir_scope_tables *input,
-                                         struct weir_sql_names names)
+struct weir_exprs weir__variables_named(struct weir_binding *binding, const struct weir_scope_tables *input,
+                                        struct weir_sql_names names)
 {
     const char *owner = input->ncolumns > 0 && input->columns[0].table != NULL ? input->columns[0].table : "the input";
     struct weir_exprs variables = {0};
@@ -131,14 +129,18 @@ struct weir_selection weir__bind_window_table(const struct weir_scope *scope, co
     const struct function *function = find_function(from->function.text, "");
     const struct weir_sql_arg *args[PARAMETERS_MAX] = {0};
     if (function == NULL) {
-        const char *names[FUNCTIONS];
+        const char *names[FUNCTIONS + 1] = {[FUNCTIONS] = "ML_PREDICT"};
         for (uint32_t i = 0; i < FUNCTIONS; i++) {
             names[i] = functions[i].name;
         }
         weir__problem(binding, from->function.pos, "the table function %s is not supported%s", from->function.text,
-                      weir__suggest(binding, from->function.text, names, FUNCTIONS));
+                      weir__suggest(binding, from->function.text, names, FUNCTIONS + 1));
+        return (struct weir_selection){0};
     }
-    if (function == NULL || !arrange_args(binding, function, from, args)) {
+    struct weir_table_parameters parameters = {
+        .names = function->parameters, .required = function->required, .count = function->count, .fits = fits,
+        .usage = weir_arena_fmt(binding->planner->arena, "TABLE name, DESCRIPTOR(time_column), %s", function->lengths)};
+    if (!weir__arrange_args(binding, &parameters, from, args)) {
         return (struct weir_selection){0};
     }
     struct weir_scope inner = weir__scope_within(scope);
@@ -154,8 +156,8 @@ struct weir_selection weir__bind_window_table(const struct weir_scope *scope, co
         weir__problem(binding, args[DATA]->partition.items[0].pos,
                       "only SESSION takes PARTITION BY; put the columns into GROUP BY");
     }
-    const struct weir_expr *time = variables_named(binding, &inner.from, args[TIMECOL]->descriptor).items[0];
-    struct weir_exprs partition = variables_named(binding, &inner.from, args[DATA]->partition);
+    const struct weir_expr *time = weir__variables_named(binding, &inner.from, args[TIMECOL]->descriptor).items[0];
+    struct weir_exprs partition = weir__variables_named(binding, &inner.from, args[DATA]->partition);
     struct weir_exprs added = add_window(binding, &inner.from.rows, draft, time, partition);
     return inner.from.incomplete ? (struct weir_selection){0} : windowed_columns(binding, &inner.from, added);
 }

@@ -5,20 +5,14 @@
 #include "jobmanager/sql/session_private.h"
 #include "jobmanager/sql/view_def.h"
 
-static bool is_about_view(const struct weir_sql_statement *statement)
+static enum weir_stored_kind subject_of(const struct weir_sql_statement *statement)
 {
-    return statement->kind == WEIR_SQL_CREATE_VIEW || statement->kind == WEIR_SQL_ALTER_VIEW ||
-           statement->kind == WEIR_SQL_DROP_VIEW;
-}
-
-static bool check_kind(struct weir_sql_session *session, const struct weir_sql_object *object, bool view,
-                       struct weir_expr_pos pos)
-{
-    if (weir__session_kind_of(object) == (view ? WEIR_STORED_TABLE : WEIR_STORED_VIEW)) {
-        weir_sql_problem(session->problems, pos, "`%s` is a %s", object->name, view ? "table, not a view" : "view, not a table");
-        return false;
+    enum weir_sql_statement_kind kind = statement->kind;
+    if (kind == WEIR_SQL_CREATE_VIEW || kind == WEIR_SQL_ALTER_VIEW || kind == WEIR_SQL_DROP_VIEW) {
+        return WEIR_STORED_VIEW;
     }
-    return true;
+    bool is_model = kind == WEIR_SQL_CREATE_MODEL || kind == WEIR_SQL_ALTER_MODEL || kind == WEIR_SQL_DROP_MODEL;
+    return is_model ? WEIR_STORED_MODEL : WEIR_STORED_TABLE;
 }
 
 static bool check_place(struct weir_sql_session *session, const struct weir_sql_path *path)
@@ -116,7 +110,7 @@ static const struct weir_table_def *define_table(struct weir_sql_session *sessio
     struct weir_sql_table table = statement->table;
     if (statement->other.name != NULL) {
         const struct weir_sql_object *base = weir_sql_session_find(session, &statement->other, NULL);
-        if (base == NULL || !check_kind(session, base, false, statement->other.pos)) {
+        if (base == NULL || !weir__session_check_kind(session, base, WEIR_STORED_TABLE, statement->other.pos)) {
             return NULL;
         }
         table = base->table->declared;
@@ -135,13 +129,13 @@ struct weir_sql_names weir_ddl_create(struct weir_sql_session *session, const st
     const struct weir_sql_path *path = &statement->path;
     struct weir_sql_names query_columns = {0};
     struct weir_sql_object *object = weir__session_object(session, path, statement->temporary);
-    bool is_view = is_about_view(statement);
+    bool is_view = subject_of(statement) == WEIR_STORED_VIEW;
     if (!check_place(session, path) || (object != NULL && statement->conditional)) {
         return query_columns;
     }
     if (object != NULL && !statement->replace) {
         weir_sql_problem(session->problems, path->pos, "`%s` exists already; drop it first, or write IF NOT EXISTS", path->name);
-    } else if (object == NULL || check_kind(session, object, is_view, path->pos)) {
+    } else if (object == NULL || weir__session_check_kind(session, object, subject_of(statement), path->pos)) {
         session->stores_view = is_view && !statement->temporary && weir__session_database_of(session, path).stored;
         const struct weir_sql_view *view = is_view ? weir_view_def_make(session, statement) : NULL;
         const struct weir_table_def *table = is_view ? NULL : define_table(session, statement, &query_columns);
@@ -168,9 +162,9 @@ static struct weir_sql_object *find_target(struct weir_sql_session *session, con
     }
     session->redefined |= object != NULL;
     if (object == NULL && !statement->conditional) {
-        (void)weir_sql_session_find(session, path, NULL);
+        (void)(subject_of(statement) == WEIR_STORED_MODEL ? weir_sql_session_find_model : weir_sql_session_find)(session, path, NULL);
     }
-    return object != NULL && check_kind(session, object, is_about_view(statement), path->pos) ? object : NULL;
+    return object != NULL && weir__session_check_kind(session, object, subject_of(statement), path->pos) ? object : NULL;
 }
 
 static void rename_object(struct weir_sql_session *session, struct weir_sql_object *object, struct weir_sql_path to)
@@ -204,6 +198,10 @@ void weir_ddl_alter(struct weir_sql_session *session, const struct weir_sql_stat
         session->stores_view = weir__session_is_stored(object);
         object->view = weir_view_def_make(session, statement);
     }
+    if (statement->kind == WEIR_SQL_ALTER_MODEL && statement->alter != WEIR_SQL_ALTER_RENAME && !weir__session_is_stored(object)) {
+        weir_sql_problem(session->context.notices, statement->path.pos, "running jobs keep `%s` as it was; they follow only the "
+                         "models of the catalog `" WEIR_STORED_CATALOG "`", object->name);
+    }
     if (object->table != NULL) {
         struct weir_sql_table table = object->table->declared;
         struct weir_sql_name name = {object->name, statement->path.pos};
@@ -222,7 +220,7 @@ void weir_ddl_drop(struct weir_sql_session *session, const struct weir_sql_state
     if (object->temporary != statement->temporary) {
         weir_sql_problem(session->problems, statement->path.pos, "`%s` is %s %s", object->name,
                          object->temporary ? "temporary; use DROP TEMPORARY" : "not temporary; use DROP",
-                         is_about_view(statement) ? "VIEW" : "TABLE");
+                         weir_stored_kind_word(subject_of(statement)));
     }
     weir__session_note_dropped(session, object);
     uint32_t kept = 0;

@@ -290,6 +290,12 @@ static const struct weir_expr *join_condition(struct weir_binding *binding, stru
 void weir__relation_join(struct weir_binding *binding, struct weir_relation *left, struct weir_relation right,
                          struct weir_rel draft)
 {
+    weir__relation_join_as_of(binding, left, right, draft, NULL);
+}
+
+void weir__relation_join_as_of(struct weir_binding *binding, struct weir_relation *left, struct weir_relation right,
+                               struct weir_rel draft, const struct weir_temporal *how)
+{
     enum weir_join_kind kind = draft.u.join.kind;
     bool sound = left->rel != NULL && right.rel != NULL && draft.u.join.condition != NULL;
     const struct weir_expr *condition = sound ? join_condition(binding, left, &right, &draft) : NULL;
@@ -299,7 +305,13 @@ void weir__relation_join(struct weir_binding *binding, struct weir_relation *lef
         struct lowering lowering = {binding->planner, both, left->rel, right.rel};
         draft.kind = WEIR_REL_JOIN;
         draft.u.join.condition = weir_bound_rewrite(binding->planner, condition, lower_on_node, &lowering);
-        rel = weir_rel_make2(binding->planner, left->rel, right.rel, draft);
+        if (how != NULL) {
+            struct weir_temporal lowered = *how;
+            lowered.event_time = weir_bound_rewrite(binding->planner, how->event_time, lower_on_node, &lowering);
+            rel = weir_temporal_join(binding->planner, left->rel, right.rel, draft, &lowered);
+        } else {
+            rel = weir_rel_make2(binding->planner, left->rel, right.rel, draft);
+        }
     }
     if (kind == WEIR_JOIN_LEFT || kind == WEIR_JOIN_FULL) {
         weir__make_nullable(binding, right.variables);

@@ -22,6 +22,7 @@
 #ifndef WEIR_JOBMANAGER_SQL_RELATION_H
 #define WEIR_JOBMANAGER_SQL_RELATION_H
 
+#include "jobmanager/plan/temporal.h"
 #include "jobmanager/sql/binding.h"
 
 struct weir_relation {
@@ -73,6 +74,10 @@ struct weir_exprs weir__relation_group(struct weir_binding *binding, struct weir
  * The links of `right` may read the variables of `left`, unless the join is RIGHT or FULL. */
 void weir__relation_join(struct weir_binding *binding, struct weir_relation *left, struct weir_relation right,
                          struct weir_rel draft);
+
+/* The same with FOR SYSTEM_TIME AS OF, unless `how` is NULL. Its event time is a variable of `left`. */
+void weir__relation_join_as_of(struct weir_binding *binding, struct weir_relation *left, struct weir_relation right,
+                               struct weir_rel draft, const struct weir_temporal *how);
 
 /* --- outer variables --- */
 

@@ -140,7 +140,26 @@ enum weir_stored_kind weir__session_kind_of(const struct weir_sql_object *object
     if (object->unparsed != NULL) {
         return object->unparsed->kind;
     }
-    return object->table != NULL ? WEIR_STORED_TABLE : object->view != NULL ? WEIR_STORED_VIEW : WEIR_STORED_DROP;
+    if (object->table != NULL) {
+        return object->table->inputs != NULL ? WEIR_STORED_MODEL : WEIR_STORED_TABLE;
+    }
+    return object->view != NULL ? WEIR_STORED_VIEW : WEIR_STORED_DROP;
+}
+
+static const char *kind_noun(enum weir_stored_kind kind)
+{
+    return kind == WEIR_STORED_TABLE ? "table" : kind == WEIR_STORED_MODEL ? "model" : "view";
+}
+
+bool weir__session_check_kind(struct weir_sql_session *session, const struct weir_sql_object *object,
+                              enum weir_stored_kind wanted, struct weir_expr_pos pos)
+{
+    enum weir_stored_kind kind = weir__session_kind_of(object);
+    if (kind != wanted && kind != WEIR_STORED_DROP) {
+        weir_sql_problem(session->problems, pos, "`%s` is a %s, not a %s", object->name, kind_noun(kind), kind_noun(wanted));
+        return false;
+    }
+    return true;
 }
 
 struct weir_sql_view *weir__session_make_view(struct weir_sql_session *session, const struct weir_sql_statement *statement,
@@ -177,7 +196,7 @@ struct weir_sql_object *weir__session_object(const struct weir_sql_session *sess
 }
 
 static void report_missing(struct weir_sql_session *session, struct weir_sql_database database, const struct weir_sql_path *path,
-                           const char *near)
+                           const char *near, bool wants_model)
 {
     struct weir_sql_texts names = {0};
     const char *advice = NULL;
@@ -186,6 +205,9 @@ static void report_missing(struct weir_sql_session *session, struct weir_sql_dat
     }
     for (uint32_t i = 0; i < session->objects.count && !session->problems->overflowed; i++) {
         const struct weir_sql_object *object = session->objects.items[i];
+        if ((weir__session_kind_of(object) == WEIR_STORED_MODEL) != wants_model) {
+            continue;
+        }
         if (weir_sql_database_equals(object->database, database)) {
             WEIR_SQL_ADD(session->arena, names, object->name);
         } else if (strcmp(object->name, path->name) == 0 && object->database.stored == database.stored) {
@@ -196,7 +218,7 @@ static void report_missing(struct weir_sql_session *session, struct weir_sql_dat
         }
     }
     advice = advice != NULL ? advice : weir_sql_problems_suggest(session->problems, path->name, names.items, names.count);
-    weir_sql_problem(session->problems, path->pos, "there is no table or view `%s`%s", path->name, advice);
+    weir_sql_problem(session->problems, path->pos, "there is no %s `%s`%s", wants_model ? "model" : "table or view", path->name, advice);
 }
 
 const struct weir_sql_object *weir_sql_session_find(struct weir_sql_session *session, const struct weir_sql_path *path,
@@ -205,8 +227,8 @@ const struct weir_sql_object *weir_sql_session_find(struct weir_sql_session *ses
     return weir_sql_session_find_near(session, path, database, NULL);
 }
 
-const struct weir_sql_object *weir_sql_session_find_near(struct weir_sql_session *session, const struct weir_sql_path *path,
-                                                         const struct weir_sql_database *database, const char *near)
+static const struct weir_sql_object *find_object(struct weir_sql_session *session, const struct weir_sql_path *path,
+                                                 const struct weir_sql_database *database, const char *near, bool wants_model)
 {
     struct weir_sql_database home = resolve(path, database != NULL ? *database : session->database);
     if (!weir__session_check_name(session, path) || !weir__session_check_database(session, home, path->pos)) {
@@ -215,7 +237,11 @@ const struct weir_sql_object *weir_sql_session_find_near(struct weir_sql_session
     struct weir_sql_object *object = object_in(session, home, path->name, true);
     object = object != NULL ? object : object_in(session, home, path->name, false);
     if (object == NULL) {
-        report_missing(session, home, path, near);
+        report_missing(session, home, path, near, wants_model);
+        return NULL;
+    }
+    bool is_wanted_view = !wants_model && weir__session_kind_of(object) == WEIR_STORED_VIEW;
+    if (!is_wanted_view && !weir__session_check_kind(session, object, wants_model ? WEIR_STORED_MODEL : WEIR_STORED_TABLE, path->pos)) {
         return NULL;
     }
     if (session->stores_view && !weir__session_is_stored(object)) {
@@ -232,6 +258,18 @@ const struct weir_sql_object *weir_sql_session_find_near(struct weir_sql_session
         return NULL;
     }
     return object;
+}
+
+const struct weir_sql_object *weir_sql_session_find_near(struct weir_sql_session *session, const struct weir_sql_path *path,
+                                                         const struct weir_sql_database *database, const char *near)
+{
+    return find_object(session, path, database, near, false);
+}
+
+const struct weir_sql_object *weir_sql_session_find_model(struct weir_sql_session *session, const struct weir_sql_path *path,
+                                                          const struct weir_sql_database *database)
+{
+    return find_object(session, path, database, NULL, true);
 }
 
 /* --- sources and sinks --- */
@@ -313,7 +351,7 @@ const struct weir_table_spec *weir_sql_session_table_spec(struct weir_sql_sessio
 
 void weir__session_print_object(const struct weir_sql_object *object, struct weir_buf *out)
 {
-    weir_sql_print(out, "CREATE %s%s %n.%n.%n", object->temporary ? "TEMPORARY " : "", object->table != NULL ? "TABLE" : "VIEW",
+    weir_sql_print(out, "CREATE %s%s %n.%n.%n", object->temporary ? "TEMPORARY " : "", weir_stored_kind_word(weir__session_kind_of(object)),
                    weir_sql_database_catalog(object->database), object->database.name, object->name);
     if (object->table != NULL) {
         weir_buf_put_str(out, " ");

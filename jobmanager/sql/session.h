@@ -49,7 +49,7 @@ struct weir_sql_star {
 };
 WEIR_SQL_LIST(weir_sql_stars, struct weir_sql_star);
 
-/* A table or a view. */
+/* A table, a view, or a model, whose definition is that of a table with inputs. */
 struct weir_sql_object {
     struct weir_sql_database database;
     const char *name;
@@ -70,6 +70,10 @@ const struct weir_sql_object *weir_sql_session_find(struct weir_sql_session *ses
 /* The same, but a problem may also suggest `near`, which is the name of a WITH query or NULL. */
 const struct weir_sql_object *weir_sql_session_find_near(struct weir_sql_session *session, const struct weir_sql_path *path,
                                                          const struct weir_sql_database *database, const char *near);
+
+/* Finds a model, as weir_sql_session_find finds a table. The three kinds share their names. */
+const struct weir_sql_object *weir_sql_session_find_model(struct weir_sql_session *session, const struct weir_sql_path *path,
+                                                          const struct weir_sql_database *database);
 
 /* The query to bind for a view. The written one has places for messages, but means the same as the
  * fixed one only until the script changes a definition. */

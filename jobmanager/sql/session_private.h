@@ -71,8 +71,12 @@ struct weir_sql_database weir__session_database_named(const struct weir_sql_sess
 /* The names of the databases of one of the two catalogs. */
 struct weir_sql_texts weir__session_database_names(struct weir_sql_session *session, bool stored);
 
-/* TABLE or VIEW; DROP for a definition that had a problem. */
+/* TABLE, VIEW or MODEL; DROP for a definition that had a problem. */
 enum weir_stored_kind weir__session_kind_of(const struct weir_sql_object *object);
+
+/* False after it has reported that the object is of another kind. */
+bool weir__session_check_kind(struct weir_sql_session *session, const struct weir_sql_object *object,
+                              enum weir_stored_kind wanted, struct weir_expr_pos pos);
 
 /* The view that the statement defines while `current` is the current database. Checks nothing. */
 struct weir_sql_view *weir__session_make_view(struct weir_sql_session *session, const struct weir_sql_statement *statement,

@@ -55,7 +55,7 @@ void weir__session_parse_stored(struct weir_sql_session *session, struct weir_sq
             current = weir__session_database_named(session, &statement->path);
         } else if (statement->kind == WEIR_SQL_CREATE_VIEW) {
             object->view = weir__session_make_view(session, statement, current);
-        } else if (statement->kind == WEIR_SQL_CREATE_TABLE) {
+        } else if (statement->kind == WEIR_SQL_CREATE_TABLE || statement->kind == WEIR_SQL_CREATE_MODEL) {
             object->table = weir_table_def_make(&context, (struct weir_sql_name){.text = object->name}, &statement->table);
         }
     }
@@ -117,7 +117,7 @@ void weir__session_note_defined(struct weir_sql_session *session, const struct w
     }
     weir__session_print_object(object, &text);
     weir__session_note_change(session, (struct weir_stored_entry){
-        .kind = object->table != NULL ? WEIR_STORED_TABLE : WEIR_STORED_VIEW,
+        .kind = weir__session_kind_of(object),
         .database = object->database.name,
         .name = object->name,
         .text = weir_arena_strndup(session->arena, text.data, text.len)});

@@ -36,20 +36,24 @@ static struct weir_sql_result plan_statement(struct weir_sql_session *session, c
         return weir_sql_job_explain(session, statement);
     case WEIR_SQL_SHOW:
     case WEIR_SQL_DESCRIBE:
+    case WEIR_SQL_DESCRIBE_MODEL:
         return weir_sql_show(session, statement);
     case WEIR_SQL_STOP_JOB:
         return (struct weir_sql_result){.kind = WEIR_SQL_RESULT_STOP_JOB, .job_id = statement->subject.text};
     case WEIR_SQL_CREATE_TABLE:
         return create_table(session, statement);
     case WEIR_SQL_CREATE_VIEW:
+    case WEIR_SQL_CREATE_MODEL:
         (void)weir_ddl_create(session, statement);
         break;
     case WEIR_SQL_ALTER_TABLE:
     case WEIR_SQL_ALTER_VIEW:
+    case WEIR_SQL_ALTER_MODEL:
         weir_ddl_alter(session, statement);
         break;
     case WEIR_SQL_DROP_TABLE:
     case WEIR_SQL_DROP_VIEW:
+    case WEIR_SQL_DROP_MODEL:
         weir_ddl_drop(session, statement);
         break;
     case WEIR_SQL_CREATE_DATABASE:

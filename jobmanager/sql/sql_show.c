@@ -158,9 +158,26 @@ static struct weir_sql_result describe(struct weir_sql_session *session, const s
     return rows_of(columns, ncolumns, cells);
 }
 
-static struct weir_sql_result show_create(struct weir_sql_session *session, const struct weir_sql_statement *statement)
+static struct weir_sql_result describe_model(struct weir_sql_session *session, const struct weir_sql_object *model)
 {
-    const struct weir_sql_object *object = weir_sql_session_find(session, &statement->path, NULL);
+    enum { CELL_IS_INPUT = CELL_NULL + 1, MODEL_CELLS };
+    static const char *const columns[MODEL_CELLS] = {"name", "type", "null", "is input"};
+    struct weir_sql_texts cells = {0};
+    for (uint32_t side = 0; model != NULL && side < 2; side++) {
+        const struct weir_schema *schema = side == 0 ? model->table->inputs : model->table->schema;
+        for (uint32_t i = 0; i < weir_schema_count(schema); i++) {
+            const char *row[MODEL_CELLS] = {[CELL_IS_INPUT] = side == 0 ? "TRUE" : "FALSE"};
+            describe_field(session, weir_schema_field(schema, i), row);
+            for (uint32_t cell = 0; cell < MODEL_CELLS; cell++) {
+                WEIR_SQL_ADD(session->arena, cells, row[cell]);
+            }
+        }
+    }
+    return rows_of(columns, MODEL_CELLS, cells);
+}
+
+static struct weir_sql_result show_create(struct weir_sql_session *session, const struct weir_sql_object *object)
+{
     struct weir_buf text = {0};
     if (object != NULL) {
         weir__session_print_object(object, &text);
@@ -171,7 +188,7 @@ static struct weir_sql_result show_create(struct weir_sql_session *session, cons
 
 /* --- lists of names --- */
 
-enum list_kind { TABLES, VIEWS, FUNCTIONS, ALWAYS_EMPTY, DATABASES, CURRENT_DATABASE, CATALOGS, CURRENT_CATALOG, MODULES };
+enum list_kind { TABLES, VIEWS, MODELS, FUNCTIONS, ALWAYS_EMPTY, DATABASES, CURRENT_DATABASE, CATALOGS, CURRENT_CATALOG, MODULES };
 
 static const struct list {
     const char *subject, *column;
@@ -182,7 +199,7 @@ static const struct list {
     {"DATABASES", "database name", DATABASES}, {"CURRENT DATABASE", "current database name", CURRENT_DATABASE},
     {"CATALOGS", "catalog name", CATALOGS},    {"CURRENT CATALOG", "current catalog name", CURRENT_CATALOG},
     {"JARS", "jars", ALWAYS_EMPTY},            {"PROCEDURES", "procedure name", ALWAYS_EMPTY},
-    {"MODULES", "module name", MODULES},
+    {"MODULES", "module name", MODULES},       {"MODELS", "model name", MODELS},
 };
 
 static struct weir_sql_texts names_of(struct weir_sql_session *session, enum list_kind kind, struct weir_sql_database database)
@@ -191,10 +208,12 @@ static struct weir_sql_texts names_of(struct weir_sql_session *session, enum lis
     switch (kind) {
     case TABLES:
     case VIEWS:
+    case MODELS:
         for (uint32_t i = 0; i < session->objects.count; i++) {
             const struct weir_sql_object *object = session->objects.items[i];
-            if (weir_sql_database_equals(object->database, database) &&
-                (kind == TABLES || weir__session_kind_of(object) == WEIR_STORED_VIEW)) {
+            enum weir_stored_kind has = weir__session_kind_of(object);
+            if (weir_sql_database_equals(object->database, database) && (kind == MODELS) == (has == WEIR_STORED_MODEL) &&
+                (kind != VIEWS || has == WEIR_STORED_VIEW)) {
                 WEIR_SQL_ADD(session->arena, names, object->name);
             }
         }
@@ -253,13 +272,19 @@ static struct weir_sql_result show_list(struct weir_sql_session *session, const 
 
 struct weir_sql_result weir_sql_show(struct weir_sql_session *session, const struct weir_sql_statement *statement)
 {
+    if (statement->kind == WEIR_SQL_DESCRIBE_MODEL) {
+        return describe_model(session, weir_sql_session_find_model(session, &statement->path, NULL));
+    }
     const char *subject = statement->kind == WEIR_SQL_DESCRIBE ? "COLUMNS" : statement->subject.text;
     bool has_path = statement->path.name != NULL;
     if (strcmp(subject, "COLUMNS") == 0 && has_path) {
         return describe(session, statement);
     }
     if (strcmp(subject, "CREATE TABLE") == 0 || strcmp(subject, "CREATE VIEW") == 0) {
-        return show_create(session, statement);
+        return show_create(session, weir_sql_session_find(session, &statement->path, NULL));
+    }
+    if (strcmp(subject, "CREATE MODEL") == 0) {
+        return show_create(session, weir_sql_session_find_model(session, &statement->path, NULL));
     }
     if (strcmp(subject, "JOBS") == 0 && !has_path && statement->filter.pattern == NULL) {
         return (struct weir_sql_result){.kind = WEIR_SQL_RESULT_SHOW_JOBS};
@@ -271,6 +296,6 @@ struct weir_sql_result weir_sql_show(struct weir_sql_session *session, const str
     }
     weir_sql_problem(session->problems, statement->subject.pos,
                      "%.60s is not supported; SHOW takes TABLES, VIEWS, COLUMNS FROM name, CREATE TABLE name, DATABASES, "
-                     "CATALOGS, FUNCTIONS or JOBS", statement->text);
+                     "CATALOGS, MODELS, FUNCTIONS or JOBS", statement->text);
     return (struct weir_sql_result){0};
 }

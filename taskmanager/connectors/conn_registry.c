@@ -11,6 +11,8 @@ static const struct weir_connector connectors[] = {
     {"elasticsearch-7", .writer = &weir__search_writer},
     {"filesystem", .source = &weir__file_source, .sink = &weir__file_sink},
     {"http", .receiver = &weir__http_receiver},
+    {"geoip", .lookup = &weir__geoip_lookup},
+    {.name = "http"},
     {"http-async-sink", .writer = &weir__http_writer},
     {"http-sink", .writer = &weir__http_writer},
     {"kafka", .source = &weir__kafka_source, .sink = &weir__kafka_sink},

@@ -24,6 +24,7 @@ const struct weir_connector *weir_conn_find(const char *name);
 /* Whether the table, as a source or a sink, may have a client with a thread (client/client.h). */
 bool weir_conn_has_client(const struct weir_table_spec *table);
 
+extern const struct weir_lookup_vtable weir__geoip_lookup;
 extern const struct weir_source_vtable weir__datagen_source;
 extern const struct weir_source_vtable weir__file_source;
 extern const struct weir_source_vtable weir__kafka_source;

@@ -108,6 +108,7 @@ enum weir_rc weir_task_thread_create(const struct weir_task_spec *spec, const st
         .cluster_level = host->cluster_level,
         .collectors = host->collectors,
         .health = host->health,
+        .models = host->models,
     };
     thread->task = weir_task_create(&full);
     *out_thread = thread;

@@ -22,6 +22,7 @@ struct weir_task_host {
     struct weir_state_backend *backend; /* may be NULL */
     const _Atomic uint32_t *cluster_level; /* may be NULL */
     struct weir_collectors *collectors;    /* may be NULL */
+    struct weir_models *models;            /* may be NULL */
     struct weir_health_board *health;      /* may be NULL */
     /* The task's phase has changed; on the task's thread: copy and post. failure is set for FAILED, else NULL. After a phase that is over
      * the thread touches nothing of the host any more. */

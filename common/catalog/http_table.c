@@ -204,6 +204,15 @@ enum weir_rc weir__http_sink_check(const struct weir_table_spec *table, uint32_t
     return WEIR_OK;
 }
 
+enum weir_rc weir__http_model_check(const struct weir_table_spec *table, uint32_t roles, struct weir_error *err)
+{
+    (void)roles;
+    if (!format_is(table, "json")) {
+        return weir_error_set(err, WEIR_INVALID, "the provider \"http\" needs the format \"json\"");
+    }
+    return check_requests(table, "endpoint", "request.header.", err);
+}
+
 static enum weir_rc check_lookup(const struct weir_table_spec *table, struct weir_error *err)
 {
     if (check_requests(table, "url", "http.source.lookup.header.", err) != WEIR_OK) {

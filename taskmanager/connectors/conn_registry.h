@@ -35,6 +35,8 @@ extern const struct weir_sink_vtable weir__blackhole_sink;
 extern const struct weir_sink_vtable weir__collect_sink;
 extern const struct weir_sink_vtable weir__file_sink;
 extern const struct weir_writer_vtable weir__http_writer;
+extern const struct weir_lookup_vtable weir__http_lookup;
+extern const struct weir_predict_vtable weir__http_model;
 extern const struct weir_sink_vtable weir__kafka_sink;
 extern const struct weir_sink_vtable weir__print_sink;
 extern const struct weir_sink_vtable weir__upsert_kafka_sink;

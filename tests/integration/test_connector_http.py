@@ -5,6 +5,7 @@ import unittest
 import urllib.request
 
 import kit
+import kit_lookup
 import kit_sink
 import kit_values
 from servers import soak_only
@@ -75,3 +76,11 @@ class HttpSinkExactlyOnce(Web, kit_sink.ExactlyOnce, kit_sink.BadRows, unittest.
         self.server.start()
         self.expect(target, [{"k": k, "s": "x" * 2000} for k in range(3000)])
         self.assertEqual(self.restarts(), 0)
+
+
+@soak_only
+class HttpLookup(Web, kit_lookup.Lookup, unittest.TestCase):
+    header = "http.source.lookup.header."
+
+    def options(self, target):
+        return {**super().options(target), "connector": "http"}

@@ -3,6 +3,7 @@
 import collections
 import contextlib
 import http.server
+import json
 import ssl
 import threading
 import time
@@ -134,3 +135,55 @@ class HttpSinkRequests(Scripted, unittest.TestCase):
         self.finish(self.sending({**own, "http.security.cert.server": cert}))
         self.finish(self.sending({**own, "http.security.cert.server.allowSelfSigned": "true"}))
         self.assertEqual(len(self.server.requests), 2)
+
+
+class HttpLookupRequests(Scripted, unittest.TestCase):
+    def joining(self, keys, path, more=None):
+        options = {"connector": "http", "url": self.url + path, "format": "json", **(more or {})}
+        return [self.files("asked", {"s": "STRING"}, [{"s": key} for key in keys]), kit.create_table("outside", COLUMNS, options),
+                self.files("joined", COLUMNS),
+                ("INSERT INTO joined SELECT o.* FROM (SELECT s, PROCTIME() AS proc FROM asked) AS a "
+                 "JOIN outside FOR SYSTEM_TIME AS OF a.proc AS o ON o.s = a.s;")]
+
+    def test_the_key_is_in_the_query_the_path_or_the_body(self):
+        self.serve_in_turn()
+        self.finish(self.joining(["a b&ü"], "/q?v=2"))
+        self.finish(self.joining(["../a?b", "..", ""], "/users/{s}/plan"))
+        self.finish(self.joining(["a"], "/q", {"lookup-method": "POST"}))
+        self.assertEqual([(sent.method, sent.path, sent.body) for sent in self.server.requests],
+                         [("GET", "/q?v=2&s=a%20b%26%C3%BC", ""), ("GET", "/users/..%2Fa%3Fb/plan", ""), ("POST", "/q", '{"s":"a"}')])
+
+    def test_a_key_has_any_number_of_rows(self):
+        answers = {"one": Answer(200, '{"k": -1}'), "many": Answer(200, json.dumps([{"k": k} for k in range(200)])),
+                   "null": Answer(200, "null"), "empty": Answer(204), "gone": Answer(404, "<html>")}
+        self.serve(lambda request: answers[request.path[1:]])
+        self.finish(self.joining(answers, "/{s}", {"http.source.lookup.ignored-response-codes": "404"}))
+        self.assert_same_rows(self.in_files("joined", COLUMNS), [{"k": -1, "s": "one"}, *({"k": k, "s": "many"} for k in range(200))])
+
+    def test_a_wrong_answer_is_named(self):
+        for answer, pattern in [(Answer(404), "ignored-response-codes"), (Answer(200, "<html>"), "the answer: not JSON at byte 1"),
+                                (Answer(200, " " * 17_000_000), "more than 16777216 bytes")]:
+            self.serve_in_turn(answer)
+            self.fails(self.joining(["a"], "/"), pattern)
+
+
+class HttpModelRequests(Scripted, unittest.TestCase):
+    def scoring(self, count, more=""):
+        return [self.files("given", {"k": "BIGINT"}, [{"k": k} for k in range(count)]), self.files("scored", COLUMNS),
+                f"CREATE MODEL m INPUT (x BIGINT) OUTPUT (s STRING) WITH ('provider' = 'http', 'endpoint' = '{self.url}'{more});",
+                "INSERT INTO scored SELECT k, s FROM ML_PREDICT(TABLE given, MODEL m, DESCRIPTOR(k));"]
+
+    def test_a_row_that_is_refused_or_left_out_shifts_no_result(self):
+        def respond(request):
+            asked = [row["x"] for row in json.loads(request.body)]
+            return Answer(400) if 17 in asked else Answer(200, json.dumps([{"s": str(x)} for x in asked if x != 150]))
+
+        self.serve(respond)
+        self.finish(self.scoring(300, ", 'on-error' = 'null'"))
+        self.assert_same_rows(self.in_files("scored", COLUMNS), [{"k": k, "s": None if k in (17, 150) else str(k)} for k in range(300)])
+
+    def test_a_service_may_take_one_object_at_a_time(self):
+        self.serve(lambda request: Answer(200, json.dumps({"s": f"{request.headers['X-Team']} {request.body}"})))
+        self.fails(self.scoring(2), 'set "request.max-rows" to 1')
+        self.finish(self.scoring(2, ", 'request.max-rows' = '1', 'request.header.X-Team' = 'red'"))
+        self.assert_same_rows(self.in_files("scored", COLUMNS), [{"k": k, "s": f'red {{"x":{k}}}'} for k in range(2)])

@@ -86,6 +86,14 @@ static void put_failing_checkpoint(const json_t *checkpoints, struct weir_buf *o
     }
 }
 
+static void put_lost_files(const json_t *job, struct weir_buf *out)
+{
+    long long lost = weir_job_losses(job).files_lost;
+    if (lost > 0) {
+        weir_buf_put_fmt(out, "lost      %lld files before their end was read; see file_lost in the TaskManagers' logs\n", lost);
+    }
+}
+
 /* Splits without records: those that the watermark has left behind, and those that windows wait for. */
 static void put_quiet_splits(const json_t *job, struct weir_buf *out)
 {
@@ -158,6 +166,7 @@ static void print_status(const json_t *job, const json_t *exceptions, const json
     for (size_t i = 0; i < json_array_size(servers); i++) {
         put_server(json_array_get(servers, i), &out);
     }
+    put_lost_files(job, &out);
     put_quiet_splits(job, &out);
     put_failing_checkpoint(checkpoints, &out);
     weir_buf_put_str(&out, "\n");

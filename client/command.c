@@ -124,7 +124,7 @@ struct weir_job_losses weir_job_losses(const json_t *job)
 {
     return (struct weir_job_losses){.late_rows = sum_metric(job, "late-records-dropped"), .bad_records = sum_metric(job, "errors-skipped"),
                                     .idle_splits = sum_metric(job, "idle-splits"),
-                                    .idle_split_rows = sum_metric(job, "idle-split-records")};
+                                    .idle_split_rows = sum_metric(job, "idle-split-records"), .files_lost = sum_metric(job, "files-lost")};
 }
 
 void weir_print_error(const char *text, bool as_json)

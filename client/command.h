@@ -64,6 +64,7 @@ int64_t weir_json_int(const struct json_t *object, const char *key);
 struct weir_job_losses {
     int64_t late_rows, bad_records;
     int64_t idle_splits, idle_split_rows; /* why rows may be late: the watermark does not wait for these */
+    int64_t files_lost;
 };
 
 /* job: its document. */

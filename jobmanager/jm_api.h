@@ -61,7 +61,7 @@ struct weir_task_counters {
     uint64_t busy_ms, idle_ms, backpressured_ms;
     int64_t watermark_ms; /* INT64_MIN: none */
     uint64_t late_dropped, errors_skipped, state_bytes;
-    uint64_t idle_splits, idle_split_rows;
+    uint64_t idle_splits, idle_split_rows, files_lost;
     uint32_t quiet_partitions;    /* how many partitions without records hold a source's watermark back */
     uint32_t quiet_partition;     /* the number of the first of them */
     int64_t leading_watermark_ms; /* of the source's split that is furthest ahead; 0: not known */

@@ -76,6 +76,7 @@ static struct weir_task_report report_of(const Weir__Control__TaskStatus *status
                                                       .errors_skipped = m->errors_skipped,
                                                       .idle_splits = m->idle_splits,
                                                       .idle_split_rows = m->idle_split_rows,
+                                                      .files_lost = m->files_lost,
                                                       .quiet_partitions = m->quiet_partitions,
                                                       .quiet_partition = m->quiet_partition,
                                                       .leading_watermark_ms = m->leading_watermark_ms,

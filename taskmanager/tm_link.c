@@ -152,6 +152,7 @@ static Weir__Control__TaskStatus *status_message(const struct weir_tm_status *st
     m->metrics.state_bytes = atomic_load_explicit(&counts->state_bytes, memory_order_relaxed);
     m->metrics.idle_splits = atomic_load_explicit(&counts->idle_splits, memory_order_relaxed);
     m->metrics.idle_split_rows = atomic_load_explicit(&counts->idle_split_rows, memory_order_relaxed);
+    m->metrics.files_lost = atomic_load_explicit(&counts->files_lost, memory_order_relaxed);
     m->metrics.quiet_partitions = atomic_load_explicit(&counts->quiet_partitions, memory_order_relaxed);
     m->metrics.quiet_partition = atomic_load_explicit(&counts->quiet_partition, memory_order_relaxed);
     m->metrics.leading_watermark_ms = atomic_load_explicit(&counts->leading_watermark_ms, memory_order_relaxed);

@@ -3,6 +3,7 @@
 
 #include "common/base/config.h"
 #include "common/base/level.h"
+#include "common/catalog/filesystem_table.h"
 #include "common/catalog/format_options.h"
 #include "common/catalog/partition_commit.h"
 #include "common/plan/jobgraph.h"
@@ -146,7 +147,7 @@ bool weir_connector_bounded(const struct weir_table_spec *table)
         return strcmp(table->connector, WEIR_VALUES_CONNECTOR) == 0;
     }
     if (connector->bounded_by[0] == '\0') {
-        return true;
+        return !weir_filesystem_follows(table);
     }
     for (const char *name = connector->bounded_by; name != NULL;) {
         const char *bar = strchr(name, '|');

@@ -14,6 +14,7 @@
 /* A file or directory, whatever its names. */
 struct inode {
     uint32_t refs; /* names, pending changes, open files */
+    uint64_t id;   /* 0 for a directory */
     bool is_dir;
     struct weir_buf live;
     struct weir_buf synced;
@@ -35,6 +36,7 @@ struct sim {
     struct weir_hmap *durable;
     struct weir_list changes; /* oldest first */
     uint64_t crashes;
+    uint64_t files_created;
     struct weir_fs_sim_fault fault;
     bool failed;
     uint64_t room; /* bytes that can still be appended */
@@ -230,6 +232,7 @@ static enum weir_rc open_locked(struct sim *sim, const char *path, enum weir_fs_
             return rc;
         }
         inode = weir_calloc(1, sizeof(*inode));
+        inode->id = ++sim->files_created;
         change_names(sim, NULL, path, inode);
     } else if (mode == WEIR_FS_CREATE_NEW) {
         return weir_error_set(err, WEIR_EXISTS, "%s exists", path);
@@ -540,7 +543,7 @@ static enum weir_rc sim_stat(struct weir_fs *fs, const char *path, struct weir_f
     if (inode == NULL) {
         return end(sim, weir_error_set(err, WEIR_NOT_FOUND, "%s: no such file", path));
     }
-    *out_stat = (struct weir_fs_stat){.bytes = inode->live.len, .is_dir = inode->is_dir};
+    *out_stat = (struct weir_fs_stat){.bytes = inode->live.len, .id = inode->id, .is_dir = inode->is_dir};
     return end(sim, WEIR_OK);
 }
 

@@ -56,6 +56,8 @@ static const struct metric task_metrics[] = {
      offsetof(struct weir_task_counters, idle_splits)},
     {"weir_taskmanager_job_task_numIdleSplitRecords", "records of splits that were idle",
      offsetof(struct weir_task_counters, idle_split_rows)},
+    {"weir_taskmanager_job_task_numFilesLost", "files that vanished before their end was read",
+     offsetof(struct weir_task_counters, files_lost)},
     {"weir_taskmanager_job_task_stateBytes", "size of the state", offsetof(struct weir_task_counters, state_bytes)},
 };
 

@@ -96,6 +96,7 @@ struct weir_source_poll {
     struct weir_split_run runs[WEIR_SPLIT_RUNS_MAX];
     uint32_t nruns;
     int64_t wait_ms; /* with WEIR_AGAIN: step again after so long even without a wake; -1 = only when woken */
+    uint32_t files_lost; /* so far, before their end was read; other sources than those of files leave it alone */
 };
 
 enum weir_discovery {

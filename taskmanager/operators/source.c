@@ -482,6 +482,7 @@ enum weir_rc weir_source_op_poll(struct weir_source_op *op, int64_t now_ms, stru
     op->poll.wait_ms = -1;
     if (!op->read_all) {
         rc = op->source->vtable->poll(op->source, &op->poll, err);
+        op->stats.files_lost = op->poll.files_lost;
     }
     if ((rc == WEIR_OK || rc == WEIR_AGAIN) && add_discovered(op, err) != WEIR_OK) {
         weir_batch_unref(op->poll.batch);

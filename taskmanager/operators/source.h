@@ -54,6 +54,7 @@ struct weir_source_stats {
     uint32_t quiet_partitions;    /* how many quiet partitions the watermark of an unbounded source stands at */
     uint32_t quiet_partition;     /* the number of the first of them */
     int64_t leading_watermark_ms; /* of the split that is furthest ahead; 0: none has given a row */
+    uint32_t files_lost;          /* as in weir_source_poll */
 };
 
 struct weir_source_op;

@@ -920,6 +920,7 @@ static void publish_counts(struct weir_task *task)
         struct weir_source_stats stats = weir_source_op_stats(task->source);
         atomic_store_explicit(&task->counts.idle_splits, stats.idle_splits, memory_order_relaxed);
         atomic_store_explicit(&task->counts.idle_split_rows, stats.idle_split_rows, memory_order_relaxed);
+        atomic_store_explicit(&task->counts.files_lost, stats.files_lost, memory_order_relaxed);
         atomic_store_explicit(&task->counts.quiet_partitions, stats.quiet_partitions, memory_order_relaxed);
         atomic_store_explicit(&task->counts.quiet_partition, stats.quiet_partition, memory_order_relaxed);
         atomic_store_explicit(&task->counts.leading_watermark_ms, stats.leading_watermark_ms, memory_order_relaxed);

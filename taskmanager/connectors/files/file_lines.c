@@ -32,6 +32,22 @@ struct weir_lines {
     struct mark marks[LINES_MAX];
 };
 
+void weir__line_place_encode(const struct weir_line_place *place, struct weir_buf *out)
+{
+    weir_buf_put_u64(out, place->offset);
+    weir_buf_put_u64(out, place->line);
+    weir_buf_put_u8(out, place->dropping ? (uint8_t)(1 + place->dropped.state) : 0);
+}
+
+void weir__line_place_decode(struct weir_line_place *place, struct weir_reader *saved)
+{
+    place->offset = weir_read_u64(saved);
+    place->line = weir_read_u64(saved);
+    uint8_t dropping = weir_read_u8(saved);
+    place->dropping = dropping != 0;
+    place->dropped.state = dropping == 0 ? 0 : dropping - 1u;
+}
+
 enum weir_rc weir__lines_create(const struct weir_conn_ctx *ctx, struct weir_batch_builder *builder,
                                 struct weir_lines **out_lines, struct weir_error *err)
 {

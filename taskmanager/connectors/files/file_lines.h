@@ -24,6 +24,10 @@ struct weir_line_place {
     struct weir_input_tail tail;     /* before `offset` */
 };
 
+/* The stored form leaves out the tail. */
+void weir__line_place_encode(const struct weir_line_place *place, struct weir_buf *out);
+void weir__line_place_decode(struct weir_line_place *place, struct weir_reader *saved);
+
 /* The next bytes of a file. All pointers are borrowed. */
 struct weir_file_piece {
     struct weir_slice bytes;

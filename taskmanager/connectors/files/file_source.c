@@ -18,7 +18,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/vec.h"
-#include "taskmanager/connectors/files/file_lines.h"
+#include "taskmanager/connectors/files/follow_source.h"
 #include "taskmanager/connectors/files/splits.h"
 
 enum { CHUNK_BYTES = 512 << 10, CHUNKS = 2, PIECES_MAX = 256, PIECE_ROOM_MIN = 16 << 10, MEM_FULL_WAIT_MS = 10 };
@@ -276,6 +276,9 @@ static void destroy(struct weir_source *base)
 
 static enum weir_rc create(const struct weir_conn_ctx *ctx, struct weir_source **out_source, struct weir_error *err)
 {
+    if (!weir_connector_bounded(ctx->table)) {
+        return weir__follow_source.create(ctx, out_source, err);
+    }
     struct file_source *source = weir_calloc(1, sizeof(*source));
     enum weir_rc rc = weir__lines_create(ctx, &source->builder, &source->lines, err);
     if (rc != WEIR_OK) {
@@ -318,11 +321,7 @@ static bool read_data(struct file_split *split, struct weir_slice data)
 static bool read_position(struct file_split *split, struct weir_slice position)
 {
     struct weir_reader at = weir_reader(position);
-    split->place.offset = weir_read_u64(&at);
-    split->place.line = weir_read_u64(&at);
-    uint8_t dropping = weir_read_u8(&at);
-    split->place.dropping = dropping != 0;
-    split->place.dropped.state = dropping == 0 ? 0 : dropping - 1u;
+    weir__line_place_decode(&split->place, &at);
     if (split->version > 1) {
         split->file = weir_read_u32(&at);
         split->finished = weir_read_u8(&at) != 0;
@@ -441,9 +440,7 @@ static void split_position(const struct weir_source *base, uint32_t split, struc
     const struct file_source *source = (const struct file_source *)base;
     weir_assert(split < source->nsplits);
     const struct file_split *of = &source->splits[split];
-    weir_buf_put_u64(out, of->place.offset);
-    weir_buf_put_u64(out, of->place.line);
-    weir_buf_put_u8(out, of->place.dropping ? (uint8_t)(1 + of->place.dropped.state) : 0);
+    weir__line_place_encode(&of->place, out);
     if (of->version > 1) {
         weir_buf_put_u32(out, of->file);
         weir_buf_put_u8(out, of->finished);
@@ -464,16 +461,17 @@ static bool split_has_backlog(const struct weir_source *base, uint32_t split)
     return !split_finished(base, split);
 }
 
-static bool bounded(const struct weir_table_spec *table)
+static enum weir_rc enumerate(const struct weir_table_spec *table, uint32_t parallelism, uint32_t level, struct weir_fs *fs,
+                              void (*add)(void *add_ctx, struct weir_split split), void *add_ctx, struct weir_error *err)
 {
-    (void)table;
-    return true;
+    return weir_connector_bounded(table) ? weir__splits_list(table, parallelism, level, fs, add, add_ctx, err)
+                                         : weir__follow_source.enumerate(table, parallelism, level, fs, add, add_ctx, err);
 }
 
 const struct weir_source_vtable weir__file_source = {
     .connector = "filesystem",
-    .bounded = bounded,
-    .enumerate = weir__splits_list,
+    .bounded = weir_connector_bounded,
+    .enumerate = enumerate,
     .create = create,
     .destroy = destroy,
     .add_split = add_split,

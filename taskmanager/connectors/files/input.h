@@ -47,6 +47,11 @@ struct weir_input;
 /* Whether a file or folder of this name is part of a source: neither hidden (`.`, `_`) nor being written (`.inprogress`). */
 bool weir__input_is_data(const char *name);
 
+static inline bool weir__input_unchanged(const struct weir_fs_stat *a, const struct weir_fs_stat *b)
+{
+    return a->id == b->id && a->bytes == b->bytes && a->modified_ms == b->modified_ms;
+}
+
 /* The sum (INPUT-2) of the file at `path`, of which `bytes` are to be known. */
 enum weir_rc weir__input_sum(struct weir_fs *fs, const char *path, uint64_t bytes, uint64_t *out_sum, struct weir_error *err) WEIR_CHECKED;
 

@@ -4,6 +4,7 @@
 #include "common/base/level.h"
 #include "common/base/mem.h"
 #include "common/base/vec.h"
+#include "taskmanager/connectors/files/file_walk.h"
 #include "taskmanager/connectors/files/unpack.h"
 #include "taskmanager/formats/format.h"
 
@@ -13,8 +14,6 @@ enum {
     FEW_FILES = 1024,
     SPLITS_PER_SUBTASK_MIN = 4, /* where there are many files */
     RANGES_MAX = 8192,
-    DEPTH_MAX = 64,             /* folders within folders */
-    NAMES_MAX = 2000000,        /* looked at; links to folders can make a small tree endless */
     LIST_BYTES_MAX = 10 << 20,  /* all splits travel in one message, with the job */
 };
 static const uint64_t RANGE_BYTES = 64 << 20;
@@ -105,70 +104,34 @@ struct listing {
     size_t len, cap;
     size_t folder_len; /* of every path, with the slash */
     uint64_t bytes;
-    size_t names;      /* looked at so far */
     size_t split_bytes;
     void (*add)(void *add_ctx, struct weir_split split);
     void *add_ctx;
 };
 
-/* The file at path_take, if it has anything. */
-static enum weir_rc take_file(struct listing *list, char *path_take, const struct weir_fs_stat *stat, struct weir_error *err)
+/* SPLITS-1. */
+static enum weir_rc list_on_file(void *ctx, const char *path, const struct weir_fs_stat *stat, struct weir_error *err)
 {
-    struct found found = {.path = path_take, .bytes = stat->bytes};
+    struct listing *list = ctx;
+    struct found found = {.bytes = stat->bytes};
     enum weir_rc rc = WEIR_OK;
-    if (stat->is_special) {
-        rc = weir_error_set(err, WEIR_INVALID, "%s is neither a file nor a folder: a pipe or device cannot be read again after a failure; write what comes out "
-                            "of it to a file first", path_take);
-    } else if (weir__unpack_knows(path_take) && stat->bytes > 0 && list->level < WEIR_LEVEL_0_2) {
+    if (weir__unpack_knows(path) && stat->bytes > 0 && list->level < WEIR_LEVEL_0_2) {
         rc = weir_error_set(err, WEIR_UNSUPPORTED, "%s is compressed, which release 0.1.0 cannot read, and daemons of that release are still in the cluster: "
-                            "upgrade them first", path_take);
-    } else if (weir__unpack_knows(path_take) && strcmp(strrchr(path_take, '.'), ".lz4") == 0 && list->level < WEIR_LEVEL_0_3) {
+                            "upgrade them first", path);
+    } else if (weir__unpack_knows(path) && strcmp(strrchr(path, '.'), ".lz4") == 0 && list->level < WEIR_LEVEL_0_3) {
         rc = weir_error_set(err, WEIR_UNSUPPORTED, "%s is compressed by lz4, which releases before 0.3.0 cannot read, and daemons "
-                            "of such a release are still in the cluster: upgrade them first", path_take);
+                            "of such a release are still in the cluster: upgrade them first", path);
     } else if (stat->bytes > 0 && list->level >= WEIR_LEVEL_0_2) {
-        rc = weir__input_sum(list->fs, path_take, stat->bytes, &found.sum, err);
+        rc = weir__input_sum(list->fs, path, stat->bytes, &found.sum, err);
     }
     if (rc != WEIR_OK || stat->bytes == 0) {
-        weir_free(path_take);
         return rc;
     }
+    found.path = weir_strdup(path);
     list->items = weir_vec_grow(list->items, &list->cap, sizeof(*list->items), list->len + 1);
     list->items[list->len++] = found;
     list->bytes += stat->bytes;
     return WEIR_OK;
-}
-
-/* SPLITS-1. */
-static enum weir_rc walk(struct listing *list, const char *folder, uint32_t depth, struct weir_error *err)
-{
-    struct weir_fs_names names = {0};
-    const char *slash = folder[strlen(folder) - 1] == '/' ? "" : "/";
-    enum weir_rc rc = weir_fs_names_read(list->fs, folder, &names, err);
-    list->names += names.len;
-    if (rc == WEIR_OK && (depth > DEPTH_MAX || list->names > NAMES_MAX)) {
-        rc = weir_error_set(err, WEIR_LIMIT, "%s: more than %d folders within each other, or than %d names in all: is there a link to a folder above?", folder,
-                            DEPTH_MAX, NAMES_MAX);
-    }
-    for (size_t i = 0; i < names.len && rc == WEIR_OK; i++) {
-        struct weir_fs_stat stat;
-        if (!weir__input_is_data(names.items[i].name)) {
-            continue;
-        }
-        char *path = weir_strfmt("%s%s%s", folder, slash, names.items[i].name);
-        if (names.items[i].is_dir) {
-            rc = walk(list, path, depth + 1, err);
-            weir_free(path);
-            continue;
-        }
-        rc = weir_fs_stat(list->fs, path, &stat, err);
-        if (rc == WEIR_OK) {
-            rc = take_file(list, path, &stat, err);
-        } else {
-            weir_free(path);
-        }
-    }
-    weir_fs_names_fini(&names);
-    return rc;
 }
 
 /* --- making splits --------------------------------------------------------------------------------------------------- */
@@ -275,12 +238,11 @@ enum weir_rc weir__splits_list(const struct weir_table_spec *table, uint32_t par
     enum weir_rc rc = weir_fs_stat(fs, path, &stat, err);
     if (rc == WEIR_OK && stat.is_dir) {
         list.folder_len = strlen(path) + (path[strlen(path) - 1] != '/');
-        rc = walk(&list, path, 0, err);
     } else if (rc == WEIR_OK) {
         const char *slash = strrchr(path, '/');
         list.folder_len = slash == NULL ? 0 : (size_t)(slash - path) + 1;
-        rc = take_file(&list, weir_strdup(path), &stat, err);
     }
+    rc = rc != WEIR_OK ? rc : weir__file_walk(table, fs, list_on_file, &list, err);
     rc = rc != WEIR_OK ? rc : add_splits(&list, parallelism, err);
     for (size_t i = 0; i < list.len; i++) {
         weir_free(list.items[i].path);

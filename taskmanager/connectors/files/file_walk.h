@@ -1,0 +1,19 @@
+/*
+ * Finds the files of a table: the one that its path names, or those in that folder and all folders
+ * within, in byte order. Hidden names are left out (weir__input_is_data). With
+ * source.path.regex-pattern, the whole path of the file or of a folder above it must match.
+ */
+#ifndef WEIR_TASKMANAGER_CONNECTORS_FILES_FILE_WALK_H
+#define WEIR_TASKMANAGER_CONNECTORS_FILES_FILE_WALK_H
+
+#include "common/fs/fs.h"
+#include "common/plan/table_spec.h"
+
+typedef enum weir_rc weir_file_found_fn(void *ctx, const char *path, const struct weir_fs_stat *stat, struct weir_error *err);
+
+/* Blocks. Calls `found` for each regular file, until that fails. If the table has no end, names
+ * that vanish meanwhile are left out. INVALID: a pipe or a device. NOT_FOUND, LIMIT, IO. */
+enum weir_rc weir__file_walk(const struct weir_table_spec *table, struct weir_fs *fs, weir_file_found_fn *found, void *ctx,
+                             struct weir_error *err) WEIR_CHECKED;
+
+#endif

@@ -6,9 +6,9 @@
 #include "taskmanager/connectors/files/unpack.h"
 #include "tests/fuzz/fuzz.h"
 
-enum { KINDS = 4, PIECE_BYTES = 4096, CONTENT_BYTES_MAX = 16 << 20 };
+enum { KINDS = 5, PIECE_BYTES = 4096, CONTENT_BYTES_MAX = 16 << 20 };
 
-static const char *const names[KINDS] = {"a.gz", "a.bz2", "a.xz", "a.zst"};
+static const char *const names[KINDS] = {"a.gz", "a.bz2", "a.xz", "a.zst", "a.lz4"};
 
 /* Two short lines, as each tool compresses them. */
 static const struct {
@@ -27,6 +27,7 @@ static const struct {
         "\220\102\231\015\001\000\000\000\000\001\131\132"},
     {27,
         "\050\265\057\375\040\022\221\000\000\173\042\151\144\042\072\061\175\012\173\042\151\144\042\072\062\175\012"},
+    {33, "\004\042\115\030\140\100\202\022\000\000\200{\"id\":1}\n{\"id\":2}\n\000\000\000\000"},
 };
 
 static void *create(void)

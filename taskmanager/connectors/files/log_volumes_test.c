@@ -23,9 +23,11 @@ struct world {
     uint32_t line_bytes_max;
     uint32_t numbers, lines_in_file;
     int32_t balance[NUMBERS_MAX]; /* how often a number was written, less how often it was read */
+    bool may_be_lost[NUMBERS_MAX]; /* it was written between the copy and the cut */
     /* The rotator. */
     enum phase phase;
     uint32_t rotations, shifting;
+    bool copied_nothing;
     const char *archive;
     struct weir_buf uncopied;
 };
@@ -54,8 +56,15 @@ static void add_line(struct world *world, uint32_t number, uint32_t bytes)
 
 static void write_some(struct world *world)
 {
-    if (world->phase == COPIES_REST || world->phase == CUTS || world->numbers + 1 == NUMBERS_MAX) {
-        return; /* what is written between copying and cutting is lost to any reader */
+    bool is_copied = world->phase == COPIES_REST || world->phase == CUTS;
+    if (world->numbers + 1 == NUMBERS_MAX || (is_copied && world->copied_nothing)) {
+        return;
+    }
+    if (is_copied) {
+        world->may_be_lost[++world->numbers] = true;
+        add_line(world, world->numbers, below(world, world->line_bytes_max));
+        flush(world, &world->unwritten, world->written_path, true);
+        return;
     }
     if (world->lines_in_file++ == 0 && world->banner_bytes > 0) {
         add_line(world, BANNER, world->banner_bytes);
@@ -115,6 +124,7 @@ static enum phase rotate_some(struct world *world)
         return REOPENS;
     case REOPENS: end_file(world); return below(world, 2) == 0 ? PACKS : RESTS;
     case COPIES:
+        world->copied_nothing = world->lines_in_file == 0;
         end_file(world);
         begin_copy(world, "/a.log", "/a.log.0", false);
         return COPIES_REST;
@@ -211,7 +221,7 @@ static void check_balance(struct world *world, uint32_t seed)
         world->balance[number]--;
     }
     for (uint32_t number = world->numbers + 1; number-- > 0;) {
-        if (world->balance[number] != 0) {
+        if (world->balance[number] < 0 || world->balance[number] > world->may_be_lost[number]) {
             ck_abort_msg("seed %u: line %u is %s", seed, number, world->balance[number] > 0 ? "lost" : "repeated");
         }
     }

@@ -160,18 +160,22 @@ static bool is_shorter_copy(struct survey *survey, const struct weir_volume *vol
            weir__log_marks_begin_alike(&file->mark, &volume->mark);
 }
 
-/* Gives a volume that has no file yet the oldest one that fits. Compressed files come last, since
- * one may be a copy of a plain file that is still there. */
+/* Gives a volume that has no file yet the oldest one that fits. If that is a compressed copy of a
+ * plain file that fits too, the volume takes the plain one. */
 static void claim(struct survey *survey, struct pair *pair, fits_fn *fits)
 {
-    for (int packed = 0; packed < 2; packed++) {
-        for (size_t i = 0; pair->file == NULL && i < survey->files->len; i++) {
-            struct weir_log_file *file = &survey->files->items[i];
-            if (survey->uses[i] == UNCLAIMED && file->is_packed == packed && fits(survey, pair->volume, file)) {
-                survey->uses[i] = CLAIMED;
-                pair->file = file;
-            }
+    if (pair->file != NULL) {
+        return;
+    }
+    for (size_t i = 0; i < survey->files->len && (pair->file == NULL || pair->file->is_packed); i++) {
+        struct weir_log_file *file = &survey->files->items[i];
+        if (survey->uses[i] == UNCLAIMED && fits(survey, pair->volume, file) &&
+            (pair->file == NULL || (!file->is_packed && holds(survey, file, &pair->file->mark)))) {
+            pair->file = file;
         }
+    }
+    if (pair->file != NULL) {
+        survey->uses[pair->file - survey->files->items] = CLAIMED;
     }
 }
 

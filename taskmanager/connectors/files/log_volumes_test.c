@@ -5,6 +5,7 @@
  */
 #include "common/base/rand.h"
 #include "taskmanager/connectors/files/follow_test_kit.h"
+#include "taskmanager/connectors/files/log_files.h"
 
 enum { STEPS = 250, NUMBERS_MAX = 4000, ROTATIONS_MAX = 10, BANNER = 0 };
 
@@ -27,7 +28,7 @@ struct world {
     /* The rotator. */
     enum phase phase;
     uint32_t rotations, shifting;
-    bool copied_nothing;
+    bool writer_pauses;
     const char *archive;
     struct weir_buf uncopied;
 };
@@ -57,7 +58,7 @@ static void add_line(struct world *world, uint32_t number, uint32_t bytes)
 static void write_some(struct world *world)
 {
     bool is_copied = world->phase == COPIES_REST || world->phase == CUTS;
-    if (world->numbers + 1 == NUMBERS_MAX || (is_copied && world->copied_nothing)) {
+    if (world->numbers + 1 == NUMBERS_MAX || (is_copied && world->writer_pauses)) {
         return;
     }
     if (is_copied) {
@@ -124,7 +125,8 @@ static enum phase rotate_some(struct world *world)
         return REOPENS;
     case REOPENS: end_file(world); return below(world, 2) == 0 ? PACKS : RESTS;
     case COPIES:
-        world->copied_nothing = world->lines_in_file == 0;
+        /* VOLUMES-3 needs a copy whose head tells it from the other files. */
+        world->writer_pauses = world->lines_in_file == 0 || world->banner_bytes >= WEIR_LOG_HEAD_BYTES;
         end_file(world);
         begin_copy(world, "/a.log", "/a.log.0", false);
         return COPIES_REST;
@@ -196,8 +198,8 @@ static enum weir_rc racing_list(struct weir_fs *fs, const char *path, weir_fs_li
 
 static void world_init(struct world *world, uint32_t seed)
 {
-    static const uint32_t banners[] = {0, 20, 5000};
-    *world = (struct world){.written_path = "/a.log", .banner_bytes = banners[seed % 3], .line_bytes_max = seed % 2 ? 3 : 2000};
+    static const uint32_t banners[] = {0, 0, 20, 2000, 5000};
+    *world = (struct world){.written_path = "/a.log", .banner_bytes = banners[seed % 5], .line_bytes_max = seed % 2 ? 3 : 2000};
     weir_rand_init(&world->rand, seed);
     follow_kit_init(&world->kit, "/a.log", LIST("source.tail", "true"));
     ck_assert_int_eq(follow_kit_submit(&world->kit), WEIR_OK);

@@ -33,6 +33,7 @@ LIBS_CLIENT := $(LIBS_COMMON) -ledit
 LIBS_JM := $(LIBS_COMMON) -lraft
 LIBS_TM := $(LIBS_COMMON) $(LIB_RDKAFKA) -lrocksdb -lz -lbz2 -llzma -lzstd -llz4 -lsnappy
 LIBS_TM += -lmaxminddb
+LIBS_TM += -lpq -lmariadb
 
 # --- sources ---------------------------------------------------------------------------------------------------------
 sources_in = $(sort $(shell find $(1) -name '*.c' ! -name '*_test.c' 2>/dev/null))

@@ -125,6 +125,9 @@ struct weir_lacking_option {
 /* NULL for any other key. */
 const struct weir_lacking_option *weir_connector_lacking_option(const struct weir_connector_desc *connector, const char *key);
 
+/* True if the connector applies updates to the rows with their primary key, and so needs one for them. */
+bool weir_connector_writes_by_key(const struct weir_connector_desc *connector);
+
 /* The source's own idle timeout, or else the job's. */
 int64_t weir_connector_idle_timeout_ms(const struct weir_table_spec *table, int64_t of_job_ms);
 

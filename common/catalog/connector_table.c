@@ -169,6 +169,11 @@ bool weir_connector_bounded(const struct weir_table_spec *table)
     return false;
 }
 
+bool weir_connector_writes_by_key(const struct weir_connector_desc *connector)
+{
+    return connector->changes == WEIR_SINK_UPSERTS && strcmp(connector->name, "blackhole") != 0;
+}
+
 int64_t weir_connector_idle_timeout_ms(const struct weir_table_spec *table, int64_t of_job_ms)
 {
     const char *text = weir_table_option(table, "scan.watermark.idle-timeout");

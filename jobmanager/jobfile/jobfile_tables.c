@@ -261,10 +261,9 @@ static int32_t read_key_column(struct weir_jobfile *jf, const struct weir_jobfil
 /* A column or a list of columns. Connector and schema are known. */
 static void read_primary_key(struct weir_jobfile *jf, struct weir_jobfile_table *table, const struct weir_yaml *node)
 {
-    bool keyed = strcmp(table->connector->name, "upsert-kafka") == 0;
     bool list = node != NULL && node->kind == WEIR_YAML_SEQUENCE;
     if (node == NULL) {
-        if (keyed) {
+        if (strcmp(table->connector->name, "upsert-kafka") == 0) {
             weir__jobfile_problem(jf, table->node,
                                   "table \"%s\" has no primary key, but connector \"upsert-kafka\" writes each row under its key; expected "
                                   "primary_key: [COLUMN, ...] beside columns",
@@ -273,8 +272,8 @@ static void read_primary_key(struct weir_jobfile *jf, struct weir_jobfile_table 
         }
         return;
     }
-    if (!keyed) {
-        weir__jobfile_problem(jf, node, "connector \"%s\" takes no primary_key; expected connector: upsert-kafka, or no primary_key",
+    if (!weir_connector_writes_by_key(table->connector)) {
+        weir__jobfile_problem(jf, node, "connector \"%s\" takes no primary_key; expected one such as upsert-kafka or jdbc, or no primary_key",
                               table->connector->name);
         table->broken = true;
         return;

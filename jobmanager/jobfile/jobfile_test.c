@@ -348,7 +348,7 @@ static const struct {
      "job.yaml:10:18: a column of the primary key is a map; expected a text"},
     {"with: {connector: filesystem",
      "primary_key: [id]\n    with: {connector: filesystem",
-     "job.yaml:10:18: connector \"filesystem\" takes no primary_key; expected connector: upsert-kafka, or no primary_key"},
+     "job.yaml:10:18: connector \"filesystem\" takes no primary_key; expected one such as upsert-kafka or jdbc, or no primary_key"},
     {"pipeline:",
      "pipelines:",
      "job.yaml:11:1: unknown key \"pipelines\" in the job file; did you mean pipeline?\n"

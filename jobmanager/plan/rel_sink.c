@@ -137,6 +137,10 @@ static struct weir_node *adapt_changes(struct weir_physical *physical, struct we
                                      table->name, table->connector, rows->updates, rows->updates_pos.line,
                                      rows->ends ? "SET 'execution.runtime-mode' = 'batch', " : "");
     }
+    if (rows->updates != NULL && weir_connector_writes_by_key(connector) && table->nprimary_key == 0) {
+        return weir__physical_refuse(physical, "table `%s` needs PRIMARY KEY (...) NOT ENFORCED, since %s in line %u updates rows",
+                                     table->name, rows->updates, rows->updates_pos.line);
+    }
     bool materializes = needs_materialize(planner, rel);
     bool upserts = rows->updates != NULL && sink_ignores_old_values(planner, rel);
     if (upserts && !planner->options.drop_nulls && weir_planner_uses(planner, WEIR_RULE_OF_UPSERTS)) {

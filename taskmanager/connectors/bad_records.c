@@ -75,10 +75,17 @@ static void put_text(struct weir_column_builder *col, uint32_t row, struct weir_
     weir_buf_fini(&text);
 }
 
-static void end_batch(struct weir_bad_records *bad)
+static void add_batch_take(struct weir_bad_records *bad, struct weir_batch *batch)
 {
     bad->full = weir_vec_grow(bad->full, &bad->full_cap, sizeof(struct weir_batch *), bad->nfull + 1);
-    bad->full[bad->nfull++] = weir_batch_builder_finish(&bad->builder);
+    bad->full[bad->nfull++] = batch;
+}
+
+static void end_batch(struct weir_bad_records *bad)
+{
+    if (bad->building && bad->builder.nrows > 0) {
+        add_batch_take(bad, weir_batch_builder_finish(&bad->builder));
+    }
 }
 
 static void put_column(const struct weir_bad_records *bad, struct weir_column_builder *col, uint32_t row, enum weir_error_column column,
@@ -116,11 +123,17 @@ void weir_bad_records_add(struct weir_bad_records *bad, struct weir_slice record
     }
 }
 
+void weir_bad_records_move(struct weir_bad_records *bad, struct weir_bad_records *from)
+{
+    end_batch(bad);
+    for (struct weir_batch *batch; (batch = weir_bad_records_take(from)) != NULL;) {
+        add_batch_take(bad, batch);
+    }
+}
+
 struct weir_batch *weir_bad_records_take(struct weir_bad_records *bad)
 {
-    if (bad->building && bad->builder.nrows > 0) {
-        end_batch(bad);
-    }
+    end_batch(bad);
     if (bad->nfull == 0) {
         return NULL;
     }

@@ -20,6 +20,9 @@ void weir_bad_records_destroy(struct weir_bad_records *bad); /* accepts NULL */
 /* Adds a row; everything is copied. */
 void weir_bad_records_add(struct weir_bad_records *bad, struct weir_slice record, const char *position, const char *reason);
 
+/* Adds all rows of `from`, which is for the same table and is empty afterwards. */
+void weir_bad_records_move(struct weir_bad_records *bad, struct weir_bad_records *from);
+
 /* The oldest rows as a batch of the error table's schema, the caller's; NULL when there are none (any more). */
 struct weir_batch *weir_bad_records_take(struct weir_bad_records *bad);
 

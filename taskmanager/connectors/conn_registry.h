@@ -16,6 +16,7 @@ struct weir_connector {
     const struct weir_receiver_vtable *receiver;
     const struct weir_lookup_vtable *lookup;
     const struct weir_predict_vtable *predict;
+    const struct weir_query_vtable *query;
 };
 
 /* The connector of that name, or NULL. Static; any thread. */
@@ -26,6 +27,7 @@ bool weir_conn_has_client(const struct weir_table_spec *table);
 
 extern const struct weir_lookup_vtable weir__geoip_lookup;
 extern const struct weir_source_vtable weir__datagen_source;
+extern const struct weir_source_vtable weir__fetcher_source;
 extern const struct weir_source_vtable weir__file_source;
 extern const struct weir_source_vtable weir__kafka_source;
 extern const struct weir_source_vtable weir__nexmark_source;
@@ -46,5 +48,9 @@ extern const struct weir_receiver_vtable weir__mqtt_receiver;
 extern const struct weir_receiver_vtable weir__rabbitmq_receiver;
 extern const struct weir_writer_vtable weir__mqtt_writer;
 extern const struct weir_writer_vtable weir__rabbitmq_writer;
+extern const struct weir_fetcher_vtable weir__jdbc_fetcher;
+extern const struct weir_lookup_vtable weir__jdbc_lookup;
+extern const struct weir_query_vtable weir__jdbc_query;
+extern const struct weir_writer_vtable weir__jdbc_writer;
 
 #endif

@@ -2,6 +2,7 @@
 
 #include "common/plan/table_server.h"
 #include "taskmanager/connectors/client/client_adapter.h"
+#include "taskmanager/connectors/client/fetcher.h"
 #include "taskmanager/connectors/client/receiver.h"
 #include "taskmanager/connectors/client/table_writer.h"
 #include "taskmanager/connectors/conn_registry.h"
@@ -10,6 +11,9 @@ enum { TABLE_MS = 1000, ALL_TABLES_MS = 2000 };
 
 static const struct weir_client_vtable *client_of(const struct weir_opspec *op, const struct weir_connector *connector)
 {
+    if (op->tag == WEIR_OP_SOURCE && connector->fetcher != NULL) {
+        return &connector->fetcher->client;
+    }
     if (op->tag == WEIR_OP_SOURCE && connector->receiver != NULL) {
         return &weir_receiver_choose(connector->receiver, op->u.io.table)->client;
     }

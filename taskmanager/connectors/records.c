@@ -74,7 +74,7 @@ enum weir_rc weir__records_create(const struct weir_conn_ctx *ctx, struct weir_r
     struct weir_records *records = weir_calloc(1, sizeof(*records) + weir_schema_count(table->schema) * sizeof(records->outer[0]));
     records->ctx = ctx;
     /* A column that is in both key and value is read from the value, as in Flink. */
-    if (reader_init(&records->value, table, WEIR_RECORD_VALUE, err) != WEIR_OK ||
+    if ((table->format != NULL && reader_init(&records->value, table, WEIR_RECORD_VALUE, err) != WEIR_OK) ||
         (weir_record_value_lacks_key(table) && reader_init(&records->key, table, WEIR_RECORD_KEY, err) != WEIR_OK) ||
         find_outer_columns(records, err) != WEIR_OK) {
         weir__records_destroy(records);

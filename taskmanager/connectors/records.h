@@ -32,7 +32,7 @@ struct weir_record_envelope {
     void *ctx;
 };
 
-/* A decoder for ctx->table; ctx outlives it. INVALID: an option. */
+/* A decoder for ctx->table; ctx outlives it. Without a format it only takes bad records. INVALID: an option. */
 enum weir_rc weir__records_create(const struct weir_conn_ctx *ctx, struct weir_records **out_records, struct weir_error *err) WEIR_CHECKED;
 void weir__records_destroy(struct weir_records *records); /* accepts NULL */
 

@@ -1,0 +1,37 @@
+/*
+ * A fetcher is the part of a source that knows an outside system with positions: it reads the rows
+ * that follow a position in a split. fetcher_source adds the thread, repeats, read-ahead and
+ * checkpoints. client.h lists the codes of errors.
+ *
+ * [FETCH-1] Rows, bad records and position of a fetch count together or not at all. A checkpoint has
+ *     the position behind the last fetch that the task has taken.
+ * [FETCH-2] The splits of a bounded table are read one after the other, so that a fetcher can keep
+ *     a cursor open. Those of other tables take turns.
+ */
+#ifndef WEIR_TASKMANAGER_CONNECTORS_CLIENT_FETCHER_H
+#define WEIR_TASKMANAGER_CONNECTORS_CLIENT_FETCHER_H
+
+#include "taskmanager/connectors/client/client.h"
+#include "taskmanager/connectors/records.h"
+
+struct weir_fetch {
+    struct weir_split split;
+    struct weir_buf *position;          /* empty at a split's beginning; the fetcher moves it behind its rows */
+    struct weir_batch_builder *builder; /* empty; takes the rows, up to about WEIR_BATCH_BYTES_MAX */
+    struct weir_records *records;       /* takes bad records, and decodes if the table has a format */
+    bool finished;                      /* the fetcher sets it when the split has no further rows */
+    int64_t pause_ms;                   /* the fetcher sets it to delay the split's next fetch */
+};
+
+struct weir_fetcher_vtable {
+    struct weir_client_vtable client;
+
+    /* As in weir_source_vtable. It has no client, and may make one by weir_client_visit. */
+    enum weir_rc (*enumerate)(const struct weir_table_spec *table, void (*add)(void *add_ctx, struct weir_split split),
+                              void *add_ctx, struct weir_error *err);
+
+    /* Blocks on the client's thread; it may give no rows. DATA and LIMIT fail the task. */
+    enum weir_rc (*fetch)(void *state, struct weir_fetch *fetch, struct weir_error *err);
+};
+
+#endif

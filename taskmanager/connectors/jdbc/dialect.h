@@ -1,0 +1,92 @@
+/*
+ * A dialect writes the SQL of one family of databases. Everything here is pure; driver.h sends it.
+ */
+#ifndef WEIR_TASKMANAGER_CONNECTORS_JDBC_DIALECT_H
+#define WEIR_TASKMANAGER_CONNECTORS_JDBC_DIALECT_H
+
+#include "common/catalog/jdbc_url.h"
+#include "taskmanager/connectors/jdbc/jdbc_value.h"
+
+struct weir_jdbc_statement {
+    struct weir_buf sql;
+    struct weir_buf parameters; /* PostgreSQL's $1, $2, ... in binary form, each behind a u32 length */
+};
+
+/* A table of the database. */
+struct weir_jdbc_table {
+    const char *schema, *name; /* as the database spells them */
+    const char *quoted;        /* both, for statements */
+    bool is_view;
+    bool has_transactions;
+    bool has_heirs; /* it also shows the rows of tables that inherit from it, where its keys do not hold */
+    struct weir_jdbc_column *columns;
+    uint32_t ncolumns;
+};
+
+/* Some rows of a batch, on their way into a statement. */
+struct weir_jdbc_rows {
+    const struct weir_batch *batch;
+    const struct weir_jdbc_column *const *columns; /* for each column of the batch */
+    const uint32_t *key;                           /* columns of the batch */
+    uint32_t nkey;
+    const uint16_t *rows;
+    uint32_t count;
+};
+
+struct weir_jdbc_dialect {
+    uint8_t name_quote;
+    bool folds_names; /* a name without quotes stands for its lower case */
+
+    /*
+     * Statements in which ? stands for a text. Flags in their answers are 0 or 1. The first three
+     * take a schema and a table's name.
+     */
+    const char *find_table;   /* schema, name, is a view, has transactions, has heirs; it takes NULL as schema */
+    const char *list_columns; /* name, type, is nullable, is required */
+    const char *list_keys;    /* index, column: of unique indexes in their order, the primary key first */
+    const char *is_read_only; /* a flag */
+    const char *begin_read_only;
+
+    /* For jdbc_cursor.c. A lock's name is a number of 63 bits. */
+    const char *cursor_table;    /* follows CREATE TABLE and the name */
+    const char *raise_attempt;   /* ends an INSERT, so that an existing cursor gets the larger attempt */
+    const char *begin;
+    const char *lock;            /* waits for the lock within a transaction; answers 1 if it has it */
+    const char *unlock;          /* follows the transaction; NULL if that ends the lock */
+    const char *find_locker;     /* answers with the connection that has the lock */
+    const char *end_connection;
+
+    /* Sets kind, is_array and is_unordered according to the column's type. */
+    void (*classify)(struct weir_jdbc_column *column);
+
+    /* Appends the expression by which a SELECT gets the column's exact text. */
+    void (*put_selected)(struct weir_buf *sql, const struct weir_jdbc_column *column);
+
+    /* Appends a value's text as a literal that can be compared with a column of that kind. */
+    void (*put_literal)(struct weir_buf *sql, struct weir_slice text, enum weir_jdbc_kind kind);
+
+    /* Returns why no statement can carry the value, which is not NULL, or else NULL. */
+    const char *(*check_value)(const struct weir_column *col, const struct weir_jdbc_column *column, uint32_t row);
+
+    /* Appends what follows "INSERT INTO table (columns) ". Rows with a key replace those of the table. */
+    void (*put_inserted)(struct weir_jdbc_statement *statement, const struct weir_jdbc_rows *rows);
+
+    /* Appends a condition that holds for the table's rows that have the key of one of `rows`. */
+    void (*put_has_key)(struct weir_buf *sql, const struct weir_jdbc_rows *rows);
+
+    bool compares_rows; /* an index serves (a, b) > (1, 2) */
+};
+
+extern const struct weir_jdbc_dialect weir__jdbc_pg_dialect, weir__jdbc_mysql_dialect;
+
+static inline bool weir__jdbc_rows_is_key(const struct weir_jdbc_rows *rows, uint32_t column)
+{
+    for (uint32_t i = 0; i < rows->nkey; i++) {
+        if (rows->key[i] == column) {
+            return true;
+        }
+    }
+    return false;
+}
+
+#endif

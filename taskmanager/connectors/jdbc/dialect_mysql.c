@@ -1,0 +1,169 @@
+/* The SQL that MySQL and MariaDB share. Rows travel as literals in the statement's text. */
+#include "taskmanager/connectors/jdbc/dialect.h"
+
+#include "common/expr/fn_row.h"
+
+#include <math.h>
+
+static void classify(struct weir_jdbc_column *column)
+{
+    static const struct {
+        const char *type;
+        enum weir_jdbc_kind kind;
+        bool is_unordered; /* long values are sorted by their beginning, and enums by their numbers */
+    } kinds[] = {
+        {"char", WEIR_JDBC_TEXT, false},          {"varchar", WEIR_JDBC_TEXT, false},
+        {"tinytext", WEIR_JDBC_TEXT, true},       {"text", WEIR_JDBC_TEXT, true},
+        {"mediumtext", WEIR_JDBC_TEXT, true},     {"longtext", WEIR_JDBC_TEXT, true},
+        {"binary", WEIR_JDBC_BYTES, false},       {"varbinary", WEIR_JDBC_BYTES, false},
+        {"tinyblob", WEIR_JDBC_BYTES, true},      {"blob", WEIR_JDBC_BYTES, true},
+        {"mediumblob", WEIR_JDBC_BYTES, true},    {"longblob", WEIR_JDBC_BYTES, true},
+        {"tinyint", WEIR_JDBC_INTEGER, false},    {"smallint", WEIR_JDBC_INTEGER, false},
+        {"mediumint", WEIR_JDBC_INTEGER, false},  {"int", WEIR_JDBC_INTEGER, false},
+        {"bigint", WEIR_JDBC_INTEGER, false},     {"year", WEIR_JDBC_INTEGER, false},
+        {"decimal", WEIR_JDBC_DECIMAL, false},    {"bit", WEIR_JDBC_BITS, true},
+        {"float", WEIR_JDBC_FLOAT, true},         {"double", WEIR_JDBC_DOUBLE, true},
+        {"date", WEIR_JDBC_DATE, false},          {"time", WEIR_JDBC_TIME, false},
+        {"datetime", WEIR_JDBC_TIMESTAMP, false}, {"timestamp", WEIR_JDBC_TIMESTAMP, false},
+        {"uuid", WEIR_JDBC_OTHER, false},
+    };
+    column->is_unordered = true;
+    for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++) {
+        if (strcmp(column->type, kinds[i].type) == 0) {
+            column->kind = kinds[i].kind;
+            column->is_unordered = kinds[i].is_unordered;
+        }
+    }
+}
+
+/* The server would print only six digits of a FLOAT, and a BIT as bytes. */
+static void put_selected(struct weir_buf *sql, const struct weir_jdbc_column *column)
+{
+    weir_buf_put_str(sql, column->quoted);
+    weir_buf_put_str(sql, column->kind == WEIR_JDBC_FLOAT ? " + 0e0" : column->kind == WEIR_JDBC_BITS ? " | 0" : "");
+}
+
+static bool is_plain_number(struct weir_slice text)
+{
+    size_t digits = 0, points = 0;
+    for (size_t i = 0; i < text.len; i++) {
+        digits += text.data[i] >= '0' && text.data[i] <= '9';
+        points += text.data[i] == '.';
+    }
+    return digits > 0 && points <= 1 && digits + points + (text.data[0] == '-') == text.len;
+}
+
+/* A number and a text would be compared as doubles, so the column decides about quotes. */
+static void put_literal(struct weir_buf *sql, struct weir_slice text, enum weir_jdbc_kind kind)
+{
+    if (weir__jdbc_kind_is_number(kind) && is_plain_number(text)) {
+        weir_buf_put_slice(sql, text);
+        return;
+    }
+    if (kind == WEIR_JDBC_BYTES) {
+        weir_buf_put_str(sql, "X'");
+        weir__put_hex(sql, text, false);
+    } else {
+        weir_buf_put_u8(sql, '\'');
+        size_t start = sql->len;
+        weir_buf_put_slice(sql, text);
+        weir__jdbc_escape(sql, start, '\'', '\'');
+    }
+    weir_buf_put_u8(sql, '\'');
+}
+
+static const char *check_value(const struct weir_column *col, const struct weir_jdbc_column *column, uint32_t row)
+{
+    bool is_real = col->type.id == WEIR_TYPE_FLOAT || col->type.id == WEIR_TYPE_DOUBLE;
+    if (!is_real || column->kind == WEIR_JDBC_TEXT || isfinite(weir_value_get(col, row).u.f64)) {
+        return NULL;
+    }
+    return "the database cannot store NaN or Infinity";
+}
+
+static void put_value(struct weir_buf *sql, const struct weir_jdbc_rows *rows, uint32_t idx, uint32_t column)
+{
+    struct weir_value value = weir_value_get(&rows->batch->cols[column], rows->rows[idx]);
+    enum weir_jdbc_kind kind = rows->columns[column]->kind;
+    if (value.is_null) {
+        weir_buf_put_str(sql, "NULL");
+    } else if (weir_type_is_string(value.type.id)) {
+        put_literal(sql, value.u.str, kind);
+    } else if (weir__jdbc_kind_is_number(kind)) {
+        weir__jdbc_value_write(&value, kind, sql);
+    } else {
+        weir_buf_put_u8(sql, '\'');
+        weir__jdbc_value_write(&value, kind, sql);
+        weir_buf_put_u8(sql, '\'');
+    }
+}
+
+static void put_inserted(struct weir_jdbc_statement *statement, const struct weir_jdbc_rows *rows)
+{
+    struct weir_buf *sql = &statement->sql;
+    for (uint32_t i = 0; i < rows->count; i++) {
+        weir_buf_put_str(sql, i == 0 ? "VALUES (" : ",(");
+        for (uint32_t column = 0; column < rows->batch->ncols; column++) {
+            put_value(sql, rows, i, column);
+            weir_buf_put_u8(sql, column + 1 < rows->batch->ncols ? ',' : ')');
+        }
+    }
+    /* The key is set as well, since the row that is replaced may have met another unique index. */
+    for (uint32_t i = 0; rows->nkey > 0 && i < rows->batch->ncols; i++) {
+        const char *name = rows->columns[i]->quoted;
+        weir_buf_put_fmt(sql, "%s%s = VALUES(%s)", i == 0 ? " ON DUPLICATE KEY UPDATE " : ", ", name, name);
+    }
+}
+
+/* Not every version uses an index for (a, b) IN (...). */
+static void put_has_key(struct weir_buf *sql, const struct weir_jdbc_rows *rows)
+{
+    if (rows->nkey == 1) {
+        weir_buf_put_fmt(sql, "%s IN (", rows->columns[rows->key[0]]->quoted);
+        for (uint32_t i = 0; i < rows->count; i++) {
+            put_value(sql, rows, i, rows->key[0]);
+            weir_buf_put_u8(sql, i + 1 < rows->count ? ',' : ')');
+        }
+        return;
+    }
+    for (uint32_t i = 0; i < rows->count; i++) {
+        for (uint32_t k = 0; k < rows->nkey; k++) {
+            weir_buf_put_str(sql, k > 0 ? " AND " : i > 0 ? " OR " : "");
+            weir_buf_put_str(sql, rows->columns[rows->key[k]]->quoted);
+            weir_buf_put_u8(sql, '=');
+            put_value(sql, rows, i, rows->key[k]);
+        }
+    }
+}
+
+#define LOCK_NAME "CONCAT('weir-', ?)"
+
+const struct weir_jdbc_dialect weir__jdbc_mysql_dialect = {
+    .name_quote = '`',
+    .find_table = "SELECT table_schema, table_name, table_type = 'VIEW', COALESCE(transactions, 'YES') = 'YES', 0 "
+                  "FROM information_schema.tables LEFT JOIN information_schema.engines USING (engine) "
+                  "WHERE table_schema = COALESCE(?, DATABASE()) AND table_name = ?",
+    /* No column counts as required: the server's own refusal names it, and cannot be taken for a bad row. */
+    .list_columns = "SELECT column_name, data_type, is_nullable = 'YES', 0 FROM information_schema.columns "
+                    "WHERE table_schema = ? AND table_name = ? ORDER BY ordinal_position",
+    .list_keys = "SELECT index_name, column_name FROM information_schema.statistics "
+                 "WHERE table_schema = ? AND table_name = ? AND non_unique = 0 "
+                 "ORDER BY index_name <> 'PRIMARY', index_name, seq_in_index",
+    .is_read_only = "SELECT CONCAT(@@read_only) NOT IN ('0', 'OFF')",
+    .begin_read_only = "SET SESSION TRANSACTION READ ONLY",
+
+    .cursor_table = "(sink VARCHAR(191) CHARACTER SET ascii PRIMARY KEY, attempt BIGINT NOT NULL, position BIGINT NOT NULL) ENGINE = InnoDB",
+    .raise_attempt = "ON DUPLICATE KEY UPDATE attempt = GREATEST(attempt, VALUES(attempt))",
+    .begin = "START TRANSACTION",
+    .lock = "SELECT GET_LOCK(" LOCK_NAME ", 5)",
+    .unlock = "DO RELEASE_LOCK(" LOCK_NAME ")",
+    .find_locker = "SELECT NULLIF(IS_USED_LOCK(" LOCK_NAME "), CONNECTION_ID())",
+    .end_connection = "KILL ?",
+
+    .classify = classify,
+    .put_selected = put_selected,
+    .put_literal = put_literal,
+    .check_value = check_value,
+    .put_inserted = put_inserted,
+    .put_has_key = put_has_key,
+};

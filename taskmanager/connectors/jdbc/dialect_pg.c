@@ -1,0 +1,179 @@
+/* PostgreSQL's SQL. Rows travel as one array of texts for each column, which the server casts. */
+#include "taskmanager/connectors/jdbc/dialect.h"
+
+enum { TEXT_OID = 25 };
+
+static void classify(struct weir_jdbc_column *column)
+{
+    static const struct {
+        const char *type;
+        enum weir_jdbc_kind kind;
+    } kinds[] = {
+        {"text", WEIR_JDBC_TEXT},        {"character varying", WEIR_JDBC_TEXT},
+        {"bpchar", WEIR_JDBC_TEXT},      {"boolean", WEIR_JDBC_BOOLEAN},
+        {"smallint", WEIR_JDBC_INTEGER}, {"integer", WEIR_JDBC_INTEGER},
+        {"bigint", WEIR_JDBC_INTEGER},   {"numeric", WEIR_JDBC_DECIMAL},
+        {"real", WEIR_JDBC_FLOAT},       {"double precision", WEIR_JDBC_DOUBLE},
+        {"bytea", WEIR_JDBC_BYTEA},      {"timestamp without time zone", WEIR_JDBC_TIMESTAMP},
+        {"date", WEIR_JDBC_DATE},        {"timestamp with time zone", WEIR_JDBC_TIMESTAMP},
+        {"oid", WEIR_JDBC_INTEGER},      {"time without time zone", WEIR_JDBC_TIME},
+    };
+    struct weir_slice type = weir_slice_str(column->type);
+    column->is_array = type.len > 2 && strcmp(column->type + type.len - 2, "[]") == 0;
+    type.len -= column->is_array ? 2 : 0;
+    for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++) {
+        if (weir_slice_eq_str(type, kinds[i].type)) {
+            column->kind = kinds[i].kind;
+        }
+    }
+}
+
+/* The cast drops the blanks that pad a char(n), so that its values equal the keys that found them. */
+static void put_selected(struct weir_buf *sql, const struct weir_jdbc_column *column)
+{
+    weir_buf_put_fmt(sql, "%s%s", column->quoted, strcmp(column->type, "bpchar") == 0 ? "::text" : "");
+}
+
+static void put_literal(struct weir_buf *sql, struct weir_slice text, enum weir_jdbc_kind kind)
+{
+    (void)kind;
+    weir_buf_put_str(sql, "E'");
+    size_t start = sql->len;
+    weir_buf_put_slice(sql, text);
+    weir__jdbc_escape(sql, start, '\'', '\'');
+    weir_buf_put_u8(sql, '\'');
+}
+
+static const char *check_value(const struct weir_column *col, const struct weir_jdbc_column *column, uint32_t row)
+{
+    if (col->type.id != WEIR_TYPE_VARCHAR || column->kind == WEIR_JDBC_BYTEA) {
+        return NULL;
+    }
+    struct weir_slice text = weir_column_slice(col, row);
+    return memchr(text.data, 0, text.len) == NULL ? NULL : "PostgreSQL cannot store a text with a NUL character";
+}
+
+/* The type has no length, since a cast would cut a longer value, which an assignment refuses. The
+ * integer types do not read "1.0". */
+static void put_cast(struct weir_buf *sql, const struct weir_jdbc_rows *rows, uint32_t column)
+{
+    enum weir_type_id id = rows->batch->cols[column].type.id;
+    bool rounds = rows->columns[column]->kind == WEIR_JDBC_INTEGER && weir_type_is_numeric(id) && !weir_type_is_integer(id);
+    weir_buf_put_str(sql, rounds ? "::numeric::" : "::");
+    weir_buf_put_str(sql, rows->columns[column]->type);
+}
+
+/* Appends a text[] in the binary form, in which nothing is escaped and numbers are big endian. */
+static void put_array(struct weir_buf *out, const struct weir_jdbc_rows *rows, uint32_t column)
+{
+    const uint32_t head[] = {1 /* dimension */, 1 /* may have NULLs */, TEXT_OID, rows->count, 1 /* first index */};
+    size_t array_at = out->len;
+    weir_buf_put_u32(out, 0);
+    for (size_t i = 0; i < sizeof(head) / sizeof(head[0]); i++) {
+        weir_buf_put_u32(out, __builtin_bswap32(head[i]));
+    }
+    for (uint32_t i = 0; i < rows->count; i++) {
+        struct weir_value value = weir_value_get(&rows->batch->cols[column], rows->rows[i]);
+        size_t length_at = out->len;
+        weir_buf_put_u32(out, UINT32_MAX); /* the length of NULL */
+        if (!value.is_null) {
+            weir__jdbc_value_write(&value, rows->columns[column]->kind, out);
+            weir_buf_set_u32(out, length_at, __builtin_bswap32((uint32_t)(out->len - length_at - 4)));
+        }
+    }
+    weir_buf_set_u32(out, array_at, (uint32_t)(out->len - array_at - 4));
+}
+
+static void put_key_names(struct weir_buf *sql, const struct weir_jdbc_rows *rows)
+{
+    for (uint32_t i = 0; i < rows->nkey; i++) {
+        weir_buf_put_fmt(sql, "%s%s", i == 0 ? "(" : ", ", rows->columns[rows->key[i]]->quoted);
+    }
+    weir_buf_put_u8(sql, ')');
+}
+
+static void put_inserted(struct weir_jdbc_statement *statement, const struct weir_jdbc_rows *rows)
+{
+    struct weir_buf *sql = &statement->sql;
+    for (uint32_t i = 0; i < rows->batch->ncols; i++) {
+        weir_buf_put_fmt(sql, "%sunnest($%u::text[])", i == 0 ? "SELECT " : ", ", i + 1);
+        put_cast(sql, rows, i);
+        put_array(&statement->parameters, rows, i);
+    }
+    if (rows->nkey == 0) {
+        return;
+    }
+    weir_buf_put_str(sql, " ON CONFLICT ");
+    put_key_names(sql, rows);
+    weir_buf_put_str(sql, rows->nkey == rows->batch->ncols ? " DO NOTHING" : " DO UPDATE SET ");
+    for (uint32_t i = 0, set = 0; i < rows->batch->ncols; i++) {
+        if (!weir__jdbc_rows_is_key(rows, i)) {
+            const char *name = rows->columns[i]->quoted;
+            weir_buf_put_fmt(sql, "%s%s = EXCLUDED.%s", set++ == 0 ? "" : ", ", name, name);
+        }
+    }
+}
+
+/* Without VALUES, the server would turn a list of rows into a deep tree of ORs. */
+static void put_has_key(struct weir_buf *sql, const struct weir_jdbc_rows *rows)
+{
+    struct weir_buf text = {0};
+    put_key_names(sql, rows);
+    weir_buf_put_str(sql, rows->nkey == 1 ? " IN (" : " IN (VALUES ");
+    for (uint32_t i = 0; i < rows->count; i++) {
+        for (uint32_t k = 0; k < rows->nkey; k++) {
+            uint32_t column = rows->key[k];
+            struct weir_value value = weir_value_get(&rows->batch->cols[column], rows->rows[i]);
+            weir_buf_put_str(sql, k > 0 ? "," : i > 0 ? "),(" : "(");
+            weir_buf_clear(&text);
+            weir__jdbc_value_write(&value, rows->columns[column]->kind, &text);
+            put_literal(sql, weir_buf_slice(&text), rows->columns[column]->kind);
+            put_cast(sql, rows, column);
+        }
+    }
+    weir_buf_put_str(sql, "))");
+    weir_buf_fini(&text);
+}
+
+#define THE_TABLE "to_regclass(concat_ws('.', quote_ident(?), quote_ident(?)))"
+
+const struct weir_jdbc_dialect weir__jdbc_pg_dialect = {
+    .name_quote = '"',
+    .folds_names = true,
+    .find_table = "SELECT nspname, relname, (relkind = 'v')::int, (relpersistence = 'p' AND relkind <> 'f')::int, "
+                  "(relhassubclass AND relkind = 'r')::int "
+                  "FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace WHERE c.oid = " THE_TABLE,
+    /* A domain counts as the type that it is made of. A trigger may fill any column. */
+    .list_columns = "WITH RECURSIVE c AS ("
+                    "SELECT attnum, attname, atttypid AS type, attnotnull, atthasdef OR attidentity <> '' OR EXISTS ("
+                    "SELECT FROM pg_trigger WHERE tgrelid = attrelid AND NOT tgisinternal) AS filled "
+                    "FROM pg_attribute WHERE attrelid = " THE_TABLE " AND attnum > 0 AND NOT attisdropped UNION ALL "
+                    "SELECT attnum, attname, typbasetype, attnotnull, filled OR typdefault IS NOT NULL "
+                    "FROM c JOIN pg_type t ON t.oid = type AND typtype = 'd') "
+                    "SELECT attname, format_type(type, -1), (NOT attnotnull)::int, (attnotnull AND NOT filled)::int "
+                    "FROM c JOIN pg_type t ON t.oid = type AND typtype <> 'd' ORDER BY attnum",
+    .list_keys = "SELECT indexrelid, attname FROM pg_index, unnest(indkey) WITH ORDINALITY k (number, place), pg_attribute "
+                 "WHERE indrelid = " THE_TABLE " AND indisunique AND indisvalid AND indpred IS NULL AND indexprs IS NULL "
+                 "AND place <= indnkeyatts AND attrelid = indrelid AND attnum = number "
+                 "ORDER BY NOT indisprimary, indexrelid, place",
+    .is_read_only = "SELECT current_setting('transaction_read_only')::boolean::int",
+    .begin_read_only = "BEGIN READ ONLY",
+
+    .cursor_table = "(sink text PRIMARY KEY, attempt bigint NOT NULL, position bigint NOT NULL)",
+    .raise_attempt = "ON CONFLICT (sink) DO UPDATE SET attempt = GREATEST(weir_commits.attempt, EXCLUDED.attempt)",
+    .begin = "BEGIN ISOLATION LEVEL READ COMMITTED",
+    /* A commit that a crash can take back would lose rows, so this also makes the commit wait for the disk. */
+    .lock = "SELECT 1, pg_advisory_xact_lock(?::bigint), CASE current_setting('synchronous_commit') WHEN 'off' "
+            "THEN set_config('synchronous_commit', 'local', true) END",
+    .find_locker = "SELECT pid FROM pg_locks WHERE locktype = 'advisory' AND objsubid = 1 AND granted "
+                   "AND ((classid::bigint << 32) | objid::bigint) = ?::bigint",
+    .end_connection = "SELECT pg_terminate_backend(?::int)",
+
+    .classify = classify,
+    .put_selected = put_selected,
+    .put_literal = put_literal,
+    .check_value = check_value,
+    .put_inserted = put_inserted,
+    .put_has_key = put_has_key,
+    .compares_rows = true,
+};

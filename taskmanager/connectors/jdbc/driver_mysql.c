@@ -1,0 +1,293 @@
+/*
+ * The driver for MariaDB and MySQL, on libmariadb. The library runs each call on a stack of its own and
+ * suspends it when it would block. A call is always continued to its end, so that it frees what it has.
+ */
+#include "taskmanager/connectors/jdbc/driver.h"
+
+#include "common/data/number.h"
+
+#include <mariadb/errmsg.h>
+#include <mariadb/mysql.h>
+#include <mariadb/mysqld_error.h>
+#include <stdlib.h>
+
+enum {
+    STACK_BYTES = 512 << 10, /* the library also resolves names and shakes hands on that stack */
+    BINARY_CHARSET = 63,
+    MYSQL_CHECK_VIOLATED = 3819, /* these three are numbers of MySQL alone */
+    MYSQL_CANNOT_CONVERT = 3988,
+    MYSQL_NEEDS_TLS = 3159,
+};
+
+struct mysql_link {
+    struct weir_jdbc_link base;
+    MYSQL *mysql;
+    MYSQL_RES *result;        /* NULL unless rows are coming */
+    int64_t packet_bytes_max; /* the server's max_allowed_packet */
+    struct weir_error broken; /* why a wait has failed; its rc is OK until then */
+};
+
+/* Errors whose SQLSTATE says too little, or the wrong thing. */
+static const struct verdict {
+    unsigned number;
+    enum weir_rc rc;
+    const char *advice;
+} verdicts[] = {
+    {ER_ACCESS_DENIED_ERROR, WEIR_REFUSED, WEIR_JDBC_CHECK_LOGIN},
+    {ER_ACCESS_DENIED_NO_PASSWORD_ERROR, WEIR_REFUSED, WEIR_JDBC_CHECK_LOGIN},
+    {ER_HOST_NOT_PRIVILEGED, WEIR_REFUSED, WEIR_JDBC_CHECK_LOGIN},
+    {ER_MUST_CHANGE_PASSWORD, WEIR_REFUSED, WEIR_JDBC_CHECK_LOGIN},
+    {MYSQL_NEEDS_TLS, WEIR_REFUSED, WEIR_JDBC_CHECK_TLS},
+    {CR_AUTH_PLUGIN_CANNOT_LOAD, WEIR_INVALID, ""},
+    {ER_BAD_DB_ERROR, WEIR_NOT_FOUND, WEIR_JDBC_CHECK_DATABASE},
+    {ER_DBACCESS_DENIED_ERROR, WEIR_INVALID, "; check the options \"url\" and \"username\""},
+    {ER_TABLEACCESS_DENIED_ERROR, WEIR_INVALID, WEIR_JDBC_CHECK_RIGHTS},
+    {ER_COLUMNACCESS_DENIED_ERROR, WEIR_INVALID, WEIR_JDBC_CHECK_RIGHTS},
+    {ER_NO_SUCH_TABLE, WEIR_NOT_FOUND, ""},
+    {ER_NO_SUCH_THREAD, WEIR_NOT_FOUND, ""},
+    {ER_KILL_DENIED_ERROR, WEIR_INVALID, ""},
+    {ER_NO_DEFAULT_FOR_FIELD, WEIR_INVALID, "; declare the column, or give it a default in the database"},
+    {ER_WARNING_NON_DEFAULT_VALUE_FOR_GENERATED_COLUMN, WEIR_INVALID, "; do not declare the column"},
+    {ER_NON_INSERTABLE_TABLE, WEIR_INVALID, ""},
+    {ER_NON_UPDATABLE_TABLE, WEIR_INVALID, ""},
+    {ER_VIEW_INVALID, WEIR_INVALID, ""},
+    {ER_UNKNOWN_SYSTEM_VARIABLE, WEIR_INVALID, "; check sessionVariables in the option \"url\""},
+    {ER_TOO_MANY_USER_CONNECTIONS, WEIR_EXTERNAL, ""},
+    {ER_USER_LIMIT_REACHED, WEIR_EXTERNAL, ""},
+    {WARN_DATA_TRUNCATED, WEIR_DATA, ""},
+    {ER_TRUNCATED_WRONG_VALUE_FOR_FIELD, WEIR_DATA, ""},
+    {ER_WRONG_VALUE, WEIR_DATA, ""},
+    {ER_INVALID_CHARACTER_STRING, WEIR_DATA, ""},
+    {ER_NO_PARTITION_FOR_GIVEN_VALUE, WEIR_DATA, ""},
+    {ER_TOO_BIG_ROWSIZE, WEIR_DATA, ""},
+    {ER_VIEW_CHECK_FAILED, WEIR_DATA, ""},
+    {ER_SIGNAL_EXCEPTION, WEIR_DATA, ""},
+    {MYSQL_CHECK_VIOLATED, WEIR_DATA, ""},
+    /* A key with a character that the column's character set lacks. */
+    {ER_CANT_AGGREGATE_2COLLATIONS, WEIR_DATA, ""},
+    {ER_CANT_AGGREGATE_3COLLATIONS, WEIR_DATA, ""},
+    {ER_CANT_AGGREGATE_NCOLLATIONS, WEIR_DATA, ""},
+    {MYSQL_CANNOT_CONVERT, WEIR_DATA, ""},
+};
+
+static struct verdict judge(MYSQL *mysql)
+{
+    unsigned number = mysql_errno(mysql);
+    for (size_t i = 0; i < sizeof(verdicts) / sizeof(verdicts[0]); i++) {
+        if (verdicts[i].number == number) {
+            return verdicts[i];
+        }
+    }
+    /* A TLS connection that breaks has the same number as a wrong certificate. */
+    static const char *const tls_words[] = {"certificate", "does not support", "No such file", "decrypt"};
+    for (size_t i = 0; number == CR_SSL_CONNECTION_ERROR && i < sizeof(tls_words) / sizeof(tls_words[0]); i++) {
+        if (strstr(mysql_error(mysql), tls_words[i]) != NULL) {
+            return (struct verdict){number, WEIR_REFUSED, WEIR_JDBC_CHECK_TLS};
+        }
+    }
+    const char *sqlstate = mysql_sqlstate(mysql);
+    bool is_data = strncmp(sqlstate, "22", 2) == 0 || strncmp(sqlstate, "23", 2) == 0 || strncmp(sqlstate, "45", 2) == 0;
+    return (struct verdict){number, is_data ? WEIR_DATA : strncmp(sqlstate, "42", 2) == 0 ? WEIR_INVALID : WEIR_EXTERNAL, ""};
+}
+
+static enum weir_rc fail(const struct mysql_link *my, struct weir_error *err)
+{
+    if (my->broken.rc != WEIR_OK) {
+        *err = my->broken;
+        return err->rc;
+    }
+    const char *errno_text = strrchr(mysql_error(my->mysql), '('); /* "Can't connect to server on 'db1' (111)" */
+    if (mysql_errno(my->mysql) == CR_CONNECTION_ERROR && errno_text != NULL) {
+        return weir_error_errno(err, WEIR_EXTERNAL, (int)strtol(errno_text + 1, NULL, 10), "cannot connect");
+    }
+    struct verdict verdict = judge(my->mysql);
+    return weir_error_set(err, verdict.rc, "%.300s (error %u)%s", mysql_error(my->mysql), verdict.number, verdict.advice);
+}
+
+/* Waits for what a suspended call has asked for, and returns what to continue it with. */
+static int wait_for(struct mysql_link *my, int asked)
+{
+    int fd = mysql_get_socket(my->mysql);
+    int events = ((asked & MYSQL_WAIT_READ) != 0 ? POLLIN : 0) | ((asked & MYSQL_WAIT_WRITE) != 0 ? POLLOUT : 0);
+    if (my->broken.rc == WEIR_OK &&
+        weir_client_wait(my->base.client, fd, events, my->base.deadline_ms, NULL, &my->broken) == WEIR_OK) {
+        return asked & (MYSQL_WAIT_READ | MYSQL_WAIT_WRITE);
+    }
+    weir__jdbc_break_socket(fd);
+    return MYSQL_WAIT_TIMEOUT;
+}
+
+static enum weir_jdbc_kind kind_of(const MYSQL_FIELD *field)
+{
+    if (field->type == MYSQL_TYPE_DATETIME || field->type == MYSQL_TYPE_TIMESTAMP) {
+        return WEIR_JDBC_TIMESTAMP;
+    }
+    if (field->type == MYSQL_TYPE_DATE || field->type == MYSQL_TYPE_TIME) {
+        return field->type == MYSQL_TYPE_DATE ? WEIR_JDBC_DATE : WEIR_JDBC_TIME;
+    }
+    return IS_NUM(field->type) ? WEIR_JDBC_DECIMAL : field->charsetnr == BINARY_CHARSET ? WEIR_JDBC_BYTES : WEIR_JDBC_OTHER;
+}
+
+static enum weir_rc send_text(struct mysql_link *my, struct weir_slice sql, struct weir_error *err)
+{
+    struct weir_jdbc_link *link = &my->base;
+    int failed = 0;
+    for (int asked = mysql_real_query_start(&failed, my->mysql, (const char *)sql.data, sql.len); asked != 0;) {
+        asked = mysql_real_query_cont(&failed, my->mysql, wait_for(my, asked));
+    }
+    if (failed || (mysql_field_count(my->mysql) > 0 && (my->result = mysql_use_result(my->mysql)) == NULL)) {
+        return fail(my, err);
+    }
+    link->rows_matched = mysql_affected_rows(my->mysql);
+    weir__jdbc_link_set_width(link, my->result == NULL ? 0 : mysql_num_fields(my->result));
+    for (uint32_t i = 0; i < link->ncolumns; i++) {
+        const MYSQL_FIELD *field = mysql_fetch_field_direct(my->result, i);
+        link->columns[i].name = weir_arena_strdup(link->arena, field->name);
+        link->columns[i].kind = kind_of(field);
+    }
+    return WEIR_OK;
+}
+
+/* The server hangs up on a statement that is too large, which would look like an outage. */
+static enum weir_rc send_statement(struct weir_jdbc_link *link, struct weir_jdbc_statement *statement, struct weir_error *err)
+{
+    struct mysql_link *my = (struct mysql_link *)link;
+    if ((int64_t)statement->sql.len + 2 > my->packet_bytes_max) {
+        return weir_error_set(err, WEIR_LIMIT, "the statement has %zu bytes, but the server's max_allowed_packet is %lld",
+                              statement->sql.len, (long long)my->packet_bytes_max);
+    }
+    return send_text(my, weir_buf_slice(&statement->sql), err);
+}
+
+static enum weir_rc next_row(struct weir_jdbc_link *link, struct weir_error *err)
+{
+    struct mysql_link *my = (struct mysql_link *)link;
+    MYSQL_ROW row = NULL;
+    if (my->result == NULL) {
+        return WEIR_END;
+    }
+    for (int asked = mysql_fetch_row_start(&row, my->result); asked != 0;) {
+        asked = mysql_fetch_row_cont(&row, my->result, wait_for(my, asked));
+    }
+    if (row == NULL) {
+        enum weir_rc rc = mysql_errno(my->mysql) != 0 || my->broken.rc != WEIR_OK ? fail(my, err) : WEIR_END;
+        mysql_free_result(my->result);
+        my->result = NULL;
+        return rc;
+    }
+    const unsigned long *lengths = mysql_fetch_lengths(my->result);
+    for (uint32_t i = 0; i < link->ncolumns; i++) {
+        link->cells[i] = weir_slice(row[i], lengths[i]);
+    }
+    return WEIR_OK;
+}
+
+static bool set_options(struct mysql_link *my, const struct weir_jdbc_url *url)
+{
+    const size_t stack_bytes = STACK_BYTES;
+    const unsigned tcp = MYSQL_PROTOCOL_TCP, off = 0;
+    int64_t left_ms = my->base.deadline_ms - weir_client_now_ms(my->base.client);
+    const unsigned handshake_s = left_ms < 0 ? 1 : (unsigned)(left_ms / 1000 + 1); /* TLS's, which is not suspended */
+    const my_bool encrypts = url->tls != WEIR_JDBC_TLS_DISABLE;
+    /* The library checks the signature alone if it has an authority and this flag is off. */
+    const my_bool checks_host = url->tls == WEIR_JDBC_TLS_VERIFY_FULL || (url->tls == WEIR_JDBC_TLS_VERIFY_CA && url->ca_file == NULL);
+    const struct {
+        enum mysql_option option;
+        const void *value;
+    } options[] = {
+        {MYSQL_OPT_NONBLOCK, &stack_bytes},
+        {MYSQL_OPT_PROTOCOL, &tcp},
+        {MYSQL_OPT_LOCAL_INFILE, &off},
+        {MYSQL_OPT_CONNECT_TIMEOUT, &handshake_s},
+        {MYSQL_SET_CHARSET_NAME, "utf8mb4"},
+        {MYSQL_OPT_SSL_ENFORCE, &encrypts},
+        {MYSQL_OPT_SSL_VERIFY_SERVER_CERT, &checks_host},
+        {MYSQL_OPT_SSL_CA, encrypts ? url->ca_file : NULL},
+        {MYSQL_OPT_SSL_CERT, encrypts ? url->cert_file : NULL},
+        {MYSQL_OPT_SSL_KEY, encrypts ? url->key_file : NULL},
+        {MARIADB_OPT_TLS_PASSPHRASE, url->key_password != NULL ? url->key_password : "-"}, /* else OpenSSL asks */
+        {MARIADB_OPT_TLS_VERSION, url->tls_versions},
+    };
+    for (size_t i = 0; i < sizeof(options) / sizeof(options[0]); i++) {
+        if (options[i].value != NULL && mysql_options(my->mysql, options[i].option, options[i].value) != 0) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* The mode refuses values that do not fit instead of cutting them, and keeps a key of 0 as it is. Under
+ * back pressure a scan may not read for a long time. */
+static enum weir_rc set_session(struct mysql_link *my, const struct weir_jdbc_login *login, struct weir_error *err)
+{
+    struct weir_buf sql = {0};
+    weir_buf_put_str(&sql, "SET ");
+    if (login->url->session_variables != NULL) {
+        weir_buf_put_fmt(&sql, "%s, ", login->url->session_variables);
+    }
+    weir_buf_put_fmt(&sql, "NAMES utf8mb4, SESSION time_zone = '+00:00', autocommit = 1, completion_type = 0, "
+                     "sql_select_limit = 18446744073709551615, max_sort_length = 16384, net_write_timeout = 86400, "
+                     "sql_mode = 'STRICT_ALL_TABLES,NO_ENGINE_SUBSTITUTION%s', ",
+                     login->writes_by_key ? ",NO_AUTO_VALUE_ON_ZERO" : "");
+    weir_buf_put_fmt(&sql, mariadb_connection(my->mysql) ? "max_statement_time = %lld / 1000" : "max_execution_time = %lld",
+                     (long long)login->statement_timeout_ms);
+    enum weir_rc rc = send_text(my, weir_buf_slice(&sql), err);
+    weir_buf_fini(&sql);
+    if (rc != WEIR_OK || send_text(my, weir_slice_str("SELECT @@max_allowed_packet"), err) != WEIR_OK) {
+        return err->rc;
+    }
+    while ((rc = next_row(&my->base, err)) == WEIR_OK) {
+        if (weir_i64_read(my->base.cells[0], &my->packet_bytes_max) != WEIR_OK) {
+            return weir_error_set(err, WEIR_EXTERNAL, "the server's max_allowed_packet is not a number");
+        }
+    }
+    return rc == WEIR_END ? WEIR_OK : rc;
+}
+
+static enum weir_rc connect_link(struct weir_jdbc_link *link, const struct weir_jdbc_login *login, struct weir_error *err)
+{
+    struct mysql_link *my = (struct mysql_link *)link;
+    const struct weir_jdbc_url *url = login->url;
+    my->mysql = mysql_init(NULL);
+    if (my->mysql == NULL || !set_options(my, url)) {
+        return weir_error_set(err, WEIR_EXTERNAL, "libmariadb cannot set up a connection");
+    }
+    MYSQL *connected = NULL;
+    int asked = mysql_real_connect_start(&connected, my->mysql, login->host.name, url->user,
+                                         url->password != NULL ? url->password : "", url->database, login->host.port, NULL,
+                                         CLIENT_FOUND_ROWS | CLIENT_REMEMBER_OPTIONS);
+    while (asked != 0) {
+        asked = mysql_real_connect_cont(&connected, my->mysql, wait_for(my, asked));
+    }
+    if (connected == NULL) {
+        return fail(my, err);
+    }
+    /* Unless it checks the host, the library goes on without TLS when the server has none. */
+    if (url->tls >= WEIR_JDBC_TLS_REQUIRE && mysql_get_ssl_cipher(my->mysql) == NULL) {
+        return weir_error_set(err, WEIR_REFUSED, "the server does not support TLS" WEIR_JDBC_CHECK_TLS);
+    }
+    return set_session(my, login, err);
+}
+
+static void close_link(struct weir_jdbc_link *link)
+{
+    struct mysql_link *my = (struct mysql_link *)link;
+    if (my->mysql == NULL) {
+        return;
+    }
+    if (my->result != NULL) { /* the library would read all remaining rows */
+        weir__jdbc_break_socket(mysql_get_socket(my->mysql));
+        mysql_free_result(my->result);
+    } else if (mysql_get_socket(my->mysql) >= 0) { /* it would wait for the server's end of TLS */
+        (void)shutdown(mysql_get_socket(my->mysql), SHUT_RD);
+    }
+    mysql_close(my->mysql);
+}
+
+const struct weir_jdbc_driver weir__jdbc_mysql_driver = {
+    .link_bytes = sizeof(struct mysql_link),
+    .connect = connect_link,
+    .close = close_link,
+    .send = send_statement,
+    .next = next_row,
+};

@@ -1,0 +1,231 @@
+#include "taskmanager/connectors/jdbc/jdbc_mapping.h"
+
+#include "common/base/config.h"
+#include "common/base/vec.h"
+
+#include <ctype.h>
+#include <strings.h>
+
+enum { CATALOG_BYTES_MAX = 16 << 20, SHOWN_BYTES_MAX = 60 };
+
+static enum weir_rc next_in_catalog(struct weir_jdbc_session *session, uint32_t width, struct weir_error *err)
+{
+    if (weir_arena_used_bytes(session->arena) > CATALOG_BYTES_MAX) {
+        return weir_error_set(err, WEIR_INVALID, "the database describes the table in more than %d bytes", CATALOG_BYTES_MAX);
+    }
+    return weir__jdbc_next(session, width, err);
+}
+
+static const char *text_of(struct weir_jdbc_session *session, uint32_t cell)
+{
+    struct weir_slice text = session->link->cells[cell];
+    return weir_arena_strndup(session->arena, text.data != NULL ? (const char *)text.data : "", text.len);
+}
+
+static bool flag_of(const struct weir_jdbc_session *session, uint32_t cell)
+{
+    return weir_slice_eq_str(session->link->cells[cell], "1");
+}
+
+enum weir_rc weir__jdbc_find_table(struct weir_jdbc_session *session, const char *schema, const char *name,
+                                   struct weir_jdbc_table *table, struct weir_error *err)
+{
+    weir__jdbc_put(session, session->dialect->find_table, schema, name);
+    enum weir_rc rc = weir__jdbc_send(session, err);
+    while (rc == WEIR_OK && (rc = next_in_catalog(session, 5, err)) == WEIR_OK) {
+        table->schema = text_of(session, 0);
+        table->name = text_of(session, 1);
+        table->is_view = flag_of(session, 2);
+        table->has_transactions = flag_of(session, 3);
+        table->has_heirs = flag_of(session, 4);
+        table->quoted = weir_arena_fmt(session->arena, "%s.%s", weir__jdbc_quote(session, table->schema),
+                                       weir__jdbc_quote(session, table->name));
+    }
+    return rc == WEIR_END ? WEIR_OK : rc;
+}
+
+static const char *fold(struct weir_jdbc_session *session, struct weir_jdbc_identifier identifier)
+{
+    if (identifier.text == NULL || identifier.quoted || !session->dialect->folds_names) {
+        return identifier.text;
+    }
+    char *folded = weir_arena_strdup(session->arena, identifier.text);
+    for (char *at = folded; *at != '\0'; at++) {
+        *at = (char)tolower((unsigned char)*at);
+    }
+    return folded;
+}
+
+/* The name means what it would in the database's SQL. If that finds nothing, it is taken as written. */
+static enum weir_rc find_named_table(struct weir_jdbc_session *session, struct weir_jdbc_table *table, struct weir_error *err)
+{
+    const char *text = weir_table_option(weir_client_table(session->client), "table-name");
+    struct weir_jdbc_name name;
+    if (weir_jdbc_name_parse(text != NULL ? text : "", session->arena, &name, err) != WEIR_OK ||
+        weir__jdbc_find_table(session, fold(session, name.schema), fold(session, name.table), table, err) != WEIR_OK ||
+        (table->name == NULL && weir__jdbc_find_table(session, name.schema.text, name.table.text, table, err) != WEIR_OK)) {
+        return err->rc;
+    }
+    if (table->name == NULL) {
+        return weir_error_set(err, WEIR_NOT_FOUND, "the database has no table %s that this user can see; create it, or "
+                              "correct the option \"table-name\"", text);
+    }
+    return WEIR_OK;
+}
+
+static enum weir_rc list_columns(struct weir_jdbc_session *session, struct weir_jdbc_table *table, struct weir_error *err)
+{
+    struct weir_jdbc_column *columns = NULL;
+    size_t cap = 0;
+    weir__jdbc_put(session, session->dialect->list_columns, table->schema, table->name);
+    enum weir_rc rc = weir__jdbc_send(session, err);
+    while (rc == WEIR_OK && (rc = next_in_catalog(session, 4, err)) == WEIR_OK) {
+        struct weir_jdbc_column column = {.name = text_of(session, 0), .type = text_of(session, 1),
+                                          .is_nullable = flag_of(session, 2), .is_required = flag_of(session, 3)};
+        column.quoted = weir__jdbc_quote(session, column.name);
+        session->dialect->classify(&column);
+        columns = weir_vec_grow(columns, &cap, sizeof(column), table->ncolumns + 1);
+        columns[table->ncolumns++] = column;
+    }
+    if (columns != NULL) {
+        size_t bytes = table->ncolumns * sizeof(*columns);
+        table->columns = memcpy(weir_arena_alloc(session->arena, bytes), columns, bytes);
+    }
+    weir_free(columns);
+    return rc == WEIR_END ? WEIR_OK : rc;
+}
+
+static enum weir_rc list_keys(struct weir_jdbc_session *session, struct weir_jdbc_mapping *mapping, struct weir_error *err)
+{
+    struct weir_jdbc_key *key = NULL, **end = &mapping->keys;
+    const char *index = NULL;
+    weir__jdbc_put(session, session->dialect->list_keys, mapping->table.schema, mapping->table.name);
+    enum weir_rc rc = weir__jdbc_send(session, err);
+    while (rc == WEIR_OK && (rc = next_in_catalog(session, 2, err)) == WEIR_OK) {
+        if (key == NULL || !weir_slice_eq_str(session->link->cells[0], index)) {
+            index = text_of(session, 0);
+            key = *end = weir_arena_zalloc(session->arena, sizeof(*key));
+            end = &key->next;
+        }
+        struct weir_error ignored;
+        const struct weir_jdbc_column *column = weir__jdbc_find_column(&mapping->table, text_of(session, 1), &ignored);
+        key->is_odd |= column == NULL || key->count == WEIR_JDBC_KEY_COLUMNS_MAX;
+        if (!key->is_odd) {
+            key->columns[key->count++] = column;
+        }
+    }
+    return rc == WEIR_END ? WEIR_OK : rc;
+}
+
+const struct weir_jdbc_column *weir__jdbc_find_column(const struct weir_jdbc_table *table, const char *name,
+                                                      struct weir_error *err)
+{
+    const struct weir_jdbc_column *similar = NULL;
+    uint32_t nsimilar = 0;
+    for (uint32_t i = 0; i < table->ncolumns; i++) {
+        if (strcmp(table->columns[i].name, name) == 0) {
+            return &table->columns[i];
+        }
+        if (strcasecmp(table->columns[i].name, name) == 0) {
+            similar = &table->columns[i];
+            nsimilar++;
+        }
+    }
+    if (nsimilar == 1) {
+        return similar;
+    }
+    const char **names = weir_calloc(table->ncolumns + 1, sizeof(*names));
+    for (uint32_t i = 0; i < table->ncolumns; i++) {
+        names[i] = table->columns[i].name;
+    }
+    const char *nearest = weir_nearest_name(weir_slice_str(name), names, table->ncolumns);
+    weir_free(names);
+    (void)weir_error_set(err, WEIR_NOT_FOUND, "%s.%s has no column \"%s\"; %s%s%s", table->schema, table->name, name,
+                         nearest != NULL ? "did you mean \"" : "add it there, or do not declare it",
+                         nearest != NULL ? nearest : "", nearest != NULL ? "\"?" : "");
+    return NULL;
+}
+
+static enum weir_rc map_columns(struct weir_jdbc_mapping *mapping, bool writing, struct weir_error *err)
+{
+    for (uint32_t i = 0; i < mapping->count; i++) {
+        const struct weir_field *field = weir_schema_field(mapping->schema, i);
+        const struct weir_jdbc_column *column = weir__jdbc_find_column(&mapping->table, field->name, err);
+        if (column == NULL) {
+            return err->rc;
+        }
+        if (!weir__jdbc_type_fits(field->type, column, writing)) {
+            return weir_error_set(err, WEIR_INVALID, "column \"%s\" is declared as %s, but is %s in %s.%s; declare it as %s%s%s",
+                                  field->name, weir_type_text(field->type).text, column->type, mapping->table.schema,
+                                  mapping->table.name, column->is_array ? "ARRAY<" : "", weir__jdbc_type_advice(column),
+                                  column->is_array ? ">" : "");
+        }
+        mapping->columns[i] = column;
+    }
+    return WEIR_OK;
+}
+
+enum weir_rc weir__jdbc_open_mapped(struct weir_jdbc_session *session, struct weir_client *client, enum weir_jdbc_use use,
+                                    struct weir_jdbc_mapping *out_mapping, struct weir_error *err)
+{
+    struct weir_jdbc_mapping mapping = {.schema = weir_table_stored(weir_client_table(client))};
+    if (weir__jdbc_open(session, client, use, err) != WEIR_OK) {
+        return err->rc;
+    }
+    mapping.count = weir_schema_count(mapping.schema);
+    mapping.columns = weir_arena_zalloc(session->arena, (mapping.count + 1) * sizeof(struct weir_jdbc_column *));
+    if (find_named_table(session, &mapping.table, err) != WEIR_OK || list_columns(session, &mapping.table, err) != WEIR_OK ||
+        list_keys(session, &mapping, err) != WEIR_OK || map_columns(&mapping, use == WEIR_JDBC_WRITES, err) != WEIR_OK) {
+        return err->rc;
+    }
+    *out_mapping = mapping;
+    return WEIR_OK;
+}
+
+void weir__jdbc_put_select(struct weir_jdbc_session *session, const struct weir_jdbc_mapping *mapping,
+                           const struct weir_jdbc_key *also)
+{
+    struct weir_buf *sql = &session->statement.sql;
+    uint32_t count = mapping->count + (also != NULL ? also->count : 0);
+    weir_buf_put_str(sql, count == 0 ? "SELECT 1" : "SELECT ");
+    for (uint32_t i = 0; i < count; i++) {
+        weir_buf_put_str(sql, i == 0 ? "" : ", ");
+        session->dialect->put_selected(sql, i < mapping->count ? mapping->columns[i] : also->columns[i - mapping->count]);
+    }
+    weir_buf_put_fmt(sql, " FROM %s", mapping->table.quoted);
+}
+
+static enum weir_rc refuse_cell(const struct weir_field *field, struct weir_slice text, const char *expected,
+                                struct weir_error *err)
+{
+    size_t shown = 0;
+    text = text.data != NULL ? text : weir_slice_str("NULL");
+    while (shown < text.len && shown < SHOWN_BYTES_MAX && isprint(text.data[shown])) {
+        shown++;
+    }
+    return weir_error_set(err, WEIR_DATA, "column \"%s\" is %s: expected %s, found %.*s%s", field->name,
+                          weir_type_text(field->type).text, expected, (int)shown, text.data, shown < text.len ? "..." : "");
+}
+
+enum weir_rc weir__jdbc_read_row(const struct weir_jdbc_session *session, const struct weir_jdbc_mapping *mapping,
+                                 struct weir_batch_builder *builder, struct weir_buf *scratch, struct weir_error *err)
+{
+    for (uint32_t i = 0; i < mapping->count; i++) {
+        struct weir_slice text = session->link->cells[i];
+        enum weir_jdbc_kind kind = mapping->columns[i]->kind;
+        struct weir_value value = {.type = builder->cols[i].type, .is_null = text.data == NULL};
+        if (session->url.zero_dates_are_null && (kind == WEIR_JDBC_DATE || kind == WEIR_JDBC_TIMESTAMP)) {
+            value.is_null |= text.len >= 10 && memcmp(text.data, "0000-00-00", 10) == 0;
+        }
+        const char *expected = !value.is_null        ? weir__jdbc_value_read(text, kind, scratch, &value)
+                               : value.type.not_null ? "a value"
+                                                     : NULL;
+        if (expected != NULL) {
+            weir_batch_builder_undo_row(builder, builder->nrows);
+            return refuse_cell(weir_schema_field(mapping->schema, i), text, expected, err);
+        }
+        weir_value_put(&value, &builder->cols[i], builder->nrows);
+    }
+    builder->nrows++;
+    return WEIR_OK;
+}

@@ -1,0 +1,49 @@
+/*
+ * A mapping ties a declared table to the table in the database. It is read from the database's catalog
+ * at each login, and lies in the session's arena.
+ */
+#ifndef WEIR_TASKMANAGER_CONNECTORS_JDBC_JDBC_MAPPING_H
+#define WEIR_TASKMANAGER_CONNECTORS_JDBC_JDBC_MAPPING_H
+
+#include "taskmanager/connectors/jdbc/jdbc_session.h"
+
+enum { WEIR_JDBC_KEY_COLUMNS_MAX = 32 }; /* as many as the databases allow */
+
+/* A unique index. */
+struct weir_jdbc_key {
+    const struct weir_jdbc_column *columns[WEIR_JDBC_KEY_COLUMNS_MAX];
+    uint32_t count;
+    bool is_odd; /* it has more than plain columns, and is of no use to us */
+    struct weir_jdbc_key *next;
+};
+
+struct weir_jdbc_mapping {
+    struct weir_jdbc_table table;
+    struct weir_jdbc_key *keys;              /* the primary key first */
+    const struct weir_schema *schema;        /* the declared table's stored columns */
+    const struct weir_jdbc_column **columns; /* for each of those */
+    uint32_t count;
+};
+
+/* Opens the session, and maps the client's table. NOT_FOUND: the table or a column. INVALID: a type. */
+enum weir_rc weir__jdbc_open_mapped(struct weir_jdbc_session *session, struct weir_client *client, enum weir_jdbc_use use,
+                                    struct weir_jdbc_mapping *out_mapping, struct weir_error *err) WEIR_CHECKED;
+
+/* Fills all of the table but its columns. Its name stays NULL if there is none. `schema` may be NULL. */
+enum weir_rc weir__jdbc_find_table(struct weir_jdbc_session *session, const char *schema, const char *name,
+                                   struct weir_jdbc_table *table, struct weir_error *err) WEIR_CHECKED;
+
+/* The column of exactly that name, or else the only one that differs just by case. NULL: err is set. */
+const struct weir_jdbc_column *weir__jdbc_find_column(const struct weir_jdbc_table *table, const char *name,
+                                                      struct weir_error *err);
+
+/* Appends "SELECT ... FROM table" for the mapped columns and then those of `also`, which may be NULL. */
+void weir__jdbc_put_select(struct weir_jdbc_session *session, const struct weir_jdbc_mapping *mapping,
+                           const struct weir_jdbc_key *also);
+
+/* Adds the session's present row, an answer to such a SELECT, to the builder. DATA. */
+enum weir_rc weir__jdbc_read_row(const struct weir_jdbc_session *session, const struct weir_jdbc_mapping *mapping,
+                                 struct weir_batch_builder *builder, struct weir_buf *scratch,
+                                 struct weir_error *err) WEIR_CHECKED;
+
+#endif

@@ -1,0 +1,212 @@
+#include "taskmanager/connectors/jdbc/jdbc_session.h"
+
+#include "common/catalog/connector_desc.h"
+#include "common/data/number.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+
+enum {
+    STREAM_TIMEOUT_FACTOR = 20, /* the server may have to sort a whole table before its first row */
+    SERVER_GRACE_MS = 500,      /* the server's own time-out comes first, and says more than ours */
+    KEPT_BYTES_MAX = 1 << 20,   /* of a statement's buffer between two statements */
+};
+
+enum weir_rc weir__jdbc_configure(const struct weir_table_spec *table, struct weir_client_settings *settings,
+                                  struct weir_error *err)
+{
+    const char *text = weir_table_option(table, "url");
+    if (weir_connector_number(table, "connection.max-retry-timeout", &settings->request_timeout_ms, err) != WEIR_OK) {
+        return err->rc;
+    }
+    struct weir_arena *arena = weir_arena_create(0);
+    struct weir_jdbc_url url;
+    enum weir_rc rc = weir_jdbc_url_parse(text != NULL ? text : "", NULL, arena, &url, err);
+    if (rc == WEIR_OK) {
+        settings->system = weir_jdbc_system_name(url.system);
+        (void)snprintf(settings->server, sizeof(settings->server), "%s", url.server != NULL ? url.server : text);
+    }
+    weir_arena_destroy(arena);
+    return rc;
+}
+
+static enum weir_rc resolve(void *client, const char *text, const char **out_text, struct weir_error *err)
+{
+    return weir_client_resolve(client, text, out_text, err);
+}
+
+static enum weir_rc read_options(struct weir_jdbc_session *session, struct weir_error *err)
+{
+    struct weir_client *client = session->client;
+    struct weir_jdbc_url *url = &session->url;
+    const struct weir_jdbc_secrets secrets = {resolve, client};
+    const char *user = NULL, *password = NULL;
+    if (weir_jdbc_url_parse(weir_table_option(weir_client_table(client), "url"), &secrets, session->arena, url, err) != WEIR_OK ||
+        weir_client_option(client, "username", &user, err) != WEIR_OK ||
+        weir_client_option(client, "password", &password, err) != WEIR_OK) {
+        return err->rc;
+    }
+    if (url->password != NULL) { /* it may be a mere part of a secret */
+        weir_client_hide(client, url->password);
+    }
+    url->user = user != NULL ? user : url->user;
+    url->password = password != NULL ? password : url->password;
+    const struct weir_client_settings *settings = weir_client_settings(client);
+    url->connect_timeout_ms = url->connect_timeout_ms > 0 ? url->connect_timeout_ms : settings->connect_timeout_ms;
+    session->timeout_ms = url->socket_timeout_ms > 0 && !weir_client_is_visit(client) ? url->socket_timeout_ms
+                                                                                      : settings->request_timeout_ms;
+    session->dialect = url->system == WEIR_JDBC_POSTGRESQL ? &weir__jdbc_pg_dialect : &weir__jdbc_mysql_dialect;
+    session->driver = url->system == WEIR_JDBC_POSTGRESQL ? &weir__jdbc_pg_driver : &weir__jdbc_mysql_driver;
+    return WEIR_OK;
+}
+
+static void close_link(struct weir_jdbc_session *session)
+{
+    if (session->link != NULL) {
+        session->driver->close(session->link);
+        weir_arena_destroy(session->link->arena);
+        weir_free(session->link);
+        session->link = NULL;
+    }
+}
+
+static enum weir_rc check_target(struct weir_jdbc_session *session, enum weir_jdbc_target target, struct weir_error *err)
+{
+    int64_t is_read_only = 0;
+    if (target == WEIR_JDBC_TARGET_ANY) {
+        return WEIR_OK;
+    }
+    weir__jdbc_put(session, session->dialect->is_read_only);
+    if (weir__jdbc_run(session, &is_read_only, err) != WEIR_OK) {
+        return err->rc;
+    }
+    if ((is_read_only != 0) != (target == WEIR_JDBC_TARGET_SECONDARY)) {
+        return weir_error_set(err, WEIR_EXTERNAL, "the server is %s", is_read_only ? "read-only" : "not a secondary");
+    }
+    return WEIR_OK;
+}
+
+static enum weir_rc try_host(struct weir_jdbc_session *session, struct weir_jdbc_host host, enum weir_jdbc_use use,
+                             struct weir_error *err)
+{
+    const struct weir_jdbc_login login = {
+        .url = &session->url,
+        .host = host,
+        .statement_timeout_ms = use == WEIR_JDBC_STREAMS ? 0 : session->timeout_ms,
+        .writes_by_key = use == WEIR_JDBC_WRITES && weir_client_table(session->client)->nprimary_key > 0,
+    };
+    close_link(session);
+    session->link = weir_calloc(1, session->driver->link_bytes);
+    session->link->client = session->client;
+    session->link->arena = weir_arena_create(0);
+    session->link->deadline_ms = weir_client_now_ms(session->client) + session->url.connect_timeout_ms;
+    if (session->driver->connect(session->link, &login, err) != WEIR_OK) {
+        return err->rc;
+    }
+    bool needs_primary = use == WEIR_JDBC_WRITES && session->url.nhosts > 1;
+    return check_target(session, needs_primary ? WEIR_JDBC_TARGET_PRIMARY : session->url.target, err);
+}
+
+enum weir_rc weir__jdbc_open(struct weir_jdbc_session *session, struct weir_client *client, enum weir_jdbc_use use,
+                             struct weir_error *err)
+{
+    *session = (struct weir_jdbc_session){.client = client, .arena = weir_arena_create(0)};
+    if (read_options(session, err) != WEIR_OK) {
+        return err->rc;
+    }
+    enum weir_rc rc = WEIR_EXTERNAL;
+    for (uint32_t i = 0; i < session->url.nhosts && (rc == WEIR_EXTERNAL || rc == WEIR_TIMEOUT); i++) {
+        rc = try_host(session, session->url.hosts[i], use, err);
+    }
+    session->timeout_ms *= use == WEIR_JDBC_STREAMS ? STREAM_TIMEOUT_FACTOR : 1;
+    return rc;
+}
+
+void weir__jdbc_close(struct weir_jdbc_session *session)
+{
+    close_link(session);
+    weir_buf_fini(&session->statement.sql);
+    weir_buf_fini(&session->statement.parameters);
+    weir_arena_destroy(session->arena);
+    *session = (struct weir_jdbc_session){0};
+}
+
+void weir__jdbc_put(struct weir_jdbc_session *session, const char *sql, ...)
+{
+    struct weir_buf *out = &session->statement.sql;
+    va_list texts;
+    va_start(texts, sql);
+    for (const char *mark; (mark = strchr(sql, '?')) != NULL; sql = mark + 1) {
+        const char *text = va_arg(texts, const char *);
+        weir_buf_put(out, sql, (size_t)(mark - sql));
+        if (text == NULL) {
+            weir_buf_put_str(out, "NULL");
+        } else {
+            session->dialect->put_literal(out, weir_slice_str(text), WEIR_JDBC_TEXT);
+        }
+    }
+    va_end(texts);
+    weir_buf_put_str(out, sql);
+}
+
+const char *weir__jdbc_quote(struct weir_jdbc_session *session, const char *name)
+{
+    char quote = (char)session->dialect->name_quote;
+    char *quoted = weir_arena_zalloc(session->arena, 2 * strlen(name) + 3);
+    char *to = quoted;
+    *to++ = quote;
+    for (; *name != '\0'; name++) {
+        *to++ = *name;
+        if (*name == quote) {
+            *to++ = quote;
+        }
+    }
+    *to = quote;
+    return quoted;
+}
+
+void weir__jdbc_renew_deadline(struct weir_jdbc_session *session)
+{
+    session->link->deadline_ms = weir_client_now_ms(session->client) + session->timeout_ms + SERVER_GRACE_MS;
+}
+
+static void empty(struct weir_buf *buf)
+{
+    if (buf->cap > KEPT_BYTES_MAX) {
+        weir_buf_fini(buf);
+    }
+    weir_buf_clear(buf);
+}
+
+enum weir_rc weir__jdbc_send(struct weir_jdbc_session *session, struct weir_error *err)
+{
+    weir__jdbc_renew_deadline(session);
+    enum weir_rc rc = session->driver->send(session->link, &session->statement, err);
+    empty(&session->statement.sql);
+    empty(&session->statement.parameters);
+    return rc;
+}
+
+enum weir_rc weir__jdbc_next(struct weir_jdbc_session *session, uint32_t width, struct weir_error *err)
+{
+    if (weir_client_is_canceled(session->client)) { /* a driver that never has to wait would not notice */
+        return weir_error_set(err, WEIR_CANCELED, "the task is ending");
+    }
+    enum weir_rc rc = session->driver->next(session->link, err);
+    if (rc == WEIR_OK && session->link->ncolumns < width) {
+        return weir_error_set(err, WEIR_EXTERNAL, "the answer has %u columns, expected %u", session->link->ncolumns, width);
+    }
+    return rc;
+}
+
+enum weir_rc weir__jdbc_run(struct weir_jdbc_session *session, int64_t *out_number, struct weir_error *err)
+{
+    enum weir_rc rc = weir__jdbc_send(session, err);
+    while (rc == WEIR_OK && (rc = weir__jdbc_next(session, 1, err)) == WEIR_OK) {
+        struct weir_slice cell = session->link->cells[0];
+        if (out_number != NULL && cell.data != NULL && weir_i64_read(cell, out_number) != WEIR_OK) {
+            return weir_error_set(err, WEIR_EXTERNAL, "the answer is not a whole number");
+        }
+    }
+    return rc == WEIR_END ? WEIR_OK : rc;
+}

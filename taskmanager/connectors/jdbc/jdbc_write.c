@@ -1,0 +1,186 @@
+/*
+ * The sink. A request is a DELETE and an INSERT, either of which may be missing. Without exactly-once
+ * each commits by itself, so that a frozen TaskManager holds no locks; repeating the DELETE is harmless.
+ */
+#include "common/base/failpoint.h"
+#include "common/catalog/connector_desc.h"
+#include "taskmanager/connectors/conn_registry.h"
+#include "taskmanager/connectors/jdbc/jdbc_cursor.h"
+
+struct writer {
+    struct weir_jdbc_session session;
+    struct weir_jdbc_mapping mapping;
+    struct weir_jdbc_cursors cursors;
+    const struct weir_table_spec *table;
+    uint16_t picked[WEIR_BATCH_ROWS_MAX]; /* the rows of one statement */
+};
+
+static bool is_declared_key(const struct writer *writer, const struct weir_jdbc_key *key)
+{
+    uint32_t matches = 0;
+    for (uint32_t i = 0; i < writer->table->nprimary_key; i++) {
+        for (uint32_t k = 0; k < key->count; k++) {
+            matches += key->columns[k] == writer->mapping.columns[writer->table->primary_key[i]];
+        }
+    }
+    return !key->is_odd && matches == key->count && matches == writer->table->nprimary_key;
+}
+
+/* Without such an index, MySQL would silently add a row for each change. */
+static enum weir_rc check_key(struct writer *writer, struct weir_error *err)
+{
+    const struct weir_jdbc_mapping *mapping = &writer->mapping;
+    if (writer->table->nprimary_key == 0 || (mapping->table.is_view && writer->session.url.system == WEIR_JDBC_POSTGRESQL)) {
+        return WEIR_OK; /* PostgreSQL itself checks the table behind a view */
+    }
+    for (const struct weir_jdbc_key *key = mapping->keys; key != NULL; key = key->next) {
+        if (is_declared_key(writer, key)) {
+            return WEIR_OK;
+        }
+    }
+    struct weir_buf names = {0};
+    for (uint32_t i = 0; i < writer->table->nprimary_key; i++) {
+        weir_buf_put_fmt(&names, "%s%s", i == 0 ? "" : ", ", mapping->columns[writer->table->primary_key[i]]->quoted);
+    }
+    (void)weir_error_set(err, WEIR_INVALID, "the declared PRIMARY KEY is not a key in the database; declare the key that the "
+                         "table has, or run: ALTER TABLE %s ADD UNIQUE (%.*s)", mapping->table.quoted, WEIR_SLICE_ARG(names));
+    weir_buf_fini(&names);
+    return err->rc;
+}
+
+/* Every row would be bad, and on-error might skip them all. */
+static enum weir_rc check_required(const struct weir_jdbc_mapping *mapping, struct weir_error *err)
+{
+    for (uint32_t c = 0; c < mapping->table.ncolumns; c++) {
+        const struct weir_jdbc_column *column = &mapping->table.columns[c];
+        bool is_missing = column->is_required;
+        for (uint32_t i = 0; is_missing && i < mapping->count; i++) {
+            is_missing = mapping->columns[i] != column;
+        }
+        if (is_missing) {
+            return weir_error_set(err, WEIR_INVALID, "column \"%s\" of %s.%s is NOT NULL; declare the column, or give it a "
+                                  "default in the database", column->name, mapping->table.schema, mapping->table.name);
+        }
+    }
+    return WEIR_OK;
+}
+
+static enum weir_rc open_writer(void *state, struct weir_client *client, struct weir_error *err)
+{
+    struct writer *writer = state;
+    writer->table = weir_client_table(client);
+    if (weir__jdbc_open_mapped(&writer->session, client, WEIR_JDBC_WRITES, &writer->mapping, err) != WEIR_OK ||
+        check_key(writer, err) != WEIR_OK || check_required(&writer->mapping, err) != WEIR_OK) {
+        return err->rc;
+    }
+    if (!weir_connector_option_is(writer->table, "sink.delivery-guarantee", "exactly-once")) {
+        return WEIR_OK;
+    }
+    return weir__jdbc_cursors_open(&writer->cursors, &writer->session, &writer->mapping.table, err);
+}
+
+static void close_writer(void *state)
+{
+    weir__jdbc_close(&((struct writer *)state)->session);
+}
+
+static struct weir_jdbc_rows pick_rows(struct writer *writer, const struct weir_rows *rows, bool deletes)
+{
+    struct weir_jdbc_rows picked = {.batch = rows->batch, .columns = writer->mapping.columns, .rows = writer->picked,
+                                    .key = writer->table->primary_key, .nkey = writer->table->nprimary_key};
+    for (uint32_t row = 0; row < rows->count; row++) {
+        if (weir_rows_is_delete(rows, row) == deletes) {
+            writer->picked[picked.count++] = (uint16_t)row;
+        }
+    }
+    return picked;
+}
+
+/* Finds the values that no statement can carry. Of a row that is deleted, only the key is sent. */
+static enum weir_rc check_values(const struct writer *writer, const struct weir_jdbc_rows *rows, bool deletes,
+                                 int32_t *out_bad_row, struct weir_error *err)
+{
+    for (uint32_t column = 0; column < rows->batch->ncols; column++) {
+        const struct weir_column *col = &rows->batch->cols[column];
+        const char *if_null = weir__jdbc_rows_is_key(rows, column) ? "a column of the PRIMARY KEY cannot be NULL" : NULL;
+        for (uint32_t i = 0; (!deletes || if_null != NULL) && i < rows->count; i++) {
+            uint32_t row = rows->rows[i];
+            const char *why = weir_column_is_null(col, row) ? if_null
+                                                            : writer->session.dialect->check_value(col, rows->columns[column], row);
+            if (why != NULL) {
+                *out_bad_row = (int32_t)row;
+                return weir_error_set(err, WEIR_DATA, "column \"%s\": %s", rows->columns[column]->name, why);
+            }
+        }
+    }
+    return WEIR_OK;
+}
+
+static enum weir_rc run_statement(struct writer *writer, const struct weir_rows *rows, bool deletes, int32_t *out_bad_row,
+                                  struct weir_error *err)
+{
+    struct weir_jdbc_session *session = &writer->session;
+    struct weir_buf *sql = &session->statement.sql;
+    struct weir_jdbc_rows picked = pick_rows(writer, rows, deletes);
+    if (picked.count == 0) {
+        return WEIR_OK;
+    }
+    if (picked.nkey == 0 && deletes) {
+        return weir_error_set(err, WEIR_INVALID, "the input deletes rows, so the table needs a PRIMARY KEY");
+    }
+    if (check_values(writer, &picked, deletes, out_bad_row, err) != WEIR_OK) {
+        return err->rc;
+    }
+    weir_buf_put_fmt(sql, deletes ? "DELETE FROM %s WHERE " : "INSERT INTO %s (", writer->mapping.table.quoted);
+    if (deletes) {
+        session->dialect->put_has_key(sql, &picked);
+    } else {
+        for (uint32_t i = 0; i < writer->mapping.count; i++) {
+            weir_buf_put_fmt(sql, "%s%s", picked.columns[i]->quoted, i + 1 < writer->mapping.count ? ", " : ") ");
+        }
+        session->dialect->put_inserted(&session->statement, &picked);
+    }
+    return weir__jdbc_run(session, NULL, err);
+}
+
+/* Deletes go first, since a new row may take a unique value that a deleted one had. */
+static enum weir_rc apply_rows(struct writer *writer, const struct weir_rows *rows, int32_t *out_bad_row, struct weir_error *err)
+{
+    if (run_statement(writer, rows, true, out_bad_row, err) != WEIR_OK) {
+        return err->rc;
+    }
+    return run_statement(writer, rows, false, out_bad_row, err);
+}
+
+static void write_rows(void *state, struct weir_rows *rows)
+{
+    struct weir_error err = {0};
+    int32_t bad_row = WEIR_ROW_UNKNOWN;
+    enum weir_rc rc = apply_rows(state, rows, &bad_row, &err);
+    weir_rows_done(rows, rc, bad_row, &err);
+}
+
+static enum weir_rc fence(void *state, const struct weir_cursor *cursor, uint64_t *out_position, struct weir_error *err)
+{
+    return weir__jdbc_cursor_fence(&((struct writer *)state)->cursors, cursor, out_position, err);
+}
+
+static enum weir_rc commit(void *state, const struct weir_cursor *cursor, const struct weir_rows *rows, struct weir_error *err)
+{
+    struct writer *writer = state;
+    int32_t bad_row = WEIR_ROW_UNKNOWN;
+    if (weir__jdbc_cursor_begin(&writer->cursors, cursor, err) != WEIR_OK) {
+        return err->rc;
+    }
+    enum weir_rc outcome = apply_rows(writer, rows, &bad_row, err);
+    WEIR_FAILPOINT("jdbc.before_commit");
+    return weir__jdbc_cursor_end(&writer->cursors, cursor, outcome, err);
+}
+
+const struct weir_writer_vtable weir__jdbc_writer = {
+    .client = {.system = "database", .state_bytes = sizeof(struct writer), .configure = weir__jdbc_configure,
+               .open = open_writer, .close = close_writer},
+    .write = write_rows,
+    .fence = fence,
+    .commit = commit,
+};

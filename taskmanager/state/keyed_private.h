@@ -1,0 +1,80 @@
+/* What keyed.c, which takes snapshots, shares with keyed_restore.c. */
+#ifndef WEIR_TASKMANAGER_STATE_KEYED_PRIVATE_H
+#define WEIR_TASKMANAGER_STATE_KEYED_PRIVATE_H
+
+#include "taskmanager/state/delta_freeze.h"
+#include "taskmanager/state/keyed.h"
+#include "taskmanager/state/keyed_files.h"
+
+enum { TAKEN_MAX = 4 };
+
+enum phase { PHASE_IDLE, PHASE_WRITING, PHASE_RESTORING };
+
+/* What the writer is lent for one piece of work. */
+struct writing {
+    bool first, last;
+    struct weir_delta_chunk **chunks;
+    size_t nchunks, chunks_cap;
+    struct weir_delta_removals removals;
+    const uint8_t **erased; /* sorted */
+    uint64_t nerased, next_erased;
+    struct weir_buf key, erase_key;
+    bool erase_key_made;
+};
+
+/* What the reader is lent. */
+struct reading {
+    struct weir_keyed_manifest *manifest; /* NULL: nothing is being restored */
+    bool opened, sought, ended;
+    uint32_t at;              /* namespace */
+    struct weir_buf entries;  /* u64 hash | u32 length, key | u32 length, value: of namespace `space` */
+    uint32_t space;           /* index */
+    uint64_t hash_first, hash_span;
+    uint64_t *seen; /* own entries of each namespace */
+    uint64_t passed; /* entries of namespace `space` so far, own or not */
+    uint64_t nentries; /* in `entries` */
+    struct weir_buf last;
+    struct weir_buf key;
+};
+
+struct weir_keyed {
+    struct weir_work work; /* first member */
+    struct weir_delta *delta;
+    struct weir_delta_codec codec;
+    struct weir_keyed_env env;
+    char *prefix; /* of files in a checkpoint's directory */
+    enum phase phase;
+    bool imports; /* what is restored is another job's */
+    /* Lent to the work while it is in flight. */
+    struct weir_state_store *store;   /* NULL: none yet */
+    struct weir_state_store *retired; /* to be closed */
+    struct weir_keyed_manifest *making;
+    struct writing writing;
+    struct reading reading;
+    enum weir_rc rc;
+    struct weir_error err;
+    /* The task's thread only. */
+    uint32_t restored_first, restored_end; /* key groups of the parts so far; both 0: none */
+    uint32_t generation; /* of the store */
+    bool whole;          /* the snapshot under way is the store's first */
+    uint64_t told;       /* newest checkpoint known to be committed */
+    uint64_t whole_bytes; /* of the files when the store was new */
+    uint64_t whole_live_bytes; /* of the state in memory when the store was new */
+    uint64_t store_bytes; /* of the files now */
+    struct weir_keyed_manifest *taken[TAKEN_MAX]; /* not known to be committed; the oldest first */
+    uint32_t ntaken;
+    struct weir_keyed_manifest *committed;
+    uint64_t files_bytes, new_bytes;
+};
+
+/* The task's thread. */
+void weir__keyed_submit(struct weir_keyed *keyed, void (*run)(struct weir_work *), void (*done)(struct weir_work *));
+void weir__keyed_end_reading(struct weir_keyed *keyed);
+uint64_t weir__keyed_live_bytes(const struct weir_keyed *keyed);
+
+/* Off the thread. close_stores closes the retired store, and with `both` the present one too. */
+enum weir_rc weir__keyed_create_store(struct weir_keyed *keyed, struct weir_error *err) WEIR_CHECKED;
+void weir__keyed_close_stores(struct weir_keyed *keyed, bool both);
+struct weir_keyed_local weir__keyed_local_of(const struct weir_keyed *keyed);
+
+#endif

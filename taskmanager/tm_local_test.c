@@ -118,7 +118,7 @@ static void begin_over(struct kit *kit)
 static bool copy(struct kit *kit, uint64_t checkpoint)
 {
     struct weir_local_store *store = weir_tm_local_store(kit->local);
-    struct weir_local_file file = {.bytes = 3, .hash = checkpoint};
+    struct weir_content file = {.bytes = 3, .hash = checkpoint};
     return weir_local_store_begin(store, "job", checkpoint, "/ckpt/1.sst") &&
            weir_local_store_put(store, "job", checkpoint, file, "/tmp/state/1.sst");
 }

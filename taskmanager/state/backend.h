@@ -34,6 +34,14 @@ struct weir_state_store_vtable {
      * error only close is possible. */
     enum weir_rc (*commit)(struct weir_state_store *store, const char **out_files, struct weir_error *err);
     void (*release)(struct weir_state_store *store);
+    /* Between these two, put and erase go into a new run at `path` (run_list.h), and not into the
+     * store, which need not be open. A run has at least one row. */
+    enum weir_rc (*begin_run)(struct weir_state_store *store, const char *path, struct weir_error *err);
+    enum weir_rc (*end_run)(struct weir_state_store *store, struct weir_error *err);
+    /* Lays runs over what the store has, and over drops so far, each later run over the earlier
+     * ones. Their files are not changed. disjoint: they overlap neither each other nor the store. */
+    enum weir_rc (*ingest)(struct weir_state_store *store, const char *const *paths, size_t count, bool disjoint,
+                           struct weir_error *err);
     /* Reads what is committed: seek goes to the first key >= key; next gives keys and values, borrowed until the next call. END. CORRUPT, IO. */
     enum weir_rc (*seek)(struct weir_state_store *store, struct weir_slice key, struct weir_error *err);
     enum weir_rc (*next)(struct weir_state_store *store, struct weir_slice *out_key, struct weir_slice *out_value, struct weir_error *err);

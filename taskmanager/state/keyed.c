@@ -30,7 +30,8 @@ struct weir_keyed *weir_keyed_create(struct weir_delta *delta, const struct weir
 
 struct weir_keyed_local weir__keyed_local_of(const struct weir_keyed *keyed)
 {
-    return (struct weir_keyed_local){.store = keyed->env.backend->local, .job_id = keyed->env.job_id, .log = keyed->env.log};
+    struct weir_local_store *copies = keyed->imports && keyed->phase == PHASE_RESTORING ? NULL : keyed->env.backend->local;
+    return (struct weir_keyed_local){.store = copies, .job_id = keyed->env.job_id, .log = keyed->env.log};
 }
 
 static void end_writing(struct weir_keyed *keyed)
@@ -50,6 +51,9 @@ static void end_writing(struct weir_keyed *keyed)
 void weir__keyed_end_reading(struct weir_keyed *keyed)
 {
     struct reading *reading = &keyed->reading;
+    if (reading->merged != NULL) {
+        reading->merged->vtable->close(reading->merged);
+    }
     weir_keyed_manifest_destroy(reading->manifest);
     weir_buf_fini(&reading->entries);
     weir_buf_fini(&reading->last);
@@ -66,12 +70,7 @@ void weir_keyed_destroy(struct weir_keyed *keyed)
     weir_assert(!keyed->work.in_flight);
     end_writing(keyed);
     weir__keyed_end_reading(keyed);
-    if (keyed->store != NULL) {
-        keyed->store->vtable->close(keyed->store);
-    }
-    if (keyed->retired != NULL) {
-        keyed->retired->vtable->close(keyed->retired);
-    }
+    weir__keyed_close_stores(keyed, true);
     weir_keyed_manifest_destroy(keyed->making);
     weir_keyed_manifest_destroy(keyed->committed);
     for (uint32_t i = 0; i < keyed->ntaken; i++) {
@@ -100,17 +99,31 @@ void weir__keyed_close_stores(struct weir_keyed *keyed, bool both)
         keyed->retired = NULL;
     }
     if (both && keyed->store != NULL) {
+        weir_runs_destroy(keyed->runs);
+        keyed->runs = NULL;
         keyed->store->vtable->close(keyed->store);
         keyed->store = NULL;
     }
 }
 
-enum weir_rc weir__keyed_create_store(struct weir_keyed *keyed, struct weir_error *err)
+enum weir_rc weir__keyed_create_store(struct weir_keyed *keyed, bool for_runs, struct weir_error *err)
 {
     char *name = weir_strfmt("%s-%s%u", keyed->env.job_id, keyed->prefix, keyed->generation);
     enum weir_rc rc = keyed->env.backend->create(keyed->env.backend, name, keyed->env.mem, &keyed->store, err);
     weir_free(name);
+    if (rc == WEIR_OK && for_runs) {
+        keyed->runs = weir_runs_create(&(struct weir_runs_env){.fs = keyed->env.fs,
+                                                               .home = keyed->store,
+                                                               .local = weir__keyed_local_of(keyed),
+                                                               .prefix = keyed->prefix,
+                                                               .tail_bytes_max = keyed->env.backend->inline_bytes_max});
+    }
     return rc;
+}
+
+static enum weir_rc write_row(struct weir_keyed *keyed, struct weir_run_row row, struct weir_error *err)
+{
+    return keyed->runs != NULL ? weir_runs_add(keyed->runs, &row, err) : weir_run_row_write(keyed->store, &row, err);
 }
 
 /* Erases the keys up to `key` (all when it is empty), but not `key` itself: it is about to be put. */
@@ -130,7 +143,7 @@ static enum weir_rc erase_until(struct weir_keyed *keyed, struct weir_slice key,
             break;
         }
         if (order < 0) {
-            rc = keyed->store->vtable->erase(keyed->store, weir_buf_slice(&writing->erase_key), err);
+            rc = write_row(keyed, (struct weir_run_row){.key = weir_buf_slice(&writing->erase_key), .erased = true}, err);
         }
         writing->next_erased++;
         writing->erase_key_made = false;
@@ -151,7 +164,8 @@ static enum weir_rc write_chunk(struct weir_keyed *keyed, struct weir_delta_chun
         weir_state_key_make(&writing->key, chunk->space, weir_le_get_u64(record), key);
         rc = erase_until(keyed, weir_buf_slice(&writing->key), err);
         if (rc == WEIR_OK) {
-            rc = keyed->store->vtable->put(keyed->store, weir_buf_slice(&writing->key), weir_slice(value + 4, weir_le_get_u32(value)), err);
+            struct weir_run_row row = {.key = weir_buf_slice(&writing->key), .value = weir_slice(value + 4, weir_le_get_u32(value))};
+            rc = write_row(keyed, row, err);
         }
     }
     weir_free(records);
@@ -163,24 +177,46 @@ static enum weir_rc write_chunk(struct weir_keyed *keyed, struct weir_delta_chun
 static enum weir_rc write_first(struct weir_keyed *keyed, struct weir_error *err)
 {
     struct writing *writing = &keyed->writing;
+    const struct weir_delta_removals *removals = &writing->removals;
     enum weir_rc rc = WEIR_OK;
     if (keyed->store == NULL) {
-        rc = weir__keyed_create_store(keyed, err);
-        if (rc == WEIR_OK) {
+        rc = weir__keyed_create_store(keyed, weir__keyed_writes_runs(keyed), err);
+        if (rc == WEIR_OK && keyed->runs == NULL) {
             rc = keyed->store->vtable->open(keyed->store, err);
         }
     }
-    if (rc == WEIR_OK && writing->removals.ndropped > 0) {
-        rc = keyed->store->vtable->drop(keyed->store, writing->removals.dropped, writing->removals.ndropped, err);
+    if (keyed->runs != NULL) {
+        weir_runs_begin(keyed->runs, keyed->making, removals->dropped, removals->ndropped);
+    } else if (rc == WEIR_OK && removals->ndropped > 0) {
+        rc = keyed->store->vtable->drop(keyed->store, removals->dropped, removals->ndropped, err);
     }
-    writing->nerased = weir_delta_removals_sort(&writing->removals, &writing->erased);
+    writing->nerased = weir_delta_removals_sort(removals, &writing->erased);
     return rc;
 }
 
-static enum weir_rc commit(struct weir_keyed *keyed, const char **out_files, struct weir_error *err)
+/* This and the next function end the freeze and upload it. *out_stays: the next freeze can go on
+ * from this one, even if the upload has failed (KEYED-4). */
+static enum weir_rc upload_runs(struct weir_keyed *keyed, bool *out_stays, struct weir_error *err)
 {
-    enum weir_rc rc = erase_until(keyed, (struct weir_slice){0}, err);
-    return rc == WEIR_OK ? keyed->store->vtable->commit(keyed->store, out_files, err) : rc;
+    enum weir_rc rc = weir_runs_end(keyed->runs, err);
+    if (rc == WEIR_OK) {
+        rc = weir_runs_upload(keyed->runs, keyed->writing.told, keyed->making, err);
+        *out_stays = rc != WEIR_CORRUPT;
+    }
+    return rc;
+}
+
+static enum weir_rc upload_database(struct weir_keyed *keyed, bool *out_stays, struct weir_error *err)
+{
+    const char *files = NULL;
+    enum weir_rc rc = keyed->store->vtable->commit(keyed->store, &files, err);
+    if (rc == WEIR_OK) {
+        struct weir_keyed_local local = weir__keyed_local_of(keyed);
+        rc = weir_keyed_upload(keyed->env.fs, &local, files, keyed->prefix, keyed->committed, keyed->making, err);
+        keyed->store->vtable->release(keyed->store);
+        *out_stays = true;
+    }
+    return rc;
 }
 
 static void run_writing(struct weir_work *work)
@@ -193,17 +229,15 @@ static void run_writing(struct weir_work *work)
     for (size_t i = 0; rc == WEIR_OK && i < writing->nchunks; i++) {
         rc = write_chunk(keyed, writing->chunks[i], err);
     }
-    const char *files = NULL;
     if (rc == WEIR_OK && writing->last) {
-        rc = commit(keyed, &files, err);
+        rc = erase_until(keyed, (struct weir_slice){0}, err);
     }
-    if (rc != WEIR_OK) {
+    bool stays = false;
+    if (rc == WEIR_OK && writing->last) {
+        rc = keyed->runs != NULL ? upload_runs(keyed, &stays, err) : upload_database(keyed, &stays, err);
+    }
+    if (rc != WEIR_OK && !stays) {
         weir__keyed_close_stores(keyed, true);
-    }
-    if (files != NULL) { /* the store has it, whatever becomes of the files: an aborted checkpoint's directory is swept meanwhile */
-        struct weir_keyed_local local = weir__keyed_local_of(keyed);
-        rc = weir_keyed_upload(keyed->env.fs, &local, files, keyed->prefix, keyed->committed, keyed->making, err);
-        keyed->store->vtable->release(keyed->store);
     }
     keyed->rc = rc;
 }
@@ -247,6 +281,21 @@ static bool is_mostly_outdated(const struct weir_keyed *keyed)
     return keyed->store_bytes > GROWN_TIMES * expected + GROWN_BYTES_MIN;
 }
 
+static bool needs_new_base(const struct weir_keyed *keyed)
+{
+    return is_mostly_outdated(keyed) || weir_delta_must_be_whole(keyed->delta) ||
+           (keyed->runs != NULL && weir_runs_are_too_many(keyed->runs));
+}
+
+void weir__keyed_retire_store(struct weir_keyed *keyed)
+{
+    weir_assert(keyed->retired == NULL);
+    weir_runs_destroy(keyed->runs);
+    keyed->runs = NULL;
+    keyed->retired = keyed->store;
+    keyed->store = NULL;
+}
+
 static void begin_manifest(struct weir_keyed *keyed, uint64_t checkpoint)
 {
     const struct weir_delta_codec *codec = &keyed->codec;
@@ -278,10 +327,8 @@ void weir_keyed_snapshot(struct weir_keyed *keyed, uint64_t checkpoint, struct w
         weir_delta_encode(keyed->delta, &keyed->codec, out);
         return;
     }
-    if (keyed->store != NULL && (is_mostly_outdated(keyed) || weir_delta_must_be_whole(keyed->delta))) {
-        weir_assert(keyed->retired == NULL);
-        keyed->retired = keyed->store;
-        keyed->store = NULL;
+    if (keyed->store != NULL && needs_new_base(keyed)) {
+        weir__keyed_retire_store(keyed);
     }
     if (keyed->store == NULL) {
         keyed->generation++;
@@ -318,6 +365,7 @@ static bool submit_ready(struct weir_keyed *keyed, bool more)
         return false;
     }
     writing->last = !more;
+    writing->told = keyed->told;
     weir__keyed_submit(keyed, run_writing, written);
     return true;
 }
@@ -352,26 +400,37 @@ static void keep_taken(struct weir_keyed *keyed)
     keyed->making = NULL;
 }
 
+static void report(struct weir_keyed *keyed, struct weir_buf *out)
+{
+    keyed->files_bytes = keyed->making->bytes;
+    keyed->new_bytes = keyed->making->new_bytes;
+    weir_keyed_manifest_encode(keyed->making, out);
+    if (keyed->runs == NULL) {
+        keep_taken(keyed);
+        note_committed(keyed);
+    } else if (keyed->env.shared != NULL) {
+        weir_runs_list(keyed->runs, keyed->env.shared);
+    }
+}
+
 static enum weir_rc finish(struct weir_keyed *keyed, struct weir_buf *out, struct weir_error *err)
 {
     weir_delta_thaw(keyed->delta, keyed->store != NULL);
     end_writing(keyed);
     keyed->phase = PHASE_IDLE;
-    if (keyed->rc != WEIR_OK) {
-        weir_keyed_manifest_destroy(keyed->making);
-        keyed->making = NULL;
-        *err = keyed->err;
-        return keyed->rc;
-    }
     const struct weir_keyed_manifest *manifest = keyed->making;
-    keyed->whole_bytes = keyed->whole ? manifest->bytes : keyed->whole_bytes;
-    keyed->store_bytes = manifest->bytes;
-    keyed->files_bytes = manifest->bytes;
-    keyed->new_bytes = manifest->new_bytes;
-    weir_keyed_manifest_encode(manifest, out);
-    keep_taken(keyed);
-    note_committed(keyed);
-    return WEIR_OK;
+    if (keyed->rc == WEIR_OK || keyed->runs != NULL) { /* runs pile up also while no upload succeeds */
+        keyed->whole_bytes = keyed->whole ? manifest->bytes : keyed->whole_bytes;
+        keyed->store_bytes = manifest->bytes;
+    }
+    if (keyed->rc == WEIR_OK) {
+        report(keyed, out);
+    } else {
+        *err = keyed->err;
+    }
+    weir_keyed_manifest_destroy(keyed->making);
+    keyed->making = NULL;
+    return keyed->rc;
 }
 
 enum weir_rc weir_keyed_background(struct weir_keyed *keyed, struct weir_buf *out, bool *out_any, struct weir_error *err)

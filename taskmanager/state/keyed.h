@@ -5,18 +5,18 @@
  *     barrier (delta_snap.h), so small jobs pay for no store. Otherwise the barrier freezes the
  *     delta (delta_freeze.h), and `background` sees to the rest.
  * [KEYED-2] The first snapshot of a store writes every entry, each later one what has changed
- *     since: to the store, of which it then uploads the files that the newest checkpoint of which
- *     this task was told does not hold.
+ *     since. From WEIR_LEVEL_0_3 on they become runs (runs.h); below it they go into a database.
+ *     Files are uploaded unless a checkpoint holds them that this task knows to be committed.
  * [KEYED-3] A snapshot runs to its end whatever becomes of its checkpoint; only one is under way.
  *     What it wrote stays written: the next one goes on from it.
  * [KEYED-4] When writing fails (not: the upload) the store is given up; the next snapshot begins a
- *     new one. Likewise when its files have become several times as large as the state, or the
- *     removals since the last snapshot as large as the state.
+ *     new one. Likewise when its files have become several times as large as the state, its runs
+ *     too many, or the removals since the last snapshot as large as the state.
  * [KEYED-5] What was captured and is not written yet is bounded: capturing waits for the writer.
  *     Saved values (of entries written meanwhile) are not.
  * [KEYED-6] A restored state is read by key groups: those of this subtask, whatever subtask wrote
- *     them. When they are the same the store is kept, and the first snapshot is an incremental one
- *     already. When the writers were others, the state comes in parts, one a writer, and each part
+ *     them. When they and the form are the same the store is kept, and the first snapshot is
+ *     incremental. When the writers were others, the state comes in parts, one a writer, and each part
  *     begins with the key group with which the one before ended. Files of a part without own groups
  *     are not read.
  *

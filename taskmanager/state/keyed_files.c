@@ -1,12 +1,11 @@
 #include "taskmanager/state/keyed_files.h"
 
 #include "common/base/failpoint.h"
-#include "common/base/hash.h"
-#include "common/base/vec.h"
+#include "common/store/store_dir.h"
 
 #include <string.h>
 
-enum { COPY_BYTES = 1 << 20, SMALL_BYTES_MAX = 64 << 20, NAME_BYTES_MAX = 255, FILES_MAX = 1 << 20 };
+enum { SMALL_BYTES_MAX = 64 << 20, NAME_BYTES_MAX = 255, FILES_MAX = 1 << 20 };
 
 /* --- manifests -------------------------------------------------------------------------------------------------------- */
 
@@ -29,7 +28,7 @@ void weir_keyed_manifest_destroy(struct weir_keyed_manifest *manifest)
 
 void weir_keyed_manifest_encode(const struct weir_keyed_manifest *manifest, struct weir_buf *out)
 {
-    weir_buf_put_u8(out, WEIR_KEYED_FILES_VERSION);
+    weir_buf_put_u8(out, manifest->runs.len > 0 ? WEIR_KEYED_RUNS_VERSION : WEIR_KEYED_FILES_VERSION);
     weir_buf_put_u32(out, manifest->max_parallelism);
     weir_buf_put_u32(out, manifest->first_group);
     weir_buf_put_u32(out, manifest->end_group);
@@ -37,6 +36,10 @@ void weir_keyed_manifest_encode(const struct weir_keyed_manifest *manifest, stru
     for (uint32_t i = 0; i < manifest->nspaces; i++) {
         weir_buf_put_i64(out, manifest->spaces[i].space);
         weir_buf_put_u64(out, manifest->spaces[i].entries);
+    }
+    if (manifest->runs.len > 0) {
+        weir_buf_put_bytes(out, manifest->runs);
+        return;
     }
     weir_buf_put_u32(out, manifest->nsmall);
     for (uint32_t i = 0; i < manifest->nsmall; i++) {
@@ -112,6 +115,15 @@ static bool read_files(struct weir_reader *reader, struct weir_keyed_manifest *m
     return !reader->failed && reader->rest.len == 0;
 }
 
+static bool read_rest(struct weir_reader *reader, uint8_t version, struct weir_keyed_manifest *manifest)
+{
+    if (version != WEIR_KEYED_RUNS_VERSION) {
+        return version == WEIR_KEYED_FILES_VERSION && read_files(reader, manifest);
+    }
+    manifest->runs = weir_arena_slice(manifest->arena, weir_read_bytes(reader));
+    return !reader->failed && manifest->runs.len > 0 && reader->rest.len == 0;
+}
+
 enum weir_rc weir_keyed_manifest_decode(struct weir_slice bytes, uint64_t checkpoint, const char *dir, struct weir_keyed_manifest **out_manifest,
                                         struct weir_error *err)
 {
@@ -121,8 +133,8 @@ enum weir_rc weir_keyed_manifest_decode(struct weir_slice bytes, uint64_t checkp
     manifest->max_parallelism = weir_read_u32(&reader);
     manifest->first_group = weir_read_u32(&reader);
     manifest->end_group = weir_read_u32(&reader);
-    if (reader.failed || version != WEIR_KEYED_FILES_VERSION || manifest->first_group >= manifest->end_group ||
-        manifest->end_group > manifest->max_parallelism || !read_spaces(&reader, manifest) || !read_files(&reader, manifest)) {
+    if (reader.failed || manifest->first_group >= manifest->end_group ||
+        manifest->end_group > manifest->max_parallelism || !read_spaces(&reader, manifest) || !read_rest(&reader, version, manifest)) {
         weir_keyed_manifest_destroy(manifest);
         return weir_error_set(err, WEIR_CORRUPT, "keyed state: its list of files is cut or impossible");
     }
@@ -132,47 +144,15 @@ enum weir_rc weir_keyed_manifest_decode(struct weir_slice bytes, uint64_t checkp
 
 /* --- copying ---------------------------------------------------------------------------------------------------------- */
 
-/* Reads a file to its end, hashing it; writes it to `to` unless that is NULL. */
-static enum weir_rc pass_file(struct weir_fs *fs, const char *path, struct weir_fs_file *to, uint64_t *out_bytes, uint64_t *out_hash,
-                              struct weir_error *err)
-{
-    struct weir_fs_file *file = NULL;
-    uint8_t *block = weir_malloc(COPY_BYTES);
-    uint64_t bytes = 0;
-    uint64_t hash = 0;
-    size_t got = 0;
-    enum weir_rc rc = weir_fs_open(fs, path, WEIR_FS_READ, &file, err);
-    do {
-        if (rc == WEIR_OK) {
-            rc = weir_fs_pread(file, bytes, block, COPY_BYTES, &got, err);
-        }
-        if (rc == WEIR_OK && (got > 0 || bytes == 0)) {
-            hash = weir_hash_bytes(block, got, hash);
-            bytes += got;
-        }
-        if (rc == WEIR_OK && got > 0 && to != NULL) {
-            rc = weir_fs_append(to, weir_slice(block, got), err);
-            WEIR_FAILPOINT("ckpt.upload");
-        }
-    } while (rc == WEIR_OK && got == COPY_BYTES);
-    weir_fs_close(file);
-    weir_free(block);
-    if (rc == WEIR_OK) {
-        *out_bytes = bytes;
-        *out_hash = hash;
-    }
-    return rc;
-}
-
-static enum weir_rc copy_file(struct weir_fs *fs, const char *from, const char *to, bool sync, uint64_t *out_bytes, uint64_t *out_hash,
-                              struct weir_error *err)
+static enum weir_rc copy_file(struct weir_fs *fs, const char *from, const char *to, struct weir_error *err)
 {
     struct weir_fs_file *file = NULL;
     enum weir_rc rc = weir_fs_open(fs, to, WEIR_FS_CREATE_NEW, &file, err);
     if (rc == WEIR_OK) {
-        rc = pass_file(fs, from, file, out_bytes, out_hash, err);
+        rc = weir_fs_append_file(fs, from, file, err);
+        WEIR_FAILPOINT("ckpt.upload");
     }
-    if (rc == WEIR_OK && sync) {
+    if (rc == WEIR_OK) {
         rc = weir_fs_fsync(file, err);
     }
     weir_fs_close(file);
@@ -181,13 +161,13 @@ static enum weir_rc copy_file(struct weir_fs *fs, const char *from, const char *
 
 /* --- this machine's copies -------------------------------------------------------------------------------------------- */
 
-static struct weir_local_file content_of(const struct weir_keyed_file *file)
+static struct weir_content content_of(const struct weir_keyed_file *file)
 {
-    return (struct weir_local_file){.bytes = file->bytes, .hash = file->hash};
+    return (struct weir_content){.bytes = file->bytes, .hash = file->hash};
 }
 
-/* Copies of all files; dir: of a store, where they have their local names. */
-static void keep_copies(const struct weir_keyed_local *local, const struct weir_keyed_manifest *manifest, const char *dir)
+void weir_keyed_keep_copies(const struct weir_keyed_local *local, const struct weir_keyed_manifest *manifest,
+                            const char *store_dir)
 {
     if (local->store == NULL || manifest->nfiles == 0) {
         return;
@@ -195,7 +175,7 @@ static void keep_copies(const struct weir_keyed_local *local, const struct weir_
     char *in_checkpoint = weir_strfmt("%s/%s", manifest->dir, manifest->files[0].stored);
     bool goes_on = weir_local_store_begin(local->store, local->job_id, manifest->checkpoint, in_checkpoint);
     for (uint32_t i = 0; goes_on && i < manifest->nfiles; i++) {
-        char *path = weir_strfmt("%s/%s", dir, manifest->files[i].local);
+        char *path = weir_strfmt("%s/%s", store_dir, manifest->files[i].local);
         goes_on = weir_local_store_put(local->store, local->job_id, manifest->checkpoint, content_of(&manifest->files[i]), path);
         WEIR_FAILPOINT("ckpt.local_copy");
         weir_free(path);
@@ -260,9 +240,15 @@ static enum weir_rc put_file(struct weir_fs *fs, const char *path, const char *n
     file->local = weir_arena_strdup(manifest->arena, name);
     file->stored = weir_arena_fmt(manifest->arena, "%s%s", prefix, name);
     char *to = weir_strfmt("%s/%s", manifest->dir, file->stored);
-    enum weir_rc rc = copy_file(fs, path, to, true, &file->bytes, &file->hash, err);
+    struct weir_content content = {0};
+    enum weir_rc rc = copy_file(fs, path, to, err);
     weir_free(to);
     if (rc == WEIR_OK) {
+        rc = weir_content_of_file(fs, path, &content, err);
+    }
+    if (rc == WEIR_OK) {
+        file->bytes = content.bytes;
+        file->hash = content.hash;
         manifest->bytes += file->bytes;
         manifest->new_bytes += file->bytes;
         manifest->nfiles++;
@@ -290,7 +276,7 @@ enum weir_rc weir_keyed_upload(struct weir_fs *fs, const struct weir_keyed_local
         weir_free(path);
     }
     if (rc == WEIR_OK) {
-        keep_copies(local, manifest, files);
+        weir_keyed_keep_copies(local, manifest, files);
     }
     weir_fs_names_fini(&names);
     return rc;
@@ -304,18 +290,12 @@ struct fetched {
     uint64_t local_bytes, linked_bytes, copied_bytes;
 };
 
-static bool is_whole(const struct weir_keyed_file *file, uint64_t bytes, uint64_t hash)
-{
-    return bytes == file->bytes && hash == file->hash;
-}
-
 /* Takes this machine's copy, if there is a good one; else there is nothing at `to`. */
 static bool take_copy(struct weir_fs *fs, const struct weir_keyed_local *local, const struct weir_keyed_manifest *manifest,
                       const struct weir_keyed_file *file, const char *to, struct fetched *fetched)
 {
     struct weir_error err;
-    uint64_t bytes = 0;
-    uint64_t hash = 0;
+    struct weir_content found = {0};
     if (local->store == NULL) {
         return false;
     }
@@ -323,8 +303,8 @@ static bool take_copy(struct weir_fs *fs, const struct weir_keyed_local *local, 
         fetched->missing++;
         return false;
     }
-    enum weir_rc rc = pass_file(fs, to, NULL, &bytes, &hash, &err);
-    if (rc == WEIR_OK && is_whole(file, bytes, hash)) {
+    enum weir_rc rc = weir_content_of_file(fs, to, &found, &err);
+    if (rc == WEIR_OK && weir_content_equal(found, content_of(file))) {
         fetched->local++;
         fetched->local_bytes += file->bytes;
         return true;
@@ -341,32 +321,23 @@ static bool take_copy(struct weir_fs *fs, const struct weir_keyed_local *local, 
 static enum weir_rc fetch_file(struct weir_fs *fs, const struct weir_keyed_local *local, const struct weir_keyed_manifest *manifest,
                                const struct weir_keyed_file *file, const char *store_dir, struct fetched *fetched, struct weir_error *err)
 {
-    char *from = weir_strfmt("%s/%s", manifest->dir, file->stored);
     char *to = weir_strfmt("%s/%s", store_dir, file->local);
-    uint64_t bytes = 0;
-    uint64_t hash = 0;
-    enum weir_rc rc = WEIR_OK;
     if (take_copy(fs, local, manifest, file, to, fetched)) {
-        goto out;
+        weir_free(to);
+        return WEIR_OK;
     }
-    rc = weir_fs_link(fs, from, to, err);
-    bool linked = rc == WEIR_OK;
-    if (linked) {
-        rc = pass_file(fs, to, NULL, &bytes, &hash, err);
-    } else if (rc != WEIR_NOT_FOUND) { /* another file system */
-        rc = copy_file(fs, from, to, false, &bytes, &hash, err);
-    }
-    if (rc == WEIR_NOT_FOUND) {
-        rc = weir_error_set(err, WEIR_CORRUPT, "checkpoint file %s is gone", from);
-    } else if (rc == WEIR_OK && !is_whole(file, bytes, hash)) {
-        rc = weir_error_set(err, WEIR_CORRUPT, "checkpoint file %s is damaged: its length or hash is not what the checkpoint recorded", from);
+    struct weir_store *store = weir_store_dir_create(fs, manifest->dir);
+    bool linked = false;
+    enum weir_rc rc = weir_store_get(store, file->stored, content_of(file), to, &linked, err);
+    if (rc == WEIR_NOT_FOUND || rc == WEIR_CORRUPT) {
+        rc = weir_error_set(err, WEIR_CORRUPT, "checkpoint file %s/%s is %s", manifest->dir, file->stored,
+                            rc == WEIR_NOT_FOUND ? "gone" : "damaged: its length or hash is not what the checkpoint recorded");
     }
     if (rc == WEIR_OK) {
         *(linked ? &fetched->linked : &fetched->copied) += 1;
         *(linked ? &fetched->linked_bytes : &fetched->copied_bytes) += file->bytes;
     }
-out:
-    weir_free(from);
+    weir_store_destroy(store);
     weir_free(to);
     return rc;
 }
@@ -393,7 +364,7 @@ enum weir_rc weir_keyed_fetch(struct weir_fs *fs, const struct weir_keyed_local 
         WEIR_FAILPOINT("restore.mid_download");
     }
     if (rc == WEIR_OK && fetched.copied > 0) {
-        keep_copies(local, manifest, store_dir);
+        weir_keyed_keep_copies(local, manifest, store_dir);
     }
     if (rc == WEIR_OK) {
         tell_fetched(local, manifest, &fetched);

@@ -1,13 +1,15 @@
 /*
- * The files of a keyed state in a checkpoint. A checkpoint's directory is whole by itself: files that an earlier one has are linked into it.
+ * The files of a keyed state in a checkpoint. Below WEIR_LEVEL_0_3 they are those of a database, and
+ * lie in the checkpoint's directory: files that an earlier checkpoint has are linked into it.
  *
  * Version 2 of a keyed state's bytes (version 1, the entries themselves, is delta_snap.h):
  *
  *   u8 2 | u32 max parallelism | u32 first, u32 end key group of the writer | u32 namespaces | each: i64 namespace, u64 entries
  *   u32 small files | each: name, bytes | u32 files | each: name in the store, name beside the task's file, u64 bytes, u64 hash
  *
- * (names and bytes with a u32 length). A file's hash: weir_hash_bytes of its first MiB with seed 0, of each next one with the hash so far as
- * seed.
+ * (names and bytes with a u32 length). A file's hash is that of struct weir_content.
+ *
+ * Version 3 has the same first line, followed by a list of runs (run_list.h) with a u32 length.
  *
  * On this machine copies of them may be kept (state/local_store.h): a restore takes those first.
  *
@@ -21,7 +23,7 @@
 #include "taskmanager/state/local_store.h"
 #include "taskmanager/state/backend.h"
 
-enum { WEIR_KEYED_FILES_VERSION = 2 };
+enum { WEIR_KEYED_FILES_VERSION = 2, WEIR_KEYED_RUNS_VERSION = 3 };
 
 struct weir_keyed_space {
     int64_t space;
@@ -42,7 +44,7 @@ struct weir_keyed_file {
 struct weir_keyed_manifest {
     struct weir_arena *arena;
     uint64_t checkpoint;
-    char *dir;           /* of the checkpoint */
+    char *dir;           /* of the checkpoint; once runs are entered as files, where these lie */
     uint32_t generation; /* of the store that the local names are of; not encoded */
     uint32_t max_parallelism, first_group, end_group;
     struct weir_keyed_space *spaces;
@@ -51,6 +53,7 @@ struct weir_keyed_manifest {
     uint32_t nsmall;
     struct weir_keyed_file *files;
     uint32_t nfiles;
+    struct weir_slice runs; /* version 3: the encoded list, which stands for the files; else empty */
     uint64_t bytes;     /* of all files; not encoded */
     uint64_t new_bytes; /* of those that were copied; not encoded */
 };
@@ -75,6 +78,10 @@ enum weir_rc weir_keyed_manifest_decode(struct weir_slice bytes, uint64_t checkp
 enum weir_rc weir_keyed_upload(struct weir_fs *fs, const struct weir_keyed_local *local, const char *files, const char *prefix,
                                const struct weir_keyed_manifest *before,
                                struct weir_keyed_manifest *manifest, struct weir_error *err) WEIR_CHECKED;
+
+/* Keeps copies of the manifest's files on this machine, if that is of use. They lie in store_dir. */
+void weir_keyed_keep_copies(const struct weir_keyed_local *local, const struct weir_keyed_manifest *manifest,
+                            const char *store_dir);
 
 /* Fills a store's directory with the files, each held against its length and hash: by links of this machine's copies, or else from the
  * checkpoint's directory, by links or by copying; the log says how many of each. What had to be copied is kept here as well. CORRUPT, with the

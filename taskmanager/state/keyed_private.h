@@ -2,9 +2,10 @@
 #ifndef WEIR_TASKMANAGER_STATE_KEYED_PRIVATE_H
 #define WEIR_TASKMANAGER_STATE_KEYED_PRIVATE_H
 
+#include "common/base/level.h"
 #include "taskmanager/state/delta_freeze.h"
 #include "taskmanager/state/keyed.h"
-#include "taskmanager/state/keyed_files.h"
+#include "taskmanager/state/runs.h"
 
 enum { TAKEN_MAX = 4 };
 
@@ -13,6 +14,7 @@ enum phase { PHASE_IDLE, PHASE_WRITING, PHASE_RESTORING };
 /* What the writer is lent for one piece of work. */
 struct writing {
     bool first, last;
+    uint64_t told; /* weir_keyed.told as of this piece of work */
     struct weir_delta_chunk **chunks;
     size_t nchunks, chunks_cap;
     struct weir_delta_removals removals;
@@ -25,6 +27,7 @@ struct writing {
 /* What the reader is lent. */
 struct reading {
     struct weir_keyed_manifest *manifest; /* NULL: nothing is being restored */
+    struct weir_state_store *merged;      /* a database of the manifest's runs, until it is read */
     bool opened, sought, ended;
     uint32_t at;              /* namespace */
     struct weir_buf entries;  /* u64 hash | u32 length, key | u32 length, value: of namespace `space` */
@@ -47,6 +50,7 @@ struct weir_keyed {
     bool imports; /* what is restored is another job's */
     /* Lent to the work while it is in flight. */
     struct weir_state_store *store;   /* NULL: none yet */
+    struct weir_runs *runs;           /* in the store's directory; NULL: the store is a database */
     struct weir_state_store *retired; /* to be closed */
     struct weir_keyed_manifest *making;
     struct writing writing;
@@ -67,13 +71,20 @@ struct weir_keyed {
     uint64_t files_bytes, new_bytes;
 };
 
+static inline bool weir__keyed_writes_runs(const struct weir_keyed *keyed)
+{
+    return keyed->env.level >= WEIR_LEVEL_0_3;
+}
+
 /* The task's thread. */
 void weir__keyed_submit(struct weir_keyed *keyed, void (*run)(struct weir_work *), void (*done)(struct weir_work *));
 void weir__keyed_end_reading(struct weir_keyed *keyed);
 uint64_t weir__keyed_live_bytes(const struct weir_keyed *keyed);
+void weir__keyed_retire_store(struct weir_keyed *keyed);
 
-/* Off the thread. close_stores closes the retired store, and with `both` the present one too. */
-enum weir_rc weir__keyed_create_store(struct weir_keyed *keyed, struct weir_error *err) WEIR_CHECKED;
+/* Off the thread. A store is made for runs, or as a database that is still to be opened.
+ * close_stores closes the retired store, and with `both` the present one too. */
+enum weir_rc weir__keyed_create_store(struct weir_keyed *keyed, bool for_runs, struct weir_error *err) WEIR_CHECKED;
 void weir__keyed_close_stores(struct weir_keyed *keyed, bool both);
 struct weir_keyed_local weir__keyed_local_of(const struct weir_keyed *keyed);
 

@@ -11,6 +11,11 @@ enum {
 
 /* --- off the thread ---------------------------------------------------------------------------------------- */
 
+static struct weir_state_store *rows_of(const struct weir_keyed *keyed)
+{
+    return keyed->runs != NULL ? keyed->reading.merged : keyed->store;
+}
+
 static bool is_own(const struct reading *reading, uint64_t hash)
 {
     return reading->hash_span == 0 || hash - reading->hash_first < reading->hash_span;
@@ -45,7 +50,7 @@ static enum weir_rc read_space(struct weir_keyed *keyed, bool *out_through, stru
     enum weir_rc rc = WEIR_OK;
     while (rc == WEIR_OK && reading->entries.len < READ_BYTES) {
         struct weir_slice key, value;
-        rc = keyed->store->vtable->next(keyed->store, &key, &value, err);
+        rc = rows_of(keyed)->vtable->next(rows_of(keyed), &key, &value, err);
         bool through = rc == WEIR_END;
         if (rc == WEIR_OK) {
             rc = check_entry(keyed, key, err);
@@ -78,7 +83,7 @@ static enum weir_rc read_some(struct weir_keyed *keyed, struct weir_error *err)
         if (!reading->sought) {
             weir_state_key_make(&reading->key, reading->manifest->spaces[reading->at].space, reading->hash_first, (struct weir_slice){0});
             weir_buf_clear(&reading->last);
-            rc = keyed->store->vtable->seek(keyed->store, weir_buf_slice(&reading->key), err);
+            rc = rows_of(keyed)->vtable->seek(rows_of(keyed), weir_buf_slice(&reading->key), err);
             reading->sought = true;
             reading->passed = 0;
         }
@@ -95,6 +100,25 @@ static enum weir_rc read_some(struct weir_keyed *keyed, struct weir_error *err)
     return rc;
 }
 
+static enum weir_rc open_runs(struct weir_keyed *keyed, struct weir_error *err)
+{
+    struct reading *reading = &keyed->reading;
+    char *name = weir_strfmt("%s-%s%u-merged", keyed->env.job_id, keyed->prefix, keyed->generation);
+    enum weir_rc rc = keyed->env.backend->create(keyed->env.backend, name, keyed->env.mem, &reading->merged, err);
+    weir_free(name);
+    if (rc == WEIR_OK) {
+        rc = reading->merged->vtable->open(reading->merged, err);
+    }
+    return rc == WEIR_OK ? weir_runs_restore(keyed->runs, reading->manifest, reading->merged, err) : rc;
+}
+
+static enum weir_rc open_database(struct weir_keyed *keyed, struct weir_error *err)
+{
+    struct weir_keyed_local local = weir__keyed_local_of(keyed);
+    enum weir_rc rc = weir_keyed_fetch(keyed->env.fs, &local, keyed->reading.manifest, keyed->store->dir, err);
+    return rc == WEIR_OK ? keyed->store->vtable->open(keyed->store, err) : rc;
+}
+
 static void run_reading(struct weir_work *work)
 {
     struct weir_keyed *keyed = (struct weir_keyed *)work;
@@ -103,19 +127,18 @@ static void run_reading(struct weir_work *work)
     enum weir_rc rc = WEIR_OK;
     if (!reading->opened) {
         weir__keyed_close_stores(keyed, true); /* another part's */
-        rc = weir__keyed_create_store(keyed, err);
+        rc = weir__keyed_create_store(keyed, reading->manifest->runs.len > 0, err);
         if (rc == WEIR_OK) {
-            struct weir_keyed_local local = weir__keyed_local_of(keyed);
-            local.store = keyed->imports ? NULL : local.store;
-            rc = weir_keyed_fetch(keyed->env.fs, &local, reading->manifest, keyed->store->dir, err);
-        }
-        if (rc == WEIR_OK) {
-            rc = keyed->store->vtable->open(keyed->store, err);
+            rc = keyed->runs != NULL ? open_runs(keyed, err) : open_database(keyed, err);
         }
         reading->opened = rc == WEIR_OK;
     }
     if (rc == WEIR_OK) {
         rc = read_some(keyed, err);
+    }
+    if (reading->merged != NULL && (rc != WEIR_OK || reading->ended)) {
+        reading->merged->vtable->close(reading->merged);
+        reading->merged = NULL;
     }
     keyed->rc = rc;
 }
@@ -165,7 +188,7 @@ static bool reserve_room(struct weir_keyed *keyed)
         return true;
     }
     const struct weir_keyed_space *space = &manifest->spaces[keyed->reading.space];
-    if (space->entries > manifest->bytes) { /* an entry has more than a byte, so the count is damaged */
+    if (space->entries > manifest->bytes + manifest->runs.len) { /* an entry has more than a byte, so the count is damaged */
         return true;
     }
     if (keyed->codec.scattered) { /* what was read is a fair sample of how many are own */
@@ -221,7 +244,8 @@ static enum weir_rc end_restore(struct weir_keyed *keyed, struct weir_error *err
             return corrupt(err, "entries are missing, or too many");
         }
     }
-    if (!keyed->imports && first == manifest->first_group && end == manifest->end_group && total == weir_delta_entries(keyed->delta)) {
+    bool same_form = !keyed->imports && (keyed->runs != NULL) == weir__keyed_writes_runs(keyed);
+    if (same_form && first == manifest->first_group && end == manifest->end_group && total == weir_delta_entries(keyed->delta)) {
         weir_delta_set_durable(keyed->delta);
         keyed->whole_bytes = manifest->bytes;
         keyed->whole_live_bytes = weir__keyed_live_bytes(keyed);
@@ -231,8 +255,7 @@ static enum weir_rc end_restore(struct weir_keyed *keyed, struct weir_error *err
         keyed->committed = manifest;
         reading->manifest = NULL;
     } else {
-        keyed->retired = keyed->store; /* one store holds one writer's groups */
-        keyed->store = NULL;
+        weir__keyed_retire_store(keyed); /* one store holds one writer's groups, in one form */
     }
     return WEIR_OK;
 }
@@ -287,7 +310,7 @@ static enum weir_rc begin_reading(struct weir_keyed *keyed, struct weir_keyed_ma
     return WEIR_OK;
 }
 
-/* Both forms of a state have its writer's key groups at the same place. */
+/* All forms of a state have its writer's key groups at the same place. */
 static enum weir_rc join_part(struct weir_keyed *keyed, struct weir_slice bytes, struct weir_error *err)
 {
     struct weir_reader reader = weir_reader(bytes);
@@ -316,7 +339,7 @@ enum weir_rc weir_keyed_restored(const struct weir_keyed *keyed, struct weir_err
 enum weir_rc weir_keyed_restore(struct weir_keyed *keyed, uint64_t checkpoint, const char *dir, struct weir_slice bytes, struct weir_error *err)
 {
     weir_assert(keyed->phase == PHASE_IDLE);
-    if (bytes.len == 0 || bytes.data[0] != WEIR_KEYED_FILES_VERSION) {
+    if (bytes.len == 0 || (bytes.data[0] != WEIR_KEYED_FILES_VERSION && bytes.data[0] != WEIR_KEYED_RUNS_VERSION)) {
         enum weir_rc rc = weir_delta_decode(keyed->delta, &keyed->codec, bytes, err);
         return rc != WEIR_OK ? rc : join_part(keyed, bytes, err);
     }

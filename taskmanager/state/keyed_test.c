@@ -12,11 +12,11 @@ struct setup {
     struct kit_world *world;
 };
 
-static struct setup begin(uint64_t seed, uint64_t inline_bytes_max)
+static struct setup begin(int level, uint64_t seed, uint64_t inline_bytes_max)
 {
     struct setup setup = {.fs = weir_fs_sim_create()};
     setup.backend = weir_plain_backend_create(setup.fs, "/tmp", inline_bytes_max);
-    setup.world = kit_world_create(seed, setup.fs, setup.backend, "/ckpt");
+    setup.world = kit_world_create((uint32_t)level, seed, setup.fs, setup.backend, "/ckpt");
     return setup;
 }
 
@@ -30,9 +30,12 @@ static void end(struct setup *setup)
 START_TEST(random_lives)
 {
     uint32_t snapshots = 0, incremental = 0, restores = 0;
-    for (uint64_t seed = 1; seed <= 300; seed++) {
-        struct setup setup = begin(seed, seed % 3 == 0 ? 4000 : 0); /* some begin small, without a store */
+    for (uint64_t seed = 1; seed <= 200; seed++) {
+        struct setup setup = begin(_i, seed, seed % 3 == 0 ? 4000 : 0); /* some begin small, without a store */
         for (int i = 0; i < 500; i++) {
+            if (i == 250 && seed % 2 == 0) { /* the cluster is upgraded; that shows at the next restart */
+                setup.world->level = WEIR_LEVEL_0_3;
+            }
             kit_step(setup.world);
         }
         snapshots += setup.world->snapshots;
@@ -51,7 +54,7 @@ START_TEST(failing_disk)
 {
     uint32_t failed = 0;
     for (uint64_t seed = 1; seed <= 200; seed++) {
-        struct setup setup = begin(seed, 0);
+        struct setup setup = begin(_i, seed, 0);
         struct kit_world *world = setup.world;
         struct weir_error err = {0};
         for (int round = 0; round < 6; round++) {
@@ -60,7 +63,7 @@ START_TEST(failing_disk)
             }
             kit_erase_some(world);
             kit_snapshot(world);
-            weir_fs_sim_fail(setup.fs, (struct weir_fs_sim_fault){.nth = 1 + weir_rand_below(&world->rand, 60), .rc = WEIR_IO});
+            weir_fs_sim_fail(setup.fs, (struct weir_fs_sim_fault){.nth = 1 + weir_rand_below(&world->rand, 40), .rc = WEIR_IO});
             enum weir_rc rc = kit_background(world, &err);
             while (rc == WEIR_AGAIN) {
                 kit_add_rows(world);
@@ -84,7 +87,7 @@ END_TEST
 /* What an aborted checkpoint wrote is neither missing from the next nor thought to be stored. */
 START_TEST(aborted_checkpoint)
 {
-    struct setup setup = begin(1, 0);
+    struct setup setup = begin(_i, 1, 0);
     struct kit_world *world = setup.world;
     struct weir_error err = {0};
     for (int round = 0; round < 8; round++) {
@@ -106,7 +109,7 @@ END_TEST
 /* A checkpoint that is aborted and swept while its files are written costs that checkpoint, not the store. */
 START_TEST(swept_during_the_upload)
 {
-    struct setup setup = begin(1, 0);
+    struct setup setup = begin(_i, 1, 0);
     struct kit_world *world = setup.world;
     struct weir_error err = {0};
     for (int i = 0; i < 20; i++) {
@@ -121,11 +124,11 @@ START_TEST(swept_during_the_upload)
     for (; rc == WEIR_AGAIN; rc = kit_background(world, &err)) {
         kit_finish_work(world);
     }
-    ck_assert_int_eq(rc, WEIR_NOT_FOUND);
+    ck_assert_int_eq(rc, _i >= WEIR_LEVEL_0_3 ? WEIR_STALE : WEIR_NOT_FOUND);
     kit_add_rows(world);
     ck_assert_int_eq(kit_snapshot_whole(world, &err), WEIR_OK);
     ck_assert_uint_gt(world->new_bytes, 0);
-    ck_assert_uint_lt(world->new_bytes, world->files_bytes); /* the first one's files are linked */
+    ck_assert_uint_lt(world->new_bytes, world->files_bytes); /* the first one's files are kept */
     kit_commit(world, true);
     kit_restart(world);
     end(&setup);
@@ -134,7 +137,7 @@ END_TEST
 
 START_TEST(unchanged_state_uploads_nothing)
 {
-    struct setup setup = begin(1, 0);
+    struct setup setup = begin(_i, 1, 0);
     struct kit_world *world = setup.world;
     struct weir_error err = {0};
     for (int i = 0; i < 20; i++) {
@@ -158,7 +161,7 @@ END_TEST
 START_TEST(key_groups_move)
 {
     for (uint64_t inline_max = 0; inline_max <= 1 << 20; inline_max += 1 << 20) {
-        struct setup setup = begin(5, inline_max);
+        struct setup setup = begin(_i, 5, inline_max);
         struct kit_world *world = setup.world;
         struct weir_error err = {0};
         for (int i = 0; i < 40; i++) {
@@ -193,7 +196,7 @@ END_TEST
 /* Bytes that are cut or altered anywhere are refused or harmless; a file of the checkpoint that is not what was recorded is named. */
 START_TEST(damage)
 {
-    struct setup setup = begin(1, 0);
+    struct setup setup = begin(_i, 1, 0);
     struct kit_world *world = setup.world;
     struct weir_error err = {0};
     kit_add_rows(world);
@@ -217,7 +220,7 @@ START_TEST(damage)
         ck_assert(rc == WEIR_OK || rc == WEIR_CORRUPT || rc == WEIR_INVALID || rc == WEIR_NOT_FOUND);
         bytes.data[at % whole] ^= flip;
     }
-    char *dir = kit_dir_copy(world, world->committed);
+    char *dir = kit_files_dir_copy(world);
     struct kit_names names = {0};
     ck_assert_int_eq(weir_fs_list(setup.fs, dir, kit_add_name, &names, &err), WEIR_OK);
     ck_assert_uint_eq(names.count, 1);
@@ -245,6 +248,94 @@ START_TEST(damage)
 }
 END_TEST
 
+/* --- runs --------------------------------------------------------------------------------------------------------------- */
+
+static void checkpoint(struct kit_world *world)
+{
+    struct weir_error err = {0};
+    ck_assert_msg(kit_snapshot_whole(world, &err) == WEIR_OK, "%s", err.text);
+    kit_commit(world, true);
+}
+
+static struct setup begin_with_a_base(uint64_t inline_bytes_max)
+{
+    struct setup setup = begin(WEIR_LEVEL_0_3, 1, inline_bytes_max);
+    for (int i = 0; i < 60; i++) {
+        kit_add_rows(setup.world);
+    }
+    checkpoint(setup.world);
+    ck_assert_uint_eq(setup.world->shared.len, 1);
+    return setup;
+}
+
+START_TEST(small_changes_make_no_file_until_they_add_up) /* RUNS-1 */
+{
+    struct setup setup = begin_with_a_base(10000);
+    uint32_t rounds = 0;
+    for (; setup.world->shared.len == 1; rounds++) {
+        kit_add_rows(setup.world);
+        kit_erase_some(setup.world);
+        checkpoint(setup.world);
+        ck_assert_uint_lt(setup.world->state.len, 11000);
+        kit_restart(setup.world);
+    }
+    ck_assert_uint_gt(rounds, 2);
+    end(&setup);
+}
+END_TEST
+
+START_TEST(runs_of_dropped_spaces_leave_the_list) /* RUNS-2, RUNS-3 */
+{
+    struct setup setup = begin_with_a_base(0);
+    weir_delta_drop(setup.world->delta, KIT_SPACES);
+    memset(&setup.world->live, 0, sizeof(setup.world->live));
+    kit_add_rows(setup.world); /* the same spaces again */
+    checkpoint(setup.world);
+    ck_assert_uint_eq(setup.world->shared.len, 1);
+    ck_assert_uint_eq(setup.world->new_bytes, setup.world->files_bytes);
+    kit_restart(setup.world);
+    end(&setup);
+}
+END_TEST
+
+START_TEST(many_runs_give_way_to_a_new_base)
+{
+    struct setup setup = begin_with_a_base(0);
+    for (size_t runs = 2; runs <= 130; runs++) {
+        kit_add_rows(setup.world);
+        checkpoint(setup.world);
+        ck_assert_uint_eq(setup.world->shared.len, runs < 130 ? runs : 1);
+    }
+    kit_restart(setup.world);
+    end(&setup);
+}
+END_TEST
+
+START_TEST(an_imported_state_refers_to_none_of_its_files)
+{
+    struct setup setup = begin_with_a_base(0);
+    struct kit_world *world = setup.world;
+    struct weir_error err = {0};
+    char *from = weir_strfmt("/ckpt/job/shared/%s", world->shared.items[0].name);
+    char *to = weir_strfmt("/savepoint/%s", world->shared.items[0].name);
+    ck_assert_int_eq(weir_fs_mkdirs(setup.fs, "/savepoint", &err), WEIR_OK);
+    ck_assert_int_eq(weir_fs_rename(setup.fs, from, to, &err), WEIR_OK);
+    kit_end(world);
+    kit_begin(world, 0, 1);
+    enum weir_rc rc = weir_keyed_import(world->keyed, "/savepoint", weir_buf_slice(&world->committed_state), &err);
+    for (; rc == WEIR_AGAIN; rc = weir_keyed_resume(world->keyed, &err)) {
+        kit_finish_work(world);
+    }
+    ck_assert_msg(rc == WEIR_OK, "%s", err.text);
+    ck_assert_int_eq(weir_fs_unlink(setup.fs, to, &err), WEIR_OK);
+    checkpoint(world);
+    kit_restart(world);
+    weir_free(to);
+    weir_free(from);
+    end(&setup);
+}
+END_TEST
+
 /* --- copies on the machine ---------------------------------------------------------------------------------------------- */
 
 #define COPIES "/tmp/weir-local/c@h/job"
@@ -259,7 +350,7 @@ struct local_setup {
 };
 
 /* Checkpoints are on another file system. */
-static void begin_local(struct local_setup *setup, uint64_t seed)
+static void begin_local(struct local_setup *setup, int level, uint64_t seed)
 {
     *setup = (struct local_setup){.disk = weir_fs_sim_create()};
     weir_split_fs_init(&setup->split, setup->disk, "/ckpt");
@@ -274,7 +365,7 @@ static void begin_local(struct local_setup *setup, uint64_t seed)
                                                                               .keeps = true,
                                                                               .gives = true});
     setup->backend->local = setup->store;
-    setup->world = kit_world_create(seed, &setup->split.fs, setup->backend, "/ckpt");
+    setup->world = kit_world_create((uint32_t)level, seed, &setup->split.fs, setup->backend, "/ckpt");
 }
 
 static void end_local(struct local_setup *setup)
@@ -328,7 +419,7 @@ START_TEST(random_lives_with_copies)
     uint32_t restores = 0, taken = 0, damaged = 0;
     for (uint64_t seed = 1; seed <= 150; seed++) {
         struct local_setup setup;
-        begin_local(&setup, seed);
+        begin_local(&setup, _i, seed);
         struct kit_world *world = setup.world;
         for (int i = 0; i < 500; i++) {
             uint64_t told = world->committed;
@@ -361,7 +452,7 @@ END_TEST
 START_TEST(copies_before_the_checkpoint)
 {
     struct local_setup setup;
-    begin_local(&setup, 1);
+    begin_local(&setup, _i, 1);
     struct kit_world *world = setup.world;
     struct weir_error err = {0};
     kit_add_rows(world);
@@ -370,7 +461,7 @@ START_TEST(copies_before_the_checkpoint)
     kit_restart(world);
     ck_assert_uint_eq(setup.split.links, 1);
     char *copies = copies_path(&setup);
-    char *dir = kit_dir_copy(world, world->committed);
+    char *dir = kit_files_dir_copy(world);
     ck_assert_uint_eq(damage_files(&setup, copies, 1), 1);
     kit_restart(world); /* from the checkpoint, and the copy is made anew */
     uint32_t links = setup.split.links;
@@ -395,7 +486,7 @@ START_TEST(disk_fails_in_a_restore_from_copies)
     bool met = true;
     for (uint64_t nth = 1; met; nth++) {
         struct local_setup setup;
-        begin_local(&setup, 5);
+        begin_local(&setup, _i, 5);
         struct kit_world *world = setup.world;
         struct weir_error err = {0};
         for (int round = 0; round < 3; round++) {
@@ -429,16 +520,20 @@ Suite *keyed_suite(void)
 {
     Suite *suite = suite_create("keyed");
     TCase *tcase = tcase_create("keyed");
-    tcase_add_test(tcase, random_lives);
-    tcase_add_test(tcase, failing_disk);
-    tcase_add_test(tcase, aborted_checkpoint);
-    tcase_add_test(tcase, swept_during_the_upload);
-    tcase_add_test(tcase, unchanged_state_uploads_nothing);
-    tcase_add_test(tcase, key_groups_move);
-    tcase_add_test(tcase, damage);
-    tcase_add_test(tcase, random_lives_with_copies);
-    tcase_add_test(tcase, copies_before_the_checkpoint);
-    tcase_add_test(tcase, disk_fails_in_a_restore_from_copies);
+    KIT_ADD_TEST(tcase, random_lives);
+    KIT_ADD_TEST(tcase, failing_disk);
+    KIT_ADD_TEST(tcase, aborted_checkpoint);
+    KIT_ADD_TEST(tcase, swept_during_the_upload);
+    KIT_ADD_TEST(tcase, unchanged_state_uploads_nothing);
+    KIT_ADD_TEST(tcase, key_groups_move);
+    KIT_ADD_TEST(tcase, damage);
+    KIT_ADD_TEST(tcase, random_lives_with_copies);
+    KIT_ADD_TEST(tcase, copies_before_the_checkpoint);
+    KIT_ADD_TEST(tcase, disk_fails_in_a_restore_from_copies);
+    tcase_add_test(tcase, small_changes_make_no_file_until_they_add_up);
+    tcase_add_test(tcase, runs_of_dropped_spaces_leave_the_list);
+    tcase_add_test(tcase, many_runs_give_way_to_a_new_base);
+    tcase_add_test(tcase, an_imported_state_refers_to_none_of_its_files);
     suite_add_tcase(suite, tcase);
     return suite;
 }

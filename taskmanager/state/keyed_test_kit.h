@@ -5,17 +5,22 @@
 #define WEIR_TASKMANAGER_STATE_KEYED_TEST_KIT_H
 
 #include "common/base/hash.h"
+#include "common/base/level.h"
 #include "common/base/rand.h"
 #include "common/data/rowkey.h"
 #include "taskmanager/state/delta_freeze.h"
 #include "taskmanager/state/keyed.h"
 #include "tests/lib/hot_assert.h"
+#include "tests/lib/keep_shared.h"
 
 #include <check.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 enum { KIT_KEYS = 500, KIT_SPACES = 4, KIT_ROWS_MAX = 64, KIT_MAX_PARALLELISM = 16, KIT_CHECKPOINTS = 4096 };
+
+/* Runs a test once for each form of checkpoint, with the level as _i. */
+#define KIT_ADD_TEST(tcase, test) tcase_add_loop_test(tcase, test, WEIR_LEVEL_0_2, WEIR_LEVEL_0_3 + 1)
 
 struct kit_image {
     uint64_t count[KIT_SPACES][KIT_KEYS]; /* 0: absent */
@@ -34,15 +39,18 @@ struct kit_world {
     struct weir_keyed *keyed;
     struct weir_delta_codec codec;
     uint32_t attempt;
+    uint32_t level; /* of the next attempt */
     struct kit_image live;
     /* The snapshot under way. */
     bool snapping;
     uint64_t checkpoint;
     struct kit_image frozen;
     struct weir_buf state;
+    struct weir_shared_files shared;
     /* The newest that is committed, and the newest that may be. */
     uint64_t taken, committed;
     struct weir_buf taken_state, committed_state;
+    struct weir_shared_files taken_shared;
     struct kit_image taken_image, committed_image;
     uint64_t last_checkpoint;
     uint32_t snapshots, failed, incremental, restores;
@@ -132,6 +140,8 @@ static inline void kit_begin(struct kit_world *world, uint32_t subtask, uint32_t
                                  .job_id = "job",
                                  .uid = "count",
                                  .attempt = ++world->attempt,
+                                 .level = world->level,
+                                 .shared = &world->shared,
                                  .vertex = 3};
     world->keyed = weir_keyed_create(world->delta, &world->codec, &env);
     world->snapping = false;
@@ -146,12 +156,14 @@ static inline void kit_end(struct kit_world *world)
     weir_delta_destroy(world->delta);
 }
 
-static inline struct kit_world *kit_world_create(uint64_t seed, struct weir_fs *fs, struct weir_state_backend *backend, const char *checkpoints_dir)
+static inline struct kit_world *kit_world_create(uint32_t level, uint64_t seed, struct weir_fs *fs,
+                                                 struct weir_state_backend *backend, const char *checkpoints_dir)
 {
     struct kit_world *world = weir_calloc(1, sizeof(*world));
     world->executor.submit = kit_submit;
     weir_rand_init(&world->rand, seed);
     world->mem = weir_mem_create("keyed test", 0, NULL);
+    world->level = level;
     world->fs = fs;
     world->backend = backend;
     world->checkpoints_dir = checkpoints_dir;
@@ -165,6 +177,8 @@ static inline void kit_world_destroy(struct kit_world *world)
     weir_buf_fini(&world->state);
     weir_buf_fini(&world->taken_state);
     weir_buf_fini(&world->committed_state);
+    weir_shared_files_fini(&world->shared);
+    weir_shared_files_fini(&world->taken_shared);
     weir_mem_destroy(world->mem);
     weir_free(world);
 }
@@ -246,6 +260,12 @@ static inline char *kit_dir_copy(const struct kit_world *world, uint64_t checkpo
     return weir_strfmt("%s/job/chk-%llu", world->checkpoints_dir, (unsigned long long)checkpoint);
 }
 
+/* Where the files of the committed checkpoint lie. */
+static inline char *kit_files_dir_copy(const struct kit_world *world)
+{
+    return world->level >= WEIR_LEVEL_0_3 ? weir_strfmt("%s/job/shared", world->checkpoints_dir) : kit_dir_copy(world, world->committed);
+}
+
 static inline void kit_snapshot(struct kit_world *world)
 {
     struct weir_error err;
@@ -254,6 +274,7 @@ static inline void kit_snapshot(struct kit_world *world)
     ck_assert_int_eq(weir_fs_mkdirs(world->fs, dir, &err), WEIR_OK);
     weir_free(dir);
     weir_buf_clear(&world->state);
+    world->shared.len = 0;
     world->frozen = world->live;
     world->snapping = true;
     weir_keyed_snapshot(world->keyed, world->checkpoint, &world->state);
@@ -280,6 +301,8 @@ static inline enum weir_rc kit_background(struct kit_world *world, struct weir_e
     world->taken = world->checkpoint;
     weir_buf_clear(&world->taken_state);
     weir_buf_put_slice(&world->taken_state, weir_buf_slice(&world->state));
+    weir_shared_files_fini(&world->taken_shared);
+    world->taken_shared = weir_shared_files_copy(&world->shared);
     world->taken_image = world->frozen;
     return rc;
 }
@@ -302,6 +325,9 @@ static inline void kit_commit(struct kit_world *world, bool tell)
     world->committed_image = world->taken_image;
     weir_buf_clear(&world->committed_state);
     weir_buf_put_slice(&world->committed_state, weir_buf_slice(&world->taken_state));
+    char *job_dir = weir_strfmt("%s/job", world->checkpoints_dir);
+    weir_keep_only_shared(world->fs, job_dir, &world->taken_shared, world->committed);
+    weir_free(job_dir);
     if (tell) {
         weir_keyed_notify(world->keyed, world->committed);
     }

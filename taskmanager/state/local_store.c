@@ -92,7 +92,7 @@ static char *chk_path(const struct weir_local_store *store, const char *job, uin
     return weir_strfmt("%s/%s/%s%llu", store->root, job, chk_prefix, (unsigned long long)checkpoint);
 }
 
-static char *copy_path(const struct weir_local_store *store, const char *job, uint64_t checkpoint, struct weir_local_file file)
+static char *copy_path(const struct weir_local_store *store, const char *job, uint64_t checkpoint, struct weir_content file)
 {
     return weir_strfmt("%s/%s/%s%llu/%llx-%016llx", store->root, job, chk_prefix, (unsigned long long)checkpoint, (unsigned long long)file.bytes,
                        (unsigned long long)file.hash);
@@ -305,7 +305,7 @@ bool weir_local_store_begin(struct weir_local_store *store, const char *job, uin
     return true;
 }
 
-bool weir_local_store_put(struct weir_local_store *store, const char *job, uint64_t checkpoint, struct weir_local_file file, const char *path)
+bool weir_local_store_put(struct weir_local_store *store, const char *job, uint64_t checkpoint, struct weir_content file, const char *path)
 {
     struct weir_error err;
     struct weir_fs_stat stat;
@@ -327,7 +327,7 @@ bool weir_local_store_put(struct weir_local_store *store, const char *job, uint6
 
 /* --- giving ----------------------------------------------------------------------------------------------------------- */
 
-enum weir_rc weir_local_store_take(struct weir_local_store *store, const char *job, uint64_t checkpoint, struct weir_local_file file, const char *to,
+enum weir_rc weir_local_store_take(struct weir_local_store *store, const char *job, uint64_t checkpoint, struct weir_content file, const char *to,
                                    struct weir_error *err)
 {
     if (!store->gives || !fits_job(job)) {
@@ -339,7 +339,7 @@ enum weir_rc weir_local_store_take(struct weir_local_store *store, const char *j
     return rc;
 }
 
-void weir_local_store_discard(struct weir_local_store *store, const char *job, uint64_t checkpoint, struct weir_local_file file)
+void weir_local_store_discard(struct weir_local_store *store, const char *job, uint64_t checkpoint, struct weir_content file)
 {
     if (fits_job(job)) {
         char *path = copy_path(store, job, checkpoint, file);

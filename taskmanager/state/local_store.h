@@ -6,7 +6,7 @@
  *   <dir>/weir-local/<cluster.id>@<taskmanager.host>/<job>/lease-<ms>
  *
  * [LOCAL-1] A copy is a hard link of the file that the task's store has anyway, or had: it costs a
- *     name, and bytes only once the store has compacted the file away. So the directory is on the
+ *     name, and bytes only once the store has let the file go. So the directory is on the
  *     file system of taskmanager.tmp.dir. Nothing is kept when the checkpoint's directory is there
  *     too: then a restore links from it.
  * [LOCAL-2] A copy is never written to, and never trusted: whoever takes one holds it against
@@ -29,7 +29,7 @@
 
 #include "common/base/clock.h"
 #include "common/base/log.h"
-#include "common/fs/fs.h"
+#include "common/store/store.h"
 
 enum { WEIR_LOCAL_LEASE_MS = 3600 * 1000, WEIR_LOCAL_RENEW_MS = 300 * 1000, WEIR_LOCAL_PENDING_MAX = 4 };
 
@@ -46,11 +46,6 @@ struct weir_local_store_options {
     bool gives; /* else: `take` finds none */
 };
 
-/* What a file must be. */
-struct weir_local_file {
-    uint64_t bytes, hash;
-};
-
 /* Options are copied; fs, clock and log outlive it. Touches no file. */
 struct weir_local_store *weir_local_store_create(const struct weir_local_store_options *options);
 void weir_local_store_destroy(struct weir_local_store *store); /* accepts NULL; files stay */
@@ -65,14 +60,14 @@ bool weir_local_store_needed(const struct weir_local_store *store);
 bool weir_local_store_begin(struct weir_local_store *store, const char *job, uint64_t checkpoint, const char *in_checkpoint);
 
 /* A copy of the file at path, unless there is one. False: no more will succeed, which was logged. */
-bool weir_local_store_put(struct weir_local_store *store, const char *job, uint64_t checkpoint, struct weir_local_file file, const char *path);
+bool weir_local_store_put(struct weir_local_store *store, const char *job, uint64_t checkpoint, struct weir_content file, const char *path);
 
 /* Links the copy, if there is one, to `to`; to be checked (LOCAL-2). NOT_FOUND, or any other: then there is nothing at `to`. */
-enum weir_rc weir_local_store_take(struct weir_local_store *store, const char *job, uint64_t checkpoint, struct weir_local_file file, const char *to,
+enum weir_rc weir_local_store_take(struct weir_local_store *store, const char *job, uint64_t checkpoint, struct weir_content file, const char *to,
                                    struct weir_error *err) WEIR_CHECKED;
 
 /* The copy is damaged: away with its name. */
-void weir_local_store_discard(struct weir_local_store *store, const char *job, uint64_t checkpoint, struct weir_local_file file);
+void weir_local_store_discard(struct weir_local_store *store, const char *job, uint64_t checkpoint, struct weir_content file);
 
 /* The checkpoint is the job's newest; the job is over (LOCAL-4). */
 void weir_local_store_commit(struct weir_local_store *store, const char *job, uint64_t checkpoint);

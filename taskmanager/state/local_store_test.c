@@ -63,9 +63,9 @@ static void end(struct setup *setup)
     weir_fs_sim_destroy(setup->disk);
 }
 
-static struct weir_local_file content(const char *text)
+static struct weir_content content(const char *text)
 {
-    return (struct weir_local_file){.bytes = strlen(text), .hash = weir_hash_slice(weir_slice_str(text), 0)};
+    return (struct weir_content){.bytes = strlen(text), .hash = weir_hash_slice(weir_slice_str(text), 0)};
 }
 
 /* A copy of a new file with this text. */
@@ -161,7 +161,7 @@ START_TEST(copies_are_found_by_content)
     struct weir_local_store *blind = create(&setup, true, false);
     ck_assert(!takes_from(&setup, blind, "job", 1, "first"));
     /* It is the same file, not another one with the same bytes. */
-    struct weir_local_file file = content("first");
+    struct weir_content file = content("first");
     ck_assert_int_eq(weir_local_store_take(next, "job", 1, file, "/tmp/state/first", &err), WEIR_EXISTS);
     weir_local_store_discard(next, "job", 1, file);
     weir_local_store_discard(next, "job", 1, file);

@@ -23,7 +23,7 @@ enum {
     STORE_BYTES = 4 << 20, /* write buffers, the SST writer's blocks, open tables */
     SST_BYTES = 32 << 20,
     MANIFEST_BYTES_MAX = 1 << 20,
-    READ_AHEAD_BYTES = 1 << 20,
+    READ_AHEAD_BYTES = 128 << 10, /* for each of the runs that are merged */
     LEVEL0_FILES = 24,
     LEVEL0_FILES_STOP = 1000, /* nobody waits for reads */
     OPEN_FILES_MAX = 64,
@@ -62,6 +62,8 @@ struct rocks {
     char **ssts;
     size_t nssts, ssts_cap;
     uint64_t next_sst;
+    bool writes_run; /* the writer's file is the caller's, and is not cut */
+    bool holds_runs; /* it was filled by ingest, and is only read */
 };
 
 /* --- errors, directories ---------------------------------------------------------------------------------------------- */
@@ -302,9 +304,12 @@ static enum weir_rc rocks_drop(struct weir_state_store *store, const int64_t *sp
     char *text = NULL;
     rocksdb_writebatch_t *batch = rocksdb_writebatch_create();
     for (size_t i = 0; i < count; i++) {
-        weir_assert(spaces[i] < INT64_MAX); /* no namespace is: it would have no end */
         weir_state_key_make(&first, spaces[i], 0, (struct weir_slice){0});
-        weir_state_key_make(&end, spaces[i] + 1, 0, (struct weir_slice){0});
+        if (spaces[i] < INT64_MAX) {
+            weir_state_key_make(&end, spaces[i] + 1, 0, (struct weir_slice){0});
+        } else { /* no namespace follows, so the range ends at the greatest hash */
+            weir_state_key_make(&end, INT64_MAX, UINT64_MAX, weir_slice_str("\xff\xff\xff\xff"));
+        }
         rocksdb_writebatch_delete_range(batch, (const char *)first.data, first.len, (const char *)end.data, end.len);
     }
     rocksdb_write(rocks->db, rocks->backend->write_options, batch, &text);
@@ -325,6 +330,23 @@ static enum weir_rc finish_sst(struct rocks *rocks, struct weir_error *err)
     return settle_take(text, "finishing a file", err);
 }
 
+static enum weir_rc begin_sst(struct rocks *rocks, const char *path, struct weir_error *err)
+{
+    char *text = NULL;
+    weir_assert(rocks->writer == NULL);
+    rocks->writer = rocksdb_sstfilewriter_create(rocks->backend->env_options, rocks->backend->options);
+    rocksdb_sstfilewriter_open(rocks->writer, path, &text);
+    return settle_take(text, "beginning a file", err);
+}
+
+/* A new name in the store's directory, noted for the next ingestion. */
+static const char *add_sst(struct rocks *rocks)
+{
+    rocks->ssts = weir_vec_grow(rocks->ssts, &rocks->ssts_cap, sizeof(*rocks->ssts), rocks->nssts + 1);
+    rocks->ssts[rocks->nssts] = weir_strfmt("%s/new-%llu.sst", rocks->dir, (unsigned long long)rocks->next_sst++);
+    return rocks->ssts[rocks->nssts++];
+}
+
 /* A writer with room in its file. */
 static enum weir_rc ready_writer(struct rocks *rocks, struct weir_error *err)
 {
@@ -332,21 +354,12 @@ static enum weir_rc ready_writer(struct rocks *rocks, struct weir_error *err)
     if (rocks->writer != NULL) {
         uint64_t bytes = 0;
         rocksdb_sstfilewriter_file_size(rocks->writer, &bytes);
-        if (bytes < SST_BYTES) {
+        if (bytes < SST_BYTES || rocks->writes_run) {
             return WEIR_OK;
         }
         rc = finish_sst(rocks, err);
     }
-    if (rc == WEIR_OK) {
-        char *text = NULL;
-        char *path = weir_strfmt("%s/new-%llu.sst", rocks->dir, (unsigned long long)rocks->next_sst++);
-        rocks->ssts = weir_vec_grow(rocks->ssts, &rocks->ssts_cap, sizeof(*rocks->ssts), rocks->nssts + 1);
-        rocks->ssts[rocks->nssts++] = path;
-        rocks->writer = rocksdb_sstfilewriter_create(rocks->backend->env_options, rocks->backend->options);
-        rocksdb_sstfilewriter_open(rocks->writer, path, &text);
-        rc = settle_take(text, "beginning a file", err);
-    }
-    return rc;
+    return rc == WEIR_OK ? begin_sst(rocks, add_sst(rocks), err) : rc;
 }
 
 static enum weir_rc rocks_put(struct weir_state_store *store, struct weir_slice key, struct weir_slice value, struct weir_error *err)
@@ -425,6 +438,59 @@ static void rocks_release(struct weir_state_store *store)
     remove_tree(rocks_of(store)->files);
 }
 
+/* --- runs ------------------------------------------------------------------------------------------------------------- */
+
+static enum weir_rc rocks_begin_run(struct weir_state_store *store, const char *path, struct weir_error *err)
+{
+    rocks_of(store)->writes_run = true;
+    return begin_sst(rocks_of(store), path, err);
+}
+
+static enum weir_rc rocks_end_run(struct weir_state_store *store, struct weir_error *err)
+{
+    rocks_of(store)->writes_run = false;
+    return finish_sst(rocks_of(store), err);
+}
+
+/* (ROCKS-5) Files are either moved and not written to, or copied. */
+static enum weir_rc ingest_files(struct rocks *rocks, const char *const *paths, size_t count, bool move, struct weir_error *err)
+{
+    char *text = NULL;
+    rocksdb_ingestexternalfileoptions_t *options = rocksdb_ingestexternalfileoptions_create();
+    rocksdb_ingestexternalfileoptions_set_move_files(options, move);
+    rocksdb_ingestexternalfileoptions_set_allow_global_seqno(options, !move);
+    rocksdb_ingest_external_file(rocks->db, paths, count, options, &text);
+    rocksdb_ingestexternalfileoptions_destroy(options);
+    return settle_take(text, "ingesting runs", err);
+}
+
+static bool ingest_links(struct rocks *rocks, const char *const *paths, size_t count)
+{
+    struct weir_error ignored; /* such as of a savepoint's files that are read-only: copying does it */
+    bool done = true;
+    for (size_t i = 0; done && i < count; i++) {
+        done = link(paths[i], add_sst(rocks)) == 0;
+    }
+    done = done && ingest_files(rocks, (const char *const *)rocks->ssts, count, true, &ignored) == WEIR_OK;
+    forget_ssts(rocks);
+    return done;
+}
+
+static enum weir_rc rocks_ingest(struct weir_state_store *store, const char *const *paths, size_t count, bool disjoint,
+                                 struct weir_error *err)
+{
+    struct rocks *rocks = rocks_of(store);
+    if (!rocks->holds_runs) {
+        char *text = NULL;
+        rocks->holds_runs = true;
+        rocksdb_set_options(rocks->db, 1, (const char *const[]){"disable_auto_compactions"}, (const char *const[]){"true"}, &text);
+        if (text != NULL) {
+            return settle_take(text, "turning compaction off", err);
+        }
+    }
+    return disjoint && ingest_links(rocks, paths, count) ? WEIR_OK : ingest_files(rocks, paths, count, false, err);
+}
+
 /* --- reading ---------------------------------------------------------------------------------------------------------- */
 
 static enum weir_rc check_iterator(const struct rocks *rocks, struct weir_error *err)
@@ -471,6 +537,9 @@ static const struct weir_state_store_vtable rocks_vtable = {
     .erase = rocks_erase,
     .commit = rocks_commit,
     .release = rocks_release,
+    .begin_run = rocks_begin_run,
+    .end_run = rocks_end_run,
+    .ingest = rocks_ingest,
     .seek = rocks_seek,
     .next = rocks_next,
     .close = rocks_close,

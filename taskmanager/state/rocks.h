@@ -11,6 +11,8 @@
  *     could have linked.
  * [ROCKS-4] Block cache and write buffers are small, and charged to the budget, as nothing is read
  *     but at a restore.
+ * [ROCKS-5] RocksDB writes a sequence number into a file that it ingests above other rows. A run
+ *     may be a hard link of a checkpoint's file, so it is copied unless nothing lies below it.
  */
 #ifndef WEIR_TASKMANAGER_STATE_ROCKS_H
 #define WEIR_TASKMANAGER_STATE_ROCKS_H

@@ -24,7 +24,7 @@ struct setup {
     struct kit_world *world;
 };
 
-static struct setup begin(uint64_t seed)
+static struct setup begin(int level, uint64_t seed)
 {
     struct setup setup = {0};
     struct weir_error err = {0};
@@ -32,7 +32,7 @@ static struct setup begin(uint64_t seed)
     setup.ckpt = weir_strfmt("%s/ckpt", setup.root);
     setup.fs = weir_fs_local_create();
     ck_assert_msg(weir_rocks_backend_open(setup.root, NULL, 0, &setup.backend, &err) == WEIR_OK, "%s", err.text);
-    setup.world = kit_world_create(seed, setup.fs, setup.backend, setup.ckpt);
+    setup.world = kit_world_create((uint32_t)level, seed, setup.fs, setup.backend, setup.ckpt);
     return setup;
 }
 
@@ -57,7 +57,8 @@ START_TEST(random_lives)
 {
     uint32_t incremental = 0, restores = 0;
     for (uint64_t seed = 1; seed <= 12; seed++) {
-        struct setup setup = begin(seed);
+        struct setup setup = begin(_i, seed);
+        setup.backend->inline_bytes_max = _i >= WEIR_LEVEL_0_3 && seed % 2 == 0 ? 4000 : 0; /* lists with tails */
         for (int i = 0; i < 300; i++) {
             kit_step(setup.world);
         }
@@ -72,7 +73,7 @@ END_TEST
 
 START_TEST(unchanged_state_uploads_nothing)
 {
-    struct setup setup = begin(1);
+    struct setup setup = begin(_i, 1);
     struct kit_world *world = setup.world;
     struct weir_error err = {0};
     for (int i = 0; i < 20; i++) {
@@ -108,7 +109,7 @@ static void empty_tmp_dir(const struct setup *setup)
 
 START_TEST(an_emptied_tmp_dir_costs_one_checkpoint_at_most)
 {
-    struct setup setup = begin(1);
+    struct setup setup = begin(_i, 1);
     struct kit_world *world = setup.world;
     struct weir_error err = {0};
     for (int round = 0; round < 3; round++) {
@@ -130,7 +131,7 @@ END_TEST
 /* A file that was cut, altered or removed is found out, and named. */
 START_TEST(damaged_sst)
 {
-    struct setup setup = begin(1);
+    struct setup setup = begin(_i, 1);
     struct kit_world *world = setup.world;
     struct weir_error err = {0};
     for (int i = 0; i < 20; i++) {
@@ -138,7 +139,7 @@ START_TEST(damaged_sst)
     }
     ck_assert_int_eq(kit_snapshot_whole(world, &err), WEIR_OK);
     kit_commit(world, true);
-    char *dir = kit_dir_copy(world, world->committed);
+    char *dir = kit_files_dir_copy(world);
     struct kit_names names = {0};
     ck_assert_int_eq(weir_fs_list(setup.fs, dir, kit_add_name, &names, &err), WEIR_OK);
     ck_assert_uint_eq(names.count, 1);
@@ -356,7 +357,8 @@ static void open_state(struct bench *bench)
     struct weir_delta_codec codec = {
         .parallelism = 1, .max_parallelism = KIT_MAX_PARALLELISM, .encode = encode_value, .decode = decode_value, .space_fits = kit_space_fits};
     struct weir_keyed_env env = {.backend = bench->setup.backend, .executor = &bench->threaded.executor, .fs = bench->setup.fs,
-                                 .checkpoints_dir = bench->setup.ckpt, .job_id = "job", .uid = "bench", .attempt = (uint32_t)bench->checkpoint};
+                                 .checkpoints_dir = bench->setup.ckpt, .job_id = "job", .uid = "bench", .attempt = (uint32_t)bench->checkpoint,
+                                 .level = bench->setup.world->level};
     weir_delta_own_groups(&options, 0, 1, KIT_MAX_PARALLELISM);
     bench->delta = weir_delta_create(&options);
     bench->keyed = weir_keyed_create(bench->delta, &codec, &env);
@@ -547,12 +549,12 @@ Suite *rocks_suite(void)
 {
     Suite *suite = suite_create("rocks");
     TCase *tcase = tcase_create("rocks");
-    tcase_add_test(tcase, random_lives);
-    tcase_add_test(tcase, unchanged_state_uploads_nothing);
-    tcase_add_test(tcase, an_emptied_tmp_dir_costs_one_checkpoint_at_most);
-    tcase_add_test(tcase, damaged_sst);
+    KIT_ADD_TEST(tcase, random_lives);
+    KIT_ADD_TEST(tcase, unchanged_state_uploads_nothing);
+    KIT_ADD_TEST(tcase, an_emptied_tmp_dir_costs_one_checkpoint_at_most);
+    KIT_ADD_TEST(tcase, damaged_sst);
     tcase_add_test(tcase, leftovers);
-    tcase_add_test(tcase, many_keys);
+    KIT_ADD_TEST(tcase, many_keys);
     tcase_add_test(tcase, local_copies);
     suite_add_tcase(suite, tcase);
     return suite;

@@ -29,6 +29,7 @@ struct plain {
     size_t nruns, runs_cap;
     uint64_t next_number;
     struct weir_buf pending; /* the run being made: u8 what | u32 length, key | PUT: u32 length, value */
+    char *run_path;          /* between begin_run and end_run */
     bool loaded;
     struct weir_buf *bytes; /* of the runs, while reading */
     size_t nbytes;
@@ -148,6 +149,7 @@ static void plain_close(struct weir_state_store *store)
     unload(plain);
     remove_files(plain->backend->fs, plain->dir);
     weir_buf_fini(&plain->pending);
+    weir_free(plain->run_path);
     weir_free(plain->runs);
     weir_free(plain->dir);
     weir_free(plain->files);
@@ -342,6 +344,40 @@ static void plain_release(struct weir_state_store *store)
     remove_files(plain_of(store)->backend->fs, plain_of(store)->files);
 }
 
+static enum weir_rc plain_begin_run(struct weir_state_store *store, const char *path, struct weir_error *err)
+{
+    (void)err;
+    weir_assert(plain_of(store)->run_path == NULL);
+    plain_of(store)->run_path = weir_strdup(path);
+    return WEIR_OK;
+}
+
+static enum weir_rc plain_end_run(struct weir_state_store *store, struct weir_error *err)
+{
+    struct plain *plain = plain_of(store);
+    weir_assert(plain->pending.len > 0);
+    enum weir_rc rc = write_file(plain, plain->run_path, weir_buf_slice(&plain->pending), err);
+    weir_buf_clear(&plain->pending);
+    weir_free(plain->run_path);
+    plain->run_path = NULL;
+    return rc;
+}
+
+static enum weir_rc plain_ingest(struct weir_state_store *store, const char *const *paths, size_t count, bool disjoint,
+                                 struct weir_error *err)
+{
+    (void)disjoint;
+    struct plain *plain = plain_of(store);
+    enum weir_rc rc = WEIR_OK;
+    for (size_t i = 0; rc == WEIR_OK && i < count; i++) { /* behind the drops that are pending */
+        rc = weir_fs_read_all(plain->backend->fs, paths[i], FILE_BYTES_MAX, &plain->pending, err);
+        if (rc == WEIR_OK) {
+            rc = write_run(plain, err);
+        }
+    }
+    return rc;
+}
+
 static const struct weir_state_store_vtable plain_vtable = {
     .open = plain_open,
     .drop = plain_drop,
@@ -349,6 +385,9 @@ static const struct weir_state_store_vtable plain_vtable = {
     .erase = plain_erase,
     .commit = plain_commit,
     .release = plain_release,
+    .begin_run = plain_begin_run,
+    .end_run = plain_end_run,
+    .ingest = plain_ingest,
     .seek = plain_seek,
     .next = plain_next,
     .close = plain_close,

@@ -130,12 +130,14 @@ static enum weir_rc put_anew(struct weir_store *store, struct weir_shared_ref *r
     WEIR_FAILPOINT("ckpt.upload");
     rc = weir_store_put(store, file.name, put->path, err);
     WEIR_FAILPOINT("ckpt.after_upload");
-    struct weir_error aborted;
-    if (check_not_aborted(put, &aborted) == WEIR_STALE) { /* the job's last sweep may be over */
+    if (rc == WEIR_OK) {
+        rc = check_not_aborted(put, err);
+    } else if (rc == WEIR_NOT_FOUND && check_not_aborted(put, err) == WEIR_STALE) { /* a sweep took the temporary file */
+        rc = WEIR_STALE;
+    }
+    if (rc == WEIR_STALE) { /* the job's last sweep may be over */
         struct weir_error ignored;
         (void)!weir_store_remove(store, file.name, &ignored);
-        *err = aborted;
-        return WEIR_STALE;
     }
     if (rc == WEIR_OK) {
         *ref = (struct weir_shared_ref){.file = file};

@@ -407,12 +407,12 @@ static uint64_t sum_counts(const struct bench *bench)
     return sum;
 }
 
-static struct bench *begin_bench(uint32_t nkeys)
+static struct bench *begin_bench(int level, uint32_t nkeys)
 {
     struct weir_error err;
     struct weir_pool_options pool = {.name = "rocks", .threads = 1, .jobs_max = 8};
     struct bench *bench = weir_calloc(1, sizeof(*bench));
-    bench->setup = begin(1);
+    bench->setup = begin(level, 1);
     bench->samples = weir_calloc(SAMPLES_MAX, sizeof(*bench->samples));
     bench->nkeys = nkeys;
     weir_rand_init(&bench->rand, 1);
@@ -451,7 +451,7 @@ static void fill(struct bench *bench, bool values)
 START_TEST(many_keys)
 {
     bool print = getenv("WEIR_BENCH") != NULL;
-    struct bench *bench = begin_bench(print ? 1200000 : 100000);
+    struct bench *bench = begin_bench(_i, print ? 1200000 : 100000);
     struct weir_buf state = {0};
     open_state(bench);
     fill(bench, print);
@@ -501,7 +501,7 @@ static double fetch_ms(const struct bench *bench, const struct weir_keyed_manife
 START_TEST(local_copies)
 {
     bool print = getenv("WEIR_BENCH") != NULL;
-    struct bench *bench = begin_bench(print ? 1900000 : 30000);
+    struct bench *bench = begin_bench(WEIR_LEVEL_0_2, print ? 1900000 : 30000);
     struct weir_error err = {0};
     struct weir_buf state = {0};
     struct weir_fs *disk = bench->setup.fs;

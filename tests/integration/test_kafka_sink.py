@@ -91,7 +91,7 @@ class KafkaSinks(unittest.TestCase):
 
     def logged_rows(self):
         """Whether any checkpoint holds a segment of a sink's log."""
-        return any("/chk-" in folder and name.startswith("log-")
+        return any(folder.endswith("/shared") and "-log-" in name
                    for folder, _, names in os.walk(self.cluster.folder) for name in names)
 
     @unittest.skipIf("WEIR_BIN_DIR" in os.environ, "the failpoints are in a build of their own")

@@ -7,6 +7,7 @@
 #include "jobmanager/jobfile/jobfile.h"
 #include "taskmanager/connectors/connector.h"
 #include "taskmanager/task/task.h"
+#include "tests/lib/keep_shared.h"
 #include "tests/lib/plain_store.h"
 #include "tests/sim/oracle.h"
 
@@ -51,6 +52,7 @@ struct pending_work {
 struct handle {
     char path[PATH_BYTES];
     uint64_t bytes, hash;
+    size_t first_shared, nshared; /* of sim.shared */
 };
 
 struct ack {
@@ -87,6 +89,7 @@ struct watch {
 enum ending { ENDS_WELL, CRASHES_AT_TURN, CRASHES_IN_PHASE, CRASHES_WITHIN_WORK };
 
 struct sim {
+    struct weir_shared_files shared; /* the lists of all snapshots so far, one after the other */
     const struct weir_engine_case *what;
     struct weir_engine_result *result;
     struct weir_rand rand;
@@ -244,6 +247,11 @@ static void on_snapshot(void *ctx, const struct weir_task_snapshot *snapshot)
         slot->reported = snapshot->checkpoint;
         ack->handle = (struct handle){.bytes = snapshot->handle.bytes, .hash = snapshot->handle.hash};
         (void)snprintf(ack->handle.path, sizeof(ack->handle.path), "%s", snapshot->handle.path);
+        ack->handle.first_shared = sim->shared.len;
+        ack->handle.nshared = snapshot->shared.len;
+        for (size_t i = 0; i < snapshot->shared.len; i++) {
+            weir_shared_files_add(&sim->shared, &snapshot->shared.items[i]);
+        }
     }
 }
 
@@ -490,6 +498,21 @@ static void drop_older(struct sim *sim)
     }
 }
 
+static void drop_unlisted(struct sim *sim)
+{
+    struct weir_shared_files listed = {0};
+    for (uint32_t i = 0; i < sim->nslots; i++) {
+        const struct handle *handle = &sim->coord.handles[i];
+        for (size_t k = 0; k < handle->nshared; k++) {
+            weir_shared_files_add(&listed, &sim->shared.items[handle->first_shared + k]);
+        }
+    }
+    char *job_dir = weir_strfmt("/ckpt/%s", job_id);
+    weir_keep_only_shared(sim->watch.disk, job_dir, &listed, sim->coord.committed);
+    weir_free(job_dir);
+    weir_shared_files_fini(&listed);
+}
+
 static void commit(struct sim *sim)
 {
     struct coordinator *coord = &sim->coord;
@@ -505,6 +528,7 @@ static void commit(struct sim *sim)
     trace(sim, "checkpoint %llu is committed", (unsigned long long)coord->committed);
     if (sim->what->sabotage == WEIR_ENGINE_HONEST) {
         drop_older(sim);
+        drop_unlisted(sim);
     }
     coord->last_done = true;
     for (uint32_t i = 0; i < sim->nslots; i++) {
@@ -862,6 +886,7 @@ void weir_engine_run(const struct weir_engine_case *what, struct weir_engine_res
     weir_oracle_destroy(sim->oracle);
     weir_mem_destroy(sim->mem); /* asserts that nothing was leaked */
     weir_fs_sim_destroy(sim->watch.disk);
+    weir_shared_files_fini(&sim->shared);
     weir_free(sim);
 }
 

@@ -9,7 +9,12 @@
 #include <stdio.h>
 
 #define STATE_MAGIC 0x324c4557u /* "WEL2": the digit is the version */
-#define STATE_MAGIC_CUTS 0x334c4557u /* "WEL3": the same, followed by the cuts of a log by name */
+#define STATE_MAGIC_FLAGS 0x334c4557u /* "WEL3": the same, with a byte of flags behind the magic */
+
+enum {
+    FLAG_BY_NAME = 1, /* the cuts follow the segments */
+    FLAG_SHARES = 2,  /* segments are shared files, and each is followed by the u64 hash that a store checks */
+};
 
 enum { CRC_BYTES = 4, SEGMENT_BYTES_MIN = 4 + 4 * 8 };
 
@@ -54,6 +59,9 @@ void weir__sink_book_prepared(struct weir__sink_book *book, uint64_t checkpoint)
 
 bool weir__sink_book_commit(struct weir__sink_book *book, uint64_t checkpoint)
 {
+    for (size_t i = 0; i < book->nsegments; i++) {
+        weir_shared_ref_commit(&book->segments[i].shared, checkpoint);
+    }
     size_t at = 0;
     while (at < book->nprepared && book->prepared[at].checkpoint != checkpoint) {
         at++;
@@ -110,7 +118,11 @@ void weir__sink_book_encode(const struct weir__sink_book *book, struct weir__seg
     size_t start = out->len;
     weir_assert(book->sealed == book->next);
     weir_assert(book->nsegments > 0 || book->cursor == book->sealed);
-    weir_buf_put_u32(out, book->by_name ? STATE_MAGIC_CUTS : STATE_MAGIC);
+    uint8_t flags = (book->by_name ? FLAG_BY_NAME : 0) | (book->shares ? FLAG_SHARES : 0);
+    weir_buf_put_u32(out, flags != 0 ? STATE_MAGIC_FLAGS : STATE_MAGIC);
+    if (flags != 0) {
+        weir_buf_put_u8(out, flags);
+    }
     weir_buf_put_u32(out, owner.run);
     weir_buf_put_u32(out, owner.subtask);
     weir_buf_put_u64(out, book->sealed);
@@ -120,11 +132,14 @@ void weir__sink_book_encode(const struct weir__sink_book *book, struct weir__seg
         const struct weir__segment *segment = &book->segments[i];
         char name[WEIR__SEGMENT_NAME_MAX];
         weir__segment_name(owner, segment->number, true, name);
-        weir_buf_put_bytes(out, weir_slice_str(name));
+        weir_buf_put_bytes(out, weir_slice_str(book->shares ? segment->shared.file.name : name));
         weir_buf_put_u64(out, segment->first);
         weir_buf_put_u64(out, segment->end);
         weir_buf_put_u64(out, segment->bytes);
         weir_buf_put_u64(out, segment->hash);
+        if (book->shares) {
+            weir_buf_put_u64(out, segment->shared.file.content.hash);
+        }
     }
     if (book->by_name) {
         weir__cuts_encode(&book->cuts, out);
@@ -154,7 +169,11 @@ static bool decode_segments(struct weir_reader *reader, struct weir__book_state 
         segment->end = weir_read_u64(reader);
         segment->bytes = weir_read_u64(reader);
         segment->hash = weir_read_u64(reader);
-        if (reader->failed || !name_is_safe(name) || segment->end <= segment->first || (i > 0 && segment->first != next)) {
+        if (state->shares) {
+            segment->shared.file.content = (struct weir_content){.bytes = segment->bytes, .hash = weir_read_u64(reader)};
+        }
+        bool named = state->shares ? weir_shared_file_set_name(&segment->shared.file, name) : name_is_safe(name);
+        if (reader->failed || !named || segment->end <= segment->first || (i > 0 && segment->first != next)) {
             return false;
         }
         memcpy(state->names[i], name.data, name.len);
@@ -173,10 +192,11 @@ bool weir__book_state_decode(struct weir_slice bytes, struct weir__book_state *o
     }
     struct weir_reader reader = weir_reader(weir_slice(bytes.data, bytes.len - CRC_BYTES));
     uint32_t magic = weir_read_u32(&reader);
-    if (magic != STATE_MAGIC && magic != STATE_MAGIC_CUTS) {
+    uint8_t flags = magic == STATE_MAGIC_FLAGS ? weir_read_u8(&reader) : 0;
+    if ((magic != STATE_MAGIC && magic != STATE_MAGIC_FLAGS) || flags > (FLAG_BY_NAME | FLAG_SHARES)) {
         return false;
     }
-    struct weir__book_state state = {.by_name = magic == STATE_MAGIC_CUTS};
+    struct weir__book_state state = {.by_name = (flags & FLAG_BY_NAME) != 0, .shares = (flags & FLAG_SHARES) != 0};
     state.run = weir_read_u32(&reader);
     state.subtask = weir_read_u32(&reader);
     state.end = weir_read_u64(&reader);

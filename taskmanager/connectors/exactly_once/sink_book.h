@@ -16,14 +16,16 @@
 
 #include "common/base/buf.h"
 #include "common/base/error.h"
+#include "common/store/shared_files.h"
 #include "taskmanager/connectors/exactly_once/sink_cuts.h"
 
-enum { WEIR__SEGMENT_NAME_MAX = 64 };
+enum { WEIR__SEGMENT_NAME_MAX = WEIR_SHARED_NAME_BYTES };
 
 struct weir__segment {
     uint32_t number; /* in the own name */
     uint64_t first, end;
     uint64_t bytes, hash; /* of the whole file */
+    struct weir_shared_ref shared; /* if the book shares its segments */
 };
 
 struct weir__period_end {
@@ -42,6 +44,7 @@ struct weir__sink_book {
     size_t nsegments, segments_cap;
     struct weir__period_end *prepared; /* not committed, oldest first */
     size_t nprepared, prepared_cap;
+    bool shares;            /* checkpoints have its segments in shared/ (SINKLOG-2) */
     bool by_name;           /* SINKLOG-13 */
     struct weir__cuts cuts; /* by_name: they cover [cursor, next) */
 };
@@ -75,13 +78,14 @@ struct weir__segment_owner {
 /* out: at least WEIR__SEGMENT_NAME_MAX. Own names have no "log-". */
 void weir__segment_name(struct weir__segment_owner owner, uint32_t number, bool linked, char *out);
 
-/* A state, decoded: segments' names in the checkpoint's directory, and the segments with their numbers set to 0, 1, ... */
+/* A state, decoded: segments' names in the checkpoint, and the segments with their numbers set to 0, 1, ... */
 struct weir__book_state {
     uint32_t run, subtask; /* whose log it is: positions and cursor are that one's */
     uint64_t end, cursor;
     struct weir__segment *segments;
     char (*names)[WEIR__SEGMENT_NAME_MAX];
     size_t nsegments;
+    bool shares; /* the names are those of shared files */
     bool by_name;
     struct weir__cut_list cuts; /* by_name: they cover [cursor, end) */
 };

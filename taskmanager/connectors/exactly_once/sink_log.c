@@ -4,15 +4,13 @@
  *
  * [SEGMENT-1] All calls of the file system are made by `run` off-thread, one job at a time; records
  *     are appended to one buffer while another is written.
- * [SEGMENT-2] prepare(k): the open segment is written out, synced and closed before its first link;
- *     links and their directory are durable before OK. So whoever reads the state of k finds every
- *     byte, and whatever died on the way there left a directory that the JobManager removes with k,
- *     and own names that the next attempt removes. Own names need not survive a crash, so their
- *     directory is not synced. An aborted k needs nothing: its segments stay in the book and are
- *     linked again for k + 1.
- * [SEGMENT-3] Own names are unlinked when their records are drained. A link in chk-k is another
- *     name of the same file: it lives until the JobManager removes chk-k, whatever happens to the
- *     own one.
+ * [SEGMENT-2] prepare(k) writes the open segment out, syncs and closes it. Then it gives checkpoint
+ *     k its names of the segments (SINKLOG-2), which are durable before OK. So whoever reads the
+ *     state of k finds every byte. A crash on the way leaves files that the JobManager removes with
+ *     k, and own names that the next attempt removes. Own names need not survive a crash, so their
+ *     directory is not synced. If k is aborted, its segments stay in the book for k + 1.
+ * [SEGMENT-3] Own names are unlinked when their records are drained. A checkpoint's name of the same
+ *     file lives until the JobManager removes it.
  * [SEGMENT-4] A job that finds no room (SINKLOG-9) leaves everything such that it can be done
  *     again: what is drained is unlinked first, what is in the file stays there, whole, and the
  *     other rows go back before those that came meanwhile. A segment that prepare has sealed is in
@@ -22,6 +20,7 @@
 
 #include "common/base/hash.h"
 #include "common/base/vec.h"
+#include "common/store/store_dir.h"
 #include "proto/ckpt_codec.h"
 
 #include <inttypes.h>
@@ -57,7 +56,7 @@ struct weir_sink_log {
     struct weir__drain *drain;        /* until destroy */
     char *dir;                        /* of own names */
 
-    /* The task's thread; of the book, `run` reads the segments. */
+    /* The task's thread; of the book, `run` reads the segments and notes how they are shared. */
     struct weir__sink_book book;
     struct rows fill;
     struct numbers drained; /* own names to unlink with the next job */
@@ -80,6 +79,7 @@ struct weir_sink_log {
     bool again;             /* RESTORE: some may be linked already */
     struct numbers unlinking;
     uint32_t open_number;   /* of the open segment */
+    struct weir_shared_ref open_shared; /* PREPARE: the open segment as a shared file */
     bool segment_open;      /* it has records, maybe not written yet */
     uint64_t checkpoint;    /* PREPARE, RESTORE */
     struct weir__book_state state; /* RESTORE */
@@ -200,23 +200,67 @@ static enum weir_rc forgive_aborted(const struct weir_sink_log *log, const char 
     return weir_fs_stat(log->ctx->fs, dir, &stat, &ignored) == WEIR_NOT_FOUND ? WEIR_OK : err->rc;
 }
 
+/* This and the next function take the book's segments and then, if count is one more, the open one. */
+static enum weir_rc link_segments(struct weir_sink_log *log, const char *dir, size_t count, struct weir_error *err)
+{
+    enum weir_rc rc = WEIR_OK;
+    for (size_t i = 0; i < count && rc == WEIR_OK; i++) {
+        rc = link_segment(log, dir, i < log->book.nsegments ? log->book.segments[i].number : log->open_number, err);
+    }
+    rc = rc != WEIR_OK ? rc : weir_fs_fsync_dir(log->ctx->fs, dir, err);
+    return rc == WEIR_NOT_FOUND ? forgive_aborted(log, dir, err) : rc;
+}
+
+static enum weir_rc share_segments(struct weir_sink_log *log, const char *dir, size_t count, struct weir_error *err)
+{
+    enum weir_rc rc = WEIR_OK;
+    for (size_t i = 0; i < count && rc == WEIR_OK; i++) {
+        bool is_open = i == log->book.nsegments;
+        uint32_t number = is_open ? log->open_number : log->book.segments[i].number;
+        struct weir_shared_ref *ref = is_open ? &log->open_shared : &log->book.segments[i].shared;
+        char name[WEIR__SEGMENT_NAME_MAX];
+        weir__segment_name(log->owner, number, true, name);
+        char *own = own_path(log, number);
+        const struct weir_shared_put put = {
+            .fs = log->ctx->fs, .checkpoint = log->checkpoint, .checkpoint_dir = dir, .rest = name, .path = own};
+        rc = weir_shared_ref_put(ref, &put, err);
+        weir_free(own);
+        if (rc == WEIR_STALE) { /* the checkpoint was aborted; no JobManager would accept a file without a name */
+            *ref = (struct weir_shared_ref){0};
+            return WEIR_OK;
+        }
+    }
+    if (rc == WEIR_CORRUPT) { /* only a working file is lost, so the next attempt can go on */
+        rc = err->rc = WEIR_IO;
+    }
+    return rc;
+}
+
 /* SEGMENT-2. */
 static enum weir_rc end_epoch(struct weir_sink_log *log, struct weir_error *err)
 {
-    struct weir_fs *fs = log->ctx->fs;
     enum weir_rc rc = log->segment_open ? weir__segment_seal(&log->writer, err) : WEIR_OK;
     log->sealed = rc == WEIR_OK && log->segment_open;
+    log->open_shared = (struct weir_shared_ref){0};
     size_t count = log->book.nsegments + (log->segment_open ? 1 : 0);
     if (rc != WEIR_OK || count == 0) {
         return rc;
     }
     char *dir = checkpoint_dir(log, log->checkpoint);
-    for (size_t i = 0; i < count && rc == WEIR_OK; i++) {
-        rc = link_segment(log, dir, i < log->book.nsegments ? log->book.segments[i].number : log->open_number, err);
-    }
-    rc = rc != WEIR_OK ? rc : weir_fs_fsync_dir(fs, dir, err);
-    rc = rc == WEIR_NOT_FOUND ? forgive_aborted(log, dir, err) : rc;
+    rc = log->book.shares ? share_segments(log, dir, count, err) : link_segments(log, dir, count, err);
     weir_free(dir);
+    return rc;
+}
+
+/* Gives a checkpoint's file an own name. Another job's file may lie on another file system. */
+static enum weir_rc adopt_file(const struct weir_sink_log *log, const char *path, const char *own, struct weir_error *err)
+{
+    if (log->ctx->restore_dir == NULL) {
+        return weir_fs_link(log->ctx->fs, path, own, err);
+    }
+    struct weir_store *store = weir_store_dir_create(log->ctx->fs, log->dir);
+    enum weir_rc rc = weir_store_put(store, strrchr(own, '/') + 1, path, err);
+    weir_store_destroy(store);
     return rc;
 }
 
@@ -226,7 +270,7 @@ static enum weir_rc restore_segment(const struct weir_sink_log *log, const char 
     char *linked = weir_strfmt("%s/%s", dir, log->state.names[i]);
     char *own = own_path(log, segment->number);
     enum weir_rc rc = log->again ? unlink_own(log->ctx->fs, own, err) : WEIR_OK;
-    rc = rc != WEIR_OK ? rc : weir_fs_link(log->ctx->fs, linked, own, err);
+    rc = rc != WEIR_OK ? rc : adopt_file(log, linked, own, err);
     if (rc == WEIR_NOT_FOUND) {
         rc = weir_error_set(err, WEIR_CORRUPT,
                             "%s: the file is missing, but checkpoint %" PRIu64 " needs it: it holds records that may not be written outside yet; restore "
@@ -244,8 +288,16 @@ static enum weir_rc restore_segment(const struct weir_sink_log *log, const char 
 static enum weir_rc restore_segments(struct weir_sink_log *log, struct weir_error *err)
 {
     enum weir_rc rc = WEIR_OK;
-    char *dir = checkpoint_dir(log, log->checkpoint);
+    bool is_own = log->ctx->restore_dir == NULL;
+    char *dir = is_own ? checkpoint_dir(log, log->checkpoint) : weir_strdup(log->ctx->restore_dir);
+    if (log->state.shares && log->state.nsegments > 0) {
+        char *shared_dir = weir_shared_dir_copy(log->ctx->fs, dir, log->state.names[0]);
+        weir_free(dir);
+        dir = shared_dir;
+    }
     for (size_t i = 0; i < log->state.nsegments && rc == WEIR_OK; i++) {
+        struct weir_shared_ref *ref = &log->state.segments[i].shared;
+        *ref = is_own ? (struct weir_shared_ref){.file = ref->file, .committed = log->state.shares} : (struct weir_shared_ref){0};
         rc = restore_segment(log, dir, i, err);
     }
     weir_free(dir);
@@ -313,6 +365,7 @@ static void sealed(struct weir_sink_log *log)
 {
     if (log->sealed) {
         weir__sink_book_seal(&log->book, log->open_number, log->writer.bytes, log->writer.hash);
+        log->book.segments[log->book.nsegments - 1].shared = log->open_shared;
         weir__drain_add(log->drain, own_path(log, log->open_number), &log->book.segments[log->book.nsegments - 1]);
         log->segment_open = false;
     }
@@ -556,6 +609,7 @@ enum weir_rc weir__sink_log_create(const struct weir_conn_ctx *ctx, const struct
     log->owner = (struct weir__segment_owner){.vertex = ctx->vertex, .subtask = ctx->subtask, .attempt = ctx->attempt, .run = ctx->run};
     log->work = (struct weir_work){.run = run, .done = done};
     log->dir = weir_strfmt("%s/%s/log", ctx->checkpoints_dir, ctx->job_id);
+    log->book.shares = ctx->level >= WEIR_LEVEL_0_3;
     log->book.by_name = target_take->vtable->write_cut != NULL;
     if (log->book.by_name) {
         weir__cuts_init(&log->book.cuts, &target_take->cuts, origin_of(ctx));
@@ -683,6 +737,9 @@ enum weir_rc weir_sink_log_prepare(struct weir_sink_log *log, uint64_t checkpoin
         weir__drain_add_cuts(log->drain, &log->book.cuts.ended);
     }
     weir__sink_book_encode(&log->book, log->owner, out);
+    for (size_t i = 0; log->book.shares && log->ctx->shared != NULL && i < log->book.nsegments; i++) {
+        weir_shared_files_add(log->ctx->shared, &log->book.segments[i].shared.file);
+    }
     return WEIR_OK;
 }
 

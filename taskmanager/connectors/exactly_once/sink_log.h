@@ -12,11 +12,11 @@
  *     task was told of is ever drained (ONCE-2).
  * [SINKLOG-2] Records go to segment files
  *     `<checkpoints_dir>/<job-id>/log/<vertex>-<subtask>-<attempt>-<n>`, off-thread. A period ends
- *     its segment: prepare makes it durable and links every undrained segment into `chk-<k>/`
- *     (which exists) as `log-<vertex>-<subtask>-<attempt>-<n>`: so each byte is written once, and a
- *     checkpoint's directory is whole by itself, whatever is later unlinked elsewhere.
+ *     its segment: prepare makes it durable and puts it into `shared/`, by a hard link if it can
+ *     (common/store/shared_files.h). Checkpoints list it there until it is drained. Below
+ *     WEIR_LEVEL_0_3 every undrained segment is linked into each `chk-<k>/` instead.
  * [SINKLOG-3] The state of checkpoint k: e(k), the cursor as far as known, and for each undrained
- *     segment its name, positions, bytes and hash. restore links the segments back from chk-k under
+ *     segment its name, positions, bytes and hash. restore links the segments back under
  *     names of its own attempt, checks length and hash before the first drain, and fails with
  *     CORRUPT, naming the file, when one is missing or damaged.
  * [SINKLOG-4] The log's own names are unlinked when drained, and on destroy; those of dead attempts

@@ -98,13 +98,8 @@ END_TEST
 
 static char *only_segment(struct model *model)
 {
-    struct weir_error err;
-    char dir[128];
-    chk_dir(dir, model->committed);
-    struct sweep sweep = {.fs = model->fs, .dir = dir};
-    ck_assert_int_eq(weir_fs_list(model->fs, dir, sweep_add, &sweep, &err), WEIR_OK);
-    ck_assert_uint_eq(sweep.count, 1);
-    return weir_strdup(sweep.paths[0]);
+    ck_assert_uint_eq(model->committed_shared.len, 1);
+    return weir_strfmt("%s/%s/shared/%s", root, job, model->committed_shared.items[0].name);
 }
 
 static void expect_corrupt(struct model *model, const char *path)

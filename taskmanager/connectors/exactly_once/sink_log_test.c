@@ -154,6 +154,7 @@ START_TEST(what_is_committed_comes_out_once_and_in_order)
     for (uint64_t seed = 0; seed < SEEDS; seed++) {
         struct model model;
         model_init(&model, seed + (uint64_t)_i * SEEDS);
+        model.old_attempts = _i == 0 ? 0 : (uint32_t)seed % 16;
         run_model(&model);
         finish(&model);
         ck_assert_uint_gt(model.canon.len, 0);

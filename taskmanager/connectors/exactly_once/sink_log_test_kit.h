@@ -15,6 +15,7 @@
 #include "common/runtime/sync.h"
 #include "taskmanager/connectors/conn_test_kit.h"
 #include "tests/lib/hot_assert.h"
+#include "tests/lib/keep_shared.h"
 
 enum { PUMP_MAX = 100000 };
 
@@ -234,6 +235,7 @@ struct attempt {
     struct salts salts; /* of all its positions, restored ones too */
     uint64_t pending, pending_end; /* prepared, undecided; 0: none */
     struct weir_buf state;
+    struct weir_shared_files shared; /* that the state refers to */
     bool inside;        /* it was taken for dead within prepare or restore, and hangs there */
     uint64_t owed;      /* its own checkpoint, completed and not told; 0: none */
 };
@@ -245,11 +247,13 @@ struct model {
     struct broker broker;
     struct weir__sink_log_options options;
     uint32_t attempts;
+    uint32_t old_attempts;   /* so many run before the cluster is upgraded to shared files */
     uint64_t checkpoints;    /* ids are not used twice */
     struct attempt *live, *zombie;
     uint64_t committed;      /* checkpoint; 0: none */
     struct salts canon;      /* the log below its end */
     struct weir_buf committed_state;
+    struct weir_shared_files committed_shared;
     bool violated;           /* the oracle's word */
     bool calm;               /* nothing goes wrong any more */
     uint64_t room;           /* on the disk; about */
@@ -332,6 +336,8 @@ static inline struct attempt *attempt_create(struct model *model)
     attempt->ctx.checkpoints_dir = root;
     attempt->ctx.fs = model->fs;
     attempt->ctx.vertex = 3;
+    attempt->ctx.shared = &attempt->shared;
+    attempt->ctx.level = attempt->number <= model->old_attempts ? WEIR_LEVEL_0_2 : attempt->ctx.level;
     attempt->ctx.attempt = attempt->number;
     attempt->ctx.executor = &attempt->executor;
     attempt->ctx.lease = model->attempts % 4 == 0 ? NULL : &attempt->lease;
@@ -360,6 +366,7 @@ static inline void attempt_end(struct attempt **attempt, bool killed)
     weir_fs_sim_fail(a->model->fs, (struct weir_fs_sim_fault){0});
     weir_free(a->salts.items);
     weir_buf_fini(&a->state);
+    weir_shared_files_fini(&a->shared);
     weir_free(a);
     *attempt = NULL;
 }
@@ -443,6 +450,7 @@ static inline void model_fini(struct model *model)
     weir_free(model->broker.visible.items);
     weir_free(model->broker.staged.items);
     weir_buf_fini(&model->committed_state);
+    weir_shared_files_fini(&model->committed_shared);
     weir_fs_sim_destroy(model->fs);
     conn_kit_fini(&model->kit);
 }
@@ -477,9 +485,14 @@ static inline void decide(struct model *model, struct attempt *attempt, bool com
         model->committed = model->broker.checkpoint_max = attempt->owed = attempt->pending;
         weir_buf_clear(&model->committed_state);
         weir_buf_put_slice(&model->committed_state, weir_buf_slice(&attempt->state));
+        weir_shared_files_fini(&model->committed_shared);
+        model->committed_shared = weir_shared_files_copy(&attempt->shared);
     } else {
         chk_remove(model, attempt->pending);
     }
+    char *job_dir = weir_strfmt("%s/%s", root, job);
+    weir_keep_only_shared(model->fs, job_dir, &model->committed_shared, attempt->pending);
+    weir_free(job_dir);
     attempt->pending = 0;
 }
 
@@ -580,6 +593,7 @@ static inline bool prepare(struct model *model, struct attempt *attempt)
         chk_make(model, checkpoint);
     }
     weir_buf_clear(&attempt->state);
+    attempt->shared.len = 0;
     attempt->inside = true;
     while ((rc = weir_sink_log_prepare(attempt->log, checkpoint, &attempt->state, &err)) == WEIR_AGAIN) {
         if (chance(model, 20)) {

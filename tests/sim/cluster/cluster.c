@@ -678,7 +678,7 @@ static bool goes_later(const struct unswept *unswept, const char *name)
     if (late && strcmp(name, "parts") == 0) { /* the empty marks of a file sink that opened so late */
         return true;
     }
-    if (is_log || !late || strncmp(name, "chk-", 4) != 0) {
+    if (is_log || !late || (strncmp(name, "chk-", 4) != 0 && strcmp(name, "shared") != 0)) {
         return is_log;
     }
     char *path = weir_strfmt("%s/%s", unswept->dir, name);

@@ -409,19 +409,42 @@ static bool in_checkpoint(const char *path, char job_id[33], uint64_t *out_id, c
     return true;
 }
 
+/* "/ckpt/<job>/shared/<name>" */
+static bool in_shared(const char *path, char job_id[33], const char **out_name)
+{
+    int used = 0;
+    bool fits = sscanf(path, "/ckpt/%32[0-9a-f]/shared/%n", job_id, &used) == 1 && used > 0;
+    *out_name = path + used;
+    return fits;
+}
+
+/* In a manifest each name stands behind its length. */
+static bool lists(const struct weir_meta_ckpt *ckpt, const char *name)
+{
+    struct weir_buf bytes = {0};
+    struct weir_error err;
+    char *field = weir_strfmt("%c%s", (int)strlen(name), name);
+    bool listed = weir_fs_read_all(weir_sim_store()->disk, ckpt->path, ckpt->bytes, &bytes, &err) == WEIR_OK &&
+                  memmem(bytes.data, bytes.len, field, strlen(field)) != NULL;
+    weir_free(field);
+    weir_buf_fini(&bytes);
+    return listed;
+}
+
 /* The newest completed checkpoint of a job that goes on is what its next attempt begins from: its files stay as they are. */
 static void check_unneeded(const char *path, const char *what)
 {
     char job_id[33];
     uint64_t id = 0;
     const char *name = NULL;
-    if (!in_checkpoint(path, job_id, &id, &name)) {
+    bool shared = in_shared(path, job_id, &name);
+    if (!shared && !in_checkpoint(path, job_id, &id, &name)) {
         return;
     }
     const struct weir_meta_job *job = weir_meta_job(hooks.truth, weir_slice_str(job_id));
     const struct weir_meta_ckpt *newest = job == NULL ? NULL : weir_meta_ckpt_newest(job);
-    if (newest != NULL && newest->id == id && !weir_meta_terminal(job->state)) {
-        weir_sim_fail("%s is %s, which checkpoint %" PRIu64 " of a job that goes on needs", path, what, id);
+    if (newest != NULL && !weir_meta_terminal(job->state) && (shared ? lists(newest, name) : newest->id == id)) {
+        weir_sim_fail("%s is %s, which checkpoint %" PRIu64 " of a job that goes on needs", path, what, newest->id);
     }
 }
 
@@ -464,12 +487,12 @@ void weir_sim_hook_open(const char *path, enum weir_fs_mode mode)
     if (mode != WEIR_FS_READ) {
         weir_sim_hook_made(path);
     }
-    if (!in_checkpoint(path, job_id, &id, &name)) {
+    if (!in_checkpoint(path, job_id, &id, &name) && !in_shared(path, job_id, &name)) {
         return;
     }
-    if (mode == WEIR_FS_READ) {
+    if (mode == WEIR_FS_READ && strcmp(name, "_metadata") != 0) { /* every sweep reads that */
         weir_sim_hook_phase(WEIR_SIM_PHASE_RESTORE);
-    } else {
+    } else if (mode != WEIR_FS_READ) {
         check_unneeded(path, "written");
         weir_sim_hook_phase(strncmp(name, "_metadata", 9) == 0 ? WEIR_SIM_PHASE_METADATA : WEIR_SIM_PHASE_UPLOAD);
     }
@@ -521,6 +544,15 @@ static void check_part(const struct weir_ckpt_handle *part)
     weir_buf_fini(&bytes);
 }
 
+static void check_shared(const char *job_id, const struct weir_shared_files *files)
+{
+    for (size_t i = 0; i < files->len; i++) {
+        char *path = weir_strfmt("/ckpt/%s/shared/%s", job_id, files->items[i].name);
+        check_durable(path);
+        weir_free(path);
+    }
+}
+
 static void check_beside(void *ctx, const char *name, bool is_dir)
 {
     const char *dir = ctx;
@@ -548,6 +580,7 @@ static void check_committed(void *ctx)
         } else {
             for (uint32_t i = 0; i < manifest.nhandles; i++) {
                 check_part(&manifest.handles[i]);
+                check_shared(job_id, &manifest.handles[i].shared);
             }
             if (weir_fs_list(disk, dir, check_beside, dir, &err) != WEIR_OK) {
                 weir_sim_fail("checkpoint %" PRIu64 " is committed, and its directory cannot be read: %s", newest->id, err.text);

@@ -97,19 +97,19 @@ static void sweep_folder(struct sweep *sweep, const char *job_dir, const char *n
 {
     uint64_t number = checkpoint_number(name);
     char *dir = weir_strfmt("%s/%s", job_dir, name);
-    if (number != 0 && !is_wanted(sweep->roots, number)) { /* (COLLECT-2) */
+    if (number != 0 && !is_wanted(sweep->roots, number)) { /* (SWEEP-2) */
         char *metadata = weir_ckpt_metadata_path_copy(dir);
         (void)succeeded(sweep, weir_fs_unlink(sweep->fs, metadata, &sweep->last));
         weir_free(metadata);
         WEIR_FAILPOINT("jm.collect_folder");
         sweep->removed->checkpoints += remove_dir(sweep, dir, 0);
-    } else if (strcmp(name, "log") == 0 && sweep->roots->below == UINT64_MAX) { /* (COLLECT-4) */
+    } else if (strcmp(name, "log") == 0 && sweep->roots->below == UINT64_MAX) { /* (SWEEP-4) */
         (void)remove_dir(sweep, dir, 0);
     }
     weir_free(dir);
 }
 
-/* --- shared files (COLLECT-3) ------------------------------------------------------------------ */
+/* --- shared files (SWEEP-3) ------------------------------------------------------------------ */
 
 static enum weir_rc note_listed(struct sweep *sweep, uint64_t checkpoint, struct weir_error *err)
 {

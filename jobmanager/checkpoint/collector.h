@@ -3,14 +3,14 @@
  * remembers nothing: each sweep compares the folder with the manifests of the checkpoints that the
  * cluster log retains. So one rule covers files that were replaced and files that a crash left.
  *
- * [COLLECT-1] A sweep removes only what the caller's view of the log excludes for ever. So it may
+ * [SWEEP-1] A sweep removes only what the caller's view of the log excludes for ever. So it may
  *     run late, twice, halfway, or in a deposed leader.
- * [COLLECT-2] A folder `chk-<n>/` goes if checkpoint n has ended and is not retained. Its
+ * [SWEEP-2] A folder `chk-<n>/` goes if checkpoint n has ended and is not retained. Its
  *     `_metadata` goes first, so a folder that has one is a whole checkpoint.
- * [COLLECT-3] A file of `shared/` goes if the checkpoint that it was put for has ended and no
+ * [SWEEP-3] A file of `shared/` goes if the checkpoint that it was put for has ended and no
  *     retained manifest lists it (SHARED-2 in common/store/shared_files.h). None goes while a
  *     retained manifest cannot be read.
- * [COLLECT-4] `log/` holds the working files of sinks. No checkpoint refers to them, so it goes
+ * [SWEEP-4] `log/` holds the working files of sinks. No checkpoint refers to them, so it goes
  *     when the job is over.
  *
  * Names of any other form are left alone. All calls block.

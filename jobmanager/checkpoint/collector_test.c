@@ -128,7 +128,7 @@ static void check_whole(struct rig *rig, uint64_t id)
     }
 }
 
-/* COLLECT-1 and SHARED-2: aborts, lost notifications, and sweeps by any earlier view that die halfway. */
+/* SWEEP-1 and SHARED-2: aborts, lost notifications, and sweeps by any earlier view that die halfway. */
 START_TEST(no_file_is_missing_and_none_is_left)
 {
     struct rig rig;
@@ -167,7 +167,7 @@ START_TEST(no_file_is_missing_and_none_is_left)
 }
 END_TEST
 
-START_TEST(only_what_is_known_to_be_garbage_goes) /* COLLECT-3 */
+START_TEST(only_what_is_known_to_be_garbage_goes) /* SWEEP-3 */
 {
     struct rig rig;
     const struct view view = {.keep = {1}, .nkeep = 1, .below = 2};

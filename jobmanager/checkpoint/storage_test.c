@@ -255,7 +255,7 @@ START_TEST(a_crash_at_each_operation)
 }
 END_TEST
 
-/* (COLLECT-1) */
+/* (SWEEP-1) */
 START_TEST(a_sweep_removes_nothing_else_and_can_be_repeated)
 {
     bool completed = false;
@@ -293,7 +293,7 @@ START_TEST(a_sweep_removes_nothing_else_and_can_be_repeated)
 }
 END_TEST
 
-/* (COLLECT-4) */
+/* (SWEEP-4) */
 START_TEST(the_tasks_logs_go_when_the_job_is_over)
 {
     bool completed = false;

@@ -5,6 +5,7 @@
 #define WEIR_TASKMANAGER_OPERATORS_AGG_SNAP_TEST_KIT_H
 
 #include "taskmanager/operators/agg_test_kit.h"
+#include "tests/lib/keep_shared.h"
 
 /* Closes the operator and opens it again, empty, as a subtask of so many. */
 static inline void kit_reopen(struct kit_op *kit_op, uint32_t subtask, uint32_t parallelism)
@@ -30,40 +31,10 @@ static inline void kit_snapshot(struct kit_op *kit_op, struct weir_buf *out)
     ck_assert_msg(rc == WEIR_OK, "%s", err.text);
 }
 
-struct kit_listing {
-    char *names[16];
-    uint32_t count;
-};
-
-static inline void kit_add_listed(void *ctx, const char *name, bool is_dir)
-{
-    struct kit_listing *listing = ctx;
-    ck_assert(!is_dir);
-    ck_assert_uint_lt(listing->count, 16);
-    listing->names[listing->count++] = weir_strdup(name);
-}
-
-static inline uint32_t kit_list(struct weir_fs *fs, struct kit_listing *listing)
-{
-    struct weir_error err;
-    listing->count = 0;
-    ck_assert_int_eq(weir_fs_list(fs, "/ckpt/job/chk-7", kit_add_listed, listing, &err), WEIR_OK);
-    return listing->count;
-}
-
-/* Empties the checkpoint's directory: what comes next has the same number. */
+/* Removes the checkpoint's files: what comes next has the same number. */
 static inline void kit_clear_store(struct kit *kit)
 {
-    struct weir_error err;
-    ck_assert_int_eq(weir_fs_mkdirs(kit->fs, "/ckpt/job/chk-7", &err), WEIR_OK);
-    for (struct kit_listing listing = {0}; kit_list(kit->fs, &listing) > 0;) {
-        for (uint32_t i = 0; i < listing.count; i++) {
-            char *path = weir_strfmt("/ckpt/job/chk-7/%s", listing.names[i]);
-            ck_assert_int_eq(weir_fs_unlink(kit->fs, path, &err), WEIR_OK);
-            weir_free(path);
-            weir_free(listing.names[i]);
-        }
-    }
+    weir_keep_only_shared(kit->fs, "/ckpt/job", &(struct weir_shared_files){0}, 7);
 }
 
 /* Fails over: a new operator goes on from the old one's snapshot, and would write the same. */

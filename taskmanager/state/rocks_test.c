@@ -93,6 +93,24 @@ START_TEST(unchanged_state_uploads_nothing)
 }
 END_TEST
 
+/* ROCKS-5: a second restore finds the runs as they were. There are more than RocksDB keeps open. */
+START_TEST(many_runs_are_merged_and_stay_unchanged)
+{
+    struct setup setup = begin(WEIR_LEVEL_0_3, 1);
+    struct weir_error err = {0};
+    for (int round = 0; round < 70; round++) {
+        kit_add_rows(setup.world);
+        kit_erase_some(setup.world);
+        ck_assert_msg(kit_snapshot_whole(setup.world, &err) == WEIR_OK, "%s", err.text);
+        kit_commit(setup.world, true);
+    }
+    ck_assert_uint_eq(setup.world->shared.len, 70);
+    kit_restart(setup.world);
+    kit_restart(setup.world);
+    end(&setup);
+}
+END_TEST
+
 /* What a system's cleaner does to a folder like /tmp. */
 static void empty_tmp_dir(const struct setup *setup)
 {
@@ -553,6 +571,7 @@ Suite *rocks_suite(void)
     KIT_ADD_TEST(tcase, unchanged_state_uploads_nothing);
     KIT_ADD_TEST(tcase, an_emptied_tmp_dir_costs_one_checkpoint_at_most);
     KIT_ADD_TEST(tcase, damaged_sst);
+    tcase_add_test(tcase, many_runs_are_merged_and_stay_unchanged);
     tcase_add_test(tcase, leftovers);
     KIT_ADD_TEST(tcase, many_keys);
     tcase_add_test(tcase, local_copies);

@@ -1,6 +1,6 @@
 /*
  * What lies on disk and what is shipped as a plan. plan: job graphs. log: records of the cluster log (raft_store: its files). checkpoint: manifests, a
- * task's file, an operator's entries. With the first bit of the first byte checksums are put right, so that mutations reach what is behind.
+ * task's file, an operator's entries or runs. With the first bit of the first byte checksums are put right, so that mutations reach what is behind.
  */
 #include "common/base/crc32c.h"
 #include "common/base/mem.h"
@@ -10,6 +10,7 @@
 #include "proto/ha_codec.h"
 #include "proto/plan_codec.h"
 #include "taskmanager/state/delta_snap.h"
+#include "taskmanager/state/run_list.h"
 #include "taskmanager/task/snap_file.h"
 #include "tests/fuzz/fuzz.h"
 
@@ -169,7 +170,7 @@ const struct weir_fuzz_target weir_fuzz_log = {.name = "log", .create = arena_cr
 
 /* --- checkpoint ------------------------------------------------------------------------------------------------------- */
 
-enum { CKPT_MANIFEST, CKPT_TASK, CKPT_ENTRIES, CKPT_KINDS, PAYLOAD_BYTES = 8, DELTA_BYTES_MAX = 64 << 20 };
+enum { CKPT_MANIFEST, CKPT_TASK, CKPT_ENTRIES, CKPT_RUNS, CKPT_KINDS, PAYLOAD_BYTES = 8, DELTA_BYTES_MAX = 64 << 20 };
 
 static void payload_encode(void *ctx, const uint8_t *payload, struct weir_buf *out)
 {
@@ -219,6 +220,23 @@ static void check_entries(struct weir_slice bytes)
     weir_mem_destroy(mem);
 }
 
+static void check_runs(struct weir_slice bytes)
+{
+    struct weir_error err;
+    struct weir_keyed_manifest *manifest = NULL;
+    struct weir_run_list list = {0};
+    if (weir_keyed_manifest_decode(bytes, 1, "", &manifest, &err) == WEIR_OK && weir_run_list_decode(&list, manifest, &err) == WEIR_OK) {
+        int64_t *reborn = weir_arena_alloc(manifest->arena, list.nspaces * sizeof(*reborn));
+        size_t count = 0;
+        for (size_t at = 0; at <= list.nruns; at++) {
+            count += weir_run_list_reborn(&list, at, reborn);
+        }
+        weir_assert(count <= list.nspaces);
+    }
+    weir_run_list_fini(&list);
+    weir_keyed_manifest_destroy(manifest);
+}
+
 static void checkpoint_run(void *state, struct weir_slice input)
 {
     struct weir_arena *arena = state;
@@ -241,6 +259,9 @@ static void checkpoint_run(void *state, struct weir_slice input)
             weir_le_put_u32(bytes + len - 4, weir_crc32c(0, bytes, len - 4));
         }
         (void)!weir_snap_decode(weir_slice(bytes, len), arena, &snap, &err);
+        break;
+    case CKPT_RUNS:
+        check_runs(weir_slice(bytes, len));
         break;
     default:
         check_entries(weir_slice(bytes, len));
@@ -271,16 +292,38 @@ static void seed_entries(weir_fuzz_seed_fn *add, void *ctx)
     weir_mem_destroy(mem);
 }
 
+static void seed_runs(const struct weir_shared_file *file, weir_fuzz_seed_fn *add, void *ctx)
+{
+    struct weir_keyed_space space = {.entries = 1};
+    struct weir_keyed_manifest manifest = {.max_parallelism = 8, .end_group = 8, .spaces = &space, .nspaces = 1};
+    struct weir_run_list list = {0};
+    struct weir_buf runs = {0};
+    struct weir_buf bytes = {0};
+    weir_run_list_add(&list)->ref.file = *file;
+    weir_run_list_set_spaces(&list, &manifest, NULL, 0);
+    weir_run_row_encode(&(struct weir_run_row){.key = weir_slice_str("a space, a hash and a key")}, &list.tail);
+    weir_run_list_encode(&list, &runs);
+    manifest.runs = weir_buf_slice(&runs);
+    weir_buf_put_u8(&bytes, CKPT_RUNS << 1);
+    weir_keyed_manifest_encode(&manifest, &bytes);
+    add(ctx, weir_buf_slice(&bytes));
+    weir_buf_fini(&bytes);
+    weir_buf_fini(&runs);
+    weir_run_list_fini(&list);
+}
+
 static void checkpoint_seed(void *state, weir_fuzz_seed_fn *add, void *ctx)
 {
     (void)state;
     static const char *const vertices[] = {"read", "count"};
-    const struct weir_ckpt_handle handles[] = {{.path = "/p/a", .bytes = 3, .hash = 4}, {.vertex = 1, .path = "/p/b", .bytes = 5, .hash = 6}};
+    struct weir_shared_file file = {.name = "7-0-0-1-a.sst", .content = {.bytes = 1, .hash = 2}};
+    const struct weir_ckpt_handle handles[] = {{.path = "/p/a", .bytes = 3, .hash = 4, .shared = {.items = &file, .len = 1}},
+                                               {.vertex = 1, .path = "/p/b", .bytes = 5, .hash = 6}};
     struct weir_buf manifest = {0};
     struct weir_buf task = {0};
     weir_buf_put_u8(&manifest, CKPT_MANIFEST << 1);
     weir_ckpt_encode(&(struct weir_ckpt_manifest){.job_id = "j", .checkpoint_id = 7, .attempt = 1, .handles = handles, .nhandles = 2,
-                                                  .vertex_ids = vertices, .nvertices = 2}, &manifest);
+                                                  .vertex_ids = vertices, .nvertices = 2, .lists_shared = true}, &manifest);
     const struct weir_snap_op ops[] = {{weir_slice_str("w"), weir_slice_str("state")}, {weir_slice_str("c"), weir_slice(NULL, 0)}};
     weir_buf_put_u8(&task, FIX_CHECKSUMS | CKPT_TASK << 1);
     weir_snap_encode(&(struct weir_snap){.checkpoint = 7, .source = weir_slice_str("position"), .ops = ops, .nops = 2}, &task);
@@ -289,6 +332,7 @@ static void checkpoint_seed(void *state, weir_fuzz_seed_fn *add, void *ctx)
     weir_buf_fini(&manifest);
     weir_buf_fini(&task);
     seed_entries(add, ctx);
+    seed_runs(&file, add, ctx);
 }
 
 const struct weir_fuzz_target weir_fuzz_checkpoint = {.name = "checkpoint", .create = arena_create, .run = checkpoint_run,

@@ -192,6 +192,24 @@ const struct weir_command weir_commands[] = {
         .run = weir_cmd_logs,
     },
     {
+        .name = "gc",
+        .operands = "JOB [--verify]",
+        .help = "sweep and check the files of a job's checkpoints",
+        .details =
+            "Removes the files that none of the job's retained checkpoints needs, as the\n"
+            "cluster does after each checkpoint. With --verify it also reads all other files\n"
+            "back, names those that are missing or damaged, and then exits with 1. The job\n"
+            "may be running. JOB is an id or a name.\n",
+        .examples =
+            "  weir gc --verify vehicle-statistics\n",
+        .operand = WEIR_OPERAND_JOB,
+        .operands_min = 1,
+        .operands_max = 1,
+        .options = WEIR_OPTION_VERIFY,
+        .remote = true,
+        .run = weir_cmd_gc,
+    },
+    {
         .name = "certs",
         .operands = "init|add|show|renew DIR [OPTIONS]",
         .help = "make and renew the certificates of a cluster",

@@ -11,6 +11,7 @@ static const struct weir_flag rows[] = {
     {"-d", "--detached", WEIR_OPTION_DETACHED, NULL, "return at once, do not wait"},
     {NULL, "--now", WEIR_OPTION_NOW, NULL, "at once, as described above"},
     {NULL, "--hold", WEIR_OPTION_HOLD, NULL, "keep the way back to the older release open"},
+    {NULL, "--verify", WEIR_OPTION_VERIFY, NULL, "read every retained file back"},
     {"-f", "--follow", WEIR_OPTION_FOLLOW, NULL, "go on printing new lines"},
     {"-w", "--watch", WEIR_OPTION_WATCH, NULL, "show it anew each second until the job ends"},
     {"-e", "--execute", WEIR_OPTION_EXECUTE, "TEXT", "run these statements"},
@@ -140,6 +141,7 @@ static enum weir_rc set(struct weir_options *options, enum weir_option_bit bit, 
     case WEIR_OPTION_DETACHED:
     case WEIR_OPTION_NOW:
     case WEIR_OPTION_HOLD:
+    case WEIR_OPTION_VERIFY:
     case WEIR_OPTION_FOLLOW:
     case WEIR_OPTION_WATCH:
     case WEIR_OPTION_HELP:

@@ -28,6 +28,7 @@ enum weir_option_bit {
     WEIR_OPTION_FILE = 1 << 12,
     WEIR_OPTION_INIT = 1 << 13,
     WEIR_OPTION_HOLD = 1 << 20,
+    WEIR_OPTION_VERIFY = 1 << 29,
     WEIR_OPTION_NODES = 1 << 16,
     WEIR_OPTION_NODE = 1 << 17,
     WEIR_OPTION_HOSTS = 1 << 18,

@@ -12,6 +12,9 @@
  * cursor not read yet), sink.after_produce (a whole chunk is at the brokers, uncommitted), sink.after_offsets (the cursor too), sink.in_commit
  * (the commit was sent, its answer has not come), sink.after_commit (it has).
  *
+ * Of shared files (tests/integration/test_state.py): ckpt.in_run and ckpt.after_upload on a
+ * TaskManager; jm.collect_folder and jm.collect_file on a JobManager.
+ *
  * Switches turn a protection off, so that a test shows that it catches what it is for (negative controls):
  *
  *   WEIR_FAILPOINT_SWITCHES=sink.cursor_before_init:until:/tmp/fence build-fp/weir-taskmanager ...

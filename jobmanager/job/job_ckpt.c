@@ -195,17 +195,27 @@ void weir_job_ckpt_attempt(struct weir_job_ckpt *ckpt, const struct weir_meta_jo
     }
 }
 
+uint32_t weir_job_ckpt_count_kept(const struct weir_meta_job *meta)
+{
+    bool kept = meta->state != WEIR_META_FINISHED && (meta->state != WEIR_META_CANCELED || meta->text[0] != '\0');
+    return kept ? (uint32_t)meta->nckpts : 0;
+}
+
+uint64_t weir_job_ckpt_first_open(const struct weir_meta_job *meta)
+{
+    return weir_meta_terminal(meta->state) ? UINT64_MAX : meta->pending_ckpt_id != 0 ? meta->pending_ckpt_id : meta->last_ckpt_id + 1;
+}
+
 void weir_job_ckpt_sweep(struct weir_effects *effects, const struct weir_meta_job *meta)
 {
     if (meta->last_ckpt_id == 0 && !weir_meta_terminal(meta->state)) {
         return; /* at its end a job without checkpoints may have left files of its sinks, too */
     }
     struct weir_effect *effect = disk(effects, WEIR_EFFECT_CKPT_SWEEP, meta->id, meta->attempt, 0);
-    bool kept = meta->state != WEIR_META_FINISHED && (meta->state != WEIR_META_CANCELED || meta->text[0] != '\0');
-    for (size_t i = 0; kept && i < meta->nckpts; i++) {
+    for (uint32_t i = 0; i < weir_job_ckpt_count_kept(meta); i++) {
         weir_buf_put_u64(&effect->bytes, meta->ckpts[i].id);
     }
-    effect->below = weir_meta_terminal(meta->state) ? UINT64_MAX : meta->pending_ckpt_id != 0 ? meta->pending_ckpt_id : meta->last_ckpt_id + 1;
+    effect->below = weir_job_ckpt_first_open(meta);
 }
 
 enum weir_rc weir_job_ckpt_check(const struct weir_jobgraph *graph, const char *job_id, uint64_t checkpoint_id, uint32_t parallelism_max,

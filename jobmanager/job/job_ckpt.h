@@ -42,6 +42,11 @@ void weir_job_ckpt_attempt(struct weir_job_ckpt *ckpt, const struct weir_meta_jo
  * neither retained nor pending. */
 void weir_job_ckpt_sweep(struct weir_effects *effects, const struct weir_meta_job *meta);
 
+/* How many of meta->ckpts a sweep keeps: all or none. */
+uint32_t weir_job_ckpt_count_kept(const struct weir_meta_job *meta);
+/* The lowest id of a checkpoint that has not ended; UINT64_MAX if the job is over. */
+uint64_t weir_job_ckpt_first_open(const struct weir_meta_job *meta);
+
 /* Holds a manifest against the job's newest completed checkpoint, which may be of another parallelism than the graph has now. CORRUPT. */
 enum weir_rc weir_job_ckpt_check(const struct weir_jobgraph *graph, const char *job_id, uint64_t checkpoint_id, uint32_t parallelism_max,
                                  const struct weir_ckpt_manifest *manifest, struct weir_error *err) WEIR_CHECKED;

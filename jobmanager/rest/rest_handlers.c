@@ -6,6 +6,7 @@
 #include "common/net/http_server.h"
 #include "jobmanager/rest/rest_catalog.h"
 #include "jobmanager/rest/rest_cluster.h"
+#include "jobmanager/rest/rest_gc.h"
 #include "jobmanager/rest/rest_health.h"
 #include "jobmanager/rest/rest_inbox.h"
 #include "jobmanager/rest/rest_job.h"
@@ -484,6 +485,14 @@ static void patch_job(struct weir_rest_request *request)
     }
 }
 
+static void post_gc(struct weir_rest_request *request)
+{
+    struct weir_job_view job;
+    if (knows_fields(request, "verify") && find_job(request, &job)) {
+        weir_rest_gc(request, job.id);
+    }
+}
+
 static void replace_on_done(void *ctx, enum weir_rc rc, const struct weir_error *err)
 {
     struct weir_rest_request *request = ctx;
@@ -529,6 +538,7 @@ const struct weir_rest_route weir_rest_routes[] = {
     {"PATCH", "/jobs/:jobid", patch_job, WEIR_REST_LEADER},
     {"GET", "/jobs/:jobid/status", get_job_status, WEIR_REST_LEADER},
     {"GET", "/jobs/:jobid/inboxes", weir_rest_inboxes_get, WEIR_REST_LEADER},
+    {"POST", "/jobs/:jobid/gc", post_gc, WEIR_REST_LEADER},
     {"GET", "/jobs/:jobid/plan", get_job_plan, WEIR_REST_LEADER},
     {"GET", "/jobs/:jobid/exceptions", get_job_exceptions, WEIR_REST_LEADER},
     {"GET", "/jobs/:jobid/checkpoints", get_job_checkpoints, WEIR_REST_LEADER},

@@ -1,5 +1,6 @@
-"""Keyed state that is larger than a task's file should be: RocksDB, incremental checkpoints, restore, exactness under kill -9."""
+"""Keyed state that is larger than a task's file should be: runs, their collection, restore, exactness under kill -9."""
 
+import json
 import os
 import pathlib
 import random
@@ -9,6 +10,13 @@ import unittest
 
 from cluster import ROOT, Cluster, wait_for
 from key_counts import KeyCounts
+from servers import soak_only
+
+
+def flip(path):
+    with path.open("r+b") as file:
+        middle = path.stat().st_size // 2
+        os.pwrite(file.fileno(), bytes([os.pread(file.fileno(), 1, middle)[0] ^ 1]), middle)
 
 
 class LargeStateJob(KeyCounts):
@@ -17,6 +25,16 @@ class LargeStateJob(KeyCounts):
 
     def check_exact(self):
         self.assertEqual(super().check_exact(), 1)
+
+    def gc(self, cluster, job):
+        """The report of `weir gc --verify`, and its problems as (kind, path)."""
+        result = cluster.weir("gc", "--verify", "--json", job)
+        report = json.loads(result.stdout)
+        self.assertEqual(result.returncode, 1 if report["problems"] else 0, result.stderr)
+        return report, [(problem["kind"], pathlib.Path(problem["path"])) for problem in report["problems"]]
+
+    def folder_of(self, checkpoint):
+        return pathlib.Path(checkpoint["external_path"].removeprefix("file:"))
 
     def databases(self, cluster):
         return [path for tm in cluster.taskmanagers for path in (cluster.folder / f"{tm.name}.tmp").glob("weir-state-*/*")]
@@ -58,28 +76,44 @@ class LargeState(LargeStateJob, unittest.TestCase):
             cluster.wait_state(job, "FINISHED")
             self.check_exact()
 
-    def test_a_damaged_file_of_state_fails_the_job_by_name(self):
+    def test_a_damaged_file_is_named_by_gc_and_fails_the_job(self):
         with Cluster(taskmanagers=1, slots=2) as cluster:
-            job = self.submit(cluster, rows=1_500_000, keys=200_000, rate=150_000)
-            done = wait_for(lambda: (lambda c: c if c and c["state_size"] > 4_000_000 else None)(self.completed(cluster, job)), "a checkpoint")
+            job = self.submit(cluster, rows=100_000_000, keys=50_000, rate=50_000)
+            wait_for(lambda: (self.completed(cluster, job) or {"state_size": 0})["state_size"] > 1_500_000, "a checkpoint with runs")
             self.assertNotEqual(self.databases(cluster), [])
+            self.assertEqual(self.gc(cluster, job)[1], [])
             cluster.taskmanagers[0].kill()
-            done = self.completed(cluster, job) or done
-            folder = pathlib.Path(done["external_path"].removeprefix("file:"))
-            victim = max(folder.glob("*.sst"), key=lambda path: path.stat().st_size)
-            data = bytearray(victim.read_bytes())
-            data[len(data) // 2] ^= 1
-            victim.write_bytes(data)
+            wait_for(lambda: cluster.get("/overview")["taskmanagers"] == 0, "the TaskManager counts as lost")
+            wait_for(lambda: cluster.get(f"/jobs/{job}/checkpoints")["counts"]["in_progress"] == 0, "no checkpoint is pending")
+            folder = self.folder_of(self.completed(cluster, job))
+            shared = folder.parent / "shared"
+            (shared / "1-orphan.sst").write_text("left by a crash")
+            report, problems = self.gc(cluster, job)
+            self.assertEqual(problems, [])
+            files = [*folder.iterdir(), *shared.iterdir()]
+            self.assertEqual(report["verified"], {"files": len(files), "bytes": sum(path.stat().st_size for path in files),
+                                                  "replaced": 0, "unchecked": 0})
+            run = min(shared.iterdir())
+            for victim in (run, min(folder.iterdir()), folder / "_metadata"):
+                flip(victim)
+                self.assertEqual(self.gc(cluster, job)[1][0], ("damaged", victim))
+                flip(victim)
+                away = victim.rename(cluster.folder / "away")
+                self.assertIn(f"missing     {victim}\n", cluster.weir("gc", "--verify", "counts").stdout)
+                away.rename(victim)
+            self.assertEqual(self.gc(cluster, job)[0]["verified"], report["verified"])
+            flip(run)
             cluster.start_taskmanager()
             cluster.wait_state(job, "FAILED")
-            self.assertIn(victim.name, cluster.get(f"/jobs/{job}/exceptions")["root-exception"])
+            self.assertIn(str(run), cluster.get(f"/jobs/{job}/exceptions")["root-exception"])
+            self.assertEqual(self.gc(cluster, job)[1], [("damaged", run)])
 
 
 @unittest.skipUnless((ROOT / "build-fp" / "weir-taskmanager").exists(), "no daemons with failpoints: run `make failpoints`")
 @unittest.skipIf("WEIR_BIN_DIR" in os.environ, "the failpoints are in a build of their own")
 class LargeStateFailpoints(LargeStateJob, unittest.TestCase):
     def taskmanager_dies(self, point, replacement=None):
-        cluster = Cluster(taskmanagers=1, slots=1, build=ROOT / "build-fp")
+        cluster = Cluster(taskmanagers=1, slots=1, build=ROOT / "build-fp", checkpoints=True)
         self.addCleanup(cluster.close)
         cluster.start_taskmanager({"WEIR_FAILPOINT": point})
         cluster.wait_registered(2)
@@ -89,13 +123,50 @@ class LargeStateFailpoints(LargeStateJob, unittest.TestCase):
         if replacement:
             self.dies(cluster.taskmanagers[2], replacement)
             cluster.start_taskmanager()
+        self.finishes(cluster, job)
+
+    def jobmanager_dies(self, point):
+        cluster = Cluster(taskmanagers=0, slots=2, build=ROOT / "build-fp", checkpoints=True)
+        self.addCleanup(cluster.close)
+        cluster.jobmanager.stop()
+        cluster.start_jobmanager({"WEIR_FAILPOINT": point})
+        first = cluster.start_taskmanager()
+        self.settings = {**self.settings, "window": "100 s"}  # the runs of each window become garbage
+        job = self.submit(cluster, rows=400_000, keys=50_000, rate=100_000)
+        self.dies(cluster.jobmanager, point)
+        first.kill()
+        cluster.start_jobmanager()
+        self.assertEqual(self.gc(cluster, job)[1], [])
+        cluster.start_taskmanager()
+        self.finishes(cluster, job)
+
+    def finishes(self, cluster, job):
         cluster.wait_state(job, "FINISHED", deadline_s=60)
-        self.check_exact()
+        KeyCounts.check_exact(self)
+        job_folder = cluster.folder / "checkpoints" / job
+        self.assertTrue(job_folder.parent.exists())
+        wait_for(lambda: not job_folder.exists(), "no file of a checkpoint is left")
 
     def dies(self, daemon, point):
         wait_for(lambda: daemon.process.poll() is not None, f"{daemon.name} reaches {point}")
         self.assertEqual(daemon.process.returncode, -signal.SIGKILL)
         daemon.killed = True
+
+    @soak_only
+    def test_while_a_run_is_written(self):
+        self.taskmanager_dies("ckpt.in_run:2")
+
+    def test_when_a_run_is_uploaded_and_not_yet_listed(self):
+        self.taskmanager_dies("ckpt.after_upload:2")
+
+    def test_jobmanager_between_the_files_that_it_collects(self):
+        self.jobmanager_dies("jm.collect_file:2")
+
+    @soak_only
+    def test_jobmanager_at_each_step_of_a_commit(self):
+        for point in ("jm.all_acks:3", "jm.metadata:3", "jm.after_commit:3", "jm.collect_folder:2"):
+            with self.subTest(point):
+                self.jobmanager_dies(point)
 
     def test_between_the_files_of_an_upload(self):
         self.taskmanager_dies("ckpt.upload:12")

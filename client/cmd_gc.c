@@ -1,0 +1,91 @@
+/*
+ * weir gc: sweeps a job's checkpoint folder, and verifies what stays.
+ */
+#include "client/command.h"
+#include "client/remote_job.h"
+#include "client/render.h"
+#include "common/base/mem.h"
+
+#include <jansson.h>
+
+enum { VERIFY_DEADLINE_MS = 3600 * 1000 };
+
+static void print_count(const char *before, const json_t *object, const char *key, const char *noun)
+{
+    long long count = weir_json_int(object, key);
+    weir_printf(stdout, "%s%lld %s%s", before, count, noun, count == 1 ? "" : "s");
+}
+
+static void print_bytes(const json_t *object, const char *key)
+{
+    char text[WEIR_RENDER_TEXT];
+    weir_printf(stdout, " (%s)\n", weir_render_bytes(weir_json_int(object, key), text));
+}
+
+static void print_verified(const json_t *verified)
+{
+    print_count("verified    ", verified, "files", "file");
+    print_bytes(verified, "bytes");
+    if (weir_json_int(verified, "replaced") > 0) {
+        print_count("unchecked   ", verified, "replaced", "file");
+        weir_printf(stdout, " that a newer checkpoint has replaced meanwhile\n");
+    }
+    if (weir_json_int(verified, "unchecked") > 0) {
+        print_count("unchecked   ", verified, "unchecked", "file");
+        weir_printf(stdout, " in the form of an older release, which only a restore checks\n");
+    }
+}
+
+static void print_report(const json_t *report)
+{
+    const json_t *retained = json_object_get(report, "retained");
+    const json_t *removed = json_object_get(report, "removed");
+    const json_t *problems = json_object_get(report, "problems");
+    size_t count = json_array_size(retained);
+    weir_printf(stdout, "retained    %s", count == 0 ? "no checkpoint" : count == 1 ? "checkpoint" : "checkpoints");
+    for (size_t i = 0; i < count; i++) {
+        weir_printf(stdout, "%s %lld", i == 0 ? "" : ",", (long long)json_integer_value(json_array_get(retained, i)));
+    }
+    print_count("\nremoved     ", removed, "checkpoints", "checkpoint");
+    print_count(", ", removed, "shared-files", "shared file");
+    print_bytes(removed, "shared-bytes");
+    if (json_is_object(json_object_get(report, "verified"))) {
+        print_verified(json_object_get(report, "verified"));
+    }
+    for (size_t i = 0; i < json_array_size(problems); i++) {
+        const json_t *problem = json_array_get(problems, i);
+        const char *kind = weir_json_text(problem, "kind");
+        bool says_all = strcmp(kind, "missing") == 0 || strcmp(kind, "damaged") == 0;
+        weir_printf(stdout, "%-11s %s\n", kind, weir_json_text(problem, says_all ? "path" : "message"));
+    }
+}
+
+enum weir_rc weir_cmd_gc(const struct weir_options *options, struct weir_gateway *gateway, enum weir_exit *out_exit,
+                         struct weir_error *err)
+{
+    bool verify = (options->given & WEIR_OPTION_VERIFY) != 0;
+    json_t *job = NULL;
+    json_t *report = NULL;
+    char *path = NULL;
+    enum weir_rc rc = weir_remote_job_find(gateway, options->operands[1], &job, err);
+    if (rc != WEIR_OK) {
+        goto out;
+    }
+    path = weir_job_path(weir_json_text(job, "jid"), verify ? "/gc?verify=true" : "/gc");
+    weir_gateway_set_deadline(gateway, verify ? VERIFY_DEADLINE_MS : 0);
+    rc = weir_gateway_call_json(gateway, &(struct weir_gateway_request){.method = "POST", .path = path, .slow = true}, &report, err);
+    if (rc != WEIR_OK) {
+        goto out;
+    }
+    if ((options->given & WEIR_OPTION_JSON) != 0) {
+        weir_print_json_take(json_incref(report));
+    } else {
+        print_report(report);
+    }
+    *out_exit = json_array_size(json_object_get(report, "problems")) == 0 ? WEIR_EXIT_OK : WEIR_EXIT_FAILED;
+out:
+    weir_free(path);
+    json_decref(report);
+    json_decref(job);
+    return rc;
+}

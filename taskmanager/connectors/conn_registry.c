@@ -22,6 +22,7 @@ static const struct weir_connector connectors[] = {
     {"opensearch", .writer = &weir__search_writer},
     {"print", .sink = &weir__print_sink},
     {"rabbitmq", .receiver = &weir__rabbitmq_receiver, .writer = &weir__rabbitmq_writer},
+    {"redis", .writer = &weir__redis_writer, .lookup = &weir__redis_lookup},
     {"upsert-kafka", .sink = &weir__upsert_kafka_sink},
     {"values", .source = &weir__values_source},
 };

@@ -42,6 +42,8 @@ extern const struct weir_predict_vtable weir__http_model;
 extern const struct weir_sink_vtable weir__kafka_sink;
 extern const struct weir_sink_vtable weir__print_sink;
 extern const struct weir_sink_vtable weir__upsert_kafka_sink;
+extern const struct weir_lookup_vtable weir__redis_lookup;
+extern const struct weir_writer_vtable weir__redis_writer;
 extern const struct weir_writer_vtable weir__search_writer;
 extern const struct weir_receiver_vtable weir__http_receiver;
 extern const struct weir_receiver_vtable weir__mqtt_receiver;

@@ -1,0 +1,100 @@
+/*
+ * The sink. A request is one call of a script, which Redis runs without interruption. The script
+ * writes nothing if a newer attempt of the subtask, or any subtask of a newer run, has written.
+ */
+#include "common/base/failpoint.h"
+#include "taskmanager/connectors/client/table_writer.h"
+#include "taskmanager/connectors/conn_registry.h"
+#include "taskmanager/connectors/redis/redis_link.h"
+
+/* Behind the first four arguments, each row has its key, a count and that many words: none to delete
+ * the key, one for a string, or the fields and values of a hash. */
+static const char script[] =
+    "local run, subtask, attempt, ttl = ARGV[1], ARGV[2], ARGV[3], ARGV[4]\n"
+    "local newest = redis.call('HMGET', KEYS[1], 'run', subtask)\n"
+    "if tonumber(newest[1] or 0) > tonumber(run) or tonumber(newest[2] or 0) > tonumber(attempt) then return 0 end\n"
+    "redis.call('HSET', KEYS[1], 'run', run, subtask, attempt)\n"
+    "redis.call('EXPIRE', KEYS[1], 7 * 86400)\n"
+    "local at, last = 5, #ARGV\n"
+    "while at < last do\n"
+    "  local key, count = ARGV[at], tonumber(ARGV[at + 1])\n"
+    "  if count == 1 then redis.call('SET', key, ARGV[at + 2]) else redis.call('DEL', key) end\n"
+    "  if count > 1 then redis.call('HSET', key, unpack(ARGV, at + 2, at + 1 + count)) end\n"
+    "  if count > 0 and ttl ~= '0' then redis.call('PEXPIRE', key, ttl) end\n"
+    "  at = at + 2 + count\n"
+    "end\n"
+    "return 1\n";
+
+static void put_call(struct weir_redis *redis)
+{
+    const struct weir_conn_ctx *ctx = weir_client_ctx(redis->client);
+    uint32_t attempt = ctx->attempt;
+#ifdef WEIR_FAILPOINTS
+    attempt = weir_failpoint_is("redis.no_fence") ? 0 : attempt;
+#endif
+    char *fence = weir_strfmt("weir:attempts:%s:%s", ctx->job_id, ctx->uid);
+    weir__redis_put_str(redis, "EVAL");
+    weir__redis_put_str(redis, script);
+    weir__redis_put_number(redis, 1);
+    weir__redis_put_str(redis, fence);
+    weir__redis_put_number(redis, ctx->run);
+    weir__redis_put_number(redis, ctx->subtask);
+    weir__redis_put_number(redis, attempt);
+    weir__redis_put_number(redis, (uint64_t)redis->options.ttl_ms);
+    weir_free(fence);
+}
+
+static void put_hash(struct weir_redis *redis, const struct weir_batch *batch, uint32_t row)
+{
+    uint32_t nwords = 0;
+    for (uint32_t i = 0; i < batch->ncols; i++) {
+        nwords += weir_column_is_null(&batch->cols[i], row) ? 0 : 2;
+    }
+    weir__redis_put_number(redis, nwords);
+    for (uint32_t i = 0; i < batch->ncols; i++) {
+        if (!weir_column_is_null(&batch->cols[i], row)) {
+            weir__redis_put_str(redis, weir_schema_field(redis->table->schema, i)->name);
+            weir__redis_put_value(redis, &batch->cols[i], row);
+        }
+    }
+}
+
+static void put_row(struct weir_redis *redis, const struct weir_rows *rows, uint32_t row)
+{
+    enum weir_redis_value kind = redis->options.value;
+    const struct weir_column *only = &rows->batch->cols[redis->options.column];
+    weir__redis_put(redis, weir__redis_key(redis, rows->batch, redis->table->primary_key, row));
+    if (weir_rows_is_delete(rows, row) || (kind == WEIR_REDIS_COLUMN && weir_column_is_null(only, row))) {
+        weir__redis_put_number(redis, 0);
+    } else if (kind == WEIR_REDIS_HASH) {
+        put_hash(redis, rows->batch, row);
+    } else if (kind == WEIR_REDIS_RECORD) {
+        weir__redis_put_number(redis, 1);
+        weir__redis_put(redis, rows->records[row]);
+    } else {
+        weir__redis_put_number(redis, 1);
+        weir__redis_put_value(redis, only, row);
+    }
+}
+
+static void write_rows(void *state, struct weir_rows *rows)
+{
+    struct weir_redis *redis = state;
+    put_call(redis);
+    for (uint32_t row = 0; row < rows->count; row++) {
+        put_row(redis, rows, row);
+    }
+    weir__redis_end_command(redis);
+    struct weir_error err;
+    enum weir_rc rc = weir__redis_await(redis, &err);
+    if (rc == WEIR_OK && redis->reply->integer != 1) {
+        rc = weir_error_set(&err, WEIR_STALE, "a newer attempt writes the table");
+    }
+    weir_rows_done(rows, rc, WEIR_ROW_UNKNOWN, &err);
+}
+
+const struct weir_writer_vtable weir__redis_writer = {
+    .client = {.system = "redis", .state_bytes = sizeof(struct weir_redis), .configure = weir__redis_configure,
+               .open = weir__redis_open, .close = weir__redis_close},
+    .write = write_rows,
+};

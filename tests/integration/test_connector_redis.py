@@ -1,0 +1,88 @@
+"""The connector redis against a real server, with redis-cli as the other client."""
+
+import json
+import unittest
+
+import kit
+import kit_lookup
+import kit_sink
+import kit_values
+from servers import output_of, soak_only
+
+# redis-cli prints bytes in ways that cannot be read back, so the server turns them into hex.
+READ = """local rows = {}
+for i, key in ipairs(redis.call('KEYS', ARGV[1])) do
+  rows[i] = redis.call('HGETALL', key)
+  for at = 2, #rows[i], 2 do rows[i][at] = rows[i][at]:gsub('[^0-9]', function(c) return ('=%02x'):format(c:byte()) end) end
+end
+return cjson.encode(rows)"""
+
+
+def from_hex(text):
+    first, *rest = text.split("=")
+    return first.encode() + b"".join(bytes.fromhex(part[:2]) + part[2:].encode() for part in rest)
+
+
+def quoted(value):
+    data = value if isinstance(value, bytes) else kit_values.text_of(value).encode()
+    return '"' + "".join(f"\\x{byte:02x}" for byte in data) + '"'
+
+
+class Redis(kit.Described):
+    server_name = "redis"
+    survives_kill = False
+
+    def cli(self, *words, stdin=""):
+        return output_of("redis-cli", "-p", self.server.port, "-n", 2, *words, stdin=stdin)
+
+    def options(self, target):
+        return {"connector": "redis", "url": f"redis://{self.server.address}/2", "key.prefix": f"{target.name}:"}
+
+    def read(self, target):
+        return [{name: from_hex(text) if target.columns[name] == "BYTES" else from_hex(text).decode() for name, text in zip(words[::2], words[1::2])}
+                for words in json.loads(self.cli("EVAL", READ, 0, f"{target.name}:*"))]
+
+    def write(self, target, rows):
+        fields = [" ".join(f"{name} {quoted(value)}" for name, value in row.items() if value is not None) for row in rows]
+        self.cli(stdin="".join(f"HSET {target.name}:{row['k']} {words}\n" for row, words in zip(rows, fields)))
+
+    def wrong_options(self, target):
+        return [({"url": f"redis://{self.server.address}/99"}, 'DB index.*"url"'), (self.secret_options(target), '"password"')]
+
+    def secret_options(self, target):
+        return {"username": "nobody", "password": kit.SECRET}
+
+
+class RedisSink(Redis, kit_sink.ByVersion, unittest.TestCase):
+    protection = "redis.no_fence"
+
+    def test_strings_with_keys_of_two_columns_are_written_and_found(self):
+        self.start()
+        columns = {"k": "BIGINT", "b": "STRING", "a": "STRING"}
+        rows = [{"k": 1, "a": "x:y", "b": "z"}, {"k": 2, "a": "x", "b": "y:z"}]
+        for more, first in (({"value.type": "string"}, "1"), ({"format": "json"}, '{"k":1,"b":"z","a":"x:y"}')):
+            target = self.target(columns, "a, b")
+            self.finish(self.copy(target, rows, {**more, "ttl": "1 d"}))
+            self.assertEqual(self.cli("GET", f"{target.name}:x\\:y:z").strip(), first)
+            self.assertGreater(int(self.cli("TTL", f"{target.name}:x:y:z")), 80_000)
+            join = (f"INSERT INTO {target.name} SELECT o.* FROM (SELECT *, PROCTIME() AS proc FROM given) AS g "
+                    "JOIN outside FOR SYSTEM_TIME AS OF g.proc AS o ON o.a = g.a AND o.b = g.b;")
+            tables = [self.files("given", columns), self.files(target.name, columns)]
+            self.finish([*tables, self.outside(target, more), join])
+            self.assert_same_rows(self.in_files(target.name, columns), rows)
+            self.fails([*tables, self.outside(target), join], 'WRONGTYPE.*"value.type"')
+
+    @soak_only
+    def test_a_full_server_is_waited_for(self):
+        self.start()
+        self.addCleanup(self.cli, "CONFIG", "SET", "maxmemory", 0)
+        self.cli("CONFIG", "SET", "maxmemory", 1)
+        self.stream()
+        self.await_waiting()
+        self.cli("CONFIG", "SET", "maxmemory", 0)
+        self.judge()
+        self.assertEqual(self.restarts(), 0)
+
+
+class RedisLookup(Redis, kit_lookup.Lookup, unittest.TestCase):
+    pass

@@ -185,17 +185,24 @@ class Protected:
     """An attempt that was replaced does no harm. `protection` names the switch that turns this off."""
 
     protection = ""
+    held_request = 3
+
+    def await_successor(self):
+        self.advance()
+        self.advance()
+
+    def harm(self):
+        return self.violations()
 
     def wake_an_old_attempt(self, switch=None):
         self.start(["heartbeat.timeout=5 s", "cluster.fencing.timeout=1 h"]).stop()
         go = self.cluster.folder / "go"
-        old = self.add_taskmanager(f"writer.before_send:3:until:{go}", switch)
+        old = self.add_taskmanager(f"writer.before_send:{self.held_request}:until:{go}", switch)
         self.stream()
         self.until(lambda: "failpoint_stalls" in old.log_path.read_text(), "a request is held back")
         old.freeze()
         self.add_taskmanager(switch=switch)
-        self.advance()
-        self.advance()
+        self.await_successor()
         self.await_checkpoint()
         self.cluster.jobmanager.kill()  # nobody tells the old attempt that it is over
         go.touch()
@@ -205,16 +212,27 @@ class Protected:
     @soak_only
     def test_an_old_attempt_that_wakes_changes_nothing(self):
         self.wake_an_old_attempt()
-        self.assertEqual(self.violations(), [])
+        self.assertEqual(self.harm(), [])
 
     @soak_only
     def test_without_the_protection_it_does(self):
         self.wake_an_old_attempt(self.protection)
-        self.until(self.violations, "the old attempt has done harm")
+        self.until(self.harm, "the old attempt has done harm")
 
 
 class ByVersion(Protected, ByKey):
-    pass
+    held_request = 1
+
+    def wake_an_old_attempt(self, switch=None):
+        """Each attempt writes one row with a value of its own. An endless stream would repair the harm by itself."""
+        self.query = "SELECT n, CAST(RAND_INTEGER(2000000000) AS BIGINT) FROM numbers WHERE n = 0"
+        super().wake_an_old_attempt(switch)
+
+    def await_successor(self):
+        self.newer = self.until(lambda: self.in_server(self.streamed), "the successor has written")
+
+    def harm(self):
+        return [row for row in self.in_server(self.streamed) if row not in self.newer]
 
 
 class ExactlyOnce(Protected, AtLeastOnce):

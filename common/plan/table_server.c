@@ -1,6 +1,7 @@
 #include "common/plan/table_server.h"
 
 #include "common/base/assert.h"
+#include "common/plan/spec_call.h"
 
 static const char *address_of(const struct weir_table_spec *table)
 {
@@ -74,7 +75,8 @@ bool weir_table_exposes_secret(const struct weir_table_spec *table)
 
 const struct weir_table_spec *weir_op_server_table(const struct weir_opspec *op)
 {
-    const struct weir_table_spec *table = op->tag == WEIR_OP_SOURCE || op->tag == WEIR_OP_SINK ? op->u.io.table : NULL;
+    bool is_io = op->tag == WEIR_OP_SOURCE || op->tag == WEIR_OP_SINK;
+    const struct weir_table_spec *table = is_io ? op->u.io.table : weir_call_table(op);
     return table != NULL && weir_table_has_server(table) ? table : NULL;
 }
 

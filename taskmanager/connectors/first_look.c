@@ -3,6 +3,8 @@
 #include "common/plan/table_server.h"
 #include "taskmanager/connectors/client/client_adapter.h"
 #include "taskmanager/connectors/client/fetcher.h"
+#include "taskmanager/connectors/client/lookup.h"
+#include "taskmanager/connectors/client/predict.h"
 #include "taskmanager/connectors/client/receiver.h"
 #include "taskmanager/connectors/client/table_writer.h"
 #include "taskmanager/connectors/conn_registry.h"
@@ -19,6 +21,12 @@ static const struct weir_client_vtable *client_of(const struct weir_opspec *op, 
     }
     if (op->tag == WEIR_OP_SINK && connector->writer != NULL) {
         return &connector->writer->client;
+    }
+    if (op->tag == WEIR_OP_LOOKUP && connector->lookup != NULL) {
+        return &connector->lookup->client;
+    }
+    if (op->tag == WEIR_OP_PREDICT && connector->predict != NULL) {
+        return &connector->predict->client;
     }
     return NULL;
 }

@@ -15,7 +15,7 @@ static const struct weir_connector connectors[] = {
     {"http-model", .predict = &weir__http_model},
     {"http-async-sink", .writer = &weir__http_writer},
     {"http-sink", .writer = &weir__http_writer},
-    {"jdbc", .fetcher = &weir__jdbc_fetcher, .writer = &weir__jdbc_writer, .query = &weir__jdbc_query},
+    {"jdbc", .fetcher = &weir__jdbc_fetcher, .writer = &weir__jdbc_writer, .lookup = &weir__jdbc_lookup, .query = &weir__jdbc_query},
     {"kafka", .source = &weir__kafka_source, .sink = &weir__kafka_sink},
     {"mqtt", .receiver = &weir__mqtt_receiver, .writer = &weir__mqtt_writer},
     {"nexmark", .source = &weir__nexmark_source},

@@ -1,5 +1,7 @@
 """PostgreSQL and MariaDB as the connector kit sees them. The other clients are psql and mariadb."""
 
+from typing import ClassVar
+
 import kit
 import kit_values
 from servers import output_of
@@ -65,10 +67,10 @@ class Database(kit.Described):
 
 class Postgres(Database):
     server_name, scheme, database, quote = "postgres", "postgresql", "postgres", '"'
-    own_types = {"TINYINT": "smallint", "FLOAT": "real", "DOUBLE": "float8", "STRING": "text", "BYTES": "bytea",
-                 "TIMESTAMP_LTZ(3)": "timestamptz"}
-    to_hex = {"STRING": "encode(convert_to({}, 'UTF8'), 'hex')", "BYTES": "encode({}, 'hex')"}
-    from_hex = {"STRING": "convert_from('\\x{}', 'UTF8')", "BYTES": "'\\x{}'"}
+    own_types: ClassVar = {"TINYINT": "smallint", "FLOAT": "real", "DOUBLE": "float8", "STRING": "text", "BYTES": "bytea",
+                           "TIMESTAMP_LTZ(3)": "timestamptz"}
+    to_hex: ClassVar = {"STRING": "encode(convert_to({}, 'UTF8'), 'hex')", "BYTES": "encode({}, 'hex')"}
+    from_hex: ClassVar = {"STRING": "convert_from('\\x{}', 'UTF8')", "BYTES": "'\\x{}'"}
     # What a connection must not depend on.
     odd_defaults = "".join(f"ALTER DATABASE postgres SET {setting};" for setting in (
         "timezone = 'Asia/Tokyo'", "datestyle = German", "bytea_output = 'escape'", "extra_float_digits = 0"))
@@ -84,10 +86,10 @@ class Postgres(Database):
 
 class MariaDb(Database):
     server_name, scheme, database, quote = "mariadb", "mariadb", "weir", "`"
-    own_types = {"STRING": "LONGTEXT CHARACTER SET utf8mb4", "BYTES": "LONGBLOB", "TIMESTAMP(3)": "DATETIME(3)",
-                 "TIMESTAMP_LTZ(3)": "TIMESTAMP(3) NULL"}
-    to_hex = {"STRING": "HEX({})", "BYTES": "HEX({})"}
-    from_hex = {"STRING": "X'{}'", "BYTES": "X'{}'"}
+    own_types: ClassVar = {"STRING": "LONGTEXT CHARACTER SET utf8mb4", "BYTES": "LONGBLOB", "TIMESTAMP(3)": "DATETIME(3)",
+                           "TIMESTAMP_LTZ(3)": "TIMESTAMP(3) NULL"}
+    to_hex: ClassVar = {"STRING": "HEX({})", "BYTES": "HEX({})"}
+    from_hex: ClassVar = {"STRING": "X'{}'", "BYTES": "X'{}'"}
     odd_defaults = "SET GLOBAL time_zone = '+09:00', GLOBAL sql_mode = 'ANSI,NO_BACKSLASH_ESCAPES', GLOBAL autocommit = 0"
 
     def client_command(self):

@@ -1,6 +1,7 @@
 /*
  * Runs a query in the language of a table's own database, without a job, as dashboards do. A connector
- * that can do so has a `query` in its row of the registry.
+ * that can do so has a `query` in its row of the registry. The text has the rights of the table's user, so
+ * it can call functions whose effects no read-only transaction prevents.
  */
 #ifndef WEIR_TASKMANAGER_CONNECTORS_CLIENT_QUERY_H
 #define WEIR_TASKMANAGER_CONNECTORS_CLIENT_QUERY_H

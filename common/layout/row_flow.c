@@ -1,0 +1,411 @@
+#include "common/layout/row_flow.h"
+
+#include "common/base/assert.h"
+#include "common/base/hash.h"
+#include "common/plan/spec_dedup.h"
+#include "common/plan/spec_expand.h"
+#include "common/plan/spec_join.h"
+#include "common/plan/spec_materialize.h"
+#include "common/plan/spec_rank.h"
+#include "common/plan/spec_unnest.h"
+
+enum { UID_DIGITS = 8, WINDOW_BOUNDS = 2 };
+
+static uint64_t with_text(uint64_t meaning, const char *text)
+{
+    return weir_hash_slice(weir_slice_str(text == NULL ? "" : text), meaning);
+}
+
+bool weir_flow_has_state(const struct weir_opspec *op)
+{
+    /* PROCTIME keeps only its watermark, which the clock gives it again. */
+    static const enum weir_op_tag stateless[] = {WEIR_OP_CALC,   WEIR_OP_LOCAL_AGG, WEIR_OP_UNION_ALL, WEIR_OP_UNNEST,
+                                                 WEIR_OP_EXPAND, WEIR_OP_WINDOW,    WEIR_OP_PROCTIME};
+    for (size_t i = 0; i < sizeof(stateless) / sizeof(stateless[0]); i++) {
+        if (op->tag == stateless[i]) {
+            return false;
+        }
+    }
+    return true;
+}
+
+bool weir_flow_widens(struct weir_type from, struct weir_type to)
+{
+    if (weir_type_is_integer(from.id) && weir_type_is_integer(to.id)) {
+        return weir_type_width(from.id) <= weir_type_width(to.id);
+    }
+    return (from.id == WEIR_TYPE_FLOAT && to.id == WEIR_TYPE_DOUBLE) || weir_type_same(from, to) ||
+           (weir_spec_same_encoding(from, to) && from.precision <= to.precision && from.length <= to.length && !to.padded);
+}
+
+/* --- columns ----------------------------------------------------------------------------------- */
+
+/* A value keeps its meaning in another type of numbers. Whether state can follow is a matter of types. */
+static bool keeps_meaning(const struct weir_expr *cast)
+{
+    struct weir_type from = cast->args[0]->type;
+    bool is_exact = weir_type_is_integer(from.id) || from.id == WEIR_TYPE_DECIMAL;
+    return weir_flow_widens(from, cast->type) || (weir_type_is_numeric(from.id) && cast->type.id == WEIR_TYPE_DOUBLE) ||
+           (is_exact && cast->type.id == WEIR_TYPE_DECIMAL && cast->type.scale >= from.scale);
+}
+
+uint64_t weir_flow_meaning(const struct weir_expr *expr, const uint64_t *columns)
+{
+    if (expr->kind == WEIR_EXPR_COLUMN) {
+        return columns == NULL ? expr->column : columns[expr->column];
+    }
+    if (expr->kind == WEIR_EXPR_FIELD) {
+        return with_text(weir_flow_meaning(expr->args[0], columns), expr->args[0]->type.parts->fields[expr->column].name);
+    }
+    if (expr->kind == WEIR_EXPR_CAST && keeps_meaning(expr)) {
+        return weir_flow_meaning(expr->args[0], columns);
+    }
+    uint64_t meaning = with_text(with_text(2U * expr->kind + expr->distinct, expr->name), expr->zone);
+    if (expr->kind == WEIR_EXPR_CAST) {
+        meaning = weir_hash_combine(meaning, (uint64_t)expr->type.id << 8 | expr->type.scale);
+    } else if (expr->kind == WEIR_EXPR_LITERAL) {
+        struct weir_buf text = {0};
+        weir_value_format(&expr->value, &text);
+        meaning = weir_hash_slice(weir_buf_slice(&text), meaning);
+        weir_buf_fini(&text);
+    }
+    for (uint32_t i = 0; i < expr->nargs; i++) {
+        meaning = weir_hash_combine(meaning, weir_flow_meaning(expr->args[i], columns));
+    }
+    return expr->filter == NULL ? meaning : weir_hash_combine(~meaning, weir_flow_meaning(expr->filter, columns));
+}
+
+/* A field means the same whether the connector reads it alone or an expression takes it out of its ROW. */
+static uint64_t stored_meaning(const struct weir_flow_node *node, uint32_t column)
+{
+    const struct weir_table_spec *table = node->op->u.io.table;
+    struct weir_column_origin origin = weir_table_origin(table, column);
+    if (origin.metadata != NULL) {
+        return with_text(~node->kin, origin.metadata);
+    }
+    const struct weir_field *field = weir_schema_field(weir_table_physical(table), origin.column);
+    uint64_t meaning = with_text(node->kin, field->name);
+    for (uint32_t i = 0; i < origin.nfields; i++) {
+        field = &field->type.parts->fields[origin.fields[i]];
+        meaning = with_text(meaning, field->name);
+    }
+    return meaning;
+}
+
+static const uint64_t *source_outputs(const struct weir_flow_node *node, struct weir_arena *arena)
+{
+    const struct weir_table_spec *table = node->op->u.io.table;
+    uint32_t nstored = weir_schema_count(weir_table_stored(table));
+    uint64_t *stored = weir_arena_alloc(arena, nstored * sizeof(*stored));
+    for (uint32_t i = 0; i < nstored; i++) {
+        stored[i] = stored_meaning(node, i);
+    }
+    uint64_t *outputs = weir_arena_alloc(arena, weir_schema_count(table->schema) * sizeof(*outputs));
+    for (uint32_t i = 0; i < weir_schema_count(table->schema); i++) {
+        outputs[i] = table->stored == NULL ? stored[i] : weir_flow_meaning(table->computed[i], stored);
+    }
+    return outputs;
+}
+
+static uint64_t window_meaning(const struct weir_window_spec *window, const uint64_t *inputs, uint32_t bound)
+{
+    const int64_t numbers[] = {window->kind, window->size_ms, window->slide_ms, window->offset_ms, bound};
+    return weir_hash_bytes(numbers, sizeof(numbers), inputs[window->time_column]);
+}
+
+static uint64_t aggregate_output(const struct weir_flow_node *node, uint32_t column)
+{
+    const struct weir_opspec *op = node->op;
+    uint32_t bounds = op->u.agg.window.kind == WEIR_WINDOW_NONE ? 0 : WINDOW_BOUNDS;
+    if (column < bounds) {
+        return window_meaning(&op->u.agg.window, node->inputs[0], column);
+    }
+    column -= bounds;
+    if (column < op->u.agg.nkeys) {
+        return node->inputs[0][op->u.agg.keys[column]];
+    }
+    weir_assert(column - op->u.agg.nkeys < op->u.agg.ncalls);
+    return weir_hash_combine(node->kin, weir_flow_meaning(op->u.agg.calls[column - op->u.agg.nkeys].expr, node->inputs[0]));
+}
+
+/* The meaning of the column that an operator appends to its input's as number `added`. */
+static uint64_t added_output(const struct weir_flow_node *node, uint32_t added)
+{
+    const struct weir_opspec *op = node->op;
+    const struct weir_expand_spec *expand = op->tag == WEIR_OP_EXPAND ? op->u.own : NULL;
+    if (op->right_input != NULL && added < weir_schema_count(op->right_input)) {
+        return weir_hash_combine(op->tag, node->inputs[1][added]); /* not the left column of a self-join */
+    }
+    if (op->tag == WEIR_OP_WINDOW) {
+        return window_meaning(op->u.own, node->inputs[0], added);
+    }
+    if (expand != NULL) {
+        return added < expand->nkeys ? ~node->inputs[0][expand->keys[added]]
+                                     : weir_hash_bytes(expand->sets, expand->nsets * sizeof(*expand->sets), 0);
+    }
+    if (op->tag == WEIR_OP_UNNEST) {
+        return weir_hash_combine(node->inputs[0][((const struct weir_unnest_spec *)op->u.own)->column], added);
+    }
+    if (op->tag == WEIR_OP_RANK || op->tag == WEIR_OP_OVER) { /* their columns have the user's aliases */
+        return weir_hash_combine(node->kin, added);
+    }
+    return with_text(node->kin, weir_schema_field(op->output, weir_schema_count(op->input) + added)->name);
+}
+
+static const uint64_t *trace_outputs(const struct weir_flow_node *node, struct weir_arena *arena)
+{
+    const struct weir_opspec *op = node->op;
+    if (op->tag == WEIR_OP_SOURCE) {
+        return source_outputs(node, arena);
+    }
+    uint32_t count = op->output == NULL || op->tag == WEIR_OP_LOCAL_AGG ? 0 : weir_schema_count(op->output);
+    uint32_t width = weir_schema_count(op->input);
+    uint64_t *outputs = weir_arena_alloc(arena, count * sizeof(*outputs));
+    for (uint32_t i = 0; i < count; i++) {
+        if (op->tag == WEIR_OP_CALC && op->u.calc.exprs != NULL) {
+            outputs[i] = weir_flow_meaning(op->u.calc.exprs[i], node->inputs[0]);
+        } else if (weir_flow_is_aggregate(op)) {
+            outputs[i] = aggregate_output(node, i);
+        } else {
+            outputs[i] = i < width ? node->inputs[0][i] : added_output(node, i - width);
+        }
+    }
+    return op->tag == WEIR_OP_LOCAL_AGG ? node->inputs[0] : outputs;
+}
+
+/* --- rows -------------------------------------------------------------------------------------- */
+
+/* A sum, so that the order of conditions does not count, nor whether they stand in one filter. */
+static uint64_t conditions_meaning(const struct weir_expr *filter, const uint64_t *columns)
+{
+    if (filter->kind != WEIR_EXPR_CALL || strcmp(filter->name, "AND") != 0) {
+        return weir_flow_meaning(filter, columns);
+    }
+    uint64_t sum = 0;
+    for (uint32_t i = 0; i < filter->nargs; i++) {
+        sum += conditions_meaning(filter->args[i], columns);
+    }
+    return sum;
+}
+
+/* Whether a stateful operator may take back rows that it has emitted. */
+static bool takes_rows_back(const struct weir_flow_node *node)
+{
+    const struct weir_opspec *op = node->op;
+    if (op->tag == WEIR_OP_JOIN) {
+        const struct weir_join_spec *join = op->u.own;
+        return !join->sides[0].inserts || !join->sides[1].inserts ||
+               (join->kind != WEIR_JOIN_INNER && join->kind != WEIR_JOIN_SEMI && !join->final);
+    }
+    if (op->tag == WEIR_OP_DEDUP) {
+        const struct weir_dedup_spec *dedup = op->u.own;
+        return !dedup->final && (dedup->keep_last || dedup->by_time);
+    }
+    if (op->tag == WEIR_OP_RANK) {
+        return ((const struct weir_rank_spec *)op->u.own)->emit == WEIR_RANK_CHANGES;
+    }
+    if (op->tag == WEIR_OP_MATERIALIZE) {
+        return !((const struct weir_materialize_spec *)op->u.own)->at_end;
+    }
+    return op->tag == WEIR_OP_GROUP_AGG || op->tag == WEIR_OP_SET_OP || (node->nupdaters > 0 && !weir_flow_is_aggregate(op));
+}
+
+static void add_updaters(struct weir_flow_node *node, const uint32_t *more, uint32_t count, struct weir_arena *arena)
+{
+    uint32_t *all = weir_arena_alloc(arena, (node->nupdaters + count) * sizeof(*all));
+    uint32_t left = 0, right = 0, merged = 0;
+    while (left < node->nupdaters || right < count) { /* both lists ascend */
+        bool takes_left = right == count || (left < node->nupdaters && node->updaters[left] <= more[right]);
+        uint32_t next = takes_left ? node->updaters[left++] : more[right++];
+        if (merged == 0 || all[merged - 1] != next) {
+            all[merged++] = next;
+        }
+    }
+    node->updaters = all;
+    node->nupdaters = merged;
+}
+
+static const struct weir_schema *input_schema(const struct weir_opspec *op, uint32_t input)
+{
+    return input == 1 ? op->right_input : weir_flow_is_aggregate(op) ? op->u.agg.raw_input : op->input;
+}
+
+/* Adds the rows of the node `from` to an input. The columns of a union mean the sum of its branches'. */
+static void connect_nodes(struct weir_flow flow, uint32_t from, struct weir_flow_node *node, const struct weir_edge *edge,
+                          struct weir_arena *arena)
+{
+    const struct weir_flow_node *before = &flow.nodes[from];
+    uint32_t input = edge != NULL && edge->input == 1 && node->op->right_input != NULL;
+    bool is_side = edge != NULL && edge->side != WEIR_SIDE_NONE;
+    const struct weir_schema *schema = input_schema(node->op, input);
+    const struct weir_schema *given = before->op->tag == WEIR_OP_LOCAL_AGG ? before->op->input : before->op->output;
+    bool by_name = is_side || weir_schema_count(given) != weir_schema_count(schema);
+    uint64_t *columns = weir_arena_alloc(arena, weir_schema_count(schema) * sizeof(*columns));
+    for (uint32_t i = 0; i < weir_schema_count(schema); i++) {
+        columns[i] = by_name ? with_text(0, weir_schema_field(schema, i)->name)
+                             : before->outputs[i] + (node->inputs[input] == NULL ? 0 : node->inputs[input][i]);
+    }
+    node->inputs[input] = columns;
+    if (is_side) { /* which vertices have side edges depends on the parallelism */
+        return;
+    }
+    node->sources += before->sources;
+    node->history += before->history;
+    if (!weir_flow_has_state(before->op) && before->nupdaters > 0) {
+        add_updaters(node, before->updaters, before->nupdaters, arena);
+        node->updates_path += before->updates_path << input;
+    } else if (weir_flow_has_state(before->op) && takes_rows_back(before)) {
+        add_updaters(node, &from, 1, arena);
+        node->updates_path += (uint64_t)1 << input;
+    }
+}
+
+/* The planner's uids are "agg-5e11c0de", "agg-5e11c0de-2" and so on. */
+static void read_uid(struct weir_flow_node *node)
+{
+    const char *uid = node->op->uid;
+    const char *dash = strchr(uid, '-');
+    node->is_named = dash == NULL || strspn(dash + 1, "0123456789abcdef") != UID_DIGITS;
+    node->kin = weir_hash_bytes(uid, node->is_named ? strlen(uid) : (size_t)(dash + 1 - uid) + UID_DIGITS, 0);
+}
+
+static void trace_node(struct weir_flow_node *node, struct weir_arena *arena)
+{
+    const struct weir_opspec *op = node->op;
+    read_uid(node);
+    node->outputs = trace_outputs(node, arena);
+    if (op->tag == WEIR_OP_CALC && op->u.calc.filter != NULL) {
+        uint64_t conditions = conditions_meaning(op->u.calc.filter, node->inputs[0]);
+        node->history += conditions;
+        node->updates_path += conditions;
+    } else if (weir_flow_has_state(op)) {
+        node->history = weir_hash_combine(node->history, node->kin);
+    }
+    node->sources += op->tag == WEIR_OP_SOURCE ? node->kin : 0;
+    node->sinks = op->tag == WEIR_OP_SINK ? node->kin : 0;
+}
+
+/* Rows on side edges are left out, as in connect_nodes. */
+static void trace_sinks(const struct weir_jobgraph *graph, struct weir_flow flow, const uint32_t *heads)
+{
+    for (uint32_t v = graph->nvertices; v-- > 0;) {
+        const struct weir_vertex *vertex = &graph->vertices[v];
+        uint64_t sinks = flow.nodes[heads[v] + vertex->nops - 1].sinks;
+        for (uint32_t i = 0; i < vertex->noutputs; i++) {
+            const struct weir_edge *edge = &graph->edges[vertex->outputs[i]];
+            sinks += edge->side == WEIR_SIDE_NONE ? flow.nodes[heads[edge->to]].sinks : 0;
+        }
+        for (uint32_t i = 0; i < vertex->nops; i++) {
+            flow.nodes[heads[v] + i].sinks = sinks;
+        }
+    }
+}
+
+struct weir_flow weir_flow_trace(const struct weir_jobgraph *graph, struct weir_arena *arena)
+{
+    struct weir_flow flow = {0};
+    uint32_t *heads = weir_arena_alloc(arena, graph->nvertices * sizeof(*heads));
+    for (uint32_t v = 0; v < graph->nvertices; v++) {
+        heads[v] = flow.count;
+        flow.count += graph->vertices[v].nops;
+    }
+    flow.nodes = weir_arena_alloc(arena, flow.count * sizeof(*flow.nodes));
+    for (uint32_t v = 0; v < graph->nvertices; v++) {
+        const struct weir_vertex *vertex = &graph->vertices[v];
+        for (uint32_t i = 0; i < vertex->nops; i++) {
+            struct weir_flow_node *node = &flow.nodes[heads[v] + i];
+            *node = (struct weir_flow_node){.op = vertex->ops[i], .vertex = v, .before = heads[v] + i};
+            node->behind = flow.count - node->before - 1;
+            for (uint32_t k = 0; i == 0 && k < vertex->ninputs; k++) {
+                const struct weir_edge *edge = &graph->edges[vertex->inputs[k]];
+                weir_assert(edge->from < v);
+                connect_nodes(flow, heads[edge->from] + graph->vertices[edge->from].nops - 1, node, edge, arena);
+            }
+            if (i > 0) {
+                connect_nodes(flow, heads[v] + i - 1, node, NULL, arena);
+            }
+            trace_node(node, arena);
+        }
+    }
+    trace_sinks(graph, flow, heads);
+    return flow;
+}
+
+/* --- names ------------------------------------------------------------------------------------- */
+
+static bool is_users_name(const char *name)
+{
+    return strchr(name, '$') == NULL;
+}
+
+static const char *find_alias(const struct weir_flow_node *node, uint64_t meaning)
+{
+    for (const struct weir_flow_node *later = node; later <= node + node->behind; later++) {
+        bool is_sink = later->op->tag == WEIR_OP_SINK;
+        const struct weir_schema *schema = is_sink ? later->op->u.io.table->schema : later->op->output;
+        const uint64_t *meanings = is_sink ? later->inputs[0] : later->outputs;
+        for (uint32_t i = 0; later->op->tag != WEIR_OP_LOCAL_AGG && i < weir_schema_count(schema); i++) {
+            if (meanings[i] == meaning && is_users_name(weir_schema_field(schema, i)->name)) {
+                return weir_schema_field(schema, i)->name;
+            }
+        }
+    }
+    return NULL;
+}
+
+/* The expression that has computed a column in front of the node, or NULL. */
+static const struct weir_expr *find_expression(const struct weir_flow_node *node, uint64_t meaning)
+{
+    for (const struct weir_flow_node *earlier = node - node->before; earlier < node; earlier++) {
+        const struct weir_opspec *op = earlier->op;
+        for (uint32_t i = 0; op->tag == WEIR_OP_CALC && op->u.calc.exprs != NULL && i < op->u.calc.nexprs; i++) {
+            if (earlier->outputs[i] == meaning) {
+                return op->u.calc.exprs[i];
+            }
+        }
+    }
+    return NULL;
+}
+
+static const char *expression_text(const struct weir_expr *expr, struct weir_arena *arena)
+{
+    struct weir_buf text = {0};
+    weir_expr_format(expr, &text);
+    const char *copy = weir_arena_strndup(arena, text.data, text.len);
+    weir_buf_fini(&text);
+    return copy;
+}
+
+const char *weir_flow_name(const struct weir_flow_node *node, const char *own, uint64_t meaning, struct weir_arena *arena)
+{
+    const char *alias = is_users_name(own) ? own : find_alias(node, meaning);
+    const struct weir_expr *expr = alias == NULL ? find_expression(node, meaning) : NULL;
+    return alias != NULL ? alias : expr != NULL ? expression_text(expr, arena) : own;
+}
+
+const char *weir_flow_call_alias(const struct weir_flow_node *node, uint32_t call)
+{
+    const struct weir_opspec *op = node->op;
+    weir_assert(call < op->u.agg.ncalls);
+    const char *own = op->u.agg.calls[call].name;
+    return is_users_name(own) ? own : find_alias(node, node->outputs[weir_schema_count(op->output) - op->u.agg.ncalls + call]);
+}
+
+/* The planner computes some operands in front of the aggregate. */
+static struct weir_expr *as_written(const struct weir_flow_node *node, struct weir_expr *operand, struct weir_arena *arena)
+{
+    bool is_planners = operand != NULL && operand->kind == WEIR_EXPR_COLUMN &&
+                       !is_users_name(weir_schema_field(node->op->u.agg.raw_input, operand->column)->name);
+    const struct weir_expr *written = is_planners ? find_expression(node, node->inputs[0][operand->column]) : NULL;
+    return written == NULL ? operand : memcpy(weir_arena_alloc(arena, sizeof(*written)), written, sizeof(*written));
+}
+
+const char *weir_flow_call_text(const struct weir_flow_node *node, uint32_t call, struct weir_arena *arena)
+{
+    struct weir_expr shown = *node->op->u.agg.calls[call].expr;
+    weir_assert(shown.nargs <= 1);
+    struct weir_expr *argument = shown.nargs == 0 ? NULL : as_written(node, shown.args[0], arena);
+    shown.args = &argument;
+    shown.filter = as_written(node, shown.filter, arena);
+    return expression_text(&shown, arena);
+}

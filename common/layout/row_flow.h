@@ -1,0 +1,63 @@
+/*
+ * Traces what the rows and columns of a job graph mean, so that two versions of a job can be compared.
+ * The meaning of a column is a hash of how it is computed from the sources' columns. It does not
+ * depend on aliases, on the order of columns, on parallelism, or on which operator computes it.
+ *
+ * Meanings are never stored. Both graphs are traced by the same release, so the rules may improve.
+ *
+ * Pure; any thread. Graphs have passed weir_jobgraph_check.
+ */
+#ifndef WEIR_COMMON_LAYOUT_ROW_FLOW_H
+#define WEIR_COMMON_LAYOUT_ROW_FLOW_H
+
+#include "common/plan/jobgraph.h"
+
+/* One operator, with what flows through it. */
+struct weir_flow_node {
+    const struct weir_opspec *op;
+    uint32_t vertex;
+    uint32_t before, behind;   /* how many nodes stand on either side of this one in the flow's array */
+    uint64_t kin;              /* the uid, without the number that tells equal operators apart */
+    bool is_named;             /* a user has chosen the uid */
+    const uint64_t *inputs[2]; /* the meanings of each input's columns; for an aggregate, of its raw input */
+    const uint64_t *outputs;
+    uint64_t history;          /* of the sources, filters and stateful operators that the rows have passed */
+    uint64_t sources, sinks;   /* of those that it reads from, and of those that it leads to */
+    /* The nearest stateful operators in front that take rows back, as indices of nodes, and a hash of
+     * the filters between them and this one. */
+    const uint32_t *updaters;
+    uint32_t nupdaters;
+    uint64_t updates_path;
+};
+
+struct weir_flow {
+    struct weir_flow_node *nodes; /* in the order of vertices and chains */
+    uint32_t count;
+};
+
+struct weir_flow weir_flow_trace(const struct weir_jobgraph *graph, struct weir_arena *arena);
+
+/* The meaning of a bound expression. Without `columns`, a column means its number. */
+uint64_t weir_flow_meaning(const struct weir_expr *expr, const uint64_t *columns);
+
+/* A name for people of one of the node's columns. If its own name is the planner's, such as EXPR$1,
+ * that is the alias which the column gets further on, or else its expression. */
+const char *weir_flow_name(const struct weir_flow_node *node, const char *own, uint64_t meaning, struct weir_arena *arena);
+
+/* The alias of an aggregate's call, or NULL; and the call as "SUM(amount)". */
+const char *weir_flow_call_alias(const struct weir_flow_node *node, uint32_t call);
+const char *weir_flow_call_text(const struct weir_flow_node *node, uint32_t call, struct weir_arena *arena);
+
+/* True if the operator keeps anything that a later version of the job could need. */
+bool weir_flow_has_state(const struct weir_opspec *op);
+
+static inline bool weir_flow_is_aggregate(const struct weir_opspec *op)
+{
+    return op->tag == WEIR_OP_GROUP_AGG || op->tag == WEIR_OP_WINDOW_AGG || op->tag == WEIR_OP_SESSION_AGG;
+}
+
+/* True if `to` is `from` with as much room or more: INT to BIGINT, more digits in front of the point,
+ * a longer VARCHAR. */
+bool weir_flow_widens(struct weir_type from, struct weir_type to);
+
+#endif

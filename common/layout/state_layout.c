@@ -1,0 +1,450 @@
+#include "common/layout/state_layout.h"
+
+#include "common/base/assert.h"
+#include "common/base/hash.h"
+#include "common/expr/agg.h"
+#include "common/plan/op_class.h"
+#include "common/plan/spec_dedup.h"
+#include "common/plan/spec_join.h"
+#include "common/plan/spec_materialize.h"
+#include "common/plan/spec_over.h"
+#include "common/plan/spec_rank.h"
+#include "common/plan/spec_recall.h"
+#include "common/plan/spec_set_op.h"
+#include "common/plan/spec_time_sort.h"
+#include "common/plan/spec_window.h"
+
+/* The functions that take a comparison return its obstacle, or NULL. */
+struct comparison {
+    const struct weir_flow_node *saved, *node;
+    struct weir_arena *arena;
+    struct weir_buf notes;
+    uint32_t *calls;
+};
+
+static const char *text_take(struct weir_buf *text, struct weir_arena *arena)
+{
+    const char *copy = weir_arena_strndup(arena, text->data, text->len);
+    weir_buf_fini(text);
+    return copy;
+}
+
+static struct weir_buf *next_note(struct comparison *comparison)
+{
+    weir_buf_put_str(&comparison->notes, comparison->notes.len > 0 ? "; " : "");
+    return &comparison->notes;
+}
+
+static const char *differs(const struct comparison *comparison, const char *what, const char *saved, const char *now)
+{
+    return weir_arena_fmt(comparison->arena, "%s was %.140s and is now %.140s", what, saved, now);
+}
+
+static struct weir_type_name type_name(struct weir_type type)
+{
+    type.not_null = false;
+    return weir_type_text(type);
+}
+
+/* --- keys and rows (LAYOUT-1) ------------------------------------------------------------------ */
+
+struct weir_layout_input weir_layout_input(const struct weir_opspec *op, uint32_t input)
+{
+    static const struct {
+        enum weir_op_tag tag;
+        size_t offset;
+    } keyed[] = {
+        {WEIR_OP_DEDUP, offsetof(struct weir_dedup_spec, keys)},
+        {WEIR_OP_MATERIALIZE, offsetof(struct weir_materialize_spec, keys)},
+        {WEIR_OP_OVER, offsetof(struct weir_over_spec, partition)},
+        {WEIR_OP_RANK, offsetof(struct weir_rank_spec, partition)},
+        {WEIR_OP_RECALL, offsetof(struct weir_recall_spec, keys)},
+        {WEIR_OP_SET_OP, offsetof(struct weir_set_op_spec, keys)},
+        {WEIR_OP_TIME_SORT, offsetof(struct weir_time_sort_spec, partition)},
+    };
+    weir_assert(input < 2);
+    struct weir_layout_input rows = {.schema = input == 0 ? op->input : op->right_input};
+    if (rows.schema != NULL && weir_flow_is_aggregate(op)) {
+        rows = (struct weir_layout_input){op->u.agg.raw_input, {op->u.agg.keys, op->u.agg.nkeys, op->u.agg.nkeys}};
+    } else if (op->tag == WEIR_OP_JOIN) {
+        rows.keys = ((const struct weir_join_spec *)op->u.own)->sides[input].keys;
+    }
+    for (size_t i = 0; rows.schema != NULL && i < sizeof(keyed) / sizeof(keyed[0]); i++) {
+        if (keyed[i].tag == op->tag) {
+            memcpy(&rows.keys, (const uint8_t *)op->u.own + keyed[i].offset, sizeof(rows.keys));
+        }
+    }
+    return rows;
+}
+
+bool weir_layout_is_keyed(const struct weir_opspec *op)
+{
+    return op->tag != WEIR_OP_SOURCE && op->tag != WEIR_OP_SINK;
+}
+
+/* Some columns of an input. */
+struct fields {
+    const struct weir_flow_node *node;
+    const struct weir_schema *schema;
+    const uint64_t *meanings;
+    const uint32_t *columns; /* NULL: the first `count` */
+    uint32_t count;
+};
+
+static struct fields fields_of(const struct weir_flow_node *node, uint32_t input, bool only_keys)
+{
+    struct weir_layout_input rows = weir_layout_input(node->op, input);
+    uint32_t count = only_keys || rows.schema == NULL ? rows.keys.count : weir_schema_count(rows.schema);
+    return (struct fields){node, rows.schema, node->inputs[input], only_keys ? rows.keys.columns : NULL, count};
+}
+
+static const struct weir_field *field_at(struct fields fields, uint32_t i)
+{
+    return weir_schema_field(fields.schema, fields.columns == NULL ? i : fields.columns[i]);
+}
+
+static uint64_t meaning_at(struct fields fields, uint32_t i)
+{
+    return fields.meanings[fields.columns == NULL ? i : fields.columns[i]];
+}
+
+static const char *name_at(struct fields fields, uint32_t i, struct weir_arena *arena)
+{
+    return weir_flow_name(fields.node, field_at(fields, i)->name, meaning_at(fields, i), arena);
+}
+
+static const char *field_text(struct fields fields, uint32_t i, struct weir_arena *arena)
+{
+    if (i >= fields.count) {
+        return "absent";
+    }
+    return weir_arena_fmt(arena, "`%s` %s", name_at(fields, i, arena), type_name(field_at(fields, i)->type).text);
+}
+
+static const char *compare_types(struct comparison *comparison, const char *what, struct weir_type saved,
+                                 struct weir_type now, bool needs_same_bytes)
+{
+    if (!weir_flow_widens(saved, now) || (needs_same_bytes && !weir_spec_same_encoding(saved, now))) {
+        return differs(comparison, what, type_name(saved).text, type_name(now).text);
+    }
+    if (strcmp(type_name(saved).text, type_name(now).text) != 0) {
+        weir_buf_put_fmt(next_note(comparison), "%s widens from %s to %s", what, type_name(saved).text, type_name(now).text);
+    }
+    return NULL;
+}
+
+static const char *compare_fields(struct comparison *comparison, uint32_t input, bool only_keys)
+{
+    struct weir_arena *arena = comparison->arena;
+    struct fields saved = fields_of(comparison->saved, input, only_keys), now = fields_of(comparison->node, input, only_keys);
+    const char *side = comparison->node->op->right_input == NULL ? "stored column" : input == 0 ? "left column" : "right column";
+    const char *kind = only_keys ? "key" : side;
+    for (uint32_t i = 0; i < saved.count || i < now.count; i++) {
+        if (i >= saved.count || i >= now.count || meaning_at(saved, i) != meaning_at(now, i)) {
+            const char *was = field_text(saved, i, arena), *is = field_text(now, i, arena);
+            return strcmp(was, is) == 0 ? weir_arena_fmt(arena, "%s %s is computed in another way now", kind, is)
+                                        : differs(comparison, weir_arena_fmt(arena, "%s %u", kind, i + 1), was, is);
+        }
+        const char *what = weir_arena_fmt(arena, "%s `%s`", kind, name_at(now, i, arena));
+        const char *obstacle = compare_types(comparison, what, field_at(saved, i)->type, field_at(now, i)->type, true);
+        if (obstacle != NULL) {
+            return obstacle;
+        }
+    }
+    return NULL;
+}
+
+/* All that an operator is told besides its inputs and the length of its TTL. */
+static uint64_t hash_members(const struct weir_opspec *op, struct weir_arena *arena)
+{
+    struct weir_opspec timeless = *op;
+    timeless.state_ttl_ms[0] = timeless.state_ttl_ms[1] = 0;
+    struct weir_spec_members members = {.arena = arena};
+    weir_members_write(&members, &timeless, weir_op_class(op->tag)->members);
+    uint64_t hash = 0;
+    for (size_t i = 0; i < members.numbers.count; i++) {
+        hash = weir_hash_combine(hash, (uint64_t)members.numbers.items[i].number);
+    }
+    for (size_t i = 0; i < members.exprs.count; i++) {
+        hash = weir_hash_combine(hash, weir_flow_meaning(members.exprs.items[i].expr, NULL));
+    }
+    weir_members_fini(&members);
+    return hash;
+}
+
+static const char *operator_text(const struct weir_opspec *op, struct weir_arena *arena)
+{
+    struct weir_buf text = {0};
+    weir_opspec_format(op, &text);
+    return text_take(&text, arena);
+}
+
+/* For operators that keep rows of their inputs. */
+static const char *compare_rows(struct comparison *comparison)
+{
+    const struct weir_opspec *saved = comparison->saved->op, *op = comparison->node->op;
+    struct weir_arena *arena = comparison->arena;
+    const char *obstacle = NULL;
+    for (uint32_t input = 0; obstacle == NULL && input < 2; input++) {
+        obstacle = compare_fields(comparison, input, false);
+    }
+    if (obstacle == NULL && hash_members(saved, arena) != hash_members(op, arena)) {
+        obstacle = differs(comparison, "the operator", operator_text(saved, arena), operator_text(op, arena));
+    }
+    return obstacle;
+}
+
+/* --- aggregates (LAYOUT-2) --------------------------------------------------------------------- */
+
+uint32_t weir_layout_first_distinct(const struct weir_opspec *op, uint32_t call)
+{
+    const struct weir_agg_call *calls = op->u.agg.calls;
+    weir_assert(calls[call].expr->distinct);
+    uint32_t first = 0;
+    while (!calls[first].expr->distinct || calls[first].expr->args[0]->column != calls[call].expr->args[0]->column) {
+        first++;
+    }
+    return first;
+}
+
+/* "SUM(amount) AS total" */
+static const char *call_text(const struct weir_flow_node *node, uint32_t call, struct weir_arena *arena)
+{
+    const char *text = weir_flow_call_text(node, call, arena), *alias = weir_flow_call_alias(node, call);
+    return alias == NULL ? text : weir_arena_fmt(arena, "%s AS %s", text, alias);
+}
+
+struct saved_call {
+    uint64_t meaning;
+    const char *alias;
+    bool is_taken;
+};
+
+static struct weir_type argument_type(const struct weir_agg_call *call)
+{
+    return call->expr->nargs == 0 ? call->expr->type : call->expr->args[0]->type;
+}
+
+/* A call of the same meaning is best if its type is the same, too. One that has only kept its name and
+ * function is found if its type cannot follow, so that it is refused and does not silently begin anew. */
+static uint32_t find_call(const struct comparison *comparison, const struct saved_call *saved_calls, uint32_t number)
+{
+    const struct weir_agg_call *call = &comparison->node->op->u.agg.calls[number];
+    uint64_t meaning = weir_flow_meaning(call->expr, comparison->node->inputs[0]);
+    const char *alias = weir_flow_call_alias(comparison->node, number);
+    uint32_t best = WEIR_NO_CALL, best_score = 0;
+    for (uint32_t i = 0; i < comparison->saved->op->u.agg.ncalls; i++) {
+        const struct weir_agg_call *saved = &comparison->saved->op->u.agg.calls[i];
+        bool widens = weir_flow_widens(argument_type(saved), argument_type(call));
+        bool same_name = alias != NULL && saved_calls[i].alias != NULL && strcmp(saved_calls[i].alias, alias) == 0;
+        uint32_t score = same_name && !widens && strcmp(saved->expr->name, call->expr->name) == 0 &&
+                         strcmp(call->expr->name, "COUNT") != 0;
+        if (saved_calls[i].meaning == meaning) {
+            score = 2 + 8U * widens + 4U * weir_type_same(argument_type(saved), argument_type(call)) + 2U * same_name + (i == number);
+        }
+        if (score > best_score) {
+            best = i;
+            best_score = score;
+        }
+    }
+    return best;
+}
+
+/* The calls that share a DISTINCT state, in order, by their saved numbers. */
+static uint64_t hash_sharers(const struct weir_opspec *op, uint32_t call, const uint32_t *saved_numbers)
+{
+    uint64_t hash = 0;
+    for (uint32_t i = 0; i < op->u.agg.ncalls; i++) {
+        const struct weir_expr *expr = op->u.agg.calls[i].expr;
+        if (expr->distinct && expr->args[0]->column == op->u.agg.calls[call].expr->args[0]->column) {
+            hash = weir_hash_combine(hash, saved_numbers == NULL ? i : saved_numbers[i]);
+        }
+    }
+    return hash;
+}
+
+static const char *compare_call(struct comparison *comparison, uint32_t number)
+{
+    const struct weir_opspec *saved = comparison->saved->op, *op = comparison->node->op;
+    const struct weir_agg_call *call = &op->u.agg.calls[number];
+    struct weir_arena *arena = comparison->arena;
+    const char *text = call_text(comparison->node, number, arena);
+    uint32_t from = comparison->calls[number];
+    if (from == WEIR_NO_CALL) {
+        weir_buf_put_fmt(next_note(comparison), "%s is added and counts from now on", text);
+        return op->u.agg.retracts ? weir_arena_fmt(arena, "%s cannot be added over rows that are updated", text) : NULL; /* LAYOUT-3 */
+    }
+    if (call->expr->distinct && hash_sharers(op, number, comparison->calls) != hash_sharers(saved, from, NULL)) {
+        return weir_arena_fmt(arena, "%s shares its values with the other DISTINCT aggregates of its argument, and these "
+                                     "have changed", text);
+    }
+    bool keeps_values = weir_agg_keeps_values(call->expr, op->u.agg.retracts);
+    if (!keeps_values && strcmp(call->expr->name, "COUNT") == 0) {
+        return NULL;
+    }
+    /* Only the sums and extremes have one accumulator for several types; each type has its own kernels. */
+    const struct weir_agg_call *before = &saved->u.agg.calls[from];
+    bool is_widest = weir_agg_choose(call->expr, op->u.agg.retracts) != weir_agg_choose(before->expr, op->u.agg.retracts);
+    return compare_types(comparison, weir_arena_fmt(arena, "the argument of %s", text), argument_type(before),
+                         argument_type(call), keeps_values || !is_widest);
+}
+
+static const char *compare_calls(struct comparison *comparison)
+{
+    const struct weir_opspec *saved = comparison->saved->op, *op = comparison->node->op;
+    struct saved_call *saved_calls = weir_arena_zalloc(comparison->arena, saved->u.agg.ncalls * sizeof(*saved_calls));
+    for (uint32_t i = 0; i < saved->u.agg.ncalls; i++) {
+        saved_calls[i].alias = weir_flow_call_alias(comparison->saved, i);
+        saved_calls[i].meaning = weir_flow_meaning(saved->u.agg.calls[i].expr, comparison->saved->inputs[0]);
+    }
+    comparison->calls = weir_arena_alloc(comparison->arena, op->u.agg.ncalls * sizeof(*comparison->calls));
+    bool moved = saved->u.agg.ncalls != op->u.agg.ncalls;
+    for (uint32_t i = 0; i < op->u.agg.ncalls; i++) {
+        uint32_t from = comparison->calls[i] = find_call(comparison, saved_calls, i);
+        moved = moved || from != i;
+        if (from != WEIR_NO_CALL) {
+            saved_calls[from].is_taken = true;
+        }
+    }
+    const char *obstacle = NULL;
+    for (uint32_t i = 0; obstacle == NULL && i < op->u.agg.ncalls; i++) {
+        obstacle = compare_call(comparison, i);
+    }
+    for (uint32_t i = 0; i < saved->u.agg.ncalls; i++) {
+        if (!saved_calls[i].is_taken) {
+            weir_buf_put_fmt(next_note(comparison), "%s is removed", call_text(comparison->saved, i, comparison->arena));
+        }
+    }
+    if (moved && comparison->notes.len == 0) {
+        weir_buf_put_str(next_note(comparison), "the aggregates are reordered");
+    }
+    if (obstacle == NULL && op->u.agg.window.kind == WEIR_WINDOW_CUMULATE) { /* it also keeps rows of its input */
+        return moved ? "the aggregates of a CUMULATE window cannot change"
+                     : op->u.agg.partial ? NULL : compare_fields(comparison, 0, false);
+    }
+    return obstacle;
+}
+
+static const char *window_text(const struct weir_opspec *op, struct weir_arena *arena)
+{
+    struct weir_buf text = {0};
+    weir_window_spec_format(&op->u.agg.window, op->u.agg.raw_input, &text);
+    return text_take(&text, arena) + 1; /* behind the space */
+}
+
+static const char *compare_aggregates(struct comparison *comparison)
+{
+    const struct weir_opspec *saved = comparison->saved->op, *op = comparison->node->op;
+    if (op->tag != WEIR_OP_GROUP_AGG && comparison->saved->outputs[0] != comparison->node->outputs[0]) {
+        return differs(comparison, "the window", window_text(saved, comparison->arena), window_text(op, comparison->arena));
+    }
+    static const char *const inputs[] = {"only inserted", "updated"};
+    if (saved->u.agg.retracts != op->u.agg.retracts) {
+        return differs(comparison, "the input", inputs[saved->u.agg.retracts], inputs[op->u.agg.retracts]);
+    }
+    static const char *const groups[] = {"kept", "forgotten behind the watermark"};
+    if (saved->u.agg.expiry.applies != op->u.agg.expiry.applies) {
+        return differs(comparison, "a group", groups[saved->u.agg.expiry.applies], groups[op->u.agg.expiry.applies]);
+    }
+    const char *obstacle = compare_fields(comparison, 0, true);
+    return obstacle != NULL ? obstacle : compare_calls(comparison);
+}
+
+/* --- tables ------------------------------------------------------------------------------------ */
+
+static const char *option_text(const struct weir_table_spec *table, const char *key, bool only_presence, struct weir_arena *arena)
+{
+    const char *value = weir_table_option(table, key);
+    return value == NULL ? "not set" : only_presence ? "set" : weir_arena_fmt(arena, "'%s'", value);
+}
+
+/* Splits and positions are those of the saved job, so the options that have chosen them must stay. */
+static const char *compare_tables(struct comparison *comparison)
+{
+    static const struct {
+        const char *key;
+        bool only_presence;
+    } options[] = {
+        {"path", false}, {"topic", false}, {"topic-pattern", false}, {"table-name", false}, {"queue", false},
+        {"inbox.id", false}, {"scan.mode", false}, {"scan.bounded.mode", false}, {"scan.bounded.timestamp-millis", false},
+        {"scan.bounded.specific-offsets", false}, {"source.monitor-interval", true},
+    };
+    const struct weir_table_spec *saved = comparison->saved->op->u.io.table, *table = comparison->node->op->u.io.table;
+    struct weir_arena *arena = comparison->arena;
+    if (strcmp(saved->connector, table->connector) != 0) {
+        return differs(comparison, "the connector", saved->connector, table->connector);
+    }
+    for (size_t i = 0; i < sizeof(options) / sizeof(options[0]); i++) {
+        const char *was = option_text(saved, options[i].key, options[i].only_presence, arena);
+        const char *is = option_text(table, options[i].key, options[i].only_presence, arena);
+        if (strcmp(was, is) != 0) {
+            return differs(comparison, weir_arena_fmt(arena, "the option '%s'", options[i].key), was, is);
+        }
+    }
+    uint32_t ncells = table->nrows * weir_schema_count(weir_table_physical(table));
+    bool same_cells = saved->nrows * weir_schema_count(weir_table_physical(saved)) == ncells;
+    for (uint32_t i = 0; same_cells && i < ncells; i++) {
+        same_cells = weir_flow_meaning(saved->cells[i], NULL) == weir_flow_meaning(table->cells[i], NULL);
+    }
+    if (!same_cells) {
+        return "the rows of VALUES have changed";
+    }
+    return saved->npartition_keys == table->npartition_keys ? NULL : "PARTITIONED BY has changed";
+}
+
+/* --- operators --------------------------------------------------------------------------------- */
+
+static const char *kind_of(const struct weir_opspec *op)
+{
+    static const char *const names[] = {
+#define X(tag, number, name) [number] = #tag,
+#include "common/plan/ops.def"
+#undef X
+    };
+    return names[op->tag];
+}
+
+const char *weir_layout_title(const struct weir_flow_node *node, struct weir_arena *arena)
+{
+    const struct weir_opspec *op = node->op;
+    struct fields keys = fields_of(node, 0, true);
+    struct weir_buf text = {0};
+    weir_buf_put_str(&text, kind_of(op));
+    if (op->tag == WEIR_OP_SOURCE || op->tag == WEIR_OP_SINK) {
+        weir_buf_put_fmt(&text, " %s", op->u.io.table->name);
+    }
+    for (uint32_t i = 0; i < keys.count; i++) {
+        weir_buf_put_fmt(&text, "%s%s%s", i == 0 ? " by (" : ", ", name_at(keys, i, arena), i + 1 == keys.count ? ")" : "");
+    }
+    return text_take(&text, arena);
+}
+
+static const char *compare_operators(struct comparison *comparison)
+{
+    const struct weir_opspec *saved = comparison->saved->op, *op = comparison->node->op;
+    if (saved->tag != op->tag) {
+        return differs(comparison, "the operator", kind_of(saved), kind_of(op));
+    }
+    if (op->tag == WEIR_OP_SOURCE || op->tag == WEIR_OP_SINK) {
+        return compare_tables(comparison);
+    }
+    for (uint32_t input = 0; input < 2; input++) {
+        static const char *const lives[] = {"kept for ever", "kept for a TTL"};
+        bool had_ttl = saved->state_ttl_ms[input] != 0, has_ttl = op->state_ttl_ms[input] != 0;
+        if (had_ttl != has_ttl) {
+            return differs(comparison, "the state", lives[had_ttl], lives[has_ttl]);
+        }
+    }
+    return weir_flow_is_aggregate(op) ? compare_aggregates(comparison) : compare_rows(comparison);
+}
+
+struct weir_layout_change weir_layout_compare(const struct weir_flow_node *saved, const struct weir_flow_node *node,
+                                              struct weir_arena *arena)
+{
+    struct comparison comparison = {.saved = saved, .node = node, .arena = arena};
+    struct weir_layout_change change = {.obstacle = compare_operators(&comparison)};
+    change.calls = comparison.calls;
+    change.notes = comparison.notes.len == 0 ? NULL : text_take(&comparison.notes, arena);
+    weir_buf_fini(&comparison.notes);
+    return change;
+}

@@ -134,6 +134,18 @@ static void put_server(const json_t *server, struct weir_buf *out)
     weir_buf_put_fmt(out, "%s%s\n", remark[0] != '\0' ? "; " : "", remark);
 }
 
+static void put_savepoints(const json_t *latest, struct weir_buf *out)
+{
+    static const char *const lines[][2] = {{"restored", "from"}, {"savepoint", "savepoint"}};
+    for (size_t i = 0; i < sizeof(lines) / sizeof(lines[0]); i++) {
+        const json_t *savepoint = json_object_get(latest, lines[i][0]);
+        const char *location = weir_json_text(savepoint, "external_path");
+        if (json_is_true(json_object_get(savepoint, "is_savepoint"))) {
+            weir_buf_put_fmt(out, "%-9s %s\n", lines[i][1], location + strcspn(location, "/"));
+        }
+    }
+}
+
 static void print_status(const json_t *job, const json_t *exceptions, const json_t *checkpoints)
 {
     struct weir_buf out = {0};
@@ -167,6 +179,7 @@ static void print_status(const json_t *job, const json_t *exceptions, const json
         put_server(json_array_get(servers, i), &out);
     }
     put_lost_files(job, &out);
+    put_savepoints(json_object_get(checkpoints, "latest"), &out);
     put_quiet_splits(job, &out);
     put_failing_checkpoint(checkpoints, &out);
     weir_buf_put_str(&out, "\n");

@@ -2,8 +2,10 @@
  * weir run: submits a job file or the jobs of a SQL script, and waits for the end of bounded ones.
  */
 #include "client/job_watch.h"
+#include "client/remote_savepoint.h"
 #include "client/sql_client.h"
 #include "client/submission.h"
+#include "common/base/mem.h"
 #include "common/net/address.h"
 
 #include <jansson.h>
@@ -18,6 +20,11 @@ static enum weir_rc submit(struct weir_watch *watch, const struct weir_options *
     if (options->parallelism > 0) {
         weir_buf_put_fmt(&path, "&parallelism=%u", (unsigned)options->parallelism);
     }
+    if (options->savepoint != NULL) {
+        weir_buf_put_str(&path, "&savepointPath=");
+        weir_url_put_encoded(&path, options->savepoint, "");
+    }
+    weir_buf_put_str(&path, options->given & WEIR_OPTION_ALLOW_LOSS ? "&allowNonRestoredState=true" : "");
     weir_buf_put_u8(&path, 0);
     const struct weir_gateway_request request = {
         .method = "POST", .path = (const char *)path.data, .content_type = "application/yaml", .body = text};
@@ -61,11 +68,38 @@ out:
     return rc;
 }
 
-enum weir_rc weir_cmd_run(const struct weir_options *options, struct weir_gateway *gateway, enum weir_exit *out_exit,
+/* Tells what the job does not take over as it is. Errors and refusals are left to the submission. */
+static void warn_of_changes(const struct weir_options *options, struct weir_gateway *gateway, struct weir_slice text)
+{
+    json_t *plan = NULL, *state;
+    struct weir_error err;
+    size_t i;
+    if (weir_remote_savepoint_plan(gateway, options, options->savepoint, text, &plan, &err) != WEIR_OK) {
+        return;
+    }
+    bool starts = json_is_null(json_object_get(plan, "refusal")) || (options->given & WEIR_OPTION_ALLOW_LOSS) != 0;
+    json_array_foreach (json_object_get(plan, "states"), i, state) {
+        const char *fate = weir_json_text(state, "fate"), *why = weir_json_text(state, "why");
+        if (starts && strcmp(fate, "kept") != 0) {
+            weir_printf(stderr, "the state of %s, %s, is %s%s%s\n", weir_json_text(state, "operator"),
+                        weir_json_text(state, "title"), fate, why[0] != '\0' ? ": " : "", why);
+        }
+    }
+    json_decref(plan);
+}
+
+enum weir_rc weir_cmd_run(const struct weir_options *given, struct weir_gateway *gateway, enum weir_exit *out_exit,
                           struct weir_error *err)
 {
+    char *savepoint = given->savepoint == NULL ? NULL : weir_remote_path_copy(given->savepoint);
+    struct weir_options resolved = *given;
+    resolved.savepoint = savepoint;
+    const struct weir_options *options = &resolved;
     struct weir_buf text = {0};
     enum weir_rc rc = weir_submission_read(options->operands[1], &text, err);
+    if (rc == WEIR_OK && savepoint != NULL) {
+        warn_of_changes(options, gateway, weir_buf_slice(&text));
+    }
     if (rc == WEIR_OK && weir_submission_is_sql(options->operands[1], weir_buf_slice(&text))) {
         struct weir_sql_client client = {.gateway = gateway, .options = options, .manner = WEIR_SQL_AS_RUN};
         *out_exit = weir_sql_client_run(&client, weir_buf_slice(&text), options->operands[1]);
@@ -73,6 +107,7 @@ enum weir_rc weir_cmd_run(const struct weir_options *options, struct weir_gatewa
     } else if (rc == WEIR_OK) {
         rc = run_job_file(options, gateway, weir_buf_slice(&text), out_exit, err);
     }
+    weir_free(savepoint);
     weir_buf_fini(&text);
     return rc;
 }

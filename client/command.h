@@ -41,6 +41,14 @@ enum weir_rc weir_cmd_status(const struct weir_options *options, struct weir_gat
                              struct weir_error *err) WEIR_CHECKED;
 enum weir_rc weir_cmd_cancel(const struct weir_options *options, struct weir_gateway *gateway, enum weir_exit *out_exit,
                              struct weir_error *err) WEIR_CHECKED;
+enum weir_rc weir_cmd_savepoint(const struct weir_options *options, struct weir_gateway *gateway, enum weir_exit *out_exit,
+                                struct weir_error *err) WEIR_CHECKED;
+enum weir_rc weir_cmd_stop(const struct weir_options *options, struct weir_gateway *gateway, enum weir_exit *out_exit,
+                           struct weir_error *err) WEIR_CHECKED;
+enum weir_rc weir_cmd_plan(const struct weir_options *options, struct weir_gateway *gateway, enum weir_exit *out_exit,
+                           struct weir_error *err) WEIR_CHECKED;
+enum weir_rc weir_cmd_state(const struct weir_options *options, struct weir_gateway *gateway, enum weir_exit *out_exit,
+                            struct weir_error *err) WEIR_CHECKED;
 enum weir_rc weir_cmd_cluster(const struct weir_options *options, struct weir_gateway *gateway, enum weir_exit *out_exit,
                               struct weir_error *err) WEIR_CHECKED;
 enum weir_rc weir_cmd_logs(const struct weir_options *options, struct weir_gateway *gateway, enum weir_exit *out_exit,

@@ -60,7 +60,7 @@ static enum weir_rc run_completion(const struct weir_options *options, struct we
 const struct weir_command weir_commands[] = {
     {
         .name = "run",
-        .operands = "FILE [-d] [-p N]",
+        .operands = "FILE [-d] [-p N] [-s DIR [-n]]",
         .help = "submit a SQL script or a job file",
         .details =
             "Submits a job and waits until it has ended, or, if its input is unbounded,\n"
@@ -69,14 +69,18 @@ const struct weir_command weir_commands[] = {
             "\n"
             "In a SQL script each INSERT or statement set is a job. They start in order, and\n"
             "none starts if a statement is wrong. After SET 'table.dml-sync' = 'true' each\n"
-            "job ends before the next statement runs.\n",
+            "job ends before the next statement runs.\n"
+            "\n"
+            "With -s the job takes over the state in a savepoint. It is refused if some of\n"
+            "that would be lost, unless -n allows it.\n",
         .examples =
             "  weir run job.sql\n"
-            "  weir run -d -p 4 job.yaml\n",
+            "  weir run -d -p 4 job.yaml\n"
+            "  weir run -s \"$(weir stop totals)\" totals.sql\n",
         .operand = WEIR_OPERAND_FILE,
         .operands_min = 1,
         .operands_max = 1,
-        .options = WEIR_OPTION_DETACHED | WEIR_OPTION_PARALLELISM,
+        .options = WEIR_OPTION_DETACHED | WEIR_OPTION_PARALLELISM | WEIR_OPTION_SAVEPOINT | WEIR_OPTION_ALLOW_LOSS,
         .remote = true,
         .run = weir_cmd_run,
     },
@@ -149,6 +153,82 @@ const struct weir_command weir_commands[] = {
         .options = WEIR_OPTION_NOW | WEIR_OPTION_DETACHED,
         .remote = true,
         .run = weir_cmd_cancel,
+    },
+    {
+        .name = "stop",
+        .operands = "JOB [DIR]",
+        .help = "end a job with a savepoint",
+        .details =
+            "Takes a savepoint, publishes the output up to it and nothing behind it, and\n"
+            "ends the job. Prints the savepoint's path for `weir run -s`. If the savepoint\n"
+            "cannot be written, the job goes on.\n"
+            "\n"
+            "The savepoint is a new folder in DIR, or else in state.savepoints.dir.\n",
+        .examples =
+            "  weir stop totals\n"
+            "  weir stop totals /mnt/savepoints\n",
+        .operand = WEIR_OPERAND_JOB,
+        .operands_min = 1,
+        .operands_max = 2,
+        .remote = true,
+        .run = weir_cmd_stop,
+    },
+    {
+        .name = "savepoint",
+        .operands = "[--from] JOB [DIR]",
+        .help = "save a job's state in a folder",
+        .details =
+            "Takes a savepoint while the job goes on, and prints its path. It is a new\n"
+            "folder in DIR, or else in state.savepoints.dir, and may be moved and copied.\n"
+            "\n"
+            "With --from it is made of a checkpoint that was kept: the newest of a job that\n"
+            "has failed, or any folder chk-N in place of JOB.\n",
+        .examples =
+            "  weir savepoint totals\n"
+            "  weir savepoint --from /mnt/checkpoints/$ID/chk-17 /mnt/savepoints\n",
+        .operand = WEIR_OPERAND_JOB,
+        .operands_min = 1,
+        .operands_max = 2,
+        .options = WEIR_OPTION_FROM,
+        .remote = true,
+        .run = weir_cmd_savepoint,
+    },
+    {
+        .name = "plan",
+        .operands = "--against JOB FILE [-p N]",
+        .help = "tell which state a changed job would keep",
+        .details =
+            "Compares a SQL script or a job file with a job, or with a savepoint's folder,\n"
+            "and lists the state that would be kept, converted, new or lost. Nothing is\n"
+            "started or stopped. The exit code is 1 if state would be lost.\n",
+        .examples =
+            "  weir plan --against totals totals.sql\n",
+        .operand = WEIR_OPERAND_FILE,
+        .operands_min = 1,
+        .operands_max = 1,
+        .options = WEIR_OPTION_AGAINST | WEIR_OPTION_PARALLELISM,
+        .remote = true,
+        .run = weir_cmd_plan,
+    },
+    {
+        .name = "state",
+        .operands = "ls|show|diff DIR ...",
+        .help = "read the state in savepoints",
+        .details =
+            "`ls DIR` lists the operators that have state. `show DIR OPERATOR [KEY]` prints\n"
+            "one's entries; KEY has the key's values with commas between them. `diff DIR DIR\n"
+            "[OPERATOR]` prints the entries that only one savepoint has, and exits with 1 if\n"
+            "there are any. With --json both print an object a line.\n",
+        .examples =
+            "  weir state ls $SAVEPOINT\n"
+            "  weir state show $SAVEPOINT agg-5e11c0de 42\n"
+            "  weir state diff $MONDAY $TUESDAY\n",
+        .operand = WEIR_OPERAND_DIR,
+        .operands_min = 2,
+        .operands_max = 4,
+        .verbs = "ls show diff",
+        .remote = true,
+        .run = weir_cmd_state,
     },
     {
         .name = "cluster",

@@ -18,6 +18,10 @@ static const struct weir_flag rows[] = {
     {"-f", "--file", WEIR_OPTION_FILE, "FILE", "run the statements of this file"},
     {"-i", "--init", WEIR_OPTION_INIT, "FILE", "run this file first, in the same session"},
     {"-p", "--parallelism", WEIR_OPTION_PARALLELISM, "N", "subtasks of each task; beats the job file"},
+    {"-s", "--from-savepoint", WEIR_OPTION_SAVEPOINT, "DIR", "start from this savepoint"},
+    {"-n", "--allow-non-restored-state", WEIR_OPTION_ALLOW_LOSS, NULL, "leave out state that cannot be restored"},
+    {NULL, "--from", WEIR_OPTION_FROM, NULL, "copy a checkpoint that was kept"},
+    {NULL, "--against", WEIR_OPTION_AGAINST, "JOB", "the job, or the savepoint, to compare with"},
     {NULL, "--config", WEIR_OPTION_CONFIG, "FILE", "the file of settings"},
     {"-D", NULL, WEIR_OPTION_DEFINE, "KEY=VALUE", "one setting; beats the file"},
     {NULL, "--nodes", WEIR_OPTION_NODES, "ROLE:N,...", "how many nodes of each role"},
@@ -117,6 +121,10 @@ static enum weir_rc set(struct weir_options *options, enum weir_option_bit bit, 
         return set_once("-f", value, &options->script_file, err);
     case WEIR_OPTION_INIT:
         return set_once("-i", value, &options->init_file, err);
+    case WEIR_OPTION_SAVEPOINT:
+        return set_once("-s", value, &options->savepoint, err);
+    case WEIR_OPTION_AGAINST:
+        return set_once("--against", value, &options->against, err);
     case WEIR_OPTION_DEFINE:
         if (options->ndefines == WEIR_OPTIONS_DEFINES_MAX) {
             return weir_error_set(err, WEIR_INVALID, "more than %d times -D", WEIR_OPTIONS_DEFINES_MAX);
@@ -144,6 +152,8 @@ static enum weir_rc set(struct weir_options *options, enum weir_option_bit bit, 
     case WEIR_OPTION_VERIFY:
     case WEIR_OPTION_FOLLOW:
     case WEIR_OPTION_WATCH:
+    case WEIR_OPTION_ALLOW_LOSS:
+    case WEIR_OPTION_FROM:
     case WEIR_OPTION_HELP:
     case WEIR_OPTION_VERSION:
         break;

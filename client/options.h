@@ -9,7 +9,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-enum { WEIR_OPTIONS_OPERANDS_MAX = 4, WEIR_OPTIONS_DEFINES_MAX = 64, WEIR_OPTIONS_NODES_MAX = 64 };
+enum { WEIR_OPTIONS_OPERANDS_MAX = 5, WEIR_OPTIONS_DEFINES_MAX = 64, WEIR_OPTIONS_NODES_MAX = 64 };
 
 /* Bits of what was given, so that a command can refuse what it has no use for. */
 enum weir_option_bit {
@@ -29,6 +29,10 @@ enum weir_option_bit {
     WEIR_OPTION_INIT = 1 << 13,
     WEIR_OPTION_HOLD = 1 << 20,
     WEIR_OPTION_VERIFY = 1 << 29,
+    WEIR_OPTION_SAVEPOINT = 1 << 24,
+    WEIR_OPTION_ALLOW_LOSS = 1 << 25,
+    WEIR_OPTION_FROM = 1 << 26,
+    WEIR_OPTION_AGAINST = 1 << 27,
     WEIR_OPTION_NODES = 1 << 16,
     WEIR_OPTION_NODE = 1 << 17,
     WEIR_OPTION_HOSTS = 1 << 18,
@@ -52,6 +56,7 @@ struct weir_options {
     const char *jobmanagers; /* NULL = not given */
     const char *config_file; /* NULL = not given */
     const char *statements, *script_file, *init_file; /* -e, -f and -i of `weir sql`; NULL = not given */
+    const char *savepoint, *against;                  /* -s and --against; NULL = not given */
     const char *defines[WEIR_OPTIONS_DEFINES_MAX]; /* "key=value" */
     uint32_t ndefines;
     const char *nodes;       /* --nodes, --hosts; NULL = not given */

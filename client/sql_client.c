@@ -2,6 +2,7 @@
 
 #include "client/interrupt.h"
 #include "client/job_watch.h"
+#include "client/remote_savepoint.h"
 #include "client/row_printer.h"
 #include "client/sql_select.h"
 #include "client/submission.h"
@@ -106,12 +107,32 @@ out:
     return exit;
 }
 
+static enum weir_exit show_savepoint(const struct run *run, const json_t *result)
+{
+    char *path = NULL;
+    struct weir_error err;
+    if (weir_remote_savepoint_await(run->client->gateway, weir_json_text(result, "jobId"), weir_json_text(result, "triggerId"),
+                                    &path, &err) != WEIR_OK) {
+        return fail(run, &err);
+    }
+    if (run->as_json) {
+        weir_print_json_line_take(json_pack("{s:s, s:s}", "op", "+I", "savepoint path", path));
+    } else {
+        weir_printf(stdout, "%s\n", path);
+    }
+    weir_free(path);
+    return WEIR_EXIT_OK;
+}
+
 /* more: the script goes on with another request. */
 static enum weir_exit show_result(struct run *run, json_t *result, bool more)
 {
     run->has_effect |= !is_kind(result, "DONE");
     if (is_kind(result, "SELECT")) {
         return weir_sql_select_show(run->client->gateway, result, run->as_json);
+    }
+    if (json_is_string(json_object_get(result, "triggerId"))) {
+        return show_savepoint(run, result);
     }
     if (is_kind(result, "ROWS")) {
         return show_rows(run, result);
@@ -261,6 +282,12 @@ enum weir_exit weir_sql_client_run(struct weir_sql_client *client, struct weir_s
     run.question = json_pack("{s:o, s:O?, s:o, s:i, s:s}", "text", weir_json_string_of(text), "session", client->session, "name",
                              weir_json_string_of(weir_slice_str(name)), "parallelism", (int)client->options->parallelism,
                              "requestId", request_id);
+    if (client->options->savepoint != NULL) {
+        (void)json_object_set_new(run.question, "savepointPath", weir_json_string_of(weir_slice_str(client->options->savepoint)));
+    }
+    if (client->options->given & WEIR_OPTION_ALLOW_LOSS) {
+        (void)json_object_set_new(run.question, "allowNonRestoredState", json_true());
+    }
     run.warnings = json_array();
     run.started = json_array();
     weir_interrupt_defer();

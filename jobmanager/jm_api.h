@@ -199,12 +199,12 @@ const struct weir_clock *weir_jm_clock(const struct weir_jm *jm);
 struct weir_log_sink *weir_jm_log_sink(const struct weir_jm *jm);
 
 /* Submits a job under an id chosen by the client (so that a retry cannot start it twice: the same id with the same text is success, with
- * another text EXISTS). text: the job file, file_name for messages, parallelism 0 = not given by -p; all are copied. done is called once
+ * another text EXISTS). text: the job file, file_name for messages, parallelism 0 = not given by -p, start as given by -s; all are copied. done is called once
  * the submission is committed to the cluster log; INVALID: the job file's problems, all of them. UNKNOWN: the JobManager is stopping, and done may
  * be called on any thread. The file's warnings are appended to `warnings`, one a line; the caller
  * leaves that buffer alone until done. */
 void weir_jm_submit(struct weir_jm *jm, struct weir_slice job_id, struct weir_slice text, struct weir_slice file_name, uint32_t parallelism,
-                    struct weir_buf *warnings, weir_jm_done_fn *done, void *ctx);
+                    struct weir_job_start start, struct weir_buf *warnings, weir_jm_done_fn *done, void *ctx);
 
 /* The two halves of a submission, for a caller that plans by itself. encode makes a graph ready for
  * a cluster at that level, on any thread. STATE: the level is too low for it; LIMIT. */

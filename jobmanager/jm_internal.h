@@ -197,6 +197,11 @@ void weir__jm_results_tick(struct weir_jm *jm);
 int64_t weir__jm_results_deadline_ms(const struct weir_jm *jm);
 void weir__jm_results_fini(struct weir_jm *jm);
 
+/* jm_savepoints.c. submit: as weir_jm_graph_submit; a job with a savepoint is first held against it. */
+void weir__jm_savepoint_disk(struct weir_jm *jm, const struct weir_effect *effect);
+void weir__jm_submit_checking_start(struct weir_jm *jm, const char *job_id, const struct weir_jobgraph *graph,
+                                    struct weir_slice encoded, const uint64_t hash[2], weir_jm_done_fn *done, void *ctx);
+
 /* jm_replace.c */
 void weir__jm_replace_tick(struct weir_jm *jm);
 int64_t weir__jm_replace_deadline_ms(const struct weir_jm *jm);
@@ -239,6 +244,9 @@ void weir__jm_ask_logs(struct weir_jm *jm, struct weir_slice tm_id, struct weir_
 /* Sends a FetchRequest. done gets the encoded reply, also if this JobManager no longer leads. */
 void weir__jm_ask_rows(struct weir_jm *jm, const char *tm_id, const struct ProtobufCMessage *question, weir_jm_logs_fn *done,
                        void *ctx);
+/* Sends a StateReadRequest. done gets the reply's JSON. */
+void weir__jm_ask_state(struct weir_jm *jm, const char *tm_id, const struct ProtobufCMessage *question, weir_jm_logs_fn *done,
+                        void *ctx);
 void weir__jm_tell_log_level(struct weir_jm *jm, const char *level);
 
 #endif

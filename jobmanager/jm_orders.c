@@ -16,7 +16,7 @@
 #include "proto/pb.h"
 
 enum { DEPLOY_DEADLINE_MS = 10000, ENUMERATE_DEADLINE_MS = 30000, CANCEL_DEADLINE_MS = 5000, LOGS_DEADLINE_MS = 5000, CHECKPOINT_DEADLINE_MS = 5000 };
-enum { FETCH_DEADLINE_MS = 3000 };
+enum { FETCH_DEADLINE_MS = 3000, STATE_READ_DEADLINE_MS = 300000 };
 
 /* A call on its way, and its answer on the way back. */
 struct call {
@@ -103,6 +103,7 @@ static void call_ended(void *payload)
                                   call->method == WEIR_METHOD_TRIGGER, call->rc, call->err.text, weir__jm_now(jm));
         break;
     case WEIR_METHOD_LOGS:
+    case WEIR_METHOD_STATE_READ:
         logs_came(call);
         break;
     case WEIR_METHOD_FETCH:
@@ -317,7 +318,7 @@ static void send_cancel(struct weir_jm *jm, struct call *call, uint32_t region, 
     call_send(call, &order.base, CANCEL_DEADLINE_MS);
 }
 
-static void send_trigger(struct weir_jm *jm, struct call *call)
+static void send_trigger(struct weir_jm *jm, struct call *call, bool halts)
 {
     Weir__Control__TriggerRequest order;
     weir__control__trigger_request__init(&order);
@@ -326,6 +327,7 @@ static void send_trigger(struct weir_jm *jm, struct call *call)
     order.job_id = call->job_id;
     order.attempt = call->attempt;
     order.checkpoint_id = call->checkpoint_id;
+    order.halts = halts;
     order.directory = weir_ckpt_dir_copy(weir_config_string(jm->options.config, WEIR_CFG_CHECKPOINTS_DIR), call->job_id, call->checkpoint_id);
     char *directory = order.directory;
     call_send(call, &order.base, CHECKPOINT_DEADLINE_MS);
@@ -366,7 +368,7 @@ void weir__jm_order(struct weir_jm *jm, const struct weir_effect *effect)
     if (link != NULL && effect->kind == WEIR_EFFECT_CANCEL) {
         send_cancel(jm, call, effect->region, meta);
     } else if (link != NULL && effect->kind == WEIR_EFFECT_TRIGGER) {
-        send_trigger(jm, call);
+        send_trigger(jm, call, effect->halts);
     } else if (link != NULL && effect->kind == WEIR_EFFECT_NOTIFY) {
         send_notify(jm, call, effect);
     } else if (link != NULL && meta != NULL && effect->kind == WEIR_EFFECT_ENUMERATE) {
@@ -403,6 +405,14 @@ void weir__jm_ask_rows(struct weir_jm *jm, const char *tm_id, const ProtobufCMes
     call->asker_done = done;
     call->asker_ctx = ctx;
     call_send(call, question, FETCH_DEADLINE_MS);
+}
+
+void weir__jm_ask_state(struct weir_jm *jm, const char *tm_id, const ProtobufCMessage *question, weir_jm_logs_fn *done, void *ctx)
+{
+    struct call *call = call_create(jm, WEIR_METHOD_STATE_READ, tm_id);
+    call->asker_done = done;
+    call->asker_ctx = ctx;
+    call_send(call, question, STATE_READ_DEADLINE_MS);
 }
 
 void weir__jm_tell_log_level(struct weir_jm *jm, const char *level)

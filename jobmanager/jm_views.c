@@ -76,7 +76,9 @@ const struct weir_stored_catalog *weir_jm_catalog(const struct weir_jm *jm)
 void weir_jm_catalog_propose(struct weir_jm *jm, struct weir_stored_change change, weir_jm_done_fn *done, void *ctx)
 {
     weir_owner_assert(&jm->owner);
-    weir_dispatcher_change_catalog(jm->dispatcher, change, weir__jm_now(jm), done, ctx);
+    const struct weir_ha_record record = {
+        .kind = WEIR_HA_CATALOG, .job_id = "", .u.catalog = {.entries = change.entries, .count = change.count}};
+    weir_dispatcher_propose(jm->dispatcher, &record, weir__jm_now(jm), done, ctx);
 }
 
 const char *weir_jm_job_named(const struct weir_jm *jm, const char *name)
@@ -191,7 +193,7 @@ void weir_jm_graph_submit(struct weir_jm *jm, const char *job_id, const struct w
     if (weir_result_table_find(graph, &vertex)) {
         weir__jm_results_expect_reader(jm, job_id);
     }
-    weir_dispatcher_submit(jm->dispatcher, weir_slice_str(job_id), graph->name, hash, encoded, weir__jm_now(jm), done, ctx);
+    weir__jm_submit_checking_start(jm, job_id, graph, encoded, hash, done, ctx);
 }
 
 /* A job file on its way to the dispatcher: a large one takes longer to plan than the JobManager's thread may be away. */
@@ -201,6 +203,7 @@ struct submission {
     const char *job_id, *file_name;
     struct weir_slice text;
     uint32_t parallelism;
+    struct weir_job_start start;
     uint32_t level; /* the cluster's, when the job came */
     struct weir_jobgraph *graph;
     struct weir_buf encoded; /* the graph */
@@ -229,6 +232,7 @@ static void submission_plan(void *ctx)
                                    &s->graph, &s->err) != WEIR_OK) {
         return;
     }
+    weir_jobgraph_start_from(s->graph, s->start);
     s->err.rc = weir_jm_graph_encode(s->graph, s->level, &s->encoded, &s->err);
 }
 
@@ -256,7 +260,7 @@ static void submission_drop(void *ctx)
 }
 
 void weir_jm_submit(struct weir_jm *jm, struct weir_slice job_id, struct weir_slice text, struct weir_slice file_name, uint32_t parallelism,
-                    struct weir_buf *warnings, weir_jm_done_fn *done, void *ctx)
+                    struct weir_job_start start, struct weir_buf *warnings, weir_jm_done_fn *done, void *ctx)
 {
     weir_owner_assert(&jm->owner);
     struct submission *s = weir_calloc(1, sizeof(*s));
@@ -266,6 +270,8 @@ void weir_jm_submit(struct weir_jm *jm, struct weir_slice job_id, struct weir_sl
     s->file_name = weir_arena_strndup(s->arena, file_name.data, file_name.len);
     s->text = weir_arena_slice(s->arena, text);
     s->parallelism = parallelism;
+    s->start = start;
+    s->start.dir = start.dir == NULL ? NULL : weir_arena_strdup(s->arena, start.dir);
     s->level = weir_meta_level(weir_dispatcher_meta(jm->dispatcher));
     s->warnings = warnings;
     s->done = done;

@@ -56,6 +56,7 @@ void weir_ckpt_encode(const struct weir_ckpt_manifest *manifest, struct weir_buf
     message.checkpoint_id = manifest->checkpoint_id;
     message.attempt = manifest->attempt;
     message.at_ms = manifest->at_ms;
+    message.job = weir_pb_bytes(manifest->job);
     message.n_handles = manifest->nhandles;
     message.handles = weir_arena_alloc(arena, manifest->nhandles * sizeof(*message.handles));
     for (uint32_t i = 0; i < manifest->nhandles; i++) {
@@ -119,6 +120,7 @@ enum weir_rc weir_ckpt_decode(struct weir_slice bytes, struct weir_arena *arena,
                                                 .nhandles = (uint32_t)message->n_handles,
                                                 .vertex_ids = vertex_ids,
                                                 .nvertices = (uint32_t)message->n_vertex_ids};
+    out_manifest->job = weir_arena_slice(arena, weir_slice(message->job.data, message->job.len));
 out:
     weir_pb_free(message);
     return rc;

@@ -97,6 +97,7 @@ static Weir__Ha__CheckpointComplete *encode_ckpt_complete(const struct weir_ha_r
     to->retained_max = record->u.ckpt_complete.retained_max;
     to->parallelism_max = record->u.ckpt_complete.parallelism_max;
     to->run = record->u.ckpt_complete.run;
+    to->savepoint = unconst(record->u.ckpt_complete.savepoint);
     return to;
 }
 
@@ -157,6 +158,20 @@ static Weir__Ha__Catalog *encode_catalog(const struct weir_stored_catalog *catal
     return message;
 }
 
+static Weir__Ha__Savepoint *encode_savepoint(const struct weir_ha_savepoint *savepoint, struct weir_arena *arena)
+{
+    Weir__Ha__Savepoint *to = weir_arena_alloc(arena, sizeof(*to));
+    weir__ha__savepoint__init(to);
+    to->id = unconst(savepoint->id);
+    to->dir = unconst(savepoint->dir);
+    to->then = savepoint->then;
+    to->status = savepoint->status;
+    to->checkpoint_id = savepoint->checkpoint_id;
+    to->failure = unconst(savepoint->failure);
+    to->requested_ms = savepoint->requested_ms;
+    return to;
+}
+
 static Weir__Ha__Record *encode_record(const struct weir_ha_record *record, struct weir_arena *arena)
 {
     Weir__Ha__Record *to = weir_arena_alloc(arena, sizeof(*to));
@@ -210,6 +225,9 @@ static Weir__Ha__Record *encode_record(const struct weir_ha_record *record, stru
         break;
     case WEIR_HA_LEVEL:
         to->level = encode_level(record, arena);
+        break;
+    case WEIR_HA_SAVEPOINT:
+        to->savepoint = encode_savepoint(&record->u.savepoint, arena);
         break;
     case WEIR_HA_CATALOG:
         to->catalog = encode_catalog(&record->u.catalog, arena);
@@ -304,6 +322,7 @@ static void decode_ckpt_complete(const Weir__Ha__CheckpointComplete *from, struc
     record->u.ckpt_complete.retained_max = from->retained_max;
     record->u.ckpt_complete.parallelism_max = from->parallelism_max;
     record->u.ckpt_complete.run = from->run;
+    record->u.ckpt_complete.savepoint = from->savepoint[0] == '\0' ? NULL : weir_arena_strdup(arena, from->savepoint);
 }
 
 static void decode_jobmanager(const Weir__Ha__JobManager *from, struct weir_arena *arena, struct weir_ha_record *record)
@@ -332,6 +351,17 @@ static struct weir_stored_catalog decode_catalog(const Weir__Ha__Catalog *messag
     }
     return (struct weir_stored_catalog){
         .entries = entries, .count = message->n_entries, .version = message->version, .oldest_version = message->oldest_version};
+}
+
+static struct weir_ha_savepoint decode_savepoint(const Weir__Ha__Savepoint *from, struct weir_arena *arena)
+{
+    return (struct weir_ha_savepoint){.id = weir_arena_strdup(arena, from->id),
+                                      .dir = weir_arena_strdup(arena, from->dir),
+                                      .then = (enum weir_save_then)from->then,
+                                      .status = (enum weir_save_status)from->status,
+                                      .checkpoint_id = from->checkpoint_id,
+                                      .failure = weir_arena_strdup(arena, from->failure),
+                                      .requested_ms = from->requested_ms};
 }
 
 static enum weir_rc decode_record(const Weir__Ha__Record *from, struct weir_arena *arena, struct weir_ha_record *out,
@@ -390,6 +420,9 @@ static enum weir_rc decode_record(const Weir__Ha__Record *from, struct weir_aren
         break;
     case WEIR__HA__RECORD__BODY_CATALOG:
         record.u.catalog = decode_catalog(from->catalog, arena);
+        break;
+    case WEIR__HA__RECORD__BODY_SAVEPOINT:
+        record.u.savepoint = decode_savepoint(from->savepoint, arena);
         break;
     case WEIR__HA__RECORD__BODY__NOT_SET:
     case _WEIR__HA__RECORD__BODY__CASE_IS_INT_SIZE:

@@ -28,6 +28,7 @@ enum weir_ha_kind {
     WEIR_HA_JOBMANAGER = 18,
     WEIR_HA_LEVEL = 20,
     WEIR_HA_CATALOG = 21,
+    WEIR_HA_SAVEPOINT = 30,
 };
 
 struct weir_ha_split {
@@ -45,6 +46,21 @@ struct weir_ha_region {
     uint32_t region;
     const char *const *tm_ids; /* by the order of its subtasks */
     uint32_t ntms;
+};
+
+/* The numbers of both enums are on disk: append only. */
+enum weir_save_then { WEIR_SAVE_THEN_GO_ON, WEIR_SAVE_THEN_FINISH, WEIR_SAVE_THEN_CANCEL };
+enum weir_save_status { WEIR_SAVE_REQUESTED, WEIR_SAVE_TAKEN, WEIR_SAVE_DONE, WEIR_SAVE_FAILED };
+
+/* A request for a savepoint (jobmanager/ha/meta_savepoints.h). */
+struct weir_ha_savepoint {
+    const char *id;           /* chosen by the client */
+    const char *dir;          /* the savepoint's own folder */
+    enum weir_save_then then; /* what the job does afterwards */
+    enum weir_save_status status;
+    uint64_t checkpoint_id;   /* 0 until it is TAKEN */
+    const char *failure;      /* "" unless it has FAILED */
+    int64_t requested_ms;     /* wall */
 };
 
 struct weir_ha_record {
@@ -96,6 +112,7 @@ struct weir_ha_record {
             int64_t began_ms;
             uint32_t retained_max;
             uint32_t parallelism_max, run; /* of the attempt that took it */
+            const char *savepoint;         /* the id of a request, or NULL */
         } ckpt_complete;
         struct {
             uint32_t attempt;
@@ -114,6 +131,7 @@ struct weir_ha_record {
             const char *release; /* encoding: NULL, the level's */
         } level;
         struct weir_stored_catalog catalog; /* borrowed; in the log only the entries of one change */
+        struct weir_ha_savepoint savepoint;
     } u;
 };
 

@@ -271,6 +271,10 @@ static Weir__Plan__Settings *encode_settings(struct encoder *encoder, const stru
     message->buffer_timeout_ms = settings->buffer_timeout_ms;
     message->checkpoint_interval_ms = settings->checkpoint_interval_ms;
     message->record_bytes_max = settings->record_bytes_max;
+    message->savepoints_dir = (char *)(uintptr_t)settings->savepoints_dir;
+    message->start_dir = (char *)(uintptr_t)settings->start.dir;
+    message->start_hash = settings->start.hash;
+    message->start_allows_loss = settings->start.allows_loss;
     message->restart_enabled = settings->restart.type != WEIR_RESTART_NONE;
     message->restart_type = settings->restart.type;
     message->restart_attempts = settings->restart.attempts_max;
@@ -687,6 +691,11 @@ static struct weir_restart_settings decode_restart(const Weir__Plan__Settings *s
     };
 }
 
+static const char *copy_if_set(struct weir_arena *arena, const char *text)
+{
+    return text[0] == '\0' ? NULL : weir_arena_strdup(arena, text);
+}
+
 static enum weir_rc decode_graph(struct decoder *decoder)
 {
     const Weir__Plan__JobGraph *message = decoder->message;
@@ -706,6 +715,8 @@ static enum weir_rc decode_graph(struct decoder *decoder)
         .checkpoint_interval_ms = settings->checkpoint_interval_ms,
         .record_bytes_max = settings->record_bytes_max,
         .restart = decode_restart(settings),
+        .start = {copy_if_set(graph->arena, settings->start_dir), settings->start_hash, settings->start_allows_loss != 0},
+        .savepoints_dir = copy_if_set(graph->arena, settings->savepoints_dir),
         .checkpoint_timeout_ms = settings->checkpoint_timeout_ms,
         .checkpoint_min_pause_ms = settings->checkpoint_min_pause_ms,
         .checkpoint_failures_max = settings->checkpoint_failures_max,

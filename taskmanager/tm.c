@@ -13,10 +13,12 @@
 #include "taskmanager/connectors/first_look.h"
 #include "taskmanager/operators/models.h"
 #include "taskmanager/state/rocks.h"
+#include "taskmanager/task/savepoint/task_start.h"
 #include "taskmanager/tm_attempts.h"
 #include "taskmanager/tm_link.h"
 #include "taskmanager/tm_local.h"
 #include "taskmanager/tm_memory.h"
+#include "taskmanager/tm_state_read.h"
 
 #include <stdio.h>
 #include <unistd.h>
@@ -155,7 +157,10 @@ static enum weir_rc enumerate(struct enumerate_job *job, const Weir__Control__En
     if (rc != WEIR_OK) {
         goto out;
     }
-    rc = source->enumerate(table, vertex->parallelism, weir_level_from_wire(order->level), job->tm->fs, add_split, &list, err);
+    rc = weir_task_start_list_splits(graph, order->vertex, job->tm->fs, add_split, &list, err);
+    if (rc == WEIR_END) {
+        rc = source->enumerate(table, vertex->parallelism, weir_level_from_wire(order->level), job->tm->fs, add_split, &list, err);
+    }
     if (rc == WEIR_OK) {
         Weir__Control__EnumerateReply reply = WEIR__CONTROL__ENUMERATE_REPLY__INIT;
         reply.n_splits = list.count;
@@ -278,7 +283,8 @@ static enum weir_rc trigger(struct weir_tm *tm, const void *message, struct weir
 {
     const Weir__Control__TriggerRequest *order = message;
     enum weir_rc rc = check_newest(tm, order->leader_epoch, order->sequence, err);
-    return rc == WEIR_OK ? weir_tm_attempts_trigger(tm->attempts, order->job_id, order->attempt, order->checkpoint_id, order->directory, err) : rc;
+    return rc == WEIR_OK ? weir_tm_attempts_trigger(tm->attempts, order->job_id, order->attempt, order->checkpoint_id, order->halts,
+                                                    order->directory, err) : rc;
 }
 
 static enum weir_rc notify(struct weir_tm *tm, const void *message, struct weir_error *err)
@@ -373,6 +379,10 @@ static void handle_request(void *payload)
         return;
     case WEIR_METHOD_FETCH:
         handle_fetch(tm, request);
+        return;
+    case WEIR_METHOD_STATE_READ:
+        weir_tm_state_read(tm->pool, tm->mailbox, (struct weir_state_reader_env){
+            .fs = tm->fs, .mem = tm->mem, .backend = tm->backend, .clock = tm->clock}, request);
         return;
     case WEIR_METHOD_LOG_LEVEL:
         handle_order(tm, request, &weir__control__log_level_request__descriptor, set_log_level);

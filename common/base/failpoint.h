@@ -15,6 +15,9 @@
  * Of shared files (tests/integration/test_state.py): ckpt.in_run and ckpt.after_upload on a
  * TaskManager; jm.collect_folder and jm.collect_file on a JobManager.
  *
+ * Of savepoints (test_savepoints.py): savepoint.before_copy, .after_copy, .before_seal, .before_rename and
+ * .after_rename on a JobManager; savepoint.published_owed on a TaskManager.
+ *
  * Switches turn a protection off, so that a test shows that it catches what it is for (negative controls):
  *
  *   WEIR_FAILPOINT_SWITCHES=sink.cursor_before_init:until:/tmp/fence build-fp/weir-taskmanager ...

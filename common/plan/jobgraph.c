@@ -402,3 +402,10 @@ const struct weir_opspec *weir_jobgraph_next_server_op(const struct weir_jobgrap
     }
     return NULL;
 }
+
+void weir_jobgraph_start_from(struct weir_jobgraph *graph, struct weir_job_start given)
+{
+    struct weir_job_start *start = &graph->settings.start;
+    start->dir = given.dir != NULL ? weir_arena_strdup(graph->arena, given.dir) : start->dir;
+    start->allows_loss = start->allows_loss || given.allows_loss;
+}

@@ -60,6 +60,13 @@ struct weir_restart_settings {
     double jitter;          /* 0 to 1 */
 };
 
+/* The savepoint that a job's tasks start from until the job has a checkpoint of its own. */
+struct weir_job_start {
+    const char *dir;  /* NULL: they start with nothing */
+    uint64_t hash;    /* of `_savepoint` as it was at submission */
+    bool allows_loss; /* state that cannot be restored is left out */
+};
+
 /* The job's own settings; 0 and NULL never mean "default": the JobManager fills every field from -p, settings, configuration. */
 struct weir_job_settings {
     uint32_t parallelism;
@@ -73,6 +80,8 @@ struct weir_job_settings {
     int64_t checkpoint_failures_max; /* in a row; one more restarts the job */
     int64_t record_bytes_max;
     struct weir_restart_settings restart;
+    struct weir_job_start start;
+    const char *savepoints_dir; /* NULL: none is set */
     uint32_t level; /* of the cluster when the job was submitted (common/base/level.h): what a job writes outside keeps the form it began with */
 };
 
@@ -111,6 +120,9 @@ void weir_jobgraph_link(struct weir_jobgraph *graph, struct weir_vertex *vertice
  * with what there is. Vertices that a FORWARD edge joins stay equal. The graph is the caller's alone; what was derived from its
  * parallelism (task indices, slots, regions) is to be made anew. */
 void weir_jobgraph_limit_parallelism(struct weir_jobgraph *graph, uint32_t parallelism_max);
+
+/* Applies -s and --allow-non-restored-state, which beat the job's own settings where they are given. */
+void weir_jobgraph_start_from(struct weir_jobgraph *graph, struct weir_job_start given);
 
 /* What the vertex has under that limit, and the greatest of those of some vertices (by index; NULL: all): how many slots they take. */
 uint32_t weir_jobgraph_parallelism_at(const struct weir_jobgraph *graph, uint32_t vertex, uint32_t parallelism_max);

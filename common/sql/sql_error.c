@@ -11,7 +11,6 @@
 enum { QUOTED_BYTES_MAX = 60, EXPECTED_SHOWN_MAX = 8, AT_START = -1 };
 
 #define ONLY_BUILT_IN "; only built-in functions exist"
-#define NO_SAVEPOINTS "; there are no savepoints, so stop the job without it"
 
 /* Syntax that the grammar lacks. `reach` is how many tokens behind the phrase's first word the
  * parser may notice the error; a phrase AT_START begins its statement. */
@@ -50,8 +49,7 @@ static const struct {
     {"COMPILE", AT_START, ""},
     {"EXECUTE PLAN", AT_START, ""},
     {"INSERT OVERWRITE", 1, "; use INSERT INTO"},
-    {"WITH SAVEPOINT", 0, NO_SAVEPOINTS},
-    {"WITH DRAIN", 0, NO_SAVEPOINTS},
+    {"WITH DRAIN", 0, "; without it, open windows stay in the savepoint"},
     {"WITH RECURSIVE", 2, ""},
     {"MATCH_RECOGNIZE", 3, ""},
     {"TABLESAMPLE", 2, ""},

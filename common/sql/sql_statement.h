@@ -99,7 +99,7 @@ struct weir_sql_statement {
     struct weir_expr_pos pos; /* of its first word */
     const char *text;         /* as written, without the closing semicolon */
     struct weir_sql_path path, other;
-    bool temporary, replace, cascade;
+    bool temporary, replace, cascade, with_savepoint;
     bool conditional; /* IF EXISTS, IF NOT EXISTS */
     enum weir_sql_alter alter;
     struct weir_sql_table table;

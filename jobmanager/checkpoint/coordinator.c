@@ -24,6 +24,13 @@ struct notice {
 
 enum { COMPLETED_NOTICE, ABORTED_NOTICE, NOTICES };
 
+/* (CKPT-8) */
+struct saving {
+    bool wanted, halts;
+    uint32_t failures;
+    int64_t due_ms;
+};
+
 struct weir_ckpt_coordinator {
     struct weir_ckpt_settings settings;
     weir_ckpt_emit_fn *emit;
@@ -37,6 +44,9 @@ struct weir_ckpt_coordinator {
     uint64_t id;        /* of the pending one, unless IDLE */
     bool counts;        /* its failure counts: it was begun here, and not ended by the job's own failure */
     bool sources_ended; /* before it began */
+    bool saves;         /* it is for the savepoint */
+    uint64_t metadata_bytes, metadata_hash;
+    struct saving saving;
     char *doom;         /* BEGINNING: why it is aborted as soon as it has begun */
     int64_t began_mono_ms, began_wall_ms;
     struct weir_ckpt_handle *handles; /* by task; paths and lists owned */
@@ -112,7 +122,8 @@ static void history_failed(struct weir_ckpt_coordinator *coord, const char *text
 /* --- effects ---------------------------------------------------------------------------------------------------------- */
 static struct weir_ckpt_effect effect_of(const struct weir_ckpt_coordinator *coord, enum weir_ckpt_effect_kind kind, struct weir_now now)
 {
-    return (struct weir_ckpt_effect){.kind = kind, .attempt = coord->attempt, .id = coord->id, .now = now};
+    return (struct weir_ckpt_effect){.kind = kind, .attempt = coord->attempt, .id = coord->id, .now = now,
+                                     .saves = coord->saves, .halts = coord->saves && coord->saving.halts};
 }
 
 static void emit(struct weir_ckpt_coordinator *coord, const struct weir_ckpt_effect *effect)
@@ -209,6 +220,7 @@ static void clear_pending(struct weir_ckpt_coordinator *coord)
     coord->nacked = 0;
     coord->state_bytes = 0;
     coord->counts = false;
+    coord->saves = false;
     coord->sources_ended = false;
     coord->phase = IDLE;
     coord->id = 0;
@@ -343,6 +355,9 @@ static int64_t due_ms(const struct weir_ckpt_coordinator *coord)
     if (!possible) {
         return INT64_MAX;
     }
+    if (coord->saving.wanted) {
+        return coord->saving.due_ms;
+    }
     if (every_source_ended(coord)) {
         return coord->last_retry_ms;
     }
@@ -357,6 +372,7 @@ static void consider(struct weir_ckpt_coordinator *coord, struct weir_now now)
     coord->phase = BEGINNING;
     coord->id = coord->last_id + 1; /* (CKPT-1) */
     coord->counts = true;
+    coord->saves = coord->saving.wanted;
     coord->sources_ended = every_source_ended(coord);
     coord->began_mono_ms = now.mono_ms;
     coord->began_wall_ms = now.wall_ms;
@@ -483,6 +499,22 @@ static bool all_acked_ended(const struct weir_ckpt_coordinator *coord)
     return true;
 }
 
+static void propose_complete(struct weir_ckpt_coordinator *coord, struct weir_now now)
+{
+    weir_assert(coord->nacked == coord->ntasks); /* (CKPT-2) */
+    coord->phase = COMPLETING;
+    struct weir_ckpt_view *view = history_pending(coord);
+    weir_assert(view != NULL);
+    struct weir_ckpt_effect effect = effect_of(coord, WEIR_CKPT_PROPOSE_COMPLETE, now);
+    effect.path = view->path;
+    effect.bytes = coord->metadata_bytes;
+    effect.hash = coord->metadata_hash;
+    effect.last = all_acked_ended(coord);
+    effect.state_bytes = coord->state_bytes;
+    effect.began_ms = coord->began_wall_ms;
+    emit(coord, &effect);
+}
+
 void weir_ckpt_coordinator_stored(struct weir_ckpt_coordinator *coord, uint64_t id, enum weir_rc rc, const char *path, uint64_t bytes, uint64_t hash,
                                   const char *text, struct weir_now now)
 {
@@ -493,19 +525,14 @@ void weir_ckpt_coordinator_stored(struct weir_ckpt_coordinator *coord, uint64_t 
         abort_pending(coord, text, now);
         return;
     }
-    weir_assert(coord->nacked == coord->ntasks); /* (CKPT-2) */
-    coord->phase = COMPLETING;
-    struct weir_ckpt_view *view = history_pending(coord);
-    weir_assert(view != NULL);
-    view->path = weir_strdup(path);
-    struct weir_ckpt_effect effect = effect_of(coord, WEIR_CKPT_PROPOSE_COMPLETE, now);
-    effect.path = path;
-    effect.bytes = bytes;
-    effect.hash = hash;
-    effect.last = all_acked_ended(coord);
-    effect.state_bytes = coord->state_bytes;
-    effect.began_ms = coord->began_wall_ms;
-    emit(coord, &effect);
+    history_pending(coord)->path = weir_strdup(path);
+    coord->metadata_bytes = bytes;
+    coord->metadata_hash = hash;
+    if (coord->saves) {
+        emit_plain(coord, WEIR_CKPT_DRAFT, now);
+    } else {
+        propose_complete(coord, now);
+    }
 }
 
 void weir_ckpt_coordinator_notify_failed(struct weir_ckpt_coordinator *coord, uint32_t attempt, uint64_t id, struct weir_now now)
@@ -515,6 +542,51 @@ void weir_ckpt_coordinator_notify_failed(struct weir_ckpt_coordinator *coord, ui
             coord->notices[i].again_ms = now.mono_ms + WEIR_CKPT_NOTIFY_REPEAT_MS;
         }
     }
+}
+
+/* --- savepoints (CKPT-8) ------------------------------------------------------------------------ */
+void weir_ckpt_coordinator_save(struct weir_ckpt_coordinator *coord, bool halts, struct weir_now now)
+{
+    weir_assert(!coord->saving.wanted);
+    coord->saving = (struct saving){.wanted = true, .halts = halts, .due_ms = now.mono_ms};
+    consider(coord, now);
+}
+
+void weir_ckpt_coordinator_give_up_saving(struct weir_ckpt_coordinator *coord, const char *text, struct weir_now now)
+{
+    weir_assert(coord->saving.wanted);
+    if (coord->saves && coord->phase == COMPLETING) {
+        return;
+    }
+    if (coord->saves && abortable(coord)) {
+        abort_pending(coord, text, now);
+    }
+    coord->counts = coord->counts && !coord->saves;
+    coord->saving.wanted = false;
+    struct weir_ckpt_effect effect = effect_of(coord, WEIR_CKPT_SAVE_FAILED, now);
+    effect.text = text;
+    emit(coord, &effect);
+}
+
+bool weir_ckpt_coordinator_drafted(struct weir_ckpt_coordinator *coord, uint64_t id, const char *failure, struct weir_now now)
+{
+    bool awaited = id == coord->id && coord->phase == STORING;
+    if (awaited && failure != NULL) {
+        weir_ckpt_coordinator_give_up_saving(coord, failure, now);
+    } else if (awaited) {
+        propose_complete(coord, now);
+    }
+    return awaited && failure == NULL;
+}
+
+/* An aborted checkpoint counts against the savepoint instead of the job. */
+static void count_failed_save(struct weir_ckpt_coordinator *coord, const char *text, struct weir_now now)
+{
+    coord->saving.due_ms = now.mono_ms + WEIR_CKPT_SAVE_RETRY_MS;
+    if (coord->counts && ++coord->saving.failures == WEIR_CKPT_SAVE_TRIES_MAX) {
+        weir_ckpt_coordinator_give_up_saving(coord, text, now);
+    }
+    coord->counts = false;
 }
 
 /* --- the log ---------------------------------------------------------------------------------------------------------- */
@@ -556,6 +628,10 @@ void weir_ckpt_coordinator_completed(struct weir_ckpt_coordinator *coord, uint64
     coord->view.completed++;
     coord->failures = 0;
     coord->last_done = view->last;
+    if (coord->saves) {
+        coord->last_done = coord->last_done || coord->saving.halts;
+        coord->saving.wanted = false;
+    }
     coord->notices[COMPLETED_NOTICE] = 
         (struct notice){.id = id, .attempt = coord->attempt, .completed = true, .last = view->last, .again_ms = INT64_MAX};
     bool last_try = coord->sources_ended;
@@ -571,6 +647,9 @@ void weir_ckpt_coordinator_aborted(struct weir_ckpt_coordinator *coord, uint64_t
     struct weir_ckpt_view *view = history_pending(coord);
     char *text = weir_strdup(view == NULL ? "" : view->failure);
     bool last_try = coord->sources_ended;
+    if (coord->saves) {
+        count_failed_save(coord, text, now);
+    }
     coord->failures += coord->counts && now.mono_ms >= coord->excused_until_ms;
     history_failed(coord, text, now);
     clear_pending(coord);

@@ -27,6 +27,10 @@
  *     While some regions restart nothing begins, but the others are told, and told again.
  * [CKPT-7] A checkpoint that fails while a task waits for a server, or within a minute of that, does
  *     not count towards tolerable-failed-checkpoints: a restart would not bring the server back.
+ * [CKPT-8] While a savepoint is wanted, a checkpoint for it begins as soon as one can. It stays in
+ *     STORING until its draft is durable too, so nothing sweeps what is being copied, and a folder
+ *     that fails aborts it. Its failures never restart the job. The savepoint is given up when the
+ *     draft fails or after WEIR_CKPT_SAVE_TRIES_MAX checkpoints, not counting those that a restart ended.
  */
 #ifndef WEIR_JOBMANAGER_CHECKPOINT_COORDINATOR_H
 #define WEIR_JOBMANAGER_CHECKPOINT_COORDINATOR_H
@@ -38,6 +42,8 @@ enum {
     WEIR_CKPT_NOTIFY_REPEAT_MS = 1000,
     WEIR_CKPT_OUTAGE_MS = 60000,    /* CKPT-7 */
     WEIR_CKPT_LAST_RETRY_MS = 1000, /* between attempts at the last checkpoint, if the interval is not shorter */
+    WEIR_CKPT_SAVE_TRIES_MAX = 3,
+    WEIR_CKPT_SAVE_RETRY_MS = 1000,
 };
 
 struct weir_ckpt_settings {
@@ -57,6 +63,8 @@ enum weir_ckpt_effect_kind {
     WEIR_CKPT_PROPOSE_ABORT,    /* id, text */
     WEIR_CKPT_NOTIFY,           /* id, completed, last, to every TaskManager of the attempt; a failure: notify_failed */
     WEIR_CKPT_FAIL,             /* text: too many failed in a row */
+    WEIR_CKPT_DRAFT,            /* id: copy it for the savepoint; answer: drafted */
+    WEIR_CKPT_SAVE_FAILED,      /* text: the savepoint is given up */
 };
 
 /* Borrowed during the call. */
@@ -71,6 +79,7 @@ struct weir_ckpt_effect {
     uint64_t bytes, hash, state_bytes;
     int64_t began_ms;
     bool last, completed;
+    bool saves, halts; /* the pending checkpoint is for a savepoint; for that of a stop */
     const char *text;
 };
 
@@ -128,6 +137,14 @@ void weir_ckpt_coordinator_trigger_failed(struct weir_ckpt_coordinator *coord, u
 void weir_ckpt_coordinator_stored(struct weir_ckpt_coordinator *coord, uint64_t id, enum weir_rc rc, const char *path, uint64_t bytes, uint64_t hash,
                                   const char *text, struct weir_now now);
 void weir_ckpt_coordinator_notify_failed(struct weir_ckpt_coordinator *coord, uint32_t attempt, uint64_t id, struct weir_now now);
+
+/* --- savepoints (CKPT-8) ------------------------------------------------------------------------ */
+/* halts: tasks take no input behind the barrier, and no checkpoint follows. */
+void weir_ckpt_coordinator_save(struct weir_ckpt_coordinator *coord, bool halts, struct weir_now now);
+/* Does nothing once the savepoint's CKPT_COMPLETE is proposed (CKPT-3). */
+void weir_ckpt_coordinator_give_up_saving(struct weir_ckpt_coordinator *coord, const char *text, struct weir_now now);
+/* failure: NULL if the draft is durable. Returns false if the checkpoint will never complete. */
+bool weir_ckpt_coordinator_drafted(struct weir_ckpt_coordinator *coord, uint64_t id, const char *failure, struct weir_now now);
 
 /* --- the log: records of the present attempt that counted --------------------------------------------------------------- */
 void weir_ckpt_coordinator_begun(struct weir_ckpt_coordinator *coord, uint64_t id, struct weir_now now);

@@ -93,6 +93,9 @@ static void on_effect(void *ctx, const struct weir_ckpt_effect *effect)
     case WEIR_CKPT_FAIL:
         w->fails++;
         break;
+    case WEIR_CKPT_DRAFT:
+    case WEIR_CKPT_SAVE_FAILED:
+        ck_abort_msg("nobody has asked for a savepoint");
     }
 }
 

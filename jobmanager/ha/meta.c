@@ -63,6 +63,7 @@ static void job_destroy(struct weir_meta_job *job)
         weir_free(job->ckpts[i].path);
     }
     weir_free(job->ckpts);
+    weir_meta_savepoints_fini(&job->savepoints);
     weir_arena_destroy(job->sources_arena);
     weir_free((void *)(uintptr_t)job->graph.data);
     weir_free(job->text);
@@ -268,8 +269,10 @@ static enum weir_meta_change apply_state(struct weir_meta *meta, const struct we
     case WEIR_META_FAILED: /* of CANCELLING: what it is to drain is lost */
         fits = current;
         break;
+    case WEIR_META_FINISHED: /* (META-13) */
+        fits = (job->state == WEIR_META_LIVE || weir_meta_savepoints_stop(&job->savepoints) != NULL) && current;
+        break;
     case WEIR_META_FAILING:
-    case WEIR_META_FINISHED:
         fits = job->state == WEIR_META_LIVE && current;
         break;
     }
@@ -282,6 +285,9 @@ static enum weir_meta_change apply_state(struct weir_meta *meta, const struct we
     job->pending_ckpt_id = weir_meta_terminal(job->state) ? 0 : job->pending_ckpt_id; /* (META-5) */
     weir_free(job->text);
     job->text = weir_strdup(record->u.job_state.text);
+    if (weir_meta_terminal(job->state)) {
+        weir_meta_savepoints_end_job(&job->savepoints);
+    }
     return WEIR_META_STATE_CHANGED;
 }
 
@@ -340,6 +346,12 @@ static enum weir_meta_change apply_ckpt_complete(struct weir_meta *meta, const s
                                                         .completed_ms = record->at_ms};
     uint32_t retained_max = record->u.ckpt_complete.retained_max;
     forget_oldest_ckpts(job, retained_max > 0 ? retained_max : 1);
+    const char *request = record->u.ckpt_complete.savepoint;
+    bool taken = request != NULL && weir_meta_savepoints_mark_taken(&job->savepoints, request, id);
+    if (taken && weir_meta_savepoints_stop(&job->savepoints) != NULL) { /* (META-13) */
+        job->state = WEIR_META_CANCELLING;
+        job->state_ms = record->at_ms;
+    }
     return WEIR_META_CKPT_COMPLETED;
 }
 
@@ -352,6 +364,20 @@ static enum weir_meta_change apply_ckpt_abort(struct weir_meta *meta, const stru
     }
     job->pending_ckpt_id = 0;
     return WEIR_META_CKPT_ABORTED;
+}
+
+/* (META-13) */
+static enum weir_meta_change apply_savepoint(struct weir_meta *meta, const struct weir_ha_record *record, bool restoring)
+{
+    struct weir_meta_job *job = find(meta, record->job_id);
+    const struct weir_ha_savepoint *savepoint = &record->u.savepoint;
+    if (job == NULL || meta->level < WEIR_LEVEL_0_3) {
+        return WEIR_META_IGNORED;
+    }
+    bool adds = restoring || savepoint->status == WEIR_SAVE_REQUESTED;
+    bool changed = adds ? job->state == WEIR_META_LIVE && weir_meta_savepoints_add(&job->savepoints, savepoint)
+                        : weir_meta_savepoints_close(&job->savepoints, savepoint);
+    return changed ? WEIR_META_SAVEPOINT_CHANGED : WEIR_META_IGNORED;
 }
 
 static enum weir_meta_change apply_drop(struct weir_meta *meta, const struct weir_ha_record *record)
@@ -484,6 +510,8 @@ static enum weir_meta_change apply(struct weir_meta *meta, const struct weir_ha_
         return apply_jobmanager(meta, record);
     case WEIR_HA_LEVEL:
         return apply_level(meta, record);
+    case WEIR_HA_SAVEPOINT:
+        return apply_savepoint(meta, record, restoring);
     case WEIR_HA_CATALOG:
         return apply_catalog(meta, record, restoring);
     }
@@ -584,6 +612,10 @@ static void snapshot_job(const struct weir_meta *meta, const struct weir_meta_jo
         snapshot_regions(meta, job, arena, records, count);
     }
     snapshot_ckpts(meta, job, records, count);
+    for (size_t i = 0; i < job->savepoints.count; i++) {
+        records[(*count)++] = (struct weir_ha_record){
+            .kind = WEIR_HA_SAVEPOINT, .epoch = meta->epoch, .job_id = job->id, .u.savepoint = job->savepoints.items[i]};
+    }
     struct weir_ha_record state = {.kind = WEIR_HA_JOB_STATE, .epoch = meta->epoch, .at_ms = job->state_ms, .job_id = job->id};
     state.u.job_state.attempt = job->attempt;
     state.u.job_state.text = "";
@@ -601,11 +633,11 @@ static void snapshot_job(const struct weir_meta *meta, const struct weir_meta_jo
 
 void weir_meta_snapshot(const struct weir_meta *meta, struct weir_buf *out)
 {
-    enum { PER_JOB_MAX = 6 }; /* and its checkpoints and regions */
+    enum { PER_JOB_MAX = 6 }; /* and its checkpoints, regions and savepoints */
     struct weir_arena *arena = weir_arena_create(0);
     size_t records_max = 3 + meta->nmembers + PER_JOB_MAX * meta->njobs;
     for (size_t i = 0; i < meta->njobs; i++) {
-        records_max += meta->jobs[i]->nckpts + meta->jobs[i]->nregions;
+        records_max += meta->jobs[i]->nckpts + meta->jobs[i]->nregions + meta->jobs[i]->savepoints.count;
     }
     struct weir_ha_record *records = weir_calloc(records_max, sizeof(*records));
     uint32_t count = 0;

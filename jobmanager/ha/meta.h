@@ -27,11 +27,14 @@
  * [META-11] The cluster's level only rises. A log without LEVEL is at WEIR_LEVEL_0_1, and so is its
  *     snapshot: byte for byte what 0.1.0 reads.
  * [META-12] A change of the catalog counts only from WEIR_LEVEL_0_2 on, and as stored_catalog.h says.
+ * [META-13] A savepoint can be asked of a LIVE job, from WEIR_LEVEL_0_3 on. The checkpoint of a stop
+ *     makes the job CANCELLING, and only such a job can go from there to FINISHED.
  */
 #ifndef WEIR_JOBMANAGER_HA_META_H
 #define WEIR_JOBMANAGER_HA_META_H
 
 #include "common/base/level.h"
+#include "jobmanager/ha/meta_savepoints.h"
 #include "proto/ha_codec.h"
 
 enum { WEIR_META_REMOVED_MAX = 32 };
@@ -93,6 +96,7 @@ struct weir_meta_job {
     uint64_t pending_ckpt_id;  /* 0: none */
     struct weir_meta_ckpt *ckpts; /* retained, oldest first */
     size_t nckpts, ckpts_cap;
+    struct weir_meta_savepoints savepoints;
 };
 
 /* A JobManager. */
@@ -133,6 +137,7 @@ enum weir_meta_change {
     WEIR_META_MEMBER_CHANGED,
     WEIR_META_LEVEL_RAISED,
     WEIR_META_CATALOG_CHANGED,
+    WEIR_META_SAVEPOINT_CHANGED,
 };
 
 /* Applies a record. Never fails: a record that does not fit is IGNORED, on every JobManager alike. */

@@ -369,6 +369,9 @@ static void act_on(struct weir_dispatcher *d, enum weir_meta_change change, cons
             end_job(d, job, meta);
         }
         break;
+    case WEIR_META_SAVEPOINT_CHANGED:
+        weir_job_savepoint_applied(job, d->now);
+        break;
     case WEIR_META_DROPPED:
         remove_ended(d, job_id);
         break;
@@ -415,14 +418,13 @@ void weir_dispatcher_raise_level(struct weir_dispatcher *d, uint32_t level, stru
     }
 }
 
-void weir_dispatcher_change_catalog(struct weir_dispatcher *d, struct weir_stored_change change, struct weir_now now,
-                                    weir_jm_done_fn *done, void *ctx)
+void weir_dispatcher_propose(struct weir_dispatcher *d, const struct weir_ha_record *record, struct weir_now now,
+                             weir_jm_done_fn *done, void *ctx)
 {
     weir_assert(d->leading);
-    weir_assert(weir_meta_level(d->meta) >= WEIR_LEVEL_0_2);
+    weir_assert(weir_meta_level(d->meta) >= (record->kind == WEIR_HA_CATALOG ? WEIR_LEVEL_0_2 : WEIR_LEVEL_0_3));
     d->now = now;
-    struct proposal *p = propose(d, &(struct weir_ha_record){
-        .kind = WEIR_HA_CATALOG, .job_id = "", .u.catalog = {.entries = change.entries, .count = change.count}});
+    struct proposal *p = propose(d, record);
     p->done = done;
     p->ctx = ctx;
 }

@@ -125,9 +125,10 @@ void weir_dispatcher_jobmanager(struct weir_dispatcher *dispatcher, const struct
  * (done NULL) a rise is proposed. */
 void weir_dispatcher_raise_level(struct weir_dispatcher *dispatcher, uint32_t level, struct weir_now now, weir_jm_done_fn *done, void *ctx);
 
-/* As weir_jm_catalog_propose. */
-void weir_dispatcher_change_catalog(struct weir_dispatcher *dispatcher, struct weir_stored_change change, struct weir_now now,
-                                    weir_jm_done_fn *done, void *ctx);
+/* Proposes a change of the catalog or a request for a savepoint, while leading and at a level that has
+ * the record. done follows when it is committed; the state then tells whether it has counted. */
+void weir_dispatcher_propose(struct weir_dispatcher *dispatcher, const struct weir_ha_record *record, struct weir_now now,
+                             weir_jm_done_fn *done, void *ctx);
 
 /* --- time ------------------------------------------------------------------------------------------------------------ */
 /* This process has not run for away_ms until now (weir_tm_registry's REGISTRY-4): before a tick. */

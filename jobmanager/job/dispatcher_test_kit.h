@@ -13,6 +13,7 @@
 
 #include "common/base/mem.h"
 #include "common/base/rand.h"
+#include "proto/savepoint_file.h"
 
 enum { TMS = 4, TM_TASKS = 64, ORDERS = 512, LOG = 4096, JOBS = 6, STORED = 512 };
 enum { HEARTBEAT_MS = 200, TIMEOUT_MS = 1000, SLOT_TIMEOUT_MS = 60000, EXPIRE_MS = 3600000 };
@@ -79,6 +80,8 @@ struct sim {
     bool input_ended;                /* of every task */
     struct weir_adaptive_settings adaptive; /* of the leaders to come */
     uint32_t jobs_max;                      /* of the leaders to come */
+    uint64_t draft_id, sealed_id;           /* the checkpoints of the newest draft and savepoint; 0: none */
+    const char *draft_failure, *seal_failure;
 };
 
 /* --- a graph: 2 sources -> 1 sink, or ("wide") 2, or ("pairs", "pairs-bare", "trio": 3) each with its own, or
@@ -331,6 +334,9 @@ static inline void drain_effects(struct sim *sim)
             ck_assert_uint_lt(sim->norders, ORDERS);
             sim->orders[sim->norders++] = effect;
             continue;
+        case WEIR_EFFECT_SAVE_DRAFT:
+        case WEIR_EFFECT_SAVE_SEAL:
+        case WEIR_EFFECT_SAVE_DISCARD:
         case WEIR_EFFECT_ENUMERATE:
         case WEIR_EFFECT_CANCEL:
             ck_assert(weir_dispatcher_leading(sim->d)); /* (DISPATCH-1) */
@@ -732,6 +738,25 @@ static inline void do_ckpt(struct sim *sim, struct weir_effect *order, struct fa
     }
 }
 
+/* Of job 0, with one sink task. */
+static inline void do_savepoint(struct sim *sim, const struct weir_effect *order)
+{
+    struct weir_job *job = weir_dispatcher_job(sim->d, weir_slice_str(order->job_id));
+    uint64_t id = order->checkpoint_id;
+    if (order->kind == WEIR_EFFECT_SAVE_DRAFT) {
+        const char *failure = stored_of(sim, order->job_id, id) == NULL ? "swept" : sim->draft_failure;
+        sim->draft_id = failure == NULL ? id : 0;
+        weir_job_savepoint_drafted(job, order->path, id, failure, sim->now);
+    } else if (order->kind == WEIR_EFFECT_SAVE_SEAL) {
+        ck_assert(sim->draft_id == id && newest_of(sim).id >= id);                                /* (SAVE-4) */
+        ck_assert(order->origin != WEIR_SAVEPOINT_OF_STOPPED || sim->sink_drained[0][0] == id); /* (SAVE-2) */
+        sim->sealed_id = sim->seal_failure == NULL ? id : 0;
+        weir_job_savepoint_sealed(job, id, sim->seal_failure);
+    } else if (id == 0 || id == sim->draft_id) {
+        sim->draft_id = 0;
+    }
+}
+
 /* Delivers order i, or loses it with its connection. */
 static inline void deliver(struct sim *sim, uint32_t i, bool lose)
 {
@@ -768,6 +793,11 @@ static inline void deliver(struct sim *sim, uint32_t i, bool lose)
     case WEIR_EFFECT_CKPT_LOAD:
     case WEIR_EFFECT_CKPT_SWEEP:
         do_ckpt(sim, order, tm, lose);
+        break;
+    case WEIR_EFFECT_SAVE_DRAFT:
+    case WEIR_EFFECT_SAVE_SEAL:
+    case WEIR_EFFECT_SAVE_DISCARD:
+        do_savepoint(sim, order);
         break;
     case WEIR_EFFECT_PROPOSE:
     case WEIR_EFFECT_TM_LOST:

@@ -20,6 +20,9 @@ enum weir_effect_kind {
     WEIR_EFFECT_CKPT_STORE,   /* write `_metadata` from bytes, an encoded manifest; answer: weir_dispatcher_ckpt_stored */
     WEIR_EFFECT_CKPT_LOAD,    /* read `_metadata` at path, of length and hash; answer: weir_dispatcher_ckpt_loaded */
     WEIR_EFFECT_CKPT_SWEEP,   /* remove the job's checkpoints below `below` that are not in bytes, u64 each; answer, of UINT64_MAX: weir_dispatcher_swept */
+    WEIR_EFFECT_SAVE_DRAFT,   /* copy checkpoint_id for the savepoint at path; answer: weir_job_savepoint_drafted */
+    WEIR_EFFECT_SAVE_SEAL,    /* seal that draft with `origin`; answer: weir_job_savepoint_sealed */
+    WEIR_EFFECT_SAVE_DISCARD, /* remove that draft, or all if checkpoint_id is 0; no answer */
     WEIR_EFFECT_TM_LOST,   /* the TaskManager is no longer registered: drop its connection */
     WEIR_EFFECT_ANSWER,    /* done(ctx, err.rc or OK, &err) */
 };
@@ -36,6 +39,8 @@ struct weir_effect {
     uint32_t region; /* CANCEL: a number, or WEIR_REGION_ALL */
     uint64_t checkpoint_id;
     bool completed, last;
+    bool halts;      /* TRIGGER */
+    uint32_t origin; /* enum weir_savepoint_origin */
     char *path; /* owned */
     uint64_t length, hash, below;
     weir_jm_done_fn *done;

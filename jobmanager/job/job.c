@@ -37,6 +37,8 @@ struct weir_job *weir_job_create(const struct weir_job_env *env, const struct we
     job->reconcile_deadline_ms = INT64_MAX;
     job->cancel_repeat_ms = INT64_MAX;
     job->cancel_deadline_ms = INT64_MAX;
+    job->save.requests = &meta->savepoints;
+    job->save.deadline_ms = INT64_MAX;
     weir_adaptive_init(&job->adaptive);
     job->splits_arena = weir_arena_create(0);
     if (job->graph == NULL) {
@@ -67,6 +69,8 @@ struct weir_job *weir_job_create(const struct weir_job_env *env, const struct we
                                                .parallelism_max = &job->parallelism_max,
                                                .run = &job->run,
                                                .fail = on_ckpts_failed,
+                                               .fail_save = weir__job_on_save_failed,
+                                               .savepoints = &meta->savepoints,
                                                .job = job};
     job->ckpt = weir_job_ckpt_create(&ckpt_env, job->id, job->exec);
     job->sources = weir_calloc(job->graph->nvertices, sizeof(*job->sources));
@@ -212,6 +216,7 @@ static void start_ended(struct weir_job *job, const struct weir_meta_job *meta, 
 void weir_job_start(struct weir_job *job, const struct weir_meta_job *meta, bool fresh, struct weir_now now)
 {
     weir_assert(job->state == WEIR_JOB_INITIALIZING);
+    weir__job_follow_savepoints(job, now);
     switch (meta->state) {
     case WEIR_META_FAILED:
     case WEIR_META_CANCELED:
@@ -590,6 +595,11 @@ void weir_job_ckpt_applied(struct weir_job *job, enum weir_meta_change change, u
     weir_log(job->log, WEIR_LOG_INFO, change == WEIR_META_CKPT_COMPLETED ? "checkpoint_completed" : "checkpoint_aborted", "checkpoint",
              WEIR_LOG_INT(id), "attempt", WEIR_LOG_INT(job->attempt), NULL);
     weir_job_ckpt_sweep(job->env->effects, meta);
+    weir__job_follow_savepoints(job, now);
+    if (change == WEIR_META_CKPT_COMPLETED && meta->state == WEIR_META_CANCELLING) { /* (SAVE-1) */
+        weir_job_state_applied(job, meta, now);
+        return;
+    }
     if (job->newest_ckpt_last) {
         weir__job_take_all_along(job, now);
     } else if (change == WEIR_META_CKPT_COMPLETED) {
@@ -639,10 +649,17 @@ static void check_progress(struct weir_job *job, struct weir_now now)
         job->reconcile_deadline_ms = INT64_MAX;
         weir__job_move(job, WEIR_JOB_RUNNING, now);
     }
-    if (job->state == WEIR_JOB_RUNNING && !job->end_proposed && weir_execgraph_count(job->exec, WEIR_TASK_FINISHED) == job->exec->ntasks) {
+    if (job->state == WEIR_JOB_RUNNING && !job->end_proposed && weir_execgraph_count(job->exec, WEIR_TASK_FINISHED) == job->exec->ntasks &&
+        !weir__job_awaits_seal(job, true, now)) {
         weir__job_propose_state(job, WEIR_META_FINISHED, "");
     }
     weir__job_check_gone(job, now);
+}
+
+void weir_job_savepoint_applied(struct weir_job *job, struct weir_now now)
+{
+    weir__job_follow_savepoints(job, now);
+    check_progress(job, now);
 }
 
 /* What draining meets in the data it has, it meets again. */
@@ -827,6 +844,7 @@ void weir_job_tick(struct weir_job *job, struct weir_now now)
         wait_for_slots(job, now);
     }
     weir_drain_move(&job->drain, WEIR_DRAIN_ON_TICK, now.mono_ms);
+    weir__job_tick_savepoints(job, now);
     weir_adaptive_tick(&job->adaptive, now.mono_ms);
     bool over = job->slots_deadline_ms <= now.mono_ms && !job->attempt_proposed;
     if (over && weir_adaptive_hurries(&job->adaptive)) {
@@ -857,7 +875,7 @@ int64_t weir_job_deadline_ms(const struct weir_job *job)
 {
     int64_t deadline = job->attempt_proposed ? INT64_MAX : job->slots_deadline_ms;
     const int64_t others[] = {delayed(job) ? job->restart_at_ms : INT64_MAX, job->reconcile_deadline_ms, job->cancel_repeat_ms,
-                              weir_drain_deadline_ms(&job->drain), weir_adaptive_deadline_ms(&job->adaptive)};
+                              weir_drain_deadline_ms(&job->drain), weir_adaptive_deadline_ms(&job->adaptive), job->save.deadline_ms};
     for (size_t i = 0; i < sizeof(others) / sizeof(others[0]); i++) {
         deadline = others[i] < deadline ? others[i] : deadline;
     }

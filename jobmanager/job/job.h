@@ -17,6 +17,7 @@
  *   any not terminal ----> CANCELLING     weir_job_cancelling: JOB_STATE(CANCELLING) applied
  *   CANCELLING ----------> CANCELED       all tasks are gone and nothing is owed; JOB_STATE applied
  *   CANCELLING ----------> FAILED         what is owed cannot be drained; JOB_STATE applied
+ *   CANCELLING ----------> FINISHED       a savepoint has stopped it (job_savepoint.c); JOB_STATE applied
  *
  * What is owed (JOB-6) is drained inside FAILING and CANCELLING, once all tasks are gone; drain_state.h
  * has the states of that. A FAILING job drains only after JOB_STATE(FAILING) is applied, so that a
@@ -171,6 +172,11 @@ void weir_job_ckpt_loaded(struct weir_job *job, uint32_t attempt, enum weir_rc r
 enum weir_rc weir_job_ckpt_ack(struct weir_job *job, const char *tm_id, uint32_t attempt, uint64_t id, const struct weir_ckpt_handle *handle,
                                bool ended, const char *declined, struct weir_now now, struct weir_error *err) WEIR_CHECKED;
 void weir_job_state_applied(struct weir_job *job, const struct weir_meta_job *meta, struct weir_now now);
+void weir_job_savepoint_applied(struct weir_job *job, struct weir_now now);
+/* failure: NULL if the work is done. */
+void weir_job_savepoint_drafted(struct weir_job *job, const char *dir, uint64_t checkpoint_id, const char *failure,
+                                struct weir_now now);
+void weir_job_savepoint_sealed(struct weir_job *job, uint64_t checkpoint_id, const char *failure);
 void weir_job_deployed(struct weir_job *job, uint32_t attempt, const char *tm_id, enum weir_rc rc, const char *text, struct weir_now now);
 /* STALE (JOB-4), INVALID. */
 enum weir_rc weir_job_report(struct weir_job *job, const char *tm_id, const struct weir_task_report *report, struct weir_now now,

@@ -2,12 +2,14 @@
 
 #include "common/base/level.h"
 #include "common/base/mem.h"
+#include "proto/savepoint_file.h"
 
 struct weir_job_ckpt {
     struct weir_job_ckpt_env env;
     char *job_id;
     const struct weir_execgraph *exec;
     struct weir_ckpt_coordinator *coord;
+    struct weir_buf saved_job; /* for manifests, as of the present attempt */
 };
 
 /* --- effects ---------------------------------------------------------------------------------------------------------- */
@@ -36,6 +38,7 @@ static void propose(struct weir_job_ckpt *ckpt, const struct weir_ckpt_effect *e
         record.u.ckpt_complete.retained_max = ckpt->env.retained_max;
         record.u.ckpt_complete.parallelism_max = *ckpt->env.parallelism_max;
         record.u.ckpt_complete.run = *ckpt->env.run;
+        record.u.ckpt_complete.savepoint = effect->saves ? weir_meta_savepoints_open(ckpt->env.savepoints)->id : NULL;
     }
     ckpt->env.propose(ckpt->env.ctx, &record);
 }
@@ -49,6 +52,7 @@ static void order_tms(struct weir_job_ckpt *ckpt, enum weir_effect_kind kind, co
             order->checkpoint_id = effect->id;
             order->completed = effect->completed;
             order->last = effect->last;
+            order->halts = effect->halts;
         }
     }
 }
@@ -67,11 +71,13 @@ static void store(struct weir_job_ckpt *ckpt, const struct weir_ckpt_effect *eff
     for (uint32_t v = 0; v < graph->nvertices; v++) {
         vertex_ids[v] = graph->vertices[v].id;
     }
+    bool names_job = ckpt->env.level(ckpt->env.ctx) >= WEIR_LEVEL_0_3;
     const struct weir_ckpt_manifest manifest = {.job_id = ckpt->job_id,
                                                 .lists_shared = ckpt->env.level(ckpt->env.ctx) >= WEIR_LEVEL_0_3,
                                                 .checkpoint_id = effect->id,
                                                 .attempt = effect->attempt,
                                                 .at_ms = effect->began_ms,
+                                                .job = names_job ? weir_buf_slice(&ckpt->saved_job) : weir_slice(NULL, 0),
                                                 .handles = effect->handles,
                                                 .nhandles = effect->nhandles,
                                                 .vertex_ids = vertex_ids,
@@ -100,6 +106,13 @@ static void on_effect(void *ctx, const struct weir_ckpt_effect *effect)
         break;
     case WEIR_CKPT_NOTIFY:
         order_tms(ckpt, WEIR_EFFECT_NOTIFY, effect);
+        break;
+    case WEIR_CKPT_DRAFT:
+        disk(ckpt->env.effects, WEIR_EFFECT_SAVE_DRAFT, ckpt->job_id, effect->attempt, effect->id)->path =
+            weir_strdup(weir_meta_savepoints_open(ckpt->env.savepoints)->dir);
+        break;
+    case WEIR_CKPT_SAVE_FAILED:
+        ckpt->env.fail_save(ckpt->env.job, effect->text);
         break;
     case WEIR_CKPT_FAIL:
         ckpt->env.fail(ckpt->env.job, effect->text, effect->now);
@@ -144,6 +157,7 @@ void weir_job_ckpt_destroy(struct weir_job_ckpt *ckpt)
 {
     if (ckpt != NULL) {
         weir_ckpt_coordinator_destroy(ckpt->coord);
+        weir_buf_fini(&ckpt->saved_job);
         weir_free(ckpt->job_id);
         weir_free(ckpt);
     }
@@ -188,6 +202,9 @@ void weir_job_ckpt_attempt(struct weir_job_ckpt *ckpt, const struct weir_meta_jo
         log.completed_began_ms = newest->began_ms;
         log.completed_ms = newest->completed_ms;
     }
+    struct weir_saved_job saved = {meta->graph, meta->sources, meta->nsources, meta->parallelism_max, meta->run};
+    weir_buf_clear(&ckpt->saved_job);
+    weir_saved_job_encode(&saved, &ckpt->saved_job);
     weir_ckpt_coordinator_attempt(ckpt->coord, meta->attempt, tasks, &log, now);
     weir_free(tasks);
     if (fresh && meta->restored_ckpt_id != 0) {

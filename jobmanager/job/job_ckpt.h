@@ -19,6 +19,8 @@ struct weir_job_ckpt_env {
     const uint32_t *parallelism_max, *run; /* of the present attempt */
     /* Too many checkpoints failed in a row: the job is to restart. */
     void (*fail)(void *job, const char *text, struct weir_now now);
+    void (*fail_save)(void *job, const char *text);
+    const struct weir_meta_savepoints *savepoints;
     void *job;
 };
 

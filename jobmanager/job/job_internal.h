@@ -1,6 +1,6 @@
 /*
  * What the files of a job share: job.c (its life, tasks and time), job_states.c (how its state changes), job_slots.c (where its tasks go),
- * job_rescale.c (how many there are).
+ * job_rescale.c (how many there are), job_savepoint.c.
  */
 #ifndef WEIR_JOBMANAGER_JOB_JOB_INTERNAL_H
 #define WEIR_JOBMANAGER_JOB_JOB_INTERNAL_H
@@ -35,6 +35,9 @@ struct source {
 struct home {
     char *tm_id, *host; /* NULL: not known */
 };
+
+/* What this leader does for the open request for a savepoint, in the order in which it happens. */
+enum save_step { SAVE_IDLE, SAVE_TAKING, SAVE_DRAINING, SAVE_SEALING, SAVE_CLOSING };
 
 struct weir_job {
     const struct weir_job_env *env;
@@ -100,6 +103,11 @@ struct weir_job {
     int64_t reconcile_deadline_ms; /* until when TaskManagers of an earlier leader may come */
     int64_t cancel_repeat_ms;
     int64_t cancel_deadline_ms;
+    struct {
+        const struct weir_meta_savepoints *requests; /* in the replicated state, where the job outlives this object */
+        enum save_step step;
+        int64_t deadline_ms;
+    } save;
 };
 
 /* --- job_states.c ----------------------------------------------------------------------------------------------------- */
@@ -160,5 +168,15 @@ bool weir__job_drains_between(const struct weir_job *job);
 void weir__job_grow(struct weir_job *job, struct weir_now now);
 void weir__job_note_homes(struct weir_job *job);
 void weir__job_free_homes(struct weir_job *job);
+
+/* --- job_savepoint.c ---------------------------------------------------------------------------- */
+/* Begins what the log leaves to do. It is called whenever a record may have changed the requests. */
+void weir__job_follow_savepoints(struct weir_job *job, struct weir_now now);
+void weir__job_tick_savepoints(struct weir_job *job, struct weir_now now);
+void weir__job_on_save_failed(void *ctx, const char *text);
+/* The job is ready to end. True if it must wait for a savepoint first (SAVE-3). */
+bool weir__job_awaits_seal(struct weir_job *job, bool drained, struct weir_now now);
+/* Proposes the last state of a job that has drained, if a savepoint has stopped it. */
+bool weir__job_end_stop(struct weir_job *job);
 
 #endif

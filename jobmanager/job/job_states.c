@@ -15,7 +15,7 @@ static bool arrow_is_legal(enum weir_job_state from, enum weir_job_state to)
         [WEIR_JOB_CREATED] = BIT(RUNNING) | BIT(FAILING) | BIT(CANCELLING),
         [WEIR_JOB_RUNNING] = BIT(FINISHED) | BIT(FAILING) | BIT(RESTARTING) | BIT(CANCELLING),
         [WEIR_JOB_FAILING] = BIT(RESTARTING) | BIT(FAILED) | BIT(CANCELLING),
-        [WEIR_JOB_CANCELLING] = BIT(CANCELED) | BIT(FAILED),
+        [WEIR_JOB_CANCELLING] = BIT(CANCELED) | BIT(FAILED) | BIT(FINISHED),
         [WEIR_JOB_RESTARTING] = BIT(RUNNING) | BIT(FAILING) | BIT(CANCELLING),
         [WEIR_JOB_RECONCILING] = BIT(RUNNING) | BIT(FAILING) | BIT(CANCELLING),
     };
@@ -206,10 +206,15 @@ void weir__job_tell_draining(struct weir_job *job, const char *error)
 }
 
 /* The job's last state. what: the cause or ""; the sinks that have not drained are named after it. */
-static void propose_end(struct weir_job *job, enum weir_meta_state state, const char *what)
+static void propose_end(struct weir_job *job, enum weir_meta_state state, const char *what, struct weir_now now)
 {
+    if (weir__job_awaits_seal(job, !undrained(job), now)) {
+        return;
+    }
     if (!undrained(job)) {
-        weir__job_propose_state(job, state, what);
+        if (!weir__job_end_stop(job)) {
+            weir__job_propose_state(job, state, what);
+        }
         return;
     }
     char *owed = weir_job_drain_text(job->graph, job->newest_ckpt_id, owes_groups(job));
@@ -273,11 +278,11 @@ void weir__job_check_gone(struct weir_job *job, struct weir_now now)
     }
     if (job->state == WEIR_JOB_CANCELLING) {
         if (!drain(job, now)) {
-            propose_end(job, job->drain.state == WEIR_DRAIN_HOPELESS && !job->cancel_now ? WEIR_META_FAILED : WEIR_META_CANCELED, "");
+            propose_end(job, job->drain.state == WEIR_DRAIN_HOPELESS && !job->cancel_now ? WEIR_META_FAILED : WEIR_META_CANCELED, "", now);
         }
     } else if (ends) {
         if (!drain(job, now)) {
-            propose_end(job, WEIR_META_FAILED, job->cause);
+            propose_end(job, WEIR_META_FAILED, job->cause, now);
         }
     } else if (job->state == WEIR_JOB_FAILING) {
         weir__job_send_cancels(job, NULL, true);
@@ -451,7 +456,9 @@ void weir_job_state_applied(struct weir_job *job, const struct weir_meta_job *me
     weir_assert(job->exec == NULL || job->gave_up || weir_execgraph_gone(job->exec, NULL, NULL));
     weir__job_cancel_all(job, NULL, true); /* the TaskManagers may forget the job */
     weir__job_keep_undrained(job, meta);
-    if (meta->state == WEIR_META_FAILED && job->drain.state == WEIR_DRAIN_HOPELESS) {
+    weir__job_follow_savepoints(job, now);
+    bool was_stopped = weir_meta_savepoints_stop(&meta->savepoints) != NULL;
+    if (meta->state == WEIR_META_FAILED && (job->drain.state == WEIR_DRAIN_HOPELESS || was_stopped)) {
         weir__job_record_failure(job, meta->text, UINT32_MAX, NULL, now);
     }
     weir_drain_move(&job->drain, WEIR_DRAIN_ON_DROPPED, now.mono_ms);

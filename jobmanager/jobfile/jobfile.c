@@ -63,7 +63,7 @@ static void take_settings(struct weir_jobfile *jf, const struct weir_config *con
             weir__jobfile_problem(jf, node, "%s applies only to SQL; leave it out", weir_config_name(sql_only[i]));
         }
     }
-    struct weir_sql_problems problems = {.arena = jf->arena, .file = jf->file, .text = jf->text};
+    struct weir_sql_problems problems = {.arena = jf->graph->arena, .file = jf->file, .text = jf->text};
     struct weir_plan_options options = weir_plan_options_read(config, parallelism, &problems, (struct weir_expr_pos){0});
     for (uint32_t i = 0; i < problems.count; i++) {
         weir__jobfile_problem(jf, node, "%s", problems.items[i].message);

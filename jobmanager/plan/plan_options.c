@@ -55,6 +55,12 @@ static void read_restart(const struct reading *reading, struct weir_job_settings
     }
 }
 
+static const char *read_path(const struct reading *reading, enum weir_config_key key)
+{
+    const char *path = weir_config_string(reading->config, key);
+    return path[0] == '\0' ? NULL : weir_arena_strdup(reading->problems->arena, path);
+}
+
 static void read_settings(const struct reading *reading, uint32_t parallelism, struct weir_job_settings *settings)
 {
     const struct weir_config *config = reading->config;
@@ -68,6 +74,9 @@ static void read_settings(const struct reading *reading, uint32_t parallelism, s
     settings->checkpoint_min_pause_ms = weir_config_int(config, WEIR_CFG_CHECKPOINT_MIN_PAUSE);
     settings->checkpoint_failures_max = weir_config_int(config, WEIR_CFG_CHECKPOINT_TOLERABLE);
     settings->record_bytes_max = weir_config_int(config, WEIR_CFG_RECORD_BYTES_MAX);
+    settings->savepoints_dir = read_path(reading, WEIR_CFG_SAVEPOINTS_DIR);
+    settings->start.dir = read_path(reading, WEIR_CFG_RECOVERY_PATH);
+    settings->start.allows_loss = weir_config_bool(config, WEIR_CFG_RECOVERY_ALLOWS_LOSS);
     read_restart(reading, settings);
     if (settings->parallelism > settings->max_parallelism) {
         weir_sql_problem(reading->problems, reading->pos, "the parallelism is %u, more than pipeline.max-parallelism, %u",

@@ -14,7 +14,9 @@
 #include "jobmanager/rest/rest_metrics.h"
 #include "jobmanager/rest/rest_request.h"
 #include "jobmanager/rest/rest_results.h"
+#include "jobmanager/rest/rest_savepoints.h"
 #include "jobmanager/rest/rest_sql.h"
+#include "jobmanager/rest/rest_state.h"
 
 #include <jansson.h>
 #include <stdio.h>
@@ -25,8 +27,7 @@ enum { EXCEPTIONS_MAX = 16, LOG_LINES_DEFAULT = 1000 };
 
 /* --- what handlers share ---------------------------------------------------------------------------------------------- */
 
-/* The job that the path names; false: answered with 404. */
-static bool find_job(struct weir_rest_request *request, struct weir_job_view *out_job)
+bool weir_rest_find_job(struct weir_rest_request *request, struct weir_job_view *out_job)
 {
     const char *name = request->params.text[0];
     if (weir_jm_job_find(request->jm, weir_slice_str(name), out_job)) {
@@ -125,7 +126,7 @@ static void get_jobs_overview(struct weir_rest_request *request)
 static void show_job(struct weir_rest_request *request, weir_rest_write_fn *write)
 {
     struct weir_job_view job;
-    if (find_job(request, &job)) {
+    if (weir_rest_find_job(request, &job)) {
         struct weir_rest_copy *copy = weir_rest_copy_create(request->jm);
         weir_rest_copy_add_job(copy, &job);
         weir_rest_write_take(request, copy, write);
@@ -145,7 +146,7 @@ static void get_job(struct weir_rest_request *request)
 static void get_job_status(struct weir_rest_request *request)
 {
     struct weir_job_view job;
-    if (find_job(request, &job)) {
+    if (weir_rest_find_job(request, &job)) {
         weir_rest_reply_json_take(request, 200, json_pack("{s:s}", "status", weir_job_state_name(job.state)));
     }
 }
@@ -164,7 +165,7 @@ static void get_job_exceptions(struct weir_rest_request *request)
 {
     struct weir_job_view job;
     uint32_t entries_max;
-    if (query_number(request, "maxExceptions", EXCEPTIONS_MAX, UINT32_MAX, &entries_max) && find_job(request, &job)) {
+    if (query_number(request, "maxExceptions", EXCEPTIONS_MAX, UINT32_MAX, &entries_max) && weir_rest_find_job(request, &job)) {
         struct weir_rest_copy *copy = weir_rest_copy_create(request->jm);
         weir_rest_reply_json_take(request, 200, weir_rest_job_exceptions(&job, &copy->world, entries_max)); /* a job remembers few */
         weir_rest_copy_destroy(copy);
@@ -174,15 +175,17 @@ static void get_job_exceptions(struct weir_rest_request *request)
 static void get_job_checkpoints(struct weir_rest_request *request)
 {
     struct weir_job_view job;
-    if (find_job(request, &job)) {
-        weir_rest_reply_json_take(request, 200, weir_rest_job_checkpoints(&job));
+    if (weir_rest_find_job(request, &job)) {
+        json_t *document = weir_rest_job_checkpoints(&job);
+        weir_rest_savepoints_add_latest(request->jm, &job, document);
+        weir_rest_reply_json_take(request, 200, document);
     }
 }
 
 static void get_job_checkpoints_config(struct weir_rest_request *request)
 {
     struct weir_job_view job;
-    if (!find_job(request, &job)) {
+    if (!weir_rest_find_job(request, &job)) {
         return;
     }
     if (job.graph == NULL || job.checkpoints == NULL) {
@@ -196,7 +199,7 @@ static void get_job_checkpoints_config(struct weir_rest_request *request)
 static void ask_dir_check(struct weir_rest_request *request)
 {
     struct weir_job_view job;
-    if (!find_job(request, &job)) {
+    if (!weir_rest_find_job(request, &job)) {
         return;
     }
     bool needed = job.graph != NULL && job.graph->settings.checkpoint_interval_ms > 0;
@@ -212,7 +215,7 @@ static void ask_dir_check(struct weir_rest_request *request)
 static void get_server_check(struct weir_rest_request *request)
 {
     struct weir_job_view job;
-    if (find_job(request, &job)) {
+    if (weir_rest_find_job(request, &job)) {
         weir_rest_reply_json_take(request, 200, weir_rest_server_check(&job));
     }
 }
@@ -436,7 +439,7 @@ static void post_jobs(struct weir_rest_request *request)
     const char *job_id = weir_http_request_query(request->http, "jobid");
     const char *name = weir_http_request_query(request->http, "name");
     uint32_t parallelism;
-    if (!knows_fields(request, "jobid name parallelism")) {
+    if (!knows_fields(request, "jobid name parallelism savepointPath allowNonRestoredState")) {
         return;
     }
     if (!is_yaml(weir_http_request_header(request->http, "Content-Type"))) {
@@ -450,11 +453,19 @@ static void post_jobs(struct weir_rest_request *request)
     if (!query_number(request, "parallelism", 0, WEIR_PARALLELISM_MAX, &parallelism)) {
         return;
     }
+    const char *allows_loss = weir_http_request_query(request->http, "allowNonRestoredState");
+    struct weir_job_start start = {.dir = weir_http_request_query(request->http, "savepointPath"),
+                                   .allows_loss = allows_loss != NULL && strcmp(allows_loss, "true") == 0};
+    if (allows_loss != NULL && !start.allows_loss && strcmp(allows_loss, "false") != 0) {
+        weir_rest_reply_errors(request, 400, "expected &allowNonRestoredState=true or false");
+        return;
+    }
     struct submission *submission = weir_calloc(1, sizeof(*submission));
     submission->request = request;
     memcpy(submission->job_id, job_id, sizeof(submission->job_id));
     weir_jm_submit(request->jm, weir_slice_str(submission->job_id), weir_http_request_body(request->http),
-                   weir_slice_str(name != NULL ? name : "job.yaml"), parallelism, &submission->warnings, submission_on_done, submission);
+                   weir_slice_str(name != NULL ? name : "job.yaml"), parallelism, start, &submission->warnings,
+                   submission_on_done, submission);
 }
 
 static void cancel_on_done(void *ctx, enum weir_rc rc, const struct weir_error *err)
@@ -480,7 +491,7 @@ static void patch_job(struct weir_rest_request *request)
         weir_rest_reply_errors(request, 400, "expected ?mode=cancel");
     } else if (strcmp(without_drain, "true") != 0 && strcmp(without_drain, "false") != 0) {
         weir_rest_reply_errors(request, 400, "expected &now=true or false");
-    } else if (find_job(request, &job)) {
+    } else if (weir_rest_find_job(request, &job)) {
         weir_jm_cancel(request->jm, weir_slice_str(job.id), strcmp(without_drain, "true") == 0, cancel_on_done, request);
     }
 }
@@ -488,7 +499,7 @@ static void patch_job(struct weir_rest_request *request)
 static void post_gc(struct weir_rest_request *request)
 {
     struct weir_job_view job;
-    if (knows_fields(request, "verify") && find_job(request, &job)) {
+    if (knows_fields(request, "verify") && weir_rest_find_job(request, &job)) {
         weir_rest_gc(request, job.id);
     }
 }
@@ -548,6 +559,15 @@ const struct weir_rest_route weir_rest_routes[] = {
     {"POST", "/jobs/:jobid/checkpoints/dir-check", ask_dir_check, WEIR_REST_LEADER},
     {"GET", "/jobs/:jobid/vertices/:vertexid", get_job_vertex, WEIR_REST_LEADER_AT_LENGTH},
     {"POST", "/ingest/:table", weir_rest_ingest, WEIR_REST_LEADER},
+    {"POST", "/jobs/:jobid/savepoints", weir_rest_savepoints_post, WEIR_REST_LEADER},
+    {"GET", "/jobs/:jobid/savepoints/:triggerid", weir_rest_savepoints_get, WEIR_REST_LEADER},
+    {"POST", "/jobs/:jobid/stop", weir_rest_savepoints_stop, WEIR_REST_LEADER},
+    {"POST", "/savepoints", weir_rest_savepoints_from, WEIR_REST_LEADER},
+    {"POST", "/savepoint-disposal", weir_rest_savepoints_dispose, WEIR_REST_LEADER},
+    {"GET", "/savepoint-disposal/:triggerid", weir_rest_savepoints_get_disposal, WEIR_REST_LEADER},
+    {"GET", "/state", weir_rest_state_get, WEIR_REST_LEADER},
+    {"GET", "/state/rows", weir_rest_state_get_rows, WEIR_REST_LEADER},
+    {"POST", "/state/plan", weir_rest_state_plan, WEIR_REST_LEADER},
     {"GET", "/catalog", weir_rest_catalog_get, WEIR_REST_LEADER},
     {"GET", "/catalog/:name", weir_rest_catalog_get, WEIR_REST_LEADER},
     {"POST", "/sql", weir_rest_sql_post, WEIR_REST_LEADER},

@@ -47,6 +47,9 @@ struct weir_rest_request {
     struct weir_http_request *http; /* queries, headers, body: common/net/http_server.h */
 };
 
+/* The job that the path names. False: answered with 404. */
+bool weir_rest_find_job(struct weir_rest_request *request, struct weir_job_view *out_job);
+
 /* A query parameter that must be a number from 0 to max; fallback when it is not given. False: answered with 400. */
 bool weir_rest_query_number(struct weir_rest_request *request, const char *name, uint64_t fallback, uint64_t max, uint64_t *out_number);
 

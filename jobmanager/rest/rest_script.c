@@ -16,6 +16,7 @@
 struct question {
     struct weir_slice text, session, name, request_id;
     uint32_t parallelism, from;
+    struct weir_job_start start;
     bool has_request_id;
 };
 
@@ -46,11 +47,12 @@ static bool read_number(const json_t *body, const char *key, uint32_t max, uint3
 
 static enum weir_rc read_question(json_t *body, struct question *question, struct weir_error *err)
 {
+    static const char known[] = "text session name parallelism requestId from savepointPath allowNonRestoredState";
     if (!json_is_string(json_object_get(body, "text"))) {
         return weir_error_set(err, WEIR_INVALID, "expected a JSON object with the script as \"text\"");
     }
     for (void *member = json_object_iter(body); member != NULL; member = json_object_iter_next(body, member)) {
-        if (weir_route_check_field(json_object_iter_key(member), "text session name parallelism requestId from", err) != WEIR_OK) {
+        if (weir_route_check_field(json_object_iter_key(member), known, err) != WEIR_OK) {
             return err->rc;
         }
     }
@@ -59,6 +61,13 @@ static enum weir_rc read_question(json_t *body, struct question *question, struc
                  read_number(body, "parallelism", WEIR_PARALLELISM_MAX, &question->parallelism, err) &&
                  read_number(body, "from", UINT32_MAX, &question->from, err);
     question->has_request_id = json_is_string(json_object_get(body, "requestId"));
+    struct weir_slice savepoint = {0};
+    const json_t *allows_loss = json_object_get(body, "allowNonRestoredState");
+    if (allows_loss != NULL && !json_is_boolean(allows_loss) && !json_is_null(allows_loss)) {
+        return weir_error_set(err, WEIR_INVALID, "\"allowNonRestoredState\": expected true or false");
+    }
+    valid = valid && read_text(body, "savepointPath", &savepoint, err);
+    question->start = (struct weir_job_start){.dir = (const char *)savepoint.data, .allows_loss = json_is_true(allows_loss)};
     return valid ? WEIR_OK : WEIR_INVALID;
 }
 
@@ -114,6 +123,39 @@ static void adapt_select(struct weir_jobgraph *graph, const char *job_id)
     graph->settings.restart = (struct weir_restart_settings){.type = WEIR_RESTART_NONE};
 }
 
+/* (SCRIPT-3) */
+static void make_id(struct weir_slice request_id, uint64_t statement, char out[WEIR_JOB_ID_TEXT + 1])
+{
+    (void)snprintf(out, WEIR_JOB_ID_TEXT + 1, "%016" PRIx64 "%016" PRIx64, weir_hash_slice(request_id, weir_hash_u64(statement, 0)),
+                   weir_hash_slice(request_id, weir_hash_u64(~statement, 0)));
+}
+
+enum weir_rc weir_script_only_job(const struct weir_sql_plan *plan, struct weir_jobgraph **out_graph, struct weir_error *err)
+{
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < plan->nresults; i++) {
+        if (plan->results[i].kind == WEIR_SQL_RESULT_JOB) {
+            *out_graph = plan->results[i].graph;
+            count++;
+        }
+    }
+    return count == 1 ? WEIR_OK
+                      : weir_error_set(err, WEIR_INVALID, "saved state belongs to one job, but the script has %u; expected one "
+                                       "INSERT or one statement set", count);
+}
+
+/* Only the first request sees all jobs of the script (SCRIPT-1). */
+static enum weir_rc apply_start(const struct weir_script *script, struct weir_job_start start, struct weir_error *err)
+{
+    for (uint32_t i = 0; i < script->plan->nresults; i++) {
+        if (script->plan->results[i].kind == WEIR_SQL_RESULT_JOB) {
+            weir_jobgraph_start_from(script->plan->results[i].graph, start);
+        }
+    }
+    struct weir_jobgraph *graph = NULL;
+    return start.dir == NULL || script->from > 0 ? WEIR_OK : weir_script_only_job(script->plan, &graph, err);
+}
+
 static void prepare_jobs(struct weir_script *script, struct weir_slice request_id, uint32_t level)
 {
     struct weir_sql_plan *plan = script->plan;
@@ -125,21 +167,20 @@ static void prepare_jobs(struct weir_script *script, struct weir_slice request_i
         if (result->skipped_job != NULL) {
             (void)unique_name(result->skipped_job, names, plan->problems.arena);
         }
+        if (result->with_savepoint) {
+            make_id(request_id, i, job->trigger_id);
+        }
         if (result->graph == NULL) {
             continue;
         }
-        (void)snprintf(job->id, sizeof(job->id), "%016" PRIx64 "%016" PRIx64, weir_hash_slice(request_id, weir_hash_u64(i, 0)),
-                       weir_hash_slice(request_id, weir_hash_u64(~(uint64_t)i, 0))); /* (SCRIPT-3) */
+        make_id(request_id, i, job->id);
         if (result->kind == WEIR_SQL_RESULT_SELECT) {
             adapt_select(result->graph, job->id);
         } else {
             result->graph->name = unique_name(result->graph->name, names, result->graph->arena);
         }
         struct weir_error err;
-        if (result->restore_path != NULL) {
-            weir_sql_problem(&plan->problems, result->pos,
-                             "starting from a savepoint is not supported; RESET 'execution.state-recovery.path'");
-        } else if (i >= script->from && weir_jm_graph_encode(result->graph, level, &job->graph, &err) != WEIR_OK) {
+        if (i >= script->from && weir_jm_graph_encode(result->graph, level, &job->graph, &err) != WEIR_OK) {
             weir_sql_problem_of_error(&plan->problems, result->pos, &err);
         }
     }
@@ -210,6 +251,9 @@ static enum weir_rc plan_question(struct weir_script *script, const struct quest
     if (!options->only_checks) {
         check_changes(script, question, options->catalog);
         check_stored_models(script->plan, options->level);
+    }
+    if (apply_start(script, question->start, err) != WEIR_OK) {
+        return err->rc;
     }
     prepare_jobs(script, question->request_id, options->level);
     return WEIR_OK;

@@ -21,6 +21,7 @@
 
 struct weir_script_job {
     char id[WEIR_JOB_ID_TEXT + 1]; /* "" if the statement has no job */
+    char trigger_id[WEIR_JOB_ID_TEXT + 1]; /* of the savepoint of a STOP JOB, else "" */
     struct weir_buf graph;         /* encoded */
 };
 
@@ -45,6 +46,10 @@ struct weir_script_options {
 enum weir_rc weir_script_init(struct weir_script *script, struct weir_slice body, const struct weir_script_options *options,
                               struct weir_error *err) WEIR_CHECKED;
 void weir_script_fini(struct weir_script *script);
+
+/* Finds the job that a savepoint is meant for. INVALID: the script has none, or several. */
+enum weir_rc weir_script_only_job(const struct weir_sql_plan *plan, struct weir_jobgraph **out_graph,
+                                  struct weir_error *err) WEIR_CHECKED;
 
 /* True if the statement has nothing, or nothing more, to change in the catalog. */
 bool weir_script_has_stored(const struct weir_sql_result *result, const struct weir_stored_catalog *catalog);

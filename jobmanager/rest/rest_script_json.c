@@ -177,7 +177,11 @@ json_t *weir_script_json_executed(const struct weir_script *script, uint32_t end
     const struct weir_sql_plan *plan = script->plan;
     json_t *results = json_array();
     for (uint32_t i = script->from; i < end; i++) {
-        json_array_append_new(results, result_of(&plan->results[i], script->jobs[i].id, listed));
+        json_t *result = result_of(&plan->results[i], script->jobs[i].id, listed);
+        if (plan->results[i].with_savepoint) {
+            (void)json_object_set_new(result, "triggerId", json_string(script->jobs[i].trigger_id));
+        }
+        json_array_append_new(results, result);
     }
     json_t *answer = answer_take(plan, results);
     bool good = plan->problems.count == 0;

@@ -4,6 +4,7 @@
 #include "common/base/clock.h"
 #include "common/base/mem.h"
 #include "common/net/http_server.h"
+#include "jobmanager/jm_savepoints.h"
 #include "jobmanager/rest/rest_script_json.h"
 
 #include <inttypes.h>
@@ -94,7 +95,12 @@ static void stop_job(struct execution *execution, const char *id_or_name)
         return;
     }
     memcpy(execution->script.jobs[execution->at].id, job.id, WEIR_JOB_ID_TEXT);
-    if (job.state == WEIR_JOB_CANCELED) { /* perhaps by this very request, whose answer was lost */
+    const struct weir_sql_result *result = &execution->script.plan->results[execution->at];
+    if (result->with_savepoint) {
+        struct weir_savepoint_order order = {execution->script.jobs[execution->at].trigger_id, result->savepoints_dir,
+                                             WEIR_SAVE_THEN_FINISH};
+        weir_jm_savepoint_request(jm, &job, &order, statement_on_done, execution);
+    } else if (job.state == WEIR_JOB_CANCELED) { /* perhaps by this very request, whose answer was lost */
         statement_on_done(execution, WEIR_OK, &err);
     } else {
         weir_jm_cancel(jm, weir_slice_str(job.id), false, statement_on_done, execution);

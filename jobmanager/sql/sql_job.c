@@ -99,9 +99,7 @@ struct weir_sql_result weir_sql_job_plan(struct weir_sql_session *session, const
         return result;
     }
     const char *sync = weir_sql_settings_get(&session->settings, "table.dml-sync");
-    const char *restore_path = weir_sql_settings_get(&session->settings, "execution.state-recovery.path");
     result.wait = sync != NULL && strcasecmp(sync, "true") == 0;
-    result.restore_path = restore_path != NULL && restore_path[0] != '\0' ? restore_path : NULL;
     result.updating = weir_plan_is_updating(plan);
     for (uint32_t i = 0; i < result.graph->nvertices; i++) {
         const struct weir_vertex *vertex = &result.graph->vertices[i];

@@ -39,7 +39,9 @@ static struct weir_sql_result plan_statement(struct weir_sql_session *session, c
     case WEIR_SQL_DESCRIBE_MODEL:
         return weir_sql_show(session, statement);
     case WEIR_SQL_STOP_JOB:
-        return (struct weir_sql_result){.kind = WEIR_SQL_RESULT_STOP_JOB, .job_id = statement->subject.text};
+        return (struct weir_sql_result){.kind = WEIR_SQL_RESULT_STOP_JOB, .job_id = statement->subject.text,
+                                        .with_savepoint = statement->with_savepoint,
+                                        .savepoints_dir = weir_sql_settings_get(&session->settings, "state.savepoints.dir")};
     case WEIR_SQL_CREATE_TABLE:
         return create_table(session, statement);
     case WEIR_SQL_CREATE_VIEW:

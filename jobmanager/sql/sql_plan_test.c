@@ -252,7 +252,7 @@ START_TEST(settings_reach_a_graph_that_outlives_its_plan)
     struct weir_sql_plan *plan = plan_of(weir_buf_slice(&utf16), (struct weir_slice){0}, 3);
     weir_buf_fini(&utf16);
     ck_assert_uint_eq(plan->nresults, 5);
-    ck_assert_str_eq(plan->results[4].restore_path, "/old");
+    ck_assert_str_eq(plan->results[4].graph->settings.start.dir, "/old");
     struct weir_jobgraph *graph = plan->results[4].graph;
     plan->results[4].graph = NULL;
     weir_sql_plan_destroy(plan);

@@ -34,11 +34,12 @@ struct weir_sql_result {
     /* The graph borrows nothing from the plan. To keep it, take it and set this member to NULL. */
     struct weir_jobgraph *graph;
     bool wait;                        /* JOB: table.dml-sync asks to await its end before going on */
-    const char *restore_path;         /* JOB, SELECT: execution.state-recovery.path, or NULL */
     const struct weir_schema *schema; /* SELECT: the columns of its rows; owned by graph */
     bool updating;                    /* SELECT: rows may be updated or deleted */
     struct weir_sql_answer answer;
     const char *job_id;
+    bool with_savepoint;              /* STOP_JOB */
+    const char *savepoints_dir;       /* STOP_JOB: as the session has set it, or NULL */
     const char *skipped_job; /* DONE: the name that the job of a skipped INSERT would have */
 };
 

@@ -202,6 +202,9 @@ struct weir_sink_vtable {
     enum weir_rc (*prepare)(struct weir_sink *sink, uint64_t checkpoint, struct weir_buf *out, struct weir_error *err);
     enum weir_rc (*commit)(struct weir_sink *sink, uint64_t checkpoint, struct weir_error *err);
     enum weir_rc (*restore)(struct weir_sink *sink, uint64_t checkpoint, struct weir_slice state, bool last, struct weir_error *err);
+    /* Instead of restore, in a job that starts from a savepoint. The rows in the state are the saved
+     * job's to publish, so the sink takes only what else it must remember. Never AGAIN. May be NULL. */
+    enum weir_rc (*inherit)(struct weir_sink *sink, struct weir_slice state, struct weir_error *err);
     /* Before the task ends well, after the last commit or (in an attempt that only drains) after restore: waits until everything committed is
      * visible. NULL: commit and restore return OK only then. AGAIN. */
     enum weir_rc (*drain)(struct weir_sink *sink, struct weir_error *err);

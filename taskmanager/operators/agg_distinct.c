@@ -12,6 +12,8 @@ struct group_part {
     uint64_t values;
 };
 
+_Static_assert(sizeof(struct group_part) == WEIR_AGG_DISTINCT_GROUP_BYTES, "it is stored as it is");
+
 static uint32_t payload_bytes(const struct weir_agg_distinct *distinct)
 {
     return distinct->ncalls * (distinct->spec->u.agg.retracts ? (uint32_t)sizeof(int64_t) : 1);

@@ -10,6 +10,8 @@
 
 #include "taskmanager/operators/agg_feed.h"
 
+enum { WEIR_AGG_DISTINCT_GROUP_BYTES = 16 }; /* by which the state extends the payload of a group */
+
 struct weir_agg_distinct {
     const struct weir_opspec *spec;
     struct weir_state *state;

@@ -1,5 +1,7 @@
 #include "taskmanager/operators/agg_state.h"
 
+#include "taskmanager/operators/agg_convert.h"
+
 /* What the state is of, as text: keys, aggregates and windows that may not change under it. */
 static void put_shape(const struct weir_opspec *spec, struct weir_buf *out)
 {
@@ -42,7 +44,10 @@ static void encode_payload(void *ctx, const uint8_t *payload, struct weir_buf *o
 
 static enum weir_rc decode_payload(void *ctx, struct weir_slice bytes, uint8_t *payload, struct weir_error *err)
 {
-    return weir_agg_set_decode_payload(((struct weir_agg_state_options *)ctx)->set, bytes, payload, err);
+    const struct weir_agg_state_options *options = ctx;
+    struct weir_agg_convert *convert = options->op->ctx->part.convert;
+    return convert != NULL ? weir_agg_convert_decode(convert, options->set, bytes, payload, err)
+                           : weir_agg_set_decode_payload(options->set, bytes, payload, err);
 }
 
 static void release_payload(void *ctx, uint8_t *payload)

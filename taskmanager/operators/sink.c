@@ -249,6 +249,13 @@ static enum weir_rc sink_restore(struct weir_op *op, uint64_t checkpoint, struct
     return begin(sink, DOING_RESTORE, checkpoint, err);
 }
 
+enum weir_rc weir_sink_op_inherit(struct weir_op *op, struct weir_slice state, struct weir_error *err)
+{
+    struct weir_sink *conn = ((struct sink *)op)->sink;
+    bool is_ours = op->ctx->part.subtask % op->ctx->conn.parallelism == op->ctx->conn.subtask;
+    return is_ours && conn->vtable->inherit != NULL ? conn->vtable->inherit(conn, state, err) : WEIR_OK;
+}
+
 static enum weir_rc sink_notify(struct weir_op *op, uint64_t checkpoint, struct weir_error *err)
 {
     struct sink *sink = (struct sink *)op;

@@ -16,4 +16,7 @@ extern const struct weir_op_vtable weir_sink_op;
 /* Between events: takes up what the connector has met in the background. Never AGAIN. */
 enum weir_rc weir_sink_op_attend(struct weir_op *op, struct weir_error *err) WEIR_CHECKED;
 
+/* Takes the place of `restore` for the part of a savepoint that op->ctx->part names. CORRUPT. */
+enum weir_rc weir_sink_op_inherit(struct weir_op *op, struct weir_slice state, struct weir_error *err) WEIR_CHECKED;
+
 #endif

@@ -150,6 +150,21 @@ void weir_source_op_snapshot(struct weir_source_op *op, uint64_t checkpoint, str
     }
 }
 
+enum weir_rc weir_source_state_list(struct weir_slice state, void (*each)(void *ctx, struct weir_slice id, struct weir_slice position),
+                                    void *ctx, struct weir_error *err)
+{
+    struct weir_reader reader = weir_reader(state);
+    bool known = weir_read_u8(&reader) == STATE_VERSION;
+    (void)weir_read_i64(&reader);
+    for (uint32_t left = weir_read_u32(&reader); known && left > 0 && !reader.failed; left--) {
+        struct weir_slice id = weir_read_bytes(&reader);
+        (void)weir_read_bytes(&reader);
+        each(ctx, id, weir_read_bytes(&reader));
+        (void)weir_read_i64(&reader);
+    }
+    return known && !reader.failed ? WEIR_OK : weir_error_set(err, WEIR_CORRUPT, "the source's state is damaged");
+}
+
 struct weir_batch *weir_source_op_take_bad_records(struct weir_source_op *op)
 {
     return op->conn->bad_records == NULL ? NULL : weir_bad_records_take(op->conn->bad_records);

@@ -93,6 +93,10 @@ enum weir_rc weir_source_op_restored(struct weir_source_op *op, const struct wei
 /* The task does not poll for a while because of back pressure, which makes no split idle (SOURCE-2). */
 void weir_source_op_note_held_up(struct weir_source_op *op);
 
+/* Calls each() for the splits in a state that snapshot wrote, without a connector. CORRUPT. */
+enum weir_rc weir_source_state_list(struct weir_slice state, void (*each)(void *ctx, struct weir_slice id, struct weir_slice position),
+                                    void *ctx, struct weir_error *err) WEIR_CHECKED;
+
 /* As of the last poll. */
 struct weir_source_stats weir_source_op_stats(const struct weir_source_op *op);
 

@@ -2,6 +2,10 @@
 
 #include "common/base/assert.h"
 #include "common/base/vec.h"
+#include "common/layout/state_layout.h"
+
+#include <ctype.h>
+#include <stdlib.h>
 
 enum {
     LAYOUT_VERSION = 1, /* of stored values, nodes and timers */
@@ -9,16 +13,22 @@ enum {
     SHOWN_BYTES_MAX = 160,
 };
 
+#define NOT_STORED SIZE_MAX
+
 struct member {
     struct weir_state *state;
     struct weir_keyed *keyed;
     char *uid;             /* names its files */
     struct weir_buf bytes; /* of the snapshot under way */
+    char *name;
+    size_t place; /* among the stored states; NOT_STORED: it starts empty */
 };
 
 struct number {
     int64_t *value;
     bool takes_least; /* of the restored parts, instead of the greatest */
+    char *name;
+    size_t place; /* among the stored numbers, or NOT_STORED */
 };
 
 struct weir_states {
@@ -32,6 +42,7 @@ struct weir_states {
     struct weir_buf description;
     struct weir_error failure; /* the first of the snapshot under way */
     uint32_t parts_read;
+    const struct weir_states *writer; /* declares what is stored: these states, or a savepoint's */
     /* The part that is being restored. */
     bool restoring;
     uint64_t checkpoint;
@@ -44,6 +55,7 @@ struct weir_states *weir_states_create(const struct weir_states_env *env)
 {
     struct weir_states *states = weir_calloc(1, sizeof(*states));
     states->env = *env;
+    states->writer = states;
     return states;
 }
 
@@ -58,6 +70,10 @@ void weir_states_destroy(struct weir_states *states)
         weir_state_destroy(member->state);
         weir_buf_fini(&member->bytes);
         weir_free(member->uid);
+        weir_free(member->name);
+    }
+    for (size_t i = 0; i < states->nnumbers; i++) {
+        weir_free(states->numbers[i].name);
     }
     weir__watermark_destroy(states->watermark);
     weir_buf_fini(&states->description);
@@ -84,6 +100,7 @@ static void describe(struct weir_buf *out, const struct weir_state_desc *desc)
 static void add_number(struct weir_states *states, struct number number)
 {
     states->numbers = weir_vec_grow(states->numbers, &states->numbers_cap, sizeof(*states->numbers), states->nnumbers + 1);
+    number.place = states->nnumbers;
     states->numbers[states->nnumbers++] = number;
 }
 
@@ -93,6 +110,8 @@ struct weir_state *weir_states_add(struct weir_states *states, const struct weir
     struct weir_keyed_env env = states->env.keyed;
     struct member member = {
         .state = weir__state_create(desc, &states->env),
+        .name = weir_strdup(desc->name),
+        .place = states->nmembers,
         .uid = states->nmembers == 0 ? weir_strdup(env.uid) : weir_strfmt("%s\n%zu", env.uid, states->nmembers),
     };
     env.uid = member.uid;
@@ -102,7 +121,8 @@ struct weir_state *weir_states_add(struct weir_states *states, const struct weir
     states->members[states->nmembers++] = member;
     describe(&states->description, desc);
     if (member.state->expires) {
-        add_number(states, (struct number){.value = &member.state->floor, .takes_least = desc->has_floor});
+        add_number(states, (struct number){.value = &member.state->floor, .takes_least = desc->has_floor,
+                                           .name = weir_strfmt("floor of %s", desc->name)});
     }
     return member.state;
 }
@@ -117,7 +137,7 @@ struct weir_watermark *weir_states_add_watermark(struct weir_states *states)
 void weir_states_keep(struct weir_states *states, const char *name, int64_t *number)
 {
     weir_buf_put_fmt(&states->description, "%s%s (number)", states->description.len == 0 ? "" : "; ", name);
-    add_number(states, (struct number){.value = number});
+    add_number(states, (struct number){.value = number, .name = weir_strdup(name)});
 }
 
 void weir_states_set_head(struct weir_states *states, const struct weir_states_head *head)
@@ -255,14 +275,18 @@ static enum weir_rc read_unkeyed(struct weir_states *states, struct weir_error *
         return rc;
     }
     struct weir_slice description = weir_read_bytes(reader);
-    if (!reader->failed && !weir_slice_eq(description, weir_buf_slice(&states->description))) {
+    if (!reader->failed && !weir_slice_eq(description, weir_buf_slice(&states->writer->description))) {
         description.len = description.len < SHOWN_BYTES_MAX ? description.len : SHOWN_BYTES_MAX;
         return weir_error_set(err, WEIR_INVALID, "the state is of %.*s, but the job has %.*s now", WEIR_SLICE_ARG(description),
-                              WEIR_SLICE_ARG(weir_buf_slice(&states->description)));
+                              WEIR_SLICE_ARG(weir_buf_slice(&states->writer->description)));
     }
-    for (size_t i = 0; i < states->nnumbers; i++) {
+    struct weir_slice numbers = weir_read_raw(reader, states->writer->nnumbers * sizeof(int64_t));
+    for (size_t i = 0; !reader->failed && i < states->nnumbers; i++) {
         struct number number = states->numbers[i];
-        int64_t stored = weir_read_i64(reader);
+        if (number.place == NOT_STORED) {
+            continue;
+        }
+        int64_t stored = (int64_t)weir_le_get_u64(numbers.data + number.place * sizeof(int64_t));
         if (number.takes_least ? states->parts_read == 0 || stored < *number.value : stored > *number.value) {
             *number.value = stored;
         }
@@ -288,14 +312,26 @@ bool weir_states_is_restoring(const struct weir_states *states)
     return states->restoring;
 }
 
+static enum weir_rc begin_member(const struct weir_states *states, const struct member *member, struct weir_error *err)
+{
+    struct weir_reader reader = states->reader;
+    struct weir_slice bytes = {0};
+    for (size_t i = 0; i <= member->place; i++) {
+        bytes = weir_read_raw(&reader, i + 1 < states->writer->nmembers ? weir_read_u64(&reader) : reader.rest.len);
+    }
+    if (reader.failed) {
+        return cut_short(err);
+    }
+    return states->writer == states ? weir_keyed_restore(member->keyed, states->checkpoint, states->dir, bytes, err)
+                                    : weir_keyed_import(member->keyed, states->dir, bytes, err);
+}
+
 enum weir_rc weir_states_resume(struct weir_states *states, struct weir_error *err)
 {
-    struct weir_reader *reader = &states->reader;
     enum weir_rc rc = states->restoring ? weir_keyed_resume(states->members[states->begun - 1].keyed, err) : WEIR_OK;
     while (rc == WEIR_OK && states->begun < states->nmembers) {
-        struct weir_keyed *keyed = states->members[states->begun++].keyed;
-        struct weir_slice bytes = weir_read_raw(reader, states->begun < states->nmembers ? weir_read_u64(reader) : reader->rest.len);
-        rc = reader->failed ? cut_short(err) : weir_keyed_restore(keyed, states->checkpoint, states->dir, bytes, err);
+        const struct member *member = &states->members[states->begun++];
+        rc = member->place == NOT_STORED ? WEIR_OK : begin_member(states, member, err);
     }
     for (size_t i = 0; i < states->begun; i++) {
         weir__state_account(states->members[i].state);
@@ -308,7 +344,68 @@ enum weir_rc weir_states_restored(const struct weir_states *states, struct weir_
 {
     enum weir_rc rc = states->watermark == NULL ? WEIR_OK : weir__watermark_restored(states->watermark, err);
     for (size_t i = 0; i < states->nmembers && rc == WEIR_OK; i++) {
-        rc = weir_keyed_restored(states->members[i].keyed, err);
+        rc = states->members[i].place == NOT_STORED ? WEIR_OK : weir_keyed_restored(states->members[i].keyed, err);
     }
     return rc;
+}
+
+/* --- savepoints (STATES-3) --------------------------------------------------------------------- */
+
+/* The name that a state or number had in the saved operator; NULL if its call is new. */
+static const char *saved_name(const char *name, const uint32_t *calls, struct weir_arena *arena)
+{
+    const char *dash = strrchr(name, '-');
+    if (calls == NULL || dash == NULL || !isdigit((unsigned char)dash[1])) {
+        return name;
+    }
+    uint32_t call = calls[strtoul(dash + 1, NULL, 10)];
+    return call == WEIR_NO_CALL ? NULL : weir_arena_fmt(arena, "%.*s-%u", (int)(dash - name), name, call);
+}
+
+static bool same_form(const struct weir_state *saved, const struct weir_state *state)
+{
+    return saved->desc.kind == state->desc.kind && saved->desc.has_bytes == state->desc.has_bytes &&
+           saved->desc.is_partition_key == state->desc.is_partition_key && saved->expires == state->expires;
+}
+
+enum weir_rc weir_states_import_from(struct weir_states *states, const struct weir_states *saved, const uint32_t *calls,
+                                     struct weir_error *err)
+{
+    weir_assert(states->parts_read == 0);
+    struct weir_arena *arena = weir_arena_create(0);
+    enum weir_rc rc = WEIR_OK;
+    states->writer = saved;
+    for (size_t i = 0; i < states->nmembers; i++) {
+        struct member *member = &states->members[i];
+        const char *name = saved_name(member->name, calls, arena);
+        member->place = NOT_STORED;
+        for (size_t k = 0; name != NULL && k < saved->nmembers; k++) {
+            if (strcmp(saved->members[k].name, name) == 0 && same_form(saved->members[k].state, member->state)) {
+                member->place = k;
+            }
+        }
+        if (name != NULL && member->place == NOT_STORED) {
+            rc = weir_error_set(err, WEIR_INVALID, "%s: the savepoint has no state \"%s\" of this form", states->env.keyed.uid, name);
+        }
+    }
+    for (size_t i = 0; i < states->nnumbers; i++) {
+        struct number *number = &states->numbers[i];
+        const char *name = saved_name(number->name, calls, arena);
+        number->place = NOT_STORED;
+        for (size_t k = 0; name != NULL && k < saved->nnumbers; k++) {
+            number->place = strcmp(saved->numbers[k].name, name) == 0 ? k : number->place;
+        }
+    }
+    weir_arena_destroy(arena);
+    return rc;
+}
+
+struct weir_state *weir_states_at(const struct weir_states *states, size_t idx, struct weir_state_desc *out_desc)
+{
+    if (idx >= states->nmembers) {
+        return NULL;
+    }
+    *out_desc = states->members[idx].state->desc;
+    out_desc->name = states->members[idx].name;
+    return states->members[idx].state;
 }

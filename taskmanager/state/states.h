@@ -11,6 +11,8 @@
  * [STATES-1] A checkpoint is restored only if its description equals the operator's.
  * [STATES-2] A lone VALUE of partition keys, without expiry or owned bytes, is described by its
  *     shape alone. These are the bytes that release 0.1.0 reads and writes.
+ * [STATES-3] From a savepoint, states and numbers are taken by name. A name that ends in "-<n>" is of
+ *     the aggregate call n, which may have had another number or be new.
  *
  * The task's thread.
  */
@@ -55,5 +57,14 @@ enum weir_rc weir_states_restore(struct weir_states *states, uint64_t checkpoint
 bool weir_states_is_restoring(const struct weir_states *states);
 enum weir_rc weir_states_resume(struct weir_states *states, struct weir_error *err) WEIR_CHECKED;
 enum weir_rc weir_states_restored(const struct weir_states *states, struct weir_error *err) WEIR_CHECKED;
+
+/* The parts that will be restored are a savepoint's, written by an operator that declares `saved`
+ * (STATES-3). That stays borrowed until they are. calls: as in weir_layout_change, or NULL.
+ * INVALID: a state has no counterpart of its form. */
+enum weir_rc weir_states_import_from(struct weir_states *states, const struct weir_states *saved, const uint32_t *calls,
+                                     struct weir_error *err) WEIR_CHECKED;
+
+/* The states in the order of their declaration, for a reader; NULL behind the last. out_desc has no shape. */
+struct weir_state *weir_states_at(const struct weir_states *states, size_t idx, struct weir_state_desc *out_desc);
 
 #endif

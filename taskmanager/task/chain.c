@@ -700,3 +700,9 @@ enum weir_rc weir_chain_set_restore(struct weir_chain *chain, const struct weir_
     }
     return WEIR_OK;
 }
+
+struct weir_op *weir_chain_op(const struct weir_chain *chain, uint32_t idx)
+{
+    weir_assert(idx < chain->nlinks);
+    return chain->links[idx].op;
+}

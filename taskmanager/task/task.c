@@ -12,6 +12,7 @@
 #include "taskmanager/operators/source.h"
 #include "taskmanager/task/chain.h"
 #include "taskmanager/task/overtake.h"
+#include "taskmanager/task/savepoint/task_start.h"
 
 #include <stddef.h>
 
@@ -51,6 +52,7 @@ struct weir_task {
     /* Checkpoints. */
     uint64_t triggered;      /* whose barrier has not come; a source begins it; 0 = none */
     uint64_t begun;          /* the last whose barrier came, or that was declined before */
+    uint64_t halts_behind;   /* see weir_task_halt_behind; 0 = none */
     uint64_t notified_early; /* committed, and what is stalled in the chain was told */
     uint64_t to_notify;      /* committed, the chain not told yet; 0 = none */
     uint64_t notifying;      /* NOTIFY is in the chain */
@@ -71,6 +73,7 @@ struct weir_task {
     struct weir_task_part *parts; /* INITIALIZING: what is to be restored, copies, in arena */
     uint32_t part;           /* the one that is next; nparts: the word that it was the last; beyond: all is done */
     bool part_read;          /* its file is in io.buf */
+    struct weir_task_start *start; /* while it starts from a savepoint */
     struct weir_op_ctx ctx;
     struct weir_gate *gate;          /* NULL for a source task */
     const struct weir_ancestry *ancestries; /* by vertex, if there is a gate */
@@ -167,6 +170,7 @@ void weir_task_destroy(struct weir_task *task)
         return;
     }
     weir_assert(task->in_flight == 0);
+    weir_task_start_destroy(task->start);
     weir_chain_close(task->chain);
     weir_source_op_close(task->source);
     weir_gate_destroy(task->gate);
@@ -196,12 +200,17 @@ static bool takes_checkpoints(const struct weir_task *task)
     return task->spec.graph->settings.checkpoint_interval_ms > 0;
 }
 
+static bool starts_from_savepoint(const struct weir_task *task)
+{
+    return task->spec.nrestore == 0 && task->spec.graph->settings.start.dir != NULL;
+}
+
 static enum weir_rc open_source(struct weir_task *task, struct weir_error *err)
 {
     task->ctx.conn.table = task->vertex->ops[0]->u.io.table;
     task->ctx.conn.uid = task->vertex->ops[0]->uid;
     enum weir_rc rc = weir_source_op_open(&task->ctx.conn, &task->source, err);
-    for (uint32_t i = 0; rc == WEIR_OK && task->spec.nrestore == 0 && i < task->spec.nsplits; i++) {
+    for (uint32_t i = 0; rc == WEIR_OK && task->spec.nrestore == 0 && !starts_from_savepoint(task) && i < task->spec.nsplits; i++) {
         rc = weir_source_op_add_split(task->source, task->splits[i], err);
     }
     return rc;
@@ -319,12 +328,30 @@ static enum weir_rc end_restore(struct weir_task *task, struct weir_error *err)
     return rc != WEIR_OK ? rc : weir_chain_control(task->chain, WEIR_CHAIN_RESTORED, 0, err);
 }
 
+static enum weir_rc start_from_savepoint(struct weir_task *task, struct weir_error *err)
+{
+    if (task->start == NULL) {
+        task->start = weir_task_start_create(&(struct weir_task_start_options){
+            .graph = task->spec.graph, .ctx = &task->ctx, .chain = task->chain, .source = task->source,
+            .splits = task->splits, .nsplits = task->spec.nsplits, .in_flight = &task->in_flight});
+    }
+    enum weir_rc rc = weir_task_start_step(task->start, err);
+    if (rc == WEIR_OK) {
+        weir_task_start_destroy(task->start);
+        task->start = NULL;
+    }
+    return rc;
+}
+
 /* INITIALIZING: reads what is to be restored, a part after the other, opens everything, waits until the operators have taken their state over.
  * AGAIN: not yet. */
 static enum weir_rc initialize(struct weir_task *task, struct weir_error *err)
 {
     uint32_t nparts = task->spec.nrestore;
     enum weir_rc rc = task->chain == NULL && nparts == 0 ? open_all(task, err) : WEIR_OK;
+    if (rc == WEIR_OK && starts_from_savepoint(task)) {
+        return start_from_savepoint(task, err);
+    }
     while (rc == WEIR_OK) {
         rc = task->chain == NULL ? WEIR_OK : weir_chain_pump(task->chain, err);
         if (rc == WEIR_OK && task->chain != NULL && !weir_chain_clear(task->chain)) {
@@ -464,8 +491,14 @@ static void capture_snapshot(struct weir_task *task, bool *out_any)
     }
 }
 
+void weir_task_halt_behind(struct weir_task *task, uint64_t checkpoint)
+{
+    task->halts_behind = checkpoint;
+}
+
 void weir_task_trigger(struct weir_task *task, uint64_t checkpoint)
 {
+    task->halts_behind = checkpoint > task->halts_behind ? 0 : task->halts_behind;
     if (task->phase != WEIR_TASK_PHASE_RUNNING || task->failing) {
         decline(task, checkpoint, WEIR_AGAIN, "the task is not running");
         return;
@@ -482,6 +515,7 @@ void weir_task_notify(struct weir_task *task, uint64_t checkpoint, enum weir_ckp
         task->to_notify = checkpoint > task->to_notify ? checkpoint : task->to_notify;
         return;
     }
+    task->halts_behind = checkpoint >= task->halts_behind ? 0 : task->halts_behind;
     if (task->gate != NULL) {
         weir_gate_abort(task->gate, checkpoint);
     }
@@ -735,6 +769,9 @@ static bool flush_is_due(const struct weir_task *task)
 /* Pushes a tick if one is due, or else takes an event and waits no longer than until the next tick. */
 static enum weir_rc take_event_or_tick(struct weir_task *task, bool *out_any, int64_t *out_wait_ms, struct weir_error *err)
 {
+    if (task->halts_behind != 0 && task->begun == task->halts_behind) {
+        return WEIR_OK;
+    }
     if (!weir_chain_needs_ticks(task->chain) || task->end_pushed) {
         return take_event(task, out_any, out_wait_ms, err);
     }
@@ -840,7 +877,7 @@ static void fail(struct weir_task *task, const struct weir_error *err)
 /* No wait for an operator is without a limit. */
 static void limit_wait(const struct weir_task *task, enum weir_task_wait wait, int64_t *out_wait_ms)
 {
-    if (wait == WEIR_TASK_BLOCKED && *out_wait_ms < 0 && task->chain != NULL && !weir_chain_clear(task->chain)) {
+    if (wait == WEIR_TASK_BLOCKED && *out_wait_ms < 0 && task->chain != NULL && (task->start != NULL || !weir_chain_clear(task->chain))) {
         *out_wait_ms = LOOK_AGAIN_MS;
     }
 }

@@ -129,6 +129,10 @@ void weir_task_cancel(struct weir_task *task);
 void weir_task_trigger(struct weir_task *task, uint64_t checkpoint);
 void weir_task_notify(struct weir_task *task, uint64_t checkpoint, enum weir_ckpt_outcome outcome);
 
+/* The job is to stop with this checkpoint: behind its barrier the task takes no input, so that even
+ * sinks that write at once get nothing more. The checkpoint's abort or a later trigger ends that. */
+void weir_task_halt_behind(struct weir_task *task, uint64_t checkpoint);
+
 enum weir_task_phase weir_task_phase(const struct weir_task *task);
 /* Why it is FAILED; borrowed. */
 const struct weir_error *weir_task_failure(const struct weir_task *task);

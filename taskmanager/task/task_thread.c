@@ -202,6 +202,13 @@ static void trigger_mail(void *payload)
     weir_free(mail);
 }
 
+static void halting_trigger_mail(void *payload)
+{
+    struct checkpoint_mail *mail = payload;
+    weir_task_halt_behind(mail->thread->task, mail->checkpoint);
+    trigger_mail(mail);
+}
+
 static void notify_mail(void *payload)
 {
     struct checkpoint_mail *mail = payload;
@@ -219,9 +226,9 @@ static void post_checkpoint(struct weir_task_thread *thread, void (*run)(void *)
     }
 }
 
-void weir_task_thread_trigger(struct weir_task_thread *thread, uint64_t checkpoint)
+void weir_task_thread_trigger(struct weir_task_thread *thread, uint64_t checkpoint, bool halts)
 {
-    post_checkpoint(thread, trigger_mail, checkpoint, WEIR_CKPT_ABORTED);
+    post_checkpoint(thread, halts ? halting_trigger_mail : trigger_mail, checkpoint, WEIR_CKPT_ABORTED);
 }
 
 void weir_task_thread_notify(struct weir_task_thread *thread, uint64_t checkpoint, enum weir_ckpt_outcome outcome)

@@ -5,10 +5,12 @@
 #include "common/base/crc32c.h"
 #include "common/base/mem.h"
 #include "common/data/rowkey.h"
+#include "common/layout/state_match.h"
 #include "jobmanager/jobfile/jobfile.h"
 #include "proto/ckpt_codec.h"
 #include "proto/ha_codec.h"
 #include "proto/plan_codec.h"
+#include "proto/savepoint_file.h"
 #include "taskmanager/state/delta_snap.h"
 #include "taskmanager/state/run_list.h"
 #include "taskmanager/task/snap_file.h"
@@ -51,6 +53,7 @@ static void plan_run(void *state, struct weir_slice input)
         weir_assert(weir_slice_eq(weir_buf_slice(&first), weir_buf_slice(&second)));
         weir_buf_clear(&first);
         weir_jobgraph_format(graph, &first);
+        (void)weir_state_match(again, graph, graph->arena); /* a savepoint brings its graph from outside */
         weir_jobgraph_destroy(again);
         weir_jobgraph_destroy(graph);
         weir_buf_fini(&first);
@@ -88,6 +91,53 @@ static void plan_seed(void *state, weir_fuzz_seed_fn *add, void *ctx)
 }
 
 const struct weir_fuzz_target weir_fuzz_plan = {.name = "plan", .create = arena_create, .run = plan_run, .destroy = arena_destroy, .seed = plan_seed};
+
+/* --- savepoint --------------------------------------------------------------------------------- */
+
+static void savepoint_run(void *state, struct weir_slice input)
+{
+    enum { CRC_OFFSET = 12, HEADER_BYTES = 16 };
+    (void)state;
+    struct weir_buf bytes = {0};
+    struct weir_savepoint *savepoint = NULL;
+    struct weir_error err = {0};
+    weir_buf_put_slice(&bytes, input);
+    if (input.len >= HEADER_BYTES) {
+        weir_buf_set_u32(&bytes, CRC_OFFSET, weir_crc32c(0, input.data + HEADER_BYTES, input.len - HEADER_BYTES));
+    }
+    enum weir_rc rc = weir_savepoint_decode(weir_buf_slice(&bytes), &savepoint, &err);
+    weir_assert(rc == WEIR_OK ? savepoint->ntasks == weir_jobgraph_tasks(savepoint->graph) : err.text[0] != '\0');
+    weir_savepoint_destroy(savepoint);
+    weir_buf_fini(&bytes);
+}
+
+struct seed_taker {
+    weir_fuzz_seed_fn *add;
+    void *ctx;
+};
+
+static void savepoint_seed_on_graph(void *ctx, struct weir_slice graph)
+{
+    const struct seed_taker *taker = ctx;
+    const struct weir_ha_split split = {weir_slice_str("rows"), weir_slice_str("data")};
+    const struct weir_ha_source source = {.splits = &split, .nsplits = 1};
+    const struct weir_saved_file file = {.name = "0-0-1", .bytes = 100, .hash = 7};
+    struct weir_buf job = {0}, bytes = {0};
+    weir_saved_job_encode(&(struct weir_saved_job){.graph = graph, .sources = &source, .nsources = 1}, &job);
+    weir_savepoint_encode(&(struct weir_savepoint){.job_id = "a", .checkpoint_id = 1, .encoded_job = weir_buf_slice(&job),
+                                                   .tasks = &file, .ntasks = 1, .files = &file, .nfiles = 1}, &bytes);
+    taker->add(taker->ctx, weir_buf_slice(&bytes));
+    weir_buf_fini(&bytes);
+    weir_buf_fini(&job);
+}
+
+static void savepoint_seed(void *state, weir_fuzz_seed_fn *add, void *ctx)
+{
+    plan_seed(state, savepoint_seed_on_graph, &(struct seed_taker){add, ctx});
+}
+
+const struct weir_fuzz_target weir_fuzz_savepoint = {
+    .name = "savepoint", .create = arena_create, .run = savepoint_run, .destroy = arena_destroy, .seed = savepoint_seed};
 
 /* --- log -------------------------------------------------------------------------------------------------------------- */
 

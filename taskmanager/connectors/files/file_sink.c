@@ -830,7 +830,8 @@ static bool decode_state(struct file_sink *sink, uint64_t checkpoint, struct wei
         *add_part(sink) = (struct part){.hidden = weir_strndup(hidden.data, hidden.len), .final = weir_strndup(final.data, final.len),
                                         .bytes = bytes, .checkpoint = checkpoint, .dir_id = dir_id};
     }
-    if (sink->folders != NULL && !weir__open_folders_decode(sink->folders, &reader)) {
+    bool has_folders = checkpoint != 0 || reader.rest.len > 0; /* a saved job may not have had success files */
+    if (sink->folders != NULL && has_folders && !weir__open_folders_decode(sink->folders, &reader)) {
         return false;
     }
     if (run == sink->out.ctx->run) { /* FILESINK-2 */
@@ -865,6 +866,20 @@ static enum weir_rc restore(struct weir_sink *base, uint64_t checkpoint, struct 
     return rc;
 }
 
+/* Takes over the folders that still wait for their success files (FILESINK-9). */
+static enum weir_rc inherit(struct weir_sink *base, struct weir_slice state, struct weir_error *err)
+{
+    struct file_sink *sink = (struct file_sink *)base;
+    if (sink->folders != NULL && !decode_state(sink, 0, state)) {
+        return weir_error_set(err, WEIR_CORRUPT, "table %s: the partitions that wait for success files are damaged, or do not "
+                              "fit the table", sink->out.ctx->table->name);
+    }
+    for (; sink->parts_len > 0; sink->parts_len--) {
+        part_fini(&sink->parts[sink->parts_len - 1]);
+    }
+    return WEIR_OK;
+}
+
 const struct weir_sink_vtable weir__file_sink = {
     .connector = "filesystem",
     .create = create,
@@ -875,4 +890,5 @@ const struct weir_sink_vtable weir__file_sink = {
     .prepare = prepare,
     .commit = commit,
     .restore = restore,
+    .inherit = inherit,
 };

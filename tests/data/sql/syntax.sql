@@ -108,7 +108,7 @@ CREATE TEMPORARY FUNCTION f AS 'org.example.F';
 CREATE CATALOG hive WITH ('type' = 'hive');
 DELETE FROM t;
 INSERT OVERWRITE t SELECT 1;
-STOP JOB 'abc' WITH SAVEPOINT;
+STOP JOB 'abc' WITH SAVEPOINT WITH DRAIN;
 WITH RECURSIVE r AS (SELECT 1) SELECT * FROM r;
 SELECT * FROM t MATCH_RECOGNIZE (PARTITION BY a PATTERN (A B? C{2}) DEFINE A AS TRUE);
 SELECT * FROM t MATCH_RECOGNIZE (ORDER BY ts PATTERN (A) DEFINE A AS TRUE);
@@ -122,7 +122,7 @@ SHOW MODELS;
 --> 3 'CREATE CATALOG': CREATE CATALOG is not supported; to keep tables beyond a session, USE CATALOG cluster
 --> 4 'DELETE': DELETE is not supported; rows are written by INSERT INTO
 --> 5 'INSERT OVERWRITE': INSERT OVERWRITE is not supported; use INSERT INTO
---> 6 'WITH SAVEPOINT': WITH SAVEPOINT is not supported; there are no savepoints, so stop the job without it
+--> 6 'WITH DRAIN': WITH DRAIN is not supported; without it, open windows stay in the savepoint
 --> 7 'WITH RECURSIVE': WITH RECURSIVE is not supported
 --> 8 'MATCH_RECOGNIZE': MATCH_RECOGNIZE is not supported
 --> 9 'MATCH_RECOGNIZE': MATCH_RECOGNIZE is not supported

@@ -116,7 +116,7 @@ void __wrap_weir_dispatcher_submit(struct weir_dispatcher *dispatcher, struct we
 }
 
 void __wrap_weir_jm_submit(struct weir_jm *jm, struct weir_slice job_id, struct weir_slice text, struct weir_slice file_name, uint32_t parallelism,
-                           struct weir_buf *warnings, weir_jm_done_fn *done, void *ctx)
+                           struct weir_job_start start, struct weir_buf *warnings, weir_jm_done_fn *done, void *ctx)
 {
     char id[WEIR_JOB_ID_TEXT + 1];
     weir_sim_hook_phase(WEIR_SIM_PHASE_SUBMIT);
@@ -126,7 +126,7 @@ void __wrap_weir_jm_submit(struct weir_jm *jm, struct weir_slice job_id, struct 
         id[6] = '0';
         job_id.data = (const uint8_t *)id;
     }
-    __real_weir_jm_submit(jm, job_id, text, file_name, parallelism, warnings, done, ctx);
+    __real_weir_jm_submit(jm, job_id, text, file_name, parallelism, start, warnings, done, ctx);
 }
 
 /* --- the cluster log ------------------------------------------------------------------------------------------------------ */

@@ -1,0 +1,53 @@
+/*
+ * Savepoints as the commands see them through the HTTP API. Only daemons open their folders, so a
+ * path must mean the same on their machines. Calls block as those of the gateway do.
+ */
+#ifndef WEIR_CLIENT_REMOTE_SAVEPOINT_H
+#define WEIR_CLIENT_REMOTE_SAVEPOINT_H
+
+#include "client/command.h"
+
+/* For calls during which a daemon copies or reads a whole state. */
+enum { WEIR_REMOTE_FILES_DEADLINE_MS = 10 * 60 * 1000 };
+
+/* Makes a relative path absolute, from the working directory. The caller frees the result. */
+char *weir_remote_path_copy(const char *path);
+
+/* The same for an operand that may also name a job, which then comes first. */
+char *weir_remote_job_or_path_copy(struct weir_gateway *gateway, const char *operand);
+
+/* Waits for the end of a request, through changes of the leader, and gives the savepoint's path for
+ * the caller to free. What the job waits for is told on standard error. STATE: it has failed. */
+enum weir_rc weir_remote_savepoint_await(struct weir_gateway *gateway, const char *job_id, const char *request_id,
+                                         char **out_path, struct weir_error *err) WEIR_CHECKED;
+
+/* Gets the document of GET /state, as a new reference. */
+enum weir_rc weir_remote_savepoint_get(struct weir_gateway *gateway, const char *path, struct json_t **out_savepoint,
+                                       struct weir_error *err) WEIR_CHECKED;
+
+/* Adds "entries" and "bytes" to each operator of that document. */
+enum weir_rc weir_remote_savepoint_measure(struct weir_gateway *gateway, struct json_t *savepoint,
+                                           struct weir_error *err) WEIR_CHECKED;
+
+/* The operator with that uid in the document, borrowed; or NULL. */
+struct json_t *weir_remote_savepoint_operator(const struct json_t *savepoint, const char *uid);
+
+/* Into how many slices its state is cut for reading rows. */
+uint32_t weir_remote_savepoint_slices(const struct json_t *savepoint);
+
+struct weir_remote_slice {
+    const struct json_t *savepoint;
+    const char *uid;
+    const char *key; /* may be NULL */
+    uint32_t slice, slices;
+};
+
+/* Calls each() with every row of one slice of an operator's state. */
+enum weir_rc weir_remote_savepoint_rows(struct weir_gateway *gateway, const struct weir_remote_slice *slice,
+                                        void (*each)(void *ctx, struct json_t *row), void *ctx, struct weir_error *err) WEIR_CHECKED;
+
+/* Asks what the job in `text`, the command's first operand, would keep of a job's or savepoint's state. */
+enum weir_rc weir_remote_savepoint_plan(struct weir_gateway *gateway, const struct weir_options *options, const char *against,
+                                        struct weir_slice text, struct json_t **out_plan, struct weir_error *err) WEIR_CHECKED;
+
+#endif

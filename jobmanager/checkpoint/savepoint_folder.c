@@ -1,0 +1,195 @@
+#include "jobmanager/checkpoint/savepoint_folder.h"
+
+#include "common/base/assert.h"
+#include "common/base/failpoint.h"
+#include "common/base/hash.h"
+#include "common/base/mem.h"
+#include "jobmanager/checkpoint/ckpt_copy.h"
+#include "jobmanager/checkpoint/storage.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+
+char *weir_savepoint_dir_copy(const char *parent, const char *job_id, const char *request_id)
+{
+    uint64_t hash = weir_hash_slice(weir_slice_str(request_id), weir_hash_slice(weir_slice_str(job_id), 0));
+    return weir_strfmt("%s/savepoint-%.6s-%012" PRIx64, parent, job_id, hash >> 16);
+}
+
+static const char *name_of(const char *path)
+{
+    const char *slash = strrchr(path, '/');
+    return slash == NULL ? path : slash + 1;
+}
+
+static char *draft_path_copy(const char *dir, uint64_t checkpoint_id)
+{
+    weir_assert(checkpoint_id != 0);
+    return weir_strfmt("%.*s.%s.%" PRIu64 ".inprogress", (int)(name_of(dir) - dir), dir, name_of(dir), checkpoint_id);
+}
+
+enum weir_rc weir_savepoint_draft(struct weir_fs *fs, const char *dir, uint64_t checkpoint_id, const char *checkpoint_dir,
+                                  struct weir_error *err)
+{
+    char *draft = draft_path_copy(dir, checkpoint_id);
+    char *metadata = weir_ckpt_metadata_path_copy(checkpoint_dir);
+    enum weir_rc rc = weir_fs_mkdirs(fs, draft, err);
+    WEIR_FAILPOINT("savepoint.before_copy");
+    if (rc == WEIR_OK) {
+        rc = weir_ckpt_copy(fs, metadata, draft, err);
+    }
+    WEIR_FAILPOINT("savepoint.after_copy");
+    weir_free(metadata);
+    weir_free(draft);
+    return rc;
+}
+
+static enum weir_rc list_files(struct weir_fs *fs, const char *draft, struct weir_savepoint *savepoint, struct weir_error *err)
+{
+    struct weir_fs_names names = {0};
+    enum weir_rc rc = weir_fs_names_read(fs, draft, &names, err);
+    struct weir_saved_file *files = weir_arena_alloc(savepoint->arena, names.len * sizeof(*files));
+    for (size_t i = 0; rc == WEIR_OK && i < names.len; i++) {
+        const char *name = names.items[i].name;
+        if (name[0] == '.' || strncmp(name, WEIR_SAVEPOINT_FILE, strlen(WEIR_SAVEPOINT_FILE)) == 0) {
+            continue; /* left by an earlier try */
+        }
+        const char *path = weir_arena_fmt(savepoint->arena, "%s/%s", draft, name);
+        struct weir_fs_stat stat = {0};
+        rc = weir_fs_stat(fs, path, &stat, err);
+        files[savepoint->nfiles++] = (struct weir_saved_file){.name = name_of(path), .bytes = stat.bytes};
+    }
+    savepoint->files = files;
+    weir_fs_names_fini(&names);
+    return rc;
+}
+
+/* Appends the bytes of `_savepoint`. */
+static enum weir_rc describe_draft(struct weir_fs *fs, const char *draft, const struct weir_savepoint_seal *seal,
+                                   struct weir_arena *arena, struct weir_buf *out, struct weir_error *err)
+{
+    struct weir_ckpt_manifest manifest;
+    if (weir_ckpt_open(fs, draft, arena, &manifest, err) != WEIR_OK) {
+        return err->rc;
+    }
+    struct weir_saved_file *tasks = weir_arena_alloc(arena, manifest.nhandles * sizeof(*tasks));
+    for (uint32_t i = 0; i < manifest.nhandles; i++) {
+        const struct weir_ckpt_handle *handle = &manifest.handles[i];
+        tasks[i] = (struct weir_saved_file){.name = name_of(handle->path), .bytes = handle->bytes, .hash = handle->hash};
+    }
+    struct weir_savepoint savepoint = {.job_id = manifest.job_id,
+                                       .checkpoint_id = manifest.checkpoint_id,
+                                       .attempt = manifest.attempt,
+                                       .at_ms = manifest.at_ms,
+                                       .origin = seal->origin,
+                                       .encoded_job = manifest.job.len > 0 ? manifest.job : seal->job,
+                                       .tasks = tasks,
+                                       .ntasks = manifest.nhandles,
+                                       .arena = arena};
+    if (list_files(fs, draft, &savepoint, err) != WEIR_OK) {
+        return err->rc;
+    }
+    weir_savepoint_encode(&savepoint, out);
+    return WEIR_OK;
+}
+
+static enum weir_rc finish_draft(struct weir_fs *fs, const char *dir, const struct weir_savepoint_seal *seal,
+                                 struct weir_error *err)
+{
+    struct weir_arena *arena = weir_arena_create(0);
+    struct weir_buf bytes = {0};
+    char *draft = draft_path_copy(dir, seal->checkpoint_id);
+    WEIR_FAILPOINT("savepoint.before_seal");
+    enum weir_rc rc = describe_draft(fs, draft, seal, arena, &bytes, err);
+    if (rc == WEIR_OK) {
+        rc = weir_fs_write_atomic(fs, weir_arena_fmt(arena, "%s/" WEIR_SAVEPOINT_FILE, draft), weir_buf_slice(&bytes), err);
+    }
+    WEIR_FAILPOINT("savepoint.before_rename");
+    if (rc == WEIR_OK) {
+        rc = weir_fs_rename(fs, draft, dir, err);
+    }
+    WEIR_FAILPOINT("savepoint.after_rename");
+    weir_free(draft);
+    weir_buf_fini(&bytes);
+    weir_arena_destroy(arena);
+    return rc;
+}
+
+enum weir_rc weir_savepoint_seal(struct weir_fs *fs, const char *dir, const struct weir_savepoint_seal *seal,
+                                 struct weir_error *err)
+{
+    /* An earlier leader may have sealed it, so what counts is whether the savepoint can be read. */
+    struct weir_error failure;
+    struct weir_savepoint *savepoint = NULL;
+    bool finished = finish_draft(fs, dir, seal, &failure) == WEIR_OK;
+    if (weir_savepoint_open(fs, dir, &savepoint, err) != WEIR_OK) {
+        *err = finished ? *err : failure;
+        return err->rc;
+    }
+    bool is_ours = savepoint->checkpoint_id == seal->checkpoint_id;
+    weir_savepoint_destroy(savepoint);
+    if (!is_ours) {
+        return weir_error_set(err, WEIR_EXISTS, "%s is an earlier savepoint; ask with another id", dir);
+    }
+    weir_savepoint_discard_drafts(fs, dir, 0);
+    char *parent = weir_fs_dirname_copy(dir);
+    enum weir_rc rc = weir_fs_fsync_dir(fs, parent, err);
+    weir_free(parent);
+    return rc;
+}
+
+static void discard_in(struct weir_fs *fs, const char *dir, const char *name)
+{
+    char *path = weir_strfmt("%s/%s", dir, name);
+    weir_fs_discard(fs, path);
+    weir_free(path);
+}
+
+static void discard_draft(struct weir_fs *fs, const char *dir, uint64_t checkpoint_id)
+{
+    char *draft = draft_path_copy(dir, checkpoint_id);
+    struct weir_fs_names names = {0};
+    struct weir_error err;
+    if (weir_fs_names_read(fs, draft, &names, &err) == WEIR_OK) {
+        discard_in(fs, draft, WEIR_SAVEPOINT_FILE); /* first, for FOLDER-1 */
+        for (size_t i = 0; i < names.len; i++) {
+            discard_in(fs, draft, names.items[i].name);
+        }
+        err.rc = weir_fs_rmdir(fs, draft, &err);
+    }
+    weir_fs_names_fini(&names);
+    weir_free(draft);
+}
+
+void weir_savepoint_discard_drafts(struct weir_fs *fs, const char *dir, uint64_t checkpoint_id)
+{
+    char *parent = weir_fs_dirname_copy(dir);
+    char *prefix = weir_strfmt(".%s.", name_of(dir));
+    struct weir_fs_names names = {0};
+    struct weir_error err;
+    bool listed = weir_fs_names_read(fs, parent, &names, &err) == WEIR_OK;
+    for (size_t i = 0; listed && i < names.len; i++) {
+        const char *name = names.items[i].name;
+        uint64_t id = strncmp(name, prefix, strlen(prefix)) == 0 ? strtoull(name + strlen(prefix), NULL, 10) : 0;
+        if (id != 0 && (checkpoint_id == 0 || id == checkpoint_id)) {
+            discard_draft(fs, dir, id);
+        }
+    }
+    weir_fs_names_fini(&names);
+    weir_free(prefix);
+    weir_free(parent);
+}
+
+enum weir_rc weir_savepoint_dispose(struct weir_fs *fs, const char *dir, struct weir_error *err)
+{
+    struct weir_savepoint *savepoint = NULL;
+    if (weir_savepoint_open(fs, dir, &savepoint, err) != WEIR_OK) {
+        return err->rc;
+    }
+    for (uint32_t i = 0; i < savepoint->nfiles; i++) {
+        discard_in(fs, dir, savepoint->files[i].name);
+    }
+    discard_in(fs, dir, WEIR_SAVEPOINT_FILE); /* last, so that the call can be repeated after a crash */
+    weir_savepoint_destroy(savepoint);
+    return weir_fs_rmdir(fs, dir, err);
+}

@@ -1,0 +1,40 @@
+/*
+ * Makes and removes the folders of savepoints (proto/savepoint_file.h). A checkpoint is first copied
+ * into a draft, the hidden folder ".<name>.<checkpoint>.inprogress" beside the savepoint's. Sealing
+ * adds `_savepoint` and renames the draft.
+ *
+ * [FOLDER-1] A folder with the savepoint's name is whole and durable. A draft has no `_savepoint`
+ *     until it is whole, too.
+ * [FOLDER-2] Each checkpoint has a draft of its own, so a deposed leader that is still copying never
+ *     writes into its successor's. Sealing can be repeated.
+ *
+ * `dir` is always the savepoint's final path. All calls block.
+ */
+#ifndef WEIR_JOBMANAGER_CHECKPOINT_SAVEPOINT_FOLDER_H
+#define WEIR_JOBMANAGER_CHECKPOINT_SAVEPOINT_FOLDER_H
+
+#include "proto/savepoint_file.h"
+
+/* "<parent>/savepoint-<6 digits of the job's id>-<12 digits>", the same for the same request. Pure. */
+char *weir_savepoint_dir_copy(const char *parent, const char *job_id, const char *request_id);
+
+enum weir_rc weir_savepoint_draft(struct weir_fs *fs, const char *dir, uint64_t checkpoint_id, const char *checkpoint_dir,
+                                  struct weir_error *err) WEIR_CHECKED;
+
+struct weir_savepoint_seal {
+    uint64_t checkpoint_id;
+    enum weir_savepoint_origin origin;
+    struct weir_slice job; /* an encoded weir_saved_job, for a checkpoint whose manifest has none */
+};
+
+/* Turns that checkpoint's draft into the savepoint, and removes the other drafts. */
+enum weir_rc weir_savepoint_seal(struct weir_fs *fs, const char *dir, const struct weir_savepoint_seal *seal,
+                                 struct weir_error *err) WEIR_CHECKED;
+
+/* Removes that checkpoint's draft, or for 0 all drafts, as far as that is possible. */
+void weir_savepoint_discard_drafts(struct weir_fs *fs, const char *dir, uint64_t checkpoint_id);
+
+/* Removes a savepoint. It touches only the files that `_savepoint` lists. */
+enum weir_rc weir_savepoint_dispose(struct weir_fs *fs, const char *dir, struct weir_error *err) WEIR_CHECKED;
+
+#endif

@@ -1,0 +1,160 @@
+/*
+ * A job's savepoints. A savepoint is an ordinary checkpoint that is copied into a draft before it is
+ * committed (CKPT-8), and sealed afterwards. The cluster log says how far the request is
+ * (meta_savepoints.h), and every leader does what that leaves to do.
+ *
+ * [SAVE-1] The record that commits the checkpoint of a stop also makes the job CANCELLING. So no
+ *     later checkpoint can commit, and the job drains as after any cancel (JOB-6).
+ * [SAVE-2] The savepoint of a stop is sealed after the drain, and says whether that was complete.
+ * [SAVE-3] A job does not end while a draft waits to be sealed. A stop whose draft cannot be sealed
+ *     ends as FAILED, which keeps the checkpoint.
+ * [SAVE-4] No draft is discarded that a leader may be sealing: only that of a checkpoint which was
+ *     never proposed, or those of a request that has failed without a checkpoint.
+ */
+#include "jobmanager/job/job_internal.h"
+
+#include "common/base/assert.h"
+#include "common/base/mem.h"
+#include "proto/savepoint_file.h"
+
+#include <inttypes.h>
+
+enum { SEAL_TIMEOUT_MS = 60000, LOOK_AGAIN_MS = 1000 };
+
+static const struct weir_ha_savepoint *open_request(const struct weir_job *job)
+{
+    return weir_meta_savepoints_open(job->save.requests);
+}
+
+static struct weir_effect *order_work(struct weir_job *job, enum weir_effect_kind kind, const char *dir, uint64_t checkpoint_id)
+{
+    struct weir_effect *effect = weir_effects_add_order(job->env->effects, kind, "", job->id, job->attempt);
+    effect->path = weir_strdup(dir);
+    effect->checkpoint_id = checkpoint_id;
+    return effect;
+}
+
+static void close_request(struct weir_job *job, enum weir_save_status status, const char *failure)
+{
+    struct weir_ha_record record = {.kind = WEIR_HA_SAVEPOINT, .job_id = job->id, .u.savepoint = *open_request(job)};
+    record.u.savepoint.status = status;
+    record.u.savepoint.failure = failure;
+    job->save.step = SAVE_CLOSING;
+    job->save.deadline_ms = INT64_MAX;
+    job->env->propose(job->env->ctx, &record);
+}
+
+static void begin_taking(struct weir_job *job, const struct weir_ha_savepoint *request, struct weir_now now)
+{
+    if (job->ckpt == NULL) {
+        close_request(job, WEIR_SAVE_FAILED, "the job takes no checkpoints");
+        return;
+    }
+    int64_t timeout_ms = job->graph->settings.checkpoint_timeout_ms;
+    job->save.step = SAVE_TAKING;
+    job->save.deadline_ms = timeout_ms > 0 ? now.mono_ms + timeout_ms : INT64_MAX;
+    weir_ckpt_coordinator_save(weir_job_checkpoints(job), request->then != WEIR_SAVE_THEN_GO_ON, now);
+}
+
+static void begin_sealing(struct weir_job *job, enum weir_savepoint_origin origin, struct weir_now now)
+{
+    const struct weir_ha_savepoint *request = open_request(job);
+    weir_assert(request->status == WEIR_SAVE_TAKEN);
+    order_work(job, WEIR_EFFECT_SAVE_SEAL, request->dir, request->checkpoint_id)->origin = origin;
+    job->save.step = SAVE_SEALING;
+    job->save.deadline_ms = now.mono_ms + SEAL_TIMEOUT_MS;
+}
+
+static void note_outcome(struct weir_job *job, const struct weir_ha_savepoint *request)
+{
+    if (request->status == WEIR_SAVE_DONE) {
+        weir_log(job->log, WEIR_LOG_INFO, "savepoint_completed", "path", request->dir, NULL);
+    } else {
+        weir_log(job->log, WEIR_LOG_WARN, "savepoint_failed", "path", request->dir, "why", request->failure, NULL);
+    }
+    if (request->checkpoint_id == 0) { /* SAVE-4 */
+        (void)order_work(job, WEIR_EFFECT_SAVE_DISCARD, request->dir, 0);
+    }
+    job->save.step = SAVE_IDLE;
+    job->save.deadline_ms = INT64_MAX;
+}
+
+void weir__job_follow_savepoints(struct weir_job *job, struct weir_now now)
+{
+    const struct weir_ha_savepoint *request = open_request(job);
+    enum save_step step = job->save.step;
+    if (request == NULL) {
+        if (step != SAVE_IDLE) {
+            note_outcome(job, &job->save.requests->items[job->save.requests->count - 1]);
+        }
+    } else if (request->status == WEIR_SAVE_REQUESTED) {
+        if (step == SAVE_IDLE) {
+            begin_taking(job, request, now);
+        }
+    } else if (step <= SAVE_TAKING && request->then == WEIR_SAVE_THEN_GO_ON) {
+        begin_sealing(job, WEIR_SAVEPOINT_OF_RUNNING, now);
+    } else if (step <= SAVE_TAKING) {
+        job->save.step = SAVE_DRAINING;
+        job->save.deadline_ms = INT64_MAX;
+    }
+}
+
+void weir__job_on_save_failed(void *ctx, const char *text)
+{
+    struct weir_job *job = ctx;
+    if (job->save.step == SAVE_TAKING) {
+        close_request(job, WEIR_SAVE_FAILED, text);
+    }
+}
+
+void weir_job_savepoint_drafted(struct weir_job *job, const char *dir, uint64_t checkpoint_id, const char *failure,
+                                struct weir_now now)
+{
+    if (!weir_ckpt_coordinator_drafted(weir_job_checkpoints(job), checkpoint_id, failure, now)) { /* SAVE-4 */
+        (void)order_work(job, WEIR_EFFECT_SAVE_DISCARD, dir, checkpoint_id);
+    }
+}
+
+void weir_job_savepoint_sealed(struct weir_job *job, uint64_t checkpoint_id, const char *failure)
+{
+    if (job->save.step == SAVE_SEALING && open_request(job)->checkpoint_id == checkpoint_id) {
+        close_request(job, failure == NULL ? WEIR_SAVE_DONE : WEIR_SAVE_FAILED, failure == NULL ? "" : failure);
+    }
+}
+
+bool weir__job_awaits_seal(struct weir_job *job, bool drained, struct weir_now now)
+{
+    if (job->save.step == SAVE_DRAINING) { /* SAVE-2 */
+        begin_sealing(job, drained ? WEIR_SAVEPOINT_OF_STOPPED : WEIR_SAVEPOINT_OF_BROKEN, now);
+    }
+    return job->save.step >= SAVE_SEALING;
+}
+
+bool weir__job_end_stop(struct weir_job *job)
+{
+    const struct weir_ha_savepoint *stop = weir_meta_savepoints_stop(job->save.requests);
+    if (stop != NULL && stop->status == WEIR_SAVE_FAILED) { /* SAVE-3 */
+        char *text = weir_strfmt("the job has stopped, but its savepoint failed: %s; `weir savepoint --from %s` makes one "
+                                 "of checkpoint %" PRIu64 ", which is kept", stop->failure, job->id, stop->checkpoint_id);
+        weir__job_propose_state(job, WEIR_META_FAILED, text);
+        weir_free(text);
+    } else if (stop != NULL) {
+        weir__job_propose_state(job, stop->then == WEIR_SAVE_THEN_FINISH ? WEIR_META_FINISHED : WEIR_META_CANCELED, "");
+    }
+    return stop != NULL;
+}
+
+void weir__job_tick_savepoints(struct weir_job *job, struct weir_now now)
+{
+    static const char too_long[] = "no checkpoint was complete within execution.checkpointing.timeout";
+    if (job->save.deadline_ms > now.mono_ms) {
+        return;
+    }
+    if (job->save.step == SAVE_SEALING) {
+        close_request(job, WEIR_SAVE_FAILED, "its folder does not answer");
+    } else {
+        weir_assert(job->save.step == SAVE_TAKING);
+        job->save.deadline_ms = now.mono_ms + LOOK_AGAIN_MS;
+        weir_ckpt_coordinator_give_up_saving(weir_job_checkpoints(job), too_long, now);
+    }
+}

@@ -1,0 +1,86 @@
+#include "taskmanager/task/savepoint/op_import.h"
+
+#include "taskmanager/operators/agg_convert.h"
+#include "taskmanager/operators/op_host.h"
+#include "taskmanager/operators/sink.h"
+#include "taskmanager/state/states.h"
+
+struct weir_op_import {
+    struct weir_op *op;
+    const struct weir_savepoint *savepoint;
+    const struct weir_state_fate *fate;
+    struct weir_saved_parts parts;
+    struct weir_op *saved; /* NULL without keyed state, and before the first step */
+    struct weir_op_ctx saved_ctx;
+    uint64_t saved_bytes; /* its gauge */
+    bool resumes;         /* the operator has said AGAIN */
+    bool ended;           /* it has had all parts */
+};
+
+struct weir_op_import *weir_op_import_create(struct weir_op *op, const struct weir_savepoint *savepoint,
+                                             const struct weir_state_fate *fate)
+{
+    weir_assert(fate->saved->op->tag == op->spec->tag);
+    struct weir_op_import *import = weir_malloc(sizeof(*import));
+    *import = (struct weir_op_import){.op = op, .savepoint = savepoint, .fate = fate};
+    weir_saved_parts_begin(&import->parts, savepoint, fate->saved->vertex, fate->saved->op);
+    if (fate->fate == WEIR_FATE_CONVERTED && weir_flow_is_aggregate(op->spec)) {
+        import->parts.part.convert = weir_agg_convert_create(fate->saved->op, op->spec, fate->calls);
+    }
+    return import;
+}
+
+void weir_op_import_destroy(struct weir_op_import *import)
+{
+    if (import != NULL) {
+        weir_op_close(import->saved);
+        weir_agg_convert_destroy(import->parts.part.convert);
+        weir_saved_parts_fini(&import->parts);
+        weir_free(import);
+    }
+}
+
+static enum weir_rc open_saved(struct weir_op_import *import, struct weir_error *err)
+{
+    import->saved_ctx = *import->op->ctx;
+    import->saved_ctx.state_bytes = &import->saved_bytes;
+    if (weir_op_open(import->op->vtable, import->fate->saved->op, &import->saved_ctx, &import->saved, err) != WEIR_OK) {
+        return err->rc;
+    }
+    return weir_states_import_from(import->op->ctx->states, import->saved_ctx.states, import->fate->calls, err);
+}
+
+static enum weir_rc take_next_part(struct weir_op_import *import, struct weir_error *err)
+{
+    struct weir_op *op = import->op;
+    enum weir_rc rc = weir_saved_parts_next(&import->parts, &op->ctx->conn, err);
+    if (rc != WEIR_OK && rc != WEIR_END) {
+        return rc;
+    }
+    import->ended = rc == WEIR_END;
+    op->ctx->part = import->ended ? (struct weir_op_part){0} : import->parts.part;
+    if (import->ended) {
+        rc = weir_op_restored(op, err);
+    } else if (op->spec->tag == WEIR_OP_SINK) {
+        rc = weir_sink_op_inherit(op, import->parts.state, err);
+    } else {
+        rc = weir_op_restore(op, import->savepoint->checkpoint_id, import->parts.state, err);
+    }
+    import->resumes = rc == WEIR_AGAIN;
+    return rc;
+}
+
+enum weir_rc weir_op_import_step(struct weir_op_import *import, struct weir_error *err)
+{
+    enum weir_rc rc = WEIR_OK;
+    if (import->saved == NULL && weir_op_has_keyed_state(import->op)) {
+        rc = open_saved(import, err);
+    } else if (import->resumes) {
+        rc = weir_op_resume(import->op, err);
+        import->resumes = rc == WEIR_AGAIN;
+    }
+    while (rc == WEIR_OK && !import->ended) {
+        rc = take_next_part(import, err);
+    }
+    return rc;
+}

@@ -1,0 +1,145 @@
+#include "taskmanager/task/savepoint/owed_output.h"
+
+#include "common/base/failpoint.h"
+#include "common/catalog/connector_desc.h"
+#include "taskmanager/operators/op_host.h"
+#include "taskmanager/operators/sink.h"
+
+enum step { FINDING, READING, RESTORING, DRAINING, CLOSING };
+
+struct weir_owed_output {
+    const struct weir_savepoint *savepoint;
+    const struct weir_op_ctx *task_ctx;
+    const uint32_t *in_flight;
+    char *work_dir; /* stands in for state.checkpoints.dir, where the new job's end sweeps it away */
+    enum step step;
+    uint32_t vertex;
+    struct weir_saved_parts parts;
+    struct weir_op_ctx ctx;
+    struct weir_op *sink;
+};
+
+struct weir_owed_output *weir_owed_output_create(const struct weir_savepoint *savepoint, const struct weir_op_ctx *ctx,
+                                                 const uint32_t *in_flight)
+{
+    struct weir_owed_output *owed = weir_malloc(sizeof(*owed));
+    *owed = (struct weir_owed_output){.savepoint = savepoint, .task_ctx = ctx, .in_flight = in_flight};
+    owed->work_dir = weir_strfmt("%s/%s/log/owed-%u", ctx->conn.checkpoints_dir, ctx->conn.job_id, ctx->conn.attempt);
+    return owed;
+}
+
+void weir_owed_output_destroy(struct weir_owed_output *owed)
+{
+    if (owed != NULL) {
+        weir_op_close(owed->sink);
+        weir_saved_parts_fini(&owed->parts);
+        weir_free(owed->work_dir);
+        weir_free(owed);
+    }
+}
+
+static const struct weir_opspec *last_op(const struct weir_owed_output *owed)
+{
+    const struct weir_vertex *vertex = &owed->savepoint->graph->vertices[owed->vertex];
+    return vertex->ops[vertex->nops - 1];
+}
+
+static enum weir_rc find_sink(struct weir_owed_output *owed)
+{
+    for (; owed->vertex < owed->savepoint->graph->nvertices; owed->vertex++) {
+        if (last_op(owed)->tag == WEIR_OP_SINK && weir_connector_sink_drains(last_op(owed)->u.io.table)) {
+            weir_saved_parts_begin(&owed->parts, owed->savepoint, owed->vertex, last_op(owed));
+            owed->step = READING;
+            return WEIR_OK;
+        }
+    }
+    return WEIR_END;
+}
+
+static enum weir_rc open_sink(struct weir_owed_output *owed, struct weir_error *err)
+{
+    const struct weir_savepoint *savepoint = owed->savepoint;
+    owed->ctx = *owed->task_ctx;
+    owed->ctx.part = owed->parts.part;
+    struct weir_conn_ctx *conn = &owed->ctx.conn;
+    conn->graph = savepoint->graph;
+    conn->settings = &savepoint->graph->settings;
+    conn->table = last_op(owed)->u.io.table;
+    conn->uid = last_op(owed)->uid;
+    conn->job_id = savepoint->job_id;
+    conn->attempt = savepoint->attempt;
+    conn->run = savepoint->job.run;
+    conn->vertex = owed->vertex;
+    conn->subtask = owed->parts.part.subtask;
+    conn->parallelism = owed->parts.part.parallelism;
+    conn->checkpoints_dir = owed->work_dir;
+    conn->restore_dir = savepoint->dir;
+    conn->drain_only = true;
+    return weir_op_open(&weir_sink_op, last_op(owed), &owed->ctx, &owed->sink, err);
+}
+
+/* Goes on from what a hook of the sink has returned. */
+static enum weir_rc follow_sink(struct weir_owed_output *owed, enum weir_rc rc, struct weir_error *err)
+{
+    if (rc == WEIR_OK && owed->step == RESTORING) {
+        owed->step = DRAINING;
+        rc = weir_sink_op.drain(owed->sink, err);
+    }
+    if (rc == WEIR_CORRUPT && owed->task_ctx->conn.settings->start.allows_loss) {
+        weir_log(owed->ctx.conn.log, WEIR_LOG_WARN, "saved_output_left_out", "sink", last_op(owed)->uid, "why", err->text, NULL);
+        rc = WEIR_OK;
+    }
+    if (rc == WEIR_OK) {
+        owed->step = CLOSING;
+    } else if (rc != WEIR_AGAIN) {
+        return weir_error_prefix(err, "the saved job's last output cannot be published%s",
+                                 rc == WEIR_CORRUPT ? " (--allow-non-restored-state goes on without that)" : "");
+    }
+    return rc;
+}
+
+static enum weir_rc begin_subtask(struct weir_owed_output *owed, struct weir_error *err)
+{
+    enum weir_rc rc = weir_saved_parts_next(&owed->parts, &owed->task_ctx->conn, err);
+    if (rc == WEIR_END) {
+        owed->vertex++;
+        owed->step = FINDING;
+        return WEIR_OK;
+    }
+    if (rc != WEIR_OK) {
+        return rc;
+    }
+    owed->step = RESTORING;
+    rc = open_sink(owed, err);
+    if (rc == WEIR_OK) {
+        rc = weir_op_restore(owed->sink, owed->savepoint->checkpoint_id, owed->parts.state, err);
+    }
+    return follow_sink(owed, rc, err);
+}
+
+static enum weir_rc close_sink(struct weir_owed_output *owed)
+{
+    if (*owed->in_flight > 0) {
+        return WEIR_AGAIN;
+    }
+    weir_op_close(owed->sink);
+    owed->sink = NULL;
+    WEIR_FAILPOINT("savepoint.published_owed");
+    owed->step = READING;
+    return WEIR_OK;
+}
+
+enum weir_rc weir_owed_output_step(struct weir_owed_output *owed, struct weir_error *err)
+{
+    enum weir_rc rc = WEIR_OK;
+    while (rc == WEIR_OK) {
+        switch (owed->step) {
+        case FINDING: rc = find_sink(owed); break;
+        case READING: rc = begin_subtask(owed, err); break;
+        case RESTORING:
+        case DRAINING: rc = follow_sink(owed, weir_op_resume(owed->sink, err), err); break;
+        case CLOSING: rc = close_sink(owed); break;
+        }
+    }
+    return rc == WEIR_END ? WEIR_OK : rc;
+}

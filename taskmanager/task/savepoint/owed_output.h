@@ -1,0 +1,26 @@
+/*
+ * Publishes what the sinks of a saved job still owe, for a savepoint of a job that could not drain
+ * (WEIR_SAVEPOINT_OF_BROKEN). Each saved sink subtask is opened in turn as in an attempt that only
+ * drains, with the saved job's id and options. So its cursor or its file names say what is left to
+ * do, and doing it twice changes nothing.
+ *
+ * One task does this before it runs. No checkpoint begins until then, so the new job's output follows
+ * the old job's. The task's thread.
+ */
+#ifndef WEIR_TASKMANAGER_TASK_SAVEPOINT_OWED_OUTPUT_H
+#define WEIR_TASKMANAGER_TASK_SAVEPOINT_OWED_OUTPUT_H
+
+#include "taskmanager/task/savepoint/saved_parts.h"
+
+struct weir_owed_output;
+
+/* ctx is the task's, and in_flight counts its work with the executor. All three stay borrowed. */
+struct weir_owed_output *weir_owed_output_create(const struct weir_savepoint *savepoint, const struct weir_op_ctx *ctx,
+                                                 const uint32_t *in_flight);
+void weir_owed_output_destroy(struct weir_owed_output *owed); /* accepts NULL; none of its work is in flight */
+
+/* OK: all is published. AGAIN: call again after a wake, or a while. If the job allows the loss of
+ * state, a sink that contradicts the savepoint is logged and left out. */
+enum weir_rc weir_owed_output_step(struct weir_owed_output *owed, struct weir_error *err) WEIR_CHECKED;
+
+#endif

@@ -1,0 +1,309 @@
+#include "taskmanager/task/savepoint/state_text.h"
+
+#include "common/base/hash.h"
+#include "common/base/visible.h"
+#include "common/data/rowbytes.h"
+#include "common/json/json.h"
+#include "common/layout/state_layout.h"
+#include "common/plan/spec_join.h"
+#include "common/plan/spec_rank.h"
+#include "taskmanager/operators/agg_state.h"
+
+#include <inttypes.h>
+
+enum { SHOWN_BYTES_MAX = 1 << 16, POSITION_NUMBERS_MAX = 4 };
+
+struct weir_state_text {
+    const struct weir_opspec *op;
+    struct weir_mem *mem;
+    struct weir_arena *arena;
+    const char **column_names[2], **call_names;
+    struct weir_buf row;
+    struct weir_buf plain_key; /* the key's values, each followed by a comma */
+    struct weir_buf formatted, visible;
+};
+
+/* The members of an object need different names, so a name that is taken gives way to the column's own. */
+static void set_name(const char **names, uint32_t idx, const char *wanted, const char *own)
+{
+    names[idx] = wanted;
+    for (uint32_t i = 0; i < idx; i++) {
+        names[idx] = strcmp(names[i], wanted) == 0 ? own : names[idx];
+    }
+}
+
+struct weir_state_text *weir_state_text_create(const struct weir_flow_node *node, struct weir_mem *mem)
+{
+    const struct weir_opspec *op = node->op;
+    struct weir_arena *arena = weir_arena_create(0);
+    struct weir_state_text *text = weir_malloc(sizeof(*text));
+    *text = (struct weir_state_text){.op = op, .mem = mem, .arena = arena};
+    for (uint32_t input = 0; input < 2 && node->inputs[input] != NULL; input++) {
+        const struct weir_schema *schema = weir_layout_input(op, input).schema;
+        text->column_names[input] = weir_arena_alloc(arena, weir_schema_count(schema) * sizeof(char *));
+        for (uint32_t i = 0; i < weir_schema_count(schema); i++) {
+            const char *own = weir_schema_field(schema, i)->name;
+            set_name(text->column_names[input], i, weir_flow_name(node, own, node->inputs[input][i], arena), own);
+        }
+    }
+    uint32_t ncalls = weir_flow_is_aggregate(op) ? op->u.agg.ncalls : 0;
+    text->call_names = weir_arena_alloc(arena, ncalls * sizeof(char *));
+    for (uint32_t i = 0; i < ncalls; i++) {
+        const char *alias = weir_flow_call_alias(node, i);
+        set_name(text->call_names, i, alias != NULL ? alias : weir_flow_call_text(node, i, arena), op->u.agg.calls[i].name);
+    }
+    return text;
+}
+
+void weir_state_text_destroy(struct weir_state_text *text)
+{
+    weir_buf_fini(&text->row);
+    weir_buf_fini(&text->plain_key);
+    weir_buf_fini(&text->formatted);
+    weir_buf_fini(&text->visible);
+    weir_arena_destroy(text->arena);
+    weir_free(text);
+}
+
+/* --- members ----------------------------------------------------------------------------------- */
+
+/* A long text ends in its hash, so that a comparison still tells two of them apart. */
+static void put_string(struct weir_state_text *text, struct weir_slice string)
+{
+    weir_buf_clear(&text->visible);
+    weir_visible_put(&text->visible, weir_slice(string.data, string.len < SHOWN_BYTES_MAX ? string.len : SHOWN_BYTES_MAX), true);
+    if (string.len > SHOWN_BYTES_MAX) {
+        weir_buf_put_fmt(&text->visible, "... (%zu bytes, hash %016" PRIx64 ")", string.len, weir_hash_slice(string, 0));
+    }
+    uint8_t *to = weir_buf_reserve(&text->row, WEIR_JSON_STRING_BYTES_MAX(text->visible.len));
+    text->row.len += (size_t)(weir_json_write_string(weir_buf_slice(&text->visible), to) - to);
+}
+
+static void put_name(struct weir_state_text *text, const char *name)
+{
+    weir_assert(text->row.len > 0);
+    weir_buf_put_str(&text->row, text->row.data[text->row.len - 1] == '{' ? "" : ",");
+    put_string(text, weir_slice_str(name));
+    weir_buf_put_u8(&text->row, ':');
+}
+
+static void put_number(struct weir_state_text *text, const char *name, int64_t number)
+{
+    put_name(text, name);
+    weir_buf_put_fmt(&text->row, "%" PRId64, number);
+}
+
+static void put_hex(struct weir_state_text *text, const char *name, struct weir_slice bytes)
+{
+    weir_buf_clear(&text->formatted);
+    for (size_t i = 0; i < bytes.len; i++) {
+        weir_buf_put_fmt(&text->formatted, "%02x", bytes.data[i]);
+    }
+    if (bytes.len > 0) {
+        put_name(text, name);
+        put_string(text, weir_buf_slice(&text->formatted));
+    }
+}
+
+/* Integers are numbers, and all other values are texts as SQL prints them. */
+static void put_column(struct weir_state_text *text, const char *name, const struct weir_column *col)
+{
+    struct weir_value value = weir_value_get(col, 0);
+    weir_buf_clear(&text->formatted);
+    weir_value_format(&value, &text->formatted);
+    put_name(text, name);
+    if (weir_column_is_null(col, 0)) {
+        weir_buf_put_str(&text->row, "null");
+    } else if (weir_type_is_integer(col->type.id)) {
+        weir_buf_put_slice(&text->row, weir_buf_slice(&text->formatted));
+    } else {
+        put_string(text, weir_buf_slice(&text->formatted));
+    }
+}
+
+/* --- keys -------------------------------------------------------------------------------------- */
+
+static bool is_named(const struct weir_shown_entry *entry, const char *prefix)
+{
+    return strncmp(entry->desc->name, prefix, strlen(prefix)) == 0;
+}
+
+static uint32_t input_of(const struct weir_state_text *text, const struct weir_shown_entry *entry)
+{
+    return text->op->right_input != NULL && is_named(entry, "right");
+}
+
+static bool put_key_columns(struct weir_state_text *text, uint32_t input, struct weir_slice key)
+{
+    struct weir_layout_input rows = weir_layout_input(text->op, input);
+    struct weir_batch_builder builder;
+    struct weir_error err;
+    weir_batch_builder_init(&builder, rows.schema, 1, text->mem);
+    builder.nrows = 1;
+    bool decoded = weir_rowkey_decode(key, &builder, rows.keys.columns, rows.keys.count, 0, &err) == WEIR_OK;
+    struct weir_batch *batch = decoded ? weir_batch_builder_finish(&builder) : NULL;
+    for (uint32_t i = 0; decoded && i < rows.keys.count; i++) {
+        put_column(text, text->column_names[input][rows.keys.columns[i]], &batch->cols[rows.keys.columns[i]]);
+        weir_buf_put_fmt(&text->plain_key, "%.*s,", WEIR_SLICE_ARG(weir_buf_slice(&text->formatted)));
+    }
+    weir_batch_unref(batch);
+    weir_batch_builder_fini(&builder);
+    return decoded;
+}
+
+static void put_key(struct weir_state_text *text, const struct weir_shown_entry *entry)
+{
+    struct weir_slice key = entry->key;
+    if (entry->desc == NULL) {
+        put_name(text, "$split");
+        put_string(text, key);
+        weir_buf_put_fmt(&text->plain_key, "%.*s,", WEIR_SLICE_ARG(key));
+        return;
+    }
+    bool has_session = text->op->tag == WEIR_OP_SESSION_AGG && is_named(entry, "accumulators") && key.len >= sizeof(int64_t);
+    bool by_columns = text->op->tag != WEIR_OP_TIME_SORT && !is_named(entry, "distinct") && !is_named(entry, "result");
+    key.len -= has_session ? sizeof(int64_t) : 0;
+    if (!by_columns || !put_key_columns(text, input_of(text, entry), key)) {
+        put_hex(text, "$bytes", key);
+    }
+    if (has_session) {
+        put_hex(text, "$session", weir_slice(key.data + key.len, sizeof(int64_t)));
+    }
+    if (entry->space != 0) {
+        put_number(text, "$until_ms", entry->space);
+    }
+}
+
+/* --- values ------------------------------------------------------------------------------------ */
+
+static void put_aggregates(struct weir_state_text *text, const struct weir_shown_entry *entry)
+{
+    const struct weir_opspec *op = text->op;
+    const struct weir_agg_state_options *options = entry->desc->codec.ctx;
+    uint32_t first = weir_schema_count(op->output) - op->u.agg.ncalls;
+    struct weir_batch_builder builder;
+    struct weir_error err;
+    weir_batch_builder_init(&builder, op->output, 1, text->mem);
+    builder.nrows = 1;
+    bool has_rows = weir_agg_payload_rows(entry->payload) > 0;
+    if (has_rows && weir_agg_set_results(options->set, entry->payload, &builder, first, 0, &err) != WEIR_OK) {
+        put_name(text, "$error");
+        put_string(text, weir_slice_str(err.text));
+    } else if (has_rows) {
+        struct weir_batch *batch = weir_batch_builder_finish(&builder);
+        for (uint32_t i = 0; i < op->u.agg.ncalls; i++) {
+            put_column(text, text->call_names[i], &batch->cols[first + i]);
+        }
+        weir_batch_unref(batch);
+    }
+    weir_batch_builder_fini(&builder);
+    put_number(text, "$rows", weir_agg_payload_rows(entry->payload));
+}
+
+static struct weir_slice last_bytes(struct weir_slice bytes, size_t count)
+{
+    return count > bytes.len ? weir_slice(NULL, 0) : weir_slice(bytes.data + bytes.len - count, count);
+}
+
+/* The row of the operator's input that an entry holds, or nothing. Each operator's file says where. */
+static struct weir_slice find_row(const struct weir_state_text *text, const struct weir_shown_entry *entry)
+{
+    const struct weir_opspec *op = text->op;
+    struct weir_state_item item = entry->item;
+    if (op->tag == WEIR_OP_JOIN) {
+        return ((const struct weir_join_spec *)op->u.own)->sides[input_of(text, entry)].inserts ? item.value : item.order;
+    }
+    if (op->tag == WEIR_OP_RANK && !((const struct weir_rank_spec *)op->u.own)->inserts && item.value.len == sizeof(uint32_t)) {
+        return last_bytes(item.order, item.order.len - weir_le_get_u32(item.value.data));
+    }
+    if (op->tag == WEIR_OP_TIME_SORT && entry->key.len >= sizeof(uint32_t)) {
+        size_t end = entry->key.len - sizeof(uint32_t);
+        return last_bytes(weir_slice(entry->key.data, end), weir_le_get_u32(entry->key.data + end));
+    }
+    if (is_named(entry, "rows") || is_named(entry, "live") || is_named(entry, "winners")) {
+        return item.value;
+    }
+    return is_named(entry, "weights") ? item.order : is_named(entry, "result") ? entry->key : weir_slice(NULL, 0);
+}
+
+static bool put_row(struct weir_state_text *text, const struct weir_shown_entry *entry)
+{
+    const struct weir_schema *schema = weir_layout_input(text->op, input_of(text, entry)).schema;
+    struct weir_slice row = find_row(text, entry);
+    struct weir_column *cols = weir_calloc(weir_schema_count(schema), sizeof(*cols));
+    struct weir_error err;
+    bool decoded = row.len > 0 && weir_rowbytes_decode(schema, &row, 1, NULL, text->mem, cols, &err) == WEIR_OK;
+    for (uint32_t i = 0; decoded && i < weir_schema_count(schema); i++) {
+        put_column(text, text->column_names[input_of(text, entry)][i], &cols[i]);
+        weir_column_unref(&cols[i]);
+    }
+    weir_free(cols);
+    return decoded;
+}
+
+/* Positions and plain payloads are mostly a few 64-bit numbers, such as an offset. */
+static void put_numbers(struct weir_state_text *text, const char *name, struct weir_slice bytes)
+{
+    size_t count = bytes.len / sizeof(int64_t);
+    if (count == 0 || count > POSITION_NUMBERS_MAX || bytes.len % sizeof(int64_t) != 0) {
+        put_hex(text, name, bytes);
+        return;
+    }
+    put_name(text, name);
+    weir_buf_put_str(&text->row, count > 1 ? "[" : "");
+    for (size_t i = 0; i < count; i++) {
+        weir_buf_put_fmt(&text->row, "%s%" PRId64, i > 0 ? "," : "", (int64_t)weir_le_get_u64(bytes.data + i * sizeof(int64_t)));
+    }
+    weir_buf_put_str(&text->row, count > 1 ? "]" : "");
+}
+
+static void put_payload(struct weir_state_text *text, const struct weir_shown_entry *entry)
+{
+    const struct weir_state_codec *codec = &entry->desc->codec;
+    struct weir_buf encoded = {0};
+    if (codec->encode != NULL) {
+        codec->encode(codec->ctx, entry->payload, &encoded);
+    } else {
+        weir_buf_put(&encoded, entry->payload, entry->desc->payload_bytes);
+    }
+    put_numbers(text, "$payload", weir_buf_slice(&encoded));
+    weir_buf_fini(&encoded);
+}
+
+static void put_value(struct weir_state_text *text, const struct weir_shown_entry *entry)
+{
+    if (entry->desc == NULL) {
+        put_numbers(text, "$position", entry->item.value);
+        return;
+    }
+    if (weir_flow_is_aggregate(text->op) && is_named(entry, "accumulators")) {
+        put_aggregates(text, entry);
+        return;
+    }
+    if (!put_row(text, entry)) {
+        put_hex(text, "$order", entry->item.order);
+        put_hex(text, "$bytes", entry->item.value);
+    }
+    switch (entry->desc->kind) {
+    case WEIR_STATE_VALUE: put_payload(text, entry); break;
+    case WEIR_STATE_MAP: put_number(text, "$count", entry->item.count); break;
+    case WEIR_STATE_TIMERS: put_number(text, "$due_ms", entry->due_ms); break;
+    }
+}
+
+struct weir_slice weir_state_text_row(struct weir_state_text *text, const struct weir_shown_entry *entry,
+                                      const char *wanted_key)
+{
+    weir_buf_clear(&text->row);
+    weir_buf_clear(&text->plain_key);
+    weir_buf_put_fmt(&text->row, "{\"state\":\"%s\",\"key\":{", entry->desc == NULL ? "splits" : entry->desc->name);
+    put_key(text, entry);
+    text->plain_key.len -= text->plain_key.len > 0;
+    if (wanted_key != NULL && !weir_slice_eq_str(weir_buf_slice(&text->plain_key), wanted_key)) {
+        return weir_slice(NULL, 0);
+    }
+    weir_buf_put_str(&text->row, "},\"value\":{");
+    put_value(text, entry);
+    weir_buf_put_str(&text->row, "}}");
+    return weir_buf_slice(&text->row);
+}

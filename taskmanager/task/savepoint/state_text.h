@@ -1,0 +1,31 @@
+/*
+ * Shows the entries of an operator's states as JSON, with the names and types of the job's columns.
+ * Accumulators are shown as their results. What only the operator understands is shown in hex.
+ * Members that are not columns begin with `$`. One thread.
+ */
+#ifndef WEIR_TASKMANAGER_TASK_SAVEPOINT_STATE_TEXT_H
+#define WEIR_TASKMANAGER_TASK_SAVEPOINT_STATE_TEXT_H
+
+#include "common/layout/row_flow.h"
+#include "taskmanager/state/state.h"
+
+struct weir_shown_entry {
+    const struct weir_state_desc *desc; /* NULL: a source's split, with its position as item.value */
+    int64_t space;
+    struct weir_slice key;
+    const uint8_t *payload;      /* of a VALUE, whose bytes are item.value */
+    struct weir_state_item item; /* of a MAP */
+    int64_t due_ms;              /* of a timer */
+};
+
+struct weir_state_text;
+
+struct weir_state_text *weir_state_text_create(const struct weir_flow_node *node, struct weir_mem *mem);
+void weir_state_text_destroy(struct weir_state_text *text);
+
+/* Returns {"state": ..., "key": {...}, "value": {...}}, borrowed until the next call. It is empty if
+ * wanted_key is not NULL and not the key's values, separated by commas. */
+struct weir_slice weir_state_text_row(struct weir_state_text *text, const struct weir_shown_entry *entry,
+                                      const char *wanted_key);
+
+#endif

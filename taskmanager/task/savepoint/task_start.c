@@ -1,0 +1,159 @@
+#include "taskmanager/task/savepoint/task_start.h"
+
+#include "taskmanager/task/savepoint/op_import.h"
+#include "taskmanager/task/savepoint/owed_output.h"
+
+struct weir_task_start {
+    struct weir_work work; /* first member; opens the savepoint */
+    struct weir_task_start_options task;
+    enum weir_rc rc; /* of the work */
+    struct weir_error err;
+    struct weir_savepoint *savepoint;
+    struct weir_state_match match;
+    uint32_t op; /* the operator of the vertex that is filled next */
+    struct weir_saved_parts source_parts;
+    struct weir_op_import *import;
+    struct weir_owed_output *owed;
+};
+
+/* *out_savepoint is the caller's after an error, too. */
+static enum weir_rc open_and_match(const struct weir_jobgraph *graph, struct weir_fs *fs, struct weir_savepoint **out_savepoint,
+                                   struct weir_state_match *out_match, struct weir_error *err)
+{
+    const struct weir_job_start *wanted = &graph->settings.start;
+    if (weir_savepoint_open(fs, wanted->dir, out_savepoint, err) != WEIR_OK) {
+        return err->rc;
+    }
+    if ((*out_savepoint)->hash != wanted->hash) {
+        return weir_error_set(err, WEIR_CORRUPT, "%s is not the savepoint that the job was submitted with; it must stay "
+                              "until the job's first checkpoint", wanted->dir);
+    }
+    *out_match = weir_state_match((*out_savepoint)->graph, graph, (*out_savepoint)->arena);
+    return wanted->allows_loss ? WEIR_OK : weir_state_match_check(*out_match, err);
+}
+
+enum weir_rc weir_task_start_list_splits(const struct weir_jobgraph *graph, uint32_t vertex, struct weir_fs *fs,
+                                         void (*add)(void *add_ctx, struct weir_split split), void *add_ctx,
+                                         struct weir_error *err)
+{
+    if (graph->settings.start.dir == NULL) {
+        return WEIR_END;
+    }
+    struct weir_savepoint *savepoint = NULL;
+    struct weir_state_match match = {0};
+    enum weir_rc rc = open_and_match(graph, fs, &savepoint, &match, err);
+    const struct weir_state_fate *fate = weir_state_match_find(match, graph->vertices[vertex].ops[0]);
+    rc = rc == WEIR_OK && fate == NULL ? WEIR_END : rc;
+    for (uint32_t i = 0; rc == WEIR_OK && i < savepoint->job.nsources; i++) {
+        const struct weir_ha_source *source = &savepoint->job.sources[i];
+        for (uint32_t k = 0; source->vertex == fate->saved->vertex && k < source->nsplits; k++) {
+            add(add_ctx, (struct weir_split){.id = source->splits[k].id, .data = source->splits[k].data});
+        }
+    }
+    weir_savepoint_destroy(savepoint);
+    return rc;
+}
+
+static const struct weir_vertex *vertex_of(const struct weir_task_start *start)
+{
+    return &start->task.graph->vertices[start->task.ctx->conn.vertex];
+}
+
+/* That of the operator which is filled next, or NULL. */
+static const struct weir_state_fate *next_fate(const struct weir_task_start *start)
+{
+    weir_assert(start->op < vertex_of(start)->nops);
+    return weir_state_match_find(start->match, vertex_of(start)->ops[start->op]);
+}
+
+static void open_savepoint(struct weir_work *work)
+{
+    struct weir_task_start *start = (struct weir_task_start *)work;
+    start->rc = open_and_match(start->task.graph, start->task.ctx->conn.fs, &start->savepoint, &start->match, &start->err);
+}
+
+static void open_savepoint_on_done(struct weir_work *work)
+{
+    struct weir_task_start *start = (struct weir_task_start *)work;
+    const struct weir_conn_ctx *conn = &start->task.ctx->conn;
+    if (start->rc != WEIR_OK) {
+        return;
+    }
+    const struct weir_state_fate *fate = next_fate(start);
+    if (start->task.source != NULL && fate != NULL) {
+        weir_saved_parts_begin(&start->source_parts, start->savepoint, fate->saved->vertex, fate->saved->op);
+    }
+    if (start->savepoint->origin == WEIR_SAVEPOINT_OF_BROKEN && conn->vertex == 0 && conn->subtask == 0) {
+        start->owed = weir_owed_output_create(start->savepoint, start->task.ctx, start->task.in_flight);
+    }
+}
+
+struct weir_task_start *weir_task_start_create(const struct weir_task_start_options *options)
+{
+    weir_assert(options->graph->settings.start.dir != NULL);
+    struct weir_task_start *start = weir_malloc(sizeof(*start));
+    *start = (struct weir_task_start){.work = {.run = open_savepoint, .done = open_savepoint_on_done}, .task = *options};
+    weir_executor_submit(options->ctx->conn.executor, &start->work);
+    return start;
+}
+
+void weir_task_start_destroy(struct weir_task_start *start)
+{
+    if (start != NULL) {
+        weir_owed_output_destroy(start->owed);
+        weir_op_import_destroy(start->import);
+        weir_saved_parts_fini(&start->source_parts);
+        weir_savepoint_destroy(start->savepoint);
+        weir_free(start);
+    }
+}
+
+static enum weir_rc fill_source(struct weir_task_start *start, struct weir_error *err)
+{
+    const struct weir_task_start_options *task = &start->task;
+    enum weir_rc rc = WEIR_OK;
+    if (next_fate(start) == NULL) {
+        for (uint32_t i = 0; rc == WEIR_OK && i < task->nsplits; i++) {
+            rc = weir_source_op_add_split(task->source, task->splits[i], err);
+        }
+        return rc;
+    }
+    while (rc == WEIR_OK && (rc = weir_saved_parts_next(&start->source_parts, &task->ctx->conn, err)) == WEIR_OK) {
+        rc = weir_source_op_restore(task->source, task->splits, task->nsplits, false, start->source_parts.state, err);
+    }
+    return rc == WEIR_END ? weir_source_op_restored(task->source, task->splits, task->nsplits, err) : rc;
+}
+
+static enum weir_rc fill_operator(struct weir_task_start *start, struct weir_error *err)
+{
+    if (next_fate(start) == NULL) {
+        return WEIR_OK;
+    }
+    if (start->import == NULL) {
+        struct weir_op *op = weir_chain_op(start->task.chain, start->op - (start->task.source != NULL));
+        start->import = weir_op_import_create(op, start->savepoint, next_fate(start));
+    }
+    enum weir_rc rc = weir_op_import_step(start->import, err);
+    if (rc == WEIR_OK) {
+        weir_op_import_destroy(start->import);
+        start->import = NULL;
+    }
+    return rc;
+}
+
+enum weir_rc weir_task_start_step(struct weir_task_start *start, struct weir_error *err)
+{
+    if (start->work.in_flight) {
+        return WEIR_AGAIN;
+    }
+    if (start->rc != WEIR_OK) {
+        *err = start->err;
+        return start->rc;
+    }
+    enum weir_rc rc = start->owed == NULL ? WEIR_OK : weir_owed_output_step(start->owed, err);
+    while (rc == WEIR_OK && start->op < vertex_of(start)->nops) {
+        rc = start->op == 0 && start->task.source != NULL ? fill_source(start, err) : fill_operator(start, err);
+        start->op += rc == WEIR_OK;
+    }
+    return rc == WEIR_OK || rc == WEIR_AGAIN ? rc : weir_error_prefix(err, "starting from the savepoint");
+}

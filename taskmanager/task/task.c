@@ -1,18 +1,10 @@
-#include "taskmanager/task/task.h"
+#include "taskmanager/task/task_private.h"
 
 #include "common/base/assert.h"
 #include "common/base/failpoint.h"
 #include "common/base/mem.h"
-#include "common/catalog/connector_desc.h"
-#include "common/catalog/inbox_table.h"
 #include "proto/ckpt_codec.h"
 #include "taskmanager/connectors/conn_registry.h"
-#include "taskmanager/exchange/gate.h"
-#include "taskmanager/exchange/writer.h"
-#include "taskmanager/operators/source.h"
-#include "taskmanager/task/chain.h"
-#include "taskmanager/task/overtake.h"
-#include "taskmanager/task/savepoint/task_start.h"
 
 #include <stddef.h>
 
@@ -21,77 +13,6 @@ enum {
     LONG_FIRING_STEPS = 4, /* a barrier may overtake a watermark that has taken so many full steps */
     LOOK_AGAIN_MS = 1000, /* at an unfinished operator: who was to wake the task may never come back (SINKLOG-10 in sink_log.h) */
 };
-
-/* Where the one snapshot that may be under way stands. */
-enum snapping {
-    SNAP_NONE,
-    SNAP_CHAIN,   /* the barrier is in the chain */
-    SNAP_CAPTURE, /* it is through; the states of operators are being completed behind it */
-    SNAP_WRITING, /* all is in the file that is being written */
-};
-
-struct weir_task {
-    struct weir_task_spec spec;
-    const struct weir_vertex *vertex;
-    struct weir_split *splits; /* copies, in arena */
-    struct weir_arena *arena;
-    char *name;
-    enum weir_task_phase phase;
-    struct weir_error failure;
-    bool failing;  /* an error happened: over once nothing is in flight */
-    bool end_pushed; /* END has been pushed into the chain */
-    bool end_seen;   /* END has also passed all backlogs (CHAIN-5) */
-    bool overdraws;  /* a backlog took rows for a barrier while it was full, and still is full */
-    bool held_up;    /* the input was last left alone because of a backlog, here or downstream */
-    bool flushed;  /* FLUSH has been pushed since the last batch */
-    int64_t unflushed_since_ms; /* while not flushed: when the first batch since came */
-    uint32_t in_flight;
-    struct weir_effort effort;
-    uint64_t firing_began; /* the effort that was spent when the last watermark was pushed */
-    struct weir_overtake overtake;
-    /* Checkpoints. */
-    uint64_t triggered;      /* whose barrier has not come; a source begins it; 0 = none */
-    uint64_t begun;          /* the last whose barrier came, or that was declined before */
-    uint64_t halts_behind;   /* see weir_task_halt_behind; 0 = none */
-    uint64_t notified_early; /* committed, and what is stalled in the chain was told */
-    uint64_t to_notify;      /* committed, the chain not told yet; 0 = none */
-    uint64_t notifying;      /* NOTIFY is in the chain */
-    enum snapping snapping;
-    struct weir_task_snapshot snapshot; /* the one under way */
-    bool given_up;                      /* it was declined while its barrier was in the chain */
-    struct weir_buf source_state;       /* from SNAP_CHAIN on: taken when the barrier began */
-    struct weir_snap snap;              /* from SNAP_CAPTURE on: what else is as of the barrier */
-    struct weir_op_files files;         /* of the snapshot */
-    struct weir_shared_files shared;    /* that the snapshot refers to */
-    struct weir_snap_io io;             /* writing a snapshot, or reading the one to restore */
-    int64_t snap_began_ms, snap_wrote_ms;
-    uint64_t aligning;        /* the checkpoint the gate was last seen aligning */
-    int64_t aligning_since_ms;
-    uint64_t last;           /* the job's last checkpoint, once it is committed; 0 = not yet */
-    bool last_committed;     /* and the chain has been told */
-    bool draining;           /* DRAIN has been pushed into the chain */
-    struct weir_task_part *parts; /* INITIALIZING: what is to be restored, copies, in arena */
-    uint32_t part;           /* the one that is next; nparts: the word that it was the last; beyond: all is done */
-    bool part_read;          /* its file is in io.buf */
-    struct weir_task_start *start; /* while it starts from a savepoint */
-    struct weir_op_ctx ctx;
-    struct weir_gate *gate;          /* NULL for a source task */
-    const struct weir_ancestry *ancestries; /* by vertex, if there is a gate */
-    struct weir_source_op *source;   /* NULL otherwise */
-    struct weir_writer *writer;      /* NULL behind a sink */
-    struct weir_chain *chain;
-    int64_t next_tick_ms;
-    bool ticked_last; /* the last event was a tick, so the input has its turn however long that took */
-    uint64_t late_dropped, errors_skipped, state_bytes; /* what operators count in; copied to counts */
-    struct weir_task_counts counts;
-    int64_t stepped_ns; /* when the last step ended */
-    enum weir_task_wait last_wait;
-};
-
-static bool is_source(const struct weir_task *task)
-{
-    return task->vertex->ops[0]->tag == WEIR_OP_SOURCE;
-}
 
 /* The channels that the gate of each of the vertex's subtasks will have. */
 static size_t count_channels(const struct weir_jobgraph *graph, const struct weir_vertex *vertex)
@@ -198,174 +119,6 @@ void weir_task_add_output_take(struct weir_task *task, uint32_t edge, struct wei
 static bool takes_checkpoints(const struct weir_task *task)
 {
     return task->spec.graph->settings.checkpoint_interval_ms > 0;
-}
-
-static bool starts_from_savepoint(const struct weir_task *task)
-{
-    return task->spec.nrestore == 0 && task->spec.graph->settings.start.dir != NULL;
-}
-
-static enum weir_rc open_source(struct weir_task *task, struct weir_error *err)
-{
-    task->ctx.conn.table = task->vertex->ops[0]->u.io.table;
-    task->ctx.conn.uid = task->vertex->ops[0]->uid;
-    enum weir_rc rc = weir_source_op_open(&task->ctx.conn, &task->source, err);
-    for (uint32_t i = 0; rc == WEIR_OK && task->spec.nrestore == 0 && !starts_from_savepoint(task) && i < task->spec.nsplits; i++) {
-        rc = weir_source_op_add_split(task->source, task->splits[i], err);
-    }
-    return rc;
-}
-
-static enum weir_rc open_all(struct weir_task *task, struct weir_error *err)
-{
-    uint32_t first = is_source(task) ? 1 : 0;
-    enum weir_rc rc = weir_chain_open(task->vertex->ops + first, task->vertex->nops - first, &task->ctx, task->writer, &task->chain, err);
-    bool reads = is_source(task) && !task->spec.drain_only;
-    bool settles = is_source(task) && (weir_connector_source_group(task->vertex->ops[0]->u.io.table) != NULL ||
-                                       weir_inbox_table(task->vertex->ops[0]) != NULL);
-    return rc == WEIR_OK && (reads || settles) ? open_source(task, err) : rc;
-}
-
-/* --- restoring --------------------------------------------------------------------------------------------------------- */
-
-static void part_was_read(struct weir_work *work)
-{
-    struct weir_task *task = (struct weir_task *)((uint8_t *)work - offsetof(struct weir_task, io));
-    task->part_read = true;
-}
-
-static void read_part(struct weir_task *task)
-{
-    task->io.work.done = part_was_read;
-    task->io.fs = task->spec.env.fs;
-    task->io.handle = task->parts[task->part].handle;
-    task->io.handle.path = weir_strdup(task->parts[task->part].handle.path);
-    weir_buf_clear(&task->io.buf);
-    weir_snap_io_submit(&task->io, task->spec.env.executor);
-}
-
-/* The vertex had as many subtasks as now, and this is the task's own part. */
-static bool is_own_part(const struct weir_task *task, const struct weir_snap *snap)
-{
-    return task->spec.nrestore == 1 && snap->subtask == task->spec.subtask && snap->parallelism == task->vertex->parallelism;
-}
-
-static enum weir_rc check_part(const struct weir_task *task, const struct weir_snap *snap, struct weir_error *err)
-{
-    if (snap->vertex != task->spec.vertex || snap->subtask != task->parts[task->part].subtask) {
-        return weir_error_set(err, WEIR_CORRUPT, "it is the state of task (%u, %u)", snap->vertex, snap->subtask);
-    }
-    bool one_of_all = snap->parallelism == task->spec.nrestore && snap->subtask == task->part;
-    if (!one_of_all && !is_own_part(task, snap)) {
-        return weir_error_set(err, WEIR_INVALID, "it is part %u of %u of the vertex, handed to subtask %u of %u as part %u of %u", snap->subtask,
-                              snap->parallelism, task->spec.subtask, task->vertex->parallelism, task->part, task->spec.nrestore);
-    }
-    return WEIR_OK;
-}
-
-/* The part's source, counters and operators' states. What is counted goes on where the old subtask's number leads, so that sums stay. */
-static enum weir_rc take_part(struct weir_task *task, const struct weir_snap *snap, struct weir_error *err)
-{
-    enum weir_rc rc = task->chain == NULL ? open_all(task, err) : WEIR_OK;
-    if (rc == WEIR_OK && task->source != NULL) {
-        rc = weir_source_op_restore(task->source, task->splits, task->spec.nsplits, is_own_part(task, snap), snap->source, err);
-    }
-    if (snap->subtask % task->vertex->parallelism == task->spec.subtask) {
-        task->late_dropped += snap->late_dropped;
-        task->errors_skipped += snap->errors_skipped;
-    }
-    if (rc == WEIR_OK) {
-        char *dir = weir_fs_dirname_copy(task->io.handle.path);
-        struct weir_op_part part = {
-            .dir = weir_arena_strdup(task->arena, dir), .subtask = snap->subtask, .parallelism = snap->parallelism};
-        weir_free(dir);
-        rc = weir_chain_set_restore(task->chain, &part, snap->ops, snap->nops, err);
-    }
-    if (rc == WEIR_OK) {
-        rc = weir_chain_control(task->chain, WEIR_CHAIN_RESTORE, (int64_t)task->spec.restore_checkpoint, err);
-    }
-    return rc;
-}
-
-static enum weir_rc restore_part(struct weir_task *task, struct weir_error *err)
-{
-    if (!task->part_read) {
-        if (!task->io.work.in_flight) {
-            read_part(task);
-        }
-        return WEIR_AGAIN;
-    }
-    struct weir_snap snap = {0};
-    enum weir_rc rc = task->io.rc;
-    if (rc != WEIR_OK) {
-        *err = task->io.err;
-        return rc;
-    }
-    rc = weir_snap_decode(weir_buf_slice(&task->io.buf), task->arena, &snap, err);
-    if (rc == WEIR_OK) {
-        rc = check_part(task, &snap, err);
-    }
-    if (rc == WEIR_OK) {
-        rc = take_part(task, &snap, err);
-    }
-    if (rc != WEIR_OK) {
-        return weir_error_prefix(err, "%s", task->io.handle.path);
-    }
-    weir_free(task->io.handle.path);
-    task->io.handle.path = NULL;
-    task->part_read = false;
-    task->part++;
-    return WEIR_OK;
-}
-
-static enum weir_rc end_restore(struct weir_task *task, struct weir_error *err)
-{
-    task->part++;
-    enum weir_rc rc = WEIR_OK;
-    if (task->source != NULL) {
-        rc = weir_source_op_restored(task->source, task->splits, task->spec.nsplits, err);
-    }
-    return rc != WEIR_OK ? rc : weir_chain_control(task->chain, WEIR_CHAIN_RESTORED, 0, err);
-}
-
-static enum weir_rc start_from_savepoint(struct weir_task *task, struct weir_error *err)
-{
-    if (task->start == NULL) {
-        task->start = weir_task_start_create(&(struct weir_task_start_options){
-            .graph = task->spec.graph, .ctx = &task->ctx, .chain = task->chain, .source = task->source,
-            .splits = task->splits, .nsplits = task->spec.nsplits, .in_flight = &task->in_flight});
-    }
-    enum weir_rc rc = weir_task_start_step(task->start, err);
-    if (rc == WEIR_OK) {
-        weir_task_start_destroy(task->start);
-        task->start = NULL;
-    }
-    return rc;
-}
-
-/* INITIALIZING: reads what is to be restored, a part after the other, opens everything, waits until the operators have taken their state over.
- * AGAIN: not yet. */
-static enum weir_rc initialize(struct weir_task *task, struct weir_error *err)
-{
-    uint32_t nparts = task->spec.nrestore;
-    enum weir_rc rc = task->chain == NULL && nparts == 0 ? open_all(task, err) : WEIR_OK;
-    if (rc == WEIR_OK && starts_from_savepoint(task)) {
-        return start_from_savepoint(task, err);
-    }
-    while (rc == WEIR_OK) {
-        rc = task->chain == NULL ? WEIR_OK : weir_chain_pump(task->chain, err);
-        if (rc == WEIR_OK && task->chain != NULL && !weir_chain_clear(task->chain)) {
-            return WEIR_AGAIN;
-        }
-        if (rc != WEIR_OK || nparts == 0 || task->part > nparts) {
-            break;
-        }
-        rc = task->part < nparts ? restore_part(task, err) : end_restore(task, err);
-    }
-    if (rc == WEIR_OK) {
-        weir_buf_clear(&task->io.buf); /* the operators have copied what they keep */
-    }
-    return rc;
 }
 
 /* --- checkpoints ------------------------------------------------------------------------------------------------------- */
@@ -905,7 +658,7 @@ static enum weir_task_wait run(struct weir_task *task, int64_t *out_wait_ms)
     }
     task->effort.step_end = task->effort.spent + task->spec.step_effort;
     if (task->phase == WEIR_TASK_PHASE_INITIALIZING) {
-        enum weir_rc rc = initialize(task, &err);
+        enum weir_rc rc = weir__task_initialize(task, &err);
         if (rc == WEIR_AGAIN) {
             (void)(task->chain != NULL && weir_chain_stalled(task->chain, out_wait_ms, &err));
             limit_wait(task, WEIR_TASK_BLOCKED, out_wait_ms);

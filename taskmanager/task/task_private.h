@@ -1,0 +1,88 @@
+/* What task.c, which runs a task, shares with task_restore.c, which opens and restores it. */
+#ifndef WEIR_TASKMANAGER_TASK_TASK_PRIVATE_H
+#define WEIR_TASKMANAGER_TASK_TASK_PRIVATE_H
+
+#include "taskmanager/exchange/gate.h"
+#include "taskmanager/exchange/writer.h"
+#include "taskmanager/operators/source.h"
+#include "taskmanager/task/chain.h"
+#include "taskmanager/task/overtake.h"
+#include "taskmanager/task/savepoint/task_start.h"
+#include "taskmanager/task/task.h"
+
+/* Where the one snapshot that may be under way stands. */
+enum snapping {
+    SNAP_NONE,
+    SNAP_CHAIN,   /* the barrier is in the chain */
+    SNAP_CAPTURE, /* it is through; the states of operators are being completed behind it */
+    SNAP_WRITING, /* all is in the file that is being written */
+};
+
+struct weir_task {
+    struct weir_task_spec spec;
+    const struct weir_vertex *vertex;
+    struct weir_split *splits; /* copies, in arena */
+    struct weir_arena *arena;
+    char *name;
+    enum weir_task_phase phase;
+    struct weir_error failure;
+    bool failing;  /* an error happened: over once nothing is in flight */
+    bool end_pushed; /* END has been pushed into the chain */
+    bool end_seen;   /* END has also passed all backlogs (CHAIN-5) */
+    bool overdraws;  /* a backlog took rows for a barrier while it was full, and still is full */
+    bool held_up;    /* the input was last left alone because of a backlog, here or downstream */
+    bool flushed;  /* FLUSH has been pushed since the last batch */
+    int64_t unflushed_since_ms; /* while not flushed: when the first batch since came */
+    uint32_t in_flight;
+    struct weir_effort effort;
+    uint64_t firing_began; /* the effort that was spent when the last watermark was pushed */
+    struct weir_overtake overtake;
+    /* Checkpoints. */
+    uint64_t triggered;      /* whose barrier has not come; a source begins it; 0 = none */
+    uint64_t begun;          /* the last whose barrier came, or that was declined before */
+    uint64_t halts_behind;   /* see weir_task_halt_behind; 0 = none */
+    uint64_t notified_early; /* committed, and what is stalled in the chain was told */
+    uint64_t to_notify;      /* committed, the chain not told yet; 0 = none */
+    uint64_t notifying;      /* NOTIFY is in the chain */
+    enum snapping snapping;
+    struct weir_task_snapshot snapshot; /* the one under way */
+    bool given_up;                      /* it was declined while its barrier was in the chain */
+    struct weir_buf source_state;       /* from SNAP_CHAIN on: taken when the barrier began */
+    struct weir_snap snap;              /* from SNAP_CAPTURE on: what else is as of the barrier */
+    struct weir_op_files files;         /* of the snapshot */
+    struct weir_shared_files shared;    /* that the snapshot refers to */
+    struct weir_snap_io io;             /* writing a snapshot, or reading the one to restore */
+    int64_t snap_began_ms, snap_wrote_ms;
+    uint64_t aligning;        /* the checkpoint the gate was last seen aligning */
+    int64_t aligning_since_ms;
+    uint64_t last;           /* the job's last checkpoint, once it is committed; 0 = not yet */
+    bool last_committed;     /* and the chain has been told */
+    bool draining;           /* DRAIN has been pushed into the chain */
+    struct weir_task_part *parts; /* INITIALIZING: what is to be restored, copies, in arena */
+    uint32_t part;           /* the one that is next; nparts: the word that it was the last; beyond: all is done */
+    bool part_read;          /* its file is in io.buf */
+    struct weir_task_start *start; /* while it starts from a savepoint */
+    struct weir_op_ctx ctx;
+    struct weir_gate *gate;          /* NULL for a source task */
+    const struct weir_ancestry *ancestries; /* by vertex, if there is a gate */
+    struct weir_source_op *source;   /* NULL otherwise */
+    struct weir_writer *writer;      /* NULL behind a sink */
+    struct weir_chain *chain;
+    int64_t next_tick_ms;
+    bool ticked_last; /* the last event was a tick, so the input has its turn however long that took */
+    uint64_t late_dropped, errors_skipped, state_bytes; /* what operators count in; copied to counts */
+    struct weir_task_counts counts;
+    int64_t stepped_ns; /* when the last step ended */
+    enum weir_task_wait last_wait;
+};
+
+static inline bool is_source(const struct weir_task *task)
+{
+    return task->vertex->ops[0]->tag == WEIR_OP_SOURCE;
+}
+
+/* Opens the source and the operators, and gives them their state, one part after the other. AGAIN: they
+ * have not taken it over yet. */
+enum weir_rc weir__task_initialize(struct weir_task *task, struct weir_error *err) WEIR_CHECKED;
+
+#endif

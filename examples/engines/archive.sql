@@ -1,0 +1,22 @@
+-- The tables for scoring the archive again as a batch, to try another model or to train one:
+--
+--   weir run archive.sql engines.sql
+SET 'pipeline.name' = 'engines-replay';
+SET 'execution.runtime-mode' = 'batch';
+
+CREATE TABLE telemetry (
+  vehicle STRING, ts TIMESTAMP_LTZ(3), speed DOUBLE, rpm DOUBLE, coolant DOUBLE, oil_pressure DOUBLE, vibration DOUBLE,
+  dt STRING, `hour` STRING
+) PARTITIONED BY (dt, `hour`) WITH ('connector' = 'filesystem', 'path' = 's3://fleet/raw', 'format' = 'parquet');
+
+CREATE TABLE engines (
+  vehicle STRING, window_end TIMESTAMP_LTZ(3), fault DOUBLE, coolant DOUBLE, oil_pressure DOUBLE, vibration DOUBLE
+) WITH (
+  'connector' = 'jdbc', 'url' = 'jdbc:mariadb://127.0.0.1:3306/fleet', 'table-name' = 'replayed_engines',
+  'username' = 'weir', 'password' = '${file:/run/secrets/fleet}', 'sink.delivery-guarantee' = 'exactly-once');
+
+CREATE TABLE fleet (
+  window_end TIMESTAMP_LTZ(3), engines BIGINT, readings BIGINT, abnormal BIGINT, mean_fault DOUBLE
+) WITH (
+  'connector' = 'jdbc', 'url' = 'jdbc:mariadb://127.0.0.1:3306/fleet', 'table-name' = 'replayed_fleet',
+  'username' = 'weir', 'password' = '${file:/run/secrets/fleet}', 'sink.delivery-guarantee' = 'exactly-once');

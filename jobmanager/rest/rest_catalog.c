@@ -75,7 +75,8 @@ static json_t *columns_of(const struct weir_sql_answer *described)
 static json_t *describe(const struct reading *reading, const struct weir_stored_entry *entry)
 {
     struct weir_buf text = {0};
-    weir_sql_print(&text, "DESCRIBE %n.%n.%n", WEIR_STORED_CATALOG, entry->database, entry->name);
+    weir_sql_print(&text, "DESCRIBE %s%n.%n.%n", entry->kind == WEIR_STORED_MODEL ? "MODEL " : "", WEIR_STORED_CATALOG,
+                   entry->database, entry->name);
     struct weir_sql_plan *plan = weir_sql_plan_create(&(struct weir_sql_request){
         .text = weir_buf_slice(&text), .file_name = "sql", .defaults = reading->defaults, .catalog = &reading->catalog,
         .clock = reading->clock});

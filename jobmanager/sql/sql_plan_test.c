@@ -13,7 +13,7 @@
 
 #define MARK "--> "
 
-static const char *const transcripts[] = {"syntax", "tables", "catalog", "settings", "jobs", "stored"};
+static const char *const transcripts[] = {"syntax", "tables", "catalog", "settings", "jobs", "stored", "calls"};
 
 static struct weir_sql_plan *plan_request(struct weir_sql_request request)
 {

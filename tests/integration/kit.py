@@ -80,17 +80,8 @@ class Described:
         raise NotImplementedError
 
 
-class Stand:
-    """A server for the class, a cluster for each test, and what the behaviours share."""
-
-    @classmethod
-    def setUpClass(cls):
-        cls.server = cls.make_server()
-        cls.addClassCleanup(cls.server.close)
-
-    def setUp(self):
-        self.server.thaw()
-        self.server.start()
+class Jobs:
+    """A cluster for each test, and what the behaviours share."""
 
     def start(self, options=(), failpoint=None, switch=None, slots=2):
         """A cluster with one TaskManager, which a slow machine does not make it lose."""
@@ -203,3 +194,16 @@ class Stand:
         except OSError:  # a thread has just ended
             return self.footprint()
         return len(list((process / "fd").iterdir())) + sum(not name.startswith("weir-io") for name in names)
+
+
+class Stand(Jobs):
+    """The same with a server for the class."""
+
+    @classmethod
+    def setUpClass(cls):
+        cls.server = cls.make_server()
+        cls.addClassCleanup(cls.server.close)
+
+    def setUp(self):
+        self.server.thaw()
+        self.server.start()

@@ -10,7 +10,7 @@ COLUMNS = {"k": "BIGINT", "v": "BIGINT"}
 KEYS, PRESENT = 50, 40
 
 
-class Lookup(Stand):
+class Asking(Stand):
     """Row n of an endless stream asks for the key n % KEYS. The keys below PRESENT have the value 3k."""
 
     def asking(self, target, more=None):
@@ -39,6 +39,8 @@ class Lookup(Stand):
         wrong = [(n, v, count) for (n, v), count in self.joined().items() if count > 1 or v != (3 * (n % KEYS) if n % KEYS < PRESENT else None)]
         self.assertEqual(wrong[:10], [])
 
+
+class Lookup(Asking):
     def test_every_type_is_found_unchanged(self):
         self.start()
         columns, rows = kit_values.hard_table(self.types)
@@ -93,3 +95,19 @@ class Lookup(Stand):
         self.start()
         target = self.target(COLUMNS, "k")
         self.assert_password_hidden(self.asking(target, self.secret_options(target)))
+
+
+class FullCache(Asking):
+    def test_a_full_cache_serves_through_an_outage_and_is_loaded_again(self):
+        self.start()
+        self.stream(more={"lookup.cache": "FULL", "lookup.full-cache.periodic-reload.interval": "100 ms"})
+        self.advance()
+        self.until(lambda: f"{PRESENT} rows loaded" in self.status(), "`weir status` shows the cache")
+        self.take_server_down()
+        self.await_waiting()
+        self.advance()
+        self.assertEqual([n for n, v in self.joined() if n % KEYS < PRESENT and v != 3 * (n % KEYS)], [])
+        self.server.start()
+        self.write(self.streamed, [{"k": PRESENT, "v": -1}])
+        self.until(lambda: any(v == -1 for _, v in self.joined()), "the new row is joined")
+        self.assertEqual(self.restarts(), 0)

@@ -78,6 +78,7 @@ static void expect_file(const char *path, const char *actual)
 static const char *const files[] = {
     "tests/plans/rules.plan",
     "tests/plans/time.plan",
+    "tests/plans/enrichment.plan",
     "tests/plans/sinks.plan",
     "tests/plans/explain.plan",
 };

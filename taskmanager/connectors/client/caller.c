@@ -30,7 +30,7 @@ struct caller {
     const struct weir_predict_vtable *predict;
     uint32_t *key_columns, nkeys;
     int64_t timeout_ms;
-    int64_t fallback_retries; /* CALLER-2; -1: there is no fallback */
+    int64_t fallback_retries; /* ANSWER-2; -1: there is no fallback */
     /* Calls, under the client's lock */
     struct weir_list submitted, answered;
     /* Requests, on the client's thread */
@@ -138,7 +138,7 @@ static void fail(const struct caller *caller, struct weir_error *why)
     weir_client_fail(caller->client, why);
 }
 
-/* CALLER-1, CALLER-2 */
+/* ANSWER-1, ANSWER-2 */
 static void handle_refusal(struct request *request, struct weir_error *why)
 {
     struct caller *caller = request->caller;
@@ -333,7 +333,7 @@ static enum weir_rc caller_step(void *shared, struct weir_client *client, struct
         if (rc == WEIR_OK) {
             begin_request(caller, first_request(&caller->queued));
         } else if (rc == WEIR_AGAIN && caller->fallback_retries >= 0 && weir_client_failures(client) > caller->fallback_retries) {
-            finish_request(first_request(&caller->queued)); /* CALLER-2 */
+            finish_request(first_request(&caller->queued)); /* ANSWER-2 */
         } else {
             return rc;
         }

@@ -2,9 +2,9 @@
  * The adapter for lookups and models. The task submits calls, a client's thread has the connector
  * carry them out, and the task takes them back with their answers, in any order.
  *
- * [CALLER-1] A call comes back only when each of its inputs has an answer. Its request is repeated
+ * [ANSWER-1] A call comes back only when each of its inputs has an answer. Its request is repeated
  *     after a failure, and halved if it is too large or if the model refuses one of its rows.
- * [CALLER-2] With on-error = null, an input that the model refuses gets an empty answer. So does each
+ * [ANSWER-2] With on-error = null, an input that the model refuses gets an empty answer. So does each
  *     input that would have to wait for a service which has failed more often than allowed.
  */
 #ifndef WEIR_TASKMANAGER_CONNECTORS_CLIENT_CALLER_H

@@ -60,7 +60,7 @@ CREATE TABLE t (a INT) WITH ('a' = 'b' 'c' = 'd');
 CREATE TABLE t (a INT) CREATE TABLE u (a INT);
 ALTER TABLE t CHANGE a;
 SELECT * FROM t; -- not reported again
---> 2 'TABEL': expected OR, TABLE, DATABASE, TEMPORARY or VIEW, found 'TABEL'; did you mean TABLE?
+--> 2 'TABEL': expected OR, TABLE, DATABASE, TEMPORARY, VIEW or MODEL, found 'TABEL'; did you mean TABLE?
 --> 3 ')': expected a column, WATERMARK or PRIMARY KEY, found ')'; remove the comma before it
 --> 4 ')': expected the column's type, or AS and an expression, found ')'
 --> 5 'from': expected a column, WATERMARK or PRIMARY KEY, found 'from'; if this reserved word is a name, write `from`
@@ -117,7 +117,7 @@ SELECT LAST_VALUE(a) IGNORE NULLS OVER (ORDER BY ts) FROM t;
 SELECT LAG(a IGNORE NULLS) OVER (ORDER BY ts) FROM t;
 CREATE TABLE t (a INT, UNIQUE (a));
 CREATE TABLE t (a INT) DISTRIBUTED INTO 4 BUCKETS;
-SHOW MODELS;
+SHOW GRANTS;
 --> 2 'CREATE TEMPORARY FUNCTION': CREATE TEMPORARY FUNCTION is not supported; only built-in functions exist
 --> 3 'CREATE CATALOG': CREATE CATALOG is not supported; to keep tables beyond a session, USE CATALOG cluster
 --> 4 'DELETE': DELETE is not supported; rows are written by INSERT INTO
@@ -131,7 +131,7 @@ SHOW MODELS;
 --> 12 'IGNORE NULLS': IGNORE NULLS is not supported for LAG
 --> 13 'UNIQUE': UNIQUE is not supported; use PRIMARY KEY (...) NOT ENFORCED
 --> 14 'DISTRIBUTED': DISTRIBUTED is not supported; no connector has buckets
---> 15 'MODELS': SHOW MODELS is not supported; SHOW takes TABLES, VIEWS, COLUMNS FROM name, CREATE TABLE name, DATABASES, CATALOGS, FUNCTIONS or JOBS
+--> 15 'GRANTS': SHOW GRANTS is not supported; SHOW takes TABLES, VIEWS, COLUMNS FROM name, CREATE TABLE name, DATABASES, CATALOGS, MODELS, FUNCTIONS or JOBS
 
 -- Each INSERT of a statement set gets its own message.
 EXECUTE STATEMENT SET BEGIN INSERT INTO a SELECT FROM b;

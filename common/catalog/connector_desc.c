@@ -163,11 +163,12 @@ const struct weir_lacking_option *weir_connector_lacking_option(const struct wei
 #undef ONLY
 #undef X
     };
+    const struct weir_option_desc *own = weir_connector_find_option(connector, NULL, key);
+    bool has_it = own != NULL && own->type != WEIR_OPTION_KAFKA_PROPERTY; /* "properties.*" matches those that it lacks too */
     for (size_t i = 0; i < sizeof(lacking) / sizeof(lacking[0]); i++) {
         struct weir_slice column;
         if (name_matches(lacking[i].name, weir_slice_str(key), &column) &&
-            (lacking[i].connector[0] == '\0' ? weir_connector_find_option(connector, NULL, key) == NULL
-                                             : strcmp(lacking[i].connector, connector->name) == 0)) {
+            (lacking[i].connector[0] == '\0' ? !has_it : strcmp(lacking[i].connector, connector->name) == 0)) {
             return &lacking[i];
         }
     }

@@ -9,7 +9,6 @@ from servers import soak_only
 
 COLUMNS = {"k": "BIGINT", "v": "BIGINT"}
 TEXTS = {"k": "BIGINT", "s": "STRING"}
-RATE = 2000
 
 
 class AtLeastOnce(Stand):
@@ -19,12 +18,13 @@ class AtLeastOnce(Stand):
     repeats = True
     query = "SELECT n, 3 * n FROM numbers"
     stride = 300  # rows that show that the job moves
+    rate = 2000
 
     def value_of(self, k):
         return 3 * k
 
-    def stream(self, settings=None, rate=RATE):
-        self.submit([NUMBERS.format(rate=rate), self.outside(self.streamed), f"INSERT INTO outside {self.query};"], settings)
+    def stream(self, settings=None):
+        self.submit([NUMBERS.format(rate=self.rate), self.outside(self.streamed), f"INSERT INTO outside {self.query};"], settings)
 
     def setUp(self):
         super().setUp()

@@ -16,6 +16,7 @@ ROWS_MAX = 1_000_000
 class OpenSearch(kit.Described):
     server_name = connector = "opensearch"
     guarantee = "at-least-once"
+    rate = 200  # rows pile up while the server starts, and each look reads them all
 
     @classmethod
     def make_server(cls):

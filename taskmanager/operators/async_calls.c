@@ -249,11 +249,12 @@ struct weir_async_request *weir_async_calls_next(struct weir_async_calls *calls,
     uint32_t capacity = calls->options.call.capacity;
     uint32_t full_count = least(least(limits.keys_max, capacity), WEIR_BATCH_ROWS_MAX);
     uint32_t count = least(calls->nunsent, full_count);
+    const struct weir_ticket *oldest = first_ticket(&calls->unsent);
     /* One full request more is handed over early, so that the connection does not stand idle. */
-    if (count == 0 || calls->nunder_way + count > capacity || calls->nrequests >= limits.requests_max + (count == full_count)) {
+    if (oldest == NULL || calls->nunder_way + count > capacity || calls->nrequests >= limits.requests_max + (count == full_count)) {
         return NULL;
     }
-    int64_t left_ms = first_ticket(&calls->unsent)->priv.since_ms + limits.gather_ms - now_ms;
+    int64_t left_ms = oldest->priv.since_ms + limits.gather_ms - now_ms;
     if (count < full_count && left_ms > 0) {
         *out_wait_ms = *out_wait_ms >= 0 && *out_wait_ms < left_ms ? *out_wait_ms : left_ms;
         return NULL;

@@ -328,12 +328,13 @@ static enum weir_rc caller_step(void *shared, struct weir_client *client, struct
         weir_list_push_back(&caller->queued, &request->link);
     }
     weir_client_unlock(client);
-    while (!weir_list_empty(&caller->queued) && caller->nunder_way < caller->public.calls_max) {
+    struct request *next;
+    while (caller->nunder_way < caller->public.calls_max && (next = first_request(&caller->queued)) != NULL) {
         enum weir_rc rc = weir_client_ready(client, err);
         if (rc == WEIR_OK) {
-            begin_request(caller, first_request(&caller->queued));
+            begin_request(caller, next);
         } else if (rc == WEIR_AGAIN && caller->fallback_retries >= 0 && weir_client_failures(client) > caller->fallback_retries) {
-            finish_request(first_request(&caller->queued)); /* ANSWER-2 */
+            finish_request(next); /* ANSWER-2 */
         } else {
             return rc;
         }

@@ -28,6 +28,7 @@ struct options {
     uint64_t first, last, step;
     bool one, ledger, until_failure, files_unchecked;
     uint32_t jobmanagers, workers;
+    uint32_t hunted; /* a line of the ledger, counted from 1; 0: none */
     enum weir_sim_sabotage sabotage;
 };
 
@@ -56,6 +57,7 @@ static void run_cluster(const struct options *options, uint64_t seed, int trace_
 {
     struct weir_sim_case what = {.seed = seed,
                                  .jobmanagers = options->jobmanagers,
+                                 .hunted = options->hunted,
                                  .sabotage = options->sabotage,
                                  .files_unchecked = options->files_unchecked,
                                  .trace_fd = trace_fd};
@@ -153,6 +155,7 @@ enum { SIMULATIONS = sizeof(simulations) / sizeof(simulations[0]) };
 struct worker {
     pid_t pid; /* 0: idle */
     uint64_t seed;
+    uint32_t hunted;
     struct outcome *outcome;
 };
 
@@ -173,6 +176,7 @@ static struct outcome *share(void)
 static void begin(struct worker *worker, const struct simulation *simulation, const struct options *options, uint64_t seed, int trace_fd)
 {
     worker->seed = seed;
+    worker->hunted = options->hunted;
     memset(worker->outcome, 0, sizeof(*worker->outcome));
     (void)fflush(NULL);
     worker->pid = fork();
@@ -220,6 +224,9 @@ static void end(const struct simulation *simulation, struct worker *workers, uin
         add(sum, workers[i].outcome);
         if (!workers[i].outcome->ok && sum->failed <= FAILURES_SHOWN) {
             (void)printf("%s, seed %" PRIu64 ": %s\n", simulation->name, workers[i].seed, workers[i].outcome->why);
+            if (workers[i].hunted > 0) {
+                (void)printf("    to repeat it, add --hunt %u\n", workers[i].hunted);
+            }
         }
     }
 }
@@ -232,19 +239,29 @@ static double now_s(void)
 }
 
 /* How many lines that can be reached were not. */
-static uint32_t check_ledger(const struct simulation *simulation, const struct sum *sum, bool print)
+static uint32_t check_ledger(const struct simulation *simulation, const struct sum *sum)
 {
     uint32_t missing = 0;
     char name[256];
     for (uint32_t i = 0; i < simulation->nhits; i++) {
         if (sum->hits[i] == 0 && simulation->hit_name(i, name, sizeof(name)) != NULL) {
             missing++;
-            if (print) {
-                (void)printf("%s: never reached: %s\n", simulation->name, name);
-            }
+            (void)printf("%s: never reached: %s\n", simulation->name, name);
         }
     }
     return missing;
+}
+
+/* The first line that was not reached yet, counted from 1; 0: there is none. */
+static uint32_t first_missing(const struct simulation *simulation, const struct sum *sum)
+{
+    char name[256];
+    for (uint32_t i = 0; i < simulation->nhits; i++) {
+        if (sum->hits[i] == 0 && simulation->hit_name(i, name, sizeof(name)) != NULL) {
+            return i + 1;
+        }
+    }
+    return 0;
 }
 
 static void print_counts(const struct simulation *simulation, const uint64_t *counts)
@@ -267,7 +284,9 @@ static void run_range(const struct simulation *simulation, const struct options 
     for (uint64_t next = options->first; next <= last || running > 0;) {
         for (uint32_t i = 0; i < options->workers && next <= last; i++) {
             if (workers[i].pid == 0) {
-                begin(&workers[i], simulation, options, next, -1);
+                struct options own = *options;
+                own.hunted = next > options->last ? first_missing(simulation, &sum) : options->hunted;
+                begin(&workers[i], simulation, &own, next, -1);
                 next += options->step;
                 running++;
             }
@@ -275,11 +294,12 @@ static void run_range(const struct simulation *simulation, const struct options 
         end(simulation, workers, options->workers, &sum);
         running--;
         next = options->until_failure && sum.failed > 0 ? last + 1 : next;
-        if (next > last && last < farthest && check_ledger(simulation, &sum, false) > 0) {
+        /* Further seeds run one at a time, so that what each hunts does not depend on timing. */
+        if (next > last && last < farthest && running == 0 && first_missing(simulation, &sum) > 0) {
             last += options->step;
         }
     }
-    uint32_t missing = options->ledger ? check_ledger(simulation, &sum, true) : 0;
+    uint32_t missing = options->ledger ? check_ledger(simulation, &sum) : 0;
     (void)printf("%s: %" PRIu64 " seeds, %" PRIu64 " failed, %" PRIu64 " steps, %.2f virtual hours", simulation->name, sum.seeds, sum.failed, sum.steps,
                  (double)sum.virtual_ns / 3.6e12);
     print_counts(simulation, sum.counts);
@@ -324,6 +344,7 @@ static const char usage[] =
     "  --jobmanagers N  in the cluster; without it the seed says\n"
     "  --sabotage NAME  breaks a protocol on purpose: the run must fail\n"
     "  --files-unchecked  what the files of a committed checkpoint lack is to show when they are read\n"
+    "  --hunt N         lies in wait for line N of the cluster's ledger, as the seeds behind B do\n"
     "  --until-failure  ends with the first seed that fails\n"
     "  --ledger         fails when a fault never met a phase of the protocols, not in as many seeds again behind B; for thousands of seeds\n";
 
@@ -333,7 +354,8 @@ static bool parse(int argc, char **argv, struct options *options)
                                           {"jobmanagers", required_argument, NULL, 'j'}, {"sabotage", required_argument, NULL, 'b'},
                                           {"ledger", no_argument, NULL, 'l'},            {"workers", required_argument, NULL, 'w'},
                                           {"until-failure", no_argument, NULL, 'u'},     {"step", required_argument, NULL, 'n'},
-                                          {"files-unchecked", no_argument, NULL, 'f'},   {0}};
+                                          {"files-unchecked", no_argument, NULL, 'f'},   {"hunt", required_argument, NULL, 'h'},
+                                          {0}};
     int c;
     bool ok = true;
     while ((c = getopt_long(argc, argv, "", longs, NULL)) != -1) {
@@ -348,6 +370,8 @@ static bool parse(int argc, char **argv, struct options *options)
             ok &= sscanf(optarg, "%" SCNu64, &options->step) == 1 && options->step > 0;
         } else if (c == 'w') {
             ok &= sscanf(optarg, "%u", &options->workers) == 1 && options->workers > 0;
+        } else if (c == 'h') {
+            ok &= sscanf(optarg, "%u", &options->hunted) == 1 && options->hunted <= WEIR_SIM_FAULT_COUNT * WEIR_SIM_PHASE_COUNT;
         } else if (c == 'b') {
             ok &= parse_sabotage(optarg, &options->sabotage);
         } else if (c == 'f') {

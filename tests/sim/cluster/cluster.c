@@ -878,6 +878,7 @@ void weir_sim_cluster_run(const struct weir_sim_case *what, struct weir_sim_resu
                                                               .adaptive = cluster.adaptive.on,
                                                               .nth = cluster.adaptive.on ? adaptive : what->seed - adaptive,
                                                               .nth_of_all = what->seed / EXPIRED_ONE_IN,
+                                                              .hunted = what->hunted,
                                                               .expires = cluster.expiration_ms != 0,
                                                               /* Where jobs expire soon, later and not for hours. */
                                                               .jump_ms_max = cluster.expiration_ms == 0 || cluster.pace > 1 ? 3600000 : 2 * EXPIRATION_MS_MAX,

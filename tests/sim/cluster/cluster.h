@@ -29,6 +29,7 @@
 struct weir_sim_case {
     uint64_t seed;
     uint32_t jobmanagers; /* 0: the seed says */
+    uint32_t hunted;      /* as in weir_sim_nemesis_options */
     enum weir_sim_sabotage sabotage;
     bool files_unchecked; /* what the files of a committed checkpoint lack is to show when they are read */
     int trace_fd; /* -1: nowhere */

@@ -621,6 +621,19 @@ static bool ambush_drop(uint64_t *n)
     return lies;
 }
 
+/* Leaves some turns to other faults, since many phases only follow one. */
+static bool ambush_hunted(void)
+{
+    uint32_t line = nemesis.options.hunted - 1;
+    enum weir_sim_fault fault = (enum weir_sim_fault)(line / WEIR_SIM_PHASE_COUNT);
+    enum weir_sim_phase phase = (enum weir_sim_phase)(line % WEIR_SIM_PHASE_COUNT);
+    bool lies = may(fault) && (phase == WEIR_SIM_PHASE_DROP || can_meet(fault, phase)) && !weir_sim_one_in(4);
+    if (lies) {
+        ambush(fault, phase);
+    }
+    return lies;
+}
+
 static void run(void *ctx)
 {
     /* What makes old attempts act late is worth more tries while sinks write outside. */
@@ -632,7 +645,7 @@ static void run(void *ctx)
     uint64_t drop = nemesis.options.nth_of_all;
     for (int tries = 0; weir_sim_now_ns() < nemesis.options.until_ns;) {
         weir_sim_sleep(weir_sim_between(REST_MS_MIN, REST_MS_MAX) * nemesis.options.pace * MS);
-        if (nemesis.options.expires && ambush_drop(&drop)) {
+        if ((nemesis.options.hunted > 0 && ambush_hunted()) || (nemesis.options.expires && ambush_drop(&drop))) {
             continue;
         }
         enum weir_sim_fault fault;

@@ -26,6 +26,7 @@ struct weir_sim_nemesis_options {
     bool adaptive;            /* jobs are rescaled */
     uint64_t nth;             /* of the seeds in which they are, or of those in which they are not, this is */
     uint64_t nth_of_all;      /* of all seeds, about */
+    uint32_t hunted;          /* the pair to lie in wait for most, as its place in `hits` plus 1; 0: none */
     bool expires;             /* ended jobs are forgotten soon */
     int64_t jump_ms_max;      /* of a clock */
     bool spare_tasks;         /* only what may not make a task begin anew: JobManagers, what is between them, slow ways and disks, clocks */

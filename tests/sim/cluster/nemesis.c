@@ -627,7 +627,7 @@ static bool ambush_hunted(void)
     uint32_t line = nemesis.options.hunted - 1;
     enum weir_sim_fault fault = (enum weir_sim_fault)(line / WEIR_SIM_PHASE_COUNT);
     enum weir_sim_phase phase = (enum weir_sim_phase)(line % WEIR_SIM_PHASE_COUNT);
-    bool lies = may(fault) && (phase == WEIR_SIM_PHASE_DROP || can_meet(fault, phase)) && !weir_sim_one_in(4);
+    bool lies = can_meet(fault, phase) && !weir_sim_one_in(4);
     if (lies) {
         ambush(fault, phase);
     }

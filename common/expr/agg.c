@@ -1,40 +1,43 @@
 /* The table of aggregate functions: their types, and which implementation a call gets. */
 #include "common/expr/agg.h"
 
+#include "common/base/level.h"
 #include "common/data/type_parts.h"
 #include "common/expr/agg_basic.h"
 
 #include <strings.h>
 
 /* What a function takes and gives. */
-enum typing { AS_COUNT, AS_SUM, AS_SUM0, AS_AVG, AS_MIN, AS_MAX, AS_ARGUMENT, AS_STRING, AS_ARRAY, AS_MULTISET };
+enum typing { AS_COUNT, AS_SUM, AS_SUM0, AS_AVG, AS_MIN, AS_MAX, AS_ARGUMENT, AS_STRING, AS_ARRAY, AS_MULTISET, AS_PERCENTILE };
 
 static const struct function {
     const char *name;
     enum typing typing;
-    bool is_new;                /* release 0.1.0 lacks it */
+    uint32_t level;             /* the first at which a cluster can run it */
     const struct weir_agg *agg; /* NULL: it depends on the argument's type */
 } functions[] = {
-    {"COUNT", AS_COUNT, false, &weir__agg_count},
-    {"SUM", AS_SUM, false, NULL},
-    {"AVG", AS_AVG, false, NULL},
-    {"MIN", AS_MIN, false, NULL},
-    {"MAX", AS_MAX, false, NULL},
-    {"SUM0", AS_SUM0, true, NULL},
-    {"VAR_POP", AS_AVG, true, &weir__agg_var_pop},
-    {"VAR_SAMP", AS_AVG, true, &weir__agg_var_samp},
-    {"VARIANCE", AS_AVG, true, &weir__agg_var_samp},
-    {"STDDEV_POP", AS_AVG, true, &weir__agg_stddev_pop},
-    {"STDDEV_SAMP", AS_AVG, true, &weir__agg_stddev_samp},
-    {"STDDEV", AS_AVG, true, &weir__agg_stddev_samp},
-    {"FIRST_VALUE", AS_ARGUMENT, true, &weir__agg_first_value},
-    {"LAST_VALUE", AS_ARGUMENT, true, &weir__agg_last_value},
-    {"SINGLE_VALUE", AS_ARGUMENT, true, &weir__agg_single_value},
-    {"LISTAGG", AS_STRING, true, &weir__agg_listagg},
-    {"ARRAY_AGG", AS_ARRAY, true, &weir__agg_array_agg},
-    {"COLLECT", AS_MULTISET, true, &weir__agg_collect},
-    {"JSON_ARRAYAGG", AS_STRING, true, &weir__agg_json_array},
-    {"JSON_OBJECTAGG", AS_STRING, true, &weir__agg_json_object},
+    {"COUNT", AS_COUNT, WEIR_LEVEL_0_1, &weir__agg_count},
+    {"SUM", AS_SUM, WEIR_LEVEL_0_1, NULL},
+    {"AVG", AS_AVG, WEIR_LEVEL_0_1, NULL},
+    {"MIN", AS_MIN, WEIR_LEVEL_0_1, NULL},
+    {"MAX", AS_MAX, WEIR_LEVEL_0_1, NULL},
+    {"SUM0", AS_SUM0, WEIR_LEVEL_0_2, NULL},
+    {"VAR_POP", AS_AVG, WEIR_LEVEL_0_2, &weir__agg_var_pop},
+    {"VAR_SAMP", AS_AVG, WEIR_LEVEL_0_2, &weir__agg_var_samp},
+    {"VARIANCE", AS_AVG, WEIR_LEVEL_0_2, &weir__agg_var_samp},
+    {"STDDEV_POP", AS_AVG, WEIR_LEVEL_0_2, &weir__agg_stddev_pop},
+    {"STDDEV_SAMP", AS_AVG, WEIR_LEVEL_0_2, &weir__agg_stddev_samp},
+    {"STDDEV", AS_AVG, WEIR_LEVEL_0_2, &weir__agg_stddev_samp},
+    {"FIRST_VALUE", AS_ARGUMENT, WEIR_LEVEL_0_2, &weir__agg_first_value},
+    {"LAST_VALUE", AS_ARGUMENT, WEIR_LEVEL_0_2, &weir__agg_last_value},
+    {"SINGLE_VALUE", AS_ARGUMENT, WEIR_LEVEL_0_2, &weir__agg_single_value},
+    {"LISTAGG", AS_STRING, WEIR_LEVEL_0_2, &weir__agg_listagg},
+    {"ARRAY_AGG", AS_ARRAY, WEIR_LEVEL_0_2, &weir__agg_array_agg},
+    {"COLLECT", AS_MULTISET, WEIR_LEVEL_0_2, &weir__agg_collect},
+    {"JSON_ARRAYAGG", AS_STRING, WEIR_LEVEL_0_2, &weir__agg_json_array},
+    {"JSON_OBJECTAGG", AS_STRING, WEIR_LEVEL_0_2, &weir__agg_json_object},
+    {"PERCENTILE", AS_PERCENTILE, WEIR_LEVEL_0_3, &weir__agg_percentile},
+    {"APPROX_PERCENTILE", AS_PERCENTILE, WEIR_LEVEL_0_3, &weir__agg_approx_percentile},
 };
 
 static const struct function *find_function(const char *name)
@@ -69,6 +72,17 @@ static bool is_string_with_separator(struct weir_type type)
 {
     return type.id == WEIR_TYPE_ROW && type.parts->count == 2 && type.parts->fields[0].type.id == WEIR_TYPE_VARCHAR &&
            type.parts->fields[1].type.id == WEIR_TYPE_VARCHAR;
+}
+
+static bool is_number_with_percentages(struct weir_type type)
+{
+    if (type.id != WEIR_TYPE_ROW || type.parts->count < 2 || type.parts->count > 3) {
+        return false;
+    }
+    const struct weir_field *fields = type.parts->fields;
+    struct weir_type percentage = fields[1].type.id == WEIR_TYPE_ARRAY ? fields[1].type.parts->fields[0].type : fields[1].type;
+    return fields[0].type.id == WEIR_TYPE_DOUBLE && percentage.id == WEIR_TYPE_DOUBLE &&
+           (type.parts->count == 2 || fields[2].type.id == WEIR_TYPE_BIGINT);
 }
 
 enum weir_rc weir_agg_result_type(const char *name, bool star, struct weir_type arg, struct weir_type *out_type,
@@ -109,6 +123,11 @@ enum weir_rc weir_agg_result_type(const char *name, bool star, struct weir_type 
     case AS_MULTISET:
         rc = weir_type_nest(function->typing == AS_ARRAY ? WEIR_TYPE_ARRAY : WEIR_TYPE_MULTISET,
                             &(struct weir_field){"", arg}, 1, &type, err);
+        break;
+    case AS_PERCENTILE:
+        rc = require(is_number_with_percentages(arg), name, arg, "a number and a percentage", err);
+        type = rc == WEIR_OK ? arg.parts->fields[1].type : type;
+        type.not_null = false;
         break;
     }
     if (rc == WEIR_OK) {
@@ -165,9 +184,10 @@ bool weir_agg_keeps_values(const struct weir_expr *bound_agg, bool retracts)
     return bound_agg->distinct || (retracts && !weir_agg_choose(bound_agg, retracts)->retractable);
 }
 
-bool weir_agg_is_new(const struct weir_expr *bound_agg)
+uint32_t weir_agg_level(const struct weir_expr *bound_agg)
 {
     enum weir_type_id id = bound_agg->type.id;
-    return function_of(bound_agg)->is_new || bound_agg->distinct ||
-           !(weir_type_is_numeric(id) || weir_type_is_time(id) || id == WEIR_TYPE_VARCHAR);
+    uint32_t level = function_of(bound_agg)->level;
+    bool is_plain = !bound_agg->distinct && (weir_type_is_numeric(id) || weir_type_is_time(id) || id == WEIR_TYPE_VARCHAR);
+    return level == WEIR_LEVEL_0_1 && !is_plain ? WEIR_LEVEL_0_2 : level;
 }

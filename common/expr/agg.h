@@ -86,8 +86,8 @@ const struct weir_agg *weir_agg_choose(const struct weir_expr *bound_agg, bool r
  * it cannot take retracted rows back. */
 bool weir_agg_keeps_values(const struct weir_expr *bound_agg, bool retracts);
 
-/* True if release 0.1.0 lacks the aggregate for this type of argument. */
-bool weir_agg_is_new(const struct weir_expr *bound_agg);
+/* The first level at which a cluster has the aggregate for this type of argument. */
+uint32_t weir_agg_level(const struct weir_expr *bound_agg);
 
 /* The result type of aggregate `name` over an argument (used by binding). */
 enum weir_rc weir_agg_result_type(const char *name, bool star, struct weir_type arg, struct weir_type *out_type, struct weir_error *err)

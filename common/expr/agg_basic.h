@@ -33,6 +33,17 @@ extern const struct weir_agg weir__agg_first_value, weir__agg_last_value, weir__
 extern const struct weir_agg weir__agg_listagg, weir__agg_array_agg, weir__agg_collect;
 extern const struct weir_agg weir__agg_json_array, weir__agg_json_object;
 
+/* Ends the writer, and writes its value as a result. DATA: the value is too long. */
+struct weir_nested_writer;
+enum weir_rc weir__agg_put_nested(struct weir_nested_writer *writer, struct weir_column_builder *col, uint32_t row,
+                                  struct weir_error *err) WEIR_CHECKED;
+
+/* agg_percentile.c */
+extern const struct weir_agg weir__agg_percentile, weir__agg_approx_percentile;
+
+/* True if a DOUBLE, or each element of an ARRAY<DOUBLE>, lies between 0 and 1. */
+bool weir__agg_are_percentages(const struct weir_value *value);
+
 /* A value by its handle (never 0); borrowed until the next put or drop. */
 struct weir_slice weir__agg_heap_get(const struct weir_agg_heap *heap, uint64_t handle);
 /* Replaces the value of a handle, or makes one for handle 0 or one that is shared; returns the handle. */

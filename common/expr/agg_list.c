@@ -96,9 +96,8 @@ static enum weir_rc list_decode(struct weir_slice bytes, uint8_t *acc, struct we
     return add_all(ACC(struct list, acc), weir_reader(bytes), append, heap, err);
 }
 
-/* Ends the writer, and writes its value as a result. */
-static enum weir_rc put_nested(struct weir_nested_writer *writer, struct weir_column_builder *col, uint32_t row,
-                               struct weir_error *err)
+enum weir_rc weir__agg_put_nested(struct weir_nested_writer *writer, struct weir_column_builder *col, uint32_t row,
+                                  struct weir_error *err)
 {
     struct weir_slice value;
     bool fits = weir_nested_finish(writer, col->type, &value);
@@ -199,7 +198,7 @@ static enum weir_rc put_array(struct weir_reader reader, struct weir_column_buil
     for (struct entry entry; next_entry(&reader, &entry);) {
         weir_nested_add(&writer, entry.item);
     }
-    return put_nested(&writer, col, row, err);
+    return weir__agg_put_nested(&writer, col, row, err);
 }
 
 /* --- COLLECT ---------------------------------------------------------------------------------- */
@@ -280,7 +279,7 @@ static enum weir_rc put_multiset(struct weir_reader reader, struct weir_column_b
         }
     }
     weir_free(sums.items);
-    return rc == WEIR_OK ? put_nested(&writer, col, row, err) : rc;
+    return rc == WEIR_OK ? weir__agg_put_nested(&writer, col, row, err) : rc;
 }
 
 /* --- JSON_ARRAYAGG, JSON_OBJECTAGG ------------------------------------------------------------ */

@@ -1,9 +1,14 @@
 #include "common/expr/agg.h"
 
+#include "common/base/level.h"
 #include "common/base/rand.h"
+#include "common/data/nested.h"
+#include "common/data/type_parts.h"
 
 #include <check.h>
+#include <math.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 enum { ROWS = 64 };
 
@@ -234,6 +239,85 @@ START_TEST(decimal_sums_overflow_with_an_error)
 }
 END_TEST
 
+/* Row i has ROW(values[i], 0.5), as binding makes it. */
+static struct fixture setup_median(const char *call, const double *values)
+{
+    struct fixture fix = setup(call, "DOUBLE", &(struct weir_value)F(0), 1);
+    struct weir_value row = {.type = fix.bound->args[0]->type};
+    struct weir_schema *schema = one_column(row.type);
+    struct weir_batch_builder builder;
+    weir_batch_builder_init(&builder, schema, ROWS, fix.mem);
+    for (; builder.nrows < ROWS; builder.nrows++) {
+        struct weir_nested_writer writer = {0};
+        weir_nested_add_value(&writer, &(struct weir_value){.type.id = WEIR_TYPE_DOUBLE, .u.f64 = values[builder.nrows]});
+        weir_nested_add_value(&writer, &(struct weir_value){.type.id = WEIR_TYPE_DOUBLE, .u.f64 = 0.5});
+        ck_assert(weir_nested_finish(&writer, row.type, &row.u.str));
+        weir_value_put(&row, &builder.cols[0], builder.nrows);
+        weir_nested_writer_fini(&writer);
+    }
+    weir_batch_unref(fix.batch);
+    fix.batch = weir_batch_builder_finish(&builder);
+    weir_batch_builder_fini(&builder);
+    weir_schema_unref(schema);
+    return fix;
+}
+
+static int compare_rows(const void *a, const void *b)
+{
+    return *(const uint16_t *)a - *(const uint16_t *)b;
+}
+
+/* Random rows come and go in a partial accumulator, which is shipped and merged now and then. */
+START_TEST(a_median_follows_its_rows)
+{
+    enum { STEPS = 1000 };
+    double values[ROWS];
+    for (uint32_t i = 0; i < ROWS; i++) {
+        values[i] = pow(1.37, i) / 1000;
+    }
+    struct weir_type_scope *types = weir_type_scope_begin();
+    struct fixture fix = setup_median(_i == 0 ? "PERCENTILE(x, 0.5)" : "APPROX_PERCENTILE(x, 0.5)", values);
+    weir_type_scope_end(types);
+    ck_assert_uint_eq(weir_agg_level(fix.bound), WEIR_LEVEL_0_3);
+    _Alignas(16) uint8_t slots[3][8 + WEIR_AGG_BYTES_MAX] = {{0}};
+    uint8_t *whole = slots[0] + 8, *partial = slots[1] + 8, *shipped = slots[2] + 8;
+    uint16_t live[STEPS];
+    uint32_t count = 0;
+    struct weir_buf bytes = {0};
+    struct weir_error err;
+    struct weir_rand rand;
+    weir_rand_init(&rand, 1);
+    for (uint32_t step = 0; step < STEPS || count > 0; step++) {
+        if (count == 0 || (step < STEPS && weir_rand_below(&rand, 5) < 3)) {
+            live[count] = weir_rand_below(&rand, ROWS);
+            ck_assert_int_eq(update(&fix, partial, &live[count++], 1, 1, &err), WEIR_OK);
+        } else {
+            uint16_t *row = &live[weir_rand_below(&rand, count)];
+            ck_assert_int_eq(update(&fix, partial, row, 1, -1, &err), WEIR_OK);
+            *row = live[--count];
+        }
+        if (count > 0 && weir_rand_below(&rand, 15) > 0) {
+            continue;
+        }
+        weir_buf_clear(&bytes);
+        fix.agg->encode(partial, fix.heap, &bytes);
+        ck_assert(bytes.len == 0 || fix.agg->decode(weir_slice(bytes.data, bytes.len - 1), shipped, fix.heap, &err) == WEIR_CORRUPT);
+        ck_assert_int_eq(fix.agg->decode(weir_buf_slice(&bytes), shipped, fix.heap, &err), WEIR_OK);
+        ck_assert_int_eq(fix.agg->merge(whole, shipped, fix.heap, fix.heap, &err), WEIR_OK);
+        fix.agg->release(partial, fix.heap);
+        fix.agg->release(shipped, fix.heap);
+        qsort(live, count, sizeof(*live), compare_rows);
+        double median = count == 0 ? 0 : (values[live[(count - 1) / 2]] + values[live[count / 2]]) / 2;
+        result(&fix, whole, fix.heap, &bytes);
+        ck_assert_double_le(fabs(strtod((char *)bytes.data, NULL) - median), _i * 0.008 * median);
+    }
+    ck_assert_uint_eq(weir_agg_heap_bytes(fix.heap), 0);
+    weir_buf_fini(&bytes);
+    teardown(&fix);
+    weir_type_scope_destroy(types);
+}
+END_TEST
+
 START_TEST(distinct_is_refused)
 {
     struct weir_value value = I(1);
@@ -253,6 +337,7 @@ Suite *agg_suite(void)
     TCase *tc = tcase_create("all");
     tcase_add_test(tc, results);
     tcase_add_test(tc, decimal_sums_overflow_with_an_error);
+    tcase_add_loop_test(tc, a_median_follows_its_rows, 0, 2);
     tcase_add_test(tc, distinct_is_refused);
     suite_add_tcase(suite, tc);
     return suite;

@@ -7,7 +7,7 @@
 #include "common/expr/bind.h"
 
 #include "common/base/config.h"
-#include "common/expr/agg.h"
+#include "common/expr/agg_basic.h"
 #include "common/expr/fn_nested.h"
 #include "common/expr/rewrite.h"
 #include "common/sql/expr_limits.h"
@@ -584,6 +584,35 @@ static enum weir_rc make_json_argument(struct binder *binder, const struct weir_
     return bind_call(binder, &call, args, &agg->args[0]);
 }
 
+/* Makes ROW(value, percentages [, frequency]), with the types that agg_percentile.c reads. */
+static enum weir_rc make_percentile_argument(struct binder *binder, const struct weir_expr *expr, struct weir_expr **args,
+                                             struct weir_expr **out)
+{
+    bool is_exact = strcmp(expr->name, "PERCENTILE") == 0;
+    const char *usage = is_exact ? "PERCENTILE takes a number, a percentage and perhaps an integer as the frequency"
+                                 : "APPROX_PERCENTILE takes a number and a percentage";
+    if (expr->nargs < 2 || expr->nargs > (is_exact ? 3 : 2) || (expr->nargs == 3 && !weir_type_is_integer(args[2]->type.id))) {
+        return fail(binder, expr, usage);
+    }
+    bool is_array = args[1]->type.id == WEIR_TYPE_ARRAY;
+    struct weir_type percentage = is_array ? args[1]->type.parts->fields[0].type : args[1]->type;
+    if (!weir_type_is_numeric(args[0]->type.id) || !weir_type_is_numeric(percentage.id)) {
+        return fail(binder, expr, usage);
+    }
+    struct weir_type types[] = {weir_type_of(WEIR_TYPE_DOUBLE), weir_type_of(WEIR_TYPE_DOUBLE), weir_type_of(WEIR_TYPE_BIGINT)};
+    enum weir_rc rc = WEIR_OK;
+    if (is_array) {
+        rc = weir_type_nest(WEIR_TYPE_ARRAY, &(struct weir_field){"", types[0]}, 1, &types[1], binder->err);
+    }
+    for (uint32_t i = 0; rc == WEIR_OK && i < expr->nargs; i++) {
+        rc = cast_to(binder, args[i], types[i], &args[i]);
+    }
+    if (rc == WEIR_OK && (args[1]->kind != WEIR_EXPR_LITERAL || !weir__agg_are_percentages(&args[1]->value))) {
+        return fail(binder, args[1], "a percentage is a constant from 0 to 1, such as 0.95, or an ARRAY of them");
+    }
+    return rc == WEIR_OK ? make_call(binder, "ROW", expr->pos, args, expr->nargs, out) : rc;
+}
+
 static enum weir_rc make_agg_argument(struct binder *binder, const struct weir_expr *expr, struct weir_expr **args,
                                       struct weir_expr **out)
 {
@@ -616,6 +645,8 @@ static enum weir_rc make_agg(struct binder *binder, const struct weir_expr *expr
     enum weir_rc rc = WEIR_OK;
     if (strstr(expr->name, "_ON_NULL") != NULL) {
         rc = make_json_argument(binder, expr, args, node);
+    } else if (strstr(expr->name, "PERCENTILE") != NULL && !expr->star) {
+        rc = make_percentile_argument(binder, expr, args, &node->args[0]);
     } else if (!expr->star) {
         rc = make_agg_argument(binder, expr, args, &node->args[0]);
     }

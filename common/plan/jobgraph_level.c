@@ -5,6 +5,7 @@
 #include "common/expr/expr_facts.h"
 #include "common/expr/agg.h"
 #include "common/plan/op_class.h"
+#include "common/plan/spec_over.h"
 
 /* True if release 0.1.0 lacks a type or function of the expression, which may be NULL. */
 static bool expr_is_new(const struct weir_expr *expr)
@@ -26,7 +27,7 @@ static bool has_new_values(const struct weir_opspec *op)
     } else if (op->tag == WEIR_OP_LOCAL_AGG || op->tag == WEIR_OP_WINDOW_AGG || op->tag == WEIR_OP_GROUP_AGG) {
         is_new = is_new || op->u.agg.retracts || op->u.agg.upserts || op->u.agg.window.kind == WEIR_WINDOW_CUMULATE;
         for (uint32_t i = 0; i < op->u.agg.ncalls; i++) {
-            is_new = is_new || weir_agg_is_new(op->u.agg.calls[i].expr) || expr_is_new(op->u.agg.calls[i].expr);
+            is_new = is_new || expr_is_new(op->u.agg.calls[i].expr);
         }
     }
     return is_new;
@@ -43,6 +44,25 @@ static bool has_members(const struct weir_opspec *op)
     return has;
 }
 
+static uint32_t raise_for_aggregate(uint32_t level, const struct weir_expr *call)
+{
+    return call != NULL && weir_agg_level(call) > level ? weir_agg_level(call) : level;
+}
+
+static uint32_t raise_for_aggregates(uint32_t level, const struct weir_opspec *op)
+{
+    bool groups = op->tag == WEIR_OP_LOCAL_AGG || op->tag == WEIR_OP_WINDOW_AGG || op->tag == WEIR_OP_GROUP_AGG ||
+                  op->tag == WEIR_OP_SESSION_AGG;
+    for (uint32_t i = 0; groups && i < op->u.agg.ncalls; i++) {
+        level = raise_for_aggregate(level, op->u.agg.calls[i].expr);
+    }
+    const struct weir_over_spec *over = op->tag == WEIR_OP_OVER ? op->u.own : NULL;
+    for (uint32_t i = 0; over != NULL && i < over->ncalls; i++) {
+        level = raise_for_aggregate(level, over->calls[i].aggregate);
+    }
+    return level;
+}
+
 uint32_t weir_jobgraph_level(const struct weir_jobgraph *graph)
 {
     uint32_t level = WEIR_LEVEL_0_1;
@@ -54,7 +74,7 @@ uint32_t weir_jobgraph_level(const struct weir_jobgraph *graph)
             const struct weir_opspec *op = graph->vertices[v].ops[i];
             bool has_table = op->tag == WEIR_OP_SOURCE || op->tag == WEIR_OP_SINK;
             uint32_t needed = has_table ? weir_table_level(op->u.io.table) : weir_op_class(op->tag)->level;
-            level = needed > level ? needed : level;
+            level = raise_for_aggregates(needed > level ? needed : level, op);
             if (level < WEIR_LEVEL_0_2 && (has_new_values(op) || has_members(op))) {
                 level = WEIR_LEVEL_0_2;
             }

@@ -1,0 +1,339 @@
+/*
+ * PERCENTILE and APPROX_PERCENTILE. Both count how often each value occurs, so rows can be merged
+ * and taken back in any order. APPROX_PERCENTILE first rounds a value to 7 significant bits, which
+ * moves it by less than 0.8% and leaves 64 different values between two powers of two.
+ *
+ * The argument is ROW(value, percentage or ARRAY of them [, frequency]). An accumulator is stored as
+ * no bytes if it is empty, and otherwise as
+ *
+ *     u32 length | the percentages, as an item (nested.h) | for each bin: i64 key, i64 count
+ */
+#include "common/expr/agg_basic.h"
+
+#include "common/data/nested.h"
+
+#include <math.h>
+#include <stdlib.h>
+
+enum { ROUNDED_OFF_BITS = 46, UNTIDY_MIN = 16 };
+
+struct bin {
+    int64_t key; /* the value, as key_of gives it */
+    int64_t count;
+};
+
+struct bins {
+    struct bin *items;
+    size_t count;
+};
+
+/* New values are appended to the bins, and are sorted in when there are enough of them. */
+struct histogram {
+    uint64_t percentages, bins; /* handles into the heap, or 0 */
+    uint64_t total;             /* the sum of all counts; it may wrap around */
+    uint32_t sorted;            /* so many bins at the front have ascending keys */
+    uint32_t untidy;            /* bins that were appended or emptied since they were last sorted */
+};
+
+/* --- values ----------------------------------------------------------------------------------- */
+
+/* Keys are ordered as their values are, with NaN as the greatest. */
+static int64_t key_of(double value)
+{
+    double magnitude = fabs(value);
+    int64_t bits;
+    memcpy(&bits, &magnitude, sizeof(bits));
+    return value < 0 ? -bits : bits;
+}
+
+static double value_of(int64_t key)
+{
+    uint64_t bits = key < 0 ? -(uint64_t)key : (uint64_t)key;
+    double magnitude;
+    memcpy(&magnitude, &bits, sizeof(bits));
+    return key < 0 ? -magnitude : magnitude;
+}
+
+/* This uses no logarithm, since a retraction must find its bin with any version of libm. */
+static double round_value(double value)
+{
+    if (!isnormal(value)) {
+        return value;
+    }
+    const int64_t step = INT64_C(1) << ROUNDED_OFF_BITS;
+    int64_t key = (key_of(fabs(value)) + step / 2) / step * step;
+    return copysign(value_of(isinf(value_of(key)) ? key - step : key), value);
+}
+
+/* NULL gives NaN. */
+static double double_of(struct weir_item item)
+{
+    struct weir_value value = weir_item_value(item, weir_type_of(WEIR_TYPE_DOUBLE));
+    return value.is_null ? NAN : value.u.f64;
+}
+
+bool weir__agg_are_percentages(const struct weir_value *value)
+{
+    if (value->is_null || value->type.id == WEIR_TYPE_DOUBLE) {
+        return !value->is_null && value->u.f64 >= 0 && value->u.f64 <= 1;
+    }
+    struct weir_item_room room;
+    struct weir_nested elements = weir_nested_open(weir_item_of(value, &room).bytes);
+    bool are = true;
+    for (uint32_t i = 0; i < elements.count; i++) {
+        double percentage = double_of(weir_nested_item(&elements, i));
+        are = are && percentage >= 0 && percentage <= 1;
+    }
+    return are;
+}
+
+/* --- bins ------------------------------------------------------------------------------------- */
+
+/* The bins may be changed in place, since their handle is never shared. */
+static struct bins bins_of(const struct histogram *histogram, const struct weir_agg_heap *heap)
+{
+    struct weir_slice bytes = histogram->bins == 0 ? weir_slice_str("") : weir__agg_heap_get(heap, histogram->bins);
+    return (struct bins){(struct bin *)(uintptr_t)bytes.data, bytes.len / sizeof(struct bin)};
+}
+
+static int compare_bins(const void *a, const void *b)
+{
+    int64_t left = ((const struct bin *)a)->key, right = ((const struct bin *)b)->key;
+    return (left > right) - (left < right);
+}
+
+static enum weir_rc add_count(struct bin *bin, int64_t count, struct weir_error *err)
+{
+    if (__builtin_add_overflow(bin->count, count, &bin->count)) {
+        return weir_error_set(err, WEIR_DATA, "PERCENTILE: the frequencies of one value add up to more than a BIGINT "
+                              "holds; scale them down");
+    }
+    return WEIR_OK;
+}
+
+/* Gives each value once, in ascending order, unless its count is 0. The caller frees the items, also
+ * after DATA. */
+static enum weir_rc sum_bins(const struct histogram *histogram, const struct weir_agg_heap *heap, struct bins *sums,
+                             struct weir_error *err)
+{
+    struct bins bins = bins_of(histogram, heap);
+    size_t sorted = histogram->sorted;
+    weir_assert(sorted <= bins.count);
+    /* The appended bins are sorted at the end of the result, which never overtakes them. */
+    struct bin *items = weir_malloc((bins.count + 1) * sizeof(struct bin));
+    memcpy(items + sorted, bins.items + sorted, (bins.count - sorted) * sizeof(struct bin));
+    qsort(items + sorted, bins.count - sorted, sizeof(struct bin), compare_bins);
+    *sums = (struct bins){items, 0};
+    enum weir_rc rc = WEIR_OK;
+    for (size_t old = 0, appended = sorted; rc == WEIR_OK && (old < sorted || appended < bins.count);) {
+        bool takes_old = old < sorted && (appended == bins.count || bins.items[old].key <= items[appended].key);
+        struct bin sum = takes_old ? bins.items[old++] : items[appended++];
+        while (rc == WEIR_OK && appended < bins.count && items[appended].key == sum.key) {
+            rc = add_count(&sum, items[appended++].count, err);
+        }
+        items[sums->count] = sum;
+        sums->count += sum.count != 0;
+    }
+    return rc;
+}
+
+static void release(uint8_t *acc, struct weir_agg_heap *heap)
+{
+    struct histogram *histogram = ACC(struct histogram, acc);
+    if (histogram->percentages != 0) {
+        weir__agg_heap_drop(heap, histogram->percentages);
+    }
+    if (histogram->bins != 0) {
+        weir__agg_heap_drop(heap, histogram->bins);
+    }
+    *histogram = (struct histogram){0};
+}
+
+static enum weir_rc tidy(struct histogram *histogram, struct weir_agg_heap *heap, struct weir_error *err)
+{
+    struct bins sums;
+    enum weir_rc rc = sum_bins(histogram, heap, &sums, err);
+    histogram->bins = weir__agg_heap_put(heap, histogram->bins, weir_slice(sums.items, sums.count * sizeof(struct bin)));
+    histogram->sorted = (uint32_t)sums.count;
+    histogram->untidy = 0;
+    if (sums.count == 0) {
+        release((uint8_t *)histogram, heap);
+    }
+    weir_free(sums.items);
+    return rc;
+}
+
+static enum weir_rc add_bin(struct histogram *histogram, struct bin bin, struct weir_slice percentages,
+                            struct weir_agg_heap *heap, struct weir_error *err)
+{
+    if (histogram->percentages == 0) {
+        histogram->percentages = weir__agg_heap_put(heap, 0, percentages);
+    }
+    struct bin *known = bsearch(&bin, bins_of(histogram, heap).items, histogram->sorted, sizeof(bin), compare_bins);
+    uint8_t *room = NULL;
+    enum weir_rc rc = known != NULL ? add_count(known, bin.count, err)
+                                    : weir__agg_heap_extend(heap, &histogram->bins, sizeof(bin), &room, err);
+    if (rc != WEIR_OK) {
+        return rc;
+    }
+    if (room != NULL) {
+        memcpy(room, &bin, sizeof(bin));
+    }
+    histogram->untidy += known == NULL || known->count == 0;
+    histogram->total += (uint64_t)bin.count;
+    /* Where rows are updated, a partial total is 0 all the time, while its bins are not. */
+    bool may_be_empty = histogram->total == 0 && histogram->untidy >= histogram->sorted;
+    bool is_due = histogram->untidy > UNTIDY_MIN + histogram->sorted / 4;
+    return may_be_empty || is_due ? tidy(histogram, heap, err) : WEIR_OK;
+}
+
+/* --- the accumulator -------------------------------------------------------------------------- */
+
+static enum weir_rc add_row(struct histogram *histogram, struct weir_value row, int sign, bool rounds,
+                            struct weir_agg_heap *heap, struct weir_error *err)
+{
+    struct weir_item_room room;
+    struct weir_nested fields = weir_nested_open(weir_item_of(&row, &room).bytes);
+    struct weir_item number = weir_nested_item(&fields, 0);
+    struct weir_value frequency = {.u.i64 = 1};
+    if (fields.count > 2) {
+        frequency = weir_item_value(weir_nested_item(&fields, 2), weir_type_of(WEIR_TYPE_BIGINT));
+    }
+    if (number.is_null || frequency.is_null || frequency.u.i64 <= 0) {
+        return WEIR_OK;
+    }
+    double value = double_of(number);
+    struct bin bin = {key_of(rounds ? round_value(value) : value), sign * frequency.u.i64};
+    struct weir_item percentages = weir_nested_item(&fields, 1);
+    return percentages.bytes.len == 0 ? WEIR_OK : add_bin(histogram, bin, percentages.bytes, heap, err);
+}
+
+static enum weir_rc merge(uint8_t *into, const uint8_t *from, struct weir_agg_heap *into_heap,
+                          const struct weir_agg_heap *from_heap, struct weir_error *err)
+{
+    weir_assert(into != from);
+    const struct histogram *source = CONST_ACC(struct histogram, from);
+    struct bins bins = bins_of(source, from_heap);
+    enum weir_rc rc = WEIR_OK;
+    for (size_t i = 0; rc == WEIR_OK && i < bins.count; i++) {
+        struct weir_slice percentages = weir__agg_heap_get(from_heap, source->percentages);
+        rc = add_bin(ACC(struct histogram, into), bins.items[i], percentages, into_heap, err);
+    }
+    return rc;
+}
+
+static void encode(const uint8_t *acc, const struct weir_agg_heap *heap, struct weir_buf *out)
+{
+    const struct histogram *histogram = CONST_ACC(struct histogram, acc);
+    struct bins bins = bins_of(histogram, heap);
+    if (bins.count == 0) {
+        return;
+    }
+    struct weir_slice percentages = weir__agg_heap_get(heap, histogram->percentages);
+    weir_buf_put_u32(out, (uint32_t)percentages.len);
+    weir_buf_put_slice(out, percentages);
+    for (size_t i = 0; i < bins.count; i++) {
+        weir_buf_put_u64(out, (uint64_t)bins.items[i].key);
+        weir_buf_put_u64(out, (uint64_t)bins.items[i].count);
+    }
+}
+
+static enum weir_rc decode(struct weir_slice bytes, uint8_t *acc, struct weir_agg_heap *heap, struct weir_error *err)
+{
+    if (bytes.len == 0) {
+        return WEIR_OK;
+    }
+    struct weir_reader reader = weir_reader(bytes);
+    struct weir_slice percentages = weir_read_raw(&reader, weir_read_u32(&reader));
+    if (reader.failed || reader.rest.len % sizeof(struct bin) != 0) {
+        return weir_error_set(err, WEIR_CORRUPT, "the counts of a percentile end within a value");
+    }
+    enum weir_rc rc = WEIR_OK;
+    while (rc == WEIR_OK && reader.rest.len > 0) {
+        struct bin bin = {.key = (int64_t)weir_read_u64(&reader)};
+        bin.count = (int64_t)weir_read_u64(&reader);
+        rc = add_bin(ACC(struct histogram, acc), bin, percentages, heap, err);
+    }
+    return rc;
+}
+
+/* --- results ---------------------------------------------------------------------------------- */
+
+/* The least value has the rank 1. */
+static double value_at(struct bins bins, double rank)
+{
+    weir_assert(bins.count > 0);
+    size_t i = 0;
+    for (; i + 1 < bins.count && rank > (double)bins.items[i].count; i++) {
+        rank -= (double)bins.items[i].count;
+    }
+    return value_of(bins.items[i].key);
+}
+
+static struct weir_value interpolate(struct bins bins, double total, struct weir_item percentage)
+{
+    double rank = 1 + double_of(percentage) * (total - 1), share = rank - floor(rank);
+    double below = value_at(bins, floor(rank)), above = value_at(bins, ceil(rank));
+    return (struct weir_value){.type.id = WEIR_TYPE_DOUBLE, .u.f64 = below == above ? below : (1 - share) * below + share * above};
+}
+
+/* Drops the values that were taken back after their rows had expired, and counts the others. */
+static double keep_present(struct bins *bins)
+{
+    double total = 0;
+    size_t kept = 0;
+    for (size_t i = 0; i < bins->count; i++) {
+        if (bins->items[i].count > 0) {
+            total += (double)bins->items[i].count;
+            bins->items[kept++] = bins->items[i];
+        }
+    }
+    bins->count = kept;
+    return total;
+}
+
+static enum weir_rc result(const uint8_t *acc, const struct weir_agg_heap *heap, struct weir_type type,
+                           struct weir_column_builder *col, uint32_t row, struct weir_error *err)
+{
+    const struct histogram *histogram = CONST_ACC(struct histogram, acc);
+    struct bins bins;
+    enum weir_rc rc = sum_bins(histogram, heap, &bins, err);
+    double total = keep_present(&bins);
+    if (rc != WEIR_OK || bins.count == 0) {
+        weir_column_builder_put_null(col, row);
+    } else if (type.id == WEIR_TYPE_DOUBLE) {
+        struct weir_item percentage = {.bytes = weir__agg_heap_get(heap, histogram->percentages)};
+        struct weir_value value = interpolate(bins, total, percentage);
+        weir_value_put(&value, col, row);
+    } else {
+        struct weir_nested percentages = weir_nested_open(weir__agg_heap_get(heap, histogram->percentages));
+        struct weir_nested_writer writer = {0};
+        for (uint32_t i = 0; i < percentages.count; i++) {
+            struct weir_value value = interpolate(bins, total, weir_nested_item(&percentages, i));
+            weir_nested_add_value(&writer, &value);
+        }
+        rc = weir__agg_put_nested(&writer, col, row, err);
+    }
+    weir_free(bins.items);
+    return rc;
+}
+
+#define PERCENTILE_AGG(id, title, rounds)                                                                         \
+    static enum weir_rc id##_update(uint8_t *const *accs, uint32_t offset, const struct weir_column *arg,         \
+                                    const uint16_t *rows, uint32_t count, const int8_t *sign,                     \
+                                    struct weir_agg_heap *heap, struct weir_error *err)                           \
+    {                                                                                                             \
+        enum weir_rc rc = WEIR_OK;                                                                                \
+        for (uint32_t i = 0; rc == WEIR_OK && i < count; i++) {                                                   \
+            rc = add_row(ACC(struct histogram, accs[i] + offset), weir_value_get(arg, rows[i]),                   \
+                         sign == NULL ? 1 : sign[i], rounds, heap, err);                                          \
+        }                                                                                                         \
+        return rc;                                                                                                \
+    }                                                                                                             \
+    const struct weir_agg weir__agg_##id = {.name = title, .acc_bytes = sizeof(struct histogram),                 \
+                                            .retractable = true, .uses_heap = true, .grows = !(rounds),           \
+                                            .update = id##_update, .merge = merge, .result = result,              \
+                                            .release = release, .encode = encode, .decode = decode}
+
+PERCENTILE_AGG(percentile, "PERCENTILE", false);
+PERCENTILE_AGG(approx_percentile, "APPROX_PERCENTILE", true);

@@ -96,12 +96,13 @@ enum weir_rc weir_cmd_run(const struct weir_options *given, struct weir_gateway 
     resolved.savepoint = savepoint;
     const struct weir_options *options = &resolved;
     struct weir_buf text = {0};
-    enum weir_rc rc = weir_submission_read(options->operands[1], &text, err);
+    struct weir_script_files files;
+    enum weir_rc rc = weir_script_files_read(&files, options, &text, err);
     if (rc == WEIR_OK && savepoint != NULL) {
         warn_of_changes(options, gateway, weir_buf_slice(&text));
     }
     if (rc == WEIR_OK && weir_submission_is_sql(options->operands[1], weir_buf_slice(&text))) {
-        struct weir_sql_client client = {.gateway = gateway, .options = options, .manner = WEIR_SQL_AS_RUN};
+        struct weir_sql_client client = {.gateway = gateway, .options = options, .manner = WEIR_SQL_AS_RUN, .files = files};
         *out_exit = weir_sql_client_run(&client, weir_buf_slice(&text), options->operands[1]);
         weir_sql_client_fini(&client);
     } else if (rc == WEIR_OK) {

@@ -3,6 +3,7 @@
 #include "client/remote_job.h"
 #include "client/remote_savepoint.h"
 #include "client/render.h"
+#include "client/script_files.h"
 #include "client/submission.h"
 #include "common/base/mem.h"
 
@@ -184,11 +185,13 @@ enum weir_rc weir_cmd_plan(const struct weir_options *options, struct weir_gatew
     struct weir_buf text = {0};
     json_t *plan = NULL;
     char *against = weir_remote_job_or_path_copy(gateway, options->against);
-    enum weir_rc rc = weir_submission_read(options->operands[1], &text, err);
+    struct weir_script_files files;
+    enum weir_rc rc = weir_script_files_read(&files, options, &text, err);
     if (rc == WEIR_OK) {
         rc = weir_remote_savepoint_plan(gateway, options, against, weir_buf_slice(&text), &plan, err);
     }
     if (rc != WEIR_OK) {
+        weir_script_files_translate_error(&files, err);
         goto out;
     }
     if (against[0] == '/' || strncmp(against, "file:", 5) == 0) {

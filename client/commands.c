@@ -60,7 +60,7 @@ static enum weir_rc run_completion(const struct weir_options *options, struct we
 const struct weir_command weir_commands[] = {
     {
         .name = "run",
-        .operands = "FILE [-d] [-p N] [-s DIR [-n]]",
+        .operands = "FILE... [-d] [-p N] [-s DIR [-n]]",
         .help = "submit a SQL script or a job file",
         .details =
             "Submits a job and waits until it has ended, or, if its input is unbounded,\n"
@@ -69,17 +69,18 @@ const struct weir_command weir_commands[] = {
             "\n"
             "In a SQL script each INSERT or statement set is a job. They start in order, and\n"
             "none starts if a statement is wrong. After SET 'table.dml-sync' = 'true' each\n"
-            "job ends before the next statement runs.\n"
+            "job ends before the next statement runs. Several SQL files are one script.\n"
             "\n"
             "With -s the job takes over the state in a savepoint. It is refused if some of\n"
             "that would be lost, unless -n allows it.\n",
         .examples =
             "  weir run job.sql\n"
+            "  weir run tables.sql query.sql\n"
             "  weir run -d -p 4 job.yaml\n"
             "  weir run -s \"$(weir stop totals)\" totals.sql\n",
         .operand = WEIR_OPERAND_FILE,
         .operands_min = 1,
-        .operands_max = 1,
+        .operands_max = WEIR_OPTIONS_OPERANDS_MAX - 1,
         .options = WEIR_OPTION_DETACHED | WEIR_OPTION_PARALLELISM | WEIR_OPTION_SAVEPOINT | WEIR_OPTION_ALLOW_LOSS,
         .remote = true,
         .run = weir_cmd_run,
@@ -195,7 +196,7 @@ const struct weir_command weir_commands[] = {
     },
     {
         .name = "plan",
-        .operands = "--against JOB FILE [-p N]",
+        .operands = "--against JOB FILE... [-p N]",
         .help = "tell which state a changed job would keep",
         .details =
             "Compares a SQL script or a job file with a job, or with a savepoint's folder,\n"
@@ -205,7 +206,7 @@ const struct weir_command weir_commands[] = {
             "  weir plan --against totals totals.sql\n",
         .operand = WEIR_OPERAND_FILE,
         .operands_min = 1,
-        .operands_max = 1,
+        .operands_max = WEIR_OPTIONS_OPERANDS_MAX - 1,
         .options = WEIR_OPTION_AGAINST | WEIR_OPTION_PARALLELISM,
         .remote = true,
         .run = weir_cmd_plan,

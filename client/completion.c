@@ -32,7 +32,7 @@ static const char plan[] =
     "    elif [[ -n $pending ]]; then return 0\n"
     "    elif [[ $current == -* ]]; then offers=$flags\n"
     "    elif ((count < 0)); then offers=$verbs\n"
-    "    elif ((count > 0)); then return 0\n"
+    "    elif ((count > 0)) && [[ $operand != files ]]; then return 0\n"
     "    elif [[ $operand == commands ]]; then offers=$names\n"
     "    else kind=$operand\n"
     "    fi\n"

@@ -9,7 +9,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-enum { WEIR_OPTIONS_OPERANDS_MAX = 5, WEIR_OPTIONS_DEFINES_MAX = 64, WEIR_OPTIONS_NODES_MAX = 64 };
+enum { WEIR_OPTIONS_OPERANDS_MAX = 64, WEIR_OPTIONS_DEFINES_MAX = 64, WEIR_OPTIONS_NODES_MAX = 64 };
 
 /* Bits of what was given, so that a command can refuse what it has no use for. */
 enum weir_option_bit {

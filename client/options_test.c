@@ -77,7 +77,6 @@ START_TEST(wrong_lines_are_refused)
         {{"run", "-p", "0", NULL}, "-p 0: expected a number from 1 to 32768"},
         {{"run", "-p", "4x", NULL}, "-p 4x: expected a number from 1 to 32768"},
         {{"run", "-p", "99999999999999999999", NULL}, "-p 99999999999999999999: expected a number from 1 to 32768"},
-        {{"a", "b", "c", "d", "e", "f", NULL}, "too many arguments, from `f` on"},
     };
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         struct weir_options o;

@@ -29,7 +29,9 @@ void weir_sql_client_fini(struct weir_sql_client *client)
 
 static enum weir_exit fail(const struct run *run, const struct weir_error *err)
 {
-    weir_print_error(err->text, run->as_json);
+    struct weir_error translated = *err;
+    weir_script_files_translate_error(&run->client->files, &translated);
+    weir_print_error(translated.text, run->as_json);
     return WEIR_EXIT_FAILED;
 }
 
@@ -156,7 +158,8 @@ static void show_notices(struct run *run, const json_t *answer)
     size_t i;
     json_t *notice;
     json_array_foreach (json_object_get(answer, "notices"), i, notice) {
-        char *text = weir_strfmt("%s:%" PRId64 ":%" PRId64 ": %s", weir_json_text(run->question, "name"),
+        const char *name = run->client->files.count > 1 ? weir_json_text(notice, "file") : weir_json_text(run->question, "name");
+        char *text = weir_strfmt("%s:%" PRId64 ":%" PRId64 ": %s", name,
                                  weir_json_int(notice, "line"), weir_json_int(notice, "column"), weir_json_text(notice, "text"));
         weir_print_warning(text);
         (void)json_array_append_new(run->warnings, json_string(text));
@@ -177,6 +180,32 @@ static enum weir_exit show_problems(const struct run *run, const json_t *answer)
                                             json_object_get(answer, "problems")));
     }
     return WEIR_EXIT_FAILED;
+}
+
+/* Gives each problem or notice its "file", and its line in that file. */
+static void locate_all(const struct weir_script_files *files, const json_t *problems)
+{
+    size_t i;
+    json_t *problem;
+    json_array_foreach (problems, i, problem) {
+        uint32_t line = (uint32_t)json_integer_value(json_object_get(problem, "line"));
+        const char *name = files->names[weir_script_files_locate(files, &line)];
+        (void)json_object_set_new(problem, "file", weir_json_string_of(weir_slice_str(name)));
+        (void)json_object_set_new(problem, "line", json_integer(line));
+    }
+}
+
+static void translate_places(const struct weir_script_files *files, const json_t *answer)
+{
+    locate_all(files, json_object_get(answer, "problems"));
+    locate_all(files, json_object_get(answer, "notices"));
+    size_t i;
+    json_t *errors = json_object_get(answer, "errors"), *line;
+    json_array_foreach (errors, i, line) {
+        char *text = weir_script_files_translate_copy(files, json_is_string(line) ? json_string_value(line) : "?");
+        (void)json_array_set_new(errors, i, weir_json_string_of(weir_slice_str(text)));
+        weir_free(text);
+    }
 }
 
 /* Returns the answer, which may be one with problems, or NULL and an error. */
@@ -209,6 +238,9 @@ static enum weir_exit run_part(struct run *run, int64_t *from)
     json_t *answer = ask(run, &err);
     if (answer == NULL) {
         return fail(run, &err);
+    }
+    if (run->client->files.count > 1) {
+        translate_places(&run->client->files, answer);
     }
     if (*from == 0) {
         show_notices(run, answer);

@@ -6,6 +6,7 @@
 #define WEIR_CLIENT_SQL_CLIENT_H
 
 #include "client/command.h"
+#include "client/script_files.h"
 
 enum weir_sql_manner {
     WEIR_SQL_AS_RUN,    /* weir run: each job is announced and followed as that of a job file is */
@@ -18,7 +19,8 @@ struct weir_sql_client {
     struct weir_gateway *gateway;
     const struct weir_options *options;
     enum weir_sql_manner manner;
-    struct json_t *session; /* a string; NULL before the first script */
+    struct weir_script_files files; /* may be set, if the script was joined of files */
+    struct json_t *session;         /* a string; NULL before the first script */
 };
 
 void weir_sql_client_fini(struct weir_sql_client *client);

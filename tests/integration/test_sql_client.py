@@ -54,6 +54,21 @@ class Scripts(SqlClients, unittest.TestCase):
         self.assertEqual(sorted(row["n"] for row in read_rows(self.cluster.folder / "twice")), sorted([*range(10)] * 2))
         self.assertEqual(self.cluster.get(f"/jobs/{self.newest_job()}")["vertices"][0]["parallelism"], 2)
 
+    def test_several_files_are_one_script(self):
+        def run(first, second, *flags):
+            return self.cluster.weir("run", *flags, str(self.cluster.write("a.sql", first)), str(self.cluster.write("b.sql", second)))
+
+        insert = "INSERT INTO joined SELECT n FROM numbers"
+        first = f"{numbers(3)}\r\n\r{self.files('joined')}{insert} -- without a semicolon"
+        self.assertRegex(run(first, "\nSELECT m FROM numbers").stderr, r"b\.sql:2:8: .*\n    2 \| SELECT m")
+        problems = json.loads(run("\nSELECT x", "SELECT y", "--json").stdout)["problems"]
+        self.assertEqual([(problem["file"][-5:], problem["line"]) for problem in problems], [("a.sql", 2), ("b.sql", 1)])
+        self.assertIn("a.sql ends within", run("/* open", "/* closed */").stderr)
+        self.assertIn("b.sql:1:", run(first, f"\ufeffSET 'state.backend.type' = 'rocksdb'; {insert}").stderr)
+        self.assertEqual(sorted(row["n"] for row in read_rows(self.cluster.folder / "joined")), [0, 0, 1, 1, 2, 2])
+        self.assertIn("hop.yaml is not a SQL script", self.cluster.weir("run", str(ROOT / "examples/hop.yaml"), "b.sql").stderr)
+        self.assertIn("too many arguments, from `63` on", self.cluster.weir("run", *map(str, range(64))).stderr)
+
     def test_a_carriage_return_ends_a_line(self):
         self.assertEqual(self.ok("sql", "-e", "-- one\rSELECT 1 -- two\r+ 2"), "+I[3]\n")
         self.assertRegex(self.cluster.weir("sql", "-e", "\r\nSELECT\rx\r;").stderr, r":3:1: .*\n +3 \| x\n")

@@ -403,6 +403,7 @@ ROUNDS ?= 20
 soak: all test-asan test-tsan
 	$(MAKE) test-kafka-newest
 	WEIR_TEST_BUILDS_CLONE=1 python3 tests/integration/run.py --patience 3600 test_install
+	for i in 1 2 3; do for demo in logs engines; do $(MAKE) demo-$$demo SEED=$$(date +%s) || exit 1; done; done
 	CHAOS_STORM_S=600 $(MAKE) chaos ROWS=all MINUTES=20
 	for i in $$(seq $(ROUNDS)); do $(MAKE) fuzz SECONDS=60 SEED=$$(date +%s) || exit 1; done
 	for i in $$(seq $(ROUNDS)); do $(MAKE) conformance nexmark sqlgen QUERIES=2000 SEED=$$(date +%s) || exit 1; done
@@ -423,6 +424,30 @@ demo:
 	deploy/deps.sh
 	$(MAKE) all
 	deploy/local/demo.sh
+
+# The scenarios of examples/api-logs and examples/engines, on real servers, under faults, against
+# an oracle: `make demo-logs SEED=7 KEEP=1`. RATE=1000 LENGTH=20 is a smaller one.
+.PHONY: demo-logs demo-engines demo-tools
+RUN_DEMO = PYTHONPATH=tests/integration WEIR_TEST_DEADLINE_S=300 WEIR_BIN_DIR=$(or $(WEIR_BIN_DIR),$(CURDIR)/$(BUILD)) exec
+DEMO_FLAGS = --seed $(SEED) $(RATE:%=--rate %) $(LENGTH:%=--length %) $(KEEP:%=--keep %)
+demo-logs: demo-tools
+	@$(RUN_DEMO) python3 tests/demo/api_logs.py $(DEMO_FLAGS)
+
+demo-engines: demo-tools build-demo/installed
+	@$(RUN_DEMO) build-demo/bin/python3 tests/demo/engines.py $(DEMO_FLAGS)
+
+demo-tools:
+	deploy/deps.sh --tests
+	@$(MAKE) --no-print-directory $(if $(filter -j%,$(MAKEFLAGS)),,-j$$(nproc)) all $(BUILD)/kafka-tool $(BUILD)/demo-load
+
+$(BUILD)/demo-load: $(BUILD)/obj/tests/demo/demo_load.o
+	@echo LD $@
+	@$(CC) $(LDFLAGS_ALL) -o $@ $^ -lmosquitto -lm
+
+build-demo/installed: tests/demo/requirements.txt examples/engines/model/requirements.txt | demo-tools
+	python3 -m venv build-demo
+	build-demo/bin/pip install --quiet --disable-pip-version-check --no-compile -r $<
+	@touch $@
 
 # Copies what users get besides the programs into the folder $(1). Its README leaves out what needs
 # the sources, and calls the client $(2).
@@ -478,7 +503,7 @@ uninstall:
 	[ ! -d "$(TO)/share/weir" ] || rmdir --ignore-fail-on-non-empty "$(TO)/share/weir"
 
 clean:
-	rm -rf build build-rdkafka build-asan build-tsan build-fp build-fuzz build-releases build-lint build-sqlgen
+	rm -rf build build-demo build-rdkafka build-asan build-tsan build-fp build-fuzz build-releases build-lint build-sqlgen
 
 # Tests make their preloaded libraries, which need none of these files, while another make may be writing them.
 ifneq ($(filter-out %.so,$(or $(MAKECMDGOALS),all)),)

@@ -13,10 +13,10 @@ CREATE TABLE engines (
   vehicle STRING, window_end TIMESTAMP_LTZ(3), fault DOUBLE, coolant DOUBLE, oil_pressure DOUBLE, vibration DOUBLE
 ) WITH (
   'connector' = 'jdbc', 'url' = 'jdbc:mariadb://127.0.0.1:3306/fleet', 'table-name' = 'replayed_engines',
-  'username' = 'weir', 'password' = '${file:/run/secrets/fleet}', 'sink.delivery-guarantee' = 'exactly-once');
+  'username' = 'scorer', 'password' = '${file:/run/secrets/fleet}', 'sink.delivery-guarantee' = 'exactly-once');
 
 CREATE TABLE fleet (
   window_end TIMESTAMP_LTZ(3), engines BIGINT, readings BIGINT, abnormal BIGINT, mean_fault DOUBLE
 ) WITH (
   'connector' = 'jdbc', 'url' = 'jdbc:mariadb://127.0.0.1:3306/fleet', 'table-name' = 'replayed_fleet',
-  'username' = 'weir', 'password' = '${file:/run/secrets/fleet}', 'sink.delivery-guarantee' = 'exactly-once');
+  'username' = 'scorer', 'password' = '${file:/run/secrets/fleet}', 'sink.delivery-guarantee' = 'exactly-once');

@@ -25,13 +25,13 @@ CREATE TABLE IF NOT EXISTS engines (
   PRIMARY KEY (vehicle) NOT ENFORCED
 ) WITH (
   'connector' = 'jdbc', 'url' = 'jdbc:mariadb://127.0.0.1:3306/fleet', 'table-name' = 'engines',
-  'username' = 'weir', 'password' = '${file:/run/secrets/fleet}', 'sink.delivery-guarantee' = 'exactly-once');
+  'username' = 'scorer', 'password' = '${file:/run/secrets/fleet}', 'sink.delivery-guarantee' = 'exactly-once');
 
 CREATE TABLE IF NOT EXISTS fleet (
   window_end TIMESTAMP_LTZ(3), engines BIGINT, readings BIGINT, abnormal BIGINT, mean_fault DOUBLE
 ) WITH (
   'connector' = 'jdbc', 'url' = 'jdbc:mariadb://127.0.0.1:3306/fleet', 'table-name' = 'fleet',
-  'username' = 'weir', 'password' = '${file:/run/secrets/fleet}', 'sink.delivery-guarantee' = 'exactly-once');
+  'username' = 'scorer', 'password' = '${file:/run/secrets/fleet}', 'sink.delivery-guarantee' = 'exactly-once');
 
 CREATE TEMPORARY TABLE raw_archive (
   vehicle STRING, ts TIMESTAMP_LTZ(3), speed DOUBLE, rpm DOUBLE, coolant DOUBLE, oil_pressure DOUBLE, vibration DOUBLE,

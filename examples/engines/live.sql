@@ -38,6 +38,7 @@ CREATE TEMPORARY TABLE raw_archive (
   dt STRING, `hour` STRING
 ) PARTITIONED BY (dt, `hour`) WITH (
   'connector' = 'filesystem', 'path' = 's3://fleet/raw', 'format' = 'parquet',
+  's3.endpoint' = 'http://127.0.0.1:9000', 's3.access-key' = 'weir', 's3.secret-key' = '${file:/run/secrets/s3}',
   'sink.rolling-policy.rollover-interval' = '20 s');
 
 -- The archive is a job of its own, so it goes on while the model's service is down.

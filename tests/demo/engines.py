@@ -77,7 +77,7 @@ class Engines(Scenario):
     def judge_archive(self, oracle):
         def has_reached_the_end():
             """Each of the last records may have come through another partition or subtask."""
-            paths = [path for path in self.bucket.rglob("part-*.parquet")]
+            paths = list(self.bucket.rglob("part-*.parquet"))
             if paths:
                 oracle.read_archive(paths)
             return paths and not oracle.rows(f"FROM copies WHERE copies = 0 AND time_ms >= {self.end_s * 1000 - 200}")

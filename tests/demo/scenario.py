@@ -9,6 +9,7 @@ import contextlib
 import math
 import os
 import secrets
+import shutil
 import signal
 import subprocess
 import sys
@@ -65,7 +66,15 @@ class Scenario(contextlib.ExitStack):
         # A daemon that waits for the processor must not count as dead.
         options = ["heartbeat.timeout=20 s", "parallelism.default=2", *options]
         self.cluster = self.enter_context(Cluster(jobmanagers=3, taskmanagers=2, slots=3, checkpoints=True, options=options))
+        self.callback(self.save_logs)
         say("started", f"3 JobManagers and 2 TaskManagers: export WEIR_JOBMANAGERS={','.join(self.cluster.rest_addresses)}")
+
+    def save_logs(self):
+        folder = BUILD / "demo" / self.example
+        folder.mkdir(parents=True, exist_ok=True)
+        for path in self.cluster.folder.glob("*.log"):
+            shutil.copy(path, folder)
+        say("logs", folder)
 
     def text_of(self, name):
         text = (ROOT / "examples" / self.example / name).read_text()
@@ -265,6 +274,9 @@ class Scenario(contextlib.ExitStack):
                 scenario.run()
             except KeyboardInterrupt:
                 return 130
+            except AssertionError as error:
+                say("FAILED", error)
+                return 1
         return 0 if scenario.is_exact else 1
 
 

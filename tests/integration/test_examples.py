@@ -75,6 +75,16 @@ class Examples(unittest.TestCase):
         lines = [line for tm in self.cluster.taskmanagers for line in tm.out_path.read_text().splitlines()]
         return [line for line in lines if word in line]
 
+    def plan(self, *names):
+        """The names of the jobs that the scripts would start. `make demo-logs` and `make demo-engines` run them."""
+        body = json.dumps({"text": "".join((ROOT / "examples" / name).read_text() for name in names)})
+        answer = json.loads(self.cluster.http("POST", "/sql/check", body.encode(), "application/json")[1])
+        self.assertEqual(answer["problems"] + answer["notices"], [])
+        return [result["jobName"] for result in answer["results"] if result["kind"] == "JOB"]
+
+    def test_api_logs_is_planned(self):
+        self.assertEqual(self.plan("api-logs/job.sql"), ["api-logs"])
+
     def test_on_error(self):
         folder = self.run_example("on-error")
         rows = sorted(read_rows(folder / "weir/on-error/good"), key=lambda row: row["id"])

@@ -12,13 +12,15 @@ CREATE TABLE telemetry (
   's3.endpoint' = 'http://127.0.0.1:9000', 's3.access-key' = 'weir', 's3.secret-key' = '${file:/run/secrets/s3}');
 
 CREATE TABLE engines (
-  vehicle STRING, window_end TIMESTAMP_LTZ(3), fault DOUBLE, coolant DOUBLE, oil_pressure DOUBLE, vibration DOUBLE
+  vehicle STRING, window_end TIMESTAMP_LTZ(3), fault DOUBLE, coolant DOUBLE, oil_pressure DOUBLE, vibration DOUBLE,
+  PRIMARY KEY (window_end, vehicle) NOT ENFORCED
 ) WITH (
   'connector' = 'jdbc', 'url' = 'jdbc:mariadb://127.0.0.1:3306/fleet', 'table-name' = 'replayed_engines',
-  'username' = 'scorer', 'password' = '${file:/run/secrets/fleet}', 'sink.delivery-guarantee' = 'exactly-once');
+  'username' = 'scorer', 'password' = '${file:/run/secrets/fleet}');
 
 CREATE TABLE fleet (
-  window_end TIMESTAMP_LTZ(3), engines BIGINT, readings BIGINT, abnormal BIGINT, mean_fault DOUBLE
+  window_end TIMESTAMP_LTZ(3), engines BIGINT, readings BIGINT, abnormal BIGINT, mean_fault DOUBLE,
+  PRIMARY KEY (window_end) NOT ENFORCED
 ) WITH (
   'connector' = 'jdbc', 'url' = 'jdbc:mariadb://127.0.0.1:3306/fleet', 'table-name' = 'replayed_fleet',
-  'username' = 'scorer', 'password' = '${file:/run/secrets/fleet}', 'sink.delivery-guarantee' = 'exactly-once');
+  'username' = 'scorer', 'password' = '${file:/run/secrets/fleet}');

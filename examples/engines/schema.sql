@@ -11,7 +11,8 @@ CREATE TABLE fleet (
   window_end DATETIME(3), engines BIGINT, readings BIGINT, abnormal BIGINT, mean_fault DOUBLE,
   written_at DATETIME(3) DEFAULT UTC_TIMESTAMP(3), INDEX (window_end));
 
--- The replay keeps every window of every engine.
+-- The replay keeps every window of every engine. It writes by key, so it can be repeated.
 CREATE TABLE replayed_engines LIKE engines;
-ALTER TABLE replayed_engines DROP PRIMARY KEY;
+ALTER TABLE replayed_engines DROP PRIMARY KEY, ADD PRIMARY KEY (window_end, vehicle);
 CREATE TABLE replayed_fleet LIKE fleet;
+ALTER TABLE replayed_fleet ADD PRIMARY KEY (window_end);

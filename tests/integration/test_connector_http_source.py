@@ -114,7 +114,8 @@ class HttpListen(kit.Described, kit_source.Stream, unittest.TestCase):
             self.until(lambda body=body, slot=slot: self.post(body, slot)[0] == 200, "the records are accepted")
 
     def wrong_options(self, target):
-        return [({"scan.port": None}, "needs a .scan.port"), ({"scan.interval": "1 s"}, "no effect with scan.mode listen")]
+        return [({"scan.port": None}, "needs a .scan.port"), ({"scan.interval": "1 s"}, "no effect with scan.mode listen"),
+                ({"inbox.id": "a/b"}, "inbox.id: expected")]
 
     def secret_options(self, target):
         return {"scan.token": kit.SECRET, "scan.port": self.server.port}
@@ -164,6 +165,8 @@ class HttpListen(kit.Described, kit_source.Stream, unittest.TestCase):
         self.until(lambda: self.keys() == [1, 2], "only the accepted records are read")
         self.assertEqual(self.cluster.http("POST", "/ingest/other", b"{}")[0], 404)
         self.fails(self.reading(self.target(COLUMNS)), 'same scan.port as .* job "door"')
+        self.fails([self.outside(self.target(COLUMNS), {"scan.bind-address": "0.0.0.0"}), "EXPLAIN SELECT * FROM outside;"],
+                   "senders need a token")
 
     def curl(self, body):
         return output_of("curl", "-sS", "--noproxy", "*", "--location-trusted", "-H", f"Authorization: Bearer {kit.PASSWORD}",
@@ -209,3 +212,10 @@ class HttpListen(kit.Described, kit_source.Stream, unittest.TestCase):
         shutil.rmtree(self.inbox())
         self.add_taskmanager()
         self.until(lambda: re.search("(?s)FAILED.*not the one that the checkpoint has read", self.status()), "the job says why")
+
+    @soak_only
+    def test_a_job_without_checkpoints_releases_what_it_has_read(self):
+        self.start()
+        self.stream({"execution.checkpointing.interval": "0 s"})
+        self.feed(10)
+        self.until(lambda: self.cluster.get(f"/jobs/{self.job}/inboxes")["inboxes"][0]["waiting"] == 0, "nothing waits")

@@ -29,7 +29,7 @@ class Mqtt(kit.Described):
 
     def wrong_options(self, target):
         return [({"url": "http://127.0.0.1"}, "mqtt://"), ({"topic": "a/#/b"}, "is no filter"), ({"qos": 3}, "qos"),
-                ({"sink.delivery-guarantee": "exactly-once"}, "at-least-once"), ({"inbox.id": "a/b"}, "inbox.id: expected")]
+                ({"sink.delivery-guarantee": "exactly-once"}, "at-least-once")]
 
     def secret_options(self, target):
         return {"url": f"mqtts://{self.server.address}", "username": "weir", "password": kit.SECRET}

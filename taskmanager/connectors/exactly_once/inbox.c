@@ -441,6 +441,11 @@ static bool may_delete_oldest(const struct weir_inbox_contents *contents)
 enum weir_rc weir_inbox_release(struct weir_inbox *inbox, uint64_t position, struct weir_error *err)
 {
     weir_assert(position <= inbox->reader.next);
+    /* A job without a position may have begun at the mark as it was when that job took over. */
+    struct weir_fs_stat stat;
+    if (weir_fs_stat(inbox->options.fs, inbox->owner_path, &stat, err) != WEIR_OK && confirm_ownership(inbox, err) != WEIR_OK) {
+        return err->rc;
+    }
     if (position > inbox->contents.done && move_mark(inbox, position, err) != WEIR_OK) {
         return again_if(WEIR_RESOURCE, err->rc, err);
     }

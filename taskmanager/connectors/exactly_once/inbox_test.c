@@ -279,6 +279,7 @@ START_TEST(a_full_slot_waits_for_a_release_and_outlives_its_job)
     ck_assert_int_eq(weir_inbox_seek(next, 8, &err), WEIR_NOT_FOUND);
     ck_assert_int_eq(weir_inbox_seek(next, 35, &err), WEIR_CORRUPT);
     ck_assert_int_eq(store(attempt, &err), WEIR_STATE);
+    ck_assert_int_eq(weir_inbox_release(attempt->inbox, 32, &err), WEIR_STATE);
     weir_inbox_close(next);
     world_destroy(world);
 }

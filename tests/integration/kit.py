@@ -131,7 +131,7 @@ class Jobs:
         self.assertEqual(result.returncode, 0, result.stdout + result.stderr)
 
     def fails(self, statements, pattern):
-        result = self.weir_run(statements, NO_RESTART)
+        result = self.weir_run(statements, {**NO_RESTART, "table.dml-sync": "true"})  # waits for an endless job too
         self.assertNotEqual(result.returncode, 0)
         self.assertRegex(result.stdout + result.stderr, pattern)
 

@@ -79,6 +79,9 @@ class RabbitMqSource(RabbitMq, kit_source.Stream, unittest.TestCase):
 
 @soak_only
 class RabbitMqSink(RabbitMq, kit_sink.AtLeastOnce, unittest.TestCase):
+    def stream(self, settings=None, rate=200):  # on a busy machine, the broker and Pika manage little more
+        super().stream(settings, rate)
+
     def test_a_message_that_no_queue_takes_is_a_bad_row(self):
         self.start()
         target = self.target({"k": "BIGINT", "routing-key": "STRING METADATA", "message-id": "STRING METADATA"})

@@ -2,7 +2,10 @@
 
 #include "common/catalog/broker_table.h"
 
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <stdio.h>
+#include <sys/socket.h>
 
 enum { PING_INTERVAL_MS = 10000, IDLE_MS = 30000, READS_MAX = 8, OWED_PAIR_BYTES = 16, OWED_BYTES_MAX = 16 << 20 };
 
@@ -75,6 +78,8 @@ enum weir_rc weir_broker_await(struct weir_broker_link *link, struct weir_error 
     if (weir_client_is_canceled(link->client) || weir_client_now_ms(link->client) > deadline_ms) {
         return weir_error_set(err, WEIR_TIMEOUT, "the broker did not answer in time");
     }
+    /* Mosquitto holds small answers back until TCP has acknowledged the last, which could take 40 ms. */
+    (void)setsockopt(weir_socket_fd(link->socket), IPPROTO_TCP, TCP_QUICKACK, &(int){1}, sizeof(int));
     keep_last(&link->in, link->unread.len);
     enum weir_rc rc = weir_socket_receive(link->socket, &link->in, deadline_ms, err);
     link->unread = weir_buf_slice(&link->in);

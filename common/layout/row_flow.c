@@ -315,6 +315,7 @@ struct weir_flow weir_flow_trace(const struct weir_jobgraph *graph, struct weir_
         for (uint32_t i = 0; i < vertex->nops; i++) {
             struct weir_flow_node *node = &flow.nodes[heads[v] + i];
             *node = (struct weir_flow_node){.op = vertex->ops[i], .vertex = v, .before = heads[v] + i};
+            node->job_name = graph->name;
             node->behind = flow.count - node->before - 1;
             for (uint32_t k = 0; i == 0 && k < vertex->ninputs; k++) {
                 const struct weir_edge *edge = &graph->edges[vertex->inputs[k]];

@@ -15,6 +15,7 @@
 /* One operator, with what flows through it. */
 struct weir_flow_node {
     const struct weir_opspec *op;
+    const char *job_name;
     uint32_t vertex;
     uint32_t before, behind;   /* how many nodes stand on either side of this one in the flow's array */
     uint64_t kin;              /* the uid, without the number that tells equal operators apart */

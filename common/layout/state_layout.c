@@ -2,6 +2,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/hash.h"
+#include "common/catalog/inbox_table.h"
 #include "common/expr/agg.h"
 #include "common/plan/op_class.h"
 #include "common/plan/spec_dedup.h"
@@ -358,6 +359,24 @@ static const char *option_text(const struct weir_table_spec *table, const char *
     return value == NULL ? "not set" : only_presence ? "set" : weir_arena_fmt(arena, "'%s'", value);
 }
 
+/* An inbox is named after its job unless the table says otherwise. */
+static const char *compare_inboxes(const struct comparison *comparison)
+{
+    const struct weir_table_spec *saved = comparison->saved->op->u.io.table, *table = comparison->node->op->u.io.table;
+    char *was = weir_inbox_id_copy(comparison->saved->job_name, saved);
+    char *is = weir_inbox_id_copy(comparison->node->job_name, table);
+    const char *reason = NULL;
+    if (strcmp(was, is) != 0) {
+        reason = weir_arena_fmt(comparison->arena, "the inbox is now another (set 'inbox.id' = '%s' to keep it)", was);
+    } else if (weir_inbox_slots(saved) != weir_inbox_slots(table)) {
+        reason = weir_arena_fmt(comparison->arena, "the option 'scan.parallelism' was %u and is now %u",
+                                weir_inbox_slots(saved), weir_inbox_slots(table));
+    }
+    weir_free(is);
+    weir_free(was);
+    return reason;
+}
+
 /* Splits and positions are those of the saved job, so the options that have chosen them must stay. */
 static const char *compare_tables(struct comparison *comparison)
 {
@@ -366,7 +385,7 @@ static const char *compare_tables(struct comparison *comparison)
         bool only_presence;
     } options[] = {
         {"path", false}, {"topic", false}, {"topic-pattern", false}, {"table-name", false}, {"queue", false},
-        {"inbox.id", false}, {"scan.mode", false}, {"scan.bounded.mode", false}, {"scan.bounded.timestamp-millis", false},
+        {"scan.mode", false}, {"scan.bounded.mode", false}, {"scan.bounded.timestamp-millis", false},
         {"scan.bounded.specific-offsets", false}, {"source.monitor-interval", true},
     };
     const struct weir_table_spec *saved = comparison->saved->op->u.io.table, *table = comparison->node->op->u.io.table;
@@ -380,6 +399,9 @@ static const char *compare_tables(struct comparison *comparison)
         if (strcmp(was, is) != 0) {
             return differs(comparison, weir_arena_fmt(arena, "the option '%s'", options[i].key), was, is);
         }
+    }
+    if (weir_inbox_table(comparison->node->op) != NULL) {
+        return compare_inboxes(comparison);
     }
     uint32_t ncells = table->nrows * weir_schema_count(weir_table_physical(table));
     bool same_cells = saved->nrows * weir_schema_count(weir_table_physical(saved)) == ncells;

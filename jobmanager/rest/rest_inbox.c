@@ -57,8 +57,7 @@ static json_t *list_inboxes(const struct weir_jobgraph *graph, const char *check
 void weir_rest_inboxes_get(struct weir_rest_request *request)
 {
     struct weir_job_view job;
-    if (!weir_jm_job_find(request->jm, weir_slice_str(request->params.text[0]), &job)) {
-        weir_rest_reply_errors(request, 404, "Job not found");
+    if (!weir_rest_find_job(request, &job)) {
         return;
     }
     struct counting *counting = weir_malloc(sizeof(*counting));

@@ -144,6 +144,19 @@ class HttpListen(kit.Described, kit_source.Stream, unittest.TestCase):
         self.stream()
         self.judge()
 
+    def test_a_savepoint_continues_the_inbox_once(self):
+        self.start()
+        self.stream({"pipeline.name": "old"})
+        self.feed(100)
+        stopped = self.cluster.weir("stop", self.job, timeout_s=kit.PATIENCE_S)
+        self.assertEqual(stopped.returncode, 0, stopped.stderr)
+        restore = ["-s", stopped.stdout.strip()]
+        self.assertIn("set 'inbox.id' = 'old.outside'", self.weir_run(self.reading(self.streamed), flags=restore).stderr)
+        renamed = self.reading(self.streamed, {"inbox.id": "old.outside"})
+        self.job = self.weir_run(renamed, {"parallelism.default": 2}, [*restore, "-d"]).stdout.strip()
+        self.judge()
+        self.assertIn("use a newer savepoint", self.weir_run(renamed, {"table.dml-sync": "true"}, restore).stderr)
+
     def test_a_job_file_with_a_token_is_found_through_the_jobmanager(self):
         self.start()
         job = {"job": "door", "settings": {"execution.checkpointing.interval": "200 ms"},

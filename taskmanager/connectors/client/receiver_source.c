@@ -60,16 +60,15 @@ static enum weir_rc enumerate(const struct weir_table_spec *table, uint32_t para
     (void)err;
     for (uint32_t i = 0; i < weir_inbox_slots(table); i++) {
         char id[24];
-        uint8_t data[8];
+        uint8_t data[4];
         (void)snprintf(id, sizeof(id), "slot-%u", i);
         weir_le_put_u32(data, i);
-        weir_le_put_u32(data + 4, weir_inbox_slots(table));
         add(add_ctx, (struct weir_split){.id = weir_slice_str(id), .data = weir_slice(data, sizeof(data))});
     }
     return WEIR_OK;
 }
 
-/* u8 version | u64 identity | u64 next message | inbox id | job id */
+/* u8 version | u64 identity | u64 next message | job id */
 static void split_position(const struct weir_source *base, uint32_t split, struct weir_buf *out)
 {
     const struct receiver_source *source = (const struct receiver_source *)base;
@@ -81,13 +80,12 @@ static void split_position(const struct weir_source *base, uint32_t split, struc
     weir_buf_put_u8(out, POSITION_VERSION);
     weir_buf_put_u64(out, slot->position.identity);
     weir_buf_put_u64(out, slot->position.next);
-    weir_buf_put_bytes(out, weir_slice_str(source->inbox_id));
     weir_buf_put_bytes(out, weir_slice_str(source->ctx->job_id));
 }
 
 struct saved_position {
     struct weir_inbox_position at;
-    struct weir_slice inbox_id, job_id;
+    struct weir_slice job_id;
 };
 
 static bool decode_position(struct weir_slice bytes, struct saved_position *out_position)
@@ -96,7 +94,6 @@ static bool decode_position(struct weir_slice bytes, struct saved_position *out_
     uint8_t version = weir_read_u8(&reader);
     out_position->at.identity = weir_read_u64(&reader);
     out_position->at.next = weir_read_u64(&reader);
-    out_position->inbox_id = weir_read_bytes(&reader);
     out_position->job_id = weir_read_bytes(&reader);
     return bytes.len == 0 || (version == POSITION_VERSION && !reader.failed && reader.rest.len == 0);
 }
@@ -147,19 +144,10 @@ static enum weir_rc add_split(struct weir_source *base, struct weir_split split,
     const struct weir_table_spec *table = source->ctx->table;
     struct weir_reader data = weir_reader(split.data);
     uint32_t index = weir_read_u32(&data);
-    uint32_t count = weir_read_u32(&data);
     struct saved_position saved;
-    if (index >= count || source->nslots == WEIR_INBOX_SLOTS_MAX || !decode_position(position, &saved)) {
+    if (data.failed || index >= weir_inbox_slots(table) || source->nslots == WEIR_INBOX_SLOTS_MAX ||
+        !decode_position(position, &saved)) {
         return weir_error_set(err, WEIR_CORRUPT, "table %s: split %.*s is damaged", table->name, WEIR_SLICE_ARG(split.id));
-    }
-    if (count != weir_inbox_slots(table)) {
-        return weir_error_set(err, WEIR_INVALID, "table %s: the state was saved with 'scan.parallelism' = '%u'; keep that "
-                              "value, or start without the savepoint", table->name, count);
-    }
-    if (position.len > 0 && !weir_slice_eq_str(saved.inbox_id, source->inbox_id) && weir_table_option(table, "inbox.id") == NULL) {
-        return weir_error_set(err, WEIR_INVALID, "table %s: the job has a new name, so it would not find its messages; set "
-                              "'inbox.id' = '%.*s' to go on with them, or another id to begin anew", table->name,
-                              WEIR_SLICE_ARG(saved.inbox_id));
     }
     struct slot *slot = weir_calloc(1, sizeof(*slot));
     slot->ctx = source->ctx;

@@ -28,6 +28,7 @@ struct weir_store_object {
     const char *name;
     uint64_t bytes;
     int64_t modified_ms; /* since 1970; 0: not known */
+    uint64_t tag;        /* changes when somebody replaces the object; 0: not known */
 };
 
 /* The object is borrowed for the call, which may remove it from the store. */

@@ -1,0 +1,45 @@
+/*
+ * A bucket of S3 as a store. This module knows the protocol. Its owner supplies a transport that
+ * signs and sends one request, and repeats calls that fail with EXTERNAL or TIMEOUT. Threads may
+ * share the store only if they may share the transport.
+ *
+ * An object is written by one PUT, so none is ever half there and no upload needs cleaning up. Not
+ * all servers know conditional writes, so `put` looks first: STORE-2 does not hold for two writers
+ * who give one name different bytes at the same moment.
+ */
+#ifndef WEIR_COMMON_STORE_STORE_S3_H
+#define WEIR_COMMON_STORE_STORE_S3_H
+
+#include "common/store/store.h"
+
+struct weir_s3_request {
+    const char *method;
+    const char *target;        /* follows the bucket's URL, and is encoded as a signature needs it */
+    const char *header;        /* "Name: value", or NULL */
+    struct weir_fs_file *body; /* may be NULL */
+    uint64_t body_bytes;
+};
+
+/* Borrowed until the next request. */
+struct weir_s3_answer {
+    unsigned status;
+    struct weir_slice body, etag;
+    int64_t modified_ms;
+};
+
+/* Blocks. OK: the server has answered, with any status. */
+typedef enum weir_rc weir_s3_transport_fn(void *ctx, const struct weir_s3_request *request,
+                                          struct weir_s3_answer *out_answer, struct weir_error *err);
+
+/* Contacts nobody. fs may be NULL if neither put nor get is called. */
+struct weir_store *weir_store_s3_create(struct weir_fs *fs, const char *bucket, weir_s3_transport_fn *transport, void *ctx);
+
+/* Finds out whether the bucket exists and the prefix may be listed. */
+enum weir_rc weir_store_s3_probe(struct weir_store *store, const char *prefix, struct weir_error *err) WEIR_CHECKED;
+
+/* As weir_store_read, for an object that others may replace. It sets object->modified_ms.
+ * CORRUPT: the object has another tag than object->tag. */
+enum weir_rc weir_store_s3_read(struct weir_store *store, struct weir_store_object *object, uint64_t offset, void *to,
+                                size_t bytes_max, size_t *out_bytes, struct weir_error *err) WEIR_CHECKED;
+
+#endif

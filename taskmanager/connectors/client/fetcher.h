@@ -14,12 +14,15 @@
 #include "taskmanager/connectors/client/client.h"
 #include "taskmanager/connectors/records.h"
 
+/* ctx, builder and records keep their addresses from one fetch to the next. */
 struct weir_fetch {
+    const struct weir_conn_ctx *ctx;    /* the client's, with errors_skipped and bad_records */
     struct weir_split split;
     struct weir_buf *position;          /* empty at a split's beginning; the fetcher moves it behind its rows */
     struct weir_batch_builder *builder; /* empty; takes the rows, up to about WEIR_BATCH_BYTES_MAX */
     struct weir_records *records;       /* takes bad records, and decodes if the table has a format */
     bool finished;                      /* the fetcher sets it when the split has no further rows */
+    bool holds_time;                    /* the fetcher sets it if older rows may follow (weir_split_run) */
     int64_t pause_ms;                   /* the fetcher sets it to delay the split's next fetch */
 };
 

@@ -26,6 +26,7 @@ struct piece {
     struct weir_batch *batch;     /* NULL: no rows */
     struct weir_bad_records *bad; /* NULL unless they go to a table */
     uint64_t skipped;
+    bool holds_time;
     struct place end;
 };
 
@@ -46,6 +47,7 @@ struct shared {
     /* The client's thread only. */
     struct weir_conn_ctx ctx; /* its errors_skipped and bad_records are those of the piece in work */
     struct weir_records *records;
+    struct weir_batch_builder builder;
     size_t turn; /* the split that is tried first */
 };
 
@@ -108,20 +110,20 @@ static enum weir_rc fetch_piece(struct shared *shared, struct weir_client *clien
     shared->ctx.errors_skipped = &piece->skipped;
     copy_place(&piece->end, &split->fetched);
 
-    struct weir_batch_builder builder;
-    weir_batch_builder_init(&builder, shared->table.schema, WEIR_BATCH_ROWS_MAX, shared->ctx.mem);
-    struct weir_fetch fetch = {.split = split->split, .position = &piece->end.position, .builder = &builder,
-                               .records = shared->records};
+    weir_batch_builder_init(&shared->builder, shared->table.schema, WEIR_BATCH_ROWS_MAX, shared->ctx.mem);
+    struct weir_fetch fetch = {.split = split->split, .position = &piece->end.position, .builder = &shared->builder,
+                               .ctx = &shared->ctx, .records = shared->records};
     struct weir_request request;
     weir_client_begin(client, &request);
     enum weir_rc rc = weir_client_end(client, &request, shared->fetcher->fetch(weir_client_state(client), &fetch, err), err);
     if (rc == WEIR_OK) { /* FETCH-1 */
-        piece->batch = weir_batch_builder_finish(&builder);
+        piece->batch = weir_batch_builder_finish(&shared->builder);
+        piece->holds_time = fetch.holds_time;
         piece->end.finished = fetch.finished;
         copy_place(&split->fetched, &piece->end);
         split->not_before_ms = weir_client_now_ms(client) + fetch.pause_ms;
     }
-    weir_batch_builder_fini(&builder);
+    weir_batch_builder_fini(&shared->builder);
     shared->ctx.errors_skipped = NULL;
     return rc;
 }
@@ -288,7 +290,8 @@ static enum weir_rc poll_rows(struct weir_source *base, struct weir_source_poll 
     }
     out_poll->batch = piece.batch;
     out_poll->nruns = piece.batch != NULL;
-    out_poll->runs[0] = (struct weir_split_run){.split = piece.split, .rows = piece.batch != NULL ? piece.batch->nrows : 0};
+    out_poll->runs[0] = (struct weir_split_run){.split = piece.split, .rows = piece.batch != NULL ? piece.batch->nrows : 0,
+                                                .holds_time = piece.holds_time};
     piece.batch = NULL;
     piece_fini(&piece);
     return WEIR_OK;

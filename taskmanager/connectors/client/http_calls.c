@@ -19,6 +19,8 @@ struct call {
     CURL *curl;
     struct curl_slist *headers;
     struct weir_buf sent, received;
+    struct weir_fs_file *file; /* that is being sent */
+    uint64_t file_offset;
     uint64_t charged_bytes;
     bool too_long; /* the answer */
     char why[CURL_ERROR_SIZE];
@@ -143,6 +145,17 @@ static void release_call(struct call *call)
     weir_list_push_front(&call->calls->idle, &call->link);
 }
 
+static void describe_version(const struct call *call, struct weir_http_calls_answer *answer)
+{
+    struct curl_header *etag = NULL;
+    curl_off_t modified_s = 0;
+    if (curl_easy_header(call->curl, "ETag", 0, CURLH_HEADER, -1, &etag) == CURLHE_OK && strlen(etag->value) < sizeof(answer->etag)) {
+        memcpy(answer->etag, etag->value, strlen(etag->value) + 1);
+    }
+    (void)curl_easy_getinfo(call->curl, CURLINFO_FILETIME_T, &modified_s);
+    answer->modified_ms = modified_s > 0 && modified_s <= UINT32_MAX ? modified_s * 1000 : 0;
+}
+
 static void answer_call(struct call *call, CURLcode code)
 {
     struct weir_http_calls_answer answer = {0};
@@ -154,6 +167,7 @@ static void answer_call(struct call *call, CURLcode code)
         answer.status = (unsigned)status;
         answer.body = weir_buf_slice(&call->received);
         describe_status(&answer);
+        describe_version(call, &answer);
         if (answer.err.rc != WEIR_OK && delay_s > 0) {
             weir_client_retry_after(call->calls->client, 1000 * (delay_s < RETRY_AFTER_S_MAX ? delay_s : RETRY_AFTER_S_MAX));
         }
@@ -266,11 +280,44 @@ static struct call *create_call(struct weir_http_calls *calls)
     (void)curl_easy_setopt(curl, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
     (void)curl_easy_setopt(curl, CURLOPT_CONNECTTIMEOUT_MS, (long)weir_client_settings(calls->client)->connect_timeout_ms);
     (void)curl_easy_setopt(curl, CURLOPT_USERAGENT, "weir");
-    (void)curl_easy_setopt(curl, CURLOPT_ACCEPT_ENCODING, "gzip");
+    (void)curl_easy_setopt(curl, CURLOPT_ACCEPT_ENCODING, calls->setup.keeps_encoding ? NULL : "gzip");
+    (void)curl_easy_setopt(curl, CURLOPT_FILETIME, 1L);
     (void)curl_easy_setopt(curl, CURLOPT_ERRORBUFFER, call->why);
     (void)curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, call_on_data);
     (void)curl_easy_setopt(curl, CURLOPT_WRITEDATA, call);
     return call;
+}
+
+static size_t call_on_room(char *room, size_t size, size_t count, void *arg)
+{
+    struct call *call = arg;
+    struct weir_error err;
+    size_t bytes = 0;
+    if (weir_fs_pread(call->file, call->file_offset, room, size * count, &bytes, &err) != WEIR_OK) {
+        return CURL_READFUNC_ABORT;
+    }
+    call->file_offset += bytes;
+    return bytes;
+}
+
+/* libcurl starts over when it finds that a kept connection has died. */
+static int call_on_rewind(void *arg, curl_off_t offset, int origin)
+{
+    ((struct call *)arg)->file_offset = (uint64_t)offset;
+    return origin == SEEK_SET ? CURL_SEEKFUNC_OK : CURL_SEEKFUNC_CANTSEEK;
+}
+
+static void set_file(struct call *call, const struct weir_http_calls_request *request)
+{
+    call->file = request->file;
+    call->file_offset = 0;
+    (void)curl_easy_setopt(call->curl, CURLOPT_POSTFIELDS, NULL);
+    (void)curl_easy_setopt(call->curl, CURLOPT_UPLOAD, 1L);
+    (void)curl_easy_setopt(call->curl, CURLOPT_INFILESIZE_LARGE, (curl_off_t)request->file_bytes);
+    (void)curl_easy_setopt(call->curl, CURLOPT_READFUNCTION, call_on_room);
+    (void)curl_easy_setopt(call->curl, CURLOPT_READDATA, call);
+    (void)curl_easy_setopt(call->curl, CURLOPT_SEEKFUNCTION, call_on_rewind);
+    (void)curl_easy_setopt(call->curl, CURLOPT_SEEKDATA, call);
 }
 
 static void set_request(struct call *call, const struct weir_http_calls_request *request)
@@ -286,6 +333,8 @@ static void set_request(struct call *call, const struct weir_http_calls_request 
     (void)curl_easy_setopt(curl, CURLOPT_HTTPGET, 1L);
     if (strcmp(request->method, "HEAD") == 0) {
         (void)curl_easy_setopt(curl, CURLOPT_NOBODY, 1L);
+    } else if (request->file != NULL) {
+        set_file(call, request);
     } else if (request->body.len > 0 || strcmp(request->method, "GET") != 0) {
         if (calls->setup.content_type != NULL) {
             add_header(&call->headers, "Content-Type", calls->setup.content_type);
@@ -295,7 +344,9 @@ static void set_request(struct call *call, const struct weir_http_calls_request 
         (void)curl_easy_setopt(curl, CURLOPT_POSTFIELDS, call->sent.len == 0 ? "" : (const char *)call->sent.data);
     }
     int64_t timeout_ms = request->timeout_ms > 0 ? request->timeout_ms : weir_client_settings(calls->client)->request_timeout_ms;
-    (void)curl_easy_setopt(curl, CURLOPT_TIMEOUT_MS, (long)timeout_ms);
+    (void)curl_easy_setopt(curl, CURLOPT_TIMEOUT_MS, request->file == NULL ? (long)timeout_ms : 0L);
+    (void)curl_easy_setopt(curl, CURLOPT_LOW_SPEED_LIMIT, request->file == NULL ? 0L : 1L);
+    (void)curl_easy_setopt(curl, CURLOPT_LOW_SPEED_TIME, request->file == NULL ? 0L : (long)(timeout_ms / 1000 + 1));
     (void)curl_easy_setopt(curl, CURLOPT_CUSTOMREQUEST, request->method);
     (void)curl_easy_setopt(curl, CURLOPT_URL, request->url); /* if it is refused there is none, and the request fails */
     (void)curl_easy_setopt(curl, CURLOPT_HTTPHEADER, call->headers);
@@ -360,7 +411,9 @@ static enum weir_rc read_headers(struct weir_http_calls *calls, struct weir_erro
 {
     const struct weir_table_spec *table = weir_client_table(calls->client);
     const char *prefix = calls->setup.header_prefix;
-    add_line(&calls->headers, "Expect:"); /* no round trip before a body */
+    if (calls->setup.aws_sigv4 == NULL) {      /* libcurl 7.88 would sign this header without sending it */
+        add_line(&calls->headers, "Expect:"); /* no round trip before a body */
+    }
     for (uint32_t i = 0; prefix != NULL && i < table->noptions; i++) {
         const char *key = table->options[i].key, *value = NULL;
         if (strncmp(key, prefix, strlen(prefix)) != 0) {

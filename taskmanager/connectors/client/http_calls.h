@@ -24,6 +24,7 @@ struct weir_http_calls_setup {
     const char *trusted_path;   /* PEM; NULL: the option http.security.cert.server, else the machine's */
     size_t answer_bytes_max;    /* 0: WEIR_HTTP_ANSWER_BYTES_MAX */
     bool shortens_answers;      /* a longer body is cut off instead of being an error */
+    bool keeps_encoding;        /* answers are not unpacked, whatever their Content-Encoding says */
 };
 
 struct weir_http_calls_request {
@@ -31,6 +32,8 @@ struct weir_http_calls_request {
     const char *const *headers; /* "Name: value", up to a NULL; may be NULL */
     struct weir_slice body;     /* copied */
     int64_t timeout_ms;         /* 0: the client's request_timeout_ms */
+    struct weir_fs_file *file;  /* instead of `body`, borrowed until the end; the time-out then limits a standstill */
+    uint64_t file_bytes;
 };
 
 /*
@@ -47,6 +50,8 @@ struct weir_http_calls_answer {
     unsigned status;        /* 0: no whole answer has come */
     struct weir_slice body;
     struct weir_error err;  /* the text names the status, also with OK */
+    char etag[128];         /* empty if there is none, or a longer one */
+    int64_t modified_ms;    /* Last-Modified; 0: not known */
 };
 
 /* For a connector's `configure`: makes the URL's host and port the settings' server. Pure. */

@@ -51,17 +51,11 @@ static bool is_refusal(enum weir_rc rc)
     return rc == WEIR_DATA || rc == WEIR_LIMIT;
 }
 
-/* Prepares an outcome for the log, which names the table itself. */
-static enum weir_rc conclude(const struct target *target, enum weir_rc rc, struct weir_error *err)
+/* (TARGET-4) */
+static enum weir_rc conclude(enum weir_rc rc, struct weir_error *err)
 {
-    if (rc == WEIR_OK) {
-        return rc;
-    }
-    struct weir_error why = *err;
-    char *prefix = weir_strfmt("table %s: ", weir_client_table(target->client)->name);
-    size_t skipped = strncmp(why.text, prefix, strlen(prefix)) == 0 ? strlen(prefix) : 0;
-    weir_free(prefix);
-    return weir_error_set(err, rc == WEIR_DATA ? WEIR_INVALID : rc, "%s", why.text + skipped); /* TARGET-4 */
+    err->rc = rc == WEIR_DATA ? WEIR_INVALID : rc;
+    return err->rc;
 }
 
 static enum weir_rc fill_parcel(struct target *target, const struct weir_rows *model, struct weir_error *err)
@@ -117,7 +111,7 @@ static enum weir_rc recover(struct weir_drain_target *base, bool *out_found, uin
     enum weir_rc rc = insist(target, ask_fence, err);
     *out_found = true;
     *out_cursor = target->position;
-    return conclude(target, rc, err);
+    return conclude(rc, err);
 }
 
 /* How many of the chunk's records from `first` on make a run: at least one, and at most `wanted`. */
@@ -173,7 +167,7 @@ static enum weir_rc drain_chunk(struct weir_drain_target *base, const struct wei
             refused_end = err->rc == WEIR_DATA ? first + count : 0;
             wanted = count / 2;
         } else if (rc != WEIR_OK) {
-            return conclude(target, rc, err);
+            return conclude(rc, err);
         } else if (target->position != target->cursor.to) { /* the log judges where it stands (DRAIN-2) */
             *out_in_doubt = true;
             return weir_error_set(err, WEIR_AGAIN, "the cursor stands at row %" PRIu64 " instead of %" PRIu64,
@@ -276,7 +270,7 @@ static enum weir_rc write_cut(struct weir_drain_target *base, const struct weir_
     const struct weir_rows model = {.name = target->name, .position = cut->first, .version = cut->version,
                                     .on_refused = write_on_refused, .on_done = write_on_done};
     rc = fill_parcel(target, &model, err);
-    return conclude(target, rc == WEIR_OK ? write_parcel(target, err) : rc, err);
+    return conclude(rc == WEIR_OK ? write_parcel(target, err) : rc, err);
 }
 
 /* --- life --- */

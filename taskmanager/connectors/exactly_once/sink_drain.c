@@ -307,7 +307,11 @@ static enum weir_rc fenced(struct weir_error *err)
 
 static void fail(struct weir__drain *drain, struct weir_error *err)
 {
-    (void)weir_error_prefix(err, "table %s", drain->table);
+    char *prefix = weir_strfmt("table %s: ", drain->table);
+    if (strncmp(err->text, prefix, strlen(prefix)) != 0) { /* a client names the table itself */
+        (void)weir_error_prefix(err, "table %s", drain->table);
+    }
+    weir_free(prefix);
     weir_mutex_lock(&drain->mutex);
     drain->rc = err->rc;
     drain->err = *err;

@@ -79,6 +79,7 @@ struct weir_sink_log {
     bool again;             /* RESTORE: some may be linked already */
     struct numbers unlinking;
     uint32_t open_number;   /* of the open segment */
+    bool is_finishing;                  /* PREPARE: for no checkpoint, so nothing is shared */
     struct weir_shared_ref open_shared; /* PREPARE: the open segment as a shared file */
     bool segment_open;      /* it has records, maybe not written yet */
     uint64_t checkpoint;    /* PREPARE, RESTORE */
@@ -243,7 +244,7 @@ static enum weir_rc end_epoch(struct weir_sink_log *log, struct weir_error *err)
     log->sealed = rc == WEIR_OK && log->segment_open;
     log->open_shared = (struct weir_shared_ref){0};
     size_t count = log->book.nsegments + (log->segment_open ? 1 : 0);
-    if (rc != WEIR_OK || count == 0) {
+    if (rc != WEIR_OK || count == 0 || log->is_finishing) {
         return rc;
     }
     char *dir = checkpoint_dir(log, log->checkpoint);
@@ -737,7 +738,7 @@ enum weir_rc weir_sink_log_prepare(struct weir_sink_log *log, uint64_t checkpoin
         weir__drain_add_cuts(log->drain, &log->book.cuts.ended);
     }
     weir__sink_book_encode(&log->book, log->owner, out);
-    for (size_t i = 0; log->book.shares && log->ctx->shared != NULL && i < log->book.nsegments; i++) {
+    for (size_t i = 0; log->book.shares && !log->is_finishing && log->ctx->shared != NULL && i < log->book.nsegments; i++) {
         weir_shared_files_add(log->ctx->shared, &log->book.segments[i].shared.file);
     }
     return WEIR_OK;
@@ -817,4 +818,27 @@ enum weir_rc weir_sink_log_drain(struct weir_sink_log *log, struct weir_error *e
     }
     bool drained = log->book.committed == 0 || (view.judged && view.cursor >= log->book.committed);
     return drained ? WEIR_OK : WEIR_AGAIN;
+}
+
+enum weir_rc weir_sink_log_finish(struct weir_sink_log *log, struct weir_error *err)
+{
+    enum weir_rc rc = settled(log, err);
+    if (rc == WEIR_OK && log->book.committed < log->book.next) {
+        struct weir_buf state = {0};
+        log->is_finishing = true;
+        rc = weir_sink_log_prepare(log, 1, &state, err);
+        weir_buf_fini(&state);
+        if (rc == WEIR_OK) {
+            rc = weir_sink_log_commit(log, 1, err);
+        }
+    }
+    return rc == WEIR_OK ? weir_sink_log_drain(log, err) : rc;
+}
+
+char *weir_sink_log_scratch_path_copy(const struct weir_conn_ctx *ctx, uint8_t number)
+{
+    const struct weir__segment_owner owner = {.vertex = ctx->vertex, .subtask = ctx->subtask, .attempt = ctx->attempt};
+    char name[WEIR__SEGMENT_NAME_MAX];
+    weir__segment_name(owner, UINT32_MAX - number, false, name);
+    return weir_strfmt("%s/%s/log/%s", ctx->checkpoints_dir, ctx->job_id, name);
 }

@@ -146,6 +146,13 @@ enum weir_rc weir_sink_log_drain(struct weir_sink_log *log, struct weir_error *e
 /* Whether what it holds waits for room (SINKLOG-9): append and restore say AGAIN at least *out_wait_ms longer, and no wake comes; why: no room for what. */
 bool weir_sink_log_stalled(const struct weir_sink_log *log, int64_t *out_wait_ms, struct weir_error *out_why);
 
+/* In a job without checkpoints, after the last record: commits and drains all of them. AGAIN. */
+enum weir_rc weir_sink_log_finish(struct weir_sink_log *log, struct weir_error *err) WEIR_CHECKED;
+
+/* A path beside the segments for a target's working file, which a crash leaves to SINKLOG-4. The
+ * caller frees it. Any thread. */
+char *weir_sink_log_scratch_path_copy(const struct weir_conn_ctx *ctx, uint8_t number);
+
 /* Ends the open cut behind the records appended so far. Does nothing in a log by cursor. */
 void weir_sink_log_end_cut(struct weir_sink_log *log);
 

@@ -35,6 +35,10 @@ LIBS_TM := $(LIBS_COMMON) $(LIB_RDKAFKA) -lrocksdb -lz -lbz2 -llzma -lzstd -llz4
 LIBS_TM += -lhiredis
 LIBS_TM += -lmaxminddb
 LIBS_TM += -lpq -lmariadb
+# The format parquet is built if deploy/deps.sh has installed its library; `make CARQUET=` leaves it out.
+CARQUET := $(shell deploy/carquet.sh --where)
+LIBS_TM += $(if $(CARQUET),$(CARQUET)/libcarquet.a -lbrotlienc -lbrotlidec -lzstd -lz -llz4 -lm)
+LEFT_OUT := $(if $(CARQUET),,taskmanager/formats/parquet/%)
 
 # --- sources ---------------------------------------------------------------------------------------------------------
 sources_in = $(sort $(shell find $(1) -name '*.c' ! -name '*_test.c' 2>/dev/null))
@@ -43,7 +47,7 @@ tests_in = $(sort $(shell find $(1) -name '*_test.c' 2>/dev/null))
 SRC_COMMON := $(call sources_in,common)
 SRC_PROTO := $(call sources_in,proto)
 SRC_JM := $(filter-out jobmanager/main.c,$(call sources_in,jobmanager))
-SRC_TM := $(filter-out taskmanager/main.c,$(call sources_in,taskmanager))
+SRC_TM := $(filter-out taskmanager/main.c $(LEFT_OUT),$(call sources_in,taskmanager))
 SRC_CLIENT := $(filter-out client/main.c,$(call sources_in,client))
 TESTS := $(call tests_in,common proto jobmanager taskmanager client tests/tidy tests/lib tests/sim tests/formats tests/plans)
 SRC_TIDY := $(filter-out tests/tidy/main.c,$(call sources_in,tests/tidy))
@@ -117,6 +121,13 @@ $(RDKAFKA_OBJ): $(GEN)/rdkafka.txt
 $(GEN)/rdkafka.txt: FORCE
 	@mkdir -p $(@D)
 	@echo '$(LIB_RDKAFKA)' | cmp -s - $@ || echo '$(LIB_RDKAFKA)' > $@
+
+CARQUET_OBJ := $(call obj,taskmanager/formats/bulk_format.c $(wildcard taskmanager/formats/parquet/*.c))
+$(CARQUET_OBJ) $(BUILD)/headers/taskmanager/formats/parquet/%.ok: CFLAGS_ALL += $(CARQUET:%=-DWEIR_HAVE_CARQUET -isystem %/include)
+$(CARQUET_OBJ): $(GEN)/carquet.txt
+$(GEN)/carquet.txt: FORCE
+	@mkdir -p $(@D)
+	@echo '$(CARQUET)' | cmp -s - $@ || echo '$(CARQUET)' > $@
 
 define archive
 $(BUILD)/$(1).a: $(2)
@@ -267,7 +278,7 @@ $(BUILD)/headers/%.ok: %.h | $(GEN_HEADERS)
 	@$(CC) $(CFLAGS_ALL) $(WARN) -Wno-unused -fsyntax-only -include $< -x c /dev/null -MD -MP -MT $@ -MF $(@:.ok=.d)
 	@touch $@
 
-headers: $(HEADERS:%.h=$(BUILD)/headers/%.ok)
+headers: $(patsubst %.h,$(BUILD)/headers/%.ok,$(filter-out $(LEFT_OUT),$(HEADERS)))
 
 $(BUILD)/connectors-page: $(BUILD)/obj/tests/docs/main.o $(BUILD)/libcommon.a
 	@echo LD $@

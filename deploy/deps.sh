@@ -5,6 +5,8 @@
 #   deps.sh [--lint | --tests]
 #       --lint     also the linters, which only `make lint` and `make test` need
 #       --tests    also the servers and clients that tests and demonstrations of connectors run
+#
+# It also builds the library of the format parquet (carquet.sh), unless WEIR_WITHOUT_PARQUET is set.
 set -euo pipefail
 
 packages=(
@@ -24,6 +26,7 @@ packages=(
     libraft-dev                               # consensus among JobManagers (see raft_version)
     libpq-dev libmariadb-dev                  # PostgreSQL, MariaDB and MySQL
     libhiredis-dev libmaxminddb-dev           # Redis, GeoIP
+    libbrotli-dev                             # Parquet
     check                                     # unit tests
     zsh                                       # the test of shell completion
     python3 jq curl procps gawk               # integration tests and the demo's independent count
@@ -63,6 +66,15 @@ Pin-Priority: 1001"
 # Kafka's broker, for tests and demonstrations, runs on any Java from 11 on and is fetched with Maven: whichever is there.
 command -v java >/dev/null || packages+=(default-jre-headless)
 command -v mvn >/dev/null || packages+=(maven)
+python3 -m pip --version >/dev/null 2>&1 || packages+=(python3-pip)
+
+# Only the sources need it, and all but that format works without it.
+install_carquet() {
+    local here
+    here=$(dirname "${BASH_SOURCE[0]}")
+    [ -n "${WEIR_WITHOUT_PARQUET:-}" ] || [ ! -f "$here/../Makefile" ] || "$here/carquet.sh" ||
+        echo "deps.sh: carquet could not be installed, so Weir will be built without the format parquet" >&2
+}
 
 missing=()
 for p in "${packages[@]}"; do
@@ -79,6 +91,7 @@ if [ -z "$(raft_installed)" ] && [[ " ${missing[*]-} " != *" libraft-dev "* ]]; 
 fi
 if [ ${#missing[@]} -eq 0 ]; then
     [ "$(id -u)" -ne 0 ] || pin_raft
+    install_carquet
     exit 0
 fi
 
@@ -134,3 +147,4 @@ done
 apt-get install -y --no-install-recommends ${missing[*]} >>"$log" 2>&1 || fail "installation failed"
 rm -f "$log"
 pin_raft
+install_carquet

@@ -5,6 +5,7 @@
 #include "common/base/level.h"
 #include "common/catalog/connector_checks.h"
 #include "common/catalog/kafka_props.h"
+#include "common/catalog/s3_table.h"
 #include "common/catalog/secret.h"
 #include "common/data/datetime.h"
 
@@ -654,7 +655,8 @@ enum weir_rc weir_connector_check_option(const struct weir_connector_desc *conne
             return check_property(option->key + strlen(options[i].name) - 1, option, err);
         }
         if (options[i].type == WEIR_OPTION_PATH) {
-            return check_path(option, err);
+            bool may_be_s3 = options[i].owner == owner_FILESYSTEM && weir_slice_eq_str(key, "path");
+            return may_be_s3 && weir_s3_names_path(option->value) ? WEIR_OK : check_path(option, err);
         }
         struct weir_type type = weir_type_of(WEIR_TYPE_VARCHAR);
         if (column.len > 0) {

@@ -66,6 +66,7 @@ struct weir_format_desc {
     const char *help;
     uint32_t level;             /* the first level that has it, if later than WEIR_LEVEL_0_2 */
     weir_table_check_fn *check; /* of a table whose values have this format; may be NULL */
+    bool is_bulk; /* it makes whole files instead of records */
 };
 
 /* What a connector takes as a sink. */
@@ -103,6 +104,7 @@ const struct weir_connector_desc *weir_connector_desc_at(uint32_t i);
 const struct weir_connector_desc *weir_connector_desc_find(struct weir_slice name);
 const struct weir_format_desc *weir_format_desc_at(uint32_t i);
 const struct weir_format_desc *weir_format_desc_find(struct weir_slice name);
+bool weir_format_is_bulk(const char *name); /* accepts NULL */
 
 /* All options of all connectors, then of all formats; NULL behind the last. */
 const struct weir_option_desc *weir_option_desc_at(uint32_t i);

@@ -101,7 +101,7 @@ static const struct {
     {"filesystem", "path", "/out", "/out"},
     {"filesystem", "path", "file:///out", "/out"},
     {"filesystem", "path", "out", NULL},
-    {"filesystem", "path", "s3://b/out", NULL},
+    {"filesystem", "path", "hdfs://b/out", NULL},
     {"kafka", "properties.ssl.truststore.location", "file:///etc/ca.pem", "/etc/ca.pem"},
     {"kafka", "properties.ssl.truststore.location", "ca.pem", NULL},
     {"kafka", "properties.ssl.keystore.location", "ca.pem", NULL},

@@ -22,6 +22,22 @@ static const struct weir_format_desc *format_named(const char *name)
     return name == NULL ? NULL : weir_format_desc_find(weir_slice_str(name));
 }
 
+bool weir_format_is_bulk(const char *name)
+{
+    const struct weir_format_desc *format = format_named(name);
+    return format != NULL && format->is_bulk;
+}
+
+static enum weir_rc check_bulk(const struct weir_table_spec *table, struct weir_error *err)
+{
+    const char *format = weir_format_is_bulk(table->format) ? table->format : weir_table_option(table, "key.format");
+    if (weir_format_is_bulk(format) && strcmp(table->connector, "filesystem") != 0) {
+        return weir_error_set(err, WEIR_INVALID, "format \"%s\" makes whole files, so only the connector \"filesystem\" takes it",
+                              format);
+    }
+    return WEIR_OK;
+}
+
 static const char *role_name(uint32_t roles)
 {
     return (roles & WEIR_ROLE_SOURCE) != 0 ? "source" : (roles & WEIR_ROLE_SINK) != 0 ? "sink" : "lookup table";
@@ -97,6 +113,7 @@ enum weir_rc weir_connector_check_table(const struct weir_table_spec *table, uin
     const struct weir_connector_desc *connector = connector_of(table);
     const struct weir_format_desc *format = format_named(table->format);
     enum weir_rc rc = check_required(table, roles, err);
+    rc = rc == WEIR_OK ? check_bulk(table, err) : rc;
     rc = rc == WEIR_OK ? check_roles(table, roles, err) : rc;
     rc = rc == WEIR_OK ? check_error_table(table, roles, err) : rc;
     rc = rc == WEIR_OK ? weir_connector_check_partitions(table, err) : rc;

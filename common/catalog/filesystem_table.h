@@ -1,4 +1,4 @@
-/* The options of the connector "filesystem" that say which files a source reads. Pure. */
+/* The options of the connector "filesystem" that say which files are read, and how they are written. Pure. */
 #ifndef WEIR_COMMON_CATALOG_FILESYSTEM_TABLE_H
 #define WEIR_COMMON_CATALOG_FILESYSTEM_TABLE_H
 
@@ -7,6 +7,13 @@
 
 /* True if the table follows a log or a folder, and so has no end. */
 bool weir_filesystem_follows(const struct weir_table_spec *table);
+
+/* True if the files lie on S3 or have a bulk format, so that a source needs a thread of its own. */
+bool weir_filesystem_is_fetched(const struct weir_table_spec *table);
+
+/* True if a sink collects rows across checkpoints and writes each file whole: for such tables, and
+ * with auto-compaction, which has no effect in jobs that were submitted below WEIR_LEVEL_0_3. */
+bool weir_filesystem_writes_cuts(const struct weir_table_spec *table);
 
 /* Compiles source.path.regex-pattern to match whole paths. The caller destroys the pattern, which
  * is not written if the option is not set. INVALID. */

@@ -498,7 +498,7 @@ static void read_options(struct draft *draft, struct weir_sql_options options)
             weir_sql_problem(draft->context->notices, value.pos, "option \"%s\": %s", key.text, slip.text);
         }
     }
-    if (draft->role == WEIR_ROLE_SINK && !weir_table_has_server(draft->spec)) {
+    if (draft->role == WEIR_ROLE_SINK && !weir_table_refuses_rows(draft->spec)) {
         draft->spec->on_error = WEIR_ON_ERROR_FAIL; /* only a server refuses rows */
     }
 }

@@ -5,7 +5,7 @@
 
 static const char *address_of(const struct weir_table_spec *table)
 {
-    static const char *const keys[] = {"url", "hosts", "endpoint"};
+    static const char *const keys[] = {"url", "hosts", "endpoint", "s3.endpoint", "s3.region"};
     const char *address = NULL;
     for (size_t i = 0; address == NULL && i < sizeof(keys) / sizeof(keys[0]); i++) {
         address = weir_table_option(table, keys[i]);
@@ -16,6 +16,16 @@ static const char *address_of(const struct weir_table_spec *table)
 bool weir_table_has_server(const struct weir_table_spec *table)
 {
     return address_of(table) != NULL;
+}
+
+static bool is_files(const struct weir_table_spec *table)
+{
+    return strcmp(table->connector, "filesystem") == 0;
+}
+
+bool weir_table_refuses_rows(const struct weir_table_spec *table)
+{
+    return weir_table_has_server(table) && !is_files(table);
 }
 
 struct weir_slice weir_table_server(const struct weir_table_spec *table)
@@ -62,6 +72,9 @@ static bool demands_tls(const struct weir_table_spec *table, const char *address
 bool weir_table_exposes_secret(const struct weir_table_spec *table)
 {
     const char *address = address_of(table);
+    if (is_files(table)) {
+        return false; /* requests to S3 carry a signature instead */
+    }
     if (address == NULL || may_be_loopback(weir_table_server(table)) || demands_tls(table, address)) {
         return false;
     }
@@ -82,5 +95,5 @@ const struct weir_table_spec *weir_op_server_table(const struct weir_opspec *op)
 
 const struct weir_table_spec *weir_op_refused_rows_table(const struct weir_opspec *op)
 {
-    return op->tag == WEIR_OP_SINK && weir_table_has_server(op->u.io.table) ? op->u.io.table->error_table : NULL;
+    return op->tag == WEIR_OP_SINK && weir_table_refuses_rows(op->u.io.table) ? op->u.io.table->error_table : NULL;
 }

@@ -9,6 +9,9 @@
 
 bool weir_table_has_server(const struct weir_table_spec *table);
 
+/* Whether a server looks at the rows that a sink writes, which an object store does not. */
+bool weir_table_refuses_rows(const struct weir_table_spec *table);
+
 /* "db1:5432": the first server as the table writes it, without a login. */
 struct weir_slice weir_table_server(const struct weir_table_spec *table);
 

@@ -1,6 +1,7 @@
 #include "taskmanager/connectors/conn_registry.h"
 
 #include "common/catalog/connector_desc.h"
+#include "common/catalog/filesystem_table.h"
 #include "taskmanager/connectors/client/once_sink.h"
 #include "taskmanager/connectors/client/writer_sink.h"
 
@@ -77,5 +78,8 @@ const struct weir_sink_vtable *weir_conn_sink(const char *connector)
 bool weir_conn_has_client(const struct weir_table_spec *table)
 {
     const struct weir_connector *found = weir_conn_find(table->connector);
+    if (found != NULL && found->sink == &weir__file_sink) {
+        return weir_filesystem_writes_cuts(table);
+    }
     return found != NULL && (found->writer != NULL || found->fetcher != NULL || found->receiver != NULL);
 }

@@ -36,6 +36,8 @@ extern const struct weir_source_vtable weir__values_source;
 extern const struct weir_sink_vtable weir__blackhole_sink;
 extern const struct weir_sink_vtable weir__collect_sink;
 extern const struct weir_sink_vtable weir__file_sink;
+extern const struct weir_sink_vtable weir__cut_sink;
+extern const struct weir_fetcher_vtable weir__file_fetcher;
 extern const struct weir_writer_vtable weir__http_writer;
 extern const struct weir_lookup_vtable weir__http_lookup;
 extern const struct weir_predict_vtable weir__http_model;

@@ -26,7 +26,7 @@ START_TEST(the_catalog_and_the_code_agree)
     ck_assert_uint_ge(sources, 4);
     ck_assert_uint_ge(sinks, 6);
     for (uint32_t i = 0; weir_format_desc_at(i) != NULL; i++) {
-        ck_assert_ptr_nonnull(weir_format_find(weir_format_desc_at(i)->name));
+        ck_assert((weir_format_find(weir_format_desc_at(i)->name) == NULL) == weir_format_desc_at(i)->is_bulk);
     }
     ck_assert_ptr_null(weir_conn_source("nothing"));
     ck_assert_ptr_null(weir_conn_sink("datagen"));

@@ -8,6 +8,7 @@
 #include "taskmanager/connectors/client/receiver.h"
 #include "taskmanager/connectors/client/table_writer.h"
 #include "taskmanager/connectors/conn_registry.h"
+#include "taskmanager/connectors/files/file_store.h"
 
 enum { TABLE_MS = 1000, ALL_TABLES_MS = 2000 };
 
@@ -28,7 +29,7 @@ static const struct weir_client_vtable *client_of(const struct weir_opspec *op, 
     if (op->tag == WEIR_OP_PREDICT && connector->predict != NULL) {
         return &connector->predict->client;
     }
-    return NULL;
+    return connector->sink == &weir__file_sink ? &weir__file_store_client : NULL;
 }
 
 enum weir_rc weir_first_look(const struct weir_jobgraph *graph, struct weir_error *err)

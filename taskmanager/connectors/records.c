@@ -73,8 +73,9 @@ enum weir_rc weir__records_create(const struct weir_conn_ctx *ctx, struct weir_r
     const struct weir_table_spec *table = ctx->table;
     struct weir_records *records = weir_calloc(1, sizeof(*records) + weir_schema_count(table->schema) * sizeof(records->outer[0]));
     records->ctx = ctx;
+    bool has_records = table->format != NULL && !weir_format_is_bulk(table->format);
     /* A column that is in both key and value is read from the value, as in Flink. */
-    if ((table->format != NULL && reader_init(&records->value, table, WEIR_RECORD_VALUE, err) != WEIR_OK) ||
+    if ((has_records && reader_init(&records->value, table, WEIR_RECORD_VALUE, err) != WEIR_OK) ||
         (weir_record_value_lacks_key(table) && reader_init(&records->key, table, WEIR_RECORD_KEY, err) != WEIR_OK) ||
         find_outer_columns(records, err) != WEIR_OK) {
         weir__records_destroy(records);
@@ -96,6 +97,11 @@ void weir__records_destroy(struct weir_records *records)
 const struct weir_decoder *weir__records_decoder(const struct weir_records *records)
 {
     return records->value.decoder;
+}
+
+const struct weir_outer_column *weir__records_outer_column(const struct weir_records *records, uint32_t i)
+{
+    return i < records->nouter ? &records->outer[i] : NULL;
 }
 
 static void head_text(struct weir_slice head, char out[4 * HEAD_BYTES_MAX + 4])
@@ -123,7 +129,7 @@ enum weir_rc weir__records_bad(struct weir_records *records, struct weir_slice h
     char text[4 * HEAD_BYTES_MAX + 4];
     head_text(head, text);
     const struct weir_error reason = *err;
-    return weir_error_set(err, WEIR_DATA, "%s: bad record: %s: %s", position, reason.text, text);
+    return weir_error_set(err, WEIR_DATA, "%s: bad record: %s%s%s", position, reason.text, head.len > 0 ? ": " : "", text);
 }
 
 /* Moves the part's columns from the builder into the reader's view, and back. */

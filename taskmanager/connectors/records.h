@@ -32,12 +32,15 @@ struct weir_record_envelope {
     void *ctx;
 };
 
-/* A decoder for ctx->table; ctx outlives it. Without a format it only takes bad records. INVALID: an option. */
+/* A decoder for ctx->table; ctx outlives it. Without a format of records it only takes bad records. INVALID: an option. */
 enum weir_rc weir__records_create(const struct weir_conn_ctx *ctx, struct weir_records **out_records, struct weir_error *err) WEIR_CHECKED;
 void weir__records_destroy(struct weir_records *records); /* accepts NULL */
 
 /* The decoder of the records' values. */
 const struct weir_decoder *weir__records_decoder(const struct weir_records *records);
+
+/* The outer columns in turn, and then NULL. */
+const struct weir_outer_column *weir__records_outer_column(const struct weir_records *records, uint32_t i);
 
 /* Decodes records[0..count) in order until done or the builder is full. *out_used is how many were dealt with, bad ones that are skipped
  * or given to ctx->bad_records included (counted in ctx->errors_skipped). DATA: with on-error fail, err names the position, the record's

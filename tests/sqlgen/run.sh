@@ -18,4 +18,5 @@ if [ "$("$python" -c 'import duckdb; print(duckdb.__version__)' 2>/dev/null)" !=
     echo "0 passed, 0 failed, 1 skipped"
     exit 0
 fi
+[ "$*" != --install ] || exit 0 # other tests use the judge too
 exec "$python" tests/sqlgen/run.py "$@"

@@ -133,24 +133,31 @@ static enum weir_rc line_too_long(struct weir_lines *lines, struct weir_slice he
     return weir__records_bad(lines->records, head, position, err);
 }
 
-static enum weir_rc file_column(void *ctx, uint32_t idx, const struct weir_outer_column *column, struct weir_value *value,
-                                struct weir_error *err)
+enum weir_rc weir__file_piece_column(const struct weir_file_piece *piece, const struct weir_table_spec *table,
+                                     const struct weir_outer_column *column, struct weir_buf *room, struct weir_value *value,
+                                     struct weir_error *err)
 {
-    (void)idx;
-    struct weir_lines *lines = ctx;
-    const char *path = lines->piece->path;
+    const char *path = piece->path;
     if (column->metadata == WEIR_METADATA_NONE) {
-        return weir__partitions_read(lines->ctx->table, path, column->field, &lines->partition_value, value, err);
+        return weir__partitions_read(table, path, column->field, room, value, err);
     }
     if (column->metadata == WEIR_METADATA_FILE_SIZE) {
-        value->u.i64 = (int64_t)lines->piece->file_bytes;
+        value->u.i64 = (int64_t)piece->file_bytes;
     } else if (column->metadata == WEIR_METADATA_FILE_MODIFIED) {
-        value->u.i64 = lines->piece->modified_ms * 1000;
+        value->u.i64 = piece->modified_ms * 1000;
     } else {
         const char *slash = column->metadata == WEIR_METADATA_FILE_NAME ? strrchr(path, '/') : NULL;
         value->u.str = weir_slice_str(slash == NULL ? path : slash + 1);
     }
     return WEIR_OK;
+}
+
+static enum weir_rc file_column(void *ctx, uint32_t idx, const struct weir_outer_column *column, struct weir_value *value,
+                                struct weir_error *err)
+{
+    (void)idx;
+    struct weir_lines *lines = ctx;
+    return weir__file_piece_column(lines->piece, lines->ctx->table, column, &lines->partition_value, value, err);
 }
 
 /* The line break that ends a record, or NULL. */

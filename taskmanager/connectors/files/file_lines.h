@@ -1,6 +1,5 @@
 /*
- * Makes rows of the bytes of text files, which arrive in pieces of any size. It does no I/O, and
- * runs on the task's thread.
+ * Makes rows of the bytes of text files, which arrive in pieces of any size. It does no I/O.
  *
  * [LINES-1] A file's place is always behind the last line that became a row or was left out. The
  *     beginning of a line whose end has not arrived is held here, and is not part of the place.
@@ -38,6 +37,11 @@ struct weir_file_piece {
     uint64_t file_bytes;
     int64_t modified_ms;
 };
+
+/* Fills a value that all rows of the file share, and which may borrow `room`. INVALID. */
+enum weir_rc weir__file_piece_column(const struct weir_file_piece *piece, const struct weir_table_spec *table,
+                                     const struct weir_outer_column *column, struct weir_buf *room, struct weir_value *value,
+                                     struct weir_error *err) WEIR_CHECKED;
 
 struct weir_lines;
 

@@ -1,5 +1,5 @@
 /*
- * The sink "filesystem": part files in a directory.
+ * The sink "filesystem": part files of lines in a directory. cut_sink.c writes all other files.
  *
  * [FILESINK-1] Rows go to `.part-<job>-<sink>-<attempt>-<subtask>-<n>.inprogress` (job: its id;
  *     sink: a hash of the operator's uid, so that several sinks of a job can write to one
@@ -52,6 +52,7 @@
 #include "common/base/hmap.h"
 #include "common/base/vec.h"
 #include "common/catalog/connector_desc.h"
+#include "common/catalog/filesystem_table.h"
 #include "taskmanager/connectors/files/open_folders.h"
 #include "taskmanager/connectors/files/part_marks.h"
 #include "taskmanager/connectors/files/partitions.h"
@@ -595,6 +596,9 @@ static void destroy(struct weir_sink *base)
 
 static enum weir_rc create(const struct weir_conn_ctx *ctx, struct weir_sink **out_sink, struct weir_error *err)
 {
+    if (weir_filesystem_writes_cuts(ctx->table)) {
+        return weir__cut_sink.create(ctx, out_sink, err);
+    }
     struct file_sink *sink = weir_calloc(1, sizeof(*sink));
     sink->base.vtable = &weir__file_sink;
     weir__out_buffer_init(&sink->out, ctx, run, done);

@@ -18,6 +18,8 @@
 
 #include "common/base/assert.h"
 #include "common/base/vec.h"
+#include "common/catalog/filesystem_table.h"
+#include "taskmanager/connectors/client/fetcher_source.h"
 #include "taskmanager/connectors/files/follow_source.h"
 #include "taskmanager/connectors/files/splits.h"
 
@@ -279,6 +281,9 @@ static enum weir_rc create(const struct weir_conn_ctx *ctx, struct weir_source *
     if (!weir_connector_bounded(ctx->table)) {
         return weir__follow_source.create(ctx, out_source, err);
     }
+    if (weir_filesystem_is_fetched(ctx->table)) {
+        return weir_fetcher_source_create(ctx, &weir__file_fetcher, out_source, err);
+    }
     struct file_source *source = weir_calloc(1, sizeof(*source));
     enum weir_rc rc = weir__lines_create(ctx, &source->builder, &source->lines, err);
     if (rc != WEIR_OK) {
@@ -398,7 +403,7 @@ static void take_batch(struct file_source *source, struct weir_source_poll *out_
     out_poll->batch = weir_batch_builder_finish(&source->builder);
 }
 
-static enum weir_rc poll(struct weir_source *base, struct weir_source_poll *out_poll, struct weir_error *err)
+static enum weir_rc poll_rows(struct weir_source *base, struct weir_source_poll *out_poll, struct weir_error *err)
 {
     struct file_source *source = (struct file_source *)base;
     out_poll->batch = NULL;
@@ -475,7 +480,7 @@ const struct weir_source_vtable weir__file_source = {
     .create = create,
     .destroy = destroy,
     .add_split = add_split,
-    .poll = poll,
+    .poll = poll_rows,
     .split_position = split_position,
     .split_finished = split_finished,
     .split_has_backlog = split_has_backlog,

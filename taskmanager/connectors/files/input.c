@@ -237,7 +237,7 @@ static enum weir_rc check_kind(const struct weir_input *input, const uint8_t *co
         {"\x04\x22\x4d\x18", 4, "compressed by lz4", packed},
         {"\xff\xfe", 2, "text in UTF-16", "convert it: iconv -f UTF-16 -t UTF-8"},
         {"\xfe\xff", 2, "text in UTF-16", "convert it: iconv -f UTF-16 -t UTF-8"},
-        {"PAR1", 4, "a Parquet file", "convert it to lines of text"},
+        {"PAR1", 4, "a Parquet file", "read it with the format parquet"},
         {"Obj\x01", 4, "an Avro file", "convert it to lines of text"},
     };
     size_t behind = len >= 4 && memcmp(content, "BZh", 3) == 0 ? 4 : 0;

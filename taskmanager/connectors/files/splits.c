@@ -4,6 +4,7 @@
 #include "common/base/level.h"
 #include "common/base/mem.h"
 #include "common/base/vec.h"
+#include "common/catalog/s3_table.h"
 #include "taskmanager/connectors/files/file_walk.h"
 #include "taskmanager/connectors/files/unpack.h"
 #include "taskmanager/formats/format.h"
@@ -121,6 +122,8 @@ static enum weir_rc list_on_file(void *ctx, const char *path, const struct weir_
     } else if (weir__unpack_knows(path) && strcmp(strrchr(path, '.'), ".lz4") == 0 && list->level < WEIR_LEVEL_0_3) {
         rc = weir_error_set(err, WEIR_UNSUPPORTED, "%s is compressed by lz4, which releases before 0.3.0 cannot read, and daemons "
                             "of such a release are still in the cluster: upgrade them first", path);
+    } else if (weir_s3_names_path(path)) {
+        found.sum = stat->id;
     } else if (stat->bytes > 0 && list->level >= WEIR_LEVEL_0_2) {
         rc = weir__input_sum(list->fs, path, stat->bytes, &found.sum, err);
     }
@@ -235,10 +238,11 @@ enum weir_rc weir__splits_list(const struct weir_table_spec *table, uint32_t par
     if (path == NULL) {
         return weir_error_set(err, WEIR_INVALID, "table %s: the option \"path\" is missing", table->name);
     }
-    enum weir_rc rc = weir_fs_stat(fs, path, &stat, err);
-    if (rc == WEIR_OK && stat.is_dir) {
+    bool is_local = !weir_s3_names_path(path);
+    enum weir_rc rc = is_local ? weir_fs_stat(fs, path, &stat, err) : WEIR_OK;
+    if (rc == WEIR_OK && is_local && stat.is_dir) {
         list.folder_len = strlen(path) + (path[strlen(path) - 1] != '/');
-    } else if (rc == WEIR_OK) {
+    } else if (rc == WEIR_OK && is_local) {
         const char *slash = strrchr(path, '/');
         list.folder_len = slash == NULL ? 0 : (size_t)(slash - path) + 1;
     }
@@ -248,5 +252,5 @@ enum weir_rc weir__splits_list(const struct weir_table_spec *table, uint32_t par
         weir_free(list.items[i].path);
     }
     weir_free(list.items);
-    return rc == WEIR_OK ? WEIR_OK : weir_error_prefix(err, "table %s", table->name);
+    return rc == WEIR_OK || !is_local ? rc : weir_error_prefix(err, "table %s", table->name); /* a client names it itself */
 }

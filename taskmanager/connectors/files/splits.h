@@ -14,7 +14,7 @@
  *     one file, of which nothing is known. version 2: u64 ~0 (an impossible start, so that 0.1.0
  *     refuses it), u8 2, u8 by what its files are known (INPUT-2 in input.h), u64 start, u64 end,
  *     the folder with its last slash, u32 files; of each file: how many bytes its name shares with
- *     the one before, the others, its size, and its sum.
+ *     the one before, the others, its size, and its sum. The sum of an object on S3 is its tag.
  */
 #ifndef WEIR_TASKMANAGER_CONNECTORS_FILES_SPLITS_H
 #define WEIR_TASKMANAGER_CONNECTORS_FILES_SPLITS_H

@@ -1,0 +1,32 @@
+/*
+ * The target of a sink log that makes files of its cuts: one for each partition that has rows in a
+ * cut. A file is written beside the log, and then put into the table's store.
+ *
+ * [CUTFILES-1] A file's name is its folder, "part-" and the name of its cut, so it stands for exactly
+ *     its rows. A file that exists is left alone, even if another attempt encoded them differently.
+ * [CUTFILES-2] A cut's success files are put after all its other files.
+ * [CUTFILES-3] A record of the log is: u8 kind, whose upper half is the version 1 | varint length of
+ *     the name | name | content. The log has the checksums.
+ */
+#ifndef WEIR_TASKMANAGER_CONNECTORS_FILES_CUT_FILES_H
+#define WEIR_TASKMANAGER_CONNECTORS_FILES_CUT_FILES_H
+
+#include "taskmanager/connectors/client/client.h"
+#include "taskmanager/connectors/exactly_once/sink_log.h"
+#include "taskmanager/formats/bulk_format.h"
+
+enum weir_cut_record_kind {
+    WEIR_CUT_RECORD_LINE = 0x10,    /* a folder, and bytes of its file */
+    WEIR_CUT_RECORD_ROW = 0x11,     /* a folder, and a varint length and a row (common/data/rowbytes.h) */
+    WEIR_CUT_RECORD_SUCCESS = 0x12, /* an empty file, and nothing */
+};
+
+/* What a file's name adds to its folder, at most. */
+enum { WEIR_CUT_FILE_NAME_BYTES = WEIR_CUT_NAME_MAX + 16 };
+
+/* The target owns the client, which is one of file_store.h without a thread; it destroys the client
+ * on error too. `bulk` is NULL for lines. INVALID. */
+enum weir_rc weir__cut_files_create(struct weir_client *client_take, const struct weir_bulk_format *bulk,
+                                    struct weir_drain_target **out_target, struct weir_error *err) WEIR_CHECKED;
+
+#endif

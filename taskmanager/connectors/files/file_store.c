@@ -1,0 +1,99 @@
+#include "taskmanager/connectors/files/file_store.h"
+
+#include "common/store/store_dir.h"
+#include "common/store/store_s3.h"
+
+#include <stdio.h>
+
+enum weir_rc weir__file_store_configure(const struct weir_table_spec *table, struct weir_client_settings *settings,
+                                        struct weir_error *err)
+{
+    struct weir_s3_place place;
+    const char *server = weir_table_option(table, "path");
+    if (server == NULL) {
+        return weir_error_set(err, WEIR_INVALID, "the option \"path\" is missing");
+    }
+    if (weir_s3_holds_table(table)) {
+        if (weir_s3_place_read(table, &place, err) != WEIR_OK) {
+            return err->rc;
+        }
+        settings->system = "s3";
+        server = place.url + strcspn(place.url, ":") + strlen("://");
+    }
+    (void)snprintf(settings->server, sizeof(settings->server), "%.*s", WEIR_CLIENT_SERVER_MAX - 1, server);
+    return WEIR_OK;
+}
+
+static enum weir_rc send_request(void *ctx, const struct weir_s3_request *request, struct weir_s3_answer *out_answer,
+                                 struct weir_error *err)
+{
+    struct weir_file_store *files = ctx;
+    struct weir_http_calls_answer *answer = &files->answer;
+    const char *headers[] = {"x-amz-content-sha256: UNSIGNED-PAYLOAD", request->header, NULL, NULL};
+    headers[request->header == NULL ? 1 : 2] = files->token_header;
+    char *url = weir_strfmt("%s%s", files->place.url, request->target);
+    const struct weir_http_calls_request call = {.method = request->method, .url = url, .headers = headers,
+                                                 .file = request->body, .file_bytes = request->body_bytes};
+    enum weir_rc rc = weir_http_calls_ask(files->calls, &call, answer);
+    weir_free(url);
+    if (rc != WEIR_OK && answer->status == 0) {
+        *err = answer->err;
+        return rc;
+    }
+    *out_answer = (struct weir_s3_answer){.status = answer->status, .body = answer->body, .etag = weir_slice_str(answer->etag),
+                                          .modified_ms = answer->modified_ms};
+    return WEIR_OK;
+}
+
+static enum weir_rc open_calls(struct weir_file_store *files, struct weir_client *client, struct weir_error *err)
+{
+    struct weir_http_calls_setup setup = {.keeps_encoding = true};
+    const char *token = NULL;
+    if (weir_client_option(client, "s3.access-key", &setup.username, err) != WEIR_OK ||
+        weir_client_option(client, "s3.secret-key", &setup.password, err) != WEIR_OK ||
+        weir_client_option(client, "s3.session-token", &token, err) != WEIR_OK) {
+        return err->rc;
+    }
+    if ((setup.username != NULL && strpbrk(setup.username, "\r\n") != NULL) || (token != NULL && strpbrk(token, "\r\n") != NULL)) {
+        return weir_error_set(err, WEIR_INVALID, "s3.access-key or s3.session-token has a line break; expected one line");
+    }
+    if (token != NULL) {
+        files->token_header = weir_strfmt("x-amz-security-token: %s", token);
+    }
+    if (setup.password != NULL) {
+        setup.aws_sigv4 = files->scope = weir_strfmt("aws:amz:%s:s3", files->place.region);
+    }
+    return weir_http_calls_open(client, &setup, &files->calls, err);
+}
+
+enum weir_rc weir__file_store_open(void *state, struct weir_client *client, struct weir_error *err)
+{
+    struct weir_file_store *files = state;
+    const struct weir_conn_ctx *ctx = weir_client_ctx(client);
+    if (!weir_s3_holds_table(ctx->table)) {
+        files->store = weir_store_dir_create(ctx->fs, weir_table_option(ctx->table, "path"));
+        return WEIR_OK;
+    }
+    if (weir_s3_place_read(ctx->table, &files->place, err) != WEIR_OK || open_calls(files, client, err) != WEIR_OK) {
+        return err->rc;
+    }
+    files->store = weir_store_s3_create(ctx->fs, files->place.bucket, send_request, files);
+    return weir_client_is_visit(client) ? weir_store_s3_probe(files->store, files->place.prefix, err) : WEIR_OK;
+}
+
+void weir__file_store_close(void *state)
+{
+    struct weir_file_store *files = state;
+    weir_store_destroy(files->store);
+    weir_http_calls_close(files->calls);
+    weir_free(files->scope);
+    weir_free(files->token_header);
+    *files = (struct weir_file_store){0};
+}
+
+const struct weir_client_vtable weir__file_store_client = {
+    .state_bytes = sizeof(struct weir_file_store),
+    .configure = weir__file_store_configure,
+    .open = weir__file_store_open,
+    .close = weir__file_store_close,
+};

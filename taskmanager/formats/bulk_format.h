@@ -1,0 +1,63 @@
+/*
+ * Bulk formats make whole files, which cannot be divided into records as those of format.h can.
+ * Readers and writers block on their files, so they never run on a task's thread. Both borrow all
+ * that they are created with, and after an error both can only be destroyed.
+ */
+#ifndef WEIR_TASKMANAGER_FORMATS_BULK_FORMAT_H
+#define WEIR_TASKMANAGER_FORMATS_BULK_FORMAT_H
+
+#include "common/catalog/record_part.h"
+#include "common/data/batch.h"
+#include "common/fs/fs.h"
+
+struct weir_bulk_reader;
+struct weir_bulk_writer;
+
+struct weir_bulk_file {
+    struct weir_fs_file *file;
+    const struct weir_record_part *part; /* which of the table's columns are in the file */
+    struct weir_mem *mem;
+};
+
+/* Which rows of a file are read. Ranges that cover a file yield each of its rows once. */
+struct weir_bulk_range {
+    uint64_t start, end; /* bytes */
+    uint64_t first_row;  /* the file's rows before this one are left out */
+    size_t row_bytes_max;
+};
+
+struct weir_bulk_format {
+    const char *name; /* also the ending of files */
+
+    /* INVALID: the file is of another format, or its columns do not fit. CORRUPT, LIMIT, UNSUPPORTED. */
+    enum weir_rc (*reader_create)(struct weir_bulk_file file, struct weir_bulk_range range,
+                                  struct weir_bulk_reader **out_reader, struct weir_error *err);
+    void (*reader_destroy)(struct weir_bulk_reader *reader);
+
+    /* Adds rows to a builder of the whole table, which has room, and fills the part's columns.
+     * *next_row becomes the first_row with which to go on. END: the range has no further rows.
+     * DATA: the row before *next_row was bad and is left out; reading may continue. */
+    enum weir_rc (*read)(struct weir_bulk_reader *reader, struct weir_batch_builder *builder, uint64_t *next_row,
+                         struct weir_error *err);
+
+    /* Pure. DATA: `write` cannot take one of these rows. */
+    enum weir_rc (*check_rows)(const struct weir_batch *batch, struct weir_error *err);
+
+    enum weir_rc (*writer_create)(struct weir_bulk_file file, struct weir_bulk_writer **out_writer, struct weir_error *err);
+    void (*writer_destroy)(struct weir_bulk_writer *writer);
+
+    /* Takes a batch of the whole table, without a selection. */
+    enum weir_rc (*write)(struct weir_bulk_writer *writer, const struct weir_batch *batch, struct weir_error *err);
+
+    /* Completes the file, without syncing it. */
+    enum weir_rc (*finish)(struct weir_bulk_writer *writer, struct weir_error *err);
+};
+
+/* Gives the table's format, or NULL if that is one of records. UNSUPPORTED: this build lacks it. */
+enum weir_rc weir_bulk_format_find(const struct weir_table_spec *table, const struct weir_bulk_format **out_format,
+                                   struct weir_error *err) WEIR_CHECKED;
+
+/* It is linked only if its library is installed. */
+extern const struct weir_bulk_format weir__parquet_format;
+
+#endif

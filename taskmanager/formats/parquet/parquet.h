@@ -1,0 +1,42 @@
+/*
+ * The format "parquet". The library carquet knows pages, encodings and compression; this folder
+ * maps types, and takes nested values apart and puts them together.
+ *
+ * A file has one column, a leaf, for each scalar part of a row. Each entry of a leaf has two levels.
+ * The definition level counts the optional and repeated ancestors that are present, the leaf
+ * included. The repetition level says which of the lists around it the entry continues; 0 begins a row.
+ */
+#ifndef WEIR_TASKMANAGER_FORMATS_PARQUET_PARQUET_H
+#define WEIR_TASKMANAGER_FORMATS_PARQUET_PARQUET_H
+
+#include "taskmanager/formats/bulk_format.h"
+
+#include <carquet/carquet.h>
+
+/* What the library does on behalf of one file. */
+struct weir_parquet_use {
+    struct weir_mem *mem;
+    struct weir_error failure; /* of the file or the account; the library would only say that something failed */
+};
+
+/* Charges what the library allocates on this thread to use->mem, until it is called with NULL. */
+void weir__parquet_act_for(struct weir_parquet_use *use);
+
+/* Explains why a call of the library has failed. `detail` may be NULL. */
+enum weir_rc weir__parquet_failure(const struct weir_parquet_use *use, carquet_status_t status, const char *detail,
+                                   struct weir_error *err) WEIR_CHECKED;
+
+/* The functions of struct weir_bulk_format. */
+enum weir_rc weir__parquet_reader_create(struct weir_bulk_file file, struct weir_bulk_range range,
+                                         struct weir_bulk_reader **out_reader, struct weir_error *err) WEIR_CHECKED;
+void weir__parquet_reader_destroy(struct weir_bulk_reader *reader);
+enum weir_rc weir__parquet_read(struct weir_bulk_reader *reader, struct weir_batch_builder *builder, uint64_t *next_row,
+                                struct weir_error *err) WEIR_CHECKED;
+enum weir_rc weir__parquet_check_rows(const struct weir_batch *batch, struct weir_error *err) WEIR_CHECKED;
+enum weir_rc weir__parquet_writer_create(struct weir_bulk_file file, struct weir_bulk_writer **out_writer,
+                                         struct weir_error *err) WEIR_CHECKED;
+void weir__parquet_writer_destroy(struct weir_bulk_writer *writer);
+enum weir_rc weir__parquet_write(struct weir_bulk_writer *writer, const struct weir_batch *batch, struct weir_error *err) WEIR_CHECKED;
+enum weir_rc weir__parquet_finish(struct weir_bulk_writer *writer, struct weir_error *err) WEIR_CHECKED;
+
+#endif

@@ -1,0 +1,219 @@
+#include "taskmanager/formats/parquet/parquet_fields.h"
+
+#include <strings.h>
+
+enum { DEPTH_MAX = 63 }; /* the library cuts longer paths */
+
+/* A node of the file's schema. */
+struct node {
+    const char *name;
+    struct weir_parquet_leaf leaf; /* of a group, only the logical type counts */
+    bool is_repeated;
+    int32_t definition, repetition;
+    struct node *first, *last, *next; /* its children; its sibling */
+};
+
+struct finder {
+    struct weir_arena *arena;
+    struct weir_parquet_fields fields;
+};
+
+/* --- the file's schema as a tree --- */
+
+static struct node *add_node(struct node *parent, const carquet_schema_node_t *element, struct weir_arena *arena)
+{
+    const carquet_logical_type_t *logical = carquet_schema_node_logical_type(element);
+    struct node *node = weir_arena_zalloc(arena, sizeof(*node));
+    node->is_repeated = carquet_schema_node_max_rep_level(element) > 0;
+    node->definition = parent->definition + carquet_schema_node_max_def_level(element);
+    node->repetition = parent->repetition + node->is_repeated;
+    node->leaf.stored.physical = carquet_schema_node_is_leaf(element) ? carquet_schema_node_physical_type(element)
+                                                                      : CARQUET_PHYSICAL_BYTE_ARRAY;
+    node->leaf.stored.length = carquet_schema_node_type_length(element);
+    node->leaf.stored.logical = logical != NULL ? *logical : (carquet_logical_type_t){0};
+    *(parent->last != NULL ? &parent->last->next : &parent->first) = node;
+    parent->last = node;
+    return node;
+}
+
+/* The library lists the elements parents first, and gives each leaf's path. A name in a path has the
+ * address of its element's name, which tells where one path leaves the one before. */
+static bool read_tree(const carquet_schema_t *schema, struct node *root, struct weir_arena *arena)
+{
+    int32_t next_element = 1;
+    for (int32_t leaf = 0; leaf < carquet_schema_num_columns(schema); leaf++) {
+        const char *path[DEPTH_MAX + 1];
+        int32_t depth = carquet_schema_column_path(schema, leaf, path, DEPTH_MAX + 1);
+        struct node *node = root;
+        for (int32_t i = 0; i < depth && depth <= DEPTH_MAX; i++) {
+            if (i + 1 < depth && node->last != NULL && node->last->name == path[i]) {
+                node = node->last;
+                continue;
+            }
+            const carquet_schema_node_t *element = carquet_schema_get_element(schema, next_element++);
+            if (element == NULL || path[i] == NULL || carquet_schema_node_name(element) != path[i]) {
+                return false;
+            }
+            node = add_node(node, element, arena);
+            node->name = path[i];
+        }
+        node->leaf.number = leaf;
+        if (node == root || node->definition != carquet_schema_max_def_level(schema, leaf) ||
+            node->repetition != carquet_schema_max_rep_level(schema, leaf)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static const struct node *child_named(const struct node *group, const char *name)
+{
+    const struct node *alike = NULL;
+    for (const struct node *child = group->first; child != NULL; child = child->next) {
+        if (strcmp(child->name, name) == 0) {
+            return child;
+        }
+        alike = alike == NULL && strcasecmp(child->name, name) == 0 ? child : alike;
+    }
+    return alike;
+}
+
+/* The repeated node within a LIST or a MAP; NULL for other nodes. */
+static const struct node *entries_of(const struct node *node)
+{
+    carquet_logical_type_id_t id = node->leaf.stored.logical.id;
+    bool is_collection = id == CARQUET_LOGICAL_LIST || id == CARQUET_LOGICAL_MAP;
+    return is_collection && node->first != NULL && node->first == node->last && node->first->is_repeated ? node->first : NULL;
+}
+
+/* --- the table's types in it --- */
+
+static enum weir_rc no_common_name(const struct node *group, struct weir_error *err)
+{
+    struct weir_buf names = {0};
+    for (const struct node *child = group->first; child != NULL; child = child->next) {
+        weir_buf_put_fmt(&names, "%s%s", child == group->first ? "" : ", ", child->name);
+    }
+    weir_buf_put_u8(&names, 0);
+    weir_error_set(err, WEIR_INVALID, "the file has none of the declared names; it has: %.200s", (const char *)names.data);
+    weir_buf_fini(&names);
+    return WEIR_INVALID;
+}
+
+static enum weir_rc mismatch(const char *found, struct weir_type wanted, struct weir_error *err)
+{
+    return weir_error_set(err, WEIR_INVALID, "the file has %s, which cannot be read as %s; declare the file's type, and CAST it",
+                          found, weir_type_text(wanted).text);
+}
+
+static enum weir_rc find_leaf(struct finder *finder, const struct node *node, struct weir_type wanted, struct weir_error *err)
+{
+    carquet_logical_type_id_t id = node->leaf.stored.logical.id;
+    struct weir_type found;
+    if (!weir__parquet_type_in_sql(&node->leaf.stored, &found)) {
+        return weir_error_set(err, WEIR_INVALID, "the file has %s, which is not supported; leave the column out",
+                              id == CARQUET_LOGICAL_INTERVAL  ? "INTERVAL"
+                              : id == CARQUET_LOGICAL_FLOAT16 ? "FLOAT16"
+                              : id == CARQUET_LOGICAL_DECIMAL ? "a DECIMAL of more than 38 digits" : "an unknown type");
+    }
+    if (!weir__parquet_type_converts(found, wanted)) {
+        return mismatch(weir_type_text(found).text, wanted, err);
+    }
+    finder->fields.leaves[finder->fields.nleaves++] = node->leaf;
+    return WEIR_OK;
+}
+
+static enum weir_rc find_field(struct finder *finder, const struct node *node, struct weir_parquet_field *field,
+                               struct weir_error *err);
+
+static enum weir_rc find_row(struct finder *finder, const struct node *node, struct weir_parquet_field *field, struct weir_error *err)
+{
+    for (uint32_t i = 0; i < field->type.parts->count; i++) {
+        const char *name = field->type.parts->fields[i].name;
+        if (find_field(finder, child_named(node, name), &field->parts[i], err) != WEIR_OK) {
+            return weir_error_prefix(err, "field \"%s\"", name);
+        }
+    }
+    return finder->fields.nleaves > field->first_leaf ? WEIR_OK : no_common_name(node, err);
+}
+
+static enum weir_rc find_list(struct finder *finder, const struct node *node, const struct node *entries,
+                              struct weir_parquet_field *field, struct weir_error *err)
+{
+    const struct node *first = entries->first;
+    field->definition = entries->definition - 1;
+    field->repetition = entries->repetition;
+    if (weir_type_is_map(field->type.id) && first != NULL && first->next == entries->last) {
+        return find_field(finder, first, &field->parts[0], err) == WEIR_OK ? find_field(finder, first->next, &field->parts[1], err)
+                                                                           : err->rc;
+    }
+    if (field->type.id != WEIR_TYPE_ARRAY) {
+        return mismatch(node->leaf.stored.logical.id == CARQUET_LOGICAL_MAP ? "a MAP" : "an ARRAY", field->type, err);
+    }
+    /* Old writers repeat the element itself, instead of a group around it. */
+    struct node itself = *entries;
+    itself.is_repeated = false;
+    bool is_old = entries == node || first == NULL || first != entries->last || strcmp(entries->name, "array") == 0 ||
+                  strcmp(entries->name, weir_arena_fmt(finder->arena, "%s_tuple", node->name)) == 0;
+    return find_field(finder, is_old ? &itself : first, &field->parts[0], err);
+}
+
+/* Fills a field whose type is set. The node may be NULL. */
+static enum weir_rc find_field(struct finder *finder, const struct node *node, struct weir_parquet_field *field,
+                               struct weir_error *err)
+{
+    if (node == NULL) {
+        return WEIR_OK;
+    }
+    const struct weir_type_parts *parts = field->type.parts;
+    const struct node *entries = node->is_repeated ? node : entries_of(node);
+    field->first_leaf = finder->fields.nleaves;
+    field->definition = node->definition;
+    if (parts != NULL && (entries != NULL || node->first != NULL)) {
+        field->parts = weir_arena_zalloc(finder->arena, parts->count * sizeof(*field->parts));
+        for (uint32_t i = 0; i < parts->count; i++) {
+            field->parts[i].type = parts->fields[i].type;
+        }
+    }
+    enum weir_rc rc;
+    if (entries != NULL) {
+        rc = find_list(finder, node, entries, field, err);
+    } else if (node->first == NULL) {
+        rc = find_leaf(finder, node, field->type, err);
+    } else {
+        rc = parts != NULL && field->type.id == WEIR_TYPE_ROW ? find_row(finder, node, field, err) : mismatch("a ROW", field->type, err);
+    }
+    field->end_leaf = finder->fields.nleaves;
+    return rc;
+}
+
+enum weir_rc weir__parquet_fields_find(const carquet_schema_t *schema, const struct weir_table_spec *table,
+                                       struct weir_arena *arena, struct weir_parquet_fields *out_fields, struct weir_error *err)
+{
+    struct node root = {0};
+    if (!read_tree(schema, &root, arena)) {
+        return weir_error_set(err, WEIR_CORRUPT, "the Parquet file's schema is damaged, or has more than %d levels", DEPTH_MAX);
+    }
+    size_t leaves_max = 0;
+    bool has_common_name = false;
+    for (uint32_t i = 0; i < weir_schema_count(weir_table_physical(table)); i++) {
+        const struct weir_field *declared = weir_schema_field(weir_table_physical(table), i);
+        leaves_max += declared->type.parts != NULL ? declared->type.parts->total : 1;
+        has_common_name |= child_named(&root, declared->name) != NULL;
+    }
+    if (!has_common_name) {
+        return no_common_name(&root, err);
+    }
+    struct finder finder = {.arena = arena};
+    finder.fields.leaves = weir_arena_alloc(arena, leaves_max * sizeof(*finder.fields.leaves));
+    finder.fields.columns = weir_arena_zalloc(arena, weir_schema_count(table->schema) * sizeof(*finder.fields.columns));
+    for (uint32_t i = 0; i < weir_schema_count(table->schema); i++) {
+        const struct weir_field *column = weir_schema_field(weir_table_physical(table), weir_table_origin(table, i).column);
+        finder.fields.columns[i].type = column->type;
+        if (find_field(&finder, child_named(&root, column->name), &finder.fields.columns[i], err) != WEIR_OK) {
+            return weir_error_prefix(err, "column \"%s\"", column->name);
+        }
+    }
+    *out_fields = finder.fields;
+    return WEIR_OK;
+}

@@ -1,0 +1,41 @@
+/*
+ * Finds a table's columns in a file's schema. Pure.
+ *
+ * Columns and the fields of a ROW are found by name, and else by name in any case. What the file
+ * lacks is NULL, so that old files can be read after a column was added; but a table or a ROW
+ * must have at least one name in common with the file.
+ */
+#ifndef WEIR_TASKMANAGER_FORMATS_PARQUET_PARQUET_FIELDS_H
+#define WEIR_TASKMANAGER_FORMATS_PARQUET_PARQUET_FIELDS_H
+
+#include "common/plan/table_spec.h"
+#include "taskmanager/formats/parquet/parquet_types.h"
+
+#include <carquet/carquet.h>
+
+struct weir_parquet_leaf {
+    int32_t number; /* among the file's leaves */
+    struct weir_parquet_type stored;
+};
+
+/* A column of the table, or a part of one. */
+struct weir_parquet_field {
+    struct weir_type type;
+    uint32_t first_leaf, end_leaf;    /* of those that are read; none: the file lacks the field */
+    int32_t definition;               /* below this level it is NULL; a list at this level is empty */
+    int32_t repetition;               /* a list: the level of its entries behind the first */
+    struct weir_parquet_field *parts; /* one for each part of a nested type */
+};
+
+struct weir_parquet_fields {
+    struct weir_parquet_field *columns; /* one for each of table->schema */
+    struct weir_parquet_leaf *leaves;
+    uint32_t nleaves;
+};
+
+/* The result lies in the arena. INVALID: the columns do not fit. CORRUPT. */
+enum weir_rc weir__parquet_fields_find(const carquet_schema_t *schema, const struct weir_table_spec *table,
+                                       struct weir_arena *arena, struct weir_parquet_fields *out_fields,
+                                       struct weir_error *err) WEIR_CHECKED;
+
+#endif

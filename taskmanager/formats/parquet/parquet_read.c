@@ -1,0 +1,376 @@
+/*
+ * Reads the rows of a Parquet file, and of its leaves only those that the table needs. A row group
+ * belongs to the range in which its first page of data begins. Numbers that need no conversion are
+ * copied column by column; the other values are made row by row, since one of them may be bad.
+ */
+#include "taskmanager/formats/parquet/parquet.h"
+
+#include "common/base/assert.h"
+#include "common/data/nested.h"
+#include "taskmanager/formats/parquet/parquet_fields.h"
+#include "taskmanager/formats/parquet/parquet_stream.h"
+
+enum { ENTRIES_MAX = 1024, VALUES_BYTES = 16 << 10 };
+
+/* Walks over a leaf's entries in the present row group. */
+struct cursor {
+    const struct weir_parquet_leaf *leaf;
+    carquet_column_reader_t *library;
+    struct weir_parquet_window window;
+    int16_t present; /* the definition level of entries that have a value */
+    size_t width;
+    uint32_t at, count, count_max;
+    const uint8_t *value; /* the next one in `values` */
+    uint8_t *values;
+    int16_t definitions[ENTRIES_MAX], repetitions[ENTRIES_MAX];
+};
+
+struct weir_bulk_reader {
+    struct weir_parquet_use use; /* its failure ends all reading */
+    struct weir_parquet_stream stream;
+    const struct weir_record_part *part;
+    struct weir_bulk_range range;
+    carquet_reader_t *library;
+    struct weir_arena *arena;
+    size_t charged_bytes;
+    struct weir_parquet_fields fields;
+    struct cursor *cursors; /* one for each of fields.leaves */
+    bool *is_copied;        /* for each column */
+
+    int32_t next_group;
+    uint64_t row, group_end; /* counted from the file's beginning */
+    const char *flaw;        /* of the column's value that is being made; NULL: none */
+    struct weir_buf scratch;
+    struct weir_nested_writer nested[WEIR_TYPE_DEPTH_MAX + 1];
+};
+
+static bool is_well(const struct weir_bulk_reader *reader)
+{
+    return reader->use.failure.rc == WEIR_OK;
+}
+
+static void fail(struct weir_bulk_reader *reader, carquet_status_t status, const char *detail)
+{
+    struct weir_error why;
+    why.rc = weir__parquet_failure(&reader->use, status, detail, &why);
+    reader->use.failure = why;
+}
+
+/* --- entries --- */
+
+/* False at the leaf's end, and after a failure. */
+static bool has_entry(struct weir_bulk_reader *reader, struct cursor *cursor)
+{
+    if (cursor->at == cursor->count && is_well(reader)) {
+        carquet_error_t why = CARQUET_ERROR_INIT;
+        reader->stream.present = &cursor->window;
+        int64_t count = carquet_column_read_batch_ex(cursor->library, cursor->values, cursor->count_max,
+                                                     cursor->present > 0 ? cursor->definitions : NULL, cursor->repetitions, &why);
+        if (count < 0 || why.code != CARQUET_OK) {
+            fail(reader, why.code, why.message);
+        }
+        cursor->at = 0;
+        cursor->count = is_well(reader) ? (uint32_t)count : 0;
+        cursor->value = cursor->values;
+    }
+    return cursor->at < cursor->count && is_well(reader);
+}
+
+static bool need_entry(struct weir_bulk_reader *reader, struct cursor *cursor)
+{
+    if (!has_entry(reader, cursor)) {
+        fail(reader, CARQUET_ERROR_DECODE, "a column has fewer values than its row group has rows");
+    }
+    return is_well(reader);
+}
+
+/* Moves past an entry and returns its value, or NULL. */
+static const uint8_t *take_entry(struct cursor *cursor)
+{
+    if (cursor->definitions[cursor->at++] != cursor->present) {
+        return NULL;
+    }
+    cursor->value += cursor->width;
+    return cursor->value - cursor->width;
+}
+
+static void skip_rows(struct weir_bulk_reader *reader, struct cursor *cursor, uint64_t rows)
+{
+    while (rows > 0 && need_entry(reader, cursor)) {
+        (void)take_entry(cursor);
+        rows -= !has_entry(reader, cursor) || cursor->repetitions[cursor->at] == 0;
+    }
+}
+
+/* --- values --- */
+
+static void read_value(struct weir_bulk_reader *reader, const struct weir_parquet_field *field, struct weir_value *value);
+
+/* Reads the fields of a ROW, or all entries of a list that has some. */
+static void read_items(struct weir_bulk_reader *reader, const struct weir_parquet_field *field, struct weir_value *value)
+{
+    struct weir_nested_writer *nested = &reader->nested[field->type.parts->depth];
+    struct cursor *first = &reader->cursors[field->first_leaf];
+    weir_nested_writer_reset(nested);
+    do {
+        for (uint32_t i = 0; i < field->type.parts->count; i++) {
+            struct weir_value item;
+            read_value(reader, &field->parts[i], &item);
+            weir_nested_add_value(nested, &item);
+        }
+    } while (field->type.id != WEIR_TYPE_ROW && !nested->too_large && has_entry(reader, first) &&
+             first->repetitions[first->at] == field->repetition);
+    if (!weir_nested_finish(nested, field->type, &value->u.str)) {
+        value->is_null = true;
+        weir_error_set(&reader->use.failure, WEIR_LIMIT, "a nested value has more than %d MiB", WEIR_RECORD_BYTES_MAX >> 20);
+    }
+}
+
+/* The value is borrowed until the next call. After a flaw or a failure it is NULL, or has a NULL in it. */
+static void read_value(struct weir_bulk_reader *reader, const struct weir_parquet_field *field, struct weir_value *value)
+{
+    struct cursor *first = &reader->cursors[field->first_leaf];
+    *value = (struct weir_value){.type = field->type, .is_null = true};
+    if (field->first_leaf == field->end_leaf || !need_entry(reader, first)) {
+        return;
+    }
+    if (field->parts == NULL) {
+        const uint8_t *at = take_entry(first);
+        value->is_null = at == NULL;
+        const char *flaw = at == NULL ? NULL : weir__parquet_value_get(&first->leaf->stored, at, &reader->scratch, value);
+        if (flaw != NULL) {
+            reader->flaw = flaw;
+            value->is_null = true;
+        }
+        return;
+    }
+    int32_t definition = first->definitions[first->at];
+    value->is_null = definition < field->definition;
+    if (definition >= field->definition + (field->type.id != WEIR_TYPE_ROW)) {
+        read_items(reader, field, value);
+        return;
+    }
+    value->u.str = weir_slice_str("");
+    for (uint32_t i = field->first_leaf; i < field->end_leaf && need_entry(reader, &reader->cursors[i]); i++) {
+        (void)take_entry(&reader->cursors[i]);
+    }
+}
+
+/* --- rows --- */
+
+/* Fills the columns that are not copied, and adds the size of their strings to *bytes. DATA. */
+static enum weir_rc convert_row(struct weir_bulk_reader *reader, struct weir_batch_builder *builder, size_t *bytes,
+                                struct weir_error *err)
+{
+    enum weir_rc rc = WEIR_OK;
+    size_t row_bytes = 0;
+    for (uint32_t i = 0; i < reader->part->ncolumns; i++) {
+        if (reader->is_copied[i]) {
+            continue;
+        }
+        struct weir_value value;
+        reader->flaw = NULL;
+        read_value(reader, &reader->fields.columns[i], &value);
+        row_bytes += !value.is_null && weir_type_is_view(value.type.id) ? value.u.str.len : 0;
+        const char *flaw = reader->flaw != NULL                      ? reader->flaw
+                           : value.is_null && value.type.not_null    ? "is NULL or missing"
+                           : row_bytes > reader->range.row_bytes_max ? "makes the row longer than record.bytes.max" : NULL;
+        if (rc == WEIR_OK && flaw != NULL) {
+            rc = weir_error_set(err, WEIR_DATA, "the value of \"%s\" (%s) %s", weir_schema_field(reader->part->table.schema, i)->name,
+                                weir_type_text(value.type).text, flaw);
+        } else if (rc == WEIR_OK) {
+            weir_value_put(&value, &builder->cols[reader->part->columns[i]], builder->nrows);
+        }
+    }
+    *bytes += row_bytes;
+    return rc;
+}
+
+static void copy_column(struct weir_bulk_reader *reader, struct cursor *cursor, struct weir_column_builder *col, uint32_t row,
+                        uint32_t end)
+{
+    while (row < end && need_entry(reader, cursor)) {
+        uint32_t run = 0;
+        while (row + run < end && cursor->at + run < cursor->count && cursor->definitions[cursor->at + run] == cursor->present) {
+            run++;
+        }
+        memcpy(col->values + row * cursor->width, cursor->value, run * cursor->width);
+        cursor->value += run * cursor->width;
+        if (run == 0) {
+            weir_column_builder_put_null(col, row);
+            run = 1;
+        }
+        cursor->at += run;
+        row += run;
+    }
+}
+
+/* Reads up to the end of the row group or the builder, or past a bad row. */
+static enum weir_rc read_rows(struct weir_bulk_reader *reader, struct weir_batch_builder *builder, struct weir_error *err)
+{
+    uint32_t first = builder->nrows;
+    size_t bytes = first == 0 ? 0 : weir_batch_builder_bytes(builder);
+    enum weir_rc rc = WEIR_OK;
+    while (rc == WEIR_OK && is_well(reader) && reader->row < reader->group_end && builder->nrows < builder->nrows_max &&
+           bytes < WEIR_BATCH_BYTES_MAX) {
+        rc = convert_row(reader, builder, &bytes, err);
+        builder->nrows += rc == WEIR_OK;
+        reader->row++;
+    }
+    if (rc != WEIR_OK) {
+        weir_batch_builder_undo_row(builder, builder->nrows);
+    }
+    for (uint32_t i = 0; i < reader->part->ncolumns; i++) {
+        if (reader->is_copied[i]) {
+            struct cursor *cursor = &reader->cursors[reader->fields.columns[i].first_leaf];
+            copy_column(reader, cursor, &builder->cols[reader->part->columns[i]], first, builder->nrows);
+            skip_rows(reader, cursor, rc != WEIR_OK);
+        }
+    }
+    return rc;
+}
+
+/* --- row groups --- */
+
+static void open_cursor(struct weir_bulk_reader *reader, struct cursor *cursor, int32_t group)
+{
+    carquet_error_t why = CARQUET_ERROR_INIT;
+    carquet_column_chunk_metadata_t chunk;
+    cursor->library = carquet_reader_get_column(reader->library, group, cursor->leaf->number, &why);
+    if (cursor->library == NULL || carquet_reader_column_chunk_metadata(reader->library, group, cursor->leaf->number, &chunk) != CARQUET_OK) {
+        fail(reader, why.code, why.message);
+        return;
+    }
+    weir_assert(chunk.type == cursor->leaf->stored.physical); /* the library has compared them */
+    bool has_dictionary = chunk.has_dictionary_page && chunk.dictionary_page_offset > 0;
+    cursor->window.wanted_end = (uint64_t)(has_dictionary ? chunk.dictionary_page_offset : chunk.data_page_offset) +
+                                (uint64_t)chunk.total_compressed_size;
+}
+
+static void end_group(struct weir_bulk_reader *reader)
+{
+    for (uint32_t i = 0; i < reader->fields.nleaves; i++) {
+        struct cursor *cursor = &reader->cursors[i];
+        if (cursor->library != NULL && has_entry(reader, cursor)) {
+            fail(reader, CARQUET_ERROR_DECODE, "a column has more values than its row group has rows");
+        }
+        carquet_column_reader_free(cursor->library);
+        cursor->library = NULL;
+    }
+}
+
+/* Moves to the next row group's first row that is to be read, or to its end. */
+static void begin_group(struct weir_bulk_reader *reader)
+{
+    const struct weir_bulk_range *range = &reader->range;
+    int32_t group = reader->next_group++;
+    carquet_row_group_metadata_t about;
+    carquet_column_chunk_metadata_t chunk;
+    if (carquet_reader_row_group_metadata(reader->library, group, &about) != CARQUET_OK ||
+        carquet_reader_column_chunk_metadata(reader->library, group, 0, &chunk) != CARQUET_OK || about.num_rows < 0 ||
+        about.num_rows > chunk.num_values || about.num_rows > INT32_MAX || (uint64_t)chunk.data_page_offset > reader->stream.file_bytes) {
+        fail(reader, CARQUET_ERROR_INVALID_METADATA, "a row group has an impossible size or place");
+        return;
+    }
+    uint64_t offset = (uint64_t)chunk.data_page_offset;
+    uint64_t first = range->first_row > reader->row ? range->first_row : reader->row;
+    reader->group_end += (uint64_t)about.num_rows;
+    bool is_read = offset >= range->start && offset < range->end && first < reader->group_end;
+    for (uint32_t i = 0; is_read && i < reader->fields.nleaves && is_well(reader); i++) {
+        open_cursor(reader, &reader->cursors[i], group);
+        skip_rows(reader, &reader->cursors[i], first - reader->row);
+    }
+    reader->row = is_read ? first : reader->group_end;
+}
+
+enum weir_rc weir__parquet_read(struct weir_bulk_reader *reader, struct weir_batch_builder *builder, uint64_t *next_row,
+                                struct weir_error *err)
+{
+    int32_t groups = carquet_reader_num_row_groups(reader->library);
+    weir__parquet_act_for(&reader->use);
+    while (is_well(reader) && reader->row == reader->group_end && reader->next_group < groups) {
+        begin_group(reader);
+    }
+    enum weir_rc rc = read_rows(reader, builder, err);
+    if (reader->row == reader->group_end) {
+        end_group(reader);
+        rc = rc == WEIR_OK && reader->next_group >= groups ? WEIR_END : rc;
+    }
+    if (rc == WEIR_END && reader->row < (uint64_t)carquet_reader_num_rows(reader->library)) {
+        fail(reader, CARQUET_ERROR_INVALID_METADATA, "its row groups have fewer rows than it announces");
+    }
+    weir__parquet_act_for(NULL);
+    *next_row = reader->row;
+    return is_well(reader) ? rc : weir__parquet_failure(&reader->use, CARQUET_OK, NULL, err);
+}
+
+/* --- life --- */
+
+static void make_cursors(struct weir_bulk_reader *reader)
+{
+    reader->cursors = weir_arena_zalloc(reader->arena, (reader->fields.nleaves + 1) * sizeof(*reader->cursors));
+    for (uint32_t i = 0; i < reader->fields.nleaves; i++) {
+        struct cursor *cursor = &reader->cursors[i];
+        cursor->leaf = &reader->fields.leaves[i];
+        cursor->present = carquet_schema_max_def_level(carquet_reader_schema(reader->library), cursor->leaf->number);
+        cursor->width = weir__parquet_type_width(&cursor->leaf->stored);
+        cursor->count_max = cursor->width * ENTRIES_MAX <= VALUES_BYTES ? ENTRIES_MAX : (uint32_t)(VALUES_BYTES / cursor->width + 1);
+        cursor->values = weir_arena_zalloc(reader->arena, cursor->count_max * cursor->width);
+    }
+    reader->is_copied = weir_arena_zalloc(reader->arena, reader->part->ncolumns);
+    for (uint32_t i = 0; i < reader->part->ncolumns; i++) {
+        const struct weir_parquet_field *field = &reader->fields.columns[i];
+        const struct cursor *cursor = &reader->cursors[field->first_leaf];
+        reader->is_copied[i] = field->first_leaf < field->end_leaf && (!field->type.not_null || cursor->present == 0) &&
+                               weir__parquet_type_is_same(&cursor->leaf->stored, field->type);
+    }
+    reader->charged_bytes = weir_arena_used_bytes(reader->arena);
+    weir_mem_charge(reader->use.mem, reader->charged_bytes);
+    weir__parquet_stream_share(&reader->stream, reader->fields.nleaves);
+}
+
+static enum weir_rc read_footer(struct weir_bulk_reader *reader, struct weir_error *err)
+{
+    carquet_error_t why = CARQUET_ERROR_INIT;
+    carquet_reader_options_t options;
+    carquet_reader_options_init(&options);
+    options.verify_checksums = true;
+    weir__parquet_act_for(&reader->use);
+    reader->library = carquet_reader_open_file(reader->stream.stream, &options, &why);
+    weir__parquet_act_for(NULL);
+    if (reader->library == NULL || !is_well(reader)) {
+        return weir__parquet_failure(&reader->use, why.code, why.message, err);
+    }
+    return weir__parquet_fields_find(carquet_reader_schema(reader->library), &reader->part->table, reader->arena, &reader->fields, err);
+}
+
+enum weir_rc weir__parquet_reader_create(struct weir_bulk_file file, struct weir_bulk_range range,
+                                         struct weir_bulk_reader **out_reader, struct weir_error *err)
+{
+    struct weir_bulk_reader *reader = weir_malloc(sizeof(*reader));
+    *reader = (struct weir_bulk_reader){.use.mem = file.mem, .part = file.part, .range = range, .arena = weir_arena_create(0)};
+    if (weir__parquet_stream_open(&reader->stream, file.file, &reader->use, err) != WEIR_OK || read_footer(reader, err) != WEIR_OK) {
+        weir__parquet_reader_destroy(reader);
+        return err->rc;
+    }
+    make_cursors(reader);
+    *out_reader = reader;
+    return WEIR_OK;
+}
+
+void weir__parquet_reader_destroy(struct weir_bulk_reader *reader)
+{
+    for (uint32_t i = 0; i < reader->fields.nleaves; i++) {
+        carquet_column_reader_free(reader->cursors[i].library);
+        weir__parquet_stream_drop(&reader->stream, &reader->cursors[i].window);
+    }
+    for (uint32_t i = 0; i <= WEIR_TYPE_DEPTH_MAX; i++) {
+        weir_nested_writer_fini(&reader->nested[i]);
+    }
+    carquet_reader_close(reader->library);
+    weir__parquet_stream_close(&reader->stream);
+    weir_mem_uncharge(reader->use.mem, reader->charged_bytes);
+    weir_arena_destroy(reader->arena);
+    weir_buf_fini(&reader->scratch);
+    weir_free(reader);
+}

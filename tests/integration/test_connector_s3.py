@@ -1,0 +1,186 @@
+"""Files on S3, against S3Proxy, which keeps each object as a file in its folder."""
+
+import base64
+import email.utils
+import gzip
+import hmac
+import http.client
+import unittest
+import urllib.parse
+
+import duck
+import kit
+import kit_sink
+import kit_source
+import kit_values
+from servers import soak_only
+
+COLUMNS = {"k": "BIGINT", "v": "BIGINT"}
+
+
+def lines(keys):
+    return "".join(f'{{"k": {k}, "v": {3 * k}}}\n' for k in keys).encode()
+
+
+class S3(kit.Described):
+    server_name = "s3proxy"
+    survives_kill = False
+    format = "json"
+
+    def put(self, name, body=b"", more=None):
+        path, date = urllib.parse.quote(f"/{name}"), email.utils.formatdate(usegmt=True)
+        signature = base64.b64encode(hmac.digest(b"weirsecret", f"PUT\n\n\n{date}\n{path}".encode(), "sha1")).decode()
+        connection = http.client.HTTPConnection(self.server.address, timeout=kit.PATIENCE_S)
+        connection.request("PUT", path, body, {"Date": date, "Authorization": f"AWS weir:{signature}", **(more or {})})
+        self.assertEqual(connection.getresponse().status, 200)
+        connection.close()
+
+    def folder(self, target):
+        return self.server.folder / "data" / "lake" / target.name
+
+    def options(self, target):
+        return {"connector": "filesystem", "path": f"s3://lake/{target.name}", "format": self.format,
+                "s3.endpoint": f"http://{self.server.address}", "s3.access-key": "weir",
+                "s3.secret-key": f"${{file:{self.cluster.write('secret', 'weirsecret')}}}",
+                "sink.rolling-policy.rollover-interval": "300 ms"}
+
+    def create(self, target):
+        if not self.folder(target).parent.exists():
+            self.put("lake")
+
+    def read(self, target):
+        paths = list(self.folder(target).glob(f"part-*.{self.format}"))
+        if self.format == "parquet":
+            return duck.read(paths, target.columns)
+        return [kit_values.json_row(line) for path in paths for line in path.read_bytes().splitlines()]
+
+    def write(self, target, rows):
+        self.put(f"lake/{target.name}/rows", "\n".join(map(kit_values.json_line, rows)).encode())
+
+    def wrong_options(self, target):
+        return [({"path": "s3://pond/x"}, "NoSuchBucket; create the bucket"), ({"s3.access-key": "nobody"}, "check s3.access-key"),
+                (self.secret_options(target), "check s3.secret-key"), ({"s3.secret-key": None}, "needs both")]
+
+    def secret_options(self, target):
+        return {"s3.secret-key": kit.SECRET, "s3.session-token": kit.SECRET}
+
+
+class S3Sink(S3, kit_sink.ExactlyOnce, unittest.TestCase):
+    protection = "sink.no_names"
+    format = "parquet"
+
+    def setUp(self):
+        duck.connection()
+        super().setUp()
+
+    def test_an_archive_has_no_small_files_and_is_read_back(self):
+        self.start()
+        target = self.target({**COLUMNS, "p": "STRING"})
+        table = self.outside(target, {"sink.rolling-policy.rollover-interval": "1 h", "sink.partition-commit.policy.kind": "success-file"})
+        table = table.replace(" WITH ", " PARTITIONED BY (p) WITH ")
+        self.submit([kit.NUMBERS.format(rate=2000), table, "INSERT INTO outside SELECT n, 3 * n, IF(n % 2 = 0, 'a b+c&d', 'x:y') FROM numbers;"])
+        self.until(lambda: "rows held" in self.status(), "rows wait in the log")
+        for _ in range(4):
+            self.await_checkpoint()
+        self.cancel()
+        found = sorted((path.parent.name, path.name[:5]) for path in self.folder(target).glob("*/*"))
+        self.assertEqual(found, [(folder, name) for folder in ("p=a b+c&d", "p=x%3Ay") for name in ("_SUCC", "part-")])
+        count = len(duck.read(self.folder(target).glob("*/part-*"), COLUMNS))
+        self.finish([table, self.files("taken", target.columns), "INSERT INTO taken SELECT * FROM outside;"])
+        self.assert_same_rows(self.in_files("taken", target.columns), [{"k": k, "v": 3 * k, "p": ("a b+c&d", "x:y")[k % 2]} for k in range(count)])
+
+    @soak_only
+    def test_a_full_log_stops_the_input_and_costs_no_restart(self):
+        self.start()
+        self.server.freeze()
+        self.submit([kit.NUMBERS.format(rate=30000), self.outside(self.streamed, {"sink.log.bytes.max": "1 mb"}),
+                     f"INSERT INTO outside {self.query} WHERE n < 150000;"])
+        self.until(lambda: self.cluster.get(f"/jobs/{self.job}/checkpoints")["counts"]["failed"] > 2, "checkpoints are declined")
+        self.server.thaw()
+        self.expect(self.streamed, [{"k": k, "v": 3 * k} for k in range(150000)])
+        self.assertEqual(self.restarts(), 0)
+
+
+class S3Source(S3, kit_source.Scan, unittest.TestCase):
+    key = None
+
+    def assert_taken(self, keys):
+        found = sorted((row["k"], row["v"]) for row in self.in_files("taken", COLUMNS))
+        self.assertTrue(found == [(k, 3 * k) for k in keys], f"{len(found)} rows, beginning with {found[:10]}")
+
+    def test_which_objects_are_read(self):
+        self.start()
+        target = self.target(COLUMNS)
+        objects = {"/a": lines([0]), "/sub/b <1>.gz": gzip.compress(lines([1, 2])), "/empty": b"", "/_temporary/c": b"?", "/sub/.d": b"?",
+                   "/notes.txt": b"?", "-beside": lines([3]), "-beside-that": b"?"}
+        for name, body in objects.items():
+            self.put(f"lake/{target.name}{name}", body, {"Content-Encoding": "gzip"} if name.endswith(".gz") else None)
+        self.fails(self.reading(target), f"s3://lake/{target.name}/notes.txt")
+        self.fails(self.reading(target, {"path": "s3://lake/nothing"}), "s3://lake/nothing is neither")
+        for path in (self.cluster.folder / "taken").glob("part-*"):
+            path.unlink()
+        self.finish(self.reading(target, {"source.path.regex-pattern": ".*/(a|c|sub|empty)"}))
+        self.finish(self.reading(target, {"path": f"s3a://lake/{target.name}-beside"}))
+        self.assert_taken(range(4))
+
+    def test_csv_is_written_without_checkpoints_and_read_with_metadata(self):
+        self.start()
+        target, rows = self.target(COLUMNS), [{"k": 1, "v": 2}, {"k": 3, "v": None}]
+        result = self.weir_run([self.files("given", COLUMNS, rows), self.outside(target, {"format": "csv"}),
+                                "INSERT INTO outside SELECT * FROM given;"], {**kit.NO_RESTART, "execution.checkpointing.interval": "0 s"})
+        self.assertEqual(result.returncode, 0, result.stderr)
+        [path] = self.folder(target).iterdir()
+        self.assertEqual(path.read_text(), "1,2\n3,\n")
+        target.columns = {**COLUMNS, "file.path": "STRING METADATA", "file.modification-time": "TIMESTAMP_LTZ(3) METADATA"}
+        self.finish([self.outside(target, {"format": "csv"}), self.files("taken", COLUMNS),
+                     "INSERT INTO taken SELECT k, v FROM outside WHERE YEAR(`file.modification-time`) > 2000",
+                     f"AND `file.path` = 's3://lake/{target.name}/{path.name}';"])
+        self.assert_same_rows(self.in_files("taken", COLUMNS), rows)
+
+    @soak_only
+    def test_more_objects_than_one_answer_lists(self):
+        self.start()
+        target = self.target(COLUMNS)
+        for k in range(1100):
+            self.put(f"lake/{target.name}/k={k % 3}/{k}", lines([k]))
+        self.finish(self.reading(target))
+        self.assert_taken(range(1100))
+
+    def hold_reading(self, target):
+        """Submits a job that a full sink holds up in the middle of its objects, after a checkpoint."""
+        self.go = self.cluster.folder / "go"
+        held = self.add_taskmanager(f"sink.before_begin:2:until:{self.go}", slots=1)
+        self.submit(self.reading(target), {"execution.checkpointing.interval": "10 ms", "parallelism.default": 2})
+        self.until(lambda: "failpoint_stalls" in held.log_path.read_text(), "the sink holds the job up")
+        return held
+
+    @soak_only
+    def test_a_kill_and_an_outage_in_the_middle_of_an_object(self):
+        self.start(kit.ADAPTIVE).stop()
+        target = self.target(COLUMNS)
+        self.put(f"lake/{target.name}/a.gz", gzip.compress(lines(range(300000)), 1))
+        self.put(f"lake/{target.name}/b", lines(range(300000, 500000)))
+        self.hold_reading(target).kill()
+        self.take_server_down()
+        self.add_taskmanager()
+        self.await_waiting()
+        restarts = self.restarts()
+        self.server.start()
+        self.assertEqual(self.cluster.wait_state(self.job, "FINISHED", "FAILED", deadline_s=kit.PATIENCE_S), "FINISHED", self.status())
+        self.assertEqual(self.restarts(), restarts)
+        self.assert_taken(range(500000))
+
+    @soak_only
+    def test_a_replaced_object_ends_the_job(self):
+        self.start(kit.ADAPTIVE).stop()
+        target = self.target(COLUMNS)
+        self.put(f"lake/{target.name}/a", lines(range(500000)))
+        self.hold_reading(target).kill()
+        self.put(f"lake/{target.name}/a", lines(reversed(range(500000))))
+        self.add_taskmanager()
+        self.assertEqual(self.cluster.wait_state(self.job, "FINISHED", "FAILED", deadline_s=kit.PATIENCE_S), "FAILED")
+        self.assertIn("was replaced", self.status())
+
+
+if __name__ == "__main__":
+    unittest.main()

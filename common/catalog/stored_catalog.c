@@ -91,6 +91,25 @@ static const struct weir_stored_entry *find(const struct weir_stored_catalog *ca
     return NULL;
 }
 
+const struct weir_stored_entry *weir_stored_catalog_find(const struct weir_stored_catalog *catalog, const char *path)
+{
+    const struct weir_stored_entry *in_default = NULL;
+    for (size_t i = 0; i < catalog->count; i++) {
+        const struct weir_stored_entry *entry = &catalog->entries[i];
+        size_t dot = strlen(entry->database);
+        if (entry->until_version != 0 || entry->kind == WEIR_STORED_DATABASE) {
+            continue;
+        }
+        if (strncmp(path, entry->database, dot) == 0 && path[dot] == '.' && strcmp(path + dot + 1, entry->name) == 0) {
+            return entry;
+        }
+        if (strcmp(entry->database, WEIR_DEFAULT_DATABASE) == 0 && strcmp(entry->name, path) == 0) {
+            in_default = entry;
+        }
+    }
+    return in_default;
+}
+
 /* Whether `entry` is about the same object as `other`, or about its database. */
 static bool covers(const struct weir_stored_entry *entry, const struct weir_stored_entry *other)
 {

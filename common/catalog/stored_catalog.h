@@ -80,6 +80,9 @@ static inline bool weir_stored_entry_is_in(const struct weir_stored_entry *entry
     return entry->since_version <= version && (entry->until_version == 0 || version < entry->until_version);
 }
 
+/* Finds DATABASE.NAME, or else NAME in the default database. NULL if there is neither. */
+const struct weir_stored_entry *weir_stored_catalog_find(const struct weir_stored_catalog *catalog, const char *path);
+
 /* The version to plan a script with: the one that its changes so far were planned with, or else the
  * newest. STATE: that version is forgotten. */
 enum weir_rc weir_stored_catalog_version_for(const struct weir_stored_catalog *catalog, uint64_t script,

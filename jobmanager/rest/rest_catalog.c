@@ -40,26 +40,6 @@ static json_t *list_all(const struct weir_stored_catalog *catalog)
                      databases, "objects", objects);
 }
 
-/* Finds DATABASE.NAME, or else NAME in the default database. */
-static const struct weir_stored_entry *find_object(const struct weir_stored_catalog *catalog, const char *path)
-{
-    const struct weir_stored_entry *in_default = NULL;
-    for (size_t i = 0; i < catalog->count; i++) {
-        const struct weir_stored_entry *entry = &catalog->entries[i];
-        size_t dot = strlen(entry->database);
-        if (entry->until_version != 0 || entry->kind == WEIR_STORED_DATABASE) {
-            continue;
-        }
-        if (strncmp(path, entry->database, dot) == 0 && path[dot] == '.' && strcmp(path + dot + 1, entry->name) == 0) {
-            return entry;
-        }
-        if (strcmp(entry->database, WEIR_DEFAULT_DATABASE) == 0 && strcmp(entry->name, path) == 0) {
-            in_default = entry;
-        }
-    }
-    return in_default;
-}
-
 /* The first three cells of DESCRIBE's rows are name, type and null. */
 static json_t *columns_of(const struct weir_sql_answer *described)
 {
@@ -100,7 +80,7 @@ static void write_answer(void *ctx)
         weir_rest_reply_json_take(request, 200, list_all(&reading->catalog));
         return;
     }
-    const struct weir_stored_entry *entry = find_object(&reading->catalog, request->params.text[0]);
+    const struct weir_stored_entry *entry = weir_stored_catalog_find(&reading->catalog, request->params.text[0]);
     if (entry == NULL) {
         struct weir_error err;
         (void)weir_error_set(&err, WEIR_NOT_FOUND, "there is no stored table or view %s; /catalog lists them",

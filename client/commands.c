@@ -273,6 +273,24 @@ const struct weir_command weir_commands[] = {
         .run = weir_cmd_logs,
     },
     {
+        .name = "dashboard",
+        .operands = "FILE|list|remove NAME",
+        .help = "show a job's results on a live page",
+        .details =
+            "Stores the dashboard that the YAML file defines, in place of any of the same\n"
+            "name, and prints the address of its page. Each panel's query is tried once, and\n"
+            "one that fails gives a warning. docs/dashboards.md describes the file.\n",
+        .examples =
+            "  weir dashboard examples/engines/dashboard.yaml\n"
+            "  weir dashboard list\n"
+            "  weir dashboard remove engines\n",
+        .operand = WEIR_OPERAND_FILE,
+        .operands_min = 1,
+        .operands_max = 2,
+        .remote = true,
+        .run = weir_cmd_dashboard,
+    },
+    {
         .name = "gc",
         .operands = "JOB [--verify]",
         .help = "sweep and check the files of a job's checkpoints",

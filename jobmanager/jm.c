@@ -336,6 +336,7 @@ enum weir_rc weir_jm_create(const struct weir_jm_options *options, struct weir_j
     weir_owner_take(&jm->owner);
     jm->links = weir_hmap_create(0);
     jm->results.readers = weir_hmap_create(0);
+    jm->dashboards.watched = weir_hmap_create(0);
     jm->executor.submit = executor_submit;
     jm->rest_address = weir_strdup("");
     rc = prepare(jm, err);
@@ -451,6 +452,7 @@ void weir_jm_destroy(struct weir_jm *jm)
     weir_hmap_destroy(jm->links);
     weir_free(jm->health.records);
     weir__jm_results_fini(jm);
+    weir__jm_panels_fini(jm);
     weir_mailbox_destroy(jm->mailbox);
     weir_waker_destroy(jm->waker);
     weir_tls_destroy(jm->tls);

@@ -64,6 +64,8 @@ struct weir_jm_read {
 };
 
 struct ProtobufCMessage;
+struct weir_dashboard_def;
+struct weir_panel_cache;
 
 struct weir_jm {
     struct weir_jm_options options;
@@ -119,6 +121,11 @@ struct weir_jm {
         int64_t sweep_ms;          /* when readers are next looked at */
         uint32_t fetches;          /* under way */
     } results;                     /* jm_results.c */
+    struct {
+        struct weir_hmap *watched; /* the dashboards that were looked at lately, by name */
+        uint64_t serials;
+        uint32_t reads, forwards; /* under way */
+    } dashboards;                 /* jm_panels.c, jm_dashboards.c */
     bool stopping;
     bool stuck; /* after the run: a call on a job's files has not returned */
     bool failed;
@@ -202,6 +209,17 @@ void weir__jm_savepoint_disk(struct weir_jm *jm, const struct weir_effect *effec
 void weir__jm_submit_checking_start(struct weir_jm *jm, const char *job_id, const struct weir_jobgraph *graph,
                                     struct weir_slice encoded, const uint64_t hash[2], weir_jm_done_fn *done, void *ctx);
 
+/* jm_panels.c. watch gives the dashboard's cache, borrowed as a view is; with `refresh` it starts the
+ * queries that are due. check_tables says which table of a new dashboard cannot be asked. */
+enum weir_rc weir__jm_panels_watch(struct weir_jm *jm, const struct weir_ha_dashboard *stored, bool refresh,
+                                   const struct weir_panel_cache **out_cache, struct weir_error *err) WEIR_CHECKED;
+enum weir_rc weir__jm_panels_check_tables(struct weir_jm *jm, const struct weir_dashboard_def *def, const char *file,
+                                          struct weir_error *err) WEIR_CHECKED;
+void weir__jm_panels_forget(struct weir_jm *jm, const char *name);
+void weir__jm_panels_fini(struct weir_jm *jm);
+/* jm_dashboards.c: answers DASHBOARD_VIEW. */
+void weir__jm_dashboards_serve(struct weir_jm *jm, struct weir_rpc_request *request_take);
+
 /* jm_replace.c */
 void weir__jm_replace_tick(struct weir_jm *jm);
 int64_t weir__jm_replace_deadline_ms(const struct weir_jm *jm);
@@ -247,6 +265,11 @@ void weir__jm_ask_rows(struct weir_jm *jm, const char *tm_id, const struct Proto
 /* Sends a StateReadRequest. done gets the reply's JSON. */
 void weir__jm_ask_state(struct weir_jm *jm, const char *tm_id, const struct ProtobufCMessage *question, weir_jm_logs_fn *done,
                         void *ctx);
+/* The same for a TableReadRequest, and for a ViewRequest to the leader. */
+void weir__jm_ask_table(struct weir_jm *jm, const char *tm_id, const struct ProtobufCMessage *question, weir_jm_logs_fn *done,
+                        void *ctx);
+void weir__jm_ask_leader(struct weir_jm *jm, struct weir_rpc_client *leader, const struct ProtobufCMessage *question,
+                         weir_jm_logs_fn *done, void *ctx);
 void weir__jm_tell_log_level(struct weir_jm *jm, const char *level);
 
 #endif

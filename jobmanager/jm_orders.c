@@ -16,7 +16,7 @@
 #include "proto/pb.h"
 
 enum { DEPLOY_DEADLINE_MS = 10000, ENUMERATE_DEADLINE_MS = 30000, CANCEL_DEADLINE_MS = 5000, LOGS_DEADLINE_MS = 5000, CHECKPOINT_DEADLINE_MS = 5000 };
-enum { FETCH_DEADLINE_MS = 3000, STATE_READ_DEADLINE_MS = 300000 };
+enum { FETCH_DEADLINE_MS = 3000, STATE_READ_DEADLINE_MS = 300000, TABLE_READ_DEADLINE_MS = 6000, VIEW_DEADLINE_MS = 4000 };
 
 /* A call on its way, and its answer on the way back. */
 struct call {
@@ -104,6 +104,8 @@ static void call_ended(void *payload)
         break;
     case WEIR_METHOD_LOGS:
     case WEIR_METHOD_STATE_READ:
+    case WEIR_METHOD_TABLE_READ:
+    case WEIR_METHOD_DASHBOARD_VIEW:
         logs_came(call);
         break;
     case WEIR_METHOD_FETCH:
@@ -143,21 +145,20 @@ static struct call *call_create(struct weir_jm *jm, uint16_t method, const char 
 }
 
 /* Sends; a call that cannot be sent has ended. call is taken. */
-static void call_send(struct call *call, const ProtobufCMessage *message, uint32_t deadline_ms)
+static void call_send_over(struct call *call, struct weir_rpc_client *client, const ProtobufCMessage *message, uint32_t deadline_ms)
 {
     struct weir_jm *jm = call->jm;
-    const struct weir_jm_link *link = weir_hmap_get(jm->links, weir_slice_str(call->tm_id));
     struct weir_buf body = {0};
     weir_pb_encode(message, &body);
     jm->calls++;
-    if (link == NULL) {
+    if (client == NULL) {
         call->rc = weir_error_set(&call->err, WEIR_CLOSED, "TaskManager %s is not registered", call->tm_id);
     } else {
         call->rc = weir_mailbox_reserve(jm->mailbox);
         (void)snprintf(call->err.text, sizeof(call->err.text), "the JobManager is shutting down or overloaded");
         if (call->rc == WEIR_OK) {
             struct weir_error err;
-            enum weir_rc rc = weir_rpc_call(link->client, call->method, weir_buf_slice(&body), deadline_ms, on_done, call, &err);
+            enum weir_rc rc = weir_rpc_call(client, call->method, weir_buf_slice(&body), deadline_ms, on_done, call, &err);
             if (rc == WEIR_OK) {
                 weir_buf_fini(&body);
                 return;
@@ -169,6 +170,12 @@ static void call_send(struct call *call, const ProtobufCMessage *message, uint32
     }
     weir_buf_fini(&body);
     call_ended(call);
+}
+
+static void call_send(struct call *call, const ProtobufCMessage *message, uint32_t deadline_ms)
+{
+    const struct weir_jm_link *link = weir_hmap_get(call->jm->links, weir_slice_str(call->tm_id));
+    call_send_over(call, link != NULL ? link->client : NULL, message, deadline_ms);
 }
 
 /* --- orders ----------------------------------------------------------------------------------------------------------- */
@@ -413,6 +420,24 @@ void weir__jm_ask_state(struct weir_jm *jm, const char *tm_id, const ProtobufCMe
     call->asker_done = done;
     call->asker_ctx = ctx;
     call_send(call, question, STATE_READ_DEADLINE_MS);
+}
+
+void weir__jm_ask_table(struct weir_jm *jm, const char *tm_id, const ProtobufCMessage *question, weir_jm_logs_fn *done, void *ctx)
+{
+    struct call *call = call_create(jm, WEIR_METHOD_TABLE_READ, tm_id);
+    call->asker_done = done;
+    call->asker_ctx = ctx;
+    call_send(call, question, TABLE_READ_DEADLINE_MS);
+}
+
+void weir__jm_ask_leader(struct weir_jm *jm, struct weir_rpc_client *leader, const ProtobufCMessage *question,
+                         weir_jm_logs_fn *done, void *ctx)
+{
+    weir_assert(leader != NULL);
+    struct call *call = call_create(jm, WEIR_METHOD_DASHBOARD_VIEW, "");
+    call->asker_done = done;
+    call->asker_ctx = ctx;
+    call_send_over(call, leader, question, VIEW_DEADLINE_MS);
 }
 
 void weir__jm_tell_log_level(struct weir_jm *jm, const char *level)

@@ -302,6 +302,16 @@ void weir_jm_peers_send(struct weir_jm_peers *peers, uint64_t id, const char *ad
     }
 }
 
+struct weir_rpc_client *weir_jm_peers_client(const struct weir_jm_peers *peers, uint64_t id)
+{
+    for (uint32_t i = 0; id != 0 && i < peers->count; i++) {
+        if (peers->items[i].known.id == id && weir_rpc_client_is_connected(peers->items[i].client)) {
+            return peers->items[i].client;
+        }
+    }
+    return NULL;
+}
+
 /* --- time and views --------------------------------------------------------------------------------------------------- */
 void weir_jm_peers_hello_soon(struct weir_jm_peers *peers)
 {

@@ -161,6 +161,8 @@ void weir__jm_serve_jm(struct weir_jm *jm, struct weir_rpc_request *request_take
         handle_raft(jm, request_take);
     } else if (weir_rpc_request_method(request_take) == WEIR_METHOD_JM_HELLO) {
         handle_hello(jm, request_take);
+    } else if (weir_rpc_request_method(request_take) == WEIR_METHOD_DASHBOARD_VIEW) {
+        weir__jm_dashboards_serve(jm, request_take);
     } else {
         weir_rpc_reply(request_take, WEIR_UNSUPPORTED, weir_slice_str("a JobManager does not serve this method to JobManagers"));
     }

@@ -158,6 +158,16 @@ static Weir__Ha__Catalog *encode_catalog(const struct weir_stored_catalog *catal
     return message;
 }
 
+static Weir__Ha__Dashboard *encode_dashboard(const struct weir_ha_dashboard *dashboard, struct weir_arena *arena)
+{
+    Weir__Ha__Dashboard *to = weir_arena_alloc(arena, sizeof(*to));
+    weir__ha__dashboard__init(to);
+    to->name = unconst(dashboard->name);
+    to->title = unconst(dashboard->title);
+    to->text = unconst(dashboard->text);
+    return to;
+}
+
 static Weir__Ha__Savepoint *encode_savepoint(const struct weir_ha_savepoint *savepoint, struct weir_arena *arena)
 {
     Weir__Ha__Savepoint *to = weir_arena_alloc(arena, sizeof(*to));
@@ -225,6 +235,9 @@ static Weir__Ha__Record *encode_record(const struct weir_ha_record *record, stru
         break;
     case WEIR_HA_LEVEL:
         to->level = encode_level(record, arena);
+        break;
+    case WEIR_HA_DASHBOARD:
+        to->dashboard = encode_dashboard(&record->u.dashboard, arena);
         break;
     case WEIR_HA_SAVEPOINT:
         to->savepoint = encode_savepoint(&record->u.savepoint, arena);
@@ -353,6 +366,13 @@ static struct weir_stored_catalog decode_catalog(const Weir__Ha__Catalog *messag
         .entries = entries, .count = message->n_entries, .version = message->version, .oldest_version = message->oldest_version};
 }
 
+static struct weir_ha_dashboard decode_dashboard(const Weir__Ha__Dashboard *from, struct weir_arena *arena)
+{
+    return (struct weir_ha_dashboard){.name = weir_arena_strdup(arena, from->name),
+                                      .title = weir_arena_strdup(arena, from->title),
+                                      .text = weir_arena_strdup(arena, from->text)};
+}
+
 static struct weir_ha_savepoint decode_savepoint(const Weir__Ha__Savepoint *from, struct weir_arena *arena)
 {
     return (struct weir_ha_savepoint){.id = weir_arena_strdup(arena, from->id),
@@ -420,6 +440,9 @@ static enum weir_rc decode_record(const Weir__Ha__Record *from, struct weir_aren
         break;
     case WEIR__HA__RECORD__BODY_CATALOG:
         record.u.catalog = decode_catalog(from->catalog, arena);
+        break;
+    case WEIR__HA__RECORD__BODY_DASHBOARD:
+        record.u.dashboard = decode_dashboard(from->dashboard, arena);
         break;
     case WEIR__HA__RECORD__BODY_SAVEPOINT:
         record.u.savepoint = decode_savepoint(from->savepoint, arena);

@@ -29,6 +29,7 @@ enum weir_ha_kind {
     WEIR_HA_LEVEL = 20,
     WEIR_HA_CATALOG = 21,
     WEIR_HA_SAVEPOINT = 30,
+    WEIR_HA_DASHBOARD = 50,
 };
 
 struct weir_ha_split {
@@ -61,6 +62,11 @@ struct weir_ha_savepoint {
     uint64_t checkpoint_id;   /* 0 until it is TAKEN */
     const char *failure;      /* "" unless it has FAILED */
     int64_t requested_ms;     /* wall */
+};
+
+struct weir_ha_dashboard {
+    const char *name, *title;
+    const char *text; /* its YAML file; "" removes the dashboard */
 };
 
 struct weir_ha_record {
@@ -132,6 +138,7 @@ struct weir_ha_record {
         } level;
         struct weir_stored_catalog catalog; /* borrowed; in the log only the entries of one change */
         struct weir_ha_savepoint savepoint;
+        struct weir_ha_dashboard dashboard;
     } u;
 };
 

@@ -19,6 +19,7 @@
 #include "taskmanager/tm_local.h"
 #include "taskmanager/tm_memory.h"
 #include "taskmanager/tm_state_read.h"
+#include "taskmanager/tm_table_read.h"
 
 #include <stdio.h>
 #include <unistd.h>
@@ -383,6 +384,9 @@ static void handle_request(void *payload)
     case WEIR_METHOD_STATE_READ:
         weir_tm_state_read(tm->pool, tm->mailbox, (struct weir_state_reader_env){
             .fs = tm->fs, .mem = tm->mem, .backend = tm->backend, .clock = tm->clock}, request);
+        return;
+    case WEIR_METHOD_TABLE_READ:
+        weir_tm_table_read(tm->pool, tm->mailbox, request);
         return;
     case WEIR_METHOD_LOG_LEVEL:
         handle_order(tm, request, &weir__control__log_level_request__descriptor, set_log_level);

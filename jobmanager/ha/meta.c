@@ -17,6 +17,7 @@ struct weir_meta {
     size_t nmembers;
     size_t members_cap;
     struct weir_stored_catalog catalog;
+    struct weir_meta_dashboards dashboards;
 };
 
 struct weir_meta *weir_meta_create(void)
@@ -87,6 +88,7 @@ static void clear(struct weir_meta *meta)
     }
     meta->nmembers = 0;
     weir_stored_catalog_fini(&meta->catalog);
+    weir_meta_dashboards_fini(&meta->dashboards);
     meta->epoch = 0;
     meta->level = WEIR_LEVEL_0_1;
     meta->level_held = false;
@@ -476,6 +478,12 @@ static enum weir_meta_change apply_catalog(struct weir_meta *meta, const struct 
     return weir_stored_catalog_apply(&meta->catalog, change) ? WEIR_META_CATALOG_CHANGED : WEIR_META_IGNORED;
 }
 
+static enum weir_meta_change apply_dashboard(struct weir_meta *meta, const struct weir_ha_record *record)
+{
+    bool changed = meta->level >= WEIR_LEVEL_0_3 && weir_meta_dashboards_apply(&meta->dashboards, &record->u.dashboard);
+    return changed ? WEIR_META_DASHBOARD_CHANGED : WEIR_META_IGNORED;
+}
+
 static enum weir_meta_change apply(struct weir_meta *meta, const struct weir_ha_record *record, bool restoring)
 {
     if (record->kind == WEIR_HA_LEADER) {
@@ -512,6 +520,8 @@ static enum weir_meta_change apply(struct weir_meta *meta, const struct weir_ha_
         return apply_level(meta, record);
     case WEIR_HA_SAVEPOINT:
         return apply_savepoint(meta, record, restoring);
+    case WEIR_HA_DASHBOARD:
+        return apply_dashboard(meta, record);
     case WEIR_HA_CATALOG:
         return apply_catalog(meta, record, restoring);
     }
@@ -635,7 +645,7 @@ void weir_meta_snapshot(const struct weir_meta *meta, struct weir_buf *out)
 {
     enum { PER_JOB_MAX = 6 }; /* and its checkpoints, regions and savepoints */
     struct weir_arena *arena = weir_arena_create(0);
-    size_t records_max = 3 + meta->nmembers + PER_JOB_MAX * meta->njobs;
+    size_t records_max = 3 + meta->nmembers + meta->dashboards.count + PER_JOB_MAX * meta->njobs;
     for (size_t i = 0; i < meta->njobs; i++) {
         records_max += meta->jobs[i]->nckpts + meta->jobs[i]->nregions + meta->jobs[i]->savepoints.count;
     }
@@ -663,6 +673,10 @@ void weir_meta_snapshot(const struct weir_meta *meta, struct weir_buf *out)
     if (meta->catalog.version > 0) {
         records[count++] =
             (struct weir_ha_record){.kind = WEIR_HA_CATALOG, .epoch = meta->epoch, .job_id = "", .u.catalog = meta->catalog};
+    }
+    for (size_t i = 0; i < meta->dashboards.count; i++) {
+        records[count++] = (struct weir_ha_record){
+            .kind = WEIR_HA_DASHBOARD, .epoch = meta->epoch, .job_id = "", .u.dashboard = meta->dashboards.items[i]};
     }
     weir_ha_encode_snapshot(records, count, out);
     weir_arena_destroy(arena);
@@ -702,6 +716,11 @@ uint32_t weir_meta_level(const struct weir_meta *meta)
 bool weir_meta_level_held(const struct weir_meta *meta)
 {
     return meta->level_held;
+}
+
+const struct weir_meta_dashboards *weir_meta_dashboards(const struct weir_meta *meta)
+{
+    return &meta->dashboards;
 }
 
 const struct weir_stored_catalog *weir_meta_catalog(const struct weir_meta *meta)

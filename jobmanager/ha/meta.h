@@ -34,6 +34,7 @@
 #define WEIR_JOBMANAGER_HA_META_H
 
 #include "common/base/level.h"
+#include "jobmanager/ha/meta_dashboards.h"
 #include "jobmanager/ha/meta_savepoints.h"
 #include "proto/ha_codec.h"
 
@@ -137,6 +138,7 @@ enum weir_meta_change {
     WEIR_META_MEMBER_CHANGED,
     WEIR_META_LEVEL_RAISED,
     WEIR_META_CATALOG_CHANGED,
+    WEIR_META_DASHBOARD_CHANGED,
     WEIR_META_SAVEPOINT_CHANGED,
 };
 
@@ -155,6 +157,7 @@ bool weir_meta_level_held(const struct weir_meta *meta);
 
 /* Borrowed until the next apply or restore. */
 const struct weir_stored_catalog *weir_meta_catalog(const struct weir_meta *meta);
+const struct weir_meta_dashboards *weir_meta_dashboards(const struct weir_meta *meta);
 
 /* Jobs in order of submission. Borrowed until the next apply or restore. */
 uint32_t weir_meta_job_count(const struct weir_meta *meta);

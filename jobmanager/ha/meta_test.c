@@ -359,6 +359,39 @@ START_TEST(the_catalog_needs_its_level_and_is_in_snapshots)
 }
 END_TEST
 
+static bool change_dashboard(struct weir_meta *meta, const char *name, const char *text)
+{
+    struct weir_ha_record record = {.kind = WEIR_HA_DASHBOARD, .epoch = 1, .job_id = "", .u.dashboard = {name, "title", text}};
+    return weir_meta_apply(meta, &record) == WEIR_META_DASHBOARD_CHANGED;
+}
+
+START_TEST(dashboards_need_their_level_are_limited_and_are_in_snapshots)
+{
+    struct weir_meta *meta = weir_meta_create();
+    struct weir_meta *copy = weir_meta_create();
+    lead(meta, 1);
+    raise_level(meta, 1, 2);
+    ck_assert(!change_dashboard(meta, "00", "old"));
+    raise_level(meta, 1, 3);
+    for (int i = WEIR_META_DASHBOARDS_MAX - 1; i >= 0; i--) {
+        ck_assert(change_dashboard(meta, (char[]){'0' + i / 10, '0' + i % 10, '\0'}, "old"));
+    }
+    ck_assert(!change_dashboard(meta, "further", "new"));
+    ck_assert(change_dashboard(meta, "01", "new"));
+    copy_by_snapshot(meta, copy);
+    ck_assert(change_dashboard(meta, "00", ""));
+    ck_assert(!change_dashboard(meta, "00", ""));
+    copy_by_snapshot(meta, copy);
+    const struct weir_meta_dashboards *dashboards = weir_meta_dashboards(copy);
+    ck_assert_uint_eq(dashboards->count, WEIR_META_DASHBOARDS_MAX - 1);
+    ck_assert_ptr_eq(weir_meta_dashboards_find(dashboards, "01"), &dashboards->items[0]);
+    ck_assert_str_eq(dashboards->items[0].title, "title");
+    ck_assert_str_eq(dashboards->items[0].text, "new");
+    weir_meta_destroy(copy);
+    weir_meta_destroy(meta);
+}
+END_TEST
+
 /* (META-11) */
 START_TEST(the_level_only_rises)
 {
@@ -642,6 +675,7 @@ Suite *meta_suite(void)
     tcase_add_test(tcase, checkpoints_are_conditional_and_idempotent);
     tcase_add_test(tcase, jobmanagers_are_known_by_their_incarnation);
     tcase_add_test(tcase, the_catalog_needs_its_level_and_is_in_snapshots);
+    tcase_add_test(tcase, dashboards_need_their_level_are_limited_and_are_in_snapshots);
     tcase_add_test(tcase, the_level_only_rises);
     tcase_add_test(tcase, the_level_is_held_until_it_rises);
     tcase_add_test(tcase, a_newer_level_names_the_release_to_start);

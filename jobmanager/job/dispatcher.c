@@ -356,6 +356,7 @@ static void act_on(struct weir_dispatcher *d, enum weir_meta_change change, cons
     case WEIR_META_MEMBER_CHANGED:
     case WEIR_META_LEVEL_RAISED:
     case WEIR_META_CATALOG_CHANGED:
+    case WEIR_META_DASHBOARD_CHANGED:
         break;
     case WEIR_META_SUBMITTED:
         add_job(d, meta, true);

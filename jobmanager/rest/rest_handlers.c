@@ -6,6 +6,7 @@
 #include "common/net/http_server.h"
 #include "jobmanager/rest/rest_catalog.h"
 #include "jobmanager/rest/rest_cluster.h"
+#include "jobmanager/rest/rest_dashboards.h"
 #include "jobmanager/rest/rest_gc.h"
 #include "jobmanager/rest/rest_health.h"
 #include "jobmanager/rest/rest_inbox.h"
@@ -504,6 +505,15 @@ static void post_gc(struct weir_rest_request *request)
     }
 }
 
+static void post_dashboards(struct weir_rest_request *request)
+{
+    if (!is_yaml(weir_http_request_header(request->http, "Content-Type"))) {
+        weir_rest_reply_errors(request, 415, "a dashboard is sent as YAML: Content-Type application/yaml");
+    } else if (knows_fields(request, "file")) {
+        weir_rest_dashboards_post(request);
+    }
+}
+
 static void replace_on_done(void *ctx, enum weir_rc rc, const struct weir_error *err)
 {
     struct weir_rest_request *request = ctx;
@@ -570,6 +580,11 @@ const struct weir_rest_route weir_rest_routes[] = {
     {"POST", "/state/plan", weir_rest_state_plan, WEIR_REST_LEADER},
     {"GET", "/catalog", weir_rest_catalog_get, WEIR_REST_LEADER},
     {"GET", "/catalog/:name", weir_rest_catalog_get, WEIR_REST_LEADER},
+    {"GET", "/dashboards", weir_rest_dashboards_get, WEIR_REST_ANYBODY},
+    {"POST", "/dashboards", post_dashboards, WEIR_REST_LEADER},
+    {"GET", "/dashboards/:name", weir_rest_dashboards_get, WEIR_REST_ANYBODY},
+    {"DELETE", "/dashboards/:name", weir_rest_dashboards_delete, WEIR_REST_LEADER},
+    {"GET", "/dashboards/:name/panels/:number", weir_rest_dashboards_get, WEIR_REST_ANYBODY},
     {"POST", "/sql", weir_rest_sql_post, WEIR_REST_LEADER},
     {"POST", "/sql/check", weir_rest_sql_check, WEIR_REST_LEADER},
     {"GET", "/sql/results/:id", weir_rest_results_get, WEIR_REST_LEADER},

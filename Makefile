@@ -183,8 +183,20 @@ $(BUILD)/slow-files.so $(BUILD)/no-links.so:
 	@echo LD $@
 	@$(CC) $(CFLAGS_ALL) $(WARN) -fPIC -shared -o $@ $< -ldl
 
-# The console's files lie in the JobManager.
-$(BUILD)/obj/jobmanager/rest/rest_files.o: $(wildcard jobmanager/console/*)
+# The console is bundled and packed, and then lies in the JobManager. esbuild checks no types; `make lint` does.
+CONSOLE_FILES := $(addprefix $(GEN)/console/,index.html app.js look.css)
+$(CONSOLE_FILES) &: $(shell find jobmanager/console -type f)
+	@command -v esbuild >/dev/null || { echo 'esbuild is missing: run deploy/deps.sh'; exit 1; }
+	@echo ESBUILD jobmanager/console
+	@esbuild jobmanager/console/app.ts jobmanager/console/look.css --bundle --minify --format=esm --target=es2022 \
+	         --log-level=warning --outdir=$(GEN)/console
+	@cp jobmanager/console/index.html $(GEN)/console/
+
+$(CONSOLE_FILES:%=%.gz): %.gz: %
+	@gzip -9n <$< >$@
+
+$(BUILD)/obj/jobmanager/rest/rest_files.o: CFLAGS_ALL += -Wa,-I$(GEN)
+$(BUILD)/obj/jobmanager/rest/rest_files.o: $(CONSOLE_FILES) $(CONSOLE_FILES:%=%.gz)
 
 # --- unit tests: every x_test.c defines `Suite *x_suite(void)`; the list is made from the file names -------------------
 # Those that compute longest come first, so that none is left alone at the end (`weir-unit` names those over 10 s).
@@ -306,7 +318,7 @@ functions:
 limits:
 	python3 tests/limits/make_page.py
 
-# The linters of what is not C: Python, shell scripts, the console's JavaScript.
+# The linters of what is not C: Python, shell scripts, the console's TypeScript.
 lint:
 	tests/lint/run.sh
 

@@ -468,6 +468,17 @@ void weir_http_respond(struct weir_http_request *request_take, unsigned status, 
     respond(request_take, status, response_create(content_type, body));
 }
 
+void weir_http_respond_with(struct weir_http_request *request_take, unsigned status, const struct weir_http_field *headers,
+                            struct weir_slice body)
+{
+    struct MHD_Response *response = response_create(NULL, body);
+    for (const struct weir_http_field *header = headers; header->name != NULL; header++) {
+        enum MHD_Result added = MHD_add_response_header(response, header->name, header->value);
+        weir_assert(added == MHD_YES);
+    }
+    respond(request_take, status, response);
+}
+
 void weir_http_respond_error(struct weir_http_request *request_take, unsigned status, const char *text)
 {
     respond(request_take, status, error_response_create(text));

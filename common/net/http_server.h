@@ -77,6 +77,14 @@ void weir_http_respond(struct weir_http_request *request_take, unsigned status, 
 /* The same with {"errors":["<text>"]}, as Flink does. */
 void weir_http_respond_error(struct weir_http_request *request_take, unsigned status, const char *text);
 
+struct weir_http_field {
+    const char *name, *value;
+};
+
+/* weir_http_respond with further headers, which end at a NULL name. They must not come from outside. */
+void weir_http_respond_with(struct weir_http_request *request_take, unsigned status, const struct weir_http_field *headers,
+                            struct weir_slice body);
+
 /* A redirection: the same path and query at `origin` ("http://host:port"), with the error text as body. */
 void weir_http_respond_elsewhere(struct weir_http_request *request_take, unsigned status, const char *origin, const char *text);
 

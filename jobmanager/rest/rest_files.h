@@ -4,14 +4,17 @@
 #ifndef WEIR_JOBMANAGER_REST_REST_FILES_H
 #define WEIR_JOBMANAGER_REST_REST_FILES_H
 
-#include "common/base/slice.h"
+#include "common/net/http_server.h"
 
 struct weir_rest_file {
     const char *path, *content_type;
-    struct weir_slice bytes;
+    struct weir_slice bytes, gzipped;
 };
 
 /* The file at that path; false: there is none. */
 bool weir_rest_file_find(const char *path, struct weir_rest_file *out_file);
+
+/* Answers with the file, packed if the client takes that, or with 304 if the client has it. Any thread. */
+void weir_rest_file_serve(const struct weir_rest_file *file, struct weir_http_request *http_take);
 
 #endif

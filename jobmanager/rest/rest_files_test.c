@@ -12,7 +12,8 @@ START_TEST(the_console_is_in_the_program)
         ck_assert_str_eq(file.path, paths[i]);
         ck_assert_uint_gt(file.bytes.len, 0);
         ck_assert_uint_eq(file.bytes.data[file.bytes.len - 1], '\n'); /* the whole file */
-        bytes += file.bytes.len;
+        ck_assert_mem_eq(file.gzipped.data, "\x1f\x8b", 2);
+        bytes += file.gzipped.len;
     }
     ck_assert_uint_lt(bytes, 60 << 10);
 }

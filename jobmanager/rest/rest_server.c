@@ -347,7 +347,7 @@ static void http_on_request(void *ctx, struct weir_http_request *http)
         return;
     }
     if (is_file) {
-        weir_http_respond(http, 200, file.content_type, file.bytes);
+        weir_rest_file_serve(&file, http);
         return;
     }
     const char *release = weir_http_request_header(http, WEIR_RELEASE_HEADER);

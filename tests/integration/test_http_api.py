@@ -1,9 +1,11 @@
 """The HTTP API of a live cluster against bodies that a real Flink 1.20 answered, and its answers to wrong requests."""
 
+import gzip
 import http.client
 import json
 import re
 import unittest
+import urllib.request
 
 from cluster import DEADLINE_S, ROOT, Cluster
 from test_first_jobs import datagen_job
@@ -122,7 +124,10 @@ class HttpApi(unittest.TestCase):
         for path in paths:
             answer, text = self.ask(path)
             self.assertEqual(answer.status, 200)
-            self.assertEqual(text, (ROOT / "jobmanager" / path[1:]).read_text())
+            asked = urllib.request.Request(f"http://{self.cluster.address}{path}", headers={"Accept-Encoding": "gzip, br"})
+            with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(asked) as packed:
+                self.assertEqual((packed.getheader("Content-Encoding"), gzip.decompress(packed.read()).decode()), ("gzip", text))
+            self.assertEqual(self.ask(path, **{"If-None-Match": answer.getheader("ETag")})[0].status, 304)
             self.assertNotRegex(text, r"innerHTML|outerHTML|insertAdjacentHTML|document\.write|eval\(")
         for path in ("/", "/overview", "/nosuch"):
             answer, _ = self.ask(path)

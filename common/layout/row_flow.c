@@ -2,9 +2,11 @@
 
 #include "common/base/assert.h"
 #include "common/base/hash.h"
+#include "common/plan/spec_call.h"
 #include "common/plan/spec_dedup.h"
 #include "common/plan/spec_expand.h"
 #include "common/plan/spec_join.h"
+#include "common/plan/spec_matches.h"
 #include "common/plan/spec_materialize.h"
 #include "common/plan/spec_rank.h"
 #include "common/plan/spec_unnest.h"
@@ -20,7 +22,7 @@ bool weir_flow_has_state(const struct weir_opspec *op)
 {
     /* PROCTIME keeps only its watermark, which the clock gives it again. */
     static const enum weir_op_tag stateless[] = {WEIR_OP_CALC,   WEIR_OP_LOCAL_AGG, WEIR_OP_UNION_ALL, WEIR_OP_UNNEST,
-                                                 WEIR_OP_EXPAND, WEIR_OP_WINDOW,    WEIR_OP_PROCTIME};
+                                                 WEIR_OP_EXPAND, WEIR_OP_WINDOW,    WEIR_OP_PROCTIME,  WEIR_OP_MATCHES};
     for (size_t i = 0; i < sizeof(stateless) / sizeof(stateless[0]); i++) {
         if (op->tag == stateless[i]) {
             return false;
@@ -128,11 +130,39 @@ static uint64_t aggregate_output(const struct weir_flow_node *node, uint32_t col
     return weir_hash_combine(node->kin, weir_flow_meaning(op->u.agg.calls[column - op->u.agg.nkeys].expr, node->inputs[0]));
 }
 
+/* A column of matches holds whole rows, so it means something else if they have other columns. */
+static uint64_t matches_meaning(const struct weir_flow_node *node, const struct weir_schema *row)
+{
+    uint64_t meaning = node->kin;
+    for (uint32_t i = 0; i < weir_schema_count(row); i++) {
+        const struct weir_field *field = weir_schema_field(row, i);
+        meaning = with_text(with_text(meaning, field->name), weir_type_text(field->type).text);
+    }
+    return meaning;
+}
+
+/* A column that MATCHES unpacks keeps its meaning whichever others are looked up beside it. */
+static uint64_t unpacked_meaning(const struct weir_flow_node *node, uint32_t field)
+{
+    const struct weir_matches_spec *spec = node->op->u.own;
+    const struct weir_flow_node *finder = node - node->before;
+    while (finder < node && matches_meaning(finder, spec->row) != node->inputs[0][spec->column]) {
+        finder++;
+    }
+    return with_text(finder < node ? finder->kin : node->inputs[0][spec->column], weir_schema_field(spec->row, field)->name);
+}
+
 /* The meaning of the column that an operator appends to its input's as number `added`. */
 static uint64_t added_output(const struct weir_flow_node *node, uint32_t added)
 {
     const struct weir_opspec *op = node->op;
     const struct weir_expand_spec *expand = op->tag == WEIR_OP_EXPAND ? op->u.own : NULL;
+    if (op->tag == WEIR_OP_AS_OF || weir_call_table(op) != NULL) {
+        return matches_meaning(node, op->tag == WEIR_OP_AS_OF ? op->right_input : weir_call_table(op)->schema);
+    }
+    if (op->tag == WEIR_OP_MATCHES) {
+        return unpacked_meaning(node, added);
+    }
     if (op->right_input != NULL && added < weir_schema_count(op->right_input)) {
         return weir_hash_combine(op->tag, node->inputs[1][added]); /* not the left column of a self-join */
     }
@@ -146,10 +176,7 @@ static uint64_t added_output(const struct weir_flow_node *node, uint32_t added)
     if (op->tag == WEIR_OP_UNNEST) {
         return weir_hash_combine(node->inputs[0][((const struct weir_unnest_spec *)op->u.own)->column], added);
     }
-    if (op->tag == WEIR_OP_RANK || op->tag == WEIR_OP_OVER) { /* their columns have the user's aliases */
-        return weir_hash_combine(node->kin, added);
-    }
-    return with_text(node->kin, weir_schema_field(op->output, weir_schema_count(op->input) + added)->name);
+    return weir_hash_combine(node->kin, added);
 }
 
 static const uint64_t *trace_outputs(const struct weir_flow_node *node, struct weir_arena *arena)
@@ -188,6 +215,24 @@ static uint64_t conditions_meaning(const struct weir_expr *filter, const uint64_
     return sum;
 }
 
+/* How an operator without state drops or multiplies rows; 0 if it gives one for one. */
+static uint64_t selection_meaning(const struct weir_flow_node *node)
+{
+    const struct weir_opspec *op = node->op;
+    if (op->tag == WEIR_OP_CALC) {
+        return op->u.calc.filter == NULL ? 0 : conditions_meaning(op->u.calc.filter, node->inputs[0]);
+    }
+    if (op->tag == WEIR_OP_MATCHES) {
+        const struct weir_matches_spec *matches = op->u.own;
+        return 1U + matches->outer + (matches->condition == NULL ? 0 : conditions_meaning(matches->condition, node->outputs));
+    }
+    if (op->tag == WEIR_OP_UNNEST) {
+        const struct weir_unnest_spec *unnest = op->u.own;
+        return node->inputs[0][unnest->column] + unnest->outer;
+    }
+    return op->tag == WEIR_OP_EXPAND || op->tag == WEIR_OP_WINDOW ? node->outputs[weir_schema_count(op->output) - 1] : 0;
+}
+
 /* Whether a stateful operator may take back rows that it has emitted. */
 static bool takes_rows_back(const struct weir_flow_node *node)
 {
@@ -207,7 +252,8 @@ static bool takes_rows_back(const struct weir_flow_node *node)
     if (op->tag == WEIR_OP_MATERIALIZE) {
         return !((const struct weir_materialize_spec *)op->u.own)->at_end;
     }
-    return op->tag == WEIR_OP_GROUP_AGG || op->tag == WEIR_OP_SET_OP || (node->nupdaters > 0 && !weir_flow_is_aggregate(op));
+    bool passes_updates = node->nupdaters > 0 && !weir_flow_is_aggregate(op) && op->tag != WEIR_OP_AS_OF;
+    return op->tag == WEIR_OP_GROUP_AGG || op->tag == WEIR_OP_SET_OP || passes_updates;
 }
 
 static void add_updaters(struct weir_flow_node *node, const uint32_t *more, uint32_t count, struct weir_arena *arena)
@@ -274,11 +320,9 @@ static void trace_node(struct weir_flow_node *node, struct weir_arena *arena)
     const struct weir_opspec *op = node->op;
     read_uid(node);
     node->outputs = trace_outputs(node, arena);
-    if (op->tag == WEIR_OP_CALC && op->u.calc.filter != NULL) {
-        uint64_t conditions = conditions_meaning(op->u.calc.filter, node->inputs[0]);
-        node->history += conditions;
-        node->updates_path += conditions;
-    } else if (weir_flow_has_state(op)) {
+    node->history += selection_meaning(node);
+    node->updates_path += selection_meaning(node);
+    if (weir_flow_has_state(op)) {
         node->history = weir_hash_combine(node->history, node->kin);
     }
     node->sources += op->tag == WEIR_OP_SOURCE ? node->kin : 0;

@@ -5,6 +5,8 @@
 #include "common/catalog/inbox_table.h"
 #include "common/expr/agg.h"
 #include "common/plan/op_class.h"
+#include "common/plan/spec_as_of.h"
+#include "common/plan/spec_call.h"
 #include "common/plan/spec_dedup.h"
 #include "common/plan/spec_join.h"
 #include "common/plan/spec_materialize.h"
@@ -69,6 +71,8 @@ struct weir_layout_input weir_layout_input(const struct weir_opspec *op, uint32_
         rows = (struct weir_layout_input){op->u.agg.raw_input, {op->u.agg.keys, op->u.agg.nkeys, op->u.agg.nkeys}};
     } else if (op->tag == WEIR_OP_JOIN) {
         rows.keys = ((const struct weir_join_spec *)op->u.own)->sides[input].keys;
+    } else if (op->tag == WEIR_OP_AS_OF) {
+        rows.keys = ((const struct weir_as_of_spec *)op->u.own)->keys[input];
     }
     for (size_t i = 0; rows.schema != NULL && i < sizeof(keyed) / sizeof(keyed[0]); i++) {
         if (keyed[i].tag == op->tag) {
@@ -80,7 +84,7 @@ struct weir_layout_input weir_layout_input(const struct weir_opspec *op, uint32_
 
 bool weir_layout_is_keyed(const struct weir_opspec *op)
 {
-    return op->tag != WEIR_OP_SOURCE && op->tag != WEIR_OP_SINK;
+    return op->tag != WEIR_OP_SOURCE && op->tag != WEIR_OP_SINK && weir_call_table(op) == NULL;
 }
 
 /* Some columns of an input. */
@@ -188,6 +192,9 @@ static const char *compare_rows(struct comparison *comparison)
     const char *obstacle = NULL;
     for (uint32_t input = 0; obstacle == NULL && input < 2; input++) {
         obstacle = compare_fields(comparison, input, false);
+    }
+    if (weir_call_table(op) != NULL) { /* it asks again for each row, so it may ask in another way */
+        return obstacle == NULL ? NULL : weir_arena_fmt(arena, "of the rows that may wait for an answer, %s", obstacle);
     }
     if (obstacle == NULL && hash_members(saved, arena) != hash_members(op, arena)) {
         obstacle = differs(comparison, "the operator", operator_text(saved, arena), operator_text(op, arena));
@@ -381,12 +388,26 @@ static const char *compare_inboxes(const struct comparison *comparison)
 static const char *compare_tables(struct comparison *comparison)
 {
     static const struct {
+        const char *connector; /* a part of its name */
         const char *key;
         bool only_presence;
     } options[] = {
-        {"path", false}, {"topic", false}, {"topic-pattern", false}, {"table-name", false}, {"queue", false},
-        {"scan.mode", false}, {"scan.bounded.mode", false}, {"scan.bounded.timestamp-millis", false},
-        {"scan.bounded.specific-offsets", false}, {"source.monitor-interval", true},
+        {"filesystem", "path", false},
+        {"filesystem", "source.monitor-interval", true},
+        {"filesystem", "source.path.regex-pattern", false},
+        {"filesystem", "source.tail", false},
+        {"http", "scan.mode", false},
+        {"http", "scan.cursor.field", false},
+        {"jdbc", "table-name", false},
+        {"jdbc", "scan.partition.column", false},
+        {"jdbc", "scan.partition.lower-bound", false},
+        {"jdbc", "scan.partition.upper-bound", false},
+        {"jdbc", "scan.partition.num", false},
+        {"kafka", "topic", false},
+        {"kafka", "topic-pattern", false},
+        {"kafka", "scan.bounded.mode", false},
+        {"kafka", "scan.bounded.timestamp-millis", false},
+        {"kafka", "scan.bounded.specific-offsets", false},
     };
     const struct weir_table_spec *saved = comparison->saved->op->u.io.table, *table = comparison->node->op->u.io.table;
     struct weir_arena *arena = comparison->arena;
@@ -396,7 +417,7 @@ static const char *compare_tables(struct comparison *comparison)
     for (size_t i = 0; i < sizeof(options) / sizeof(options[0]); i++) {
         const char *was = option_text(saved, options[i].key, options[i].only_presence, arena);
         const char *is = option_text(table, options[i].key, options[i].only_presence, arena);
-        if (strcmp(was, is) != 0) {
+        if (strstr(table->connector, options[i].connector) != NULL && strcmp(was, is) != 0) {
             return differs(comparison, weir_arena_fmt(arena, "the option '%s'", options[i].key), was, is);
         }
     }
@@ -434,6 +455,8 @@ const char *weir_layout_title(const struct weir_flow_node *node, struct weir_are
     weir_buf_put_str(&text, kind_of(op));
     if (op->tag == WEIR_OP_SOURCE || op->tag == WEIR_OP_SINK) {
         weir_buf_put_fmt(&text, " %s", op->u.io.table->name);
+    } else if (weir_call_table(op) != NULL) {
+        weir_buf_put_fmt(&text, " %s", weir_call_table(op)->name);
     }
     for (uint32_t i = 0; i < keys.count; i++) {
         weir_buf_put_fmt(&text, "%s%s%s", i == 0 ? " by (" : ", ", name_at(keys, i, arena), i + 1 == keys.count ? ")" : "");

@@ -10,6 +10,7 @@
 #define TUMBLE(seconds) "TUMBLE(TABLE t, DESCRIPTOR(ts), INTERVAL '" seconds "' SECOND)"
 #define CUMULATE "CUMULATE(TABLE t, DESCRIPTOR(ts), INTERVAL '1' SECOND, INTERVAL '5' SECOND)"
 #define OF_SUMS(results, rest) "SELECT " results " FROM (" GROUPS("SUM(a) x") ") " rest
+#define LOOKED_UP(results) "SELECT t.k, " results " FROM t JOIN l FOR SYSTEM_TIME AS OF t.now ON t.a = l.id GROUP BY t.k"
 #define TWO(first, second) "EXECUTE STATEMENT SET BEGIN " first "; " second "; END"
 #define COUNT_INTO(sink, filter) "INSERT INTO " sink " SELECT k, COUNT(*) FROM t WHERE " filter " GROUP BY k"
 
@@ -42,6 +43,8 @@ static const struct {
     {"SELECT t.a FROM t JOIN u ON t.k = u.k", "SELECT t.a * 2 FROM t JOIN u ON t.k = u.k", "kkk", ""},
     {"SELECT t.a FROM t JOIN u ON t.k = u.k", "SELECT t.b FROM t JOIN u ON t.k = u.k", "kkl", "was `a` INT and is now `b` INT"},
     {"SELECT k FROM u", "SELECT k FROM u /*+ OPTIONS('path' = '/b') */", "l", "'path' was '/a' and is now '/b'"},
+    {LOOKED_UP("SUM(y)"), LOOKED_UP("SUM(x), SUM(y)"), "kkc", "|SUM(x) is added and counts from now on|"},
+    {LOOKED_UP("SUM(y)"), LOOKED_UP("SUM(b), SUM(y)"), "klc", "rows that may wait for an answer"},
     /* MATCH-3 */
     {OF_SUMS("SUM(x), MAX(x)", ""), OF_SUMS("MAX(x)", ""), "kkc", "is removed"},
     {OF_SUMS("MAX(x)", ""), OF_SUMS("SUM(x), MAX(x)", ""), "kll", "cannot be added over rows that are updated"},
@@ -52,8 +55,11 @@ static const struct {
 static struct weir_sql_plan *plan_of(const char *statement, uint32_t parallelism)
 {
     char *text = weir_strfmt("CREATE TABLE t (k INT, a INT, b INT, d DECIMAL(9, 2), r ROW<x INT, y INT>, ts TIMESTAMP(3),"
-                             "  WATERMARK FOR ts AS ts) WITH ('connector' = 'filesystem', 'path' = '/t', 'format' = 'json');"
+                             "  now AS PROCTIME(), WATERMARK FOR ts AS ts)"
+                             "  WITH ('connector' = 'filesystem', 'path' = '/t', 'format' = 'json');"
                              "CREATE TABLE u (k INT) WITH ('connector' = 'filesystem', 'path' = '/a', 'format' = 'json');"
+                             "CREATE TABLE l (id INT, x INT, y INT)"
+                             "  WITH ('connector' = 'jdbc', 'url' = 'jdbc:postgresql://127.0.0.1/db', 'table-name' = 'l');"
                              "CREATE TABLE p (k INT, n BIGINT) WITH ('connector' = 'print');"
                              "CREATE TABLE q (k INT, n BIGINT) WITH ('connector' = 'print'); %s", statement);
     struct weir_config *defaults = weir_config_create();

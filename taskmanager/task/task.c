@@ -249,6 +249,12 @@ void weir_task_halt_behind(struct weir_task *task, uint64_t checkpoint)
     task->halts_behind = checkpoint;
 }
 
+static bool is_halted(const struct weir_task *task)
+{
+    return task->halts_behind != 0 && task->begun == task->halts_behind && task->chain != NULL &&
+           weir_chain_clear(task->chain);
+}
+
 void weir_task_trigger(struct weir_task *task, uint64_t checkpoint)
 {
     task->halts_behind = checkpoint > task->halts_behind ? 0 : task->halts_behind;
@@ -482,7 +488,8 @@ static bool regulate_input(struct weir_task *task)
 static enum weir_rc poll_backlogs(struct weir_task *task, bool *out_any, struct weir_error *err)
 {
     bool moved = false;
-    enum weir_rc rc = task->spec.drain_only ? WEIR_OK : weir_chain_poll(task->chain, awaits_barrier(task), &moved, err);
+    bool rests = task->spec.drain_only || is_halted(task);
+    enum weir_rc rc = rests ? WEIR_OK : weir_chain_poll(task->chain, awaits_barrier(task), &moved, err);
     if (moved) {
         *out_any = true;
         note_unflushed(task);
@@ -522,7 +529,7 @@ static bool flush_is_due(const struct weir_task *task)
 /* Pushes a tick if one is due, or else takes an event and waits no longer than until the next tick. */
 static enum weir_rc take_event_or_tick(struct weir_task *task, bool *out_any, int64_t *out_wait_ms, struct weir_error *err)
 {
-    if (task->halts_behind != 0 && task->begun == task->halts_behind) {
+    if (is_halted(task)) {
         return WEIR_OK;
     }
     if (!weir_chain_needs_ticks(task->chain) || task->end_pushed) {
@@ -682,7 +689,7 @@ static enum weir_task_wait run(struct weir_task *task, int64_t *out_wait_ms)
         }
     }
     limit_wait(task, wait, out_wait_ms);
-    *out_wait_ms = weir_shorter_wait_ms(*out_wait_ms, weir_chain_backlog(task->chain).wait_ms);
+    *out_wait_ms = weir_shorter_wait_ms(*out_wait_ms, is_halted(task) ? -1 : weir_chain_backlog(task->chain).wait_ms);
     return wait;
 }
 

@@ -128,9 +128,14 @@ static bool is_named(const struct weir_shown_entry *entry, const char *prefix)
     return strncmp(entry->desc->name, prefix, strlen(prefix)) == 0;
 }
 
+static bool is_waiting_row(const struct weir_shown_entry *entry)
+{
+    return entry->desc->kind == WEIR_STATE_TIMERS && is_named(entry, "rows");
+}
+
 static uint32_t input_of(const struct weir_state_text *text, const struct weir_shown_entry *entry)
 {
-    return text->op->right_input != NULL && is_named(entry, "right");
+    return text->op->right_input != NULL && (is_named(entry, "right") || is_named(entry, "versions"));
 }
 
 static bool put_key_columns(struct weir_state_text *text, uint32_t input, struct weir_slice key)
@@ -161,7 +166,8 @@ static void put_key(struct weir_state_text *text, const struct weir_shown_entry 
         return;
     }
     bool has_session = text->op->tag == WEIR_OP_SESSION_AGG && is_named(entry, "accumulators") && key.len >= sizeof(int64_t);
-    bool by_columns = text->op->tag != WEIR_OP_TIME_SORT && !is_named(entry, "distinct") && !is_named(entry, "result");
+    bool by_columns = !is_waiting_row(entry) && !is_named(entry, "distinct") && !is_named(entry, "result") &&
+                      !is_named(entry, "passings");
     key.len -= has_session ? sizeof(int64_t) : 0;
     if (!by_columns || !put_key_columns(text, input_of(text, entry), key)) {
         put_hex(text, "$bytes", key);
@@ -220,7 +226,13 @@ static struct weir_slice find_row(const struct weir_state_text *text, const stru
         size_t end = entry->key.len - sizeof(uint32_t);
         return last_bytes(weir_slice(entry->key.data, end), weir_le_get_u32(entry->key.data + end));
     }
-    if (is_named(entry, "rows") || is_named(entry, "live") || is_named(entry, "winners")) {
+    if (op->tag == WEIR_OP_AS_OF && is_waiting_row(entry)) {
+        struct weir_reader key = weir_reader(entry->key);
+        (void)weir_read_raw(&key, 2 * sizeof(int64_t));
+        (void)weir_read_bytes(&key);
+        return key.rest;
+    }
+    if (is_named(entry, "rows") || is_named(entry, "live") || is_named(entry, "winners") || is_named(entry, "versions")) {
         return item.value;
     }
     return is_named(entry, "weights") ? item.order : is_named(entry, "result") ? entry->key : weir_slice(NULL, 0);

@@ -67,6 +67,7 @@ static enum weir_rc save_job(const struct weir_options *options, struct weir_gat
     char *url = weir_job_path(job_id, stops ? "/stop" : "/savepoints");
     enum weir_rc rc = weir_gateway_learn_members(gateway, err);
     if (rc == WEIR_OK) {
+        weir_gateway_set_deadline(gateway, WEIR_REMOTE_LOST_MS_MAX); /* a lone JobManager may restart */
         weir_interrupt_set((struct weir_last_words){.err = weir_slice_str("the savepoint is still being taken\n")});
         rc = post_take(gateway, (struct weir_gateway_request){.path = url}, json_object(),
                        stops ? "targetDirectory" : "target-directory", options->operands[2], &answer, err);

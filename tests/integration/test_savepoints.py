@@ -76,14 +76,14 @@ class Numbers:
         sink = self.sink or f"'connector' = 'filesystem', 'path' = '{self.folder}/sums'"
         return self.cluster.write("job.sql", NUMBERS.format(folder=self.folder, columns=columns, query=query, interval=interval, sink=sink))
 
-    def run_job(self, *words):
+    def run_job(self, *words, rows=50):
         """Starts a job, and waits until it has read rows."""
         job = self.weir("run", "-d", *words)
 
         def reads():
             document = self.cluster.get(f"/jobs/{job}")
             self.assertNotEqual(document["state"], "FAILED", self.cluster.get(f"/jobs/{job}/exceptions"))
-            return sum(vertex["metrics"]["read-records"] for vertex in document["vertices"]) > 50
+            return document["vertices"][0]["metrics"]["read-records"] > rows
 
         wait_for(reads, "the job reads rows", 120)
         return job
@@ -135,10 +135,10 @@ class Savepoints(Numbers, unittest.TestCase):
     def every_kind_of_state(self, state_job):
         self.start()
         script = self.cluster.write("job.sql", state_job.script(self.folder))
-        job = self.run_job(script)
+        job = self.run_job(script, rows=state_job.rows // 4)
         for parallelism in (1, 3):
             savepoint = self.weir("stop", job)
-            job = self.run_job("-p", parallelism, "-s", savepoint, script)
+            job = self.run_job("-p", parallelism, "-s", savepoint, script, rows=state_job.rows // 4)
         state_job.check(self, self.cluster, job)
         return savepoint
 
@@ -179,6 +179,38 @@ class Savepoints(Numbers, unittest.TestCase):
                                            "fresh": len({n // 6 for n in every - before}), "seen": len(every - before),
                                            "total": sum(n % 100 for n in every), "$rows": len(every)})
 
+    @soak_only
+    def test_large_windows_and_updated_rows_are_converted_for_good(self):
+        """The converted state is in files, and is restored from the new job's own checkpoint afterwards."""
+        def version(of_windows, of_sums):
+            return self.cluster.write("job.sql", f"""
+                SET 'execution.checkpointing.interval' = '1 s';
+                SET 'table.exec.state.ttl' = '1000 d';
+                CREATE TABLE t (n INT, ts AS TIMESTAMP '2026-01-01 00:00:00.000', WATERMARK FOR ts AS ts) WITH (
+                  'connector' = 'datagen', 'rows-per-second' = '20000',
+                  'fields.n.kind' = 'sequence', 'fields.n.start' = '0', 'fields.n.end' = '1000000000');
+                CREATE TABLE o (k INT, a BIGINT, b BIGINT) WITH ('connector' = 'blackhole');
+                CREATE TABLE p (part INT, c BIGINT, d BIGINT) WITH ('connector' = 'blackhole');
+                EXECUTE STATEMENT SET BEGIN
+                  INSERT INTO o SELECT n % 30000, {of_windows} FROM TABLE(HOP(TABLE t, DESCRIPTOR(ts), INTERVAL '1' HOUR, INTERVAL '1' DAY))
+                    GROUP BY n % 30000, window_start, window_end;
+                  INSERT INTO p SELECT g % 2, {of_sums} FROM (SELECT n % 20000 AS g, MAX(n) AS m FROM t GROUP BY n % 20000) GROUP BY g % 2;
+                END;""")
+
+        cluster = self.start()
+        savepoint = self.weir("stop", self.run_job(version("SUM(n), MIN(n)", "MAX(m), MIN(m)"), rows=40_000))
+        job = self.run_job("-p", 2, "-s", savepoint, version("MIN(n), SUM(CAST(n AS BIGINT))", "MIN(m), 0"), rows=1000)
+        wait_for(lambda: cluster.get(f"/jobs/{job}/checkpoints")["counts"]["completed"], "the first checkpoint", 120)
+        shutil.rmtree(savepoint)
+        cluster.taskmanagers[0].kill()
+        cluster.start_taskmanager()
+        savepoint = self.weir("stop", job)
+        [rows] = [entry["value"]["$position"] for entry in self.entries(savepoint, "SOURCE")]
+        windows = sorted((entry["key"]["k"], entry["value"]["a"], entry["value"]["b"]) for entry in self.entries(savepoint, "WINDOW_AGG"))
+        self.assertTrue(windows == [(key, key, sum(range(key, rows, 30000))) for key in range(30000)], windows[:3])
+        least = [entry["value"]["c"] for entry in self.entries(savepoint, "GROUP_AGG by (part)") if entry["state"] == "accumulators"]
+        self.assertEqual(sorted(least), [rows - 20000, rows - 19999])
+
     def test_job_files_keep_state_by_the_ids_of_their_steps(self):
         self.start()
         same, renamed = (self.cluster.write(f"{step}.yaml", JOB_FILE.format(step=step)) for step in ("count", "tally"))
@@ -212,7 +244,9 @@ class Savepoints(Numbers, unittest.TestCase):
         task_file = min(savepoint.glob("0-*"))
         task_file.write_bytes(task_file.read_bytes()[::-1])
         self.assertIn(task_file.name, self.weir("state", "ls", savepoint, status=1))
-        self.assertIn(task_file.name, self.weir("run", "-s", savepoint, self.script(), status=1))
+        job = self.weir("run", "-d", "-s", savepoint, self.script())
+        self.cluster.wait_state(job, "FAILED")
+        self.assertIn(task_file.name, self.weir("status", job))
         task_file.unlink()
         self.assertRegex(self.weir("run", "-s", savepoint, self.script(), status=1), f"not whole.*{task_file.name}")
         job = self.weir("run", "-d", self.script(interval="0 ms"))
@@ -337,7 +371,7 @@ class IntoKafka(Killing, unittest.TestCase):
         source = self.broker.topic("saved-numbers", 3)
         start = []
         for turn, (parallelism, mode) in enumerate(((2, "earliest-offset"), (3, "latest-offset"))):
-            self.broker.produce(source, [f'{n % 3}\t{{"n": {n}}}' for n in range(100 * turn, 100 * turn + 100)])
+            self.broker.produce(source, [(n % 3, json.dumps({"n": n})) for n in range(100 * turn, 100 * turn + 100)])
             job = self.weir("run", "-d", "-p", parallelism, *start, self.cluster.write("job.sql", f"""
                 SET 'execution.checkpointing.interval' = '200 ms';
                 CREATE TABLE a (n INT) WITH ('connector' = 'kafka', 'topic' = '{source}', 'format' = 'json', 'scan.startup.mode' = '{mode}',

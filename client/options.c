@@ -122,6 +122,9 @@ static enum weir_rc set(struct weir_options *options, enum weir_option_bit bit, 
     case WEIR_OPTION_INIT:
         return set_once("-i", value, &options->init_file, err);
     case WEIR_OPTION_SAVEPOINT:
+        if (value[0] == '\0') { /* as from -s "$(weir stop JOB)" when the stop failed */
+            return weir_error_set(err, WEIR_INVALID, "-s needs the path of a savepoint, and is empty");
+        }
         return set_once("-s", value, &options->savepoint, err);
     case WEIR_OPTION_AGAINST:
         return set_once("--against", value, &options->against, err);

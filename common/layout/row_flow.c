@@ -404,7 +404,7 @@ static const struct weir_expr *find_expression(const struct weir_flow_node *node
     for (const struct weir_flow_node *earlier = node - node->before; earlier < node; earlier++) {
         const struct weir_opspec *op = earlier->op;
         for (uint32_t i = 0; op->tag == WEIR_OP_CALC && op->u.calc.exprs != NULL && i < op->u.calc.nexprs; i++) {
-            if (earlier->outputs[i] == meaning) {
+            if (earlier->outputs[i] == meaning && op->u.calc.exprs[i]->kind != WEIR_EXPR_COLUMN) {
                 return op->u.calc.exprs[i];
             }
         }

@@ -122,9 +122,19 @@ class Jobs:
         return self.cluster.weir("run", *flags, str(script), timeout_s=2 * PATIENCE_S)
 
     def submit(self, statements, settings=None):
+        self.submitted = statements
         result = self.weir_run(statements, settings, ["-d"])
         self.assertEqual(result.returncode, 0, result.stderr)
         self.job = result.stdout.strip()
+
+    def stop_job(self):
+        """Returns the savepoint."""
+        result = self.cluster.weir("stop", self.job, timeout_s=PATIENCE_S)
+        self.assertEqual(result.returncode, 0, result.stderr)
+        return result.stdout.strip()
+
+    def resume_job(self, savepoint, parallelism):
+        self.submit(self.submitted, {"execution.state-recovery.path": savepoint, "parallelism.default": parallelism})
 
     def finish(self, statements):
         result = self.weir_run(statements, NO_RESTART)

@@ -75,6 +75,18 @@ class Lookup(Asking):
         self.judge()
 
     @soak_only
+    def test_a_savepoint_holds_the_rows_under_way(self):
+        self.start(slots=3)
+        self.stream({"parallelism.default": 2})
+        self.advance()
+        self.server.freeze()
+        self.await_checkpoint()
+        savepoint = self.stop_job()
+        self.server.thaw()
+        self.resume_job(savepoint, 3)
+        self.judge()
+
+    @soak_only
     def test_results_follow_the_table_when_the_cache_expires(self):
         self.start()
         self.stream(more={"lookup.cache": "PARTIAL", "lookup.partial-cache.expire-after-write": "300 ms"})

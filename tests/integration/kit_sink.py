@@ -94,6 +94,16 @@ class AtLeastOnce(Stand):
             taskmanager = self.add_taskmanager(slots=slots)
         self.judge()
 
+    @soak_only
+    def test_a_savepoint_loses_and_repeats_nothing(self):
+        self.start(slots=3)
+        self.stream({"parallelism.default": 2})
+        for parallelism in (3, 1):
+            self.advance()
+            self.resume_job(self.stop_job(), parallelism)
+        self.repeats = False
+        self.judge()
+
     def test_an_outage_costs_no_restart(self):
         self.start()
         self.stream()

@@ -44,6 +44,7 @@ class Stream(Scan):
 
     key = None
     repeats = True  # the sender may deliver a message again
+    keeps_messages = True  # while no job runs
     written = 0
 
     def await_listening(self):
@@ -82,6 +83,19 @@ class Stream(Scan):
             self.feed()
             taskmanager.kill()
             taskmanager = self.add_taskmanager(slots=slots)
+        self.judge()
+
+    @soak_only
+    def test_a_savepoint_loses_nothing(self):
+        self.start(slots=3)
+        self.stream({"parallelism.default": 2})
+        for parallelism in (3, 1):
+            self.feed()
+            savepoint = self.stop_job()
+            if self.keeps_messages:
+                self.feed()
+            self.resume_job(savepoint, parallelism)
+            self.await_checkpoint()
         self.judge()
 
     def test_an_outage_costs_no_restart(self):

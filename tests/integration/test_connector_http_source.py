@@ -84,6 +84,7 @@ class HttpPoll(kit.Described, kit_source.Stream, unittest.TestCase):
 
 
 class HttpListen(kit.Described, kit_source.Stream, unittest.TestCase):
+    keeps_messages = False
     make_server = Feeds
     repeats = False
     # A listener depends on no server.

@@ -239,6 +239,7 @@ class Savepoints(Numbers, unittest.TestCase):
         self.assertEqual(self.cluster.get(f"/jobs/{job}")["restarts"], 0)
         self.assertIn("has ended", self.weir("stop", job, status=1))
 
+        self.assertIn("is empty", self.weir("run", "-s", "", self.script(), status=2))
         self.assertIn("there is no savepoint", self.weir("run", "-s", self.folder / "nothing", self.script(), status=1))
         self.assertIn("is no savepoint", self.weir("run", "-s", savepoint.parent, self.script(), status=1))
         task_file = min(savepoint.glob("0-*"))

@@ -299,7 +299,7 @@ static void copy_identified(struct errand *errand)
         }
     }
     if (!errand->names_job && errand->seal.job.len == 0) {
-        (void)weir_error_set(&errand->err, WEIR_INVALID, "%s was written before release 0.3.0 and does not describe its job; "
+        (void)weir_error_set(&errand->err, WEIR_INVALID, "%s does not describe its job, which is very large or from before 0.3.0; "
                              "only a cluster that still lists job %s can make a savepoint of it", errand->checkpoint_dir, errand->job_id);
     }
     errand->dir = text_take(errand, weir_savepoint_dir_copy(errand->parent, errand->job_id, errand->request_id));

@@ -31,7 +31,7 @@ struct weir_ckpt_manifest {
     uint32_t nhandles;
     const char *const *vertex_ids;
     uint32_t nvertices;
-    struct weir_slice job; /* an encoded weir_saved_job; empty below WEIR_LEVEL_0_3 */
+    struct weir_slice job; /* an encoded weir_saved_job; empty below WEIR_LEVEL_0_3, or if it is large */
 };
 
 /* Where JobManager and tasks put a checkpoint: `<root>/<job-id>/chk-<n>`; the caller frees it. */

@@ -151,7 +151,7 @@ static void discard_draft(struct weir_fs *fs, const char *dir, uint64_t checkpoi
     struct weir_fs_names names = {0};
     struct weir_error err;
     if (weir_fs_names_read(fs, draft, &names, &err) == WEIR_OK) {
-        discard_in(fs, draft, WEIR_SAVEPOINT_FILE); /* first, for FOLDER-1 */
+        discard_in(fs, draft, WEIR_SAVEPOINT_FILE); /* first, for DRAFT-1 */
         for (size_t i = 0; i < names.len; i++) {
             discard_in(fs, draft, names.items[i].name);
         }

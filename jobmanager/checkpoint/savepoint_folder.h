@@ -3,9 +3,9 @@
  * into a draft, the hidden folder ".<name>.<checkpoint>.inprogress" beside the savepoint's. Sealing
  * adds `_savepoint` and renames the draft.
  *
- * [FOLDER-1] A folder with the savepoint's name is whole and durable. A draft has no `_savepoint`
+ * [DRAFT-1] A folder with the savepoint's name is whole and durable. A draft has no `_savepoint`
  *     until it is whole, too.
- * [FOLDER-2] Each checkpoint has a draft of its own, so a deposed leader that is still copying never
+ * [DRAFT-2] Each checkpoint has a draft of its own, so a deposed leader that is still copying never
  *     writes into its successor's. Sealing can be repeated.
  *
  * `dir` is always the savepoint's final path. All calls block.

@@ -4,6 +4,9 @@
 #include "common/base/mem.h"
 #include "proto/savepoint_file.h"
 
+/* A job with many splits takes megabytes, which only the checkpoint of a savepoint is worth. */
+enum { MANIFEST_JOB_BYTES_MAX = 128 * 1024 };
+
 struct weir_job_ckpt {
     struct weir_job_ckpt_env env;
     char *job_id;
@@ -71,7 +74,8 @@ static void store(struct weir_job_ckpt *ckpt, const struct weir_ckpt_effect *eff
     for (uint32_t v = 0; v < graph->nvertices; v++) {
         vertex_ids[v] = graph->vertices[v].id;
     }
-    bool names_job = ckpt->env.level(ckpt->env.ctx) >= WEIR_LEVEL_0_3;
+    bool names_job = ckpt->env.level(ckpt->env.ctx) >= WEIR_LEVEL_0_3 &&
+                     (effect->saves || ckpt->saved_job.len <= MANIFEST_JOB_BYTES_MAX);
     const struct weir_ckpt_manifest manifest = {.job_id = ckpt->job_id,
                                                 .lists_shared = ckpt->env.level(ckpt->env.ctx) >= WEIR_LEVEL_0_3,
                                                 .checkpoint_id = effect->id,

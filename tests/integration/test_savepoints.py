@@ -133,7 +133,7 @@ class Savepoints(Numbers, unittest.TestCase):
         self.check_exact(job)
 
     def every_kind_of_state(self, state_job):
-        self.start()
+        self.start(options=["heartbeat.timeout=60 s"])  # a hundred busy tasks
         script = self.cluster.write("job.sql", state_job.script(self.folder))
         job = self.run_job(script, rows=state_job.rows // 4)
         for parallelism in (1, 3):
@@ -210,6 +210,20 @@ class Savepoints(Numbers, unittest.TestCase):
         self.assertTrue(windows == [(key, key, sum(range(key, rows, 30000))) for key in range(30000)], windows[:3])
         least = [entry["value"]["c"] for entry in self.entries(savepoint, "GROUP_AGG by (part)") if entry["state"] == "accumulators"]
         self.assertEqual(sorted(least), [rows - 20000, rows - 19999])
+
+    @soak_only
+    def test_many_splits_are_in_savepoints_but_not_in_each_checkpoint(self):
+        cluster = self.start()
+        for n in range(2000):
+            cluster.write(f"many/{n:0100}.json", f'{{"n": {n}}}\n')
+        script = self.script(query="SELECT n FROM many")
+        script.write_text(f"CREATE TABLE many (n INT) WITH ('connector' = 'filesystem', 'path' = '{self.folder}/many', 'format' = 'json');"
+                          + script.read_text())
+        job = self.run_job("-s", self.weir("stop", self.run_job(script)), script, rows=-1)
+        wait_for(lambda: cluster.get(f"/jobs/{job}/checkpoints")["counts"]["completed"], "the first checkpoint")
+        self.weir("cancel", "--now", job)
+        self.assertLess(max(path.stat().st_size for path in self.folder.glob(f"checkpoints/{job}/chk-*/_metadata")), 10_000)
+        self.weir("stop", self.run_job("-s", self.weir("savepoint", "--from", job), script, rows=-1))
 
     def test_job_files_keep_state_by_the_ids_of_their_steps(self):
         self.start()

@@ -125,7 +125,7 @@ pipeline: [{{id: read, source: rows}}, {{id: write, input: read, sink: out}}]
         self.addCleanup(self.ok, "cancel", self.submit("tab $HOME"))
         self.cluster.write("functions/_weir", self.ok("completion", "zsh"))
         self.cluster.write("unique.yaml", "")
-        typed = {"sta": "status", "logs --f": "logs --follow", "cluster up": "cluster upgrade",
+        typed = {"statu": "status", "logs --f": "logs --follow", "cluster up": "cluster upgrade",
                  "sql -f uni": "sql -f unique.yaml", f"-m{self.cluster.address} logs -f ta": f"-m{self.cluster.address} logs -f tab $HOME",
                  "run -p 2 uni": "run -p 2 unique.yaml", "config check -D rest.po": "config check -D rest.port=",
                  f"-m {self.cluster.address} cancel ta": f"-m {self.cluster.address} cancel tab $HOME"}

@@ -133,7 +133,7 @@ class Savepoints(Numbers, unittest.TestCase):
         self.check_exact(job)
 
     def every_kind_of_state(self, state_job):
-        self.start(options=["heartbeat.timeout=60 s"])  # a hundred busy tasks
+        self.start(options=["heartbeat.timeout=30 s"])  # a hundred busy tasks
         script = self.cluster.write("job.sql", state_job.script(self.folder))
         job = self.run_job(script, rows=state_job.rows // 4)
         for parallelism in (1, 3):

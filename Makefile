@@ -465,7 +465,7 @@ demo-tools:
 
 $(BUILD)/demo-load: $(BUILD)/obj/tests/demo/demo_load.o
 	@echo LD $@
-	@$(CC) $(LDFLAGS_ALL) -o $@ $^ -lmosquitto -lm
+	@$(CC) $(LDFLAGS_ALL) -o $@ $^ -lm
 
 build-demo/installed: tests/demo/requirements.txt examples/engines/model/requirements.txt | demo-tools
 	python3 -m venv build-demo

@@ -35,7 +35,7 @@ packages=(
 )
 
 test_packages=(
-    libmosquitto-dev python3-venv             # the load and the model of the demonstrations
+    python3-venv                              # the model of `make demo-engines`
     postgresql mariadb-server redis-server mosquitto mosquitto-clients
     rabbitmq-server python3-pika              # only for the soak
 )

@@ -8,7 +8,7 @@ CREATE TABLE telemetry (
   vehicle STRING, ts TIMESTAMP_LTZ(3), speed DOUBLE, rpm DOUBLE, coolant DOUBLE, oil_pressure DOUBLE, vibration DOUBLE,
   dt STRING, `hour` STRING
 ) PARTITIONED BY (dt, `hour`) WITH (
-  'connector' = 'filesystem', 'path' = 's3://fleet/raw', 'format' = 'parquet',
+  'connector' = 'filesystem', 'path' = 's3://fleet/raw', 'format' = 'parquet', 'source.path.regex-pattern' = '.*[.]parquet',
   's3.endpoint' = 'http://127.0.0.1:9000', 's3.access-key' = 'weir', 's3.secret-key' = '${file:/run/secrets/s3}');
 
 CREATE TABLE engines (

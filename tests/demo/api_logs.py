@@ -109,13 +109,8 @@ class ApiLogs(Scenario):
                         "/run/secrets/shop": self.cluster.write("password", self.password)}
         self.submit("run", "job.sql")
 
-    def start_load(self):
-        self.feed_kafka()
-        lines = self.feed(self.load_command("lines"), stdout=subprocess.PIPE).stdout
-        writer = threading.Thread(target=write_log, args=(lines, self.log))
-        writer.start()
-        self.callback(writer.join)
-        self.callback(self.stop_load)
+    def send(self, lines):
+        write_log(lines, self.log)
 
     def disturb(self):
         self.kill_taskmanager(15)

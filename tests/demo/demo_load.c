@@ -6,19 +6,17 @@
  *   demo-load logs|engines SEED RATE START_MS, and then one of
  *       kafka          prints each even record when it is due, as kafka-tool reads it, for two partitions
  *       lines          prints each odd record when it is due
- *       mqtt PORT      publishes each odd record when it is due, with QoS 1
  *       truth END_MS   prints the fields of all readable records before that time, as CSV
  */
 #include <inttypes.h>
 #include <math.h>
-#include <mosquitto.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
 
-enum { TEXT_BYTES = 512, TICK_MS = 5, DISORDER_MS = 150, CLIENTS = 5000, UNACKNOWLEDGED_MAX = 1000 };
+enum { TEXT_BYTES = 512, TICK_MS = 5, DISORDER_MS = 150, CLIENTS = 5000 };
 enum { FLOODER = CLIENTS + 1, GUESSER };
 
 struct load {
@@ -168,62 +166,20 @@ static int64_t now_ms(void)
     return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
 }
 
-static void pause_a_tick(void)
-{
-    fflush(stdout);
-    nanosleep(&(struct timespec){.tv_nsec = TICK_MS * 1000000}, NULL);
-}
-
-/* Returns when the record is due. A broken one has lost its second half. */
-static void await_record(const struct load *load, make_record *make, int64_t n, struct record *out)
-{
-    make(load, n, out);
-    if (out->is_broken) {
-        out->text[strlen(out->text) / 2] = '\0';
-    }
-    while (now_ms() < due_ms(load, n)) {
-        pause_a_tick();
-    }
-}
-
+/* A broken record has lost its second half. */
 static void print_half(const struct load *load, make_record *make, bool for_kafka)
 {
-    struct record record;
     for (int64_t n = for_kafka ? 0 : 1; !ferror(stdout); n += 2) {
-        await_record(load, make, n, &record);
-        printf("%s%s\n", !for_kafka ? "" : n % 4 == 0 ? "0\t" : "1\t", record.text);
-    }
-}
-
-static void publish_on_acknowledged(struct mosquitto *client, void *unacknowledged, int id)
-{
-    (void)client;
-    (void)id;
-    --*(_Atomic int *)unacknowledged;
-}
-
-/* The library keeps a message until it is acknowledged, even if it reports a lost connection. */
-static void publish_half(const struct load *load, make_record *make, int port)
-{
-    _Atomic int unacknowledged = 0;
-    mosquitto_lib_init();
-    struct mosquitto *client = mosquitto_new("vehicles", false, &unacknowledged);
-    mosquitto_int_option(client, MOSQ_OPT_SEND_MAXIMUM, UNACKNOWLEDGED_MAX);
-    mosquitto_publish_callback_set(client, publish_on_acknowledged);
-    if (mosquitto_connect(client, "127.0.0.1", port, 600) != MOSQ_ERR_SUCCESS || mosquitto_loop_start(client) != MOSQ_ERR_SUCCESS) {
-        die("cannot connect to the MQTT broker");
-    }
-    for (int64_t n = 1;; n += 2) {
         struct record record;
-        char topic[64];
-        await_record(load, make, n, &record);
-        snprintf(topic, sizeof(topic), "engines/v%05" PRId64 "/telemetry", n % load->rate);
-        /* After a reconnection these may arrive in any order, so they span at most half a second. */
-        while (unacknowledged >= UNACKNOWLEDGED_MAX || unacknowledged >= load->rate / 4) {
-            pause_a_tick();
+        make(load, n, &record);
+        if (record.is_broken) {
+            record.text[strlen(record.text) / 2] = '\0';
         }
-        unacknowledged++;
-        mosquitto_publish(client, NULL, topic, (int)strlen(record.text), record.text, 1, false);
+        while (now_ms() < due_ms(load, n)) {
+            fflush(stdout);
+            nanosleep(&(struct timespec){.tv_nsec = TICK_MS * 1000000}, NULL);
+        }
+        printf("%s%s\n", !for_kafka ? "" : n % 4 == 0 ? "0\t" : "1\t", record.text);
     }
 }
 
@@ -240,7 +196,7 @@ static void print_truth(const struct load *load, make_record *make, int64_t end_
 
 int main(int argc, char **argv)
 {
-    static const char usage[] = "usage: demo-load logs|engines SEED RATE START_MS kafka | lines | mqtt PORT | truth END_MS";
+    static const char usage[] = "usage: demo-load logs|engines SEED RATE START_MS kafka | lines | truth END_MS";
     if (argc < 6 || strtoll(argv[3], NULL, 10) < 4) {
         die(usage);
     }
@@ -250,8 +206,6 @@ int main(int argc, char **argv)
     make_record *make = strcmp(argv[1], "logs") == 0 ? make_request : make_reading;
     if (argc == 7 && load.as_truth) {
         print_truth(&load, make, strtoll(argv[6], NULL, 10));
-    } else if (argc == 7 && strcmp(verb, "mqtt") == 0) {
-        publish_half(&load, make, (int)strtol(argv[6], NULL, 10));
     } else if (strcmp(verb, "kafka") == 0 || strcmp(verb, "lines") == 0) {
         print_half(&load, make, strcmp(verb, "kafka") == 0);
     } else {

@@ -3,6 +3,7 @@
 import sys
 import time
 
+import gateway
 from engines_oracle import Oracle, differences
 from scenario import Scenario, say
 from servers import output_of
@@ -38,9 +39,8 @@ class Engines(Scenario):
         self.wait(lambda: sum(daemon.log_path.read_text().count("mqtt_subscribed") for daemon in self.cluster.taskmanagers) >= 2,
                   "both jobs have subscribed")
 
-    def start_load(self):
-        self.feed_kafka()
-        self.feed(self.load_command("mqtt", self.mosquitto.port))
+    def send(self, lines):
+        gateway.publish(lines, self.mosquitto.port, goes_on=lambda: self.feeders)
 
     def checkpoint_counts(self):
         counts = self.cluster.get(f"/jobs/{self.jobs['engines']}/checkpoints")["counts"]
@@ -75,16 +75,15 @@ class Engines(Scenario):
         self.check(f"{table}: the oracle's {len(oracle.fleet())} rows, each once", differences(found, oracle.fleet(), 1))
 
     def judge_archive(self, oracle):
-        def has_reached_the_end():
-            """Each of the last records may have come through another partition or subtask."""
+        def is_complete():
             paths = list(self.bucket.rglob("part-*.parquet"))
             if paths:
                 oracle.read_archive(paths)
-            return paths and not oracle.rows(f"FROM copies WHERE copies = 0 AND time_ms >= {self.end_s * 1000 - 200}")
+            return paths and not oracle.rows("FROM copies WHERE copies = 0 LIMIT 1")
 
-        self.wait(has_reached_the_end, "the archive has the last records", every_s=4)
+        self.wait(is_complete, "the archive has every record", every_s=4)
         self.check("archive: each record from Kafka once, each from MQTT at least once, and no other",
-                   oracle.rows("FROM copies WHERE way IS NULL OR copies = 0 OR (way = 'kafka' AND copies > 1) ORDER BY time_ms"))
+                   oracle.rows("FROM copies WHERE way IS NULL OR (way = 'kafka' AND copies > 1) ORDER BY time_ms"))
         self.check("archive: each record lies in the folder of its hour",
                    oracle.rows("SELECT dt, hour, time_ms FROM archive WHERE dt || hour != strftime(epoch_ms(time_ms), '%Y-%m-%d%H')"))
 
@@ -107,7 +106,7 @@ class Engines(Scenario):
         self.judge_archive(oracle)
         self.judge_replay(oracle)
         completed, failed, dead_s = self.without_model
-        self.check(f"while the model was dead for {dead_s:.1f} s, {completed} checkpoints completed and none failed",
+        self.check(f"in {dead_s:.1f} s without the model, {completed} checkpoints completed and none failed",
                    [f"{failed} failed"] if failed else [])
         say("figure", f"scored: {scored / self.elapsed_s:,.0f} records a second, faults included")
         say("figure", f"messages that MQTT repeated: {oracle.rows('SELECT sum(greatest(copies - 1, 0)) FROM copies')[0][0]}")

@@ -13,6 +13,7 @@ import shutil
 import signal
 import subprocess
 import sys
+import threading
 import time
 
 import kafka
@@ -34,7 +35,7 @@ def p99(values):
 
 class Scenario(contextlib.ExitStack):
     """A subclass has the attributes example, load, rate and window_s, and the methods set_up,
-    start_load, disturb, newest_window_s and judge. Leaving the context ends all that was started."""
+    send, disturb, newest_window_s and judge. Leaving the context ends all that was started."""
 
     def __init__(self, arguments):
         super().__init__()
@@ -46,11 +47,14 @@ class Scenario(contextlib.ExitStack):
         self.cpu_of_killed_s = 0
         self.is_exact = True
         self.password = secrets.token_hex(8)
+        self.logs = BUILD / "demo" / self.example
+        self.logs.mkdir(parents=True, exist_ok=True)
 
     # --- setting up ---
 
     def start_server(self, name, example_port):
         server = self.enter_context(contextlib.closing(Server(name)))
+        self.callback(shutil.copy, server.folder / "log", self.logs / f"{name}.log")
         self.places[f"127.0.0.1:{example_port}"] = server.address
         say("started", f"{name} at {server.address}")
         return server
@@ -70,11 +74,9 @@ class Scenario(contextlib.ExitStack):
         say("started", f"3 JobManagers and 2 TaskManagers: export WEIR_JOBMANAGERS={','.join(self.cluster.rest_addresses)}")
 
     def save_logs(self):
-        folder = BUILD / "demo" / self.example
-        folder.mkdir(parents=True, exist_ok=True)
         for path in self.cluster.folder.glob("*.log"):
-            shutil.copy(path, folder)
-        say("logs", folder)
+            shutil.copy(path, self.logs)
+        say("logs", self.logs)
 
     def text_of(self, name):
         text = (ROOT / "examples" / self.example / name).read_text()
@@ -102,9 +104,20 @@ class Scenario(contextlib.ExitStack):
         self.feeders.append(subprocess.Popen(command, **streams))
         return self.feeders[-1]
 
-    def feed_kafka(self):
+    def start_load(self):
+        """One half goes to Kafka, and the other to the subclass's send."""
         with self.feed(self.load_command("kafka"), stdout=subprocess.PIPE).stdout as lines:
             self.feed([kafka.TOOL, "produce", self.broker.servers, self.topic], stdin=lines)
+        other_half = self.feed(self.load_command("lines"), stdout=subprocess.PIPE).stdout
+
+        def send():
+            with other_half:  # an exception thus ends the generator, which wait() notices
+                self.send(other_half)
+
+        sender = threading.Thread(target=send)
+        sender.start()
+        self.callback(sender.join)
+        self.callback(self.stop_load)
 
     def stop_load(self):
         while self.feeders:
@@ -222,22 +235,29 @@ class Scenario(contextlib.ExitStack):
     def window_end_after(self, moment_s):
         return math.ceil(moment_s / self.window_s) * self.window_s
 
+    def wait_for_last_window(self):
+        """Each window that arrives renews the patience."""
+        time.sleep(max(0, self.end_s + 1 - time.time()))
+        while (newest_s := self.newest_window_s()) < self.end_s:
+            if time.time() > self.end_s + self.window_s:
+                self.tell(f"the results are {self.end_s - max(newest_s, self.start_s):.0f} s short of the end; "
+                          f"the machine's load is {os.getloadavg()[0]:.0f}, and a lower RATE= asks less of it")
+            self.wait(lambda: self.newest_window_s() > newest_s, "the next window is in the database", every_s=0.5)
+
     def run(self):
         given = self.arguments
         self.set_up()
         self.jobs = {job["name"]: job["jid"] for job in self.cluster.get("/jobs/overview")["jobs"]}
-        page = self.submit("dashboard", "dashboard.yaml") if (ROOT / "examples" / self.example / "dashboard.yaml").exists() else ""
+        page = self.submit("dashboard", "dashboard.yaml").split()[-1]
         say("page", page)
         self.wait_for_checkpoints()
 
         self.start_s = self.window_end_after(time.time() + 1)
-        self.callback(self.stop_load)
         self.start_load()
         say("load", f"{given.rate:,} records a second for {given.length} s, with SEED={given.seed}")
         self.disturb()
         self.end_s = self.window_end_after(max(time.time(), self.start_s + given.length))
-        time.sleep(max(0, self.end_s + 1 - time.time()))
-        self.wait(lambda: self.newest_window_s() >= self.end_s, "the last window is in the database")
+        self.wait_for_last_window()
         self.elapsed_s, cpu_s, load = time.time() - self.start_s, self.cpu_s(), os.getloadavg()[0]
         self.tell("the last window is in the database")
         if not given.keep:

@@ -85,6 +85,10 @@ class Examples(unittest.TestCase):
     def test_api_logs_is_planned(self):
         self.assertEqual(self.plan("api-logs/job.sql"), ["api-logs"])
 
+    def test_engines_is_planned(self):
+        self.assertEqual(self.plan("engines/live.sql", "engines/engines.sql"), ["engines-archive", "engines"])
+        self.assertEqual(self.plan("engines/archive.sql", "engines/engines.sql"), ["engines-replay"])
+
     def test_on_error(self):
         folder = self.run_example("on-error")
         rows = sorted(read_rows(folder / "weir/on-error/good"), key=lambda row: row["id"])

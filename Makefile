@@ -42,7 +42,7 @@ LEFT_OUT := $(if $(CARQUET),,taskmanager/formats/parquet/%)
 
 # --- sources ---------------------------------------------------------------------------------------------------------
 sources_in = $(sort $(shell find $(1) -name '*.c' ! -name '*_test.c' 2>/dev/null))
-tests_in = $(sort $(shell find $(1) -name '*_test.c' 2>/dev/null))
+tests_in = $(filter-out $(LEFT_OUT),$(sort $(shell find $(1) -name '*_test.c' 2>/dev/null)))
 
 SRC_COMMON := $(call sources_in,common)
 SRC_PROTO := $(call sources_in,proto)

@@ -147,9 +147,9 @@ class S3Source(S3, kit_source.Scan, unittest.TestCase):
         self.assert_taken(range(1100))
 
     def hold_reading(self, target):
-        """Submits a job that a full sink holds up in the middle of its objects, after a checkpoint."""
+        """Submits a job that its sink holds up in the middle of an object."""
         self.go = self.cluster.folder / "go"
-        held = self.add_taskmanager(f"sink.before_begin:2:until:{self.go}", slots=1)
+        held = self.add_taskmanager(f"sink.write:6:until:{self.go}", slots=1)
         self.submit(self.reading(target), {"execution.checkpointing.interval": "10 ms", "parallelism.default": 2})
         self.until(lambda: "failpoint_stalls" in held.log_path.read_text(), "the sink holds the job up")
         return held

@@ -116,7 +116,7 @@ class Files(unittest.TestCase):
         self.assertLess(many, 20 * few + 0.5)  # not with its square
 
     def test_paths_that_name_no_place(self):
-        for option, word in (("out", "relative"), ("s3://bucket/out", "s3:")):
+        for option, word in (("out", "relative"), ("hdfs://namenode/out", "hdfs:")):
             result = self.run_job(output=option)
             self.assertEqual(result.returncode, 1)
             self.assertRegex(result.stderr, rf'{self.name}.yaml:5:\d+: option "path": .*{word}')

@@ -697,7 +697,7 @@ struct weir_sink_log_progress weir_sink_log_progress(const struct weir_sink_log 
         .appended = log->book.next,
         .drained = log->book.cursor,
         .held_bytes = log->book.held_bytes + log->book.open_bytes,
-        .full = weir__sink_book_full(&log->book, log->options.bytes_max),
+        .full = log->preparing == 0 && weir__sink_book_full(&log->book, log->options.bytes_max),
     };
 }
 

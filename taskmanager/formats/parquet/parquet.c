@@ -9,6 +9,7 @@ static _Thread_local struct weir_parquet_use *present_use;
 
 /* Stands before each block of the library's. */
 struct block {
+    struct weir_list link;
     struct weir_mem *mem;
     size_t bytes;
 };
@@ -25,10 +26,12 @@ static void *resize(void *memory, size_t bytes, void *ctx)
         return NULL;
     }
     if (block != NULL) {
+        weir_list_remove(&block->link);
         weir_mem_uncharge(block->mem, block->bytes);
     }
     block = weir_realloc(block, sizeof(*block) + bytes);
     *block = (struct block){.mem = use->mem, .bytes = bytes};
+    weir_list_push_back(&use->blocks, &block->link);
     return block + 1;
 }
 
@@ -42,12 +45,26 @@ static void release(void *memory, void *ctx)
     (void)ctx;
     struct block *block = (struct block *)memory - 1;
     weir_mem_uncharge(block->mem, block->bytes);
+    weir_list_remove(&block->link);
     weir_free(block);
 }
 
 __attribute__((constructor)) static void set_allocator(void)
 {
     carquet_set_allocator(&(carquet_allocator_t){.malloc = allocate, .realloc = resize, .free = release});
+}
+
+void weir__parquet_use_init(struct weir_parquet_use *use, struct weir_mem *mem)
+{
+    *use = (struct weir_parquet_use){.mem = mem};
+    weir_list_init(&use->blocks);
+}
+
+void weir__parquet_use_fini(struct weir_parquet_use *use)
+{
+    while (!weir_list_empty(&use->blocks)) {
+        release(WEIR_CONTAINER_OF(use->blocks.next, struct block, link) + 1, NULL);
+    }
 }
 
 void weir__parquet_act_for(struct weir_parquet_use *use)

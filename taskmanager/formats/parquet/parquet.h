@@ -9,6 +9,7 @@
 #ifndef WEIR_TASKMANAGER_FORMATS_PARQUET_PARQUET_H
 #define WEIR_TASKMANAGER_FORMATS_PARQUET_PARQUET_H
 
+#include "common/base/list.h"
 #include "taskmanager/formats/bulk_format.h"
 
 #include <carquet/carquet.h>
@@ -17,7 +18,12 @@
 struct weir_parquet_use {
     struct weir_mem *mem;
     struct weir_error failure; /* of the file or the account; the library would only say that something failed */
+    struct weir_list blocks;   /* that the library holds */
 };
+
+/* fini frees the blocks that the library has lost, as it does after some errors. */
+void weir__parquet_use_init(struct weir_parquet_use *use, struct weir_mem *mem);
+void weir__parquet_use_fini(struct weir_parquet_use *use);
 
 /* Charges what the library allocates on this thread to use->mem, until it is called with NULL. */
 void weir__parquet_act_for(struct weir_parquet_use *use);

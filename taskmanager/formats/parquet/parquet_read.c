@@ -329,6 +329,20 @@ static void make_cursors(struct weir_bulk_reader *reader)
     weir__parquet_stream_share(&reader->stream, reader->fields.nleaves);
 }
 
+/* The library takes a footer that ends too early for that of a file without rows. */
+static enum weir_rc check_empty(struct weir_bulk_reader *reader, struct weir_error *err)
+{
+    enum { MAGIC_BYTES = 4 };
+    uint8_t footer_bytes[sizeof(uint32_t)] = {0};
+    uint64_t footer_end = reader->stream.file_bytes - sizeof(footer_bytes) - MAGIC_BYTES;
+    size_t got = 0;
+    enum weir_rc rc = weir_fs_pread(reader->stream.file, footer_end, footer_bytes, sizeof(footer_bytes), &got, err);
+    if (rc == WEIR_OK && footer_end - weir_le_get_u32(footer_bytes) != MAGIC_BYTES) {
+        return weir__parquet_failure(&reader->use, CARQUET_ERROR_INVALID_FOOTER, "it has data, but no row groups", err);
+    }
+    return rc;
+}
+
 static enum weir_rc read_footer(struct weir_bulk_reader *reader, struct weir_error *err)
 {
     carquet_error_t why = CARQUET_ERROR_INIT;
@@ -341,6 +355,9 @@ static enum weir_rc read_footer(struct weir_bulk_reader *reader, struct weir_err
     if (reader->library == NULL || !is_well(reader)) {
         return weir__parquet_failure(&reader->use, why.code, why.message, err);
     }
+    if (carquet_reader_num_row_groups(reader->library) == 0 && check_empty(reader, err) != WEIR_OK) {
+        return err->rc;
+    }
     return weir__parquet_fields_find(carquet_reader_schema(reader->library), &reader->part->table, reader->arena, &reader->fields, err);
 }
 
@@ -348,7 +365,8 @@ enum weir_rc weir__parquet_reader_create(struct weir_bulk_file file, struct weir
                                          struct weir_bulk_reader **out_reader, struct weir_error *err)
 {
     struct weir_bulk_reader *reader = weir_malloc(sizeof(*reader));
-    *reader = (struct weir_bulk_reader){.use.mem = file.mem, .part = file.part, .range = range, .arena = weir_arena_create(0)};
+    *reader = (struct weir_bulk_reader){.part = file.part, .range = range, .arena = weir_arena_create(0)};
+    weir__parquet_use_init(&reader->use, file.mem);
     if (weir__parquet_stream_open(&reader->stream, file.file, &reader->use, err) != WEIR_OK || read_footer(reader, err) != WEIR_OK) {
         weir__parquet_reader_destroy(reader);
         return err->rc;
@@ -370,6 +388,7 @@ void weir__parquet_reader_destroy(struct weir_bulk_reader *reader)
     carquet_reader_close(reader->library);
     weir__parquet_stream_close(&reader->stream);
     weir_mem_uncharge(reader->use.mem, reader->charged_bytes);
+    weir__parquet_use_fini(&reader->use);
     weir_arena_destroy(reader->arena);
     weir_buf_fini(&reader->scratch);
     weir_free(reader);

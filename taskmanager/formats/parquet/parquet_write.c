@@ -283,7 +283,8 @@ enum weir_rc weir__parquet_writer_create(struct weir_bulk_file file, struct weir
         return err->rc;
     }
     struct weir_bulk_writer *writer = weir_malloc(sizeof(*writer));
-    *writer = (struct weir_bulk_writer){.use.mem = file.mem, .file = file, .group_bytes_max = (uint64_t)group_bytes};
+    *writer = (struct weir_bulk_writer){.file = file, .group_bytes_max = (uint64_t)group_bytes};
+    weir__parquet_use_init(&writer->use, file.mem);
     writer->stream = fopencookie(writer, "w", (cookie_io_functions_t){.write = stream_on_write});
     weir_assert(writer->stream != NULL);
     weir__parquet_act_for(&writer->use);
@@ -305,6 +306,7 @@ void weir__parquet_writer_destroy(struct weir_bulk_writer *writer)
         weir_buf_fini(&writer->leaves[i].definitions);
         weir_buf_fini(&writer->leaves[i].repetitions);
     }
+    weir__parquet_use_fini(&writer->use);
     weir_free(writer->leaves);
     weir_free(writer);
 }

@@ -525,7 +525,9 @@ void weir_ckpt_coordinator_stored(struct weir_ckpt_coordinator *coord, uint64_t 
         abort_pending(coord, text, now);
         return;
     }
-    history_pending(coord)->path = weir_strdup(path);
+    struct weir_ckpt_view *view = history_pending(coord);
+    weir_assert(view != NULL);
+    view->path = weir_strdup(path);
     coord->metadata_bytes = bytes;
     coord->metadata_hash = hash;
     if (coord->saves) {

@@ -32,6 +32,9 @@ enum {
     REDIAL_MS_MAX = 200,
     DIAL_TIMEOUT_MS = 2000, /* TCP asks a machine that is away again after 1, 3, 7 s: a new dial asks sooner */
     HELLO_TIMEOUT_MS = 1500, /* a library thread answers, so who does not is not there any more */
+    /* With TLS that time includes the handshake, which a starved machine may not finish in it. Every
+     * new try adds to the load, so each gets twice the time, up to the handshake's own limit. */
+    HELLO_DOUBLINGS_MAX = 3,
     HELLO_AGAIN_MS = 1000,
     INDEX_BITS = 16, /* of a call's id; the rest tells the uses of a slot apart */
 };
@@ -74,6 +77,7 @@ struct weir_rpc_client {
     struct weir__rpc_conn *conn;   /* HELLO, READY, REFUSED */
     struct weir__rpc_conn *closed; /* to be destroyed by the keeper before it dials again */
     struct weir_stream_dial *dial; /* to be destroyed when it is over */
+    int hello_doublings;
     int64_t due_ms;                /* DOWN: dial; HELLO: give up; REFUSED: say hello again */
     uint32_t redial_ms;
     char refused[WEIR_ERROR_TEXT_MAX];
@@ -256,7 +260,7 @@ static void hello_send_locked(struct weir_rpc_client *client)
     weir__rpc_conn_send(client->conn, &frame);
     weir_buf_fini(&body);
     client->state = CLIENT_HELLO;
-    client->due_ms = now_ms() + HELLO_TIMEOUT_MS;
+    client->due_ms = now_ms() + (HELLO_TIMEOUT_MS << client->hello_doublings);
     weir__keeper_kick_locked(&client->keeper);
 }
 
@@ -291,6 +295,7 @@ static void handle_hello_answer(struct weir_rpc_client *client, struct weir__rpc
     }
     weir_mutex_lock(&client->mutex);
     if (client->state == CLIENT_HELLO && !client->stopping) {
+        client->hello_doublings = 0;
         if (frame->rc != WEIR_OK) {
             (void)snprintf(client->refused, sizeof(client->refused), "%s: %.*s", client->address,
                            (int)(frame->body.len < WEIR_ERROR_TEXT_MAX ? frame->body.len : WEIR_ERROR_TEXT_MAX),
@@ -449,6 +454,7 @@ static int64_t keep_locked(void *owner)
             hello_send_locked(client);
         } else if (client->state == CLIENT_HELLO) {
             weir_log(client->log, WEIR_LOG_WARN, "rpc_hello_unanswered", "server", client->address, NULL);
+            client->hello_doublings += client->tls != NULL && client->hello_doublings < HELLO_DOUBLINGS_MAX;
             weir__rpc_conn_close(client->conn, NULL);
             client->due_ms = INT64_MAX;
         }

@@ -1,9 +1,12 @@
 """Mutual TLS inside a cluster: a job over it, certificates renewed under it, and everybody who must not come in."""
 
+import contextlib
 import os
 import pathlib
+import select
 import shutil
 import socket
+import socketserver
 import ssl
 import subprocess
 import tempfile
@@ -62,6 +65,32 @@ class TlsCluster(Cluster):
 
     def start_taskmanager(self, *arguments, **named):
         return self._with(f"taskmanager-{len(self.taskmanagers) + 1}", super().start_taskmanager, *arguments, **named)
+
+
+class SlowStart(socketserver.BaseRequestHandler):
+    """Passes a connection on to server.port_behind, but only after two seconds, as a starved machine would."""
+
+    def handle(self):
+        time.sleep(2)
+        with contextlib.suppress(OSError), socket.create_connection(("127.0.0.1", self.server.port_behind)) as behind:
+            other = {self.request: behind, behind: self.request}
+            while data := (ready := select.select(list(other), [], [])[0][0]).recv(1 << 16):
+                other[ready].sendall(data)
+
+
+class SlowHandshakes(unittest.TestCase):
+    def test_a_handshake_that_takes_seconds_is_given_the_time(self):
+        folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="weir-tls-"))) / "certs"
+        certs("init", folder, "--nodes", "jobmanager:1,taskmanager:1", "--hosts", "127.0.0.1")
+        with socketserver.ThreadingTCPServer(("127.0.0.1", 0), SlowStart) as slow, TlsCluster(folder, taskmanagers=0) as cluster:
+            slow.port_behind = cluster.ports[0]
+            threading.Thread(target=slow.serve_forever, daemon=True).start()
+            cluster.jobmanager.ready["rpc"] = f"127.0.0.1:{slow.server_address[1]}"
+            cluster.start_taskmanager()
+            try:
+                cluster.wait_registered(1)
+            finally:
+                slow.shutdown()
 
 
 class Tls(unittest.TestCase):

@@ -424,6 +424,7 @@ chaos: all failpoints $(BUILD)/kafka-tool chaos-tools
 # The long forms: units under both sanitizers, chaos, then the integration tests ROUNDS times, under each build; mutants.
 ROUNDS ?= 20
 soak: all test-asan test-tsan
+	deploy/deps.sh --soak
 	$(MAKE) test-kafka-newest
 	WEIR_TEST_BUILDS_CLONE=1 python3 tests/integration/run.py --patience 3600 test_install
 	for i in 1 2 3; do for demo in logs engines; do $(MAKE) demo-$$demo SEED=$$(date +%s) || exit 1; done; done

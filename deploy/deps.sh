@@ -2,9 +2,11 @@
 # Installs what Weir needs to build, run and test on Debian 12. Idempotent: asks dpkg what is missing and installs only
 # that. Without root it names them, and what to run, and exits 3.
 #
-#   deps.sh [--lint | --tests]
+#   deps.sh [--lint | --tests | --soak]
 #       --lint     also the linters, which only `make lint` and `make test` need
-#       --tests    also the servers and clients that tests and demonstrations of connectors run
+#       --tests    also the servers and clients that tests and demonstrations of connectors run.
+#                  Debian also starts them as services, which the tests never use
+#       --soak     those, and what only `make soak` needs
 #
 # It also builds the library of the format parquet (carquet.sh), unless WEIR_WITHOUT_PARQUET is set.
 set -euo pipefail
@@ -37,15 +39,15 @@ packages=(
 test_packages=(
     python3-venv                              # the model of `make demo-engines`
     postgresql mariadb-server redis-server mosquitto mosquitto-clients
-    rabbitmq-server python3-pika              # only for the soak
 )
 
 case $* in
 --tests) packages+=("${test_packages[@]}") ;;
+--soak) packages+=("${test_packages[@]}" rabbitmq-server python3-pika) ;;
 "") ;;
 --lint) packages+=(shellcheck node-typescript python3-venv) ;;
 *)
-    echo "usage: deps.sh [--lint | --tests]" >&2
+    echo "usage: deps.sh [--lint | --tests | --soak]" >&2
     exit 2
     ;;
 esac

@@ -27,7 +27,7 @@ DATA = ROOT / "tests" / "data" / "formats"
 
 LIBRARIES = ["-lyaml", "-ljansson", "-lmicrohttpd", "-lcurl", "-lnng", "-lmbedtls", "-lmbedx509", "-lmbedcrypto",
              "-lprotobuf-c", "-lxxhash", "-lm", "-lrdkafka", "-lrocksdb", "-lraft", "-lz", "-lbz2", "-llzma", "-lzstd",
-             "-lpcre2-8", "-lunistring"]
+             "-lpcre2-8", "-lunistring", "-llz4", "-lsnappy", "-lhiredis", "-lmaxminddb", "-lpq", "-lmariadb"]
 PLANS = ("vehicles", "group-aggregate", "hop", "on-error-table", "union", "upsert-kafka")
 
 SHORT = """

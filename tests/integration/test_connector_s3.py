@@ -73,6 +73,13 @@ class S3Sink(S3, kit_sink.ExactlyOnce, unittest.TestCase):
         duck.connection()
         super().setUp()
 
+    @soak_only
+    def test_without_the_protection_it_does(self):
+        """An old attempt cannot show it, since its successor removes the file that it would put."""
+        self.die_at("writer.after_answer", self.protection)
+        self.await_successor()
+        self.assertEqual({kind for kind, _ in self.violations()}, {"repeated"})
+
     def test_an_archive_has_no_small_files_and_is_read_back(self):
         self.start()
         target = self.target({**COLUMNS, "p": "STRING"})

@@ -40,6 +40,7 @@ struct weir_conn_ctx {
     const char *job_id;
     const char *job_name;
     const char *checkpoints_dir;     /* state.checkpoints.dir; the job's files are below <dir>/<job-id>/ */
+    const char *cluster_dir;         /* state.checkpoints.dir, if a working folder stands in for it above; else NULL */
     const char *restore_dir;         /* holds the state to restore; NULL: the job's own chk-<n> does */
     struct weir_shared_files *shared; /* whoever writes a state lists here the shared files that it refers to */
     const char *uid;                 /* of the operator: stable across attempts, unique in the job */
@@ -96,6 +97,10 @@ struct weir_source_poll {
     struct weir_split_run runs[WEIR_SPLIT_RUNS_MAX];
     uint32_t nruns;
     int64_t wait_ms; /* with WEIR_AGAIN: step again after so long even without a wake; -1 = only when woken */
+    /* For a source that is told the time instead of finding it in its rows: behind the batch, if
+     * there is one, all splits have reached the event time time_ms. */
+    bool has_time;
+    int64_t time_ms;
     uint32_t files_lost; /* so far, before their end was read; other sources than those of files leave it alone */
 };
 
@@ -183,6 +188,9 @@ struct weir_sink_vtable {
 
     /* The watermark behind the rows written so far; INT64_MAX behind the last row. May be NULL. */
     void (*watermark)(struct weir_sink *sink, int64_t watermark_ms);
+
+    /* The input is idle until the next rows or the next watermark. May be NULL. */
+    void (*idle)(struct weir_sink *sink);
 
     /* After the last row of a job that takes no checkpoints: writes out and commits everything. AGAIN: still at it, call again after a
      * wake; OK: committed, for good. */

@@ -191,6 +191,14 @@ static enum weir_rc sink_watermark(struct weir_op *op, int64_t watermark_ms, str
     return WEIR_OK;
 }
 
+void weir_sink_op_idle(struct weir_op *op)
+{
+    struct weir_sink *conn = ((struct sink *)op)->sink;
+    if (conn->vtable->idle != NULL) {
+        conn->vtable->idle(conn);
+    }
+}
+
 static enum weir_rc sink_end_input(struct weir_op *op, struct weir_error *err)
 {
     struct sink *sink = (struct sink *)op;

@@ -409,6 +409,21 @@ static void take_rows(struct weir_source_op *op)
     weir_assert(first == weir_batch_rows(poll->batch));
 }
 
+/* Rows of any split, or a later time, end the idleness of all splits, since they share their time. */
+static void take_time(struct weir_source_op *op)
+{
+    for (size_t i = 0; i < op->nsplits; i++) {
+        struct split_state *split = &op->splits[i];
+        bool is_later = op->poll.time_ms > split->max_time_ms;
+        if (is_later || op->poll.batch != NULL) {
+            split->max_time_ms = is_later ? op->poll.time_ms : split->max_time_ms;
+            split->last_row_ms = op->idle_clock_ms;
+            op->idle = false;
+        }
+    }
+    (void)recompute(op);
+}
+
 /* Hands out a watermark that has moved, if its time has come. */
 static bool take_watermark(struct weir_source_op *op, bool now, struct weir_source_event *out_event)
 {
@@ -502,6 +517,9 @@ enum weir_rc weir_source_op_poll(struct weir_source_op *op, int64_t now_ms, stru
     if ((rc == WEIR_OK || rc == WEIR_AGAIN) && add_discovered(op, err) != WEIR_OK) {
         weir_batch_unref(op->poll.batch);
         return err->rc;
+    }
+    if (rc == WEIR_OK && op->poll.has_time) {
+        take_time(op);
     }
     if (rc == WEIR_OK && op->poll.batch != NULL) {
         if (op->columns != NULL && weir__source_columns_compute(op->columns, &op->poll.batch, err) != WEIR_OK) {

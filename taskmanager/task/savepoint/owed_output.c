@@ -72,6 +72,7 @@ static enum weir_rc open_sink(struct weir_owed_output *owed, struct weir_error *
     conn->vertex = owed->vertex;
     conn->subtask = owed->parts.part.subtask;
     conn->parallelism = owed->parts.part.parallelism;
+    conn->cluster_dir = conn->checkpoints_dir;
     conn->checkpoints_dir = owed->work_dir;
     conn->restore_dir = savepoint->dir;
     conn->drain_only = true;

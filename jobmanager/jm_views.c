@@ -5,6 +5,7 @@
 #include "common/base/mem.h"
 #include "common/catalog/connector_desc.h"
 #include "common/catalog/inbox_table.h"
+#include "common/catalog/pipeline_table.h"
 #include "common/plan/result_table.h"
 #include "jobmanager/jm_internal.h"
 #include "jobmanager/jobfile/jobfile.h"
@@ -160,21 +161,26 @@ enum weir_rc weir_jm_graph_encode(struct weir_jobgraph *graph, uint32_t level, s
     return WEIR_OK;
 }
 
-/* A running job of the same name is left to the dispatcher: it may be this very submission. */
-static enum weir_rc check_inboxes(struct weir_jm *jm, const struct weir_jobgraph *graph, struct weir_error *err)
+static enum weir_rc check_apart(const struct weir_jobgraph *job, const struct weir_jobgraph *other, struct weir_error *err)
 {
-    bool has_inbox = false;
+    return weir_inbox_check_apart(job, other, err) != WEIR_OK ? err->rc : weir_pipeline_check_apart(job, other, err);
+}
+
+/* A running job of the same name is left to the dispatcher: it may be this very submission. */
+static enum weir_rc check_rivals(struct weir_jm *jm, const struct weir_jobgraph *graph, struct weir_error *err)
+{
+    bool may_clash = weir_pipeline_is_used_by(graph);
     for (uint32_t v = 0; v < graph->nvertices; v++) {
-        has_inbox |= weir_inbox_table(graph->vertices[v].ops[0]) != NULL;
+        may_clash |= weir_inbox_table(graph->vertices[v].ops[0]) != NULL;
     }
-    enum weir_rc rc = weir_inbox_check_apart(graph, graph, err);
-    for (uint32_t i = 0; has_inbox && rc == WEIR_OK && i < weir_jm_job_count(jm); i++) {
+    enum weir_rc rc = check_apart(graph, graph, err);
+    for (uint32_t i = 0; may_clash && rc == WEIR_OK && i < weir_jm_job_count(jm); i++) {
         struct weir_job_view other = {0};
         if (weir_jm_job_live(jm, i)) {
             weir_jm_job_view(jm, i, &other);
         }
         if (other.graph != NULL && strcmp(other.name, graph->name) != 0) {
-            rc = weir_inbox_check_apart(graph, other.graph, err);
+            rc = check_apart(graph, other.graph, err);
         }
     }
     return rc;
@@ -185,7 +191,7 @@ void weir_jm_graph_submit(struct weir_jm *jm, const char *job_id, const struct w
 {
     weir_owner_assert(&jm->owner);
     struct weir_error clash;
-    if (check_inboxes(jm, graph, &clash) != WEIR_OK) {
+    if (check_rivals(jm, graph, &clash) != WEIR_OK) {
         done(ctx, clash.rc, &clash);
         return;
     }

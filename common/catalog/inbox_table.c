@@ -26,7 +26,7 @@ static bool is_allowed(const char *id, size_t at)
     return isalnum((unsigned char)id[at]) || id[at] == '_' || (at > 0 && (id[at] == '-' || id[at] == '.'));
 }
 
-static bool is_valid_id(const char *id)
+bool weir_inbox_id_is_valid(const char *id)
 {
     size_t len = 0;
     while (is_allowed(id, len)) {
@@ -37,9 +37,14 @@ static bool is_valid_id(const char *id)
 
 char *weir_inbox_id_copy(const char *job_name, const struct weir_table_spec *table)
 {
-    const char *given = weir_table_option(table, "inbox.id");
+    return weir_inbox_id_from_option_copy(job_name, table, "inbox.id");
+}
+
+char *weir_inbox_id_from_option_copy(const char *job_name, const struct weir_table_spec *table, const char *option)
+{
+    const char *given = weir_table_option(table, option);
     char *plain = given != NULL ? weir_strdup(given) : weir_strfmt("%s.%s", job_name, table->name);
-    if (is_valid_id(plain)) {
+    if (weir_inbox_id_is_valid(plain)) {
         return plain;
     }
     uint64_t hash = weir_hash_slice(weir_slice_str(plain), 0);
@@ -72,7 +77,7 @@ uint32_t weir_inbox_port(const struct weir_table_spec *table)
 enum weir_rc weir_inbox_check_options(const struct weir_table_spec *table, struct weir_error *err)
 {
     const char *id = weir_table_option(table, "inbox.id");
-    if (id != NULL && !is_valid_id(id)) {
+    if (id != NULL && !weir_inbox_id_is_valid(id)) {
         return weir_error_set(err, WEIR_INVALID, "inbox.id: expected up to %d letters, digits, \"_\", \"-\" and \".\", "
                               "beginning with a letter or a digit", WEIR_INBOX_ID_BYTES_MAX);
     }

@@ -15,6 +15,10 @@ bool weir_inbox_is_transient(const struct weir_jobgraph *graph);
 /* The id is the name of a folder. The caller frees it. */
 char *weir_inbox_id_copy(const char *job_name, const struct weir_table_spec *table);
 
+/* The same for other ids that name a folder. */
+char *weir_inbox_id_from_option_copy(const char *job_name, const struct weir_table_spec *table, const char *option);
+bool weir_inbox_id_is_valid(const char *id);
+
 uint32_t weir_inbox_slots(const struct weir_table_spec *table);
 
 /* The port at which the first slot listens for senders, or 0. Further slots take the next ones. */

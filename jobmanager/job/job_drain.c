@@ -5,6 +5,7 @@
 #include "common/base/mem.h"
 #include "common/catalog/connector_desc.h"
 #include "common/catalog/inbox_table.h"
+#include "common/catalog/pipeline_table.h"
 
 /* The operator's table when it is a sink that drains, else NULL. */
 static const struct weir_table_spec *draining_table(const struct weir_opspec *op)
@@ -18,10 +19,10 @@ static const char *group_told(const struct weir_opspec *op)
     return op->tag == WEIR_OP_SOURCE ? weir_connector_source_group(op->u.io.table) : NULL;
 }
 
-/* An inbox is told how far it was read, as a consumer group is. */
+/* An inbox or a pipeline is told how far it was read, as a consumer group is. */
 static bool tells_position(const struct weir_opspec *op)
 {
-    return group_told(op) != NULL || weir_inbox_table(op) != NULL;
+    return group_told(op) != NULL || weir_inbox_table(op) != NULL || weir_pipeline_is_read_by(op);
 }
 
 bool weir_job_drain_vertices(const struct weir_jobgraph *graph, bool *out_drains, bool *out_sinks)
@@ -80,6 +81,9 @@ char *weir_job_drain_text(const struct weir_jobgraph *graph, uint64_t checkpoint
                 weir_buf_put_fmt(&out, "%ssink %s (%s)", count++ == 0 ? "" : ", ", op->uid, table->name);
             } else if (group != NULL && with_groups) {
                 weir_buf_put_fmt(&out, "%soffsets of group %s for source %s (%s)", count++ == 0 ? "" : ", ", group, op->uid, op->u.io.table->name);
+            } else if (weir_pipeline_is_read_by(op) && with_groups) {
+                weir_buf_put_fmt(&out, "%sposition in the pipeline of source %s (%s)", count++ == 0 ? "" : ", ", op->uid,
+                                 op->u.io.table->name);
             } else if (weir_inbox_table(op) != NULL && with_groups) {
                 weir_buf_put_fmt(&out, "%sposition in the inbox of source %s (%s)", count++ == 0 ? "" : ", ", op->uid,
                                  op->u.io.table->name);

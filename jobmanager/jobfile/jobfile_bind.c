@@ -549,8 +549,9 @@ static void check_tables(struct weir_jobfile *jf)
         } else if ((table->roles & WEIR_ROLE_SINK) != 0 && jf->graph->settings.checkpoint_interval_ms == 0 &&
                    weir_connector_needs_checkpoints(&table->spec)) {
             weir__jobfile_problem(jf, table->with, "table \"%s\": sink.delivery-guarantee: exactly-once commits with checkpoints and "
-                                  "needs the setting execution.checkpointing.interval (such as 1 s); without it use at-least-once",
-                                  table->spec.name);
+                                  "needs the setting execution.checkpointing.interval (such as 1 s)%s", table->spec.name,
+                                  weir_table_option(&table->spec, "sink.delivery-guarantee") != NULL
+                                      ? "; without it use at-least-once" : "");
         }
     }
 }

@@ -272,7 +272,7 @@ static void read_primary_key(struct weir_jobfile *jf, struct weir_jobfile_table 
         }
         return;
     }
-    if (!weir_connector_writes_by_key(table->connector)) {
+    if (!weir_connector_writes_by_key(table->connector) && strcmp(table->connector->name, "pipeline") != 0) {
         weir__jobfile_problem(jf, node, "connector \"%s\" takes no primary_key; expected one such as upsert-kafka or jdbc, or no primary_key",
                               table->connector->name);
         table->broken = true;

@@ -86,7 +86,8 @@ static void inspect_sink(struct weir_sql_session *session, const struct weir_tab
     } else if (result->graph->settings.checkpoint_interval_ms == 0 && weir_connector_needs_checkpoints(table)) {
         weir_sql_problem(session->problems, pos,
                          "table `%s` is written exactly once, which needs checkpoints; SET 'execution.checkpointing.interval' "
-                         "= '1 s' in streaming mode, or use at-least-once", table->name);
+                         "= '1 s' in streaming mode%s", table->name,
+                         weir_table_option(table, "sink.delivery-guarantee") != NULL ? ", or use at-least-once" : "");
     }
 }
 

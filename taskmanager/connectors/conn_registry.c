@@ -21,6 +21,7 @@ static const struct weir_connector connectors[] = {
     {"mqtt", .receiver = &weir__mqtt_receiver, .writer = &weir__mqtt_writer},
     {"nexmark", .source = &weir__nexmark_source},
     {"opensearch", .writer = &weir__search_writer},
+    {"pipeline", .source = &weir__pipeline_source, .sink = &weir__pipeline_sink, .makes_clients = true},
     {"print", .sink = &weir__print_sink},
     {"rabbitmq", .receiver = &weir__rabbitmq_receiver, .writer = &weir__rabbitmq_writer},
     {"redis", .writer = &weir__redis_writer, .lookup = &weir__redis_lookup},
@@ -82,4 +83,5 @@ bool weir_conn_has_client(const struct weir_table_spec *table)
         return weir_filesystem_writes_cuts(table);
     }
     return found != NULL && (found->writer != NULL || found->fetcher != NULL || found->receiver != NULL);
+    return found != NULL && (found->makes_clients || found->writer != NULL || found->fetcher != NULL || found->receiver != NULL);
 }

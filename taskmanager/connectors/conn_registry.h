@@ -17,6 +17,7 @@ struct weir_connector {
     const struct weir_lookup_vtable *lookup;
     const struct weir_predict_vtable *predict;
     const struct weir_query_vtable *query;
+    bool makes_clients; /* `source` or `sink` makes a client itself */
 };
 
 /* The connector of that name, or NULL. Static; any thread. */
@@ -31,6 +32,7 @@ extern const struct weir_source_vtable weir__fetcher_source;
 extern const struct weir_source_vtable weir__file_source;
 extern const struct weir_source_vtable weir__kafka_source;
 extern const struct weir_source_vtable weir__nexmark_source;
+extern const struct weir_source_vtable weir__pipeline_source;
 extern const struct weir_source_vtable weir__receiver_source;
 extern const struct weir_source_vtable weir__values_source;
 extern const struct weir_sink_vtable weir__blackhole_sink;
@@ -42,6 +44,7 @@ extern const struct weir_writer_vtable weir__http_writer;
 extern const struct weir_lookup_vtable weir__http_lookup;
 extern const struct weir_predict_vtable weir__http_model;
 extern const struct weir_sink_vtable weir__kafka_sink;
+extern const struct weir_sink_vtable weir__pipeline_sink;
 extern const struct weir_sink_vtable weir__print_sink;
 extern const struct weir_sink_vtable weir__upsert_kafka_sink;
 extern const struct weir_lookup_vtable weir__redis_lookup;

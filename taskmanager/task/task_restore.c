@@ -4,6 +4,7 @@
 #include "common/base/mem.h"
 #include "common/catalog/connector_desc.h"
 #include "common/catalog/inbox_table.h"
+#include "common/catalog/pipeline_table.h"
 
 #include <stddef.h>
 
@@ -29,7 +30,8 @@ static enum weir_rc open_all(struct weir_task *task, struct weir_error *err)
     enum weir_rc rc = weir_chain_open(task->vertex->ops + first, task->vertex->nops - first, &task->ctx, task->writer, &task->chain, err);
     bool reads = is_source(task) && !task->spec.drain_only;
     bool settles = is_source(task) && (weir_connector_source_group(task->vertex->ops[0]->u.io.table) != NULL ||
-                                       weir_inbox_table(task->vertex->ops[0]) != NULL);
+                                       weir_inbox_table(task->vertex->ops[0]) != NULL ||
+                                       weir_pipeline_is_read_by(task->vertex->ops[0]));
     return rc == WEIR_OK && (reads || settles) ? open_source(task, err) : rc;
 }
 

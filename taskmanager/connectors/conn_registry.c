@@ -7,6 +7,7 @@
 
 static const struct weir_connector connectors[] = {
     {"blackhole", .sink = &weir__blackhole_sink},
+    {"cassandra", .writer = &weir__cassandra_writer, .lookup = &weir__cassandra_lookup},
     {"collect", .sink = &weir__collect_sink},
     {"datagen", .source = &weir__datagen_source},
     {"elasticsearch-7", .writer = &weir__search_writer},

@@ -47,6 +47,8 @@ extern const struct weir_sink_vtable weir__kafka_sink;
 extern const struct weir_sink_vtable weir__pipeline_sink;
 extern const struct weir_sink_vtable weir__print_sink;
 extern const struct weir_sink_vtable weir__upsert_kafka_sink;
+extern const struct weir_lookup_vtable weir__cassandra_lookup;
+extern const struct weir_writer_vtable weir__cassandra_writer;
 extern const struct weir_lookup_vtable weir__redis_lookup;
 extern const struct weir_writer_vtable weir__redis_writer;
 extern const struct weir_writer_vtable weir__search_writer;

@@ -13,6 +13,8 @@ KEYS, PRESENT = 50, 40
 class Asking(Stand):
     """Row n of an endless stream asks for the key n % KEYS. The keys below PRESENT have the value 3k."""
 
+    rate = 2000
+
     def asking(self, target, more=None):
         return [self.files("asked", {"k": "BIGINT"}, [{"k": k} for k in (None, *range(10))]), self.outside(target, more),
                 self.files("joined", target.columns),
@@ -22,7 +24,7 @@ class Asking(Stand):
     def stream(self, settings=None, more=None):
         self.streamed = self.target(COLUMNS, "k")
         self.write(self.streamed, [{"k": k, "v": 3 * k} for k in range(PRESENT)])
-        self.submit([NUMBERS.format(rate=2000), self.outside(self.streamed, more), self.files("joined", COLUMNS),
+        self.submit([NUMBERS.format(rate=self.rate), self.outside(self.streamed, more), self.files("joined", COLUMNS),
                      (f"INSERT INTO joined SELECT n, o.v FROM (SELECT *, n % {KEYS} AS k FROM numbers) AS a "
                       "LEFT JOIN outside FOR SYSTEM_TIME AS OF a.proc AS o ON o.k = a.k;")], settings)
 

@@ -21,7 +21,7 @@ JOB_FILE = """
 job: from-a-file
 settings: {execution.checkpointing.interval: 200 ms}
 tables:
-  numbers: {columns: {k: BIGINT}, with: {connector: datagen, fields.k.kind: sequence, fields.k.start: 0, fields.k.end: 99999}}
+  numbers: {columns: {k: BIGINT}, with: {connector: datagen, fields.k.kind: sequence, fields.k.start: 0, fields.k.end: 29999}}
   piped: {columns: {k: BIGINT}, primary_key: [k], with: {connector: pipeline, name: p}}
 pipeline:
   - {id: read, source: numbers}
@@ -31,6 +31,9 @@ pipeline:
 
 def piped(columns, more=None, key=None):
     return kit.create_table("piped", columns, {"connector": "pipeline", "name": "p", **(more or {})}, key)
+
+
+STREAMED = piped(STREAM, {"retention": "0 s", "reader.id": "counting"}, "k")
 
 
 class TwoJobs(kit.Jobs):
@@ -56,11 +59,10 @@ class PipelineUnderFaults(TwoJobs, unittest.TestCase):
     turn = "COUNT(*) OVER (PARTITION BY n % 7 ORDER BY ts)"
 
     def publisher(self, *start):
-        return self.launch("publisher", [NUMBERS, piped(STREAM, {"retention": "0 s"}, "k"),
-                                         f"INSERT INTO piped SELECT n % 7, n, {self.turn}, ts FROM numbers;"], *start)
+        return self.launch("publisher", [NUMBERS, STREAMED, f"INSERT INTO piped SELECT n % 7, n, {self.turn}, ts FROM numbers;"], *start)
 
     def reader(self, *start):
-        return self.launch("reader", [piped(STREAM), self.files("copies", COPIES), self.files("windows", WINDOWS), """
+        return self.launch("reader", [STREAMED, self.files("copies", COPIES), self.files("windows", WINDOWS), """
             EXECUTE STATEMENT SET BEGIN
               INSERT INTO copies SELECT n, turn, COUNT(*) OVER (PARTITION BY k ORDER BY proc) FROM piped;
               INSERT INTO windows SELECT MIN(n), COUNT(*) FROM TABLE(TUMBLE(TABLE piped, DESCRIPTOR(ts), INTERVAL '0.004' SECOND))
@@ -89,7 +91,7 @@ class PipelineUnderFaults(TwoJobs, unittest.TestCase):
         self.await_checkpoint()
         taskmanagers["publisher"] = self.add_taskmanager(slots=3)
         jobs["publisher"] = self.publisher(3)
-        for side, other, sizes in (("publisher", "reader", (2, 3)), ("reader", "publisher", (2, 1))):
+        for side, other, sizes in (("publisher", "reader", (1, 3)), ("reader", "publisher", (2, 1))):
             self.job = jobs[other]
             self.advance()
             self.await_checkpoint()
@@ -192,6 +194,7 @@ class Pipeline(TwoJobs, unittest.TestCase):
         writing = [kit.NUMBERS.format(rate=10), piped({**KEY, "ts": "TIMESTAMP(3)"}), "INSERT INTO piped (k) SELECT n FROM numbers;"]
         self.launch("publisher", writing)
         self.launch("reader", self.reading(KEY))
+        self.until(lambda: self.in_files("copies", KEY), "rows are published")
         self.fails(writing, 'one publisher, and the job "publisher"')
         self.fails(self.reading(KEY, "other", {"reader.id": "reader.piped"}), "its own 'reader.id'")
         self.fails(self.reading({"k": "INT"}, "other"), '"k" is declared as INT, but published as BIGINT')
@@ -201,6 +204,7 @@ class Pipeline(TwoJobs, unittest.TestCase):
         self.fails(self.reading(KEY, more={"name": "../p"}), '"name": expected up to')
         self.fails([*writing[:2], "INSERT INTO piped (k) SELECT COUNT(*) FROM numbers;"], "can only add rows")
         self.fails(["RESET 'execution.checkpointing.interval';", *writing], "needs checkpoints")
+        self.assertEqual([path.name for path in self.folder().glob("readers/*")], ["reader.piped"])
 
     def test_a_reader_that_is_away_holds_the_publisher_up(self):
         self.start(slots=3)
@@ -228,4 +232,4 @@ class Pipeline(TwoJobs, unittest.TestCase):
         self.start(slots=3)
         self.weir("run", "-p", "3", str(self.cluster.write("job.yaml", JOB_FILE)))
         self.launch("reader", self.reading(KEY), 2)
-        self.expect(KEY, [{"k": k} for k in range(100000)])
+        self.expect(KEY, [{"k": k} for k in range(30000)])

@@ -89,6 +89,16 @@ static enum weir_rc check_place(const struct weir__pipeline *pipeline, struct we
     return WEIR_OK;
 }
 
+static enum weir_rc match_table(struct shared *shared, const struct weir__pipeline *pipeline, const struct weir__ledger *cut,
+                                struct weir_error *err)
+{
+    if (shared->needs_time && !pipeline->head.terms.has_watermarks) {
+        return weir_error_set(err, WEIR_INVALID, "the table has a WATERMARK, but the publisher has no watermarks to pass on; "
+                              "declare a WATERMARK on the publisher's source");
+    }
+    return weir__row_decoder_match(&shared->decoder, cut, &pipeline->head, err);
+}
+
 static enum weir_rc open_cut(struct shared *shared, const struct weir__pipeline *pipeline, uint64_t number, struct weir_error *err)
 {
     enum weir_rc rc = weir__cut_open(pipeline, number, &shared->cut, err);
@@ -97,11 +107,7 @@ static enum weir_rc open_cut(struct shared *shared, const struct weir__pipeline 
                               "rows for old savepoints and for jobs without checkpoints. To go on without them, start the job "
                               "without state, and with 'scan.startup.mode' = 'earliest-offset'", number);
     }
-    if (rc == WEIR_OK && shared->needs_time && !pipeline->head.terms.has_watermarks) {
-        return weir_error_set(err, WEIR_INVALID, "the table has a WATERMARK, but the publisher has no watermarks to pass on; "
-                              "declare a WATERMARK on the publisher's source");
-    }
-    return rc == WEIR_OK ? weir__row_decoder_match(&shared->decoder, &shared->cut.ledger, &pipeline->head, err) : rc;
+    return rc == WEIR_OK ? match_table(shared, pipeline, &shared->cut.ledger, err) : rc;
 }
 
 /* Reads the frame at piece->end, and moves that behind it. */
@@ -178,15 +184,24 @@ static enum weir_rc survey(struct shared *shared, struct weir_client *client, st
     return collects ? weir__pipeline_collect(pipeline, weir_clock_wall_ms(weir_client_ctx(client)->clock), err) : WEIR_OK;
 }
 
-/* A job that cannot begin at its savepoint must not spoil the position that its reader has. */
+/* A job that cannot read must leave no note, which would hold rows back or replace a good position. */
+static enum weir_rc check_beginning(struct shared *shared, struct weir__pipeline *pipeline, struct weir_error *err)
+{
+    struct weir__place place = {0};
+    (void)weir__places_earliest(&shared->read, shared->subscriber.shares, &place);
+    if (weir__pipeline_refresh(pipeline, err) != WEIR_OK || check_place(pipeline, place, err) != WEIR_OK) {
+        return err->rc;
+    }
+    if (pipeline->head.number == 0 || place.cut > pipeline->head.number) {
+        return WEIR_OK;
+    }
+    return place.cut > 0 ? open_cut(shared, pipeline, place.cut, err) : match_table(shared, pipeline, &pipeline->head, err);
+}
+
 static enum weir_rc subscribe(struct shared *shared, struct weir_client *client, struct weir_error *err)
 {
     struct weir__pipeline *pipeline = weir_client_state(client);
-    struct weir__place place = {0};
-    (void)weir__places_earliest(&shared->read, shared->subscriber.shares, &place);
-    if (!weir_client_ctx(client)->drain_only && place.cut > 0 &&
-        (weir__pipeline_refresh(pipeline, err) != WEIR_OK || check_place(pipeline, place, err) != WEIR_OK ||
-         (place.cut <= pipeline->head.number && open_cut(shared, pipeline, place.cut, err) != WEIR_OK))) {
+    if (!weir_client_ctx(client)->drain_only && check_beginning(shared, pipeline, err) != WEIR_OK) {
         return err->rc;
     }
     enum weir_rc rc = weir__pipeline_subscribe(pipeline, &shared->subscriber, &shared->read, err);

@@ -59,8 +59,9 @@ struct weir_jdbc_dialect {
     /* Sets kind, is_array and is_unordered according to the column's type. */
     void (*classify)(struct weir_jdbc_column *column);
 
-    /* Appends the expression by which a SELECT gets the column's exact text. */
-    void (*put_selected)(struct weir_buf *sql, const struct weir_jdbc_column *column);
+    /* Appends the expression by which a SELECT gets the column's exact text. Unless length_max is 0,
+     * the server cuts a long text or binary value to so many characters or bytes. */
+    void (*put_selected)(struct weir_buf *sql, const struct weir_jdbc_column *column, uint32_t length_max);
 
     /* Appends a value's text as a literal that can be compared with a column of that kind. */
     void (*put_literal)(struct weir_buf *sql, struct weir_slice text, enum weir_jdbc_kind kind);

@@ -37,8 +37,12 @@ static void classify(struct weir_jdbc_column *column)
 }
 
 /* The server would print only six digits of a FLOAT, and a BIT as bytes. */
-static void put_selected(struct weir_buf *sql, const struct weir_jdbc_column *column)
+static void put_selected(struct weir_buf *sql, const struct weir_jdbc_column *column, uint32_t length_max)
 {
+    if (length_max > 0 && (strncmp(column->type, "long", 4) == 0 || strcmp(column->type, "json") == 0)) {
+        weir_buf_put_fmt(sql, "LEFT(%s, %u)", column->quoted, length_max);
+        return;
+    }
     weir_buf_put_str(sql, column->quoted);
     weir_buf_put_str(sql, column->kind == WEIR_JDBC_FLOAT ? " + 0e0" : column->kind == WEIR_JDBC_BITS ? " | 0" : "");
 }

@@ -29,8 +29,13 @@ static void classify(struct weir_jdbc_column *column)
 }
 
 /* The cast drops the blanks that pad a char(n), so that its values equal the keys that found them. */
-static void put_selected(struct weir_buf *sql, const struct weir_jdbc_column *column)
+static void put_selected(struct weir_buf *sql, const struct weir_jdbc_column *column, uint32_t length_max)
 {
+    bool is_text = column->kind == WEIR_JDBC_TEXT || strcmp(column->type, "json") == 0 || strcmp(column->type, "jsonb") == 0;
+    if (length_max > 0 && !column->is_array && (is_text || column->kind == WEIR_JDBC_BYTEA)) {
+        weir_buf_put_fmt(sql, "substr(%s%s, 1, %u)", column->quoted, is_text ? "::text" : "", length_max);
+        return;
+    }
     weir_buf_put_fmt(sql, "%s%s", column->quoted, strcmp(column->type, "bpchar") == 0 ? "::text" : "");
 }
 

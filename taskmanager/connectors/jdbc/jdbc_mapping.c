@@ -182,6 +182,11 @@ enum weir_rc weir__jdbc_open_mapped(struct weir_jdbc_session *session, struct we
     return WEIR_OK;
 }
 
+static uint32_t row_bytes_max(const struct weir_jdbc_session *session)
+{
+    return (uint32_t)weir_client_ctx(session->client)->settings->record_bytes_max;
+}
+
 void weir__jdbc_put_select(struct weir_jdbc_session *session, const struct weir_jdbc_mapping *mapping,
                            const struct weir_jdbc_key *also)
 {
@@ -190,7 +195,11 @@ void weir__jdbc_put_select(struct weir_jdbc_session *session, const struct weir_
     weir_buf_put_str(sql, count == 0 ? "SELECT 1" : "SELECT ");
     for (uint32_t i = 0; i < count; i++) {
         weir_buf_put_str(sql, i == 0 ? "" : ", ");
-        session->dialect->put_selected(sql, i < mapping->count ? mapping->columns[i] : also->columns[i - mapping->count]);
+        if (i < mapping->count) {
+            session->dialect->put_selected(sql, mapping->columns[i], row_bytes_max(session) + 1);
+        } else {
+            session->dialect->put_selected(sql, also->columns[i - mapping->count], 0);
+        }
     }
     weir_buf_put_fmt(sql, " FROM %s", mapping->table.quoted);
 }
@@ -210,6 +219,13 @@ static enum weir_rc refuse_cell(const struct weir_field *field, struct weir_slic
 enum weir_rc weir__jdbc_read_row(const struct weir_jdbc_session *session, const struct weir_jdbc_mapping *mapping,
                                  struct weir_batch_builder *builder, struct weir_buf *scratch, struct weir_error *err)
 {
+    uint64_t bytes = 0;
+    for (uint32_t i = 0; i < mapping->count; i++) {
+        bytes += session->link->cells[i].len / (mapping->columns[i]->kind == WEIR_JDBC_BYTEA ? 2 : 1);
+    }
+    if (bytes > row_bytes_max(session)) {
+        return weir_error_set(err, WEIR_DATA, "the row is longer than record.bytes.max, which is %u", row_bytes_max(session));
+    }
     for (uint32_t i = 0; i < mapping->count; i++) {
         struct weir_slice text = session->link->cells[i];
         enum weir_jdbc_kind kind = mapping->columns[i]->kind;

@@ -37,11 +37,13 @@ enum weir_rc weir__jdbc_find_table(struct weir_jdbc_session *session, const char
 const struct weir_jdbc_column *weir__jdbc_find_column(const struct weir_jdbc_table *table, const char *name,
                                                       struct weir_error *err);
 
-/* Appends "SELECT ... FROM table" for the mapped columns and then those of `also`, which may be NULL. */
+/* Appends "SELECT ... FROM table" for the mapped columns and then those of `also`, which may be NULL.
+ * The libraries receive each row whole, so long values are cut just beyond record.bytes.max. */
 void weir__jdbc_put_select(struct weir_jdbc_session *session, const struct weir_jdbc_mapping *mapping,
                            const struct weir_jdbc_key *also);
 
-/* Adds the session's present row, an answer to such a SELECT, to the builder. DATA. */
+/* Adds the session's present row, an answer to such a SELECT, to the builder. DATA: a value does not
+ * fit, or the row is longer than record.bytes.max. */
 enum weir_rc weir__jdbc_read_row(const struct weir_jdbc_session *session, const struct weir_jdbc_mapping *mapping,
                                  struct weir_batch_builder *builder, struct weir_buf *scratch,
                                  struct weir_error *err) WEIR_CHECKED;

@@ -313,14 +313,10 @@ static enum weir_rc refuse_row(struct scan *scan, const struct weir_fetch *fetch
 
 static enum weir_rc take_row(struct scan *scan, struct weir_fetch *fetch, size_t *total_bytes, struct weir_error *err)
 {
-    uint64_t bytes = 0, bytes_max = (uint64_t)weir_client_ctx(scan->session.client)->settings->record_bytes_max;
     for (uint32_t i = 0; i < scan->mapping.count; i++) {
-        bytes += scan->session.link->cells[i].len / (scan->mapping.columns[i]->kind == WEIR_JDBC_BYTEA ? 2 : 1);
+        *total_bytes += scan->session.link->cells[i].len;
     }
-    *total_bytes += bytes;
-    if (bytes > bytes_max) {
-        (void)weir_error_set(err, WEIR_DATA, "the row has %" PRIu64 " bytes, but record.bytes.max is %" PRIu64, bytes, bytes_max);
-    } else if (weir__jdbc_read_row(&scan->session, &scan->mapping, fetch->builder, &scan->scratch, err) == WEIR_OK) {
+    if (weir__jdbc_read_row(&scan->session, &scan->mapping, fetch->builder, &scan->scratch, err) == WEIR_OK) {
         return WEIR_OK;
     }
     return refuse_row(scan, fetch, err);

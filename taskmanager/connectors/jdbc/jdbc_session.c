@@ -10,6 +10,7 @@ enum {
     STREAM_TIMEOUT_FACTOR = 20, /* the server may have to sort a whole table before its first row */
     SERVER_GRACE_MS = 500,      /* the server's own time-out comes first, and says more than ours */
     KEPT_BYTES_MAX = 1 << 20,   /* of a statement's buffer between two statements */
+    LINK_BYTES = 128 << 10,     /* about what a library needs for a quiet connection */
 };
 
 enum weir_rc weir__jdbc_configure(const struct weir_table_spec *table, struct weir_client_settings *settings,
@@ -124,6 +125,9 @@ enum weir_rc weir__jdbc_open(struct weir_jdbc_session *session, struct weir_clie
 
 void weir__jdbc_close(struct weir_jdbc_session *session)
 {
+    if (session->charged_bytes > 0) {
+        weir_mem_uncharge(weir_client_ctx(session->client)->mem, session->charged_bytes);
+    }
     close_link(session);
     weir_buf_fini(&session->statement.sql);
     weir_buf_fini(&session->statement.parameters);
@@ -178,8 +182,19 @@ static void empty(struct weir_buf *buf)
     weir_buf_clear(buf);
 }
 
+/* A library keeps a buffer for the largest statement or row so far, and one copy of that is in use. */
+static void charge_buffers(struct weir_jdbc_session *session, uint64_t message_bytes)
+{
+    uint64_t bytes = LINK_BYTES + 2 * message_bytes;
+    if (bytes > session->charged_bytes) {
+        weir_mem_charge(weir_client_ctx(session->client)->mem, bytes - session->charged_bytes);
+        session->charged_bytes = bytes;
+    }
+}
+
 enum weir_rc weir__jdbc_send(struct weir_jdbc_session *session, struct weir_error *err)
 {
+    charge_buffers(session, session->statement.sql.len + session->statement.parameters.len);
     weir__jdbc_renew_deadline(session);
     enum weir_rc rc = session->driver->send(session->link, &session->statement, err);
     empty(&session->statement.sql);
@@ -196,6 +211,11 @@ enum weir_rc weir__jdbc_next(struct weir_jdbc_session *session, uint32_t width, 
     if (rc == WEIR_OK && session->link->ncolumns < width) {
         return weir_error_set(err, WEIR_EXTERNAL, "the answer has %u columns, expected %u", session->link->ncolumns, width);
     }
+    uint64_t row_bytes = 0;
+    for (uint32_t i = 0; rc == WEIR_OK && i < session->link->ncolumns; i++) {
+        row_bytes += session->link->cells[i].len;
+    }
+    charge_buffers(session, row_bytes);
     return rc;
 }
 

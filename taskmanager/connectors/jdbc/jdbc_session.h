@@ -22,6 +22,7 @@ struct weir_jdbc_session {
     struct weir_jdbc_link *link;
     int64_t timeout_ms;                   /* of each statement */
     struct weir_jdbc_statement statement; /* the caller appends the next one; sending empties it */
+    uint64_t charged_bytes;               /* to the job, for the library's buffers */
 };
 
 /* The `configure` of all our clients. */

@@ -138,23 +138,31 @@ static void fail(const struct caller *caller, struct weir_error *why)
     weir_client_fail(caller->client, why);
 }
 
+/* Replaces the request by two at the front of the queue, of which the first has `count` inputs. */
+static void divide(struct request *request, uint32_t count)
+{
+    struct caller *caller = request->caller;
+    struct request *second = create_request(caller, request->call, request->first + count, request->count - count);
+    weir_list_push_front(&caller->queued, &second->link);
+    weir_list_push_front(&caller->queued, &create_request(caller, request->call, request->first, count)->link);
+    finish_request(request);
+}
+
 /* ANSWER-1, ANSWER-2 */
 static void handle_refusal(struct request *request, struct weir_error *why)
 {
     struct caller *caller = request->caller;
     uint32_t half = request->count / 2;
     if (half > 0 && (why->rc == WEIR_LIMIT || caller->predict != NULL)) {
-        struct request *second = create_request(caller, request->call, request->first + half, request->count - half);
-        weir_list_push_front(&caller->queued, &second->link);
-        weir_list_push_front(&caller->queued, &create_request(caller, request->call, request->first, half)->link);
+        divide(request, half);
     } else if (caller->fallback_retries < 0) {
         if (caller->predict != NULL) {
             weir_error_prefix(why, "a row was refused (with 'on-error' = 'null' it would get NULL)");
         }
         fail(caller, why);
-        return;
+    } else {
+        finish_request(request);
     }
-    finish_request(request);
 }
 
 static void end_request(struct request *request, enum weir_rc rc, const struct weir_error *err)
@@ -302,6 +310,7 @@ static void begin_request(struct caller *caller, struct request *request)
     weir_list_push_front(&caller->under_way, &request->link);
     caller->nunder_way++;
     weir_client_begin(caller->client, &request->timing);
+    weir_client_note_rows(caller->client, request->count);
     if (caller->predict != NULL) {
         request->predict = (struct weir_predict){
             .inputs = request->inputs, .schema = ctx->table->schema, .mem = ctx->mem, .timeout_ms = caller->timeout_ms};
@@ -331,7 +340,11 @@ static enum weir_rc caller_step(void *shared, struct weir_client *client, struct
     struct request *next;
     while (caller->nunder_way < caller->public.calls_max && (next = first_request(&caller->queued)) != NULL) {
         enum weir_rc rc = weir_client_ready(client, err);
-        if (rc == WEIR_OK) {
+        uint32_t allowed = weir_client_allow_rows(client, next->count);
+        if (rc == WEIR_OK && allowed < next->count) {
+            divide(next, allowed);
+            free_ended_requests(caller);
+        } else if (rc == WEIR_OK) {
             begin_request(caller, next);
         } else if (rc == WEIR_AGAIN && caller->fallback_retries >= 0 && weir_client_failures(client) > caller->fallback_retries) {
             finish_request(next); /* ANSWER-2 */

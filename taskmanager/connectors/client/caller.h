@@ -3,7 +3,7 @@
  * carry them out, and the task takes them back with their answers, in any order.
  *
  * [ANSWER-1] A call comes back only when each of its inputs has an answer. Its request is repeated
- *     after a failure, and halved if it is too large or if the model refuses one of its rows.
+ *     after a failure, and halved if it is too large, times out, or has a row that the model refuses.
  * [ANSWER-2] With on-error = null, an input that the model refuses gets an empty answer. So does each
  *     input that would have to wait for a service which has failed more often than allowed.
  */

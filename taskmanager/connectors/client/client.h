@@ -9,7 +9,8 @@
  * A connector may be straight-line code that blocks in weir_client_wait, or it may return at once and
  * continue from weir_client_watch and weir_client_after. The code of its errors says what follows:
  *
- *   EXTERNAL, TIMEOUT, CLOSED  can succeed later: the request is repeated after a back-off
+ *   EXTERNAL, TIMEOUT, CLOSED  can succeed later: the request is repeated after a back-off;
+ *                              after TIMEOUT it is also halved
  *   DATA                       a bad row
  *   LIMIT                      the request is too large
  *   REFUSED                    a wrong login: repeated for a minute, since a password is changed in

@@ -83,10 +83,16 @@ enum weir_rc weir_client_ready(struct weir_client *client, struct weir_error *er
 struct weir_request {
     int64_t began_ms;
     int64_t deadline_ms; /* a second later the connection counts as lost; the adapter may move it */
+    uint32_t rows;       /* see weir_client_note_rows */
     struct weir_request *next;
 };
 
 void weir_client_begin(struct weir_client *client, struct weir_request *request);
+
+/* (RETRY-4) For requests that can be divided. The first says how many of the wanted rows the next one
+ * may have, and the second notes the rows of the request that began last. */
+uint32_t weir_client_allow_rows(const struct weir_client *client, uint32_t wanted);
+void weir_client_note_rows(struct weir_client *client, uint32_t rows);
 
 /* Ends a request with the connector's code and error, and says what follows. OK. AGAIN: repeat it
  * when the client is ready. DATA, LIMIT: the adapter decides; err is now free of secrets. Else the

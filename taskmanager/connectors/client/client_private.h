@@ -78,6 +78,7 @@ struct weir_client {
     struct weir_request *requests; /* under way, the newest first */
     bool owes_answer;              /* a request has failed, so only an answer ends the outage */
     int64_t used_ms;               /* when the last `open` began or the last request ended */
+    struct weir_retry_size size;
     int64_t asked_pause_ms;        /* see weir_client_retry_after */
     int64_t step_at_ms;
 };

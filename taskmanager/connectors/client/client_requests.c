@@ -185,6 +185,13 @@ void weir_client_lost(struct weir_client *client, const struct weir_error *why)
     }
     client->connection = WEIR__CONNECTION_LOST;
     client->owes_answer |= client->requests != NULL;
+    const struct weir_request *oldest = client->requests;
+    while (oldest != NULL && oldest->next != NULL) {
+        oldest = oldest->next;
+    }
+    if (oldest != NULL) {
+        weir_retry_size_note(&client->size, oldest->rows, why->rc, weir_client_now_ms(client) - oldest->began_ms);
+    }
     note_failure(client, client->requests != NULL ? client->requests->began_ms : weir_client_now_ms(client), why);
 }
 
@@ -284,6 +291,17 @@ void weir_client_begin(struct weir_client *client, struct weir_request *request)
     publish(client);
 }
 
+uint32_t weir_client_allow_rows(const struct weir_client *client, uint32_t wanted)
+{
+    return weir_retry_size_allow(&client->size, wanted);
+}
+
+void weir_client_note_rows(struct weir_client *client, uint32_t rows)
+{
+    weir_assert(client->requests != NULL);
+    client->requests->rows = rows;
+}
+
 static void forget_request(struct weir_client *client, const struct weir_request *request)
 {
     struct weir_request **link = &client->requests;
@@ -302,6 +320,7 @@ static void forget_request(struct weir_client *client, const struct weir_request
 enum weir_rc weir_client_end(struct weir_client *client, struct weir_request *request, enum weir_rc rc, struct weir_error *err)
 {
     forget_request(client, request);
+    weir_retry_size_note(&client->size, request->rows, rc, client->used_ms - request->began_ms);
     weir_client_step_after(client, 0);
     if (rc == WEIR_OK) {
         note_success(client);

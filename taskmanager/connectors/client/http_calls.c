@@ -63,7 +63,8 @@ static enum weir_rc class_of_status(unsigned status)
     case 400: case 422: return WEIR_DATA;
     case 401: case 403: return WEIR_REFUSED;
     case 404: return WEIR_NOT_FOUND;
-    case 408: case 425: case 429: return WEIR_EXTERNAL;
+    case 408: case 504: return WEIR_TIMEOUT;
+    case 425: case 429: return WEIR_EXTERNAL;
     case 413: case 414: return WEIR_LIMIT;
     case 501: case 505: return WEIR_INVALID;
     default: return status / 100 == 2 ? WEIR_OK : status / 100 == 5 ? WEIR_EXTERNAL : WEIR_INVALID;

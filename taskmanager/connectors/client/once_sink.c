@@ -4,6 +4,7 @@
 #include "taskmanager/connectors/client/client_adapter.h"
 #include "taskmanager/connectors/client/once_rows.h"
 #include "taskmanager/connectors/client/once_target.h"
+#include "taskmanager/connectors/client/parcel.h"
 #include "taskmanager/connectors/client/writer_sink.h"
 
 enum { LOOK_AGAIN_MS = 1000 };
@@ -34,9 +35,11 @@ static enum weir_rc sink_write(struct weir_sink *base, const struct weir_batch *
         return WEIR_OK;
     }
     if (rows->count == 0) {
-        weir__once_rows_encode(rows, batch);
+        struct weir_batch *fewer = weir_parcel_drop_replaced(sink->ctx->table, batch);
+        weir__once_rows_encode(rows, fewer != NULL ? fewer : batch);
+        weir_batch_unref(fewer);
     }
-    weir_assert(rows->count == weir_batch_rows(batch));
+    weir_assert(rows->count <= weir_batch_rows(batch));
     enum weir_rc rc = weir_sink_log_append(sink->log, weir_buf_slice(&rows->bytes), rows->ends, rows->count, err);
     if (rc != WEIR_AGAIN) {
         weir__once_rows_clear(rows);

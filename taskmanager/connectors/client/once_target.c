@@ -24,6 +24,7 @@ struct target {
     char name[CURSOR_NAME_BYTES + 1]; /* of the cursor, or of the cut's origin */
 
     /* By cursor. */
+    const struct weir_drain_chunk *chunk; /* that is being drained */
     struct weir_cursor cursor;
     uint64_t position;       /* where the cursor stands outside */
     int64_t fenced_until_ms; /* from then on the connection may be another one, which must fence */
@@ -88,6 +89,24 @@ static enum weir_rc ask_fence(void *state, struct weir_client *client, void *arg
     return is_refusal(rc) ? WEIR_INVALID : rc; /* no row is to blame */
 }
 
+/* Makes the request of so many of the chunk's records, from the cursor on. */
+static enum weir_rc load_run(struct target *target, uint32_t count, struct weir_error *err)
+{
+    target->cursor.from = target->position;
+    target->cursor.to = target->position + count;
+    weir__once_rows_add(&target->records, target->chunk, (uint32_t)(target->position - target->chunk->first), count);
+    if (fill_parcel(target, &(struct weir_rows){.position = target->position}, err) != WEIR_OK) {
+        return err->rc;
+    }
+    weir_parcel_next(target->parcel, count, &target->request);
+    return WEIR_OK;
+}
+
+static uint32_t loaded_count(const struct target *target)
+{
+    return (uint32_t)(target->cursor.to - target->cursor.from);
+}
+
 /* Fence and commit count as one request, so that a server which only fails to commit is seen as down. */
 static enum weir_rc ask_commit(void *state, struct weir_client *client, void *arg, struct weir_error *err)
 {
@@ -96,6 +115,11 @@ static enum weir_rc ask_commit(void *state, struct weir_client *client, void *ar
     if (rc != WEIR_OK || target->position != target->cursor.from) { /* TARGET-2 */
         return rc;
     }
+    uint32_t allowed = weir_client_allow_rows(client, loaded_count(target));
+    if (allowed < loaded_count(target) && load_run(target, allowed, err) != WEIR_OK) {
+        return err->rc;
+    }
+    weir_client_note_rows(client, allowed);
     WEIR_FAILPOINT("writer.before_send");
     rc = target->writer->commit(state, &target->cursor, &target->request, err);
     WEIR_FAILPOINT("writer.after_answer");
@@ -125,22 +149,18 @@ static uint32_t run_length(const struct target *target, const struct weir_drain_
     return count;
 }
 
-/* (TARGET-1) Commits target->records at the cursor. AGAIN: they must be halved, and err says why. */
-static enum weir_rc commit_run(struct target *target, struct weir_error *err)
+/* (TARGET-1) Commits up to `count` records at the cursor. AGAIN: they must be halved, and err says why. */
+static enum weir_rc commit_run(struct target *target, uint32_t count, struct weir_error *err)
 {
     const struct weir_rows no_rows = {.position = target->position};
-    uint32_t count = target->records.count;
-    target->cursor.from = target->position;
-    target->cursor.to = target->position + count;
-    if (fill_parcel(target, &no_rows, err) != WEIR_OK) {
+    if (load_run(target, weir_client_allow_rows(target->client, count), err) != WEIR_OK) {
         return err->rc;
     }
-    weir_parcel_next(target->parcel, &target->request);
     enum weir_rc rc = insist(target, ask_commit, err);
     if (rc != WEIR_OK && !is_refusal(rc)) {
         return rc;
     }
-    if (rc != WEIR_OK && count > 1) {
+    if (rc != WEIR_OK && loaded_count(target) > 1) {
         return WEIR_AGAIN;
     }
     const struct weir_error why = *err;
@@ -159,10 +179,11 @@ static enum weir_rc drain_chunk(struct weir_drain_target *base, const struct wei
     uint32_t wanted = target->limits.rows_max;
     uint32_t refused_end = 0; /* the records below it include a bad row */
     weir_assert(target->position == chunk->first);
+    target->chunk = chunk;
     for (uint32_t first = 0; first < chunk->count;) {
         uint32_t count = run_length(target, chunk, first, first < refused_end ? (refused_end - first + 1) / 2 : wanted);
-        weir__once_rows_add(&target->records, chunk, first, count);
-        enum weir_rc rc = commit_run(target, err);
+        enum weir_rc rc = commit_run(target, count, err);
+        count = loaded_count(target);
         if (rc == WEIR_AGAIN) {
             refused_end = err->rc == WEIR_DATA ? first + count : 0;
             wanted = count / 2;
@@ -211,7 +232,7 @@ static enum weir_rc ask_write(void *state, struct weir_client *client, void *arg
     struct target *target = arg;
     target->is_answered = false;
     target->refusal.rc = WEIR_OK;
-    weir_parcel_next(target->parcel, &target->request);
+    weir_parcel_next(target->parcel, WEIR_BATCH_ROWS_MAX, &target->request);
     WEIR_FAILPOINT("writer.before_send");
     int64_t deadline_ms = weir_client_now_ms(client) + weir_client_settings(client)->request_timeout_ms + OVERDUE_MS;
     target->writer->write(state, &target->request);

@@ -6,8 +6,9 @@
  *     cursor across exactly that run. A run that is refused is halved, and a bad row is passed by a
  *     transaction without rows.
  * [TARGET-2] After any failure, the writer fences and reads the cursor before it commits again.
+ *     Only then is a run that timed out halved, since it may have been committed.
  * [TARGET-3] By name, a cut becomes one parcel, so every attempt makes the same requests of it as
- *     long as the server gives the same answers (PARCEL-3).
+ *     long as the server gives the same answers (PARCEL-3). A request that timed out is not halved.
  * [TARGET-4] A bad row that may not be skipped ends the job. It is part of a checkpoint, so every
  *     restart would meet it again.
  */

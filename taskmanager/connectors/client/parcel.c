@@ -70,6 +70,28 @@ enum weir_rc weir_parcel_limits(const struct weir_writer_vtable *writer, const s
     return WEIR_OK;
 }
 
+struct weir_batch *weir_parcel_drop_replaced(const struct weir_table_spec *table, const struct weir_batch *batch)
+{
+    const uint8_t *kinds = weir_batch_kinds(batch);
+    if (kinds == NULL || !weir_parcel_is_by_key(table)) {
+        return NULL;
+    }
+    const uint16_t *sel = weir_batch_sel(batch);
+    struct weir_arena *arena = weir_arena_create(0);
+    const struct weir_slice *keys = weir_rowkeys_encode(batch, table->primary_key, table->nprimary_key, arena);
+    uint16_t kept[WEIR_BATCH_ROWS_MAX];
+    uint32_t nkept = 0, count = weir_batch_rows(batch);
+    for (uint32_t i = 0; i < count; i++) {
+        uint16_t row = sel != NULL ? sel[i] : (uint16_t)i;
+        bool retracts = kinds[row] == WEIR_UPDATE_BEFORE || kinds[row] == WEIR_DELETE;
+        if (!retracts || i + 1 == count || !weir_slice_eq(keys[i], keys[i + 1])) {
+            kept[nkept++] = row;
+        }
+    }
+    weir_arena_destroy(arena);
+    return nkept < count ? weir_batch_gather(batch, kept, nkept) : NULL;
+}
+
 enum weir_rc weir_parcel_create(const struct weir_table_spec *table, struct weir_writer_limits limits,
                                 struct weir_bad_rows *bad_rows, struct weir_parcel **out_parcel, struct weir_error *err)
 {
@@ -247,11 +269,12 @@ static uint32_t rows_fitting(const struct weir_parcel *parcel)
     return count;
 }
 
-void weir_parcel_next(struct weir_parcel *parcel, struct weir_rows *out_rows)
+void weir_parcel_next(struct weir_parcel *parcel, uint32_t rows_max, struct weir_rows *out_rows)
 {
     end_request(parcel);
     weir_assert(parcel->npending > 0);
     uint32_t count = rows_fitting(parcel);
+    count = count < rows_max ? count : rows_max;
     parcel->nsent = count;
     parcel->sent = count == parcel->batch->nrows ? weir_batch_ref(parcel->batch)
                                                  : weir_batch_repeat(parcel->batch, parcel->pending, count);

@@ -21,6 +21,11 @@ bool weir_parcel_is_by_key(const struct weir_table_spec *table);
 enum weir_rc weir_parcel_limits(const struct weir_writer_vtable *writer, const struct weir_table_spec *table,
                                 struct weir_writer_limits *out_limits, struct weir_error *err) WEIR_CHECKED;
 
+/* Returns a new batch without the retractions that the next row replaces by key, or NULL if there
+ * are none. The rest can be divided anywhere, whereas a -U that is sent without its +U deletes the
+ * key and all that cascades from it. */
+struct weir_batch *weir_parcel_drop_replaced(const struct weir_table_spec *table, const struct weir_batch *batch);
+
 /* Makes an empty parcel, which can be filled many times. table and bad_rows outlive it. INVALID. */
 enum weir_rc weir_parcel_create(const struct weir_table_spec *table, struct weir_writer_limits limits,
                                 struct weir_bad_rows *bad_rows, struct weir_parcel **out_parcel,
@@ -35,8 +40,8 @@ enum weir_rc weir_parcel_fill(struct weir_parcel *parcel, struct weir_batch *bat
 bool weir_parcel_is_empty(const struct weir_parcel *parcel);
 
 /* Gives the next request of a parcel that is not empty, valid until the next one or its answer. To
- * repeat a request, call this again without an answer. */
-void weir_parcel_next(struct weir_parcel *parcel, struct weir_rows *out_rows);
+ * repeat a request, call this again without an answer. It has at most rows_max rows. */
+void weir_parcel_next(struct weir_parcel *parcel, uint32_t rows_max, struct weir_rows *out_rows);
 
 /* Notes that one row of the request was not written. With DATA or LIMIT it is bad, else it is sent
  * again. Errors are those of weir_bad_rows_add. */

@@ -56,3 +56,19 @@ void weir_retry_succeeded(struct weir_retry *retry)
     retry->pause_ms = 0;
     retry->is_refused = false;
 }
+
+void weir_retry_size_note(struct weir_retry_size *size, uint32_t rows, enum weir_rc rc, int64_t took_ms)
+{
+    if (rc == WEIR_TIMEOUT && rows > 1) {
+        *size = (struct weir_retry_size){.rows_max = weir_retry_size_allow(size, (rows + 1) / 2), .timed_out_after_ms = took_ms};
+    } else if (rc == WEIR_OK && size->rows_max > 0 && rows >= size->rows_max &&
+               (3 * took_ms <= size->timed_out_after_ms || ++size->slow_answers == WEIR_RETRY_SLOW_ANSWERS)) {
+        size->rows_max *= 2;
+        size->slow_answers = 0;
+    }
+}
+
+uint32_t weir_retry_size_allow(const struct weir_retry_size *size, uint32_t wanted)
+{
+    return size->rows_max > 0 && size->rows_max < wanted ? size->rows_max : wanted;
+}

@@ -5,6 +5,8 @@
  *     far, and to 30 s at most, so that a job does not sleep long after its server has returned.
  * [RETRY-2] Requests that were under way together count as one failure.
  * [RETRY-3] A login that is refused for a minute is a wrong setting.
+ * [RETRY-4] A request that timed out may have been too much work, so the next ones have half its rows.
+ *     They double again after an answer that came in a third of that time, or after many slower ones.
  */
 #ifndef WEIR_TASKMANAGER_CONNECTORS_CLIENT_RETRY_H
 #define WEIR_TASKMANAGER_CONNECTORS_CLIENT_RETRY_H
@@ -18,6 +20,7 @@ enum {
     WEIR_RETRY_LONGEST_MS = 30000,
     WEIR_RETRY_REFUSED_MS = 60000,
     WEIR_RETRY_ASKED_LONGEST_MS = 600000, /* that a server may ask for */
+    WEIR_RETRY_SLOW_ANSWERS = 100,        /* RETRY-4 */
 };
 
 struct weir_retry {
@@ -44,5 +47,18 @@ enum weir_retry_verdict weir_retry_failed(struct weir_retry *retry, struct weir_
 
 /* Ends the outage. A pause that has begun still holds. */
 void weir_retry_succeeded(struct weir_retry *retry);
+
+/* (RETRY-4) How large requests may be. {0} sets no limit. */
+struct weir_retry_size {
+    uint32_t rows_max;
+    uint32_t slow_answers;
+    int64_t timed_out_after_ms;
+};
+
+/* Notes how a request of so many rows has ended. */
+void weir_retry_size_note(struct weir_retry_size *size, uint32_t rows, enum weir_rc rc, int64_t took_ms);
+
+/* How many of the wanted rows the next request may have. */
+uint32_t weir_retry_size_allow(const struct weir_retry_size *size, uint32_t wanted);
 
 #endif

@@ -50,6 +50,32 @@ START_TEST(requests_that_fail_together_count_once_and_the_longest_wish_holds)
 }
 END_TEST
 
+/* Sends 100 requests, which time out after a second, and counts those that do. */
+static uint32_t count_timeouts(struct weir_retry_size *size, int64_t ms_per_row)
+{
+    uint32_t timeouts = 0;
+    for (int i = 0; i < 100; i++) {
+        uint32_t rows = weir_retry_size_allow(size, 1000);
+        bool times_out = rows * ms_per_row > 1000;
+        weir_retry_size_note(size, rows, times_out ? WEIR_TIMEOUT : WEIR_OK, times_out ? 1000 : rows * ms_per_row);
+        timeouts += times_out;
+    }
+    return timeouts;
+}
+
+START_TEST(requests_shrink_to_what_the_server_manages_and_grow_again)
+{
+    struct weir_retry_size size = {0};
+    ck_assert_uint_eq(count_timeouts(&size, 5), 3);
+    ck_assert_uint_eq(weir_retry_size_allow(&size, 1000), 125);
+    ck_assert_uint_eq(count_timeouts(&size, 5), 1);
+    ck_assert_uint_eq(count_timeouts(&size, 5000), 100);
+    ck_assert_uint_eq(weir_retry_size_allow(&size, 1000), 1);
+    ck_assert_uint_eq(count_timeouts(&size, 0), 0);
+    ck_assert_uint_eq(weir_retry_size_allow(&size, 1000), 1000);
+}
+END_TEST
+
 Suite *retry_suite(void);
 Suite *retry_suite(void)
 {
@@ -58,6 +84,7 @@ Suite *retry_suite(void)
     tcase_add_test(tc, an_hour_is_outlasted_with_pauses_that_fit_the_outage);
     tcase_add_test(tc, a_login_is_tried_for_a_minute_and_a_wrong_setting_once);
     tcase_add_test(tc, requests_that_fail_together_count_once_and_the_longest_wish_holds);
+    tcase_add_test(tc, requests_shrink_to_what_the_server_manages_and_grow_again);
     suite_add_tcase(suite, tc);
     return suite;
 }

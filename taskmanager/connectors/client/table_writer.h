@@ -95,6 +95,10 @@ struct weir_writer_vtable {
     enum weir_rc (*commit)(void *state, const struct weir_cursor *cursor, const struct weir_rows *rows,
                            struct weir_error *err);
 
+    /* The server may refuse a row because of rows with other keys, as a unique or foreign key does
+     * (WRITE-5). Such a writer does not use weir_rows_refuse. */
+    bool rows_interact;
+
     bool names; /* exactly once by name: writing the same name and position again changes nothing */
 };
 

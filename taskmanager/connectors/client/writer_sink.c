@@ -24,6 +24,9 @@ struct lane {
     struct weir_error refusal; /* the worst reason why a row that is not bad was not written */
     uint32_t rows_taken;       /* from the backlog; 0: the lane is free */
     size_t bytes_taken;
+    struct weir_batch *changes; /* the rows that were taken, in their order; NULL if all are done */
+    uint64_t position;          /* of the first of them */
+    uint32_t first, count;      /* the run of them that the parcel has */
 };
 
 /* The half that the client owns. */
@@ -33,8 +36,9 @@ struct sender {
     struct weir_bad_rows *bad_rows;
     struct lane *lanes;
     uint32_t nlanes;
-    uint64_t version, position; /* of the next parcel */
+    uint64_t version, position; /* of the next run, and of the next rows of the backlog */
     bool has_opened;
+    bool halves_in_order; /* WRITE-5 */
 
     /* Under the client's lock. */
     struct weir_row_backlog backlog;
@@ -80,6 +84,43 @@ static void on_refused(struct weir_rows *rows, uint32_t row, const struct weir_e
     }
 }
 
+static void on_done(struct weir_rows *rows, enum weir_rc rc, int32_t bad_row, const struct weir_error *why);
+
+/* Gives the parcel up to `wanted` changes, from lane->first on. */
+static enum weir_rc fill_parcel(struct lane *lane, uint32_t wanted, struct weir_error *err)
+{
+    struct sender *sender = lane->sender;
+    uint32_t left = lane->changes->nrows - lane->first;
+    lane->count = wanted < left ? wanted : left;
+    uint16_t rows[WEIR_BATCH_ROWS_MAX];
+    for (uint32_t i = 0; i < lane->count; i++) {
+        rows[i] = (uint16_t)(lane->first + i);
+    }
+    struct weir_batch *run = lane->count == lane->changes->nrows ? weir_batch_ref(lane->changes)
+                                                                 : weir_batch_gather(lane->changes, rows, lane->count);
+    const struct weir_rows model = {
+        .version = sender->version++, .position = lane->position + lane->first, .on_refused = on_refused, .on_done = on_done};
+    enum weir_rc rc = weir_parcel_fill(lane->parcel, run, &model, err);
+    weir_batch_unref(run);
+    return rc;
+}
+
+static enum weir_rc take_answer(struct lane *lane, enum weir_rc rc, int32_t bad_row, const struct weir_error *why,
+                                struct weir_error *err)
+{
+    if (rc != WEIR_OK && lane->sender->halves_in_order && lane->count > 1) { /* WRITE-5 */
+        return fill_parcel(lane, lane->count / 2, err);
+    }
+    if (weir_parcel_answer(lane->parcel, rc, bad_row, why, err) != WEIR_OK) {
+        return err->rc;
+    }
+    if (!weir_parcel_is_empty(lane->parcel) || lane->first + lane->count == lane->changes->nrows) {
+        return WEIR_OK;
+    }
+    lane->first += lane->count;
+    return fill_parcel(lane, rc == WEIR_OK ? 2 * lane->count : 1, err);
+}
+
 static void on_done(struct weir_rows *rows, enum weir_rc rc, int32_t bad_row, const struct weir_error *why)
 {
     struct lane *lane = (struct lane *)rows;
@@ -90,7 +131,7 @@ static void on_done(struct weir_rows *rows, enum weir_rc rc, int32_t bad_row, co
     struct weir_error reason = rc == WEIR_OK ? lane->refusal : *why, err;
     enum weir_rc verdict = weir_client_end(client, &lane->request, rc == WEIR_OK ? reason.rc : rc, &reason);
     bool is_answer = rc == WEIR_OK || (verdict == rc && (rc == WEIR_DATA || rc == WEIR_LIMIT));
-    if (is_answer && weir_parcel_answer(lane->parcel, rc, bad_row, &reason, &err) != WEIR_OK) {
+    if (is_answer && take_answer(lane, rc, bad_row, &reason, &err) != WEIR_OK) {
         weir_client_fail(client, &err);
     }
 }
@@ -112,6 +153,8 @@ static bool has_work(struct sender *sender, struct lane *lane)
     if (lane->rows_taken > 0) {
         weir_client_wake_task(sender->client);
     }
+    weir_batch_unref(lane->changes);
+    lane->changes = NULL;
     lane->rows_taken = 0;
     lane->bytes_taken = 0;
     return has_backlog;
@@ -127,12 +170,13 @@ static enum weir_rc fill_lane(struct sender *sender, struct lane *lane, struct w
     sender->lane_bytes += lane->bytes_taken;
     weir_client_unlock(sender->client);
 
-    struct weir_rows model = {
-        .version = sender->version++, .position = sender->position, .on_refused = on_refused, .on_done = on_done};
+    struct weir_batch *fewer = sender->halves_in_order ? weir_parcel_drop_replaced(weir_client_table(sender->client), batch) : NULL;
+    lane->changes = fewer != NULL ? fewer : weir_batch_ref(batch);
+    lane->first = 0;
+    lane->position = sender->position;
     sender->position += batch->nrows;
-    enum weir_rc rc = weir_parcel_fill(lane->parcel, batch, &model, err);
     weir_batch_unref(batch);
-    return rc;
+    return fill_parcel(lane, lane->changes->nrows, err);
 }
 
 static enum weir_rc send_next(struct sender *sender, struct lane *lane, struct weir_error *err)
@@ -144,11 +188,12 @@ static enum weir_rc send_next(struct sender *sender, struct lane *lane, struct w
     if (rc != WEIR_OK) {
         return rc;
     }
-    weir_parcel_next(lane->parcel, &lane->rows);
+    weir_parcel_next(lane->parcel, weir_client_allow_rows(sender->client, WEIR_BATCH_ROWS_MAX), &lane->rows);
     lane->is_under_way = true;
     lane->refusal.rc = WEIR_OK;
     WEIR_FAILPOINT("writer.before_send");
     weir_client_begin(sender->client, &lane->request);
+    weir_client_note_rows(sender->client, lane->rows.count);
     sender->writer->write(weir_client_state(sender->client), &lane->rows);
     return WEIR_OK;
 }
@@ -182,6 +227,7 @@ static void sender_destroy(void *shared)
     struct sender *sender = shared;
     for (uint32_t i = 0; i < sender->nlanes; i++) {
         weir_parcel_destroy(sender->lanes[i].parcel);
+        weir_batch_unref(sender->lanes[i].changes);
     }
     weir_free(sender->lanes);
     weir_row_backlog_fini(&sender->backlog);
@@ -291,7 +337,8 @@ static enum weir_rc start_sender(struct writer_sink *sink, const struct weir_wri
     struct sender *sender = weir_malloc(sizeof(*sender));
     *sender = (struct sender){.writer = writer, .client = sink->client, .bad_rows = weir_bad_rows_create(ctx),
                               .lanes = weir_calloc(limits.requests_max, sizeof(struct lane)), .nlanes = limits.requests_max,
-                              .version = ctx->attempt_start_us, .has_opened = ctx->drain_only};
+                              .version = ctx->attempt_start_us, .has_opened = ctx->drain_only,
+                              .halves_in_order = writer->rows_interact && weir_parcel_is_by_key(ctx->table)};
     uint32_t parcel_rows = limits.rows_max > PARCEL_ROWS_MIN ? limits.rows_max : PARCEL_ROWS_MIN;
     weir_row_backlog_init(&sender->backlog, parcel_rows, ctx->mem);
     for (uint32_t i = 0; i < sender->nlanes; i++) {

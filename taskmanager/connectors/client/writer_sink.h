@@ -9,6 +9,8 @@
  * [WRITE-3] Input stops when a few requests' worth of rows are held.
  * [WRITE-4] After a second without the server, a checkpoint that waits is declined with the reason.
  *     A server that is always that slow is given longer, or no checkpoint would ever complete.
+ * [WRITE-5] If rows interact, reducing and sorting them by key may itself break a constraint. So the
+ *     changes of a refused request are halved in the order in which they came.
  */
 #ifndef WEIR_TASKMANAGER_CONNECTORS_CLIENT_WRITER_SINK_H
 #define WEIR_TASKMANAGER_CONNECTORS_CLIENT_WRITER_SINK_H

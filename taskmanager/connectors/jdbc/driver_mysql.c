@@ -14,9 +14,10 @@
 enum {
     STACK_BYTES = 512 << 10, /* the library also resolves names and shakes hands on that stack */
     BINARY_CHARSET = 63,
-    MYSQL_CHECK_VIOLATED = 3819, /* these three are numbers of MySQL alone */
+    MYSQL_CHECK_VIOLATED = 3819, /* these four are numbers of MySQL alone */
     MYSQL_CANNOT_CONVERT = 3988,
     MYSQL_NEEDS_TLS = 3159,
+    MYSQL_TIMED_OUT = 3024,
 };
 
 struct mysql_link {
@@ -52,6 +53,8 @@ static const struct verdict {
     {ER_NON_UPDATABLE_TABLE, WEIR_INVALID, ""},
     {ER_VIEW_INVALID, WEIR_INVALID, ""},
     {ER_UNKNOWN_SYSTEM_VARIABLE, WEIR_INVALID, "; check sessionVariables in the option \"url\""},
+    {ER_STATEMENT_TIMEOUT, WEIR_TIMEOUT, ""},
+    {MYSQL_TIMED_OUT, WEIR_TIMEOUT, ""},
     {ER_TOO_MANY_USER_CONNECTIONS, WEIR_EXTERNAL, ""},
     {ER_USER_LIMIT_REACHED, WEIR_EXTERNAL, ""},
     {WARN_DATA_TRUNCATED, WEIR_DATA, ""},

@@ -33,6 +33,7 @@ static const struct verdict {
     {"42501", WEIR_INVALID, WEIR_JDBC_CHECK_RIGHTS},
     {"42P01", WEIR_NOT_FOUND, ""},
     {"55000", WEIR_INVALID, ""}, /* such as a view that cannot be written */
+    {"57014", WEIR_TIMEOUT, ""},
     {"08", WEIR_EXTERNAL, ""},
     {"25", WEIR_EXTERNAL, ""}, /* such as a standby that is not promoted yet */
     {"40", WEIR_EXTERNAL, ""},

@@ -183,4 +183,5 @@ const struct weir_writer_vtable weir__jdbc_writer = {
     .write = write_rows,
     .fence = fence,
     .commit = commit,
+    .rows_interact = true,
 };

@@ -186,6 +186,11 @@ enum weir_rc weir_grok_match(struct weir_grok *grok, struct weir_slice text)
     return weir__regex_next(&grok->search) ? WEIR_OK : grok->search.gave_up ? WEIR_LIMIT : WEIR_NOT_FOUND;
 }
 
+uint64_t weir_grok_effort(const struct weir_grok *grok)
+{
+    return grok->search.effort + grok->search.guessed_effort;
+}
+
 bool weir_grok_field(const struct weir_grok *grok, uint32_t field, struct weir_slice *out_text)
 {
     weir_assert(field < grok->count);

@@ -29,6 +29,9 @@ enum weir_rc weir_grok_find_field(const struct weir_grok *grok, const char *name
 /* NOT_FOUND: the text does not match. LIMIT: see GROK-3. DATA: the text is not UTF-8. */
 enum weir_rc weir_grok_match(struct weir_grok *grok, struct weir_slice text) WEIR_CHECKED;
 
+/* What the last match has cost, in the units of common/base/effort.h. */
+uint64_t weir_grok_effort(const struct weir_grok *grok);
+
 /* A part of the text that matched last. False if the field took no part in the match. */
 bool weir_grok_field(const struct weir_grok *grok, uint32_t field, struct weir_slice *out_text);
 

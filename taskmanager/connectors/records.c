@@ -1,6 +1,7 @@
 #include "taskmanager/connectors/records.h"
 
 #include "common/base/assert.h"
+#include "common/base/effort.h"
 #include "common/catalog/record_part.h"
 
 #include <stdio.h>
@@ -226,15 +227,29 @@ static enum weir_rc decode_some(struct weir_records *records, const struct weir_
     return rc == WEIR_OK && decoded < offered ? WEIR_AGAIN : rc;
 }
 
+static bool needs_pause(const struct weir_records *records)
+{
+    const struct weir_decoder *key = records->key.decoder;
+    return records->value.decoder->effort + (key != NULL ? key->effort : 0) >= WEIR_PIECE_EFFORT_MAX;
+}
+
 enum weir_rc weir__records_decode(struct weir_records *records, const struct weir_slice *slices, uint32_t count,
                                   struct weir_record_envelope envelope, struct weir_batch_builder *builder, uint32_t *out_used,
                                   struct weir_error *err)
 {
+    if (needs_pause(records)) {
+        records->value.decoder->effort = 0;
+        if (records->key.decoder != NULL) {
+            records->key.decoder->effort = 0;
+        }
+        *out_used = 0;
+        return WEIR_OK;
+    }
     uint32_t used = 0;
     enum weir_rc rc = builder->nrows > 0 && weir_batch_builder_bytes(builder) >= WEIR_BATCH_BYTES_MAX ? WEIR_AGAIN : WEIR_OK;
     view_begin(&records->key, builder);
     view_begin(&records->value, builder);
-    while (rc == WEIR_OK && used < count && builder->nrows < builder->nrows_max) {
+    while (rc == WEIR_OK && used < count && builder->nrows < builder->nrows_max && !needs_pause(records)) {
         rc = decode_some(records, slices, count, &envelope, builder, &used, err);
         if (rc == WEIR_DATA) {
             char where[WEIR_RECORD_POSITION_MAX] = "";

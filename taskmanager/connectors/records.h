@@ -44,7 +44,8 @@ const struct weir_outer_column *weir__records_outer_column(const struct weir_rec
 
 /* Decodes records[0..count) in order until done or the builder is full. *out_used is how many were dealt with, bad ones that are skipped
  * or given to ctx->bad_records included (counted in ctx->errors_skipped). DATA: with on-error fail, err names the position, the record's
- * first bytes and the reason. */
+ * first bytes and the reason. After much work (weir_decoder.effort) one call takes no record, as if
+ * the builder were full, so that the task's step ends (OP-4). */
 enum weir_rc weir__records_decode(struct weir_records *records, const struct weir_slice *slices, uint32_t count,
                                   struct weir_record_envelope envelope, struct weir_batch_builder *builder, uint32_t *out_used,
                                   struct weir_error *err) WEIR_CHECKED;

@@ -1,6 +1,7 @@
 #include "taskmanager/formats/fmt_grok.h"
 
 #include "common/base/assert.h"
+#include "common/base/effort.h"
 #include "common/catalog/format_options.h"
 #include "common/expr/log_time.h"
 #include "taskmanager/formats/fmt_text.h"
@@ -69,6 +70,7 @@ static enum weir_rc read_record(struct grok_decoder *decoder, struct weir_slice 
 {
     const char *format = decoder->base.format->name;
     enum weir_rc rc = weir_grok_match(decoder->grok, record);
+    decoder->base.effort += weir_grok_effort(decoder->grok);
     if (rc == WEIR_LIMIT) {
         return weir_error_set(err, WEIR_DATA, "%s.pattern takes too many steps for it; begin the pattern with ^, and "
                               "replace .* and .*? by what may stand there", format);
@@ -104,6 +106,7 @@ static enum weir_rc decode(struct weir_decoder *base, const struct weir_slice *r
             return WEIR_DATA;
         }
         builder->nrows++;
+        fitting = base->effort < WEIR_PIECE_EFFORT_MAX ? fitting : i + 1;
     }
     *out_used = fitting;
     return WEIR_OK;

@@ -15,6 +15,9 @@ struct weir_format;
 struct weir_decoder {
     const struct weir_format *format;
     uint64_t ignored; /* bad records that ignore-parse-errors has left out; the caller may reset it */
+    /* Counted by formats whose work can be far more than their bytes; the caller may reset it. From
+     * WEIR_PIECE_EFFORT_MAX on, `decode` returns after each record. */
+    uint64_t effort;
 };
 
 struct weir_encoder {

@@ -1,5 +1,6 @@
 /* Files in the formats grok and regex. */
 #include "common/fs/fs_sim.h"
+#include "taskmanager/connectors/records.h"
 #include "taskmanager/connectors/table_test_kit.h"
 
 #define LIST(...) ((const char *const[]){__VA_ARGS__, NULL})
@@ -56,12 +57,53 @@ START_TEST(lines_become_rows_or_errors)
 }
 END_TEST
 
+static void no_position(void *ctx, uint32_t idx, char out[WEIR_RECORD_POSITION_MAX])
+{
+    (void)ctx;
+    (void)idx;
+    out[0] = '\0';
+}
+
+START_TEST(lines_that_cost_much_are_decoded_with_pauses)
+{
+    enum { LINES = 80 };
+    struct conn_kit kit;
+    struct weir_error err;
+    struct weir_records *records = NULL;
+    struct weir_batch_builder builder;
+    struct weir_slice lines[LINES];
+    char dear[300];
+    memset(dear, ' ', sizeof(dear));
+    for (uint32_t i = 0; i < LINES; i++) {
+        lines[i] = i % 2 == 0 ? weir_slice(dear, sizeof(dear)) : weir_slice_str("a b c 1");
+    }
+    conn_kit_init(&kit, "filesystem", LIST("n", "INT"), LIST("grok.pattern", "%{DATA} %{DATA} %{DATA} %{INT:n}"));
+    kit.table.format = "grok";
+    kit.table.on_error = WEIR_ON_ERROR_SKIP;
+    ck_assert_int_eq(weir__records_create(&kit.ctx, &records, &err), WEIR_OK);
+    weir_batch_builder_init(&builder, kit.schema, LINES, kit.mem);
+    uint32_t pauses = 0;
+    for (uint32_t done = 0, used = 0; done < LINES; done += used) {
+        const struct weir_record_envelope envelope = {.position = no_position};
+        ck_assert_int_eq(weir__records_decode(records, lines + done, LINES - done, envelope, &builder, &used, &err), WEIR_OK);
+        pauses += used == 0;
+    }
+    ck_assert_uint_eq(pauses, 1);
+    ck_assert_uint_eq(builder.nrows, LINES / 2);
+    ck_assert_uint_eq(kit.errors_skipped, LINES / 2);
+    weir_batch_builder_fini(&builder);
+    weir__records_destroy(records);
+    conn_kit_fini(&kit);
+}
+END_TEST
+
 Suite *file_patterns_suite(void);
 Suite *file_patterns_suite(void)
 {
     Suite *suite = suite_create("file_patterns");
     TCase *tc = tcase_create("all");
     tcase_add_test(tc, lines_become_rows_or_errors);
+    tcase_add_test(tc, lines_that_cost_much_are_decoded_with_pauses);
     suite_add_tcase(suite, tc);
     return suite;
 }

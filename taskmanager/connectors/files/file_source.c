@@ -432,8 +432,8 @@ static enum weir_rc poll_rows(struct weir_source *base, struct weir_source_poll 
         if (rc != WEIR_OK) {
             return rc;
         }
-        if (source->builder.nrows == 0 && !split->finished && !source->chunks[source->decoding].full) {
-            return WEIR_AGAIN;
+        if (source->builder.nrows == 0 && !split->finished) {
+            return source->chunks[source->decoding].full ? WEIR_OK : WEIR_AGAIN; /* OK: the decoder pauses */
         }
     }
     take_batch(source, out_poll);

@@ -44,7 +44,11 @@ static enum weir_rc try_record(void *arg, struct weir_slice record, struct weir_
     }
     uint32_t used = 0;
     struct weir_record_envelope envelope = {.position = describe_position, .ctx = intake};
-    return weir__records_decode(intake->records, &record, 1, envelope, &intake->trial, &used, err);
+    enum weir_rc rc = weir__records_decode(intake->records, &record, 1, envelope, &intake->trial, &used, err);
+    if (rc == WEIR_OK && used == 0) { /* the decoder has paused, which only a task needs */
+        rc = weir__records_decode(intake->records, &record, 1, envelope, &intake->trial, &used, err);
+    }
+    return rc;
 }
 
 enum weir_rc weir__http_intake_check(struct weir__http_intake *intake, struct weir_slice body, struct weir_error *err)

@@ -14,6 +14,7 @@ struct weir_owed_output {
     char *work_dir; /* stands in for state.checkpoints.dir, where the new job's end sweeps it away */
     enum step step;
     uint32_t vertex;
+    const struct weir_opspec *op; /* the vertex's sink, with the new job's corrections */
     struct weir_saved_parts parts;
     struct weir_op_ctx ctx;
     struct weir_op *sink;
@@ -44,11 +45,74 @@ static const struct weir_opspec *last_op(const struct weir_owed_output *owed)
     return vertex->ops[vertex->nops - 1];
 }
 
+/* None of these options changes what a request holds, or its name. */
+static bool concerns_connection(const char *key)
+{
+    static const char *const prefixes[] = {
+        "url", "username", "password", "connection.", "sink.max-retries", "insert-method", "http.security.",
+        "http.sink.header.", "http.sink.request.timeout", "http.sink.success-codes", "http.sink.retry-codes"};
+    for (size_t i = 0; i < sizeof(prefixes) / sizeof(prefixes[0]); i++) {
+        if (strncmp(key, prefixes[i], strlen(prefixes[i])) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool is_same_table(const struct weir_table_spec *saved, const struct weir_table_spec *table)
+{
+    const char *was = weir_table_option(saved, "table-name"), *is = weir_table_option(table, "table-name");
+    return strcmp(saved->name, table->name) == 0 && strcmp(saved->connector, table->connector) == 0 &&
+           (was == NULL || is == NULL || strcmp(was, is) == 0);
+}
+
+static const struct weir_table_spec *correct_table(const struct weir_table_spec *saved, const struct weir_table_spec *newer,
+                                                   struct weir_arena *arena)
+{
+    struct weir_table_spec *table = weir_arena_alloc(arena, sizeof(*table));
+    struct weir_option *options = weir_arena_zalloc(arena, (saved->noptions + newer->noptions) * sizeof(*options));
+    *table = *saved;
+    table->on_error = newer->on_error == WEIR_ON_ERROR_SKIP ? WEIR_ON_ERROR_SKIP : saved->on_error;
+    table->options = options;
+    table->noptions = 0;
+    for (uint32_t i = 0; i < saved->noptions; i++) {
+        if (!concerns_connection(saved->options[i].key)) {
+            options[table->noptions++] = saved->options[i];
+        }
+    }
+    for (uint32_t i = 0; i < newer->noptions; i++) {
+        if (concerns_connection(newer->options[i].key)) {
+            options[table->noptions++] = (struct weir_option){.key = weir_arena_strdup(arena, newer->options[i].key),
+                                                              .value = weir_arena_strdup(arena, newer->options[i].value)};
+        }
+    }
+    return table;
+}
+
+/* The copy lies in the saved graph, which an abandoned client keeps alive (CLIENT-2). */
+static const struct weir_opspec *correct_sink(const struct weir_owed_output *owed)
+{
+    const struct weir_jobgraph *graph = owed->task_ctx->conn.graph;
+    const struct weir_table_spec *saved = last_op(owed)->u.io.table;
+    struct weir_arena *arena = owed->savepoint->graph->arena;
+    for (uint32_t i = 0; weir_table_option(saved, "url") != NULL && i < graph->nvertices; i++) {
+        const struct weir_opspec *newer = graph->vertices[i].ops[graph->vertices[i].nops - 1];
+        if (newer->tag == WEIR_OP_SINK && is_same_table(saved, newer->u.io.table)) {
+            struct weir_opspec *op = weir_arena_alloc(arena, sizeof(*op));
+            *op = *last_op(owed);
+            op->u.io.table = correct_table(saved, newer->u.io.table, arena);
+            return op;
+        }
+    }
+    return last_op(owed);
+}
+
 static enum weir_rc find_sink(struct weir_owed_output *owed)
 {
     for (; owed->vertex < owed->savepoint->graph->nvertices; owed->vertex++) {
         if (last_op(owed)->tag == WEIR_OP_SINK && weir_connector_sink_drains(last_op(owed)->u.io.table)) {
             weir_saved_parts_begin(&owed->parts, owed->savepoint, owed->vertex, last_op(owed));
+            owed->op = correct_sink(owed);
             owed->step = READING;
             return WEIR_OK;
         }
@@ -64,7 +128,7 @@ static enum weir_rc open_sink(struct weir_owed_output *owed, struct weir_error *
     struct weir_conn_ctx *conn = &owed->ctx.conn;
     conn->graph = savepoint->graph;
     conn->settings = &savepoint->graph->settings;
-    conn->table = last_op(owed)->u.io.table;
+    conn->table = owed->op->u.io.table;
     conn->uid = last_op(owed)->uid;
     conn->job_id = savepoint->job_id;
     conn->attempt = savepoint->attempt;
@@ -76,7 +140,7 @@ static enum weir_rc open_sink(struct weir_owed_output *owed, struct weir_error *
     conn->checkpoints_dir = owed->work_dir;
     conn->restore_dir = savepoint->dir;
     conn->drain_only = true;
-    return weir_op_open(&weir_sink_op, last_op(owed), &owed->ctx, &owed->sink, err);
+    return weir_op_open(&weir_sink_op, owed->op, &owed->ctx, &owed->sink, err);
 }
 
 /* Goes on from what a hook of the sink has returned. */

@@ -2,7 +2,8 @@
  * Publishes what the sinks of a saved job still owe, for a savepoint of a job that could not drain
  * (WEIR_SAVEPOINT_OF_BROKEN). Each saved sink subtask is opened in turn as in an attempt that only
  * drains, with the saved job's id and options. So its cursor or its file names say what is left to
- * do, and doing it twice changes nothing.
+ * do, and doing it twice changes nothing. Only the way to its server and on-error are the new job's,
+ * since the saved job may have failed because of them.
  *
  * One task does this before it runs. No checkpoint begins until then, so the new job's output follows
  * the old job's. The task's thread.

@@ -18,6 +18,11 @@ NUMBERED = {"k": "BIGINT", "s": "STRING"}
 ONCE = {"sink.delivery-guarantee": "exactly-once"}
 
 
+def counting(end, rate=1_000_000):
+    return create_table("counted", {"n": "BIGINT"}, {"connector": "datagen", "rows-per-second": rate, "fields.n.kind": "sequence",
+                                                     "fields.n.start": 1, "fields.n.end": end})
+
+
 class Choke:
     """A proxy that passes only the first bytes of what the server says on each connection."""
 
@@ -136,6 +141,46 @@ class Tables(kit_source.Scan):
         self.assertEqual([row["record"] for row in self.in_files("bad", {"record": "STRING"})], ["1: 1, 300", "2: 2, NULL"])
         self.assertEqual(self.scanned(target, {"on-error": "skip"}), [(0, 1), (3, 2)])
 
+    def test_changes_that_are_valid_in_their_order_break_no_constraint(self):
+        self.start()
+        self.sql("CREATE TABLE swapped (k bigint PRIMARY KEY, s varchar(9) UNIQUE, CHECK (k > 0));"
+                 "INSERT INTO swapped VALUES (3, 'c'), (4, 'd')")
+        target = Target("swapped", NUMBERED, "k")
+        self.finish(self.insert(target, "(3, 'x'), (0, 'bad'), (4, 'c'), (3, 'd'), (1, 'x')", {"on-error": "skip"}))
+        self.assertEqual(self.sql("SELECT * FROM swapped ORDER BY k"), [["1", "x"], ["3", "d"], ["4", "c"]])
+
+    def test_an_update_is_not_divided_into_a_delete_and_an_insert(self):
+        self.start()
+        self.sql("CREATE TABLE noted (k bigint PRIMARY KEY, v bigint, note text); INSERT INTO noted VALUES (1, 0, 'kept')")
+        self.finish([self.outside(Target("noted", kit_source.COLUMNS, "k"), {**ONCE, "sink.buffer-flush.max-rows": 1}),
+                     counting(5, rate=10), "INSERT INTO outside SELECT SIGN(n), SUM(n) FROM counted GROUP BY SIGN(n) HAVING SUM(n) > 0;"])
+        self.assertEqual(self.sql("SELECT * FROM noted"), [["1", "15", "kept"]])
+
+    @soak_only
+    def test_requests_that_time_out_are_halved(self):
+        self.start()
+        self.sql(f"CREATE TABLE slow (k bigint, s text); {self.slow_down}")
+        hasty = {"connection.max-retry-timeout": "1 s"}
+        for more, count in (({}, "COUNT(DISTINCT k)"), (ONCE, "COUNT(*)")):
+            self.sql("DELETE FROM slow")
+            self.finish([self.outside(Target("slow", NUMBERED, None), {**hasty, **more}), counting(300),
+                         "INSERT INTO outside SELECT n, 'x' FROM counted;"])
+            self.assertEqual(self.sql(f"SELECT {count} FROM slow"), [["300"]])
+        join = "INSERT INTO taken SELECT n, s FROM counted JOIN outside FOR SYSTEM_TIME AS OF PROCTIME() ON k = n;"
+        self.assertEqual(len(self.results([self.outside(Target("slow_view", NUMBERED, None), hasty), counting(300), join], NUMBERED)), 300)
+
+    @soak_only
+    def test_a_long_value_is_refused_without_being_fetched(self):
+        self.start(["record.bytes.max=1 kb"])
+        target = self.target(NUMBERED, "k")
+        self.sql(f"INSERT INTO {target.name} VALUES (1, REPEAT('x', 1000000)), (2, REPEAT('é', 511)), (3, REPEAT('é', 512))")
+        choke = Choke(self.server.port, 50_000)
+        self.addCleanup(choke.close)
+        self.assertEqual(self.scanned(target, {"url": self.url(address=choke.address), "on-error": "skip"}), [(2, "é" * 511)])
+        self.fails([self.outside(target), counting(1), self.files("taken", NUMBERED),
+                    "INSERT INTO taken SELECT n, s FROM counted JOIN outside FOR SYSTEM_TIME AS OF PROCTIME() ON k = n;"],
+                   "longer than record.bytes.max")
+
     def test_odd_names_and_deletes_by_two_columns(self):
         self.start()
         name = '"My.Schema"."it\'s ""a"" ?%s"'.replace('"', self.quote)
@@ -219,6 +264,8 @@ class Tables(kit_source.Scan):
 class PostgresTables(Postgres, Tables, unittest.TestCase):
     without_transactions = "CREATE UNLOGGED TABLE volatile (k bigint)"
     one_second = 1
+    slow_down = ("CREATE FUNCTION pause(text) RETURNS text STABLE LANGUAGE sql AS 'SELECT $1 FROM pg_sleep(0.005)';"
+                 "ALTER TABLE slow ADD CHECK (pause(s) = s); CREATE VIEW slow_view AS SELECT k, pause(s) AS s FROM slow")
     create_clerk = "CREATE USER clerk; GRANT USAGE ON SCHEMA locked TO clerk"
 
     def test_types_of_postgres(self):
@@ -261,6 +308,8 @@ class PostgresTables(Postgres, Tables, unittest.TestCase):
 class MariaDbTables(MariaDb, Tables, unittest.TestCase):
     without_transactions = "CREATE TABLE volatile (k bigint) ENGINE = MyISAM"
     one_second = 1000
+    slow_down = ("CREATE TRIGGER pause BEFORE INSERT ON slow FOR EACH ROW SET @slept = SLEEP(0.005);"
+                 "CREATE VIEW slow_view AS SELECT k, CONCAT(s, SLEEP(0.005)) AS s FROM slow")
     create_clerk = f"CREATE USER clerk IDENTIFIED BY '{PASSWORD}'"
 
     def test_types_of_mariadb(self):

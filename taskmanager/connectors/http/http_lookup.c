@@ -138,7 +138,7 @@ static void lookup_on_answer(void *arg, struct weir_http_calls_answer *answer)
         rc = WEIR_OK;
     } else if (rc == WEIR_OK) {
         rc = add_rows(http, lookup, answer->body, &answer->err);
-    } else if (answer->status != 0 && rc != WEIR_EXTERNAL && rc != WEIR_REFUSED) {
+    } else if (answer->status != 0 && rc != WEIR_EXTERNAL && rc != WEIR_TIMEOUT && rc != WEIR_REFUSED) {
         weir__http_advise(&answer->err, "check \"url\", or list the status in \"" IGNORED_CODES "\" if it means "
                           "that a key has no row");
     }

@@ -238,7 +238,8 @@ static enum weir_rc pass_over(struct scan *scan, struct progress done, struct we
     }
     if (rc == WEIR_END || (rc == WEIR_OK && scan->progress.hashes != done.hashes)) {
         return weir_error_set(err, WEIR_INVALID, "the scan cannot continue: %s has no primary key to read it by, and its first "
-                              "%" PRIu64 " rows are no longer the same; give it one and submit the job anew",
+                              "%" PRIu64 " rows are no longer the same, or the query reads other columns; give it one and "
+                              "submit the job anew",
                               scan->mapping.table.quoted, done.rows);
     }
     return rc;

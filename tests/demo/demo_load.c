@@ -7,6 +7,8 @@
  *       kafka          prints each even record when it is due, as kafka-tool reads it, for two partitions
  *       lines          prints each odd record when it is due
  *       truth END_MS   prints the fields of all readable records before that time, as CSV
+ *
+ * The first two read times from standard input, and print no record that is due after the newest.
  */
 #include <inttypes.h>
 #include <math.h>
@@ -169,11 +171,17 @@ static int64_t now_ms(void)
 /* A broken record has lost its second half. */
 static void print_half(const struct load *load, make_record *make, bool for_kafka)
 {
+    int64_t horizon_ms = 0;
     for (int64_t n = for_kafka ? 0 : 1; !ferror(stdout); n += 2) {
         struct record record;
         make(load, n, &record);
         if (record.is_broken) {
             record.text[strlen(record.text) / 2] = '\0';
+        }
+        while (due_ms(load, n) > horizon_ms) {
+            if (fflush(stdout) != 0 || scanf("%" SCNd64, &horizon_ms) != 1) {
+                return;
+            }
         }
         while (now_ms() < due_ms(load, n)) {
             fflush(stdout);

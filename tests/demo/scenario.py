@@ -1,7 +1,8 @@
 """What both demonstrations share: a cluster under load, faults, a verdict and figures.
 
 A busy machine changes only the figures. Each fault lasts until a job has explained it, the next one
-waits until the jobs have recovered, and the load goes on until all faults are over.
+waits until the jobs have recovered, and the load goes on until all faults are over. The load is
+held back when it is far ahead of the results.
 """
 
 import argparse
@@ -22,6 +23,7 @@ from servers import Server
 
 PATIENCE_S = 600  # it only ends a hang
 OUTAGE_S = 5
+LEAD_S = 20  # the load may be so far ahead of the window that the database gets next
 CATCH_UP_S = 2  # a window that ends so soon after a fault counts as disturbed
 
 
@@ -106,18 +108,26 @@ class Scenario(contextlib.ExitStack):
 
     def start_load(self):
         """One half goes to Kafka, and the other to the subclass's send."""
-        with self.feed(self.load_command("kafka"), stdout=subprocess.PIPE).stdout as lines:
+        generators = [self.feed(self.load_command(half), stdin=subprocess.PIPE, stdout=subprocess.PIPE) for half in ("kafka", "lines")]
+        with generators[0].stdout as lines:
             self.feed([kafka.TOOL, "produce", self.broker.servers, self.topic], stdin=lines)
-        other_half = self.feed(self.load_command("lines"), stdout=subprocess.PIPE).stdout
 
         def send():
-            with other_half:  # an exception thus ends the generator, which wait() notices
-                self.send(other_half)
+            with generators[1].stdout as lines:  # an exception thus ends the generator, which wait() notices
+                self.send(lines)
 
-        sender = threading.Thread(target=send)
-        sender.start()
-        self.callback(sender.join)
+        for thread in (threading.Thread(target=send), threading.Thread(target=self.move_horizon, args=(generators,))):
+            thread.start()
+            self.callback(thread.join)
         self.callback(self.stop_load)
+
+    def move_horizon(self, generators):
+        while self.feeders:
+            with contextlib.suppress(AssertionError, BrokenPipeError):  # the database is down, or the load has ended
+                self.horizon_s = max(self.newest_window_s(), self.start_s) + self.window_s + LEAD_S
+                for generator in generators:
+                    os.write(generator.stdin.fileno(), b"%d\n" % (self.horizon_s * 1000))
+            time.sleep(3)
 
     def stop_load(self):
         while self.feeders:
@@ -164,6 +174,10 @@ class Scenario(contextlib.ExitStack):
                  if server["state"] == "waiting" and address in server["server"]}
         return [f"{name}: {' '.join(line.split())}" for name in sorted(names) for line in self.weir("status", name).splitlines()
                 if "waiting" in line and address in line]
+
+    def page_is_whole(self):
+        panels = self.cluster.get(f"/dashboards/{self.example}")["panels"]
+        return all(panel["version"] is not None and panel["error"] is None for panel in panels)
 
     # --- faults ---
 
@@ -256,7 +270,7 @@ class Scenario(contextlib.ExitStack):
         self.start_load()
         say("load", f"{given.rate:,} records a second for {given.length} s, with SEED={given.seed}")
         self.disturb()
-        self.end_s = self.window_end_after(max(time.time(), self.start_s + given.length))
+        self.end_s = self.window_end_after(max(min(time.time(), self.horizon_s), self.start_s + given.length))
         self.wait_for_last_window()
         self.elapsed_s, cpu_s, load = time.time() - self.start_s, self.cpu_s(), os.getloadavg()[0]
         self.tell("the last window is in the database")
@@ -265,6 +279,8 @@ class Scenario(contextlib.ExitStack):
         for _ in range(2):  # the second one began behind that window, so every sink has got its rows
             self.wait_for_checkpoints()
 
+        self.wait(self.page_is_whole, "each panel of the page has its answer")
+        say("ok", "each panel of the page has its answer")
         self.judge()
         records = given.rate * (self.end_s - self.start_s)
         say("figure", f"CPU of the TaskManagers: {cpu_s / records * 1e6:.1f} µs a record, {cpu_s / self.elapsed_s:.2f} cores")

@@ -3,6 +3,7 @@
 
 #include "common/base/config.h"
 #include "common/base/level.h"
+#include "common/catalog/changelog_table.h"
 #include "common/catalog/filesystem_table.h"
 #include "common/catalog/format_options.h"
 #include "common/catalog/partition_commit.h"
@@ -152,6 +153,9 @@ uint32_t weir_connector_job_level(const struct weir_jobgraph *graph)
             if (op->tag == WEIR_OP_SOURCE || op->tag == WEIR_OP_SINK) {
                 level = higher(level, table_level(op->u.io.table));
             }
+            if (op->tag == WEIR_OP_SOURCE && weir_changelog_is_read(op->u.io.table)) {
+                level = higher(level, WEIR_LEVEL_0_3);
+            }
         }
     }
     return level;
@@ -212,5 +216,6 @@ bool weir_connector_sink_drains(const struct weir_table_spec *table)
 
 const char *weir_connector_source_group(const struct weir_table_spec *table)
 {
-    return strcmp(table->connector, "kafka") == 0 ? weir_connector_option(table, "properties.group.id") : NULL;
+    bool is_kafka = strcmp(table->connector, "kafka") == 0 || strcmp(table->connector, "upsert-kafka") == 0;
+    return is_kafka ? weir_connector_option(table, "properties.group.id") : NULL;
 }

@@ -1,8 +1,10 @@
 /* What the options of a kafka or upsert-kafka table must be together. */
 #include "common/catalog/connector_checks.h"
 
+#include "common/catalog/changelog_table.h"
 #include "common/catalog/kafka_clash.h"
 #include "common/catalog/kafka_props.h"
+#include "common/catalog/metadata.h"
 #include "common/catalog/record_part.h"
 
 #include <ctype.h>
@@ -48,6 +50,12 @@ static enum weir_rc check_pair(const struct weir_table_spec *table, const char *
 
 static enum weir_rc check_source(const struct weir_table_spec *table, struct weir_error *err)
 {
+    for (uint32_t i = 0; !weir_changelog_in_format(table) && i < weir_schema_count(weir_table_stored(table)); i++) {
+        const char *key = weir_table_origin(table, i).metadata;
+        if (key != NULL && weir_metadata_is_of_format(weir_metadata_find(table->connector, key))) {
+            return weir_error_set(err, WEIR_INVALID, "the metadata '%s' needs the format \"debezium-json\"", key);
+        }
+    }
     enum weir_rc rc = check_pair(table, "scan.startup.timestamp-millis", "scan.startup.mode", "timestamp", err);
     if (rc == WEIR_OK) {
         rc = check_pair(table, "scan.bounded.timestamp-millis", "scan.bounded.mode", "timestamp", err);
@@ -88,6 +96,9 @@ static enum weir_rc check_key(const struct weir_table_spec *table, struct weir_e
 {
     if (weir_table_option(table, "key.fields-prefix") != NULL && !weir_record_value_lacks_key(table)) {
         return weir_error_set(err, WEIR_INVALID, "option \"key.fields-prefix\" needs a key, and \"value.fields-include\": EXCEPT_KEY");
+    }
+    if (weir_connector_option_is(table, "key.format", "debezium-json")) {
+        return weir_error_set(err, WEIR_INVALID, "option \"key.format\": a key is no change; Debezium's keys are \"json\"");
     }
     bool fields = weir_table_option(table, "key.fields") != NULL;
     bool format = weir_table_option(table, "key.format") != NULL;

@@ -14,8 +14,16 @@ static bool belongs_to(uint32_t i, const char *connector)
     return strcmp(known[i].connector, strcmp(connector, "upsert-kafka") == 0 ? "kafka" : connector) == 0;
 }
 
+bool weir_metadata_is_of_format(enum weir_metadata metadata)
+{
+    return metadata != WEIR_METADATA_NONE && belongs_to(metadata, "debezium-json");
+}
+
 enum weir_metadata weir_metadata_find(const char *connector, const char *key)
 {
+    if (strcmp(connector, "kafka") == 0 && strncmp(key, "value.", strlen("value.")) == 0) {
+        connector = "debezium-json";
+    }
     uint32_t i = 0;
     while (i < WEIR_METADATA_NONE && !(belongs_to(i, connector) && strcmp(known[i].key, key) == 0)) {
         i++;

@@ -13,6 +13,9 @@ enum weir_metadata {
 
 enum weir_metadata weir_metadata_find(const char *connector, const char *key);
 
+/* True if the format of a Kafka record's value has the metadata, and not the connector. */
+bool weir_metadata_is_of_format(enum weir_metadata metadata);
+
 /* Gives the type in which the connector reads or writes the key. INVALID lists the keys that there
  * are, or asks for VIRTUAL. */
 enum weir_rc weir_metadata_type(const char *connector, const char *key, enum weir_table_role role,

@@ -146,6 +146,19 @@ static enum weir_rc make_stored(struct weir_record_part *part, const struct weir
     return rc;
 }
 
+/* A key's column that lies outside the part is the same in all rows of a record, so it is left out.
+ * The part of a table with a key has a primary_key that is not NULL, even if it is empty. */
+static void take_primary_key(struct weir_record_part *part, const struct weir_table_spec *table)
+{
+    uint32_t *key = weir_arena_alloc(part->arena, table->nprimary_key * sizeof(*key));
+    for (uint32_t i = 0; i < part->ncolumns; i++) {
+        if (contains(table->primary_key, table->nprimary_key, part->columns[i])) {
+            key[part->table.nprimary_key++] = i;
+        }
+    }
+    part->table.primary_key = key;
+}
+
 enum weir_rc weir_record_part_init(struct weir_record_part *part, const struct weir_table_spec *table,
                                    enum weir_record_side side, struct weir_error *err)
 {
@@ -162,10 +175,14 @@ enum weir_rc weir_record_part_init(struct weir_record_part *part, const struct w
     const char *prefix = key ? weir_table_option(table, "key.fields-prefix") : NULL;
     struct chosen chosen = {0};
     if ((key ? choose_key(table, &chosen, err) : choose_value(table, &chosen, err)) != WEIR_OK ||
-        make_physical(part, table, &chosen, prefix == NULL ? "" : prefix, err) != WEIR_OK) {
+        make_physical(part, table, &chosen, prefix == NULL ? "" : prefix, err) != WEIR_OK ||
+        make_stored(part, table, &chosen, err) != WEIR_OK) {
         return err->rc;
     }
-    return make_stored(part, table, &chosen, err);
+    if (table->nprimary_key > 0 && table->stored == NULL) {
+        take_primary_key(part, table);
+    }
+    return WEIR_OK;
 }
 
 void weir_record_part_fini(struct weir_record_part *part)

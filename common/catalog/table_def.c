@@ -3,6 +3,7 @@
 #include "common/base/assert.h"
 #include "common/base/hash.h"
 #include "common/base/slip.h"
+#include "common/catalog/changelog_table.h"
 #include "common/catalog/connector_choice.h"
 #include "common/catalog/lookup_options.h"
 #include "common/catalog/metadata.h"
@@ -580,7 +581,8 @@ static void choose_columns(struct draft *draft, enum weir_table_role role)
     }
 }
 
-/* As in Flink, upsert-kafka needs a key, and kafka cannot keep the promise of one. */
+/* As in Flink, upsert-kafka needs a key, and kafka cannot keep the promise of one
+ * unless its format has changes. */
 static void check_key_fits_connector(struct draft *draft)
 {
     bool has_key = draft->declared->key.columns.count > 0;
@@ -588,7 +590,7 @@ static void check_key_fits_connector(struct draft *draft)
         weir_sql_problem(draft->problems, draft->pos,
                          "table `%s` needs PRIMARY KEY (...) NOT ENFORCED, since \"upsert-kafka\" writes each row under its key",
                          draft->spec->name);
-    } else if (has_key && strcmp(draft->spec->connector, "kafka") == 0) {
+    } else if (has_key && strcmp(draft->spec->connector, "kafka") == 0 && !weir_changelog_in_format(draft->spec)) {
         weir_sql_problem(draft->problems, draft->pos,
                          "table `%s` has a PRIMARY KEY, which connector \"kafka\" cannot keep; remove it or use \"upsert-kafka\"",
                          draft->spec->name);

@@ -253,7 +253,7 @@ static bool takes_rows_back(const struct weir_flow_node *node)
         return !((const struct weir_materialize_spec *)op->u.own)->at_end;
     }
     bool passes_updates = node->nupdaters > 0 && !weir_flow_is_aggregate(op) && op->tag != WEIR_OP_AS_OF;
-    return op->tag == WEIR_OP_GROUP_AGG || op->tag == WEIR_OP_SET_OP || passes_updates;
+    return op->tag == WEIR_OP_GROUP_AGG || op->tag == WEIR_OP_SET_OP || op->tag == WEIR_OP_NORMALIZE || passes_updates;
 }
 
 static void add_updaters(struct weir_flow_node *node, const uint32_t *more, uint32_t count, struct weir_arena *arena)

@@ -10,6 +10,7 @@
 #include "common/plan/spec_dedup.h"
 #include "common/plan/spec_join.h"
 #include "common/plan/spec_materialize.h"
+#include "common/plan/spec_normalize.h"
 #include "common/plan/spec_over.h"
 #include "common/plan/spec_rank.h"
 #include "common/plan/spec_recall.h"
@@ -59,6 +60,7 @@ struct weir_layout_input weir_layout_input(const struct weir_opspec *op, uint32_
     } keyed[] = {
         {WEIR_OP_DEDUP, offsetof(struct weir_dedup_spec, keys)},
         {WEIR_OP_MATERIALIZE, offsetof(struct weir_materialize_spec, keys)},
+        {WEIR_OP_NORMALIZE, offsetof(struct weir_normalize_spec, keys)},
         {WEIR_OP_OVER, offsetof(struct weir_over_spec, partition)},
         {WEIR_OP_RANK, offsetof(struct weir_rank_spec, partition)},
         {WEIR_OP_RECALL, offsetof(struct weir_recall_spec, keys)},

@@ -1,6 +1,7 @@
 #include "jobmanager/jobfile/jobfile_bind.h"
 
 #include "common/base/assert.h"
+#include "common/catalog/changelog_table.h"
 #include "common/expr/agg.h"
 #include "common/plan/agg_partial.h"
 
@@ -478,7 +479,7 @@ static struct weir_expr *assign(struct weir_jobfile *jf, const struct weir_jobfi
 static bool bind_sink(struct weir_jobfile *jf, struct weir_jobfile_step *step)
 {
     const struct weir_schema *table = step->table->spec.schema;
-    if (step->updating && step->table->connector->changes == WEIR_SINK_INSERTS) {
+    if (step->updating && weir_changelog_written(&step->table->spec) == WEIR_SINK_INSERTS) {
         weir__jobfile_problem(jf, step->sink,
                               "step \"%s\" writes rows that are updated later (the result of an aggregate without window) into "
                               "connector \"%s\", which can only add rows; expected a window, or a connector that takes updates (upsert-kafka, "
@@ -546,6 +547,9 @@ static void check_tables(struct weir_jobfile *jf)
         }
         if (weir_connector_check_table(&table->spec, table->roles, &err) != WEIR_OK) {
             weir__jobfile_problem(jf, table->with, "table \"%s\": %s", table->spec.name, err.text);
+        } else if ((table->roles & WEIR_ROLE_SOURCE) != 0 && weir_changelog_is_read(&table->spec)) {
+            weir__jobfile_problem(jf, table->with, "table \"%s\" updates and deletes rows, which a job file cannot read; use SQL",
+                                  table->spec.name);
         } else if ((table->roles & WEIR_ROLE_SINK) != 0 && jf->graph->settings.checkpoint_interval_ms == 0 &&
                    weir_connector_needs_checkpoints(&table->spec)) {
             weir__jobfile_problem(jf, table->with, "table \"%s\": sink.delivery-guarantee: exactly-once commits with checkpoints and "

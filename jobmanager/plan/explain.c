@@ -14,6 +14,9 @@ static const char *changes_of(const struct weir_node *node)
     while (node->op.tag == WEIR_OP_SINK || node->op.tag == WEIR_OP_CALC) {
         node = node->links[0].from;
     }
+    if (node->op.tag == WEIR_OP_SOURCE) {
+        return node->op.u.io.table->nprimary_key > 0 ? "UPSERTS" : "RETRACTS";
+    }
     return node->op.tag == WEIR_OP_MATERIALIZE || (node->upserts != NULL && *node->upserts) ? "UPSERTS" : "RETRACTS";
 }
 

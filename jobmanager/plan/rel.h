@@ -45,6 +45,12 @@ struct weir_rel_scan {
     struct weir_exprs columns; /* none: the maker lists all columns */
 };
 
+/* NORMALIZE makes the changes of a SCAN fit for other rels (rel_normalize.h). */
+struct weir_rel_normalize {
+    struct weir_columns key; /* none: the changes are complete already */
+    bool gives_versions;     /* it gives every change, even in batch mode */
+};
+
 /* VALUES gives nrows rows (maybe none) of constants, which have the types of `fields`. */
 struct weir_rel_values {
     const struct weir_field *fields;
@@ -185,6 +191,7 @@ struct weir_rel {
     } ttl[2]; /* the hint STATE_TTL, for each input */
     union {
         struct weir_rel_scan scan;
+        struct weir_rel_normalize normalize;
         struct weir_rel_values values;
         enum weir_side dropped; /* rel_dropped.h */
         const struct weir_expr *filter;

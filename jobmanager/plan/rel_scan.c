@@ -1,4 +1,5 @@
 /* SCAN reads a table. */
+#include "common/catalog/changelog_table.h"
 #include "common/catalog/connector_desc.h"
 #include "common/plan/table_columns.h"
 #include "jobmanager/plan/calc_nodes.h"
@@ -7,7 +8,8 @@
 static struct weir_time_traits time_of(const struct weir_planner *planner, const struct weir_table_spec *table,
                                        const struct weir_expr *path)
 {
-    if (path->kind != WEIR_EXPR_COLUMN || weir_planner_is_batch(planner)) {
+    /* A retraction repeats the times of its row, however old they are. */
+    if (path->kind != WEIR_EXPR_COLUMN || weir_planner_is_batch(planner) || weir_changelog_is_read(table)) {
         return (struct weir_time_traits){0};
     }
     int32_t event_time = table->event_time != NULL ? weir_schema_find(table->schema, weir_slice_str(table->event_time))
@@ -50,6 +52,10 @@ static void scan_derive(struct weir_planner *planner, struct weir_rel *draft, st
         weir__shape_add(shape, field, weir__meaning_of_expr(declared, path))->time = time_of(planner, table, path);
     }
     shape->traits.ends = weir_connector_bounded(table);
+    if (weir_changelog_is_read(table)) {
+        shape->traits.updates = weir_arena_fmt(planner->arena, "table `%s`", table->name);
+        shape->traits.updates_pos = draft->pos;
+    }
 }
 
 static struct weir_column_set scan_narrow(struct weir_planner *planner, struct weir_rel *draft,
@@ -62,6 +68,23 @@ static void scan_format(const struct weir_rel *rel, struct weir_buf *out)
 {
     weir_buf_put_fmt(out, " %s:", rel->u.scan.table->name);
     weir__format_exprs(rel->u.scan.columns, out);
+}
+
+/* The name of a column in which a retraction would differ from its row, or NULL. */
+static const char *unrepeatable_column(struct weir_planner *planner, const struct weir_rel *rel, const struct weir_table_spec *table)
+{
+    bool retracts = weir_changelog_is_read(table) && table->nprimary_key == 0;
+    for (uint32_t i = 0; retracts && table->stored != NULL && i < weir_rel_width(rel); i++) {
+        struct weir_columns reads = weir_column_set_list(planner, weir_bound_reads(table->computed[i]));
+        bool differs = weir_bound_find_volatile(table->computed[i]) != NULL;
+        for (uint32_t k = 0; k < reads.count; k++) {
+            differs = differs || weir_table_origin(table, reads.items[k]).metadata != NULL;
+        }
+        if (differs) {
+            return weir_schema_field(rel->schema, i)->name;
+        }
+    }
+    return NULL;
 }
 
 static struct weir_node *scan_lower(struct weir_physical *physical, const struct weir_rel *rel, struct weir_node **inputs)
@@ -85,8 +108,15 @@ static struct weir_node *scan_lower(struct weir_physical *physical, const struct
         weir_table_narrow(planner->owner, table, columns.items, columns.count, &table, &err) != WEIR_OK) {
         return weir__physical_refuse(physical, "%s", err.text);
     }
+    const char *unrepeatable = unrepeatable_column(planner, rel, table);
+    if (unrepeatable != NULL) {
+        return weir__physical_refuse(physical, "table `%s` needs PRIMARY KEY (...) NOT ENFORCED, since an update or delete does "
+                                     "not say what the old row had in `%s`", table->name, unrepeatable);
+    }
+    /* Only one reader keeps the changes in files in their order. */
+    bool reads_alone = weir_changelog_is_read(table) && strcmp(table->connector, "filesystem") == 0;
     const char *uid = weir__physical_uid(physical, "source", weir__meaning_of_text(0, table->name));
-    struct weir_node *node = weir__node_add(physical, WEIR_OP_SOURCE, uid, planner->options.settings.parallelism);
+    struct weir_node *node = weir__node_add(physical, WEIR_OP_SOURCE, uid, reads_alone ? 1 : planner->options.settings.parallelism);
     node->op.output = table->schema;
     node->op.u.io.table = table;
     node->label = rel->uid != NULL ? uid : weir_arena_fmt(planner->arena, "Source: %s", table->name);

@@ -1,10 +1,10 @@
 /* SET_OP is INTERSECT or EXCEPT. */
 #include "common/base/assert.h"
 #include "common/base/hash.h"
-#include "common/plan/spec_materialize.h"
 #include "common/plan/spec_set_op.h"
 #include "jobmanager/plan/physical.h"
 #include "jobmanager/plan/rel_class.h"
+#include "jobmanager/plan/rel_normalize.h"
 
 static void set_op_derive(struct weir_planner *planner, struct weir_rel *draft, struct weir_shape *shape)
 {
@@ -21,18 +21,6 @@ static void set_op_format(const struct weir_rel *rel, struct weir_buf *out)
     weir_buf_put_fmt(out, " %s%s", rel->u.set_op.except ? "EXCEPT" : "INTERSECT", rel->u.set_op.all ? " ALL" : "");
 }
 
-static struct weir_node *keep_final_rows(struct weir_physical *physical, struct weir_node *input, struct weir_columns all)
-{
-    struct weir_materialize_spec *spec = weir_arena_zalloc(physical->planner->arena, sizeof(*spec));
-    const char *uid = weir_arena_fmt(physical->planner->arena, "%s[final]", input->op.uid);
-    struct weir_node *node = weir__node_add_keyed(physical, WEIR_OP_MATERIALIZE, uid, input, all, &spec->keys);
-    spec->at_end = true;
-    node->op.u.own = spec;
-    node->state = "the live rows";
-    input->updates = true;
-    return node;
-}
-
 static struct weir_node *set_op_lower(struct weir_physical *physical, const struct weir_rel *rel,
                                       struct weir_node **inputs)
 {
@@ -47,7 +35,7 @@ static struct weir_node *set_op_lower(struct weir_physical *physical, const stru
     node->op.u.own = spec;
     node->op.state_ttl_ms[0] = node->op.state_ttl_ms[1] = weir__physical_ttl_ms(physical, 0);
     node->state = "each distinct row";
-    return spec->except && weir_planner_is_batch(planner) ? keep_final_rows(physical, node, all) : node;
+    return spec->except && weir_planner_is_batch(planner) ? weir__normalize_final_rows(physical, node, all) : node;
 }
 
 const struct weir_rel_class weir__set_op_rel = {

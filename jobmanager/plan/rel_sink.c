@@ -4,11 +4,13 @@
  * A table with a primary key keeps the last change of each key, so these must come in order. They
  * do if the primary key contains the key of the rows (traits.h). Otherwise MATERIALIZE orders them.
  */
+#include "common/catalog/changelog_table.h"
 #include "common/catalog/connector_desc.h"
 #include "common/plan/op_class.h"
 #include "common/plan/spec_materialize.h"
 #include "jobmanager/plan/calc_nodes.h"
 #include "jobmanager/plan/rel_class.h"
+#include "jobmanager/plan/rel_normalize.h"
 
 static void sink_derive(struct weir_planner *planner, struct weir_rel *draft, struct weir_shape *shape)
 {
@@ -98,7 +100,8 @@ static struct weir_node *materialize(struct weir_physical *physical, struct weir
     node->op.state_ttl_ms[0] = weir__physical_ttl_ms(physical, 0);
     node->state = "the live rows of each key";
     node->note = reason_to_materialize(physical->planner, rel);
-    return node;
+    /* MATERIALIZE leaves out the old row of an update, which a changelog's records must have. */
+    return weir_changelog_in_format(rel->u.sink.table) ? weir__normalize_node(physical, node, primary_key_of(rel)) : node;
 }
 
 static bool sink_ignores_old_values(const struct weir_planner *planner, const struct weir_rel *rel)
@@ -131,7 +134,7 @@ static struct weir_node *adapt_changes(struct weir_physical *physical, struct we
     const struct weir_table_spec *table = rel->u.sink.table;
     const struct weir_traits *rows = rel->inputs.items[0]->traits;
     const struct weir_connector_desc *connector = weir_connector_desc_find(weir_slice_str(table->connector));
-    if (rows->updates != NULL && connector->changes == WEIR_SINK_INSERTS) {
+    if (rows->updates != NULL && weir_changelog_written(table) == WEIR_SINK_INSERTS) {
         return weir__physical_refuse(physical, "table `%s` can only add rows (connector '%s'), but %s in line %u updates "
                                      "them; use a window, %sor a connector that takes updates, such as 'upsert-kafka'",
                                      table->name, table->connector, rows->updates, rows->updates_pos.line,

@@ -4,6 +4,7 @@
 #include "common/catalog/connector_desc.h"
 #include "common/expr/bind.h"
 #include "common/expr/expr_facts.h"
+#include "jobmanager/plan/rel_normalize.h"
 #include "jobmanager/plan/rule.h"
 
 /* A join while it is made. Its expressions see the columns of `row`, then those of `left`. */
@@ -86,12 +87,16 @@ static bool keeps_last_rows(const struct weir_planner *planner, const struct wei
 
 static bool use_versions(struct making *making, const struct weir_rel *base)
 {
-    const struct weir_table_spec *table = base->kind == WEIR_REL_SCAN ? base->u.scan.table : NULL;
+    const struct weir_rel *scan = base->kind == WEIR_REL_NORMALIZE ? base->inputs.items[0] : base;
+    const struct weir_table_spec *table = scan->kind == WEIR_REL_SCAN ? scan->u.scan.table : NULL;
     if (table != NULL && table->has_watermark && table->nprimary_key > 0) {
-        making->versions = base;
         making->key = (struct weir_columns){table->primary_key, table->nprimary_key};
         making->version_time = (uint32_t)(table->event_time != NULL ? weir_schema_find(table->schema, weir_slice_str(table->event_time))
                                                                     : weir_schema_time_column(table->schema));
+        making->versions = weir__normalize_versions(making->planner, base, making->version_time);
+        if (making->versions == NULL) {
+            return false;
+        }
     } else if (keeps_last_rows(making->planner, base) && base->u.rank.partition.count > 0) {
         making->versions = base->inputs.items[0];
         making->key = base->u.rank.partition;

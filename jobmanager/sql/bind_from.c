@@ -1,4 +1,5 @@
 /* The parts of FROM other than joins: tables, views, subqueries and UNNEST, with their aliases. */
+#include "jobmanager/plan/rel_normalize.h"
 #include "jobmanager/sql/bind_parts.h"
 
 const char *weir__from_name(const struct weir_sql_from *from)
@@ -43,8 +44,8 @@ static struct weir_selection scan(struct weir_binding *binding, const struct wei
     enum weir_table_role role = binding->looks_up ? WEIR_ROLE_LOOKUP : WEIR_ROLE_SOURCE;
     draft.u.scan.table = weir_sql_session_table_spec(binding->session, object, role, from->hints, from->path.pos);
     struct weir_selection selection = {0};
-    selection.rows =
-        weir__relation_of(binding, draft.u.scan.table == NULL ? NULL : weir_rel_make(binding->planner, draft));
+    const struct weir_rel *read = draft.u.scan.table == NULL ? NULL : weir_rel_make(binding->planner, draft);
+    selection.rows = weir__relation_of(binding, weir_rel_normalize(binding->planner, read));
     selection.names = weir_planner_array(binding->planner, weir_schema_count(schema), sizeof(*selection.names));
     for (uint32_t i = 0; i < weir_schema_count(schema) && weir__spend(binding, 1); i++) {
         selection.names[i] = weir_schema_field(schema, i)->name;

@@ -37,7 +37,8 @@ enum weir_rc weir__record_writer_encode(struct weir_record_writer *writer, const
     for (uint32_t i = 0; i < writer->part.ncolumns; i++) {
         writer->cols[i] = weir_column_ref(&batch->cols[writer->part.columns[i]]);
     }
-    struct weir_batch *view = weir_batch_make_take(writer->part.table.schema, writer->cols, batch->nrows, sel, nrows, NULL, NULL);
+    struct weir_buffer *kinds = writer->encoder->format->unwrap != NULL ? weir_buffer_ref(batch->row_kinds) : NULL;
+    struct weir_batch *view = weir_batch_make_take(writer->part.table.schema, writer->cols, batch->nrows, sel, nrows, kinds, NULL);
     enum weir_rc rc = writer->encoder->format->encode(writer->encoder, view, writer->terminator, out, ends, err);
     weir_batch_unref(view);
     return rc;

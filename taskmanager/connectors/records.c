@@ -2,6 +2,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/effort.h"
+#include "common/catalog/changelog_table.h"
 #include "common/catalog/record_part.h"
 
 #include <stdio.h>
@@ -18,6 +19,9 @@ struct part_reader {
 struct weir_records {
     const struct weir_conn_ctx *ctx;
     struct part_reader key, value;
+    bool has_changes;
+    bool has_upserts; /* a record replaces the row of its key, and a tombstone deletes it */
+    bool value_lacks_key;
     uint32_t nouter;
     struct weir_outer_column outer[];
 };
@@ -74,10 +78,13 @@ enum weir_rc weir__records_create(const struct weir_conn_ctx *ctx, struct weir_r
     const struct weir_table_spec *table = ctx->table;
     struct weir_records *records = weir_calloc(1, sizeof(*records) + weir_schema_count(table->schema) * sizeof(records->outer[0]));
     records->ctx = ctx;
+    records->has_changes = weir_changelog_is_read(table);
+    records->has_upserts = records->has_changes && !weir_changelog_in_format(table);
+    records->value_lacks_key = weir_record_value_lacks_key(table);
     bool has_records = table->format != NULL && !weir_format_is_bulk(table->format);
     /* A column that is in both key and value is read from the value, as in Flink. */
     if ((has_records && reader_init(&records->value, table, WEIR_RECORD_VALUE, err) != WEIR_OK) ||
-        (weir_record_value_lacks_key(table) && reader_init(&records->key, table, WEIR_RECORD_KEY, err) != WEIR_OK) ||
+        ((records->value_lacks_key || records->has_upserts) && reader_init(&records->key, table, WEIR_RECORD_KEY, err) != WEIR_OK) ||
         find_outer_columns(records, err) != WEIR_OK) {
         weir__records_destroy(records);
         return err->rc;
@@ -103,6 +110,11 @@ const struct weir_decoder *weir__records_decoder(const struct weir_records *reco
 const struct weir_outer_column *weir__records_outer_column(const struct weir_records *records, uint32_t i)
 {
     return i < records->nouter ? &records->outer[i] : NULL;
+}
+
+bool weir__records_takes_tombstones(const struct weir_records *records)
+{
+    return records->has_upserts || records->value.decoder->format->has_null_records;
 }
 
 static void head_text(struct weir_slice head, char out[4 * HEAD_BYTES_MAX + 4])
@@ -136,6 +148,7 @@ enum weir_rc weir__records_bad(struct weir_records *records, struct weir_slice h
 /* Moves the part's columns from the builder into the reader's view, and back. */
 static void view_begin(struct part_reader *reader, const struct weir_batch_builder *builder)
 {
+    reader->view.nrows = builder->nrows;
     reader->view.nrows_max = builder->nrows_max;
     reader->view.mem = builder->mem;
     for (uint32_t i = 0; i < reader->part.ncolumns; i++) {
@@ -174,18 +187,20 @@ static enum weir_rc decode_key(struct weir_records *records, struct weir_slice k
     return used == 1 ? WEIR_OK : WEIR_AGAIN;
 }
 
-/* Gives the rows whose values were just decoded the key and the outer columns of record idx. */
-static enum weir_rc complete_rows(struct weir_records *records, const struct weir_record_envelope *envelope, uint32_t idx,
-                                  struct weir_batch_builder *builder, struct weir_error *err)
+/* Gives the rows whose values were just decoded the outer columns of record idx. */
+static enum weir_rc put_outer_columns(struct weir_records *records, const struct weir_record_envelope *envelope, uint32_t idx,
+                                      struct weir_batch_builder *builder, struct weir_error *err)
 {
+    struct weir_decoder *decoder = records->value.decoder;
     enum weir_rc rc = WEIR_OK;
-    if (envelope->key != NULL && records->key.part.ncolumns > 0) {
-        rc = decode_key(records, envelope->key(envelope->ctx, idx), builder->nrows, err);
-    }
     for (uint32_t i = 0; i < records->nouter && rc == WEIR_OK; i++) {
         const struct weir_outer_column *outer = &records->outer[i];
         struct weir_value value = {.type = outer->field->type};
-        rc = envelope->outer(envelope->ctx, idx, outer, &value, err);
+        if (decoder->format->read_metadata != NULL && weir_metadata_is_of_format(outer->metadata)) {
+            decoder->format->read_metadata(decoder, outer->metadata, &value);
+        } else {
+            rc = envelope->outer(envelope->ctx, idx, outer, &value, err);
+        }
         for (uint32_t row = builder->nrows; rc == WEIR_OK && row < records->value.view.nrows; row++) {
             weir_value_put(&value, &builder->cols[outer->column], row);
         }
@@ -193,13 +208,15 @@ static enum weir_rc complete_rows(struct weir_records *records, const struct wei
     return rc;
 }
 
-static void undo_row(struct weir_records *records, struct weir_batch_builder *builder)
+/* The same, and the key. */
+static enum weir_rc complete_rows(struct weir_records *records, const struct weir_record_envelope *envelope, uint32_t idx,
+                                  struct weir_batch_builder *builder, struct weir_error *err)
 {
-    view_end(&records->key, builder);
-    view_end(&records->value, builder);
-    weir_batch_builder_undo_row(builder, builder->nrows);
-    view_begin(&records->key, builder);
-    view_begin(&records->value, builder);
+    enum weir_rc rc = WEIR_OK;
+    if (envelope->key != NULL && records->key.part.ncolumns > 0) {
+        rc = decode_key(records, envelope->key(envelope->ctx, idx), builder->nrows, err);
+    }
+    return rc == WEIR_OK ? put_outer_columns(records, envelope, idx, builder, err) : rc;
 }
 
 /* Decodes records from *used on, and advances it. DATA: it stands at a bad one. AGAIN: the builder is full. */
@@ -212,19 +229,82 @@ static enum weir_rc decode_some(struct weir_records *records, const struct weir_
     uint32_t offered = singly ? 1 : count - *used;
     uint32_t decoded = 0;
     struct part_reader *value = &records->value;
-    value->view.nrows = builder->nrows;
+    view_begin(&records->key, builder);
+    view_begin(value, builder);
     enum weir_rc rc = value->decoder->format->decode(value->decoder, slices + *used, offered, &value->view, &decoded, err);
-    *records->ctx->errors_skipped += value->decoder->ignored;
-    value->decoder->ignored = 0;
     enum weir_rc completed = value->view.nrows > builder->nrows ? complete_rows(records, envelope, *used, builder, err) : WEIR_OK;
+    view_end(&records->key, builder);
+    view_end(value, builder);
     if (completed != WEIR_OK) {
         weir_assert(singly || completed == WEIR_INVALID);
-        undo_row(records, builder);
+        weir_batch_builder_undo_row(builder, builder->nrows);
         return completed;
     }
     builder->nrows = value->view.nrows;
     *used += decoded;
     return rc == WEIR_OK && decoded < offered ? WEIR_AGAIN : rc;
+}
+
+/* --- records that are changes --- */
+
+/* Decodes the value of the builder's next row. A tombstone leaves zeros in NOT NULL columns.
+ * AGAIN: the builder is full. END: the format leaves the row out. */
+static enum weir_rc decode_value(struct part_reader *value, struct weir_slice bytes, struct weir_batch_builder *builder,
+                                 struct weir_error *err)
+{
+    enum weir_rc rc = WEIR_OK;
+    uint32_t used = 1;
+    view_begin(value, builder);
+    if (bytes.data != NULL) {
+        rc = value->decoder->format->decode(value->decoder, &bytes, 1, &value->view, &used, err);
+    } else {
+        for (uint32_t i = 0; i < value->view.ncols; i++) {
+            if (!value->view.cols[i].type.not_null) {
+                weir_column_builder_put_null(&value->view.cols[i], builder->nrows);
+            }
+        }
+        value->view.nrows++;
+    }
+    view_end(value, builder);
+    return rc != WEIR_OK ? rc : used == 0 ? WEIR_AGAIN : value->view.nrows == builder->nrows ? WEIR_END : WEIR_OK;
+}
+
+/* The key and the value may share columns here, so their views take turns. */
+static enum weir_rc decode_change(struct weir_records *records, struct weir_slice row, const struct weir_record_envelope *envelope,
+                                  uint32_t idx, struct weir_batch_builder *builder, struct weir_error *err)
+{
+    enum weir_rc rc = decode_value(&records->value, row, builder, err);
+    if (rc == WEIR_OK && (row.data == NULL || records->value_lacks_key)) {
+        view_begin(&records->key, builder);
+        rc = decode_key(records, envelope->key(envelope->ctx, idx), builder->nrows, err);
+        view_end(&records->key, builder);
+    }
+    return rc == WEIR_OK ? put_outer_columns(records, envelope, idx, builder, err) : rc;
+}
+
+/* Adds all rows of a record or none, since no position lies between them. AGAIN: the builder is full. */
+static enum weir_rc decode_changes(struct weir_records *records, struct weir_slice record, const struct weir_record_envelope *envelope,
+                                   uint32_t idx, struct weir_batch_builder *builder, struct weir_error *err)
+{
+    struct weir_decoder *decoder = records->value.decoder;
+    struct weir_record_changes changes = {.count = 1, .kinds = {record.data == NULL ? WEIR_DELETE : WEIR_UPDATE_AFTER}, .rows = {record}};
+    uint32_t first = builder->nrows;
+    weir_assert(builder->nrows_max >= 2);
+    if (first + 2 > builder->nrows_max || (first > 0 && weir_batch_builder_bytes(builder) >= WEIR_BATCH_BYTES_MAX)) {
+        return WEIR_AGAIN;
+    }
+    enum weir_rc rc = records->has_upserts ? WEIR_OK : decoder->format->unwrap(decoder, record, &changes, err);
+    for (uint32_t i = 0; rc == WEIR_OK && i < changes.count; i++) {
+        rc = decode_change(records, changes.rows[i], envelope, idx, builder, err);
+        weir_batch_builder_set_kind(builder, builder->nrows++, changes.kinds[i]);
+    }
+    if (rc == WEIR_AGAIN && first == 0 && builder->nrows == 2) {
+        rc = weir_error_set(err, WEIR_DATA, "its key alone fills a batch");
+    }
+    while (rc != WEIR_OK && builder->nrows > first) {
+        weir_batch_builder_undo_row(builder, --builder->nrows);
+    }
+    return rc == WEIR_END ? WEIR_OK : rc;
 }
 
 static bool needs_pause(const struct weir_records *records)
@@ -247,18 +327,21 @@ enum weir_rc weir__records_decode(struct weir_records *records, const struct wei
     }
     uint32_t used = 0;
     enum weir_rc rc = builder->nrows > 0 && weir_batch_builder_bytes(builder) >= WEIR_BATCH_BYTES_MAX ? WEIR_AGAIN : WEIR_OK;
-    view_begin(&records->key, builder);
-    view_begin(&records->value, builder);
     while (rc == WEIR_OK && used < count && builder->nrows < builder->nrows_max && !needs_pause(records)) {
-        rc = decode_some(records, slices, count, &envelope, builder, &used, err);
+        if (records->has_changes) {
+            rc = decode_changes(records, slices[used], &envelope, used, builder, err);
+            used += rc == WEIR_OK;
+        } else {
+            rc = decode_some(records, slices, count, &envelope, builder, &used, err);
+        }
         if (rc == WEIR_DATA) {
             char where[WEIR_RECORD_POSITION_MAX] = "";
             envelope.position(envelope.ctx, used, where);
             rc = weir__records_bad(records, slices[used++], where, err);
         }
     }
-    view_end(&records->key, builder);
-    view_end(&records->value, builder);
+    *records->ctx->errors_skipped += records->value.decoder->ignored;
+    records->value.decoder->ignored = 0;
     *out_used = used;
     return rc == WEIR_AGAIN ? WEIR_OK : rc;
 }

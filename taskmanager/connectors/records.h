@@ -42,6 +42,9 @@ const struct weir_decoder *weir__records_decoder(const struct weir_records *reco
 /* The outer columns in turn, and then NULL. */
 const struct weir_outer_column *weir__records_outer_column(const struct weir_records *records, uint32_t i);
 
+/* True if a record without a value, whose data is NULL, gives a row. */
+bool weir__records_takes_tombstones(const struct weir_records *records);
+
 /* Decodes records[0..count) in order until done or the builder is full. *out_used is how many were dealt with, bad ones that are skipped
  * or given to ctx->bad_records included (counted in ctx->errors_skipped). DATA: with on-error fail, err names the position, the record's
  * first bytes and the reason. After much work (weir_decoder.effort) one call takes no record, as if

@@ -734,10 +734,28 @@ static enum outcome read_record(struct json_decoder *decoder, struct weir_slice 
     return nseen == decoder->record.count ? FINE : fill_missing(decoder, &behind, &decoder->record, builder, failure);
 }
 
+enum weir_rc weir__fmt_json_decode_row(struct weir_decoder *base, struct weir_slice record, struct weir_batch_builder *builder,
+                                       struct weir_error *err)
+{
+    struct json_decoder *decoder = (struct json_decoder *)base;
+    struct failure failure;
+    enum outcome outcome = read_record(decoder, record, builder, &failure);
+    if (outcome == FINE) {
+        builder->nrows++;
+        return WEIR_OK;
+    }
+    weir_batch_builder_undo_row(builder, builder->nrows);
+    if (outcome != NO_ROW && !decoder->ignore_errors) {
+        failure_text(&failure, record, err);
+        return WEIR_DATA;
+    }
+    base->ignored += outcome != NO_ROW;
+    return WEIR_OK;
+}
+
 static enum weir_rc decode(struct weir_decoder *base, const struct weir_slice *records, uint32_t count, struct weir_batch_builder *builder,
                            uint32_t *out_used, struct weir_error *err)
 {
-    struct json_decoder *decoder = (struct json_decoder *)base;
     size_t bytes_unchecked = CHECK_BYTES; /* so that the first record checks */
     uint32_t rows_unchecked = 0;
     uint32_t used = 0;
@@ -751,19 +769,10 @@ static enum weir_rc decode(struct weir_decoder *base, const struct weir_slice *r
         }
         bytes_unchecked += records[used].len;
         rows_unchecked++;
-        struct failure failure;
-        enum outcome outcome = read_record(decoder, records[used], builder, &failure);
-        if (outcome == FINE) {
-            builder->nrows++;
-            continue;
-        }
-        weir_batch_builder_undo_row(builder, builder->nrows);
-        if (outcome != NO_ROW && !decoder->ignore_errors) {
-            failure_text(&failure, records[used], err);
+        if (weir__fmt_json_decode_row(base, records[used], builder, err) != WEIR_OK) {
             *out_used = used;
             return WEIR_DATA;
         }
-        base->ignored += outcome != NO_ROW;
     }
     *out_used = used;
     return WEIR_OK;

@@ -33,6 +33,10 @@
 
 extern const struct weir_format weir__fmt_json;
 
+/* Decodes one record into a builder that has room for a row, however many bytes it holds. DATA. */
+enum weir_rc weir__fmt_json_decode_row(struct weir_decoder *decoder, struct weir_slice record, struct weir_batch_builder *builder,
+                                       struct weir_error *err) WEIR_CHECKED;
+
 /* The writing half (fmt_json_write.c). */
 enum weir_rc weir__fmt_json_encoder_create(const struct weir_table_spec *table, struct weir_encoder **out_encoder, struct weir_error *err);
 void weir__fmt_json_encoder_destroy(struct weir_encoder *encoder);

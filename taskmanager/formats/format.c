@@ -1,6 +1,7 @@
 #include "taskmanager/formats/format.h"
 
 #include "taskmanager/formats/fmt_csv.h"
+#include "taskmanager/formats/fmt_debezium.h"
 #include "taskmanager/formats/fmt_grok.h"
 #include "taskmanager/formats/fmt_json.h"
 #include "taskmanager/formats/fmt_raw.h"
@@ -13,6 +14,7 @@ const struct weir_format *weir_format_find(const char *name)
         &weir__fmt_raw,
         &weir__fmt_grok,
         &weir__fmt_regex,
+        &weir__fmt_debezium,
     };
     for (size_t i = 0; i < sizeof(formats) / sizeof(formats[0]); i++) {
         if (strcmp(formats[i]->name, name) == 0) {

@@ -7,7 +7,8 @@
 #ifndef WEIR_TASKMANAGER_FORMATS_FORMAT_H
 #define WEIR_TASKMANAGER_FORMATS_FORMAT_H
 
-#include "common/data/batch.h"
+#include "common/catalog/metadata.h"
+#include "common/data/value.h"
 #include "common/plan/opspec.h"
 
 struct weir_format;
@@ -18,10 +19,23 @@ struct weir_decoder {
     /* Counted by formats whose work can be far more than their bytes; the caller may reset it. From
      * WEIR_PIECE_EFFORT_MAX on, `decode` returns after each record. */
     uint64_t effort;
+    /* `decode` has stopped, as if the builder were full, since it needs a registry's schema. */
+    bool wants_schema;
+    uint32_t schema_id;
 };
 
 struct weir_encoder {
     const struct weir_format *format;
+    /* Unless it is NULL, the caller registers this schema and sets its id before it encodes. */
+    const char *schema;
+    uint32_t schema_id;
+};
+
+/* The changes that one record of a changelog stands for. They borrow the record. */
+struct weir_record_changes {
+    uint32_t count;
+    enum weir_row_kind kinds[2];
+    struct weir_slice rows[2]; /* as `decode` takes them */
 };
 
 /* How far the search for a record's end has come. {0} at the record's start. */
@@ -53,6 +67,19 @@ struct weir_format {
      */
     enum weir_rc (*decode)(struct weir_decoder *decoder, const struct weir_slice *records, uint32_t count, struct weir_batch_builder *builder,
                            uint32_t *out_used, struct weir_error *err);
+
+    /* Only for formats of changelogs, whose `encode` takes rows of any kind. If the table has a
+     * primary key the changes are upserts, and else they are complete. DATA. */
+    enum weir_rc (*unwrap)(struct weir_decoder *decoder, struct weir_slice record, struct weir_record_changes *out_changes,
+                           struct weir_error *err);
+
+    /* Fills a value, whose type is set, from the record that was unwrapped last. The value is
+     * borrowed until the next call. */
+    void (*read_metadata)(struct weir_decoder *decoder, enum weir_metadata metadata, struct weir_value *value);
+
+    /* Only for formats with a registry: gives the decoder the schema that it wants. The text is
+     * empty if the registry has no such schema, which makes the records with that id bad ones. */
+    void (*add_schema)(struct weir_decoder *decoder, struct weir_slice text);
 
     enum weir_rc (*encoder_create)(const struct weir_table_spec *table, struct weir_encoder **out_encoder, struct weir_error *err);
     void (*encoder_destroy)(struct weir_encoder *encoder);

@@ -1,6 +1,7 @@
 #include "taskmanager/operators/source_columns.h"
 
 #include "common/base/assert.h"
+#include "common/catalog/changelog_table.h"
 #include "common/expr/expr_prog.h"
 
 /* A connector's position is behind the whole batch, so a batch cannot be given out in pieces with
@@ -10,6 +11,7 @@ enum { BATCH_EFFORT_MAX = 8 * WEIR_PIECE_EFFORT_MAX };
 struct weir_source_columns {
     const struct weir_conn_ctx *conn;
     struct weir_table_spec stored;
+    uint32_t stored_key[WEIR_COLUMNS_MAX];
     struct weir_expr_prog *prog; /* NULL if the source has no columns */
     struct weir_effort effort;
     struct weir_column cols[];
@@ -32,7 +34,11 @@ enum weir_rc weir__source_columns_create(const struct weir_conn_ctx *conn, struc
     columns->stored.schema = table->stored;
     columns->stored.stored = NULL;
     columns->stored.computed = NULL;
-    columns->stored.nprimary_key = 0;
+    columns->stored.primary_key = columns->stored_key;
+    columns->stored.nprimary_key = weir_changelog_is_read(table) ? table->nprimary_key : 0;
+    for (uint32_t i = 0; i < columns->stored.nprimary_key; i++) {
+        columns->stored_key[i] = table->computed[table->primary_key[i]]->column; /* a key's columns are physical */
+    }
     if (prog != NULL) {
         weir_expr_prog_count_effort(prog, &columns->effort);
     }

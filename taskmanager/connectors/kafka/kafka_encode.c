@@ -1,6 +1,7 @@
 #include "taskmanager/connectors/kafka/kafka_encode.h"
 
 #include "common/base/assert.h"
+#include "common/catalog/changelog_table.h"
 #include "common/catalog/connector_desc.h"
 #include "common/plan/op_class.h"
 #include "taskmanager/connectors/record_writer.h"
@@ -60,7 +61,8 @@ static enum weir_rc partitioner_init(struct weir_kafka_encoder *encoder, struct 
     const char *name = weir_connector_option(encoder->ctx->table, "sink.partitioner");
     encoder->next = encoder->ctx->subtask; /* subtasks begin at different partitions */
     if (name == NULL || strcmp(name, "default") == 0) {
-        encoder->partitioner = PARTITIONER_DEFAULT;
+        bool needs_order = weir_changelog_in_format(encoder->ctx->table) && !encoder->keyed;
+        encoder->partitioner = needs_order ? PARTITIONER_FIXED : PARTITIONER_DEFAULT;
     } else if (strcmp(name, "fixed") == 0) {
         encoder->partitioner = PARTITIONER_FIXED;
     } else if (strcmp(name, "round-robin") == 0) {
@@ -188,7 +190,7 @@ enum weir_rc weir__kafka_encode(struct weir_kafka_encoder *encoder, const struct
                                 uint32_t *out_count, struct weir_error *err)
 {
     const uint16_t *sel = weir_batch_sel(batch);
-    const uint8_t *kinds = weir_batch_kinds(batch);
+    const uint8_t *kinds = weir_changelog_in_format(encoder->ctx->table) ? NULL : weir_batch_kinds(batch);
     uint32_t nrows = weir_batch_rows(batch);
     uint32_t nvalues = 0;
     enum weir_rc rc = kinds == NULL || encoder->upsert ? WEIR_OK : refuse_changes(kinds, sel, nrows, err);

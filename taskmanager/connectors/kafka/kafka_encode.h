@@ -1,8 +1,8 @@
 /*
  * Rows as Kafka records: the value by the table's format, the key by key.format from the key's columns, the partition by sink.partitioner.
  *
- * [ENCODE-1] kafka: each row is a record; its key is key.fields, or null without. The format
- *     refuses rows that are no inserts.
+ * [ENCODE-1] kafka: each row is a record; its key is key.fields, or null without. Only the
+ *     format of a changelog takes rows that are no inserts; without a key it defaults to `fixed`.
  * [ENCODE-2] upsert-kafka: the key is the table's primary key. +I and +U give the row, -D gives a
  *     null value (a tombstone). -U gives nothing when its +U of the same key is the row behind it,
  *     and a tombstone otherwise: then the new row went elsewhere (another key, or a filter dropped

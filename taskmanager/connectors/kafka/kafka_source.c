@@ -1,5 +1,5 @@
 /*
- * The source "kafka".
+ * The sources "kafka" and "upsert-kafka".
  *
  * [KAFKASOURCE-1] A split is a partition (kafka_source_splits.h), its position the offset of the
  *     next message: behind the last one handed out or passed over, whatever librdkafka has fetched
@@ -11,7 +11,8 @@
  * [KAFKASOURCE-3] Messages lie in librdkafka's memory until they are decoded. One queue serves all
  *     partitions, and its event comes only when it was empty: so poll says AGAIN only after it has
  *     found it empty.
- * [KAFKASOURCE-4] A message without value (a tombstone) is no row, unless the format reads it as NULL.
+ * [KAFKASOURCE-4] A message without value (a tombstone) is no row, unless the format reads it as
+ *     NULL. For upsert-kafka it deletes the row of its key.
  * [KAFKASOURCE-5] What the broker no longer has is an error that names it, never a jump. It ends
  *     the job: restarts would go on until a topic that was made anew has grown to the old offset,
  *     and then skip its first records. Brokers that do not answer are waited for, without end.
@@ -280,7 +281,7 @@ static uint32_t gather(struct kafka_source *source, int64_t stop, uint32_t *out_
             message->len > bytes_max || message->offset >= stop) {
             break;
         }
-        if (message->payload != NULL || weir__records_decoder(source->records)->format->has_null_records) { /* KAFKASOURCE-4 */
+        if (message->payload != NULL || weir__records_takes_tombstones(source->records)) { /* KAFKASOURCE-4 */
             source->values[nvalues] = weir_slice(message->payload, message->len);
             source->value_message[nvalues++] = end;
         }

@@ -1,0 +1,32 @@
+#include "common/catalog/changelog_table.h"
+
+#include "common/catalog/connector_checks.h"
+
+bool weir_changelog_in_format(const struct weir_table_spec *table)
+{
+    return table->format != NULL && strcmp(table->format, "debezium-json") == 0;
+}
+
+bool weir_changelog_is_read(const struct weir_table_spec *table)
+{
+    return weir_changelog_in_format(table) || strcmp(table->connector, "upsert-kafka") == 0;
+}
+
+enum weir_sink_changes weir_changelog_written(const struct weir_table_spec *table)
+{
+    return weir_changelog_in_format(table) ? WEIR_SINK_RETRACTS : weir_connector_desc_find(weir_slice_str(table->connector))->changes;
+}
+
+enum weir_rc weir__debezium_table_check(const struct weir_table_spec *table, uint32_t roles, struct weir_error *err)
+{
+    const char *path = strcmp(table->connector, "filesystem") == 0 ? weir_table_option(table, "path") : NULL;
+    bool reads_local_files = roles == WEIR_ROLE_SOURCE && path != NULL && strstr(path, "://") == NULL;
+    if (strcmp(table->connector, "kafka") != 0 && !reads_local_files) {
+        return weir_error_set(err, WEIR_INVALID, "format \"debezium-json\" is supported only with the connector \"kafka\", "
+                              "and for reading local files");
+    }
+    if ((roles & WEIR_ROLE_SINK) != 0 && weir_connector_flag(table, "debezium-json.schema-include")) {
+        return weir_error_set(err, WEIR_INVALID, "option \"debezium-json.schema-include\" is not supported for writing");
+    }
+    return WEIR_OK;
+}

@@ -1,0 +1,15 @@
+/*
+ * NORMALIZE turns upserts into complete changes, for which it keeps the last row of each key. In
+ * its input, +I and +U replace the row of their key, and -D removes it and need have only the key.
+ * The output has the input's columns.
+ */
+#ifndef WEIR_COMMON_PLAN_SPEC_NORMALIZE_H
+#define WEIR_COMMON_PLAN_SPEC_NORMALIZE_H
+
+#include "common/plan/spec_keys.h"
+
+struct weir_normalize_spec {
+    struct weir_spec_keys keys;
+};
+
+#endif

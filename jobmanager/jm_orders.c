@@ -6,6 +6,7 @@
 #include "common/base/failpoint.h"
 #include "common/base/mem.h"
 #include "common/base/version.h"
+#include "common/catalog/kafka_topics.h"
 #include "jobmanager/jm_internal.h"
 #include "jobmanager/jm_retire.h"
 #include "jobmanager/job/job_drain.h"
@@ -196,16 +197,24 @@ static void send_enumerate(struct call *call, const struct weir_meta_job *job)
 }
 
 /* The splits of the source at the head of the task's chain: split i belongs to subtask i % parallelism.
- * Sources rely on this rule for the partitions that they discover (weir_partition_subtask). */
-static void add_splits(Weir__Control__TaskDeployment *to, const struct weir_meta_job *job, uint32_t parallelism, struct weir_arena *arena)
+ * Sources rely on this rule for the partitions that they discover (weir_partition_subtask).
+ * The partitions of several topics have a rule of their own. */
+static void add_splits(Weir__Control__TaskDeployment *to, const struct weir_meta_job *job, const struct weir_vertex *vertex,
+                       struct weir_arena *arena)
 {
+    uint32_t parallelism = vertex->parallelism;
     for (uint32_t s = 0; s < job->nsources; s++) {
         const struct weir_ha_source *source = &job->sources[s];
         if (source->vertex != to->vertex) {
             continue;
         }
-        to->splits = weir_arena_alloc(arena, (source->nsplits / parallelism + 1) * sizeof(*to->splits));
-        for (uint32_t i = to->subtask; i < source->nsplits; i += parallelism) {
+        bool by_topic = vertex->ops[0]->tag == WEIR_OP_SOURCE && weir_kafka_topics_are_several(vertex->ops[0]->u.io.table);
+        uint32_t stride = by_topic ? 1 : parallelism;
+        to->splits = weir_arena_alloc(arena, (source->nsplits / stride + 1) * sizeof(*to->splits));
+        for (uint32_t i = to->subtask % stride; i < source->nsplits; i += stride) {
+            if (by_topic && weir_kafka_topics_subtask_of_split(source->splits[i].id, parallelism) != to->subtask) {
+                continue;
+            }
             Weir__Control__Split *split = weir_arena_alloc(arena, sizeof(*split));
             weir__control__split__init(split);
             split->id = weir_arena_strndup(arena, source->splits[i].id.data, source->splits[i].id.len);
@@ -298,7 +307,7 @@ static void send_deploy(struct weir_jm *jm, struct call *call, const struct weir
             deployment->subtask = task->subtask;
             deployment->region = exec->regions->of[i];
             if (!order.drain_only) {
-                add_splits(deployment, job, exec->graph->vertices[task->vertex].parallelism, arena);
+                add_splits(deployment, job, &exec->graph->vertices[task->vertex], arena);
             }
             if (restore != NULL) {
                 add_restore(deployment, restore, exec->graph->vertices[task->vertex].parallelism, arena);

@@ -3,9 +3,11 @@
 
 #include "common/base/config.h"
 #include "common/base/level.h"
+#include "common/catalog/broker_table.h"
 #include "common/catalog/changelog_table.h"
 #include "common/catalog/filesystem_table.h"
 #include "common/catalog/format_options.h"
+#include "common/catalog/kafka_topics.h"
 #include "common/catalog/partition_commit.h"
 #include "common/plan/jobgraph.h"
 
@@ -144,6 +146,15 @@ static uint32_t table_level(const struct weir_table_spec *table)
     return higher(level, connector->level);
 }
 
+/* What release 0.2.0 cannot do with Kafka although it knows all of the table's options. */
+static bool uses_kafka_in_a_new_way(const struct weir_opspec *op)
+{
+    if (op->tag == WEIR_OP_SOURCE) {
+        return weir_changelog_is_read(op->u.io.table) || weir_kafka_topics_are_several(op->u.io.table);
+    }
+    return op->tag == WEIR_OP_SINK && weir_broker_metadata_column(op->u.io.table, "headers") != WEIR_NO_COLUMN;
+}
+
 uint32_t weir_connector_job_level(const struct weir_jobgraph *graph)
 {
     uint32_t level = weir_jobgraph_level(graph);
@@ -153,7 +164,7 @@ uint32_t weir_connector_job_level(const struct weir_jobgraph *graph)
             if (op->tag == WEIR_OP_SOURCE || op->tag == WEIR_OP_SINK) {
                 level = higher(level, table_level(op->u.io.table));
             }
-            if (op->tag == WEIR_OP_SOURCE && weir_changelog_is_read(op->u.io.table)) {
+            if (uses_kafka_in_a_new_way(op)) {
                 level = higher(level, WEIR_LEVEL_0_3);
             }
         }

@@ -1,9 +1,11 @@
 /* What the options of a kafka or upsert-kafka table must be together. */
 #include "common/catalog/connector_checks.h"
 
+#include "common/catalog/broker_table.h"
 #include "common/catalog/changelog_table.h"
 #include "common/catalog/kafka_clash.h"
 #include "common/catalog/kafka_props.h"
+#include "common/catalog/kafka_topics.h"
 #include "common/catalog/metadata.h"
 #include "common/catalog/record_part.h"
 
@@ -14,22 +16,46 @@ _Static_assert(WEIR_ROLE_SOURCE == (int)WEIR_KAFKA_FOR_CONSUMER && WEIR_ROLE_SIN
 
 enum { TOPIC_BYTES_MAX = 249, SHOWN_MAX = 80 };
 
-static enum weir_rc check_topic(const char *topic, struct weir_error *err)
+static enum weir_rc check_topic(struct weir_slice topic, struct weir_error *err)
 {
-    size_t len = strlen(topic);
-    bool legal = len <= TOPIC_BYTES_MAX && strcmp(topic, ".") != 0 && strcmp(topic, "..") != 0;
-    for (size_t i = 0; i < len; i++) {
-        legal = legal && (isalnum((unsigned char)topic[i]) || strchr("._-", topic[i]) != NULL);
+    bool legal = topic.len > 0 && topic.len <= TOPIC_BYTES_MAX && !weir_slice_eq_str(topic, ".") && !weir_slice_eq_str(topic, "..");
+    for (size_t i = 0; i < topic.len; i++) {
+        legal = legal && (isalnum(topic.data[i]) || strchr("._-", topic.data[i]) != NULL);
     }
     if (legal) {
         return WEIR_OK;
     }
-    if (strpbrk(topic, ";,") != NULL) {
-        return weir_error_set(err, WEIR_INVALID, "option \"topic\": \"%.*s\" is a list; a table is one topic (read several as several "
-                              "tables, with a union)", SHOWN_MAX, topic);
+    return weir_error_set(err, WEIR_INVALID, "option \"topic\": \"%.*s\" cannot name a topic; expected 1 to %d letters, digits, ., _ and -, "
+                          "and ; between several", topic.len < SHOWN_MAX ? (int)topic.len : SHOWN_MAX, topic.data, TOPIC_BYTES_MAX);
+}
+
+static enum weir_rc check_topics(const struct weir_table_spec *table, uint32_t roles, struct weir_error *err)
+{
+    const char *list = weir_table_option(table, "topic");
+    const char *pattern = weir_table_option(table, "topic-pattern");
+    if (list == NULL && pattern == NULL) {
+        return weir_error_set(err, WEIR_INVALID, "connector \"%s\" needs the option \"topic\" (the topic's name)", table->connector);
     }
-    return weir_error_set(err, WEIR_INVALID, "option \"topic\": \"%.*s\" cannot name a topic; expected 1 to %d letters, digits, ., _ and -",
-                          SHOWN_MAX, topic, TOPIC_BYTES_MAX);
+    if (list != NULL && pattern != NULL) {
+        return weir_error_set(err, WEIR_INVALID, "the options \"topic\" and \"topic-pattern\" exclude each other");
+    }
+    if (list != NULL && !weir_kafka_topics_are_several(table)) {
+        return check_topic(weir_slice_str(list), err);
+    }
+    if ((roles & WEIR_ROLE_SINK) != 0) {
+        return weir_error_set(err, WEIR_INVALID, "a sink writes one topic; use a table and an INSERT for each");
+    }
+    enum weir_rc rc = WEIR_OK;
+    if (list == NULL) {
+        struct weir_grok *matcher = NULL;
+        rc = weir_kafka_topics_pattern_create(pattern, &matcher, err);
+        weir_grok_destroy(matcher);
+        return rc;
+    }
+    for (struct weir_slice rest = weir_slice_str(list), topic; rc == WEIR_OK && weir_option_next_column(&rest, &topic);) {
+        rc = check_topic(topic, err);
+    }
+    return rc;
 }
 
 /* An option that goes with one value of another. */
@@ -48,6 +74,26 @@ static enum weir_rc check_pair(const struct weir_table_spec *table, const char *
     return WEIR_OK;
 }
 
+static enum weir_rc check_offsets(const struct weir_table_spec *table, const char *option, const char *mode, struct weir_error *err)
+{
+    const char *text = weir_table_option(table, option);
+    enum weir_rc rc = check_pair(table, option, mode, "specific-offsets", err);
+    if (rc != WEIR_OK || text == NULL) {
+        return rc;
+    }
+    if (weir_kafka_topics_are_several(table)) {
+        return weir_error_set(err, WEIR_INVALID, "option \"%s\" is for a table of one topic", option);
+    }
+    for (struct weir_slice rest = weir_slice_str(text); rc == WEIR_OK;) {
+        rc = weir_kafka_topics_next_offset(&rest, &(struct weir_kafka_specific_offset){0});
+    }
+    if (rc != WEIR_END) {
+        return weir_error_set(err, WEIR_INVALID, "option \"%s\": \"%.*s\" is not valid; expected a list such as "
+                              "partition:0,offset:42;partition:1,offset:300", option, SHOWN_MAX, text);
+    }
+    return WEIR_OK;
+}
+
 static enum weir_rc check_source(const struct weir_table_spec *table, struct weir_error *err)
 {
     for (uint32_t i = 0; !weir_changelog_in_format(table) && i < weir_schema_count(weir_table_stored(table)); i++) {
@@ -55,6 +101,10 @@ static enum weir_rc check_source(const struct weir_table_spec *table, struct wei
         if (key != NULL && weir_metadata_is_of_format(weir_metadata_find(table->connector, key))) {
             return weir_error_set(err, WEIR_INVALID, "the metadata '%s' needs the format \"debezium-json\"", key);
         }
+    }
+    if (check_offsets(table, "scan.startup.specific-offsets", "scan.startup.mode", err) != WEIR_OK ||
+        check_offsets(table, "scan.bounded.specific-offsets", "scan.bounded.mode", err) != WEIR_OK) {
+        return err->rc;
     }
     enum weir_rc rc = check_pair(table, "scan.startup.timestamp-millis", "scan.startup.mode", "timestamp", err);
     if (rc == WEIR_OK) {
@@ -66,6 +116,20 @@ static enum weir_rc check_source(const struct weir_table_spec *table, struct wei
                               "\"properties.group.id\"", weir_table_option(table, "scan.startup.mode") == NULL ? " (the default)" : "");
     }
     return rc;
+}
+
+static enum weir_rc check_headers(const struct weir_table_spec *table, struct weir_error *err)
+{
+    int32_t column = weir_broker_metadata_column(table, "headers");
+    if (column == WEIR_NO_COLUMN) {
+        return WEIR_OK;
+    }
+    struct weir_type type = weir_schema_field(table->schema, (uint32_t)column)->type;
+    if (type.id != WEIR_TYPE_MAP || type.parts->fields[0].type.id != WEIR_TYPE_VARCHAR || !weir_type_is_string(type.parts->fields[1].type.id)) {
+        return weir_error_set(err, WEIR_INVALID, "the metadata 'headers' is declared as %s; expected MAP<STRING, BYTES> or "
+                              "MAP<STRING, STRING>", weir_type_text(type).text);
+    }
+    return WEIR_OK;
 }
 
 static enum weir_rc check_sink(const struct weir_table_spec *table, struct weir_error *err)
@@ -89,7 +153,7 @@ static enum weir_rc check_sink(const struct weir_table_spec *table, struct weir_
     if (exactly_once && weir_connector_option_is(table, "properties.enable.idempotence", "false")) {
         return weir_error_set(err, WEIR_INVALID, "option \"properties.enable.idempotence\": transactions need it");
     }
-    return WEIR_OK;
+    return check_headers(table, err);
 }
 
 static enum weir_rc check_key(const struct weir_table_spec *table, struct weir_error *err)
@@ -149,7 +213,7 @@ static enum weir_rc check_props(const struct weir_table_spec *table, uint32_t ro
 
 enum weir_rc weir__kafka_table_check(const struct weir_table_spec *table, uint32_t roles, struct weir_error *err)
 {
-    enum weir_rc rc = check_topic(weir_table_option(table, "topic"), err);
+    enum weir_rc rc = check_topics(table, roles, err);
     if (rc == WEIR_OK && weir_table_option(table, "properties.bootstrap.servers") == NULL) {
         rc = weir_error_set(err, WEIR_INVALID, "connector \"%s\" needs the option \"properties.bootstrap.servers\" (such as "
                             "broker1:9092,broker2:9092)", table->connector);

@@ -8,6 +8,7 @@
 #define PREFIX {"sink.transactional-id-prefix", "p", {0}}
 #define EARLIEST {"scan.startup.mode", "earliest-offset", {0}}
 #define OPTION(key, value) {key, value, {0}}
+#define OFFSETS(list) OPTION("scan.startup.mode", "specific-offsets"), OPTION("scan.startup.specific-offsets", list)
 
 enum { R = WEIR_ROLE_SOURCE, W = WEIR_ROLE_SINK, RW = WEIR_ROLE_BOTH };
 
@@ -23,7 +24,15 @@ static const struct {
     {"kafka", RW, {TOPIC, SERVERS, EARLIEST, EXACTLY, PREFIX}, NULL, false, true},
     {"kafka", R, {SERVERS, EARLIEST}, "needs the option \"topic\"", false, false},
     {"kafka", R, {TOPIC, EARLIEST}, "needs the option \"properties.bootstrap.servers\"", false, false},
-    {"kafka", R, {SERVERS, EARLIEST, OPTION("topic", "a;b")}, "is a list; a table is one topic", false, false},
+    {"kafka", R, {SERVERS, EARLIEST, OPTION("topic", "a;b")}, NULL, false, false},
+    {"kafka", W, {SERVERS, OPTION("topic", "a;b")}, "a sink writes one topic", false, false},
+    {"kafka", R, {SERVERS, EARLIEST, OPTION("topic", "a;;b")}, "cannot name a topic", false, false},
+    {"kafka", R, {SERVERS, EARLIEST, OPTION("topic-pattern", "a[")}, "topic-pattern", false, false},
+    {"kafka", R, {TOPIC, SERVERS, EARLIEST, OPTION("topic-pattern", "a")}, "exclude each other", false, false},
+    {"kafka", R, {TOPIC, SERVERS, OFFSETS("partition:0,offset:4; partition:1, offset:0")}, NULL, false, false},
+    {"kafka", R, {TOPIC, SERVERS, OFFSETS("partition:0,offset:4,partition:1,offset:0")}, "is not valid", false, false},
+    {"kafka", R, {TOPIC, SERVERS, OFFSETS("partition:-1,offset:4")}, "is not valid", false, false},
+    {"kafka", R, {SERVERS, OPTION("topic", "a;b"), OFFSETS("partition:0,offset:4")}, "one topic", false, false},
     {"kafka", R, {SERVERS, EARLIEST, OPTION("topic", "a b")}, "cannot name a topic", false, false},
     {"kafka", R, {SERVERS, EARLIEST, OPTION("topic", "..")}, "cannot name a topic", false, false},
     {"kafka", R, {TOPIC, SERVERS}, "group-offsets (the default) needs the option \"properties.group.id\"", false, false},

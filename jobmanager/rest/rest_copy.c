@@ -111,7 +111,7 @@ static struct weir_opspec copy_op(struct weir_arena *arena, const struct weir_op
         struct weir_rank_spec rank = {.emit = ((const struct weir_rank_spec *)op->u.own)->emit};
         copy.u.own = copy_array(arena, &rank, sizeof(rank));
     } else if (op->tag == WEIR_OP_SOURCE) {
-        struct weir_option options[] = {{.key = "topic"}, {.key = "scan.watermark.idle-timeout"}};
+        struct weir_option options[] = {{.key = "topic"}, {.key = "topic-pattern"}, {.key = "scan.watermark.idle-timeout"}};
         struct weir_table_spec table = {.noptions = sizeof(options) / sizeof(options[0])};
         for (uint32_t i = 0; i < table.noptions; i++) {
             options[i].value = copy_text(arena, weir_table_option(op->u.io.table, options[i].key));

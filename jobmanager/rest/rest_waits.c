@@ -22,7 +22,11 @@ static const char *quiet_topic(const struct weir_job_view *job, const struct wei
         return NULL;
     }
     const struct weir_opspec *head = job->graph->vertices[task->vertex].ops[0];
-    return head->tag == WEIR_OP_SOURCE ? weir_table_option(head->u.io.table, "topic") : NULL;
+    if (head->tag != WEIR_OP_SOURCE) {
+        return NULL;
+    }
+    const char *topic = weir_table_option(head->u.io.table, "topic");
+    return topic != NULL ? topic : weir_table_option(head->u.io.table, "topic-pattern");
 }
 
 static bool follows_wall_clock(const struct weir_vertex *vertex)

@@ -4,6 +4,7 @@
 #include "common/base/mem.h"
 #include "common/catalog/kafka_props.h"
 #include "common/catalog/secret.h"
+#include "common/data/nested.h"
 #include "common/runtime/sync.h"
 #include "taskmanager/connectors/kafka/kafka_end.h"
 
@@ -224,6 +225,7 @@ struct verdict {
 static const struct verdict verdicts[] = {
 #define X(code, passes, rc) {RD_KAFKA_RESP_ERR_##code, WEIR_KAFKA_##passes, WEIR_##rc},
 #include "taskmanager/connectors/kafka/kafka_errors.def"
+#include "taskmanager/connectors/kafka/kafka_record.h"
 #undef X
 };
 
@@ -575,11 +577,31 @@ enum weir_rc weir__kafka_partitions(rd_kafka_t *handle, const char *topic, int t
     return weir__kafka_partitions_at_least(handle, 1, topic, timeout_ms, out_count, err);
 }
 
-rd_kafka_resp_err_t weir__kafka_client_produce(struct weir_kafka_client *client, const rd_kafka_message_t *message, int flags,
-                                               int64_t timestamp_ms)
+/* NULL for an empty map. */
+static rd_kafka_headers_t *headers_create(struct weir_slice map)
 {
-    return rd_kafka_producev(weir__kafka_client_handle(client), RD_KAFKA_V_RKT(message->rkt), RD_KAFKA_V_PARTITION(message->partition),
-                             RD_KAFKA_V_MSGFLAGS(flags), RD_KAFKA_V_VALUE(message->payload, message->len),
-                             RD_KAFKA_V_KEY(message->key, message->key_len), RD_KAFKA_V_OPAQUE(message->_private),
-                             RD_KAFKA_V_TIMESTAMP(timestamp_ms), RD_KAFKA_V_END);
+    struct weir_nested items = weir_nested_open(map);
+    rd_kafka_headers_t *headers = items.count == 0 ? NULL : rd_kafka_headers_new(items.count / 2);
+    for (uint32_t i = 0; i < items.count; i += 2) {
+        struct weir_slice name = weir_nested_item(&items, i).bytes;
+        struct weir_item value = weir_nested_item(&items, i + 1);
+        const void *data = value.is_null ? NULL : value.bytes.len == 0 ? (const void *)"" : value.bytes.data;
+        (void)rd_kafka_header_add(headers, name.len == 0 ? "" : (const char *)name.data, (ssize_t)name.len, data, (ssize_t)value.bytes.len);
+    }
+    return headers;
+}
+
+rd_kafka_resp_err_t weir__kafka_client_produce(struct weir_kafka_client *client, const rd_kafka_message_t *message, int flags,
+                                               const struct weir_kafka_record *record)
+{
+    rd_kafka_headers_t *headers = headers_create(record->headers);
+    rd_kafka_resp_err_t code =
+        rd_kafka_producev(weir__kafka_client_handle(client), RD_KAFKA_V_RKT(message->rkt), RD_KAFKA_V_PARTITION(message->partition),
+                          RD_KAFKA_V_MSGFLAGS(flags), RD_KAFKA_V_VALUE(message->payload, message->len),
+                          RD_KAFKA_V_KEY(message->key, message->key_len), RD_KAFKA_V_OPAQUE(message->_private),
+                          RD_KAFKA_V_TIMESTAMP(record->timestamp_ms), RD_KAFKA_V_HEADERS(headers), RD_KAFKA_V_END);
+    if (code != RD_KAFKA_RESP_ERR_NO_ERROR && headers != NULL) { /* else the message owns them */
+        rd_kafka_headers_destroy(headers);
+    }
+    return code;
 }

@@ -83,8 +83,10 @@ enum weir_rc weir__kafka_partitions(rd_kafka_t *handle, const char *topic, int t
 enum weir_rc weir__kafka_partitions_at_least(rd_kafka_t *handle, uint32_t count_min, const char *topic, int timeout_ms,
                                              uint32_t *out_count, struct weir_error *err) WEIR_CHECKED;
 
-/* Queues one message, as rd_kafka_produce does, with a timestamp (0: the present time). */
+struct weir_kafka_record;
+
+/* Queues one message, as rd_kafka_produce does, with the record's timestamp and headers. */
 rd_kafka_resp_err_t weir__kafka_client_produce(struct weir_kafka_client *client, const rd_kafka_message_t *message, int flags,
-                                               int64_t timestamp_ms);
+                                               const struct weir_kafka_record *record);
 
 #endif

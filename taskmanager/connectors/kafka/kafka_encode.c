@@ -3,6 +3,7 @@
 #include "common/base/assert.h"
 #include "common/catalog/changelog_table.h"
 #include "common/catalog/connector_desc.h"
+#include "common/data/nested.h"
 #include "common/plan/op_class.h"
 #include "taskmanager/connectors/record_writer.h"
 
@@ -19,7 +20,8 @@ struct weir_kafka_encoder {
     const struct weir_conn_ctx *ctx;
     bool upsert;
     bool keyed;
-    int32_t timestamp_column; /* or WEIR_NO_COLUMN */
+    int32_t timestamp_column, headers_column; /* or WEIR_NO_COLUMN */
+    struct weir_arena *headers; /* copies, since records outlast their batch */
     enum partitioner partitioner;
     uint32_t partitions; /* 0: not known */
     uint32_t next;       /* round-robin's */
@@ -42,12 +44,16 @@ static void part_fini(struct part *part)
     weir_buf_fini(&part->bytes);
 }
 
-static enum weir_rc find_timestamp_column(struct weir_kafka_encoder *encoder, struct weir_error *err)
+static enum weir_rc find_metadata_columns(struct weir_kafka_encoder *encoder, struct weir_error *err)
 {
     const struct weir_table_spec *table = encoder->ctx->table;
-    encoder->timestamp_column = WEIR_NO_COLUMN;
+    encoder->timestamp_column = encoder->headers_column = WEIR_NO_COLUMN;
     for (uint32_t i = 0; i < weir_schema_count(table->schema); i++) {
         const char *metadata = weir_table_origin(table, i).metadata;
+        if (metadata != NULL && strcmp(metadata, "headers") == 0 && weir_schema_field(table->schema, i)->type.id == WEIR_TYPE_MAP) {
+            encoder->headers_column = (int32_t)i;
+            continue;
+        }
         if (metadata != NULL && (strcmp(metadata, "timestamp") != 0 || !weir_spec_has_timestamp(table->schema, i))) {
             return weir_error_set(err, WEIR_INVALID, "table %s: the metadata '%s' cannot be written", table->name, metadata);
         }
@@ -80,10 +86,11 @@ enum weir_rc weir__kafka_encoder_create(const struct weir_conn_ctx *ctx, bool up
     struct weir_kafka_encoder *encoder = weir_calloc(1, sizeof(*encoder));
     encoder->ctx = ctx;
     encoder->upsert = upsert;
+    encoder->headers = weir_arena_create(0);
     encoder->keyed = weir_record_has_key(ctx->table);
     if ((encoder->keyed && part_init(&encoder->key, ctx->table, WEIR_RECORD_KEY, err) != WEIR_OK) ||
         part_init(&encoder->value, ctx->table, WEIR_RECORD_VALUE, err) != WEIR_OK ||
-        find_timestamp_column(encoder, err) != WEIR_OK || partitioner_init(encoder, err) != WEIR_OK) {
+        find_metadata_columns(encoder, err) != WEIR_OK || partitioner_init(encoder, err) != WEIR_OK) {
         weir__kafka_encoder_destroy(encoder);
         return err->rc;
     }
@@ -96,6 +103,7 @@ void weir__kafka_encoder_destroy(struct weir_kafka_encoder *encoder)
     if (encoder != NULL) {
         part_fini(&encoder->key);
         part_fini(&encoder->value);
+        weir_arena_destroy(encoder->headers);
         weir_free(encoder);
     }
 }
@@ -113,7 +121,7 @@ void weir__kafka_encoder_set_partitions(struct weir_kafka_encoder *encoder, uint
 
 size_t weir__kafka_encoder_bytes(const struct weir_kafka_encoder *encoder)
 {
-    return sizeof(*encoder) + encoder->key.bytes.cap + encoder->value.bytes.cap;
+    return sizeof(*encoder) + encoder->key.bytes.cap + encoder->value.bytes.cap + weir_arena_used_bytes(encoder->headers);
 }
 
 /* --- encoding ---------------------------------------------------------------------------------------------------------- */
@@ -169,6 +177,20 @@ static enum weir_rc refuse_changes(const uint8_t *kinds, const uint16_t *sel, ui
     return WEIR_OK;
 }
 
+static enum weir_rc copy_headers(const struct weir_kafka_encoder *encoder, const struct weir_batch *batch, uint32_t row,
+                                 struct weir_kafka_record *record, struct weir_error *err)
+{
+    if (encoder->headers_column == WEIR_NO_COLUMN || weir_column_is_null(&batch->cols[encoder->headers_column], row)) {
+        return WEIR_OK;
+    }
+    record->headers = weir_arena_slice(encoder->headers, weir_column_slice(&batch->cols[encoder->headers_column], row));
+    struct weir_nested items = weir_nested_open(record->headers);
+    if (items.count > 0 && weir_nested_item(&items, 0).is_null) { /* NULL is the least key */
+        return weir_error_set(err, WEIR_DATA, "the metadata 'headers' has the key NULL; expected a name for each header");
+    }
+    return WEIR_OK;
+}
+
 /* Sets the record's timestamp, and takes away a key or value that stands for NULL. */
 static enum weir_rc complete_record(const struct weir_kafka_encoder *encoder, const struct weir_batch *batch, uint32_t row,
                                     struct weir_kafka_record *record, struct weir_error *err)
@@ -207,6 +229,7 @@ enum weir_rc weir__kafka_encode(struct weir_kafka_encoder *encoder, const struct
     if (rc != WEIR_OK) {
         return weir_error_prefix(err, "table %s", encoder->ctx->table->name);
     }
+    weir_arena_reset(encoder->headers);
     int32_t partition = choose_partition(encoder);
     uint32_t count = 0;
     uint32_t values = 0;
@@ -219,7 +242,8 @@ enum weir_rc weir__kafka_encode(struct weir_kafka_encoder *encoder, const struct
         *record = (struct weir_kafka_record){.partition = partition, .has_key = encoder->keyed, .has_value = valued};
         record->key = encoder->keyed ? part_row(&encoder->key, i) : record->key;
         record->value = valued ? part_row(&encoder->value, values++) : record->value;
-        if (complete_record(encoder, batch, sel == NULL ? i : sel[i], record, err) != WEIR_OK) {
+        if (complete_record(encoder, batch, sel == NULL ? i : sel[i], record, err) != WEIR_OK ||
+            copy_headers(encoder, batch, sel == NULL ? i : sel[i], record, err) != WEIR_OK) {
             return weir_error_prefix(err, "table %s", encoder->ctx->table->name);
         }
     }

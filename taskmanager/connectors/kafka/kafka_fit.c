@@ -51,11 +51,13 @@ static uint64_t field_bytes(uint64_t len)
     return bytes;
 }
 
-/* The exact size of an uncompressed batch that holds only this record. */
+/* The size of an uncompressed batch that holds only this record. It is exact but for headers, which
+ * are a little smaller on the wire. */
 static uint64_t plain_bytes(const struct weir_kafka_record *record)
 {
     enum { FIXED_BYTES = 4 }; /* attributes, the deltas of time and offset, the number of headers */
-    return BATCH_HEAD_BYTES + field_bytes(FIXED_BYTES + field_bytes(record->key.len) + field_bytes(record->value.len));
+    return BATCH_HEAD_BYTES + field_bytes(FIXED_BYTES + field_bytes(record->key.len) + field_bytes(record->value.len) +
+                                          record->headers.len);
 }
 
 /* The compressed size of at most PIECE_BYTES. scratch has twice as many, which every codec fits in. */
@@ -89,7 +91,7 @@ static bool fits_with(enum weir_kafka_codec codec, const struct weir_kafka_recor
     }
     const struct weir_slice parts[] = {record->key, record->value};
     void *scratch = weir_malloc(2 * PIECE_BYTES);
-    uint64_t bytes = BATCH_HEAD_BYTES + RECORD_HEAD_BYTES_MAX;
+    uint64_t bytes = BATCH_HEAD_BYTES + RECORD_HEAD_BYTES_MAX + record->headers.len;
     for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]); i++) {
         for (size_t at = 0; at < parts[i].len && bytes <= bytes_max; at += PIECE_BYTES) {
             size_t len = parts[i].len - at < PIECE_BYTES ? parts[i].len - at : PIECE_BYTES;
@@ -121,7 +123,7 @@ enum weir_rc weir__kafka_fit_check(const struct weir_kafka_client_limits *client
                               "key; set key.fields and key.format, or use the connector upsert-kafka");
     }
     for (uint32_t i = 0; i < count; i++) {
-        size_t bytes = records[i].key.len + records[i].value.len;
+        size_t bytes = records[i].key.len + records[i].value.len + records[i].headers.len;
         if (bytes + RECORD_HEAD_BYTES_MAX > client->request_bytes_max) {
             return weir_error_set(err, WEIR_DATA, "a record of %zu bytes is too large: properties.max.request.size is "
                                   "%" PRIu64 "; raise it, and the topic's max.message.bytes, to at least %" PRIu64,

@@ -189,7 +189,7 @@ void weir__kafka_produce_destroy(struct weir_kafka_produce *produce)
 
 static uint64_t message_bytes(const rd_kafka_message_t *message)
 {
-    return MESSAGE_BYTES + message->len + message->key_len;
+    return MESSAGE_BYTES + message->len + message->key_len + (uintptr_t)message->_private;
 }
 
 /* Why the message will not arrive. batch_count: how many were in its batch; 0 if the client refused it. */
@@ -294,14 +294,14 @@ static bool memory_is_short(const struct weir_kafka_produce *produce)
     return produce->charged_bytes > QUEUE_BYTES_MIN && produce->charged_bytes > weir_mem_room(produce->ctx->mem) / ROOM_PARTS;
 }
 
-/* Does what rd_kafka_produce_batch does, which cannot set timestamps. */
+/* Does what rd_kafka_produce_batch does, which cannot set timestamps or headers. */
 static int produce_singly(struct weir_kafka_produce *produce, const struct weir_kafka_record *records, uint32_t count)
 {
     int taken = 0;
     for (uint32_t i = 0; i < count; i++) {
         rd_kafka_message_t *message = &produce->messages[i];
         message->rkt = produce->rkt;
-        message->err = weir__kafka_client_produce(produce->client, message, RD_KAFKA_MSG_F_COPY, records[i].timestamp_ms);
+        message->err = weir__kafka_client_produce(produce->client, message, RD_KAFKA_MSG_F_COPY, &records[i]);
         if (message->err == RD_KAFKA_RESP_ERR__QUEUE_FULL) {
             break;
         }
@@ -314,10 +314,10 @@ static int produce_singly(struct weir_kafka_produce *produce, const struct weir_
 static uint32_t offer(struct weir_kafka_produce *produce, const struct weir_kafka_record *records, uint32_t count)
 {
     uint32_t offered = count < CHUNK ? count : CHUNK;
-    bool stamped = false;
+    bool has_metadata = false;
     for (uint32_t i = 0; i < offered; i++) {
         const struct weir_kafka_record *record = &records[i];
-        stamped = stamped || record->timestamp_ms != 0;
+        has_metadata = has_metadata || record->timestamp_ms != 0 || record->headers.len > 0;
         /* librdkafka takes what is not const, and copies it. */
         produce->messages[i] = (rd_kafka_message_t){
             .partition = record->partition,
@@ -325,11 +325,12 @@ static uint32_t offer(struct weir_kafka_produce *produce, const struct weir_kafk
             .len = record->has_value ? record->value.len : 0,
             .key = record->has_key ? (void *)(uintptr_t)record->key.data : NULL,
             .key_len = record->has_key ? record->key.len : 0,
+            ._private = (void *)(uintptr_t)record->headers.len, /* for the account */
         };
     }
-    int taken = stamped ? produce_singly(produce, records, offered)
-                        : rd_kafka_produce_batch(produce->rkt, RD_KAFKA_PARTITION_UA, RD_KAFKA_MSG_F_COPY | RD_KAFKA_MSG_F_PARTITION,
-                                                 produce->messages, (int)offered);
+    int taken = has_metadata ? produce_singly(produce, records, offered)
+                             : rd_kafka_produce_batch(produce->rkt, RD_KAFKA_PARTITION_UA, RD_KAFKA_MSG_F_COPY | RD_KAFKA_MSG_F_PARTITION,
+                                                      produce->messages, (int)offered);
     uint64_t bytes = 0;
     uint32_t dealt = 0;
     for (; dealt < offered; dealt++) {

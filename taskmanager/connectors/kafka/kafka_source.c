@@ -484,11 +484,13 @@ static enum weir_rc add_split(struct weir_source *base, struct weir_split split,
         return weir_error_set(err, WEIR_CORRUPT, "table %s: split %.*s or its position is damaged", source->ctx->table->name,
                               WEIR_SLICE_ARG(split.id));
     }
-    if (!weir__kafka_watch_add(source->watch, spec.partition)) {
+    char *topic = weir_strndup(spec.topic.data, spec.topic.len);
+    if (!weir__kafka_watch_add(source->watch, topic, spec.partition)) {
+        weir_free(topic);
         return weir_error_set(err, WEIR_CORRUPT, "table %s: split %.*s is given twice", source->ctx->table->name,
                               WEIR_SLICE_ARG(split.id));
     }
-    struct kafka_split made = {.topic = weir_strndup(spec.topic.data, spec.topic.len), .partition = spec.partition, .stop = spec.stop,
+    struct kafka_split made = {.topic = topic, .partition = spec.partition, .stop = spec.stop,
                                .next = position.len == 0 ? spec.start : next, .reported_end = -1};
     made.finished = made.stop != WEIR_KAFKA_UNBOUNDED && made.next >= made.stop;
     source->nfinished += made.finished;

@@ -2,8 +2,10 @@
 
 #include "common/base/assert.h"
 #include "common/catalog/connector_desc.h"
+#include "common/catalog/kafka_topics.h"
 #include "common/data/number.h"
 #include "taskmanager/connectors/kafka/kafka_client.h"
+#include "taskmanager/connectors/kafka/kafka_subscription.h"
 
 void weir__kafka_split_encode(const struct weir_kafka_split *split, struct weir_buf *out)
 {
@@ -129,11 +131,10 @@ static enum weir_rc ask_latest(struct enumeration *of, struct weir_error *err)
 
 /* --- start and stop -------------------------------------------------------------------------------------------------- */
 
-/* What the group committed; where it has nothing, or what is no longer there, as properties.auto.offset.reset says. */
-static enum weir_rc resolve_group(struct enumeration *of, int64_t *out, struct weir_error *err)
+/* What the group committed; where it has nothing, or what is no longer there, as `reset` says. */
+static enum weir_rc resolve_group(struct enumeration *of, const char *reset, int64_t *out, struct weir_error *err)
 {
     const char *group = weir_table_option(of->table, "properties.group.id");
-    const char *reset = weir_table_option(of->table, "properties.auto.offset.reset");
     if (group == NULL) {
         return weir_error_set(err, WEIR_INVALID,
                               "scan.startup.mode group-offsets needs properties.group.id: set it, or another scan.startup.mode");
@@ -181,11 +182,51 @@ static enum weir_rc resolve_time(struct enumeration *of, const char *key, int64_
     return rc;
 }
 
+/* Overwrites the offsets of the partitions that the option names. */
+static enum weir_rc take_specific(const struct enumeration *of, const char *key, int64_t *out, struct weir_error *err)
+{
+    const char *text = weir_table_option(of->table, key);
+    struct weir_slice rest = weir_slice_str(text == NULL ? "" : text);
+    struct weir_kafka_specific_offset given;
+    while (weir_kafka_topics_next_offset(&rest, &given) == WEIR_OK) {
+        if (given.partition >= of->count) {
+            return weir_error_set(err, WEIR_INVALID, "option \"%s\" names partition %lld, but topic %s has partitions 0 to %u", key,
+                                  (long long)given.partition, of->topic, of->count - 1);
+        }
+        out[given.partition] = given.offset;
+    }
+    return WEIR_OK;
+}
+
+/* As in Flink, a partition that is not named begins where the group stands, or else at its beginning. */
+static enum weir_rc resolve_specific_starts(struct enumeration *of, int64_t *out, struct weir_error *err)
+{
+    static const char key[] = "scan.startup.specific-offsets";
+    if (ask_earliest(of, err) != WEIR_OK || ask_latest(of, err) != WEIR_OK) {
+        return err->rc;
+    }
+    memcpy(out, of->earliest, of->count * sizeof(*out));
+    bool has_group = weir_table_option(of->table, "properties.group.id") != NULL;
+    if ((has_group && resolve_group(of, "earliest", out, err) != WEIR_OK) || take_specific(of, key, out, err) != WEIR_OK) {
+        return err->rc;
+    }
+    for (uint32_t i = 0; i < of->count; i++) {
+        if (out[i] < of->earliest[i] || out[i] > of->latest[i]) {
+            return weir_error_set(err, WEIR_NOT_FOUND, "option \"%s\" names offset %lld, but topic %s, partition %u has offsets "
+                                  "%lld to %lld", key, (long long)out[i], of->topic, i, (long long)of->earliest[i], (long long)of->latest[i]);
+        }
+    }
+    return WEIR_OK;
+}
+
 static enum weir_rc resolve_starts(struct enumeration *of, int64_t *out, struct weir_error *err)
 {
     const char *mode = weir_connector_option(of->table, "scan.startup.mode");
     if (option_is(mode, "group-offsets")) {
-        return resolve_group(of, out, err);
+        return resolve_group(of, weir_table_option(of->table, "properties.auto.offset.reset"), out, err);
+    }
+    if (option_is(mode, "specific-offsets")) {
+        return resolve_specific_starts(of, out, err);
     }
     if (option_is(mode, "timestamp")) {
         return resolve_time(of, "scan.startup.timestamp-millis", out, err);
@@ -212,6 +253,10 @@ static enum weir_rc resolve_stops(struct enumeration *of, int64_t *out, struct w
     }
     if (option_is(mode, "timestamp")) {
         return resolve_time(of, "scan.bounded.timestamp-millis", out, err);
+    }
+    if (option_is(mode, "specific-offsets")) {
+        memset(out, 0, of->count * sizeof(*out));
+        return take_specific(of, "scan.bounded.specific-offsets", out, err);
     }
     if (!option_is(mode, "latest-offset")) {
         return weir_error_set(err, WEIR_UNSUPPORTED, "scan.bounded.mode \"%s\" is not supported", mode);
@@ -244,32 +289,25 @@ static enum weir_rc open_client(struct enumeration *of, int64_t timeout_ms, stru
     return rc;
 }
 
-enum weir_rc weir__kafka_splits_list(const struct weir_table_spec *table, int64_t timeout_ms,
-                                     void (*add)(void *add_ctx, struct weir_split split), void *add_ctx, struct weir_error *err)
+/* Appends the id and the data of each split of a topic to `splits`, each behind its length. */
+static enum weir_rc list_topic(struct enumeration of, struct weir_buf *splits, struct weir_error *err)
 {
-    struct enumeration of = {.table = table, .topic = weir_table_option(table, "topic")};
-    int64_t *starts = NULL;
-    int64_t *stops = NULL;
-    const char *servers = weir_table_option(table, "properties.bootstrap.servers");
-    if (of.topic == NULL || servers == NULL) {
-        return weir_error_set(err, WEIR_INVALID, "table %s: the option \"%s\" is missing", table->name,
-                              of.topic == NULL ? "topic" : "properties.bootstrap.servers");
+    enum weir_rc rc = weir__kafka_partitions(of.handle, of.topic, left_ms(&of), &of.count, err);
+    if (rc != WEIR_OK) {
+        return rc;
     }
-    enum weir_rc rc = open_client(&of, timeout_ms, err);
-    rc = rc != WEIR_OK ? rc : weir__kafka_partitions(of.handle, of.topic, left_ms(&of), &of.count, err);
-    if (rc == WEIR_OK) {
-        starts = weir_calloc(of.count, sizeof(*starts));
-        stops = weir_calloc(of.count, sizeof(*stops));
-        rc = resolve_stops(&of, stops, err);
-        rc = rc != WEIR_OK ? rc : resolve_starts(&of, starts, err);
-    }
+    int64_t *starts = weir_calloc(of.count, sizeof(*starts));
+    int64_t *stops = weir_calloc(of.count, sizeof(*stops));
+    rc = resolve_stops(&of, stops, err);
+    rc = rc != WEIR_OK ? rc : resolve_starts(&of, starts, err);
     for (uint32_t i = 0; rc == WEIR_OK && i < of.count; i++) {
         struct weir_kafka_split split = {.start = starts[i], .stop = stops[i], .partition = (int32_t)i, .topic = weir_slice_str(of.topic)};
         struct weir_buf id = {0};
         struct weir_buf data = {0};
         weir__kafka_split_put_id(&split, &id);
         weir__kafka_split_encode(&split, &data);
-        add(add_ctx, (struct weir_split){.id = weir_buf_slice(&id), .data = weir_buf_slice(&data)});
+        weir_buf_put_bytes(splits, weir_buf_slice(&id));
+        weir_buf_put_bytes(splits, weir_buf_slice(&data));
         weir_buf_fini(&id);
         weir_buf_fini(&data);
     }
@@ -277,6 +315,47 @@ enum weir_rc weir__kafka_splits_list(const struct weir_table_spec *table, int64_
     weir_free(stops);
     weir_free(of.earliest);
     weir_free(of.latest);
+    return rc;
+}
+
+static enum weir_rc list_topics(struct enumeration *of, struct weir_buf *splits, struct weir_error *err)
+{
+    int64_t interval_ms = 0;
+    if (weir_connector_number(of->table, "scan.topic-partition-discovery.interval", &interval_ms, err) != WEIR_OK) {
+        return err->rc;
+    }
+    struct weir_kafka_subscription subscription;
+    weir__kafka_subscription_init(&subscription, of->table);
+    enum weir_rc rc = weir__kafka_subscription_match(&subscription, of->client, left_ms(of), err);
+    if (rc == WEIR_OK && subscription.count == 0 && (interval_ms == 0 || weir_connector_bounded(of->table))) {
+        rc = weir_error_set(err, WEIR_NOT_FOUND, "the option \"topic-pattern\" matches the whole name of no topic");
+    }
+    for (size_t i = 0; rc == WEIR_OK && i < subscription.count; i++) {
+        of->topic = subscription.topics[i];
+        rc = list_topic(*of, splits, err);
+    }
+    weir__kafka_subscription_fini(&subscription);
+    return rc;
+}
+
+enum weir_rc weir__kafka_splits_list(const struct weir_table_spec *table, int64_t timeout_ms,
+                                     void (*add)(void *add_ctx, struct weir_split split), void *add_ctx, struct weir_error *err)
+{
+    bool has_topics = weir_table_option(table, "topic") != NULL || weir_kafka_topics_are_several(table);
+    const char *servers = weir_table_option(table, "properties.bootstrap.servers");
+    if (!has_topics || servers == NULL) {
+        return weir_error_set(err, WEIR_INVALID, "table %s: the option \"%s\" is missing", table->name,
+                              has_topics ? "properties.bootstrap.servers" : "topic");
+    }
+    struct enumeration of = {.table = table};
+    struct weir_buf splits = {0};
+    enum weir_rc rc = open_client(&of, timeout_ms, err);
+    rc = rc != WEIR_OK ? rc : list_topics(&of, &splits, err);
+    for (struct weir_reader reader = weir_reader(weir_buf_slice(&splits)); rc == WEIR_OK && reader.rest.len > 0;) {
+        struct weir_slice id = weir_read_bytes(&reader);
+        add(add_ctx, (struct weir_split){.id = id, .data = weir_read_bytes(&reader)});
+    }
+    weir_buf_fini(&splits);
     weir__kafka_client_destroy(of.client);
     return rc == WEIR_OK ? WEIR_OK : weir_error_prefix(err, "table %s: Kafka at %s", table->name, servers);
 }

@@ -661,7 +661,7 @@ static enum weir_rc produce_record(struct kafka_txn *txn, const struct weir_kafk
                                         .payload = (void *)(uintptr_t)value, .len = record->has_value ? record->value.len : 0,
                                         .key = (void *)(uintptr_t)key, .key_len = record->has_key ? record->key.len : 0};
     rd_kafka_resp_err_t code;
-    while ((code = weir__kafka_client_produce(txn->client, &message, 0, record->timestamp_ms)) != RD_KAFKA_RESP_ERR_NO_ERROR) {
+    while ((code = weir__kafka_client_produce(txn->client, &message, 0, record)) != RD_KAFKA_RESP_ERR_NO_ERROR) {
         bool full = code == RD_KAFKA_RESP_ERR__QUEUE_FULL;
         if (!full || now_ms(txn) > deadline_ms || txn->failure != RD_KAFKA_RESP_ERR_NO_ERROR) {
             return passing(txn, fail(txn, code, NULL, "writing", err));

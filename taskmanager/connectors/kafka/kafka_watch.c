@@ -2,16 +2,17 @@
 
 #include "common/base/config.h"
 #include "common/base/mem.h"
-#include "common/base/vec.h"
 #include "common/catalog/connector_desc.h"
+#include "common/catalog/kafka_topics.h"
 #include "common/runtime/sync.h"
 #include "common/runtime/thread.h"
 #include "taskmanager/connectors/kafka/kafka_source_splits.h"
+#include "taskmanager/connectors/kafka/kafka_subscription.h"
 
 #include <stdatomic.h>
 
 enum {
-    LOOK_TIMEOUT_MS = 30000, /* for each of a look's two questions */
+    LOOK_TIMEOUT_MS = 30000, /* for each of a look's questions */
     LOOK_RETRY_MS = 1000,
     SLEEP_MAX_MS = 3600000, /* keeps a very long interval out of the task's arithmetic */
 };
@@ -19,11 +20,11 @@ enum {
 /* One look. Its thread frees it if the watch is gone by its end; otherwise the watch does. */
 struct look {
     struct weir_kafka_client *client;
-    char *topic;
+    struct weir_kafka_subscription subscription;
+    bool has_several;
     uint32_t subtask, parallelism;
     bool discovers;
-    int32_t *known; /* ascending */
-    size_t nknown;
+    rd_kafka_topic_partition_list_t *known;
 
     /* The result, which the watch reads once the look is over. */
     enum weir_rc rc;
@@ -38,10 +39,8 @@ struct look {
 struct weir_kafka_watch {
     const struct weir_conn_ctx *ctx;
     struct weir_kafka_client *client;
-    const char *topic;
     int64_t interval_ms; /* 0: new partitions are not looked for */
-    int32_t *known;      /* the partitions that the source reads, ascending */
-    size_t nknown, known_cap;
+    rd_kafka_topic_partition_list_t *known; /* the partitions that the source reads */
     struct look *look; /* under way, or NULL */
     int64_t due_ms;    /* when the next look begins; INT64_MAX: only after a doubt */
     bool doubt;
@@ -59,21 +58,20 @@ static void look_destroy(struct look *look)
     }
     weir_mutex_fini(&look->mutex);
     rd_kafka_topic_partition_list_destroy(look->found);
-    weir_free(look->known);
-    weir_free(look->topic);
+    rd_kafka_topic_partition_list_destroy(look->known);
+    weir__kafka_subscription_fini(&look->subscription);
     weir_free(look);
 }
 
 /* The known partitions may have gaps: before a change of parallelism, one subtask may have found
  * its new partition while another had not looked yet. */
-static void list_new(struct look *look, uint32_t count)
+static void list_new(struct look *look, const char *topic, uint32_t count)
 {
-    size_t at = 0;
     for (int32_t partition = 0; partition < (int32_t)count; partition++) {
-        if (at < look->nknown && look->known[at] == partition) {
-            at++;
-        } else if (weir_partition_subtask(partition, look->parallelism) == look->subtask) {
-            (void)rd_kafka_topic_partition_list_add(look->found, look->topic, partition);
+        uint32_t subtask = look->has_several ? weir_kafka_topics_subtask(partition, weir_slice_str(topic), look->parallelism)
+                                             : weir_partition_subtask(partition, look->parallelism);
+        if (subtask == look->subtask && rd_kafka_topic_partition_list_find(look->known, topic, partition) == NULL) {
+            (void)rd_kafka_topic_partition_list_add(look->found, topic, partition);
         }
     }
 }
@@ -91,8 +89,7 @@ static enum weir_rc ask_first_offsets(struct look *look, rd_kafka_t *handle)
         const rd_kafka_topic_partition_t *answer = &list->elems[i];
         bool missing = answer->err == RD_KAFKA_RESP_ERR_NO_ERROR && answer->offset < 0;
         code = missing ? RD_KAFKA_RESP_ERR_OFFSET_NOT_AVAILABLE : answer->err;
-        look->found->elems[i].partition = answer->partition;
-        look->found->elems[i].offset = answer->offset;
+        (void)rd_kafka_topic_partition_list_set_offset(look->found, answer->topic, answer->partition, answer->offset);
     }
     rd_kafka_topic_partition_list_destroy(list);
     if (code == RD_KAFKA_RESP_ERR_NO_ERROR) {
@@ -103,17 +100,35 @@ static enum weir_rc ask_first_offsets(struct look *look, rd_kafka_t *handle)
     return weir__kafka_passes(code, NULL) == WEIR_KAFKA_NEVER ? rc : WEIR_EXTERNAL;
 }
 
+static enum weir_rc ask_topic(struct look *look, rd_kafka_t *handle, const char *topic)
+{
+    int32_t last = -1;
+    for (int i = 0; i < look->known->cnt; i++) {
+        const rd_kafka_topic_partition_t *known = &look->known->elems[i];
+        last = known->partition > last && strcmp(known->topic, topic) == 0 ? known->partition : last;
+    }
+    uint32_t count_min = last < 0 ? 1 : (uint32_t)last + 1;
+    uint32_t count = 0;
+    enum weir_rc rc = weir__kafka_partitions_at_least(handle, count_min, topic, LOOK_TIMEOUT_MS, &count, &look->err);
+    if (rc == WEIR_OK && look->discovers) {
+        list_new(look, topic, count);
+    }
+    bool was_never_read = last < 0 && look->subscription.pattern != NULL;
+    return rc == WEIR_NOT_FOUND && was_never_read ? WEIR_OK : rc;
+}
+
 static enum weir_rc ask(struct look *look)
 {
     rd_kafka_t *handle = weir__kafka_client_handle(look->client);
-    uint32_t count_min = look->nknown == 0 ? 1 : (uint32_t)look->known[look->nknown - 1] + 1;
-    uint32_t count = 0;
-    enum weir_rc rc = weir__kafka_partitions_at_least(handle, count_min, look->topic, LOOK_TIMEOUT_MS, &count, &look->err);
-    if (rc != WEIR_OK || !look->discovers) {
-        return rc;
+    struct weir_kafka_subscription *subscription = &look->subscription;
+    for (int i = 0; i < look->known->cnt; i++) { /* a pattern does not find the topics that are gone */
+        weir__kafka_subscription_add(subscription, weir_slice_str(look->known->elems[i].topic));
     }
-    list_new(look, count);
-    return look->found->cnt == 0 ? WEIR_OK : ask_first_offsets(look, handle);
+    enum weir_rc rc = look->discovers ? weir__kafka_subscription_match(subscription, look->client, LOOK_TIMEOUT_MS, &look->err) : WEIR_OK;
+    for (size_t i = 0; rc == WEIR_OK && i < subscription->count; i++) {
+        rc = ask_topic(look, handle, subscription->topics[i]);
+    }
+    return rc != WEIR_OK || look->found->cnt == 0 ? rc : ask_first_offsets(look, handle);
 }
 
 static void look_run(void *ctx)
@@ -143,14 +158,13 @@ enum weir_rc weir__kafka_watch_create(const struct weir_conn_ctx *ctx, struct we
     if (weir_config_parse_duration(weir_slice_str(weir_connector_option(ctx->table, key)), &interval_ms, err) != WEIR_OK) {
         return weir_error_prefix(err, "table %s: option \"%s\"", ctx->table->name, key);
     }
-    const char *topic = weir_table_option(ctx->table, "topic");
-    if (topic == NULL) {
+    if (weir_table_option(ctx->table, "topic") == NULL && !weir_kafka_topics_are_several(ctx->table)) {
         return weir_error_set(err, WEIR_INVALID, "table %s: the option \"topic\" is missing", ctx->table->name);
     }
     struct weir_kafka_watch *watch = weir_calloc(1, sizeof(*watch));
     watch->ctx = ctx;
     watch->client = client;
-    watch->topic = topic;
+    watch->known = rd_kafka_topic_partition_list_new(0);
     watch->interval_ms = weir_connector_bounded(ctx->table) ? 0 : interval_ms;
     watch->due_ms = watch->interval_ms > 0 ? weir_clock_mono_ms(ctx->clock) : INT64_MAX;
     *out_watch = watch;
@@ -172,7 +186,7 @@ void weir__kafka_watch_destroy(struct weir_kafka_watch *watch)
     look_destroy(watch->result);
     weir_buf_fini(&watch->id);
     weir_buf_fini(&watch->data);
-    weir_free(watch->known);
+    rd_kafka_topic_partition_list_destroy(watch->known);
     weir_free(watch);
 }
 
@@ -181,19 +195,13 @@ bool weir__kafka_watch_discovers(const struct weir_kafka_watch *watch)
     return watch->interval_ms > 0;
 }
 
-bool weir__kafka_watch_add(struct weir_kafka_watch *watch, int32_t partition)
+bool weir__kafka_watch_add(struct weir_kafka_watch *watch, const char *topic, int32_t partition)
 {
     weir_assert(partition >= 0);
-    size_t at = watch->nknown;
-    while (at > 0 && watch->known[at - 1] > partition) {
-        at--;
-    }
-    if (at > 0 && watch->known[at - 1] == partition) {
+    if (rd_kafka_topic_partition_list_find(watch->known, topic, partition) != NULL) {
         return false;
     }
-    watch->known = weir_vec_grow(watch->known, &watch->known_cap, sizeof(*watch->known), watch->nknown + 1);
-    memmove(watch->known + at + 1, watch->known + at, (watch->nknown++ - at) * sizeof(*watch->known));
-    watch->known[at] = partition;
+    (void)rd_kafka_topic_partition_list_add(watch->known, topic, partition);
     return true;
 }
 
@@ -215,18 +223,15 @@ static void begin_look(struct weir_kafka_watch *watch, int64_t now_ms)
     struct look *look = weir_calloc(1, sizeof(*look));
     *look = (struct look){
         .client = watch->client,
-        .topic = weir_strdup(watch->topic),
+        .has_several = weir_kafka_topics_are_several(watch->ctx->table),
         .subtask = watch->ctx->subtask,
         .parallelism = watch->ctx->parallelism,
         .discovers = weir__kafka_watch_discovers(watch),
-        .known = weir_calloc(watch->nknown, sizeof(*look->known)),
-        .nknown = watch->nknown,
+        .known = rd_kafka_topic_partition_list_copy(watch->known),
         .found = rd_kafka_topic_partition_list_new(0),
         .owner = watch->ctx,
     };
-    for (size_t i = 0; i < watch->nknown; i++) {
-        look->known[i] = watch->known[i];
-    }
+    weir__kafka_subscription_init(&look->subscription, watch->ctx->table);
     weir_mutex_init(&look->mutex);
     weir__kafka_client_ref(watch->client);
     watch->doubt = false;
@@ -308,14 +313,14 @@ enum weir_discovery weir__kafka_watch_next(struct weir_kafka_watch *watch, struc
     while (has_found(watch)) {
         const rd_kafka_topic_partition_t *found = &watch->result->found->elems[watch->next_found++];
         if (!may_add_splits(ctx)) {
-            weir_log(ctx->log, WEIR_LOG_WARN, "kafka_partition_not_read", "topic", watch->topic, "partition",
+            weir_log(ctx->log, WEIR_LOG_WARN, "kafka_partition_not_read", "topic", found->topic, "partition",
                      WEIR_LOG_INT(found->partition), "cure", "finish the upgrade: weir cluster upgrade --now", NULL);
             continue;
         }
-        weir_log(ctx->log, WEIR_LOG_INFO, "kafka_partition_found", "topic", watch->topic, "partition",
+        weir_log(ctx->log, WEIR_LOG_INFO, "kafka_partition_found", "topic", found->topic, "partition",
                  WEIR_LOG_INT(found->partition), "offset", WEIR_LOG_INT(found->offset), NULL);
         struct weir_kafka_split split = {.start = found->offset, .stop = WEIR_KAFKA_UNBOUNDED,
-                                         .partition = found->partition, .topic = weir_slice_str(watch->topic)};
+                                         .partition = found->partition, .topic = weir_slice_str(found->topic)};
         weir_buf_clear(&watch->id);
         weir_buf_clear(&watch->data);
         weir__kafka_split_put_id(&split, &watch->id);

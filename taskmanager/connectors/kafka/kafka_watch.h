@@ -1,13 +1,13 @@
 /*
- * Watches the topic of one source subtask: finds the partitions that were added to it, and finds
- * out whether it is really gone when a broker says so. Both take a "look": questions to the brokers
+ * Watches the topics of one source subtask: finds new partitions and matching topics, and finds
+ * out whether one is really gone when a broker says so. Both take a "look": questions to the brokers
  * through the source's own client, whose idea of the topic is renewed by the answers.
  *
  * [WATCH-1] An unbounded source looks when it starts, and then every
  *     scan.topic-partition-discovery.interval, unless that is 0. A look that no broker answers is
  *     repeated without end.
- * [WATCH-2] A new partition is given out if it is this subtask's (weir_partition_subtask), with the
- *     first offset that the broker has.
+ * [WATCH-2] A new partition is given out if it is this subtask's (weir_partition_subtask, or for
+ *     several topics weir_kafka_topics_subtask), with the first offset that the broker has.
  * [WATCH-3] Release 0.1.0 refuses a checkpoint with a split that the JobManager does not know.
  *     Below WEIR_LEVEL_0_2 a new partition is only logged (kafka_partition_not_read).
  * [WATCH-4] Any source looks when its client has heard of a missing topic or partition. It fails
@@ -33,7 +33,7 @@ void weir__kafka_watch_destroy(struct weir_kafka_watch *watch); /* accepts NULL 
 bool weir__kafka_watch_discovers(const struct weir_kafka_watch *watch);
 
 /* Notes a partition that the source reads. False: it reads that one already. */
-bool weir__kafka_watch_add(struct weir_kafka_watch *watch, int32_t partition);
+bool weir__kafka_watch_add(struct weir_kafka_watch *watch, const char *topic, int32_t partition);
 
 /* The source itself has heard of a missing topic or partition (WATCH-4). */
 void weir__kafka_watch_doubt(struct weir_kafka_watch *watch);

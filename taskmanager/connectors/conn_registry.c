@@ -1,5 +1,6 @@
 #include "taskmanager/connectors/conn_registry.h"
 
+#include "common/catalog/avro_table.h"
 #include "common/catalog/connector_desc.h"
 #include "common/catalog/filesystem_table.h"
 #include "taskmanager/connectors/client/once_sink.h"
@@ -85,4 +86,6 @@ bool weir_conn_has_client(const struct weir_table_spec *table)
     }
     return found != NULL && (found->writer != NULL || found->fetcher != NULL || found->receiver != NULL);
     return found != NULL && (found->makes_clients || found->writer != NULL || found->fetcher != NULL || found->receiver != NULL);
+    return found != NULL && (found->writer != NULL || found->fetcher != NULL || found->receiver != NULL ||
+                             weir_avro_table_has_registry(table));
 }

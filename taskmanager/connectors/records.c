@@ -4,6 +4,7 @@
 #include "common/base/effort.h"
 #include "common/catalog/changelog_table.h"
 #include "common/catalog/record_part.h"
+#include "taskmanager/connectors/client/schema_registry.h"
 
 #include <stdio.h>
 
@@ -13,6 +14,7 @@ enum { HEAD_BYTES_MAX = 64 };
 struct part_reader {
     struct weir_record_part part;
     struct weir_decoder *decoder;
+    struct weir_schema_registry *registry; /* made when the decoder first wants a schema */
     struct weir_batch_builder view; /* during a call: the part's columns of the source's builder */
 };
 
@@ -46,6 +48,7 @@ static void reader_fini(struct part_reader *reader)
     if (reader->decoder != NULL) {
         reader->decoder->format->decoder_destroy(reader->decoder);
     }
+    weir_schema_registry_destroy(reader->registry);
     weir_free(reader->view.cols);
     weir_record_part_fini(&reader->part);
 }
@@ -115,6 +118,18 @@ const struct weir_outer_column *weir__records_outer_column(const struct weir_rec
 bool weir__records_takes_tombstones(const struct weir_records *records)
 {
     return records->has_upserts || records->value.decoder->format->has_null_records;
+}
+
+enum weir_rc weir__records_fetch_schema(struct weir_records *records, struct weir_error *err)
+{
+    struct part_reader *reader = records->value.decoder->wants_schema ? &records->value : &records->key;
+    if (reader->decoder == NULL || !reader->decoder->wants_schema) {
+        return WEIR_OK;
+    }
+    if (reader->registry == NULL && weir_schema_registry_create(records->ctx, &reader->part.table, &reader->registry, err) != WEIR_OK) {
+        return err->rc;
+    }
+    return weir_schema_registry_fetch(reader->registry, reader->decoder, err);
 }
 
 static void head_text(struct weir_slice head, char out[4 * HEAD_BYTES_MAX + 4])

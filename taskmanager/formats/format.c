@@ -1,5 +1,6 @@
 #include "taskmanager/formats/format.h"
 
+#include "taskmanager/formats/fmt_avro.h"
 #include "taskmanager/formats/fmt_csv.h"
 #include "taskmanager/formats/fmt_debezium.h"
 #include "taskmanager/formats/fmt_grok.h"
@@ -15,6 +16,8 @@ const struct weir_format *weir_format_find(const char *name)
         &weir__fmt_grok,
         &weir__fmt_regex,
         &weir__fmt_debezium,
+        &weir__fmt_avro,
+        &weir__fmt_avro_confluent,
     };
     for (size_t i = 0; i < sizeof(formats) / sizeof(formats[0]); i++) {
         if (strcmp(formats[i]->name, name) == 0) {

@@ -5,6 +5,7 @@
 #include "common/catalog/connector_desc.h"
 #include "common/data/nested.h"
 #include "common/plan/op_class.h"
+#include "taskmanager/connectors/client/schema_registry.h"
 #include "taskmanager/connectors/record_writer.h"
 
 enum partitioner { PARTITIONER_DEFAULT, PARTITIONER_FIXED, PARTITIONER_ROUND_ROBIN };
@@ -12,6 +13,8 @@ enum partitioner { PARTITIONER_DEFAULT, PARTITIONER_FIXED, PARTITIONER_ROUND_ROB
 /* A record's key or value: some of the table's columns by a format. */
 struct part {
     struct weir_record_writer writer;
+    struct weir_schema_registry *registry;
+    bool is_registered;
     struct weir_buf bytes;
     size_t ends[WEIR_BATCH_ROWS_MAX];
 };
@@ -40,6 +43,7 @@ static enum weir_rc part_init(struct part *part, const struct weir_table_spec *t
 
 static void part_fini(struct part *part)
 {
+    weir_schema_registry_destroy(part->registry);
     weir__record_writer_fini(&part->writer);
     weir_buf_fini(&part->bytes);
 }
@@ -117,6 +121,34 @@ void weir__kafka_encoder_set_partitions(struct weir_kafka_encoder *encoder, uint
 {
     weir_assert(count > 0);
     encoder->partitions = count;
+}
+
+static enum weir_rc part_register(struct part *part, const struct weir_conn_ctx *ctx, const char *side, struct weir_error *err)
+{
+    const struct weir_table_spec *table = &part->writer.part.table;
+    if (part->is_registered || part->writer.encoder->schema == NULL) {
+        return WEIR_OK;
+    }
+    if (part->registry == NULL && weir_schema_registry_create(ctx, table, &part->registry, err) != WEIR_OK) {
+        return err->rc;
+    }
+    const char *given = weir_table_option(table, "avro-confluent.subject");
+    char *subject = given != NULL ? weir_strdup(given) : weir_strfmt("%s-%s", weir_table_option(ctx->table, "topic"), side);
+    enum weir_rc rc = weir_schema_registry_register(part->registry, subject, part->writer.encoder, err);
+    weir_free(subject);
+    part->is_registered = rc == WEIR_OK;
+    return rc;
+}
+
+enum weir_rc weir__kafka_encoder_register(struct weir_kafka_encoder *encoder, struct weir_error *err)
+{
+    enum weir_rc rc = encoder->keyed ? part_register(&encoder->key, encoder->ctx, "key", err) : WEIR_OK;
+    return rc == WEIR_OK ? part_register(&encoder->value, encoder->ctx, "value", err) : rc;
+}
+
+bool weir__kafka_encoder_stalled(const struct weir_kafka_encoder *encoder, struct weir_error *out_why)
+{
+    return weir_schema_registry_stalled(encoder->key.registry, out_why) || weir_schema_registry_stalled(encoder->value.registry, out_why);
 }
 
 size_t weir__kafka_encoder_bytes(const struct weir_kafka_encoder *encoder)

@@ -12,7 +12,7 @@
  *     FlinkFixedPartitioner. round-robin: the rows of a batch to one partition, those of the next
  *     to the next one, so that requests stay large.
  *
- * The task's thread; pure but for memory.
+ * The task's thread; only the registration of schemas reaches outside.
  */
 #ifndef WEIR_TASKMANAGER_CONNECTORS_KAFKA_KAFKA_ENCODE_H
 #define WEIR_TASKMANAGER_CONNECTORS_KAFKA_KAFKA_ENCODE_H
@@ -30,6 +30,11 @@ void weir__kafka_encoder_destroy(struct weir_kafka_encoder *encoder); /* accepts
 /* Whether sink.partitioner needs the number of the topic's partitions; encode must not be called before it is set (> 0). */
 bool weir__kafka_encoder_needs_partitions(const struct weir_kafka_encoder *encoder);
 void weir__kafka_encoder_set_partitions(struct weir_kafka_encoder *encoder, uint32_t count);
+
+/* Registers the schemas of formats that have a registry; encode must not be called before it is OK.
+ * AGAIN: the task is woken. `stalled` tells whether that takes long. */
+enum weir_rc weir__kafka_encoder_register(struct weir_kafka_encoder *encoder, struct weir_error *err) WEIR_CHECKED;
+bool weir__kafka_encoder_stalled(const struct weir_kafka_encoder *encoder, struct weir_error *out_why);
 
 /* The records of a batch, in order; borrowed until the next call. UNSUPPORTED: ENCODE-1. */
 enum weir_rc weir__kafka_encode(struct weir_kafka_encoder *encoder, const struct weir_batch *batch, const struct weir_kafka_record **out_records,

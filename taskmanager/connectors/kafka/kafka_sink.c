@@ -71,6 +71,9 @@ static enum weir_rc learn_topic(struct kafka_sink *sink, struct weir_error *err)
 static enum weir_rc ready(struct kafka_sink *sink, struct weir_error *err)
 {
     enum weir_rc rc = learn_topic(sink, err);
+    if (rc == WEIR_OK) {
+        rc = weir__kafka_encoder_register(sink->encoder, err);
+    }
     if (rc != WEIR_OK || sink->produce == NULL) {
         return rc;
     }
@@ -288,7 +291,7 @@ static enum weir_rc drain(struct weir_sink *base, struct weir_error *err)
 static bool stalled(const struct weir_sink *base, int64_t *out_wait_ms, struct weir_error *out_why)
 {
     const struct kafka_sink *sink = (const struct kafka_sink *)base;
-    if (weir__kafka_survey_stalled(sink->survey, out_why)) {
+    if (weir__kafka_survey_stalled(sink->survey, out_why) || weir__kafka_encoder_stalled(sink->encoder, out_why)) {
         *out_wait_ms = WEIR_KAFKA_SURVEY_MS; /* the answer wakes the task earlier */
         return true;
     }

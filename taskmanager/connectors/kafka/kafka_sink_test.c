@@ -605,7 +605,7 @@ START_TEST(wrong_options_are_refused)
         {{"sink.partitioner", "random", NULL}, "expected default, fixed or round-robin"},
         {{"key.fields", "s;x", "key.format", "json", NULL}, "\"x\" is no column"},
         {{"key.fields", "s;s", "key.format", "json", NULL}, "\"s\" stands there twice"},
-        {{"key.fields", "s", "key.format", "avro", NULL}, "no known format"},
+        {{"key.fields", "s", "key.format", "xml", NULL}, "no known format"},
         {{"key.fields", "s", NULL}, "it has no format"},
     };
     struct kafka_kit kit;

@@ -500,7 +500,7 @@ static enum weir_rc add_split(struct weir_source *base, struct weir_split split,
     return WEIR_OK;
 }
 
-/* What goes on besides messages: splits to begin with, the client's errors, a partition that lost records. */
+/* What goes on besides messages: splits to begin with, the client's errors, a partition that lost records, a schema. */
 static enum weir_rc attend(struct kafka_source *source, struct weir_error *err)
 {
     if (source->nassigned < source->nsplits) {
@@ -517,7 +517,7 @@ static enum weir_rc attend(struct kafka_source *source, struct weir_error *err)
     if (source->lost) {
         return source->work.in_flight ? WEIR_AGAIN : lost_error(source, err);
     }
-    return WEIR_OK;
+    return weir__records_fetch_schema(source->records, err);
 }
 
 static void fetch(struct kafka_source *source)

@@ -1,0 +1,18 @@
+/* Reads rows from Avro's binary encoding. Any bytes are safe, and cost work in proportion to their length. */
+#ifndef WEIR_COMMON_AVRO_AVRO_READ_H
+#define WEIR_COMMON_AVRO_AVRO_READ_H
+
+#include "common/avro/avro_binding.h"
+#include "common/data/batch.h"
+
+struct weir_avro_reader; /* one thread's */
+
+/* The binding outlives the reader. */
+struct weir_avro_reader *weir_avro_reader_create(const struct weir_avro_binding *root);
+void weir_avro_reader_destroy(struct weir_avro_reader *reader); /* accepts NULL */
+
+/* Appends a row to a builder of the binding's columns that has room. DATA: the builder is unchanged. */
+enum weir_rc weir_avro_read(struct weir_avro_reader *reader, struct weir_slice record, struct weir_batch_builder *builder,
+                            struct weir_error *err) WEIR_CHECKED;
+
+#endif

@@ -1,0 +1,187 @@
+#include "taskmanager/formats/fmt_avro.h"
+
+#include "common/avro/avro_read.h"
+#include "common/avro/avro_write.h"
+#include "common/base/assert.h"
+#include "common/base/big_endian.h"
+#include "common/catalog/avro_table.h"
+
+enum { ID_BYTES = 4, SCHEMAS_MAX = 256, SCHEMAS_BYTES_MAX = 16 << 20 };
+
+/* A schema with which records were written. */
+struct version {
+    uint32_t id;
+    struct weir_avro_reader *reader;
+    const char *problem; /* why there is no reader */
+};
+
+struct avro_decoder {
+    struct weir_decoder base;
+    const struct weir_schema *columns;
+    struct weir_avro_options options;
+    struct weir_arena *options_arena, *versions_arena;
+    struct version versions[SCHEMAS_MAX];
+    uint32_t nversions;
+    bool id_is_unknown; /* said of base.schema_id; it holds for one record, since the registry may lag */
+};
+
+struct avro_encoder {
+    struct weir_encoder base;
+    struct weir_arena *arena;
+    const struct weir_avro_binding *root;
+};
+
+/* --- reading --- */
+
+static void forget_versions(struct avro_decoder *decoder)
+{
+    while (decoder->nversions > 0) {
+        weir_avro_reader_destroy(decoder->versions[--decoder->nversions].reader);
+    }
+    weir_arena_reset(decoder->versions_arena);
+}
+
+static void decoder_destroy(struct weir_decoder *base)
+{
+    struct avro_decoder *decoder = (struct avro_decoder *)base;
+    forget_versions(decoder);
+    weir_arena_destroy(decoder->versions_arena);
+    weir_arena_destroy(decoder->options_arena);
+    weir_free(decoder);
+}
+
+static void add_schema(struct weir_decoder *base, struct weir_slice text)
+{
+    struct avro_decoder *decoder = (struct avro_decoder *)base;
+    struct weir_arena *arena = decoder->versions_arena;
+    base->wants_schema = false;
+    decoder->id_is_unknown = text.len == 0;
+    if (decoder->id_is_unknown) {
+        return;
+    }
+    if (decoder->nversions == SCHEMAS_MAX || weir_arena_used_bytes(arena) > SCHEMAS_BYTES_MAX) {
+        forget_versions(decoder);
+    }
+    struct version version = {.id = base->schema_id};
+    struct weir_avro_pairing pairing = {.columns = decoder->columns, .reader = decoder->options.schema};
+    const struct weir_avro_binding *root = NULL;
+    struct weir_error err;
+    if (weir_avro_schema_parse(text, arena, &pairing.written, &err) == WEIR_OK && weir_avro_bind(pairing, arena, &root, &err) == WEIR_OK) {
+        version.reader = weir_avro_reader_create(root);
+    } else {
+        version.problem = weir_arena_strdup(arena, err.text);
+    }
+    decoder->versions[decoder->nversions++] = version;
+}
+
+static enum weir_rc decoder_create(const struct weir_table_spec *table, struct weir_decoder **out_decoder, struct weir_error *err)
+{
+    struct avro_decoder *decoder = weir_calloc(1, sizeof(*decoder));
+    decoder->base.format = weir_format_find(table->format);
+    decoder->columns = table->schema;
+    decoder->options_arena = weir_arena_create(0);
+    decoder->versions_arena = weir_arena_create(0);
+    if (weir_avro_options_read(table, decoder->options_arena, &decoder->options, err) != WEIR_OK) {
+        decoder_destroy(&decoder->base);
+        return weir_error_prefix(err, "table %s", table->name);
+    }
+    if (!decoder->options.has_registry) { /* all records then have the id 0 */
+        add_schema(&decoder->base, weir_slice_str(decoder->options.schema_json));
+    }
+    *out_decoder = &decoder->base;
+    return WEIR_OK;
+}
+
+/* AGAIN: the decoder wants the record's schema. */
+static enum weir_rc decode_record(struct avro_decoder *decoder, struct weir_slice record, struct weir_batch_builder *builder,
+                                  struct weir_error *err)
+{
+    struct weir_reader in = weir_reader(record);
+    uint64_t header = decoder->options.has_registry ? weir_be_read(&in, 1 + ID_BYTES) : 0;
+    if (in.failed || header > INT32_MAX) {
+        return weir_error_set(err, WEIR_DATA, "expected a zero byte and a schema's id; records without them have the format \"avro\"");
+    }
+    for (uint32_t i = decoder->nversions; i-- > 0;) {
+        const struct version *version = &decoder->versions[i];
+        if (version->id == header) {
+            return version->reader != NULL ? weir_avro_read(version->reader, in.rest, builder, err)
+                                           : weir_error_set(err, WEIR_DATA, "its schema (id %u): %s", version->id, version->problem);
+        }
+    }
+    weir_assert(decoder->options.has_registry);
+    if (decoder->id_is_unknown && decoder->base.schema_id == header) {
+        decoder->id_is_unknown = false;
+        return weir_error_set(err, WEIR_DATA, "the registry has no schema with the id %u", decoder->base.schema_id);
+    }
+    decoder->id_is_unknown = false;
+    decoder->base.wants_schema = true;
+    decoder->base.schema_id = (uint32_t)header;
+    return WEIR_AGAIN;
+}
+
+static enum weir_rc decode(struct weir_decoder *base, const struct weir_slice *records, uint32_t count,
+                           struct weir_batch_builder *builder, uint32_t *out_used, struct weir_error *err)
+{
+    enum { CHECK_ROWS = 16 }; /* symbols and defaults can make a row far larger than its record */
+    uint32_t used = 0, fitting = 0;
+    enum weir_rc rc = WEIR_OK;
+    while (rc == WEIR_OK && used < count) {
+        if (used == fitting) {
+            fitting += weir__format_records_fitting(records + used, count - used < CHECK_ROWS ? count - used : CHECK_ROWS, builder);
+        }
+        rc = used == fitting ? WEIR_AGAIN : decode_record((struct avro_decoder *)base, records[used], builder, err);
+        used += rc == WEIR_OK;
+    }
+    *out_used = used;
+    return rc == WEIR_AGAIN ? WEIR_OK : rc;
+}
+
+/* --- writing --- */
+
+static enum weir_rc encoder_create(const struct weir_table_spec *table, struct weir_encoder **out_encoder, struct weir_error *err)
+{
+    struct weir_arena *arena = weir_arena_create(0);
+    struct avro_encoder *encoder = weir_arena_zalloc(arena, sizeof(*encoder));
+    struct weir_avro_options options = {0};
+    enum weir_rc rc = weir_avro_options_read(table, arena, &options, err);
+    struct weir_avro_pairing pairing = {.columns = table->schema, .written = options.schema, .writes = true};
+    if (rc != WEIR_OK || weir_avro_bind(pairing, arena, &encoder->root, err) != WEIR_OK) {
+        weir_arena_destroy(arena);
+        return weir_error_prefix(err, "table %s", table->name);
+    }
+    encoder->base.format = weir_format_find(table->format);
+    encoder->base.schema = options.has_registry ? options.schema_json : NULL;
+    encoder->arena = arena;
+    *out_encoder = &encoder->base;
+    return WEIR_OK;
+}
+
+static void encoder_destroy(struct weir_encoder *encoder)
+{
+    weir_arena_destroy(((struct avro_encoder *)encoder)->arena);
+}
+
+static enum weir_rc encode(struct weir_encoder *base, const struct weir_batch *batch, const char *terminator,
+                           struct weir_buf *out, size_t *ends, struct weir_error *err)
+{
+    const uint16_t *sel = weir_batch_sel(batch);
+    enum weir_rc rc = weir__format_check_inserts(base->format, batch, err);
+    for (uint32_t i = 0; rc == WEIR_OK && i < weir_batch_rows(batch); i++) {
+        if (base->schema != NULL) {
+            weir_be_put(out, 1 + ID_BYTES, base->schema_id);
+        }
+        rc = weir_avro_write(((struct avro_encoder *)base)->root, batch, sel == NULL ? i : sel[i], out, err);
+        weir_buf_put_str(out, terminator);
+        if (ends != NULL) {
+            ends[i] = out->len;
+        }
+    }
+    return rc;
+}
+
+#define AVRO_HOOKS \
+    .decoder_create = decoder_create, .decoder_destroy = decoder_destroy, .decode = decode, \
+    .encoder_create = encoder_create, .encoder_destroy = encoder_destroy, .encode = encode
+
+const struct weir_format weir__fmt_avro = {.name = "avro", AVRO_HOOKS};
+const struct weir_format weir__fmt_avro_confluent = {.name = "avro-confluent", .add_schema = add_schema, AVRO_HOOKS};

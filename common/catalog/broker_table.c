@@ -13,17 +13,6 @@ enum weir_rc weir_broker_url(const struct weir_table_spec *table, struct weir_se
     return weir_server_url_parse(url != NULL ? url : "", strcmp(table->connector, "mqtt") == 0 ? mqtt : amqp, out_url, err);
 }
 
-int32_t weir_broker_metadata_column(const struct weir_table_spec *table, const char *key)
-{
-    for (uint32_t i = 0; i < weir_schema_count(weir_table_stored(table)); i++) {
-        const char *metadata = weir_table_origin(table, i).metadata;
-        if (metadata != NULL && strcmp(metadata, key) == 0) {
-            return (int32_t)i;
-        }
-    }
-    return WEIR_NO_COLUMN;
-}
-
 static bool has(const struct weir_table_spec *table, const char *option)
 {
     return weir_table_option(table, option) != NULL;
@@ -135,7 +124,7 @@ enum weir_rc weir__mqtt_table_check(const struct weir_table_spec *table, uint32_
         }
     }
     bool is_one_topic = weir_mqtt_is_topic(weir_slice_str(topic)) && strchr(topic, ';') == NULL;
-    if ((roles & WEIR_ROLE_SINK) != 0 && !is_one_topic && weir_broker_metadata_column(table, "topic") == WEIR_NO_COLUMN) {
+    if ((roles & WEIR_ROLE_SINK) != 0 && !is_one_topic && weir_metadata_column(table, "topic") == WEIR_NO_COLUMN) {
         return weir_error_set(err, WEIR_INVALID, "topic: a sink needs one topic without wildcards, or a column "
                               "`topic STRING METADATA` that gives the topic of each row");
     }
@@ -162,7 +151,7 @@ enum weir_rc weir__rabbitmq_table_check(const struct weir_table_spec *table, uin
     if (!has(table, "queue") && ((roles & WEIR_ROLE_SOURCE) != 0 || !has(table, "exchange"))) {
         return weir_error_set(err, WEIR_INVALID, "the option `queue` is missing; only a sink can have an `exchange` instead");
     }
-    bool has_key = has(table, "routing-key") || weir_broker_metadata_column(table, "routing-key") != WEIR_NO_COLUMN;
+    bool has_key = has(table, "routing-key") || weir_metadata_column(table, "routing-key") != WEIR_NO_COLUMN;
     if ((roles & WEIR_ROLE_SINK) != 0 && has_key && !has(table, "exchange")) {
         return weir_error_set(err, WEIR_INVALID, "a routing-key can only be written to an `exchange`");
     }

@@ -2,6 +2,7 @@
 #ifndef WEIR_COMMON_CATALOG_BROKER_TABLE_H
 #define WEIR_COMMON_CATALOG_BROKER_TABLE_H
 
+#include "common/catalog/metadata.h"
 #include "common/catalog/server_url.h"
 #include "common/plan/table_spec.h"
 
@@ -10,9 +11,6 @@ enum { WEIR_MQTT_TEXT_BYTES_MAX = 65000, WEIR_AMQP_NAME_BYTES_MAX = 255 };
 /* Reads the table's `url`. INVALID. */
 enum weir_rc weir_broker_url(const struct weir_table_spec *table, struct weir_server_url *out_url,
                              struct weir_error *err) WEIR_CHECKED;
-
-/* The stored column that has this metadata, or WEIR_NO_COLUMN. */
-int32_t weir_broker_metadata_column(const struct weir_table_spec *table, const char *key);
 
 /* Whether a message can be published to this topic. */
 bool weir_mqtt_is_topic(struct weir_slice topic);

@@ -3,11 +3,11 @@
 
 #include "common/base/config.h"
 #include "common/base/level.h"
-#include "common/catalog/broker_table.h"
 #include "common/catalog/changelog_table.h"
 #include "common/catalog/filesystem_table.h"
 #include "common/catalog/format_options.h"
 #include "common/catalog/kafka_topics.h"
+#include "common/catalog/metadata.h"
 #include "common/catalog/partition_commit.h"
 #include "common/plan/jobgraph.h"
 
@@ -152,7 +152,7 @@ static bool uses_kafka_in_a_new_way(const struct weir_opspec *op)
     if (op->tag == WEIR_OP_SOURCE) {
         return weir_changelog_is_read(op->u.io.table) || weir_kafka_topics_are_several(op->u.io.table);
     }
-    return op->tag == WEIR_OP_SINK && weir_broker_metadata_column(op->u.io.table, "headers") != WEIR_NO_COLUMN;
+    return op->tag == WEIR_OP_SINK && weir_metadata_column(op->u.io.table, "headers") != WEIR_NO_COLUMN;
 }
 
 uint32_t weir_connector_job_level(const struct weir_jobgraph *graph)

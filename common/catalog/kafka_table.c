@@ -1,7 +1,6 @@
 /* What the options of a kafka or upsert-kafka table must be together. */
 #include "common/catalog/connector_checks.h"
 
-#include "common/catalog/broker_table.h"
 #include "common/catalog/changelog_table.h"
 #include "common/catalog/kafka_clash.h"
 #include "common/catalog/kafka_props.h"
@@ -120,7 +119,7 @@ static enum weir_rc check_source(const struct weir_table_spec *table, struct wei
 
 static enum weir_rc check_headers(const struct weir_table_spec *table, struct weir_error *err)
 {
-    int32_t column = weir_broker_metadata_column(table, "headers");
+    int32_t column = weir_metadata_column(table, "headers");
     if (column == WEIR_NO_COLUMN) {
         return WEIR_OK;
     }

@@ -31,6 +31,17 @@ enum weir_metadata weir_metadata_find(const char *connector, const char *key)
     return (enum weir_metadata)i;
 }
 
+int32_t weir_metadata_column(const struct weir_table_spec *table, const char *key)
+{
+    for (uint32_t i = 0; i < weir_schema_count(weir_table_stored(table)); i++) {
+        const char *metadata = weir_table_origin(table, i).metadata;
+        if (metadata != NULL && strcmp(metadata, key) == 0) {
+            return (int32_t)i;
+        }
+    }
+    return WEIR_NO_COLUMN;
+}
+
 static enum weir_rc unknown_key(const char *connector, const char *key, struct weir_error *err)
 {
     struct weir_buf keys = {0};

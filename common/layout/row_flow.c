@@ -2,6 +2,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/hash.h"
+#include "common/catalog/changelog_table.h"
 #include "common/plan/spec_call.h"
 #include "common/plan/spec_dedup.h"
 #include "common/plan/spec_expand.h"
@@ -248,6 +249,9 @@ static bool takes_rows_back(const struct weir_flow_node *node)
     }
     if (op->tag == WEIR_OP_RANK) {
         return ((const struct weir_rank_spec *)op->u.own)->emit == WEIR_RANK_CHANGES;
+    }
+    if (op->tag == WEIR_OP_SOURCE) {
+        return weir_changelog_is_read(op->u.io.table);
     }
     if (op->tag == WEIR_OP_MATERIALIZE) {
         return !((const struct weir_materialize_spec *)op->u.own)->at_end;

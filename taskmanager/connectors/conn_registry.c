@@ -27,7 +27,7 @@ static const struct weir_connector connectors[] = {
     {"print", .sink = &weir__print_sink},
     {"rabbitmq", .receiver = &weir__rabbitmq_receiver, .writer = &weir__rabbitmq_writer},
     {"redis", .writer = &weir__redis_writer, .lookup = &weir__redis_lookup},
-    {"upsert-kafka", .source = &weir__kafka_source, .sink = &weir__upsert_kafka_sink},
+    {"upsert-kafka", .source = &weir__upsert_kafka_source, .sink = &weir__upsert_kafka_sink},
     {"values", .source = &weir__values_source},
 };
 

@@ -30,7 +30,7 @@ extern const struct weir_lookup_vtable weir__geoip_lookup;
 extern const struct weir_source_vtable weir__datagen_source;
 extern const struct weir_source_vtable weir__fetcher_source;
 extern const struct weir_source_vtable weir__file_source;
-extern const struct weir_source_vtable weir__kafka_source;
+extern const struct weir_source_vtable weir__kafka_source, weir__upsert_kafka_source;
 extern const struct weir_source_vtable weir__nexmark_source;
 extern const struct weir_source_vtable weir__pipeline_source;
 extern const struct weir_source_vtable weir__receiver_source;

@@ -7,6 +7,7 @@
 #include "common/data/nested.h"
 #include "common/runtime/sync.h"
 #include "taskmanager/connectors/kafka/kafka_end.h"
+#include "taskmanager/connectors/kafka/kafka_record.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -225,7 +226,6 @@ struct verdict {
 static const struct verdict verdicts[] = {
 #define X(code, passes, rc) {RD_KAFKA_RESP_ERR_##code, WEIR_KAFKA_##passes, WEIR_##rc},
 #include "taskmanager/connectors/kafka/kafka_errors.def"
-#include "taskmanager/connectors/kafka/kafka_record.h"
 #undef X
 };
 

@@ -639,19 +639,10 @@ static enum weir_rc settle(struct weir_source *base, struct weir_error *err)
     return weir__kafka_offsets_settle(source->offsets, err);
 }
 
-const struct weir_source_vtable weir__kafka_source = {
-    .connector = "kafka",
-    .bounded = weir_connector_bounded,
-    .enumerate = enumerate,
-    .create = create,
-    .destroy = destroy,
-    .add_split = add_split,
-    .poll = poll,
-    .partition = partition_of,
-    .discover = discover,
-    .split_position = split_position,
-    .split_finished = split_finished,
-    .split_has_backlog = split_has_backlog,
-    .committed = committed,
-    .settle = settle,
-};
+#define KAFKA_SOURCE(name) \
+    {.connector = (name), .bounded = weir_connector_bounded, .enumerate = enumerate, .create = create, .destroy = destroy, \
+     .add_split = add_split, .poll = poll, .partition = partition_of, .discover = discover, .split_position = split_position, \
+     .split_finished = split_finished, .split_has_backlog = split_has_backlog, .committed = committed, .settle = settle}
+
+const struct weir_source_vtable weir__kafka_source = KAFKA_SOURCE("kafka");
+const struct weir_source_vtable weir__upsert_kafka_source = KAFKA_SOURCE("upsert-kafka");

@@ -15,8 +15,8 @@ struct mqtt_writer {
 static enum weir_rc open_session(void *state, struct weir_client *client, struct weir_error *err)
 {
     struct mqtt_writer *mqtt = state;
-    *mqtt = (struct mqtt_writer){.topic_column = weir_broker_metadata_column(weir_client_table(client), "topic"),
-                                 .retained_column = weir_broker_metadata_column(weir_client_table(client), "retained")};
+    *mqtt = (struct mqtt_writer){.topic_column = weir_metadata_column(weir_client_table(client), "topic"),
+                                 .retained_column = weir_metadata_column(weir_client_table(client), "retained")};
     return weir__mqtt_open(&mqtt->session, client, NULL, err);
 }
 

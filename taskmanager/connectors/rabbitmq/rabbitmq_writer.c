@@ -30,8 +30,8 @@ static enum weir_rc open_publisher(void *state, struct weir_client *client, stru
     const char *key = weir_table_option(table, exchange != NULL ? "routing-key" : "queue");
     rabbit->common.exchange = weir_slice_str(exchange != NULL ? exchange : "");
     rabbit->common.routing_key = weir_slice_str(key != NULL ? key : "");
-    rabbit->key_column = weir_broker_metadata_column(table, "routing-key");
-    rabbit->id_column = weir_broker_metadata_column(table, "message-id");
+    rabbit->key_column = weir_metadata_column(table, "routing-key");
+    rabbit->id_column = weir_metadata_column(table, "message-id");
     rabbit->first_tag = 1;
     if (weir__amqp_open(&rabbit->channel, client, exchange, err) != WEIR_OK) {
         return err->rc;

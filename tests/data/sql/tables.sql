@@ -175,4 +175,4 @@ ALTER TABLE events SET ('keep-alive' = 'true', 'stop-at' = '5');
 ALTER TABLE tuned SET ('scan.startup.mode' = 'EARLIEST');
 --> 1 ''keep-alive'': option "keep-alive" is not supported; without events.num the source never ends
 --> 1 ''stop-at'': option "stop-at" is not supported; events.num says where the source ends
---> 2 ''scan.startup.mode'': option "scan.startup.mode": "EARLIEST" is not one of earliest-offset|latest-offset|group-offsets|timestamp
+--> 2 ''scan.startup.mode'': option "scan.startup.mode": "EARLIEST" is not one of earliest-offset|latest-offset|group-offsets|timestamp|specific-offsets

@@ -1,0 +1,140 @@
+"""Avro in Kafka: with a stand-in for the registry, and in the soak with a real one and fastavro."""
+
+import base64
+import datetime
+import decimal
+import http.server
+import importlib
+import io
+import json
+import sys
+import threading
+import unittest
+
+import kafka
+from cluster import Cluster, request, wait_for
+from servers import Server, output_of, soak_only
+from test_kafka_tables import BOUNDED, Scripts
+
+NO_RESTARTS = "SET 'execution.checkpointing.interval' = '100 ms'; SET 'restart-strategy.type' = 'none';"
+
+
+def record_of(*fields):
+    return json.dumps({"type": "record", "name": "r", "fields": fields})
+
+
+class Answers(http.server.BaseHTTPRequestHandler):
+    def find(self, body):
+        registry, words = self.server, self.path.split("/")[1:]
+        if self.command in registry.failing:
+            return 503, {}
+        if self.headers["Authorization"] != "Basic " + base64.b64encode(b"ann:se:cret").decode():
+            return 401, {}
+        if words[0] == "subjects":
+            schema = json.loads(body)["schema"]
+            if registry.subjects.setdefault(words[1], schema) != schema:
+                return 409, {"message": "incompatible with an earlier schema"}
+            registry.schemas.append(schema)
+            return 200, {"id": registry.schemas.index(schema)}
+        if words[0] == "schemas" and int(words[2]) < len(registry.schemas):
+            return 200, {"schema": registry.schemas[int(words[2])]}
+        return 404, {"error_code": 40403 if words[0] == "schemas" else 404}
+
+    def do_GET(self):
+        status, answer = self.find(self.rfile.read(int(self.headers["Content-Length"] or 0)))
+        self.send_response(status)
+        self.end_headers()
+        self.wfile.write(json.dumps(answer).encode())
+
+    def do_POST(self):
+        self.do_GET()
+
+    def log_message(self, *_):
+        pass
+
+
+class Avro(Scripts, unittest.TestCase):
+    def setUp(self):
+        self.broker = kafka.broker()
+        self.topic = self.broker.topic("avro")
+        self.registry = self.enterContext(http.server.ThreadingHTTPServer(("127.0.0.1", 0), Answers))
+        self.registry.schemas, self.registry.subjects, self.registry.failing = [], {}, ()
+        threading.Thread(target=self.registry.serve_forever, args=(0.02,), daemon=True).start()
+        self.addCleanup(self.registry.shutdown)
+        self.cluster = self.enterContext(Cluster(checkpoints=True))
+        self.login = self.cluster.write("login", "ann:se:cret")
+
+    def confluent(self, side="value", path="/"):
+        return {f"{side}.format": "avro-confluent", f"{side}.avro-confluent.url": f"http://127.0.0.1:{self.registry.server_port}{path}",
+                f"{side}.avro-confluent.basic-auth.user-info": f"${{file:{self.login}}}"}
+
+    def produce(self, *records):
+        values = ", ".join(f"(CAST(X'{record}' AS BYTES))" for record in records)
+        self.run_script(self.table("t", "b BYTES", self.topic, {"value.format": "raw"}) + f"INSERT INTO t VALUES {values}")
+
+    def test_versions_are_resolved_by_name_alias_and_default(self):
+        self.registry.schemas += [record_of({"name": "old", "type": "int"}),
+                                  record_of({"name": "s", "type": "string"}, {"name": "x", "type": "int"}, {"name": "n", "type": "long"})]
+        self.produce("000000000002", "000000000902", "7b7d", "000000000102610004", "000000000006")
+        reader = record_of({"name": "n", "type": "long", "aliases": ["old"]}, {"name": "s", "type": "string", "default": "none"})
+        options = BOUNDED | {"avro-confluent.schema": reader, "on-error": "skip"}
+        self.assertEqual(self.select(self.table("t", "n BIGINT, s STRING", self.topic, options | self.confluent()), "SELECT * FROM t"),
+                         [(1, "none"), (2, "a"), (3, "none")])
+        wrong_url = self.table("t", "n BIGINT", self.topic, options | self.confluent(path="/wrong"))
+        self.assertIn("404", self.try_script(wrong_url + self.into_folder("SELECT * FROM t")[0]).stderr)
+
+    def test_an_outage_of_the_registry_costs_no_restart(self):
+        self.registry.schemas.append(record_of({"name": "n", "type": "int"}))
+        self.produce("000000000002", "000000000004", "000000000002")
+        out = self.broker.topic("counts")
+        options = BOUNDED | {"connector": "upsert-kafka"} | self.confluent() | self.confluent("key")
+        counts = self.table("counts", "n INT PRIMARY KEY NOT ENFORCED, c BIGINT", out, options)
+        self.registry.failing = ["POST", "GET"]
+        job = self.run_script(NO_RESTARTS + counts + self.table("numbers", "n INT", self.topic, BOUNDED | self.confluent()) +
+                              "INSERT INTO counts SELECT n, COUNT(*) FROM numbers GROUP BY n", "-d")
+
+        def waits(table):
+            return any(table in line and "waiting" in line for line in self.cluster.weir("status", job).stdout.splitlines())
+
+        for table in "numbers", "counts":
+            wait_for(lambda table=table: waits(table), f"{table} waits for the registry")
+            self.registry.failing.pop()
+        self.cluster.wait_state(job, "FINISHED")
+        self.assertEqual(set(self.registry.subjects), {f"{out}-key", f"{out}-value"})
+        tombstones = {"key.fields": "n", "value.format": "raw", "value.fields-include": "EXCEPT_KEY"} | self.confluent("key")
+        self.run_script(self.table("t", "n INT NOT NULL, v STRING", out, tombstones) + "INSERT INTO t VALUES (2, NULL)")
+        self.assertEqual(self.select(counts, "SELECT * FROM counts"), [(1, 2)])
+        changed = self.try_script(self.table("t", "s STRING", out, self.confluent()) + "INSERT INTO t VALUES ('a')")
+        self.assertIn("incompatible with an earlier schema", changed.stderr)
+
+    def import_fastavro(self):
+        try:
+            return importlib.import_module("fastavro")
+        except ImportError:
+            packages = self.cluster.folder / "packages"
+            output_of(sys.executable, "-m", "venv", packages)
+            output_of(packages / "bin" / "pip", "install", "--target", packages / "own", "fastavro")
+            sys.path.append(str(packages / "own"))
+            return importlib.import_module("fastavro")
+
+    @soak_only
+    def test_a_real_registry_and_fastavro_agree(self):
+        fastavro = self.import_fastavro()
+        server = Server("schema-registry")
+        self.addCleanup(server.close)
+        api = "/apis/ccompat/v6"
+        options = BOUNDED | {"value.format": "avro-confluent", "avro-confluent.url": f"http://{server.address}{api}"}
+        table = self.table("t", "n INT NOT NULL, d DECIMAL(9, 2), ts TIMESTAMP_LTZ(3), m MAP<STRING, ARRAY<ROW<a DATE>>>", self.topic, options)
+        self.run_script(table + "INSERT INTO t SELECT 1, -12.5, TO_TIMESTAMP_LTZ(2000, 3), MAP['k', ARRAY[ROW(DATE '2026-01-02')]]")
+        ((text,),) = self.select(self.table("t", "b BYTES", self.topic, BOUNDED | {"value.format": "raw"}), "SELECT * FROM t")
+        record = io.BytesIO(base64.b64decode(text))
+        header = record.read(5)
+        schema = json.loads(json.loads(request(server.address, "GET", f"{api}/schemas/ids/{int.from_bytes(header)}")[1])["schema"])
+        row = {"n": 1, "d": decimal.Decimal("-12.5"), "ts": datetime.datetime.fromtimestamp(2, datetime.UTC),
+               "m": {"k": [{"a": datetime.date(2026, 1, 2)}]}}
+        self.assertEqual(fastavro.schemaless_reader(record, schema), row)
+        theirs = io.BytesIO()
+        fastavro.schemaless_writer(theirs, schema, row | {"n": 2})
+        self.produce("000000ffff00", (header + theirs.getvalue()).hex())
+        self.assertEqual(self.select(table, "SELECT * FROM t /*+ OPTIONS('on-error' = 'skip') */"),
+                         [(n, -12.5, "1970-01-01 00:00:02Z", {"k": [{"a": "2026-01-02"}]}) for n in (1, 2)])

@@ -10,7 +10,7 @@ panels:
   - title: Requests
     draw: figure
     unit: a second
-    sql: SELECT window_end, round(sum(requests) / 10) FROM traffic GROUP BY 1 ORDER BY 1 DESC LIMIT 60
+    sql: SELECT window_end, round(sum(requests) / 10) FROM traffic GROUP BY 1 ORDER BY 1 DESC LIMIT 18
 
   - title: Server errors
     draw: figure
@@ -18,21 +18,21 @@ panels:
     red: rate > 2
     sql: |
       SELECT window_end, round(100 * sum(errors) / sum(requests), 2) AS rate
-      FROM traffic GROUP BY 1 ORDER BY 1 DESC LIMIT 60
+      FROM traffic GROUP BY 1 ORDER BY 1 DESC LIMIT 18
 
   - title: Suspect clients
     draw: figure
     red: clients > 0
     sql: |
       SELECT window_end, count(s.ip) AS clients FROM top_clients AS t LEFT JOIN suspects AS s USING (window_end)
-      WHERE t.place = 1 GROUP BY 1 ORDER BY 1 DESC LIMIT 60
+      WHERE t.place = 1 GROUP BY 1 ORDER BY 1 DESC LIMIT 18
 
   - title: Delay of the results
     draw: figure
     unit: s
     sql: |
       SELECT window_end, round(extract(epoch FROM max(written_at) - window_end), 2)
-      FROM traffic GROUP BY 1 ORDER BY 1 DESC LIMIT 60
+      FROM traffic GROUP BY 1 ORDER BY 1 DESC LIMIT 18
 
   - title: Requests by plan
     draw: lines
@@ -40,7 +40,7 @@ panels:
     width: 4
     sql: |
       SELECT window_end, plan, round(sum(requests) / 10) FROM traffic
-      WHERE window_end > (SELECT max(window_end) FROM traffic) - interval '10 min' GROUP BY 1, 2
+      WHERE window_end > (SELECT max(window_end) FROM traffic) - interval '3 min' GROUP BY 1, 2
 
   # Percentiles of groups cannot be added up, so this shows the group with the most requests.
   - title: Latency
@@ -49,7 +49,7 @@ panels:
     width: 4
     sql: |
       SELECT DISTINCT ON (window_end) window_end, round(1000 * p50) AS p50, round(1000 * p95) AS p95, round(1000 * p99) AS p99
-      FROM traffic ORDER BY window_end DESC, requests DESC LIMIT 60
+      FROM traffic ORDER BY window_end DESC, requests DESC LIMIT 18
 
   - title: Alerts
     draw: table

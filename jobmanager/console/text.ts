@@ -7,11 +7,11 @@ export const compact = new Intl.NumberFormat("en", { notation: "compact", maximu
 export const plural = (count: number, word: string) => `${integer(count)} ${word}${count === 1 ? "" : "s"}`;
 
 // Writes the numbers of one column with the same decimals. A query that has rounded them to a few
-// decimals gets those; otherwise the largest number keeps three digits.
+// decimals gets those; otherwise there are two, or enough for three digits of the largest number.
 export function numberFormat(values: number[]): (value: number) => string {
   const largest = Math.max(0, ...values.map(Math.abs));
   const decimals = [0, 1, 2, 3, 4].find(count => values.every(value => Number(value.toFixed(count)) === value)) ??
-    Math.min(20, Math.max(1, 2 - Math.floor(Math.log10(largest))));
+    Math.min(20, Math.max(2, 2 - Math.floor(Math.log10(largest))));
   return new Intl.NumberFormat("en", { minimumFractionDigits: decimals, maximumFractionDigits: decimals }).format;
 }
 

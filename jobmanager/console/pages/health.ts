@@ -21,7 +21,8 @@ export function healthLine(job: JobHealth, now: number): HTMLElement {
     return html("div", {}, html("b", {}, job.name), html("span", { class: "look" }, "No job has this name"));
   }
   const facts = [plural(job.restarts, "restart")];
-  if (job["checkpoint-time"] > 0) facts.push(`checkpoint ${duration(Math.max(0, now - job["checkpoint-time"]))} ago`);
+  const ageMs = now - job["checkpoint-time"];
+  if (job["checkpoint-time"] > 0) facts.push(`last checkpoint ${ageMs < 3000 ? "just now" : `${duration(ageMs)} ago`}`);
   const troubles = outages(job.servers);
   if (job["waiting-for"] && troubles.length === 0) troubles.push(job["waiting-for"]);
   if (job.failure && ["RESTARTING", "FAILING", "FAILED"].includes(job.state)) troubles.push(job.failure);

@@ -15,6 +15,7 @@ export const figure: Drawing = (data, width) => {
   const newest = rows[rows.length - 1] ?? data.rows[0], isRed = data.isRed(newest);
   const value = html("p", { class: isRed ? "value act" : "value" }, isRed ? alertMark() : "", column.text(newest),
     html("small", {}, data.panel.unit));
+  value.style.setProperty("--fitting", `${1.5 * width / column.text(newest).length}px`);
   if (rows.length < 2 || column.kind !== "number") return [value];
   const [low, high] = rangeOf(column.numbers.concat(0));
   const toX = scale(rangeOf(first.numbers), [0, width]), toY = scale([low, high > low ? high : 1], [HEIGHT - 1, 2]);

@@ -8,6 +8,8 @@ import { multiples, nearest, type Range, rangeOf, roundStep, scale } from "./sca
 
 const WORLD_FROM_DEGREES = 30, DOT_DEGREES = 3, LABELS_MAX = 16, RADIUS_MIN = 2.5, REACH = 16;
 
+type Circle = { cx: number; cy: number; r: number };
+
 interface View {
   toX: (longitude: number) => number;
   toY: (latitude: number) => number;
@@ -43,6 +45,20 @@ function closeView(longitudes: Range, latitudes: Range, width: number, height: n
   return { toX, toY, ground: [...meridians, ...parallels] };
 }
 
+// Puts each name on the first side of its circle where it covers nothing, or leaves it out.
+function labels(circles: Circle[], names: string[], width: number): SVGElement[] {
+  const taken = circles.map(({ cx, cy, r }) => ({ x: cx, y: cy, halfWidth: r, halfHeight: r }));
+  return circles.flatMap(({ cx, cy, r }, i) => {
+    const halfWidth = 3.2 * names[i].length, halfHeight = 7, dx = r + halfWidth + 3, dy = r + halfHeight + 2;
+    const isFree = ([x, y]: number[]) => x > halfWidth && x < width - halfWidth && taken.every(other =>
+      Math.abs(other.x - x) >= other.halfWidth + halfWidth || Math.abs(other.y - y) >= other.halfHeight + halfHeight);
+    const [x, y] = [[cx, cy + dy], [cx + dx, cy], [cx, cy - dy], [cx - dx, cy]].find(isFree) ?? [];
+    if (x === undefined) return [];
+    taken.push({ x, y, halfWidth, halfHeight });
+    return [svg("text", { x, y: y + 4, class: "place", "text-anchor": "middle" }, names[i])];
+  });
+}
+
 export const map: Drawing = (data, width) => {
   const latitude = data.named("latitude") ?? data.lacks("a column “latitude”");
   const longitude = data.named("longitude") ?? data.lacks("a column “longitude”");
@@ -65,16 +81,9 @@ export const map: Drawing = (data, width) => {
 
   const chart = svg("svg", { width, height, role: "img", "aria-label": `A map with ${plural(rows.length, "place")}` }, ...ground);
   for (const { row, ...place } of circles) chart.append(svg("circle", { ...place, class: data.isRed(row) ? "red" : "series0" }));
-  // The larger of two circles gets its name if the names would overlap.
-  const labels: { x: number; y: number; half: number }[] = [];
-  for (const { row, cx, cy, r } of name && circles.length <= LABELS_MAX ? circles : []) {
-    const text = name!.text(row), half = 3.3 * text.length, x = Math.max(half, Math.min(width - half, cx)), y = cy + r + 12;
-    if (labels.some(other => Math.abs(other.x - x) < other.half + half && Math.abs(other.y - y) < 13)) continue;
-    labels.push({ x, y, half });
-    chart.append(svg("text", { x, y, class: "place", "text-anchor": "middle" }, text));
-  }
+  if (name && circles.length <= LABELS_MAX) chart.append(...labels(circles, circles.map(({ row }) => name.text(row)), width));
   onPointer(chart, (x, y) => {
-    const distance = ({ cx, cy }: { cx: number; cy: number }) => Math.hypot(cx - x, cy - y);
+    const distance = ({ cx, cy }: Circle) => Math.hypot(cx - x, cy - y);
     const circle = nearest(circles, distance);
     return distance(circle) < circle.r + REACH ? data.tip(circle.row, [...others, latitude, longitude]) : undefined;
   });

@@ -71,7 +71,8 @@ export class DashboardPage implements Page {
     const all = this.shown?.jobmanagers ?? [];
     const plain = (address: string) => address.replace(/^localhost:/, "127.0.0.1:");
     const own = all.map(plain).indexOf(plain(location.host));
-    if (own >= 0 && all.length > 1 && navigator.onLine && this.root.isConnected) {
+    const viewerIsCutOff = !navigator.onLine && !plain(location.host).startsWith("127.");
+    if (own >= 0 && all.length > 1 && !viewerIsCutOff && this.root.isConnected) {
       location.assign(`http://${all[(own + 1) % all.length]}/${location.hash}`);
     }
   }

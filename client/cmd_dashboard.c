@@ -144,18 +144,25 @@ static enum weir_rc list(struct weir_gateway *gateway, bool as_json, struct weir
     return WEIR_OK;
 }
 
+/* Asks first whether it exists, since a DELETE that the gateway had to repeat finds nothing. */
 static enum weir_rc remove_named(struct weir_gateway *gateway, const char *name, bool as_json, struct weir_error *err)
 {
     json_t *answer;
-    if (call(gateway, (struct weir_gateway_request){.method = "DELETE", .path = "/dashboards/"}, name, &answer, err) != WEIR_OK) {
+    if (call(gateway, (struct weir_gateway_request){.method = "GET", .path = "/dashboards/"}, name, &answer, err) != WEIR_OK) {
         return err->rc;
     }
+    json_decref(answer);
+    enum weir_rc rc = call(gateway, (struct weir_gateway_request){.method = "DELETE", .path = "/dashboards/"}, name, &answer, err);
+    if (rc == WEIR_OK) {
+        json_decref(answer);
+    } else if (rc != WEIR_NOT_FOUND) {
+        return rc;
+    }
     if (as_json) {
-        weir_print_json_take(json_incref(answer));
+        weir_print_json_take(json_pack("{s:s}", "name", name));
     } else {
         weir_printf(stdout, "Dashboard %s is removed\n", name);
     }
-    json_decref(answer);
     return WEIR_OK;
 }
 

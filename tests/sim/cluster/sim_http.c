@@ -184,6 +184,13 @@ void weir_http_respond(struct weir_http_request *request_take, unsigned status, 
     respond_take(request_take, status, "", body);
 }
 
+void weir_http_respond_with(struct weir_http_request *request_take, unsigned status, const struct weir_http_field *headers,
+                            struct weir_slice body)
+{
+    (void)headers;
+    weir_http_respond(request_take, status, NULL, body);
+}
+
 void weir_http_respond_error(struct weir_http_request *request_take, unsigned status, const char *text)
 {
     respond_take(request_take, status, "", weir_slice_str(text));

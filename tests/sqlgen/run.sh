@@ -13,10 +13,12 @@ install_judge() {
     python3 -m venv build-sqlgen && "$python" -m pip install --quiet --disable-pip-version-check "duckdb==$duckdb_version"
 }
 
+exec 9<tests/sqlgen/run.sh && flock 9 # several tests may ask for the judge at once
 if [ "$("$python" -c 'import duckdb; print(duckdb.__version__)' 2>/dev/null)" != "$duckdb_version" ] && ! install_judge; then
     echo "sqlgen is skipped, since DuckDB could not be installed"
     echo "0 passed, 0 failed, 1 skipped"
     exit 0
 fi
+exec 9<&-
 [ "$*" != --install ] || exit 0 # other tests use the judge too
 exec "$python" tests/sqlgen/run.py "$@"

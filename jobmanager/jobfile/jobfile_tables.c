@@ -143,7 +143,7 @@ static void read_connector(struct weir_jobfile *jf, struct weir_jobfile_table *t
     const struct weir_yaml *node = weir_yaml_get(table->with, "connector");
     struct weir_buf list = {0};
     struct weir_slice name;
-    weir_connector_desc_list(WEIR_ROLE_BOTH, &list);
+    weir_connector_desc_list(WEIR_ROLE_ALL, &list);
     table->broken = true;
     if (node == NULL) {
         weir__jobfile_problem(jf, table->with, "table \"%s\" has no connector; expected connector: one of %.*s", table->spec.name,

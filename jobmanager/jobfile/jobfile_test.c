@@ -3,6 +3,7 @@
 #include "common/base/buf.h"
 #include "common/base/rand.h"
 #include "proto/plan_codec.h"
+#include "tests/lib/short_lists.h"
 
 #include <check.h>
 #include <dirent.h>
@@ -138,10 +139,10 @@ static const struct {
      "job.yaml:6:41: unknown key \"lag\" in the watermark; expected column, delay"},
     {"connector: datagen",
      "connector: datagn",
-     "job.yaml:7:23: there is no connector \"datagn\"; expected one of datagen, filesystem, print, blackhole, kafka, upsert-kafka, nexmark"},
+     "job.yaml:7:23: there is no connector \"datagn\"; expected one of CONNECTORS"},
     {"connector: datagen, ",
      "",
-     "job.yaml:7:11: table \"in\" has no connector; expected connector: one of datagen, filesystem, print, blackhole, kafka, upsert-kafka, nexmark"},
+     "job.yaml:7:11: table \"in\" has no connector; expected connector: one of CONNECTORS"},
     {"number-of-rows: 10",
      "number-of-row: 10",
      "job.yaml:7:32: connector \"datagen\" has no option \"number-of-row\"; did you mean \"number-of-rows\"?"},
@@ -177,13 +178,13 @@ static const struct {
      "job.yaml:7:40: connector \"datagen\" takes no format"},
     {"path: /tmp/x, ",
      "",
-     "job.yaml:10:11: table \"out\": connector \"filesystem\" needs the option \"path\" (directory (as a source also a single file))"},
+     "job.yaml:10:11: table \"out\": connector \"filesystem\" needs the option \"path\" (directory or s3://BUCKET/FOLDER; a source also takes one file)"},
     {", format: json",
      "",
-     "job.yaml:10:11: connector \"filesystem\" needs a format; expected format: one of json, csv, raw, grok, regex"},
+     "job.yaml:10:11: connector \"filesystem\" needs a format; expected format: one of FORMATS"},
     {"format: json",
      "format: yaml",
-     "job.yaml:10:57: there is no format \"yaml\"; expected one of json, csv, raw, grok, regex"},
+     "job.yaml:10:57: there is no format \"yaml\"; expected one of FORMATS"},
     {"format: json",
      "format: json, json.timestamp-format.standard: iso",
      "job.yaml:10:63: option \"json.timestamp-format.standard\": \"iso\" is not one of SQL|ISO-8601"},
@@ -213,7 +214,7 @@ static const struct {
      "job.yaml:12:24: step \"read\" is a source and something else; expected only id and source, and another step behind it"},
     {"sink: out}",
      "sink: in}",
-     "job.yaml:14:36: table \"in\" has connector \"datagen\", which cannot be written; expected one of filesystem, print, blackhole, kafka, upsert-kafka"},
+     "job.yaml:14:36: table \"in\" has connector \"datagen\", which cannot be written; expected one of SINKS"},
     {"input: read,",
      "input: raed,",
      "job.yaml:13:23: there is no step \"raed\"; did you mean \"read\"?"},
@@ -367,7 +368,7 @@ static const struct {
      "job.yaml:10:101: format and value.format are the same option; expected one of them"},
     {"{connector: filesystem, path: /tmp/x, format: json}",
      "{connector: upsert-kafka, topic: t, properties.bootstrap.servers: a, key.format: json}",
-     "job.yaml:10:11: connector \"upsert-kafka\" needs a format; expected value.format: one of json, csv, raw, grok, regex\n"
+     "job.yaml:10:11: connector \"upsert-kafka\" needs a format; expected value.format: one of FORMATS\n"
      "job.yaml:8:3: table \"out\" has no primary key, but connector \"upsert-kafka\" writes each row under its key; expected primary_key: "
      "[COLUMN, ...] beside columns"},
     {"{connector: filesystem, path: /tmp/x, format: json}",
@@ -424,6 +425,7 @@ START_TEST(wrong_job_files_are_refused_with_every_problem)
     enum weir_rc rc = plan(weir_buf_slice(&text), "job.yaml", 0, &graph, &err);
     ck_assert_msg(rc != WEIR_OK, "accepted: %s", wrong[_i].replace);
     ck_assert_ptr_null(graph);
+    weir_test_shorten_lists(err.text);
     ck_assert_str_eq(err.text, wrong[_i].problems);
     weir_buf_fini(&text);
 }

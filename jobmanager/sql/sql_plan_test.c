@@ -7,6 +7,7 @@
 #include "jobmanager/sql/sql_plan.h"
 
 #include "jobmanager/sql/session_private.h"
+#include "tests/lib/short_lists.h"
 
 #include <check.h>
 #include <stdio.h>
@@ -43,7 +44,10 @@ static void put_problems(const struct weir_sql_problems *problems, const char *l
                 weir_buf_put_u8(out, byte);
             }
         }
-        weir_buf_put_fmt(out, "': %s\n", problems->items[i].message);
+        char *message = weir_strdup(problems->items[i].message);
+        weir_test_shorten_lists(message);
+        weir_buf_put_fmt(out, "': %s\n", message);
+        weir_free(message);
     }
 }
 

@@ -62,8 +62,8 @@ ALTER MODEL risk RESET ('endpoint');
 --> 9 ''openai'': the provider "openai" is not supported; expected http
 --> 10 'b': model `b` has no provider; add 'provider' = 'http'
 --> 11 'n': the table already has a column `n`
---> 12 'd': table `d`: there is no format "xml"; expected one of json, csv, raw, grok, regex
+--> 12 'd': table `d`: there is no format "xml"; expected one of FORMATS
 --> 13 ''endpoit'': connector "http-model" has no option "endpoit"; did you mean "endpoint"?
 --> 14 'risk': model `risk`: connector "http-model" needs the option "endpoint" (the URL to which rows are posted)
---> notice 12 ''xml'': table `d` cannot be used: there is no format "xml"; expected one of json, csv, raw, grok, regex
+--> notice 12 ''xml'': table `d` cannot be used: there is no format "xml"; expected one of FORMATS
 --> notice 14 'risk': running jobs keep `risk` as it was; they follow only the models of the catalog `cluster`

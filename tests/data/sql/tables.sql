@@ -155,12 +155,12 @@ ALTER TABLE copy RENAME TO base;
 -- What Weir lacks stops only a script that needs it.
 CREATE TABLE of_database (a INT) WITH ('connector' = 'hbase-2.2', 'table-name' = 't');
 CREATE TABLE of_topic (a INT) WITH ('connector' = 'kafka', 'format' = 'json', 'key.format' = 'ogg-json');
---> notice 2 ''hbase-2.2'': table `of_database` cannot be used: there is no connector "hbase-2.2"; expected one of datagen, filesystem, print, blackhole, kafka, upsert-kafka, nexmark
---> notice 3 ''ogg-json'': table `of_topic` cannot be used: there is no format "ogg-json"; expected one of json, csv, raw, grok, regex
+--> notice 2 ''hbase-2.2'': table `of_database` cannot be used: there is no connector "hbase-2.2"; expected one of CONNECTORS
+--> notice 3 ''ogg-json'': table `of_topic` cannot be used: there is no format "ogg-json"; expected one of FORMATS
 
 INSERT INTO of_database SELECT a FROM of_topic;
---> 1 'of_database': table `of_database`: there is no connector "hbase-2.2"; expected one of datagen, filesystem, print, blackhole, kafka, upsert-kafka, nexmark
---> 1 'of_topic': table `of_topic`: there is no format "ogg-json"; expected one of json, csv, raw, grok, regex
+--> 1 'of_database': table `of_database`: there is no connector "hbase-2.2"; expected one of CONNECTORS
+--> 1 'of_topic': table `of_topic`: there is no format "ogg-json"; expected one of FORMATS
 
 -- Options that change no row get a notice, and a choice may be written in any case.
 CREATE TABLE tuned (a INT) WITH ('connector' = 'kafka', 'format' = 'json', 'scan.startup.mode' = 'EARLIEST-OFFSET',

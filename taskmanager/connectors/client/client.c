@@ -114,6 +114,16 @@ static const char *copy_text(struct weir_client *client, const char *text)
     return text != NULL ? weir_arena_strdup(client->arena, text) : NULL;
 }
 
+/* An operator may own the struct and its key; the rest belongs to the graph. */
+static const struct weir_table_spec *copy_table(struct weir_client *client, const struct weir_table_spec *table)
+{
+    struct weir_table_spec *copy = weir_arena_alloc(client->arena, sizeof(*copy));
+    size_t key_bytes = table->nprimary_key * sizeof(table->primary_key[0]);
+    *copy = *table;
+    copy->primary_key = key_bytes == 0 ? NULL : memcpy(weir_arena_alloc(client->arena, key_bytes), table->primary_key, key_bytes);
+    return copy;
+}
+
 /* CLIENT-2. The clock, the file system and the cluster's level last as long as the process. */
 static void copy_context(struct weir_client *client, const struct weir_conn_ctx *ctx)
 {
@@ -125,6 +135,7 @@ static void copy_context(struct weir_client *client, const struct weir_conn_ctx 
 
     struct weir_conn_ctx *own = &client->ctx;
     *own = *ctx;
+    own->table = copy_table(client, ctx->table);
     own->job_id = copy_text(client, ctx->job_id);
     own->job_name = copy_text(client, ctx->job_name);
     own->checkpoints_dir = copy_text(client, ctx->checkpoints_dir);

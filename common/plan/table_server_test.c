@@ -21,7 +21,7 @@ START_TEST(servers_are_named_and_plain_text_is_noticed)
     };
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         struct weir_option options[] = {{.key = "url", .value = cases[i].url}, {.key = "password", .value = "${env:P}"}};
-        struct weir_table_spec table = {.options = options, .noptions = 2};
+        struct weir_table_spec table = {.connector = "jdbc", .options = options, .noptions = 2};
         ck_assert_msg(weir_slice_eq_str(weir_table_server(&table), cases[i].server), "%s", cases[i].url);
         ck_assert_msg(weir_table_exposes_secret(&table) == cases[i].exposes, "%s", cases[i].url);
     }

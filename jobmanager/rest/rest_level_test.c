@@ -1,5 +1,7 @@
 #include "jobmanager/rest/rest_level.h"
 
+#include "common/base/level.h"
+
 #include <check.h>
 #include <jansson.h>
 
@@ -15,7 +17,7 @@ START_TEST(the_cluster_tells_its_level_and_releases)
                                   "\"level_release\": \"0.1.0\", \"upgrade\": {\"held\": false, \"rises_in_ms\": null,"
                                   "\"waits_for\": \"JobManager h:1 is of Weir 0.1.0\"}}", 0, NULL);
     ck_assert(json_equal(document, expected));
-    level = (struct weir_jm_level_view){.level = 2, .rises_in_ms = -1};
+    level = (struct weir_jm_level_view){.level = WEIR_LEVEL_NEWEST, .rises_in_ms = -1};
     weir_rest_put_level(document, &cluster, &jobmanagers, &level);
     ck_assert(json_is_null(json_object_get(document, "upgrade")));
     json_decref(expected);

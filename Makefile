@@ -478,7 +478,7 @@ build-demo/installed: tests/demo/requirements.txt examples/engines/model/require
 SHIPPED := ARCHITECTURE.md deploy docs examples
 define ship
 cp -R $(SHIPPED) "$(1)"
-sed -e '/^## /h' -e 'G;/\n## \(Install\|Work on it\)$$/d;s/\n.*//' -e '/^    make\( test .*\)\?$$/d' \
+sed -e '/^## /h' -e 'G;/\n## \(Install\|Work on it\)$$/d;s/\n.*//' -e '/^    make\( test .*\| demo-.*\)\?$$/d' \
     -e 's,^    make demo .* builds.,    deploy/deps.sh \&\& deploy/local/demo.sh   #,' -e 's,build/weir,$(2),g' README.md >"$(1)/README.md"
 chmod -R u=rwX,go=rX "$(1)"
 endef

@@ -92,7 +92,7 @@ class LocalRecovery(LocalRecoveryJob, unittest.TestCase):
 
     def test_a_job_is_restarted_in_a_taskmanager_that_lives(self):
         cluster = self.start(options=("execution.checkpointing.tolerable-failed-checkpoints=0",))
-        job = self.run_to_state(cluster)
+        job = self.run_to_state(cluster, rows=1_500_000)  # enough for two more checkpoints on a busy machine
         daemon = cluster.taskmanagers[0]
         before = self.completed(cluster, job)["id"]
         obstacles = [self.checkpoints / job / f"chk-{n}" for n in range(before + 2, before + 40)]

@@ -43,7 +43,7 @@ static bool put_default_bytes(const struct weir_avro_schema *schema, struct weir
     size_t at = 0;
     for (; at < text.len && text.data[at] <= 0xc3; at++) {
         uint8_t first = text.data[at];
-        weir_buf_put_u8(&bytes, first < 0x80 ? first : (uint8_t)((first << 6) | (text.data[++at] & 0x3f)));
+        weir_buf_put_u8(&bytes, (uint8_t)(first < 0x80 ? first : (first << 6) | (text.data[++at] & 0x3f)));
     }
     bool is_fixed = schema->kind == WEIR_AVRO_FIXED;
     bool fits = at == text.len && (!is_fixed || bytes.len == schema->fixed_bytes);

@@ -376,8 +376,8 @@ fuzz: fuzz-build
 # --- whole runs ------------------------------------------------------------------------------------------------------
 check: tidy unit
 
-# In two lanes (run.py says how); LANES=1: one test after the other.
-LANES ?= 2
+# In three lanes (run.py says how); LANES=1: one test after the other.
+LANES ?= 3
 integration: all failpoints released $(BUILD)/kafka-tool
 	python3 tests/integration/run.py --lanes $(LANES) $(T)
 

@@ -27,7 +27,7 @@ if [ "${BESIDE:-1}" = 0 ]; then
 else
     begin_beside computing_stages
 fi
-stage integration python3 tests/integration/run.py --lanes "${LANES:-2}"
+stage integration python3 tests/integration/run.py --lanes "${LANES:-3}"
 [ "${BESIDE:-1}" = 0 ] || end_beside
 stage unit make -j"$(nproc)" unit
 stage fuzz make -j"$(nproc)" fuzz

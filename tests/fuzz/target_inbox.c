@@ -84,7 +84,8 @@ static void add_and_clear(struct weir_buf *input, weir_fuzz_seed_fn *add, void *
 
 static void seed(void *state, weir_fuzz_seed_fn *add, void *ctx)
 {
-    struct weir_buf *input = state;
+    (void)state; /* `add` runs the target, which writes there */
+    struct weir_buf own = {0}, *input = &own;
     struct weir_slice text = weir_slice_str("a/x/b");
     weir_buf_put(input, "\x20\x06\x00\x00\x03\x21\x00\x14", 8);
     weir__mqtt_put_publish(input, &(struct weir_mqtt_message){.topic = text, .payload = text, .id = 1});
@@ -101,6 +102,7 @@ static void seed(void *state, weir_fuzz_seed_fn *add, void *ctx)
     add_and_clear(input, add, ctx);
     add(ctx, weir_slice_str("{\"a\": [1], \"k\": 2}\n{\"k\":\n{}"));
     add(ctx, weir_slice_str("[{\"k\": \"x\"}, 1]"));
+    weir_buf_fini(&own);
 }
 
 static void *create(void)

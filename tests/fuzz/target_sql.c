@@ -41,8 +41,21 @@ static void check_result(const struct weir_sql_result *result)
     weir_buf_fini(&bytes);
 }
 
+/* Under ASan every statement takes milliseconds, so thousands of them would pass for a slow input. */
+enum { STATEMENTS_MAX = 250, STATEMENT_MS = 30 };
+
+static struct weir_slice first_statements(struct weir_slice input)
+{
+    size_t len = 0;
+    for (int ends = 0; len < input.len && ends < STATEMENTS_MAX; len++) {
+        ends += input.data[len] == ';';
+    }
+    return weir_slice(input.data, len);
+}
+
 static void run(void *state, struct weir_slice input)
 {
+    input = first_statements(input);
     size_t first_bytes = 0;
     (void)weir_sql_script_cut(input, &first_bytes);
     weir_assert(first_bytes <= input.len);
@@ -78,9 +91,6 @@ static const char *const tokens[] = {
     " NATURAL JOIN v", " LEFT JOIN u j ON TRUE", " UNION TABLE v", "EXPLAIN ", "9223372036854775807",
     "SET 'execution.runtime-mode' = 'batch';", NULL};
 
-/* An input can have thousands of statements. Under ASan even VALUES 1 takes a millisecond. */
-enum { STATEMENT_MS = 2 };
-
 const struct weir_fuzz_target weir_fuzz_sql = {
-    .name = "sql", .tokens = tokens, .lines = true, .extra_ms = WEIR_SQL_STATEMENTS_MAX * STATEMENT_MS,
+    .name = "sql", .tokens = tokens, .lines = true, .extra_ms = STATEMENTS_MAX * STATEMENT_MS,
     .create = create, .run = run, .destroy = destroy};

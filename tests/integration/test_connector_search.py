@@ -39,8 +39,8 @@ class OpenSearch(kit.Described):
 
     def read(self, target):
         self.ask("POST", f"/{target.name}/_refresh")
-        found = self.ask("GET", f"/{target.name}/_search?size={ROWS_MAX}&sort=_doc&filter_path=took,hits.hits._source")
-        return [hit["_source"] for hit in found.get("hits", {}).get("hits", [])]
+        found = self.ask("GET", f"/{target.name}/_search?size={ROWS_MAX}&sort=_doc")  # filter_path would round numbers
+        return [hit["_source"] for hit in found["hits"]["hits"]]
 
     def wrong_options(self, target):
         return [({"connection.path-prefix": "/a/b/c/"}, '"connection.path-prefix"'), ({"index": "{nothing}"}, 'no column "nothing"')]

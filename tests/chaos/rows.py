@@ -232,11 +232,16 @@ def majority_down(stage):
     for host in down:
         cluster.kill(host)
     wait_for(lambda: cluster.http(rest, "GET", "/overview")[0] == 503, "without a majority the API says so")
-    wait_cpu(cluster, 0.5, "tasks run on, and end the transactions of the last checkpoint")
-    copies = cluster.copies.latest.received
-    wait_cpu(cluster, 0.5, "tasks run on without a majority")
-    if cluster.copies.latest.received != copies:
-        raise AssertionError(f"a checkpoint completed without a majority: {cluster.copies.latest.received - copies} copies")
+    begin = log_lengths(cluster)
+
+    def output_rests():
+        copies = cluster.copies.latest.received
+        wait_cpu(cluster, 0.5, "tasks run on without a majority")
+        return cluster.copies.latest.received == copies
+
+    wait_for(output_rests, "the output ends with the rows of the last checkpoint")
+    if completed := logged(cluster, "checkpoint_completed", "checkpoint", cluster.job, begin):
+        raise AssertionError(f"checkpoints completed without a majority: {completed}")
     status, text = cluster.http(rest, "GET", "/overview")
     if status != 503:
         raise AssertionError(f"without a majority the API answers {status}: {text}")

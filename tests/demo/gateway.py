@@ -26,15 +26,24 @@ def exchange(broker, request, answer):
         raise ConnectionError
 
 
+def batches_of(pipe):
+    """All whole lines that have arrived. After a readline, read1 would give only the rest of its small buffer."""
+    rest = b""
+    while data := pipe.read1(BATCH_BYTES):
+        whole, newline, rest = (rest + data).rpartition(b"\n")
+        if newline:
+            yield whole + newline
+
+
 def publish(lines, port, goes_on):
     """Reads a pipe until it ends. What a lost connection leaves unacknowledged is sent again, in order."""
     fcntl.fcntl(lines, fcntl.F_SETPIPE_SZ, BATCH_BYTES)
-    unsent = b""
+    batches, unsent = batches_of(lines), b""
     while goes_on():
         try:
             with socket.create_connection(("127.0.0.1", port)) as broker:
                 exchange(broker, CONNECT, CONNACK)
-                while unsent := unsent or lines.read1(BATCH_BYTES) + lines.readline():
+                while unsent := unsent or next(batches, b""):
                     readings = list(enumerate(unsent.split(b"\n")[:-1], 1))
                     exchange(broker, b"".join(publish_packet(*reading) for reading in readings),
                              b"".join(b"\x40\x02" + packet_id.to_bytes(2) for packet_id, _ in readings))

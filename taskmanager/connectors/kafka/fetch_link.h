@@ -53,7 +53,8 @@ size_t weir__fetch_link_size(const struct weir_fetch_link *link);
  * which is borrowed until the link is ANSWERED, BROKEN or destroyed. */
 void weir__fetch_link_give_room(struct weir_fetch_link *link, uint8_t *room);
 
-/* ANSWERED to READY. Gives the answer's body, which lies in the room. */
+/* ANSWERED to READY, or to RETIRED if the login is about to expire. Gives the answer's body, which
+ * lies in the room. */
 struct weir_slice weir__fetch_link_take(struct weir_fetch_link *link);
 
 #endif

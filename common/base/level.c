@@ -8,6 +8,7 @@ const char *weir_level_release(uint32_t level)
     case WEIR_LEVEL_0_1: return "0.1.0";
     case WEIR_LEVEL_0_2: return "0.2.0";
     case WEIR_LEVEL_0_3: return "0.3.0";
+    case WEIR_LEVEL_0_4: return "0.4.0";
     default: return "a newer release";
     }
 }

@@ -13,7 +13,8 @@ import unittest
 from cluster import ROOT
 
 FIRST = "2aa1b1b"  # 0.1.0
-PREVIOUS = "6d1069f"  # 0.2.0
+SECOND = "6d1069f"  # 0.2.0; only the soak builds it
+PREVIOUS = "5a5e59a"  # 0.3.0
 FOLDER = ROOT / "build-releases"
 
 

@@ -170,6 +170,11 @@ class UpgradeFromTheFirstRelease(Upgrade):
     commit = release.FIRST
 
 
+@soak_only
+class UpgradeFromTheSecondRelease(Upgrade):
+    commit = release.SECOND
+
+
 class UpgradeOfKafkaJob(unittest.TestCase):
     """Positions and cursors that one release has left with the brokers are the other's, in both directions."""
 

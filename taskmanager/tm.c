@@ -2,6 +2,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/rand.h"
+#include "common/catalog/kafka_reader.h"
 #include "common/fs/fs_local.h"
 #include "common/runtime/pool.h"
 #include "common/runtime/timer.h"
@@ -637,6 +638,7 @@ static enum weir_rc open_services(struct weir_tm *tm, struct weir_error *err)
         .collectors = tm->collectors,
         .health = tm->health,
         .models = tm->models,
+        .reads_kafka_itself = weir_kafka_reads_itself_by_default(tm->config),
         .channel_bytes = CHANNEL_BYTES,
         .checkpoints_dir = weir_config_string(tm->config, WEIR_CFG_CHECKPOINTS_DIR),
         .checkpoints_dir_is_default = !weir_config_is_set(tm->config, WEIR_CFG_CHECKPOINTS_DIR),

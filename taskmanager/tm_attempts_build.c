@@ -274,6 +274,7 @@ static struct attempt *make_attempt(struct build *build, uint32_t region, struct
         .collectors = attempts->options.collectors,
         .health = attempts->options.health,
         .models = attempts->options.models,
+        .reads_kafka_itself = attempts->options.reads_kafka_itself,
         .pool = attempts->options.pool,
         .fs = attempts->options.fs,
         .clock = attempts->options.clock,

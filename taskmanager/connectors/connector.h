@@ -72,6 +72,7 @@ struct weir_conn_ctx {
     struct weir_fence *fence;
     struct weir_lease *lease; /* NULL in tests without a JobManager: the attempt is always the present one */
     struct weir_collectors *collectors; /* where the rows of a SELECT are fetched (collect.h); may be NULL */
+    bool reads_kafka_itself; /* this TaskManager's kafka.scan.client is "weir" (kafka_reader.h) */
     bool drain_only; /* the attempt only publishes what a committed checkpoint owes: a source is not polled */
     bool skip_groups; /* with drain_only: a source is not told that the checkpoint is committed */
 };
@@ -174,6 +175,10 @@ struct weir_source_vtable {
     /* False while the source is still finding out where a split begins; a wake follows. Barriers wait,
      * since "the beginning" may be elsewhere when the state is restored. NULL: always true. */
     bool (*knows_positions)(const struct weir_source *source);
+
+    /* How many records the server has for this subtask that poll has not handed out yet; -1 if that
+     * is unknown. It is called often, so it answers from what the source last heard. NULL: unknown. */
+    int64_t (*pending_records)(const struct weir_source *source);
 };
 
 struct weir_sink {

@@ -109,6 +109,7 @@ enum weir_rc weir_task_thread_create(const struct weir_task_spec *spec, const st
         .collectors = host->collectors,
         .health = host->health,
         .models = host->models,
+        .reads_kafka_itself = host->reads_kafka_itself,
     };
     thread->task = weir_task_create(&full);
     *out_thread = thread;

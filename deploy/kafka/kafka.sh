@@ -11,8 +11,8 @@
 # Environment: KAFKA_HOME (where the jars are; default: build-kafka in a checkout of the user's, else kafka in the user's
 # own folder), KAFKA_DATA (the broker's folder; default: $KAFKA_HOME/data, or kafka/data in the user's own folder if that is another user's),
 # KAFKA_HOST (the address to listen on, default 127.0.0.1), KAFKA_PORT (default 9092; the controller listens on the next
-# one, on loopback), KAFKA_HEAP (default 512m), KAFKA_SETTINGS (further lines of server.properties, which win) and KAFKA_CLUSTER_ID (of a
-# cluster of several brokers; default: one of its own).
+# one, on loopback), KAFKA_HEAP (default 512m), KAFKA_SETTINGS (further lines of server.properties, which win), KAFKA_EXTRA_PROPERTIES
+# (a file of such lines, which come last) and KAFKA_CLUSTER_ID (of a cluster of several brokers; default: one of its own).
 set -euo pipefail
 
 here=$(dirname "$(realpath "${BASH_SOURCE[0]}")")
@@ -112,6 +112,9 @@ num.network.threads=1
 num.io.threads=2
 ${KAFKA_SETTINGS:-}
 EOF
+    if [ -n "${KAFKA_EXTRA_PROPERTIES:-}" ]; then
+        cat "$KAFKA_EXTRA_PROPERTIES" >>"$config" || fail "the file $KAFKA_EXTRA_PROPERTIES, which KAFKA_EXTRA_PROPERTIES names, cannot be read"
+    fi
 }
 
 start() {

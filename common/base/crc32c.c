@@ -54,14 +54,62 @@ uint32_t weir_crc32c_portable(uint32_t crc, const void *data, size_t len)
 
 #ifdef __SSE4_2__
 
+/*
+ * The instruction takes three cycles, but one can begin in each. So three neighbouring stripes are
+ * summed side by side, and the first two sums are then moved over the bytes that follow them. To
+ * move a sum over n bytes, multiply it by x^(8n - 33) modulo the polynomial and sum the product.
+ */
+struct stripes {
+    size_t bytes;                /* of each */
+    uint32_t over_one, over_two; /* the factors that move a sum over so many stripes */
+};
+
+static const struct stripes long_stripes = {2048, 0xa51b6135, 0x82f89c77};
+static const struct stripes short_stripes = {128, 0x0d3b6092, 0xb9e02b86};
+
+static inline uint64_t word_at(const uint8_t *bytes)
+{
+    uint64_t word;
+    memcpy(&word, bytes, sizeof(word));
+    return word;
+}
+
+/* The product without carries. With a constant factor it is some shifts, and needs no instruction
+ * that x86-64-v2 lacks. */
+__attribute__((always_inline)) static inline uint64_t multiply(uint64_t sum, uint32_t factor)
+{
+    uint64_t product = 0;
+#pragma GCC unroll 32
+    for (unsigned bit = 0; bit < 32; bit++) {
+        product ^= ((factor >> bit) & 1) != 0 ? sum << bit : 0;
+    }
+    return product;
+}
+
+__attribute__((always_inline)) static inline uint64_t sum_three(uint64_t state, const uint8_t *bytes, struct stripes stripes)
+{
+    uint64_t first = state, second = 0, third = 0;
+#pragma GCC unroll 4
+    for (size_t at = 0; at < stripes.bytes; at += 8) {
+        first = _mm_crc32_u64(first, word_at(bytes + at));
+        second = _mm_crc32_u64(second, word_at(bytes + stripes.bytes + at));
+        third = _mm_crc32_u64(third, word_at(bytes + 2 * stripes.bytes + at));
+    }
+    return third ^ _mm_crc32_u64(0, multiply(first, stripes.over_two) ^ multiply(second, stripes.over_one));
+}
+
 uint32_t weir_crc32c(uint32_t crc, const void *data, size_t len)
 {
     const uint8_t *bytes = data;
     uint64_t state = ~crc;
+    for (; len >= 3 * long_stripes.bytes; len -= 3 * long_stripes.bytes, bytes += 3 * long_stripes.bytes) {
+        state = sum_three(state, bytes, long_stripes);
+    }
+    for (; len >= 3 * short_stripes.bytes; len -= 3 * short_stripes.bytes, bytes += 3 * short_stripes.bytes) {
+        state = sum_three(state, bytes, short_stripes);
+    }
     for (; len >= 8; len -= 8, bytes += 8) {
-        uint64_t word;
-        memcpy(&word, bytes, 8);
-        state = _mm_crc32_u64(state, word);
+        state = _mm_crc32_u64(state, word_at(bytes));
     }
     uint32_t tail = (uint32_t)state;
     for (; len > 0; len--, bytes++) {

@@ -38,6 +38,23 @@ START_TEST(pieces_and_alignments_agree)
 }
 END_TEST
 
+/* Long input is summed in stripes of two sizes; these lengths have up to two rounds of the larger. */
+START_TEST(every_length_agrees_with_the_table)
+{
+    struct weir_rand rand;
+    weir_rand_init(&rand, 2);
+    uint8_t bytes[13500];
+    for (size_t i = 0; i < sizeof(bytes); i++) {
+        bytes[i] = (uint8_t)weir_rand_u64(&rand);
+    }
+    uint32_t expected = 7;
+    for (size_t len = 0; len + 1 < sizeof(bytes); len++) {
+        ck_assert_uint_eq(weir_crc32c(7, bytes + 1, len), expected);
+        expected = weir_crc32c_portable(expected, bytes + 1 + len, 1);
+    }
+}
+END_TEST
+
 Suite *crc32c_suite(void);
 Suite *crc32c_suite(void)
 {
@@ -45,6 +62,7 @@ Suite *crc32c_suite(void)
     TCase *tc = tcase_create("all");
     tcase_add_test(tc, known_values);
     tcase_add_test(tc, pieces_and_alignments_agree);
+    tcase_add_test(tc, every_length_agrees_with_the_table);
     suite_add_tcase(suite, tc);
     return suite;
 }

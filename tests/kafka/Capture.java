@@ -93,7 +93,7 @@ public class Capture {
         Files.write(folder.resolve("batches-" + codec + ".bin"), org.apache.kafka.common.utils.Utils.toArray(log));
     }
 
-    /* Of two producers, the one that began later aborts first. Only values in capitals are committed. */
+    /* The producer that began later aborts first. Only values in capitals are committed. */
     static void writeTransactions() throws Exception {
         try (Producer<String, String> a = producer("transactional.id", "a"); Producer<String, String> b = producer("transactional.id", "b");
              Producer<String, String> plain = producer("acks", "all")) {

@@ -39,11 +39,11 @@ enum {
     MARKER_KEY_BYTES = 4, /* a version and a type */
     MARKER_ABORT = 0,
 
-    PIECE_BYTES = 256 << 10,   /* unpacked at a time, so that it is still in the cache when it is read */
+    PIECE_BYTES = 256 << 10,    /* unpacked at a time, so that it is read from the cache */
     PIECE_BYTES_MIN = 64 << 10, /* with less room than a block, LZ4 copies once more */
-    KEEP_BYTES = 4 << 20,      /* larger buffers and contexts are freed between answers */
-    CALL_BYTES = 1 << 20,      /* a call ends once it has checked and unpacked so much */
-    PIECE_COST_BYTES = 256,    /* what a piece counts for besides its size, since it may be empty */
+    KEEP_BYTES = 4 << 20,       /* larger buffers and contexts are freed between answers */
+    CALL_BYTES = 1 << 20,       /* a call ends once it has checked and unpacked so much */
+    PIECE_COST_BYTES = 256,     /* what a piece counts for besides its size, which may be 0 */
 };
 
 static uint32_t be32(const uint8_t *from)

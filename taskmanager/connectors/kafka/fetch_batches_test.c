@@ -1,4 +1,4 @@
-/* Batches that Kafka's Java producer has written, and batches built here for what it rarely writes. */
+/* Batches of Kafka's Java producer, and batches built here for what it rarely writes. */
 #include "taskmanager/connectors/kafka/fetch_batches.h"
 
 #include "common/base/crc32c.h"

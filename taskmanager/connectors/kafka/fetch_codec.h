@@ -20,15 +20,15 @@ struct weir_fetch_codec;
 struct weir_fetch_codec *weir__fetch_codec_create(struct weir_mem *mem);
 void weir__fetch_codec_destroy(struct weir_fetch_codec *codec); /* accepts NULL */
 
-/* Forgets the last batch. `packed` is borrowed until all of it is unpacked or this is called again. */
+/* Forgets the last batch. `packed` is borrowed until it is unpacked or this is called again. */
 void weir__fetch_codec_begin(struct weir_fetch_codec *codec, enum weir_kafka_codec kind, struct weir_slice packed);
 
 /* The least room that the next piece needs. Only Snappy needs more than a byte: its blocks cannot be
  * unpacked in parts. */
 size_t weir__fetch_codec_room_min(const struct weir_fetch_codec *codec);
 
-/* Writes the next piece, which may be empty, to `to`. DATA: the bytes are not of this codec, fail its
- * checksum or end early. LIMIT: the budget has no room for what the producer's settings need. */
+/* Writes the next piece, which may be empty, to `to`. DATA: the bytes are not of this codec, fail
+ * its checksum or end early. LIMIT: the budget has no room for the codec's context. */
 enum weir_rc weir__fetch_codec_unpack(struct weir_fetch_codec *codec, uint8_t *to, size_t room, size_t *out_bytes,
                                       struct weir_error *err) WEIR_CHECKED;
 

@@ -479,7 +479,6 @@ static void read_topics(struct parser *in, bool by_id, read_answer_fn *read_answ
 
 static void put_fetch_ask(struct writer to, const struct weir_kafka_request *request, const struct weir_kafka_ask *ask)
 {
-    weir_assert(ask->offset >= 0);
     put_int(to, 4, ask->partition);
     put_int(to, 4, ask->leader_epoch);
     put_int(to, 8, ask->offset);

@@ -2,8 +2,8 @@
  * The requests that a reader sends to a Kafka broker, and their answers. Pure.
  *
  * A `put` function appends the body of a request. A `read` function takes the body of an answer and
- * says CORRUPT if it is not well-formed. What it gives lies in `arena` or borrows the body, and takes
- * no more than a fixed multiple of the body's size, whatever counts the broker claims.
+ * says CORRUPT if it is not well-formed. What it gives lies in `arena` or borrows the body, and
+ * takes no more than a fixed multiple of the body's size, whatever counts the broker claims.
  */
 #ifndef WEIR_TASKMANAGER_CONNECTORS_KAFKA_FETCH_WIRE_H
 #define WEIR_TASKMANAGER_CONNECTORS_KAFKA_FETCH_WIRE_H

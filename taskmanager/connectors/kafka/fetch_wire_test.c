@@ -1,4 +1,4 @@
-/* Our requests must be the bytes that Kafka's Java client writes, and the answers are a real broker's. */
+/* Requests must be the bytes that Kafka's Java client writes. The answers are a real broker's. */
 #include "taskmanager/connectors/kafka/fetch_wire.h"
 
 #include "common/base/mem.h"

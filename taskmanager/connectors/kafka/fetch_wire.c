@@ -14,7 +14,7 @@ enum {
     FETCH_MIN = 11,
     FETCH_FLEXIBLE = 12,
     FETCH_BY_ID = 13,
-    METADATA_MIN = 7,
+    METADATA_MIN = 2, /* the last that librdkafka's mock broker speaks; real ones with Fetch 11 have 8 */
     METADATA_FLEXIBLE = 9,
     METADATA_WITH_IDS = 10,
     METADATA_MAX = 12,
@@ -323,7 +323,9 @@ void weir__fetch_wire_put_metadata(int16_t version, const char *const *topics, u
         put_string(to, topics[i]);
         put_no_tags(to);
     }
-    put_int(to, 1, false); /* whether to create the topics */
+    if (version >= 4) {
+        put_int(to, 1, false); /* whether to create the topics */
+    }
     if (has_cluster_operations(version)) {
         put_int(to, 1, false);
     }
@@ -351,8 +353,8 @@ static void read_leader(struct parser *in, struct weir_kafka_leader *leader)
     leader->error = read_i16(in);
     leader->partition = read_i32(in);
     leader->broker = read_i32(in);
-    leader->epoch = read_i32(in);
-    for (int list = 0; list < 3; list++) { /* all replicas, those in sync, and those offline */
+    leader->epoch = in->version >= 7 ? read_i32(in) : -1;
+    for (int list = 0; list < (in->version >= 5 ? 3 : 2); list++) { /* all replicas, those in sync, and those offline */
         skip(in, (size_t)read_count(in, 4) * 4);
     }
     skip_tags(in);
@@ -380,7 +382,7 @@ enum weir_rc weir__fetch_wire_read_metadata(int16_t version, struct weir_slice b
                                             struct weir_error *err)
 {
     struct parser in = parser_of(WEIR_KAFKA_METADATA, version, body, arena);
-    struct weir_kafka_layout layout = {.throttle_ms = read_i32(&in)};
+    struct weir_kafka_layout layout = {.throttle_ms = version >= 3 ? read_i32(&in) : 0};
     layout.nbrokers = read_count(&in, BROKER_BYTES_MIN);
     struct weir_kafka_broker *brokers = allocate(&in, layout.nbrokers, sizeof(*brokers));
     for (uint32_t i = 0; i < layout.nbrokers; i++) {

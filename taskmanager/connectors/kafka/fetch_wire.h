@@ -57,7 +57,7 @@ enum weir_rc weir__fetch_wire_read_frame(struct weir_kafka_call call, struct wei
 struct weir_kafka_versions {
     int16_t fetch;             /* 11 to 13; from 12 on with the last fetched epoch, 13 with topic ids */
     int16_t fetch_by_name;     /* 11 or 12, for topics whose id is unknown */
-    int16_t metadata;          /* 7 to 12; from 10 on with topic ids */
+    int16_t metadata;          /* 2 to 12; from 10 on with topic ids */
     int16_t list_offsets;      /* 4 to 8; 8 knows WEIR_KAFKA_EARLIEST_LOCAL */
     int16_t sasl_handshake;    /* 1 */
     int16_t sasl_authenticate; /* 0 or 1 */

@@ -79,7 +79,7 @@ START_TEST(versions_of_older_and_newer_brokers)
     struct weir_kafka_versions versions;
     struct weir_slice older = BYTES("\0\0" "\0\0\0\4" "\0\1\0\0\0\13" "\0\3\0\0\0\6" "\0\21\0\0\0\0" "\0\44\0\0\0\0");
     ck_assert_int_eq(weir__fetch_wire_read_versions(older, &versions, &err), WEIR_OK);
-    ck_assert_mem_eq(&versions, (&(struct weir_kafka_versions){11, 11, -1, -1, -1, 0}), sizeof(versions));
+    ck_assert_mem_eq(&versions, (&(struct weir_kafka_versions){11, 11, 6, -1, -1, 0}), sizeof(versions));
     struct weir_slice newer = BYTES("\0\0" "\0\0\0\2" "\0\1\0\15\0\40" "\0\2\0\11\0\40");
     ck_assert_int_eq(weir__fetch_wire_read_versions(newer, &versions, &err), WEIR_OK);
     ck_assert_mem_eq(&versions, (&(struct weir_kafka_versions){13, -1, -1, -1, -1, -1}), sizeof(versions));

@@ -15,6 +15,13 @@ struct weir_kafka_mark weir__kafka_audit_mark(const rd_kafka_topic_partition_t *
     return (struct weir_kafka_mark){.offset = partition->offset, .hash = (uint32_t)(uintptr_t)partition->opaque};
 }
 
+static uint32_t hash_of(const rd_kafka_message_t *message)
+{
+    struct weir_kafka_message own = {.offset = message->offset, .timestamp_ms = rd_kafka_message_timestamp(message, NULL),
+                                     .key = weir_slice(message->key, message->key_len)};
+    return weir__kafka_position_mark(&own, weir_slice(message->payload, message->len)).hash;
+}
+
 /* A partition's first message or error is its answer. */
 static void take_answer(rd_kafka_t *handle, const rd_kafka_message_t *message, rd_kafka_topic_partition_list_t *open,
                         rd_kafka_topic_partition_list_t *changed)
@@ -25,7 +32,7 @@ static void take_answer(rd_kafka_t *handle, const rd_kafka_message_t *message, r
         return;
     }
     struct weir_kafka_mark mark = weir__kafka_audit_mark(asked);
-    if (message->err == RD_KAFKA_RESP_ERR_NO_ERROR && message->offset == mark.offset && weir__kafka_position_mark(message).hash != mark.hash) {
+    if (message->err == RD_KAFKA_RESP_ERR_NO_ERROR && message->offset == mark.offset && hash_of(message) != mark.hash) {
         weir__kafka_audit_set_mark(rd_kafka_topic_partition_list_add(changed, topic, message->partition), mark);
     }
     rd_kafka_topic_partition_list_t *done = rd_kafka_topic_partition_list_new(1);

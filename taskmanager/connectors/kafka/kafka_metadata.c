@@ -3,20 +3,30 @@
 #include "common/base/assert.h"
 #include "common/json/json.h"
 
-static enum weir_rc read_headers(const rd_kafka_message_t *message, struct weir_nested_writer *writer, struct weir_value *value,
+/* A header's name or value. Its length is in zigzag form, so 1 stands for -1, which is null. */
+static struct weir_item read_field(struct weir_reader *reader)
+{
+    uint64_t zigzag = weir_read_varint(reader);
+    if (zigzag % 2 == 1) {
+        reader->failed |= zigzag != 1;
+        return (struct weir_item){.is_null = true};
+    }
+    return (struct weir_item){.bytes = weir_read_raw(reader, zigzag / 2)};
+}
+
+static enum weir_rc read_headers(struct weir_slice headers, struct weir_nested_writer *writer, struct weir_value *value,
                                  struct weir_error *err)
 {
-    rd_kafka_headers_t *headers = NULL;
-    rd_kafka_resp_err_t code = rd_kafka_message_headers(message, &headers);
-    bool whole = code == RD_KAFKA_RESP_ERR_NO_ERROR || code == RD_KAFKA_RESP_ERR__NOENT;
-    const char *name = NULL;
-    const void *data = NULL;
-    size_t len = 0;
+    struct weir_reader reader = weir_reader(headers);
+    uint64_t zigzag = headers.len == 0 ? 0 : weir_read_varint(&reader);
+    bool whole = zigzag % 2 == 0 && !reader.failed;
     weir_nested_writer_reset(writer);
-    for (size_t i = 0; headers != NULL && rd_kafka_header_get_all(headers, i, &name, &data, &len) == RD_KAFKA_RESP_ERR_NO_ERROR; i++) {
-        whole = whole && weir_utf8_valid(weir_slice_str(name));
-        weir_nested_add(writer, (struct weir_item){.bytes = weir_slice_str(name)});
-        weir_nested_add(writer, (struct weir_item){.bytes = weir_slice(data, len), .is_null = data == NULL});
+    for (uint64_t i = 0; whole && i < zigzag / 2; i++) {
+        struct weir_item name = read_field(&reader);
+        struct weir_item content = read_field(&reader);
+        whole = !reader.failed && !name.is_null && weir_utf8_valid(name.bytes);
+        weir_nested_add(writer, name);
+        weir_nested_add(writer, content);
     }
     if (!whole || !weir_nested_finish(writer, value->type, &value->u.str)) {
         return weir_error_set(err, WEIR_DATA, "the message's headers are damaged or too large");
@@ -24,10 +34,9 @@ static enum weir_rc read_headers(const rd_kafka_message_t *message, struct weir_
     return WEIR_OK;
 }
 
-static enum weir_rc read_timestamp(const rd_kafka_message_t *message, struct weir_value *value, struct weir_error *err)
+static enum weir_rc read_timestamp(int64_t ms, struct weir_value *value, struct weir_error *err)
 {
     static const int64_t year_10000_ms = 253402300800000;
-    int64_t ms = rd_kafka_message_timestamp(message, NULL);
     if (ms <= -year_10000_ms || ms >= year_10000_ms) {
         return weir_error_set(err, WEIR_DATA, "the message's timestamp is %lld; expected milliseconds since 1970", (long long)ms);
     }
@@ -35,46 +44,28 @@ static enum weir_rc read_timestamp(const rd_kafka_message_t *message, struct wei
     return WEIR_OK;
 }
 
-static const char *timestamp_type(const rd_kafka_message_t *message)
-{
-    rd_kafka_timestamp_type_t type = RD_KAFKA_TIMESTAMP_NOT_AVAILABLE;
-    (void)rd_kafka_message_timestamp(message, &type);
-    return type == RD_KAFKA_TIMESTAMP_CREATE_TIME       ? "CreateTime"
-           : type == RD_KAFKA_TIMESTAMP_LOG_APPEND_TIME ? "LogAppendTime"
-                                                        : "NoTimestampType";
-}
-
-/* Negative: unknown. librdkafka tells it from version 2.1 on. */
-static int32_t leader_epoch(const rd_kafka_message_t *message)
-{
-#if RD_KAFKA_VERSION >= 0x02010000
-    return rd_kafka_message_leader_epoch(message);
-#else
-    (void)message;
-    return -1;
-#endif
-}
-
-enum weir_rc weir__kafka_metadata_read(const rd_kafka_message_t *message, enum weir_metadata metadata,
+enum weir_rc weir__kafka_metadata_read(struct weir_kafka_origin origin, enum weir_metadata metadata,
                                        struct weir_nested_writer *headers, struct weir_value *value, struct weir_error *err)
 {
+    static const char *const time_types[] = {[WEIR_KAFKA_NO_TIME] = "NoTimestampType", [WEIR_KAFKA_CREATE_TIME] = "CreateTime",
+                                             [WEIR_KAFKA_LOG_APPEND_TIME] = "LogAppendTime"};
     if (metadata == WEIR_METADATA_TIMESTAMP) {
-        return read_timestamp(message, value, err);
+        return read_timestamp(origin.message->timestamp_ms, value, err);
     }
     if (metadata == WEIR_METADATA_HEADERS) {
-        return read_headers(message, headers, value, err);
+        return read_headers(origin.message->headers, headers, value, err);
     }
     if (metadata == WEIR_METADATA_OFFSET) {
-        value->u.i64 = message->offset;
+        value->u.i64 = origin.message->offset;
     } else if (metadata == WEIR_METADATA_PARTITION) {
-        value->u.i64 = message->partition;
+        value->u.i64 = origin.partition;
     } else if (metadata == WEIR_METADATA_TOPIC) {
-        value->u.str = weir_slice_str(rd_kafka_topic_name(message->rkt));
+        value->u.str = weir_slice_str(origin.topic);
     } else if (metadata == WEIR_METADATA_TIMESTAMP_TYPE) {
-        value->u.str = weir_slice_str(timestamp_type(message));
+        value->u.str = weir_slice_str(time_types[origin.run->time_type]);
     } else {
         weir_assert(metadata == WEIR_METADATA_LEADER_EPOCH);
-        value->u.i64 = leader_epoch(message);
+        value->u.i64 = origin.run->leader_epoch;
         value->is_null = value->u.i64 < 0;
     }
     return WEIR_OK;

@@ -4,10 +4,19 @@
 
 #include "common/catalog/metadata.h"
 #include "common/data/nested.h"
-#include "taskmanager/connectors/kafka/kafka_client.h"
+#include "taskmanager/connectors/kafka/kafka_run.h"
 
-/* Fills a value whose type is set. It borrows the message or `headers`. DATA: the headers are bad. */
-enum weir_rc weir__kafka_metadata_read(const rd_kafka_message_t *message, enum weir_metadata metadata,
+/* A message, and where it comes from. */
+struct weir_kafka_origin {
+    const char *topic;
+    int32_t partition;
+    const struct weir_kafka_run *run;
+    const struct weir_kafka_message *message; /* one of the run's */
+};
+
+/* Fills a value whose type is set. It borrows the topic or `headers`. DATA: the headers or the
+ * timestamp are bad. */
+enum weir_rc weir__kafka_metadata_read(struct weir_kafka_origin origin, enum weir_metadata metadata,
                                        struct weir_nested_writer *headers, struct weir_value *value,
                                        struct weir_error *err) WEIR_CHECKED;
 

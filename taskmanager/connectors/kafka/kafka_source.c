@@ -2,15 +2,14 @@
  * The sources "kafka" and "upsert-kafka".
  *
  * [KAFKASOURCE-1] A split is a partition (kafka_source_splits.h), its position the offset of the
- *     next message: behind the last one handed out or passed over, whatever librdkafka has fetched
+ *     next message: behind the last one handed out or passed over, whatever a feed has fetched
  *     beyond it. Offsets are ours alone: nobody joins the group, and what is committed to it is for
  *     those who watch.
  * [KAFKASOURCE-2] A partition has ended when a message at or beyond the stop offset comes, or the
  *     end of the partition is reported there: transaction markers and aborted records have offsets
  *     but are no messages, so the last message before the stop may never come.
- * [KAFKASOURCE-3] Messages lie in librdkafka's memory until they are decoded. One queue serves all
- *     partitions, and its event comes only when it was empty: so poll says AGAIN only after it has
- *     found it empty.
+ * [KAFKASOURCE-3] Messages come from a feed (kafka_feed.h), and lie in its memory until they are
+ *     decoded. A partition that Weir's own reader declines goes on with librdkafka at its position.
  * [KAFKASOURCE-4] A message without value (a tombstone) is no row, unless the format reads it as
  *     NULL. For upsert-kafka it deletes the row of its key.
  * [KAFKASOURCE-5] What the broker no longer has is an error that names it, never a jump. It ends
@@ -24,12 +23,17 @@
  * [KAFKASOURCE-8] With a pattern, an unbounded source outlives its topics. It reads one that was made
  *     anew from its beginning, but only if the first record that it had read is gone: a partition
  *     that has merely lost its end would be read twice. Whatever is in doubt ends the job.
+ * [KAFKASOURCE-9] A topic with another id than the position's was made anew, unless it has the last
+ *     record that was read at the same offset, as a copy on another cluster does.
  */
 #include "taskmanager/connectors/conn_registry.h"
 
 #include "common/base/assert.h"
 #include "common/catalog/connector_desc.h"
-#include "taskmanager/connectors/kafka/kafka_client.h"
+#include "common/catalog/kafka_reader.h"
+#include "taskmanager/connectors/kafka/fetch_feed.h"
+#include "taskmanager/connectors/kafka/kafka_health.h"
+#include "taskmanager/connectors/kafka/kafka_library_feed.h"
 #include "taskmanager/connectors/kafka/kafka_metadata.h"
 #include "taskmanager/connectors/kafka/kafka_offsets.h"
 #include "taskmanager/connectors/kafka/kafka_position.h"
@@ -40,8 +44,8 @@
 #include <stdio.h>
 
 enum {
-    FETCH_MAX = 1024,       /* messages taken from the queue at once */
-    FETCHES_MAX = 8,        /* of one poll that makes no row */
+    POLL_EFFORT_MAX = 16 * WEIR_KAFKA_RUN_MAX, /* in messages, whether they make rows or not */
+    EVENT_EFFORT = 8,
     MEM_FULL_WAIT_MS = 10,
     WATERMARKS_TIMEOUT_MS = 5000,
     ENUMERATE_TIMEOUT_MS = 10000, /* the JobManager's call of it waits for 30 s */
@@ -59,11 +63,13 @@ struct kafka_split {
     struct weir_kafka_position position; /* (KAFKASOURCE-1) */
     int64_t reported_end; /* the offset at which the end of the partition was last reported, or -1 */
     enum phase phase;
-    bool assigned;   /* librdkafka fetches what the phase needs; until then its messages are outdated */
-    bool is_fetched; /* librdkafka has the partition in its assignment */
+    struct weir_kafka_feed *feed;
+    struct weir_kafka_topic_id other_id; /* that the topic has instead of the position's (KAFKASOURCE-9) */
+    bool assigned;   /* the feed fetches what the phase needs; until then its events are outdated */
+    bool is_fetched; /* the feed has started it */
     bool finished;
     bool is_held_up;       /* by a comparison, or by the first fetch after it */
-    bool begins_anew;      /* it is to be fetched from the first offset that the broker has */
+    bool begins_anew;      /* position 0 stands for the first offset that the broker has */
     bool is_suspect;       /* it was deleted, is too short, or differs from the last mark */
     bool first_differs;    /* an audit has found so */
     bool first_is_checked; /* the partition reaches the first mark, and did not differ from it */
@@ -76,24 +82,23 @@ struct kafka_source {
     struct weir_batch_builder builder;
     struct weir_kafka_client *client;
     rd_kafka_t *handle;
-    rd_kafka_queue_t *messages_queue; /* of the partitions assigned */
-    rd_kafka_queue_t *client_queue;   /* librdkafka's own errors */
-    uint64_t charged_bytes;
+    rd_kafka_queue_t *client_queue; /* librdkafka's own errors */
+    struct weir_kafka_feed *library_feed;
+    struct weir_kafka_feed *own_feed; /* NULL: only librdkafka reads */
+    bool own_goes_first;              /* the feeds take turns */
+    struct weir_kafka_health *health;
+    uint64_t prefetch_bytes, charged_bytes; /* of librdkafka, which is charged once it reads */
 
     struct kafka_split *splits;
     uint32_t nsplits;
     bool has_unassigned;
     bool outlives_topics; /* (KAFKASOURCE-8) */
     uint32_t nfinished;
-    /* The split of the last message; the next one is nearly always its neighbour. */
-    const rd_kafka_topic_t *last_topic;
-    int32_t last_partition;
-    uint32_t last_split;
 
-    rd_kafka_message_t *messages[FETCH_MAX]; /* [at, count) are not decoded yet */
-    uint32_t at, count;                      /* count is 0 if the queue was last found empty */
-    struct weir_slice values[FETCH_MAX];
-    uint32_t value_message[FETCH_MAX]; /* which message values[i] is of */
+    struct weir_kafka_run run; /* its messages from `at` on are not decoded yet */
+    uint32_t run_split;        /* WEIR_KAFKA_NO_SPLIT: there is no run */
+    uint32_t at;
+    bool is_drained; /* the feeds had nothing when they were last asked */
     struct weir_nested_writer headers;
 
     struct weir_kafka_offsets *offsets; /* NULL: there is no group to tell */
@@ -109,87 +114,43 @@ struct kafka_source {
 
 /* --- partitions ------------------------------------------------------------------------------------------------------ */
 
-/* The split of a message or event, or NULL. */
-static struct kafka_split *split_of(struct kafka_source *source, const rd_kafka_message_t *message)
+static int64_t stop_of(const struct kafka_split *split)
 {
-    if (message->rkt == NULL) {
-        return NULL;
-    }
-    if (message->rkt != source->last_topic || message->partition != source->last_partition) {
-        const char *topic = rd_kafka_topic_name(message->rkt);
-        uint32_t i = 0;
-        while (i < source->nsplits &&
-               (source->splits[i].partition != message->partition || strcmp(source->splits[i].topic, topic) != 0)) {
-            i++;
-        }
-        if (i == source->nsplits) {
-            return NULL;
-        }
-        source->last_topic = message->rkt;
-        source->last_partition = message->partition;
-        source->last_split = i;
-    }
-    return &source->splits[source->last_split];
+    return split->stop == WEIR_KAFKA_UNBOUNDED ? INT64_MAX : split->stop;
 }
 
-static int64_t offset_to_fetch(const struct kafka_split *split)
+static struct weir_kafka_start start_of(const struct kafka_split *split)
 {
-    return split->phase == CHECKING_LAST    ? split->position.last.offset
-           : split->phase == CHECKING_FIRST ? split->position.first.offset
-           : split->begins_anew             ? RD_KAFKA_OFFSET_BEGINNING
-                                            : split->position.next;
+    const struct weir_kafka_position *position = &split->position;
+    bool begins_anew = split->begins_anew && position->next == 0;
+    int64_t offset = split->phase == CHECKING_LAST    ? position->last.offset
+                     : split->phase == CHECKING_FIRST ? position->first.offset
+                     : begins_anew                    ? WEIR_KAFKA_EARLIEST
+                                                      : position->next;
+    return (struct weir_kafka_start){.topic = split->topic, .partition = split->partition, .offset = offset, .stop = stop_of(split),
+                                     .last_epoch = offset == position->next ? position->leader_epoch : -1,
+                                     .topic_id = weir__kafka_topic_id_known(split->other_id) ? split->other_id : position->topic_id};
 }
 
-/* librdkafka drops the outdated messages in its own queue when their partition is unassigned. */
-static void drop_outdated(struct kafka_source *source)
+static void assign(struct kafka_source *source)
 {
-    uint32_t kept = source->at;
-    for (uint32_t i = source->at; i < source->count; i++) {
-        const struct kafka_split *split = split_of(source, source->messages[i]);
-        if (split != NULL && !split->assigned) {
-            rd_kafka_message_destroy(source->messages[i]);
-        } else {
-            source->messages[kept++] = source->messages[i];
-        }
-    }
-    source->count = kept;
-    source->last_topic = NULL; /* librdkafka may free a topic, and use its address again */
-}
-
-static enum weir_rc assign(struct kafka_source *source, struct weir_error *err)
-{
-    rd_kafka_topic_partition_list_t *stopped = rd_kafka_topic_partition_list_new(0);
-    rd_kafka_topic_partition_list_t *started = rd_kafka_topic_partition_list_new((int)source->nsplits);
-    drop_outdated(source);
     for (uint32_t i = 0; i < source->nsplits; i++) {
         struct kafka_split *split = &source->splits[i];
         if (split->assigned) {
             continue;
         }
-        if (split->is_fetched) {
-            (void)rd_kafka_topic_partition_list_add(stopped, split->topic, split->partition);
-        }
+        bool was_fetched = split->is_fetched;
         split->is_fetched = !split->finished && split->phase != DELETED;
         if (split->is_fetched) {
-            rd_kafka_topic_partition_list_add(started, split->topic, split->partition)->offset = offset_to_fetch(split);
+            struct weir_kafka_start start = start_of(split);
+            split->feed->vtable->start(split->feed, i, &start);
+        } else if (was_fetched) {
+            split->feed->vtable->stop(split->feed, i);
         }
+        source->run_split = source->run_split == i ? WEIR_KAFKA_NO_SPLIT : source->run_split;
         split->assigned = true;
-        split->begins_anew = false;
     }
-    rd_kafka_error_t *error = stopped->cnt == 0 ? NULL : rd_kafka_incremental_unassign(source->handle, stopped);
-    if (error == NULL && started->cnt > 0) {
-        error = rd_kafka_incremental_assign(source->handle, started);
-    }
-    enum weir_rc rc = WEIR_OK;
-    if (error != NULL) {
-        rc = weir__kafka_error(err, rd_kafka_error_code(error), rd_kafka_error_string(error), "assigning partitions");
-        (void)weir_error_prefix(err, "table %s", source->ctx->table->name);
-        rd_kafka_error_destroy(error);
-    }
-    rd_kafka_topic_partition_list_destroy(stopped);
-    rd_kafka_topic_partition_list_destroy(started);
     source->has_unassigned = false;
-    return rc;
 }
 
 static void split_move(struct kafka_source *source, struct kafka_split *split, enum phase phase)
@@ -202,18 +163,46 @@ static void split_move(struct kafka_source *source, struct kafka_split *split, e
     source->has_unassigned = true;
 }
 
+/* Moves the position on to an offset that no message leads to, so its epoch is unknown. */
+static void split_pass(struct kafka_split *split, int64_t offset)
+{
+    if (offset > split->position.next) {
+        split->position.next = offset;
+        split->position.leader_epoch = -1;
+    }
+}
+
 /* The partition is read to its stop: nothing more of it is fetched. */
 static void split_finish(struct kafka_source *source, struct kafka_split *split)
 {
     weir_assert(!split->finished);
     split->finished = true;
-    split->position.next = split->stop > split->position.next ? split->stop : split->position.next;
+    split_pass(split, split->stop);
     source->nfinished++;
-    rd_kafka_topic_partition_list_t *list = rd_kafka_topic_partition_list_new(1);
-    (void)rd_kafka_topic_partition_list_add(list, split->topic, split->partition);
-    /* It cannot fail for a partition that is assigned, and if it did, only more would be fetched than is read. */
-    (void)rd_kafka_pause_partitions(source->handle, list);
-    rd_kafka_topic_partition_list_destroy(list);
+    split->feed->vtable->finish(split->feed, (uint32_t)(split - source->splits));
+}
+
+static void charge_library(struct kafka_source *source)
+{
+    weir_mem_charge(source->ctx->mem, source->prefetch_bytes - source->charged_bytes);
+    source->charged_bytes = source->prefetch_bytes;
+}
+
+/* KAFKASOURCE-3 */
+static void split_hand_over(struct kafka_source *source, struct kafka_split *split, const char *why)
+{
+    weir_assert(split->feed == source->own_feed);
+    weir_log(source->ctx->log, WEIR_LOG_INFO, "kafka_read_by_librdkafka", "table", source->ctx->table->name, "topic", split->topic,
+             "partition", WEIR_LOG_INT(split->partition), "why", why, NULL);
+    split->feed = source->library_feed;
+    split->is_fetched = false;
+    split_move(source, split, split->phase);
+    charge_library(source);
+    bool own_reads = false;
+    for (uint32_t i = 0; i < source->nsplits; i++) {
+        own_reads = own_reads || (source->splits[i].feed == source->own_feed && !source->splits[i].finished);
+    }
+    weir__kafka_health_set_readers(source->health, own_reads, why);
 }
 
 /* --- what is no longer there ----------------------------------------------------------------------------------------- */
@@ -257,6 +246,8 @@ static void split_begin_anew(struct kafka_source *source, struct kafka_split *sp
     weir_assert(source->outlives_topics);
     split_warn(source, split, "kafka_topic_made_anew", "it is read from its beginning");
     split->position = weir__kafka_position_at(0);
+    split->position.topic_id = split->other_id;
+    split->other_id = (struct weir_kafka_topic_id){0};
     split->begins_anew = true;
     split->is_suspect = split->first_is_checked = split->first_differs = false;
     weir__kafka_watch_mark(source->watch, split->topic, split->partition, split->position.first);
@@ -272,9 +263,54 @@ static enum weir_rc changed_error(const struct kafka_source *source, const struc
                           source->ctx->table->name, split->topic, (int)split->partition, (long long)split->position.next);
 }
 
-/* The mark's record is not there. `is_passed`: the partition goes on behind its offset. */
-static void check_in_vain(struct kafka_source *source, struct kafka_split *split, bool is_passed)
+static enum weir_rc truncated_error(const struct kafka_source *source, const struct kafka_split *split, int64_t offset,
+                                    struct weir_error *err)
 {
+    return weir_error_set(err, WEIR_NOT_FOUND,
+                          "table %s: topic %s, partition %d: offset %lld is to be read next, but the log was truncated at offset %lld: "
+                          "the brokers have lost records that were read, as after an unclean leader election; nothing is skipped or "
+                          "repeated silently, so submit the job anew with scan.startup.mode specific-offsets or earliest-offset to go on",
+                          source->ctx->table->name, split->topic, (int)split->partition, (long long)split->position.next, (long long)offset);
+}
+
+/* The topic is not the one that was read (KAFKASOURCE-8, KAFKASOURCE-9). */
+static enum weir_rc split_replace(struct kafka_source *source, struct kafka_split *split, struct weir_error *err)
+{
+    if (!source->outlives_topics) {
+        return changed_error(source, split, err);
+    }
+    split_begin_anew(source, split);
+    return WEIR_OK;
+}
+
+static void split_check_again(struct kafka_source *source, struct kafka_split *split)
+{
+    split_move(source, split, split->position.last.offset >= 0 ? CHECKING_LAST : READING);
+}
+
+/* KAFKASOURCE-9 */
+static enum weir_rc take_other_id(struct kafka_source *source, struct kafka_split *split, struct weir_kafka_topic_id id,
+                                  struct weir_error *err)
+{
+    bool is_own = weir__kafka_topic_id_equal(id, split->position.topic_id); /* a broker's metadata were outdated */
+    if (!is_own && split->position.next == 0) {
+        split->position.topic_id = id;
+        is_own = true;
+    }
+    split->other_id = is_own ? (struct weir_kafka_topic_id){0} : id;
+    if (!is_own && split->position.last.offset < 0) {
+        return split_replace(source, split, err);
+    }
+    split_check_again(source, split);
+    return WEIR_OK;
+}
+
+/* The mark's record is not there. `is_passed`: the partition goes on behind its offset. */
+static enum weir_rc check_in_vain(struct kafka_source *source, struct kafka_split *split, bool is_passed, struct weir_error *err)
+{
+    if (weir__kafka_topic_id_known(split->other_id)) {
+        return split_replace(source, split, err);
+    }
     if (split->phase == CHECKING_LAST) {
         split_move(source, split, CHECKING_FIRST);
     } else if (split->is_suspect) {
@@ -283,29 +319,50 @@ static void check_in_vain(struct kafka_source *source, struct kafka_split *split
     } else {
         split_move(source, split, READING);
     }
+    return WEIR_OK;
 }
 
-/* Compares the first message that was fetched with the mark of the phase (KAFKASOURCE-7). */
-static enum weir_rc check_mark(struct kafka_source *source, struct kafka_split *split, const rd_kafka_message_t *message,
-                               struct weir_error *err)
+/* The last record that was read is still there. */
+static void check_passed(struct kafka_source *source, struct kafka_split *split)
+{
+    struct weir_kafka_position *position = &split->position;
+    if (weir__kafka_topic_id_known(split->other_id)) {
+        position->topic_id = split->other_id;
+        position->leader_epoch = -1;
+        split->other_id = (struct weir_kafka_topic_id){0};
+    }
+    split->phase = READING;
+    split->is_suspect = split->first_is_checked = false;
+    if (split->feed == source->own_feed && position->leader_epoch >= 0 && position->next > position->last.offset + 1) {
+        split_move(source, split, READING); /* only the broker can tell whether the offsets in between are still the same */
+    }
+}
+
+/* Compares a message that was fetched with the mark of the phase (KAFKASOURCE-7). */
+static enum weir_rc check_mark(struct kafka_source *source, struct kafka_split *split, struct weir_kafka_mark found, struct weir_error *err)
 {
     bool is_last = split->phase == CHECKING_LAST;
     struct weir_kafka_mark mark = is_last ? split->position.last : split->position.first;
-    bool differs = message->offset == mark.offset && weir__kafka_position_mark(message).hash != mark.hash;
-    bool has_read_new_topic = split->first_differs && is_last && !differs && message->offset == mark.offset;
+    bool differs = found.offset == mark.offset && found.hash != mark.hash;
+    bool has_read_new_topic = split->first_differs && is_last && !differs && found.offset == mark.offset;
     if (has_read_new_topic || (differs && !source->outlives_topics)) {
         return changed_error(source, split, err);
     }
     if (differs && !is_last) {
         split_begin_anew(source, split);
-    } else if (is_last && message->offset == mark.offset && !differs) {
-        split->phase = READING;
-        split->is_suspect = split->first_is_checked = false;
-    } else if (message->offset >= mark.offset) {
+    } else if (is_last && found.offset == mark.offset && !differs) {
+        check_passed(source, split);
+    } else if (found.offset >= mark.offset) {
         split->is_suspect = split->is_suspect || differs;
-        check_in_vain(source, split, true);
+        return check_in_vain(source, split, true, err);
     }
     return WEIR_OK;
+}
+
+/* True if the feed itself will say whether the topic is another one now. */
+static bool is_told_by_id(const struct kafka_source *source, const struct kafka_split *split)
+{
+    return split->feed == source->own_feed && weir__kafka_topic_id_known(split->position.topic_id);
 }
 
 /* Follows the newest look in which partitions are deleted. One that is back may be the old one,
@@ -329,7 +386,7 @@ static void follow_watch(struct kafka_source *source)
             split_move(source, split, DELETED);
         } else if (split->position.last.offset >= 0) {
             split_move(source, split, CHECKING_LAST);
-        } else if (source->outlives_topics) {
+        } else if (source->outlives_topics && !is_told_by_id(source, split)) {
             split_begin_anew(source, split);
         } else {
             split_move(source, split, READING);
@@ -381,67 +438,17 @@ static enum weir_rc lost_error(const struct kafka_source *source, struct weir_er
                           source->ctx->table->name, split->topic, (int)split->partition, (long long)split->position.next, there);
 }
 
-/* --- messages -------------------------------------------------------------------------------------------------------- */
+/* --- events ---------------------------------------------------------------------------------------------------------- */
 
-static void position_format(void *ctx, uint32_t idx, char out[WEIR_RECORD_POSITION_MAX])
+static enum weir_rc take_trouble(struct kafka_source *source, struct kafka_split *split, const struct weir_kafka_event *event,
+                                 struct weir_error *err)
 {
-    const struct kafka_source *source = ctx;
-    const rd_kafka_message_t *message = source->messages[source->value_message[idx]];
-    (void)snprintf(out, WEIR_RECORD_POSITION_MAX, "topic %.200s, partition %d, offset %lld", rd_kafka_topic_name(message->rkt),
-                   (int)message->partition, (long long)message->offset);
-}
-
-static struct weir_slice message_key(void *ctx, uint32_t idx)
-{
-    const struct kafka_source *source = ctx;
-    const rd_kafka_message_t *message = source->messages[source->value_message[idx]];
-    return weir_slice(message->key, message->key_len);
-}
-
-static enum weir_rc message_metadata(void *ctx, uint32_t idx, const struct weir_outer_column *column, struct weir_value *value,
-                                     struct weir_error *err)
-{
-    struct kafka_source *source = ctx;
-    return weir__kafka_metadata_read(source->messages[source->value_message[idx]], column->metadata, &source->headers, value, err);
-}
-
-static void drop_messages(struct kafka_source *source, uint32_t end)
-{
-    for (; source->at < end; source->at++) {
-        rd_kafka_message_destroy(source->messages[source->at]);
+    char what[WEIR_RECORD_POSITION_MAX] = "Kafka client";
+    if (split != NULL) {
+        (void)snprintf(what, sizeof(what), "topic %.200s, partition %d", split->topic, (int)split->partition);
     }
-}
-
-/* An event in a message's place. */
-static enum weir_rc take_event(struct kafka_source *source, const rd_kafka_message_t *message, struct weir_error *err)
-{
-    struct kafka_split *split = split_of(source, message);
-    bool is_end = message->err == RD_KAFKA_RESP_ERR__PARTITION_EOF;
-    bool is_outside = message->err == RD_KAFKA_RESP_ERR__AUTO_OFFSET_RESET || message->err == RD_KAFKA_RESP_ERR_OFFSET_OUT_OF_RANGE;
-    if (split == NULL ? is_end : split->finished || !split->assigned || split->phase == DELETED) {
-        return WEIR_OK;
-    }
-    if (split != NULL && split->phase != READING && (is_end || is_outside)) {
-        check_in_vain(source, split, is_end && message->offset > split->position.first.offset);
-        return WEIR_OK;
-    }
-    if (split != NULL && is_end) {
-        split->position.next = message->offset > split->position.next ? message->offset : split->position.next;
-        split->reported_end = split->position.next;
-        split->is_held_up = false;
-        if (split->stop != WEIR_KAFKA_UNBOUNDED && split->position.next >= split->stop) {
-            split_finish(source, split);
-        }
-        return WEIR_OK;
-    }
-    if (split != NULL && is_outside) {
-        split_lose(source, split);
-        return WEIR_OK;
-    }
-    char what[WEIR_RECORD_POSITION_MAX];
-    (void)snprintf(what, sizeof(what), "topic %.200s, partition %d", split == NULL ? "" : split->topic, (int)message->partition);
-    enum weir_rc rc = weir__kafka_error(err, message->err, rd_kafka_message_errstr(message), split == NULL ? "Kafka client" : what);
-    bool unsure = weir__kafka_passes(message->err, NULL) == WEIR_KAFKA_UNSURE;
+    enum weir_rc rc = weir__kafka_error(err, (rd_kafka_resp_err_t)event->code, event->text, what);
+    bool unsure = weir__kafka_passes((rd_kafka_resp_err_t)event->code, NULL) == WEIR_KAFKA_UNSURE;
     if (unsure) {
         weir__kafka_watch_doubt(source->watch);
     }
@@ -456,36 +463,132 @@ static enum weir_rc take_event(struct kafka_source *source, const rd_kafka_messa
     return weir_error_prefix(err, "table %s", source->ctx->table->name);
 }
 
-static enum weir_rc too_long(struct kafka_source *source, const rd_kafka_message_t *message, struct weir_error *err)
+/* KAFKASOURCE-2. A gap does not move the position: only a stop needs to rely on it. */
+static enum weir_rc take_end(struct kafka_source *source, struct kafka_split *split, const struct weir_kafka_event *event,
+                             struct weir_error *err)
+{
+    if (split->phase != READING) {
+        return check_in_vain(source, split, event->offset > split->position.first.offset, err);
+    }
+    if (event->news == WEIR_KAFKA_AT_END) {
+        split_pass(split, event->offset);
+    }
+    split->reported_end = split->position.next;
+    split->is_held_up = false;
+    if (event->offset >= stop_of(split)) {
+        split_finish(source, split);
+    }
+    return WEIR_OK;
+}
+
+static enum weir_rc take_outside(struct kafka_source *source, struct kafka_split *split, struct weir_error *err)
+{
+    if (split->phase != READING) {
+        return check_in_vain(source, split, false, err);
+    }
+    split_lose(source, split);
+    return WEIR_OK;
+}
+
+static enum weir_rc take_event(struct kafka_source *source, const struct weir_kafka_event *event, struct weir_error *err)
+{
+    if (event->split == WEIR_KAFKA_NO_SPLIT) {
+        return take_trouble(source, NULL, event, err);
+    }
+    weir_assert(event->split < source->nsplits);
+    struct kafka_split *split = &source->splits[event->split];
+    if (split->finished || !split->assigned || split->phase == DELETED) {
+        return WEIR_OK;
+    }
+    if (split->phase == READING && !weir__kafka_topic_id_known(split->position.topic_id) &&
+        (event->news == WEIR_KAFKA_MESSAGES || event->news == WEIR_KAFKA_AT_END)) {
+        split->position.topic_id = event->topic_id;
+    }
+    switch (event->news) {
+    case WEIR_KAFKA_MESSAGES:
+        source->run = event->run;
+        source->run_split = event->split;
+        source->at = 0;
+        break;
+    case WEIR_KAFKA_AT_END:
+    case WEIR_KAFKA_AT_GAP:
+        return take_end(source, split, event, err);
+    case WEIR_KAFKA_TROUBLE:
+        return take_trouble(source, split, event, err);
+    case WEIR_KAFKA_OUTSIDE:
+        return take_outside(source, split, err);
+    case WEIR_KAFKA_TRUNCATED: /* without ids, a topic that was made anew looks the same */
+        return source->outlives_topics && !weir__kafka_topic_id_known(split->position.topic_id)
+                   ? take_outside(source, split, err)
+                   : truncated_error(source, split, event->offset, err);
+    case WEIR_KAFKA_OTHER_TOPIC:
+        return take_other_id(source, split, event->topic_id, err);
+    case WEIR_KAFKA_NEW_LEADER:
+        split_check_again(source, split);
+        break;
+    case WEIR_KAFKA_DECLINED:
+        split_hand_over(source, split, event->text);
+        break;
+    }
+    return WEIR_OK;
+}
+
+/* Takes an event from either feed. AGAIN: neither has one. */
+static enum weir_rc take_next_event(struct kafka_source *source, struct weir_error *err)
+{
+    struct weir_kafka_feed *feeds[] = {source->library_feed, source->own_feed};
+    struct weir_kafka_event event;
+    enum weir_rc rc = WEIR_AGAIN;
+    for (uint32_t i = 0; i < 2 && rc == WEIR_AGAIN; i++) {
+        struct weir_kafka_feed *feed = feeds[(i + source->own_goes_first) % 2];
+        rc = feed == NULL ? WEIR_AGAIN : feed->vtable->next(feed, &event, err);
+    }
+    source->is_drained = rc == WEIR_AGAIN;
+    if (rc != WEIR_OK) {
+        return rc == WEIR_AGAIN ? rc : weir_error_prefix(err, "table %s", source->ctx->table->name);
+    }
+    return take_event(source, &event, err);
+}
+
+/* --- messages -------------------------------------------------------------------------------------------------------- */
+
+static void position_format(void *ctx, uint32_t idx, char out[WEIR_RECORD_POSITION_MAX])
+{
+    const struct kafka_source *source = ctx;
+    const struct kafka_split *split = &source->splits[source->run_split];
+    (void)snprintf(out, WEIR_RECORD_POSITION_MAX, "topic %.200s, partition %d, offset %lld", split->topic, (int)split->partition,
+                   (long long)source->run.messages[source->at + idx].offset);
+}
+
+static struct weir_slice message_key(void *ctx, uint32_t idx)
+{
+    const struct kafka_source *source = ctx;
+    return source->run.messages[source->at + idx].key;
+}
+
+static enum weir_rc message_metadata(void *ctx, uint32_t idx, const struct weir_outer_column *column, struct weir_value *value,
+                                     struct weir_error *err)
+{
+    struct kafka_source *source = ctx;
+    const struct kafka_split *split = &source->splits[source->run_split];
+    struct weir_kafka_origin origin = {.topic = split->topic, .partition = split->partition, .run = &source->run,
+                                       .message = &source->run.messages[source->at + idx]};
+    return weir__kafka_metadata_read(origin, column->metadata, &source->headers, value, err);
+}
+
+static struct weir_kafka_mark mark_at(const struct kafka_source *source, uint32_t at)
+{
+    weir_assert(at < source->run.count);
+    return weir__kafka_position_mark(&source->run.messages[at], source->run.values[at]);
+}
+
+static enum weir_rc too_long(struct kafka_source *source, struct weir_error *err)
 {
     char position[WEIR_RECORD_POSITION_MAX];
-    source->value_message[0] = source->at;
     position_format(source, 0, position);
     (void)weir_error_set(err, WEIR_LIMIT, "the message is longer than record.bytes.max (%lld bytes)",
                          (long long)source->ctx->settings->record_bytes_max);
-    return weir__records_bad(source->records, weir_slice(message->payload, message->len), position, err);
-}
-
-/* Gathers the values of the messages from `at` on that follow each other in one partition; returns behind the last of them. */
-static uint32_t gather(struct kafka_source *source, int64_t stop, uint32_t *out_values)
-{
-    const rd_kafka_message_t *first = source->messages[source->at];
-    size_t bytes_max = (size_t)source->ctx->settings->record_bytes_max;
-    uint32_t nvalues = 0;
-    uint32_t end = source->at;
-    for (; end < source->count; end++) {
-        const rd_kafka_message_t *message = source->messages[end];
-        if (message->err != RD_KAFKA_RESP_ERR_NO_ERROR || message->partition != first->partition || message->rkt != first->rkt ||
-            message->len > bytes_max || message->offset >= stop) {
-            break;
-        }
-        if (message->payload != NULL || weir__records_takes_tombstones(source->records)) { /* KAFKASOURCE-4 */
-            source->values[nvalues] = weir_slice(message->payload, message->len);
-            source->value_message[nvalues++] = end;
-        }
-    }
-    *out_values = nvalues;
-    return end;
+    return weir__records_bad(source->records, source->run.values[source->at], position, err);
 }
 
 static void add_rows(struct kafka_source *source, struct weir_source_poll *poll, uint32_t rows)
@@ -493,78 +596,118 @@ static void add_rows(struct kafka_source *source, struct weir_source_poll *poll,
     if (rows == 0) {
         return;
     }
-    if (poll->nruns > 0 && poll->runs[poll->nruns - 1].split == source->last_split) {
+    if (poll->nruns > 0 && poll->runs[poll->nruns - 1].split == source->run_split) {
         poll->runs[poll->nruns - 1].rows += rows;
         return;
     }
     weir_assert(poll->nruns < WEIR_SPLIT_RUNS_MAX);
-    poll->runs[poll->nruns++] = (struct weir_split_run){.split = source->last_split, .rows = rows};
+    poll->runs[poll->nruns++] = (struct weir_split_run){.split = source->run_split, .rows = rows};
 }
 
-/* Moves the position behind the messages up to `end`, and drops them. */
+/* Moves the position behind the run's messages up to `end`. */
 static void advance(struct kafka_source *source, struct kafka_split *split, uint32_t end)
 {
     if (end == source->at) {
         return;
     }
     if (split->position.first.offset < 0) {
-        split->position.first = weir__kafka_position_mark(source->messages[source->at]);
+        split->position.first = mark_at(source, source->at);
         weir__kafka_watch_mark(source->watch, split->topic, split->partition, split->position.first);
     }
-    split->position.last = weir__kafka_position_mark(source->messages[end - 1]);
+    split->position.last = mark_at(source, end - 1);
     split->position.next = split->position.last.offset + 1;
+    split->position.leader_epoch = source->run.leader_epoch;
     split->is_held_up = false;
-    drop_messages(source, end);
+    source->at = end;
 }
 
-/* Takes messages of one partition, or an event, from the front. *out_full: the batch has no room for them. */
-static enum weir_rc take_some(struct kafka_source *source, struct weir_source_poll *poll, bool *out_full, struct weir_error *err)
+/* Moves the position over the markers and aborted records behind the run's last message. */
+static void end_run(struct kafka_source *source, struct kafka_split *split)
 {
-    const rd_kafka_message_t *message = source->messages[source->at];
-    enum weir_rc rc = WEIR_OK;
-    struct kafka_split *split = message->err == RD_KAFKA_RESP_ERR_NO_ERROR ? split_of(source, message) : NULL;
-    if (split == NULL) {
-        rc = message->err == RD_KAFKA_RESP_ERR_NO_ERROR ? WEIR_OK : take_event(source, message, err);
-        drop_messages(source, source->at + 1);
-        return rc;
+    const struct weir_kafka_run *run = &source->run;
+    source->run_split = WEIR_KAFKA_NO_SPLIT;
+    if (split->finished || !split->assigned || split->phase != READING) {
+        return;
     }
-    if (!split->assigned || split->phase != READING) {
-        rc = split->assigned && split->phase != DELETED ? check_mark(source, split, message, err) : WEIR_OK;
-        drop_messages(source, source->at + 1);
-        return rc;
-    }
-    int64_t stop = split->stop == WEIR_KAFKA_UNBOUNDED ? INT64_MAX : split->stop;
-    if (!split->finished && message->offset >= stop) {
+    if (run->next >= stop_of(split)) {
         split_finish(source, split);
+    } else if (run->next > split->position.next) {
+        split->position.next = run->next;
+        split->position.leader_epoch = run->leader_epoch;
     }
-    if (split->finished || message->offset < split->position.next) {
-        drop_messages(source, source->at + 1);
-        return WEIR_OK;
+}
+
+/* Decodes the messages at the front of the run that need no care of their own, or passes over
+ * tombstones (KAFKASOURCE-4). *out_full: the batch has no room for them all. */
+static enum weir_rc decode(struct kafka_source *source, struct kafka_split *split, struct weir_source_poll *poll, bool *out_full,
+                           struct weir_error *err)
+{
+    const struct weir_kafka_run *run = &source->run;
+    size_t bytes_max = (size_t)source->ctx->settings->record_bytes_max;
+    bool takes_tombstones = weir__records_takes_tombstones(source->records);
+    bool makes_rows = takes_tombstones || run->values[source->at].data != NULL;
+    uint32_t count = run->count;
+    while (run->messages[count - 1].offset >= stop_of(split)) {
+        count--;
     }
-    if (message->len > (size_t)source->ctx->settings->record_bytes_max) {
-        rc = too_long(source, message, err);
-        advance(source, split, source->at + 1);
-        return rc;
+    uint32_t end = source->at + 1;
+    while (end < count && run->values[end].len <= bytes_max && (takes_tombstones || run->values[end].data != NULL) == makes_rows) {
+        end++;
     }
-    if (poll->nruns == WEIR_SPLIT_RUNS_MAX && poll->runs[poll->nruns - 1].split != source->last_split) {
-        *out_full = true;
-        return WEIR_OK;
-    }
-    uint32_t nvalues;
-    uint32_t used = 0;
+    uint32_t used = end - source->at;
     uint32_t rows = source->builder.nrows;
-    uint32_t end = gather(source, stop, &nvalues);
-    if (nvalues > 0) {
-        struct weir_record_envelope envelope = {.position = position_format, .key = message_key, .outer = message_metadata, .ctx = source};
-        rc = weir__records_decode(source->records, source->values, nvalues, envelope, &source->builder, &used, err);
-        if (rc != WEIR_OK) {
-            return weir_error_prefix(err, "table %s", source->ctx->table->name);
-        }
+    struct weir_record_envelope envelope = {.position = position_format, .key = message_key, .outer = message_metadata, .ctx = source};
+    if (makes_rows && weir__records_decode(source->records, &run->values[source->at], end - source->at, envelope, &source->builder,
+                                           &used, err) != WEIR_OK) {
+        return weir_error_prefix(err, "table %s", source->ctx->table->name);
     }
-    *out_full = used < nvalues;
-    advance(source, split, used < nvalues ? source->value_message[used] : end);
+    *out_full = source->at + used < end;
+    advance(source, split, source->at + used);
     add_rows(source, poll, source->builder.nrows - rows);
     return WEIR_OK;
+}
+
+/* Takes messages from the front of the run. *out_full: the batch has no room for them. */
+static enum weir_rc take_some(struct kafka_source *source, struct weir_source_poll *poll, bool *out_full, struct weir_error *err)
+{
+    struct kafka_split *split = &source->splits[source->run_split];
+    enum weir_rc rc = WEIR_OK;
+    if (source->at == source->run.count || split->finished || !split->assigned) {
+        end_run(source, split);
+    } else if (split->phase != READING) {
+        rc = check_mark(source, split, mark_at(source, source->at++), err);
+    } else if (source->run.messages[source->at].offset >= stop_of(split)) {
+        split_finish(source, split);
+    } else if (source->run.messages[source->at].offset < split->position.next) {
+        source->at++;
+    } else if (source->run.values[source->at].len > (size_t)source->ctx->settings->record_bytes_max) {
+        rc = too_long(source, err);
+        advance(source, split, source->at + 1);
+    } else if (poll->nruns == WEIR_SPLIT_RUNS_MAX && poll->runs[poll->nruns - 1].split != source->run_split) {
+        *out_full = true;
+    } else {
+        rc = decode(source, split, poll, out_full, err);
+    }
+    return rc;
+}
+
+/* Fills the builder until it is full, the feeds are drained, or the step has taken long enough. */
+static enum weir_rc take_all(struct kafka_source *source, struct weir_source_poll *poll, struct weir_error *err)
+{
+    enum weir_rc rc = WEIR_OK;
+    bool full = false;
+    source->is_drained = false;
+    source->own_goes_first = !source->own_goes_first;
+    for (uint32_t effort = 0; rc == WEIR_OK && !full && effort < POLL_EFFORT_MAX && source->builder.nrows < WEIR_BATCH_ROWS_MAX;) {
+        if (source->run_split != WEIR_KAFKA_NO_SPLIT) {
+            rc = take_some(source, poll, &full, err);
+            continue;
+        }
+        rc = take_next_event(source, err);
+        bool has_run = source->run_split != WEIR_KAFKA_NO_SPLIT;
+        effort += EVENT_EFFORT + (!has_run ? 0 : source->run.count > 0 ? source->run.count : WEIR_KAFKA_RUN_MAX);
+    }
+    return rc == WEIR_AGAIN && source->is_drained ? WEIR_OK : rc;
 }
 
 /* --- the source ------------------------------------------------------------------------------------------------------ */
@@ -585,13 +728,15 @@ static void destroy(struct weir_source *base)
         return;
     }
     weir_assert(!source->work.in_flight);
-    drop_messages(source, source->count);
+    weir__kafka_health_destroy(source->health);
+    if (source->own_feed != NULL) {
+        source->own_feed->vtable->destroy(source->own_feed);
+    }
     weir__kafka_watch_destroy(source->watch);
     if (source->client != NULL) {
-        rd_kafka_queue_cb_event_enable(source->messages_queue, NULL, NULL);
         rd_kafka_queue_cb_event_enable(source->client_queue, NULL, NULL);
+        source->library_feed->vtable->destroy(source->library_feed);
         (void)weir__kafka_offsets_destroy(source->offsets);
-        rd_kafka_queue_destroy(source->messages_queue);
         rd_kafka_queue_destroy(source->client_queue);
         weir__kafka_client_destroy(source->client);
     }
@@ -627,6 +772,40 @@ static uint64_t prefetch_bytes(const struct weir_mem *mem)
     return share > PREFETCH_BYTES_MAX ? PREFETCH_BYTES_MAX : share < PREFETCH_BYTES_MIN ? PREFETCH_BYTES_MIN : share;
 }
 
+static bool has_headers(const struct weir_records *records)
+{
+    const struct weir_outer_column *column;
+    for (uint32_t i = 0; (column = weir__records_outer_column(records, i)) != NULL; i++) {
+        if (column->metadata == WEIR_METADATA_HEADERS) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Makes Weir's own reader if it is to read and can, and shows who reads. */
+static enum weir_rc choose_feed(struct kafka_source *source, const rd_kafka_conf_t *conf, struct weir_error *err)
+{
+    const struct weir_conn_ctx *ctx = source->ctx;
+    const char *why = NULL;
+    if (ctx->drain_only) {
+        return WEIR_OK;
+    }
+    if (weir_kafka_reads_itself(ctx->table, ctx->reads_kafka_itself, &why)) {
+        enum weir_rc rc = weir__fetch_feed_create(ctx, conf, source->prefetch_bytes, &source->own_feed, err);
+        if (rc != WEIR_OK && rc != WEIR_UNSUPPORTED) {
+            return weir_error_prefix(err, "table %s", ctx->table->name);
+        }
+        why = rc == WEIR_OK ? NULL : err->text;
+    }
+    if (source->own_feed == NULL) {
+        charge_library(source);
+    }
+    source->health = weir__kafka_health_create(ctx, source->own_feed);
+    weir__kafka_health_set_readers(source->health, source->own_feed != NULL, why);
+    return WEIR_OK;
+}
+
 static enum weir_rc open_client(struct kafka_source *source, struct weir_error *err)
 {
     rd_kafka_conf_t *conf = NULL;
@@ -654,15 +833,16 @@ static enum weir_rc open_client(struct kafka_source *source, struct weir_error *
         rd_kafka_conf_destroy(conf);
         return rc;
     }
-    source->charged_bytes = bytes;
-    weir_mem_charge(source->ctx->mem, bytes);
+    source->prefetch_bytes = bytes;
     source->handle = weir__kafka_client_handle(source->client);
-    source->messages_queue = rd_kafka_queue_get_consumer(source->handle);
+    source->library_feed = weir__kafka_library_feed_create(source->ctx, source->handle, has_headers(source->records));
     source->client_queue = rd_kafka_queue_get_main(source->handle);
     source->offsets = weir__kafka_offsets_create(source->ctx, source->handle);
-    rd_kafka_queue_cb_event_enable(source->messages_queue, source_on_event, source);
     rd_kafka_queue_cb_event_enable(source->client_queue, source_on_event, source);
     rc = weir__kafka_watch_create(source->ctx, source->client, conf, &source->watch, err);
+    if (rc == WEIR_OK) {
+        rc = choose_feed(source, conf, err);
+    }
     rd_kafka_conf_destroy(conf);
     return rc;
 }
@@ -678,6 +858,8 @@ static enum weir_rc create(const struct weir_conn_ctx *ctx, struct weir_source *
     source->base.vtable = &weir__kafka_source;
     source->ctx = ctx;
     source->records = records;
+    source->run_split = WEIR_KAFKA_NO_SPLIT;
+    source->is_drained = true;
     source->outlives_topics = weir_table_option(ctx->table, "topic-pattern") != NULL && !weir_connector_bounded(ctx->table);
     source->work.run = lost_run;
     source->work.done = lost_done;
@@ -711,6 +893,7 @@ static enum weir_rc add_split(struct weir_source *base, struct weir_split split,
     weir__kafka_watch_mark(source->watch, topic, spec.partition, at.first);
     struct kafka_split made = {.topic = topic, .partition = spec.partition, .stop = spec.stop,
                                .position = at, .reported_end = -1, .phase = at.last.offset < 0 ? READING : CHECKING_LAST};
+    made.feed = source->own_feed != NULL ? source->own_feed : source->library_feed;
     made.is_held_up = made.phase != READING;
     made.finished = made.stop != WEIR_KAFKA_UNBOUNDED && at.next >= made.stop;
     source->nfinished += made.finished;
@@ -731,10 +914,7 @@ static enum weir_rc attend(struct kafka_source *source, struct weir_error *err)
         follow_watch(source);
     }
     if (source->has_unassigned && !source->lost) {
-        enum weir_rc rc = assign(source, err);
-        if (rc != WEIR_OK) {
-            return rc;
-        }
+        assign(source);
     }
     (void)rd_kafka_poll(source->handle, 0);
     weir__kafka_offsets_serve(source->offsets);
@@ -742,14 +922,6 @@ static enum weir_rc attend(struct kafka_source *source, struct weir_error *err)
         return weir_error_prefix(err, "table %s", source->ctx->table->name);
     }
     return source->lost ? WEIR_AGAIN : weir__records_fetch_schema(source->records, err);
-}
-
-static void fetch(struct kafka_source *source)
-{
-    weir_assert(source->at == source->count);
-    ssize_t taken = rd_kafka_consume_batch_queue(source->messages_queue, 0, source->messages, FETCH_MAX);
-    source->at = 0;
-    source->count = taken > 0 ? (uint32_t)taken : 0;
 }
 
 static bool has_ended(const struct kafka_source *source)
@@ -771,18 +943,8 @@ static enum weir_rc poll(struct weir_source *base, struct weir_source_poll *out_
         return WEIR_END;
     }
     enum weir_rc rc = attend(source, err);
-    bool full = false;
-    bool drained = false;
-    for (uint32_t fetches = 0; rc == WEIR_OK && !full && fetches < FETCHES_MAX && source->builder.nrows < WEIR_BATCH_ROWS_MAX;) {
-        if (source->at == source->count) {
-            fetch(source);
-            fetches++;
-            drained = source->count == 0;
-            if (drained) {
-                break;
-            }
-        }
-        rc = take_some(source, out_poll, &full, err);
+    if (rc == WEIR_OK) {
+        rc = take_all(source, out_poll, err);
     }
     if (rc == WEIR_OK) { /* after the queue was served: that is when the client hears of a missing topic */
         rc = weir__kafka_watch_serve(source->watch, &out_poll->wait_ms, err);
@@ -792,7 +954,7 @@ static enum weir_rc poll(struct weir_source *base, struct weir_source_poll *out_
         return rc;
     }
     out_poll->batch = weir_batch_builder_finish(&source->builder);
-    if (out_poll->batch != NULL || !drained) {
+    if (out_poll->batch != NULL || !source->is_drained) {
         return WEIR_OK;
     }
     return has_ended(source) ? WEIR_END : WEIR_AGAIN;
@@ -827,9 +989,15 @@ static bool split_finished(const struct weir_source *base, uint32_t split)
     return source->splits[split].finished || source->splits[split].phase == DELETED; /* it must not hold the watermark back */
 }
 
-/* The client remembers each partition's end from the last fetch. The records of an open transaction
- * lie before that end, but cannot be read: the end is then reported in front of them. While the
- * queue has messages, that report may be outdated, and a partition may not have been fetched at all. */
+static int64_t end_of(const struct kafka_source *source, uint32_t number)
+{
+    const struct kafka_split *split = &source->splits[number];
+    return split->is_fetched ? split->feed->vtable->end_offset(split->feed, number) : -1;
+}
+
+/* The records of an open transaction may lie before the end that a feed has heard of, but cannot be
+ * read: the end is then reported in front of them. While the feeds have messages, that report may be
+ * outdated, and a partition may not have been fetched at all. */
 static bool split_has_backlog(const struct weir_source *base, uint32_t number)
 {
     const struct kafka_source *source = (const struct kafka_source *)base;
@@ -838,14 +1006,32 @@ static bool split_has_backlog(const struct weir_source *base, uint32_t number)
     if (split->is_held_up) { /* KAFKASOURCE-7 */
         return true;
     }
-    bool queue_is_empty = source->count == 0;
-    if (queue_is_empty && split->position.next == split->reported_end) {
+    if (source->is_drained && split->position.next == split->reported_end) {
         return false;
     }
-    int64_t first, end;
-    rd_kafka_resp_err_t code = rd_kafka_get_watermark_offsets(source->handle, split->topic, split->partition, &first, &end);
-    bool is_known = code == RD_KAFKA_RESP_ERR_NO_ERROR && end >= 0;
-    return is_known ? split->position.next < end : !queue_is_empty;
+    int64_t end = end_of(source, number);
+    return end >= 0 ? split->position.next < end : !source->is_drained;
+}
+
+static int64_t pending_records(const struct weir_source *base)
+{
+    const struct kafka_source *source = (const struct kafka_source *)base;
+    int64_t pending = 0;
+    for (uint32_t i = 0; i < source->nsplits; i++) {
+        const struct kafka_split *split = &source->splits[i];
+        if (split_finished(base, i) || (source->is_drained && split->position.next == split->reported_end)) {
+            continue;
+        }
+        int64_t end = end_of(source, i);
+        if (end < 0) {
+            return -1;
+        }
+        end = end < stop_of(split) ? end : stop_of(split);
+        if (end > split->position.next && __builtin_add_overflow(pending, end - split->position.next, &pending)) {
+            return -1;
+        }
+    }
+    return pending;
 }
 
 static void committed(struct weir_source *base, uint32_t split, struct weir_slice position)
@@ -870,7 +1056,8 @@ static enum weir_rc settle(struct weir_source *base, struct weir_error *err)
 #define KAFKA_SOURCE(name) \
     {.connector = (name), .bounded = weir_connector_bounded, .enumerate = enumerate, .create = create, .destroy = destroy, \
      .add_split = add_split, .poll = poll, .partition = partition_of, .discover = discover, .split_position = split_position, \
-     .split_finished = split_finished, .split_has_backlog = split_has_backlog, .committed = committed, .settle = settle}
+     .split_finished = split_finished, .split_has_backlog = split_has_backlog, .pending_records = pending_records, \
+     .committed = committed, .settle = settle}
 
 const struct weir_source_vtable weir__kafka_source = KAFKA_SOURCE("kafka");
 const struct weir_source_vtable weir__upsert_kafka_source = KAFKA_SOURCE("upsert-kafka");

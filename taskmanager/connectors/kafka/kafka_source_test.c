@@ -18,6 +18,19 @@ enum { HANGS_MS = 25000 };
 
 static const char *const columns[] = {"id", "BIGINT", "name", "STRING", NULL};
 
+/* Most tests run once with each reader. */
+static bool reads_itself;
+
+static void choose_own_reader(void)
+{
+    reads_itself = true;
+}
+
+static void choose_librdkafka(void)
+{
+    reads_itself = false;
+}
+
 /* Brokers in this process, a topic "topic", and a source that reads it. */
 struct stand {
     struct conn_kit kit;
@@ -61,6 +74,8 @@ static void stand_make(struct stand *stand, uint32_t partitions, const char *con
         (struct weir_option){.key = "properties.bootstrap.servers", .value = rd_kafka_mock_cluster_bootstraps(stand->cluster)};
     stand->event = eventfd(0, EFD_NONBLOCK);
     stand->kit.ctx.uid = "read";
+    stand->kit.ctx.clock = weir_clock_real(); /* Weir's reader backs off by it */
+    stand->kit.ctx.reads_kafka_itself = reads_itself;
     stand->kit.ctx.wake = stand_on_wake;
     stand->kit.ctx.wake_ctx = stand;
 }
@@ -362,7 +377,8 @@ START_TEST(new_messages_wake)
 {
     struct stand stand;
     struct weir_error err = {0};
-    stand_make(&stand, 300, unbounded_options);
+    static const char *const options[] = {"scan.startup.mode", "earliest-offset", "properties.fetch.max.wait.ms", "20", NULL};
+    stand_make(&stand, 300, options);
     ck_assert(!weir__kafka_source.bounded(&stand.kit.table));
     list_and_open(&stand);
     for (uint32_t round = 0; round < 20; round++) {
@@ -561,6 +577,7 @@ START_TEST(a_restored_partition_is_compared_with_its_marks)
     produce_ids(&stand, 0, 0, 5);
     list_and_open(&stand);
     ck_assert_int_eq(drain(&stand, 5, &err), WEIR_OK);
+    stand.kit.ctx.level = WEIR_LEVEL_0_3;
     stand.source->vtable->split_position(stand.source, 0, &at);
     ck_assert_uint_eq(at.len, 32);
     at.data[at.len - 1] ^= differs;
@@ -844,29 +861,39 @@ START_TEST(a_partition_may_be_added_while_others_are_read)
 }
 END_TEST
 
-Suite *kafka_source_suite(void);
-Suite *kafka_source_suite(void)
+static TCase *reading_tests(const char *name, void (*choose)(void))
 {
-    Suite *suite = suite_create("kafka_source");
-    TCase *tc = tcase_create("all");
+    TCase *tc = tcase_create(name);
+    tcase_add_checked_fixture(tc, choose, NULL);
     tcase_add_test(tc, a_bounded_topic_is_read_to_its_end);
     tcase_add_test(tc, reading_goes_on_where_it_stood);
-    tcase_add_test(tc, nothing_between_start_and_stop_is_the_end_at_once);
     tcase_add_test(tc, new_messages_wake);
     tcase_add_test(tc, a_full_account_stops_reading);
     tcase_add_test(tc, bad_records_are_named_or_skipped);
     tcase_add_test(tc, gaps_end_a_partition_and_are_passed_over);
     tcase_add_loop_test(tc, what_is_no_longer_there_is_an_error, 0, 2);
     tcase_add_loop_test(tc, a_restored_partition_is_compared_with_its_marks, 0, 4);
+    tcase_add_test(tc, brokers_that_are_down_are_waited_for);
+    tcase_add_loop_test(tc, destroy_does_not_wait_for_brokers, 0, 3);
+    tcase_add_test(tc, a_partition_may_be_added_while_others_are_read);
+    return tc;
+}
+
+Suite *kafka_source_suite(void);
+Suite *kafka_source_suite(void)
+{
+    Suite *suite = suite_create("kafka_source");
+    TCase *tc = tcase_create("all");
+    tcase_add_checked_fixture(tc, choose_librdkafka, NULL);
+    tcase_add_test(tc, nothing_between_start_and_stop_is_the_end_at_once);
     tcase_add_test(tc, the_group_follows_checkpoints_and_can_be_started_from);
     tcase_add_test(tc, without_a_group_nothing_is_committed);
     tcase_add_test(tc, times_beyond_the_last_record_are_the_end);
     tcase_add_test(tc, listing_waits_for_a_new_leader);
     tcase_add_test(tc, an_unknown_topic_and_silent_brokers_are_named);
-    tcase_add_test(tc, brokers_that_are_down_are_waited_for);
-    tcase_add_loop_test(tc, destroy_does_not_wait_for_brokers, 0, 3);
     tcase_add_test(tc, damaged_splits_and_positions_are_refused);
-    tcase_add_test(tc, a_partition_may_be_added_while_others_are_read);
     suite_add_tcase(suite, tc);
+    suite_add_tcase(suite, reading_tests("librdkafka", choose_librdkafka));
+    suite_add_tcase(suite, reading_tests("weir", choose_own_reader));
     return suite;
 }

@@ -13,7 +13,7 @@ import threading
 import time
 
 from brokers import HostBrokers
-from cluster import BUILD, ROOT, Daemon
+from cluster import BUILD, ROOT, Daemon, kafka_client_options
 from load import PARTITIONS, Checker, Feed, check_complete
 from net import Net
 from patience import wait_for
@@ -177,7 +177,7 @@ class Rig:
         if self.tls:
             security += ["-D", "security.ssl.internal.enabled=true", "-D", f"security.ssl.internal.dir={self.folder / 'certs' / host}"]
         command = [*self.net.enter(host), *prefix, str(self.build / binary), *security, "-D", f"state.checkpoints.dir={self.checkpoints}",
-                   "-D", "log.level=info", *options]
+                   "-D", "log.level=info", *kafka_client_options(self.build), *options]
         return Daemon(host, pathlib.Path(shutil.which(command[0])).name, command[1:], self.folder, pathlib.Path(shutil.which(command[0])).parent, own)
 
     def members(self):

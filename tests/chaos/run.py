@@ -4,6 +4,7 @@ run.py [--minutes M] [--rows "7 8 13" | all] [--seed N] [--jobmanagers N] [--rat
 
 Ends with `N passed, N failed, N skipped`. Figures go to build/chaos/*.json; logs of what failed stay in build/chaos/failed-*. Everything runs in
 namespaces of its own (network, mounts, processes), which end with this program however it ends.
+Kafka is read by Weir's own reader, unless WEIR_TEST_KAFKA_CLIENT=librdkafka.
 """
 
 import argparse
@@ -21,7 +22,7 @@ import traceback
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE.parent / "integration"))
 
-from cluster import ROOT  # noqa: E402
+from cluster import KAFKA_CLIENT, ROOT  # noqa: E402
 
 OUT = ROOT / "build" / "chaos"
 INSIDE = "CHAOS_INSIDE"
@@ -176,9 +177,10 @@ def main():
         enter_namespaces()
     options.tls = bool(options.seed % 2 if options.tls is None else options.tls)
     os.environ.setdefault("WEIR_TEST_DEADLINE_S", "120")  # to begin and to end a daemon: the machine may be loaded
+    client = os.environ.setdefault(KAFKA_CLIENT, "weir") or "the default reader"
     OUT.mkdir(parents=True, exist_ok=True)
     sweep()
-    print(f"seed {options.seed}, {'TLS' if options.tls else 'no TLS'}", flush=True)
+    print(f"seed {options.seed}, {'TLS' if options.tls else 'no TLS'}, Kafka is read by {client}", flush=True)
     run = Run(options)
     run.oracle()
     if options.rows:

@@ -18,6 +18,15 @@ import urllib.request
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 BUILD = pathlib.Path(os.environ.get("WEIR_BIN_DIR", ROOT / "build"))
 DEADLINE_S = float(os.environ.get("WEIR_TEST_DEADLINE_S", "30"))
+RELEASES = ROOT / "build-releases"
+KAFKA_CLIENT = "WEIR_TEST_KAFKA_CLIENT"
+KAFKA_CLIENTS = ("weir", "librdkafka")
+
+
+def kafka_client_options(build):
+    """Makes a daemon read Kafka as WEIR_TEST_KAFKA_CLIENT says. Older releases have no such setting."""
+    client = os.environ.get(KAFKA_CLIENT)
+    return ["-D", f"kafka.scan.client={client}"] if client and RELEASES not in build.parents else []
 
 
 def poll(condition, what, deadline_s, slowness=lambda: 1.0):
@@ -278,8 +287,8 @@ class Cluster:
         data.mkdir(exist_ok=True)
         if number < len(self.jobmanagers):
             self.forget(self.jobmanagers[number])
-        daemon = Daemon(name, "weir-jobmanager", [*options, "-D", f"jobmanager.data.dir={data}", *self.options], self.folder, build or self.build, environment,
-                        wait, self.cwd)
+        options += ["-D", f"jobmanager.data.dir={data}", *kafka_client_options(build or self.build), *self.options]
+        daemon = Daemon(name, "weir-jobmanager", options, self.folder, build or self.build, environment, wait, self.cwd)
         self.jobmanagers[number:number + 1] = [daemon]
         return daemon
 
@@ -326,7 +335,8 @@ class Cluster:
         jobmanagers = self.listed() if self.several else f"jobmanager.rpc.port={self.jobmanager.ready['rpc'].rsplit(':', 1)[1]}"
         tm = Daemon(name, "weir-taskmanager", [
             "-D", jobmanagers, "-D", f"taskmanager.numberOfTaskSlots={self.slots}",
-            "-D", f"taskmanager.tmp.dir={tmp}", *self.options], self.folder, build or self.build, environment, cwd=self.cwd)
+            "-D", f"taskmanager.tmp.dir={tmp}", *kafka_client_options(build or self.build), *self.options],
+                    self.folder, build or self.build, environment, cwd=self.cwd)
         self.taskmanagers.append(tm)
         return tm
 

@@ -10,12 +10,11 @@ import subprocess
 import sys
 import unittest
 
-from cluster import ROOT
+from cluster import RELEASES, ROOT
 
 FIRST = "2aa1b1b"  # 0.1.0
 SECOND = "6d1069f"  # 0.2.0; only the soak builds it
 PREVIOUS = "5a5e59a"  # 0.3.0
-FOLDER = ROOT / "build-releases"
 
 
 def git(*words):
@@ -27,9 +26,9 @@ def source(commit):
     known = git("rev-parse", "--verify", "--quiet", f"{commit}^{{commit}}") if shutil.which("git") else None
     if known is None or known.returncode != 0:
         raise unittest.SkipTest(f"commit {commit} is not in this folder's history: use a clone that is not shallow (git fetch --unshallow)")
-    folder = FOLDER / known.stdout.strip()[:12]
+    folder = RELEASES / known.stdout.strip()[:12]
     if not (folder / "Makefile").exists():
-        fresh = FOLDER / f"{folder.name}.new"
+        fresh = RELEASES / f"{folder.name}.new"
         shutil.rmtree(fresh, ignore_errors=True)
         fresh.mkdir(parents=True)
         archive = subprocess.Popen(["git", "-C", ROOT, "archive", commit], stdout=subprocess.PIPE)
@@ -42,8 +41,8 @@ def source(commit):
 
 def build(commit=FIRST):
     """The folder with the release's programs, unoptimised to save time. Whoever comes while they are being built waits."""
-    FOLDER.mkdir(exist_ok=True)
-    with open(FOLDER / "lock", "w", encoding="ascii") as lock:
+    RELEASES.mkdir(exist_ok=True)
+    with open(RELEASES / "lock", "w", encoding="ascii") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         folder = source(commit)
         if not (folder / "build" / "built").exists():

@@ -1,7 +1,10 @@
 """Runs the integration tests, in lanes beside each other, and ends with one line: `N passed, N failed, N skipped`.
 
-run.py [--lanes N] [PATTERN]: only tests whose name contains PATTERN, such as `test_first_jobs` or `Slots`. Ctrl-C or SIGTERM ends all that it started.
+run.py [--lanes N] [--kafka only|without] [PATTERN]: only tests whose name contains PATTERN, such as `test_first_jobs` or `Slots`. Ctrl-C or SIGTERM ends all that it started.
 With WEIR_SOAK=1 the tests that are marked `soak_only` run too.
+
+WEIR_TEST_KAFKA_CLIENT=weir|librdkafka says who reads Kafka; if it is empty, the daemons' default does. Without the variable each class of Kafka
+tests has one of the two, always the same: its attribute `kafka_client`, or else what a hash of its name gives.
 
 Most tests wait most of the time. A lane is a process of its own with temporary files and a range of ports of its own, which takes the next test, or the
 next class whose tests share a fixture, whenever it is through with one. The first lane has the Kafka broker: it takes what needs that, then helps with
@@ -26,12 +29,14 @@ import traceback
 import types
 import unittest
 import uuid
+import zlib
 
 import kafka
-from cluster import DEADLINE_S, poll
+from cluster import DEADLINE_S, KAFKA_CLIENT, KAFKA_CLIENTS, poll
 from servers import SOAK
 
 ENDING = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
+CHOSEN_CLIENT = os.environ.get(KAFKA_CLIENT)
 
 
 class Result(unittest.TextTestResult):
@@ -42,6 +47,10 @@ class Result(unittest.TextTestResult):
         self.tell = tell
         self.passed = 0
         self.printed = {"ERROR": 0, "FAIL": 0}
+
+    def getDescription(self, test):
+        client = os.environ.get(KAFKA_CLIENT)
+        return super().getDescription(test) + (f" [Kafka is read by {client}]" if client else "")
 
     def startTest(self, test):
         self.tell_all(running=test.id())
@@ -86,7 +95,9 @@ def serve(control, units):
         line = lines.readline()
         if not line or json.loads(line) is None:
             return
-        unittest.TestSuite(units[json.loads(line)]).run(result)
+        unit = units[json.loads(line)]
+        os.environ[KAFKA_CLIENT] = kafka_client_of(unit[0])
+        unittest.TestSuite(unit).run(result)
         result._previousTestClass = None  # the suite has called its tearDownClass, and the next one would again
         result.print_new()  # of setUpClass and tearDownClass
 
@@ -282,8 +293,21 @@ def flatten(suite):
             yield test
 
 
-def is_soak_only(test):
-    return any(getattr(marked, "soak_only", False) for marked in (test, getattr(test, test._testMethodName, None)))
+def has_mark(test, mark):
+    return any(getattr(marked, mark, False) for marked in (test, getattr(test, test._testMethodName, None)))
+
+
+def reads_kafka(test):
+    return uses_broker(type(test)) or test.id().startswith("test_kafka") or has_mark(test, "reads_kafka")
+
+
+def kafka_client_of(test):
+    """Who is to read Kafka in that test; empty for the daemons' default."""
+    if CHOSEN_CLIENT is not None:
+        return CHOSEN_CLIENT
+    kind = type(test)
+    by_name = KAFKA_CLIENTS[zlib.crc32(f"{kind.__module__}.{kind.__name__}".encode()) % 2]
+    return getattr(kind, "kafka_client", by_name) if reads_kafka(test) else ""
 
 
 def split(tests):
@@ -317,10 +341,14 @@ def main():
     parser.add_argument("--lanes", type=int, default=2, choices=range(1, 9), metavar="N")
     parser.add_argument("--folder", default=str(pathlib.Path(__file__).resolve().parent), help="where the test_*.py are")
     parser.add_argument("--patience", type=float, default=20 * DEADLINE_S, metavar="S", help="a test that takes longer is taken to hang")
+    parser.add_argument("--kafka", choices=("only", "without"), help="only the tests with Kafka, or only the others")
     parser.add_argument("pattern", nargs="?", default="")
     arguments = parser.parse_args()
+    if CHOSEN_CLIENT not in (None, "", *KAFKA_CLIENTS):
+        parser.error(f"{KAFKA_CLIENT} is {CHOSEN_CLIENT}; expected {' or '.join(KAFKA_CLIENTS)}")
     tests = [test for test in flatten(unittest.defaultTestLoader.discover(arguments.folder, pattern="test_*.py")) if arguments.pattern in test.id()]
-    tests = [test for test in tests if SOAK or not is_soak_only(test)]
+    tests = [test for test in tests if SOAK or not has_mark(test, "soak_only")]
+    tests = [test for test in tests if arguments.kafka in (None, "only" if reads_kafka(test) else "without")]
     folder = pathlib.Path(tempfile.mkdtemp(prefix="weir-lanes-"))
     run = Run(tests, arguments.lanes, arguments.patience, folder)
     began = time.monotonic()

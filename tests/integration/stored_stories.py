@@ -98,6 +98,7 @@ class Story(contextlib.ExitStack):
 
     name = ""
     is_slow = False  # only `make soak` takes it up
+    reads_kafka = False
     compacts_log = False  # the cluster's records are in a snapshot instead of the log
 
     def __init__(self, folder, options=OPTIONS):
@@ -576,6 +577,7 @@ class Topics(Story):
 
     name = "topics"
     is_slow = True
+    reads_kafka = True
 
     def serve(self, is_new):
         self.broker = self.server_of(kafka.Broker())

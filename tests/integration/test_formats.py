@@ -202,6 +202,7 @@ def add_story(story):
         def test(self, has_log=has_log):
             self.go_on(story, has_log)
 
+        test.reads_kafka = story.reads_kafka
         setattr(StoredStories, f"test_{story.name}_{where}", test if has_log and not story.is_slow else soak_only(test))
 
 

@@ -219,6 +219,8 @@ class VehicleJob:
 @unittest.skipUnless((BUILD / "weir-taskmanager").exists(), "no daemons with failpoints: run `make failpoints`")
 @unittest.skipIf("WEIR_BIN_DIR" in os.environ, "the failpoints are in a build of their own")
 class Vehicles(VehicleJob, unittest.TestCase):
+    kafka_client = "weir"
+
     def test_two_million_vehicles_while_workers_are_killed(self):
         points = [("checkpoint", "ckpt.after_snapshot:9"), ("checkpoint", "ckpt.upload:9"), ("checkpoint", "ckpt.after_ack:9"),
                   ("drain", "sink.after_produce:2"), ("drain", "sink.after_offsets:2"), ("drain", "sink.in_commit:2"),

@@ -86,6 +86,8 @@ class Broker:
 
 
 class Secrets(unittest.TestCase):
+    reads_kafka = True  # for run.py
+
     @classmethod
     def setUpClass(cls):
         cls.outside = pathlib.Path(tempfile.mkdtemp(prefix="weir-it-"))

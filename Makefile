@@ -385,11 +385,13 @@ integration: all failpoints released $(BUILD)/kafka-tool
 	python3 tests/integration/run.py --lanes $(LANES) $(T)
 
 # The Kafka tests alone: with RDKAFKA, or with the newest librdkafka that a package registry has.
-# After the second the programs are those of RDKAFKA again.
+# After the second the programs are those of RDKAFKA again. The integration tests run once with each
+# reader, or only with that of WEIR_TEST_KAFKA_CLIENT; T chooses among them.
 .PHONY: test-kafka test-kafka-newest
 test-kafka:
-	for suite in $(filter kafka_% %_kafka,$(SUITES)); do $(MAKE) unit T=$$suite || exit 1; done
-	$(MAKE) integration T=test_kafka
+	for suite in $(filter kafka_% %_kafka fetch_%,$(SUITES)); do $(MAKE) unit T=$$suite || exit 1; done
+	for client in $${WEIR_TEST_KAFKA_CLIENT:-weir librdkafka}; do \
+	    WEIR_TEST_KAFKA_CLIENT=$$client $(MAKE) integration T="--kafka only $(T)" || exit 1; done
 
 test-kafka-newest:
 	+tests/kafka/newest_librdkafka.sh build-rdkafka
@@ -424,20 +426,11 @@ TLS ?=
 chaos: all failpoints $(BUILD)/kafka-tool chaos-tools
 	python3 tests/chaos/run.py $(if $(MINUTES),--minutes $(MINUTES)) $(if $(ROWS),--rows "$(ROWS)") $(if $(filter command line,$(origin SEED)),--seed $(SEED)) $(if $(TLS),--tls $(TLS))
 
-# The long forms: units under both sanitizers, chaos, then the integration tests ROUNDS times, under each build; mutants.
+# The long forms of all tests, in parts that can be run singly: `make soak T=--list`,
+# `make soak T="kafka-weir chaos-*" ROUNDS=1`. What has passed at this commit is not run again.
 ROUNDS ?= 20
-soak: all test-asan test-tsan
-	deploy/deps.sh --soak
-	$(MAKE) test-kafka-newest
-	WEIR_TEST_BUILDS_CLONE=1 python3 tests/integration/run.py --patience 3600 test_install
-	for i in 1 2 3; do for demo in logs engines; do $(MAKE) demo-$$demo SEED=$$(date +%s) || exit 1; done; done
-	CHAOS_STORM_S=600 $(MAKE) chaos ROWS=all MINUTES=20
-	for i in $$(seq $(ROUNDS)); do $(MAKE) fuzz SECONDS=60 SEED=$$(date +%s) || exit 1; done
-	for i in $$(seq $(ROUNDS)); do $(MAKE) conformance nexmark sqlgen QUERIES=2000 SEED=$$(date +%s) || exit 1; done
-	for i in $$(seq $(ROUNDS)); do first=$$(date +%s); $(MAKE) sim SIM_FLAGS=--ledger SEEDS=$$first..$$((first + 9999)) || exit 1; done
-	for i in $$(seq $(ROUNDS)); do WEIR_SOAK=1 WEIR_ISOLATION_JOBS=10000 $(MAKE) integration || exit 1; $(MAKE) integration-asan integration-tsan || exit 1; done
-	for i in $$(seq $(ROUNDS)); do WEIR_UPGRADE_FAULTS=$$(date +%s) python3 tests/integration/run.py test_upgrade || exit 1; done
-	first=$$(date +%s); $(MAKE) mutants T="--seeds $$first..$$((first + 59))"
+soak:
+	+@set -f; MAKE='$(MAKE)' python3 tests/soak.py --rounds $(ROUNDS) $(T)
 
 # Figures in build/bench/*.json, and a table with Flink's beside: `make bench T="file-window start"`.
 bench: all $(BUILD)/kafka-tool

@@ -1,0 +1,176 @@
+"""`make soak`: the long forms of all tests, in parts that can be run and resumed singly.
+
+soak.py [--rounds N] [--list] [--again] [PART ...]
+
+A PART is a name, a pattern such as `chaos-*`, or one of the groups `with-kafka` and `without-kafka`; without any, all parts run. Each round that
+passes is noted in build/soak/, and is not run again until the commit or the uncommitted changes are others, or --again is given. A part ends at
+its first round that fails, and the next part goes on. The last line is `N passed, N failed, N skipped`, and counts parts.
+"""
+
+import argparse
+import dataclasses
+import fnmatch
+import hashlib
+import json
+import os
+import pathlib
+import subprocess
+import sys
+import time
+
+ROOT = pathlib.Path(__file__).resolve().parents[1]
+NOTES = ROOT / "build" / "soak"
+RUN = "python3 tests/integration/run.py"
+PROGRAMS = "make failpoints released build/kafka-tool"  # what the integration tests need besides `all`
+
+
+@dataclasses.dataclass
+class Part:
+    name: str
+    command: str  # one round, for the shell; $now is a seed that is new in each round
+    rounds_max: int | None = None  # None: as many as are asked for
+    client: str = ""  # who reads Kafka; empty where nobody does
+
+
+def parts_with_kafka(client):
+    parts = [
+        Part("kafka", "WEIR_SOAK=1 make integration T='--kafka only'"),
+        Part("kafka-asan", f"{PROGRAMS} && make integration-asan T='--kafka only'"),
+        Part("kafka-tsan", f"{PROGRAMS} && make integration-tsan T='--kafka only'"),
+        Part("demo-logs", "make demo-logs SEED=$now", 3),
+        Part("demo-engines", "make demo-engines SEED=$now", 3),
+        Part("chaos-rows", "CHAOS_STORM_S=600 make chaos ROWS=all", 1),
+        Part("chaos-random", "make chaos MINUTES=20", 1),
+    ]
+    return [dataclasses.replace(part, name=f"{part.name}-{client}", client=client) for part in parts]
+
+
+PARTS = [
+    Part("units-asan", "make test-asan", 1),
+    Part("units-tsan", "make test-tsan", 1),
+    Part("install", f"WEIR_TEST_BUILDS_CLONE=1 {RUN} --patience 3600 test_install", 1),
+    *parts_with_kafka("weir"),
+    *parts_with_kafka("librdkafka"),
+    Part("kafka-newest", "make test-kafka-newest T=test_kafka", 1, "weir librdkafka"),
+    Part("fuzz", "make fuzz SECONDS=60 SEED=$now"),
+    Part("sql", "make conformance nexmark sqlgen QUERIES=2000 SEED=$now"),
+    Part("sim", "make sim SIM_FLAGS=--ledger SEEDS=$now..$((now + 9999))"),
+    Part("integration", "WEIR_SOAK=1 WEIR_ISOLATION_JOBS=10000 make integration T='--kafka without'"),
+    Part("integration-asan", f"{PROGRAMS} && make integration-asan T='--kafka without'"),
+    Part("integration-tsan", f"{PROGRAMS} && make integration-tsan T='--kafka without'"),
+    Part("upgrade", f"{PROGRAMS} && WEIR_UPGRADE_FAULTS=$now {RUN} --kafka without test_upgrade"),
+    Part("mutants", 'make mutants T="--seeds $now..$((now + 59))"', 1),
+]
+
+
+def tree_name():
+    """The commit, and behind it a hash of the uncommitted changes if there are any."""
+    def git(*words):
+        return subprocess.run(["git", "-C", ROOT, *words], capture_output=True, check=False).stdout
+
+    commit = git("rev-parse", "--short", "HEAD").decode().strip() or "no commit"
+    new = [ROOT / os.fsdecode(name) for name in git("ls-files", "-z", "--others", "--exclude-standard").split(b"\0") if name]
+    changes = git("diff", "HEAD") + b"".join(path.read_bytes() for path in new if path.is_file())
+    return f"{commit}+{hashlib.sha256(changes).hexdigest()[:6]}" if changes else commit
+
+
+@dataclasses.dataclass
+class Note:
+    """What is known of a part."""
+
+    tree: str
+    rounds: int = 0  # that have passed
+    seconds: float = 0  # of those rounds
+    has_failed: bool = False  # the round behind them
+
+    @staticmethod
+    def read(part):
+        path = NOTES / f"{part.name}.json"
+        return Note(**json.loads(path.read_text())) if path.exists() else None
+
+    def write(self, part):
+        NOTES.mkdir(parents=True, exist_ok=True)
+        fresh = NOTES / f"{part.name}.new"
+        fresh.write_text(json.dumps(dataclasses.asdict(self)) + "\n")
+        fresh.rename(fresh.with_suffix(".json"))
+
+
+def rounds_of(part, asked):
+    return min(asked, part.rounds_max or asked)
+
+
+def line_of(part, asked):
+    note, rounds = Note.read(part), rounds_of(part, asked)
+    if note is None:
+        return f"{part.name:24} not run"
+    state = "FAILED" if note.has_failed else "passed" if note.rounds >= rounds else "begun"
+    figures = f"{note.rounds} of {rounds} rounds in {note.seconds:.0f} s"
+    if note.tree != tree_name():
+        return f"{part.name:24} not run  (at {note.tree}: {state}, {figures})"
+    return f"{part.name:24} {state:8} {figures}"
+
+
+def shell(command, client=""):
+    """True if the command succeeds. The T of `make soak` must not reach the makes below it, whose job server's descriptors must."""
+    environment = {name: value for name, value in os.environ.items() if name not in ("T", "SEED")}
+    environment.update(now=str(int(time.time())), WEIR_TEST_KAFKA_CLIENT=client)
+    script = f'make() {{ command "${{MAKE:-make}}" T= "$@"; }}; {command}'
+    return subprocess.run(["bash", "-c", script], cwd=ROOT, env=environment, close_fds=False, check=False).returncode == 0
+
+
+def play(part, asked, again):
+    """Runs the rounds that the part lacks. Returns "passed", "failed", or "skipped" if it lacked none."""
+    note, tree, rounds = Note.read(part), tree_name(), rounds_of(part, asked)
+    if again or note is None or note.tree != tree:
+        note = Note(tree)
+    if note.has_failed:
+        rounds = max(rounds, note.rounds + 1)  # asking for fewer rounds does not undo a failure
+    if note.rounds >= rounds:
+        return "skipped"
+    while note.rounds < rounds:
+        print(f"=== {part.name}, round {note.rounds + 1} of {rounds}: {part.command}", flush=True)
+        began = time.monotonic()
+        note.has_failed = not shell(part.command, part.client)
+        if not note.has_failed:
+            note.rounds += 1
+            note.seconds += time.monotonic() - began
+        note.write(part)
+        if note.has_failed:
+            return "failed"
+    return "passed"
+
+
+def parts_named(word):
+    return [part for part in PARTS if fnmatch.fnmatch(part.name, word) or word == ("with-kafka" if part.client else "without-kafka")]
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--rounds", type=int, default=20, metavar="N")
+    parser.add_argument("--list", action="store_true", help="only show the parts, and how far each has come")
+    parser.add_argument("--again", action="store_true", help="also run the rounds that have passed")
+    parser.add_argument("parts", nargs="*", metavar="PART")
+    arguments = parser.parse_args()
+    if arguments.rounds < 1:
+        parser.error(f"ROUNDS is {arguments.rounds}; expected at least 1")
+    for word in arguments.parts:
+        if not parts_named(word):
+            parser.error(f"no part is named {word}; `make soak T=--list` shows them")
+    chosen = {part.name: part for word in arguments.parts or ["*"] for part in parts_named(word)}.values()
+    results = []
+    if not arguments.list:
+        if not shell("deploy/deps.sh --soak && make all"):
+            return 1
+        results = [play(part, arguments.rounds, arguments.again) for part in chosen]
+    print(f"=== the soak at {tree_name()}")
+    print("\n".join(line_of(part, arguments.rounds) for part in chosen))
+    if not arguments.list:
+        print(", ".join(f"{results.count(word)} {word}" for word in ("passed", "failed", "skipped")))
+    return 1 if "failed" in results else 0
+
+
+if __name__ == "__main__":
+    try:
+        sys.exit(main())
+    except KeyboardInterrupt:
+        sys.exit(130)

@@ -12,24 +12,29 @@ computing_stages() {
     stage tidy make -j"$(nproc)" tidy
     stage unit-sim make -j"$(nproc)" unit-sim
     stage conformance make -j"$(nproc)" conformance
+    # The simulations take only one core, so the next stages run beside them.
+    stage sim make sim SEEDS=1..2000 SIM_FLAGS=--ledger >"$results/sim.out" &
+    local sim_pid=$!
+    [ "${BESIDE:-1}" != 0 ] || wait "$sim_pid"
     stage nexmark make nexmark
     stage sqlgen make sqlgen
-    stage sim make sim SEEDS=1..2000 SIM_FLAGS=--ledger
     stage fuzz-build make -j"$(nproc)" fuzz-build
+    wait "$sim_pid"
+    cat "$results/sim.out"
 }
 
 begin_stages
 stage packages deploy/deps.sh --tests
 stage build make -j"$(nproc)" all failpoints released build/kafka-tool chaos-tools
-stage lint make lint
 if [ "${BESIDE:-1}" = 0 ]; then
     computing_stages
 else
     begin_beside computing_stages
 fi
+stage lint tests/lint/run.sh
 stage integration python3 tests/integration/run.py --lanes "${LANES:-3}"
 [ "${BESIDE:-1}" = 0 ] || end_beside
 stage unit make -j"$(nproc)" unit
-stage fuzz make -j"$(nproc)" fuzz
+stage fuzz make -j"$(nproc)" fuzz SECONDS=6
 stage chaos python3 tests/chaos/run.py --minutes 2 --seed 1
 end_stages

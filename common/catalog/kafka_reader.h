@@ -11,6 +11,9 @@
 #include "common/base/config.h"
 #include "common/plan/table_spec.h"
 
+/* True for the connectors kafka and upsert-kafka. */
+bool weir_kafka_is_connector(const char *connector);
+
 /* True if kafka.scan.client is "weir". */
 bool weir_kafka_reads_itself_by_default(const struct weir_config *config);
 

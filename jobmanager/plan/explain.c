@@ -1,5 +1,6 @@
 #include "jobmanager/plan/explain.h"
 
+#include "common/catalog/kafka_reader.h"
 #include "common/json/json.h"
 #include "common/plan/op_class.h"
 #include "common/plan/table_server.h"
@@ -57,6 +58,17 @@ static const char *describe(const struct weir_physical *physical, const struct w
     return weir_planner_text_take(physical->planner, &text);
 }
 
+/* Who reads a Kafka source, and why. NULL for every other node. */
+static const char *reader_of(const struct weir_physical *physical, const struct weir_node *node)
+{
+    if (node->op.tag != WEIR_OP_SOURCE || !weir_kafka_is_connector(node->op.u.io.table->connector)) {
+        return NULL;
+    }
+    const char *why = NULL;
+    bool itself = weir_kafka_reads_itself(node->op.u.io.table, physical->planner->options.reads_kafka_itself, &why);
+    return weir_arena_fmt(physical->planner->arena, "%s: %s", itself ? "weir" : "librdkafka", why);
+}
+
 /* --- text ------------------------------------------------------------------------------------- */
 
 /* A node with several readers gets a number, and is written once. */
@@ -106,6 +118,10 @@ static void print_node(struct printer *printer, const struct weir_node *node, in
     }
     if (node->note != NULL) {
         weir_buf_put_fmt(out, "%*s| %s\n", indent, "", node->note);
+    }
+    const char *reader = reader_of(printer->physical, node);
+    if (reader != NULL) {
+        weir_buf_put_fmt(out, "%*s| read by %s\n", indent, "", reader);
     }
     print_connections(node, indent, out);
     indent = indent < INDENT_MAX ? indent + 2 : indent;
@@ -172,6 +188,7 @@ void weir__explain_json(const struct weir_physical *physical, struct weir_buf *o
         put_member("lifetime", node->state != NULL ? lifetime_of(physical, node) : NULL, out);
         weir_buf_put_str(out, grows(node) ? ", \"grows\": true" : "");
         put_member("note", node->note, out);
+        put_member("reader", reader_of(physical, node), out);
         weir_buf_put_str(out, ", \"predecessors\": [");
         for (uint32_t i = 0; i < node->nlinks; i++) {
             weir_buf_put_str(out, i == 0 ? "" : ", ");

@@ -1,6 +1,7 @@
 #include "jobmanager/plan/plan_options.h"
 
 #include "common/catalog/connector_desc.h"
+#include "common/catalog/kafka_reader.h"
 
 #include <strings.h>
 
@@ -127,6 +128,7 @@ struct weir_plan_options weir_plan_options_read(const struct weir_config *config
     options.expire = read_choice(&reading, WEIR_CFG_EXPIRE_BY_WATERMARK, "interval, all, none");
     options.materialize = read_choice(&reading, WEIR_CFG_UPSERT_MATERIALIZE, "auto, none, force");
     options.drop_nulls = read_choice(&reading, WEIR_CFG_NOT_NULL_ENFORCER, "error, drop") == 1;
+    options.reads_kafka_itself = weir_kafka_reads_itself_by_default(config);
     struct weir_slice rest = weir_slice_str(weir_config_string(config, WEIR_CFG_RULES_OFF));
     for (struct weir_slice name; weir_option_next_item(&rest, &name);) {
         options.rules_off |= bit_of_rule(&reading, name);

@@ -33,6 +33,7 @@ struct weir_plan_options {
     enum weir_materialize materialize; /* table.exec.sink.upsert-materialize */
     bool drop_nulls;                   /* table.exec.sink.not-null-enforcer is DROP */
     uint32_t rules_off;                /* table.optimizer.rules-off: a bit for each row of rules.def */
+    bool reads_kafka_itself;           /* kafka.scan.client is "weir"; only EXPLAIN asks */
     bool as_written;                   /* for job files: no rule applies, and each rel has a uid */
 };
 

@@ -3,6 +3,26 @@
 #include "common/base/assert.h"
 #include "common/base/text.h"
 
+#include <stdio.h>
+
+/* The first remark stays. Those that name a reader are joined, each once. */
+static void merge_remark(struct weir_table_health *health, const char *other)
+{
+    if (health->remark[0] == '\0') {
+        WEIR_HEALTH_SET(health->remark, other);
+        return;
+    }
+    for (const char *at = other; strncmp(at, WEIR_HEALTH_READ_BY, strlen(WEIR_HEALTH_READ_BY)) == 0;) {
+        size_t len = strcspn(at, ";");
+        if (memmem(health->remark, strlen(health->remark), at, len) == NULL) {
+            char joined[2 * WEIR_HEALTH_NAME_MAX + 2];
+            (void)snprintf(joined, sizeof(joined), "%s; %.*s", health->remark, (int)len, at);
+            WEIR_HEALTH_SET(health->remark, joined);
+        }
+        at += len + strspn(at + len, "; ");
+    }
+}
+
 bool weir_table_health_merge(struct weir_table_health *health, const struct weir_table_health *other)
 {
     if (strcmp(health->job_id, other->job_id) != 0 || strcmp(health->table, other->table) != 0 ||
@@ -16,9 +36,7 @@ bool weir_table_health_merge(struct weir_table_health *health, const struct weir
         health->waiting_ms = other->waiting_ms;
         health->retry_in_ms = other->retry_in_ms;
     }
-    if (health->remark[0] == '\0') {
-        memcpy(health->remark, other->remark, sizeof(health->remark));
-    }
+    merge_remark(health, other->remark);
     health->p99_ms = other->p99_ms > health->p99_ms ? other->p99_ms : health->p99_ms;
     health->clients += other->clients;
     health->connected += other->connected;

@@ -11,6 +11,10 @@
 enum { WEIR_HEALTH_NAME_MAX = 128, WEIR_HEALTH_WORD_MAX = 40, WEIR_HEALTH_REASON_MAX = 256 };
 enum { WEIR_HEALTH_RECORDS_REPORTED = 1024 }; /* by one TaskManager */
 
+/* How the remark of a Kafka source begins. Its subtasks may have different readers, so a merge keeps
+ * each such remark; they must therefore hold no figure of one subtask. */
+#define WEIR_HEALTH_READ_BY "read by "
+
 struct weir_table_health {
     char job_id[WEIR_HEALTH_WORD_MAX];
     char table[WEIR_HEALTH_NAME_MAX];

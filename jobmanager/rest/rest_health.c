@@ -1,5 +1,6 @@
 #include "jobmanager/rest/rest_health.h"
 
+#include "common/catalog/kafka_reader.h"
 #include "common/plan/table_health.h"
 #include "common/plan/table_server.h"
 
@@ -64,9 +65,14 @@ json_t *weir_rest_server_check(const struct weir_job_view *job)
 {
     json_t *warnings = json_array();
     bool has_server = job->graph != NULL && warn_of_plain_text(job->graph, warnings);
-    bool is_pending = job->nhealth == 0 || job->state != WEIR_JOB_RUNNING;
+    bool is_pending = job->state != WEIR_JOB_RUNNING;
+    bool has_heard = false; /* of a table that the check is about, which Kafka's are not */
     for (uint32_t i = 0; i < job->nhealth; i++) {
         const struct weir_table_health *health = &job->health[i];
+        if (weir_kafka_is_connector(health->connector)) {
+            continue;
+        }
+        has_heard = true;
         if (health->waiting_ms > 0) {
             (void)json_array_append_new(warnings, json_sprintf("table %s: the job waits for %s %s: %s", health->table,
                                                                health->system, health->server, health->reason));
@@ -75,5 +81,5 @@ json_t *weir_rest_server_check(const struct weir_job_view *job)
         }
     }
     return json_pack("{s:o, s:b, s:b}", "warnings", warnings, "failed", has_server && job->state == WEIR_JOB_FAILED, "pending",
-                     has_server && is_pending && !weir_job_state_terminal(job->state));
+                     has_server && (is_pending || !has_heard) && !weir_job_state_terminal(job->state));
 }

@@ -86,6 +86,18 @@ static void put_failing_checkpoint(const json_t *checkpoints, struct weir_buf *o
     }
 }
 
+static void put_lag(const json_t *job, struct weir_buf *out)
+{
+    size_t i;
+    json_t *vertex;
+    json_array_foreach (json_object_get(job, "vertices"), i, vertex) {
+        long long pending = weir_json_int(json_object_get(vertex, "metrics"), "pending-records");
+        if (pending >= 0 && strcmp(weir_json_text(vertex, "status"), "RUNNING") == 0) {
+            weir_buf_put_fmt(out, "lag       %lld records not yet read by %s\n", pending, weir_json_text(vertex, "name"));
+        }
+    }
+}
+
 static void put_lost_files(const json_t *job, struct weir_buf *out)
 {
     long long lost = weir_job_losses(job).files_lost;
@@ -178,6 +190,7 @@ static void print_status(const json_t *job, const json_t *exceptions, const json
     for (size_t i = 0; i < json_array_size(servers); i++) {
         put_server(json_array_get(servers, i), &out);
     }
+    put_lag(job, &out);
     put_lost_files(job, &out);
     put_savepoints(json_object_get(checkpoints, "latest"), &out);
     put_quiet_splits(job, &out);

@@ -77,6 +77,8 @@ static struct weir_task_report report_of(const Weir__Control__TaskStatus *status
                                                       .idle_splits = m->idle_splits,
                                                       .idle_split_rows = m->idle_split_rows,
                                                       .files_lost = m->files_lost,
+                                                      .has_pending_records = m->has_pending_records != 0,
+                                                      .pending_records = m->pending_records,
                                                       .quiet_partitions = m->quiet_partitions,
                                                       .quiet_partition = m->quiet_partition,
                                                       .leading_watermark_ms = m->leading_watermark_ms,

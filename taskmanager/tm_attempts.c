@@ -78,7 +78,7 @@ static bool phase_over(enum weir_task_phase phase)
 
 static struct weir_tm_status status_of(const struct held_task *task)
 {
-    static const struct weir_task_counts none = {.watermark_ms = INT64_MIN};
+    static const struct weir_task_counts none = {.watermark_ms = INT64_MIN, .pending_records = -1};
     return (struct weir_tm_status){
         .job_id = task->attempt->job_id,
         .attempt = task->attempt->number,

@@ -156,6 +156,9 @@ static Weir__Control__TaskStatus *status_message(const struct weir_tm_status *st
     m->metrics.quiet_partitions = atomic_load_explicit(&counts->quiet_partitions, memory_order_relaxed);
     m->metrics.quiet_partition = atomic_load_explicit(&counts->quiet_partition, memory_order_relaxed);
     m->metrics.leading_watermark_ms = atomic_load_explicit(&counts->leading_watermark_ms, memory_order_relaxed);
+    int64_t pending_records = atomic_load_explicit(&counts->pending_records, memory_order_relaxed);
+    m->metrics.has_pending_records = pending_records >= 0;
+    m->metrics.pending_records = pending_records >= 0 ? (uint64_t)pending_records : 0;
     m->status.task = &m->ref;
     m->status.metrics = &m->metrics;
     m->status.state = status->state;

@@ -128,19 +128,22 @@ static void counters_add(struct weir_task_counters *sum, const struct weir_task_
     sum->idle_splits += c->idle_splits;
     sum->idle_split_rows += c->idle_split_rows;
     sum->files_lost += c->files_lost;
+    sum->has_pending_records |= c->has_pending_records;
+    sum->pending_records += c->pending_records;
 }
 
-/* Flink's "metrics" object of a vertex or subtask; the last four are ours. */
+/* Flink's "metrics" object of a vertex or subtask; those from late-records-dropped on are ours. */
 static json_t *io_metrics(const struct weir_task_counters *c)
 {
-    return json_pack("{s:I, s:b, s:I, s:b, s:I, s:b, s:I, s:b, s:I, s:I, s:f, s:I, s:I, s:I, s:I, s:I}", "read-bytes", (json_int_t)c->bytes_in,
+    json_t *pending = c->has_pending_records ? json_integer((json_int_t)c->pending_records) : NULL; /* NULL leaves it out */
+    return json_pack("{s:I, s:b, s:I, s:b, s:I, s:b, s:I, s:b, s:I, s:I, s:f, s:I, s:I, s:I, s:I, s:I, s:o*}", "read-bytes", (json_int_t)c->bytes_in,
                      "read-bytes-complete", 1, "write-bytes", (json_int_t)c->bytes_out, "write-bytes-complete", 1, "read-records",
                      (json_int_t)c->records_in, "read-records-complete", 1, "write-records", (json_int_t)c->records_out,
                      "write-records-complete", 1, "accumulated-backpressured-time", (json_int_t)c->backpressured_ms,
                      "accumulated-idle-time", (json_int_t)c->idle_ms, "accumulated-busy-time", (double)c->busy_ms, "late-records-dropped",
                      (json_int_t)c->late_dropped, "errors-skipped", (json_int_t)c->errors_skipped,
                      "idle-splits", (json_int_t)c->idle_splits, "idle-split-records", (json_int_t)c->idle_split_rows,
-                     "files-lost", (json_int_t)c->files_lost);
+                     "files-lost", (json_int_t)c->files_lost, "pending-records", pending);
 }
 
 /* The run of `tasks` that belongs to a vertex (tasks are in vertex order). */

@@ -102,6 +102,23 @@ static void put_watermarks(struct weir_buf *out, const struct weir_rest_cluster 
     }
 }
 
+/* Only of the running sources that know the figure. */
+static void put_pending_records(struct weir_buf *out, const struct weir_rest_cluster *cluster)
+{
+    static const char name[] = "flink_taskmanager_job_task_operator_pendingRecords";
+    put_type(out, name, "records that a source's server has, and that are not read yet");
+    for (uint32_t j = 0; j < cluster->njobs; j++) {
+        const struct weir_job_view *job = &cluster->jobs[j];
+        for (uint32_t i = 0; i < job->ntasks; i++) {
+            if (job->tasks[i].state == WEIR_TASK_RUNNING && job->tasks[i].counters.has_pending_records) {
+                weir_buf_put_str(out, name);
+                put_task_labels(out, job, &job->tasks[i]);
+                weir_buf_put_fmt(out, "%" PRIu64 "\n", job->tasks[i].counters.pending_records);
+            }
+        }
+    }
+}
+
 static void put_jobs(struct weir_buf *out, const struct weir_rest_cluster *cluster, int64_t now_ms)
 {
     put_type(out, "flink_jobmanager_job_uptime", "milliseconds since the job is running");
@@ -192,6 +209,7 @@ void weir_rest_metrics_put(const struct weir_rest_cluster *cluster, int64_t now_
         put_task_metric(out, cluster, &task_metrics[i]);
     }
     put_watermarks(out, cluster);
+    put_pending_records(out, cluster);
     for (size_t i = 0; i < sizeof(table_metrics) / sizeof(table_metrics[0]); i++) {
         put_table_metric(out, cluster, &table_metrics[i]);
     }

@@ -33,6 +33,24 @@ START_TEST(task_metrics_carry_flinks_names_and_labels)
 }
 END_TEST
 
+START_TEST(pending_records_are_of_running_tasks_that_know_them)
+{
+    struct rest_views v;
+    rest_views_init(&v);
+    for (uint32_t i = 0; i < 3; i++) {
+        v.tasks[i].state = i == 2 ? WEIR_TASK_CANCELED : WEIR_TASK_RUNNING;
+        v.tasks[i].counters.has_pending_records = i > 0;
+        v.tasks[i].counters.pending_records = 1200 + i;
+    }
+    char *text = render(&v);
+    const char *sample = strstr(text, "\nflink_taskmanager_job_task_operator_pendingRecords{");
+    ck_assert_ptr_nonnull(sample);
+    ck_assert_int_eq(strncmp(strchr(sample, '}'), "} 1201\n", 7), 0);
+    ck_assert_ptr_null(strstr(strchr(sample, '}'), "pendingRecords"));
+    weir_free(text);
+}
+END_TEST
+
 START_TEST(label_values_are_escaped)
 {
     struct rest_views v;
@@ -69,6 +87,7 @@ Suite *rest_metrics_suite(void)
     Suite *suite = suite_create("rest_metrics");
     TCase *tc = tcase_create("all");
     tcase_add_test(tc, task_metrics_carry_flinks_names_and_labels);
+    tcase_add_test(tc, pending_records_are_of_running_tasks_that_know_them);
     tcase_add_test(tc, label_values_are_escaped);
     tcase_add_test(tc, every_line_is_a_comment_or_a_sample);
     suite_add_tcase(suite, tc);

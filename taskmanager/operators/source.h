@@ -55,6 +55,7 @@ struct weir_source_stats {
     uint32_t quiet_partition;     /* the number of the first of them */
     int64_t leading_watermark_ms; /* of the split that is furthest ahead; 0: none has given a row */
     uint32_t files_lost;          /* as in weir_source_poll */
+    int64_t pending_records;      /* as in weir_source_vtable; -1: unknown */
 };
 
 struct weir_source_op;

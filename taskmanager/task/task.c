@@ -80,6 +80,7 @@ struct weir_task *weir_task_create(const struct weir_task_spec *spec)
     task->ctx.files = &task->files;
     task->ctx.effort = &task->effort;
     atomic_init(&task->counts.watermark_ms, INT64_MIN);
+    atomic_init(&task->counts.pending_records, -1);
     task->stepped_ns = weir_clock_mono_ns(spec->env.clock);
     task->flushed = true;
     return task;
@@ -719,6 +720,7 @@ static void publish_counts(struct weir_task *task)
         atomic_store_explicit(&task->counts.idle_splits, stats.idle_splits, memory_order_relaxed);
         atomic_store_explicit(&task->counts.idle_split_rows, stats.idle_split_rows, memory_order_relaxed);
         atomic_store_explicit(&task->counts.files_lost, stats.files_lost, memory_order_relaxed);
+        atomic_store_explicit(&task->counts.pending_records, stats.pending_records, memory_order_relaxed);
         atomic_store_explicit(&task->counts.quiet_partitions, stats.quiet_partitions, memory_order_relaxed);
         atomic_store_explicit(&task->counts.quiet_partition, stats.quiet_partition, memory_order_relaxed);
         atomic_store_explicit(&task->counts.leading_watermark_ms, stats.leading_watermark_ms, memory_order_relaxed);

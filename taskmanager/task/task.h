@@ -93,6 +93,7 @@ struct weir_task_counts {
     _Atomic uint32_t idle_splits, quiet_partitions, quiet_partition; /* with the next two: weir_source_stats */
     _Atomic uint64_t idle_split_rows;
     _Atomic uint64_t files_lost;
+    _Atomic int64_t pending_records; /* -1: unknown */
     _Atomic int64_t leading_watermark_ms;
     _Atomic bool ended; /* all input has ended; only the last checkpoint is waited for */
 };

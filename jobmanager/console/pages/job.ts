@@ -33,6 +33,8 @@ export function jobPage(id: string): Page {
     if (failure) note(failure, job.state === "FAILED" ? "act" : "look");
     if (late) note(`${plural(late, "late row")} dropped`);
     if (skipped) note(`${plural(skipped, "bad record")} skipped`);
+    const pending = job.state === "RUNNING" ? sum("pending-records") : 0;
+    if (pending) parts.push(html("p", { class: "muted" }, `${plural(pending, "record")} not yet read`));
     parts.push(section("Tasks", taskTable(job, before)), html("p", { class: "muted" }, `${id} · ${plural(job.restarts, "restart")}`));
     before = job;
     return parts;

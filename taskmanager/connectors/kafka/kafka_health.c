@@ -52,8 +52,8 @@ void weir__kafka_health_destroy(struct weir_kafka_health *health)
 void weir__kafka_health_set_readers(struct weir_kafka_health *health, bool own_reads, const char *why)
 {
     weir_assert(own_reads ? health->own_feed != NULL : why != NULL);
-    char *remark = why == NULL ? weir_strdup("read by weir")
-                               : weir_strfmt("%sread by librdkafka (%s)", own_reads ? "read by weir; " : "", why);
+    char *remark = why == NULL ? weir_strdup(WEIR_HEALTH_READ_BY "weir")
+                               : weir_strfmt("%s" WEIR_HEALTH_READ_BY "librdkafka (%s)", own_reads ? WEIR_HEALTH_READ_BY "weir; " : "", why);
     weir_mutex_lock(&health->mutex);
     WEIR_HEALTH_SET(health->record.remark, remark);
     health->own_reads = own_reads;

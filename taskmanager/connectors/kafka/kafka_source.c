@@ -32,13 +32,10 @@
 #include "common/catalog/connector_desc.h"
 #include "common/catalog/kafka_reader.h"
 #include "taskmanager/connectors/kafka/fetch_feed.h"
-#include "taskmanager/connectors/kafka/kafka_health.h"
 #include "taskmanager/connectors/kafka/kafka_library_feed.h"
 #include "taskmanager/connectors/kafka/kafka_metadata.h"
 #include "taskmanager/connectors/kafka/kafka_offsets.h"
-#include "taskmanager/connectors/kafka/kafka_position.h"
-#include "taskmanager/connectors/kafka/kafka_source_splits.h"
-#include "taskmanager/connectors/kafka/kafka_watch.h"
+#include "taskmanager/connectors/kafka/kafka_progress.h"
 #include "taskmanager/connectors/records.h"
 
 #include <stdio.h>
@@ -47,491 +44,13 @@ enum {
     POLL_EFFORT_MAX = 16 * WEIR_KAFKA_RUN_MAX, /* in messages, whether they make rows or not */
     EVENT_EFFORT = 8,
     MEM_FULL_WAIT_MS = 10,
-    WATERMARKS_TIMEOUT_MS = 5000,
     ENUMERATE_TIMEOUT_MS = 10000, /* the JobManager's call of it waits for 30 s */
     PREFETCH_BYTES_MAX = 64 << 20,
     PREFETCH_BYTES_MIN = 1 << 20,
     PREFETCH_SHARE = 16, /* of the TaskManager's budget */
 };
 
-enum phase { READING, CHECKING_LAST, CHECKING_FIRST, DELETED };
-
-struct kafka_split {
-    char *topic;
-    int32_t partition;
-    int64_t stop; /* WEIR_KAFKA_UNBOUNDED: none */
-    struct weir_kafka_position position; /* (KAFKASOURCE-1) */
-    int64_t reported_end; /* the offset at which the end of the partition was last reported, or -1 */
-    enum phase phase;
-    struct weir_kafka_feed *feed;
-    struct weir_kafka_topic_id other_id; /* that the topic has instead of the position's (KAFKASOURCE-9) */
-    bool assigned;   /* the feed fetches what the phase needs; until then its events are outdated */
-    bool is_fetched; /* the feed has started it */
-    bool finished;
-    bool is_held_up;       /* by a comparison, or by the first fetch after it */
-    bool begins_anew;      /* position 0 stands for the first offset that the broker has */
-    bool is_suspect;       /* it was deleted, is too short, or differs from the last mark */
-    bool first_differs;    /* an audit has found so */
-    bool first_is_checked; /* the partition reaches the first mark, and did not differ from it */
-};
-
-struct kafka_source {
-    struct weir_source base;
-    const struct weir_conn_ctx *ctx;
-    struct weir_records *records;
-    struct weir_batch_builder builder;
-    struct weir_kafka_client *client;
-    rd_kafka_t *handle;
-    rd_kafka_queue_t *client_queue; /* librdkafka's own errors */
-    struct weir_kafka_feed *library_feed;
-    struct weir_kafka_feed *own_feed; /* NULL: only librdkafka reads */
-    bool own_goes_first;              /* the feeds take turns */
-    struct weir_kafka_health *health;
-    uint64_t prefetch_bytes, charged_bytes; /* of librdkafka, which is charged once it reads */
-
-    struct kafka_split *splits;
-    uint32_t nsplits;
-    bool has_unassigned;
-    bool outlives_topics; /* (KAFKASOURCE-8) */
-    uint32_t nfinished;
-
-    struct weir_kafka_run run; /* its messages from `at` on are not decoded yet */
-    uint32_t run_split;        /* WEIR_KAFKA_NO_SPLIT: there is no run */
-    uint32_t at;
-    bool is_drained; /* the feeds had nothing when they were last asked */
-    struct weir_nested_writer headers;
-
-    struct weir_kafka_offsets *offsets; /* NULL: there is no group to tell */
-    struct weir_kafka_watch *watch;
-
-    /* A partition whose position the broker does not have, and the question what it has. */
-    struct weir_work work;
-    uint32_t lost_split;
-    bool lost;
-    rd_kafka_resp_err_t lost_code;
-    int64_t lost_low, lost_high;
-};
-
-/* --- partitions ------------------------------------------------------------------------------------------------------ */
-
-static int64_t stop_of(const struct kafka_split *split)
-{
-    return split->stop == WEIR_KAFKA_UNBOUNDED ? INT64_MAX : split->stop;
-}
-
-static struct weir_kafka_start start_of(const struct kafka_split *split)
-{
-    const struct weir_kafka_position *position = &split->position;
-    bool begins_anew = split->begins_anew && position->next == 0;
-    int64_t offset = split->phase == CHECKING_LAST    ? position->last.offset
-                     : split->phase == CHECKING_FIRST ? position->first.offset
-                     : begins_anew                    ? WEIR_KAFKA_EARLIEST
-                                                      : position->next;
-    return (struct weir_kafka_start){.topic = split->topic, .partition = split->partition, .offset = offset, .stop = stop_of(split),
-                                     .last_epoch = offset == position->next ? position->leader_epoch : -1,
-                                     .topic_id = weir__kafka_topic_id_known(split->other_id) ? split->other_id : position->topic_id};
-}
-
-static void assign(struct kafka_source *source)
-{
-    for (uint32_t i = 0; i < source->nsplits; i++) {
-        struct kafka_split *split = &source->splits[i];
-        if (split->assigned) {
-            continue;
-        }
-        bool was_fetched = split->is_fetched;
-        split->is_fetched = !split->finished && split->phase != DELETED;
-        if (split->is_fetched) {
-            struct weir_kafka_start start = start_of(split);
-            split->feed->vtable->start(split->feed, i, &start);
-        } else if (was_fetched) {
-            split->feed->vtable->stop(split->feed, i);
-        }
-        source->run_split = source->run_split == i ? WEIR_KAFKA_NO_SPLIT : source->run_split;
-        split->assigned = true;
-    }
-    source->has_unassigned = false;
-}
-
-static void split_move(struct kafka_source *source, struct kafka_split *split, enum phase phase)
-{
-    weir_assert(!split->finished);
-    split->phase = phase;
-    split->assigned = false;
-    split->is_held_up = true;
-    split->reported_end = -1;
-    source->has_unassigned = true;
-}
-
-/* Moves the position on to an offset that no message leads to, so its epoch is unknown. */
-static void split_pass(struct kafka_split *split, int64_t offset)
-{
-    if (offset > split->position.next) {
-        split->position.next = offset;
-        split->position.leader_epoch = -1;
-    }
-}
-
-/* The partition is read to its stop: nothing more of it is fetched. */
-static void split_finish(struct kafka_source *source, struct kafka_split *split)
-{
-    weir_assert(!split->finished);
-    split->finished = true;
-    split_pass(split, split->stop);
-    source->nfinished++;
-    split->feed->vtable->finish(split->feed, (uint32_t)(split - source->splits));
-}
-
-static void charge_library(struct kafka_source *source)
-{
-    weir_mem_charge(source->ctx->mem, source->prefetch_bytes - source->charged_bytes);
-    source->charged_bytes = source->prefetch_bytes;
-}
-
-/* KAFKASOURCE-3 */
-static void split_hand_over(struct kafka_source *source, struct kafka_split *split, const char *why)
-{
-    weir_assert(split->feed == source->own_feed);
-    weir_log(source->ctx->log, WEIR_LOG_INFO, "kafka_read_by_librdkafka", "table", source->ctx->table->name, "topic", split->topic,
-             "partition", WEIR_LOG_INT(split->partition), "why", why, NULL);
-    split->feed = source->library_feed;
-    split->is_fetched = false;
-    split_move(source, split, split->phase);
-    charge_library(source);
-    bool own_reads = false;
-    for (uint32_t i = 0; i < source->nsplits; i++) {
-        own_reads = own_reads || (source->splits[i].feed == source->own_feed && !source->splits[i].finished);
-    }
-    weir__kafka_health_set_readers(source->health, own_reads, why);
-}
-
-/* --- what is no longer there ----------------------------------------------------------------------------------------- */
-
-static void lost_run(struct weir_work *work)
-{
-    struct kafka_source *source = (struct kafka_source *)((char *)work - offsetof(struct kafka_source, work));
-    const struct kafka_split *split = &source->splits[source->lost_split];
-    source->lost_code = rd_kafka_query_watermark_offsets(source->handle, split->topic, split->partition, &source->lost_low,
-                                                         &source->lost_high, WATERMARKS_TIMEOUT_MS);
-}
-
-static void lost_done(struct weir_work *work)
-{
-    struct kafka_source *source = (struct kafka_source *)((char *)work - offsetof(struct kafka_source, work));
-    source->ctx->wake(source->ctx->wake_ctx);
-}
-
-/* Asks which offsets the broker has of the partition. One split is asked about at a time, and any
- * other is fetched again later, so that it comes here once more. */
-static void split_lose(struct kafka_source *source, struct kafka_split *split)
-{
-    if (source->lost) {
-        split_move(source, split, split->phase);
-        return;
-    }
-    source->lost = true;
-    source->lost_split = (uint32_t)(split - source->splits);
-    split->assigned = false;
-    weir_executor_submit(source->ctx->executor, &source->work);
-}
-
-static void split_warn(const struct kafka_source *source, const struct kafka_split *split, const char *event, const char *effect)
-{
-    weir_log(source->ctx->log, WEIR_LOG_WARN, event, "table", source->ctx->table->name, "topic", split->topic, "partition",
-             WEIR_LOG_INT(split->partition), "read_up_to", WEIR_LOG_INT(split->position.next), "effect", effect, NULL);
-}
-
-static void split_begin_anew(struct kafka_source *source, struct kafka_split *split)
-{
-    weir_assert(source->outlives_topics);
-    split_warn(source, split, "kafka_topic_made_anew", "it is read from its beginning");
-    split->position = weir__kafka_position_at(0);
-    split->position.topic_id = split->other_id;
-    split->other_id = (struct weir_kafka_topic_id){0};
-    split->begins_anew = true;
-    split->is_suspect = split->first_is_checked = split->first_differs = false;
-    weir__kafka_watch_mark(source->watch, split->topic, split->partition, split->position.first);
-    split_move(source, split, READING);
-}
-
-static enum weir_rc changed_error(const struct kafka_source *source, const struct kafka_split *split, struct weir_error *err)
-{
-    return weir_error_set(err, WEIR_NOT_FOUND,
-                          "table %s: topic %s, partition %d: offset %lld is to be read next, but the records before it are not those that "
-                          "were read: the topic was made anew, or the brokers have lost records; nothing is skipped or repeated "
-                          "silently, so submit the job anew with scan.startup.mode earliest-offset to go on",
-                          source->ctx->table->name, split->topic, (int)split->partition, (long long)split->position.next);
-}
-
-static enum weir_rc truncated_error(const struct kafka_source *source, const struct kafka_split *split, int64_t offset,
-                                    struct weir_error *err)
-{
-    return weir_error_set(err, WEIR_NOT_FOUND,
-                          "table %s: topic %s, partition %d: offset %lld is to be read next, but the log was truncated at offset %lld: "
-                          "the brokers have lost records that were read, as after an unclean leader election; nothing is skipped or "
-                          "repeated silently, so submit the job anew with scan.startup.mode specific-offsets or earliest-offset to go on",
-                          source->ctx->table->name, split->topic, (int)split->partition, (long long)split->position.next, (long long)offset);
-}
-
-/* The topic is not the one that was read (KAFKASOURCE-8, KAFKASOURCE-9). */
-static enum weir_rc split_replace(struct kafka_source *source, struct kafka_split *split, struct weir_error *err)
-{
-    if (!source->outlives_topics) {
-        return changed_error(source, split, err);
-    }
-    split_begin_anew(source, split);
-    return WEIR_OK;
-}
-
-static void split_check_again(struct kafka_source *source, struct kafka_split *split)
-{
-    split_move(source, split, split->position.last.offset >= 0 ? CHECKING_LAST : READING);
-}
-
-/* KAFKASOURCE-9 */
-static enum weir_rc take_other_id(struct kafka_source *source, struct kafka_split *split, struct weir_kafka_topic_id id,
-                                  struct weir_error *err)
-{
-    bool is_own = weir__kafka_topic_id_equal(id, split->position.topic_id); /* a broker's metadata were outdated */
-    if (!is_own && split->position.next == 0) {
-        split->position.topic_id = id;
-        is_own = true;
-    }
-    split->other_id = is_own ? (struct weir_kafka_topic_id){0} : id;
-    if (!is_own && split->position.last.offset < 0) {
-        return split_replace(source, split, err);
-    }
-    split_check_again(source, split);
-    return WEIR_OK;
-}
-
-/* The mark's record is not there. `is_passed`: the partition goes on behind its offset. */
-static enum weir_rc check_in_vain(struct kafka_source *source, struct kafka_split *split, bool is_passed, struct weir_error *err)
-{
-    if (weir__kafka_topic_id_known(split->other_id)) {
-        return split_replace(source, split, err);
-    }
-    if (split->phase == CHECKING_LAST) {
-        split_move(source, split, CHECKING_FIRST);
-    } else if (split->is_suspect) {
-        split->first_is_checked = is_passed;
-        split_lose(source, split);
-    } else {
-        split_move(source, split, READING);
-    }
-    return WEIR_OK;
-}
-
-/* The last record that was read is still there. */
-static void check_passed(struct kafka_source *source, struct kafka_split *split)
-{
-    struct weir_kafka_position *position = &split->position;
-    if (weir__kafka_topic_id_known(split->other_id)) {
-        position->topic_id = split->other_id;
-        position->leader_epoch = -1;
-        split->other_id = (struct weir_kafka_topic_id){0};
-    }
-    split->phase = READING;
-    split->is_suspect = split->first_is_checked = false;
-    if (split->feed == source->own_feed && position->leader_epoch >= 0 && position->next > position->last.offset + 1) {
-        split_move(source, split, READING); /* only the broker can tell whether the offsets in between are still the same */
-    }
-}
-
-/* Compares a message that was fetched with the mark of the phase (KAFKASOURCE-7). */
-static enum weir_rc check_mark(struct kafka_source *source, struct kafka_split *split, struct weir_kafka_mark found, struct weir_error *err)
-{
-    bool is_last = split->phase == CHECKING_LAST;
-    struct weir_kafka_mark mark = is_last ? split->position.last : split->position.first;
-    bool differs = found.offset == mark.offset && found.hash != mark.hash;
-    bool has_read_new_topic = split->first_differs && is_last && !differs && found.offset == mark.offset;
-    if (has_read_new_topic || (differs && !source->outlives_topics)) {
-        return changed_error(source, split, err);
-    }
-    if (differs && !is_last) {
-        split_begin_anew(source, split);
-    } else if (is_last && found.offset == mark.offset && !differs) {
-        check_passed(source, split);
-    } else if (found.offset >= mark.offset) {
-        split->is_suspect = split->is_suspect || differs;
-        return check_in_vain(source, split, true, err);
-    }
-    return WEIR_OK;
-}
-
-/* True if the feed itself will say whether the topic is another one now. */
-static bool is_told_by_id(const struct kafka_source *source, const struct kafka_split *split)
-{
-    return split->feed == source->own_feed && weir__kafka_topic_id_known(split->position.topic_id);
-}
-
-/* Follows the newest look in which partitions are deleted. One that is back may be the old one,
- * since brokers can be wrong. */
-static void follow_watch(struct kafka_source *source)
-{
-    for (uint32_t i = 0; i < source->nsplits; i++) {
-        struct kafka_split *split = &source->splits[i];
-        bool is_gone = weir__kafka_watch_is_gone(source->watch, split->topic, split->partition);
-        if (!split->finished && !split->first_differs &&
-            weir__kafka_watch_is_changed(source->watch, split->topic, split->partition, split->position.first)) {
-            split->first_differs = split->is_suspect = true;
-            split_move(source, split, CHECKING_LAST);
-        }
-        if (split->finished || is_gone == (split->phase == DELETED)) {
-            continue;
-        }
-        if (is_gone) {
-            split_warn(source, split, "kafka_topic_deleted", "its unread records are lost; the other topics are read on");
-            split->is_suspect = true;
-            split_move(source, split, DELETED);
-        } else if (split->position.last.offset >= 0) {
-            split_move(source, split, CHECKING_LAST);
-        } else if (source->outlives_topics && !is_told_by_id(source, split)) {
-            split_begin_anew(source, split);
-        } else {
-            split_move(source, split, READING);
-        }
-    }
-}
-
-/* With the broker's offsets at hand: true if the lost split can go on (KAFKASOURCE-8). */
-static bool recover_lost(struct kafka_source *source)
-{
-    struct kafka_split *split = &source->splits[source->lost_split];
-    int64_t first = split->position.first.offset;
-    if (!source->outlives_topics || source->lost_code != RD_KAFKA_RESP_ERR_NO_ERROR ||
-        !(split->is_suspect || split->position.next > source->lost_high)) {
-        return false;
-    }
-    if (first < 0 || first >= source->lost_high) {
-        split_begin_anew(source, split);
-    } else if (!split->first_is_checked && first >= source->lost_low) {
-        split->is_suspect = true;
-        split_move(source, split, CHECKING_FIRST);
-    } else {
-        return false;
-    }
-    source->lost = false;
-    return true;
-}
-
-static enum weir_rc lost_error(const struct kafka_source *source, struct weir_error *err)
-{
-    const struct kafka_split *split = &source->splits[source->lost_split];
-    bool gone = source->lost_code == RD_KAFKA_RESP_ERR_NO_ERROR &&
-                (split->position.next < source->lost_low || split->position.next > source->lost_high);
-    if (!gone && split->is_suspect && source->lost_code == RD_KAFKA_RESP_ERR_NO_ERROR) {
-        return changed_error(source, split, err);
-    }
-    if (!gone) { /* a former leader of the partition may have answered, so a restart may succeed */
-        return weir_error_set(err, WEIR_IO,
-                              "table %s: topic %s, partition %d: a broker refused offset %lld as out of range, and did "
-                              "not confirm that when asked for its offsets",
-                              source->ctx->table->name, split->topic, (int)split->partition, (long long)split->position.next);
-    }
-    char there[96];
-    (void)snprintf(there, sizeof(there), "offsets %lld to %lld", (long long)source->lost_low, (long long)source->lost_high);
-    return weir_error_set(err, WEIR_NOT_FOUND,
-                          "table %s: topic %s, partition %d: offset %lld is to be read next, but the broker has %s: the records were deleted "
-                          "before they were read (retention), or the topic was made anew; nothing is skipped silently, so submit the job "
-                          "anew with scan.startup.mode earliest-offset to go on",
-                          source->ctx->table->name, split->topic, (int)split->partition, (long long)split->position.next, there);
-}
-
-/* --- events ---------------------------------------------------------------------------------------------------------- */
-
-static enum weir_rc take_trouble(struct kafka_source *source, struct kafka_split *split, const struct weir_kafka_event *event,
-                                 struct weir_error *err)
-{
-    char what[WEIR_RECORD_POSITION_MAX] = "Kafka client";
-    if (split != NULL) {
-        (void)snprintf(what, sizeof(what), "topic %.200s, partition %d", split->topic, (int)split->partition);
-    }
-    enum weir_rc rc = weir__kafka_error(err, (rd_kafka_resp_err_t)event->code, event->text, what);
-    bool unsure = weir__kafka_passes((rd_kafka_resp_err_t)event->code, NULL) == WEIR_KAFKA_UNSURE;
-    if (unsure) {
-        weir__kafka_watch_doubt(source->watch);
-    }
-    if (unsure && split != NULL && split->phase == READING && split->position.last.offset >= 0) {
-        split_move(source, split, CHECKING_LAST); /* it may be made anew before the watch believes that it is gone */
-    }
-    /* A source reads without its group: what the group's coordinator says concerns commits only. */
-    if (rc == WEIR_EXTERNAL || unsure || split == NULL) {
-        weir_log(source->ctx->log, WEIR_LOG_WARN, "kafka_source", "table", source->ctx->table->name, "error", err->text, NULL);
-        return WEIR_OK;
-    }
-    return weir_error_prefix(err, "table %s", source->ctx->table->name);
-}
-
-/* KAFKASOURCE-2. A gap does not move the position: only a stop needs to rely on it. */
-static enum weir_rc take_end(struct kafka_source *source, struct kafka_split *split, const struct weir_kafka_event *event,
-                             struct weir_error *err)
-{
-    if (split->phase != READING) {
-        return check_in_vain(source, split, event->offset > split->position.first.offset, err);
-    }
-    if (event->news == WEIR_KAFKA_AT_END) {
-        split_pass(split, event->offset);
-    }
-    split->reported_end = split->position.next;
-    split->is_held_up = false;
-    if (event->offset >= stop_of(split)) {
-        split_finish(source, split);
-    }
-    return WEIR_OK;
-}
-
-static enum weir_rc take_outside(struct kafka_source *source, struct kafka_split *split, struct weir_error *err)
-{
-    if (split->phase != READING) {
-        return check_in_vain(source, split, false, err);
-    }
-    split_lose(source, split);
-    return WEIR_OK;
-}
-
-static enum weir_rc take_event(struct kafka_source *source, const struct weir_kafka_event *event, struct weir_error *err)
-{
-    if (event->split == WEIR_KAFKA_NO_SPLIT) {
-        return take_trouble(source, NULL, event, err);
-    }
-    weir_assert(event->split < source->nsplits);
-    struct kafka_split *split = &source->splits[event->split];
-    if (split->finished || !split->assigned || split->phase == DELETED) {
-        return WEIR_OK;
-    }
-    if (split->phase == READING && !weir__kafka_topic_id_known(split->position.topic_id) &&
-        (event->news == WEIR_KAFKA_MESSAGES || event->news == WEIR_KAFKA_AT_END)) {
-        split->position.topic_id = event->topic_id;
-    }
-    switch (event->news) {
-    case WEIR_KAFKA_MESSAGES:
-        source->run = event->run;
-        source->run_split = event->split;
-        source->at = 0;
-        break;
-    case WEIR_KAFKA_AT_END:
-    case WEIR_KAFKA_AT_GAP:
-        return take_end(source, split, event, err);
-    case WEIR_KAFKA_TROUBLE:
-        return take_trouble(source, split, event, err);
-    case WEIR_KAFKA_OUTSIDE:
-        return take_outside(source, split, err);
-    case WEIR_KAFKA_TRUNCATED: /* without ids, a topic that was made anew looks the same */
-        return source->outlives_topics && !weir__kafka_topic_id_known(split->position.topic_id)
-                   ? take_outside(source, split, err)
-                   : truncated_error(source, split, event->offset, err);
-    case WEIR_KAFKA_OTHER_TOPIC:
-        return take_other_id(source, split, event->topic_id, err);
-    case WEIR_KAFKA_NEW_LEADER:
-        split_check_again(source, split);
-        break;
-    case WEIR_KAFKA_DECLINED:
-        split_hand_over(source, split, event->text);
-        break;
-    }
-    return WEIR_OK;
-}
+/* --- messages -------------------------------------------------------------------------------------------------------- */
 
 /* Takes an event from either feed. AGAIN: neither has one. */
 static enum weir_rc take_next_event(struct kafka_source *source, struct weir_error *err)
@@ -547,10 +66,8 @@ static enum weir_rc take_next_event(struct kafka_source *source, struct weir_err
     if (rc != WEIR_OK) {
         return rc == WEIR_AGAIN ? rc : weir_error_prefix(err, "table %s", source->ctx->table->name);
     }
-    return take_event(source, &event, err);
+    return weir__kafka_progress_take_event(source, &event, err);
 }
-
-/* --- messages -------------------------------------------------------------------------------------------------------- */
 
 static void position_format(void *ctx, uint32_t idx, char out[WEIR_RECORD_POSITION_MAX])
 {
@@ -629,8 +146,8 @@ static void end_run(struct kafka_source *source, struct kafka_split *split)
     if (split->finished || !split->assigned || split->phase != READING) {
         return;
     }
-    if (run->next >= stop_of(split)) {
-        split_finish(source, split);
+    if (run->next >= weir__kafka_progress_stop(split)) {
+        weir__kafka_progress_finish(source, split);
     } else if (run->next > split->position.next) {
         split->position.next = run->next;
         split->position.leader_epoch = run->leader_epoch;
@@ -647,7 +164,7 @@ static enum weir_rc decode(struct kafka_source *source, struct kafka_split *spli
     bool takes_tombstones = weir__records_takes_tombstones(source->records);
     bool makes_rows = takes_tombstones || run->values[source->at].data != NULL;
     uint32_t count = run->count;
-    while (run->messages[count - 1].offset >= stop_of(split)) {
+    while (run->messages[count - 1].offset >= weir__kafka_progress_stop(split)) {
         count--;
     }
     uint32_t end = source->at + 1;
@@ -675,9 +192,9 @@ static enum weir_rc take_some(struct kafka_source *source, struct weir_source_po
     if (source->at == source->run.count || split->finished || !split->assigned) {
         end_run(source, split);
     } else if (split->phase != READING) {
-        rc = check_mark(source, split, mark_at(source, source->at++), err);
-    } else if (source->run.messages[source->at].offset >= stop_of(split)) {
-        split_finish(source, split);
+        rc = weir__kafka_progress_check_mark(source, split, mark_at(source, source->at++), err);
+    } else if (source->run.messages[source->at].offset >= weir__kafka_progress_stop(split)) {
+        weir__kafka_progress_finish(source, split);
     } else if (source->run.messages[source->at].offset < split->position.next) {
         source->at++;
     } else if (source->run.values[source->at].len > (size_t)source->ctx->settings->record_bytes_max) {
@@ -799,7 +316,7 @@ static enum weir_rc choose_feed(struct kafka_source *source, const rd_kafka_conf
         why = rc == WEIR_OK ? NULL : err->text;
     }
     if (source->own_feed == NULL) {
-        charge_library(source);
+        weir__kafka_progress_charge_library(source);
     }
     source->health = weir__kafka_health_create(ctx, source->own_feed);
     weir__kafka_health_set_readers(source->health, source->own_feed != NULL, why);
@@ -861,8 +378,6 @@ static enum weir_rc create(const struct weir_conn_ctx *ctx, struct weir_source *
     source->run_split = WEIR_KAFKA_NO_SPLIT;
     source->is_drained = true;
     source->outlives_topics = weir_table_option(ctx->table, "topic-pattern") != NULL && !weir_connector_bounded(ctx->table);
-    source->work.run = lost_run;
-    source->work.done = lost_done;
     rc = open_client(source, err);
     if (rc != WEIR_OK) {
         destroy(&source->base);
@@ -907,14 +422,8 @@ static enum weir_rc add_split(struct weir_source *base, struct weir_split split,
 /* What goes on besides messages: splits to begin with, the client's errors, a partition that lost records, a schema. */
 static enum weir_rc attend(struct kafka_source *source, struct weir_error *err)
 {
-    if (source->lost && !source->work.in_flight && !recover_lost(source)) {
-        return lost_error(source, err);
-    }
-    if (!source->lost && weir__kafka_watch_take_news(source->watch)) {
-        follow_watch(source);
-    }
-    if (source->has_unassigned && !source->lost) {
-        assign(source);
+    if (weir__kafka_progress_tend(source, err) != WEIR_OK) {
+        return err->rc;
     }
     (void)rd_kafka_poll(source->handle, 0);
     weir__kafka_offsets_serve(source->offsets);
@@ -1026,7 +535,7 @@ static int64_t pending_records(const struct weir_source *base)
         if (end < 0) {
             return -1;
         }
-        end = end < stop_of(split) ? end : stop_of(split);
+        end = end < weir__kafka_progress_stop(split) ? end : weir__kafka_progress_stop(split);
         if (end > split->position.next && __builtin_add_overflow(pending, end - split->position.next, &pending)) {
             return -1;
         }

@@ -27,7 +27,7 @@ struct weir_table_health {
     int64_t waiting_ms;  /* for how long the server has been failing or silent; 0: it is well */
     int64_t retry_in_ms; /* until the next try */
     int64_t p99_ms;      /* of the latest requests */
-    uint32_t clients, connected;
+    uint32_t clients, connected; /* no client: a library keeps the connections, and does not tell of them */
     uint64_t rows_held, bytes_held;
     uint64_t requests_under_way; /* opening a connection counts as one */
     uint64_t requests, failures; /* since the attempt began */

@@ -61,7 +61,7 @@ export interface Server {
   table: string;
   system: string;
   server: string;
-  state: "ok" | "idle" | "waiting";
+  state: "ok" | "idle" | "waiting" | "unwatched";
   reason: string;
   "waiting-ms": number;
   "rows-held": number;

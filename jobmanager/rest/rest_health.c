@@ -7,9 +7,10 @@
 static json_t *health_document(const struct weir_table_health *health, int64_t now_ms)
 {
     bool waits = health->waiting_ms > 0;
+    const char *state = waits ? "waiting" : health->connected > 0 ? "ok" : health->clients > 0 ? "idle" : "unwatched";
     json_t *document = json_pack("{s:s, s:s, s:s, s:s, s:s, s:s, s:s}", "table", health->table, "connector", health->connector,
                                  "system", health->system, "server", health->server, "state",
-                                 waits ? "waiting" : health->connected > 0 ? "ok" : "idle", "reason", health->reason,
+                                 state, "reason", health->reason,
                                  "remark", health->remark);
     const struct {
         const char *key;

@@ -19,7 +19,7 @@ static const struct weir_connector connectors[] = {
     {"http-async-sink", .writer = &weir__http_writer},
     {"http-sink", .writer = &weir__http_writer},
     {"jdbc", .fetcher = &weir__jdbc_fetcher, .writer = &weir__jdbc_writer, .lookup = &weir__jdbc_lookup, .query = &weir__jdbc_query},
-    {"kafka", .source = &weir__kafka_source, .sink = &weir__kafka_sink},
+    {"kafka", .source = &weir__kafka_source, .sink = &weir__kafka_sink, .makes_clients = true},
     {"kinesis", .fetcher = &weir__kinesis_fetcher, .writer = &weir__kinesis_writer},
     {"mqtt", .receiver = &weir__mqtt_receiver, .writer = &weir__mqtt_writer},
     {"nexmark", .source = &weir__nexmark_source},
@@ -29,7 +29,7 @@ static const struct weir_connector connectors[] = {
     {"pubsub", .receiver = &weir__pubsub_receiver, .writer = &weir__pubsub_writer},
     {"rabbitmq", .receiver = &weir__rabbitmq_receiver, .writer = &weir__rabbitmq_writer},
     {"redis", .writer = &weir__redis_writer, .lookup = &weir__redis_lookup},
-    {"upsert-kafka", .source = &weir__upsert_kafka_source, .sink = &weir__upsert_kafka_sink},
+    {"upsert-kafka", .source = &weir__upsert_kafka_source, .sink = &weir__upsert_kafka_sink, .makes_clients = true},
     {"values", .source = &weir__values_source},
 };
 

@@ -67,7 +67,7 @@ START_TEST(tables_with_a_client_are_known)
         bool has_client;
     } cases[] = {
         {"jdbc", NULL, true},     {"mqtt", "json", true},        {"pipeline", NULL, true},        {"kafka", "avro-confluent", true},
-        {"kafka", "json", false}, {"filesystem", "json", false}, {"filesystem", "parquet", true}, {"datagen", NULL, false},
+        {"kafka", "json", true},  {"filesystem", "json", false}, {"filesystem", "parquet", true}, {"datagen", NULL, false},
     };
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         struct weir_table_spec table = {.name = "t", .connector = cases[i].connector, .format = cases[i].format};

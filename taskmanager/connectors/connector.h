@@ -177,7 +177,7 @@ struct weir_source_vtable {
     bool (*knows_positions)(const struct weir_source *source);
 
     /* How many records the server has for this subtask that poll has not handed out yet; -1 if that
-     * is unknown. It is called often, so it answers from what the source last heard. NULL: unknown. */
+     * is unknown. It answers from what the source last heard. NULL: unknown. */
     int64_t (*pending_records)(const struct weir_source *source);
 };
 

@@ -354,9 +354,12 @@ static void find_quiet(struct weir_source_op *op, int64_t least_ms)
 
 struct weir_source_stats weir_source_op_stats(const struct weir_source_op *op)
 {
-    struct weir_source_stats stats = op->stats;
-    stats.pending_records = op->source->vtable->pending_records != NULL ? op->source->vtable->pending_records(op->source) : -1;
-    return stats;
+    return op->stats;
+}
+
+int64_t weir_source_op_pending_records(const struct weir_source_op *op)
+{
+    return op->source->vtable->pending_records != NULL ? op->source->vtable->pending_records(op->source) : -1;
 }
 
 /* Sets which splits are finished or idle, and what watermark follows (SOURCE-1, SOURCE-2). Returns whether every unfinished split is idle. */

@@ -55,7 +55,6 @@ struct weir_source_stats {
     uint32_t quiet_partition;     /* the number of the first of them */
     int64_t leading_watermark_ms; /* of the split that is furthest ahead; 0: none has given a row */
     uint32_t files_lost;          /* as in weir_source_poll */
-    int64_t pending_records;      /* as in weir_source_vtable; -1: unknown */
 };
 
 struct weir_source_op;
@@ -103,6 +102,9 @@ enum weir_rc weir_source_state_list(struct weir_slice state, void (*each)(void *
 
 /* As of the last poll. */
 struct weir_source_stats weir_source_op_stats(const struct weir_source_op *op);
+
+/* As in weir_source_vtable; -1: unknown. */
+int64_t weir_source_op_pending_records(const struct weir_source_op *op);
 
 /* The next thing. now_ms is monotonic. */
 enum weir_rc weir_source_op_poll(struct weir_source_op *op, int64_t now_ms, struct weir_source_event *out_event, struct weir_error *err)

@@ -720,7 +720,6 @@ static void publish_counts(struct weir_task *task)
         atomic_store_explicit(&task->counts.idle_splits, stats.idle_splits, memory_order_relaxed);
         atomic_store_explicit(&task->counts.idle_split_rows, stats.idle_split_rows, memory_order_relaxed);
         atomic_store_explicit(&task->counts.files_lost, stats.files_lost, memory_order_relaxed);
-        atomic_store_explicit(&task->counts.pending_records, stats.pending_records, memory_order_relaxed);
         atomic_store_explicit(&task->counts.quiet_partitions, stats.quiet_partitions, memory_order_relaxed);
         atomic_store_explicit(&task->counts.quiet_partition, stats.quiet_partition, memory_order_relaxed);
         atomic_store_explicit(&task->counts.leading_watermark_ms, stats.leading_watermark_ms, memory_order_relaxed);
@@ -728,6 +727,16 @@ static void publish_counts(struct weir_task *task)
     if (task->writer != NULL) {
         atomic_store_explicit(&task->counts.records_out, weir_writer_rows(task->writer), memory_order_relaxed);
         atomic_store_explicit(&task->counts.bytes_out, weir_writer_bytes(task->writer), memory_order_relaxed);
+    }
+}
+
+/* Counting them takes a look at each split, so a task that has work does it only now and then. */
+static void publish_pending_records(struct weir_task *task, int64_t now_ns, enum weir_task_wait wait)
+{
+    enum { INTERVAL_NS = 100000000 };
+    if (task->source != NULL && (wait == WEIR_TASK_IDLE || now_ns - task->pending_counted_ns >= INTERVAL_NS)) {
+        task->pending_counted_ns = now_ns;
+        atomic_store_explicit(&task->counts.pending_records, weir_source_op_pending_records(task->source), memory_order_relaxed);
     }
 }
 
@@ -750,6 +759,7 @@ enum weir_task_wait weir_task_step(struct weir_task *task, int64_t *out_wait_ms)
         break;
     }
     publish_counts(task);
+    publish_pending_records(task, began_ns, wait);
     if (wait == WEIR_TASK_OVER) { /* the thread that destroys the task must not miss its heartbeats */
         weir_chain_free_state(task->chain);
         if (task->source != NULL && weir_conn_has_client(task->ctx.conn.table)) {

@@ -73,6 +73,7 @@ struct weir_task {
     uint64_t late_dropped, errors_skipped, state_bytes; /* what operators count in; copied to counts */
     struct weir_task_counts counts;
     int64_t stepped_ns; /* when the last step ended */
+    int64_t pending_counted_ns; /* when the source's pending records were last counted */
     enum weir_task_wait last_wait;
 };
 

@@ -68,7 +68,7 @@ struct shared {
     struct parcel *open; /* takes the pieces that the plan emits */
     size_t held_bytes, spare_bytes;
     int64_t spare_ms; /* when a spare was last used */
-    uint64_t tickets, requests, failures;
+    uint64_t tickets, failures;
     bool is_failing;
     struct weir_error last_error;
 };
@@ -259,7 +259,6 @@ static enum weir_rc take_answer(struct shared *shared, uint32_t peer, struct wei
     close_parcel(shared);
     shared->open = carrier->parcel;
     carrier->parcel = NULL;
-    shared->requests++;
     enum weir_rc rc = weir__fetch_plan_answer(shared->plan, peer, weir__fetch_link_take(carrier->link), shared->open->arena, &why);
     close_parcel(shared);
     return rc == WEIR_OK ? WEIR_OK : break_link(shared, peer, &why, err);
@@ -328,7 +327,6 @@ static void describe_links(struct shared *shared)
     }
     shared->health.connected = connected;
     shared->health.requests_under_way = under_way;
-    shared->health.requests = shared->requests;
     shared->health.failures = shared->failures;
 }
 
@@ -339,6 +337,7 @@ static void meet_task(struct shared *shared)
     weir_list_init(&emptied);
     close_parcel(shared);
     bool has_news = !weir_list_empty(&shared->outgoing);
+    bool has_new_end = false; /* a task under back pressure shows its lag only when it steps */
     weir_client_lock(shared->client);
     bool was_empty = weir_list_empty(&shared->filled);
     move_parcels(&shared->outgoing, &shared->filled);
@@ -349,12 +348,14 @@ static void meet_task(struct shared *shared)
         if (wish->is_new) {
             weir__fetch_plan_start(shared->plan, i, wish->is_started ? &wish->start : NULL, wish->generation);
         }
+        int64_t end = weir__fetch_plan_end(shared->plan, i);
+        has_new_end = has_new_end || end != wish->end;
         wish->is_new = false;
-        wish->end = weir__fetch_plan_end(shared->plan, i);
+        wish->end = end;
     }
     describe_links(shared);
     weir_client_unlock(shared->client);
-    if (has_news && was_empty) {
+    if (has_news ? was_empty : has_new_end) {
         weir_client_wake_task(shared->client);
     }
     for (struct parcel *parcel; (parcel = pop_parcel(&emptied)) != NULL;) {
@@ -542,7 +543,6 @@ static void describe(struct weir_kafka_feed *base, struct weir_table_health *hea
     health->clients = 1;
     health->connected = shared->health.connected;
     health->requests_under_way = shared->health.requests_under_way;
-    health->requests = shared->health.requests;
     health->failures = shared->health.failures;
     if (shared->stalled_ms <= now_ms - STALLED_MS) {
         health->waiting_ms = now_ms - shared->stalled_ms;

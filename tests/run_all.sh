@@ -12,15 +12,17 @@ computing_stages() {
     stage tidy make -j"$(nproc)" tidy
     stage unit-sim make -j"$(nproc)" unit-sim
     stage conformance make -j"$(nproc)" conformance
-    # The simulations take only one core, so the next stages run beside them.
-    stage sim make sim SEEDS=1..2000 SIM_FLAGS=--ledger >"$results/sim.out" &
-    local sim_pid=$!
-    [ "${BESIDE:-1}" != 0 ] || wait "$sim_pid"
+    local sim=(stage sim make sim SEEDS=1..2000 SIM_FLAGS=--ledger)
+    if [ "${BESIDE:-1}" = 0 ]; then
+        "${sim[@]}"
+    else # the simulations take only one core, so the next stages run beside them
+        "${sim[@]}" >"$results/sim.out" &
+    fi
     stage nexmark make nexmark
     stage sqlgen make sqlgen
     stage fuzz-build make -j"$(nproc)" fuzz-build
-    wait "$sim_pid"
-    cat "$results/sim.out"
+    wait
+    [ "${BESIDE:-1}" = 0 ] || cat "$results/sim.out"
 }
 
 begin_stages

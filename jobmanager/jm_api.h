@@ -61,9 +61,8 @@ struct weir_task_counters {
     uint64_t busy_ms, idle_ms, backpressured_ms;
     int64_t watermark_ms; /* INT64_MIN: none */
     uint64_t late_dropped, errors_skipped, state_bytes;
-    uint64_t idle_splits, idle_split_rows, files_lost;
-    bool has_pending_records;     /* true for a source that knows the next figure */
-    uint64_t pending_records;     /* what its server has and it has not read yet */
+    uint64_t idle_splits, idle_split_rows, files_lost, pending_records;
+    bool has_pending_records;     /* true for a source that knows how much it has not read yet */
     uint32_t quiet_partitions;    /* how many partitions without records hold a source's watermark back */
     uint32_t quiet_partition;     /* the number of the first of them */
     int64_t leading_watermark_ms; /* of the source's split that is furthest ahead; 0: not known */

@@ -4,6 +4,8 @@
 #include "common/base/big_endian.h"
 #include "common/base/mem.h"
 #include "common/net/address.h"
+#include "taskmanager/connectors/kafka/fetch_login.h"
+#include "taskmanager/connectors/kafka/fetch_tls.h"
 
 #include <errno.h>
 #include <netdb.h>
@@ -20,7 +22,7 @@ enum {
 };
 
 /* What an OPENING link waits for. */
-enum stage { STAGE_CONNECT, STAGE_VERSIONS };
+enum stage { STAGE_CONNECT, STAGE_TLS, STAGE_VERSIONS, STAGE_LOGIN };
 
 struct weir_fetch_link {
     struct weir_client *client;
@@ -33,8 +35,12 @@ struct weir_fetch_link {
 
     int fd;                                    /* -1: none */
     struct addrinfo *addresses, *next_address; /* of the host, until one is connected */
+    struct weir_fetch_session *session;        /* NULL: plain text */
+    struct weir_fetch_dialogue *dialogue;      /* while it logs in */
+    bool has_served;                           /* the broker has answered a call of the owner */
     int64_t open_by_ms;
-    int64_t due_ms; /* when the present wait ends; INT64_MAX: never */
+    int64_t retire_ms; /* from then on it takes no call, since its login is about to expire */
+    int64_t due_ms;    /* when the present wait ends; INT64_MAX: never */
 
     struct weir_kafka_call call;
     int64_t silence_ms; /* that the call may meet */
@@ -78,6 +84,8 @@ static void close_socket(struct weir_fetch_link *link)
 /* For BROKEN, link->error has the cause. */
 static void end(struct weir_fetch_link *link, enum weir_link_state state)
 {
+    weir__fetch_session_destroy(link->session);
+    link->session = NULL;
     close_socket(link);
     set_due(link, INT64_MAX);
     link->room = NULL;
@@ -98,9 +106,10 @@ static void wait_for_owner(struct weir_fetch_link *link, enum weir_link_state st
 static void become_ready(struct weir_fetch_link *link)
 {
     int64_t idle_ms = link->settings->idle_ms;
+    int64_t idle_until_ms = idle_ms > 0 ? weir_client_now_ms(link->client) + idle_ms : INT64_MAX;
     link->state = WEIR_LINK_READY;
     watch(link, POLLIN);
-    set_due(link, idle_ms > 0 ? weir_client_now_ms(link->client) + idle_ms : INT64_MAX);
+    set_due(link, idle_until_ms < link->retire_ms ? idle_until_ms : link->retire_ms);
 }
 
 /* --- bytes --- */
@@ -124,7 +133,8 @@ static enum weir_rc send_request(struct weir_fetch_link *link)
     while (link->sent_bytes < link->request.len) {
         size_t sent = 0;
         struct weir_slice rest = weir_slice(link->request.data + link->sent_bytes, link->request.len - link->sent_bytes);
-        enum weir_rc rc = judge(send(link->fd, rest.data, rest.len, MSG_NOSIGNAL), &sent, &link->error);
+        enum weir_rc rc = link->session != NULL ? weir__fetch_session_write(link->session, rest, &sent, &link->error)
+                                                : judge(send(link->fd, rest.data, rest.len, MSG_NOSIGNAL), &sent, &link->error);
         if (rc == WEIR_AGAIN) {
             watch(link, POLLOUT);
         }
@@ -139,9 +149,13 @@ static enum weir_rc send_request(struct weir_fetch_link *link)
 /* Adds to *bytes what has come, up to bytes_max in all. AGAIN: that is not yet bytes_min. */
 static enum weir_rc receive(struct weir_fetch_link *link, uint8_t *into, size_t *bytes, size_t bytes_min, size_t bytes_max)
 {
-    size_t received = 0;
-    enum weir_rc rc = judge(recv(link->fd, into + *bytes, bytes_max - *bytes, 0), &received, &link->error);
-    *bytes += received;
+    enum weir_rc rc;
+    do { /* a socket gives all that it has, but TLS one record at a time */
+        size_t received = 0;
+        rc = link->session != NULL ? weir__fetch_session_read(link->session, into + *bytes, bytes_max - *bytes, &received, &link->error)
+                                   : judge(recv(link->fd, into + *bytes, bytes_max - *bytes, 0), &received, &link->error);
+        *bytes += received;
+    } while (rc == WEIR_OK && *bytes < bytes_min && link->session != NULL);
     return rc == WEIR_OK && *bytes < bytes_min ? WEIR_AGAIN : rc;
 }
 
@@ -236,6 +250,15 @@ static enum weir_rc receive_body(struct weir_fetch_link *link)
     return excuse_corrupt(weir__fetch_wire_read_frame(link->call, frame, &link->body, &link->error), &link->error);
 }
 
+/* A broker that expects another protocol closes the connection without a word. */
+static void guess_why_unanswered(struct weir_fetch_link *link, const char *guess)
+{
+    if (link->error.rc == WEIR_EXTERNAL && link->head_bytes == 0) {
+        struct weir_error cause = link->error;
+        (void)weir_error_set(&link->error, cause.rc, "%s; it may be starting or stopping, or %s", cause.text, guess);
+    }
+}
+
 static size_t moved_bytes(const struct weir_fetch_link *link)
 {
     return link->sent_bytes + link->head_bytes + link->received_bytes;
@@ -251,6 +274,9 @@ static void continue_call(struct weir_fetch_link *link)
     if (rc == WEIR_OK) {
         wait_for_owner(link, link->room == NULL ? WEIR_LINK_SIZED : WEIR_LINK_ANSWERED);
     } else if (rc != WEIR_AGAIN) {
+        if (!link->has_served && link->settings->login == NULL) {
+            guess_why_unanswered(link, "want a login (\"properties.security.protocol\" with SASL)");
+        }
         end(link, WEIR_LINK_BROKEN);
     } else if (moved_bytes(link) != before_bytes) {
         set_due(link, weir_client_now_ms(link->client) + link->silence_ms);
@@ -321,6 +347,17 @@ static enum weir_rc ask_versions(struct weir_fetch_link *link)
     return begin_call(link, WEIR_KAFKA_API_VERSIONS, 0, (struct weir_slice){0});
 }
 
+static enum weir_rc continue_tls(struct weir_fetch_link *link)
+{
+    int events = 0;
+    link->stage = STAGE_TLS;
+    enum weir_rc rc = weir__fetch_session_shake(link->session, link->fd, &events, &link->error);
+    if (rc == WEIR_AGAIN) {
+        watch(link, events);
+    }
+    return rc == WEIR_OK ? ask_versions(link) : rc;
+}
+
 static enum weir_rc continue_connect(struct weir_fetch_link *link)
 {
     struct pollfd polled = {.fd = link->fd, .events = POLLOUT};
@@ -335,7 +372,7 @@ static enum weir_rc continue_connect(struct weir_fetch_link *link)
     }
     link->next_address = NULL;
     set_due(link, link->open_by_ms);
-    return ask_versions(link);
+    return link->session != NULL ? continue_tls(link) : ask_versions(link);
 }
 
 /* Carries on a call of the link's own. OK: link->body has the answer. */
@@ -354,13 +391,43 @@ static enum weir_rc continue_own_call(struct weir_fetch_link *link)
     return receive_body(link);
 }
 
+static enum weir_rc ask_login(struct weir_fetch_link *link)
+{
+    struct weir_fetch_question question = weir__fetch_login_question(link->dialogue);
+    return begin_call(link, question.api, question.version, question.body);
+}
+
+static enum weir_rc begin_login(struct weir_fetch_link *link)
+{
+    if (link->versions.sasl_handshake < 0 || link->versions.sasl_authenticate < 0) {
+        return weir_error_set(&link->error, WEIR_UNSUPPORTED, "it has no version of the requests for a login that Weir's own reader speaks");
+    }
+    link->stage = STAGE_LOGIN;
+    link->dialogue = weir__fetch_login_create(link->settings->login, link->versions.sasl_authenticate, NULL);
+    return ask_login(link);
+}
+
+/* A broker closes the connection if a request arrives after the login's lifetime (KIP-368). The
+ * last quarter is left for the way there. */
+static enum weir_rc continue_login(struct weir_fetch_link *link)
+{
+    enum weir_rc rc = continue_own_call(link);
+    if (rc != WEIR_OK) {
+        return rc == WEIR_AGAIN ? rc : weir_error_prefix(&link->error, "during the login");
+    }
+    int64_t lifetime_ms = 0;
+    rc = weir__fetch_login_read(link->dialogue, link->body, &lifetime_ms, &link->error);
+    if (rc == WEIR_OK && lifetime_ms > 0) {
+        link->retire_ms = weir_client_now_ms(link->client) + lifetime_ms / 4 * 3;
+    }
+    return rc == WEIR_AGAIN ? ask_login(link) : rc;
+}
+
 static enum weir_rc continue_versions(struct weir_fetch_link *link)
 {
     enum weir_rc rc = continue_own_call(link);
-    if (rc == WEIR_EXTERNAL && link->head_bytes == 0) {
-        struct weir_error cause = link->error;
-        return weir_error_set(&link->error, rc, "%s before its first answer; it may be starting or stopping, or "
-                              "\"properties.security.protocol\" does not fit this port", cause.text);
+    if (rc == WEIR_EXTERNAL && link->session == NULL) {
+        guess_why_unanswered(link, "want TLS (\"properties.security.protocol\" with SSL)");
     }
     if (rc != WEIR_OK) {
         return rc;
@@ -371,13 +438,15 @@ static enum weir_rc continue_versions(struct weir_fetch_link *link)
         return weir_error_set(&link->error, WEIR_UNSUPPORTED, "it has no version of the request %s that Weir's own reader speaks, as "
                               "Kafka has from 2.3 on", versions->fetch < 0 ? "Fetch" : versions->metadata < 0 ? "Metadata" : "ListOffsets");
     }
-    return rc;
+    return rc == WEIR_OK && link->settings->login != NULL ? begin_login(link) : rc;
 }
 
 /* `rc` is OK when the last stage is done, and AGAIN while one waits. */
 static void judge_opening(struct weir_fetch_link *link, enum weir_rc rc)
 {
     if (rc == WEIR_OK) {
+        weir__fetch_login_destroy(link->dialogue);
+        link->dialogue = NULL;
         weir_buf_fini(&link->own_room);
         become_ready(link);
     } else if (rc != WEIR_AGAIN) {
@@ -390,15 +459,20 @@ static enum weir_rc continue_opening(struct weir_fetch_link *link)
     switch (link->stage) {
     case STAGE_CONNECT:
         return continue_connect(link);
+    case STAGE_TLS:
+        return continue_tls(link);
     case STAGE_VERSIONS:
+        return continue_versions(link);
+    case STAGE_LOGIN:
         break;
     }
-    return continue_versions(link);
+    return continue_login(link);
 }
 
 static enum weir_rc time_out_opening(struct weir_fetch_link *link)
 {
-    static const char *const awaited[] = {[STAGE_CONNECT] = "accepted the connection", [STAGE_VERSIONS] = "answered the first request"};
+    static const char *const awaited[] = {[STAGE_CONNECT] = "accepted the connection", [STAGE_TLS] = "finished the TLS handshake",
+                                          [STAGE_VERSIONS] = "answered the first request", [STAGE_LOGIN] = "finished the login"};
     (void)weir_error_set(&link->error, WEIR_TIMEOUT, "it has not %s within %lld ms (\"properties.socket.connection.setup.timeout.ms\")",
                          awaited[link->stage], (long long)link->settings->connect_timeout_ms);
     return dial_next(link);
@@ -454,7 +528,9 @@ struct weir_fetch_link *weir__fetch_link_create(struct weir_client *client, cons
     link->address = weir_address_copy(host, port);
     link->state = WEIR_LINK_OPENING;
     link->fd = -1;
-    judge_opening(link, dial_first(link, host, port));
+    link->retire_ms = INT64_MAX;
+    enum weir_rc rc = settings->tls != NULL ? weir__fetch_session_create(settings->tls, host, &link->session, &link->error) : WEIR_OK;
+    judge_opening(link, rc == WEIR_OK ? dial_first(link, host, port) : rc);
     return link;
 }
 
@@ -467,6 +543,7 @@ void weir__fetch_link_destroy(struct weir_fetch_link *link)
     if (link->addresses != NULL) {
         freeaddrinfo(link->addresses);
     }
+    weir__fetch_login_destroy(link->dialogue);
     weir_buf_fini(&link->own_room);
     weir_buf_fini(&link->request);
     weir_free(link->address);
@@ -523,6 +600,11 @@ struct weir_slice weir__fetch_link_take(struct weir_fetch_link *link)
 {
     weir_assert(link->state == WEIR_LINK_ANSWERED);
     link->room = NULL;
-    become_ready(link);
+    link->has_served = true;
+    if (weir_client_now_ms(link->client) >= link->retire_ms) {
+        end(link, WEIR_LINK_RETIRED);
+    } else {
+        become_ready(link);
+    }
     return link->body;
 }

@@ -24,8 +24,8 @@ enum weir_link_state {
     WEIR_LINK_BROKEN,
 };
 
-/* Begins to connect; an error makes the link BROKEN. `settings` outlives it. It blocks only to look
- * the host up and to read the files of TLS. */
+/* Begins to connect; an error makes the link BROKEN. `settings` outlives it, and serves the links
+ * of one thread only. It blocks only to look the host up and to read the files of TLS. */
 struct weir_fetch_link *weir__fetch_link_create(struct weir_client *client, const struct weir_fetch_settings *settings,
                                                 const char *host, uint16_t port);
 /* Ends its watch and timer. Accepts NULL. */
@@ -34,8 +34,8 @@ void weir__fetch_link_destroy(struct weir_fetch_link *link);
 enum weir_link_state weir__fetch_link_state(const struct weir_fetch_link *link);
 
 /* Of a BROKEN link; the text names the broker and has no secret. EXTERNAL, TIMEOUT: another link may
- * succeed. REFUSED: the login or a certificate. INVALID: a file of TLS. UNSUPPORTED: the broker is
- * too old. */
+ * succeed; as in librdkafka, that includes a certificate that is not accepted. REFUSED: the login.
+ * INVALID: a file of TLS. UNSUPPORTED: the broker is too old. */
 const struct weir_error *weir__fetch_link_error(const struct weir_fetch_link *link);
 
 /* From READY on. Fetch, Metadata and ListOffsets all have a version. */

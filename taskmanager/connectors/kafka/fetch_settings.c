@@ -1,5 +1,8 @@
 #include "taskmanager/connectors/kafka/fetch_settings.h"
 
+#include "taskmanager/connectors/kafka/fetch_login.h"
+#include "taskmanager/connectors/kafka/fetch_tls.h"
+
 #include <stdlib.h>
 #include <strings.h>
 
@@ -74,12 +77,43 @@ static enum weir_rc read_bootstrap(const rd_kafka_conf_t *conf, struct weir_fetc
     return WEIR_OK;
 }
 
-static enum weir_rc read_security(const rd_kafka_conf_t *conf, struct weir_error *err)
+static struct weir_fetch_tls *create_tls(const rd_kafka_conf_t *conf, struct weir_arena *arena)
 {
-    if (!has_value(conf, "security.protocol", "plaintext")) {
-        return weir_error_set(err, WEIR_UNSUPPORTED, "\"properties.security.protocol\" is not PLAINTEXT");
+    return weir__fetch_tls_create(&(struct weir_fetch_tls_options){
+        .ca_location = text_of(conf, "ssl.ca.location", arena),
+        .ca_pem = text_of(conf, "ssl.ca.pem", arena),
+        .certificate_location = text_of(conf, "ssl.certificate.location", arena),
+        .certificate_pem = text_of(conf, "ssl.certificate.pem", arena),
+        .key_location = text_of(conf, "ssl.key.location", arena),
+        .key_pem = text_of(conf, "ssl.key.pem", arena),
+        .key_password = text_of(conf, "ssl.key.password", arena),
+        .pkcs12_location = text_of(conf, "ssl.keystore.location", arena),
+        .pkcs12_password = text_of(conf, "ssl.keystore.password", arena),
+        .checks_host = !has_value(conf, "ssl.endpoint.identification.algorithm", "none"),
+    });
+}
+
+static enum weir_rc read_login(const rd_kafka_conf_t *conf, struct weir_fetch_settings *settings, struct weir_error *err)
+{
+    const char *mechanism = text_of(conf, "sasl.mechanisms", settings->arena);
+    if (mechanism == NULL ||
+        (strcmp(mechanism, "PLAIN") != 0 && strcmp(mechanism, "SCRAM-SHA-256") != 0 && strcmp(mechanism, "SCRAM-SHA-512") != 0)) {
+        return weir_error_set(err, WEIR_UNSUPPORTED, "\"properties.sasl.mechanism\" is %s", mechanism != NULL ? mechanism : "empty");
     }
+    const char *username = text_of(conf, "sasl.username", settings->arena);
+    const char *password = text_of(conf, "sasl.password", settings->arena);
+    settings->login = weir_arena_alloc(settings->arena, sizeof(*settings->login));
+    *settings->login = (struct weir_fetch_login){mechanism, username != NULL ? username : "", password != NULL ? password : ""};
     return WEIR_OK;
+}
+
+static enum weir_rc read_security(const rd_kafka_conf_t *conf, struct weir_fetch_settings *settings, struct weir_error *err)
+{
+    bool has_both = has_value(conf, "security.protocol", "sasl_ssl");
+    if (has_both || has_value(conf, "security.protocol", "ssl")) {
+        settings->tls = create_tls(conf, settings->arena);
+    }
+    return has_both || has_value(conf, "security.protocol", "sasl_plaintext") ? read_login(conf, settings, err) : WEIR_OK;
 }
 
 enum weir_rc weir__fetch_settings_create(const rd_kafka_conf_t *conf, struct weir_fetch_settings **out_settings,
@@ -110,7 +144,7 @@ enum weir_rc weir__fetch_settings_create(const rd_kafka_conf_t *conf, struct wei
         .send_buffer_bytes = (int32_t)weir__kafka_conf_number(conf, "socket.send.buffer.bytes"),
         .arena = arena,
     };
-    if (read_bootstrap(conf, settings, err) != WEIR_OK || read_security(conf, err) != WEIR_OK) {
+    if (read_bootstrap(conf, settings, err) != WEIR_OK || read_security(conf, settings, err) != WEIR_OK) {
         weir__fetch_settings_destroy(settings);
         return err->rc;
     }
@@ -121,6 +155,7 @@ enum weir_rc weir__fetch_settings_create(const rd_kafka_conf_t *conf, struct wei
 void weir__fetch_settings_destroy(struct weir_fetch_settings *settings)
 {
     if (settings != NULL) {
+        weir__fetch_tls_destroy(settings->tls);
         weir_arena_destroy(settings->arena);
     }
 }

@@ -87,9 +87,14 @@ bool weir_kafka_prop_secret(const char *name)
 
 /* --- JAAS ------------------------------------------------------------------------------------------------------------- */
 
+enum module { MODULE_PLAIN, MODULE_SCRAM, MODULE_OAUTH };
+
 struct jaas {
-    bool scram;
-    const char *username, *password;
+    enum module module;
+    const char *username, *password; /* of OAuth: clientId and clientSecret */
+    const char *scope;
+    struct weir_kafka_prop extensions[WEIR_KAFKA_EXTENSIONS_MAX];
+    uint32_t nextensions;
 };
 
 static void skip_space(const char **at)
@@ -127,11 +132,46 @@ static bool ends_with(const char *text, const char *end)
     return len >= end_len && strcmp(text + len - end_len, end) == 0;
 }
 
-static enum weir_rc jaas_malformed(const char *what, struct weir_error *err)
+static enum weir_rc jaas_malformed(const struct jaas *jaas, const char *what, struct weir_error *err)
 {
-    return weir_error_set(err, WEIR_INVALID,
-                          "property \"sasl.jaas.config\" %s; expected org.apache.kafka.common.security.plain.PlainLoginModule (or "
-                          "...scram.ScramLoginModule) required username=\"NAME\" password=\"${file:/path}\";", what);
+    return weir_error_set(err, WEIR_INVALID, "property \"sasl.jaas.config\" %s; expected org.apache.kafka.common.security.%s", what,
+                          jaas->module == MODULE_OAUTH
+                              ? "oauthbearer.OAuthBearerLoginModule required clientId=\"NAME\" clientSecret=\"${file:/path}\";"
+                              : "plain.PlainLoginModule (or ...scram.ScramLoginModule) required username=\"NAME\" "
+                                "password=\"${file:/path}\";");
+}
+
+/* The name of an extension is made of letters, and "auth" is the token's own (RFC 7628, section 3.1). */
+static bool is_extension(const char *name)
+{
+    static const char prefix[] = "extension_";
+    if (strncmp(name, prefix, strlen(prefix)) != 0) {
+        return false;
+    }
+    name += strlen(prefix);
+    size_t letters = strspn(name, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ");
+    return letters > 0 && name[letters] == '\0' && strcmp(name, "auth") != 0;
+}
+
+static enum weir_rc take_jaas_option(struct jaas *jaas, struct weir_kafka_prop option, struct weir_error *err)
+{
+    bool is_oauth = jaas->module == MODULE_OAUTH;
+    if (strcmp(option.name, is_oauth ? "clientId" : "username") == 0) {
+        jaas->username = option.value;
+    } else if (strcmp(option.name, is_oauth ? "clientSecret" : "password") == 0) {
+        jaas->password = option.value;
+    } else if (!is_oauth) {
+        return jaas_malformed(jaas, "has an option other than username and password", err);
+    } else if (strcmp(option.name, "scope") == 0) {
+        jaas->scope = option.value;
+    } else if (!is_extension(option.name)) {
+        return jaas_malformed(jaas, "has an option other than clientId, clientSecret, scope and extension_LETTERS", err);
+    } else if (jaas->nextensions == WEIR_KAFKA_EXTENSIONS_MAX) {
+        return weir_error_set(err, WEIR_INVALID, "property \"sasl.jaas.config\" has more than %d extensions", WEIR_KAFKA_EXTENSIONS_MAX);
+    } else {
+        jaas->extensions[jaas->nextensions++] = option;
+    }
+    return WEIR_OK;
 }
 
 /* Texts in errors are never the value's own: a password may stand anywhere in it. */
@@ -141,39 +181,38 @@ static enum weir_rc parse_jaas(const char *text, struct weir_arena *arena, struc
     const char *module = jaas_token(&text, arena);
     const char *flag = jaas_token(&text, arena);
     if (module == NULL || flag == NULL) {
-        return jaas_malformed("is not understood", err);
+        return jaas_malformed(&jaas, "is not understood", err);
     }
-    jaas.scram = ends_with(module, ".scram.ScramLoginModule");
-    if (!jaas.scram && !ends_with(module, ".plain.PlainLoginModule")) {
-        return jaas_malformed("names a login module that is not supported", err);
+    if (ends_with(module, ".scram.ScramLoginModule")) {
+        jaas.module = MODULE_SCRAM;
+    } else if (ends_with(module, ".oauthbearer.OAuthBearerLoginModule")) {
+        jaas.module = MODULE_OAUTH;
+    } else if (!ends_with(module, ".plain.PlainLoginModule")) {
+        return jaas_malformed(&jaas, "names a login module that is not supported", err);
     }
     for (skip_space(&text); *text != ';' && *text != '\0'; skip_space(&text)) {
         const char *name = jaas_token(&text, arena);
         skip_space(&text);
         if (name == NULL || *text != '=') {
-            return jaas_malformed("is not understood", err);
+            return jaas_malformed(&jaas, "is not understood", err);
         }
         text++;
         const char *value = jaas_token(&text, arena);
         if (value == NULL) {
-            return jaas_malformed("is not understood", err);
+            return jaas_malformed(&jaas, "is not understood", err);
         }
-        if (strcmp(name, "username") == 0) {
-            jaas.username = value;
-        } else if (strcmp(name, "password") == 0) {
-            jaas.password = value;
-        } else {
-            return jaas_malformed("has an option other than username and password", err);
+        if (take_jaas_option(&jaas, (struct weir_kafka_prop){.name = name, .value = value}, err) != WEIR_OK) {
+            return err->rc;
         }
     }
     const char *semicolon = text;
     text += *text == ';';
     skip_space(&text);
     if (*semicolon != ';' || *text != '\0') {
-        return jaas_malformed("does not end with one semicolon", err);
+        return jaas_malformed(&jaas, "does not end with one semicolon", err);
     }
     if (jaas.username == NULL || jaas.password == NULL || jaas.username[0] == '\0') {
-        return jaas_malformed("lacks username or password", err);
+        return jaas_malformed(&jaas, jaas.module == MODULE_OAUTH ? "lacks clientId or clientSecret" : "lacks username or password", err);
     }
     *out_jaas = jaas;
     return WEIR_OK;
@@ -206,6 +245,12 @@ static void put(struct mapping *mapping, const struct weir_kafka_prop *prop, con
         .resolved = prop->resolved,
         .secret = prop->resolved || weir_kafka_prop_secret(prop->name) || weir_secret_has(prop->value),
     };
+}
+
+static void put_for_token(struct mapping *mapping, const struct weir_kafka_prop *prop, const char *name, const char *value)
+{
+    put(mapping, prop, name, value);
+    mapping->settings[mapping->count - 1].for_token = true;
 }
 
 /* What the value is, for an error: not what came out of a secret. */
@@ -276,15 +321,52 @@ static enum weir_rc map_jaas(struct mapping *mapping, const struct weir_kafka_pr
     if (rc != WEIR_OK) {
         return rc;
     }
-    bool plain = prop_is(mapping, "sasl.mechanism", "PLAIN");
+    static const char *const mechanisms[] = {[MODULE_PLAIN] = "PLAIN", [MODULE_SCRAM] = "SCRAM-SHA-256 or SCRAM-SHA-512",
+                                             [MODULE_OAUTH] = "OAUTHBEARER"};
     bool scram = prop_is(mapping, "sasl.mechanism", "SCRAM-SHA-256") || prop_is(mapping, "sasl.mechanism", "SCRAM-SHA-512");
-    if (jaas.scram ? !scram : !plain) {
+    if (jaas.module == MODULE_SCRAM ? !scram : !prop_is(mapping, "sasl.mechanism", mechanisms[jaas.module])) {
         return weir_error_set(mapping->err, WEIR_INVALID, "property \"sasl.jaas.config\" has the login module of %s, and "
-                              "\"sasl.mechanism\" is another", jaas.scram ? "SCRAM-SHA-256 or SCRAM-SHA-512" : "PLAIN");
+                              "\"sasl.mechanism\" is another", mechanisms[jaas.module]);
     }
-    put(mapping, prop, "sasl.username", jaas.username);
-    put(mapping, prop, "sasl.password", jaas.password);
+    if (jaas.module != MODULE_OAUTH) {
+        put(mapping, prop, "sasl.username", jaas.username);
+        put(mapping, prop, "sasl.password", jaas.password);
+        return WEIR_OK;
+    }
+    put_for_token(mapping, prop, "clientId", jaas.username);
+    put_for_token(mapping, prop, "clientSecret", jaas.password);
+    if (jaas.scope != NULL) {
+        put_for_token(mapping, prop, "scope", jaas.scope);
+    }
+    for (uint32_t i = 0; i < jaas.nextensions; i++) {
+        put_for_token(mapping, prop, jaas.extensions[i].name, jaas.extensions[i].value);
+    }
     return WEIR_OK;
+}
+
+/* The URL is never shown, since somebody may have written a login into it. */
+static enum weir_rc map_token_url(struct mapping *mapping, const struct weir_kafka_prop *prop)
+{
+    const char *host = strncasecmp(prop->value, "https://", 8) == 0  ? prop->value + 8
+                       : strncasecmp(prop->value, "http://", 7) == 0 ? prop->value + 7
+                                                                     : "";
+    size_t host_len = strcspn(host, "/?#");
+    if (host_len == 0 || memchr(host, '@', host_len) != NULL || strpbrk(host, " \t\r\n") != NULL) {
+        return weir_error_set(mapping->err, WEIR_INVALID, "property \"%s\" is not a URL with https:// or http:// and without a login", prop->name);
+    }
+    put_for_token(mapping, prop, "url", prop->value);
+    return WEIR_OK;
+}
+
+/* Weir does what Kafka's standard class does. Flink's SQL connector has it below a package of its own. */
+static enum weir_rc check_login_handler(const struct mapping *mapping, const struct weir_kafka_prop *prop)
+{
+    if (ends_with(prop->value, "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginCallbackHandler") ||
+        ends_with(prop->value, "org.apache.kafka.common.security.oauthbearer.secured.OAuthBearerLoginCallbackHandler")) {
+        return WEIR_OK;
+    }
+    return weir_error_set(mapping->err, WEIR_INVALID, "property \"%s\": Java classes cannot be loaded; only "
+                          "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginCallbackHandler is built in", prop->name);
 }
 
 static enum weir_rc map_custom(struct mapping *mapping, const struct weir_kafka_prop *prop)
@@ -294,6 +376,12 @@ static enum weir_rc map_custom(struct mapping *mapping, const struct weir_kafka_
     bool trust = strncmp(prop->name, "ssl.truststore.", 15) == 0;
     if (strcmp(prop->name, "sasl.jaas.config") == 0) {
         return map_jaas(mapping, prop);
+    }
+    if (strcmp(prop->name, "sasl.oauthbearer.token.endpoint.url") == 0) {
+        return map_token_url(mapping, prop);
+    }
+    if (strcmp(prop->name, "sasl.login.callback.handler.class") == 0) {
+        return check_login_handler(mapping, prop);
     }
     if (ends_with(prop->name, ".type")) {
         bool known = strcasecmp(prop->value, "PEM") == 0 || (!trust && strcasecmp(prop->value, "PKCS12") == 0);
@@ -362,7 +450,7 @@ static enum weir_rc unknown(const char *name, struct weir_error *err)
 /* A secret is a reference, in JAAS text the password is. */
 static enum weir_rc check_secret(const char *name, const char *value, struct weir_arena *arena, struct weir_error *err)
 {
-    struct jaas jaas;
+    struct jaas jaas = {0};
     bool is_jaas = strcmp(name, "sasl.jaas.config") == 0;
     if (weir_secret_whole(value)) {
         return WEIR_OK;
@@ -373,10 +461,11 @@ static enum weir_rc check_secret(const char *name, const char *value, struct wei
             return rc;
         }
     }
+    const char *option = jaas.module == MODULE_OAUTH ? "clientSecret" : "password";
     return weir_error_set(err, WEIR_INVALID,
-                          "property \"%s\" is a secret, which a job file must not hold%s: write %s${file:/path} or ${env:NAME}%s, which "
-                          "the TaskManager replaces", name, is_jaas ? " (its password)" : "", is_jaas ? "password=\"" : "",
-                          is_jaas ? "\"" : "");
+                          "property \"%s\" is a secret, which a job file must not hold%s${file:/path} or ${env:NAME}%s, which "
+                          "the TaskManager replaces", name,
+                          is_jaas ? weir_arena_fmt(arena, " (its %s): write %s=\"", option, option) : ": write ", is_jaas ? "\"" : "");
 }
 
 enum weir_rc weir_kafka_prop_check(const char *name, const char *value, struct weir_error *err)
@@ -410,6 +499,23 @@ enum weir_rc weir_kafka_prop_check(const char *name, const char *value, struct w
     return rc;
 }
 
+static enum weir_rc check_oauth(const struct mapping *mapping)
+{
+    const struct weir_kafka_prop *mechanism = find_prop(mapping, "sasl.mechanism");
+    const struct weir_kafka_prop *url = find_prop(mapping, "sasl.oauthbearer.token.endpoint.url");
+    const struct weir_kafka_prop *stray = url != NULL ? url : find_prop(mapping, "sasl.login.callback.handler.class");
+    bool is_open = mechanism != NULL && !mechanism->resolved && weir_secret_has(mechanism->value);
+    bool is_oauth = prop_is(mapping, "sasl.mechanism", "OAUTHBEARER");
+    if (is_oauth && (url == NULL || find_prop(mapping, "sasl.jaas.config") == NULL)) {
+        return weir_error_set(mapping->err, WEIR_INVALID, "property \"sasl.mechanism\": OAUTHBEARER needs "
+                              "\"sasl.oauthbearer.token.endpoint.url\", and \"sasl.jaas.config\" with clientId and clientSecret");
+    }
+    if (!is_oauth && !is_open && stray != NULL) {
+        return weir_error_set(mapping->err, WEIR_INVALID, "property \"%s\" needs \"sasl.mechanism\" to be OAUTHBEARER", stray->name);
+    }
+    return WEIR_OK;
+}
+
 /* Properties that mean nothing, or something else, without another. */
 static enum weir_rc check_together(const struct mapping *mapping)
 {
@@ -438,7 +544,7 @@ static enum weir_rc check_together(const struct mapping *mapping)
         return weir_error_set(mapping->err, WEIR_INVALID,
                               "property \"ssl.keystore.password\" is for PKCS12; the password of a PEM key is \"ssl.key.password\"");
     }
-    return WEIR_OK;
+    return check_oauth(mapping);
 }
 
 enum weir_rc weir_kafka_props_map(const struct weir_kafka_prop *props, uint32_t nprops, uint32_t roles, bool for_role_only,
@@ -446,7 +552,7 @@ enum weir_rc weir_kafka_props_map(const struct weir_kafka_prop *props, uint32_t 
                                   struct weir_error *err)
 {
     struct mapping mapping = {.props = props, .nprops = nprops, .arena = arena, .err = err};
-    mapping.settings = weir_arena_zalloc(arena, ((size_t)nprops * 2 + 1) * sizeof(*mapping.settings));
+    mapping.settings = weir_arena_zalloc(arena, ((size_t)nprops * 2 + 1 + WEIR_KAFKA_EXTENSIONS_MAX) * sizeof(*mapping.settings));
     enum weir_rc rc = check_together(&mapping);
     for (uint32_t i = 0; rc == WEIR_OK && i < nprops; i++) {
         uint32_t known = 0;

@@ -21,13 +21,16 @@ struct weir_kafka_prop {
     bool resolved; /* value came out of a secret: taken as it is and not shown */
 };
 
+enum { WEIR_KAFKA_EXTENSIONS_MAX = 16 }; /* of SASL OAUTHBEARER */
+
 /* One setting of librdkafka's. */
 struct weir_kafka_setting {
     const char *property; /* that it comes from */
     const char *name;
     const char *value;
-    bool resolved; /* as the property's */
-    bool secret;   /* never to be shown */
+    bool resolved;  /* as the property's */
+    bool secret;    /* never to be shown */
+    bool for_token; /* Weir's own, for fetching OAuth tokens: url, clientId, clientSecret, scope, extension_NAME */
 };
 
 /* Names for lists and tests, NULL behind the last; a property with several rows comes several times. */

@@ -6,6 +6,7 @@
 
 #define PLAIN "org.apache.kafka.common.security.plain.PlainLoginModule"
 #define SCRAM "org.apache.kafka.common.security.scram.ScramLoginModule"
+#define OAUTH "org.apache.flink.kafka.shaded.org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule"
 
 /* "hunter2" stands for a secret written out: no error may show it. */
 static const struct {
@@ -34,7 +35,13 @@ static const struct {
     {"enable.auto.commit", "true", "cannot be set: Weir commits"},
     {"key.serializer", "x", "Weir has formats instead"},
     {"transactional.id", "x", "sink.transactional-id-prefix"},
-    {"sasl.mechanism", "OAUTHBEARER", "is not one of PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, GSSAPI"},
+    {"sasl.mechanism", "AWS_MSK_IAM", "is not one of PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, GSSAPI, OAUTHBEARER"},
+    {"sasl.jaas.config", OAUTH " required clientId=c clientSecret='${env:P}' scope='a b' extension_logicalCluster=x;", NULL},
+    {"sasl.jaas.config", OAUTH " required clientId=c clientSecret=hunter2;", "(its clientSecret): write clientSecret=\"${file:/path}"},
+    {"sasl.jaas.config", OAUTH " required;", "lacks clientId or clientSecret"},
+    {"sasl.jaas.config", OAUTH " required clientId=c password=hunter2;", "an option other than clientId"},
+    {"sasl.jaas.config", OAUTH " required extension_auth=hunter2;", "an option other than clientId"},
+    {"sasl.jaas.config", OAUTH " required extension_a1=hunter2;", "an option other than clientId"},
     {"ssl.key.password", "${file:/s}", NULL},
     {"ssl.key.password", "hunter2", "is a secret, which a job file must not hold: write ${file:/path} or ${env:NAME}"},
     {"ssl.key.password", "hunter2${env:X}", "is a secret"},
@@ -66,10 +73,14 @@ START_TEST(properties_are_checked_one_by_one)
 END_TEST
 
 #define SASL {"security.protocol", "SASL_SSL", false}
+#define BEARER SASL, {"sasl.mechanism", "OAUTHBEARER", false}
+#define CLIENT {"sasl.jaas.config", OAUTH " required clientId=c clientSecret=s scope=r extension_a=b;", true}
+#define URL "sasl.oauthbearer.token.endpoint.url"
+#define HANDLER "sasl.login.callback.handler.class"
 #define TLS {"security.protocol", "SSL", false}
 
 static const struct {
-    struct weir_kafka_prop props[4];
+    struct weir_kafka_prop props[5];
     uint32_t roles;
     const char *expected; /* "name=value name=value", or after ! what is wrong */
 } maps[] = {
@@ -107,6 +118,15 @@ static const struct {
      WEIR_KAFKA_FOR_PRODUCER, "security.protocol=sasl_ssl sasl.mechanism=PLAIN sasl.username=a \"b sasl.password=p;=\""},
     {{SASL, {"sasl.mechanism", "GSSAPI", false}, {"sasl.kerberos.service.name", "k", false}}, WEIR_KAFKA_FOR_CONSUMER,
      "security.protocol=sasl_ssl sasl.mechanism=GSSAPI sasl.kerberos.service.name=k"},
+    {{BEARER, CLIENT, {URL, "https://h/t", false},
+      {HANDLER, "org.apache.flink.kafka.shaded.org.apache.kafka.common.security.oauthbearer.secured.OAuthBearerLoginCallbackHandler", false}},
+     WEIR_KAFKA_FOR_BOTH, "security.protocol=sasl_ssl sasl.mechanism=OAUTHBEARER clientId=c clientSecret=s scope=r extension_a=b url=https://h/t"},
+    {{BEARER, CLIENT, {URL, "https://h/t", false}, {HANDLER, "my.Handler", false}}, WEIR_KAFKA_FOR_BOTH, "!Java classes cannot be loaded"},
+    {{BEARER, CLIENT, {URL, "file:/token", false}}, WEIR_KAFKA_FOR_BOTH, "!is not a URL with https://"},
+    {{BEARER, CLIENT, {URL, "https://c:hunter2@h/t", false}}, WEIR_KAFKA_FOR_BOTH, "!without a login"},
+    {{BEARER, CLIENT}, WEIR_KAFKA_FOR_BOTH, "!OAUTHBEARER needs"},
+    {{SASL, {"sasl.mechanism", "PLAIN", false}, CLIENT}, WEIR_KAFKA_FOR_BOTH, "!has the login module of OAUTHBEARER"},
+    {{SASL, {"sasl.mechanism", "GSSAPI", false}, {URL, "https://h/t", false}}, WEIR_KAFKA_FOR_BOTH, "!to be OAUTHBEARER"},
     {{{"security.protocol", "${env:P}", false}, {"sasl.mechanism", "GSSAPI", false}}, WEIR_KAFKA_FOR_CONSUMER,
      "security.protocol=${env:P} sasl.mechanism=GSSAPI"},
 };
@@ -118,7 +138,7 @@ START_TEST(properties_become_settings)
     struct weir_error err = {0};
     uint32_t nprops = 0;
     uint32_t count = 0;
-    while (nprops < 4 && maps[_i].props[nprops].name != NULL) {
+    while (nprops < 5 && maps[_i].props[nprops].name != NULL) {
         nprops++;
     }
     enum weir_rc rc = weir_kafka_props_map(maps[_i].props, nprops, maps[_i].roles, true, arena, &settings, &count, &err);

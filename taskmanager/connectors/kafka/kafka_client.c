@@ -8,6 +8,7 @@
 #include "common/runtime/sync.h"
 #include "taskmanager/connectors/kafka/kafka_end.h"
 #include "taskmanager/connectors/kafka/kafka_record.h"
+#include "taskmanager/connectors/kafka/kafka_token.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -16,10 +17,11 @@
 enum {
     CONF_ERROR_MAX = 512,
     CLIENT_ID_MAX = 300,
-    LAST_LOG_MAX = 160,
+    LAST_LOG_MAX = 200,
     TRY_MS = 1000,         /* the first question of weir__kafka_partitions */
     ASK_AGAIN_MS = 100,    /* after an answer that may be wrong */
     STOPPED_WAIT_MS = 100, /* until partitions that are not read any more have stopped */
+    TOKENS_OWED = 2,       /* see client_on_token */
 };
 
 struct weir_kafka_client {
@@ -31,6 +33,7 @@ struct weir_kafka_client {
     uint32_t refs;           /* threads that have borrowed it */
     struct weir_cond unused; /* refs has become 0 */
     bool doubt;              /* it has heard of a missing topic or partition */
+    uint32_t tokens_owed;    /* while it is not 0, a failed login is put down to an outage of the OAuth server */
     enum weir_rc rc;         /* the first error that will not pass */
     struct weir_error error;
     char last_log[LAST_LOG_MAX]; /* why connections fail, as librdkafka logged it last */
@@ -186,14 +189,14 @@ static enum weir_rc set_props(rd_kafka_conf_t *conf, const struct weir_table_spe
             rc = weir_secret_resolve(setting->value, arena, &setting->value, err);
             rc = rc == WEIR_OK ? WEIR_OK : weir_error_prefix(err, "option \"properties.%s\"", setting->property);
         }
-        if (rc == WEIR_OK) {
+        if (rc == WEIR_OK && !setting->for_token) {
             rc = set_quietly(conf, setting, err);
         }
         if (rc == WEIR_OK && strcmp(setting->name, "sasl.mechanism") == 0 && strcasecmp(setting->value, "GSSAPI") == 0) {
             rc = weir__kafka_conf_set(conf, "sasl.kerberos.kinit.cmd", "true", err); /* the ticket is the TaskManager's environment's */
         }
     }
-    return rc;
+    return rc == WEIR_OK ? weir__kafka_token_configure(conf, settings, count, err) : rc;
 }
 
 enum weir_rc weir__kafka_conf_create(const struct weir_table_spec *table, enum weir_kafka_role role, rd_kafka_conf_t **out_conf,
@@ -291,7 +294,8 @@ static void client_on_error(rd_kafka_t *handle, int code, const char *reason, vo
     client_log(client, WEIR_LOG_WARN, "kafka_client_error", "error", err.text, NULL);
     weir_mutex_lock(&client->mutex);
     client->doubt = client->doubt || passes == WEIR_KAFKA_UNSURE;
-    if (passes == WEIR_KAFKA_NEVER && rc != WEIR_DATA && client->rc == WEIR_OK) {
+    bool is_excused = code == RD_KAFKA_RESP_ERR__AUTHENTICATION && client->tokens_owed > 0;
+    if (passes == WEIR_KAFKA_NEVER && rc != WEIR_DATA && !is_excused && client->rc == WEIR_OK) {
         client->rc = rc;
         client->error = err;
     }
@@ -314,6 +318,46 @@ static void client_on_log(const rd_kafka_t *handle, int level, const char *facil
     }
 }
 
+/*
+ * Runs on a thread of librdkafka's, at the start, before a token expires, and 10 s after a failure.
+ *
+ * An outage of the OAuth server is no refusal, and neither is a broker's complaint about the token that
+ * expired meanwhile. Such complaints may be served late, so they are excused until the second new token.
+ */
+static void client_on_token(rd_kafka_t *handle, const char *config, void *opaque)
+{
+    struct weir_kafka_client *client = opaque;
+    struct weir_error err = {0};
+    enum weir_rc rc = weir__kafka_token_refresh(handle, config, &err);
+    weir_mutex_lock(&client->mutex);
+    client->tokens_owed = rc == WEIR_EXTERNAL ? TOKENS_OWED : rc == WEIR_OK && client->tokens_owed > 0 ? client->tokens_owed - 1 : 0;
+    if (rc != WEIR_OK) {
+        (void)snprintf(client->last_log, sizeof(client->last_log), "%.*s", LAST_LOG_MAX - 1, err.text);
+    }
+    weir_mutex_unlock(&client->mutex);
+    if (rc != WEIR_OK) {
+        (void)rd_kafka_oauthbearer_set_token_failure(handle, err.text);
+    }
+}
+
+static bool needs_tokens(const rd_kafka_conf_t *conf)
+{
+    size_t bytes = 0;
+    return rd_kafka_conf_get(conf, "sasl.oauthbearer.config", NULL, &bytes) == RD_KAFKA_CONF_OK && bytes > 1;
+}
+
+/* Tokens are fetched on a thread of their own, so that no owner has to poll for them or waits for them. */
+static enum weir_rc start_tokens(struct weir_kafka_client *client, const char *table_name, struct weir_error *err)
+{
+    rd_kafka_error_t *error = rd_kafka_sasl_background_callbacks_enable(client->handle);
+    if (error == NULL) {
+        return WEIR_OK;
+    }
+    (void)weir_error_set(err, WEIR_EXTERNAL, "table \"%s\": the Kafka client cannot fetch tokens: %s", table_name, rd_kafka_error_string(error));
+    rd_kafka_error_destroy(error);
+    return WEIR_EXTERNAL;
+}
+
 static void fini(struct weir_kafka_client *client)
 {
     weir_log_destroy(client->log);
@@ -334,6 +378,11 @@ enum weir_rc weir__kafka_client_create(const struct weir_log *log, const char *t
     rd_kafka_conf_set_opaque(conf_take, client);
     rd_kafka_conf_set_log_cb(conf_take, client_on_log);
     rd_kafka_conf_set_error_cb(conf_take, client_on_error);
+    bool has_tokens = needs_tokens(conf_take);
+    if (has_tokens) {
+        rd_kafka_conf_set_oauthbearer_token_refresh_cb(conf_take, client_on_token);
+        rd_kafka_conf_enable_sasl_queue(conf_take, 1);
+    }
     client->handle = rd_kafka_new(role == WEIR_KAFKA_CONSUMER ? RD_KAFKA_CONSUMER : RD_KAFKA_PRODUCER, conf_take, text, sizeof(text));
     if (client->handle == NULL) {
         rd_kafka_resp_err_t code = rd_kafka_last_error();
@@ -341,6 +390,10 @@ enum weir_rc weir__kafka_client_create(const struct weir_log *log, const char *t
         fini(client);
         return weir_error_set(err, code == RD_KAFKA_RESP_ERR__INVALID_ARG ? WEIR_INVALID : WEIR_EXTERNAL,
                               "table \"%s\": the Kafka client cannot be made: %s", table_name, text);
+    }
+    if (has_tokens && start_tokens(client, table_name, err) != WEIR_OK) {
+        weir__kafka_client_destroy(client);
+        return err->rc;
     }
     *out_client = client;
     return WEIR_OK;

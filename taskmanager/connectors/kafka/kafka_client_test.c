@@ -101,6 +101,10 @@ static const struct {
     {"sasl.mechanism", "SCRAM-SHA-256", WEIR_KAFKA_CONSUMER, "sasl.mechanisms", "SCRAM-SHA-256"},
     {"sasl.jaas.config", "x.plain.PlainLoginModule required username=u password=p;", WEIR_KAFKA_CONSUMER, "sasl.username", "u"},
     {"sasl.jaas.config", "x.plain.PlainLoginModule required username=u password=p;", WEIR_KAFKA_CONSUMER, "sasl.password", "p"},
+    {"sasl.oauthbearer.token.endpoint.url", "http://h/", WEIR_KAFKA_PRODUCER, "sasl.oauthbearer.config",
+     "{\"url\":\"http://h/\",\"clientId\":\"c\",\"clientSecret\":\"s\"}"},
+    {"sasl.login.callback.handler.class", "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginCallbackHandler", WEIR_KAFKA_CONSUMER,
+     "sasl.mechanisms", "OAUTHBEARER"},
     {"sasl.kerberos.service.name", "k", WEIR_KAFKA_CONSUMER, "sasl.kerberos.service.name", "k"},
     {"ssl.truststore.type", "PEM", WEIR_KAFKA_CONSUMER, "ssl.ca.location", "/t"},
     {"ssl.truststore.location", "/t", WEIR_KAFKA_CONSUMER, "ssl.ca.location", "/t"},
@@ -126,7 +130,14 @@ static uint32_t add_needed(const char *property, const char *value, struct weir_
     if (tls || sasl) {
         out[count++] = (struct weir_option){.key = "properties.security.protocol", .value = tls ? "SSL" : "SASL_SSL"};
     }
-    if (sasl && strcmp(property, "sasl.mechanism") != 0) {
+    if (strstr(property, "oauthbearer") != NULL || strstr(value, "oauthbearer") != NULL) {
+        out[count++] = (struct weir_option){.key = "properties.sasl.mechanism", .value = "OAUTHBEARER"};
+        out[count++] = (struct weir_option){.key = "properties.sasl.jaas.config",
+                                            .value = "x.oauthbearer.OAuthBearerLoginModule required clientId=c clientSecret=s;"};
+        if (strstr(property, "endpoint") == NULL) {
+            out[count++] = (struct weir_option){.key = "properties.sasl.oauthbearer.token.endpoint.url", .value = "http://h/"};
+        }
+    } else if (sasl && strcmp(property, "sasl.mechanism") != 0) {
         bool kerberos = strstr(property, "kerberos") != NULL;
         out[count++] = (struct weir_option){.key = "properties.sasl.mechanism", .value = kerberos ? "GSSAPI" : "PLAIN"};
     } else if (strncmp(value, "SCRAM", 5) == 0) {

@@ -312,8 +312,9 @@ static void client_on_log(const rd_kafka_t *handle, int level, const char *facil
                                                          : WEIR_LOG_DEBUG;
     client_log(client, ours, "kafka_client_log", "facility", facility, text);
     if (strcmp(facility, "FAIL") == 0) {
+        const char *thread_end = text[0] == '[' ? strstr(text, "]: ") : NULL; /* the thread's name only repeats the broker's */
         weir_mutex_lock(&client->mutex);
-        (void)snprintf(client->last_log, sizeof(client->last_log), "%s", text);
+        (void)snprintf(client->last_log, sizeof(client->last_log), "%s", thread_end != NULL ? thread_end + strlen("]: ") : text);
         weir_mutex_unlock(&client->mutex);
     }
 }
@@ -521,8 +522,9 @@ bool weir__kafka_client_take_doubt(struct weir_kafka_client *client)
 
 /* --- partitions ------------------------------------------------------------------------------------------------------- */
 
-/* Why connections fail, behind an error that only says that nobody answered. */
-static void append_last_log(rd_kafka_t *handle, struct weir_error *err)
+/* Why connections fail, behind an error that only says that nobody answered. Nothing is logged of a
+ * broker that simply closes them, as one does that expects TLS or a login. */
+static void append_last_log(rd_kafka_t *handle, rd_kafka_resp_err_t code, struct weir_error *err)
 {
     struct weir_kafka_client *client = rd_kafka_opaque(handle);
     char last[LAST_LOG_MAX] = "";
@@ -531,9 +533,11 @@ static void append_last_log(rd_kafka_t *handle, struct weir_error *err)
         memcpy(last, client->last_log, sizeof(last));
         weir_mutex_unlock(&client->mutex);
     }
+    struct weir_error before = *err;
     if (last[0] != '\0') {
-        struct weir_error before = *err;
         (void)weir_error_set(err, before.rc, "%.300s; last: %s", before.text, last);
+    } else if (code == RD_KAFKA_RESP_ERR__TRANSPORT) {
+        (void)weir_error_set(err, before.rc, "%.300s; if the brokers are up, check \"properties.security.protocol\"", before.text);
     }
 }
 
@@ -548,7 +552,7 @@ static enum weir_rc ask_partitions(rd_kafka_t *handle, rd_kafka_topic_t *topic, 
     rd_kafka_resp_err_t code = rd_kafka_metadata(handle, 0, topic, &metadata, timeout_ms);
     if (code != RD_KAFKA_RESP_ERR_NO_ERROR) {
         rc = weir__kafka_error(err, code, NULL, what);
-        append_last_log(handle, err);
+        append_last_log(handle, code, err);
     } else if (metadata->topic_cnt != 1 || metadata->topics[0].err != RD_KAFKA_RESP_ERR_NO_ERROR) {
         code = metadata->topic_cnt == 1 ? metadata->topics[0].err : RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART;
         rc = weir__kafka_error(err, code, NULL, what);

@@ -1,0 +1,327 @@
+"""Kafka with TLS and logins, on a real broker and with both readers."""
+
+import base64
+import http.server
+import json
+import pathlib
+import socketserver
+import struct
+import subprocess
+import tempfile
+import threading
+import time
+import unittest
+import urllib.parse
+
+import kafka
+import test_kafka_source
+from cluster import Cluster, free_port_row, wait_for
+from servers import soak_only
+from test_kafka_tables import BOUNDED, Scripts
+
+READERS = ("weir", "librdkafka")
+SECURITY = "org.apache.kafka.common.security"
+SHADED = f"org.apache.flink.kafka.shaded.{SECURITY}"
+PASSWORD, WRONG = "open-sesame", "shut-sesame"
+SCRAM_USER = "ann,a=b"  # both signs must be escaped
+SESSION_S = 2
+CHECKPOINTS = "SET 'execution.checkpointing.interval' = '200 ms'; SET 'restart-strategy.type' = 'none';"
+
+
+def make_certificates(folder):
+    """NAME.crt, NAME.key and NAME.pem with both. The client's certificate comes from an intermediate authority."""
+    def openssl(*words):
+        subprocess.run(["openssl", *words], cwd=folder, check=True, capture_output=True)
+
+    def issue(name, issuer=None, *extensions):
+        openssl("req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-noenc", "-days", "2", "-subj", f"/CN={name}",
+                "-keyout", f"{name}.key", "-out", f"{name}.crt", *(["-CA", f"{issuer}.crt", "-CAkey", f"{issuer}.key"] if issuer else []),
+                *(word for extension in extensions for word in ("-addext", extension)))
+        join(f"{name}.pem", f"{name}.crt", f"{name}.key")
+
+    def join(name, *parts):
+        (folder / name).write_text("".join((folder / part).read_text() for part in parts))
+
+    leaf = "basicConstraints=CA:FALSE"
+    issue("authority")
+    issue("stranger")
+    issue("middle", "authority")
+    issue("broker", "authority", leaf, "subjectAltName=IP:127.0.0.1,DNS:localhost")
+    issue("misnamed", "authority", leaf, "subjectAltName=DNS:other.invalid")
+    issue("client", "authority", leaf)
+    issue("grandchild", "middle", leaf)
+    openssl("pkcs8", "-topk8", "-in", "client.key", "-out", "locked.key", "-passout", f"pass:{PASSWORD}")
+    openssl("pkcs12", "-export", "-in", "client.pem", "-out", "client.p12", "-passout", f"pass:{PASSWORD}")
+    join("locked.pem", "client.crt", "locked.key")
+    join("chain.pem", "grandchild.crt", "middle.crt", "grandchild.key")
+    join("both.crt", "stranger.crt", "authority.crt")
+    (folder / "hashed").mkdir()
+    join("hashed/authority.crt", "authority.crt")
+    openssl("rehash", "hashed")
+
+
+class SecureBroker(kafka.Broker):
+    PROTOCOLS = {"TLS": "SSL", "MUTUAL": "SSL", "MISNAMED": "SSL", "LOGIN": "SASL_PLAINTEXT", "BOTH": "SASL_SSL", "BRIEF": "SASL_SSL"}
+
+    def __init__(self, keys):
+        first = free_port_row(len(self.PROTOCOLS))
+        self.ports = {name: first + i for i, name in enumerate(self.PROTOCOLS)}
+        super().__init__(self.settings(keys))
+        self.ports["PLAINTEXT"] = self.port
+        for mechanism in ("SCRAM-SHA-256", "SCRAM-SHA-512"):
+            self.run("tool", "kafka.admin.ConfigCommand", "--bootstrap-server", self.servers, "--alter", "--entity-type", "users",
+                     "--entity-name", SCRAM_USER, "--add-config", f"{mechanism}=[password={PASSWORD}]")
+
+    def settings(self, keys):
+        """A generator, so that it runs once the broker has chosen its own port."""
+        listeners = ",".join(f"{name}://127.0.0.1:{port}" for name, port in {"PLAINTEXT": self.port, **self.ports}.items())
+        yield f"listeners={listeners},CONTROLLER://127.0.0.1:{self.port + 1}"
+        yield "advertised.listeners=" + listeners.replace("BOTH://127.0.0.1", "BOTH://localhost")
+        yield "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT," + ",".join(map(":".join, self.PROTOCOLS.items()))
+        yield from ("ssl.keystore.type=PEM", f"ssl.keystore.location={keys}/broker.pem",
+                    "ssl.truststore.type=PEM", f"ssl.truststore.location={keys}/authority.crt",
+                    f"listener.name.misnamed.ssl.keystore.location={keys}/misnamed.pem", "listener.name.mutual.ssl.client.auth=required",
+                    "listener.name.tls.ssl.enabled.protocols=TLSv1.2",
+                    "sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256,SCRAM-SHA-512,OAUTHBEARER")
+        modules = {"plain": f'plain.PlainLoginModule required user_bob="{PASSWORD}"',
+                   "scram-sha-256": "scram.ScramLoginModule required", "scram-sha-512": "scram.ScramLoginModule required",
+                   "oauthbearer": 'oauthbearer.OAuthBearerLoginModule required unsecuredLoginStringClaim_sub="broker" '
+                                  'unsecuredValidatorRequiredScope="topics"'}
+        for mechanism, module in modules.items():
+            yield from (f"listener.name.{name}.{mechanism}.sasl.jaas.config={SECURITY}.{module};" for name in ("login", "both", "brief"))
+            yield f"listener.name.brief.{mechanism}.connections.max.reauth.ms={SESSION_S * 1000}"
+
+
+class TokenHandler(http.server.BaseHTTPRequestHandler):
+    """Gives unsigned JSON Web Tokens, which a broker's default validator takes."""
+
+    def do_POST(self):
+        form = dict(urllib.parse.parse_qsl(self.rfile.read(int(self.headers["Content-Length"])).decode()))
+        login = base64.b64decode(self.headers["Authorization"].removeprefix("Basic ")).decode()
+        if self.server.is_down:
+            status, answer = 503, {}
+        elif login != f"app:{PASSWORD}" or form["grant_type"] != "client_credentials":
+            status, answer = 401, {"error": "invalid_client", "error_description": f"{login} is unknown"}
+        else:
+            now = int(time.time())
+            claims = {"sub": "app", "iat": now - 1, "exp": now + self.server.life_s, "scope": form.get("scope", "none").split()}
+            token = "".join(base64.urlsafe_b64encode(json.dumps(part).encode()).decode().rstrip("=") + "." for part in ({"alg": "none"}, claims))
+            status, answer = 200, {"access_token": token, "token_type": "Bearer", "expires_in": self.server.life_s}
+            self.server.tokens.append(token)
+        body = json.dumps(answer).encode()
+        self.send_response(status)
+        self.send_header("Content-Length", str(len(body)))
+        self.end_headers()
+        self.wfile.write(body)
+
+    def log_message(self, *_):
+        pass
+
+
+def serve(test, server):
+    server.daemon_threads = True
+    threading.Thread(target=server.serve_forever, args=(0.05,), daemon=True).start()
+    test.addCleanup(server.server_close)
+    test.addCleanup(server.shutdown)
+    return server
+
+
+def token_server(test, life_s=3600):
+    server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), TokenHandler)
+    server.life_s, server.is_down, server.tokens = life_s, False, []
+    return serve(test, server)
+
+
+def bearer(server, secret="PASSWORD", more='scope="topics a&b"'):
+    return {"sasl.mechanism": "OAUTHBEARER", "sasl.oauthbearer.token.endpoint.url": f"http://127.0.0.1:{server.server_port}/token",
+            "sasl.login.callback.handler.class": f"{SHADED}.oauthbearer.OAuthBearerLoginCallbackHandler",
+            "sasl.jaas.config": f'{SHADED}.oauthbearer.OAuthBearerLoginModule required clientId="app" clientSecret="${{env:{secret}}}" {more};'}
+
+
+def login(mechanism, secret="PASSWORD"):
+    module, user = ("plain.Plain", "bob") if mechanism == "PLAIN" else ("scram.Scram", SCRAM_USER)
+    return {"sasl.mechanism": mechanism,
+            "sasl.jaas.config": f'{SECURITY}.{module}LoginModule required username="{user}" password="${{env:{secret}}}";'}
+
+
+class BearerDoorkeeper(test_kafka_source.Doorkeeper):
+    """Notes each login, and refuses it."""
+
+    def handle(self):
+        while size := self.rfile.read(4):
+            request = self.rfile.read(int.from_bytes(size, "big"))
+            api, version, number = struct.unpack_from(">hhi", request)
+            if api == self.AUTHENTICATE:
+                self.server.logins.append(request)
+            body = self.answer(api, version)
+            self.wfile.write(struct.pack(">ii", 4 + len(body), number) + body)
+
+
+class Tokens(unittest.TestCase):
+    def test_the_broker_gets_the_token_and_the_extensions(self):
+        tokens = token_server(self)
+        door = serve(self, socketserver.ThreadingTCPServer(("127.0.0.1", 0), BearerDoorkeeper))
+        door.logins = []
+        properties = {"security.protocol": "SASL_PLAINTEXT", **bearer(tokens, more='extension_pool="${env:POOL}"')}
+        with Cluster(taskmanagers=0, checkpoints=True) as cluster:
+            cluster.start_taskmanager({"PASSWORD": PASSWORD, "POOL": "p, 1"})
+            job = test_kafka_source.submit(cluster, f"127.0.0.1:{door.server_address[1]}", "numbers",
+                                           options=", ".join(f"properties.{key}: '{value}'" for key, value in properties.items()))
+            cluster.wait_state(job, "FAILED")
+        self.assertIn(door.logins[0].partition(b"n,,")[2].decode(), [f"\1auth=Bearer {token}\1pool=p, 1\1\1" for token in tokens.tokens])
+
+
+@soak_only
+class Secure(Scripts, unittest.TestCase):
+    ROWS = 3000
+
+    @classmethod
+    def setUpClass(cls):
+        cls.keys = pathlib.Path(cls.enterClassContext(tempfile.TemporaryDirectory(prefix="weir-keys-")))
+        make_certificates(cls.keys)
+        cls.broker = SecureBroker(cls.keys)
+        cls.addClassCleanup(cls.broker.close)
+        cls.topic = cls.broker.topic("secure", 3)
+        cls.broker.produce(cls.topic, [(n % 3, json.dumps({"n": n, "filler": str(n * 7919) * 100})) for n in range(cls.ROWS)])
+
+    def setUp(self):
+        self.cluster = self.enterContext(Cluster(taskmanagers=0, slots=32, checkpoints=True))
+        self.taskmanager = self.cluster.start_taskmanager({"PASSWORD": PASSWORD, "WRONG": WRONG})
+        self.cluster.wait_registered(1)
+
+    def trust(self, name="authority.crt"):
+        return {"ssl.truststore.type": "PEM", "ssl.truststore.location": self.keys / name}
+
+    def secure_table(self, name, topic, listener, properties, options):
+        properties = {"bootstrap.servers": f"127.0.0.1:{self.broker.ports[listener]}",
+                      "security.protocol": SecureBroker.PROTOCOLS.get(listener), **properties}
+        return self.table(name, "n BIGINT", topic, {**{f"properties.{key}": value for key, value in properties.items()}, **options})
+
+    def check_reads(self, cases):
+        for name, (listener, properties) in cases.items():
+            for reader in READERS:
+                with self.subTest(name, reader=reader):
+                    table = self.secure_table("t", self.topic, listener, properties, {"scan.client": reader, **BOUNDED})
+                    self.assertEqual(self.select(table, "SELECT n FROM t"), [(n,) for n in range(self.ROWS)])
+
+    def start(self, tables):
+        """The job, and a function that gives its rows."""
+        statement, rows = self.into_folder("SELECT n FROM t")
+        return self.run_script(f"SET 'pipeline.name' = 'job-{self.scripts}';" + CHECKPOINTS + tables + statement, "-d"), rows
+
+    def check_no_secret(self, *texts):
+        for text in (*texts, self.taskmanager.log_tail(100000)):
+            self.assertNotIn("sesame", text)
+
+    def test_tls_with_every_kind_of_store(self):
+        def own(kind, name, **more):
+            return "MUTUAL", {**self.trust(), "ssl.keystore.type": kind, "ssl.keystore.location": self.keys / name,
+                              **{f"ssl.{key}.password": value for key, value in more.items()}}
+
+        def inline(name):
+            return f"${{file:{self.keys / name}}}"
+
+        self.check_reads({
+            "a file of two authorities": ("TLS", self.trust("both.crt")),
+            "a folder of authorities": ("TLS", self.trust("hashed")),
+            "an inline authority": ("TLS", {"ssl.truststore.certificates": inline("authority.crt")}),
+            "no check of the name": ("MISNAMED", {**self.trust(), "ssl.endpoint.identification.algorithm": ""}),
+            "PEM": own("PEM", "client.pem"),
+            "PEM with a chain": own("PEM", "chain.pem"),
+            "PEM with an encrypted key": own("PEM", "locked.pem", key="${env:PASSWORD}"),
+            "PKCS12": own("PKCS12", "client.p12", keystore="${env:PASSWORD}"),
+            "inline PEM": ("MUTUAL", {**self.trust(), "ssl.keystore.certificate.chain": inline("client.crt"),
+                                      "ssl.keystore.key": inline("locked.key"), "ssl.key.password": "${env:PASSWORD}"}),
+        })
+
+    def test_the_authorities_of_the_system(self):
+        self.taskmanager.stop()
+        self.cluster.wait_registered(0)
+        self.cluster.start_taskmanager({"SSL_CERT_FILE": str(self.keys / "authority.crt")})
+        self.cluster.wait_registered(1)
+        self.check_reads({"no truststore": ("TLS", {})})
+
+    def test_logins(self):
+        logins = [*map(login, ("PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512")), bearer(token_server(self))]
+        self.check_reads({f"{one['sasl.mechanism']} on {listener}": (listener, {**one, **trust})
+                          for one in logins for listener, trust in (("LOGIN", {}), ("BOTH", self.trust()))})
+        self.check_no_secret()
+
+    def feed(self, topic, jobs, first, until):
+        """Produces numbers from `first` on until the condition holds, and waits for each in every job. Gives the next number."""
+        n = first
+        while n == first or not until():
+            self.broker.produce(topic, [(0, json.dumps({"n": n}))])
+            n += 1
+            for job, rows in jobs:
+                wait_for(lambda: len(rows()) >= n or self.cluster.get(f"/jobs/{job}/status")["status"] == "FAILED", f"row {n}", 60)
+                self.assertEqual(rows(), [(i,) for i in range(n)], self.cluster.get(f"/jobs/{job}/exceptions"))
+        return n
+
+    def test_reading_outlasts_many_sessions(self):
+        topic = self.broker.topic("sessions")
+        jobs = [self.start(self.secure_table("t", topic, "BRIEF", {**self.trust(), **login(mechanism)}, {"scan.client": reader}))
+                for reader in READERS for mechanism in ("PLAIN", "SCRAM-SHA-512")]
+        end = time.monotonic() + 4 * SESSION_S
+        self.feed(topic, jobs, 0, lambda: time.monotonic() > end)
+
+    def test_tokens_serve_patterns_transactions_and_committed_offsets(self):
+        properties = bearer(token_server(self))
+        copy = self.broker.topic("copy")
+        source = self.secure_table("t", None, "LOGIN", {**properties, "group.id": "tokens"},
+                                   {"topic-pattern": "secure-.*", "scan.topic-partition-discovery.interval": "100 ms"})
+        sink = self.secure_table("u", copy, "LOGIN", properties, {
+            "sink.delivery-guarantee": "exactly-once", "sink.transactional-id-prefix": "tokens", "scan.startup.mode": None,
+            "properties.fetch.max.wait.ms": None})
+        job = self.run_script(CHECKPOINTS + source + sink + "INSERT INTO u SELECT n FROM t;", "-d")
+        reader = kafka.Reader(self.broker, copy, self.cluster.folder)
+        self.addCleanup(reader.close)
+        reader.wait(lambda records: len(records) >= self.ROWS, "the copy")
+        added = self.broker.topic("secure")
+        self.broker.produce(added, [(0, json.dumps({"n": self.ROWS}))])
+        records = reader.wait(lambda records: len(records) > self.ROWS, "the row of a new topic")
+        self.assertEqual(sorted(json.loads(record[4])["n"] for record in records), list(range(self.ROWS + 1)))
+        rest = self.secure_table("t", added, "LOGIN", {**properties, "group.id": "tokens", "auto.offset.reset": "earliest"},
+                                 {"scan.startup.mode": "group-offsets", **BOUNDED})
+        wait_for(lambda: self.select(rest, "SELECT n FROM t") == [], "the committed offset")
+        self.cluster.wait_state(job, "RUNNING")
+
+    def test_tokens_are_renewed_and_an_outage_of_their_server_fails_no_job(self):
+        tokens = token_server(self, life_s=5)
+        topic = self.broker.topic("renewed")
+        jobs = [self.start(self.secure_table("t", topic, "BRIEF", {**self.trust(), **bearer(tokens)}, {}))]
+        end = time.monotonic() + 2 * tokens.life_s
+        n = self.feed(topic, jobs, 0, lambda: time.monotonic() > end)
+        tokens.is_down = True
+        wait_for(lambda: "invalid_token" in self.taskmanager.log_tail(100000), "a login with an expired token")
+        tokens.is_down = False
+        self.feed(topic, jobs, n, lambda: True)
+        log = self.taskmanager.log_tail(100000)
+        self.assertIn("HTTP status 503", log)
+        self.assertFalse([token for token in tokens.tokens if token in log])
+
+    def test_what_does_not_fit_is_explained(self):
+        tokens, down = token_server(self), token_server(self)
+        down.is_down = True
+        locked = {**self.trust(), "ssl.keystore.type": "PEM", "ssl.keystore.location": self.keys / "locked.pem", "ssl.key.password": "${env:WRONG}"}
+        cases = {
+            "wrong password": ("LOGIN", login("PLAIN", "WRONG"), "Invalid username or password"),
+            "wrong SCRAM password": ("BOTH", {**self.trust(), **login("SCRAM-SHA-256", "WRONG")}, "invalid credentials"),
+            "wrong client secret": ("LOGIN", bearer(tokens, "WRONG"), r"401 \(invalid_client\)"),
+            "wrong scope": ("LOGIN", bearer(tokens, more="scope=other"), "insufficient_scope"),
+            "no tokens": ("LOGIN", bearer(down), "HTTP status 503"),
+            "wrong password of the key": ("MUTUAL", locked, "ssl.key"),
+            "wrong authority": ("TLS", self.trust("stranger.crt"), "certificate verify failed"),
+            "wrong host name": ("MISNAMED", self.trust(), "certificate verify failed"),
+            "no certificate of ours": ("MUTUAL", self.trust(), "certificate"),
+            "TLS against plain": ("PLAINTEXT", {"security.protocol": "SSL"}, "SSL_HANDSHAKE"),
+            "plain against TLS": ("TLS", {"security.protocol": None}, "security.protocol"),
+        }
+        jobs = {(name, reader): self.start(self.secure_table("t", self.topic, listener, properties, {"scan.client": reader}))[0]
+                for name, (listener, properties, _) in cases.items() for reader in READERS}
+        for (name, reader), job in jobs.items():
+            with self.subTest(name, reader=reader):
+                self.cluster.wait_state(job, "FAILED", deadline_s=90)
+                why = self.cluster.get(f"/jobs/{job}/exceptions")["root-exception"]
+                self.assertRegex(why, cases[name][2])
+                self.check_no_secret(why)

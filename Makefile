@@ -32,6 +32,7 @@ LIBS_COMMON := -lyaml -ljansson -lmicrohttpd -lcurl -lnng -lmbedtls -lmbedx509 -
 LIBS_CLIENT := $(LIBS_COMMON) -ledit
 LIBS_JM := $(LIBS_COMMON) -lraft
 LIBS_TM := $(LIBS_COMMON) $(LIB_RDKAFKA) -lrocksdb -lz -lbz2 -llzma -lzstd -llz4 -lsnappy
+LIBS_TM += -lssl -lcrypto
 LIBS_TM += -lhiredis
 LIBS_TM += -lmaxminddb
 LIBS_TM += -lpq -lmariadb

@@ -16,7 +16,7 @@ packages=(
     esbuild                                   # bundles the console
     protobuf-c-compiler libprotobuf-c-dev     # messages on the wire and on disk
     libnng-dev libmbedtls-dev                 # control RPC and data streams
-    librdkafka-dev                            # Kafka
+    librdkafka-dev libssl-dev                 # Kafka
     liblz4-dev libsnappy-dev                  # the size of a Kafka record once it is compressed
     librocksdb-dev                            # state
     libyaml-dev                               # configuration and job files

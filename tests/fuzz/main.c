@@ -36,7 +36,7 @@ static const struct weir_fuzz_target *const targets[] = {&weir_fuzz_json,       
                                                          &weir_fuzz_avro,       &weir_fuzz_debezium,   &weir_fuzz_protobuf,
                                                          &weir_fuzz_files,      &weir_fuzz_grok,      &weir_fuzz_sql,        &weir_fuzz_inbox,
                                                          &weir_fuzz_pipeline,   &weir_fuzz_cassandra, &weir_fuzz_jdbc,       &weir_fuzz_kinesis,
-                                                         &weir_fuzz_pubsub,     &weir_fuzz_kafka_fetch};
+                                                         &weir_fuzz_kafka_login, &weir_fuzz_pubsub,     &weir_fuzz_kafka_fetch};
 
 enum { NTARGETS = sizeof(targets) / sizeof(targets[0]) };
 

@@ -29,7 +29,7 @@ CHECKPOINTS = "SET 'execution.checkpointing.interval' = '200 ms'; SET 'restart-s
 
 
 def make_certificates(folder):
-    """NAME.crt, NAME.key and NAME.pem with both. The client's certificate comes from an intermediate authority."""
+    """NAME.crt, NAME.key and NAME.pem with both. untrusted.pem is the broker's, but from another authority."""
     def openssl(*words):
         subprocess.run(["openssl", *words], cwd=folder, check=True, capture_output=True)
 
@@ -46,6 +46,8 @@ def make_certificates(folder):
     issue("authority")
     issue("stranger")
     issue("middle", "authority")
+    issue("broker", "stranger", leaf, "subjectAltName=IP:127.0.0.1,DNS:localhost")
+    join("untrusted.pem", "broker.pem")
     issue("broker", "authority", leaf, "subjectAltName=IP:127.0.0.1,DNS:localhost")
     issue("misnamed", "authority", leaf, "subjectAltName=DNS:other.invalid")
     issue("client", "authority", leaf)
@@ -69,8 +71,14 @@ class SecureBroker(kafka.Broker):
         super().__init__(self.settings(keys))
         self.ports["PLAINTEXT"] = self.port
         for mechanism in ("SCRAM-SHA-256", "SCRAM-SHA-512"):
-            self.run("tool", "kafka.admin.ConfigCommand", "--bootstrap-server", self.servers, "--alter", "--entity-type", "users",
-                     "--entity-name", SCRAM_USER, "--add-config", f"{mechanism}=[password={PASSWORD}]")
+            self.set_password(SCRAM_USER, mechanism, PASSWORD)
+
+    def configure(self, kind, name, setting):
+        self.run("tool", "kafka.admin.ConfigCommand", "--bootstrap-server", self.servers, "--alter", "--entity-type", kind,
+                 "--entity-name", name, "--add-config", setting)
+
+    def set_password(self, user, mechanism, password):
+        self.configure("users", user, f"{mechanism}=[password={password}]")
 
     def settings(self, keys):
         """A generator, so that it runs once the broker has chosen its own port."""
@@ -138,8 +146,8 @@ def bearer(server, secret="PASSWORD", more='scope="topics a&b"'):
             "sasl.jaas.config": f'{SHADED}.oauthbearer.OAuthBearerLoginModule required clientId="app" clientSecret="${{env:{secret}}}" {more};'}
 
 
-def login(mechanism, secret="PASSWORD"):
-    module, user = ("plain.Plain", "bob") if mechanism == "PLAIN" else ("scram.Scram", SCRAM_USER)
+def login(mechanism, secret="PASSWORD", user=SCRAM_USER):
+    module, user = ("plain.Plain", "bob") if mechanism == "PLAIN" else ("scram.Scram", user)
     return {"sasl.mechanism": mechanism,
             "sasl.jaas.config": f'{SECURITY}.{module}LoginModule required username="{user}" password="${{env:{secret}}}";'}
 
@@ -247,6 +255,10 @@ class Secure(Scripts, unittest.TestCase):
                           for one in logins for listener, trust in (("LOGIN", {}), ("BOTH", self.trust()))})
         self.check_no_secret()
 
+    def wait_rows(self, job, rows, count):
+        wait_for(lambda: len(rows()) >= count or self.cluster.get(f"/jobs/{job}/status")["status"] == "FAILED", f"{count} rows", 60)
+        self.assertEqual(rows(), [(n,) for n in range(count)], self.cluster.get(f"/jobs/{job}/exceptions"))
+
     def feed(self, topic, jobs, first, until):
         """Produces numbers from `first` on until the condition holds, and waits for each in every job. Gives the next number."""
         n = first
@@ -254,16 +266,48 @@ class Secure(Scripts, unittest.TestCase):
             self.broker.produce(topic, [(0, json.dumps({"n": n}))])
             n += 1
             for job, rows in jobs:
-                wait_for(lambda: len(rows()) >= n or self.cluster.get(f"/jobs/{job}/status")["status"] == "FAILED", f"row {n}", 60)
-                self.assertEqual(rows(), [(i,) for i in range(n)], self.cluster.get(f"/jobs/{job}/exceptions"))
+                self.wait_rows(job, rows, n)
         return n
 
+    def topic_with_a_row(self, name):
+        topic = self.broker.topic(name)
+        self.broker.produce(topic, [(0, json.dumps({"n": 0}))])
+        return topic
+
+    def start_both(self, topic, properties):
+        """A job for each reader, with brief sessions. Each has read the topic's first row."""
+        jobs = [self.start(self.secure_table("t", topic, "BRIEF", {**self.trust(), **properties}, {"scan.client": reader})) for reader in READERS]
+        for reader, (job, rows) in zip(READERS, jobs):
+            self.wait_rows(job, rows, 1)
+            wait_for(lambda reader=reader, job=job: f"read by {reader}" in self.cluster.weir("status", job).stdout, f"read by {reader}")
+        return jobs
+
     def test_reading_outlasts_many_sessions(self):
-        topic = self.broker.topic("sessions")
-        jobs = [self.start(self.secure_table("t", topic, "BRIEF", {**self.trust(), **login(mechanism)}, {"scan.client": reader}))
-                for reader in READERS for mechanism in ("PLAIN", "SCRAM-SHA-512")]
+        topic = self.topic_with_a_row("sessions")
+        jobs = [job for mechanism in ("PLAIN", "SCRAM-SHA-512") for job in self.start_both(topic, login(mechanism))]
         end = time.monotonic() + 4 * SESSION_S
-        self.feed(topic, jobs, 0, lambda: time.monotonic() > end)
+        self.feed(topic, jobs, 1, lambda: time.monotonic() > end)
+
+    def test_a_password_that_is_changed_ends_a_running_job(self):
+        self.broker.set_password("carl", "SCRAM-SHA-256", PASSWORD)
+        jobs = self.start_both(self.topic_with_a_row("changed"), login("SCRAM-SHA-256", user="carl"))
+        self.broker.set_password("carl", "SCRAM-SHA-256", WRONG)
+        for job, _ in jobs:
+            self.cluster.wait_state(job, "FAILED", deadline_s=90)
+            why = self.cluster.get(f"/jobs/{job}/exceptions")["root-exception"]
+            self.assertIn("invalid credentials", why)
+            self.check_no_secret(why)
+
+    def test_a_running_job_outlasts_a_wrong_certificate(self):
+        topic = self.topic_with_a_row("outlasted")
+        jobs = self.start_both(topic, login("PLAIN"))
+        self.broker.configure("brokers", "1", f"listener.name.brief.ssl.keystore.location={self.keys}/untrusted.pem")
+        try:
+            for words in ("its certificate is not accepted", "certificate verify failed"):
+                wait_for(lambda words=words: words in self.taskmanager.log_tail(100000), words)
+        finally:
+            self.broker.configure("brokers", "1", f"listener.name.brief.ssl.keystore.location={self.keys}/broker.pem")
+        self.feed(topic, jobs, 1, lambda: True)
 
     def test_tokens_serve_patterns_transactions_and_committed_offsets(self):
         properties = bearer(token_server(self))

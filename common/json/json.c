@@ -444,6 +444,17 @@ enum weir_rc weir_json_number_i64(const struct weir_json_number *number, int64_t
     return WEIR_OK;
 }
 
+/* mantissa / divisor, correctly rounded. The quotient has at least 64 bits, so a remainder only has
+ * to set the last of them for the conversion to round the right way. */
+static double divide_exactly(uint64_t mantissa, uint64_t divisor)
+{
+    int shift = __builtin_clzll(mantissa);
+    unsigned __int128 dividend = (unsigned __int128)(mantissa << shift) << 64;
+    unsigned __int128 quotient = dividend / divisor;
+    quotient |= quotient * divisor != dividend;
+    return (double)quotient * 0x1p-64 / (double)(1ull << shift);
+}
+
 enum weir_rc weir_json_number_f64(const struct weir_json_number *number, double *out_value)
 {
     static const double powers[] = {1e0,  1e1,  1e2,  1e3,  1e4,  1e5,  1e6,  1e7,  1e8,  1e9,  1e10, 1e11,
@@ -452,6 +463,12 @@ enum weir_rc weir_json_number_f64(const struct weir_json_number *number, double 
     if (number->exact && number->mantissa <= 1ull << 53 && number->exponent >= -22 && number->exponent <= 22) {
         double value = (double)number->mantissa;
         value = number->exponent < 0 ? value / powers[-number->exponent] : value * powers[number->exponent];
+        *out_value = number->negative ? -value : value;
+        return WEIR_OK;
+    }
+    /* Programs print doubles with up to 17 digits, which is more than a double holds exactly. */
+    if (number->exact && number->mantissa > 0 && number->exponent <= 0 && number->exponent >= -MANTISSA_DIGITS_MAX) {
+        double value = divide_exactly(number->mantissa, (uint64_t)powers[-number->exponent]);
         *out_value = number->negative ? -value : value;
         return WEIR_OK;
     }

@@ -1,6 +1,7 @@
 /*
  * Reading: one pass over the record, driven by the schema. The next key is guessed from the record before (each column remembers which one
  * followed it) and compared as whole words with its colon; only where the guess fails is the key read, unescaped and looked up.
+ * This is the general reader: `decode` gives it only the records of no known shape (fmt_json_shape.h).
  */
 #include "taskmanager/formats/fmt_json.h"
 
@@ -13,6 +14,7 @@
 #include "common/json/json.h"
 #include "taskmanager/formats/fmt_json_hint.h"
 #include "taskmanager/formats/fmt_json_read.h"
+#include "taskmanager/formats/fmt_json_shape.h"
 #include "taskmanager/formats/fmt_text.h"
 
 #include <math.h>
@@ -44,6 +46,7 @@ static void decoder_destroy(struct weir_decoder *base)
     for (uint32_t i = 0; i < decoder->record.count; i++) {
         weir__json_member_release(&decoder->record.members[i]);
     }
+    weir__json_shapes_destroy(decoder->shapes);
     weir_buffer_unref(decoder->number);
     weir_arena_destroy(decoder->arena);
     weir_buf_fini(&decoder->scratch);
@@ -354,8 +357,6 @@ static enum outcome read_varchar(struct weir_json *json, struct weir_column_buil
     return FINE;
 }
 
-#define VALUES(column, c_type) ((c_type *)(void *)(column)->values)
-
 static enum outcome put_integer(struct json_decoder *decoder, struct weir_json *json, struct weir_column_builder *column, uint32_t row)
 {
     static const int64_t limits[] = {
@@ -587,12 +588,11 @@ enum outcome weir__json_reject(const struct json_decoder *decoder, struct weir_j
     return decoder->ignore_errors && !member->type.not_null ? FINE : UNFIT;
 }
 
-/* Makes the member's column NULL, or all columns within it. */
-static void put_nulls(const struct json_member *member, struct weir_batch_builder *builder)
+void weir__json_put_nulls(const struct json_member *member, struct weir_batch_builder *builder)
 {
     if (member->use == JSON_OPENED) {
         for (uint32_t i = 0; i < member->parts.count; i++) {
-            put_nulls(&member->parts.members[i], builder);
+            weir__json_put_nulls(&member->parts.members[i], builder);
         }
     } else if (member->use != JSON_UNUSED) {
         weir_column_builder_put_null(&builder->cols[member->column], builder->nrows);
@@ -611,7 +611,7 @@ static enum outcome fill_missing(const struct json_decoder *decoder, const struc
             return failed(failure, UNFIT, json->at - 1, member->type.not_null ? "expected a value (NOT NULL)" : "expected a value",
                           member->path);
         }
-        put_nulls(member, builder);
+        weir__json_put_nulls(member, builder);
     }
     return FINE;
 }
@@ -622,7 +622,7 @@ static enum outcome put_nested(struct json_decoder *decoder, struct weir_json *j
     const uint8_t *start = json->at;
     enum outcome outcome = weir__json_read_item(decoder, json, member, failure);
     if (outcome == FINE && member->value->item.is_null) {
-        put_nulls(member, builder);
+        weir__json_put_nulls(member, builder);
     } else if (outcome == FINE) {
         weir_column_builder_put_str(&builder->cols[member->column], builder->nrows, member->value->item.bytes);
     }
@@ -644,7 +644,7 @@ static enum outcome read_member(struct json_decoder *decoder, struct weir_json *
         if (member->type.not_null) {
             return failed(failure, UNFIT, start, "expected a value (NOT NULL)", member->path);
         }
-        put_nulls(member, builder);
+        weir__json_put_nulls(member, builder);
         return FINE;
     }
     if (again && member->use != JSON_OPENED) {
@@ -669,9 +669,15 @@ static enum outcome read_member(struct json_decoder *decoder, struct weir_json *
     }
     outcome = weir__json_reject(decoder, json, member, start, outcome, failure);
     if (outcome == FINE) {
-        put_nulls(member, builder);
+        weir__json_put_nulls(member, builder);
     }
     return outcome;
+}
+
+enum outcome weir__json_read_member(struct json_decoder *decoder, struct weir_json *json, struct json_member *member,
+                                    struct weir_batch_builder *builder, struct failure *failure)
+{
+    return read_member(decoder, json, member, builder, false, failure);
 }
 
 /* Reads the members behind the opening brace, and the closing one. The readers of values are
@@ -786,26 +792,45 @@ enum weir_rc weir__fmt_json_decode_row(struct weir_decoder *base, struct weir_sl
     return decode_row(base, record, builder, err);
 }
 
+/* How many of the records are decoded before the builder's bytes are looked at again; 0 if it is full. */
+static uint32_t next_group(const struct weir_slice *records, uint32_t count, const struct weir_batch_builder *builder)
+{
+    uint32_t room = builder->nrows_max - builder->nrows;
+    count = count < room ? count : room;
+    count = count < CHECK_ROWS ? count : CHECK_ROWS;
+    if (count == 0 || (builder->nrows > 0 && weir_batch_builder_bytes(builder) >= WEIR_BATCH_BYTES_MAX)) {
+        return 0;
+    }
+    uint32_t taken = 0;
+    for (size_t bytes = 0; taken < count && bytes < CHECK_BYTES; taken++) {
+        bytes += records[taken].len;
+    }
+    return taken;
+}
+
 static enum weir_rc decode(struct weir_decoder *base, const struct weir_slice *records, uint32_t count, struct weir_batch_builder *builder,
                            uint32_t *out_used, struct weir_error *err)
 {
-    size_t bytes_unchecked = CHECK_BYTES; /* so that the first record checks */
-    uint32_t rows_unchecked = 0;
+    struct json_decoder *decoder = (struct json_decoder *)base;
+    if (decoder->shapes == NULL) {
+        decoder->shapes = weir__json_shapes_create(decoder);
+    }
     uint32_t used = 0;
-    for (; used < count && builder->nrows < builder->nrows_max; used++) {
-        if (bytes_unchecked >= CHECK_BYTES || rows_unchecked >= CHECK_ROWS) {
-            if (builder->nrows > 0 && weir_batch_builder_bytes(builder) >= WEIR_BATCH_BYTES_MAX) {
-                break;
-            }
-            bytes_unchecked = 0;
-            rows_unchecked = 0;
+    uint32_t group_end = 0;
+    while (used < group_end || (group_end += next_group(records + used, count - used, builder)) > used) {
+        used += weir__json_shapes_read(decoder->shapes, records + used, group_end - used, builder);
+        if (used == group_end) {
+            continue;
         }
-        bytes_unchecked += records[used].len;
-        rows_unchecked++;
+        uint32_t row = builder->nrows;
         if (decode_row(base, records[used], builder, err) != WEIR_OK) {
             *out_used = used;
             return WEIR_DATA;
         }
+        if (builder->nrows > row) {
+            weir__json_shapes_learn(decoder->shapes, records[used]);
+        }
+        used++;
     }
     *out_used = used;
     return WEIR_OK;

@@ -33,7 +33,8 @@
 
 extern const struct weir_format weir__fmt_json;
 
-/* Decodes one record into a builder that has room for a row, however many bytes it holds. DATA. */
+/* Decodes one record into a builder that has room for a row, however many bytes it holds. It
+ * uses the general reader alone, and no shapes. DATA. */
 enum weir_rc weir__fmt_json_decode_row(struct weir_decoder *decoder, struct weir_slice record, struct weir_batch_builder *builder,
                                        struct weir_error *err) WEIR_CHECKED;
 

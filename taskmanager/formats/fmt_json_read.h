@@ -1,7 +1,8 @@
 /*
  * What the files of the JSON decoder share. The decoder has a tree of members, which mirrors the
  * declared columns and says what becomes of each value. fmt_json_members.c makes the tree,
- * fmt_json.c reads records into columns, and fmt_json_nested.c builds nested values.
+ * fmt_json.c reads any record into columns, fmt_json_shape.c reads those of a known shape faster,
+ * and fmt_json_nested.c builds nested values.
  */
 #ifndef WEIR_TASKMANAGER_FORMATS_FMT_JSON_READ_H
 #define WEIR_TASKMANAGER_FORMATS_FMT_JSON_READ_H
@@ -68,6 +69,8 @@ struct json_decoder {
     struct weir_decoder base;
     struct weir_arena *arena; /* has the tree */
     struct json_object record;
+    struct json_shapes *shapes; /* made by the first `decode` */
+    uint64_t shaped;            /* records that were read by their shape; tests look at it */
     bool fail_on_missing;
     bool ignore_errors;
     struct weir_json_times times;
@@ -86,6 +89,8 @@ struct failure {
     const char *problem;
     const char *column; /* NULL: none in particular */
 };
+
+#define VALUES(column, c_type) ((c_type *)(void *)(column)->values)
 
 static inline enum outcome unfit(struct weir_json *json, const char *expected)
 {
@@ -151,6 +156,13 @@ void weir__json_member_release(struct json_member *member);
 
 /* Reads a value that is neither null nor nested into member->value. */
 enum outcome weir__json_read_scalar(struct json_decoder *decoder, struct weir_json *json, struct json_member *member);
+
+/* Reads the value of a used member into the builder's next row, in which its columns are not NULL. */
+enum outcome weir__json_read_member(struct json_decoder *decoder, struct weir_json *json, struct json_member *member,
+                                    struct weir_batch_builder *builder, struct failure *failure);
+
+/* Makes the member's column NULL in the builder's next row, or all columns within the member. */
+void weir__json_put_nulls(const struct json_member *member, struct weir_batch_builder *builder);
 
 /* Reads any value into member->value. */
 enum outcome weir__json_read_item(struct json_decoder *decoder, struct weir_json *json, struct json_member *member,

@@ -1,10 +1,11 @@
 /*
  * Records of the format json. The input is a byte that chooses table and options, then lines. A good record stands before, between and
  * behind them: none of them may be lost or altered, whatever the others are. What was read is written, and written again after reading
- * that: the same bytes.
+ * that: the same bytes. Records that are read by their shape must give the rows and errors of the
+ * general reader.
  */
 #include "common/base/mem.h"
-#include "taskmanager/formats/format.h"
+#include "taskmanager/formats/fmt_json_test_kit.h"
 #include "taskmanager/formats/json_items.h"
 #include "tests/fuzz/fuzz.h"
 
@@ -161,6 +162,18 @@ static void check_items(struct weir_slice text)
     }
 }
 
+/* A new decoder, so that an input behaves alike in every run. The second pass meets the shapes of the first. */
+static void check_shapes(const struct json *json, const struct table *table, const struct weir_slice *records, uint32_t count)
+{
+    struct weir_decoder *shaped;
+    struct weir_error err;
+    weir_assert(json->format->decoder_create(&table->spec, &shaped, &err) == WEIR_OK);
+    for (int pass = 0; pass < 2; pass++) {
+        weir_assert(json_kit_compare(shaped, table->decoder, table->schema, records, count) == count);
+    }
+    json->format->decoder_destroy(shaped);
+}
+
 static void run(void *state, struct weir_slice input)
 {
     const struct json *json = state;
@@ -177,6 +190,7 @@ static void run(void *state, struct weir_slice input)
         records[count++] = weir_slice_str(table->good);
         rest = weir_slice(rest.data + len + (end != NULL), rest.len - len - (end != NULL));
     }
+    check_shapes(json, table, records, count);
     uint32_t bad;
     struct weir_batch *batch = decode(json, table, records, count, &bad);
     size_t ends[RECORDS_MAX];

@@ -1,0 +1,579 @@
+/*
+ * A shape is a list of steps. A step expects some bytes and then acts, mostly by reading a value.
+ * Shapes that begin alike share their first steps, so all of them form one tree, and each path from
+ * its root to an END is the shape of one record that was learned.
+ */
+#include "taskmanager/formats/fmt_json_shape.h"
+
+#include "common/base/assert.h"
+#include "common/data/datetime.h"
+#include "taskmanager/formats/fmt_json_lanes.h"
+#include "taskmanager/formats/fmt_json_read.h"
+
+enum {
+    STEPS_MAX = 1024,
+    COPY_BYTES = 16 << 10,
+    RECORD_BYTES_MAX = COPY_BYTES - 2 * LANES, /* longer records have no shape */
+    /* SHAPE-4: records are judged in rounds. */
+    ROUND_RECORDS = 1024,
+    ROUND_REFUSALS_MAX = 8,
+    PAUSE_RECORDS = 32 * ROUND_RECORDS,
+};
+
+enum action {
+    ACTION_NONE, /* the expected bytes go on in the next step */
+    ACTION_END,
+    ACTION_NULLS,
+    ACTION_SKIP,
+    ACTION_GENERAL, /* the general reader takes the value */
+    /* These read the usual spellings of a value, and leave the others to the general reader. */
+    ACTION_STRING,
+    ACTION_INT,
+    ACTION_BIGINT,
+    ACTION_DOUBLE,
+    ACTION_FLOAT,
+    ACTION_DECIMAL,
+    ACTION_BOOLEAN,
+    ACTION_TIMESTAMP,
+};
+
+struct step {
+    struct lanes_literal literal;
+    struct step *next;
+    struct step *other; /* is tried if the literal does not match */
+    struct json_member *member;
+    uint64_t nulls;     /* ACTION_NULLS: bit i stands for member[i] */
+    uint32_t column_at; /* bytes from the builder's first column to the member's */
+    uint32_t literal_bytes;
+    enum action action;
+};
+
+struct json_shapes {
+    struct json_decoder *decoder;
+    struct step *root;
+    uint32_t nsteps;
+    uint32_t hits, misses; /* records of this round */
+    uint32_t refusals;     /* records of this round that taught nothing */
+    uint32_t paused;       /* records until shapes are tried again */
+    struct lanes_literal date; /* of the latest timestamp, with the byte behind it */
+    int64_t date_micros;
+    struct step steps[STEPS_MAX];
+    uint8_t copies[2][COPY_BYTES];
+};
+
+static struct lanes_literal literal_of(const uint8_t *bytes, size_t len)
+{
+    struct lanes_literal literal = {0};
+    weir_assert(len <= LANES);
+    memcpy(literal.bytes, bytes, len);
+    memset(literal.mask, 0xff, len);
+    return literal;
+}
+
+struct json_shapes *weir__json_shapes_create(struct json_decoder *decoder)
+{
+    struct json_shapes *shapes = weir_malloc(sizeof(*shapes)); /* most of it is never touched */
+    memset(shapes, 0, offsetof(struct json_shapes, steps));
+    shapes->decoder = decoder;
+    shapes->date = literal_of((const uint8_t *)(decoder->times.iso ? "1970-01-01T" : "1970-01-01 "), strlen("yyyy-MM-dd "));
+    return shapes;
+}
+
+void weir__json_shapes_destroy(struct json_shapes *shapes)
+{
+    weir_free(shapes);
+}
+
+/* SHAPE-3. The zeros also end every string and number, and only the literal of an END has one. So
+ * reading never moves beyond the first of them without ending there. */
+static inline void copy_padded(uint8_t *to, struct weir_slice record)
+{
+    if (record.len > 0 && record.len <= RECORD_BYTES_MAX) {
+        memcpy(to, record.data, record.len);
+        memset(to + record.len, 0, LANES);
+    }
+}
+
+/* --- values: each function returns where the value ends, or NULL if it has not read it ------------------------------- */
+
+static const uint64_t powers_of_ten[] = {1, 10, 100, 1000, 10000, 100000, 1000000, 10000000, 100000000, 1000000000, 10000000000,
+                                         100000000000, 1000000000000, 10000000000000, 100000000000000, 1000000000000000};
+enum { POWER_MAX = 15 };
+
+static inline uint32_t first_bit(uint32_t bits)
+{
+    return (uint32_t)__builtin_ctz(bits);
+}
+
+/* A string of ASCII without escapes. */
+static inline const uint8_t *skip_string(const uint8_t *at)
+{
+    uint32_t stops;
+    for (at++; (stops = lanes_string_stops(at)) == 0;) {
+        at += LANES;
+    }
+    at += first_bit(stops);
+    return *at == '"' ? at + 1 : NULL;
+}
+
+static inline const uint8_t *put_string(const uint8_t *at, struct weir_column_builder *column, uint32_t row)
+{
+    const uint8_t *behind = *at == '"' ? skip_string(at) : NULL;
+    if (behind == NULL) {
+        return NULL;
+    }
+    size_t len = (size_t)(behind - at) - 2;
+    struct weir_strview *view = VALUES(column, struct weir_strview) + row;
+    if (len <= sizeof(view->u.inlined)) {
+        lanes_put_short(at + 1, (uint32_t)len, view);
+    } else {
+        weir_column_builder_put_str(column, row, weir_slice(at + 1, len));
+    }
+    return behind;
+}
+
+/* A number without an exponent, of at most 16 bytes behind its sign. */
+struct number {
+    const uint8_t *digits;
+    uint32_t len;      /* of the digits and the decimal point */
+    uint32_t fraction; /* digits behind the point */
+    bool negative;
+};
+
+static inline const uint8_t *find_number(const uint8_t *at, bool takes_fraction, struct number *number)
+{
+    static const bool ends_value[256] = {[','] = true, ['}'] = true, [' '] = true, ['\t'] = true, ['\r'] = true, ['\n'] = true};
+    number->negative = *at == '-';
+    at += number->negative;
+    uint32_t others = lanes_non_digits(at);
+    uint32_t len = first_bit(others);
+    /* No digit, or a 0 with more behind it. It is one test, because a branch on the 0 is hard to predict. */
+    if (len - 1 > (uint32_t)(uint8_t)(*at - '0') * LANES) {
+        return NULL;
+    }
+    number->fraction = 0;
+    if (takes_fraction && at[len] == '.') {
+        uint32_t point = len;
+        len = first_bit(others & (others - 1));
+        number->fraction = len - point - 1;
+        if (number->fraction == 0) {
+            return NULL;
+        }
+    }
+    number->digits = at;
+    number->len = len;
+    return ends_value[at[len]] ? at + len : NULL;
+}
+
+static inline int64_t magnitude_of(const struct number *number)
+{
+    return (int64_t)lanes_digits_value(number->digits, number->len, number->fraction);
+}
+
+static inline const uint8_t *read_integer(const uint8_t *at, int64_t *out_value)
+{
+    struct number number;
+    const uint8_t *behind = find_number(at, false, &number);
+    *out_value = behind == NULL ? 0 : number.negative ? -magnitude_of(&number) : magnitude_of(&number);
+    return behind;
+}
+
+static inline const uint8_t *put_int(const uint8_t *at, struct weir_column_builder *column, uint32_t row)
+{
+    int64_t value;
+    const uint8_t *behind = read_integer(at, &value);
+    VALUES(column, int32_t)[row] = (int32_t)value;
+    return value == (int32_t)value ? behind : NULL;
+}
+
+/* With a point there are at most 15 digits, so both operands are exact and the division rounds
+ * correctly. Without one only the conversion rounds. */
+static inline const uint8_t *read_double(const uint8_t *at, double *out_value)
+{
+    struct number number;
+    const uint8_t *behind = find_number(at, true, &number);
+    double value = behind == NULL ? 0 : (double)magnitude_of(&number) / (double)(int64_t)powers_of_ten[number.fraction];
+    *out_value = number.negative ? -value : value;
+    return behind;
+}
+
+static inline const uint8_t *put_float(const uint8_t *at, struct weir_column_builder *column, uint32_t row)
+{
+    double value;
+    const uint8_t *behind = read_double(at, &value);
+    VALUES(column, float)[row] = (float)value;
+    return behind;
+}
+
+/* A number that needs no rounding. */
+static inline const uint8_t *put_decimal(const uint8_t *at, struct weir_column_builder *column, uint32_t row)
+{
+    struct number number;
+    const uint8_t *behind = find_number(at, true, &number);
+    uint32_t scale = column->type.scale;
+    if (behind == NULL || number.fraction > scale || scale - number.fraction > POWER_MAX ||
+        number.len - number.fraction - (number.fraction > 0) + scale > column->type.precision) {
+        return NULL;
+    }
+    __int128 value = (__int128)magnitude_of(&number) * (int64_t)powers_of_ten[scale - number.fraction];
+    VALUES(column, __int128)[row] = number.negative ? -value : value;
+    return behind;
+}
+
+static inline const uint8_t *put_boolean(const uint8_t *at, struct weir_column_builder *column, uint32_t row)
+{
+    bool value = memcmp(at, "true", 4) == 0;
+    if (!value && memcmp(at, "false", 5) != 0) {
+        return NULL;
+    }
+    weir_column_builder_put_bool(column, row, value);
+    return at + (value ? 4 : 5);
+}
+
+static inline int64_t two_digits(const uint8_t *at)
+{
+    return 10 * (at[0] - '0') + at[1] - '0';
+}
+
+/* Makes the date at `text` the latest one, if it is valid and the right separator follows. */
+static bool change_date(struct json_shapes *shapes, const uint8_t *text)
+{
+    enum { DATE_BYTES = 10 };
+    int32_t days;
+    if (text[DATE_BYTES] != shapes->date.bytes[DATE_BYTES] || weir_date_read(weir_slice(text, DATE_BYTES), &days) != WEIR_OK) {
+        return false;
+    }
+    memcpy(shapes->date.bytes, text, DATE_BYTES);
+    shapes->date_micros = days * 86400000000;
+    return true;
+}
+
+/* "2026-11-21 07:11:52", with a fraction or without, and with a Z if the type has a time zone. */
+__attribute__((noinline))
+static const uint8_t *read_time_text(struct json_shapes *shapes, const uint8_t *text, struct weir_type type, int64_t *out_micros)
+{
+    enum { SEPARATORS = 1 << 4 | 1 << 7 | 1 << 10 | 1 << 13, FRACTION_DIGITS_MAX = 9, MICRO_DIGITS = 6 };
+    if ((uint16_t)lanes_non_digits(text) != SEPARATORS || text[13] != ':' || text[16] != ':' ||
+        (!lanes_match(text, &shapes->date) && !change_date(shapes, text))) {
+        return NULL;
+    }
+    uint32_t others = lanes_non_digits(text + 17);
+    if (first_bit(others) != 2 || two_digits(text + 11) > 23 || two_digits(text + 14) > 59 || two_digits(text + 17) > 59) {
+        return NULL;
+    }
+    int64_t micros = ((two_digits(text + 11) * 60 + two_digits(text + 14)) * 60 + two_digits(text + 17)) * 1000000;
+    const uint8_t *at = text + 19;
+    if (*at == '.') {
+        uint32_t digits = first_bit(others >> 3);
+        uint32_t kept = digits < type.precision ? digits : type.precision;
+        if (digits == 0 || digits > FRACTION_DIGITS_MAX || kept > MICRO_DIGITS) {
+            return NULL;
+        }
+        micros += (int64_t)(lanes_digits_value(at + 1, kept, 0) * powers_of_ten[MICRO_DIGITS - kept]);
+        at += 1 + digits;
+    }
+    if (type.id == WEIR_TYPE_TIMESTAMP_LTZ && *at++ != 'Z') {
+        return NULL;
+    }
+    *out_micros = shapes->date_micros + micros;
+    return *at == '"' ? at + 1 : NULL;
+}
+
+static inline const uint8_t *put_timestamp(struct json_shapes *shapes, const uint8_t *at, struct weir_column_builder *column,
+                                           uint32_t row)
+{
+    int64_t *micros = VALUES(column, int64_t) + row;
+    if (*at == '"') {
+        return read_time_text(shapes, at + 1, column->type, micros);
+    }
+    int64_t value;
+    const uint8_t *behind = read_integer(at, &value);
+    bool usual = column->type.id == WEIR_TYPE_TIMESTAMP_LTZ && weir_json_epoch_usual(&shapes->decoder->times, column->type, value, micros);
+    return usual ? behind : NULL;
+}
+
+static inline const uint8_t *skip_value(const uint8_t *at)
+{
+    struct number number;
+    return *at == '"' ? skip_string(at) : find_number(at, true, &number);
+}
+
+/* Any value, by the general reader. It overwrites what the functions above may have left in the column. */
+__attribute__((noinline))
+static const uint8_t *read_generally(struct json_shapes *shapes, struct json_member *member, const uint8_t *at, const uint8_t *end,
+                                     struct weir_batch_builder *builder)
+{
+    struct weir_json json = {.at = at, .end = end, .lenient = true};
+    struct failure failure;
+    weir_json_skip_blank(&json);
+    bool fine = member == NULL ? weir_json_skip(&json, 1)
+                               : weir__json_read_member(shapes->decoder, &json, member, builder, &failure) == FINE;
+    return fine ? json.at : NULL;
+}
+
+/* --- reading --------------------------------------------------------------------------------------------------------- */
+
+__attribute__((noinline))
+static void put_nulls(const struct step *step, struct weir_batch_builder *builder)
+{
+    for (uint64_t nulls = step->nulls; nulls != 0; nulls &= nulls - 1) {
+        weir__json_put_nulls(&step->member[__builtin_ctzll(nulls)], builder);
+    }
+}
+
+/* Writes the builder's next row from a padded copy. False: the row may be half written. */
+static inline bool read_row(struct json_shapes *shapes, const uint8_t *at, const uint8_t *end, struct weir_batch_builder *builder)
+{
+    struct weir_column_builder *cols = builder->cols;
+    uint32_t row = builder->nrows;
+    for (const struct step *step = shapes->root;; step = step->next) {
+        while (__builtin_expect(!lanes_match(at, &step->literal), 0)) {
+            step = step->other;
+            if (step == NULL) {
+                return false;
+            }
+        }
+        at += step->literal_bytes;
+        struct weir_column_builder *column = (void *)((uint8_t *)cols + step->column_at);
+        const uint8_t *behind = NULL;
+        switch (step->action) {
+        case ACTION_NONE: continue;
+        case ACTION_END: return at == end + 1;
+        case ACTION_NULLS: put_nulls(step, builder); continue;
+        case ACTION_SKIP: behind = skip_value(at); break;
+        case ACTION_GENERAL: break;
+        case ACTION_STRING: behind = put_string(at, column, row); break;
+        case ACTION_INT: behind = put_int(at, column, row); break;
+        case ACTION_BIGINT: behind = read_integer(at, VALUES(column, int64_t) + row); break;
+        case ACTION_DOUBLE: behind = read_double(at, VALUES(column, double) + row); break;
+        case ACTION_FLOAT: behind = put_float(at, column, row); break;
+        case ACTION_DECIMAL: behind = put_decimal(at, column, row); break;
+        case ACTION_BOOLEAN: behind = put_boolean(at, column, row); break;
+        case ACTION_TIMESTAMP: behind = put_timestamp(shapes, at, column, row); break;
+        }
+        if (__builtin_expect(behind == NULL, 0) && (behind = read_generally(shapes, step->member, at, end, builder)) == NULL) {
+            return false;
+        }
+        at = behind;
+    }
+}
+
+/* SHAPE-4 */
+static void count_records(struct json_shapes *shapes, uint32_t hits, uint32_t misses)
+{
+    shapes->hits += hits;
+    shapes->misses += misses;
+    if (shapes->hits + shapes->misses < ROUND_RECORDS) {
+        return;
+    }
+    if (shapes->misses > shapes->hits) {
+        shapes->root = NULL;
+        shapes->nsteps = 0;
+        shapes->paused = PAUSE_RECORDS;
+    }
+    shapes->hits = shapes->misses = shapes->refusals = 0;
+}
+
+__attribute__((flatten))
+uint32_t weir__json_shapes_read(struct json_shapes *shapes, const struct weir_slice *records, uint32_t count,
+                                struct weir_batch_builder *builder)
+{
+    weir_assert(count > 0);
+    weir_assert(count <= builder->nrows_max - builder->nrows);
+    if (shapes->paused > 0) {
+        shapes->paused--;
+        return 0;
+    }
+    uint32_t done = 0;
+    if (shapes->root != NULL) {
+        copy_padded(shapes->copies[0], records[0]);
+        for (; done < count && records[done].len > 0 && records[done].len <= RECORD_BYTES_MAX; done++) {
+            /* The next record is copied early, because loads that straddle fresh stores would stall. */
+            if (done + 1 < count) {
+                copy_padded(shapes->copies[(done + 1) % 2], records[done + 1]);
+            }
+            const uint8_t *copy = shapes->copies[done % 2];
+            if (!read_row(shapes, copy, copy + records[done].len, builder)) {
+                weir_batch_builder_undo_row(builder, builder->nrows);
+                break;
+            }
+            builder->nrows++;
+        }
+    }
+    shapes->decoder->shaped += done;
+    count_records(shapes, done, done < count);
+    return done;
+}
+
+/* --- learning -------------------------------------------------------------------------------------------------------- */
+
+/* A walk over one record. Its new steps join the tree only when it has reached the record's end. */
+struct lesson {
+    struct json_shapes *shapes;
+    struct weir_json json;
+    const uint8_t *literal; /* where the bytes begin that no step covers yet */
+    struct step **link;     /* the steps that may come next */
+    struct step **joint;    /* where the first new step will hang; NULL while there is none */
+    uint32_t nsteps;
+};
+
+static bool steps_same(const struct step *a, const struct step *b)
+{
+    return memcmp(&a->literal, &b->literal, sizeof(a->literal)) == 0 && a->action == b->action && a->member == b->member &&
+           a->nulls == b->nulls;
+}
+
+/* Whether `a` would hide `b` if it were tried first, as `"id":` hides `"id": `. */
+static bool step_hides(const struct step *a, const struct step *b)
+{
+    return a->literal_bytes < b->literal_bytes && lanes_match(b->literal.bytes, &a->literal);
+}
+
+/* Follows the step if the tree has it here, and else makes it. False: there is no room. */
+static bool follow_step(struct lesson *lesson, struct step step)
+{
+    struct step **link = lesson->link;
+    while (*link != NULL && !steps_same(*link, &step) && !step_hides(*link, &step)) {
+        link = &(*link)->other;
+    }
+    struct step *found = *link;
+    if (found == NULL || !steps_same(found, &step)) {
+        step.other = found;
+        if (lesson->nsteps == STEPS_MAX) {
+            return false;
+        }
+        found = &lesson->shapes->steps[lesson->nsteps++];
+        *found = step;
+        if (lesson->joint == NULL) {
+            lesson->joint = link;
+        } else {
+            *link = found;
+        }
+    }
+    lesson->link = &found->next;
+    return true;
+}
+
+/* Adds the steps that expect the bytes up to the cursor. The last of them acts like `last`. */
+static bool add_steps(struct lesson *lesson, struct step last)
+{
+    for (; lesson->json.at - lesson->literal > LANES; lesson->literal += LANES) {
+        if (!follow_step(lesson, (struct step){.literal = literal_of(lesson->literal, LANES), .literal_bytes = LANES})) {
+            return false;
+        }
+    }
+    last.literal_bytes = (uint32_t)(lesson->json.at - lesson->literal);
+    last.literal = literal_of(lesson->literal, last.literal_bytes);
+    lesson->literal = lesson->json.at;
+    return follow_step(lesson, last);
+}
+
+static struct step value_step(struct json_member *member)
+{
+    static const struct {
+        enum weir_type_id id;
+        enum action action;
+    } actions[] = {
+        {WEIR_TYPE_VARCHAR, ACTION_STRING},  {WEIR_TYPE_INT, ACTION_INT},             {WEIR_TYPE_BIGINT, ACTION_BIGINT},
+        {WEIR_TYPE_DOUBLE, ACTION_DOUBLE},   {WEIR_TYPE_FLOAT, ACTION_FLOAT},         {WEIR_TYPE_DECIMAL, ACTION_DECIMAL},
+        {WEIR_TYPE_BOOLEAN, ACTION_BOOLEAN}, {WEIR_TYPE_TIMESTAMP, ACTION_TIMESTAMP}, {WEIR_TYPE_TIMESTAMP_LTZ, ACTION_TIMESTAMP},
+    };
+    if (member->use == JSON_UNUSED) {
+        return (struct step){.action = ACTION_SKIP};
+    }
+    struct step step = {.action = ACTION_GENERAL, .member = member, .column_at = member->column * (uint32_t)sizeof(struct weir_column_builder)};
+    for (size_t i = 0; member->use == JSON_SCALAR && i < sizeof(actions) / sizeof(actions[0]); i++) {
+        step.action = actions[i].id == member->type.id ? actions[i].action : step.action;
+    }
+    return step;
+}
+
+static bool learn_missing(struct lesson *lesson, struct json_object *object)
+{
+    for (uint32_t first = 0; first < object->count; first += 64) {
+        struct step step = {.action = ACTION_NULLS, .member = &object->members[first]};
+        for (uint32_t i = 0; i < 64 && first + i < object->count; i++) {
+            step.nulls |= (uint64_t)(step.member[i].seen != object->visit && step.member[i].use != JSON_UNUSED) << i;
+        }
+        if (step.nulls != 0 && !add_steps(lesson, step)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static bool learn_object(struct lesson *lesson, struct json_object *object);
+
+static bool learn_value(struct lesson *lesson, struct json_member *member)
+{
+    struct weir_json *json = &lesson->json;
+    if (member->use == JSON_OPENED && weir_json_accept(json, '{')) {
+        return learn_object(lesson, &member->parts);
+    }
+    if (member->use == JSON_OPENED) {
+        return weir_json_accept_word(json, "null") &&
+               add_steps(lesson, (struct step){.action = ACTION_NULLS, .member = member, .nulls = 1});
+    }
+    bool added = add_steps(lesson, value_step(member)) && weir_json_skip(json, 1);
+    lesson->literal = json->at;
+    return added;
+}
+
+/* Walks from behind the opening brace to behind the closing one. A repeated key is not learned. */
+static bool learn_object(struct lesson *lesson, struct json_object *object)
+{
+    struct weir_json *json = &lesson->json;
+    object->visit++;
+    weir_json_skip_blank(json);
+    for (bool more = !next_is(json, '}'); more; more = weir_json_accept(json, ',')) {
+        uint32_t idx;
+        weir_json_skip_blank(json);
+        if (!weir__json_read_key(lesson->shapes->decoder, object, json, &idx) ||
+            (idx != object->count && object->members[idx].seen == object->visit)) {
+            return false;
+        }
+        object->members[idx].seen = object->visit;
+        weir_json_skip_blank(json);
+        if (!learn_value(lesson, &object->members[idx])) {
+            return false;
+        }
+        weir_json_skip_blank(json);
+    }
+    return weir_json_accept(json, '}') && learn_missing(lesson, object);
+}
+
+/* False if the record has no shape, or one that is known or finds no room. */
+static bool learn_record(struct json_shapes *shapes, struct weir_slice record)
+{
+    uint8_t *copy = shapes->copies[0];
+    if (record.len > RECORD_BYTES_MAX || memchr(record.data, 0, record.len) != NULL) {
+        return false;
+    }
+    copy_padded(copy, record);
+    struct lesson lesson = {
+        .shapes = shapes,
+        .json = {.at = copy, .end = copy + record.len, .lenient = true},
+        .literal = copy,
+        .link = &shapes->root,
+        .nsteps = shapes->nsteps,
+    };
+    weir_json_skip_blank(&lesson.json);
+    if (!weir_json_accept(&lesson.json, '{') || !learn_object(&lesson, &shapes->decoder->record)) {
+        return false;
+    }
+    lesson.json.at = lesson.json.end + 1; /* with the first zero, so that no END matches a longer record */
+    if (!add_steps(&lesson, (struct step){.action = ACTION_END}) || lesson.joint == NULL) {
+        return false;
+    }
+    *lesson.joint = &shapes->steps[shapes->nsteps];
+    shapes->nsteps = lesson.nsteps;
+    return true;
+}
+
+void weir__json_shapes_learn(struct json_shapes *shapes, struct weir_slice record)
+{
+    weir_assert(record.len > 0);
+    if (shapes->paused == 0 && shapes->refusals < ROUND_REFUSALS_MAX && !learn_record(shapes, record)) {
+        shapes->refusals++;
+    }
+}

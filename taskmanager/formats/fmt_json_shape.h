@@ -1,0 +1,34 @@
+/*
+ * The fast way to read JSON records. The records of one producer mostly differ only in their values.
+ * A record's *shape* is the rest of it: keys, punctuation and blanks. Shapes are learned from records
+ * that the general reader (fmt_json.c) has accepted. A record of a known shape is read by comparing
+ * the bytes between its values with the expected ones, 16 at a time.
+ *
+ * [SHAPE-1] A record that is read by its shape gives exactly the row that the general reader gives.
+ * [SHAPE-2] Only the general reader refuses a record or leaves one out. On any surprise the row is
+ *     undone, and the record is left to it.
+ * [SHAPE-3] Nothing is read beyond a record's end: the wide loads work on a copy with padding.
+ * [SHAPE-4] Memory is fixed. When most records have no known shape, all shapes are forgotten and
+ *     none is tried for a while, so such input costs little more than the general reader alone.
+ */
+#ifndef WEIR_TASKMANAGER_FORMATS_FMT_JSON_SHAPE_H
+#define WEIR_TASKMANAGER_FORMATS_FMT_JSON_SHAPE_H
+
+#include "taskmanager/formats/format.h"
+
+struct json_decoder;
+struct json_shapes;
+
+/* The decoder outlives its shapes. */
+struct json_shapes *weir__json_shapes_create(struct json_decoder *decoder);
+void weir__json_shapes_destroy(struct json_shapes *shapes); /* accepts NULL */
+
+/* Appends a row for each record up to the first that it cannot read, and returns their number. The
+ * builder has room for `count` rows, and count is not 0. */
+uint32_t weir__json_shapes_read(struct json_shapes *shapes, const struct weir_slice *records, uint32_t count,
+                                struct weir_batch_builder *builder);
+
+/* Takes the record at which weir__json_shapes_read has stopped, if the general reader made a row of it. */
+void weir__json_shapes_learn(struct json_shapes *shapes, struct weir_slice record);
+
+#endif

@@ -134,7 +134,13 @@ enum weir_rc weir_agg_rows_make(const struct weir_opspec *spec, const struct wei
         rows.batch = NULL;
     }
     if (rows.batch != NULL) {
-        weir_rowkeys_make(rows.batch, weir_agg_key_columns(spec, arena), spec->u.agg.nkeys, arena, &rows.keys);
+        const uint32_t *cols = weir_agg_key_columns(spec, arena);
+        rows.few = slices == NULL ? NULL : weir_few_groups_find(rows.batch, cols, spec->u.agg.nkeys, rows.slice_ends, arena);
+        if (rows.few != NULL) {
+            rows.keys = weir_few_groups_row_keys(rows.few, weir_batch_rows(rows.batch), arena);
+        } else {
+            weir_rowkeys_make(rows.batch, cols, spec->u.agg.nkeys, arena, &rows.keys);
+        }
         rows.payloads = weir_arena_alloc(arena, rows.keys.count * sizeof(*rows.payloads));
     }
     *out_rows = rows;

@@ -5,6 +5,7 @@
 #define WEIR_TASKMANAGER_OPERATORS_AGG_KEYS_H
 
 #include "common/data/rowkey.h"
+#include "taskmanager/operators/few_groups.h"
 #include "taskmanager/operators/op.h"
 #include "taskmanager/operators/window_slices.h"
 #include "taskmanager/state/state.h"
@@ -17,6 +18,7 @@ struct weir_agg_rows {
     uint8_t **payloads;       /* room for the lookup */
     const int64_t *until;     /* NULL, or the last watermark at which the row's group is kept (GROUP-6) */
     const bool *retired;      /* NULL, or true for the rows whose group has begun anew since (GROUP-5) */
+    const struct weir_few_groups *few; /* NULL, or the groups of rows in windows; looking these up is enough */
 };
 
 static inline struct weir_state_rows weir_agg_rows_groups(const struct weir_agg_rows *rows)

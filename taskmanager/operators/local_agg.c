@@ -155,8 +155,13 @@ static enum weir_rc local_process(struct weir_op *op, uint32_t input, struct wei
     }
     rc = weir_agg_set_begin_batch(local->set, rows.batch, op->ctx->now_ms, err);
     if (rc == WEIR_OK) {
-        rc = weir_delta_get_many(local->groups, rows.slice_ends, rows.keys.hash, rows.keys.key, rows.keys.count, rows.payloads, NULL);
+        const struct weir_rowkeys *keys = rows.few != NULL ? &rows.few->keys : &rows.keys;
+        const int64_t *slice_ends = rows.few != NULL ? rows.few->slice_ends : rows.slice_ends;
+        rc = weir_delta_get_many(local->groups, slice_ends, keys->hash, keys->key, keys->count, rows.payloads, NULL);
         weir_assert(rc == WEIR_OK); /* may overdraw */
+        if (rows.few != NULL) {
+            weir_few_groups_spread(rows.few, rows.keys.count, rows.payloads);
+        }
         rc = weir_agg_set_update(local->set, rows.payloads, err);
     }
     weir_agg_set_end_batch(local->set);

@@ -132,6 +132,21 @@ static enum weir_rc update(struct window_agg *window, const struct weir_batch *b
     return weir_agg_set_update(window->set, payloads, err);
 }
 
+/* Fills rows->payloads, and makes the groups that are new. */
+static enum weir_rc get_payloads(struct window_agg *window, const struct weir_agg_rows *rows, struct weir_error *err)
+{
+    const struct weir_few_groups *few = rows->few;
+    if (few == NULL) {
+        return weir_agg_state_get(window->state, rows, err);
+    }
+    struct weir_state_rows groups = {.hashes = few->keys.hash, .keys = few->keys.key, .spaces = few->slice_ends, .count = few->keys.count};
+    enum weir_rc rc = weir_state_get(window->state, &groups, rows->payloads, NULL, err);
+    if (rc == WEIR_OK) {
+        weir_few_groups_spread(few, rows->keys.count, rows->payloads);
+    }
+    return rc;
+}
+
 static enum weir_rc add_rows(struct window_agg *window, struct weir_agg_rows *rows, struct weir_error *err)
 {
     bool partial = window->op.spec->u.agg.partial;
@@ -139,10 +154,10 @@ static enum weir_rc add_rows(struct window_agg *window, struct weir_agg_rows *ro
     if (rc != WEIR_OK) {
         return rc;
     }
-    rc = weir_agg_state_get(window->state, rows, err);
+    rc = get_payloads(window, rows, err);
     if (rc == WEIR_RESOURCE) { /* the state needs the memory more than the totals do */
         weir_window_stacks_discard(window->stacks);
-        rc = weir_agg_state_get(window->state, rows, err);
+        rc = get_payloads(window, rows, err);
     }
     if (rc == WEIR_OK) {
         rc = update(window, rows->batch, rows->payloads, err);

@@ -7,12 +7,12 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-enum { LINES_MAX = 1024 };
+enum { LINES_MAX = 1024, LINES_MIN = 64, PREFETCH_BYTES = 2048 };
 
 /* Where a line of `found` stands, behind the place's offset. */
 struct mark {
-    uint32_t start, next; /* bytes */
-    uint32_t number;      /* lines before it */
+    uint32_t start;  /* bytes */
+    uint32_t number; /* lines before it */
 };
 
 struct weir_lines {
@@ -174,8 +174,11 @@ static enum weir_rc decode_lines(struct weir_lines *lines, uint32_t count, uint3
 }
 
 /* LINES-2. A byte order mark is nothing, either. */
-static bool is_blank(const struct weir_lines *lines, struct weir_slice line)
+static inline bool is_blank(const struct weir_lines *lines, struct weir_slice line)
 {
+    if (line.len > 0 && line.data[0] > ' ' && line.data[0] != 0xef) {
+        return false;
+    }
     size_t i = line.len >= 3 && memcmp(line.data, "\xef\xbb\xbf", 3) == 0 ? 3 : 0;
     while (i < line.len && (line.data[i] == ' ' || line.data[i] == '\t' || line.data[i] == '\r')) {
         i++;
@@ -281,40 +284,59 @@ static enum weir_rc take_into_carry(struct weir_lines *lines, struct weir_error 
     return newline == NULL ? WEIR_OK : decode_carry(lines, err);
 }
 
+/* Notes the whole lines at the front of the piece in `found` and `marks`, and returns their number.
+ * *out_past stands behind them. `plain` is a constant in each inlined copy: every line break ends a record. */
+static inline __attribute__((always_inline)) uint32_t find_lines(struct weir_lines *lines, bool plain, struct mark *out_past)
+{
+    const struct weir_file_piece *piece = lines->piece;
+    const uint8_t *first = piece->bytes.data;
+    size_t bytes = piece->bytes.len;
+    uint64_t owned = piece->end - piece->place->offset; /* lines that start behind these bytes are another split's */
+    size_t len_max = (size_t)lines->ctx->settings->record_bytes_max;
+    /* Lines for which the builder has no room would be searched twice. */
+    uint32_t room = lines->builder->nrows_max - lines->builder->nrows;
+    uint32_t count_max = room < LINES_MIN ? LINES_MIN : room < LINES_MAX ? room : LINES_MAX;
+    uint32_t count = 0, next = 0, number = 0;
+    weir_assert(piece->place->offset < piece->end);
+    while (count < count_max && next < owned) {
+        const uint8_t *line = first + next;
+        struct weir_record_scan scan = {0};
+        if (bytes - next > PREFETCH_BYTES + 64) { /* another core has read the piece */
+            __builtin_prefetch(line + PREFETCH_BYTES);
+            __builtin_prefetch(line + PREFETCH_BYTES + 64);
+        }
+        const uint8_t *newline = plain ? memchr(line, '\n', bytes - next) : find_end(lines, line, bytes - next, &scan);
+        if (newline == NULL || (size_t)(newline - line) > len_max) {
+            break;
+        }
+        lines->found[count] = weir_slice(line, (size_t)(newline - line));
+        lines->marks[count] = (struct mark){.start = next, .number = number};
+        count += !is_blank(lines, lines->found[count]);
+        next = (uint32_t)(newline - first) + 1;
+        number += 1 + scan.line_breaks;
+    }
+    *out_past = (struct mark){.start = next, .number = number};
+    return count;
+}
+
 /* Decodes the whole lines at the front of the piece, as many as there are and have room. */
 static enum weir_rc decode_piece_lines(struct weir_lines *lines, struct weir_error *err)
 {
     struct weir_line_place *place = lines->piece->place;
     const uint8_t *first = lines->piece->bytes.data;
-    size_t bytes = lines->piece->bytes.len;
-    struct mark past = {0}; /* what was looked at */
-    uint32_t count = 0;
-    while (count < LINES_MAX && place->offset + past.next < lines->piece->end) {
-        const uint8_t *line = first + past.next;
-        struct weir_record_scan scan = {0};
-        const uint8_t *newline = find_end(lines, line, bytes - past.next, &scan);
-        size_t len = newline == NULL ? 0 : (size_t)(newline - line);
-        if (newline == NULL || len > (size_t)lines->ctx->settings->record_bytes_max) {
-            break;
-        }
-        past = (struct mark){.start = past.next, .next = past.next + (uint32_t)len + 1, .number = past.number};
-        if (!is_blank(lines, weir_slice(line, len))) {
-            lines->found[count] = weir_slice(line, len);
-            lines->marks[count++] = past;
-        }
-        past.number += 1 + scan.line_breaks;
-    }
-    if (past.next == 0) {
+    struct mark past;
+    uint32_t count = lines->decoder->format->find_end == NULL ? find_lines(lines, true, &past) : find_lines(lines, false, &past);
+    if (past.start == 0) {
         return take_into_carry(lines, err);
     }
     uint32_t used = 0;
     enum weir_rc rc = count == 0 ? WEIR_OK : decode_lines(lines, count, &used, err);
     if (rc == WEIR_OK && used < count) {
-        past = (struct mark){.next = lines->marks[used].start, .number = lines->marks[used].number};
+        past = lines->marks[used];
     }
     if (rc == WEIR_OK) {
-        consume(lines, past.next);
-        move_past(lines, weir_slice(first, past.next));
+        consume(lines, past.start);
+        move_past(lines, weir_slice(first, past.start));
         place->line += past.number;
     }
     return rc;

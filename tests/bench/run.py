@@ -1,14 +1,16 @@
 """Benchmarks with the real daemons. Each figure goes to build/bench/NAME.json as {name, value (the median), unit, runs, min, max}; a table
 with Flink's figures, where there are some (flink.json), goes to standard output.
 
-    run.py [-n MESSAGES] [-r RUNS] [NAME...]      NAME: first letters of figures, such as `file-window-p1` or `start`
+    run.py [-n MESSAGES] [-r RUNS] [--readers LIST] [--before FOLDER] [NAME...]
+
+NAME is the first letters of figures, such as `file-window-p1` or `start`. With --readers or --before, Weir's variants take turns in the
+figures `kafka-*`, whose names then end in @ and the variant.
 """
 
 import argparse
 import json
 import os
 import pathlib
-import random
 import shutil
 import statistics
 import subprocess
@@ -27,8 +29,6 @@ from cluster import BUILD, Cluster, read_rows  # noqa: E402
 FLINK = json.loads((HERE / "flink.json").read_text())["figures"]
 TICK_S = 1 / os.sysconf("SC_CLK_TCK")
 JOB_DEADLINE_S = 600
-START_MS = 1700000000000
-TYPES = ["CAR", "TRUCK", "BUS", "MOTORCYCLE", "VAN"]
 COLUMNS = '{vehicleId: STRING, vehicleType: STRING, speed: DOUBLE, ts: "TIMESTAMP_LTZ(3)", roadId: STRING, lane: INT}'
 
 FILES = 'with: {{connector: filesystem, path: "{path}", format: json}}'
@@ -103,7 +103,7 @@ class Report:
         print(f"\n{'figure':48} {'median':>10} {'min':>10} {'max':>10} {'unit':17} {'Flink':>9} {'ratio':>6}  note")
         for figure in self.figures:
             line = f"{figure['name']:48} {shown(figure['value']):>10} {shown(figure['min']):>10} {shown(figure['max']):>10} {figure['unit']:17}"
-            peer = FLINK.get(figure["name"])
+            peer = FLINK.get(figure["name"].split("@")[0])
             if peer is not None:
                 better = (figure["value"] / peer["value"] if figure["unit"].endswith("/s") else peer["value"] / max(figure["value"], 1e-9))
                 line += f" {shown(peer['value']):>9} {better:>5.1f}x  {peer['note']}"
@@ -132,19 +132,10 @@ def rss_mb(pid):
 
 def write_messages(folder, count):
     """Vehicles 1 ms of event time apart, which the source cuts into splits; returns the mean of their bytes, line end included."""
-    rng = random.Random(1)
     folder.mkdir()
-    size = 0
-    line = '{"vehicleId":"VH-%07d","vehicleType":"%s","speed":%d.%02d,"ts":%d,"roadId":"A%d-N","lane":%d}\n'
     with open(folder / "vehicles.jsonl", "w") as file:
-        for start in range(0, count, 100000):
-            rows = []
-            for i in range(start, min(start + 100000, count)):
-                r = rng.getrandbits(63)
-                rows.append(line % (r % 1000000, TYPES[(r >> 20) % 5], 20 + (r >> 30) % 120, (r >> 40) % 100, START_MS + i, (r >> 48) % 99,
-                                    (r >> 60) % 4))
-            size += file.write("".join(rows))
-    return size / count
+        file.writelines(kafka_bench.vehicle_lines(count))
+        return file.tell() / count
 
 
 def job_of(cluster, submitted):
@@ -312,6 +303,7 @@ def main():
     parser.add_argument("-n", "--messages", type=int, default=5000000)
     parser.add_argument("-r", "--runs", type=int, default=3)
     parser.add_argument("names", nargs="*", metavar="NAME")
+    kafka_bench.add_variant_arguments(parser, readers="default")
     arguments = parser.parse_args()
     report = Report(BUILD / "bench", arguments.names)
     measure_sizes(report)
@@ -326,7 +318,7 @@ def main():
             pipelines.run("datagen-blackhole", COPY, DATAGEN, BLACKHOLE, parallelism)
             pipelines.run("datagen-window", WINDOW, DATAGEN, BLACKHOLE, parallelism)
     measure_checkpoints(report, arguments.runs)
-    kafka_bench.measure(report, cpu_s, arguments.messages, arguments.runs)
+    kafka_bench.measure(report, kafka_bench.variants(arguments), arguments.messages, arguments.runs)
     ha_bench.measure(report)
     growth_bench.measure(report, arguments.runs)
     if not report.figures:

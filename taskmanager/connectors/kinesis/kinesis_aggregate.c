@@ -1,42 +1,26 @@
 #include "taskmanager/connectors/kinesis/kinesis_aggregate.h"
 
 #include "common/base/assert.h"
+#include "common/protobuf/protobuf_wire.h"
 
 #include <mbedtls/md5.h>
 
 enum { MAGIC_BYTES = 4, MD5_BYTES = 16 };
 
-/* Protobuf's wire types, and the tags of the fields that matter: the field's number, then its type. */
-enum { VARINT = 0, FIXED_64 = 1, DELIMITED = 2, FIXED_32 = 5 };
+/* The tags of the fields that matter: the field's number, then its type. */
+enum { VARINT = WEIR_PROTOBUF_WIRE_VARINT, DELIMITED = WEIR_PROTOBUF_WIRE_LEN };
 enum { TAG_KEY = 1 << 3 | DELIMITED, TAG_HASH_KEY = 2 << 3 | DELIMITED, TAG_PART = 3 << 3 | DELIMITED };
 enum { TAG_KEY_INDEX = 1 << 3 | VARINT, TAG_HASH_KEY_INDEX = 2 << 3 | VARINT, TAG_DATA = 3 << 3 | DELIMITED };
 
-struct field {
-    uint64_t tag, number;
-    struct weir_slice bytes;
-};
+static uint32_t tag_of(const struct weir_protobuf_item *field)
+{
+    return field->field << 3 | field->wire;
+}
 
 static void md5(struct weir_slice bytes, uint8_t out[MD5_BYTES])
 {
     int failed = mbedtls_md5_ret(bytes.len > 0 ? bytes.data : (const uint8_t *)"", bytes.len, out);
     weir_assert(failed == 0);
-}
-
-/* False at the end, and when the reader has failed. */
-static bool read_field(struct weir_reader *reader, struct field *field)
-{
-    if (reader->rest.len == 0 || reader->failed) {
-        return false;
-    }
-    *field = (struct field){.tag = weir_read_varint(reader)};
-    switch (field->tag & 7) {
-    case VARINT: field->number = weir_read_varint(reader); break;
-    case FIXED_64: (void)weir_read_u64(reader); break;
-    case DELIMITED: field->bytes = weir_read_raw(reader, weir_read_varint(reader)); break;
-    case FIXED_32: (void)weir_read_u32(reader); break;
-    default: reader->failed = true;
-    }
-    return !reader->failed;
 }
 
 static bool look_up(struct weir_slice message, const struct weir_buf *table, uint64_t index, struct weir_slice *out_text)
@@ -46,10 +30,10 @@ static bool look_up(struct weir_slice message, const struct weir_buf *table, uin
     }
     uint32_t offset = weir_le_get_u32(table->data + index * sizeof(uint32_t));
     struct weir_reader reader = weir_reader(weir_slice(message.data + offset, message.len - offset));
-    struct field field = {0};
-    bool is_field = read_field(&reader, &field);
+    struct weir_protobuf_item field = {0};
+    bool is_field = weir_protobuf_next(&reader, &field);
     weir_assert(is_field);
-    *out_text = field.bytes;
+    *out_text = field.raw.bytes;
     return true;
 }
 
@@ -58,13 +42,13 @@ static bool read_part(const struct weir_kinesis_aggregate *aggregate, struct wei
     struct weir_reader reader = weir_reader(bytes);
     bool has_key = false, has_data = false;
     *part = (struct weir_kinesis_part){0};
-    for (struct field field; read_field(&reader, &field);) {
-        if (field.tag == TAG_KEY_INDEX) {
-            has_key = look_up(aggregate->message, &aggregate->keys, field.number, &part->key);
-        } else if (field.tag == TAG_HASH_KEY_INDEX) {
-            reader.failed = !look_up(aggregate->message, &aggregate->hash_keys, field.number, &part->hash_key);
-        } else if (field.tag == TAG_DATA) {
-            part->data = field.bytes;
+    for (struct weir_protobuf_item field; weir_protobuf_next(&reader, &field);) {
+        if (tag_of(&field) == TAG_KEY_INDEX) {
+            has_key = look_up(aggregate->message, &aggregate->keys, field.raw.number, &part->key);
+        } else if (tag_of(&field) == TAG_HASH_KEY_INDEX) {
+            reader.failed = !look_up(aggregate->message, &aggregate->hash_keys, field.raw.number, &part->hash_key);
+        } else if (tag_of(&field) == TAG_DATA) {
+            part->data = field.raw.bytes;
             has_data = true;
         }
     }
@@ -76,17 +60,17 @@ static bool index_message(struct weir_kinesis_aggregate *aggregate)
 {
     struct weir_reader reader = weir_reader(aggregate->message);
     struct weir_kinesis_part part;
-    struct field field;
-    for (size_t offset = 0; read_field(&reader, &field); offset = aggregate->message.len - reader.rest.len) {
-        if (field.tag == TAG_KEY || field.tag == TAG_HASH_KEY) {
-            weir_buf_put_u32(field.tag == TAG_KEY ? &aggregate->keys : &aggregate->hash_keys, (uint32_t)offset);
+    struct weir_protobuf_item field;
+    for (size_t offset = 0; weir_protobuf_next(&reader, &field); offset = aggregate->message.len - reader.rest.len) {
+        if (tag_of(&field) == TAG_KEY || tag_of(&field) == TAG_HASH_KEY) {
+            weir_buf_put_u32(tag_of(&field) == TAG_KEY ? &aggregate->keys : &aggregate->hash_keys, (uint32_t)offset);
         }
     }
-    for (reader = weir_reader(aggregate->message); read_field(&reader, &field);) {
-        if (field.tag == TAG_PART && !read_part(aggregate, field.bytes, &part)) {
+    for (reader = weir_reader(aggregate->message); weir_protobuf_next(&reader, &field);) {
+        if (tag_of(&field) == TAG_PART && !read_part(aggregate, field.raw.bytes, &part)) {
             return false;
         }
-        aggregate->left += field.tag == TAG_PART;
+        aggregate->left += tag_of(&field) == TAG_PART;
     }
     return !reader.failed && aggregate->left > 0;
 }
@@ -128,12 +112,12 @@ bool weir__kinesis_aggregate_next(struct weir_kinesis_aggregate *aggregate, stru
         *out_part = aggregate->whole;
         return true;
     }
-    struct field field = {0};
-    while (field.tag != TAG_PART) {
-        bool is_field = read_field(&aggregate->rest, &field);
+    struct weir_protobuf_item field = {0};
+    while (tag_of(&field) != TAG_PART) {
+        bool is_field = weir_protobuf_next(&aggregate->rest, &field);
         weir_assert(is_field);
     }
-    bool is_part = read_part(aggregate, field.bytes, out_part);
+    bool is_part = read_part(aggregate, field.raw.bytes, out_part);
     weir_assert(is_part);
     return true;
 }

@@ -3,8 +3,7 @@
 #include "common/base/big_endian.h"
 #include "common/catalog/pubsub_table.h"
 #include "common/json/json.h"
-
-enum { WIRE_NUMBER = 0, WIRE_64_BITS = 1, WIRE_BYTES = 2, WIRE_32_BITS = 5 };
+#include "common/protobuf/protobuf_wire.h"
 
 /* The numbers of fields in answers. */
 enum {
@@ -25,13 +24,13 @@ enum {
 
 void weir__pubsub_put_number(struct weir_buf *out, uint32_t field, uint64_t value)
 {
-    weir_buf_put_varint(out, (field << 3) | WIRE_NUMBER);
+    weir_buf_put_varint(out, (field << 3) | WEIR_PROTOBUF_WIRE_VARINT);
     weir_buf_put_varint(out, value);
 }
 
 void weir__pubsub_put_head(struct weir_buf *out, uint32_t field, size_t bytes)
 {
-    weir_buf_put_varint(out, (field << 3) | WIRE_BYTES);
+    weir_buf_put_varint(out, (field << 3) | WEIR_PROTOBUF_WIRE_LEN);
     weir_buf_put_varint(out, bytes);
 }
 
@@ -71,35 +70,11 @@ void weir__pubsub_end(struct weir_buf *out)
 
 /* --- answers --- */
 
-struct field {
-    uint64_t number, wire;
-    uint64_t value;
-    struct weir_slice bytes;
-};
-
-/* False at the end, and if the reader has failed. */
-static bool next_field(struct weir_reader *reader, struct field *out)
-{
-    if (reader->failed || reader->rest.len == 0) {
-        return false;
-    }
-    uint64_t key = weir_read_varint(reader);
-    *out = (struct field){.number = key >> 3, .wire = key & 7};
-    switch (out->wire) {
-    case WIRE_NUMBER: out->value = weir_read_varint(reader); break;
-    case WIRE_64_BITS: out->value = weir_read_u64(reader); break;
-    case WIRE_32_BITS: out->value = weir_read_u32(reader); break;
-    case WIRE_BYTES: out->bytes = weir_read_raw(reader, weir_read_varint(reader)); break;
-    default: reader->failed = true; break;
-    }
-    return !reader->failed;
-}
-
 /* Skips to the next field with this number. Another wire type than the given one fails the reader. */
-static bool find_field(struct weir_reader *reader, uint64_t number, uint64_t wire, struct field *out)
+static bool find_field(struct weir_reader *reader, uint64_t number, uint64_t wire, struct weir_protobuf_item *out)
 {
-    while (next_field(reader, out)) {
-        if (out->number == number) {
+    while (weir_protobuf_next(reader, out)) {
+        if (out->field == number) {
             reader->failed = out->wire != wire;
             return !reader->failed;
         }
@@ -108,12 +83,12 @@ static bool find_field(struct weir_reader *reader, uint64_t number, uint64_t wir
 }
 
 /* The last of a message's fields with this number, which is empty if there is none. */
-static struct field last_field(struct weir_slice message, uint64_t number, uint64_t wire, bool *failed)
+static struct weir_protobuf_raw last_field(struct weir_slice message, uint64_t number, uint64_t wire, bool *failed)
 {
     struct weir_reader reader = weir_reader(message);
-    struct field last = {.bytes = weir_slice_str("")};
-    for (struct field field; find_field(&reader, number, wire, &field);) {
-        last = field;
+    struct weir_protobuf_raw last = {.bytes = weir_slice_str("")};
+    for (struct weir_protobuf_item field; find_field(&reader, number, wire, &field);) {
+        last = field.raw;
     }
     *failed |= reader.failed;
     return last;
@@ -121,7 +96,7 @@ static struct field last_field(struct weir_slice message, uint64_t number, uint6
 
 static struct weir_slice text_field(struct weir_slice message, uint64_t number, bool *failed)
 {
-    struct weir_slice text = last_field(message, number, WIRE_BYTES, failed).bytes;
+    struct weir_slice text = last_field(message, number, WEIR_PROTOBUF_WIRE_LEN, failed).bytes;
     *failed |= !weir_utf8_valid(text);
     return text;
 }
@@ -129,38 +104,38 @@ static struct weir_slice text_field(struct weir_slice message, uint64_t number, 
 static int64_t read_time_us(struct weir_slice time, bool *failed)
 {
     static const uint64_t year_10000_s = 253402300800;
-    uint64_t seconds = last_field(time, TIME_SECONDS, WIRE_NUMBER, failed).value;
-    uint64_t nanos = last_field(time, TIME_NANOS, WIRE_NUMBER, failed).value;
+    uint64_t seconds = last_field(time, TIME_SECONDS, WEIR_PROTOBUF_WIRE_VARINT, failed).number;
+    uint64_t nanos = last_field(time, TIME_NANOS, WEIR_PROTOBUF_WIRE_VARINT, failed).number;
     *failed |= seconds >= year_10000_s || nanos >= 1000000000;
     return *failed ? 0 : (int64_t)(seconds * 1000000 + nanos / 1000);
 }
 
 bool weir__pubsub_next_message(struct weir_reader *answer, struct weir_pubsub_message *out_message)
 {
-    struct field received;
-    if (!find_field(answer, PULLED_MESSAGES, WIRE_BYTES, &received)) {
+    struct weir_protobuf_item received;
+    if (!find_field(answer, PULLED_MESSAGES, WEIR_PROTOBUF_WIRE_LEN, &received)) {
         return false;
     }
     bool *failed = &answer->failed;
-    struct weir_slice fields = last_field(received.bytes, RECEIVED_MESSAGE, WIRE_BYTES, failed).bytes;
+    struct weir_slice fields = last_field(received.raw.bytes, RECEIVED_MESSAGE, WEIR_PROTOBUF_WIRE_LEN, failed).bytes;
     out_message->fields = fields;
-    out_message->ack_id = text_field(received.bytes, RECEIVED_ACK_ID, failed);
-    out_message->data = last_field(fields, WEIR_PUBSUB_MESSAGE_DATA, WIRE_BYTES, failed).bytes;
+    out_message->ack_id = text_field(received.raw.bytes, RECEIVED_ACK_ID, failed);
+    out_message->data = last_field(fields, WEIR_PUBSUB_MESSAGE_DATA, WEIR_PROTOBUF_WIRE_LEN, failed).bytes;
     out_message->id = text_field(fields, MESSAGE_ID, failed);
     out_message->ordering_key = text_field(fields, WEIR_PUBSUB_MESSAGE_ORDERING_KEY, failed);
-    out_message->published_us = read_time_us(last_field(fields, MESSAGE_TIME, WIRE_BYTES, failed).bytes, failed);
+    out_message->published_us = read_time_us(last_field(fields, MESSAGE_TIME, WEIR_PROTOBUF_WIRE_LEN, failed).bytes, failed);
     *failed |= out_message->ack_id.len == 0 || out_message->ack_id.len > WEIR_PUBSUB_ACK_ID_BYTES_MAX;
     return !*failed;
 }
 
 bool weir__pubsub_next_attribute(struct weir_reader *fields, struct weir_slice *out_name, struct weir_slice *out_value)
 {
-    struct field entry;
-    if (!find_field(fields, WEIR_PUBSUB_MESSAGE_ATTRIBUTES, WIRE_BYTES, &entry)) {
+    struct weir_protobuf_item entry;
+    if (!find_field(fields, WEIR_PUBSUB_MESSAGE_ATTRIBUTES, WEIR_PROTOBUF_WIRE_LEN, &entry)) {
         return false;
     }
-    *out_name = text_field(entry.bytes, ENTRY_NAME, &fields->failed);
-    *out_value = text_field(entry.bytes, ENTRY_VALUE, &fields->failed);
+    *out_name = text_field(entry.raw.bytes, ENTRY_NAME, &fields->failed);
+    *out_value = text_field(entry.raw.bytes, ENTRY_VALUE, &fields->failed);
     return !fields->failed;
 }
 
@@ -204,7 +179,7 @@ enum weir_rc weir__pubsub_check_published(struct weir_slice answer, uint32_t cou
 {
     struct weir_reader reader = weir_reader(answer);
     size_t nids = 0;
-    for (struct field id; find_field(&reader, PUBLISHED_IDS, WIRE_BYTES, &id);) {
+    for (struct weir_protobuf_item id; find_field(&reader, PUBLISHED_IDS, WEIR_PROTOBUF_WIRE_LEN, &id);) {
         nids++;
     }
     return reader.failed || nids != count ? malformed(err) : WEIR_OK;
@@ -213,5 +188,5 @@ enum weir_rc weir__pubsub_check_published(struct weir_slice answer, uint32_t cou
 bool weir__pubsub_lacks_topic(struct weir_slice answer)
 {
     bool failed = false;
-    return weir_slice_eq_str(last_field(answer, SUBSCRIPTION_TOPIC, WIRE_BYTES, &failed).bytes, "_deleted-topic_");
+    return weir_slice_eq_str(last_field(answer, SUBSCRIPTION_TOPIC, WEIR_PROTOBUF_WIRE_LEN, &failed).bytes, "_deleted-topic_");
 }

@@ -24,7 +24,8 @@ SECURITY = "org.apache.kafka.common.security"
 SHADED = f"org.apache.flink.kafka.shaded.{SECURITY}"
 PASSWORD, WRONG = "open-sesame", "shut-sesame"
 SCRAM_USER = "ann,a=b"  # both signs must be escaped
-SESSION_S = 2
+PROTOCOLS = {"TLS": "SSL", "MUTUAL": "SSL", "MISNAMED": "SSL", "LOGIN": "SASL_PLAINTEXT", "BOTH": "SASL_SSL", "BRIEF": "SASL_SSL"}
+SESSION_S = 2  # of the listener BRIEF
 CHECKPOINTS = "SET 'execution.checkpointing.interval' = '200 ms'; SET 'restart-strategy.type' = 'none';"
 
 
@@ -63,11 +64,9 @@ def make_certificates(folder):
 
 
 class SecureBroker(kafka.Broker):
-    PROTOCOLS = {"TLS": "SSL", "MUTUAL": "SSL", "MISNAMED": "SSL", "LOGIN": "SASL_PLAINTEXT", "BOTH": "SASL_SSL", "BRIEF": "SASL_SSL"}
-
     def __init__(self, keys):
-        first = free_port_row(len(self.PROTOCOLS))
-        self.ports = {name: first + i for i, name in enumerate(self.PROTOCOLS)}
+        first = free_port_row(len(PROTOCOLS))
+        self.ports = {name: first + i for i, name in enumerate(PROTOCOLS)}
         super().__init__(self.settings(keys))
         self.ports["PLAINTEXT"] = self.port
         for mechanism in ("SCRAM-SHA-256", "SCRAM-SHA-512"):
@@ -85,7 +84,7 @@ class SecureBroker(kafka.Broker):
         listeners = ",".join(f"{name}://127.0.0.1:{port}" for name, port in {"PLAINTEXT": self.port, **self.ports}.items())
         yield f"listeners={listeners},CONTROLLER://127.0.0.1:{self.port + 1}"
         yield "advertised.listeners=" + listeners.replace("BOTH://127.0.0.1", "BOTH://localhost")
-        yield "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT," + ",".join(map(":".join, self.PROTOCOLS.items()))
+        yield "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT," + ",".join(map(":".join, PROTOCOLS.items()))
         yield from ("ssl.keystore.type=PEM", f"ssl.keystore.location={keys}/broker.pem",
                     "ssl.truststore.type=PEM", f"ssl.truststore.location={keys}/authority.crt",
                     f"listener.name.misnamed.ssl.keystore.location={keys}/misnamed.pem", "listener.name.mutual.ssl.client.auth=required",
@@ -202,7 +201,7 @@ class Secure(Scripts, unittest.TestCase):
 
     def secure_table(self, name, topic, listener, properties, options):
         properties = {"bootstrap.servers": f"127.0.0.1:{self.broker.ports[listener]}",
-                      "security.protocol": SecureBroker.PROTOCOLS.get(listener), **properties}
+                      "security.protocol": PROTOCOLS.get(listener), **properties}
         return self.table(name, "n BIGINT", topic, {**{f"properties.{key}": value for key, value in properties.items()}, **options})
 
     def check_reads(self, cases):

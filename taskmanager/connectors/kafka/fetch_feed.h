@@ -8,7 +8,7 @@
  * [FETCH-2] An answer that is larger than the reserve is taken when no other is held, if the job's
  *     budget has room for it. Otherwise the job fails.
  * [FETCH-3] Brokers that do not answer, or answer nonsense, are tried again without end. A refused
- *     login or certificate ends the job. Brokers that are too old make the feed decline its splits.
+ *     login ends the job. Brokers that are too old make the feed decline its splits.
  */
 #ifndef WEIR_TASKMANAGER_CONNECTORS_KAFKA_FETCH_FEED_H
 #define WEIR_TASKMANAGER_CONNECTORS_KAFKA_FETCH_FEED_H

@@ -1,0 +1,39 @@
+#!/usr/bin/env bash
+# Fetches the jars of one engine that peers_bench.py compares Weir with, and prints their folder.
+# They are fetched once, into the cache that the recipes of tests/servers use.
+#
+#   install.sh flink VERSION CONNECTOR_VERSION
+#   install.sh jet VERSION
+# shellcheck source=../../servers/server.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../../servers/server.sh"
+
+# The Python package holds the distribution's folder lib. The connector joins it there, so that its
+# classes are loaded and compiled once and not for each job.
+install_flink() {
+    local home=$cache/flink-$1-kafka-$2
+    jars=$home/lib
+    [ ! -e "$home/complete" ] || return 0
+    echo "  fetching Flink $1 into $home" >&2
+    rm -rf "$home"
+    PIP_ROOT_USER_ACTION=ignore python3 -m pip install --quiet --disable-pip-version-check --no-deps --no-compile \
+        --target "$home/package" "apache-flink-libraries==$1" >&2
+    mv "$home/package/pyflink/lib" "$jars"
+    rm -r "$home/package"
+    (cd "$home" && maven org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy \
+        -Dartifact="org.apache.flink:flink-sql-connector-kafka:$2" -DoutputDirectory="$jars")
+    touch "$home/complete"
+}
+
+name=${1:-}
+case $#:$name in
+3:flink) install_flink "$2" "$3" ;;
+2:jet)
+    jars "com.hazelcast:hazelcast:$2" "com.hazelcast.jet:hazelcast-jet-kafka:$2" \
+        com.fasterxml.jackson.core:jackson-core:2.19.2 org.slf4j:slf4j-nop:1.7.36
+    ;;
+*)
+    echo "usage: $0 flink VERSION CONNECTOR_VERSION | jet VERSION" >&2
+    exit 2
+    ;;
+esac
+echo "$jars"

@@ -441,6 +441,13 @@ bench: all $(BUILD)/kafka-tool
 bench-nexmark: all $(BUILD)/kafka-tool
 	WEIR_BIN_DIR=$(or $(WEIR_BIN_DIR),$(CURDIR)/$(BUILD)) python3 tests/bench/nexmark_bench.py $(T)
 
+# Weir beside Flink and Hazelcast Jet, in turns on the same input: `make bench-peers T="weir jet -r 3"`.
+.PHONY: bench-peers
+bench-peers:
+	deploy/deps.sh --peers
+	@$(MAKE) --no-print-directory all $(BUILD)/kafka-tool
+	WEIR_BIN_DIR=$(or $(WEIR_BIN_DIR),$(CURDIR)/$(BUILD)) python3 tests/bench/peers_bench.py $(T)
+
 # The CPU a row of each sink beside a bare client's, against real servers: `make bench-sinks T=redis`.
 .PHONY: bench-sinks
 bench-sinks:

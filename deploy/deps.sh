@@ -2,11 +2,12 @@
 # Installs what Weir needs to build, run and test on Debian 12. Idempotent: asks dpkg what is missing and installs only
 # that. Without root it names them, and what to run, and exits 3.
 #
-#   deps.sh [--lint | --tests | --soak]
+#   deps.sh [--lint | --tests | --soak | --peers]
 #       --lint     also the linters, which only `make lint` and `make test` need
 #       --tests    also the servers and clients that tests and demonstrations of connectors run.
 #                  Debian also starts them as services, which the tests never use
 #       --soak     those, and what only `make soak` and `make bench-sinks` need
+#       --peers    also Java's compiler, which only `make bench-peers` needs
 #
 # It also builds the library of the format parquet (carquet.sh), unless WEIR_WITHOUT_PARQUET is set.
 set -euo pipefail
@@ -52,9 +53,10 @@ case $* in
     [ -n "$(go env GOTOOLCHAIN 2>/dev/null)" ] || packages+=(golang-go golang-1.23-go)
     ;;
 "") ;;
+--peers) command -v javac >/dev/null || packages+=(default-jdk-headless) ;;
 --lint) packages+=(shellcheck node-typescript python3-venv) ;;
 *)
-    echo "usage: deps.sh [--lint | --tests | --soak]" >&2
+    echo "usage: deps.sh [--lint | --tests | --soak | --peers]" >&2
     exit 2
     ;;
 esac

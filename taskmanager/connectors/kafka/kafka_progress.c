@@ -164,16 +164,6 @@ static enum weir_rc truncated_error(const struct kafka_source *source, const str
                           source->ctx->table->name, split->topic, (int)split->partition, (long long)split->position.next, (long long)offset);
 }
 
-/* The topic is not the one that was read (KAFKASOURCE-8, KAFKASOURCE-9). */
-static enum weir_rc split_replace(struct kafka_source *source, struct kafka_split *split, struct weir_error *err)
-{
-    if (!source->outlives_topics) {
-        return changed_error(source, split, err);
-    }
-    split_begin_anew(source, split);
-    return WEIR_OK;
-}
-
 static void split_check_again(struct kafka_source *source, struct kafka_split *split)
 {
     split_move(source, split, split->position.last.offset >= 0 ? CHECKING_LAST : READING);
@@ -189,18 +179,22 @@ static enum weir_rc take_other_id(struct kafka_source *source, struct kafka_spli
         is_own = true;
     }
     split->other_id = is_own ? (struct weir_kafka_topic_id){0} : id;
-    if (!is_own && split->position.last.offset < 0) {
-        return split_replace(source, split, err);
+    split->is_suspect = split->is_suspect || !is_own;
+    if (is_own || split->position.last.offset >= 0) {
+        split_check_again(source, split);
+    } else if (source->outlives_topics) {
+        split_begin_anew(source, split);
+    } else {
+        return changed_error(source, split, err);
     }
-    split_check_again(source, split);
     return WEIR_OK;
 }
 
 /* The mark's record is not there. `is_passed`: the partition goes on behind its offset. */
 static enum weir_rc check_in_vain(struct kafka_source *source, struct kafka_split *split, bool is_passed, struct weir_error *err)
 {
-    if (weir__kafka_topic_id_known(split->other_id)) {
-        return split_replace(source, split, err);
+    if (weir__kafka_topic_id_known(split->other_id) && !source->outlives_topics) {
+        return changed_error(source, split, err);
     }
     if (split->phase == CHECKING_LAST) {
         split_move(source, split, CHECKING_FIRST);

@@ -23,8 +23,9 @@
  * [KAFKASOURCE-8] With a pattern, an unbounded source outlives its topics. It reads one that was made
  *     anew from its beginning, but only if the first record that it had read is gone: a partition
  *     that has merely lost its end would be read twice. Whatever is in doubt ends the job.
- * [KAFKASOURCE-9] A topic with another id than the position's was made anew, unless it has the last
- *     record that was read at the same offset, as a copy on another cluster does.
+ * [KAFKASOURCE-9] A topic with another id than the position's is read on only if it has the last
+ *     record that was read at the same offset, as a copy on another cluster does. Otherwise
+ *     KAFKASOURCE-8 applies, since it may be a copy that lags behind.
  */
 #include "taskmanager/connectors/conn_registry.h"
 

@@ -325,7 +325,12 @@ START_TEST(doubles_are_those_of_strtod)
     for (uint32_t i = 0; i < 300000; i++, builder.nrows = 0) {
         uint32_t used;
         put(&pair, "{\"v\":");
-        put_number(&pair, i % 2 == 0 ? 2 : 19, 20);
+        if (i % 3 == 0) { /* these come closest to the middle between two doubles */
+            put(&pair, "0.");
+            put_digits(&pair, 19, true);
+        } else {
+            put_number(&pair, i % 2 == 0 ? 2 : 19, 20);
+        }
         weir_buf_put(&pair.text, "}", 2);
         struct weir_slice record = weir_slice(pair.text.data, pair.text.len - 1);
         double expected = strtod((const char *)record.data + strlen("{\"v\":"), NULL);

@@ -44,7 +44,8 @@ static inline bool json_kit_decode_some(struct weir_decoder *const decoders[2], 
         return false;
     }
     *used += rc != WEIR_OK;
-    return builders[0].nrows == builders[1].nrows && decoders[0]->ignored == decoders[1]->ignored;
+    return builders[0].nrows == builders[1].nrows && decoders[0]->ignored == decoders[1]->ignored &&
+           weir_batch_builder_bytes(&builders[0]) == weir_batch_builder_bytes(&builders[1]);
 }
 
 /* Returns the number of a record on which the two decoders of one table disagree, or else `count`.

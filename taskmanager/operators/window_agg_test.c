@@ -255,6 +255,38 @@ START_TEST(any_batch_size)
 }
 END_TEST
 
+/* Large batches of a few short keys, whose groups are looked up once each (few_groups.h). */
+START_TEST(few_groups_equal_row_at_a_time)
+{
+    static struct kit_op op, pre;
+    static struct kit_row rows[1000];
+    bool local = _i % 2 == 1;
+    struct kit kit;
+    kit_init(&kit, 1, kit_all, KIT_CALLS, 1 + (uint32_t)_i / 2 % 2, windows[_i / 2]);
+    struct oracle *oracle = oracle_create();
+    kit_open(&kit, &op, &weir_window_agg_op, WEIR_OP_WINDOW_AGG, local);
+    kit_open(&kit, &pre, &weir_local_agg_op, WEIR_OP_LOCAL_AGG, false);
+    for (int64_t now = 0; now < 200; now += 20) {
+        for (uint32_t i = 0; i < 1000; i++) {
+            rows[i] = kit_random_row(&kit.rand, now + (int64_t)weir_rand_below(&kit.rand, 40));
+            rows[i].key = rows[i].key % 3 * 2; /* the even keys are short */
+            oracle_add(oracle, &kit, &rows[i]);
+        }
+        kit_process_take(local ? &pre : &op, kit_batch(&kit, rows, 1000));
+        kit_flush(&pre);
+        kit_pass_on(&pre, &op);
+        kit_watermark(&op, now + 30);
+        check_fired(&kit, &op, oracle, now + 30);
+    }
+    kit_watermark(&op, WEIR_WATERMARK_MAX);
+    check_fired(&kit, &op, oracle, WEIR_WATERMARK_MAX);
+    kit_close(&pre);
+    kit_close(&op);
+    free(oracle);
+    kit_fini(&kit);
+}
+END_TEST
+
 /* Restored windows neither fire twice nor drop rows that were not late. */
 START_TEST(goes_on_from_snapshots)
 {
@@ -921,5 +953,8 @@ Suite *window_agg_suite(void)
     tcase_add_test(tcase, totals_give_their_memory_to_new_slices);
     tcase_add_test(tcase, vehicles);
     suite_add_tcase(suite, tcase);
+    TCase *few = tcase_create("few_groups");
+    tcase_add_loop_test(few, few_groups_equal_row_at_a_time, 0, 2 * WINDOWS);
+    suite_add_tcase(suite, few);
     return suite;
 }

@@ -15,6 +15,7 @@ To add a stored format:
 3. Write versions.txt and the story's archive.
 """
 
+import base64
 import contextlib
 import functools
 import pathlib
@@ -182,10 +183,16 @@ def write_cluster(build, data):
 
 
 def write_kafka(build, data):
-    """A job between Kafka topics, with rows in its checkpoints that no broker has got yet."""
+    """A job between Kafka topics, with rows in its checkpoints that no broker has got yet. Weir's own reader reads,
+    since only its positions have leader epoch and topic id."""
     folder = pathlib.Path(tempfile.mkdtemp(prefix="weir-formats-"))
     with contextlib.closing(kafka.Broker()) as broker:
         owe_kafka_rows(build, data, folder, broker)
+
+
+def topic_id(broker, topic):
+    text = (broker.folder / "log" / f"{topic}-0" / "partition.metadata").read_text()
+    return base64.urlsafe_b64decode(text.split("topic_id:")[1].strip() + "==")
 
 
 def owe_kafka_rows(build, data, folder, broker):
@@ -193,7 +200,7 @@ def owe_kafka_rows(build, data, folder, broker):
     for topic in (stored.RESULTS, stored.NEWEST):  # every record is too old when it arrives; cursors can be written
         broker.tool("configure", topic, "message.timestamp.before.max.ms", 0)
     stored.produce(broker, stored.SOURCE, stored.kafka_lines(0, stored.EARLY))
-    with Cluster(taskmanagers=0, slots=2, options=stored.OPTIONS, build=build, folder=folder) as cluster:
+    with Cluster(taskmanagers=0, slots=2, options=[*stored.OPTIONS, "kafka.scan.client=weir"], build=build, folder=folder) as cluster:
         cluster.start_taskmanager({"STORED_SOURCE": broker.servers, "STORED_SINKS": broker.servers})
         cluster.wait_registered(1)
         job = submit(cluster, "stored-kafka", stored.kafka_job())
@@ -203,6 +210,8 @@ def owe_kafka_rows(build, data, folder, broker):
         kill(cluster)
         if any(int(broker.tool("committed", topic, group)[0][1]) > 0 for topic, group in stored.cursors(job)):
             raise Missed("records have reached the broker within their millisecond")
+        origin = bytes(4) + topic_id(broker, stored.SOURCE)  # the first leader's epoch is 0
+        assert any(origin in path.read_bytes() for path in folder.glob("checkpoints/*/chk-*/*")), "no position has epoch and topic id"
         pack(folder, [f"{cluster.jobmanager.name}.data", "checkpoints"], data / "kafka.tar.xz")
 
 

@@ -16,10 +16,17 @@ import stored_jobs as stored
 import stored_sources
 import stored_stories
 from cluster import ROOT, Cluster, Daemon, read_rows, wait_for
-from servers import soak_only
+from servers import SOAK, soak_only
 
 DATA = ROOT / "tests" / "data" / "formats"
 OPTIONS = (*stored.OPTIONS, "jobstore.expiration-time=36500 d")  # jobs that ended in the year of the fixture are listed
+
+
+def archives_of(name):
+    """Of each release that has written one, the oldest first."""
+    archives = sorted(DATA.glob(f"*/{name}.tar.xz"))
+    assert archives, f"no release has written {name}.tar.xz"
+    return archives
 
 
 def unpack(archive):
@@ -101,15 +108,15 @@ def expected_of_files():
 
 class StoredCluster(unittest.TestCase):
     def test_a_cluster_goes_on_where_an_older_release_left_it(self):
-        for data in sorted(DATA.iterdir()):
-            with self.subTest(release=data.name):
-                self.go_on(unpack(data / "cluster.tar.xz"), OPTIONS, taskmanagers=2)
+        for archive in archives_of("cluster"):
+            with self.subTest(release=archive.parent.name):
+                self.go_on(unpack(archive), OPTIONS, taskmanagers=2)
 
     def test_with_too_few_slots_jobs_go_on_at_another_parallelism(self):
         options = (*OPTIONS, "jobmanager.scheduler=adaptive", "jobmanager.adaptive-scheduler.resource-stabilization-timeout=0 s")
-        for data in sorted(DATA.iterdir()):
-            with self.subTest(release=data.name):
-                self.go_on(unpack(data / "cluster.tar.xz"), options, taskmanagers=1)
+        for archive in archives_of("cluster"):
+            with self.subTest(release=archive.parent.name):
+                self.go_on(unpack(archive), options, taskmanagers=1)
 
     def go_on(self, folder, options, taskmanagers):
         stored.write_events(folder)
@@ -162,9 +169,7 @@ class StoredCluster(unittest.TestCase):
 
 class StoredSql(unittest.TestCase):
     def test_a_job_and_the_catalog_go_on(self):
-        archives = sorted(DATA.glob("*/sql.tar.xz"))
-        self.assertTrue(archives)
-        for archive in archives:
+        for archive in archives_of("sql"):
             with self.subTest(release=archive.parent.name), Cluster(taskmanagers=1, slots=2, options=OPTIONS, folder=unpack(archive)) as cluster:
                 (job,) = cluster.get("/jobs/overview")["jobs"]
                 sql_state_job.STORED.check(self, cluster, job["jid"])
@@ -174,9 +179,7 @@ class StoredSql(unittest.TestCase):
 
 class StoredSavepoint(unittest.TestCase):
     def test_a_job_starts_from_it_at_another_parallelism(self):
-        archives = sorted(DATA.glob("*/savepoint.tar.xz"))
-        self.assertTrue(archives)
-        for archive in archives:
+        for archive in archives_of("savepoint"):
             with self.subTest(release=archive.parent.name), Cluster(taskmanagers=1, slots=3, options=OPTIONS, folder=unpack(archive)) as cluster:
                 result = cluster.weir("run", "-d", "-p", "3", "-s", str(cluster.folder / "savepoint"), str(cluster.folder / "job.sql"))
                 self.assertEqual(result.returncode, 0, result.stderr)
@@ -187,9 +190,7 @@ class StoredStories(unittest.TestCase):
     """The tests are added below: two for each story."""
 
     def go_on(self, story_class, has_log):
-        archives = sorted(DATA.glob(f"*/{story_class.name}.tar.xz"))
-        self.assertTrue(archives, "no release has written this story")
-        for archive in archives:
+        for archive in archives_of(story_class.name):
             folder = unpack(archive)
             if not has_log:
                 shutil.rmtree(folder / "jobmanager.data")
@@ -212,17 +213,24 @@ for each in stored_stories.STORIES + stored_sources.STORIES:
 
 class StoredKafkaJob(unittest.TestCase):
     def test_a_job_between_topics_goes_on_and_delivers_what_it_owes(self):
-        for data in sorted(DATA.iterdir()):
-            with self.subTest(release=data.name):
-                self.go_on(unpack(data / "kafka.tar.xz"), has_cursors=data.name != "0.1.0")
+        # Each archive needs a broker of its own, so `make test` takes only the oldest and the last two.
+        archives = archives_of("kafka")
+        for archive in archives if SOAK else [archives[0], *archives[-2:]]:
+            with self.subTest(release=archive.parent.name):
+                self.go_on(unpack(archive), has_cursors=archive.parent.name != "0.1.0")
 
     @soak_only
     def test_its_positions_tell_other_records_at_the_same_offsets(self):
+        for archive in archives_of("kafka")[2:]:  # positions know their records from 0.3.0 on
+            with self.subTest(release=archive.parent.name):
+                self.refuse_other_records(unpack(archive))
+
+    def refuse_other_records(self, folder):
         broker = kafka.Broker()
         self.addCleanup(broker.close)
         stored.make_topics(broker)
         stored.produce(broker, stored.SOURCE, stored.kafka_lines(0, stored.EARLY), stored.START_MS + 1)
-        with Cluster(taskmanagers=0, slots=2, options=OPTIONS, folder=unpack(DATA / "0.3.0" / "kafka.tar.xz")) as cluster:
+        with Cluster(taskmanagers=0, slots=2, options=OPTIONS, folder=folder) as cluster:
             cluster.wait_registered(0)
             (job,) = cluster.get("/jobs/overview")["jobs"]
             for topic, group in stored.cursors(job["jid"]):

@@ -178,8 +178,19 @@ class UpgradeFromTheSecondRelease(Upgrade):
 class UpgradeOfKafkaJob(unittest.TestCase):
     """Positions and cursors that one release has left with the brokers are the other's, in both directions."""
 
+    kafka_client = "weir"
+
     def test_exactly_once_there_and_back_and_there(self):
-        old, broker = release.build(), kafka.broker()
+        first = release.build()
+        self.play(first, BUILD, first, release.build(release.PREVIOUS), BUILD)
+
+    @soak_only
+    def test_at_the_level_of_the_previous_release(self):
+        previous = release.build(release.PREVIOUS)
+        self.play(previous, BUILD, previous, BUILD)
+
+    def play(self, old, *later):
+        broker = kafka.broker()
         source, results, newest = (broker.topic(name, stored.PARTITIONS) for name in ("upgrade-in", "upgrade-results", "upgrade-newest"))
         environment = {"STORED_SOURCE": broker.servers, "STORED_SINKS": broker.servers}
         with Cluster(taskmanagers=0, slots=2, build=old, checkpoints=True) as cluster:
@@ -190,7 +201,7 @@ class UpgradeOfKafkaJob(unittest.TestCase):
             result = cluster.weir("run", "-d", str(cluster.write("kafka.yaml", stored.kafka_job(source, results, newest))), build=old)
             self.assertEqual(result.returncode, 0, result.stderr)
             delivered = stored.KafkaResults(readers)
-            for step, build in enumerate((old, BUILD, old, release.build(release.PREVIOUS), BUILD)):
+            for step, build in enumerate((old, *later)):
                 if step > 0:
                     cluster.jobmanager.stop()
                     cluster.start_jobmanager(build=build)

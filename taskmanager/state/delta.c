@@ -882,7 +882,28 @@ static int compare_slots(const struct weir_delta *delta, const struct segment *s
     return weir_delta_compare(delta, &x, &y);
 }
 
-uint32_t weir__delta_cluster(const struct weir_delta *delta, const struct segment *segment, struct weir_delta_run *run, uint32_t *slot)
+/* By insertion, since clusters are short and nearly in order. */
+void weir__delta_sort_run(const struct weir_delta *delta, const struct segment *segment, struct weir_delta_run *run)
+{
+    uint32_t *slots = run->slots;
+    for (uint32_t next = 1, len = run->len; next < len; next++) {
+        uint32_t at = slots[next];
+        uint64_t position = position_of(delta, slot_at(delta, segment, at)->hash);
+        uint32_t i = next;
+        for (; i > 0; i--) {
+            uint64_t before = position_of(delta, slot_at(delta, segment, slots[i - 1])->hash);
+            if (before < position || (before == position && compare_slots(delta, segment, slots[i - 1], at) < 0)) {
+                break;
+            }
+            slots[i] = slots[i - 1];
+        }
+        slots[i] = at;
+    }
+}
+
+/* Collects the live slots of the cluster at or behind *slot, sorted, and moves *slot behind it.
+ * 0: the segment is through. */
+static uint32_t next_cluster(const struct weir_delta *delta, const struct segment *segment, struct weir_delta_run *run, uint32_t *slot)
 {
     uint32_t at = *slot;
     uint32_t len = 0;
@@ -890,20 +911,16 @@ uint32_t weir__delta_cluster(const struct weir_delta *delta, const struct segmen
         for (; at < segment->nslots && slot_at(delta, segment, at)->meta == 0; at++) {
         }
         for (; at < segment->nslots && slot_at(delta, segment, at)->meta != 0; at++) {
-            if ((slot_at(delta, segment, at)->meta & SLOT_STATE_MASK) != SLOT_LIVE) {
-                continue;
+            if ((slot_at(delta, segment, at)->meta & SLOT_STATE_MASK) == SLOT_LIVE) {
+                run->slots = weir_vec_grow(run->slots, &run->cap, sizeof(*run->slots), len + 1);
+                run->slots[len++] = at;
             }
-            run->slots = weir_vec_grow(run->slots, &run->cap, sizeof(*run->slots), len + 1);
-            uint32_t i = len++;
-            for (; i > 0 && compare_slots(delta, segment, run->slots[i - 1], at) > 0; i--) {
-                run->slots[i] = run->slots[i - 1];
-            }
-            run->slots[i] = at;
         }
     }
     *slot = at;
     run->len = len;
     run->next = 0;
+    weir__delta_sort_run(delta, segment, run);
     return len;
 }
 
@@ -916,7 +933,7 @@ bool weir_delta_cursor_next(struct weir_delta_cursor *cursor, struct weir_delta_
     while (cursor->priv.directory < 1ull << table->depth) {
         const struct segment *segment = table->directory[cursor->priv.directory];
         struct weir_delta_run *run = &cursor->priv.run;
-        if (run->next < run->len || weir__delta_cluster(cursor->priv.delta, segment, run, &cursor->priv.slot) > 0) {
+        if (run->next < run->len || next_cluster(cursor->priv.delta, segment, run, &cursor->priv.slot) > 0) {
             *out_entry = weir__delta_entry_of(cursor->priv.delta, slot_at(cursor->priv.delta, segment, run->slots[run->next++]));
             return true;
         }

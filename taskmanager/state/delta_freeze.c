@@ -8,6 +8,9 @@
 
 enum {
     SLOTS_PER_ENTRY = 16,             /* a step passes over so many slots for each entry that it may take */
+    STRETCH_SLOTS = 256,              /* so many are searched at once for what a snapshot needs */
+    PREFETCH_BYTES = 4096,            /* of a chunk, which another core has written */
+    CACHE_LINE_BYTES = 64,
     ENTRY_BYTES = 4096,               /* a larger entry counts as several */
     PART_BYTES_MIN = 192 << 10,       /* so much goes to the writer without waiting for the rest of its segment */
     REMOVALS_BYTES_MIN = 4 << 20,     /* noted, even when the delta is smaller */
@@ -132,29 +135,59 @@ void weir__delta_save(struct weir_delta *delta, struct weir_delta_table *table, 
     account(delta, chunk);
 }
 
+/* Puts the slots from `first` to before `end` that the snapshot needs into the freeze's run, sorted.
+ * No processor could predict which they are, so they are chosen without a branch. */
+static void choose_slots(struct weir_delta *delta, const struct segment *segment, uint32_t first, uint32_t end)
+{
+    struct weir_delta_run *run = &delta->freeze.run;
+    uint32_t *chosen = run->slots = weir_vec_grow(run->slots, &run->cap, sizeof(*run->slots), end - first + 1);
+    uint32_t since = delta->freeze.since;
+    uint32_t period = delta->freeze.period;
+    uint32_t len = 0;
+    struct slot *slot = slot_at(delta, segment, first);
+    for (uint32_t at = first; at < end; at++, slot = slot_next(delta, slot)) {
+        chosen[len] = at;
+        len += (uint32_t)((slot->meta & SLOT_STATE_MASK) == SLOT_LIVE) & (uint32_t)(slot->period > since) & (uint32_t)(slot->period <= period);
+    }
+    run->len = len;
+    weir__delta_sort_run(delta, segment, run);
+}
+
+/* Captures the slots of the freeze's run, which lie before `end`, and returns `end`. If *entries is
+ * used up first, it stops at the end of that cluster and returns this place. */
+static uint32_t capture_run(struct weir_delta *delta, struct weir_delta_table *table, struct segment *segment, uint32_t end,
+                            uint32_t *entries)
+{
+    const struct weir_delta_run *run = &delta->freeze.run;
+    for (uint32_t i = 0; i < run->len && run->slots[i] < end; i++) {
+        struct weir_buf *out = &chunk_of(table, segment)->entries;
+        size_t len_before = out->len;
+        put_record(delta, slot_at(delta, segment, run->slots[i]), out);
+        uint32_t weight = 1 + (uint32_t)((out->len - len_before) / ENTRY_BYTES);
+        if (*entries > 0 && *entries <= weight) {
+            end = cluster_end(delta, segment, run->slots[i]);
+        }
+        *entries -= *entries > weight ? weight : *entries;
+    }
+    return end;
+}
+
 /* Captures clusters of a segment until *entries and *slots are used up. True: the segment is through. */
 static bool capture_clusters(struct weir_delta *delta, struct weir_delta_table *table, struct segment *segment, uint32_t *entries,
                              uint64_t *slots)
 {
     struct freeze *freeze = &delta->freeze;
+    uint32_t last = segment->nslots - 1; /* it is always free */
     uint32_t at = captured_of(delta, segment);
-    bool through = segment->live == 0 || at >= segment->nslots;
+    bool through = segment->live == 0 || at >= last;
     while (!through && *entries > 0 && *slots > 0) {
-        uint32_t before = at;
-        uint32_t len = weir__delta_cluster(delta, segment, &freeze->run, &at);
-        for (uint32_t i = 0; i < len; i++) {
-            const struct slot *slot = slot_at(delta, segment, freeze->run.slots[i]);
-            if (slot->period > freeze->since && slot->period <= freeze->period) {
-                struct weir_buf *out = &chunk_of(table, segment)->entries;
-                size_t len_before = out->len;
-                put_record(delta, slot, out);
-                uint32_t weight = 1 + (uint32_t)((out->len - len_before) / ENTRY_BYTES);
-                *entries -= *entries > weight ? weight : *entries;
-            }
-        }
-        uint32_t passed = at - before;
-        *slots -= *slots > passed ? passed : *slots;
-        through = len == 0;
+        uint32_t first = at;
+        uint32_t stretch = *slots < STRETCH_SLOTS ? (uint32_t)*slots : STRETCH_SLOTS;
+        uint32_t end = cluster_end(delta, segment, last - first > stretch ? first + stretch : last);
+        choose_slots(delta, segment, first, end);
+        at = capture_run(delta, table, segment, end, entries);
+        *slots -= *slots > at - first ? at - first : *slots;
+        through = at == last;
     }
     segment->captured_in = freeze->number;
     segment->captured = through ? segment->nslots : at;
@@ -460,7 +493,10 @@ uint32_t weir_delta_chunk_sort(const struct weir_delta_chunk *chunk, const uint8
     uint32_t s = 0;
     at = chunk->entries.data;
     const uint8_t *end = chunk->entries.len == 0 ? at : at + chunk->entries.len;
-    while (s < chunk->nsaved || at != end) {
+    for (const uint8_t *loaded = at; s < chunk->nsaved || at != end;) {
+        for (loaded = loaded < at ? at : loaded; end - loaded > CACHE_LINE_BYTES && loaded - at < PREFETCH_BYTES; loaded += CACHE_LINE_BYTES) {
+            __builtin_prefetch(loaded);
+        }
         records = weir_vec_grow(records, &cap, sizeof(*records), count + 1);
         if (at == end || (s < chunk->nsaved && compare_records(&saved[s], &at) < 0)) {
             records[count++] = saved[s++];

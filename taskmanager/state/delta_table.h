@@ -177,9 +177,17 @@ static inline struct weir_delta_entry weir__delta_entry_of(const struct weir_del
     return (struct weir_delta_entry){.hash = slot->hash, .key = slot_key(delta, slot), .payload = (uint8_t *)slot + delta->payload_at};
 }
 
-/* Collects the live slots of the cluster at or behind *slot, sorted (by insertion: it is short and nearly in order), and moves *slot behind
- * it. 0: the segment is through. */
-uint32_t weir__delta_cluster(const struct weir_delta *delta, const struct segment *segment, struct weir_delta_run *run, uint32_t *slot);
+/* The first free slot from `at` on, which ends the cluster that `at` is in. */
+static inline uint32_t cluster_end(const struct weir_delta *delta, const struct segment *segment, uint32_t at)
+{
+    while (slot_at(delta, segment, at)->meta != 0) {
+        at++;
+    }
+    return at;
+}
+
+/* Sorts the slots of whole clusters, which come in the order of their places. */
+void weir__delta_sort_run(const struct weir_delta *delta, const struct segment *segment, struct weir_delta_run *run);
 
 /* Replaces the segment of `position` by one of nslots without tombs, or by two if it splits. False:
  * the budget has no room. */

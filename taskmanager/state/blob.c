@@ -39,3 +39,51 @@ void weir_blob_set(struct weir_blob *blob, struct weir_slice bytes, uint64_t *ac
         memcpy(blob->data, bytes.data, bytes.len);
     }
 }
+
+/* --- piles ------------------------------------------------------------------------------------- */
+
+enum { REGION_BYTES = 128 << 10, PILE_LISTS = 1 << 15, CACHE_LINE_BYTES = 64 };
+
+/* The first bytes of a blob in a pile. */
+struct piled {
+    struct piled *next;
+};
+
+/* One list for each region. Regions that lie 4 GiB apart share theirs. */
+struct weir_blob_pile {
+    struct piled *lists[PILE_LISTS];
+};
+
+struct weir_blob_pile *weir_blob_pile_create(void)
+{
+    return weir_calloc(1, sizeof(struct weir_blob_pile));
+}
+
+void weir_blob_pile_add(struct weir_blob_pile *pile, struct weir_blob *blob, uint64_t *account)
+{
+    if (blob->cap > 0) {
+        struct piled *piled = (struct piled *)(void *)blob->data;
+        struct piled **list = &pile->lists[(uintptr_t)piled / REGION_BYTES % PILE_LISTS];
+        piled->next = *list;
+        *list = piled;
+        *account -= blob->cap + OVERHEAD_BYTES;
+        *blob = (struct weir_blob){0};
+    }
+}
+
+void weir_blob_pile_destroy(struct weir_blob_pile *pile)
+{
+    for (uint32_t i = 0; pile != NULL && i < PILE_LISTS; i++) {
+        struct piled *piled = pile->lists[i];
+        uintptr_t region = (uintptr_t)piled / REGION_BYTES * REGION_BYTES;
+        for (uint32_t at = 0; piled != NULL && at < REGION_BYTES; at += CACHE_LINE_BYTES) {
+            __builtin_prefetch((const void *)(region + at), 1); /* never faults */
+        }
+        while (piled != NULL) {
+            struct piled *next = piled->next;
+            weir_free(piled);
+            piled = next;
+        }
+    }
+    weir_free(pile);
+}

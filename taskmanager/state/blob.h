@@ -19,4 +19,14 @@ struct weir_blob {
 void weir_blob_resize(struct weir_blob *blob, size_t len, uint64_t *account);
 void weir_blob_set(struct weir_blob *blob, struct weir_slice bytes, uint64_t *account);
 
+/* Frees very many blobs, region of memory by region. In the order of a hash table, each free would
+ * miss the cache several times, since the allocator merges a block with its neighbours. */
+struct weir_blob_pile;
+
+struct weir_blob_pile *weir_blob_pile_create(void);
+/* Takes the blob's memory off the account, and leaves the blob empty. */
+void weir_blob_pile_add(struct weir_blob_pile *pile, struct weir_blob *blob, uint64_t *account);
+/* Frees all that was added. Accepts NULL. */
+void weir_blob_pile_destroy(struct weir_blob_pile *pile);
+
 #endif

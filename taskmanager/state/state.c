@@ -8,6 +8,7 @@
 
 enum {
     CHARGE_STEP_BYTES = 4096, /* the budget is shared between threads, so blobs are not charged singly */
+    PILE_BYTES_MIN = 4 << 20,
     SWEEP_STEP_SLOTS = 256,
     SLOT_EFFORT = 8,
     RELEASE_EFFORT = 128,
@@ -94,11 +95,30 @@ struct weir_state *weir_state_create_scratch(const struct weir_state *like)
     return state;
 }
 
-static void destroy_on_slot(void *ctx, int64_t space, const struct weir_delta_entry *slot)
+struct freeing {
+    struct weir_state *state;
+    struct weir_blob_pile *pile; /* NULL: the blobs are few enough to be freed as they come */
+};
+
+static void free_blobs_on_slot(void *ctx, int64_t space, const struct weir_delta_entry *slot)
 {
     (void)space;
-    struct weir_state *state = ctx;
-    weir_blob_resize(blob_of(state, slot->payload), 0, &state->owned_bytes);
+    const struct freeing *freeing = ctx;
+    struct weir_state *state = freeing->state;
+    if (freeing->pile != NULL) {
+        weir_blob_pile_add(freeing->pile, blob_of(state, slot->payload), &state->owned_bytes);
+    } else {
+        weir_blob_resize(blob_of(state, slot->payload), 0, &state->owned_bytes);
+    }
+}
+
+static void free_blobs(struct weir_state *state)
+{
+    struct freeing freeing = {.state = state, .pile = state->owned_bytes >= PILE_BYTES_MIN ? weir_blob_pile_create() : NULL};
+    struct weir_delta_sweep sweep = {.space = INT64_MIN, .visit = free_blobs_on_slot, .ctx = &freeing};
+    while (state->owned_bytes > 0 && weir_delta_sweep(state->delta, &sweep, UINT32_MAX)) {
+    }
+    weir_blob_pile_destroy(freeing.pile);
 }
 
 void weir_state_destroy(struct weir_state *state)
@@ -106,9 +126,7 @@ void weir_state_destroy(struct weir_state *state)
     if (state == NULL) {
         return;
     }
-    struct weir_delta_sweep sweep = {.space = INT64_MIN, .visit = destroy_on_slot, .ctx = state};
-    while (state->owned_bytes > 0 && weir_delta_sweep(state->delta, &sweep, UINT32_MAX)) {
-    }
+    free_blobs(state);
     weir_assert(state->owned_bytes == 0);
     weir_mem_uncharge(state->env->keyed.mem, state->charged_bytes);
     weir__timers_destroy(state->timers);

@@ -84,6 +84,7 @@ static struct weir_state_rows make_keys(struct weir_agg_distinct *distinct, cons
     size_t bytes = 0;
     for (uint32_t i = 0; i < picks.count; i++) {
         bytes += KEY_HEAD_BYTES + values[picks.rows[i]].len;
+        __builtin_prefetch(part_of(distinct, rows, picks.rows[i]), 1);
     }
     uint8_t *at = weir_arena_alloc(feed->arena, bytes);
     uint64_t *hashes = weir_agg_feed_array(feed, sizeof(*hashes));
@@ -93,7 +94,9 @@ static struct weir_state_rows make_keys(struct weir_agg_distinct *distinct, cons
     for (uint32_t i = 0; i < picks.count; at += keys[i++].len) {
         uint32_t row = picks.rows[i];
         struct group_part *part = part_of(distinct, rows, row);
-        part->serial = part->serial != 0 ? part->serial : (uint64_t)++distinct->last_serial;
+        if (part->serial == 0) {
+            part->serial = (uint64_t)++distinct->last_serial;
+        }
         hashes[i] = rows->keys.hash[row];
         size_t value_bytes = values[row].len - 1;
         weir_le_put_u64(at, part->serial << 16 | weir_key_group(hashes[i], distinct->max_parallelism));

@@ -9,11 +9,12 @@
 #include <ctype.h>
 
 enum { VERTEX_ID_DIGITS = 32 };
+enum { ARENA_BLOCK_BYTES = 2048 }; /* small, since the JobManager keeps the graphs of ended jobs */
 
 struct weir_jobgraph *weir_jobgraph_create(void)
 {
     struct weir_jobgraph *graph = weir_calloc(1, sizeof(*graph));
-    graph->arena = weir_arena_create(0);
+    graph->arena = weir_arena_create(ARENA_BLOCK_BYTES);
     return graph;
 }
 

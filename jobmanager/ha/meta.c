@@ -5,6 +5,8 @@
 #include "common/base/mem.h"
 #include "common/base/vec.h"
 
+enum { SOURCES_BLOCK_BYTES = 512 }; /* small, since thousands of ended jobs keep theirs */
+
 struct weir_meta {
     uint64_t epoch;
     uint32_t level;
@@ -136,7 +138,7 @@ static enum weir_meta_change apply_submit(struct weir_meta *meta, const struct w
 
 static void keep_sources(struct weir_meta_job *job, const struct weir_ha_source *sources, uint32_t nsources)
 {
-    struct weir_arena *arena = weir_arena_create(0);
+    struct weir_arena *arena = weir_arena_create(SOURCES_BLOCK_BYTES);
     struct weir_ha_source *kept = weir_arena_alloc(arena, nsources * sizeof(*kept));
     for (uint32_t i = 0; i < nsources; i++) {
         struct weir_ha_split *splits = weir_arena_alloc(arena, sources[i].nsplits * sizeof(*splits));

@@ -9,6 +9,8 @@
 #include "jobmanager/cluster/tm_registry.h"
 #include "jobmanager/job/job_drain.h"
 
+enum { ARENA_BLOCK_BYTES = 512 }; /* small, since thousands of ended jobs keep theirs */
+
 static void on_ckpts_failed(void *ctx, const char *text, struct weir_now now)
 {
     weir__job_fail(ctx, NULL, text, true, UINT32_MAX, NULL, now);
@@ -41,7 +43,7 @@ struct weir_job *weir_job_create(const struct weir_job_env *env, const struct we
     job->save.requests = &meta->savepoints;
     job->save.deadline_ms = INT64_MAX;
     weir_adaptive_init(&job->adaptive);
-    job->splits_arena = weir_arena_create(0);
+    job->splits_arena = weir_arena_create(ARENA_BLOCK_BYTES);
     if (job->graph == NULL) {
         job->cause = weir_strdup(unreadable->text);
         return job;
@@ -416,7 +418,7 @@ static void load(struct weir_job *job, const struct weir_meta_job *meta)
 static void keep_restore(struct weir_job *job, const struct weir_ckpt_manifest *manifest)
 {
     weir_arena_destroy(job->restore_arena);
-    job->restore_arena = weir_arena_create(0);
+    job->restore_arena = weir_arena_create(ARENA_BLOCK_BYTES);
     struct weir_ckpt_handle *handles = weir_arena_alloc(job->restore_arena, manifest->nhandles * sizeof(*handles));
     for (uint32_t i = 0; i < manifest->nhandles; i++) {
         handles[i] = manifest->handles[i];

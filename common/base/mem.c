@@ -3,6 +3,7 @@
 #include "common/base/assert.h"
 
 #include <malloc.h>
+#include <pthread.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -86,6 +87,23 @@ void weir_free(void *memory)
     free(memory);
 }
 
+enum {
+    ARENAS_PER_CORE = 8, /* glibc's own rule, which knows of no container's quota */
+    ARENA_SPARE_BYTES = 2 << 20,
+    ARENA_PAD_BYTES = 128 << 10, /* glibc's default */
+    MAPPED_BYTES_MIN = 32 << 20,
+    TRIMMING_BLOCK_BYTES = 64 << 10, /* freeing a smaller block never shortens an arena */
+    VISITORS = 32,
+    VISITOR_STACK_BYTES = 256 << 10,
+};
+
+/* True if whoever started the daemon has set the allocator up. */
+static bool is_tuned_outside(void)
+{
+    const char *tunables = getenv("GLIBC_TUNABLES");
+    return tunables != NULL && strstr(tunables, "glibc.malloc.") != NULL;
+}
+
 /*
  * Left alone, glibc raises its trim threshold up to 64 MB as large blocks are freed. Each arena then
  * keeps that much at its end, where malloc_trim does not reach it. Setting the threshold stops that,
@@ -93,14 +111,8 @@ void weir_free(void *memory)
  */
 void weir_malloc_tune(uint32_t cores)
 {
-    enum {
-        ARENAS_PER_CORE = 8, /* glibc's own rule, which knows of no container's quota */
-        ARENA_SPARE_BYTES = 2 << 20,
-        MAPPED_BYTES_MIN = 32 << 20,
-    };
-    const char *tunables = getenv("GLIBC_TUNABLES");
-    if (tunables != NULL && strstr(tunables, "glibc.malloc.") != NULL) {
-        return; /* whoever started the daemon has chosen */
+    if (is_tuned_outside()) {
+        return;
     }
     (void)mallopt(M_TRIM_THRESHOLD, ARENA_SPARE_BYTES);
     (void)mallopt(M_MMAP_THRESHOLD, MAPPED_BYTES_MIN);
@@ -111,7 +123,43 @@ void weir_malloc_tune(uint32_t cores)
     }
 }
 
+/* Frees a block in this thread's arena, and stays until the remaining visitors have done so too.
+ * glibc gives threads that live at the same time different arenas, as far as it has enough. */
+static void *visit_arena(void *ctx)
+{
+    uint32_t *remaining = ctx;
+    void *block = malloc(TRIMMING_BLOCK_BYTES);
+    __asm__ __volatile__("" : : "r"(block) : "memory"); /* or the compiler would drop both calls */
+    free(block);
+    pthread_attr_t attributes;
+    if (*remaining > 0 && pthread_attr_init(&attributes) == 0) {
+        (*remaining)--;
+        pthread_t next;
+        (void)pthread_attr_setstacksize(&attributes, VISITOR_STACK_BYTES);
+        if (pthread_create(&next, &attributes, visit_arena, remaining) == 0) {
+            (void)pthread_join(next, NULL);
+        }
+        (void)pthread_attr_destroy(&attributes);
+    }
+    return NULL;
+}
+
+/* malloc_trim leaves the free end of each thread's arena alone. Only a `free` in that arena gives it
+ * back, so some short-lived threads free a block while no spare bytes are allowed. */
+static void trim_arena_ends(void)
+{
+    uint32_t remaining = VISITORS;
+    (void)mallopt(M_TRIM_THRESHOLD, 0);
+    (void)mallopt(M_TOP_PAD, 0);
+    (void)visit_arena(&remaining);
+    (void)mallopt(M_TOP_PAD, ARENA_PAD_BYTES);
+    (void)mallopt(M_TRIM_THRESHOLD, ARENA_SPARE_BYTES);
+}
+
 void weir_malloc_trim(void)
 {
+    if (!is_tuned_outside()) {
+        trim_arena_ends();
+    }
     (void)malloc_trim(0);
 }

@@ -10,6 +10,7 @@ enum {
     RETRY_MIN_MS = 10,
     RETRY_MAX_MS = 1000,
     THROTTLE_MAX_MS = 600000,
+    OUTDATED_MS = 60000,        /* PLAN-7 */
     TROUBLE_INTERVAL_MS = 5000, /* a partition's lasting error is told so often */
 
     FETCH_WITH_EPOCH = 12,
@@ -20,6 +21,7 @@ enum {
 /* Kafka's error codes. */
 enum {
     OFFSET_OUT_OF_RANGE = 1,
+    CORRUPT_MESSAGE = 2,
     UNKNOWN_TOPIC_OR_PARTITION = 3,
     LEADER_NOT_AVAILABLE = 5,
     NOT_LEADER_OR_FOLLOWER = 6,
@@ -361,7 +363,7 @@ static bool put_request(struct weir_fetch_plan *plan, struct errand *errand, con
         has_ids = has_ids && weir__kafka_topic_id_known(at->topic_id);
         plan->asks[i] = (struct weir_kafka_ask){.topic = at->topic, .topic_id = at->topic_id, .partition = at->partition,
                                                 .leader_epoch = partition->leader_epoch, .offset = fetches ? at->offset : listed,
-                                                .last_epoch = at->last_epoch <= partition->leader_epoch ? at->last_epoch : -1};
+                                                .last_epoch = at->last_epoch};
     }
     errand->api = fetches ? WEIR_KAFKA_FETCH : WEIR_KAFKA_LIST_OFFSETS;
     errand->version = !fetches ? versions->list_offsets : has_ids ? versions->fetch : versions->fetch_by_name;
@@ -431,6 +433,13 @@ static const struct weir_kafka_leader *find_leader(const struct weir_kafka_topic
     return NULL;
 }
 
+/* PLAN-7. Without an id, the topic may be a new one whose epochs have begun again. */
+static bool is_outdated(const struct weir_fetch_plan *plan, const struct partition *partition, int32_t epoch)
+{
+    return epoch >= 0 && (epoch < partition->leader_epoch || epoch < partition->at.last_epoch) &&
+           weir__kafka_topic_id_known(partition->at.topic_id) && partition->stalled_ms > plan->now_ms - OUTDATED_MS;
+}
+
 static void follow_topic(struct weir_fetch_plan *plan, struct partition *partition, const struct weir_kafka_topic_layout *topic,
                          int16_t version)
 {
@@ -446,12 +455,15 @@ static void follow_topic(struct weir_fetch_plan *plan, struct partition *partiti
         return;
     }
     const struct weir_kafka_leader *leader = find_leader(topic, partition->at.partition);
+    int32_t epoch = leader != NULL && version >= METADATA_WITH_SURE_EPOCHS ? leader->epoch : -1;
+    if (is_outdated(plan, partition, epoch)) {
+        return;
+    }
     uint32_t peer = leader == NULL ? WEIR_FETCH_NO_PEER : weir__fetch_brokers_peer(&plan->brokers, leader->broker);
     if (leader == NULL || peer == WEIR_FETCH_NO_PEER) {
         lose_leader(plan, partition, leader == NULL ? UNKNOWN_TOPIC_OR_PARTITION : 0);
         return;
     }
-    int32_t epoch = version >= METADATA_WITH_SURE_EPOCHS ? leader->epoch : -1;
     if (partition->is_unguarded && (leader->broker != partition->broker || epoch != partition->leader_epoch)) {
         halt(plan, partition, (struct weir_fetch_piece){.news = WEIR_KAFKA_NEW_LEADER});
         return;
@@ -541,6 +553,7 @@ static void take_listed(struct weir_fetch_plan *plan, const struct errand *erran
 
 /* What one fetch has brought. */
 struct harvest {
+    struct weir_arena *arena;
     bool is_throttled;
     bool has_moved;        /* some partition has made a step */
     uint32_t hungry_split; /* the first but one that has records and got none, or WEIR_KAFKA_NO_SPLIT */
@@ -570,17 +583,20 @@ static void take_nothing(struct weir_fetch_plan *plan, const struct errand *erra
     }
 }
 
-static enum weir_rc take_fetched(struct weir_fetch_plan *plan, const struct errand *errand, struct partition *partition,
-                                 const struct weir_kafka_answer *answer, struct harvest *harvest, struct weir_error *err)
+static void take_fetched(struct weir_fetch_plan *plan, const struct errand *errand, struct partition *partition,
+                         const struct weir_kafka_answer *answer, struct harvest *harvest)
 {
+    struct weir_error err;
     struct weir_kafka_start *at = &partition->at;
     struct weir_kafka_extent extent;
     if (answer->diverging_offset >= 0) {
         halt(plan, partition, (struct weir_fetch_piece){.news = WEIR_KAFKA_TRUNCATED, .offset = answer->diverging_offset});
-        return WEIR_OK;
+        return;
     }
-    if (weir__fetch_batches_measure(answer->batches, &extent, err) != WEIR_OK) {
-        return weir_error_prefix(err, "topic %s, partition %d, from offset %lld", at->topic, (int)at->partition, (long long)at->offset);
+    if (weir__fetch_batches_measure(answer->batches, &extent, &err) != WEIR_OK) {
+        halt(plan, partition, (struct weir_fetch_piece){.news = WEIR_KAFKA_TROUBLE, .code = CORRUPT_MESSAGE,
+                                                        .text = weir_arena_strdup(harvest->arena, err.text)});
+        return;
     }
     bool is_stable = plan->settings->read_committed && answer->last_stable_offset >= 0;
     partition->end = is_stable ? answer->last_stable_offset : answer->high_watermark;
@@ -607,7 +623,6 @@ static enum weir_rc take_fetched(struct weir_fetch_plan *plan, const struct erra
     } else if (at->offset < partition->end && !has_records) {
         take_nothing(plan, errand, partition, answer->batches.len == 0, harvest);
     }
-    return WEIR_OK;
 }
 
 /* Answers nearly always come in the order asked, so the search goes on from *at. */
@@ -624,11 +639,11 @@ static const struct weir_kafka_answer *find_answer(const struct weir_kafka_respo
     return NULL;
 }
 
-static enum weir_rc take_response(struct weir_fetch_plan *plan, uint32_t peer, const struct weir_kafka_response *response,
-                                  struct weir_error *err)
+static void take_response(struct weir_fetch_plan *plan, uint32_t peer, const struct weir_kafka_response *response,
+                          struct weir_arena *arena)
 {
     struct errand *errand = &plan->errands[peer];
-    struct harvest harvest = {.is_throttled = response->throttle_ms > 0, .hungry_split = WEIR_KAFKA_NO_SPLIT};
+    struct harvest harvest = {.arena = arena, .is_throttled = response->throttle_ms > 0, .hungry_split = WEIR_KAFKA_NO_SPLIT};
     uint32_t at = 0;
     for (size_t i = 0; i < errand->nsplits; i++) {
         struct partition *partition = &plan->partitions[errand->splits[i]];
@@ -648,8 +663,8 @@ static enum weir_rc take_response(struct weir_fetch_plan *plan, uint32_t peer, c
         partition->stalled_ms = WEIR_FETCH_NEVER;
         if (errand->api == WEIR_KAFKA_LIST_OFFSETS) {
             take_listed(plan, errand, partition, answer->offset);
-        } else if (take_fetched(plan, errand, partition, answer, &harvest, err) != WEIR_OK) {
-            return err->rc;
+        } else {
+            take_fetched(plan, errand, partition, answer, &harvest);
         }
     }
     if (errand->need == NEEDS_RECORDS && !harvest.is_throttled) {
@@ -658,7 +673,6 @@ static enum weir_rc take_response(struct weir_fetch_plan *plan, uint32_t peer, c
     errand->ends_ms = plan->now_ms;
     bool is_stuck = harvest.is_hungry && !harvest.has_moved && plan->now_ms < plan->brokers.peers[peer].asked_ms + RETRY_MIN_MS;
     pause_peer(plan, peer, harvest.is_throttled ? response->throttle_ms : is_stuck ? RETRY_MIN_MS : 0);
-    return WEIR_OK;
 }
 
 enum weir_rc weir__fetch_plan_answer(struct weir_fetch_plan *plan, uint32_t peer, struct weir_slice body, struct weir_arena *arena,
@@ -673,9 +687,10 @@ enum weir_rc weir__fetch_plan_answer(struct weir_fetch_plan *plan, uint32_t peer
             return err->rc;
         }
     } else if ((errand->api == WEIR_KAFKA_FETCH ? weir__fetch_wire_read_fetch : weir__fetch_wire_read_list_offsets)(
-                   errand->version, body, arena, &response, err) != WEIR_OK ||
-               take_response(plan, peer, &response, err) != WEIR_OK) {
+                   errand->version, body, arena, &response, err) != WEIR_OK) {
         return err->rc;
+    } else {
+        take_response(plan, peer, &response, arena);
     }
     plan->brokers.peers[peer].failures = 0;
     plan->brokers.peers[peer].asked_ms = WEIR_FETCH_NEVER;

@@ -14,6 +14,8 @@
  *     may wait, and at metadata.max.age.ms.
  * [PLAN-6] While the owner has no room nothing is fetched. The partitions' ends are then asked for
  *     every 10 seconds, so that the lag stays known.
+ * [PLAN-7] Metadata with a lower leader epoch than was known come from a broker that lags behind. They
+ *     are believed only after the partition has been waiting for a minute.
  */
 #ifndef WEIR_TASKMANAGER_CONNECTORS_KAFKA_FETCH_PLAN_H
 #define WEIR_TASKMANAGER_CONNECTORS_KAFKA_FETCH_PLAN_H
@@ -29,8 +31,8 @@ struct weir_fetch_piece {
     struct weir_kafka_topic_id topic_id;
     int64_t offset;
     int32_t code;
-    const char *text;        /* static */
-    struct weir_slice batches; /* these two borrow the answer's body and arena */
+    const char *text; /* this and what follows may borrow the answer's body and arena */
+    struct weir_slice batches;
     const struct weir_kafka_aborted *aborted;
     uint32_t naborted;
 };

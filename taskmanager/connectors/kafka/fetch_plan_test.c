@@ -16,6 +16,7 @@ struct log {
     int64_t diverges_at;  /* for a reader that names an epoch; -1: nowhere */
     int32_t batch_bytes;
     int16_t error;
+    bool is_damaged;
 };
 
 /* What the plan has told of a split. */
@@ -42,6 +43,7 @@ struct world {
     uint8_t topic_id;
     int16_t topic_error;
     int32_t throttle_ms;
+    const struct world *past; /* in which broker 0 lives, if it is cut off from the others */
     bool is_down[BROKERS], is_silent[BROKERS];
     uint32_t npartitions;
     struct log logs[PARTITIONS_MAX];
@@ -146,7 +148,7 @@ static void put_batches(const struct log *log, int64_t offset, int64_t limit, bo
         put(out, 8, batch * BATCH_RECORDS);
         put(out, 4, log->batch_bytes - 12);
         put(out, 4, log->epoch);
-        put(out, 1, 2);
+        put(out, 1, log->is_damaged ? 7 : 2);
         put(out, 6, 0);
         put(out, 4, BATCH_RECORDS - 1);
         put(out, log->batch_bytes - 27, 0);
@@ -270,14 +272,15 @@ static void carry(struct world *world, struct wire *wire, int broker, const stru
 {
     struct weir_reader in = weir_reader(call->body);
     bool has_news = true;
+    const struct world *seen = broker == 0 && world->past != NULL ? world->past : world;
     weir_buf_clear(&wire->answer);
     world->calls[call->api]++;
     if (call->api == WEIR_KAFKA_METADATA) {
-        answer_metadata(world, &wire->answer);
+        answer_metadata(seen, &wire->answer);
     } else if (call->api == WEIR_KAFKA_LIST_OFFSETS) {
-        answer_list_offsets(world, broker, &in, &wire->answer);
+        answer_list_offsets(seen, broker, &in, &wire->answer);
     } else {
-        has_news = answer_fetch(world, broker, call->version, &in, &wire->answer);
+        has_news = answer_fetch(seen, broker, call->version, &in, &wire->answer);
     }
     ck_assert(!in.failed);
     wire->is_calling = true;
@@ -425,6 +428,45 @@ START_TEST(a_new_leader_is_followed_within_seconds)
 }
 END_TEST
 
+/* PLAN-7 */
+START_TEST(a_broker_that_lags_behind_is_not_believed)
+{
+    struct world world, past;
+    world_init(&world, 1, 3, 1 << 20);
+    run_for(&world, 2000);
+    past = world;
+    move_leader(&world.logs[0], 1);
+    run_for(&world, 2000);
+    world.past = &past;
+    for (int i = 0; i < 200; i++) {
+        append(&world.logs[0], 1);
+        run_for(&world, 10000);
+        ck_assert_int_eq(world.told[0].next, world.logs[0].end);
+    }
+    world.past = NULL;
+    world.logs[0].leader = world.logs[0].epoch = 0; /* the whole cluster was restored from a copy */
+    append(&world.logs[0], -100);
+    run_for(&world, 59000);
+    ck_assert_int_eq(world.told[0].counts[WEIR_KAFKA_OUTSIDE], 0);
+    run_for(&world, 4000);
+    ck_assert_int_eq(world.told[0].counts[WEIR_KAFKA_OUTSIDE], 1);
+    world_fini(&world);
+}
+END_TEST
+
+START_TEST(a_damaged_header_is_told_and_holds_up_no_other_partition)
+{
+    struct world world;
+    world_init(&world, 3, 3, 1 << 20);
+    world.logs[0].is_damaged = true;
+    run_for(&world, 20000);
+    ck_assert_int_eq(world.told[0].counts[WEIR_KAFKA_TROUBLE], 1);
+    ck_assert_int_eq(world.told[0].last.code, 2);
+    ck_assert_int_eq(world.told[1].next + world.told[2].next, 60);
+    world_fini(&world);
+}
+END_TEST
+
 START_TEST(what_ends_a_partition_is_told_once)
 {
     static const enum weir_kafka_news news[] = {WEIR_KAFKA_OUTSIDE, WEIR_KAFKA_TRUNCATED, WEIR_KAFKA_OTHER_TOPIC, WEIR_KAFKA_NEW_LEADER,
@@ -538,6 +580,8 @@ Suite *fetch_plan_suite(void)
     tcase_add_loop_test(tc, no_partition_starves_beside_endless_ones, 0, 2);
     tcase_add_loop_test(tc, only_a_proved_gap_is_told, 0, 3);
     tcase_add_loop_test(tc, a_new_leader_is_followed_within_seconds, 0, 3);
+    tcase_add_test(tc, a_broker_that_lags_behind_is_not_believed);
+    tcase_add_test(tc, a_damaged_header_is_told_and_holds_up_no_other_partition);
     tcase_add_loop_test(tc, what_ends_a_partition_is_told_once, 0, 5);
     tcase_add_loop_test(tc, a_lasting_error_is_told_and_asked_about_slowly, 0, 2);
     tcase_add_test(tc, without_room_only_the_ends_are_asked_for);

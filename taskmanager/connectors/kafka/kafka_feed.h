@@ -28,7 +28,7 @@ enum weir_kafka_news {
     WEIR_KAFKA_MESSAGES,
     WEIR_KAFKA_AT_END,  /* all before `offset` was given, and there is no more for now */
     WEIR_KAFKA_AT_GAP,  /* the partition goes on up to `offset`, but compaction has left nothing of that */
-    WEIR_KAFKA_TROUBLE, /* Kafka's or librdkafka's error `code`; the feed keeps trying */
+    WEIR_KAFKA_TROUBLE, /* Kafka's or librdkafka's error `code`; the feed keeps trying if that can help */
 
     /* After these the partition must be started anew. Only the first comes from librdkafka. */
     WEIR_KAFKA_OUTSIDE,     /* the broker does not have the offset */

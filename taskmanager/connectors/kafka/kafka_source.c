@@ -464,7 +464,8 @@ static enum weir_rc poll(struct weir_source *base, struct weir_source_poll *out_
         return rc;
     }
     out_poll->batch = weir_batch_builder_finish(&source->builder);
-    if (out_poll->batch != NULL || !source->is_drained) {
+    source->is_waiting = out_poll->batch == NULL && source->is_drained;
+    if (!source->is_waiting) {
         return WEIR_OK;
     }
     return has_ended(source) ? WEIR_END : WEIR_AGAIN;
@@ -529,7 +530,9 @@ static int64_t pending_records(const struct weir_source *base)
     int64_t pending = 0;
     for (uint32_t i = 0; i < source->nsplits; i++) {
         const struct kafka_split *split = &source->splits[i];
-        if (split_finished(base, i) || (source->is_drained && split->position.next == split->reported_end)) {
+        /* librdkafka's end lies behind open transactions, so its report of the end counts while that is fresh. */
+        bool is_at_end = split->feed == source->library_feed && source->is_waiting && split->position.next == split->reported_end;
+        if (split_finished(base, i) || is_at_end) {
             continue;
         }
         int64_t end = end_of(source, i);

@@ -404,6 +404,26 @@ START_TEST(new_messages_wake)
 }
 END_TEST
 
+/* Under back pressure the task stops polling right after a batch, which may have reached the end. */
+START_TEST(the_lag_grows_while_nobody_polls)
+{
+    static const char *const options[] = {"scan.startup.mode", "earliest-offset", "properties.fetch.max.wait.ms", "20", NULL};
+    struct stand stand;
+    struct weir_error err = {0};
+    stand_make(&stand, 1, options);
+    produce_ids(&stand, 0, 0, 10);
+    list_and_open(&stand);
+    ck_assert_int_eq(drain(&stand, 10, &err), WEIR_OK);
+    ck_assert_int_eq(stand.source->vtable->pending_records(stand.source), 0);
+    produce_ids(&stand, 0, 10, 25);
+    for (int waits = 0; stand.source->vtable->pending_records(stand.source) != 25; waits++) {
+        ck_assert_int_lt(waits, TIMEOUT_MS / 20);
+        (void)wait_wake(&stand, 20);
+    }
+    stand_fini(&stand);
+}
+END_TEST
+
 START_TEST(a_full_account_stops_reading)
 {
     struct stand stand;
@@ -868,6 +888,7 @@ static TCase *reading_tests(const char *name, void (*choose)(void))
     tcase_add_test(tc, a_bounded_topic_is_read_to_its_end);
     tcase_add_test(tc, reading_goes_on_where_it_stood);
     tcase_add_test(tc, new_messages_wake);
+    tcase_add_test(tc, the_lag_grows_while_nobody_polls);
     tcase_add_test(tc, a_full_account_stops_reading);
     tcase_add_test(tc, bad_records_are_named_or_skipped);
     tcase_add_test(tc, gaps_end_a_partition_and_are_passed_over);

@@ -19,14 +19,15 @@ TOOL = ROOT / "build" / "kafka-tool"
 class Broker:
     """kafka.sh with a folder and port of its own. `extra_properties` are lines of the broker's settings; later lines win."""
 
-    def __init__(self, extra_properties=()):
+    def __init__(self, extra_properties=(), port=None, environment=None):
         for program in ("java", "mvn"):
             if shutil.which(program) is None:
                 raise unittest.SkipTest(f"no Kafka broker: there is no {program}; run deploy/deps.sh")
         if not TOOL.exists():
             raise unittest.SkipTest(f"no {TOOL.relative_to(ROOT)}: run `make integration`")
         self.folder = pathlib.Path(tempfile.mkdtemp(prefix="weir-kafka-"))
-        self.port = free_port_row(2)  # and the controller's
+        self.port = port or free_port_row(2)  # and the controller's
+        self.environment = environment or {}
         self.topics = 0
         (self.folder / "extra.properties").write_text("".join(f"{line}\n" for line in extra_properties))
         self.run("install", timeout_s=600)
@@ -45,7 +46,7 @@ class Broker:
         with open(self.folder / "script.out", "w+b") as out:
             code = subprocess.run([SCRIPT, *words], stdin=subprocess.DEVNULL, stdout=out, stderr=out, timeout=timeout_s,
                                   env={**os.environ, "KAFKA_DATA": str(self.folder), "KAFKA_PORT": str(self.port), "KAFKA_HEAP": "400m",
-                                       "KAFKA_EXTRA_PROPERTIES": str(self.folder / "extra.properties")}).returncode
+                                       "KAFKA_EXTRA_PROPERTIES": str(self.folder / "extra.properties"), **self.environment}).returncode
             out.seek(0)
             text = out.read().decode(errors="replace")
         if code != 0:

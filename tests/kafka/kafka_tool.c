@@ -19,6 +19,7 @@
  *                                               replaces the topic's settings
  *   kafka-tool commit BROKERS TOPIC GROUP METADATA   commits the group's offset 0 on partition 0
  *   kafka-tool forget BROKERS GROUP             deletes the group, as the brokers do when its offsets expire
+ *   kafka-tool drive BROKERS                    carries out the producer's orders that the head of Driver.java describes
  */
 #include <inttypes.h>
 #include <librdkafka/rdkafka.h>
@@ -598,10 +599,170 @@ static int resize(const char *brokers, const char *topic, size_t count)
     return 0;
 }
 
+/* --- producers that a test drives ------------------------------------------------------------------------------------- */
+
+enum { DRIVEN_MAX = 64, DRIVEN_TIMEOUT_MS = 120000 };
+
+struct driven {
+    char *name;
+    rd_kafka_t *handle;
+};
+
+static void note_offset(rd_kafka_t *handle, const rd_kafka_message_t *message, void *opaque)
+{
+    delivered(handle, message, opaque);
+    *(int64_t *)message->_private = message->offset;
+}
+
+/* The next line of the input without its end, or NULL. The caller frees it. */
+static char *read_line(void)
+{
+    char *line = NULL;
+    size_t cap = 0;
+    ssize_t len = getline(&line, &cap, stdin);
+    if (len <= 0) {
+        free(line);
+        return NULL;
+    }
+    line[len - 1] = '\0';
+    return line;
+}
+
+static char *next_word(char **words)
+{
+    char *word = strsep(words, "\t");
+    if (word == NULL) {
+        die("input", "a line has too few words");
+    }
+    return word;
+}
+
+static char *next_bytes(char **words, size_t *out_len)
+{
+    char *word = next_word(words);
+    int is_null = strcmp(word, "\\N") == 0;
+    *out_len = is_null ? 0 : strlen(word);
+    return is_null ? NULL : word;
+}
+
+static void must(const char *what, rd_kafka_error_t *error)
+{
+    if (error != NULL) {
+        die(what, rd_kafka_error_string(error));
+    }
+}
+
+static rd_kafka_t *open_driven(const char *brokers, char *settings)
+{
+    int is_transactional = 0;
+    rd_kafka_conf_t *conf = rd_kafka_conf_new();
+    set(conf, "enable.idempotence", "true");
+    set(conf, "linger.ms", "1000");
+    set(conf, "retry.backoff.ms", "10");
+    set(conf, "socket.nagle.disable", "true");
+    rd_kafka_conf_set_dr_msg_cb(conf, note_offset);
+    while (settings != NULL) {
+        char *value = next_word(&settings);
+        const char *key = strsep(&value, "=");
+        set(conf, key, value);
+        is_transactional |= strcmp(key, "transactional.id") == 0;
+    }
+    rd_kafka_t *handle = client(RD_KAFKA_PRODUCER, brokers, conf);
+    if (is_transactional) {
+        must("open", rd_kafka_init_transactions(handle, DRIVEN_TIMEOUT_MS));
+    }
+    return handle;
+}
+
+static void send_record(rd_kafka_t *handle, const char *topic, int32_t partition, char *words, int64_t *out_offset)
+{
+    size_t key_len, value_len, len;
+    int64_t timestamp_ms = (int64_t)number_of(next_word(&words));
+    char *key = next_bytes(&words, &key_len);
+    char *value = next_bytes(&words, &value_len);
+    rd_kafka_headers_t *headers = rd_kafka_headers_new(0);
+    while (words != NULL) {
+        const char *name = next_word(&words);
+        const char *bytes = next_bytes(&words, &len);
+        rd_kafka_header_add(headers, name, -1, bytes, (ssize_t)len);
+    }
+    rd_kafka_resp_err_t code =
+        rd_kafka_producev(handle, RD_KAFKA_V_TOPIC(topic), RD_KAFKA_V_PARTITION(partition), RD_KAFKA_V_MSGFLAGS(RD_KAFKA_MSG_F_COPY),
+                          RD_KAFKA_V_TIMESTAMP(timestamp_ms), RD_KAFKA_V_KEY(key, key_len), RD_KAFKA_V_VALUE(value, value_len),
+                          RD_KAFKA_V_HEADERS(headers), RD_KAFKA_V_OPAQUE(out_offset), RD_KAFKA_V_END);
+    if (code != RD_KAFKA_RESP_ERR_NO_ERROR) {
+        die("send", rd_kafka_err2str(code));
+    }
+}
+
+static void send_records(rd_kafka_t *handle, char *words)
+{
+    const char *topic_name = next_word(&words);
+    int32_t partition = (int32_t)number_of(next_word(&words));
+    size_t count = (size_t)number_of(next_word(&words));
+    int64_t *offsets = calloc(count, sizeof(*offsets));
+    (void)partitions(handle, topic_name); /* asks the brokers, since the partition may be new */
+    for (size_t i = 0; i < count; i++) {
+        char *line = read_line();
+        send_record(handle, topic_name, partition, line, &offsets[i]);
+        free(line);
+    }
+    if (rd_kafka_flush(handle, DRIVEN_TIMEOUT_MS) != RD_KAFKA_RESP_ERR_NO_ERROR) {
+        die(topic_name, "the brokers have not taken the records in time");
+    }
+    for (size_t i = 0; i < count; i++) {
+        printf("%s%" PRId64, i == 0 ? "" : "\t", offsets[i]);
+    }
+    free(offsets);
+}
+
+static void obey(rd_kafka_t *handle, const char *order, char *words)
+{
+    if (strcmp(order, "send") == 0) {
+        send_records(handle, words);
+    } else if (strcmp(order, "begin") == 0) {
+        must(order, rd_kafka_begin_transaction(handle));
+    } else if (strcmp(order, "commit") == 0) {
+        must(order, rd_kafka_commit_transaction(handle, -1));
+    } else if (strcmp(order, "abort") == 0) {
+        must(order, rd_kafka_abort_transaction(handle, -1));
+    } else {
+        die(order, "unknown order");
+    }
+}
+
+static int drive(const char *brokers)
+{
+    static struct driven producers[DRIVEN_MAX];
+    int count = 0;
+    for (char *line; (line = read_line()) != NULL; free(line)) {
+        char *words = line;
+        const char *order = next_word(&words);
+        const char *name = next_word(&words);
+        int at = 0;
+        while (at < count && strcmp(producers[at].name, name) != 0) {
+            at++;
+        }
+        if (at < count) {
+            obey(producers[at].handle, order, words);
+        } else if (strcmp(order, "open") == 0 && count < DRIVEN_MAX) {
+            producers[count++] = (struct driven){.name = strdup(name), .handle = open_driven(brokers, words)};
+        } else {
+            die(name, "no such producer, or too many");
+        }
+        putchar('\n');
+        fflush(stdout);
+    }
+    return 0;
+}
+
 int main(int argc, char **argv)
 {
     signal(SIGTERM, on_signal);
     signal(SIGINT, on_signal);
+    if (argc == 3 && strcmp(argv[1], "drive") == 0) {
+        return drive(argv[2]);
+    }
     const char *verb = argc >= 4 ? argv[1] : "";
     if (strcmp(verb, "create") == 0 && argc >= 5) {
         return create(argv[2], argv[3], (int)number_of(argv[4]), argv + 5);

@@ -287,9 +287,17 @@ class Jobs(unittest.TestCase):
         self.wait(job, lambda: self.state(job) == "FINISHED", "the job ends", deadline_s)
         self.check(job, keep)
 
-    def check_stopped(self, job, keep=None, deadline_s=60):
+    def check_readers(self, job, readers):
+        """Else a test of Weir's reader would pass when that leaves everything to librdkafka."""
+        def is_so():
+            return set(re.findall(r"read by (\w+)", " ".join(self.cluster.weir("status", job.id).stdout.split()))) == readers
+
+        self.wait(job, is_so, f"the status names {readers} as readers")
+
+    def check_stopped(self, job, keep=None, deadline_s=60, readers=None):
         """Waits for all rows and stops the job, so that no wrong row can come later. Returns the savepoint."""
         self.wait_rows(job, sum(1 for _ in filter(keep, self.ledger.lines())), deadline_s)
+        self.check_readers(job, readers or {job.reader})
         savepoint = self.stop(job)
         self.check(job, keep)
         return savepoint

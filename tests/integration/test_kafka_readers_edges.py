@@ -322,11 +322,11 @@ class LaidLogs(OneBroker):
         self.check_bounded(topic)
         self.check_bounded(topic, {**since(170), **until(330)}, lambda line: place_of(line)[1] == 0 and within(170, 330)(line))
         jobs = [self.submit(reader, topic) for reader in READERS]
-        savepoints = [self.check_stopped(job) for job in jobs]
+        savepoints = [self.check_stopped(job, readers={job.reader, "librdkafka"}) for job in jobs]
         for partition in range(3):
             self.writer().send(topic, partition, self.records.take(50))
         for job, savepoint in zip(jobs, savepoints):
-            self.check_stopped(self.submit(job.reader, topic, after=job, savepoint=savepoint))
+            self.check_stopped(self.submit(job.reader, topic, after=job, savepoint=savepoint))  # only new batches are left
 
     def test_our_reader_unpacks_a_batch_that_is_four_times_its_memory_budget(self):
         self.begin(self.brokers.servers, slots=1, options=["taskmanager.memory.size=64 mb"])

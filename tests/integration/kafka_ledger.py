@@ -290,7 +290,8 @@ class Jobs(unittest.TestCase):
     def check_readers(self, job, readers):
         """Else a test of Weir's reader would pass when that leaves everything to librdkafka."""
         def is_so():
-            return set(re.findall(r"read by (\w+)", " ".join(self.cluster.weir("status", job.id).stdout.split()))) == readers
+            remarks = " ".join(server["remark"] for server in self.cluster.get(f"/jobs/{job.id}")["servers"])
+            return set(re.findall(r"read by (\w+)", remarks)) == readers
 
         self.wait(job, is_so, f"the status names {readers} as readers")
 

@@ -227,38 +227,58 @@ class Restores(OneBroker):
             job = self.submit(reader, topic, parallelism=1 + turn % 3, after=job, savepoint=savepoint)
             savepoint = self.check_stopped(job)
 
-    def make_anew(self, topic, records):
-        """The new topic begins with the records of the old one, so only its id tells them apart."""
-        self.broker.tool("resize", topic, 0)
-        wait_for(lambda: not partition_folder(self.broker, topic, 0).exists(), "the topic is deleted")
-        self.broker.tool("create", topic, 1)
-        self.writer().send(topic, 0, records + self.records.take(100))
 
-    def start_on_old_topic(self):
-        topic, records = self.brokers.topic("anew"), self.records.take(100)
-        self.writer().send(topic, 0, records)
-        job = self.submit("weir", topic, restarts=3)
-        self.wait_rows(job, 100)
-        return topic, records, job
+@soak_only
+class NewTopics(OneBroker):
+    """A job with Weir's reader has read 100 records. Then its topic is deleted, made anew and filled beyond that offset."""
 
-    def check_ended_by_new_topic(self, job, topic):
+    def setUp(self):
+        super().setUp()
+        self.topic, self.old = self.brokers.topic("anew"), self.records.take(100)
+        self.writer().send(self.topic, 0, self.old)
+        self.job = self.submit("weir", self.topic, restarts=3)
+        self.wait_rows(self.job, 100)
+
+    def make_anew(self):
+        self.broker.tool("resize", self.topic, 0)
+        wait_for(lambda: not partition_folder(self.broker, self.topic, 0).exists(), "the topic is deleted")
+        self.broker.tool("create", self.topic, 1)
+
+    def fill_around_the_marks(self):
+        """The job knows its topic by the records at offsets 0 and 99 too. Those are aborted now, so only the topic's id shows the change."""
+        plain, aborting = self.writer(), self.writer(transactional=True)
+        for offset in 0, 99:
+            self.assertEqual(aborting.send(self.topic, 0, self.records.take(1)), [offset])
+            aborting.end(commit=False)
+            self.wait_markers(self.topic)
+            plain.send(self.topic, 0, self.records.take(97))
+
+    def check_ended(self, job):
         failure = self.failure(job)
-        self.assertIn(topic, failure)
+        self.assertIn(self.topic, failure)
         self.assertIn("made anew", failure)
         self.assertEqual(job.output.count(), 100)
 
-    def test_our_reader_notices_a_topic_that_was_made_anew_while_the_job_was_stopped(self):
-        topic, records, job = self.start_on_old_topic()
-        savepoint = self.stop(job)
-        self.make_anew(topic, records)
-        self.check_ended_by_new_topic(self.submit("weir", topic, after=job, savepoint=savepoint, restarts=3), topic)
+    def test_it_is_noticed_after_a_savepoint(self):
+        savepoint = self.stop(self.job)
+        self.make_anew()
+        self.fill_around_the_marks()
+        self.check_ended(self.submit("weir", self.topic, after=self.job, savepoint=savepoint, restarts=3))
 
-    def test_our_reader_notices_a_topic_that_was_made_anew_while_the_job_ran(self):
-        topic, records, job = self.start_on_old_topic()
+    def test_it_is_noticed_while_the_job_runs(self):
         self.cluster.taskmanagers[0].freeze()  # so it sees neither that the topic is missing nor that it is short
-        self.make_anew(topic, records)
+        self.make_anew()
+        self.fill_around_the_marks()
         self.cluster.taskmanagers[0].thaw()
-        self.check_ended_by_new_topic(job, topic)
+        self.check_ended(self.job)
+
+    def test_a_copy_of_the_old_topic_is_read_on(self):
+        savepoint = self.stop(self.job)
+        self.make_anew()
+        self.brokers.java.order("open", "copier")
+        self.brokers.java.order("send", "copier", self.topic, 0, 100, lines=[one.order for one in self.old])
+        self.writer().send(self.topic, 0, self.records.take(100))
+        self.check_stopped(self.submit("weir", self.topic, after=self.job, savepoint=savepoint))
 
 
 @soak_only

@@ -217,6 +217,8 @@ Job = collections.namedtuple("Job", "id reader output")
 class Jobs(unittest.TestCase):
     """For tests that copy topics into files with either reader. `begin` comes first."""
 
+    kafka_client = ""  # for run.py: each table names its reader
+
     def begin(self, servers, taskmanagers=1, slots=4, options=(), seed=None):
         self.servers = servers
         self.cluster = Cluster(taskmanagers, slots, options, checkpoints=True)

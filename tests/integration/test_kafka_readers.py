@@ -1,6 +1,6 @@
 """Weir's own Kafka reader and librdkafka give the same rows, which are those that the producers wrote.
 
-WEIR_KAFKA_RECORDS and WEIR_KAFKA_SEED set the size and the seed of the long test."""
+WEIR_KAFKA_RECORDS and WEIR_KAFKA_SEED set the size and the seed of the long test. On a busy machine ten million records need run.py's --patience."""
 
 import itertools
 import os

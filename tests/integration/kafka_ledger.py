@@ -7,7 +7,6 @@ import collections
 import datetime
 import itertools
 import json
-import os
 import random
 import re
 import time

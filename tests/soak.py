@@ -34,7 +34,7 @@ class Part:
 
 def parts_with_kafka(client):
     parts = [
-        Part("kafka", "WEIR_SOAK=1 make integration T='--kafka only'"),
+        Part("kafka", "WEIR_SOAK=1 WEIR_KAFKA_RECORDS=200000 make integration T='--patience 1800 --kafka only'"),
         Part("kafka-asan", f"{PROGRAMS} && make integration-asan T='--kafka only'"),
         Part("kafka-tsan", f"{PROGRAMS} && make integration-tsan T='--kafka only'"),
         Part("demo-logs", "make demo-logs SEED=$now", 3),
@@ -51,6 +51,7 @@ PARTS = [
     Part("install", f"WEIR_TEST_BUILDS_CLONE=1 {RUN} --patience 3600 test_install", 1),
     *parts_with_kafka("weir"),
     *parts_with_kafka("librdkafka"),
+    Part("kafka-ledger", f"{PROGRAMS} && WEIR_SOAK=1 WEIR_KAFKA_SEED=$now {RUN} --lanes 1 --patience 3600 test_kafka_readers.Long", 3, "weir"),
     Part("kafka-newest", "make test-kafka-newest T=test_kafka", 1, "weir librdkafka"),
     Part("fuzz", "make fuzz SECONDS=60 SEED=$now"),
     Part("sql", "make conformance nexmark sqlgen QUERIES=2000 SEED=$now"),

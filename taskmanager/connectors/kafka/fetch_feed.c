@@ -14,7 +14,7 @@ enum {
     PARCEL_OWN_BYTES = 2048,   /* counted for each parcel besides its answer */
     SPARE_BYTES_MIN = 64 << 10, /* smaller buffers cost nothing to make anew */
     SPARE_MS = 1000,           /* for how long a buffer waits to be used again */
-    STALLED_MS = 1500,         /* from when on health calls the reader waiting */
+    STALLED_MS = 1000,         /* beyond a fetch's wait; then health calls the reader waiting */
 };
 
 /* An answer with the pieces that borrow it, or pieces alone. */
@@ -22,7 +22,7 @@ struct parcel {
     struct weir_list node;
     uint8_t *room;
     size_t room_bytes;
-    size_t charged_bytes; /* FETCH-2 */
+    size_t charged_bytes; /* FEED-2 */
     struct weir_arena *arena;
     struct weir_fetch_piece *pieces;
     size_t npieces, pieces_cap;
@@ -41,8 +41,9 @@ struct carrier {
     struct weir_fetch_link *link;
     uint64_t number; /* weir_fetch_peer.link */
     bool fetches;
-    uint64_t ticket;       /* while it waits for room (FETCH-1), else 0 */
+    uint64_t ticket;       /* while it waits for room (FEED-1), else 0 */
     struct parcel *parcel; /* that is being received */
+    char *failure;         /* why its last link broke, until an answer comes; else NULL */
 };
 
 /* It belongs to the client, and may outlive the task (CLIENT-2). */
@@ -69,8 +70,7 @@ struct shared {
     size_t held_bytes, spare_bytes;
     int64_t spare_ms; /* when a spare was last used */
     uint64_t tickets, failures;
-    bool is_failing;
-    struct weir_error last_error;
+    bool is_failing; /* the log says so */
 };
 
 struct fetch_feed {
@@ -194,24 +194,26 @@ static void drop_link(struct shared *shared, struct carrier *carrier)
 {
     weir__fetch_link_destroy(carrier->link);
     release_parcel(shared, carrier->parcel);
-    *carrier = (struct carrier){0};
+    *carrier = (struct carrier){.failure = carrier->failure};
 }
 
-/* FETCH-3 */
+static void set_failure(struct carrier *carrier, const char *text)
+{
+    weir_free(carrier->failure);
+    carrier->failure = text == NULL ? NULL : weir_strdup(text);
+}
+
+/* FEED-3 */
 static enum weir_rc break_link(struct shared *shared, uint32_t peer, const struct weir_error *why, struct weir_error *err)
 {
-    const struct weir_log *log = weir_client_ctx(shared->client)->log;
     if (why->rc == WEIR_REFUSED || why->rc == WEIR_INVALID) {
         *err = *why;
         return err->rc;
     }
     if (why->rc == WEIR_UNSUPPORTED) {
         weir__fetch_plan_decline(shared->plan, "a broker is older than Kafka 2.3");
-    } else if (!shared->is_failing) {
-        weir_log(log, WEIR_LOG_WARN, "server_failing", "error", why->text, NULL);
     }
-    shared->is_failing = true;
-    shared->last_error = *why;
+    set_failure(&shared->carriers[peer], why->text);
     shared->failures++;
     weir__fetch_plan_closed(shared->plan, peer, true);
     drop_link(shared, &shared->carriers[peer]);
@@ -228,7 +230,7 @@ static bool is_next_for_room(const struct shared *shared, const struct carrier *
     return true;
 }
 
-/* FETCH-1, FETCH-2. AGAIN: the answer must wait. */
+/* FEED-1, FEED-2. AGAIN: the answer must wait. */
 static enum weir_rc give_room(struct shared *shared, struct carrier *carrier, struct weir_error *err)
 {
     size_t bytes = weir__fetch_link_size(carrier->link);
@@ -259,6 +261,7 @@ static enum weir_rc take_answer(struct shared *shared, uint32_t peer, struct wei
     close_parcel(shared);
     shared->open = carrier->parcel;
     carrier->parcel = NULL;
+    set_failure(carrier, NULL);
     enum weir_rc rc = weir__fetch_plan_answer(shared->plan, peer, weir__fetch_link_take(carrier->link), shared->open->arena, &why);
     close_parcel(shared);
     return rc == WEIR_OK ? WEIR_OK : break_link(shared, peer, &why, err);
@@ -321,13 +324,46 @@ static void describe_links(struct shared *shared)
         connected |= state == WEIR_LINK_READY || state == WEIR_LINK_CALLING || state == WEIR_LINK_SIZED;
         under_way += state == WEIR_LINK_OPENING || state == WEIR_LINK_CALLING || state == WEIR_LINK_SIZED;
     }
-    shared->stalled_ms = weir__fetch_plan_stalled_ms(shared->plan);
-    if (shared->stalled_ms != WEIR_FETCH_NEVER) {
-        WEIR_HEALTH_SET(shared->health.reason, shared->is_failing ? shared->last_error.text : "a partition has no leader that answers");
-    }
     shared->health.connected = connected;
     shared->health.requests_under_way = under_way;
     shared->health.failures = shared->failures;
+}
+
+static void explain_stall(const struct shared *shared, struct weir_fetch_stall stall, struct weir_error *out_why)
+{
+    uint32_t number = stall.peer == WEIR_FETCH_NO_PEER ? WEIR_FETCH_SCOUT : stall.peer;
+    const struct weir_fetch_peer *peer = &weir__fetch_plan_brokers(shared->plan)->peers[number];
+    const char *failure = number < shared->ncarriers ? shared->carriers[number].failure : NULL;
+    if (failure != NULL) {
+        (void)weir_error_set(out_why, WEIR_EXTERNAL, "%s", failure);
+    } else if (number != WEIR_FETCH_SCOUT || peer->failures > 0) {
+        (void)weir_error_set(out_why, WEIR_EXTERNAL, "broker %s:%u does not answer", peer->host, peer->port);
+    } else {
+        (void)weir_error_set(out_why, WEIR_EXTERNAL, "topic %s, partition %d has no leader", stall.topic, (int)stall.partition);
+    }
+}
+
+/* Shows in health and in the log that a partition has been waiting for a while. Returns when to call again. */
+static int64_t report_stall(struct shared *shared, int64_t now_ms)
+{
+    struct weir_fetch_stall stall = weir__fetch_plan_stall(shared->plan);
+    bool is_failing = stall.since_ms <= now_ms - STALLED_MS - shared->settings->wait_ms;
+    struct weir_error why = {0};
+    if (is_failing) {
+        explain_stall(shared, stall, &why);
+    }
+    if (is_failing || shared->is_failing) {
+        weir_client_lock(shared->client);
+        shared->stalled_ms = is_failing ? stall.since_ms : WEIR_FETCH_NEVER;
+        WEIR_HEALTH_SET(shared->health.reason, why.text);
+        weir_client_unlock(shared->client);
+    }
+    if (is_failing != shared->is_failing) {
+        weir_log(weir_client_ctx(shared->client)->log, is_failing ? WEIR_LOG_WARN : WEIR_LOG_INFO,
+                 is_failing ? "server_failing" : "server_back", is_failing ? "error" : NULL, why.text, NULL);
+    }
+    shared->is_failing = is_failing;
+    return is_failing || stall.since_ms == WEIR_FETCH_NEVER ? WEIR_FETCH_NEVER : stall.since_ms + STALLED_MS + shared->settings->wait_ms;
 }
 
 /* Hands over what was fetched, and takes back wishes and parcels. */
@@ -396,10 +432,8 @@ static enum weir_rc step(void *ctx, struct weir_client *client, struct weir_erro
         rc = serve_links(shared, err);
     } while (!weir_client_is_canceled(client) &&
              (rc == WEIR_OK || (rc == WEIR_AGAIN && (shared->open != NULL || had_room != has_room(shared)))));
-    if (shared->is_failing && weir__fetch_plan_stalled_ms(shared->plan) == WEIR_FETCH_NEVER) {
-        shared->is_failing = false;
-        weir_log(weir_client_ctx(client)->log, WEIR_LOG_INFO, "server_back", NULL);
-    }
+    int64_t report_ms = report_stall(shared, now_ms);
+    due_ms = report_ms < due_ms ? report_ms : due_ms;
     if (now_ms >= shared->spare_ms + SPARE_MS) {
         drop_spares(shared, shared->reserve_bytes);
     }
@@ -416,6 +450,7 @@ static void destroy_shared(void *ctx)
     for (size_t i = 0; i < shared->ncarriers; i++) {
         weir__fetch_link_destroy(shared->carriers[i].link);
         free_parcel(shared, shared->carriers[i].parcel);
+        set_failure(&shared->carriers[i], NULL);
     }
     free_parcel(shared, shared->open);
     move_parcels(&shared->outgoing, &shared->spares);
@@ -544,7 +579,7 @@ static void describe(struct weir_kafka_feed *base, struct weir_table_health *hea
     health->connected = shared->health.connected;
     health->requests_under_way = shared->health.requests_under_way;
     health->failures = shared->health.failures;
-    if (shared->stalled_ms <= now_ms - STALLED_MS) {
+    if (shared->stalled_ms < now_ms) {
         health->waiting_ms = now_ms - shared->stalled_ms;
         WEIR_HEALTH_SET(health->reason, shared->health.reason);
     }

@@ -3,11 +3,11 @@
  * and receives each answer into one buffer, a parcel. The task's thread reads the record batches where
  * they lie (fetch_batches.h). The threads meet once for each parcel, and never for a message.
  *
- * [FETCH-1] Parcels take no more than the bytes that the feed has reserved. An answer that does not
+ * [FEED-1] Parcels take no more than the bytes that the feed has reserved. An answer that does not
  *     fit stays in its socket, and those that wait get room in the order in which they came.
- * [FETCH-2] An answer that is larger than the reserve is taken when no other is held, if the job's
+ * [FEED-2] An answer that is larger than the reserve is taken when no other is held, if the job's
  *     budget has room for it. Otherwise the job fails.
- * [FETCH-3] Brokers that do not answer, or answer nonsense, are tried again without end. A refused
+ * [FEED-3] Brokers that do not answer, or answer nonsense, are tried again without end. A refused
  *     login ends the job. Brokers that are too old make the feed decline its splits.
  */
 #ifndef WEIR_TASKMANAGER_CONNECTORS_KAFKA_FETCH_FEED_H

@@ -314,7 +314,7 @@ static const struct {
 #define GREETING(text, rc, why) {text, sizeof(text) - 1, rc, why}
     GREETING("\x15\x03\x03\0\2\2\x50", WEIR_EXTERNAL, "it speaks TLS"),
     GREETING("HTTP/1.1 400 Bad Request\r\n", WEIR_EXTERNAL, "it speaks HTTP"),
-    GREETING("SSH-2.0-x\r\n", WEIR_EXTERNAL, "1397966893 bytes, which cannot be right"),
+    GREETING("SSH 2.0 x\r\n", WEIR_EXTERNAL, "1397966880 bytes, which cannot be right"),
     GREETING("\0\0\0\0", WEIR_EXTERNAL, "0 bytes, which cannot be right"),
     GREETING("\0\0\0\4\0\0\0\7", WEIR_EXTERNAL, "not asked for"),
     GREETING("\0\0\0\4\0\0\0\1more", WEIR_EXTERNAL, "not asked for"),

@@ -83,6 +83,7 @@ struct weir_fetch_plan {
     int64_t now_ms;
     bool has_room;
     const char *declines;
+    char *cluster_id; /* PLAN-8; NULL until a broker has told it */
 
     struct partition *partitions;
     size_t npartitions, partitions_cap;
@@ -200,13 +201,16 @@ int64_t weir__fetch_plan_end(const struct weir_fetch_plan *plan, uint32_t split)
                                                                                     : partition->end;
 }
 
-int64_t weir__fetch_plan_stalled_ms(const struct weir_fetch_plan *plan)
+struct weir_fetch_stall weir__fetch_plan_stall(const struct weir_fetch_plan *plan)
 {
-    int64_t stalled_ms = WEIR_FETCH_NEVER;
+    struct weir_fetch_stall stall = {.since_ms = WEIR_FETCH_NEVER};
     for (size_t i = 0; i < plan->npartitions; i++) {
-        stalled_ms = plan->partitions[i].need == NEEDS_NOTHING ? stalled_ms : earlier(stalled_ms, plan->partitions[i].stalled_ms);
+        const struct partition *partition = &plan->partitions[i];
+        if (partition->need != NEEDS_NOTHING && partition->stalled_ms < stall.since_ms) {
+            stall = (struct weir_fetch_stall){partition->stalled_ms, partition->at.topic, partition->at.partition, partition->peer};
+        }
     }
-    return stalled_ms;
+    return stall;
 }
 
 /* --- time --- */
@@ -474,11 +478,27 @@ static void follow_topic(struct weir_fetch_plan *plan, struct partition *partiti
     partition->leader_epoch = epoch;
 }
 
+/* PLAN-8 */
+static enum weir_rc check_cluster(struct weir_fetch_plan *plan, const char *id, struct weir_error *err)
+{
+    const struct weir_fetch_peer *scout = &plan->brokers.peers[WEIR_FETCH_SCOUT];
+    if (id[0] == '\0') {
+        return WEIR_OK;
+    }
+    plan->cluster_id = plan->cluster_id != NULL ? plan->cluster_id : weir_strdup(id);
+    if (strcmp(id, plan->cluster_id) != 0) {
+        return weir_error_set(err, WEIR_EXTERNAL, "broker %s:%u belongs to the cluster %.40s, but the job has been reading from %.40s; check "
+                              "\"properties.bootstrap.servers\", or restart the job to follow", scout->host, scout->port, id, plan->cluster_id);
+    }
+    return WEIR_OK;
+}
+
 static enum weir_rc take_metadata(struct weir_fetch_plan *plan, struct weir_slice body, struct weir_arena *arena, struct weir_error *err)
 {
     struct weir_kafka_layout layout;
     int16_t version = plan->errands[WEIR_FETCH_SCOUT].version;
-    if (weir__fetch_wire_read_metadata(version, body, arena, &layout, err) != WEIR_OK) {
+    if (weir__fetch_wire_read_metadata(version, body, arena, &layout, err) != WEIR_OK ||
+        check_cluster(plan, layout.cluster_id, err) != WEIR_OK) {
         return err->rc;
     }
     int64_t age_ms = plan->settings->metadata_age_ms;
@@ -719,6 +739,7 @@ void weir__fetch_plan_destroy(struct weir_fetch_plan *plan)
     for (size_t i = 0; i < plan->nerrands; i++) {
         weir_free(plan->errands[i].splits);
     }
+    weir_free(plan->cluster_id);
     weir_free(plan->errands);
     weir_free(plan->partitions);
     weir_free(plan->asks);

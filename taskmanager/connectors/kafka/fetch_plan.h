@@ -16,6 +16,8 @@
  *     every 10 seconds, so that the lag stays known.
  * [PLAN-7] Metadata with a lower leader epoch than was known come from a broker that lags behind. They
  *     are believed only after the partition has been waiting for a minute.
+ * [PLAN-8] The reader stays with the cluster that answered first. An address that has come to belong
+ *     to another one counts as broken.
  */
 #ifndef WEIR_TASKMANAGER_CONNECTORS_KAFKA_FETCH_PLAN_H
 #define WEIR_TASKMANAGER_CONNECTORS_KAFKA_FETCH_PLAN_H
@@ -64,7 +66,7 @@ const struct weir_fetch_brokers *weir__fetch_plan_brokers(const struct weir_fetc
 bool weir__fetch_plan_call(struct weir_fetch_plan *plan, uint32_t peer, const struct weir_kafka_versions *versions,
                            struct weir_fetch_call *out_call);
 
-/* The answer to the peer's call. CORRUPT: the owner should report the link as broken. */
+/* The answer to the peer's call. CORRUPT, EXTERNAL: the owner should report the link as broken. */
 enum weir_rc weir__fetch_plan_answer(struct weir_fetch_plan *plan, uint32_t peer, struct weir_slice body, struct weir_arena *arena,
                                      struct weir_error *err) WEIR_CHECKED;
 
@@ -77,7 +79,14 @@ void weir__fetch_plan_decline(struct weir_fetch_plan *plan, const char *why);
 /* The end of a split: its last stable offset, or else its high watermark. -1: unknown. */
 int64_t weir__fetch_plan_end(const struct weir_fetch_plan *plan, uint32_t split);
 
-/* Since when some partition has been waiting for a leader that serves it, or WEIR_FETCH_NEVER. */
-int64_t weir__fetch_plan_stalled_ms(const struct weir_fetch_plan *plan);
+/* The partition that has been waiting longest for a leader that serves it. */
+struct weir_fetch_stall {
+    int64_t since_ms; /* WEIR_FETCH_NEVER: none is waiting */
+    const char *topic;
+    int32_t partition;
+    uint32_t peer; /* of its leader, or WEIR_FETCH_NO_PEER */
+};
+
+struct weir_fetch_stall weir__fetch_plan_stall(const struct weir_fetch_plan *plan);
 
 #endif

@@ -40,7 +40,7 @@ struct world {
     struct weir_fetch_plan *plan;
     int64_t now_ms;
     bool has_room;
-    uint8_t topic_id;
+    uint8_t cluster, topic_id;
     int16_t topic_error;
     int32_t throttle_ms;
     const struct world *past; /* in which broker 0 lives, if it is cut off from the others */
@@ -98,7 +98,8 @@ static void answer_metadata(const struct world *world, struct weir_buf *out)
         put(out, 4, broker + 1);
         put(out, 2, 0);
     }
-    put(out, 5, 0);
+    put(out, 2, 0x0261 + world->cluster);
+    put(out, 4, 0);
     put_count(out, true, 1);
     put(out, 2, world->topic_error);
     put_name(out, true);
@@ -304,7 +305,10 @@ static bool serve(struct world *world, uint32_t number)
         struct weir_arena *arena = weir_arena_create(0);
         struct weir_error err;
         wire->is_calling = false;
-        ck_assert_msg(weir__fetch_plan_answer(world->plan, number, weir_buf_slice(&wire->answer), arena, &err) == WEIR_OK, "%s", err.text);
+        if (weir__fetch_plan_answer(world->plan, number, weir_buf_slice(&wire->answer), arena, &err) != WEIR_OK) {
+            ck_assert_msg(strstr(err.text, "belongs to the cluster b") != NULL, "%s", err.text);
+            weir__fetch_plan_closed(world->plan, number, true);
+        }
         weir_arena_destroy(arena);
     } else if (!wire->is_calling && weir__fetch_plan_call(world->plan, number, &world->versions, &call)) {
         carry(world, wire, peer->port - 1, &call);
@@ -360,7 +364,7 @@ START_TEST(an_idle_reader_tells_the_end_once_and_only_waits)
     }
     ck_assert_int_eq(world.calls[WEIR_KAFKA_METADATA], 1);
     ck_assert_int_le(world.calls[WEIR_KAFKA_FETCH], 10000 / WAIT_MS + 3);
-    ck_assert_int_eq(weir__fetch_plan_stalled_ms(world.plan), WEIR_FETCH_NEVER);
+    ck_assert_int_eq(weir__fetch_plan_stall(world.plan).since_ms, WEIR_FETCH_NEVER);
     world_fini(&world);
 }
 END_TEST
@@ -414,7 +418,7 @@ START_TEST(a_new_leader_is_followed_within_seconds)
     world.is_down[0] = _i == DOWN;
     world.is_silent[0] = _i == SILENT;
     run_for(&world, 9000);
-    ck_assert((weir__fetch_plan_stalled_ms(world.plan) == WEIR_FETCH_NEVER) == (_i == WELL));
+    ck_assert((weir__fetch_plan_stall(world.plan).since_ms == WEIR_FETCH_NEVER) == (_i == WELL));
     for (int i = 0; i < 2; i++) {
         move_leader(&world.logs[i], 1 + i);
         append(&world.logs[i], 4);
@@ -422,7 +426,7 @@ START_TEST(a_new_leader_is_followed_within_seconds)
     run_for(&world, _i == SILENT ? 6000 : 1500);
     ck_assert_int_eq(world.told[0].next, 70);
     ck_assert_int_eq(world.told[1].next, 70);
-    ck_assert_int_eq(weir__fetch_plan_stalled_ms(world.plan), WEIR_FETCH_NEVER);
+    ck_assert_int_eq(weir__fetch_plan_stall(world.plan).since_ms, WEIR_FETCH_NEVER);
     ck_assert_int_le(world.calls[WEIR_KAFKA_METADATA], 20);
     world_fini(&world);
 }
@@ -450,6 +454,29 @@ START_TEST(a_broker_that_lags_behind_is_not_believed)
     ck_assert_int_eq(world.told[0].counts[WEIR_KAFKA_OUTSIDE], 0);
     run_for(&world, 4000);
     ck_assert_int_eq(world.told[0].counts[WEIR_KAFKA_OUTSIDE], 1);
+    world_fini(&world);
+}
+END_TEST
+
+/* PLAN-8 */
+START_TEST(another_cluster_at_the_bootstrap_address_is_not_read)
+{
+    struct world world, other;
+    world_init(&world, 1, 3, 1 << 20);
+    move_leader(&world.logs[0], 1);
+    run_for(&world, 2000);
+    other = world;
+    other.cluster++;
+    other.topic_id++;
+    world.past = &other;
+    world.is_down[1] = world.is_down[2] = true;
+    run_for(&world, 600000);
+    ck_assert_int_eq(world.told[0].last.news, WEIR_KAFKA_AT_END);
+    ck_assert_int_ne(weir__fetch_plan_stall(world.plan).since_ms, WEIR_FETCH_NEVER);
+    world.is_down[1] = false;
+    append(&world.logs[0], 1);
+    run_for(&world, 11000);
+    ck_assert_int_eq(world.told[0].next, 40);
     world_fini(&world);
 }
 END_TEST
@@ -523,7 +550,7 @@ START_TEST(without_room_only_the_ends_are_asked_for)
     ck_assert_int_eq(world.calls[WEIR_KAFKA_FETCH], fetches);
     ck_assert_int_eq(world.calls[WEIR_KAFKA_LIST_OFFSETS], 3);
     ck_assert_int_eq(weir__fetch_plan_end(world.plan, 1), 1030);
-    ck_assert_int_eq(weir__fetch_plan_stalled_ms(world.plan), WEIR_FETCH_NEVER);
+    ck_assert_int_eq(weir__fetch_plan_stall(world.plan).since_ms, WEIR_FETCH_NEVER);
     world.has_room = true;
     run_for(&world, 100);
     ck_assert_int_eq(world.told[1].next, 1030);
@@ -581,6 +608,7 @@ Suite *fetch_plan_suite(void)
     tcase_add_loop_test(tc, only_a_proved_gap_is_told, 0, 3);
     tcase_add_loop_test(tc, a_new_leader_is_followed_within_seconds, 0, 3);
     tcase_add_test(tc, a_broker_that_lags_behind_is_not_believed);
+    tcase_add_test(tc, another_cluster_at_the_bootstrap_address_is_not_read);
     tcase_add_test(tc, a_damaged_header_is_told_and_holds_up_no_other_partition);
     tcase_add_loop_test(tc, what_ends_a_partition_is_told_once, 0, 5);
     tcase_add_loop_test(tc, a_lasting_error_is_told_and_asked_about_slowly, 0, 2);

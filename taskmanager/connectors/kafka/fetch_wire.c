@@ -389,8 +389,8 @@ enum weir_rc weir__fetch_wire_read_metadata(int16_t version, struct weir_slice b
         read_broker(&in, &brokers[i]);
     }
     layout.brokers = brokers;
-    skip_string(&in); /* the cluster's id */
-    skip(&in, 4);     /* the controller */
+    layout.cluster_id = read_string(&in);
+    skip(&in, 4); /* the controller */
     layout.ntopics = read_count(&in, TOPIC_LAYOUT_BYTES_MIN);
     struct weir_kafka_topic_layout *topics = allocate(&in, layout.ntopics, sizeof(*topics));
     for (uint32_t i = 0; i < layout.ntopics; i++) {

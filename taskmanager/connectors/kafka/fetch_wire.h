@@ -92,6 +92,7 @@ struct weir_kafka_topic_layout {
 
 struct weir_kafka_layout {
     int32_t throttle_ms;
+    const char *cluster_id; /* may be empty */
     const struct weir_kafka_broker *brokers;
     uint32_t nbrokers;
     const struct weir_kafka_topic_layout *topics;

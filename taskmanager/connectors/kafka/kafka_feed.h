@@ -20,7 +20,7 @@ struct weir_kafka_start {
     int32_t partition;
     int64_t offset;                      /* or WEIR_KAFKA_EARLIEST */
     int64_t stop;                        /* nothing from this offset on is needed; INT64_MAX: all is */
-    int32_t last_epoch;                  /* the leader epoch of the offset before; -1: unknown */
+    int32_t last_epoch;                  /* of the last batch read, which reaches this offset; -1: unknown */
     struct weir_kafka_topic_id topic_id; /* which the topic is expected to have, if that is known */
 };
 

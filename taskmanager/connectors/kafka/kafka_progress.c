@@ -17,8 +17,11 @@ static struct weir_kafka_start start_of(const struct kafka_split *split)
                      : split->phase == CHECKING_FIRST ? position->first.offset
                      : begins_anew                    ? WEIR_KAFKA_EARLIEST
                                                       : position->next;
+    /* With the epoch, a broker also tells where a log was truncated below the last mark. */
+    bool is_same_topic = weir__kafka_topic_id_known(position->topic_id) && !weir__kafka_topic_id_known(split->other_id);
+    bool has_epoch = offset == position->next || (split->phase == CHECKING_LAST && is_same_topic);
     return (struct weir_kafka_start){.topic = split->topic, .partition = split->partition, .offset = offset, .stop = weir__kafka_progress_stop(split),
-                                     .last_epoch = offset == position->next ? position->leader_epoch : -1,
+                                     .last_epoch = has_epoch ? position->leader_epoch : -1,
                                      .topic_id = weir__kafka_topic_id_known(split->other_id) ? split->other_id : position->topic_id};
 }
 

@@ -3,10 +3,7 @@
 #include "common/base/assert.h"
 #include "common/base/vec.h"
 
-enum {
-    COPIES_BLOCK_BYTES = 256 << 10,
-    COPIED_BYTES_MAX = 192 << 10, /* no further message is taken beyond this */
-};
+enum { HEADERS_KEPT_BYTES = 64 << 10 };
 
 struct library_split {
     char *topic; /* NULL: it was never started here */
@@ -20,7 +17,7 @@ struct library_split {
 /* What a message or an error has besides its value and its weir_kafka_message. */
 struct entry {
     uint32_t split;
-    rd_kafka_resp_err_t code; /* with an error, the value is its text */
+    rd_kafka_resp_err_t code; /* with an error, the value points to its text */
     enum weir_kafka_time_type time_type;
     int32_t leader_epoch;
     bool is_outdated;
@@ -41,8 +38,9 @@ struct library_feed {
     int32_t last_partition;
     uint32_t last_split;
 
-    struct weir_arena *copies;
-    size_t copied_bytes;
+    rd_kafka_message_t *taken[WEIR_KAFKA_RUN_MAX]; /* the arrays below borrow them */
+    uint32_t ntaken;
+    struct weir_arena *all_headers;
     struct weir_buf headers;
     uint32_t at, count; /* [at, count) of the arrays are not given yet */
     struct entry entries[WEIR_KAFKA_RUN_MAX];
@@ -129,7 +127,6 @@ static enum weir_rc assign(struct library_feed *feed, struct weir_error *err)
     rd_kafka_topic_partition_list_destroy(stopped);
     rd_kafka_topic_partition_list_destroy(started);
     feed->has_changed = false;
-    feed->last_topic = NULL; /* librdkafka may free a topic, and use its address again */
     return rc;
 }
 
@@ -156,15 +153,6 @@ static uint32_t split_of(struct library_feed *feed, const rd_kafka_message_t *me
     return WEIR_KAFKA_NO_SPLIT;
 }
 
-static struct weir_slice copy(struct library_feed *feed, const void *data, size_t len)
-{
-    if (data == NULL || len == 0) {
-        return weir_slice(data == NULL ? NULL : "", 0);
-    }
-    feed->copied_bytes += len;
-    return weir_slice(memcpy(weir_arena_alloc_aligned(feed->copies, len, 1), data, len), len);
-}
-
 /* A header's name or value as on the wire: its length in zigzag form, where -1 is null. */
 static void put_field(struct weir_buf *out, const void *data, size_t len)
 {
@@ -172,7 +160,7 @@ static void put_field(struct weir_buf *out, const void *data, size_t len)
     weir_buf_put(out, data, data == NULL ? 0 : len);
 }
 
-static struct weir_slice copy_headers(struct library_feed *feed, const rd_kafka_message_t *message)
+static struct weir_slice wire_headers(struct library_feed *feed, const rd_kafka_message_t *message)
 {
     rd_kafka_headers_t *headers = NULL;
     rd_kafka_resp_err_t code = rd_kafka_message_headers(message, &headers);
@@ -188,18 +176,18 @@ static struct weir_slice copy_headers(struct library_feed *feed, const rd_kafka_
         put_field(&feed->headers, name, strlen(name));
         put_field(&feed->headers, data, len);
     }
-    return copy(feed, feed->headers.data, feed->headers.len);
+    return weir_arena_slice(feed->all_headers, weir_buf_slice(&feed->headers));
 }
 
-static void copy_message(struct library_feed *feed, const rd_kafka_message_t *message)
+static void note_message(struct library_feed *feed, const rd_kafka_message_t *message)
 {
     struct entry *entry = &feed->entries[feed->count];
     struct weir_kafka_message *own = &feed->messages[feed->count];
     rd_kafka_timestamp_type_t type = RD_KAFKA_TIMESTAMP_NOT_AVAILABLE;
     own->timestamp_ms = rd_kafka_message_timestamp(message, &type);
-    own->key = copy(feed, message->key, message->key_len);
-    own->headers = feed->gives_headers ? copy_headers(feed, message) : weir_slice(NULL, 0);
-    feed->values[feed->count] = copy(feed, message->payload, message->len);
+    own->key = weir_slice(message->key, message->key_len);
+    own->headers = feed->gives_headers ? wire_headers(feed, message) : weir_slice(NULL, 0);
+    feed->values[feed->count] = weir_slice(message->payload, message->len);
     entry->time_type = type == RD_KAFKA_TIMESTAMP_CREATE_TIME       ? WEIR_KAFKA_CREATE_TIME
                        : type == RD_KAFKA_TIMESTAMP_LOG_APPEND_TIME ? WEIR_KAFKA_LOG_APPEND_TIME
                                                                     : WEIR_KAFKA_NO_TIME;
@@ -208,9 +196,8 @@ static void copy_message(struct library_feed *feed, const rd_kafka_message_t *me
 #endif
 }
 
-static void take_on_message(rd_kafka_message_t *message, void *ctx)
+static void note(struct library_feed *feed, const rd_kafka_message_t *message)
 {
-    struct library_feed *feed = ctx;
     uint32_t split = split_of(feed, message);
     bool is_error = message->err != RD_KAFKA_RESP_ERR_NO_ERROR;
     if (split == WEIR_KAFKA_NO_SPLIT ? !is_error || message->err == RD_KAFKA_RESP_ERR__PARTITION_EOF : !feed->splits[split].is_wanted) {
@@ -220,26 +207,38 @@ static void take_on_message(rd_kafka_message_t *message, void *ctx)
     feed->entries[feed->count] = (struct entry){.split = split, .code = message->err, .leader_epoch = -1};
     feed->messages[feed->count].offset = message->offset;
     if (is_error) {
-        const char *text = rd_kafka_message_errstr(message);
-        feed->values[feed->count] = copy(feed, text, text == NULL ? 0 : strlen(text) + 1);
+        feed->values[feed->count] = weir_slice(rd_kafka_message_errstr(message), 0);
     } else {
-        copy_message(feed, message);
+        note_message(feed, message);
     }
-    if (++feed->count == WEIR_KAFKA_RUN_MAX || feed->copied_bytes > COPIED_BYTES_MAX) {
-        rd_kafka_yield(feed->consumer);
+    feed->count++;
+}
+
+static void drop_taken(struct library_feed *feed)
+{
+    for (uint32_t i = 0; i < feed->ntaken; i++) {
+        rd_kafka_message_destroy(feed->taken[i]);
+    }
+    feed->ntaken = feed->at = feed->count = 0;
+    weir_arena_reset(feed->all_headers);
+    if (feed->headers.cap > HEADERS_KEPT_BYTES) {
+        weir_buf_fini(&feed->headers);
     }
 }
 
+/* Takes messages until one counts or the queue is empty. */
 static void take(struct library_feed *feed)
 {
     weir_assert(feed->at == feed->count);
-    feed->at = feed->count = 0;
-    feed->copied_bytes = 0;
-    weir_arena_reset(feed->copies);
-    if (feed->headers.cap > COPIES_BLOCK_BYTES) {
-        weir_buf_fini(&feed->headers);
-    }
-    (void)rd_kafka_consume_callback_queue(feed->queue, 0, take_on_message, feed);
+    do {
+        drop_taken(feed);
+        ssize_t taken = rd_kafka_consume_batch_queue(feed->queue, 0, feed->taken, WEIR_KAFKA_RUN_MAX);
+        feed->ntaken = taken > 0 ? (uint32_t)taken : 0;
+        feed->last_topic = NULL; /* librdkafka may free a topic, and use its address again */
+        for (uint32_t i = 0; i < feed->ntaken; i++) {
+            note(feed, feed->taken[i]);
+        }
+    } while (feed->ntaken > 0 && feed->count == 0);
 }
 
 /* --- giving them --- */
@@ -315,6 +314,7 @@ static int64_t end_offset(struct weir_kafka_feed *base, uint32_t number)
 static void destroy(struct weir_kafka_feed *base)
 {
     struct library_feed *feed = (struct library_feed *)base;
+    drop_taken(feed);
     rd_kafka_queue_cb_event_enable(feed->queue, NULL, NULL);
     rd_kafka_queue_destroy(feed->queue);
     for (size_t i = 0; i < feed->nsplits; i++) {
@@ -322,7 +322,7 @@ static void destroy(struct weir_kafka_feed *base)
     }
     weir_free(feed->splits);
     weir_buf_fini(&feed->headers);
-    weir_arena_destroy(feed->copies);
+    weir_arena_destroy(feed->all_headers);
     weir_free(feed);
 }
 
@@ -343,7 +343,7 @@ struct weir_kafka_feed *weir__kafka_library_feed_create(const struct weir_conn_c
     feed->ctx = ctx;
     feed->consumer = consumer;
     feed->gives_headers = gives_headers;
-    feed->copies = weir_arena_create(COPIES_BLOCK_BYTES);
+    feed->all_headers = weir_arena_create(0);
     feed->queue = rd_kafka_queue_get_consumer(consumer);
     weir_assert(feed->queue != NULL);
     rd_kafka_queue_cb_event_enable(feed->queue, feed_on_event, feed);

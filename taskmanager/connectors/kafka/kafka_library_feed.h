@@ -1,7 +1,10 @@
 /*
- * The feed that reads through librdkafka's consumer. It takes messages by the queue's callback, which
- * costs fewer locks than taking them one by one, and copies them, since each is freed right after its
- * callback. The queue also brings the consumer's errors, so the feed is served even if it reads nothing.
+ * The feed that reads through librdkafka's consumer. Messages lie in librdkafka's memory until they
+ * are decoded. The queue also brings the consumer's errors, so the feed is served even if it reads
+ * nothing.
+ *
+ * It takes and frees many messages at once. The queue's callback would free each by itself, and cost a
+ * quarter more: every `free` then contends with the broker's thread for the allocator's lock.
  */
 #ifndef WEIR_TASKMANAGER_CONNECTORS_KAFKA_KAFKA_LIBRARY_FEED_H
 #define WEIR_TASKMANAGER_CONNECTORS_KAFKA_KAFKA_LIBRARY_FEED_H

@@ -267,7 +267,7 @@ static enum weir_rc take_answer(struct shared *shared, uint32_t peer, struct wei
     return rc == WEIR_OK ? WEIR_OK : break_link(shared, peer, &why, err);
 }
 
-/* Makes the next move with a peer's link. AGAIN: there is none for now. */
+/* Does the next thing that a peer's link needs. AGAIN: the link needs nothing. */
 static enum weir_rc serve_link(struct shared *shared, uint32_t number, struct weir_error *err)
 {
     const struct weir_fetch_peer *peer = &weir__fetch_plan_brokers(shared->plan)->peers[number];
@@ -399,7 +399,7 @@ static void meet_task(struct shared *shared)
     }
 }
 
-/* Makes one move with each link. AGAIN: none had one to make. */
+/* Serves each link once. AGAIN: no link needed anything. */
 static enum weir_rc serve_links(struct shared *shared, struct weir_error *err)
 {
     size_t npeers = weir__fetch_plan_brokers(shared->plan)->npeers;

@@ -576,7 +576,7 @@ struct harvest {
     struct weir_arena *arena;
     bool is_throttled;
     bool has_moved;        /* some partition has made a step */
-    uint32_t hungry_split; /* the first but one that has records and got none, or WEIR_KAFKA_NO_SPLIT */
+    uint32_t hungry_split; /* the first behind the request's head that has records and got none */
     bool is_hungry;
 };
 

@@ -26,7 +26,7 @@ struct weir_kafka_start {
 
 enum weir_kafka_news {
     WEIR_KAFKA_MESSAGES,
-    WEIR_KAFKA_AT_END,  /* all before `offset` was given, and there is no more for now */
+    WEIR_KAFKA_AT_END,  /* all messages before `offset` were given, and the partition ends there */
     WEIR_KAFKA_AT_GAP,  /* the partition goes on up to `offset`, but compaction has left nothing of that */
     WEIR_KAFKA_TROUBLE, /* Kafka's or librdkafka's error `code`; the feed keeps trying if that can help */
 
@@ -34,7 +34,7 @@ enum weir_kafka_news {
     WEIR_KAFKA_OUTSIDE,     /* the broker does not have the offset */
     WEIR_KAFKA_TRUNCATED,   /* from `offset` on, the leader's log is not the one that was read */
     WEIR_KAFKA_OTHER_TOPIC, /* the topic of that name has `topic_id` now */
-    WEIR_KAFKA_NEW_LEADER,  /* and the brokers are too old to tell of a truncation */
+    WEIR_KAFKA_NEW_LEADER,  /* the leader has changed, and the brokers are too old to report a truncation */
     WEIR_KAFKA_DECLINED,    /* this feed cannot read on, and `text` says why */
 };
 

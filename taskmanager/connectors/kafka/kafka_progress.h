@@ -56,7 +56,7 @@ struct kafka_source {
     uint32_t run_split;        /* WEIR_KAFKA_NO_SPLIT: there is no run */
     uint32_t at;
     bool is_drained; /* the feeds had nothing when they were last asked */
-    bool is_waiting; /* nor had the last poll any rows, so the task polls again at the next wake */
+    bool is_waiting; /* the last poll found neither rows nor events, so the next wake polls again */
     struct weir_nested_writer headers;
 
     struct weir_kafka_offsets *offsets; /* NULL: there is no group to tell */

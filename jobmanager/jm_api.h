@@ -12,6 +12,7 @@
 #include "common/base/log.h"
 #include "common/catalog/stored_catalog.h"
 #include "common/plan/jobgraph.h"
+#include "common/plan/samples.h"
 
 struct weir_jm;
 
@@ -74,6 +75,8 @@ struct weir_task_view {
     const char *tm_id; /* NULL while unplaced */
     int64_t start_ms, end_ms; /* wall; -1 = not yet */
     struct weir_task_counters counters;
+    struct weir_task_rates rates;
+    const struct weir_task_sample *sample; /* the newest of this attempt; NULL: none has come */
 };
 
 enum weir_ckpt_status { WEIR_CKPT_IN_PROGRESS, WEIR_CKPT_COMPLETED, WEIR_CKPT_FAILED };
@@ -140,6 +143,7 @@ struct weir_tm_view {
     uint64_t memory_bytes, memory_used_bytes, physical_memory_bytes;
     uint32_t cpu_cores, pid;
     const char *version;
+    struct weir_process_sample process;
 };
 
 enum weir_jm_role {

@@ -3,11 +3,15 @@
 #include "common/base/arena.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
-#include "common/plan/spec_join.h"
-#include "common/plan/spec_rank.h"
 #include "common/plan/table_health.h"
 
 enum { BLOCK_BYTES = 256 << 10 };
+
+struct weir_rest_held_graph {
+    struct weir_jobgraph *original;
+    struct weir_jobgraph copy;
+    struct weir_rest_held_graph *next;
+};
 
 static const char *copy_text(struct weir_arena *arena, const char *text)
 {
@@ -43,6 +47,9 @@ struct weir_rest_copy *weir_rest_copy_create(struct weir_jm *jm)
 void weir_rest_copy_destroy(struct weir_rest_copy *copy)
 {
     if (copy != NULL) {
+        for (struct weir_rest_held_graph *held = copy->graphs; held != NULL; held = held->next) {
+            weir_jobgraph_destroy(held->original);
+        }
         weir_arena_destroy(copy->arena);
         weir_free(copy);
     }
@@ -98,78 +105,44 @@ static void *copy_array(struct weir_arena *arena, const void *items, size_t byte
     return copy;
 }
 
-/* What documents say of an operator: its name, when it emits, and the topic that it reads. */
-static struct weir_opspec copy_op(struct weir_arena *arena, const struct weir_opspec *op)
+/* Rescaling changes the vertices of a graph, so they are copied. All the rest never changes, and is
+ * kept alive by a reference. */
+static const struct weir_jobgraph *copy_graph(struct weir_rest_copy *copy, const struct weir_jobgraph *graph)
 {
-    struct weir_opspec copy = {.tag = op->tag, .name = copy_text(arena, op->name)};
-    if (op->tag == WEIR_OP_WINDOW_AGG) {
-        copy.u.agg.window = op->u.agg.window;
-    } else if (op->tag == WEIR_OP_JOIN) {
-        struct weir_join_spec join = {.final = ((const struct weir_join_spec *)op->u.own)->final};
-        copy.u.own = copy_array(arena, &join, sizeof(join));
-    } else if (op->tag == WEIR_OP_RANK) {
-        struct weir_rank_spec rank = {.emit = ((const struct weir_rank_spec *)op->u.own)->emit};
-        copy.u.own = copy_array(arena, &rank, sizeof(rank));
-    } else if (op->tag == WEIR_OP_SOURCE) {
-        struct weir_option options[] = {{.key = "topic"}, {.key = "topic-pattern"}, {.key = "scan.watermark.idle-timeout"}};
-        struct weir_table_spec table = {.noptions = sizeof(options) / sizeof(options[0])};
-        for (uint32_t i = 0; i < table.noptions; i++) {
-            options[i].value = copy_text(arena, weir_table_option(op->u.io.table, options[i].key));
-        }
-        table.options = copy_array(arena, options, sizeof(options));
-        copy.u.io.table = copy_array(arena, &table, sizeof(table));
-    }
+    struct weir_rest_held_graph *held = weir_arena_alloc(copy->arena, sizeof(*held));
+    *held = (struct weir_rest_held_graph){.original = weir_jobgraph_ref(graph), .next = copy->graphs};
+    copy->graphs = held;
+    held->copy = (struct weir_jobgraph){.name = graph->name,
+                                        .bounded = graph->bounded,
+                                        .settings = graph->settings,
+                                        .vertices = copy_array(copy->arena, graph->vertices, graph->nvertices * sizeof(*graph->vertices)),
+                                        .nvertices = graph->nvertices,
+                                        .edges = graph->edges,
+                                        .nedges = graph->nedges};
+    return &held->copy;
+}
+
+static const struct weir_task_sample *copy_sample(struct weir_arena *arena, const struct weir_task_sample *sample)
+{
+    struct weir_task_sample *copy = copy_array(arena, sample, sizeof(*sample));
+    copy->splits = copy_array(arena, sample->splits, sample->nsplits * sizeof(*sample->splits));
     return copy;
 }
 
-static struct weir_vertex copy_vertex(struct weir_arena *arena, const struct weir_vertex *vertex)
+static struct weir_job_view copy_job(struct weir_rest_copy *whole, const struct weir_job_view *job)
 {
-    struct weir_opspec *specs = weir_arena_zalloc(arena, vertex->nops * sizeof(*specs));
-    const struct weir_opspec **ops = weir_arena_alloc(arena, vertex->nops * sizeof(*ops));
-    for (uint32_t i = 0; i < vertex->nops; i++) {
-        specs[i] = copy_op(arena, vertex->ops[i]);
-        ops[i] = &specs[i];
-    }
-    return (struct weir_vertex){.id = copy_text(arena, vertex->id),
-                                .name = copy_text(arena, vertex->name),
-                                .parallelism = vertex->parallelism,
-                                .max_parallelism = vertex->max_parallelism,
-                                .ops = ops,
-                                .nops = vertex->nops,
-                                .inputs = copy_array(arena, vertex->inputs, vertex->ninputs * sizeof(*vertex->inputs)),
-                                .ninputs = vertex->ninputs};
-}
-
-/* What documents say of a graph: vertices, their operators, and edges. */
-static const struct weir_jobgraph *copy_graph(struct weir_arena *arena, const struct weir_jobgraph *graph)
-{
-    struct weir_vertex *vertices = weir_arena_alloc(arena, graph->nvertices * sizeof(*vertices));
-    for (uint32_t v = 0; v < graph->nvertices; v++) {
-        vertices[v] = copy_vertex(arena, &graph->vertices[v]);
-    }
-    struct weir_jobgraph *copy = weir_arena_alloc(arena, sizeof(*copy));
-    *copy = (struct weir_jobgraph){.vertices = vertices,
-                                   .nvertices = graph->nvertices,
-                                   .edges = copy_array(arena, graph->edges, graph->nedges * sizeof(*graph->edges)),
-                                   .nedges = graph->nedges,
-                                   .bounded = graph->bounded};
-    copy->settings.idle_timeout_ms = graph->settings.idle_timeout_ms;
-    copy->settings.max_parallelism = graph->settings.max_parallelism;
-    return copy;
-}
-
-static struct weir_job_view copy_job(struct weir_arena *arena, const struct weir_job_view *job)
-{
+    struct weir_arena *arena = whole->arena;
     struct weir_task_view *tasks = weir_arena_alloc(arena, job->ntasks * sizeof(*tasks));
     for (uint32_t i = 0; i < job->ntasks; i++) {
         tasks[i] = job->tasks[i];
         bool again = i > 0 && tasks[i].tm_id != NULL && tasks[i].tm_id == job->tasks[i - 1].tm_id;
         tasks[i].tm_id = again ? tasks[i - 1].tm_id : copy_text(arena, tasks[i].tm_id);
+        tasks[i].sample = tasks[i].sample == NULL ? NULL : copy_sample(arena, tasks[i].sample);
     }
     struct weir_job_view copy = *job;
     copy.id = copy_text(arena, job->id);
     copy.name = copy_text(arena, job->name);
-    copy.graph = job->graph == NULL ? NULL : copy_graph(arena, job->graph);
+    copy.graph = job->graph == NULL ? NULL : copy_graph(whole, job->graph);
     copy.tasks = tasks;
     copy.waiting_for = copy_text(arena, job->waiting_for);
     copy.undrained = copy_text(arena, job->undrained);
@@ -193,7 +166,7 @@ void weir_rest_copy_add_live_jobs(struct weir_rest_copy *copy, struct weir_jm *j
         if (weir_jm_job_live(jm, i)) {
             struct weir_job_view job;
             weir_jm_job_view(jm, i, &job);
-            jobs[copy->cluster.njobs++] = copy_job(copy->arena, &job);
+            jobs[copy->cluster.njobs++] = copy_job(copy, &job);
         }
     }
     copy->cluster.jobs = jobs;
@@ -203,7 +176,7 @@ void weir_rest_copy_add_job(struct weir_rest_copy *copy, const struct weir_job_v
 {
     weir_assert(copy->cluster.jobs == NULL);
     struct weir_job_view *jobs = weir_arena_alloc(copy->arena, sizeof(*jobs));
-    jobs[0] = copy_job(copy->arena, job);
+    jobs[0] = copy_job(copy, job);
     copy->cluster.jobs = jobs;
     copy->cluster.njobs = 1;
 }

@@ -2,8 +2,7 @@
  * A reader's copy of views. Views point into the JobManager's live state, so they can be read on its thread only; and that thread serves every
  * job. A document that may be large is therefore written on another thread, from a copy that was taken at one moment.
  *
- * A copy of a job has what its detail, its plan, its vertices and its metrics say. It has neither failures nor checkpoints, and its operators are
- * only names.
+ * A copy of a job has what its detail, its plan, its vertices and its metrics say. It has neither failures nor checkpoints.
  */
 #ifndef WEIR_JOBMANAGER_REST_REST_COPY_H
 #define WEIR_JOBMANAGER_REST_REST_COPY_H
@@ -12,6 +11,7 @@
 #include "jobmanager/rest/rest_job.h"
 
 struct weir_arena;
+struct weir_rest_held_graph;
 
 struct weir_rest_copy {
     struct weir_arena *arena;         /* has everything */
@@ -19,6 +19,7 @@ struct weir_rest_copy {
     struct weir_rest_world world;     /* the same TaskManagers, and the time of the copy */
     struct weir_rest_job_line *lines; /* of all jobs, or NULL */
     uint32_t nlines;
+    struct weir_rest_held_graph *graphs;
 };
 
 /* Without jobs. JobManager's thread; what follows too. */

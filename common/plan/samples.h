@@ -1,0 +1,84 @@
+/*
+ * What a TaskManager reports of its tasks and of itself every two seconds, beyond the counters in
+ * its heartbeats. A sample is only shown and judged: no decision about a job depends on it, and it
+ * may be lost.
+ */
+#ifndef WEIR_COMMON_PLAN_SAMPLES_H
+#define WEIR_COMMON_PLAN_SAMPLES_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+enum { WEIR_SAMPLE_INTERVAL_MS = 2000 };
+enum { WEIR_SAMPLE_KEY_GROUPS_MAX = 8, WEIR_SAMPLE_SPLITS_MAX = 32, WEIR_SAMPLE_NAME_MAX = 128 };
+
+/* Bytes of the memory budget, by what they are for. */
+struct weir_memory_shares {
+    uint64_t state, rows, network, connectors;
+};
+
+struct weir_split_sample {
+    char name[WEIR_SAMPLE_NAME_MAX]; /* in the user's words: "vehicles [3]", "orders.jsonl" */
+    int64_t position, end;           /* offsets or bytes; -1: not known */
+    int64_t event_time_ms;           /* the greatest so far; INT64_MIN: none */
+    int64_t silent_ms;               /* since its last row, or since the task began */
+    uint64_t skipped;                /* bad records */
+    bool holds_watermark;            /* false if it is idle or finished */
+};
+
+struct weir_key_group_share {
+    uint32_t key_group;
+    float share; /* of the rows that the task sent by key since its last sample, from 0 to 1 */
+};
+
+/* A task that has got the barrier of a checkpoint on some of its channels, and waits for the others. */
+struct weir_barrier_wait {
+    uint64_t checkpoint_id; /* 0: the task waits for no barrier */
+    int64_t waited_ms;
+    uint32_t from_vertex, from_subtask; /* the sender of the first channel that has none yet */
+};
+
+struct weir_task_sample {
+    uint64_t records_refused;         /* by the servers of the task's sinks, since the attempt began */
+    struct weir_memory_shares memory; /* of the task's job on its TaskManager */
+    struct weir_barrier_wait barrier;
+
+    /* The receiver of the output channel that is fullest, if the task has waited for room. */
+    bool has_fullest;
+    uint32_t fullest_vertex, fullest_subtask;
+
+    /* The key groups to which the task sent most rows, the greatest first. */
+    struct weir_key_group_share key_groups[WEIR_SAMPLE_KEY_GROUPS_MAX];
+    uint32_t nkey_groups;
+    uint32_t keyed_vertex; /* that receives those rows */
+
+    /* Of a source: the splits whose event time is furthest behind, that one first. */
+    const struct weir_split_sample *splits;
+    uint32_t nsplits, splits_total;
+};
+
+/* What a task did in a second, over about the last ten. */
+struct weir_task_rates {
+    bool known;
+    float records_in, records_out; /* a source counts what it read as in, a sink what was accepted as out */
+    float bytes_in, bytes_out;
+    float late, skipped;
+
+    /* Shares of the time that add up to 1. */
+    float busy;
+    float connector;     /* waiting for a sink, a looked-up table or a model */
+    float backpressured; /* waiting for room in the output */
+    float idle;
+};
+
+struct weir_process_sample {
+    bool known;
+    uint64_t cpu_ms;
+    float cpu_load; /* from 0 to 1, of all the cores that the process may use */
+    uint64_t resident_bytes, disk_free_bytes;
+    uint32_t open_files;
+    struct weir_memory_shares memory;
+    int64_t certificate_ends_ms; /* wall; 0: the process has none */
+};
+
+#endif

@@ -1,0 +1,164 @@
+#include "jobmanager/steps/step_words.h"
+
+#include "common/base/buf.h"
+#include "common/plan/spec_call.h"
+#include "common/plan/spec_join.h"
+#include "common/plan/spec_rank.h"
+#include "common/plan/table_health.h"
+
+#include <string.h>
+
+#define ELLIPSIS "\xe2\x80\xa6"
+#define ARROW " \xe2\x86\x92 "
+
+static void set_text_take(char out_text[WEIR_STEP_TEXT_MAX], struct weir_buf *text)
+{
+    bool is_cut = text->len >= WEIR_STEP_TEXT_MAX;
+    weir_buf_put(text, "", 1);
+    weir_table_health_set_text(out_text, WEIR_STEP_TEXT_MAX - (is_cut ? sizeof(ELLIPSIS) - 1 : 0), (const char *)text->data);
+    if (is_cut) {
+        memcpy(out_text + strlen(out_text), ELLIPSIS, sizeof(ELLIPSIS));
+    }
+    weir_buf_fini(text);
+}
+
+static void put_columns(struct weir_buf *out, const char *before, const struct weir_schema *schema, const uint32_t *columns, uint32_t count)
+{
+    for (uint32_t i = 0; i < count; i++) {
+        weir_buf_put_fmt(out, "%s%s", i == 0 ? before : ", ", weir_schema_field(schema, columns[i])->name);
+    }
+}
+
+/* The kind of step that the operator makes, or NULL if it is not worth naming. */
+static const char *kind_of(const struct weir_opspec *op)
+{
+    switch (op->tag) {
+    case WEIR_OP_SOURCE:
+        return "source";
+    case WEIR_OP_SINK:
+        return "sink";
+    case WEIR_OP_WINDOW_AGG:
+    case WEIR_OP_SESSION_AGG:
+        return "window";
+    case WEIR_OP_GROUP_AGG:
+    case WEIR_OP_OVER:
+    case WEIR_OP_SET_OP:
+        return "aggregate";
+    case WEIR_OP_JOIN:
+    case WEIR_OP_AS_OF:
+        return "join";
+    case WEIR_OP_RANK:
+    case WEIR_OP_DEDUP:
+    case WEIR_OP_TIME_SORT:
+        return "rank";
+    case WEIR_OP_LOOKUP:
+    case WEIR_OP_PREDICT:
+        return "lookup";
+    default:
+        return NULL;
+    }
+}
+
+/* The planner ends the uids that it makes up with a dash and eight hex digits, and maybe a number. */
+static bool is_made_up(const char *uid)
+{
+    for (const char *dash = strchr(uid, '-'); dash != NULL; dash = strchr(dash + 1, '-')) {
+        if (strspn(dash + 1, "0123456789abcdef") == 8) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void put_name(struct weir_buf *out, const struct weir_opspec *op)
+{
+    const struct weir_table_spec *table = op->tag == WEIR_OP_SOURCE || op->tag == WEIR_OP_SINK ? op->u.io.table : weir_call_table(op);
+    if (table != NULL) {
+        weir_buf_put_str(out, table->name);
+    } else if (!is_made_up(op->uid)) {
+        weir_buf_put_str(out, op->uid);
+    } else if (op->tag == WEIR_OP_WINDOW_AGG || op->tag == WEIR_OP_SESSION_AGG || op->tag == WEIR_OP_GROUP_AGG) {
+        weir_buf_put_str(out, op->u.agg.nkeys > 0 ? "" : op->tag == WEIR_OP_GROUP_AGG ? "total" : "per window");
+        put_columns(out, "per ", op->u.agg.raw_input, op->u.agg.keys, op->u.agg.nkeys);
+    } else if (op->tag == WEIR_OP_JOIN) {
+        const struct weir_spec_keys *keys = &((const struct weir_join_spec *)op->u.own)->sides[0].keys;
+        weir_buf_put_str(out, "join");
+        put_columns(out, " on ", op->input, keys->columns, keys->count);
+    } else if (op->tag == WEIR_OP_RANK) {
+        const struct weir_spec_keys *keys = &((const struct weir_rank_spec *)op->u.own)->partition;
+        weir_buf_put_str(out, "top rows");
+        put_columns(out, " per ", op->input, keys->columns, keys->count);
+    } else {
+        weir_buf_put(out, op->uid, strcspn(op->uid, "-")); /* the planner's word for what it does */
+    }
+}
+
+/* Options that say what a table is outside. None of them can hold a secret. */
+static void put_table(struct weir_buf *out, const struct weir_table_spec *table)
+{
+    static const char *const places[] = {"topic", "topic-pattern", "table-name", "stream", "index", "queue", "path"};
+    weir_buf_put_str(out, table->connector);
+    for (size_t i = 0; i < sizeof(places) / sizeof(places[0]); i++) {
+        const char *place = weir_table_option(table, places[i]);
+        if (place != NULL) {
+            weir_buf_put_fmt(out, " %s", place);
+            return;
+        }
+    }
+}
+
+static void put_does(struct weir_buf *out, const struct weir_opspec *op)
+{
+    bool is_table = op->tag == WEIR_OP_SOURCE || op->tag == WEIR_OP_SINK;
+    bool filters = op->tag == WEIR_OP_CALC && op->u.calc.filter != NULL;
+    if (!filters && kind_of(op) == NULL) {
+        return;
+    }
+    weir_buf_put_str(out, out->len > 0 ? "; " : "");
+    if (is_table) {
+        put_table(out, op->u.io.table);
+    } else if (filters) {
+        weir_expr_format(op->u.calc.filter, out);
+    } else {
+        const char *rest = strchr(op->name, ' '); /* behind the operator's tag */
+        weir_buf_put_str(out, rest != NULL ? rest + 1 : kind_of(op));
+    }
+}
+
+void weir_step_words(const struct weir_vertex *vertex, struct weir_step_words *out_words)
+{
+    struct weir_buf name = {0};
+    struct weir_buf does = {0};
+    out_words->kind = NULL;
+    for (uint32_t i = 0; i < vertex->nops; i++) {
+        const struct weir_opspec *op = vertex->ops[i];
+        put_does(&does, op);
+        if (kind_of(op) != NULL) {
+            out_words->kind = out_words->kind != NULL ? out_words->kind : kind_of(op);
+            weir_buf_put_str(&name, name.len > 0 ? ARROW : "");
+            put_name(&name, op);
+        }
+    }
+    if (out_words->kind == NULL) {
+        out_words->kind = "calc";
+        weir_buf_put_str(&name, vertex->name);
+    }
+    set_text_take(out_words->name, &name);
+    set_text_take(out_words->does, &does);
+}
+
+void weir_step_way(const struct weir_edge *edge, char out_text[WEIR_STEP_TEXT_MAX])
+{
+    struct weir_buf way = {0};
+    if (edge->side != WEIR_SIDE_NONE) {
+        weir_buf_put_str(&way, edge->side == WEIR_SIDE_LATE_ROWS ? "late rows" : "bad records");
+    } else if (edge->exchange == WEIR_EXCHANGE_HASH) {
+        weir_buf_put_str(&way, edge->nkeys == 0 ? "to one" : "");
+        put_columns(&way, "by ", edge->schema, edge->keys, edge->nkeys);
+    } else if (edge->exchange == WEIR_EXCHANGE_FORWARD) {
+        weir_buf_put_str(&way, "forward");
+    } else {
+        weir_buf_put_str(&way, edge->exchange == WEIR_EXCHANGE_BROADCAST ? "to all" : "spread");
+    }
+    set_text_take(out_text, &way);
+}

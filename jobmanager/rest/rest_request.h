@@ -14,6 +14,8 @@
 
 #define WEIR_REST_JSON_TYPE "application/json; charset=UTF-8"
 
+enum { WEIR_REST_USER_BYTES_MAX = 65 };
+
 struct json_t;
 struct weir_rest;
 struct weir_http_request;
@@ -44,6 +46,8 @@ struct weir_rest_request {
     const struct weir_log *log;
     const struct weir_rest_route *route;
     struct weir_route_params params;
+    char user[WEIR_REST_USER_BYTES_MAX]; /* the name of the sender's token; empty where there are no tokens */
+    bool is_viewer;                      /* the sender may only read, and sees no bytes of records */
     struct weir_http_request *http; /* queries, headers, body: common/net/http_server.h */
 };
 

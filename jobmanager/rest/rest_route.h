@@ -10,7 +10,7 @@
 #include "common/base/error.h"
 #include "common/base/slice.h"
 
-enum { WEIR_ROUTE_PARAMS_MAX = 2, WEIR_ROUTE_PARAM_BYTES_MAX = 512 };
+enum { WEIR_ROUTE_PARAMS_MAX = 4, WEIR_ROUTE_PARAM_BYTES_MAX = 512 };
 
 struct weir_route_params {
     char text[WEIR_ROUTE_PARAMS_MAX][WEIR_ROUTE_PARAM_BYTES_MAX]; /* in the pattern's order, NUL-terminated */

@@ -32,31 +32,13 @@ static void put_columns(struct weir_buf *out, const char *before, const struct w
 /* The kind of step that the operator makes, or NULL if it is not worth naming. */
 static const char *kind_of(const struct weir_opspec *op)
 {
-    switch (op->tag) {
-    case WEIR_OP_SOURCE:
-        return "source";
-    case WEIR_OP_SINK:
-        return "sink";
-    case WEIR_OP_WINDOW_AGG:
-    case WEIR_OP_SESSION_AGG:
-        return "window";
-    case WEIR_OP_GROUP_AGG:
-    case WEIR_OP_OVER:
-    case WEIR_OP_SET_OP:
-        return "aggregate";
-    case WEIR_OP_JOIN:
-    case WEIR_OP_AS_OF:
-        return "join";
-    case WEIR_OP_RANK:
-    case WEIR_OP_DEDUP:
-    case WEIR_OP_TIME_SORT:
-        return "rank";
-    case WEIR_OP_LOOKUP:
-    case WEIR_OP_PREDICT:
-        return "lookup";
-    default:
-        return NULL;
-    }
+    static const char *const kinds[] = {
+        [WEIR_OP_SOURCE] = "source",       [WEIR_OP_SINK] = "sink",      [WEIR_OP_WINDOW_AGG] = "window", [WEIR_OP_SESSION_AGG] = "window",
+        [WEIR_OP_GROUP_AGG] = "aggregate", [WEIR_OP_OVER] = "aggregate", [WEIR_OP_SET_OP] = "aggregate",  [WEIR_OP_JOIN] = "join",
+        [WEIR_OP_AS_OF] = "join",          [WEIR_OP_RANK] = "rank",      [WEIR_OP_DEDUP] = "rank",        [WEIR_OP_TIME_SORT] = "rank",
+        [WEIR_OP_LOOKUP] = "lookup",       [WEIR_OP_PREDICT] = "lookup",
+    };
+    return (size_t)op->tag < sizeof(kinds) / sizeof(kinds[0]) ? kinds[op->tag] : NULL;
 }
 
 /* The planner ends the uids that it makes up with a dash and eight hex digits, and maybe a number. */

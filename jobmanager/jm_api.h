@@ -133,6 +133,7 @@ struct weir_job_view {
     const struct weir_ckpts_view *checkpoints; /* NULL: the job takes none */
     const struct weir_table_health *health;    /* of the servers behind its tables, by table */
     uint32_t nhealth;
+    const char *verdict, *headline; /* what `why` says of the job */
 };
 
 struct weir_tm_view {

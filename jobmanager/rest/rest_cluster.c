@@ -3,6 +3,7 @@
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 #include "common/base/version.h"
+#include "jobmanager/rest/rest_steps.h"
 
 #include <jansson.h>
 #include <stdio.h>
@@ -59,26 +60,26 @@ static json_int_t port_of(const char *address)
     return colon != NULL ? (json_int_t)strtol(colon + 1, NULL, 10) : -1;
 }
 
-static json_t *taskmanager(const struct weir_tm_view *tm)
+static json_t *taskmanager(const struct weir_tm_view *tm, int64_t now_ms)
 {
     uint32_t slots = tm->slots > 0 ? tm->slots : 1;
     double free_share = (double)tm->slots_free / slots;
     uint64_t memory_free = tm->memory_bytes > tm->memory_used_bytes ? tm->memory_bytes - tm->memory_used_bytes : 0;
-    return json_pack("{s:s, s:s, s:I, s:i, s:I, s:I, s:I, s:o, s:o, s:{s:I, s:I, s:I, s:I}, s:o}", "id", tm->id, "path",
+    return json_pack("{s:s, s:s, s:I, s:i, s:I, s:I, s:I, s:o, s:o, s:{s:I, s:I, s:I, s:I}, s:o, s:o}", "id", tm->id, "path",
                      tm->rpc_address, "dataPort", port_of(tm->data_address), "jmxPort", -1, "timeSinceLastHeartbeat",
                      (json_int_t)tm->last_heartbeat_wall_ms, "slotsNumber", (json_int_t)tm->slots, "freeSlots",
                      (json_int_t)tm->slots_free, "totalResource", resource(tm->cpu_cores, tm->memory_bytes), "freeResource",
                      resource(tm->cpu_cores * free_share, (uint64_t)((double)tm->memory_bytes * free_share)), "hardware",
                      "cpuCores", (json_int_t)tm->cpu_cores, "physicalMemory", (json_int_t)tm->physical_memory_bytes, "freeMemory",
                      (json_int_t)memory_free, "managedMemory", (json_int_t)tm->memory_bytes, "memoryConfiguration",
-                     memory_configuration(tm));
+                     memory_configuration(tm), "weir", weir_rest_steps_taskmanager(tm, now_ms));
 }
 
 json_t *weir_rest_cluster_taskmanagers(const struct weir_rest_cluster *cluster)
 {
     json_t *list = json_array();
     for (uint32_t i = 0; i < cluster->ntms; i++) {
-        json_array_append_new(list, taskmanager(&cluster->tms[i]));
+        json_array_append_new(list, taskmanager(&cluster->tms[i], cluster->now_ms));
     }
     return json_pack("{s:o}", "taskmanagers", list);
 }
@@ -123,7 +124,7 @@ json_t *weir_rest_cluster_jobmanagers(const struct weir_rest_cluster *cluster, c
                                               number_or_null(member->last_heard_ms)));
     }
     for (uint32_t i = 0; i < cluster->ntms; i++) {
-        json_array_append_new(tms, taskmanager(&cluster->tms[i]));
+        json_array_append_new(tms, taskmanager(&cluster->tms[i], cluster->now_ms));
     }
     return json_pack("{s:o, s:I, s:o, s:o}", "leader", leader, "term", (json_int_t)jobmanagers->term, "jobmanagers", list, "taskmanagers", tms);
 }
@@ -198,7 +199,8 @@ static json_t *process_metrics(const struct weir_tm_view *tm)
 json_t *weir_rest_cluster_taskmanager(const struct weir_rest_cluster *cluster, uint32_t tm)
 {
     weir_assert(tm < cluster->ntms);
-    json_t *object = taskmanager(&cluster->tms[tm]);
+    json_t *object = taskmanager(&cluster->tms[tm], cluster->now_ms);
+    json_object_set_new(json_object_get(object, "weir"), "tasks", weir_rest_steps_tasks_on(cluster->tms[tm].id, cluster->jobs, cluster->njobs));
     json_object_set_new(object, "allocatedSlots", allocated_slots(cluster, &cluster->tms[tm]));
     json_object_set_new(object, "metrics", process_metrics(&cluster->tms[tm]));
     return object;

@@ -16,6 +16,7 @@ struct weir_rest_cluster {
     uint32_t njobs;
     const struct weir_tm_view *tms;
     uint32_t ntms;
+    int64_t now_ms; /* wall */
 };
 
 /* GET /overview. jobs: how many are in each state. */

@@ -28,6 +28,32 @@ static struct weir_tm_view copy_tm(struct weir_arena *arena, const struct weir_t
     return copy;
 }
 
+static void *copy_array(struct weir_arena *arena, const void *items, size_t bytes)
+{
+    void *copy = weir_arena_alloc(arena, bytes);
+    if (bytes > 0) {
+        memcpy(copy, items, bytes);
+    }
+    return copy;
+}
+
+/* Rescaling changes the vertices of a graph, so they are copied. All the rest never changes, and is
+ * kept alive by a reference. */
+static const struct weir_jobgraph *copy_graph(struct weir_rest_copy *copy, const struct weir_jobgraph *graph)
+{
+    struct weir_rest_held_graph *held = weir_arena_alloc(copy->arena, sizeof(*held));
+    *held = (struct weir_rest_held_graph){.original = weir_jobgraph_ref(graph), .next = copy->graphs};
+    copy->graphs = held;
+    held->copy = (struct weir_jobgraph){.name = graph->name,
+                                        .bounded = graph->bounded,
+                                        .settings = graph->settings,
+                                        .vertices = copy_array(copy->arena, graph->vertices, graph->nvertices * sizeof(*graph->vertices)),
+                                        .nvertices = graph->nvertices,
+                                        .edges = graph->edges,
+                                        .nedges = graph->nedges};
+    return &held->copy;
+}
+
 struct weir_rest_copy *weir_rest_copy_create(struct weir_jm *jm)
 {
     struct weir_rest_copy *copy = weir_calloc(1, sizeof(*copy));
@@ -39,8 +65,8 @@ struct weir_rest_copy *weir_rest_copy_create(struct weir_jm *jm)
         weir_jm_tm_view(jm, i, &tm);
         tms[i] = copy_tm(copy->arena, &tm);
     }
-    copy->cluster = (struct weir_rest_cluster){.tms = tms, .ntms = ntms};
     copy->world = (struct weir_rest_world){.now_ms = weir_clock_wall_ms(weir_jm_clock(jm)), .tms = tms, .ntms = ntms};
+    copy->cluster = (struct weir_rest_cluster){.tms = tms, .ntms = ntms, .now_ms = copy->world.now_ms};
     return copy;
 }
 
@@ -69,6 +95,32 @@ static const struct weir_rest_job_line *find_line(const struct weir_rest_copy *e
     return NULL;
 }
 
+/* A final line has no busiest vertex, so it needs no graph when a later copy takes it over. */
+static struct weir_rest_job_line line_of(struct weir_rest_copy *copy, const struct weir_job_view *job)
+{
+    struct weir_rest_job_line line = weir_rest_job_line(job, copy->world.now_ms);
+    if (line.gist.busiest != NULL) {
+        line.gist.busiest = copy_graph(copy, job->graph)->vertices + (line.gist.busiest - job->graph->vertices);
+    }
+    return line;
+}
+
+static void copy_line_texts(struct weir_arena *arena, struct weir_rest_job_line *line)
+{
+    line->id = copy_text(arena, line->id);
+    line->name = copy_text(arena, line->name);
+    line->gist.headline = copy_text(arena, line->gist.headline);
+}
+
+static uint32_t count_live_jobs(const struct weir_jm *jm)
+{
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < weir_jm_job_count(jm); i++) {
+        count += weir_jm_job_live(jm, i);
+    }
+    return count;
+}
+
 bool weir_rest_copy_add_lines(struct weir_rest_copy *copy, struct weir_jm *jm, const struct weir_rest_copy *earlier)
 {
     weir_assert(copy->lines == NULL);
@@ -88,38 +140,25 @@ bool weir_rest_copy_add_lines(struct weir_rest_copy *copy, struct weir_jm *jm, c
         } else {
             struct weir_job_view job;
             weir_jm_job_view(jm, i, &job);
-            *line = weir_rest_job_line(&job);
+            *line = line_of(copy, &job);
         }
-        line->id = copy_text(copy->arena, line->id);
-        line->name = copy_text(copy->arena, line->name);
+        copy_line_texts(copy->arena, line);
     }
     return looks <= WEIR_REST_LOOKS_MAX;
 }
 
-static void *copy_array(struct weir_arena *arena, const void *items, size_t bytes)
+void weir_rest_copy_add_live_lines(struct weir_rest_copy *copy, struct weir_jm *jm)
 {
-    void *copy = weir_arena_alloc(arena, bytes);
-    if (bytes > 0) {
-        memcpy(copy, items, bytes);
+    weir_assert(copy->lines == NULL);
+    copy->lines = weir_arena_alloc(copy->arena, count_live_jobs(jm) * sizeof(*copy->lines));
+    for (uint32_t i = 0; i < weir_jm_job_count(jm); i++) {
+        if (weir_jm_job_live(jm, i)) {
+            struct weir_job_view job;
+            weir_jm_job_view(jm, i, &job);
+            copy->lines[copy->nlines] = line_of(copy, &job);
+            copy_line_texts(copy->arena, &copy->lines[copy->nlines++]);
+        }
     }
-    return copy;
-}
-
-/* Rescaling changes the vertices of a graph, so they are copied. All the rest never changes, and is
- * kept alive by a reference. */
-static const struct weir_jobgraph *copy_graph(struct weir_rest_copy *copy, const struct weir_jobgraph *graph)
-{
-    struct weir_rest_held_graph *held = weir_arena_alloc(copy->arena, sizeof(*held));
-    *held = (struct weir_rest_held_graph){.original = weir_jobgraph_ref(graph), .next = copy->graphs};
-    copy->graphs = held;
-    held->copy = (struct weir_jobgraph){.name = graph->name,
-                                        .bounded = graph->bounded,
-                                        .settings = graph->settings,
-                                        .vertices = copy_array(copy->arena, graph->vertices, graph->nvertices * sizeof(*graph->vertices)),
-                                        .nvertices = graph->nvertices,
-                                        .edges = graph->edges,
-                                        .nedges = graph->nedges};
-    return &held->copy;
 }
 
 static const struct weir_task_sample *copy_sample(struct weir_arena *arena, const struct weir_task_sample *sample)
@@ -127,6 +166,17 @@ static const struct weir_task_sample *copy_sample(struct weir_arena *arena, cons
     struct weir_task_sample *copy = copy_array(arena, sample, sizeof(*sample));
     copy->splits = copy_array(arena, sample->splits, sample->nsplits * sizeof(*sample->splits));
     return copy;
+}
+
+static const struct weir_ckpts_view *copy_checkpoints(struct weir_arena *arena, const struct weir_ckpts_view *ckpts)
+{
+    struct weir_ckpts_view copy = {.restored = ckpts->restored, .total = ckpts->total, .completed = ckpts->completed, .failed = ckpts->failed};
+    if (ckpts->latest_completed != NULL) {
+        struct weir_ckpt_view latest = *ckpts->latest_completed;
+        latest.path = copy_text(arena, latest.path);
+        copy.latest_completed = copy_array(arena, &latest, sizeof(latest));
+    }
+    return copy_array(arena, &copy, sizeof(copy));
 }
 
 static struct weir_job_view copy_job(struct weir_rest_copy *whole, const struct weir_job_view *job)
@@ -149,7 +199,8 @@ static struct weir_job_view copy_job(struct weir_rest_copy *whole, const struct 
     copy.health = copy_array(arena, job->health, job->nhealth * sizeof(*job->health));
     copy.failures = NULL;
     copy.nfailures = 0;
-    copy.checkpoints = NULL;
+    copy.checkpoints = job->checkpoints == NULL ? NULL : copy_checkpoints(arena, job->checkpoints);
+    copy.headline = copy_text(arena, job->headline);
     return copy;
 }
 
@@ -157,11 +208,7 @@ void weir_rest_copy_add_live_jobs(struct weir_rest_copy *copy, struct weir_jm *j
 {
     weir_assert(copy->cluster.jobs == NULL);
     uint32_t count = weir_jm_job_count(jm);
-    uint32_t nlive = 0;
-    for (uint32_t i = 0; i < count; i++) {
-        nlive += weir_jm_job_live(jm, i);
-    }
-    struct weir_job_view *jobs = weir_arena_alloc(copy->arena, nlive * sizeof(*jobs));
+    struct weir_job_view *jobs = weir_arena_alloc(copy->arena, count_live_jobs(jm) * sizeof(*jobs));
     for (uint32_t i = 0; i < count; i++) {
         if (weir_jm_job_live(jm, i)) {
             struct weir_job_view job;

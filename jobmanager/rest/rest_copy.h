@@ -2,7 +2,8 @@
  * A reader's copy of views. Views point into the JobManager's live state, so they can be read on its thread only; and that thread serves every
  * job. A document that may be large is therefore written on another thread, from a copy that was taken at one moment.
  *
- * A copy of a job has what its detail, its plan, its vertices and its metrics say. It has neither failures nor checkpoints.
+ * A copy of a job has what its detail, its plan, its vertices and its metrics say. It has no failures, and of its
+ * checkpoints only the counts and the newest completed one.
  */
 #ifndef WEIR_JOBMANAGER_REST_REST_COPY_H
 #define WEIR_JOBMANAGER_REST_REST_COPY_H
@@ -33,6 +34,9 @@ void weir_rest_copy_destroy(struct weir_rest_copy *copy); /* any thread; accepts
  */
 enum { WEIR_REST_LOOKS_MAX = 1000 };
 bool weir_rest_copy_add_lines(struct weir_rest_copy *copy, struct weir_jm *jm, const struct weir_rest_copy *earlier) WEIR_CHECKED;
+
+/* A line for each job that has not ended. */
+void weir_rest_copy_add_live_lines(struct weir_rest_copy *copy, struct weir_jm *jm);
 
 /* Every job that has not ended, with its tasks. */
 void weir_rest_copy_add_live_jobs(struct weir_rest_copy *copy, struct weir_jm *jm);

@@ -28,7 +28,7 @@ START_TEST(documents_of_a_copy_are_those_of_the_job)
     struct weir_rest_world world = {.now_ms = REST_VIEWS_NOW_MS, .tms = v.tms, .ntms = 2};
     check_same(weir_rest_job_detail(&v.job, REST_VIEWS_NOW_MS), weir_rest_job_detail(job, REST_VIEWS_NOW_MS));
     check_same(weir_rest_job_plan(&v.job), weir_rest_job_plan(job));
-    check_same(weir_rest_job_vertex(&v.job, 1, &world), weir_rest_job_vertex(job, 1, &world));
+    check_same(weir_rest_job_vertex(&v.job, 1, (struct weir_rest_subtasks){0}, &world), weir_rest_job_vertex(job, 1, (struct weir_rest_subtasks){0}, &world));
     struct weir_buf live = {0};
     struct weir_buf copied = {0};
     weir_rest_metrics_put(&v.cluster, REST_VIEWS_NOW_MS, &live);
@@ -43,22 +43,18 @@ START_TEST(documents_of_a_copy_are_those_of_the_job)
 END_TEST
 
 /* The JobManager goes on while the copy is read. */
-START_TEST(a_copy_points_to_nothing_of_the_job)
+START_TEST(a_copy_points_to_nothing_that_may_change_or_go)
 {
     struct rest_views v;
     rest_views_init(&v);
     struct weir_rest_copy copy = {.arena = weir_arena_create(0)};
     weir_rest_copy_add_job(&copy, &v.job);
     const struct weir_job_view *job = &copy.cluster.jobs[0];
-    const struct weir_vertex *vertex = &job->graph->vertices[0];
     ck_assert_ptr_ne(job->id, v.job.id);
     ck_assert_ptr_ne(job->name, v.job.name);
     ck_assert_ptr_ne(job->graph, v.job.graph);
-    ck_assert_ptr_ne(job->graph->edges, v.graph.edges);
-    ck_assert_ptr_ne(vertex->id, v.vertices[0].id);
-    ck_assert_ptr_ne(vertex->name, v.vertices[0].name);
-    ck_assert_ptr_ne(vertex->ops[0]->name, v.ops[0].name);
-    ck_assert_ptr_ne(job->graph->vertices[1].inputs, v.vertices[1].inputs);
+    ck_assert_ptr_ne(job->graph->vertices, v.graph.vertices);
+    ck_assert_uint_eq(v.graph.extra_refs, 2);
     for (uint32_t i = 0; i < job->ntasks; i++) {
         ck_assert_ptr_ne(job->tasks[i].tm_id, v.tasks[i].tm_id);
     }
@@ -74,7 +70,7 @@ Suite *rest_copy_suite(void)
     Suite *suite = suite_create("rest_copy");
     TCase *tc = tcase_create("all");
     tcase_add_test(tc, documents_of_a_copy_are_those_of_the_job);
-    tcase_add_test(tc, a_copy_points_to_nothing_of_the_job);
+    tcase_add_test(tc, a_copy_points_to_nothing_that_may_change_or_go);
     suite_add_tcase(suite, tc);
     return suite;
 }

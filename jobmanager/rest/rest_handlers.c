@@ -80,32 +80,40 @@ static bool is_asked_for(const struct weir_rest_request *request, const struct w
     return name == NULL || strcmp(name, line->name) == 0;
 }
 
+static int compare_ends(const void *a, const void *b)
+{
+    uint64_t x = (uint64_t)(*(const struct weir_rest_job_line *const *)a)->end_ms; /* no end, which is -1, is the latest */
+    uint64_t y = (uint64_t)(*(const struct weir_rest_job_line *const *)b)->end_ms;
+    return (x < y) - (x > y);
+}
+
+/* ?limit=N, which Flink does not have, lists only the N ended jobs that ended last, behind those that have not. */
 static void write_jobs_overview(struct weir_rest_request *request, const struct weir_rest_copy *copy)
 {
-    json_t *list = json_array();
+    uint32_t ended_max;
+    if (!query_number(request, "limit", UINT32_MAX, UINT32_MAX, &ended_max)) {
+        return;
+    }
+    const struct weir_rest_job_line **lines = weir_calloc(copy->nlines + 1, sizeof(*lines));
     for (uint32_t i = 0; i < copy->nlines; i++) {
-        if (is_asked_for(request, &copy->lines[i])) {
-            json_array_append_new(list, weir_rest_job_summary(&copy->lines[i], copy->world.now_ms));
+        lines[i] = &copy->lines[i];
+    }
+    if (ended_max != UINT32_MAX) {
+        qsort(lines, copy->nlines, sizeof(*lines), compare_ends);
+    }
+    json_t *list = json_array();
+    for (uint32_t i = 0, ended = 0; i < copy->nlines; i++) {
+        if (is_asked_for(request, lines[i]) && (lines[i]->end_ms < 0 || ended++ < ended_max)) {
+            json_array_append_new(list, weir_rest_job_summary(lines[i], copy->world.now_ms));
         }
     }
+    weir_free(lines);
     weir_rest_reply_json_take(request, 200, json_pack("{s:o}", "jobs", list));
 }
 
 static void get_jobs(struct weir_rest_request *request)
 {
     weir_rest_write_lines(request, write_jobs);
-}
-
-static void write_live_overview(struct weir_rest_request *request, const struct weir_rest_copy *copy)
-{
-    json_t *list = json_array();
-    for (uint32_t i = 0; i < copy->cluster.njobs; i++) {
-        const struct weir_rest_job_line line = weir_rest_job_line(&copy->cluster.jobs[i]);
-        if (is_asked_for(request, &line)) {
-            json_array_append_new(list, weir_rest_job_summary(&line, copy->world.now_ms));
-        }
-    }
-    weir_rest_reply_json_take(request, 200, json_pack("{s:o}", "jobs", list));
 }
 
 /* ?ended=false, which Flink does not have: without the thousands that may have ended. */
@@ -116,8 +124,8 @@ static void get_jobs_overview(struct weir_rest_request *request)
         weir_rest_write_lines(request, write_jobs_overview);
     } else if (strcmp(ended, "false") == 0) {
         struct weir_rest_copy *copy = weir_rest_copy_create(request->jm);
-        weir_rest_copy_add_live_jobs(copy, request->jm);
-        weir_rest_write_take(request, copy, write_live_overview);
+        weir_rest_copy_add_live_lines(copy, request->jm);
+        weir_rest_write_take(request, copy, write_jobs_overview);
     } else {
         weir_rest_reply_errors(request, 400, "expected ?ended=true or false");
     }
@@ -224,8 +232,12 @@ static void get_server_check(struct weir_rest_request *request)
 static void write_job_vertex(struct weir_rest_request *request, const struct weir_rest_copy *copy)
 {
     uint32_t vertex;
+    struct weir_rest_subtasks listed = {.only_one = weir_http_request_query(request->http, "subtask") != NULL};
+    if (!query_number(request, "unusual", 0, UINT32_MAX, &listed.unusual) || !query_number(request, "subtask", 0, UINT32_MAX, &listed.subtask)) {
+        return;
+    }
     if (weir_rest_job_vertex_find(&copy->cluster.jobs[0], weir_slice_str(request->params.text[1]), &vertex)) {
-        weir_rest_reply_json_take(request, 200, weir_rest_job_vertex(&copy->cluster.jobs[0], vertex, &copy->world));
+        weir_rest_reply_json_take(request, 200, weir_rest_job_vertex(&copy->cluster.jobs[0], vertex, listed, &copy->world));
     } else {
         weir_rest_reply_errors(request, 404, "this job has no vertex of that id");
     }

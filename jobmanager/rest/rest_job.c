@@ -86,14 +86,15 @@ static json_t *counts_lower(const uint32_t counts[WEIR_TASK_STATE_COUNT_])
     return object;
 }
 
-struct weir_rest_job_line weir_rest_job_line(const struct weir_job_view *job)
+struct weir_rest_job_line weir_rest_job_line(const struct weir_job_view *job, int64_t now_ms)
 {
     struct weir_rest_job_line line = {.id = job->id,
                                       .name = job->name,
                                       .state = job->state,
                                       .start_ms = job->start_ms,
                                       .end_ms = job->end_ms,
-                                      .modified_ms = job->modified_ms};
+                                      .modified_ms = job->modified_ms,
+                                      .gist = weir_rest_gist(job, now_ms)};
     weir_rest_task_state_counts(job->tasks, job->ntasks, line.task_counts);
     const uint32_t *counts = line.task_counts;
     uint32_t ended = counts[WEIR_TASK_FINISHED] + counts[WEIR_TASK_CANCELED] + counts[WEIR_TASK_FAILED];
@@ -108,10 +109,11 @@ json_t *weir_rest_job_id_status(const struct weir_rest_job_line *job)
 
 json_t *weir_rest_job_summary(const struct weir_rest_job_line *job, int64_t now_ms)
 {
-    return json_pack("{s:s, s:s, s:I, s:I, s:I, s:s, s:I, s:o}", "jid", job->id, "name", job->name, "start-time",
+    return json_pack("{s:s, s:s, s:I, s:I, s:I, s:s, s:I, s:o, s:o}", "jid", job->id, "name", job->name, "start-time",
                      (json_int_t)job->start_ms, "end-time", (json_int_t)job->end_ms, "duration",
                      duration_ms(job->start_ms, job->end_ms, now_ms), "state", weir_job_state_name(job->state),
-                     "last-modification", (json_int_t)job->modified_ms, "tasks", counts_lower(job->task_counts));
+                     "last-modification", (json_int_t)job->modified_ms, "tasks", counts_lower(job->task_counts), "weir",
+                     weir_rest_steps_job(&job->gist));
 }
 
 static void counters_add(struct weir_task_counters *sum, const struct weir_task_counters *c)
@@ -146,21 +148,6 @@ static json_t *io_metrics(const struct weir_task_counters *c)
                      "files-lost", (json_int_t)c->files_lost, "pending-records", pending);
 }
 
-/* The run of `tasks` that belongs to a vertex (tasks are in vertex order). */
-static const struct weir_task_view *vertex_tasks(const struct weir_job_view *job, uint32_t vertex, uint32_t *out_count)
-{
-    uint32_t first = 0;
-    while (first < job->ntasks && job->tasks[first].vertex != vertex) {
-        first++;
-    }
-    uint32_t end = first;
-    while (end < job->ntasks && job->tasks[end].vertex == vertex) {
-        end++;
-    }
-    *out_count = end - first;
-    return end > first ? job->tasks + first : NULL;
-}
-
 /* First start and, when all have ended, last end of a vertex's tasks; -1 otherwise. */
 static void tasks_span(const struct weir_task_view *tasks, uint32_t ntasks, int64_t *out_start_ms, int64_t *out_end_ms)
 {
@@ -182,7 +169,7 @@ static json_t *detail_vertex(const struct weir_job_view *job, uint32_t v, int64_
 {
     const struct weir_vertex *vertex = &job->graph->vertices[v];
     uint32_t ntasks;
-    const struct weir_task_view *tasks = vertex_tasks(job, v, &ntasks);
+    const struct weir_task_view *tasks = weir_step_tasks(job, v, &ntasks);
     uint32_t counts[WEIR_TASK_STATE_COUNT_];
     weir_rest_task_state_counts(tasks, ntasks, counts);
     struct weir_task_counters sum = {0};
@@ -194,11 +181,11 @@ static json_t *detail_vertex(const struct weir_job_view *job, uint32_t v, int64_
     tasks_span(tasks, ntasks, &start_ms, &end_ms);
     *out_state = weir_rest_task_state_together(counts);
     /* All vertices share slots, so the job's id names their one sharing group. */
-    return json_pack("{s:s, s:s, s:s, s:I, s:I, s:s, s:I, s:I, s:I, s:o, s:o}", "id", vertex->id, "slotSharingGroupId", job->id,
+    return json_pack("{s:s, s:s, s:s, s:I, s:I, s:s, s:I, s:I, s:I, s:o, s:o, s:o}", "id", vertex->id, "slotSharingGroupId", job->id,
                      "name", vertex->name, "maxParallelism", (json_int_t)vertex->max_parallelism, "parallelism",
                      (json_int_t)vertex->parallelism, "status", weir_task_state_name(*out_state), "start-time",
                      (json_int_t)start_ms, "end-time", (json_int_t)end_ms, "duration", duration_ms(start_ms, end_ms, now_ms),
-                     "tasks", counts_upper(counts), "metrics", io_metrics(&sum));
+                     "tasks", counts_upper(counts), "metrics", io_metrics(&sum), "weir", weir_rest_steps_vertex(job, v, now_ms));
 }
 
 static const char *job_type(const struct weir_job_view *job)
@@ -302,13 +289,14 @@ json_t *weir_rest_job_detail(const struct weir_job_view *job, int64_t now_ms)
     json_t *waiting_for = job->waiting_for != NULL ? json_string(job->waiting_for) : json_null();
     json_t *undrained = job->undrained != NULL ? json_string(job->undrained) : json_null();
     json_int_t max_parallelism = job->graph != NULL ? (json_int_t)job->graph->settings.max_parallelism : -1;
-    return json_pack("{s:s, s:s, s:b, s:s, s:s, s:I, s:I, s:I, s:I, s:I, s:o, s:o, s:o, s:o, s:o, s:I, s:o, s:o, s:o}", "jid", job->id, "name",
+    struct weir_rest_gist gist = weir_rest_gist(job, now_ms);
+    return json_pack("{s:s, s:s, s:b, s:s, s:s, s:I, s:I, s:I, s:I, s:I, s:o, s:o, s:o, s:o, s:o, s:I, s:o, s:o, s:o, s:o}", "jid", job->id, "name",
                      job->name, "isStoppable", 0, "state", weir_job_state_name(job->state), "job-type", job_type(job), "start-time",
                      (json_int_t)job->start_ms, "end-time", (json_int_t)job->end_ms, "duration",
                      duration_ms(job->start_ms, job->end_ms, now_ms), "maxParallelism", max_parallelism, "now", (json_int_t)now_ms,
                      "timestamps", timestamps, "vertices", vertices, "status-counts", counts_upper(together), "plan", plan(job),
                      "waiting-for", waiting_for, "restarts", (json_int_t)job->restarts, "undrained", undrained,
-                     "waiting-windows", weir_rest_waits(job), "servers", weir_rest_health(job, now_ms));
+                     "waiting-windows", weir_rest_waits(job), "servers", weir_rest_health(job, now_ms), "weir", weir_rest_steps_job(&gist));
 }
 
 static const struct weir_tm_view *find_tm(const struct weir_rest_world *world, const char *id)
@@ -533,12 +521,27 @@ static json_t *subtask(const struct weir_task_view *task, const struct weir_rest
     const char *endpoint = tm != NULL && tm->data_address != NULL ? tm->data_address : "(unassigned)";
     const char *colon = strrchr(endpoint, ':');
     size_t host_bytes = colon != NULL ? (size_t)(colon - endpoint) : strlen(endpoint);
-    return json_pack("{s:I, s:s, s:I, s:s%, s:s, s:I, s:I, s:I, s:o, s:s, s:{}, s:I}", "subtask", (json_int_t)task->subtask, "status",
+    return json_pack("{s:I, s:s, s:I, s:s%, s:s, s:I, s:I, s:I, s:o, s:s, s:{}, s:I, s:o}", "subtask", (json_int_t)task->subtask, "status",
                      weir_task_state_name(task->state), "attempt", (json_int_t)task->attempt, "host", endpoint, host_bytes,
                      "endpoint", endpoint, "start-time", (json_int_t)task->start_ms, "end-time", (json_int_t)task->end_ms,
                      "duration", duration_ms(task->start_ms, task->end_ms, world->now_ms), "metrics", io_metrics(&task->counters),
                      "taskmanager-id", task->tm_id != NULL ? task->tm_id : "(unassigned)", "status-duration", "start_time",
-                     (json_int_t)task->start_ms);
+                     (json_int_t)task->start_ms, "weir", weir_rest_steps_subtask(task, world->now_ms));
+}
+
+static json_t *listed_subtasks(const struct weir_task_view *tasks, uint32_t ntasks, struct weir_rest_subtasks listed,
+                               const struct weir_rest_world *world)
+{
+    json_t *subtasks = json_array();
+    uint32_t *order = listed.unusual > 0 ? weir_rest_steps_unusual_first(tasks, ntasks) : NULL;
+    for (uint32_t i = 0; i < ntasks && (order == NULL || json_array_size(subtasks) < listed.unusual); i++) {
+        const struct weir_task_view *task = &tasks[order != NULL ? order[i] : i];
+        if (!listed.only_one || task->subtask == listed.subtask) {
+            json_array_append_new(subtasks, subtask(task, world));
+        }
+    }
+    weir_free(order);
+    return subtasks;
 }
 
 static int compare_u64(const void *a, const void *b)
@@ -575,7 +578,8 @@ static json_t *aggregate(const struct weir_task_view *tasks, uint32_t ntasks, si
     return object;
 }
 
-json_t *weir_rest_job_vertex(const struct weir_job_view *job, uint32_t vertex_index, const struct weir_rest_world *world)
+json_t *weir_rest_job_vertex(const struct weir_job_view *job, uint32_t vertex_index, struct weir_rest_subtasks listed,
+                             const struct weir_rest_world *world)
 {
     static const struct {
         const char *name;
@@ -592,16 +596,13 @@ json_t *weir_rest_job_vertex(const struct weir_job_view *job, uint32_t vertex_in
     weir_assert(job->graph != NULL && vertex_index < job->graph->nvertices);
     const struct weir_vertex *vertex = &job->graph->vertices[vertex_index];
     uint32_t ntasks;
-    const struct weir_task_view *tasks = vertex_tasks(job, vertex_index, &ntasks);
-    json_t *subtasks = json_array();
-    for (uint32_t i = 0; i < ntasks; i++) {
-        json_array_append_new(subtasks, subtask(&tasks[i], world));
-    }
+    const struct weir_task_view *tasks = weir_step_tasks(job, vertex_index, &ntasks);
     json_t *metrics = json_object();
     for (size_t i = 0; i < sizeof(fields) / sizeof(fields[0]); i++) {
         json_object_set_new(metrics, fields[i].name, aggregate(tasks, ntasks, fields[i].offset));
     }
-    return json_pack("{s:s, s:s, s:I, s:I, s:I, s:o, s:{s:o, s:{}}}", "id", vertex->id, "name", vertex->name, "parallelism",
+    return json_pack("{s:s, s:s, s:I, s:I, s:I, s:o, s:{s:o, s:{}}, s:o}", "id", vertex->id, "name", vertex->name, "parallelism",
                      (json_int_t)vertex->parallelism, "maxParallelism", (json_int_t)vertex->max_parallelism, "now",
-                     (json_int_t)world->now_ms, "subtasks", subtasks, "aggregated", "metrics", metrics, "status-duration");
+                     (json_int_t)world->now_ms, "subtasks", listed_subtasks(tasks, ntasks, listed, world), "aggregated", "metrics", metrics,
+                     "status-duration", "weir", weir_rest_steps_vertex(job, vertex_index, world->now_ms));
 }

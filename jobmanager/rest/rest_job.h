@@ -13,7 +13,7 @@
 #ifndef WEIR_JOBMANAGER_REST_REST_JOB_H
 #define WEIR_JOBMANAGER_REST_REST_JOB_H
 
-#include "jobmanager/jm_api.h"
+#include "jobmanager/rest/rest_steps.h"
 
 struct json_t;
 
@@ -31,10 +31,11 @@ struct weir_rest_job_line {
     int64_t start_ms, end_ms, modified_ms;
     uint32_t task_counts[WEIR_TASK_STATE_COUNT_];
     bool final; /* job and tasks have ended: nothing of this changes any more */
+    struct weir_rest_gist gist;
 };
 
-/* id and name are the view's. */
-struct weir_rest_job_line weir_rest_job_line(const struct weir_job_view *job);
+/* The line borrows from the view. */
+struct weir_rest_job_line weir_rest_job_line(const struct weir_job_view *job, int64_t now_ms);
 
 /* One element of GET /jobs: {"id","status"}. */
 struct json_t *weir_rest_job_id_status(const struct weir_rest_job_line *job);
@@ -57,8 +58,16 @@ struct json_t *weir_rest_job_checkpoints(const struct weir_job_view *job);
 /* GET /jobs/:jobid/checkpoints/config; the job has a graph. */
 struct json_t *weir_rest_job_checkpoints_config(const struct weir_job_view *job);
 
+/* Which subtasks a document lists; all zero: every one, in order. */
+struct weir_rest_subtasks {
+    uint32_t unusual; /* only so many, the most unusual first */
+    bool only_one;
+    uint32_t subtask; /* that one */
+};
+
 /* GET /jobs/:jobid/vertices/:vertexid; `vertex` indexes the job's graph. */
-struct json_t *weir_rest_job_vertex(const struct weir_job_view *job, uint32_t vertex, const struct weir_rest_world *world);
+struct json_t *weir_rest_job_vertex(const struct weir_job_view *job, uint32_t vertex, struct weir_rest_subtasks listed,
+                                    const struct weir_rest_world *world);
 
 /* The graph's vertex of that id; false when there is none (or the graph is gone). */
 bool weir_rest_job_vertex_find(const struct weir_job_view *job, struct weir_slice vertex_id, uint32_t *out_vertex);

@@ -22,10 +22,10 @@ START_TEST(every_field_of_flink_is_there)
     struct rest_views v;
     rest_views_init(&v);
     struct weir_rest_world world = {.now_ms = REST_VIEWS_NOW_MS, .tms = v.tms, .ntms = 2};
-    struct weir_rest_job_line line = weir_rest_job_line(&v.job);
+    struct weir_rest_job_line line = weir_rest_job_line(&v.job, REST_VIEWS_NOW_MS);
     rest_views_check_sample("jobs_jobid", weir_rest_job_detail(&v.job, REST_VIEWS_NOW_MS));
     rest_views_check_sample("jobs_jobid_plan", weir_rest_job_plan(&v.job));
-    rest_views_check_sample("jobs_jobid_vertices_vertexid", weir_rest_job_vertex(&v.job, 1, &world));
+    rest_views_check_sample("jobs_jobid_vertices_vertexid", weir_rest_job_vertex(&v.job, 1, (struct weir_rest_subtasks){0}, &world));
     rest_views_check_sample("jobs_jobid_checkpoints", weir_rest_job_checkpoints(&v.job));
     rest_views_check_sample("jobs_jobid_exceptions", weir_rest_job_exceptions(&v.job, &world, 10));
     rest_views_check_sample("jobs", json_pack("{s:[o]}", "jobs", weir_rest_job_id_status(&line)));

@@ -7,11 +7,12 @@
 void rest_views_init(struct rest_views *v)
 {
     static const struct weir_option topic = {.key = "topic", .value = "vehicles"};
-    static const struct weir_table_spec table = {.name = "vehicles", .options = &topic, .noptions = 1};
+    static const struct weir_table_spec table = {.name = "vehicles", .connector = "kafka", .options = &topic, .noptions = 1};
+    static const struct weir_table_spec target = {.name = "statistics", .connector = "print"};
     *v = (struct rest_views){0};
     v->ops[0] = (struct weir_opspec){.tag = WEIR_OP_SOURCE, .uid = "read", .name = "read: vehicles", .u.io.table = &table};
     v->ops[1] = (struct weir_opspec){.tag = WEIR_OP_CALC, .uid = "valid", .name = "filter: speed >= 0 & \"x\" < 'y'"};
-    v->ops[2] = (struct weir_opspec){.tag = WEIR_OP_SINK, .uid = "write", .name = "write: statistics"};
+    v->ops[2] = (struct weir_opspec){.tag = WEIR_OP_SINK, .uid = "write", .name = "write: statistics", .u.io.table = &target};
     v->chain0[0] = &v->ops[0];
     v->chain0[1] = &v->ops[1];
     v->chain1[0] = &v->ops[2];
@@ -21,7 +22,8 @@ void rest_views_init(struct rest_views *v)
     v->vertices[1] = (struct weir_vertex){.id = "fedcba9876543210fedcba9876543210", .name = "write", .parallelism = 2,
                                           .max_parallelism = 128, .ops = v->chain1, .nops = 1, .inputs = v->edge_list, .ninputs = 1};
     v->graph = (struct weir_jobgraph){.name = "vehicles", .bounded = false, .vertices = v->vertices, .nvertices = 2,
-                                      .edges = v->edges, .nedges = 1, .settings = {.parallelism = 2, .max_parallelism = 128}};
+                                      .edges = v->edges, .nedges = 1, .settings = {.parallelism = 2, .max_parallelism = 128},
+                                      .extra_refs = 1}; /* so that no copy frees it */
     for (uint32_t i = 0; i < 4; i++) {
         v->tasks[i] = (struct weir_task_view){
             .vertex = i / 2, .subtask = i % 2, .attempt = 1, .state = WEIR_TASK_RUNNING, .tm_id = i % 2 == 0 ? "tm-a" : "tm-b",
@@ -42,7 +44,7 @@ void rest_views_init(struct rest_views *v)
     v->tms[1] = v->tms[0];
     v->tms[1].id = "tm-b";
     v->tms[1].data_address = "127.0.0.1:2001";
-    v->cluster = (struct weir_rest_cluster){.jobs = &v->job, .njobs = 1, .tms = v->tms, .ntms = 2};
+    v->cluster = (struct weir_rest_cluster){.jobs = &v->job, .njobs = 1, .tms = v->tms, .ntms = 2, .now_ms = REST_VIEWS_NOW_MS};
 }
 
 /* Objects whose keys are data. */

@@ -364,7 +364,11 @@ def failing_syncs(daemon):
         yield lambda: path.read_text(errors="replace").count("(INJECTED)")
     finally:
         tracer.terminate()
-        tracer.wait(10)
+        try:
+            tracer.wait(3)
+        except subprocess.TimeoutExpired:  # strace can wait for ever to detach from a process that is just leaving
+            tracer.kill()
+            tracer.wait()
 
 
 @row(19, "fsync fails with EIO: of the leader's log, and of a TaskManager's checkpoints")

@@ -19,6 +19,7 @@
 #include "taskmanager/tm_link.h"
 #include "taskmanager/tm_local.h"
 #include "taskmanager/tm_memory.h"
+#include "taskmanager/tm_samples.h"
 #include "taskmanager/tm_state_read.h"
 #include "taskmanager/tm_table_read.h"
 
@@ -63,6 +64,7 @@ struct weir_tm {
     struct weir_rpc_server *server;
     struct weir_tls *tls; /* NULL: plaintext */
     struct weir_tm_link *jm;
+    struct weir_tm_samples *samples;
     char id[128];
     char rpc_address[128];
     char data_address[128];
@@ -423,6 +425,7 @@ static void on_change(void *ctx, const struct weir_tm_status *status)
 {
     struct weir_tm *tm = ctx;
     if (!tm->stopping) { /* a TaskManager that leaves cancels its tasks: that is its loss, not the job's cancellation */
+        weir_tm_samples_task_changed(tm->samples, status);
         weir_tm_link_report(tm->jm, status);
     }
 }
@@ -702,6 +705,14 @@ enum weir_rc weir_tm_create(const struct weir_config *config, struct weir_machin
         weir_tm_destroy(tm);
         return rc;
     }
+    tm->samples = weir_tm_samples_create(&(struct weir_tm_samples_options){
+        .process = {.clock = tm->clock, .pool = tm->pool, .mailbox = tm->mailbox, .tls = tm->tls,
+                    .dir = weir_config_string(config, WEIR_CFG_TM_TMP_DIR)},
+        .timers = &tm->timers,
+        .attempts = tm->attempts,
+        .link = tm->jm,
+        .window_ms = weir_config_int(config, WEIR_CFG_HISTORY_INTERVAL),
+    });
     *out_tm = tm;
     return WEIR_OK;
 }
@@ -783,6 +794,7 @@ void weir_tm_destroy(struct weir_tm *tm)
     weir_tm_memory_fini(&tm->memory);
     weir_tm_fences_destroy(tm->fences);
     weir_pool_destroy(tm->pool);
+    weir_tm_samples_destroy(tm->samples);
     weir_rocks_backend_close(tm->backend);
     weir_tm_local_destroy(tm->local);
     weir_links_destroy(tm->links);

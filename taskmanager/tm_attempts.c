@@ -87,6 +87,7 @@ static struct weir_tm_status status_of(const struct held_task *task)
         .state = task->state,
         .failure = task->state == WEIR__CONTROL__TASK_STATE__TASK_FAILED ? &task->failure : NULL,
         .counts = task->thread == NULL ? &none : weir_task_counts(weir_task_thread_task(task->thread)),
+        .ended_task = task->started && task->over ? weir_task_thread_task(task->thread) : NULL,
     };
 }
 
@@ -291,6 +292,7 @@ enum weir_rc weir_tm_attempts_deploy(struct weir_tm_attempts *attempts, const We
     if (rc == WEIR_OK && nregions > 0) {
         rc = weir_tm_deploy_graph(order, &shared->graph, err);
         if (rc == WEIR_OK) {
+            attempts->deployed_level = weir_level_from_wire(order->level);
             cancel_other_runs(attempts, order);
             weir_tm_attempts_cancel(attempts, order->job_id, regions, nregions, order->attempt - 1); /* ATTEMPT-3 */
             rc = weir__tm_build(attempts, order, regions, nregions, shared, err);

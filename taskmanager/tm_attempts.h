@@ -46,6 +46,7 @@ struct weir_tm_status {
     Weir__Control__TaskState state;
     const struct weir_error *failure; /* FAILED only */
     const struct weir_task_counts *counts;
+    struct weir_task *ended_task; /* NULL unless it has run and is over */
 };
 
 struct weir_tm_attempts_options {

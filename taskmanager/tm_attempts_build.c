@@ -96,6 +96,7 @@ static struct weir_channel *wire_output(const struct build *build, uint32_t edge
     if (consumer != NULL) {
         weir_channel_set_consumer_take(channel, weir_task_thread_wake_ref(consumer->thread));
         weir_task_add_input_take(weir_task_thread_task(consumer->thread), edge_index, channel);
+        weir_task_set_input_sender(weir_task_thread_task(consumer->thread), edge_index, from->subtask);
         return channel;
     }
     struct weir_channel_id id = {attempt->job_id, attempt->region, attempt->number, edge_index, from->subtask, to};
@@ -142,6 +143,7 @@ static uint32_t wire_remote_inputs(const struct build *build, struct held_task *
             struct weir_channel *channel = weir_channel_create(attempts->options.channel_bytes);
             weir_channel_set_consumer_take(channel, weir_task_thread_wake_ref(task->thread));
             weir_task_add_input_take(weir_task_thread_task(task->thread), vertex->inputs[i], channel);
+            weir_task_set_input_sender(weir_task_thread_task(task->thread), vertex->inputs[i], from);
             struct weir_channel_id id = {attempt->job_id, attempt->region, attempt->number, vertex->inputs[i], from, task->subtask};
             weir_links_receive_take(attempts->options.links, &id, edge->schema, attempt->host.mem, channel);
             made++;

@@ -1,10 +1,11 @@
 /*
  * What the files of tm_attempts share: tm_attempts.c (which attempts there are, and their fate), tm_attempts_build.c (making their tasks and channels, and
- * taking them down).
+ * taking them down), tm_samples.c (telling how they are doing).
  */
 #ifndef WEIR_TASKMANAGER_TM_ATTEMPTS_INTERNAL_H
 #define WEIR_TASKMANAGER_TM_ATTEMPTS_INTERNAL_H
 
+#include "taskmanager/task/task_rates.h"
 #include "taskmanager/tm_attempts.h"
 
 /* One task with what the owner's thread knows of it. */
@@ -20,6 +21,9 @@ struct held_task {
     bool started; /* its thread: who ends it is the thread itself */
     bool over;
     bool acked; /* the JobManager knows the final state */
+    struct weir_rate_meter rates;
+    uint64_t rejected_told;   /* how many of its bad records the leader has heard of, */
+    uint64_t rejected_losses; /* unless the samples' count of losses is no longer this */
 };
 
 /* One for all regions of a deployment. */
@@ -52,6 +56,7 @@ struct build;
 struct weir_tm_attempts {
     struct weir_tm_attempts_options options;
     _Atomic uint32_t cluster_level; /* read by the tasks' threads; 0: not heard yet */
+    uint32_t deployed_level;        /* of the newest deployment; the cluster's is at least that */
     struct attempt **items;
     size_t count;
     size_t cap;

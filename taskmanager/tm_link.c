@@ -8,6 +8,7 @@
 #include "proto/health_codec.h"
 #include "proto/methods.h"
 #include "proto/pb.h"
+#include "proto/sample_codec.h"
 #include "taskmanager/connectors/client/health_board.h"
 #include "taskmanager/operators/models.h"
 #include "taskmanager/tm_leaders.h"
@@ -78,6 +79,8 @@ struct call {
     uint32_t ntold;
     void (*lease_done)(void *ctx, enum weir_rc rc, const char *text); /* LEASE: owed; else NULL */
     void *lease_ctx;
+    void (*sample_done)(void *ctx, enum weir_rc rc, struct weir_slice reply); /* TASK_SAMPLE */
+    void *sample_ctx;
     enum weir_rc rc;
     struct weir_buf body;
     char text[256];
@@ -125,7 +128,7 @@ static void ref_of(const struct weir_tm_status *status, struct weir_arena *arena
 }
 
 /* One status as a message, with everything it points to, in the arena. */
-static Weir__Control__TaskStatus *status_message(const struct weir_tm_status *status, struct weir_arena *arena)
+static Weir__Control__TaskStatus *status_message(const struct weir_tm_status *status, int64_t now_ns, struct weir_arena *arena)
 {
     struct {
         Weir__Control__TaskStatus status;
@@ -143,9 +146,11 @@ static Weir__Control__TaskStatus *status_message(const struct weir_tm_status *st
     m->metrics.records_out = atomic_load_explicit(&counts->records_out, memory_order_relaxed);
     m->metrics.bytes_in = atomic_load_explicit(&counts->bytes_in, memory_order_relaxed);
     m->metrics.bytes_out = atomic_load_explicit(&counts->bytes_out, memory_order_relaxed);
-    m->metrics.busy_ms = atomic_load_explicit(&counts->busy_us, memory_order_relaxed) / 1000;
-    m->metrics.idle_ms = atomic_load_explicit(&counts->idle_us, memory_order_relaxed) / 1000;
-    m->metrics.backpressured_ms = atomic_load_explicit(&counts->backpressured_us, memory_order_relaxed) / 1000;
+    /* As in Flink, a task that waits for its own connector is busy. */
+    m->metrics.busy_ms = (weir_task_times_ns(&counts->times, WEIR_SPENT_BUSY, now_ns) +
+                          weir_task_times_ns(&counts->times, WEIR_SPENT_CONNECTOR, now_ns)) / 1000000;
+    m->metrics.idle_ms = weir_task_times_ns(&counts->times, WEIR_SPENT_IDLE, now_ns) / 1000000;
+    m->metrics.backpressured_ms = weir_task_times_ns(&counts->times, WEIR_SPENT_BACKPRESSURED, now_ns) / 1000000;
     m->metrics.watermark_ms = atomic_load_explicit(&counts->watermark_ms, memory_order_relaxed);
     m->metrics.late_dropped = atomic_load_explicit(&counts->late_dropped, memory_order_relaxed);
     m->metrics.errors_skipped = atomic_load_explicit(&counts->errors_skipped, memory_order_relaxed);
@@ -189,7 +194,7 @@ static Weir__Control__TaskStatus **all_statuses(struct weir_tm_link *link, struc
     Weir__Control__TaskStatus **messages = weir_arena_alloc(arena, count * sizeof(*messages));
     call->told = weir_calloc(count, sizeof(*call->told));
     for (uint32_t i = 0; i < count; i++) {
-        messages[i] = status_message(&statuses[i], arena);
+        messages[i] = status_message(&statuses[i], weir_clock_mono_ns(link->options.clock), arena);
         tell(call, &statuses[i]);
     }
     *out_count = count;
@@ -433,7 +438,7 @@ void weir_tm_link_report(struct weir_tm_link *link, const struct weir_tm_status 
     Weir__Control__TaskStateRequest request = WEIR__CONTROL__TASK_STATE_REQUEST__INIT;
     request.tm_id = weir_arena_strdup(arena, link->options.tm_id);
     request.leader_epoch = weir_tm_leaders_epoch(link->leaders);
-    request.status = status_message(status, arena);
+    request.status = status_message(status, weir_clock_mono_ns(link->options.clock), arena);
     (void)send_take(to, call, WEIR_METHOD_TASK_STATE, &request.base, CALL_DEADLINE_MS); /* not sent: the next heartbeat tells it */
     weir_arena_destroy(arena);
 }
@@ -458,6 +463,20 @@ void weir_tm_link_ask_lease(struct weir_tm_link *link, const char *job_id, uint3
     request.attempt = attempt;
     (void)send_take(to, call, WEIR_METHOD_LEASE, &request.base, CALL_DEADLINE_MS); /* not sent: done is called all the same */
     weir_arena_destroy(arena);
+}
+
+bool weir_tm_link_send_sample(struct weir_tm_link *link, struct weir_buf *body,
+                              void (*done)(void *ctx, enum weir_rc rc, struct weir_slice reply), void *ctx)
+{
+    struct peer *to = leader(link);
+    if (to == NULL || link->stopped) {
+        return false;
+    }
+    struct call *call = weir_calloc(1, sizeof(*call));
+    call->sample_done = done;
+    call->sample_ctx = ctx;
+    weir_sample_put_sender(link->options.tm_id, weir_tm_leaders_epoch(link->leaders), body);
+    return send_bytes_take(to, call, WEIR_METHOD_TASK_SAMPLE, weir_buf_slice(body), CALL_DEADLINE_MS);
 }
 
 /* --- answers --------------------------------------------------------------------------------------------------------- */
@@ -588,6 +607,8 @@ static void call_ended(void *payload)
     bool present = call->bond == link->bond;
     if (call->method == WEIR_METHOD_LEASE) {
         lease_answered(call);
+    } else if (call->method == WEIR_METHOD_TASK_SAMPLE) {
+        call->sample_done(call->sample_ctx, call->rc, weir_buf_slice(&call->body));
     } else if (call->method == WEIR_METHOD_WHO_LEADS) {
         if (!call->peer->retired) {
             who_leads_answered(link, call);

@@ -59,6 +59,11 @@ void weir_tm_link_snapshot(struct weir_tm_link *link, const struct weir_tm_statu
 void weir_tm_link_ask_lease(struct weir_tm_link *link, const char *job_id, uint32_t region, uint32_t attempt,
                             void (*done)(void *ctx, enum weir_rc rc, const char *text), void *ctx);
 
+/* Appends sender and epoch to a TASK_SAMPLE, and sends it to the leader. done is called with the answer,
+ * on the owner's thread, unless the mailbox closes first. False: it was not sent, and done is not called. */
+bool weir_tm_link_send_sample(struct weir_tm_link *link, struct weir_buf *body,
+                              void (*done)(void *ctx, enum weir_rc rc, struct weir_slice reply), void *ctx);
+
 /* Whether an order with that (epoch, sequence) may be obeyed: only one that is newer than all before, in this order. So an old one that comes
  * again, or late, does nothing; who gave it has long heard that its answer is unknown. */
 bool weir_tm_link_accept_order(struct weir_tm_link *link, uint64_t epoch, uint64_t sequence);

@@ -63,6 +63,7 @@ struct weir_conn_ctx {
     const struct weir_log *log;      /* bound to job and task */
     uint64_t *errors_skipped;        /* counter of bad records left out, or given to bad_records */
     struct weir_bad_records *bad_records; /* of a table whose on_error is TABLE */
+    struct weir_rejected *rejected;       /* where the newest bad records are noted for people; may be NULL */
     struct weir_health_board *health;     /* where clients show their health; may be NULL */
     struct weir_models *models;           /* the stored models as they are now; may be NULL */
     /* Makes the task step again soon. Any thread. */
@@ -116,6 +117,8 @@ static inline uint32_t weir_partition_subtask(int32_t partition, uint32_t parall
 {
     return (uint32_t)partition % parallelism;
 }
+
+struct weir_split_sample;
 
 struct weir_source {
     const struct weir_source_vtable *vtable;
@@ -179,6 +182,10 @@ struct weir_source_vtable {
     /* How many records the server has for this subtask that poll has not handed out yet; -1 if that
      * is unknown. It answers from what the source last heard. NULL: unknown. */
     int64_t (*pending_records)(const struct weir_source *source);
+
+    /* Overwrites what it knows better of a split's name, position, end and skipped records
+     * (common/plan/samples.h). It answers from what the source last heard. May be NULL. */
+    void (*describe_split)(const struct weir_source *source, uint32_t split, struct weir_split_sample *sample);
 };
 
 struct weir_sink {

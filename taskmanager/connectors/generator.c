@@ -1,6 +1,7 @@
 #include "taskmanager/connectors/generator.h"
 
 #include "common/base/assert.h"
+#include "common/plan/samples.h"
 
 enum { MEM_FULL_WAIT_MS = 10, SPLIT_BYTES = 8 };
 
@@ -140,6 +141,16 @@ bool weir__generator_split_finished(const struct weir_source *source, uint32_t s
     const struct weir_generator *gen = (const struct weir_generator *)source;
     weir_assert(split < gen->priv.nsplits);
     return gen->priv.splits[split].next >= split_rows(gen, &gen->priv.splits[split]);
+}
+
+/* Positions are rows here. */
+void weir__generator_describe_split(const struct weir_source *source, uint32_t split, struct weir_split_sample *sample)
+{
+    const struct weir_generator *gen = (const struct weir_generator *)source;
+    weir_assert(split < gen->priv.nsplits);
+    uint64_t rows = split_rows(gen, &gen->priv.splits[split]);
+    sample->position = (int64_t)gen->priv.splits[split].next;
+    sample->end = rows <= INT64_MAX ? (int64_t)rows : -1;
 }
 
 void weir__generator_fini(struct weir_generator *gen)

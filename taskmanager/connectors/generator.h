@@ -44,5 +44,6 @@ enum weir_rc weir__generator_add_split(struct weir_source *source, struct weir_s
 enum weir_rc weir__generator_poll(struct weir_source *source, struct weir_source_poll *out_poll, struct weir_error *err);
 void weir__generator_split_position(const struct weir_source *source, uint32_t split, struct weir_buf *out);
 bool weir__generator_split_finished(const struct weir_source *source, uint32_t split);
+void weir__generator_describe_split(const struct weir_source *source, uint32_t split, struct weir_split_sample *sample);
 
 #endif

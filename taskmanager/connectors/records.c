@@ -4,6 +4,7 @@
 #include "common/base/effort.h"
 #include "common/catalog/changelog_table.h"
 #include "common/catalog/record_part.h"
+#include "common/plan/rejected.h"
 #include "taskmanager/connectors/client/schema_registry.h"
 #include "taskmanager/connectors/schema_file.h"
 
@@ -185,6 +186,12 @@ static void head_text(struct weir_slice head, char out[4 * HEAD_BYTES_MAX + 4])
 
 enum weir_rc weir__records_bad(struct weir_records *records, struct weir_slice head, const char *position, struct weir_error *err)
 {
+    const struct weir_conn_ctx *ctx = records->ctx;
+    if (ctx->rejected != NULL && ctx->table->on_error != WEIR_ON_ERROR_FAIL) {
+        weir_rejected_add(ctx->rejected, &(struct weir_rejection){.at_ms = weir_clock_wall_ms(ctx->clock), .vertex = ctx->vertex,
+                                                                  .table = ctx->table->name, .position = position,
+                                                                  .reason = err->text, .record = head});
+    }
     if (records->ctx->table->on_error == WEIR_ON_ERROR_SKIP) {
         (*records->ctx->errors_skipped)++;
         return WEIR_OK;

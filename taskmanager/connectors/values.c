@@ -101,5 +101,6 @@ const struct weir_source_vtable weir__values_source = {
     .add_split = weir__generator_add_split,
     .poll = weir__generator_poll,
     .split_position = weir__generator_split_position,
+    .describe_split = weir__generator_describe_split,
     .split_finished = weir__generator_split_finished,
 };

@@ -18,6 +18,7 @@ struct input_channel {
     bool idle;
     bool ended;
     bool blocked; /* has delivered the barrier being aligned */
+    uint16_t sender_vertex, sender_subtask; /* narrow, so that a channel stays within WEIR_CHANNEL_BYTES */
 };
 
 struct weir_gate {
@@ -101,6 +102,23 @@ void weir_gate_set_ancestry(struct weir_gate *gate, struct weir_ancestry ancestr
 {
     weir_assert(gate->nchannels > 0);
     gate->channels[gate->nchannels - 1].family = find_or_add_family(gate, ancestry);
+}
+
+void weir_gate_set_sender(struct weir_gate *gate, uint32_t vertex, uint32_t subtask)
+{
+    weir_assert(gate->nchannels > 0);
+    gate->channels[gate->nchannels - 1].sender_vertex = (uint16_t)vertex;
+    gate->channels[gate->nchannels - 1].sender_subtask = (uint16_t)subtask;
+}
+
+bool weir_gate_awaited_sender(const struct weir_gate *gate, uint32_t *out_vertex, uint32_t *out_subtask)
+{
+    if (gate->aligning == 0 || gate->arrived == gate->nchannels) {
+        return false;
+    }
+    *out_vertex = gate->channels[gate->arrived].sender_vertex;
+    *out_subtask = gate->channels[gate->arrived].sender_subtask;
+    return true;
 }
 
 /* GATE-6 */

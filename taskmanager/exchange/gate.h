@@ -62,6 +62,12 @@ void weir_gate_add_channel_take(struct weir_gate *gate, uint32_t input, struct w
 /* Tells the ancestry of the producer of the channel that was added last (GATE-6). */
 void weir_gate_set_ancestry(struct weir_gate *gate, struct weir_ancestry ancestry);
 
+/* Tells which task is the producer of the channel that was added last. */
+void weir_gate_set_sender(struct weir_gate *gate, uint32_t vertex, uint32_t subtask);
+
+/* The producer of the first channel that lacks the barrier being aligned. False: there is none. */
+bool weir_gate_awaited_sender(const struct weir_gate *gate, uint32_t *out_vertex, uint32_t *out_subtask);
+
 /* The next thing to do; NOTHING when there is none now. CLOSED: a channel broke (err names the input and channel number). */
 enum weir_rc weir_gate_poll(struct weir_gate *gate, struct weir_gate_event *out_event, struct weir_error *err) WEIR_CHECKED;
 

@@ -3,6 +3,7 @@
 #include "common/base/assert.h"
 #include "common/base/vec.h"
 #include "common/data/rowkey.h"
+#include "taskmanager/exchange/key_tally.h"
 #include "taskmanager/exchange/outlet.h"
 
 enum { WHOLE_BYTES_MAX = 4 * WEIR_BATCH_BYTES_MAX }; /* a batch up to this size is not worth cutting */
@@ -12,6 +13,7 @@ struct out_edge {
     struct weir_outlet *outlets;
     uint32_t count;
     uint32_t next; /* REBALANCE */
+    struct weir_key_tally *tally; /* HASH; NULL before its first rows */
 };
 
 struct weir_writer {
@@ -24,6 +26,7 @@ struct weir_writer {
     uint64_t rows;
     uint64_t bytes;
     bool paused;
+    bool was_full;
 };
 
 struct weir_writer *weir_writer_create(uint32_t max_parallelism, uint32_t subtask)
@@ -46,6 +49,7 @@ void weir_writer_destroy(struct weir_writer *writer)
             weir_outlet_fini(&writer->edges[e].outlets[i]);
         }
         weir_free(writer->edges[e].outlets);
+        weir_free(writer->edges[e].tally);
     }
     weir_free(writer->edges);
     weir_arena_destroy(writer->arena);
@@ -83,6 +87,10 @@ static void emit_hash(struct weir_writer *writer, struct out_edge *out, const st
     uint16_t *order = weir_arena_alloc(writer->arena, rows * sizeof(*order));
     uint32_t *start = weir_arena_zalloc(writer->arena, (out->count + 1) * sizeof(*start));
     weir_rowkeys_hash(batch, out->edge->keys, out->edge->nkeys, writer->arena, hashes);
+    if (out->tally == NULL) {
+        out->tally = weir_calloc(1, sizeof(*out->tally));
+    }
+    weir_key_tally_add(out->tally, hashes, rows, writer->max_parallelism);
     for (uint32_t i = 0; i < rows; i++) {
         uint32_t group = weir_key_group(hashes[i], writer->max_parallelism);
         uint32_t to = weir_key_group_owner(group, writer->max_parallelism, out->count);
@@ -208,6 +216,7 @@ bool weir_writer_drained(struct weir_writer *writer)
             drained &= weir_outlet_drain(&writer->edges[e].outlets[i]);
         }
     }
+    writer->was_full = !drained;
     return drained;
 }
 
@@ -224,7 +233,51 @@ bool weir_writer_ready(struct weir_writer *writer)
             writer->paused |= weir_channel_is_paused(writer->edges[e].outlets[i].channel);
         }
     }
+    writer->was_full = !room;
     return room;
+}
+
+bool weir_writer_was_full(const struct weir_writer *writer)
+{
+    return writer->was_full;
+}
+
+/* Orders outlets by how much they hold the writer up: those that block it come before all others. */
+static uint64_t fullness(const struct weir_outlet *outlet)
+{
+    uint64_t kept = outlet->kept_len - outlet->kept_head;
+    bool blocks = kept > 0 || weir_channel_is_paused(outlet->channel) || !weir_channel_has_room(outlet->channel);
+    return ((uint64_t)blocks << 32) + kept + weir_channel_queued_batches(outlet->channel);
+}
+
+bool weir_writer_fullest(struct weir_writer *writer, uint32_t *out_vertex, uint32_t *out_subtask)
+{
+    uint64_t most = 0;
+    for (const struct out_edge *out = writer->edges; out < writer->edges + writer->nedges; out++) {
+        for (uint32_t i = 0; i < out->count; i++) {
+            uint64_t own = fullness(&out->outlets[i]);
+            if (own > most) {
+                most = own;
+                *out_vertex = out->edge->to;
+                *out_subtask = out->edge->exchange == WEIR_EXCHANGE_FORWARD ? writer->subtask : i;
+            }
+        }
+    }
+    return most > 0;
+}
+
+void weir_writer_sample_key_groups(const struct weir_writer *writer, struct weir_task_sample *sample)
+{
+    sample->nkey_groups = 0;
+    for (size_t e = 0; e < writer->nedges; e++) {
+        struct weir_key_group_share groups[WEIR_SAMPLE_KEY_GROUPS_MAX];
+        uint32_t count = writer->edges[e].tally != NULL ? weir_key_tally_top(writer->edges[e].tally, groups) : 0;
+        if (count > 0 && (sample->nkey_groups == 0 || groups[0].share > sample->key_groups[0].share)) {
+            memcpy(sample->key_groups, groups, count * sizeof(groups[0]));
+            sample->nkey_groups = count;
+            sample->keyed_vertex = writer->edges[e].edge->to;
+        }
+    }
 }
 
 bool weir_writer_is_paused(const struct weir_writer *writer)

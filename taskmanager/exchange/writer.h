@@ -47,6 +47,17 @@ bool weir_writer_is_paused(const struct weir_writer *writer);
 /* Whether nothing is kept back (END has really gone out). */
 bool weir_writer_drained(struct weir_writer *writer);
 
+/* Whether the last look at the channels, by `ready` or `drained`, found no room. */
+bool weir_writer_was_full(const struct weir_writer *writer);
+
+/* The consumer of the channel that holds the writer up most. False: all channels are empty. */
+bool weir_writer_fullest(struct weir_writer *writer, uint32_t *out_vertex, uint32_t *out_subtask);
+
+/* Fills key_groups, nkey_groups and keyed_vertex, from the keyed edge that is most uneven. An edge
+ * with a single consumer hashes no keys, and so has no key groups. */
+struct weir_task_sample;
+void weir_writer_sample_key_groups(const struct weir_writer *writer, struct weir_task_sample *sample);
+
 /* Rows and bytes emitted so far (a row counts once per edge). */
 uint64_t weir_writer_rows(const struct weir_writer *writer);
 uint64_t weir_writer_bytes(const struct weir_writer *writer);

@@ -18,6 +18,8 @@ struct sink {
     size_t names_bytes;       /* of all columns; a format may repeat them in each row */
     struct weir_batch *large; /* the batch that is written in pieces, until its last one is cut */
     uint32_t rows_cut;
+    size_t offered_bytes; /* of the batch in process; they count as written with its last piece */
+    struct weir_sink_written written;
     enum doing doing; /* what said AGAIN; resume calls it again with: */
     struct weir_batch *unwritten; /* WRITE */
     uint64_t checkpoint;          /* PREPARE, COMMIT, RESTORE */
@@ -78,6 +80,11 @@ enum weir_rc weir_sink_op_attend(struct weir_op *op, struct weir_error *err)
     return rc;
 }
 
+struct weir_sink_written weir_sink_op_written(const struct weir_op *op)
+{
+    return ((const struct sink *)op)->written;
+}
+
 /* A checkpoint that the connector refuses is no failure of the task: background says it. */
 static enum weir_rc prepare(struct sink *sink, struct weir_error *err)
 {
@@ -107,6 +114,10 @@ static enum weir_rc go_on(struct sink *sink, struct weir_error *err)
     case DOING_COMMIT: rc = conn->vtable->commit(conn, sink->checkpoint, err); break;
     case DOING_RESTORE: rc = conn->vtable->restore(conn, sink->checkpoint, weir_buf_slice(&sink->state), sink->last, err); break;
     case DOING_DRAIN: rc = conn->vtable->drain(conn, err); break;
+    }
+    if (rc == WEIR_OK && sink->doing == DOING_WRITE) {
+        sink->written.rows += weir_batch_rows(sink->unwritten);
+        sink->written.bytes += sink->large == NULL ? sink->offered_bytes : 0;
     }
     emit_refused_rows(sink);
     if (rc != WEIR_AGAIN) {
@@ -173,7 +184,9 @@ static enum weir_rc sink_process(struct weir_op *op, uint32_t input, struct weir
 {
     weir_assert(input == 0);
     struct sink *sink = (struct sink *)op;
-    if (weir_batch_bytes(batch) + weir_batch_rows(batch) * sink->names_bytes > WHOLE_BYTES_MAX) {
+    size_t bytes = weir_batch_bytes(batch);
+    sink->offered_bytes = bytes;
+    if (bytes + weir_batch_rows(batch) * sink->names_bytes > WHOLE_BYTES_MAX) {
         sink->large = weir_batch_ref(batch);
         return write_pieces(sink, err);
     }

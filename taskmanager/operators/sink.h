@@ -16,6 +16,12 @@ extern const struct weir_op_vtable weir_sink_op;
 /* Tells the connector that the input has become idle. */
 void weir_sink_op_idle(struct weir_op *op);
 
+/* The rows that the connector has accepted, and their bytes as columns. */
+struct weir_sink_written {
+    uint64_t rows, bytes;
+};
+struct weir_sink_written weir_sink_op_written(const struct weir_op *op);
+
 /* Between events: takes up what the connector has met in the background. Never AGAIN. */
 enum weir_rc weir_sink_op_attend(struct weir_op *op, struct weir_error *err) WEIR_CHECKED;
 

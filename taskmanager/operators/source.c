@@ -5,8 +5,11 @@
 #include "common/base/vec.h"
 #include "common/catalog/connector_desc.h"
 #include "common/catalog/kafka_topics.h"
+#include "common/plan/samples.h"
 #include "taskmanager/operators/mem_watch.h"
 #include "taskmanager/operators/source_columns.h"
+
+#include <stdio.h>
 
 enum { STATE_VERSION = 1, BUSY_MAX_MS = 100 };
 
@@ -14,6 +17,7 @@ struct split_state {
     struct weir_slice id, data; /* in the operator's arena: a checkpoint names its splits */
     int64_t max_time_ms; /* INT64_MIN: no row yet */
     int64_t last_row_ms; /* of the idle clock: when it last gave a row, or was added */
+    int64_t heard_ms;    /* the same moment by the monotonic clock */
     struct weir_buf snapshot; /* its position in the newest snapshot */
     bool finished;
     bool idle;
@@ -47,6 +51,7 @@ struct weir_source_op {
     bool read_all;
     bool ended;               /* handed out */
     struct weir_source_stats stats;
+    uint64_t skipped;         /* bad records of all splits, since the task began */
     int64_t quiet_in_ms;      /* of the idle clock: until the next partition may be quiet; -1: none will */
     /* While restoring. */
     struct weir_hmap *missing; /* ids of splits that no part had yet -> op; NULL: nothing is being restored */
@@ -124,6 +129,7 @@ static enum weir_rc add_split_at(struct weir_source_op *op, struct weir_split sp
         .data = weir_arena_slice(op->arena, split.data),
         .max_time_ms = INT64_MIN,
         .last_row_ms = op->idle_clock_ms,
+        .heard_ms = op->now_ms,
     };
     return WEIR_OK;
 }
@@ -411,6 +417,7 @@ static void take_rows(struct weir_source_op *op)
     for (uint32_t i = 0; i < poll->nruns; i++) {
         struct split_state *split = &op->splits[poll->runs[i].split];
         split->last_row_ms = op->idle_clock_ms;
+        split->heard_ms = op->now_ms;
         if (time_column != WEIR_NO_COLUMN && !poll->runs[i].holds_time) {
             int64_t max = max_time_ms(poll->batch, (uint32_t)time_column, first, poll->runs[i].rows);
             split->max_time_ms = max > split->max_time_ms ? max : split->max_time_ms;
@@ -507,6 +514,61 @@ void weir_source_op_note_held_up(struct weir_source_op *op)
     op->held_up = true;
 }
 
+bool weir_source_op_is_held_up(const struct weir_source_op *op)
+{
+    return op->held_up;
+}
+
+uint32_t weir_source_op_split_count(const struct weir_source_op *op)
+{
+    return (uint32_t)op->nsplits;
+}
+
+static bool is_further_behind(const struct split_state *a, const struct split_state *b)
+{
+    int rank_a = a->finished ? 2 : a->idle, rank_b = b->finished ? 2 : b->idle;
+    return rank_a != rank_b ? rank_a < rank_b : a->max_time_ms < b->max_time_ms;
+}
+
+static void describe_split(const struct weir_source_op *op, uint32_t number, int64_t now_ms, struct weir_split_sample *sample)
+{
+    const struct split_state *split = &op->splits[number];
+    *sample = (struct weir_split_sample){.position = -1,
+                                         .end = -1,
+                                         .event_time_ms = split->max_time_ms,
+                                         .silent_ms = now_ms - split->heard_ms,
+                                         .skipped = op->nsplits == 1 ? op->skipped : 0,
+                                         .holds_watermark = !split->finished && !split->idle};
+    (void)snprintf(sample->name, sizeof(sample->name), "%.60s [%.*s]", op->conn->table->name,
+                   split->id.len < 64 ? (int)split->id.len : 64, split->id.len > 0 ? (const char *)split->id.data : "");
+    if (op->source->vtable->describe_split != NULL) {
+        op->source->vtable->describe_split(op->source, number, sample);
+    }
+}
+
+uint32_t weir_source_op_sample_splits(const struct weir_source_op *op, int64_t now_ms, struct weir_split_sample *out_splits,
+                                      uint32_t room)
+{
+    weir_assert(room > 0 && room <= WEIR_SAMPLE_SPLITS_MAX);
+    uint32_t chosen[WEIR_SAMPLE_SPLITS_MAX];
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < op->nsplits; i++) {
+        if (count == room && !is_further_behind(&op->splits[i], &op->splits[chosen[count - 1]])) {
+            continue;
+        }
+        count += count < room;
+        uint32_t at = count - 1;
+        for (; at > 0 && is_further_behind(&op->splits[i], &op->splits[chosen[at - 1]]); at--) {
+            chosen[at] = chosen[at - 1];
+        }
+        chosen[at] = i;
+    }
+    for (uint32_t i = 0; i < count; i++) {
+        describe_split(op, chosen[i], now_ms, &out_splits[i]);
+    }
+    return count;
+}
+
 enum weir_rc weir_source_op_poll(struct weir_source_op *op, int64_t now_ms, struct weir_source_event *out_event, struct weir_error *err)
 {
     int64_t passed_ms = now_ms - op->now_ms;
@@ -527,7 +589,9 @@ enum weir_rc weir_source_op_poll(struct weir_source_op *op, int64_t now_ms, stru
     op->poll.wait_ms = -1;
     if (!op->read_all) {
         bool knew_positions = weir_source_op_knows_positions(op);
+        uint64_t skipped_before = *op->conn->errors_skipped;
         rc = op->source->vtable->poll(op->source, &op->poll, err);
+        op->skipped += *op->conn->errors_skipped - skipped_before;
         op->poll.wait_ms = !knew_positions && weir_source_op_knows_positions(op) ? 0 : op->poll.wait_ms; /* a barrier may wait */
         op->stats.files_lost = op->poll.files_lost;
     }

@@ -106,6 +106,16 @@ struct weir_source_stats weir_source_op_stats(const struct weir_source_op *op);
 /* As in weir_source_vtable; -1: unknown. */
 int64_t weir_source_op_pending_records(const struct weir_source_op *op);
 
+/* True if the source may not read on because too many of its job's rows are under way. */
+bool weir_source_op_is_held_up(const struct weir_source_op *op);
+
+uint32_t weir_source_op_split_count(const struct weir_source_op *op);
+
+/* Describes at most `room` splits, and returns how many. Those that hold the watermark come first,
+ * the one that is furthest behind at their head; then the idle ones, then the finished ones. */
+uint32_t weir_source_op_sample_splits(const struct weir_source_op *op, int64_t now_ms, struct weir_split_sample *out_splits,
+                                      uint32_t room);
+
 /* The next thing. now_ms is monotonic. */
 enum weir_rc weir_source_op_poll(struct weir_source_op *op, int64_t now_ms, struct weir_source_event *out_event, struct weir_error *err)
     WEIR_CHECKED;

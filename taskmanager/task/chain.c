@@ -710,3 +710,13 @@ struct weir_op *weir_chain_op(const struct weir_chain *chain, uint32_t idx)
     weir_assert(idx < chain->nlinks);
     return chain->links[idx].op;
 }
+
+const struct weir_op *weir_chain_sink(const struct weir_chain *chain)
+{
+    return chain->ends_in_sink ? chain->links[chain->nlinks - 1].op : NULL;
+}
+
+bool weir_chain_waits_for_sink(const struct weir_chain *chain)
+{
+    return chain->ends_in_sink && chain->links[chain->nlinks - 1].busy;
+}

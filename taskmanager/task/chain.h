@@ -103,6 +103,12 @@ enum weir_rc weir_chain_notify_stalled(struct weir_chain *chain, uint64_t checkp
 /* Whether everything pushed has been dealt with. */
 bool weir_chain_clear(const struct weir_chain *chain);
 
+/* The sink at the chain's end; NULL if there is none, or it was closed. */
+const struct weir_op *weir_chain_sink(const struct weir_chain *chain);
+
+/* True if that sink's connector has said AGAIN, and has not finished since. */
+bool weir_chain_waits_for_sink(const struct weir_chain *chain);
+
 /* The operator at that place, for filling it from a savepoint before the chain's first event. */
 struct weir_op *weir_chain_op(const struct weir_chain *chain, uint32_t idx);
 

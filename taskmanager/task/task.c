@@ -5,6 +5,7 @@
 #include "common/base/mem.h"
 #include "proto/ckpt_codec.h"
 #include "taskmanager/connectors/conn_registry.h"
+#include "taskmanager/operators/sink.h"
 
 #include <stddef.h>
 
@@ -72,6 +73,7 @@ struct weir_task *weir_task_create(const struct weir_task_spec *spec)
     task->ctx.conn.subtask = spec->subtask;
     task->ctx.conn.parallelism = task->vertex->parallelism;
     task->ctx.conn.errors_skipped = &task->errors_skipped;
+    task->ctx.conn.rejected = &task->rejected;
     task->ctx.max_parallelism = task->vertex->max_parallelism;
     task->ctx.late_dropped = &task->late_dropped;
     task->ctx.state_bytes = &task->state_bytes;
@@ -81,7 +83,7 @@ struct weir_task *weir_task_create(const struct weir_task_spec *spec)
     task->ctx.effort = &task->effort;
     atomic_init(&task->counts.watermark_ms, INT64_MIN);
     atomic_init(&task->counts.pending_records, -1);
-    task->stepped_ns = weir_clock_mono_ns(spec->env.clock);
+    weir_mutex_init(&task->board.mutex);
     task->flushed = true;
     return task;
 }
@@ -97,6 +99,10 @@ void weir_task_destroy(struct weir_task *task)
     weir_source_op_close(task->source);
     weir_gate_destroy(task->gate);
     weir_writer_destroy(task->writer);
+    weir_rejected_fini(&task->rejected);
+    weir_rejected_fini(&task->board.rejected);
+    weir_buf_fini(&task->board.splits);
+    weir_mutex_fini(&task->board.mutex);
     weir_buf_fini(&task->source_state);
     weir_shared_files_fini(&task->shared);
     weir_buf_fini(&task->io.buf);
@@ -110,6 +116,11 @@ void weir_task_add_input_take(struct weir_task *task, uint32_t edge, struct weir
 {
     weir_gate_add_channel_take(task->gate, task->spec.graph->edges[edge].input, channel);
     weir_gate_set_ancestry(task->gate, task->ancestries[task->spec.graph->edges[edge].from]);
+}
+
+void weir_task_set_input_sender(struct weir_task *task, uint32_t edge, uint32_t subtask)
+{
+    weir_gate_set_sender(task->gate, task->spec.graph->edges[edge].from, subtask);
 }
 
 void weir_task_add_output_take(struct weir_task *task, uint32_t edge, struct weir_channel *const *channels, uint32_t count)
@@ -134,7 +145,14 @@ static void decline(struct weir_task *task, uint64_t checkpoint, enum weir_rc rc
     task->begun = checkpoint > task->begun ? checkpoint : task->begun;
     task->triggered = task->triggered > checkpoint ? task->triggered : 0;
     struct weir_task_snapshot snapshot = {.checkpoint = checkpoint};
-    (void)weir_error_set(&snapshot.err, rc, "%s: %s", task->name, why);
+    struct weir_barrier_wait wait = weir__task_barrier_wait(task, now_ms(task));
+    if (wait.checkpoint_id == checkpoint) {
+        const struct weir_vertex *from = &task->spec.graph->vertices[wait.from_vertex];
+        (void)weir_error_set(&snapshot.err, rc, "%s: %s; it waited for the barrier from %s (%u/%u)", task->name, why, from->name,
+                             wait.from_subtask + 1, from->parallelism);
+    } else {
+        (void)weir_error_set(&snapshot.err, rc, "%s: %s", task->name, why);
+    }
     task->spec.on_snapshot(task->spec.on_snapshot_ctx, &snapshot);
 }
 
@@ -695,21 +713,6 @@ static enum weir_task_wait run(struct weir_task *task, int64_t *out_wait_ms)
     return wait;
 }
 
-/* The time since the last step was waiting of the kind that step ended with; the step itself was work. */
-static void account_time(struct weir_task *task, int64_t began_ns, enum weir_task_wait wait)
-{
-    uint64_t waited_us = (uint64_t)(began_ns - task->stepped_ns) / 1000;
-    if (task->last_wait == WEIR_TASK_IDLE) {
-        add(&task->counts.idle_us, waited_us);
-    } else if (task->last_wait == WEIR_TASK_BLOCKED) {
-        add(&task->counts.backpressured_us, waited_us);
-    }
-    int64_t ended_ns = weir_clock_mono_ns(task->spec.env.clock);
-    add(&task->counts.busy_us, (uint64_t)(ended_ns - began_ns) / 1000);
-    task->stepped_ns = ended_ns;
-    task->last_wait = wait;
-}
-
 static void publish_counts(struct weir_task *task)
 {
     atomic_store_explicit(&task->counts.late_dropped, task->late_dropped, memory_order_relaxed);
@@ -724,7 +727,12 @@ static void publish_counts(struct weir_task *task)
         atomic_store_explicit(&task->counts.quiet_partition, stats.quiet_partition, memory_order_relaxed);
         atomic_store_explicit(&task->counts.leading_watermark_ms, stats.leading_watermark_ms, memory_order_relaxed);
     }
-    if (task->writer != NULL) {
+    const struct weir_op *sink = task->chain != NULL ? weir_chain_sink(task->chain) : NULL;
+    if (sink != NULL) {
+        struct weir_sink_written written = weir_sink_op_written(sink);
+        atomic_store_explicit(&task->counts.records_out, written.rows, memory_order_relaxed);
+        atomic_store_explicit(&task->counts.bytes_out, written.bytes, memory_order_relaxed);
+    } else if (task->writer != NULL && task->vertex->ops[task->vertex->nops - 1]->tag != WEIR_OP_SINK) {
         atomic_store_explicit(&task->counts.records_out, weir_writer_rows(task->writer), memory_order_relaxed);
         atomic_store_explicit(&task->counts.bytes_out, weir_writer_bytes(task->writer), memory_order_relaxed);
     }
@@ -744,6 +752,7 @@ enum weir_task_wait weir_task_step(struct weir_task *task, int64_t *out_wait_ms)
 {
     *out_wait_ms = -1;
     int64_t began_ns = weir_clock_mono_ns(task->spec.env.clock);
+    weir_task_times_switch(&task->counts.times, WEIR_SPENT_BUSY, began_ns);
     enum weir_task_wait wait = WEIR_TASK_OVER;
     switch (task->phase) {
     case WEIR_TASK_PHASE_INITIALIZING:
@@ -761,13 +770,14 @@ enum weir_task_wait weir_task_step(struct weir_task *task, int64_t *out_wait_ms)
     publish_counts(task);
     publish_pending_records(task, began_ns, wait);
     if (wait == WEIR_TASK_OVER) { /* the thread that destroys the task must not miss its heartbeats */
+        weir__task_publish_rejected(task);
         weir_chain_free_state(task->chain);
         if (task->source != NULL && weir_conn_has_client(task->ctx.conn.table)) {
             weir_source_op_close(task->source);
             task->source = NULL;
         }
     }
-    account_time(task, began_ns, wait);
+    weir__task_note_wait(task, wait);
     return wait;
 }
 

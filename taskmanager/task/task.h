@@ -24,6 +24,7 @@
 #include "taskmanager/exchange/channel.h"
 #include "taskmanager/operators/op.h"
 #include "taskmanager/task/snap_file.h"
+#include "taskmanager/task/task_times.h"
 
 enum weir_task_phase {
     WEIR_TASK_PHASE_INITIALIZING,
@@ -84,10 +85,11 @@ struct weir_task_spec {
     struct weir_conn_ctx env;
 };
 
-/* Counters; written by the task's thread, read by any (relaxed). Milliseconds are of the thread's time. */
+/* Counters; written by the task's thread, read by any (relaxed). What leaves a task that ends
+ * in a sink is what the connector has accepted. */
 struct weir_task_counts {
     _Atomic uint64_t records_in, records_out, bytes_in, bytes_out;
-    _Atomic uint64_t busy_us, idle_us, backpressured_us;
+    struct weir_task_times times;
     _Atomic int64_t watermark_ms;
     _Atomic uint64_t late_dropped, errors_skipped, state_bytes;
     _Atomic uint32_t idle_splits, quiet_partitions, quiet_partition; /* with the next two: weir_source_stats */
@@ -106,6 +108,7 @@ enum weir_task_wait {
 };
 
 struct weir_task;
+struct weir_task_sample;
 
 /* Opens nothing yet. Channels are added next, then the task is stepped. */
 struct weir_task *weir_task_create(const struct weir_task_spec *spec);
@@ -115,6 +118,8 @@ void weir_task_destroy(struct weir_task *task);
 
 /* One channel of an input edge (index into graph->edges); consumer end taken. */
 void weir_task_add_input_take(struct weir_task *task, uint32_t edge, struct weir_channel *channel);
+/* Tells which subtask sends on the channel that was added last, for messages about barriers. */
+void weir_task_set_input_sender(struct weir_task *task, uint32_t edge, uint32_t subtask);
 /* All channels of an output edge, in order of the consumer's subtasks; producer ends taken. */
 void weir_task_add_output_take(struct weir_task *task, uint32_t edge, struct weir_channel *const *channels, uint32_t count);
 
@@ -138,6 +143,18 @@ enum weir_task_phase weir_task_phase(const struct weir_task *task);
 /* Why it is FAILED; borrowed. */
 const struct weir_error *weir_task_failure(const struct weir_task *task);
 const struct weir_task_counts *weir_task_counts(const struct weir_task *task);
+
+/* Between steps: copies what samples say beyond the counters to where other threads can read it,
+ * unless that was done a moment ago. Returns -1 if it did, else in how many milliseconds it will. */
+int64_t weir_task_publish(struct weir_task *task);
+
+/* Any thread. What was published last, with its times moved on to now, and without memory. The splits
+ * are in the arena. has_fullest is set if the task has ever waited for room. */
+void weir_task_read_sample(struct weir_task *task, struct weir_arena *arena, struct weir_task_sample *out_sample);
+
+/* Any thread. Merges the task's newest bad records into `into`, unless *inout_seen says that the caller
+ * has them all. *inout_seen begins at 0. */
+void weir_task_read_rejected(struct weir_task *task, uint64_t *inout_seen, struct weir_rejected *into);
 
 /* The executor tells the task's thread that a piece of work was submitted or its `done` has been called. */
 void weir_task_work_submitted(struct weir_task *task);

@@ -1,7 +1,11 @@
-/* What task.c, which runs a task, shares with task_restore.c, which opens and restores it. */
+/* What task.c, which runs a task, shares with task_restore.c, which opens and restores it, and
+ * with task_sample.c, which tells how it is doing. */
 #ifndef WEIR_TASKMANAGER_TASK_TASK_PRIVATE_H
 #define WEIR_TASKMANAGER_TASK_TASK_PRIVATE_H
 
+#include "common/plan/rejected.h"
+#include "common/plan/samples.h"
+#include "common/runtime/sync.h"
 #include "taskmanager/exchange/gate.h"
 #include "taskmanager/exchange/writer.h"
 #include "taskmanager/operators/source.h"
@@ -16,6 +20,15 @@ enum snapping {
     SNAP_CHAIN,   /* the barrier is in the chain */
     SNAP_CAPTURE, /* it is through; the states of operators are being completed behind it */
     SNAP_WRITING, /* all is in the file that is being written */
+};
+
+/* What other threads may read of a task, beyond its counters. */
+struct task_board {
+    struct weir_mutex mutex; /* guards all of it */
+    struct weir_task_sample sample;
+    struct weir_buf splits; /* of the sample */
+    int64_t at_ms;          /* when it was published */
+    struct weir_rejected rejected;
 };
 
 struct weir_task {
@@ -74,7 +87,11 @@ struct weir_task {
     struct weir_task_counts counts;
     int64_t stepped_ns; /* when the last step ended */
     int64_t pending_counted_ns; /* when the source's pending records were last counted */
-    enum weir_task_wait last_wait;
+    struct weir_rejected rejected; /* bad records that are not on the board yet */
+    bool has_fullest;              /* with the next two: who kept the task waiting for room the last time */
+    uint32_t fullest_vertex, fullest_subtask;
+    int64_t publish_due_ns;
+    struct task_board board;
 };
 
 static inline bool is_source(const struct weir_task *task)
@@ -85,5 +102,11 @@ static inline bool is_source(const struct weir_task *task)
 /* Opens the source and the operators, and gives them their state, one part after the other. AGAIN: they
  * have not taken it over yet. */
 enum weir_rc weir__task_initialize(struct weir_task *task, struct weir_error *err) WEIR_CHECKED;
+
+/* A step has ended so: starts the stopwatch for the time until the next one. */
+void weir__task_note_wait(struct weir_task *task, enum weir_task_wait wait);
+
+struct weir_barrier_wait weir__task_barrier_wait(const struct weir_task *task, int64_t now_ms);
+void weir__task_publish_rejected(struct weir_task *task);
 
 #endif

@@ -11,6 +11,7 @@
 #include "common/base/mem.h"
 #include "common/fs/fs_local.h"
 #include "common/plan/agg_partial.h"
+#include "common/plan/samples.h"
 #include "proto/ckpt_codec.h"
 #include "taskmanager/operators/op.h"
 #include "tests/lib/rows.h"
@@ -491,6 +492,92 @@ START_TEST(keyed_state_is_freed_in_the_last_step_and_not_restored_for_a_drain)
 }
 END_TEST
 
+/* --- samples -------------------------------------------------------------------------------------------------------------- */
+
+/* Lets a minute pass without a step. It must all count as `kind`. */
+static void check_sleep_counts_as(struct bench *bench, enum weir_spent kind)
+{
+    const int64_t minute_ns = INT64_C(60000000000);
+    const struct weir_task_times *times = &weir_task_counts(bench->task)->times;
+    int64_t began_ns = bench->world->clock.mono_ns_now;
+    weir_clock_virtual_advance(&bench->world->clock, minute_ns);
+    for (enum weir_spent each = WEIR_SPENT_BUSY; each < WEIR_SPENT_COUNT_; each++) {
+        uint64_t spent_ns = weir_task_times_ns(times, each, began_ns + minute_ns) - weir_task_times_ns(times, each, began_ns);
+        ck_assert_uint_eq(spent_ns, each == kind ? (uint64_t)minute_ns : 0);
+    }
+}
+
+START_TEST(a_source_without_room_is_backpressured_and_shows_its_splits)
+{
+    struct world world;
+    struct bench bench;
+    struct weir_task_sample sample;
+    struct weir_arena *arena = weir_arena_create(0);
+    int64_t wait_ms;
+    world_init(&world, 1, "blackhole");
+    bench_init(&bench, &world, READ, 0, 0, SPLITS, NULL, 0);
+    while (weir_task_step(bench.task, &wait_ms) == WEIR_TASK_RAN) {
+    }
+    ck_assert_int_eq(weir_task_publish(bench.task), -1);
+    ck_assert_int_gt(weir_task_publish(bench.task), 0);
+    check_sleep_counts_as(&bench, WEIR_SPENT_BACKPRESSURED);
+    weir_task_read_sample(bench.task, arena, &sample);
+    ck_assert(sample.has_fullest && sample.fullest_vertex == WRITE && sample.nsplits == SPLITS && sample.splits_total == SPLITS);
+    take_output(&bench);
+    for (uint32_t i = 0; i < SPLITS; i++) {
+        ck_assert(i == 0 || sample.splits[i - 1].event_time_ms <= sample.splits[i].event_time_ms);
+        ck_assert(sample.splits[i].end == ROWS / SPLITS && sample.splits[i].silent_ms == 60000 && sample.splits[i].holds_watermark);
+        bench.rows -= (uint64_t)sample.splits[i].position;
+    }
+    ck_assert_uint_eq(bench.rows, 0);
+    weir_arena_destroy(arena);
+    bench_fini(&bench);
+    world_fini(&world);
+}
+END_TEST
+
+START_TEST(a_sink_tells_what_it_waits_for)
+{
+    struct world world;
+    struct bench bench;
+    struct weir_task_sample sample;
+    struct weir_arena *arena = weir_arena_create(0);
+    struct weir_schema *schema = weir_test_schema();
+    struct weir_channel *inputs[2];
+    int64_t wait_ms;
+    world_init(&world, 2, "filesystem");
+    bench_init(&bench, &world, WRITE, 0, 0, 0, NULL, 0);
+    for (uint32_t i = 0; i < 2; i++) {
+        inputs[i] = add_input(&bench);
+        weir_task_set_input_sender(bench.task, 0, i);
+    }
+    push_rows(&bench, inputs[0], schema, 5);
+    push_barrier(inputs[0], 1);
+    run(&bench);
+    ck_assert_uint_eq(atomic_load(&weir_task_counts(bench.task)->records_out), 5);
+    ck_assert_int_eq(weir_task_publish(bench.task), -1);
+    check_sleep_counts_as(&bench, WEIR_SPENT_IDLE);
+    weir_task_read_sample(bench.task, arena, &sample);
+    ck_assert(sample.barrier.checkpoint_id == 1 && sample.barrier.waited_ms == 60000);
+    ck_assert(sample.barrier.from_vertex == READ && sample.barrier.from_subtask == 1);
+
+    push_barrier(inputs[1], 1);
+    while (weir_task_step(bench.task, &wait_ms) == WEIR_TASK_RAN) { /* until the disk is to make the rows durable */
+    }
+    check_sleep_counts_as(&bench, WEIR_SPENT_CONNECTOR);
+    run(&bench);
+    ck_assert_int_eq(weir_task_publish(bench.task), -1);
+    weir_task_read_sample(bench.task, arena, &sample);
+    ck_assert_uint_eq(sample.barrier.checkpoint_id, 0);
+    weir_channel_release_producer(inputs[0]);
+    weir_channel_release_producer(inputs[1]);
+    weir_arena_destroy(arena);
+    bench_fini(&bench);
+    weir_schema_unref(schema);
+    world_fini(&world);
+}
+END_TEST
+
 Suite *task_suite(void);
 Suite *task_suite(void)
 {
@@ -503,6 +590,8 @@ Suite *task_suite(void)
     tcase_add_test(tc, no_wait_for_an_operator_is_without_a_limit);
     tcase_add_test(tc, a_task_without_input_wakes_up_to_free_expired_state);
     tcase_add_test(tc, keyed_state_is_freed_in_the_last_step_and_not_restored_for_a_drain);
+    tcase_add_test(tc, a_source_without_room_is_backpressured_and_shows_its_splits);
+    tcase_add_test(tc, a_sink_tells_what_it_waits_for);
     suite_add_tcase(suite, tc);
     return suite;
 }

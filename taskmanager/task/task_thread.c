@@ -137,6 +137,7 @@ static bool step_or_sleep(struct weir_task_thread *thread)
     int64_t wait_ms = -1;
     enum weir_task_wait wait = weir_task_step(thread->task, &wait_ms);
     if (wait == WEIR_TASK_RAN) {
+        (void)weir_task_publish(thread->task);
         return true;
     }
     if (wait == WEIR_TASK_OVER) {
@@ -146,7 +147,8 @@ static bool step_or_sleep(struct weir_task_thread *thread)
     weir_waker_prepare(thread->handle->waker);
     wait = weir_task_step(thread->task, &wait_ms);
     if ((wait == WEIR_TASK_IDLE || wait == WEIR_TASK_BLOCKED) && weir_mailbox_empty(thread->mailbox)) {
-        weir_waker_wait(thread->handle->waker, wait_ms, NULL, 0);
+        /* What is not published yet cuts the sleep short, once. */
+        weir_waker_wait(thread->handle->waker, weir_shorter_wait_ms(wait_ms, weir_task_publish(thread->task)), NULL, 0);
     } else {
         weir_waker_cancel(thread->handle->waker);
     }

@@ -2,6 +2,7 @@
 
 #include "common/catalog/connector_desc.h"
 #include "common/data/value.h"
+#include "common/plan/rejected.h"
 #include "common/runtime/sync.h"
 #include "taskmanager/formats/format.h"
 
@@ -9,8 +10,9 @@ enum { SHOWN_KEY_BYTES = 60, SHOWN_ROW_BYTES = 100, SHOWN_REASON_BYTES = 240 };
 
 struct weir_bad_rows {
     const struct weir_conn_ctx *ctx;
-    struct weir_mutex mutex; /* guards waiting, and changes of count */
+    struct weir_mutex mutex; /* guards waiting, newest, and changes of count */
     struct weir_buf waiting; /* for the error table: record, key and reason of each row */
+    struct weir_rejected newest;
     _Atomic uint64_t count;  /* not yet delivered */
 };
 
@@ -27,6 +29,7 @@ void weir_bad_rows_destroy(struct weir_bad_rows *bad)
     if (bad != NULL) {
         weir_mem_uncharge(bad->ctx->mem, bad->waiting.len);
         weir_buf_fini(&bad->waiting);
+        weir_rejected_fini(&bad->newest);
         weir_mutex_fini(&bad->mutex);
         weir_free(bad);
     }
@@ -84,6 +87,9 @@ static void keep(struct weir_bad_rows *bad, struct weir_slice record, struct wei
 {
     weir_mutex_lock(&bad->mutex);
     bad->count++;
+    weir_rejected_add(&bad->newest, &(struct weir_rejection){.at_ms = weir_clock_wall_ms(bad->ctx->clock), .vertex = bad->ctx->vertex,
+                                                             .is_refused = true, .table = bad->ctx->table->name,
+                                                             .position = (const char *)key.data, .reason = reason, .record = record});
     if (bad->ctx->table->on_error == WEIR_ON_ERROR_TABLE) {
         size_t before = bad->waiting.len;
         weir_buf_put_bytes(&bad->waiting, record);
@@ -127,6 +133,9 @@ void weir_bad_rows_deliver(struct weir_bad_rows *bad, const struct weir_conn_ctx
     uint64_t count = atomic_exchange(&bad->count, 0);
     struct weir_buf rows = bad->waiting;
     bad->waiting = (struct weir_buf){0};
+    if (task_ctx->rejected != NULL) {
+        weir_rejected_move(task_ctx->rejected, &bad->newest);
+    }
     weir_mutex_unlock(&bad->mutex);
 
     *task_ctx->errors_skipped += count;

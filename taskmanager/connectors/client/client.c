@@ -151,6 +151,7 @@ static void copy_context(struct weir_client *client, const struct weir_conn_ctx 
     own->executor = NULL;
     own->errors_skipped = NULL;
     own->bad_records = NULL;
+    own->rejected = NULL;
     own->collectors = NULL;
     own->health = NULL;
 }

@@ -66,7 +66,7 @@ struct weir_client_vtable {
 };
 
 /* The client's own copy of its task's context, valid even after the task has gone. It has no
- * executor, errors_skipped, bad_records or collectors. */
+ * executor, errors_skipped, bad_records, rejected or collectors. */
 const struct weir_conn_ctx *weir_client_ctx(const struct weir_client *client);
 const struct weir_table_spec *weir_client_table(const struct weir_client *client);
 const struct weir_client_settings *weir_client_settings(const struct weir_client *client);

@@ -4,6 +4,8 @@
 #include "common/base/hmap.h"
 #include "common/base/vec.h"
 #include "common/catalog/connector_desc.h"
+#include "common/plan/rejected.h"
+#include "common/plan/samples.h"
 #include "taskmanager/connectors/client/client_adapter.h"
 #include "taskmanager/connectors/conn_registry.h"
 
@@ -33,6 +35,7 @@ struct weir_fetch_splits {
 /* A split as the task's thread sees it. Both threads give a split the same number. */
 struct taken {
     struct place place;
+    uint64_t skipped; /* bad records */
     bool has_backlog;
 };
 
@@ -42,6 +45,7 @@ struct piece {
     struct weir_batch *batch;     /* NULL: no rows */
     struct weir_bad_records *bad; /* NULL unless they go to a table */
     uint64_t skipped;
+    struct weir_rejected rejected;
     bool holds_time, has_backlog;
     bool follows_outage;   /* or a slow answer; any split may have got records meanwhile */
     struct weir_buf added; /* as in weir_fetch_splits */
@@ -61,7 +65,7 @@ struct shared {
     uint32_t npieces;
 
     /* The client's thread only. */
-    struct weir_conn_ctx ctx; /* its errors_skipped and bad_records are those of the piece in work */
+    struct weir_conn_ctx ctx; /* its errors_skipped, bad_records and rejected are those of the piece in work */
     struct weir_records *records;
     struct weir_batch_builder builder;
     size_t turn;      /* the split that is tried first */
@@ -94,6 +98,7 @@ static void piece_fini(struct piece *piece)
 {
     weir_batch_unref(piece->batch);
     weir_bad_records_destroy(piece->bad);
+    weir_rejected_fini(&piece->rejected);
     weir_buf_fini(&piece->added);
     weir_buf_fini(&piece->end.position);
 }
@@ -180,6 +185,7 @@ static enum weir_rc fetch_piece(struct shared *shared, struct weir_client *clien
     }
     shared->ctx.bad_records = piece->bad;
     shared->ctx.errors_skipped = &piece->skipped;
+    shared->ctx.rejected = &piece->rejected;
     copy_place(&piece->end, &split->fetched);
 
     weir_batch_builder_init(&shared->builder, shared->table.schema, WEIR_BATCH_ROWS_MAX, shared->ctx.mem);
@@ -210,6 +216,7 @@ static enum weir_rc fetch_piece(struct shared *shared, struct weir_client *clien
     weir_buf_clear(&shared->splits.added);
     weir_batch_builder_fini(&shared->builder);
     shared->ctx.errors_skipped = NULL;
+    shared->ctx.rejected = NULL;
     return rc;
 }
 
@@ -401,6 +408,10 @@ static enum weir_rc poll_rows(struct weir_source *base, struct weir_source_poll 
     source->undiscovered = weir_reader(weir_buf_slice(&source->added));
     source->unfinished -= piece.end.finished;
     *source->ctx->errors_skipped += piece.skipped;
+    source->taken[piece.split].skipped += piece.skipped;
+    if (source->ctx->rejected != NULL) {
+        weir_rejected_move(source->ctx->rejected, &piece.rejected);
+    }
     if (piece.bad != NULL) {
         weir_bad_records_move(source->ctx->bad_records, piece.bad);
     }
@@ -416,6 +427,11 @@ static enum weir_rc poll_rows(struct weir_source *base, struct weir_source_poll 
 static bool split_finished(const struct weir_source *base, uint32_t split)
 {
     return ((const struct fetcher_source *)base)->taken[split].place.finished;
+}
+
+static void describe_split(const struct weir_source *base, uint32_t split, struct weir_split_sample *sample)
+{
+    sample->skipped = ((const struct fetcher_source *)base)->taken[split].skipped;
 }
 
 /* A split that only waits for its turn is not idle. */
@@ -434,7 +450,8 @@ static bool family_split_has_backlog(const struct weir_source *base, uint32_t sp
 
 #define SOURCE_MEMBERS \
     .connector = "fetcher", .bounded = weir_connector_bounded, .enumerate = enumerate, .create = create, .destroy = destroy, \
-    .add_split = add_split, .poll = poll_rows, .split_position = split_position, .split_finished = split_finished
+    .add_split = add_split, .poll = poll_rows, .split_position = split_position, .split_finished = split_finished, \
+    .describe_split = describe_split
 
 const struct weir_source_vtable weir__fetcher_source = {SOURCE_MEMBERS, .split_has_backlog = split_has_backlog};
 

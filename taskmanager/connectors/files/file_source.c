@@ -19,9 +19,13 @@
 #include "common/base/assert.h"
 #include "common/base/vec.h"
 #include "common/catalog/filesystem_table.h"
+#include "common/plan/samples.h"
 #include "taskmanager/connectors/client/fetcher_source.h"
 #include "taskmanager/connectors/files/follow_source.h"
 #include "taskmanager/connectors/files/splits.h"
+#include "taskmanager/connectors/files/unpack.h"
+
+#include <stdio.h>
 
 enum { CHUNK_BYTES = 512 << 10, CHUNKS = 2, PIECES_MAX = 256, PIECE_ROOM_MIN = 16 << 10, MEM_FULL_WAIT_MS = 10 };
 
@@ -31,6 +35,7 @@ struct file_split {
     uint32_t file;       /* being handed out, of `files` */
     uint32_t files;
     struct weir_line_place place; /* in that file */
+    uint64_t skipped;    /* bad records, since the task began */
     uint8_t version;     /* of data and position */
     bool finished;
 };
@@ -238,7 +243,9 @@ static enum weir_rc decode_step(struct file_source *source, struct chunk *chunk,
         .file_bytes = source->handing.known.bytes,
         .modified_ms = piece->modified_ms,
     };
+    uint64_t skipped_before = *source->ctx->errors_skipped;
     enum weir_rc rc = weir__lines_take(source->lines, &rest, err);
+    split->skipped += *source->ctx->errors_skipped - skipped_before;
     source->decoded = piece->end - rest.bytes.len;
     *out_stuck = rc == WEIR_AGAIN;
     split->finished = rc == WEIR_END;
@@ -466,6 +473,32 @@ static bool split_has_backlog(const struct weir_source *base, uint32_t split)
     return !split_finished(base, split);
 }
 
+/* A split is called by the file that is being read, or else by its first one. The position is in that file. */
+static void describe_split(const struct weir_source *base, uint32_t number, struct weir_split_sample *sample)
+{
+    const struct file_source *source = (const struct file_source *)base;
+    weir_assert(number < source->nsplits);
+    const struct file_split *split = &source->splits[number];
+    struct weir_split_files first = {0};
+    const struct weir_split_files *files = number == source->current && source->opened ? &source->handing : &first;
+    bool whole = files != &first || weir__split_files_begin(&first, split->data);
+    weir_assert(whole); /* add_split has looked */
+    const char *path = weir__split_files_path(files), *slash = strrchr(path, '/');
+    const char *name = slash != NULL ? slash + 1 : path;
+    if (split->files > 1) {
+        (void)snprintf(sample->name, sizeof(sample->name), "%.100s and %u more", name, split->files - 1);
+    } else {
+        (void)snprintf(sample->name, sizeof(sample->name), "%.127s", name);
+    }
+    if (files->file == split->file) {
+        bool knows_size = files->known.bytes >= split->place.offset && files->known.bytes > 0 && !weir__unpack_knows(name);
+        sample->end = split->end != UINT64_MAX ? (int64_t)split->end : knows_size ? (int64_t)files->known.bytes : -1;
+        sample->position = split->finished && sample->end >= 0 ? sample->end : (int64_t)split->place.offset;
+    }
+    sample->skipped = split->skipped;
+    weir__split_files_fini(&first);
+}
+
 static enum weir_rc enumerate(const struct weir_table_spec *table, uint32_t parallelism, uint32_t level, struct weir_fs *fs,
                               void (*add)(void *add_ctx, struct weir_split split), void *add_ctx, struct weir_error *err)
 {
@@ -484,4 +517,5 @@ const struct weir_source_vtable weir__file_source = {
     .split_position = split_position,
     .split_finished = split_finished,
     .split_has_backlog = split_has_backlog,
+    .describe_split = describe_split,
 };

@@ -19,6 +19,7 @@ struct kafka_split {
     int64_t stop; /* WEIR_KAFKA_UNBOUNDED: none */
     struct weir_kafka_position position; /* (KAFKASOURCE-1) */
     int64_t reported_end; /* the offset at which the end of the partition was last reported, or -1 */
+    uint64_t skipped;     /* bad records, since the task began */
     enum phase phase;
     struct weir_kafka_feed *feed;
     struct weir_kafka_topic_id other_id; /* that the topic has instead of the position's (KAFKASOURCE-9) */

@@ -32,6 +32,7 @@
 #include "common/base/assert.h"
 #include "common/catalog/connector_desc.h"
 #include "common/catalog/kafka_reader.h"
+#include "common/plan/samples.h"
 #include "taskmanager/connectors/kafka/fetch_feed.h"
 #include "taskmanager/connectors/kafka/kafka_library_feed.h"
 #include "taskmanager/connectors/kafka/kafka_metadata.h"
@@ -189,6 +190,7 @@ static enum weir_rc decode(struct kafka_source *source, struct kafka_split *spli
 static enum weir_rc take_some(struct kafka_source *source, struct weir_source_poll *poll, bool *out_full, struct weir_error *err)
 {
     struct kafka_split *split = &source->splits[source->run_split];
+    uint64_t skipped_before = *source->ctx->errors_skipped;
     enum weir_rc rc = WEIR_OK;
     if (source->at == source->run.count || split->finished || !split->assigned) {
         end_run(source, split);
@@ -206,6 +208,7 @@ static enum weir_rc take_some(struct kafka_source *source, struct weir_source_po
     } else {
         rc = decode(source, split, poll, out_full, err);
     }
+    split->skipped += *source->ctx->errors_skipped - skipped_before;
     return rc;
 }
 
@@ -547,6 +550,18 @@ static int64_t pending_records(const struct weir_source *base)
     return pending;
 }
 
+static void describe_split(const struct weir_source *base, uint32_t number, struct weir_split_sample *sample)
+{
+    const struct kafka_source *source = (const struct kafka_source *)base;
+    weir_assert(number < source->nsplits);
+    const struct kafka_split *split = &source->splits[number];
+    int64_t end = split_finished(base, number) ? split->position.next : end_of(source, number);
+    (void)snprintf(sample->name, sizeof(sample->name), "%.112s [%d]", split->topic, (int)split->partition);
+    sample->position = split->position.next >= 0 ? split->position.next : -1;
+    sample->end = end < weir__kafka_progress_stop(split) ? end : weir__kafka_progress_stop(split);
+    sample->skipped = split->skipped;
+}
+
 static void committed(struct weir_source *base, uint32_t split, struct weir_slice position)
 {
     struct kafka_source *source = (struct kafka_source *)base;
@@ -570,7 +585,7 @@ static enum weir_rc settle(struct weir_source *base, struct weir_error *err)
     {.connector = (name), .bounded = weir_connector_bounded, .enumerate = enumerate, .create = create, .destroy = destroy, \
      .add_split = add_split, .poll = poll, .partition = partition_of, .discover = discover, .split_position = split_position, \
      .split_finished = split_finished, .split_has_backlog = split_has_backlog, .pending_records = pending_records, \
-     .committed = committed, .settle = settle}
+     .describe_split = describe_split, .committed = committed, .settle = settle}
 
 const struct weir_source_vtable weir__kafka_source = KAFKA_SOURCE("kafka");
 const struct weir_source_vtable weir__upsert_kafka_source = KAFKA_SOURCE("upsert-kafka");

@@ -101,7 +101,7 @@ class Samples(unittest.TestCase):
         server = socket.create_server(("127.0.0.1", 0))  # it never answers
         self.addCleanup(server.close)
         url = f"http://127.0.0.1:{server.getsockname()[1]}/"
-        source, sink = self.run_keyed(1_000_000, f"'connector' = 'http', 'url' = '{url}', 'format' = 'json'")
+        source, sink = self.run_keyed(1_000_000, f"'connector' = 'http-sink', 'url' = '{url}', 'format' = 'json'")
         wait_for(lambda: all((of["connector"] or 0) > 0.9 for of in self.subtasks(sink)), "the sink waits for its server")
         wait_for(lambda: all((of["figures"]["waiting"] or 0) > 0.9 for of in self.subtasks(source)), "the source waits for room")
         self.assertEqual([of["figures"]["waiting"] for of in self.subtasks(sink)], [0, 0])

@@ -113,7 +113,7 @@ static int64_t read_clock(const struct weir_clock *clock)
 
 static void set_up(void)
 {
-    static const struct weir_clock clock = {.mono_ns = read_clock};
+    static const struct weir_clock clock = {.mono_ns = read_clock, .wall_ms = read_clock};
     server = (struct server){0};
     weir_rand_init(&server.rand, 7);
     writer = (struct weir_writer_vtable){.client = {"script", .open = scripted_open, .close = scripted_close}, .write = scripted_write};

@@ -169,6 +169,7 @@ void weir__jm_work(struct weir_jm *jm)
     }
     weir__jm_replace_tick(jm);
     weir__jm_results_tick(jm);
+    weir__jm_samples_tick(jm);
     weir__jm_meet_all(jm);
     weir__jm_known_save(jm);
     if (weir_jm_peers_deadline_ms(jm->peers) <= now.mono_ms) {
@@ -335,6 +336,7 @@ enum weir_rc weir_jm_create(const struct weir_jm_options *options, struct weir_j
     jm->options = *options;
     weir_owner_take(&jm->owner);
     jm->links = weir_hmap_create(0);
+    jm->samples = weir__jm_samples_create();
     jm->results.readers = weir_hmap_create(0);
     jm->dashboards.watched = weir_hmap_create(0);
     jm->executor.submit = executor_submit;
@@ -451,6 +453,7 @@ void weir_jm_destroy(struct weir_jm *jm)
     weir_dir_lock_close(jm->lock);
     weir_hmap_destroy(jm->links);
     weir_free(jm->health.records);
+    weir__jm_samples_destroy(jm->samples);
     weir__jm_results_fini(jm);
     weir__jm_panels_fini(jm);
     weir_mailbox_destroy(jm->mailbox);

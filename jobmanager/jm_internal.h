@@ -115,6 +115,7 @@ struct weir_jm {
         size_t count;
         bool is_stale;
     } health; /* jm_health.c */
+    struct weir_jm_samples *samples;
     struct {
         struct weir_hmap *readers; /* by job id */
         uint64_t epoch;            /* in which the jobs were last searched for SELECTs */
@@ -219,6 +220,15 @@ void weir__jm_panels_forget(struct weir_jm *jm, const char *name);
 void weir__jm_panels_fini(struct weir_jm *jm);
 /* jm_dashboards.c: answers DASHBOARD_VIEW. */
 void weir__jm_dashboards_serve(struct weir_jm *jm, struct weir_rpc_request *request_take);
+
+/* jm_samples.c. destroy comes after the pools' and accepts NULL. serve answers TASK_SAMPLE. tick samples the
+ * own process and forgets what has ended; it needs no deadline. show adds the samples to a view. */
+struct weir_jm_samples *weir__jm_samples_create(void);
+void weir__jm_samples_destroy(struct weir_jm_samples *samples);
+void weir__jm_samples_serve(struct weir_jm *jm, struct weir_rpc_request *request_take);
+void weir__jm_samples_tick(struct weir_jm *jm);
+void weir__jm_samples_show_job(const struct weir_jm *jm, struct weir_job_view *view);
+void weir__jm_samples_show_tm(const struct weir_jm *jm, struct weir_tm_view *view);
 
 /* jm_replace.c */
 void weir__jm_replace_tick(struct weir_jm *jm);

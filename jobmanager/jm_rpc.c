@@ -413,6 +413,9 @@ static void handle_request(struct weir_jm *jm, struct weir_rpc_request *request)
     case WEIR_METHOD_TASK_STATE:
         handle_task_state(jm, request);
         return;
+    case WEIR_METHOD_TASK_SAMPLE:
+        weir__jm_samples_serve(jm, request);
+        return;
     case WEIR_METHOD_CHECKPOINT_ACK:
         handle_ckpt_ack(jm, request);
         return;

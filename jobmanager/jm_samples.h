@@ -14,29 +14,10 @@
 /* The bad records of so many jobs are kept. Beyond it, those of ended jobs go, the oldest first. */
 enum { WEIR_JM_REJECTED_JOBS_MAX = 1000 };
 
-struct weir_jm_samples;
-struct weir_rpc_request;
-
 /* The job's newest bad records, also after its end; never NULL. Borrowed as a view is. */
 const struct weir_rejected *weir_jm_rejected(const struct weir_jm *jm, const char *job_id);
 
 /* Of this JobManager, leading or not; at most a few seconds old. It has no budget, so memory is 0. */
 struct weir_process_sample weir_jm_own_process(const struct weir_jm *jm);
-
-/* --- for the other files of the JobManager --- */
-
-struct weir_jm_samples *weir__jm_samples_create(void);
-/* After the pools were destroyed. Accepts NULL. */
-void weir__jm_samples_destroy(struct weir_jm_samples *samples);
-
-/* Answers TASK_SAMPLE. */
-void weir__jm_samples_serve(struct weir_jm *jm, struct weir_rpc_request *request_take);
-
-/* Samples the own process, and forgets what has ended, when that is due. It needs no deadline of its own. */
-void weir__jm_samples_tick(struct weir_jm *jm);
-
-/* Set `rates` and `sample` of the job's tasks, and `process` of the TaskManager. */
-void weir__jm_samples_show_job(const struct weir_jm *jm, struct weir_job_view *view);
-void weir__jm_samples_show_tm(const struct weir_jm *jm, struct weir_tm_view *view);
 
 #endif

@@ -17,6 +17,7 @@
 #include "proto/control.pb-c.h"
 #include "proto/methods.h"
 #include "proto/pb.h"
+#include "proto/sample_codec.h"
 
 enum { WAIT_MS = 90000 };
 
@@ -30,6 +31,7 @@ struct fixture {
     bool started, asked, answer;
     enum weir_job_state state;
     uint32_t tms;
+    struct weir_task_view task; /* subtask 1, as look_at_task saw it */
     bool called;
     enum weir_rc call_rc;
     struct weir_buf call_body;
@@ -394,6 +396,57 @@ START_TEST(a_job_survives_the_job_manager)
 }
 END_TEST
 
+static void look_at_task(void *payload)
+{
+    struct fixture *f = payload;
+    struct weir_job_view job;
+    ck_assert(weir_jm_job_find(f->jm, weir_slice_str(jm_test_job_id), &job));
+    ck_assert_ptr_null(job.tasks[0].sample);
+    f->task = job.tasks[1];
+    look(f);
+}
+
+static enum weir_rc tm_sample(struct fake *tm, uint64_t epoch, uint32_t attempt, uint32_t fullest_vertex)
+{
+    struct weir_buf body = {0};
+    weir_sample_put_sender(jm_test_tm_id, epoch, &body);
+    weir_sample_put_task(&(struct weir_sampled_task){.job_id = jm_test_job_id, .attempt = attempt, .subtask = 1,
+                                                     .rates = {.known = true}, .sample.fullest_vertex = fullest_vertex}, &body);
+    enum weir_rc rc = tm_call(tm, WEIR_METHOD_TASK_SAMPLE, weir_buf_slice(&body));
+    weir_buf_fini(&body);
+    ask(tm->f, look_at_task);
+    return rc;
+}
+
+START_TEST(views_show_samples_of_the_present_attempt_only)
+{
+    struct fixture f;
+    struct fake tm;
+    struct weir_error err;
+    fixture_init(&f);
+    ck_assert_int_eq(weir_config_set_pair(f.config, "heartbeat.timeout=20s", &err), WEIR_OK);
+    jm_start(&f);
+    ck_assert_msg(f.created == WEIR_OK, "%s", f.err.text);
+    tm_start(&tm, &f);
+    tm_connect(&tm);
+    uint64_t epoch = tm_register(&tm, WEIR__CONTROL__TASK_STATE__TASK_CREATED);
+    ask(&f, submit);
+    wait_for_count(&f, &f.deployments, 1);
+    (void)tm_register(&tm, WEIR__CONTROL__TASK_STATE__TASK_RUNNING);
+    ck_assert(tm_sample(&tm, epoch + 1, 1, 0) == WEIR_STALE && f.task.sample == NULL);
+    ck_assert(tm_sample(&tm, epoch, 2, 0) == WEIR_OK && f.task.sample == NULL);
+    ck_assert(tm_sample(&tm, epoch, 1, 1) == WEIR_OK && f.task.sample == NULL); /* the job has no such vertex */
+    ck_assert(tm_sample(&tm, epoch, 1, 0) == WEIR_OK && f.task.sample != NULL && f.task.rates.known);
+    (void)tm_register(&tm, WEIR__CONTROL__TASK_STATE__TASK_FINISHED);
+    ask(&f, look_at_task);
+    ck_assert(!f.task.rates.known);
+    weir_rpc_client_destroy(tm.client);
+    weir_rpc_server_destroy(tm.server);
+    jm_stop(&f);
+    fixture_fini(&f);
+}
+END_TEST
+
 START_TEST(a_closed_connection_is_noticed_at_once)
 {
     struct fixture f;
@@ -586,6 +639,7 @@ Suite *jm_suite(void)
     Suite *suite = suite_create("jm");
     TCase *tcase = tcase_create("jm");
     tcase_add_test(tcase, a_job_survives_the_job_manager);
+    tcase_add_test(tcase, views_show_samples_of_the_present_attempt_only);
     tcase_add_test(tcase, a_closed_connection_is_noticed_at_once);
     tcase_add_test(tcase, the_time_this_process_was_away_is_not_held_against_others);
     tcase_add_test(tcase, a_release_that_does_not_know_the_level_may_not_take_part);

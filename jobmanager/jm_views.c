@@ -22,6 +22,7 @@ void weir_jm_job_view(struct weir_jm *jm, uint32_t i, struct weir_job_view *out_
 {
     weir_dispatcher_job_view(jm->dispatcher, i, weir__jm_now(jm), out_view);
     weir__jm_health_show(jm, out_view);
+    weir__jm_samples_show_job(jm, out_view);
 }
 
 void weir_jm_job_counts(const struct weir_jm *jm, uint32_t out_counts[WEIR_JOB_STATE_COUNT_])
@@ -65,6 +66,7 @@ bool weir_jm_job_find(struct weir_jm *jm, struct weir_slice id_or_name, struct w
     if (found != NULL) {
         weir_job_view(found, weir__jm_now(jm), out_view);
         weir__jm_health_show(jm, out_view);
+        weir__jm_samples_show_job(jm, out_view);
     }
     return found != NULL;
 }
@@ -108,6 +110,7 @@ void weir_jm_tm_view(struct weir_jm *jm, uint32_t i, struct weir_tm_view *out_vi
                                       .cpu_cores = tm->info.cpu_cores,
                                       .pid = tm->info.pid,
                                       .version = tm->info.version};
+    weir__jm_samples_show_tm(jm, out_view);
 }
 
 const struct weir_config *weir_jm_config(const struct weir_jm *jm)

@@ -673,6 +673,12 @@ static enum weir_rc open_services(struct weir_tm *tm, struct weir_error *err)
                                &tm->jm, err);
 }
 
+static bool send_sample(void *ctx, struct weir_buf *body, void (*done)(void *done_ctx, enum weir_rc rc, struct weir_slice reply), void *done_ctx)
+{
+    const struct weir_tm *tm = ctx;
+    return weir_tm_link_send_sample(tm->jm, body, done, done_ctx);
+}
+
 static void stop_deadline(void *ctx)
 {
     struct weir_tm *tm = ctx;
@@ -710,8 +716,9 @@ enum weir_rc weir_tm_create(const struct weir_config *config, struct weir_machin
                     .dir = weir_config_string(config, WEIR_CFG_TM_TMP_DIR)},
         .timers = &tm->timers,
         .attempts = tm->attempts,
-        .link = tm->jm,
         .window_ms = weir_config_int(config, WEIR_CFG_HISTORY_INTERVAL),
+        .send = send_sample,
+        .ctx = tm,
     });
     *out_tm = tm;
     return WEIR_OK;

@@ -156,7 +156,7 @@ static void send_next(struct weir_tm_samples *samples)
     process.memory = sum_memory(&message, samples->options.attempts);
     weir_sample_put_process(&process, &message.body);
     put_tasks(samples, &message);
-    samples->in_round = weir_tm_link_send_sample(samples->options.link, &message.body, round_answered, samples);
+    samples->in_round = samples->options.send(samples->options.ctx, &message.body, round_answered, samples);
     samples->losses += !samples->in_round;
     weir_buf_fini(&message.body);
     weir_hmap_destroy(message.jobs);
@@ -213,7 +213,7 @@ void weir_tm_samples_task_changed(struct weir_tm_samples *samples, const struct 
     uint64_t seen = 0;
     weir_task_read_rejected(status->ended_task, &seen, &rejected);
     weir_sample_put_rejected(status->job_id, &rejected, &body);
-    if (body.len > 0 && weir_tm_link_send_sample(samples->options.link, &body, final_answered, samples)) {
+    if (body.len > 0 && samples->options.send(samples->options.ctx, &body, final_answered, samples)) {
         samples->final_messages++;
     }
     weir_buf_fini(&body);

@@ -14,7 +14,7 @@
 #define WEIR_TASKMANAGER_TM_SAMPLES_H
 
 #include "proto/sample_process.h"
-#include "taskmanager/tm_link.h"
+#include "taskmanager/tm_attempts.h"
 
 struct weir_tm_samples;
 
@@ -22,8 +22,10 @@ struct weir_tm_samples_options {
     struct weir_process_sampler_options process;
     struct weir_timers *timers;
     struct weir_tm_attempts *attempts;
-    struct weir_tm_link *link;
     int64_t window_ms; /* that rates cover until a leader has named its own */
+    /* As weir_tm_link_send_sample. */
+    bool (*send)(void *ctx, struct weir_buf *body, void (*done)(void *done_ctx, enum weir_rc rc, struct weir_slice reply), void *done_ctx);
+    void *ctx;
 };
 
 /* Starts sampling. Options are copied; what they point to is used until the mailbox is closed. */

@@ -212,6 +212,14 @@ void weir_tls_destroy(struct weir_tls *tls)
     weir_free(tls);
 }
 
+int64_t weir_tls_certificate_ends_ms(struct weir_tls *tls)
+{
+    weir_mutex_lock(&tls->mutex);
+    int64_t ends_ms = tls->identity->info.not_after_ms;
+    weir_mutex_unlock(&tls->mutex);
+    return ends_ms;
+}
+
 void weir_tls_stats(struct weir_tls *tls, struct weir_tls_stats *out_stats)
 {
     weir_mutex_lock(&tls->mutex);

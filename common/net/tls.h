@@ -58,6 +58,9 @@ enum weir_rc weir_tls_create_configured(const struct weir_config *config, const 
 /* No stream of it is there any more. Blocks; never from a library callback. Accepts NULL. */
 void weir_tls_destroy(struct weir_tls *tls);
 
+/* When the certificate in use ends, in milliseconds since 1970. Any thread. */
+int64_t weir_tls_certificate_ends_ms(struct weir_tls *tls);
+
 /* Any thread. */
 void weir_tls_stats(struct weir_tls *tls, struct weir_tls_stats *out_stats);
 

@@ -3,6 +3,8 @@
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 
+#include <stdio.h>
+
 enum phase { IDLE, BEGINNING, PREPARING, COLLECTING, STORING, COMPLETING, ABORTING };
 
 /* WAITING: for the tasks to report to a new leader, or to begin: nobody is told anything. PAUSED: for some of them. */
@@ -56,6 +58,11 @@ struct weir_ckpt_coordinator {
     bool last_done; /* (CKPT-5) */
     int64_t failures; /* in a row */
     int64_t excused_until_ms; /* CKPT-7 */
+    struct {
+        uint64_t id; /* 0: no task is known to wait */
+        uint32_t task;
+        char text[400];
+    } barrier_wait;
     struct notice notices[NOTICES];
     struct weir_ckpt_view history[WEIR_CKPT_HISTORY_MAX]; /* strings owned */
     uint32_t nhistory;
@@ -678,12 +685,24 @@ static int64_t timeout_at_ms(const struct weir_ckpt_coordinator *coord)
     return waits && coord->settings.timeout_ms > 0 ? coord->began_mono_ms + coord->settings.timeout_ms : INT64_MAX;
 }
 
+void weir_ckpt_coordinator_barrier_wait(struct weir_ckpt_coordinator *coord, uint64_t id, uint32_t task, const char *text)
+{
+    if (id != 0 && id == coord->id && (coord->barrier_wait.id != id || task <= coord->barrier_wait.task)) {
+        coord->barrier_wait.id = id;
+        coord->barrier_wait.task = task;
+        (void)snprintf(coord->barrier_wait.text, sizeof(coord->barrier_wait.text), "; %s", text);
+    } else if (task == coord->barrier_wait.task) {
+        coord->barrier_wait.id = 0;
+    }
+}
+
 void weir_ckpt_coordinator_tick(struct weir_ckpt_coordinator *coord, struct weir_now now)
 {
     if (timeout_at_ms(coord) <= now.mono_ms) {
         struct weir_error why;
-        (void)weir_error_set(&why, WEIR_TIMEOUT, "it took longer than execution.checkpointing.timeout: %u of %u tasks have acknowledged",
-                             coord->nacked, coord->ntasks);
+        (void)weir_error_set(&why, WEIR_TIMEOUT, "it took longer than execution.checkpointing.timeout: %u of %u tasks have acknowledged%s",
+                             coord->nacked, coord->ntasks,
+                             coord->barrier_wait.id == coord->id && coord->phase == COLLECTING ? coord->barrier_wait.text : "");
         abort_pending(coord, why.text, now);
     }
     for (int i = 0; i < NOTICES; i++) {

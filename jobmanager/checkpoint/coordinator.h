@@ -130,6 +130,9 @@ enum weir_rc weir_ckpt_coordinator_ack(struct weir_ckpt_coordinator *coord, uint
 void weir_ckpt_coordinator_decline(struct weir_ckpt_coordinator *coord, uint32_t attempt, uint64_t id, const char *text, struct weir_now now);
 /* A task waits for a server now (CKPT-7). It has no effects. */
 void weir_ckpt_coordinator_outage(struct weir_ckpt_coordinator *coord, struct weir_now now);
+/* A task waits for the barrier of checkpoint `id`, as `text` says; id 0: it waits for none. If the checkpoint
+ * expires, its failure quotes the waiting task that is furthest upstream. Nothing is decided by it. */
+void weir_ckpt_coordinator_barrier_wait(struct weir_ckpt_coordinator *coord, uint64_t id, uint32_t task, const char *text);
 
 /* --- answers ---------------------------------------------------------------------------------------------------------- */
 void weir_ckpt_coordinator_prepared(struct weir_ckpt_coordinator *coord, uint64_t id, enum weir_rc rc, const char *text, struct weir_now now);

@@ -13,6 +13,7 @@
 #include "jobmanager/rest/rest_job.h"
 #include "jobmanager/rest/rest_level.h"
 #include "jobmanager/rest/rest_metrics.h"
+#include "jobmanager/rest/rest_rejected.h"
 #include "jobmanager/rest/rest_request.h"
 #include "jobmanager/rest/rest_results.h"
 #include "jobmanager/rest/rest_savepoints.h"
@@ -574,6 +575,7 @@ const struct weir_rest_route weir_rest_routes[] = {
     {"POST", "/jobs/:jobid/gc", post_gc, WEIR_REST_LEADER},
     {"GET", "/jobs/:jobid/plan", get_job_plan, WEIR_REST_LEADER},
     {"GET", "/jobs/:jobid/exceptions", get_job_exceptions, WEIR_REST_LEADER},
+    {"GET", "/jobs/:jobid/rejected", weir_rest_rejected_get, WEIR_REST_LEADER},
     {"GET", "/jobs/:jobid/checkpoints", get_job_checkpoints, WEIR_REST_LEADER},
     {"GET", "/jobs/:jobid/checkpoints/config", get_job_checkpoints_config, WEIR_REST_LEADER},
     {"GET", "/jobs/:jobid/server-check", get_server_check, WEIR_REST_LEADER},

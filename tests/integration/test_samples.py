@@ -6,6 +6,7 @@ import re
 import socket
 import unittest
 
+import kafka
 from cluster import ROOT, Cluster, wait_for
 from servers import soak_only
 
@@ -33,8 +34,13 @@ INSERT INTO firsts SELECT k, n FROM (
   FROM (SELECT CASE WHEN MOD(n, 3) = 0 THEN 0 ELSE n END AS k, n FROM numbers)) WHERE place = 1;
 """
 
+NOWHERE = """\
+SET 'parallelism.default' = '1';
+CREATE TEMPORARY TABLE nowhere (n BIGINT) WITH ('connector' = 'blackhole');
+"""
 
-class Samples(unittest.TestCase):
+
+class Base(unittest.TestCase):
     def start(self, **options):
         self.cluster = Cluster(options=["history.interval=1s"], checkpoints=True, **options)
         self.addCleanup(self.cluster.close)
@@ -56,6 +62,8 @@ class Samples(unittest.TestCase):
     def subtasks(self, vertex):
         return [subtask["weir"] for subtask in self.cluster.get(f"/jobs/{self.job}/vertices/{vertex}")["subtasks"]]
 
+
+class Samples(Base):
     def test_a_job_that_has_ended_shows_its_newest_bad_records(self):
         cluster = self.start()
         lines = [b'{"n": "bad %d \xff%s"}' % (n, b"x" * 300) if n % 4 == 0 else b'{"n": %d}' % n for n in range(1, 101)]
@@ -108,6 +116,19 @@ class Samples(unittest.TestCase):
         self.assertEqual([of["connector"] for of in self.subtasks(source)], [0, 0])
 
     @soak_only
+    def test_a_lookup_whose_server_is_silent_waits_for_its_connector(self):
+        self.start()
+        server = socket.create_server(("127.0.0.1", 0))  # it never answers
+        self.addCleanup(server.close)
+        self.submit(NOWHERE + f"""
+            CREATE TEMPORARY TABLE numbers (n BIGINT) WITH ('connector' = 'datagen', 'rows-per-second' = '1000000');
+            CREATE TEMPORARY TABLE names (n BIGINT) WITH ('connector' = 'http', 'url' = 'http://127.0.0.1:{server.getsockname()[1]}/',
+                                                          'format' = 'json');
+            INSERT INTO nowhere SELECT o.n FROM numbers AS t JOIN names FOR SYSTEM_TIME AS OF PROCTIME() AS o ON o.n = t.n;""")
+        (vertex,) = self.cluster.get(f"/jobs/{self.job}")["vertices"]
+        wait_for(lambda: any((of["connector"] or 0) > 0.9 for of in self.subtasks(vertex["id"])), "the lookup waits for its server")
+
+    @soak_only
     @unittest.skipUnless((FAILPOINTS / "weir-taskmanager").exists(), "no daemons with failpoints: run `make failpoints`")
     def test_a_checkpoint_that_expires_names_the_missing_barrier(self):
         cluster = self.start(taskmanagers=0, build=FAILPOINTS)
@@ -129,6 +150,28 @@ class Samples(unittest.TestCase):
             records = wait_for(lambda: cluster.get(f"/jobs/{job}/rejected")["records"], "the bad record")
             self.assertEqual([record["bytes"] for record in records], ["broken"], json.dumps(records))
             cluster.kill_leader()
+
+
+class Partitions(Base):
+    @soak_only
+    def test_partitions_show_their_offsets_times_and_bad_records(self):
+        broker = kafka.broker()
+        topic = broker.topic("sampled", 2)
+        broker.produce(topic, [(0, '{"n": 9000}'), (0, "broken"), (0, '{"n": 8000}'), (1, '{"n": 5000}')])
+        self.start()
+        self.submit(NOWHERE + f"""
+            CREATE TEMPORARY TABLE records (n BIGINT, t AS TO_TIMESTAMP_LTZ(n, 3), WATERMARK FOR t AS t) WITH ('connector' = 'kafka',
+              'topic' = '{topic}', 'properties.bootstrap.servers' = '{broker.servers}', 'scan.startup.mode' = 'earliest-offset',
+              'format' = 'json', 'on-error' = 'skip');
+            INSERT INTO nowhere SELECT n FROM records WHERE t IS NOT NULL;""")
+        (vertex,) = self.cluster.get(f"/jobs/{self.job}")["vertices"]
+
+        def splits():
+            return [(split["name"], split["position"], split["end"], split["eventTime"], split["skipped"], split["silent"] > 1000)
+                    for subtask in self.subtasks(vertex["id"]) for split in subtask["splits"]]
+
+        expected = [(f"{topic} [1]", 1, 1, 5000, 0, True), (f"{topic} [0]", 3, 3, 9000, 1, True)]
+        wait_for(lambda: splits() == expected, "both partitions, the one that is behind first")
 
 
 if __name__ == "__main__":

@@ -28,7 +28,7 @@ struct weir_split_sample {
 
 struct weir_key_group_share {
     uint32_t key_group;
-    float share; /* of the rows that the task sent by key since its last sample, from 0 to 1 */
+    float share; /* of the rows that the task lately sent by key, from 0 to 1; an estimate */
 };
 
 /* A task that has got the barrier of a checkpoint on some of its channels, and waits for the others. */

@@ -10,10 +10,12 @@
 #include "common/base/assert.h"
 #include "common/base/buf.h"
 #include "common/base/clock.h"
+#include "common/base/hash.h"
 #include "common/base/list.h"
 #include "common/base/mem.h"
 #include "common/base/version.h"
 #include "common/net/address.h"
+#include "common/net/http_identity.h"
 #include "common/net/keeper.h"
 #include "common/runtime/sync.h"
 
@@ -21,13 +23,19 @@
 #include <inttypes.h>
 #include <microhttpd.h>
 #include <netdb.h>
+#include <netinet/in.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <strings.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
-enum { IDLE_MIN_MS = 1000 /* a connection on which nothing is asked for so long may go when there are too many */ };
+enum {
+    IDLE_MIN_MS = 1000,     /* a connection on which nothing is asked for so long may go when there are too many */
+    STRANGER_MIN_MS = 2000, /* the time in which each of many connections at once can show its token */
+    PEER_BUCKETS = 4096,    /* addresses that share a bucket share their allowance of strangers */
+    LOG_EVERY_MS = 10000,
+};
 
 enum request_state { REQUEST_READING, REQUEST_ASKED, REQUEST_ANSWERED };
 
@@ -37,6 +45,11 @@ struct connection {
     int fd;
     bool idle;           /* no request has begun that we know of */
     bool cut;
+    bool is_stranger;    /* (HTTP-5) */
+    bool awaits_body;    /* the head has come, and nothing has been answered */
+    struct weir_http_peer peer;
+    uint32_t peer_bucket;
+    struct weir_http_identity *identity; /* NULL: plain HTTP */
     int64_t idle_ms;     /* monotonic; when it became idle */
     int64_t deadline_ms; /* monotonic; when the headers or the body must be here; INT64_MAX: we are to move */
 };
@@ -49,15 +62,19 @@ struct pair {
 
 struct weir_http_request {
     struct weir_list node; /* in `asked` while ASKED */
-    struct weir_http_server *server;
+    struct weir_http_server *server;   /* NULL: made by weir_http_request_create */
     struct MHD_Connection *connection; /* NULL once it is completed */
+    weir_http_answer_fn *done;         /* only without a server */
+    void *done_ctx;
+    struct weir_http_peer peer;
+    void *note;
     struct weir_arena *arena;
     const char *method;
     const char *path;
     struct pair *query;
     struct pair *headers;
     struct weir_buf body;
-    bool body_too_large, out_of_memory; /* why the body was dropped */
+    bool body_too_large, out_of_memory, body_unwanted; /* why the body was dropped */
     uint64_t discarded_bytes;           /* since then */
     uint32_t refs;
     enum request_state state;
@@ -73,12 +90,16 @@ struct weir_http_server {
     struct weir_mem *mem; /* outlives all requests */
     const struct weir_log *log;
     weir_http_handler_fn *handler;
+    weir_http_screen_fn *screen;
+    size_t note_bytes;
     void *ctx;
 
     struct weir_mutex mutex; /* guards what follows and the requests' states */
     struct weir__keeper keeper;
     struct weir_list connections; /* oldest first */
     uint32_t nconnections, nidle, connections_max;
+    struct weir_http_identity *identity;
+    int64_t strangers_logged_ms;
     struct weir_list asked;
     uint32_t refs; /* the owner's, one per request */
     bool stopping;
@@ -91,6 +112,7 @@ static void server_unref_unlock(struct weir_http_server *server)
     bool last = server->refs == 0;
     weir_mutex_unlock(&server->mutex);
     if (last) {
+        weir_http_identity_unref(server->identity);
         weir_mutex_fini(&server->mutex);
         weir_free(server);
     }
@@ -131,7 +153,7 @@ static const struct {
                                 "form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types 'none'"},
 };
 
-static struct MHD_Response *response_create(const char *content_type, struct weir_slice body)
+static struct MHD_Response *response_create(const struct weir_http_field *headers, struct weir_slice body)
 {
     struct MHD_Response *response =
         MHD_create_response_from_buffer_with_free_callback(body.len, weir_strndup(body.data, body.len), weir_free);
@@ -140,8 +162,8 @@ static struct MHD_Response *response_create(const char *content_type, struct wei
         enum MHD_Result guarded = MHD_add_response_header(response, guards[i].name, guards[i].value);
         weir_assert(guarded == MHD_YES);
     }
-    if (content_type != NULL) {
-        enum MHD_Result added = MHD_add_response_header(response, MHD_HTTP_HEADER_CONTENT_TYPE, content_type);
+    for (const struct weir_http_field *header = headers; header->name != NULL; header++) {
+        enum MHD_Result added = MHD_add_response_header(response, header->name, header->value);
         weir_assert(added == MHD_YES); /* our own literals */
     }
     enum MHD_Result named = MHD_add_response_header(response, WEIR_RELEASE_HEADER, WEIR_VERSION);
@@ -149,7 +171,9 @@ static struct MHD_Response *response_create(const char *content_type, struct wei
     return response;
 }
 
-static struct MHD_Response *error_response_create(const char *text)
+static const struct weir_http_field json_headers[] = {{"Content-Type", "application/json"}, {NULL, NULL}};
+
+static struct weir_buf error_body_create(const char *text)
 {
     struct weir_buf body = {0};
     weir_buf_put_str(&body, "{\"errors\":[\"");
@@ -167,7 +191,13 @@ static struct MHD_Response *error_response_create(const char *text)
         }
     }
     weir_buf_put_str(&body, "\"]}");
-    struct MHD_Response *response = response_create("application/json", weir_buf_slice(&body));
+    return body;
+}
+
+static struct MHD_Response *error_response_create(const char *text)
+{
+    struct weir_buf body = error_body_create(text);
+    struct MHD_Response *response = response_create(json_headers, weir_buf_slice(&body));
     weir_buf_fini(&body);
     return response;
 }
@@ -201,13 +231,18 @@ static enum MHD_Result queue_too_many(struct MHD_Connection *connection, uint32_
 
 /* --- deadlines ------------------------------------------------------------------------------------------------------- */
 
+static struct connection *connection_of(struct MHD_Connection *handle)
+{
+    return MHD_get_connection_info(handle, MHD_CONNECTION_INFO_SOCKET_CONTEXT)->socket_context;
+}
+
 static void set_deadline_locked(struct weir_http_server *server, struct MHD_Connection *handle, bool idle, int64_t timeout_ms)
 {
-    const union MHD_ConnectionInfo *info = MHD_get_connection_info(handle, MHD_CONNECTION_INFO_SOCKET_CONTEXT);
-    struct connection *connection = info->socket_context;
+    struct connection *connection = connection_of(handle);
     int64_t now_ms = weir_clock_mono_ms(weir_clock_real());
     server->nidle += (uint32_t)idle - (uint32_t)connection->idle;
     connection->idle = idle;
+    connection->awaits_body = false;
     connection->idle_ms = now_ms;
     connection->deadline_ms = timeout_ms == INT64_MAX ? INT64_MAX : now_ms + timeout_ms;
 }
@@ -219,6 +254,35 @@ static void cut_locked(struct connection *connection)
     (void)shutdown(connection->fd, SHUT_RDWR);
 }
 
+/* MHD sends nothing while a body comes, so this goes past it. That is not possible under TLS. */
+static void say_body_too_slow(const struct connection *connection)
+{
+    char text[80];
+    (void)snprintf(text, sizeof(text), "the request's body has not come within %d s", WEIR_HTTP_IDLE_TIMEOUT_S);
+    struct weir_buf body = error_body_create(text);
+    struct weir_buf answer = {0};
+    weir_buf_put_str(&answer, "HTTP/1.1 408 Request Timeout\r\nConnection: close\r\nContent-Type: application/json\r\n");
+    for (size_t i = 0; i < sizeof(guards) / sizeof(guards[0]); i++) {
+        weir_buf_put_fmt(&answer, "%s: %s\r\n", guards[i].name, guards[i].value);
+    }
+    weir_buf_put_fmt(&answer, "Content-Length: %zu\r\n\r\n%.*s", body.len, WEIR_SLICE_ARG(weir_buf_slice(&body)));
+    (void)send(connection->fd, answer.data, answer.len, MSG_DONTWAIT | MSG_NOSIGNAL);
+    weir_buf_fini(&answer);
+    weir_buf_fini(&body);
+}
+
+static struct weir_http_peer peer_of(struct MHD_Connection *handle)
+{
+    const struct sockaddr *address = MHD_get_connection_info(handle, MHD_CONNECTION_INFO_CLIENT_ADDRESS)->client_addr;
+    struct weir_http_peer peer = {.bytes = {[10] = 0xff, [11] = 0xff}};
+    if (address->sa_family == AF_INET6) {
+        memcpy(peer.bytes, (const char *)address + offsetof(struct sockaddr_in6, sin6_addr), 16);
+    } else {
+        memcpy(peer.bytes + 12, (const char *)address + offsetof(struct sockaddr_in, sin_addr), 4);
+    }
+    return peer;
+}
+
 /* On MHD's thread. The socket is open from the first to the second call. */
 static void on_connection(void *ctx, struct MHD_Connection *handle, void **context, enum MHD_ConnectionNotificationCode code)
 {
@@ -228,6 +292,13 @@ static void on_connection(void *ctx, struct MHD_Connection *handle, void **conte
     if (code == MHD_CONNECTION_NOTIFY_STARTED) {
         connection = weir_calloc(1, sizeof(*connection));
         connection->fd = MHD_get_connection_info(handle, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
+        connection->peer = peer_of(handle);
+        connection->peer_bucket = (uint32_t)(weir_hash_bytes(&connection->peer, sizeof(connection->peer), 0) % PEER_BUCKETS);
+        connection->is_stranger = server->screen != NULL;
+        if (server->identity != NULL) {
+            connection->identity = weir_http_identity_ref(server->identity);
+            weir_http_identity_use(server->identity, MHD_get_connection_info(handle, MHD_CONNECTION_INFO_GNUTLS_SESSION)->tls_session);
+        }
         *context = connection;
         server->nconnections++;
         weir_list_push_back(&server->connections, &connection->node);
@@ -237,9 +308,34 @@ static void on_connection(void *ctx, struct MHD_Connection *handle, void **conte
         server->nconnections--;
         server->nidle -= connection->idle;
         weir_list_remove(&connection->node);
+        weir_http_identity_unref(connection->identity);
         weir_free(connection);
     }
     weir_mutex_unlock(&server->mutex);
+}
+
+/* (HTTP-5) Returns when to look again. */
+static int64_t cut_strangers_locked(struct weir_http_server *server, int64_t now_ms)
+{
+    uint16_t counts[PEER_BUCKETS] = {0};
+    int64_t rest_ms = WEIR__KEEPER_REST_MS;
+    for (struct weir_list *node = server->connections.prev; node != &server->connections; node = node->prev) { /* the newest stay */
+        struct connection *connection = WEIR_CONTAINER_OF(node, struct connection, node);
+        if (!connection->is_stranger || connection->cut || ++counts[connection->peer_bucket] <= WEIR_HTTP_STRANGERS_MAX) {
+            continue;
+        }
+        if (connection->deadline_ms == INT64_MAX || now_ms - connection->idle_ms < STRANGER_MIN_MS) {
+            rest_ms = IDLE_MIN_MS / 2;
+            continue;
+        }
+        cut_locked(connection);
+        if (now_ms - server->strangers_logged_ms >= LOG_EVERY_MS) {
+            server->strangers_logged_ms = now_ms;
+            weir_log(server->log, WEIR_LOG_WARN, "http_connections_without_token_closed", "limit_of_one_address",
+                     WEIR_LOG_INT(WEIR_HTTP_STRANGERS_MAX), NULL);
+        }
+    }
+    return rest_ms;
 }
 
 /* Ends the connections whose time is over, which is sooner when there are too many; MHD sees the end and does the rest. */
@@ -248,7 +344,8 @@ static int64_t keep_locked(void *owner)
     struct weir_http_server *server = owner;
     int64_t now_ms = weir_clock_mono_ms(weir_clock_real());
     uint32_t too_many = server->nconnections > server->connections_max ? server->nconnections - server->connections_max : 0;
-    int64_t rest_ms = too_many > 0 ? IDLE_MIN_MS : WEIR__KEEPER_REST_MS;
+    int64_t rest_ms = server->screen != NULL ? cut_strangers_locked(server, now_ms) : WEIR__KEEPER_REST_MS;
+    rest_ms = too_many > 0 && rest_ms > IDLE_MIN_MS ? IDLE_MIN_MS : rest_ms;
     for (struct weir_list *node = weir_list_first(&server->connections); node != NULL; node = weir_list_next(&server->connections, node)) {
         struct connection *connection = WEIR_CONTAINER_OF(node, struct connection, node);
         int64_t left_ms = connection->deadline_ms == INT64_MAX ? INT64_MAX : connection->deadline_ms - now_ms;
@@ -258,6 +355,9 @@ static int64_t keep_locked(void *owner)
             cut_locked(connection);
             too_many -= too_many > 0;
         } else if (left_ms <= 0) {
+            if (connection->awaits_body && connection->identity == NULL) {
+                say_body_too_slow(connection);
+            }
             cut_locked(connection);
             weir_log(server->log, WEIR_LOG_WARN, "http_request_too_slow", NULL);
         } else if (left_ms < rest_ms) {
@@ -306,7 +406,8 @@ static size_t unescape(void *ctx, struct MHD_Connection *connection, char *text)
 static enum MHD_Result on_headers(struct weir_http_server *server, struct MHD_Connection *connection, const char *path,
                                   const char *method, void **request_slot)
 {
-    (void)MHD_set_connection_option(connection, MHD_CONNECTION_OPTION_TIMEOUT, (unsigned)WEIR_HTTP_IDLE_TIMEOUT_S);
+    /* Two seconds more, so that the keeper comes first and tells a silent sender why. */
+    (void)MHD_set_connection_option(connection, MHD_CONNECTION_OPTION_TIMEOUT, (unsigned)WEIR_HTTP_IDLE_TIMEOUT_S + 2);
     weir_mutex_lock(&server->mutex);
     set_deadline_locked(server, connection, false, WEIR_HTTP_IDLE_TIMEOUT_S * 1000);
     bool too_many = server->nconnections - server->nidle > server->connections_max;
@@ -333,7 +434,14 @@ static enum MHD_Result on_headers(struct weir_http_server *server, struct MHD_Co
     request->refs = 1;
     (void)MHD_get_connection_values(connection, MHD_HEADER_KIND, copy_pair, request);
     (void)MHD_get_connection_values(connection, MHD_GET_ARGUMENT_KIND, copy_pair, request);
+    request->peer = connection_of(connection)->peer;
+    if (server->screen != NULL) {
+        request->note = weir_arena_zalloc(request->arena, server->note_bytes);
+        request->body_unwanted = !server->screen(server->ctx, request, request->note);
+    }
     weir_mutex_lock(&server->mutex);
+    connection_of(connection)->is_stranger &= request->body_unwanted;
+    connection_of(connection)->awaits_body = true;
     server->refs++;
     weir_mutex_unlock(&server->mutex);
     *request_slot = request;
@@ -344,7 +452,7 @@ static enum MHD_Result on_body(struct weir_http_request *request, const char *da
 {
     uint64_t max = request->server->body_bytes_max;
     struct weir_mem *mem = request->server->mem;
-    if (request->body_too_large || request->out_of_memory) { /* read on, so that the client sees the answer */
+    if (request->body_too_large || request->out_of_memory || request->body_unwanted) { /* read on, so that the client sees the answer */
         request->discarded_bytes += *bytes;
         if (request->discarded_bytes > max) {
             return MHD_NO; /* enough patience */
@@ -451,37 +559,38 @@ static void answer_locked(struct weir_http_request *request, unsigned status, st
     MHD_resume_connection(request->connection);
 }
 
-static void respond(struct weir_http_request *request, unsigned status, struct MHD_Response *response)
+void weir_http_respond_with(struct weir_http_request *request_take, unsigned status, const struct weir_http_field *headers,
+                            struct weir_slice body)
 {
-    weir_mutex_lock(&request->server->mutex);
-    if (request->state == REQUEST_ASKED) {
-        answer_locked(request, status, response);
+    if (request_take->server == NULL) {
+        request_take->done(request_take->done_ctx, status, headers, body);
+        weir_buf_fini(&request_take->body);
+        weir_arena_destroy(request_take->arena);
+        weir_free(request_take);
+        return;
+    }
+    struct MHD_Response *response = response_create(headers, body);
+    weir_mutex_lock(&request_take->server->mutex);
+    if (request_take->state == REQUEST_ASKED) {
+        answer_locked(request_take, status, response);
     } else {
         MHD_destroy_response(response); /* stop has answered */
     }
-    request_unref_unlock(request);
+    request_unref_unlock(request_take);
 }
 
 void weir_http_respond(struct weir_http_request *request_take, unsigned status, const char *content_type,
                        struct weir_slice body)
 {
-    respond(request_take, status, response_create(content_type, body));
-}
-
-void weir_http_respond_with(struct weir_http_request *request_take, unsigned status, const struct weir_http_field *headers,
-                            struct weir_slice body)
-{
-    struct MHD_Response *response = response_create(NULL, body);
-    for (const struct weir_http_field *header = headers; header->name != NULL; header++) {
-        enum MHD_Result added = MHD_add_response_header(response, header->name, header->value);
-        weir_assert(added == MHD_YES);
-    }
-    respond(request_take, status, response);
+    const struct weir_http_field headers[] = {{content_type != NULL ? "Content-Type" : NULL, content_type}, {NULL, NULL}};
+    weir_http_respond_with(request_take, status, headers, body);
 }
 
 void weir_http_respond_error(struct weir_http_request *request_take, unsigned status, const char *text)
 {
-    respond(request_take, status, error_response_create(text));
+    struct weir_buf body = error_body_create(text);
+    weir_http_respond_with(request_take, status, json_headers, weir_buf_slice(&body));
+    weir_buf_fini(&body);
 }
 
 void weir_http_respond_elsewhere(struct weir_http_request *request_take, unsigned status, const char *origin, const char *text)
@@ -496,11 +605,11 @@ void weir_http_respond_elsewhere(struct weir_http_request *request_take, unsigne
         weir_url_put_encoded(&location, pair->value, "");
     }
     weir_buf_put_u8(&location, '\0');
-    struct MHD_Response *response = error_response_create(text);
-    enum MHD_Result added = MHD_add_response_header(response, MHD_HTTP_HEADER_LOCATION, (const char *)location.data);
-    weir_assert(added == MHD_YES);
+    const struct weir_http_field headers[] = {json_headers[0], {"Location", (const char *)location.data}, {NULL, NULL}};
+    struct weir_buf body = error_body_create(text);
+    weir_http_respond_with(request_take, status, headers, weir_buf_slice(&body));
+    weir_buf_fini(&body);
     weir_buf_fini(&location);
-    respond(request_take, status, response);
 }
 
 const char *weir_http_request_method(const struct weir_http_request *request)
@@ -545,6 +654,67 @@ const char *weir_http_request_header(const struct weir_http_request *request, co
 struct weir_slice weir_http_request_body(const struct weir_http_request *request)
 {
     return weir_buf_slice(&request->body);
+}
+
+uint32_t weir_http_request_header_count(const struct weir_http_request *request, const char *name)
+{
+    uint32_t count = 0;
+    for (const struct pair *pair = request->headers; pair != NULL; pair = pair->next) {
+        count += strcasecmp(pair->name, name) == 0;
+    }
+    return count;
+}
+
+const void *weir_http_request_note(const struct weir_http_request *request)
+{
+    return request->note;
+}
+
+struct weir_http_peer weir_http_request_peer(const struct weir_http_request *request)
+{
+    return request->peer;
+}
+
+/* --- requests that are passed on ------------------------------------------------------------------------------------- */
+
+static const struct weir_http_field *fields_of(struct weir_arena *arena, const struct pair *list)
+{
+    size_t count = 0;
+    for (const struct pair *pair = list; pair != NULL; pair = pair->next) {
+        count++;
+    }
+    struct weir_http_field *fields = weir_arena_zalloc(arena, (count + 1) * sizeof(*fields));
+    for (struct weir_http_field *field = fields; list != NULL; list = list->next) {
+        *field++ = (struct weir_http_field){list->name, list->value};
+    }
+    return fields;
+}
+
+struct weir_http_question weir_http_request_question(struct weir_http_request *request)
+{
+    return (struct weir_http_question){.method = request->method,
+                                       .path = request->path,
+                                       .query = fields_of(request->arena, request->query),
+                                       .headers = fields_of(request->arena, request->headers),
+                                       .body = weir_buf_slice(&request->body)};
+}
+
+struct weir_http_request *weir_http_request_create(const struct weir_http_question *question, weir_http_answer_fn *done, void *ctx)
+{
+    struct weir_http_request *request = weir_calloc(1, sizeof(*request));
+    request->done = done;
+    request->done_ctx = ctx;
+    request->arena = weir_arena_create(2048);
+    request->method = weir_arena_strdup(request->arena, question->method);
+    request->path = weir_arena_strdup(request->arena, question->path);
+    for (const struct weir_http_field *field = question->query; field->name != NULL; field++) {
+        (void)copy_pair(request, MHD_GET_ARGUMENT_KIND, field->name, field->value);
+    }
+    for (const struct weir_http_field *field = question->headers; field->name != NULL; field++) {
+        (void)copy_pair(request, MHD_HEADER_KIND, field->name, field->value);
+    }
+    weir_buf_put_slice(&request->body, question->body);
+    return request;
 }
 
 /* --- start and stop -------------------------------------------------------------------------------------------------- */
@@ -595,6 +765,12 @@ static enum weir_rc listen_open(const struct weir_http_server_options *options, 
     return rc;
 }
 
+/* MHD does not start without a way to a certificate. on_connection replaces that way for each session. */
+static int give_no_certificate(void)
+{
+    return -1;
+}
+
 enum weir_rc weir_http_server_create(const struct weir_http_server_options *options, weir_http_handler_fn *handler, void *ctx,
                                      struct weir_http_server **out_server, struct weir_error *err)
 {
@@ -612,14 +788,24 @@ enum weir_rc weir_http_server_create(const struct weir_http_server_options *opti
     server->mem = options->mem;
     server->log = options->log;
     server->handler = handler;
+    server->screen = options->screen;
+    server->note_bytes = options->note_bytes;
+    server->identity = options->identity != NULL ? weir_http_identity_ref(options->identity) : NULL;
+    server->strangers_logged_ms = weir_clock_mono_ms(weir_clock_real()) - LOG_EVERY_MS;
     server->ctx = ctx;
     server->refs = 1;
     weir_list_init(&server->asked);
     weir_list_init(&server->connections);
     weir_mutex_init(&server->mutex);
     weir__keeper_init(&server->keeper, &server->mutex, keep_locked, server);
+    char versions[] = "NORMAL:-VERS-TLS1.0:-VERS-TLS1.1";
+    bool tls = options->identity != NULL;
+    struct MHD_OptionItem tls_options[] = {{tls ? MHD_OPTION_HTTPS_CERT_CALLBACK : MHD_OPTION_END, 0, (void *)give_no_certificate},
+                                           {MHD_OPTION_HTTPS_PRIORITIES, 0, versions},
+                                           {MHD_OPTION_END, 0, NULL}};
+    unsigned flags = MHD_USE_EPOLL_INTERNAL_THREAD | MHD_ALLOW_SUSPEND_RESUME | (tls ? MHD_USE_TLS : MHD_NO_FLAG);
     /* Twice the headers: MHD's pool per connection also holds the answer's headers and the body's window. */
-    server->daemon = MHD_start_daemon(MHD_USE_EPOLL_INTERNAL_THREAD | MHD_ALLOW_SUSPEND_RESUME, 0, NULL, NULL, on_access, server,
+    server->daemon = MHD_start_daemon(flags, 0, NULL, NULL, on_access, server, MHD_OPTION_ARRAY, tls_options,
                                       MHD_OPTION_LISTEN_SOCKET, fd, MHD_OPTION_CONNECTION_LIMIT,
                                       server->connections_max + WEIR_HTTP_CONNECTIONS_MORE,
                                       MHD_OPTION_CONNECTION_MEMORY_LIMIT, (size_t)(2 * WEIR_HTTP_HEADER_BYTES_MAX),
@@ -643,6 +829,15 @@ enum weir_rc weir_http_server_create(const struct weir_http_server_options *opti
 uint16_t weir_http_server_port(const struct weir_http_server *server)
 {
     return server->port;
+}
+
+void weir_http_server_set_identity(struct weir_http_server *server, struct weir_http_identity *identity)
+{
+    weir_mutex_lock(&server->mutex);
+    weir_assert(server->identity != NULL);
+    weir_http_identity_unref(server->identity);
+    server->identity = weir_http_identity_ref(identity);
+    weir_mutex_unlock(&server->mutex);
 }
 
 void weir_http_server_stop(struct weir_http_server *server)

@@ -12,6 +12,9 @@
  * [HTTP-4] Whatever a client sends costs at most a connection slot, WEIR_HTTP_HEADER_BYTES_MAX and
  *     WEIR_HTTP_BODY_BYTES_MAX, and those only until a timeout: of silence, and of the whole
  *     however slowly it comes.
+ * [HTTP-5] A server with a screen knows strangers: connections on which no request has passed the
+ *     screen yet. Of an address's strangers only WEIR_HTTP_STRANGERS_MAX may linger; further ones
+ *     are closed after two seconds. The body of a request that has not passed is never kept.
  */
 #ifndef WEIR_COMMON_NET_HTTP_SERVER_H
 #define WEIR_COMMON_NET_HTTP_SERVER_H
@@ -23,6 +26,7 @@
 enum {
     WEIR_HTTP_CONNECTIONS_MAX = 512,
     WEIR_HTTP_CONNECTIONS_MORE = 128,     /* open besides, idle or to be told 503; the kernel keeps further ones waiting */
+    WEIR_HTTP_STRANGERS_MAX = 16,         /* of one address (HTTP-5) */
     WEIR_HTTP_HEADER_BYTES_MAX = 8 << 10, /* request line and headers; beyond: 431 */
     WEIR_HTTP_BODY_BYTES_MAX = 4 << 20,   /* beyond: 413 */
     WEIR_HTTP_HEADER_TIMEOUT_S = 5,       /* until a connection's first headers are complete */
@@ -31,6 +35,11 @@ enum {
 
 struct weir_http_server;
 struct weir_http_request;
+struct weir_http_identity;
+
+/* Judges a request by its head, on the server's polling thread. False: the sender is not known, and
+ * the handler will get the request without its body. `note` is zeroed memory for the handler. */
+typedef bool weir_http_screen_fn(void *ctx, const struct weir_http_request *request, void *note);
 
 struct weir_http_server_options {
     const char *address;        /* "127.0.0.1", "::1", a host name */
@@ -40,6 +49,9 @@ struct weir_http_server_options {
     uint32_t header_timeout_ms; /* 0: WEIR_HTTP_HEADER_TIMEOUT_S; silence is measured in seconds all the same */
     struct weir_mem *mem;       /* bodies are charged here, and one that does not fit gets 429; may be NULL */
     const struct weir_log *log; /* borrowed until destroy; may be NULL */
+    struct weir_http_identity *identity; /* serves HTTPS with it (http_identity.h); NULL: plain HTTP */
+    weir_http_screen_fn *screen;         /* may be NULL */
+    size_t note_bytes;
 };
 
 typedef void weir_http_handler_fn(void *ctx, struct weir_http_request *request_take);
@@ -50,6 +62,9 @@ enum weir_rc weir_http_server_create(const struct weir_http_server_options *opti
                                      struct weir_http_server **out_server, struct weir_error *err) WEIR_CHECKED;
 
 uint16_t weir_http_server_port(const struct weir_http_server *server);
+
+/* New connections of an HTTPS server get this identity; open ones keep theirs. Any thread. */
+void weir_http_server_set_identity(struct weir_http_server *server, struct weir_http_identity *identity);
 
 /* Requests held are answered with 503 now, as are those that still come; the handler is not called any more (one call may
  * still be running). Idempotent. Any thread. */
@@ -69,6 +84,17 @@ const char *weir_http_request_query_name(const struct weir_http_request *request
 /* A header's value, or NULL. The name's case does not matter. */
 const char *weir_http_request_header(const struct weir_http_request *request, const char *name);
 struct weir_slice weir_http_request_body(const struct weir_http_request *request);
+/* What the screen has noted; NULL without a screen. */
+const void *weir_http_request_note(const struct weir_http_request *request);
+
+/* The sender's IPv6 address. An IPv4 address is given as ::ffff:a.b.c.d. */
+struct weir_http_peer {
+    uint8_t bytes[16];
+};
+
+struct weir_http_peer weir_http_request_peer(const struct weir_http_request *request);
+/* How many headers have that name. */
+uint32_t weir_http_request_header_count(const struct weir_http_request *request, const char *name);
 
 /* Answers and frees the request. body is copied; content_type may be NULL when body is empty. Any thread; does not block. */
 void weir_http_respond(struct weir_http_request *request_take, unsigned status, const char *content_type,
@@ -87,5 +113,21 @@ void weir_http_respond_with(struct weir_http_request *request_take, unsigned sta
 
 /* A redirection: the same path and query at `origin` ("http://host:port"), with the error text as body. */
 void weir_http_respond_elsewhere(struct weir_http_request *request_take, unsigned status, const char *origin, const char *text);
+
+/* A request as plain data, for passing it on to another process. Both lists end at a NULL name. */
+struct weir_http_question {
+    const char *method, *path;
+    const struct weir_http_field *query, *headers;
+    struct weir_slice body;
+};
+
+/* Borrowed until the answer. */
+struct weir_http_question weir_http_request_question(struct weir_http_request *request);
+
+/* Gets an answer on the thread that gives it. Everything is borrowed for the call. */
+typedef void weir_http_answer_fn(void *ctx, unsigned status, const struct weir_http_field *headers, struct weir_slice body);
+
+/* Makes a request that belongs to no connection, of a copy of the question. Its answer goes to `done`. */
+struct weir_http_request *weir_http_request_create(const struct weir_http_question *question, weir_http_answer_fn *done, void *ctx);
 
 #endif

@@ -10,7 +10,9 @@
 #include <mbedtls/ecp.h>
 #include <mbedtls/error.h>
 #include <mbedtls/oid.h>
+#include <mbedtls/pem.h>
 #include <mbedtls/platform_util.h>
+#include <mbedtls/sha256.h>
 #include <stdio.h>
 #include <strings.h>
 #include <sys/random.h>
@@ -18,7 +20,7 @@
 
 #define NAME_LETTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789._-"
 
-enum { SERIAL_BYTES = 16, PEM_BYTES_MAX = 8192, BACKDATE_MS = 3600 * 1000, TAG_DNS = 0x82, TAG_IP = 0x87 };
+enum { SERIAL_BYTES = 16, PEM_BYTES_MAX = 8192, BACKDATE_MS = 3600 * 1000, TAG_BITS = 0x03, TAG_SEQUENCE = 0x30, TAG_DNS = 0x82, TAG_IP = 0x87 };
 
 const mbedtls_x509_crt_profile weir__x509_profile = {
     .allowed_mds = MBEDTLS_X509_ID_FLAG(MBEDTLS_MD_SHA256) | MBEDTLS_X509_ID_FLAG(MBEDTLS_MD_SHA384) | MBEDTLS_X509_ID_FLAG(MBEDTLS_MD_SHA512),
@@ -300,6 +302,81 @@ static int set_extensions(mbedtls_x509write_cert *ctx, const struct recipe *reci
     return code;
 }
 
+/* Length in DER: one byte, or two or three. */
+static void put_length(struct weir_buf *out, size_t len)
+{
+    if (len >= 256) {
+        weir_buf_put_u8(out, 0x82);
+        weir_buf_put_u8(out, (uint8_t)(len >> 8));
+    } else if (len >= 128) {
+        weir_buf_put_u8(out, 0x81);
+    }
+    weir_buf_put_u8(out, (uint8_t)len);
+}
+
+static void put_sequence(struct weir_buf *out, struct weir_slice content)
+{
+    weir_buf_put_u8(out, TAG_SEQUENCE);
+    put_length(out, content.len);
+    weir_buf_put_slice(out, content);
+}
+
+/* ecdsa-with-SHA256 as an AlgorithmIdentifier. RFC 5758, 3.2 forbids the NULL that some releases of
+ * mbed TLS write behind it, and browsers refuse such a certificate. */
+static const uint8_t algorithm[] = {0x30, 0x0A, 0x06, 0x08, 0x2A, 0x86, 0x48, 0xCE, 0x3D, 0x04, 0x03, 0x02};
+static const uint8_t algorithm_with_null[] = {0x30, 0x0C, 0x06, 0x08, 0x2A, 0x86, 0x48, 0xCE, 0x3D, 0x04, 0x03, 0x02, 0x05, 0x00};
+
+/* Appends the certificate without that NULL, signed anew if it had one. */
+static int put_conforming_der(const mbedtls_x509_crt *crt, mbedtls_pk_context *issuer_key, struct weir_buf *out)
+{
+    const uint8_t *end = crt->tbs.p + crt->tbs.len;
+    const uint8_t *found = memmem(crt->tbs.p, crt->tbs.len, algorithm_with_null, sizeof(algorithm_with_null));
+    if (found == NULL) {
+        weir_buf_put(out, crt->raw.p, crt->raw.len);
+        return 0;
+    }
+    const uint8_t *begin = crt->tbs.p + 2 + (crt->tbs.p[1] >= 0x80 ? crt->tbs.p[1] & 0x7f : 0); /* behind tag and length */
+    struct weir_buf fields = {0}, whole = {0};
+    weir_buf_put(&fields, begin, (size_t)(found - begin));
+    weir_buf_put(&fields, algorithm, sizeof(algorithm));
+    weir_buf_put(&fields, found + sizeof(algorithm_with_null), (size_t)(end - found) - sizeof(algorithm_with_null));
+    put_sequence(&whole, weir_buf_slice(&fields));
+    unsigned char hash[32], signature[MBEDTLS_PK_SIGNATURE_MAX_SIZE];
+    size_t signature_bytes = 0;
+    int code = mbedtls_sha256_ret(whole.data, whole.len, hash, 0);
+    if (code == 0) {
+        code = mbedtls_pk_sign(issuer_key, MBEDTLS_MD_SHA256, hash, sizeof(hash), signature, &signature_bytes, weir__x509_random, NULL);
+    }
+    weir_buf_put(&whole, algorithm, sizeof(algorithm));
+    weir_buf_put_u8(&whole, TAG_BITS);
+    put_length(&whole, signature_bytes + 1);
+    weir_buf_put_u8(&whole, 0); /* no bit is unused */
+    weir_buf_put(&whole, signature, signature_bytes);
+    put_sequence(out, weir_buf_slice(&whole));
+    weir_buf_fini(&whole);
+    weir_buf_fini(&fields);
+    return code;
+}
+
+/* Replaces the certificate in `text`. */
+static int make_conforming(unsigned char text[PEM_BYTES_MAX], mbedtls_pk_context *issuer_key)
+{
+    mbedtls_x509_crt crt;
+    struct weir_buf der = {0};
+    size_t len;
+    mbedtls_x509_crt_init(&crt);
+    int code = mbedtls_x509_crt_parse(&crt, text, strlen((const char *)text) + 1);
+    if (code == 0) {
+        code = put_conforming_der(&crt, issuer_key, &der);
+    }
+    if (code == 0) {
+        code = mbedtls_pem_write_buffer("-----BEGIN CERTIFICATE-----\n", "-----END CERTIFICATE-----\n", der.data, der.len, text, PEM_BYTES_MAX, &len);
+    }
+    weir_buf_fini(&der);
+    mbedtls_x509_crt_free(&crt);
+    return code;
+}
+
 static int put_certificate(const struct recipe *recipe, struct weir_buf *out)
 {
     mbedtls_x509write_cert ctx;
@@ -324,6 +401,7 @@ static int put_certificate(const struct recipe *recipe, struct weir_buf *out)
     code = code != 0 ? code : mbedtls_x509write_crt_set_issuer_name(&ctx, recipe->issuer);
     code = code != 0 ? code : set_extensions(&ctx, recipe);
     code = code != 0 ? code : mbedtls_x509write_crt_pem(&ctx, text, sizeof(text), weir__x509_random, NULL);
+    code = code != 0 ? code : make_conforming(text, recipe->issuer_key);
     if (code == 0) {
         weir_buf_put_str(out, (const char *)text);
     }
@@ -368,18 +446,6 @@ enum weir_rc weir_x509_make_authority(const char *name, int64_t now_ms, uint32_t
     return code == 0 ? WEIR_OK : fail(err, code, "an authority could not be made");
 }
 
-/* Length in DER: one byte, or two or three. */
-static void put_length(struct weir_buf *out, size_t len)
-{
-    if (len >= 256) {
-        weir_buf_put_u8(out, 0x82);
-        weir_buf_put_u8(out, (uint8_t)(len >> 8));
-    } else if (len >= 128) {
-        weir_buf_put_u8(out, 0x81);
-    }
-    weir_buf_put_u8(out, (uint8_t)len);
-}
-
 static enum weir_rc put_alt_names(const struct weir_x509_node *node, struct weir_buf *out, struct weir_error *err)
 {
     struct weir_buf names = {0};
@@ -399,12 +465,18 @@ static enum weir_rc put_alt_names(const struct weir_x509_node *node, struct weir
         weir_buf_put_slice(&names, value);
     }
     if (names.len > 0) {
-        weir_buf_put_u8(out, 0x30);
-        put_length(out, names.len);
-        weir_buf_put_slice(out, weir_buf_slice(&names));
+        put_sequence(out, weir_buf_slice(&names));
     }
     weir_buf_fini(&names);
     return WEIR_OK;
+}
+
+enum weir_rc weir_x509_check_hosts(const char *const *hosts, uint32_t nhosts, struct weir_error *err)
+{
+    struct weir_buf names = {0};
+    enum weir_rc rc = put_alt_names(&(struct weir_x509_node){.hosts = hosts, .nhosts = nhosts}, &names, err);
+    weir_buf_fini(&names);
+    return rc;
 }
 
 static enum weir_rc check_node(const struct weir_x509_node *node, struct weir_error *err)

@@ -40,6 +40,9 @@ enum weir_rc weir_x509_make_authority(const char *name, int64_t now_ms, uint32_t
 enum weir_rc weir_x509_make_node(const struct weir_x509_node *node, struct weir_slice authority_certificate, struct weir_slice authority_key,
                                  struct weir_buf *out_pem, struct weir_error *err) WEIR_CHECKED;
 
+/* Whether a certificate can name these hosts. INVALID. */
+enum weir_rc weir_x509_check_hosts(const char *const *hosts, uint32_t nhosts, struct weir_error *err) WEIR_CHECKED;
+
 /* The first certificate of the text. INVALID. */
 enum weir_rc weir_x509_read(struct weir_slice pem, struct weir_x509_info *out_info, struct weir_error *err) WEIR_CHECKED;
 

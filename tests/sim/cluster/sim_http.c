@@ -101,6 +101,7 @@ enum weir_rc weir_http_server_create(const struct weir_http_server_options *opti
     struct weir_sim_node *node = weir_sim_node_here();
     (void)err;
     weir_assert(strcmp(options->address, node->host) == 0 && options->port != 0);
+    weir_assert(options->identity == NULL && options->screen == NULL); /* neither HTTPS nor tokens are simulated */
     struct weir_http_server *server = weir_calloc(1, sizeof(*server));
     *server = (struct weir_http_server){.node = node, .incarnation = node->incarnation, .port = options->port, .handler = handler, .ctx = ctx};
     servers[node->index] = server;
@@ -111,6 +112,12 @@ enum weir_rc weir_http_server_create(const struct weir_http_server_options *opti
 uint16_t weir_http_server_port(const struct weir_http_server *server)
 {
     return server->port;
+}
+
+void weir_http_server_set_identity(struct weir_http_server *server, struct weir_http_identity *identity)
+{
+    (void)server;
+    weir_assert(identity == NULL);
 }
 
 void weir_http_server_stop(struct weir_http_server *server)
@@ -166,6 +173,37 @@ struct weir_slice weir_http_request_body(const struct weir_http_request *request
 {
     const char *body = request->exchange->question.body;
     return weir_slice_str(body == NULL ? "" : body);
+}
+
+uint32_t weir_http_request_header_count(const struct weir_http_request *request, const char *name)
+{
+    return weir_http_request_header(request, name) != NULL;
+}
+
+const void *weir_http_request_note(const struct weir_http_request *request)
+{
+    (void)request;
+    return NULL;
+}
+
+struct weir_http_peer weir_http_request_peer(const struct weir_http_request *request)
+{
+    return (struct weir_http_peer){.bytes = {[15] = (uint8_t)request->exchange->from->index}};
+}
+
+/* No simulated client is a console, so no request is passed on. */
+struct weir_http_question weir_http_request_question(struct weir_http_request *request)
+{
+    weir_assert(request == NULL);
+    return (struct weir_http_question){0};
+}
+
+struct weir_http_request *weir_http_request_create(const struct weir_http_question *question, weir_http_answer_fn *done, void *ctx)
+{
+    (void)done;
+    (void)ctx;
+    weir_assert(question == NULL);
+    return NULL;
 }
 
 static void respond_take(struct weir_http_request *request, unsigned status, const char *elsewhere, struct weir_slice body)

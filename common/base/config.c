@@ -780,11 +780,27 @@ static enum weir_rc refuse_keyword(const struct keywords *known, const struct se
     return name_slip(weir_slice_str(setting->text), err);
 }
 
+/* Settings that mean nothing without another. */
+static const struct {
+    enum weir_config_key key, other;
+    const char *why;
+} needs[] = {
+    {WEIR_CFG_REST_PROXY_HEADER, WEIR_CFG_REST_PROXY_ADDRESSES, "name the proxy's addresses, since anybody can send that header"},
+    {WEIR_CFG_REST_PROXY_ADDRESSES, WEIR_CFG_REST_PROXY_HEADER, "name the header in which the proxy sends the user's name"},
+    {WEIR_CFG_REST_PROXY_HEADER, WEIR_CFG_REST_TOKENS_FILE, "that file gives each user a role"},
+};
+
 enum weir_rc weir_config_check(const struct weir_config *config, struct weir_error *err)
 {
     for (size_t i = 0; i < sizeof(keywords) / sizeof(keywords[0]); i++) {
         if (config->settings[keywords[i].key].resolved == NULL) {
             return refuse_keyword(&keywords[i], &config->settings[keywords[i].key], err);
+        }
+    }
+    for (size_t i = 0; i < sizeof(needs) / sizeof(needs[0]); i++) {
+        if (weir_config_string(config, needs[i].key)[0] != '\0' && weir_config_string(config, needs[i].other)[0] == '\0') {
+            return weir_error_set(err, WEIR_INVALID, "%s is set (%s), but %s is not: %s", rows[needs[i].key].name,
+                                  config->settings[needs[i].key].origin, rows[needs[i].other].name, needs[i].why);
         }
     }
     for (size_t i = 0; i < sizeof(rules) / sizeof(rules[0]); i++) {

@@ -31,7 +31,7 @@ static void print_usage(const struct weir_daemon *daemon, FILE *to)
                   "\n"
                   "  --config FILE   settings (default: $WEIR_CONF_DIR/weir.yaml, else /etc/weir/weir.yaml)\n"
                   "  -D KEY=VALUE    one setting; beats the file. `weir config show` lists them\n"
-                  "  --insecure      allow listening beyond loopback without TLS\n"
+                  "  --insecure      allow listening beyond loopback without TLS or tokens\n"
                   "  --version, --help\n",
                   daemon->name, daemon->purpose);
 }

@@ -56,6 +56,56 @@ START_TEST(pages_of_other_sites_get_nothing)
 }
 END_TEST
 
+START_TEST(listed_origins_are_served)
+{
+    static const struct {
+        const char *origin;
+        unsigned status;
+    } cases[] = {{"https://weir.example", 0}, {"https://b.example:444", 0},       {"http://weir.example", 403},
+                 {"https://b.example", 403},  {"https://weir.example.evil", 403}, {"null", 403}};
+    struct weir_error err;
+    struct weir_config *config = weir_config_create();
+    ck_assert_int_eq(weir_config_set_pair(config, "rest.origins=https://weir.example/, https://b.example:444,null", &err), WEIR_OK);
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        struct weir_rest_sender sender = {.host = "localhost:8081", .origin = cases[i].origin};
+        ck_assert_msg(weir_rest_guard_check(config, &sender, false, &err) == cases[i].status, "%s", cases[i].origin);
+    }
+    weir_config_destroy(config);
+}
+END_TEST
+
+START_TEST(only_browsers_need_a_type_that_forms_lack)
+{
+    static const char *const of_forms[] = {NULL, "", "Text/Plain;charset=UTF-8", "multipart/form-data; boundary=x", "application/x-www-form-urlencoded"};
+    struct weir_error err;
+    struct weir_config *config = weir_config_create();
+    for (size_t i = 0; i < sizeof(of_forms) / sizeof(of_forms[0]); i++) {
+        struct weir_rest_sender sender = {.host = "localhost", .is_post = true, .content_type = of_forms[i]};
+        ck_assert_uint_eq(weir_rest_guard_check(config, &sender, false, &err), 0);
+        sender.fetch_site = "same-site";
+        ck_assert_uint_eq(weir_rest_guard_check(config, &sender, false, &err), 415);
+        sender.is_console = true;
+        ck_assert_uint_eq(weir_rest_guard_check(config, &sender, false, &err), 0);
+    }
+    struct weir_rest_sender json = {.host = "localhost", .origin = "http://localhost", .is_post = true, .content_type = "application/json"};
+    ck_assert_uint_eq(weir_rest_guard_check(config, &json, false, &err), 0);
+    weir_config_destroy(config);
+}
+END_TEST
+
+START_TEST(json_is_not_nested_without_end)
+{
+    struct weir_error err;
+    char text[200] = "";
+    memset(text, '[', 64);
+    ck_assert_uint_eq(weir_rest_guard_check_body(NULL, weir_slice_str(text), &err), 0);
+    ck_assert_uint_eq(weir_rest_guard_check_body(NULL, weir_slice_str(strcat(text, "\"[\\\"[\"]{}")), &err), 0);
+    ck_assert_uint_eq(weir_rest_guard_check_body(NULL, weir_slice_str(strcat(text, "[{")), &err), 400);
+    ck_assert_ptr_nonnull(strstr(err.text, "at most 64"));
+    ck_assert_uint_eq(weir_rest_guard_check_body("application/yaml", weir_slice_str(text), &err), 0);
+}
+END_TEST
+
 Suite *rest_guard_suite(void);
 Suite *rest_guard_suite(void)
 {
@@ -63,6 +113,9 @@ Suite *rest_guard_suite(void)
     TCase *tc = tcase_create("all");
     tcase_add_test(tc, only_its_own_names_are_answered);
     tcase_add_test(tc, pages_of_other_sites_get_nothing);
+    tcase_add_test(tc, listed_origins_are_served);
+    tcase_add_test(tc, only_browsers_need_a_type_that_forms_lack);
+    tcase_add_test(tc, json_is_not_nested_without_end);
     suite_add_tcase(suite, tc);
     return suite;
 }

@@ -48,6 +48,8 @@ struct weir_rest_request {
     struct weir_route_params params;
     char user[WEIR_REST_USER_BYTES_MAX]; /* the name of the sender's token; empty where there are no tokens */
     bool is_viewer;                      /* the sender may only read, and sees no bytes of records */
+    bool is_forwarded;                   /* a standby has passed it on (rest_forward.h) */
+    uint64_t jm_thread;                  /* weir_thread_self of the JobManager's thread */
     struct weir_http_request *http; /* queries, headers, body: common/net/http_server.h */
 };
 
@@ -74,11 +76,15 @@ void weir_rest_reply_errors(struct weir_rest_request *request, unsigned status, 
 /* The same for a failed operation: the status follows from err->rc. */
 void weir_rest_reply_failure(struct weir_rest_request *request, const struct weir_error *err);
 
-/* Redirects to the same path at "host:port". */
+/* Redirects to the same path at "host:port", which serves plain HTTP. */
 void weir_rest_reply_elsewhere(struct weir_rest_request *request, const char *address, const char *text);
 
-/* A JobManager that does not lead sends the client to the one that does, or says that there is none. */
+/* A JobManager that does not lead sends the client to the one that does, or says that there is none.
+ * It passes a console's request on instead. Only for a request of which nothing has been carried out. */
 void weir_rest_reply_not_leading(struct weir_rest_request *request);
+
+/* GET /whoami */
+void weir_rest_whoami(struct weir_rest_request *request);
 
 /* HTTP's word for a return code. */
 unsigned weir_rest_status(enum weir_rc rc);

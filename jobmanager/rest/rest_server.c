@@ -5,9 +5,14 @@
 #include "common/base/mem.h"
 #include "common/base/version.h"
 #include "common/net/http_server.h"
+#include "common/runtime/thread.h"
+#include "jobmanager/rest/rest_access.h"
+#include "jobmanager/rest/rest_answer.h"
 #include "jobmanager/rest/rest_files.h"
+#include "jobmanager/rest/rest_forward.h"
 #include "jobmanager/rest/rest_guard.h"
 #include "jobmanager/rest/rest_request.h"
+#include "jobmanager/rest/rest_rights.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -27,13 +32,15 @@ struct weir_rest {
     struct weir_rest_copy *earlier; /* the newest with lines of jobs that no reader has any more; NULL: none */
     const struct weir_log *log;
     struct weir_http_server *server;
+    struct weir_rest_access *access;
+    uint64_t jm_thread;
 };
 
 /* --- answers -------------------------------------------------------------------------------------------------------- */
 
 static void reply(struct weir_rest_request *request, unsigned status, const char *content_type, struct weir_slice body)
 {
-    weir_http_respond(request->http, status, content_type, body);
+    weir_rest_answer(request->http, weir_thread_self() == request->jm_thread ? request->jm : NULL, status, content_type, body);
     weir_free(request);
 }
 
@@ -138,25 +145,35 @@ void weir_rest_reply_failure(struct weir_rest_request *request, const struct wei
     weir_rest_reply_errors(request, weir_rest_status(err->rc), err->text);
 }
 
+static void redirect(struct weir_rest_request *request, const char *scheme, const char *address, const char *text)
+{
+    char *origin = weir_strfmt("%s://%s", scheme, address);
+    weir_http_respond_elsewhere(request->http, 307, origin, text);
+    weir_free(origin);
+    weir_free(request);
+}
+
 void weir_rest_reply_not_leading(struct weir_rest_request *request)
 {
     const char *leader = weir_jm_leader_rest_address(request->jm);
     if (leader == NULL) {
         weir_rest_reply_errors(request, 503,
                                "no leader is elected: a majority of the JobManagers has to run and reach each other; running jobs go on, try again");
-        return;
+    } else if (request->is_forwarded) {
+        weir_rest_reply_errors(request, 503, "another JobManager has just become the leader; nothing was carried out, try again");
+    } else if (weir_rest_forward_is_wanted(request->http) && !weir_rest_rights_of(request->route->method, request->route->pattern).is_open) {
+        weir_rest_forward(request->jm, request->http, request->user, request->is_viewer);
+        weir_free(request);
+    } else {
+        char *text = weir_strfmt("the JobManager at %s leads", leader);
+        redirect(request, weir_config_bool(weir_jm_config(request->jm), WEIR_CFG_REST_TLS_ENABLED) ? "https" : "http", leader, text);
+        weir_free(text);
     }
-    char *text = weir_strfmt("the JobManager at %s leads", leader);
-    weir_rest_reply_elsewhere(request, leader, text);
-    weir_free(text);
 }
 
 void weir_rest_reply_elsewhere(struct weir_rest_request *request, const char *address, const char *text)
 {
-    char *origin = weir_strfmt("http://%s", address);
-    weir_http_respond_elsewhere(request->http, 307, origin, text);
-    weir_free(origin);
-    weir_free(request);
+    redirect(request, "http", address, text);
 }
 
 /* --- readers -------------------------------------------------------------------------------------------------------- */
@@ -329,66 +346,169 @@ static void refuse(struct weir_http_request *http, bool path_known)
     weir_free(text);
 }
 
-/* On the server's thread: finds the file, or finds the row and posts. Other sites' pages are refused before, and so is a client of another
- * release, whoever leads. */
-static void http_on_request(void *ctx, struct weir_http_request *http)
+/* Finds the row, and makes the request if the user's role allows it. NULL: answered. */
+static struct weir_rest_request *request_create(struct weir_rest *rest, struct weir_http_request *http, const char *user, bool is_viewer)
 {
-    struct weir_rest *rest = ctx;
-    struct weir_error err;
-    struct weir_rest_file file;
-    bool reads = strcmp(weir_http_request_method(http), "GET") == 0 || strcmp(weir_http_request_method(http), "HEAD") == 0;
-    bool is_file = reads && weir_rest_file_find(weir_http_request_path(http), &file);
-    const struct weir_rest_sender sender = {.host = weir_http_request_header(http, "Host"),
-                                            .origin = weir_http_request_header(http, "Origin"),
-                                            .fetch_site = weir_http_request_header(http, "Sec-Fetch-Site")};
-    unsigned refused = weir_rest_guard_check(weir_jm_config(rest->jm), &sender, is_file, &err);
-    if (refused != 0) {
-        weir_http_respond_error(http, refused, err.text);
-        return;
-    }
-    if (is_file) {
-        weir_rest_file_serve(&file, http);
-        return;
-    }
-    const char *release = weir_http_request_header(http, WEIR_RELEASE_HEADER);
-    if (weir_route_check_version(release != NULL ? release : weir_http_request_header(http, WEIR_VERSION_HEADER), &err) != WEIR_OK) {
-        weir_http_respond_error(http, weir_rest_status(err.rc), err.text);
-        return;
-    }
     struct weir_rest_request *request = weir_calloc(1, sizeof(*request));
+    *request = (struct weir_rest_request){
+        .rest = rest, .jm = rest->jm, .log = rest->log, .is_viewer = is_viewer, .jm_thread = rest->jm_thread, .http = http};
+    (void)snprintf(request->user, sizeof(request->user), "%s", user);
     bool path_known;
     request->route = find_route(weir_http_request_method(http), weir_http_request_path(http), &request->params, &path_known);
     if (request->route == NULL) {
         weir_free(request);
         refuse(http, path_known);
+        return NULL;
+    }
+    if (is_viewer && weir_rest_rights_of(request->route->method, request->route->pattern).needs_operator) {
+        char *text = weir_strfmt("%s has the role viewer, and %s %s needs the role operator", request->user, request->route->method,
+                                 request->route->pattern);
+        weir_rest_reply_errors(request, 403, text);
+        weir_free(text);
+        return NULL;
+    }
+    return request;
+}
+
+static bool asks_for_file(const struct weir_http_request *http, struct weir_rest_file *out_file)
+{
+    bool reads = strcmp(weir_http_request_method(http), "GET") == 0 || strcmp(weir_http_request_method(http), "HEAD") == 0;
+    return reads && weir_rest_file_find(weir_http_request_path(http), out_file);
+}
+
+static unsigned check_site(const struct weir_rest *rest, const struct weir_http_request *http, bool is_file, struct weir_error *err)
+{
+    const struct weir_rest_sender sender = {.host = weir_http_request_header(http, "Host"),
+                                            .origin = weir_http_request_header(http, "Origin"),
+                                            .fetch_site = weir_http_request_header(http, "Sec-Fetch-Site"),
+                                            .is_post = strcmp(weir_http_request_method(http), "POST") == 0,
+                                            .is_console = weir_rest_forward_is_wanted(http),
+                                            .content_type = weir_http_request_header(http, "Content-Type")};
+    return weir_rest_guard_check(weir_jm_config(rest->jm), &sender, is_file, err);
+}
+
+static bool needs_no_token(const struct weir_http_request *http)
+{
+    struct weir_route_params params;
+    bool path_known;
+    const struct weir_rest_route *route = find_route(weir_http_request_method(http), weir_http_request_path(http), &params, &path_known);
+    return route != NULL && weir_rest_rights_of(route->method, route->pattern).is_open;
+}
+
+/* On the server's thread, when the head of a request has come to a JobManager with tokens. */
+static bool http_on_head(void *ctx, const struct weir_http_request *http, void *note)
+{
+    struct weir_rest *rest = ctx;
+    struct weir_rest_verdict *verdict = note;
+    struct weir_rest_file file;
+    bool is_file = asks_for_file(http, &file);
+    verdict->status = check_site(rest, http, is_file, &verdict->why);
+    if (verdict->status != 0 || is_file || needs_no_token(http)) {
+        return false;
+    }
+    weir_rest_access_judge(rest->access, http, verdict);
+    return verdict->status == 0;
+}
+
+/* 0, or the status with which a request is refused whoever leads. */
+static unsigned check_request(const struct weir_http_request *http, struct weir_error *err)
+{
+    const char *release = weir_http_request_header(http, WEIR_RELEASE_HEADER);
+    if (weir_route_check_version(release != NULL ? release : weir_http_request_header(http, WEIR_VERSION_HEADER), err) != WEIR_OK) {
+        return weir_rest_status(err->rc);
+    }
+    return needs_no_token(http) ? 0 : weir_rest_guard_check_body(weir_http_request_header(http, "Content-Type"), weir_http_request_body(http), err);
+}
+
+/* On the server's thread: finds the file, or finds the row and posts. Other sites' pages are refused
+ * before, and so are senders without a token and clients of another release. */
+static void http_on_request(void *ctx, struct weir_http_request *http)
+{
+    struct weir_rest *rest = ctx;
+    struct weir_rest_file file;
+    bool is_file = asks_for_file(http, &file);
+    struct weir_rest_verdict verdict = {0};
+    if (weir_http_request_note(http) != NULL) {
+        verdict = *(const struct weir_rest_verdict *)weir_http_request_note(http);
+    } else {
+        verdict.status = check_site(rest, http, is_file, &verdict.why);
+    }
+    if (verdict.status == 0 && is_file) {
+        weir_rest_file_serve(&file, http);
         return;
     }
-    request->rest = rest;
-    request->jm = rest->jm;
-    request->log = rest->log;
-    request->http = http;
-    post(request);
+    verdict.status = verdict.status != 0 ? verdict.status : check_request(http, &verdict.why);
+    if (verdict.status != 0) {
+        weir_rest_access_refuse(http, &verdict);
+        return;
+    }
+    struct weir_rest_request *request = request_create(rest, http, verdict.user, verdict.is_viewer);
+    if (request != NULL) {
+        post(request);
+    }
+}
+
+/* On the JobManager's thread. The standby has checked the sender, unless it asks for no tokens. */
+static void serve_forwarded(void *ctx, struct weir_http_request *http, const char *user, bool is_viewer)
+{
+    struct weir_rest *rest = ctx;
+    if (weir_rest_access_has_tokens(rest->access) && user[0] == '\0') {
+        weir_http_respond_error(http, 403, "the JobManager that leads asks for tokens, and the one that was asked does not: "
+                                           "set rest.tokens.file on every JobManager");
+        return;
+    }
+    struct weir_rest_request *request = request_create(rest, http, user, is_viewer);
+    if (request != NULL) {
+        request->is_forwarded = true;
+        handle_on_mailbox(NULL, request);
+    }
+}
+
+static int64_t certificate_end_ms(void *ctx)
+{
+    return weir_rest_access_certificate_end_ms(((struct weir_rest *)ctx)->access);
+}
+
+void weir_rest_whoami(struct weir_rest_request *request)
+{
+    struct weir_error problem;
+    bool has_problem = weir_rest_access_problem(request->rest->access, &problem);
+    weir_rest_reply_json_take(request, 200,
+                              json_pack("{s:b, s:s?, s:s, s:o?}", "tokens", weir_rest_access_has_tokens(request->rest->access), "name",
+                                        request->user[0] != '\0' ? request->user : NULL, "role", request->is_viewer ? "viewer" : "operator",
+                                        "problem", has_problem ? weir_rest_text(weir_slice_str(problem.text)) : NULL));
 }
 
 enum weir_rc weir_rest_start(struct weir_jm *jm, const struct weir_config *config, const struct weir_log *log, struct weir_rest **out_rest,
                              struct weir_error *err)
 {
+    struct weir_rest_access *access = NULL;
+    if (weir_rest_access_create(config, log, &access, err) != WEIR_OK) {
+        return err->rc;
+    }
     struct weir_rest *rest = weir_calloc(1, sizeof(*rest));
-    *rest = (struct weir_rest){.jm = jm, .log = log};
+    *rest = (struct weir_rest){.jm = jm, .log = log, .access = access, .jm_thread = weir_thread_self()};
     weir_list_init(&rest->waiting);
     struct weir_http_server_options options = {
         .address = weir_config_string(config, WEIR_CFG_REST_ADDRESS),
         .port = (uint16_t)weir_config_int(config, WEIR_CFG_REST_PORT),
         .log = log,
+        .identity = weir_rest_access_first_identity(access),
+        .screen = weir_rest_access_has_tokens(access) ? http_on_head : NULL,
+        .note_bytes = sizeof(struct weir_rest_verdict),
     };
     enum weir_rc rc = weir_http_server_create(&options, http_on_request, rest, &rest->server, err);
+    if (rc == WEIR_OK) {
+        rc = weir_rest_access_watch(access, rest->server, err);
+    }
     if (rc != WEIR_OK) {
-        weir_free(rest);
+        weir_rest_stop(rest);
         if (rc == WEIR_EXISTS) {
             return weir_error_prefix(err, "rest.port is in use (stop what uses it, or set another; 0 lets the kernel choose)");
         }
         return weir_error_prefix(err, "the HTTP API (rest.bind-address, rest.port)");
     }
+    weir_jm_set_web(jm, (struct weir_jm_web){.serve = serve_forwarded, .certificate_end_ms = certificate_end_ms, .ctx = rest});
     *out_rest = rest;
     return WEIR_OK;
 }
@@ -406,7 +526,10 @@ void weir_rest_stop(struct weir_rest *rest)
     for (struct weir_list *node = weir_list_pop_front(&rest->waiting); node != NULL; node = weir_list_pop_front(&rest->waiting)) {
         drop(WEIR_CONTAINER_OF(node, struct weir_rest_request, node));
     }
+    weir_jm_set_web(rest->jm, (struct weir_jm_web){0});
+    weir_rest_access_stop(rest->access);
     weir_http_server_destroy(rest->server);
+    weir_rest_access_destroy(rest->access);
     weir_rest_copy_destroy(rest->earlier);
     weir_free(rest);
 }

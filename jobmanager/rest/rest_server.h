@@ -9,7 +9,8 @@
 
 struct weir_rest;
 
-/* Listens on rest.bind-address:rest.port. jm, config and log must outlive the server. Errors: the address cannot be bound (IO). */
+/* Listens on rest.bind-address:rest.port. jm, config and log must outlive the server. On the JobManager's thread.
+ * Errors: the address cannot be bound, or the file of tokens or the certificate is of no use. */
 enum weir_rc weir_rest_start(struct weir_jm *jm, const struct weir_config *config, const struct weir_log *log, struct weir_rest **out_rest,
                              struct weir_error *err) WEIR_CHECKED;
 

@@ -3,6 +3,7 @@
  *
  *   DIR/ca.pem, DIR/ca-key.pem        the authority; its key is needed only here, and belongs on no node
  *   DIR/<node>/ca.pem, node.pem       what the node's security.ssl.internal.dir is to hold
+ *   DIR/web/ca.pem, web.pem           what every JobManager's security.ssl.rest.dir is to hold
  */
 #include "client/command.h"
 #include "client/render.h"
@@ -260,9 +261,54 @@ static enum weir_rc each_node(struct wish *wish, const struct weir_options *opti
     return rc;
 }
 
+/* --- HTTPS -------------------------------------------------------------------------------------------------------------- */
+
+/* Its role is none of a daemon's, so a web.pem does not open the RPC. */
+static enum weir_rc make_web(struct wish *wish, const char *hosts, bool replaces, struct weir_error *err)
+{
+    struct weir_buf pem = {0};
+    char *dir = weir_strfmt("%s/web", wish->authority.dir);
+    char *ca_path = weir_strfmt("%s/ca.pem", dir);
+    char *web_path = weir_strfmt("%s/web.pem", dir);
+    enum weir_rc rc = WEIR_OK;
+    if (!replaces && access(web_path, F_OK) == 0) {
+        rc = weir_error_set(err, WEIR_EXISTS, "%s is there already: `weir certs renew --web HOST,...` replaces it", web_path);
+        goto out;
+    }
+    if (cut_hosts(wish, hosts, err) != WEIR_OK || make_pem(wish, "web", "web", &pem, err) != WEIR_OK ||
+        (access(dir, F_OK) != 0 && make_dir(dir, err) != WEIR_OK) ||
+        replace_file(ca_path, weir_buf_slice(&wish->authority.certificate), err) != WEIR_OK ||
+        replace_file(web_path, weir_buf_slice(&pem), err) != WEIR_OK) {
+        rc = err->rc;
+        goto out;
+    }
+    wish->made++;
+out:
+    weir_free(web_path);
+    weir_free(ca_path);
+    weir_free(dir);
+    weir_x509_wipe(&pem);
+    return rc;
+}
+
+/* Before anything is made, so that a typing error leaves no authority behind. */
+static enum weir_rc check_web(const char *hosts, struct weir_error *err)
+{
+    struct wish wish = {0};
+    enum weir_rc rc = hosts[0] != '\0' ? cut_hosts(&wish, hosts, err) : weir_error_set(err, WEIR_INVALID, "expected a host");
+    if (rc == WEIR_OK) {
+        rc = weir_x509_check_hosts(wish.hosts, wish.nhosts, err);
+    }
+    weir_free(wish.hosts_text);
+    return rc == WEIR_OK ? rc : weir_error_prefix(err, "--web HOST,... (without scheme and port)");
+}
+
 static enum weir_rc wish_init(struct wish *wish, const struct weir_options *options, struct weir_error *err)
 {
     *wish = (struct wish){.authority = {.dir = options->operands[2]}, .days = options->days == 0 ? NODE_DAYS : options->days};
+    if (options->web != NULL && check_web(options->web, err) != WEIR_OK) {
+        return err->rc;
+    }
     return options->hosts == NULL ? WEIR_OK : cut_hosts(wish, options->hosts, err);
 }
 
@@ -285,8 +331,10 @@ static enum weir_rc run_make(const struct weir_options *options, bool init, stru
 {
     struct wish wish;
     enum weir_rc rc = wish_init(&wish, options, err);
-    if (rc == WEIR_OK && options->nodes == NULL && options->nnode == 0) {
-        rc = weir_error_set(err, WEIR_INVALID, "for which nodes? --nodes jobmanager:1,taskmanager:2, or --node ROLE[:NAME] for each");
+    bool has_nodes = options->nodes != NULL || options->nnode > 0;
+    if (rc == WEIR_OK && !has_nodes && options->web == NULL) {
+        rc = weir_error_set(err, WEIR_INVALID, "for which nodes? --nodes jobmanager:1,taskmanager:2, or --node ROLE[:NAME] for each; "
+                                               "for HTTPS --web HOST");
     }
     rc = rc == WEIR_OK && options->nodes != NULL ? each_count(&wish, options->nodes, false, err) : rc;
     rc = rc == WEIR_OK ? each_node(&wish, options, false, err) : rc;
@@ -295,10 +343,16 @@ static enum weir_rc run_make(const struct weir_options *options, bool init, stru
     }
     rc = rc == WEIR_OK && options->nodes != NULL ? each_count(&wish, options->nodes, true, err) : rc;
     rc = rc == WEIR_OK ? each_node(&wish, options, true, err) : rc;
+    if (rc == WEIR_OK && options->web != NULL) {
+        rc = make_web(&wish, options->web, false, err);
+    }
     if (rc == WEIR_OK) {
         print_made(options, &wish, "made");
     }
-    if (rc == WEIR_OK && init && !(options->given & WEIR_OPTION_JSON)) {
+    if (rc == WEIR_OK && options->web != NULL && !(options->given & WEIR_OPTION_JSON)) {
+        weir_printf(stdout, "Give every JobManager %s/web (security.ssl.rest.dir), and every user its ca.pem.\n", wish.authority.dir);
+    }
+    if (rc == WEIR_OK && init && has_nodes && !(options->given & WEIR_OPTION_JSON)) {
         weir_printf(stdout, "Give each node its own directory (security.ssl.internal.dir); keep %s/ca-key.pem away from all of them.\n", wish.authority.dir);
     }
     wish_fini(&wish);
@@ -372,6 +426,19 @@ static enum weir_rc renew_node(struct wish *wish, const char *name, bool keep_ho
     return rc;
 }
 
+/* For the hosts that web.pem has, if there is one. */
+static enum weir_rc renew_web(struct wish *wish, struct weir_error *err)
+{
+    struct weir_x509_info info;
+    char *path = weir_strfmt("%s/web/web.pem", wish->authority.dir);
+    enum weir_rc rc = read_info(path, &info, err);
+    weir_free(path);
+    if (rc != WEIR_OK) {
+        return rc == WEIR_NOT_FOUND ? WEIR_OK : rc;
+    }
+    return make_web(wish, info.hosts, true, err);
+}
+
 static enum weir_rc run_renew(const struct weir_options *options, struct weir_error *err)
 {
     struct wish wish;
@@ -379,7 +446,8 @@ static enum weir_rc run_renew(const struct weir_options *options, struct weir_er
     char **names = list_nodes(options->operands[2], &count);
     enum weir_rc rc = wish_init(&wish, options, err);
     rc = rc == WEIR_OK ? authority_read(&wish.authority, err) : rc;
-    if (options->nnode == 0) {
+    bool renews_all = options->nnode == 0 && options->web == NULL;
+    if (renews_all) {
         for (size_t i = 0; i < count && rc == WEIR_OK; i++) {
             rc = renew_node(&wish, names[i], options->hosts == NULL, err);
         }
@@ -389,6 +457,9 @@ static enum weir_rc run_renew(const struct weir_options *options, struct weir_er
         const char *name = colon == NULL ? options->node[i] : colon + 1;
         rc = weir_x509_name_ok(name) ? renew_node(&wish, name, options->hosts == NULL, err)
                                      : weir_error_set(err, WEIR_INVALID, "\"%s\" is no name of a node", name);
+    }
+    if (rc == WEIR_OK && (renews_all || options->web != NULL)) {
+        rc = renews_all ? renew_web(&wish, err) : make_web(&wish, options->web, true, err);
     }
     if (rc == WEIR_OK) {
         print_made(options, &wish, "renewed");
@@ -451,6 +522,9 @@ static enum weir_rc run_show(const struct weir_options *options, struct weir_err
     rc = rc == WEIR_OK ? show_file(weir_strfmt("%s/node.pem", dir), true, table, list, err) : rc;
     for (size_t i = 0; i < count && rc == WEIR_OK; i++) {
         rc = show_file(weir_strfmt("%s/%s/node.pem", dir, names[i]), false, table, list, err);
+    }
+    for (int i = 0; i < 2 && rc == WEIR_OK; i++) {
+        rc = show_file(weir_strfmt("%s/%sweb.pem", dir, i == 0 ? "" : "web/"), true, table, list, err);
     }
     if (rc == WEIR_OK && (options->given & WEIR_OPTION_JSON)) {
         weir_print_json_take(json_pack("{s:O}", "certificates", list));

@@ -1,5 +1,6 @@
 #include "client/gateway.h"
 
+#include "client/credentials.h"
 #include "client/interrupt.h"
 #include "common/base/mem.h"
 #include "common/base/version.h"
@@ -9,15 +10,21 @@
 #include <jansson.h>
 #include <poll.h>
 #include <stdio.h>
+#include <strings.h>
 
-enum { BACK_OFF_MS = 50, BACK_OFF_MAX_MS = 500, REDIRECTS_MAX = 3, ANSWER_MIN_MS = 100 };
+enum { BACK_OFF_MS = 50, BACK_OFF_MAX_MS = 500, REDIRECTS_MAX = 3, ANSWER_MIN_MS = 100, HTTPS_PROBE_MS = 1000 };
 
 struct weir_gateway {
     const struct weir_clock *clock;
     struct weir_http_client *http;
     char *addresses[WEIR_JOBMANAGERS_MAX]; /* "host:port" */
     char *said[WEIR_JOBMANAGERS_MAX];      /* why it was of no use in the present call; NULL: not asked */
+    bool is_foreign[WEIR_JOBMANAGERS_MAX]; /* (GATEWAY-1) it gets no token */
     uint32_t naddresses;
+    struct weir_credentials credentials;
+    bool is_https;
+    bool scheme_is_known;  /* the user gave it, or it was tried */
+    bool sends_plain_token; /* (GATEWAY-2) */
     uint32_t current;     /* asked first: the one that answered last */
     uint32_t deadline_ms; /* 0: the default */
     bool release_judged;  /* of the JobManagers: once is enough */
@@ -31,6 +38,21 @@ enum verdict {
     USELESS,    /* it broke off, did not answer, or has no leader to name */
 };
 
+/* "host:port" of one item of the user's list, whose scheme becomes the gateway's. */
+static char *address_copy(struct weir_gateway *gateway, const char *item, size_t len, bool *out_is_mixed)
+{
+    size_t scheme = strncasecmp(item, "https://", 8) == 0 ? 8 : strncasecmp(item, "http://", 7) == 0 ? 7 : 0;
+    *out_is_mixed = scheme > 0 && gateway->scheme_is_known && gateway->is_https != (scheme == 8);
+    if (scheme == 0) {
+        return weir_strndup(item, len);
+    }
+    gateway->scheme_is_known = true;
+    gateway->is_https = scheme == 8;
+    len -= scheme + (len > scheme && item[len - 1] == '/');
+    bool has_port = memchr(item + scheme, ':', len) != NULL && item[scheme + len - 1] != ']';
+    return weir_strfmt("%.*s%s", (int)len, item + scheme, has_port ? "" : gateway->is_https ? ":443" : ":80");
+}
+
 enum weir_rc weir_gateway_create(const char *jobmanagers, const struct weir_clock *clock, struct weir_gateway **out_gateway, struct weir_error *err)
 {
     struct weir_gateway *gateway = weir_calloc(1, sizeof(*gateway));
@@ -38,8 +60,11 @@ enum weir_rc weir_gateway_create(const char *jobmanagers, const struct weir_cloc
     enum weir_rc rc = WEIR_OK;
     for (const char *at = jobmanagers; rc == WEIR_OK;) {
         size_t len = strcspn(at, ",");
-        char *address = weir_strndup(at, len);
-        if (gateway->naddresses == WEIR_JOBMANAGERS_MAX) {
+        bool is_mixed;
+        char *address = address_copy(gateway, at, len, &is_mixed);
+        if (is_mixed) {
+            rc = weir_error_set(err, WEIR_INVALID, "`%s` has both http:// and https://: all JobManagers of a cluster have one scheme", jobmanagers);
+        } else if (gateway->naddresses == WEIR_JOBMANAGERS_MAX) {
             rc = weir_error_set(err, WEIR_INVALID, "more than %d JobManagers", WEIR_JOBMANAGERS_MAX);
         } else if (!weir_address_valid(weir_slice_str(address))) {
             rc = weir_error_set(err, WEIR_INVALID, "`%s` is no JobManager's address: expected HOST:PORT, several separated by commas",
@@ -59,6 +84,7 @@ enum weir_rc weir_gateway_create(const char *jobmanagers, const struct weir_cloc
         return rc;
     }
     gateway->http = weir_http_client_create();
+    weir_credentials_read(&gateway->credentials);
     *out_gateway = gateway;
     return WEIR_OK;
 }
@@ -73,6 +99,7 @@ void weir_gateway_destroy(struct weir_gateway *gateway)
         weir_free(gateway->said[i]);
     }
     weir_http_client_destroy(gateway->http);
+    weir_credentials_fini(&gateway->credentials);
     weir_free(gateway);
 }
 
@@ -91,6 +118,16 @@ const char *weir_gateway_address(const struct weir_gateway *gateway)
     return gateway->addresses[gateway->current];
 }
 
+const char *weir_gateway_scheme(const struct weir_gateway *gateway)
+{
+    return gateway->is_https ? "https" : "http";
+}
+
+const char *weir_gateway_token(const struct weir_gateway *gateway)
+{
+    return gateway->credentials.token;
+}
+
 static enum weir_rc rc_of_status(unsigned status)
 {
     switch (status) {
@@ -98,6 +135,9 @@ static enum weir_rc rc_of_status(unsigned status)
     case 413:
     case 415:
         return WEIR_INVALID;
+    case 401:
+    case 403:
+        return WEIR_REFUSED;
     case 404:
         return WEIR_NOT_FOUND;
     case 409:
@@ -129,7 +169,7 @@ enum weir_rc weir_gateway_error(unsigned status, struct weir_slice body, struct 
 }
 
 /* Makes the authority of a URL the one that is asked next; false when it has none. The newest replaces the last where there is no room. */
-static bool follow(struct weir_gateway *gateway, struct weir_slice url)
+static bool follow(struct weir_gateway *gateway, struct weir_slice url, bool is_foreign)
 {
     char *text = weir_strndup((const char *)url.data, url.len);
     char *begin = strstr(text, "://");
@@ -144,6 +184,7 @@ static bool follow(struct weir_gateway *gateway, struct weir_slice url)
         i = i < WEIR_JOBMANAGERS_MAX ? gateway->naddresses++ : WEIR_JOBMANAGERS_MAX - 1;
         weir_free(gateway->addresses[i]);
         gateway->addresses[i] = weir_strdup(begin);
+        gateway->is_foreign[i] = is_foreign;
     }
     gateway->current = good ? i : gateway->current;
     weir_free(text);
@@ -178,49 +219,131 @@ static bool is_unknown_command(unsigned status, struct weir_slice body)
     return status == 404 && memmem(body.data, body.len, text, sizeof(text) - 1) != NULL;
 }
 
+/* What came back from one address, but for the body. */
+struct reply {
+    enum weir_rc rc;
+    struct weir_error why;
+    unsigned status;
+    struct weir_buf location;
+    struct weir_buf release; /* of the JobManager; 0.1.0 does not say it */
+    bool had_token;
+};
+
+static void reply_fini(struct reply *reply)
+{
+    weir_buf_fini(&reply->release);
+    weir_buf_fini(&reply->location);
+}
+
+static struct reply send_once(struct weir_gateway *gateway, uint32_t index, const struct weir_gateway_request *request, int64_t timeout_ms,
+                              struct weir_buf *out)
+{
+    bool is_safe = gateway->is_https || gateway->sends_plain_token || weir_credentials_is_loopback(gateway->addresses[index]);
+    struct reply reply = {.had_token = gateway->credentials.token != NULL && is_safe && !gateway->is_foreign[index]};
+    char *url = weir_strfmt("%s://%s%s", weir_gateway_scheme(gateway), gateway->addresses[index], request->path);
+    struct weir_http_call call = {.method = request->method, .url = url, .content_type = request->content_type,
+                                  .header = WEIR_RELEASE_HEADER ": " WEIR_VERSION, .body = request->body,
+                                  .bearer = reply.had_token ? gateway->credentials.token : NULL, .ca_file = gateway->credentials.ca_file,
+                                  .timeout_ms = (uint32_t)timeout_ms, .answer_header = WEIR_RELEASE_HEADER, .answer_value = &reply.release,
+                                  .location = &reply.location};
+    reply.rc = weir_http_call(gateway->http, &call, &reply.status, out, &reply.why);
+    weir_buf_put_u8(&reply.release, '\0');
+    weir_free(url);
+    return reply;
+}
+
+/* (GATEWAY-3) A server of HTTPS hangs up on plain text. */
+static bool turns_to_https(struct weir_gateway *gateway, uint32_t index, int64_t timeout_ms)
+{
+    struct weir_buf body = {0};
+    gateway->is_https = true;
+    struct reply reply = send_once(gateway, index, &(struct weir_gateway_request){.method = "HEAD", .path = "/"},
+                                   timeout_ms < HTTPS_PROBE_MS ? timeout_ms : HTTPS_PROBE_MS, &body);
+    gateway->is_https = reply.rc == WEIR_OK || reply.rc == WEIR_CORRUPT;
+    gateway->scheme_is_known = gateway->is_https;
+    reply_fini(&reply);
+    weir_buf_fini(&body);
+    return gateway->is_https;
+}
+
+/* Sends the request again if the first try shows that it needs HTTPS, or the token. */
+static struct reply send_request(struct weir_gateway *gateway, uint32_t index, const struct weir_gateway_request *request, int64_t timeout_ms,
+                                 struct weir_buf *out)
+{
+    size_t len = out->len;
+    struct reply reply = send_once(gateway, index, request, timeout_ms, out);
+    gateway->scheme_is_known = gateway->scheme_is_known || reply.rc == WEIR_OK;
+    bool again = reply.rc == WEIR_CLOSED && !gateway->scheme_is_known && turns_to_https(gateway, index, timeout_ms);
+    if (reply.status == 401 && !reply.had_token && gateway->credentials.token != NULL && !gateway->is_foreign[index]) {
+        (void)fprintf(stderr, "weir: warning: the token goes to %s in plain text, which anybody on the way can read; "
+                              "security.ssl.rest.enabled turns HTTPS on\n", gateway->addresses[index]);
+        gateway->sends_plain_token = again = true;
+    }
+    if (!again) {
+        return reply;
+    }
+    out->len = len;
+    reply_fini(&reply);
+    return send_once(gateway, index, request, timeout_ms, out);
+}
+
+static void explain_401(const struct weir_gateway *gateway, uint32_t index, struct weir_error *err)
+{
+    const struct weir_credentials *credentials = &gateway->credentials;
+    if (gateway->is_foreign[index]) {
+        (void)weir_error_set(err, WEIR_REFUSED, "a redirection leads to %s, which asks for a token; no JobManager has named that address, so it "
+                             "gets none unless you give it with -m", gateway->addresses[index]);
+    } else if (credentials->token != NULL) {
+        (void)weir_error_prefix(err, "%s refuses the token in %s", gateway->addresses[index], credentials->token_file);
+    } else {
+        (void)weir_error_set(err, WEIR_REFUSED, "%s asks for a token: %s. `weir token add` makes one, and WEIR_TOKEN_FILE names another file",
+                             gateway->addresses[index], credentials->problem.text);
+    }
+}
+
+static enum verdict note_failure(struct weir_gateway *gateway, uint32_t index, const struct reply *reply)
+{
+    char *text = weir_strfmt("%s%s", reply->why.text,
+                             reply->rc == WEIR_CORRUPT ? " (WEIR_CA_FILE names the cluster's ca.pem, and web.pem must be made for this host)" : "");
+    note(gateway, index, text);
+    weir_free(text);
+    return reply->rc == WEIR_REFUSED || reply->rc == WEIR_NOT_FOUND || reply->rc == WEIR_CORRUPT ? UNREACHABLE : USELESS;
+}
+
 /* Asks one JobManager. *out_rc and err are of an ANSWERED call; out is as it was unless that is OK or is kept. */
 static enum verdict ask(struct weir_gateway *gateway, uint32_t index, const struct weir_gateway_request *request, int64_t left_ms,
                         struct weir_buf *out, enum weir_rc *out_rc, struct weir_error *err)
 {
     size_t len = out->len;
-    unsigned status = 0;
-    struct weir_buf location = {0};
-    struct weir_buf release = {0}; /* of the JobManager; 0.1.0 does not say it */
-    char *url = weir_strfmt("http://%s%s", gateway->addresses[index], request->path);
     bool brief = gateway->naddresses > 1 && !request->slow && left_ms > WEIR_GATEWAY_ANSWER_MS;
     int64_t timeout_ms = brief ? WEIR_GATEWAY_ANSWER_MS : left_ms > ANSWER_MIN_MS ? left_ms : ANSWER_MIN_MS;
-    struct weir_http_call call = {.method = request->method, .url = url, .content_type = request->content_type,
-                                  .header = WEIR_RELEASE_HEADER ": " WEIR_VERSION, .body = request->body,
-                                  .timeout_ms = (uint32_t)timeout_ms, .answer_header = WEIR_RELEASE_HEADER, .answer_value = &release,
-                                  .location = &location};
-    struct weir_error why;
-    enum weir_rc rc = weir_http_call(gateway->http, &call, &status, out, &why);
+    struct reply reply = send_request(gateway, index, request, timeout_ms, out);
+    unsigned status = reply.status;
     enum verdict verdict = ANSWERED;
-    weir_buf_put_u8(&release, '\0');
-    warn_if_older(gateway, (const char *)release.data);
-    if (rc != WEIR_OK) {
-        note(gateway, index, why.text);
-        verdict = rc == WEIR_REFUSED || rc == WEIR_NOT_FOUND ? UNREACHABLE : USELESS;
+    warn_if_older(gateway, (const char *)reply.release.data);
+    if (reply.rc != WEIR_OK) {
+        verdict = note_failure(gateway, index, &reply);
     } else if (status >= 300 && status < 400) {
+        bool names_leader = status == 307 && reply.release.data[0] != '\0' && !gateway->is_foreign[index];
         note(gateway, index, "names a leader that is not to be reached");
-        verdict = follow(gateway, weir_buf_slice(&location)) ? ELSEWHERE : USELESS;
-    } else if (status == 503) {
-        (void)weir_gateway_error(status, weir_slice(out->data + len, out->len - len), &why);
-        note(gateway, index, why.text);
+        verdict = follow(gateway, weir_buf_slice(&reply.location), !names_leader) ? ELSEWHERE : USELESS;
+    } else if (status == 503 || status == 429) {
+        (void)weir_gateway_error(status, weir_slice(out->data + len, out->len - len), &reply.why);
+        note(gateway, index, reply.why.text);
         verdict = USELESS;
     } else {
         gateway->current = index;
         struct weir_slice body = weir_slice(out->data + len, out->len - len);
         *out_rc = status < 400 ? WEIR_OK : weir_gateway_error(status, body, err);
-        if (is_unknown_command(status, body)) {
+        if (status == 401) {
+            explain_401(gateway, index, err);
+        } else if (is_unknown_command(status, body)) {
             *out_rc = weir_error_set(err, WEIR_UNSUPPORTED, "the JobManager at %s does not know %s %.*s: it is of an older release than this client (%s)",
                                      gateway->addresses[index], request->method, (int)strcspn(request->path, "?"), request->path, WEIR_VERSION);
         }
     }
     out->len = verdict == ANSWERED && (*out_rc == WEIR_OK || request->keeps_refusal) ? out->len : len;
-    weir_buf_fini(&release);
-    weir_buf_fini(&location);
-    weir_free(url);
+    reply_fini(&reply);
     return verdict;
 }
 
@@ -327,7 +450,7 @@ enum weir_rc weir_gateway_learn_members(struct weir_gateway *gateway, struct wei
     for (size_t i = 0; json_array_size(members) > 1 && i < json_array_size(members); i++) {
         const char *address = json_string_value(json_object_get(json_array_get(members, i), "rest"));
         if (address != NULL && gateway->naddresses < WEIR_JOBMANAGERS_MAX) {
-            (void)follow(gateway, weir_slice_str(address));
+            (void)follow(gateway, weir_slice_str(address), gateway->is_foreign[answered]);
         }
     }
     gateway->current = answered;

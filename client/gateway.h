@@ -4,6 +4,13 @@
  * safe to repeat (submissions carry an id that the client chose). Each names this client's release. A JobManager of a later one is served
  * as well, but then a line on stderr says that this client is older.
  *
+ * [GATEWAY-1] The token (credentials.h) goes to the addresses that the user gave, and to those that
+ *     one of their JobManagers names as its leader or as members. It follows no other redirection.
+ * [GATEWAY-2] In plain text beyond loopback, the token is sent only to a JobManager that has asked
+ *     for one, and a line on stderr says so.
+ * [GATEWAY-3] All addresses have one scheme, whatever a redirection says. Where the user gave none,
+ *     it is http until a JobManager turns out to serve HTTPS.
+ *
  * One thread; calls block until the answer or the deadline.
  */
 #ifndef WEIR_CLIENT_GATEWAY_H
@@ -25,7 +32,7 @@ enum {
 struct json_t;
 struct weir_gateway;
 
-/* jobmanagers: "host:port[,host:port...]". clock: of the deadlines; it outlives the gateway. INVALID. Connects to nothing yet. */
+/* jobmanagers: "[https://]host:port[,host:port...]". clock: of the deadlines; it outlives the gateway. INVALID. Connects to nothing yet. */
 enum weir_rc weir_gateway_create(const char *jobmanagers, const struct weir_clock *clock, struct weir_gateway **out_gateway,
                                  struct weir_error *err) WEIR_CHECKED;
 void weir_gateway_destroy(struct weir_gateway *gateway); /* accepts NULL */
@@ -39,6 +46,9 @@ void weir_gateway_turn(struct weir_gateway *gateway);
 /* The address of the JobManager that answered last; borrowed until the next call. */
 const char *weir_gateway_address(const struct weir_gateway *gateway);
 
+const char *weir_gateway_scheme(const struct weir_gateway *gateway); /* "http" or "https" */
+const char *weir_gateway_token(const struct weir_gateway *gateway);  /* NULL: the user has none */
+
 struct weir_gateway_request {
     const char *method; /* "GET" */
     const char *path;   /* with its query, percent-encoded */
@@ -49,7 +59,7 @@ struct weir_gateway_request {
 };
 
 /* Sends a request, answers in out (appended). CLOSED: no JobManager answers; AGAIN: none leads: all are named, with what they said. Another
- * answer of 4xx or 5xx is an error: its messages, one a line; NOT_FOUND, INVALID, STATE, EXISTS or EXTERNAL. */
+ * answer of 4xx or 5xx is an error: its messages, one a line; NOT_FOUND, INVALID, STATE, EXISTS, REFUSED (401, 403) or EXTERNAL. */
 enum weir_rc weir_gateway_call(struct weir_gateway *gateway, const struct weir_gateway_request *request, struct weir_buf *out,
                                struct weir_error *err) WEIR_CHECKED;
 

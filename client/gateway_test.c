@@ -17,8 +17,9 @@
 
 START_TEST(lists_of_addresses)
 {
-    static const char *const good[] = {"127.0.0.1:8081", "a:1,b:65535", "[::1]:80"};
-    static const char *const bad[] = {"", "localhost", "a:0", "a:65536", "a:x", "a:1,", ":80", "http://a:1", "a:1,,b:2"};
+    static const char *const good[] = {"127.0.0.1:8081", "a:1,b:65535", "[::1]:80", "http://a:1", "https://a:1/,b:2", "https://a", "https://[::1]"};
+    static const char *const bad[] = {"", "localhost", "a:0", "a:65536", "a:x", "a:1,", ":80", "ftp://a:1", "a:1,,b:2",
+                                      "https://", "https://a/b", "https://a:1,http://b:1"};
     struct weir_error err;
     struct weir_gateway *gateway;
     for (size_t i = 0; i < sizeof(good) / sizeof(good[0]); i++) {

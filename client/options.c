@@ -27,6 +27,8 @@ static const struct weir_flag rows[] = {
     {NULL, "--nodes", WEIR_OPTION_NODES, "ROLE:N,...", "how many nodes of each role"},
     {NULL, "--node", WEIR_OPTION_NODE, "ROLE[:NAME]", "one node; may be repeated"},
     {NULL, "--hosts", WEIR_OPTION_HOSTS, "HOST,...", "the only hosts on which the nodes may serve"},
+    {NULL, "--web", WEIR_OPTION_WEB, "HOST,...", "the hosts under which HTTPS is served"},
+    {NULL, "--role", WEIR_OPTION_ROLE, "ROLE", "viewer or operator"},
     {NULL, "--days", WEIR_OPTION_DAYS, "N", "how long the certificates are valid"},
     {"-m", "--jobmanager", WEIR_OPTION_JOBMANAGERS, "HOST:PORT", "the JobManagers, separated by commas"},
     {NULL, "--json", WEIR_OPTION_JSON, NULL, "results and errors as JSON"},
@@ -140,6 +142,10 @@ static enum weir_rc set(struct weir_options *options, enum weir_option_bit bit, 
     case WEIR_OPTION_HOSTS:
         options->hosts = value;
         break;
+    case WEIR_OPTION_WEB:
+        return set_once("--web", value, &options->web, err);
+    case WEIR_OPTION_ROLE:
+        return set_once("--role", value, &options->role, err);
     case WEIR_OPTION_NODE:
         if (options->nnode == WEIR_OPTIONS_NODES_MAX) {
             return weir_error_set(err, WEIR_INVALID, "more than %d times --node", WEIR_OPTIONS_NODES_MAX);

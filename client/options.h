@@ -37,6 +37,8 @@ enum weir_option_bit {
     WEIR_OPTION_NODE = 1 << 17,
     WEIR_OPTION_HOSTS = 1 << 18,
     WEIR_OPTION_DAYS = 1 << 19,
+    WEIR_OPTION_WEB = 1 << 22,
+    WEIR_OPTION_ROLE = 1 << 23,
 };
 
 /* One option, as the parser, the help pages and shell completion know it. */
@@ -61,6 +63,7 @@ struct weir_options {
     uint32_t ndefines;
     const char *nodes;       /* --nodes, --hosts; NULL = not given */
     const char *hosts;
+    const char *web, *role;  /* --web and --role; NULL = not given */
     const char *node[WEIR_OPTIONS_NODES_MAX];
     uint32_t nnode;
     uint32_t days; /* 0 = not given */

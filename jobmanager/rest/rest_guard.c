@@ -134,7 +134,8 @@ unsigned weir_rest_guard_check(const struct weir_config *config, const struct we
                     !is_listed_origin(sender->origin, weir_config_string(config, WEIR_CFG_REST_ORIGINS))) ||
                    (!page && sender->fetch_site != NULL && strcasecmp(sender->fetch_site, "cross-site") == 0);
     if (foreign) {
-        (void)weir_error_set(err, WEIR_REFUSED, "a page of another site asks: it gets no answer; if a proxy shows the console there, add its origin to rest.origins");
+        (void)weir_error_set(err, WEIR_REFUSED, "a page of another site asks: it gets no answer; "
+                                                "if a proxy shows the console there, add its origin to rest.origins");
         return 403;
     }
     bool is_browser = sender->origin != NULL || sender->fetch_site != NULL;

@@ -99,8 +99,10 @@ START_TEST(json_is_not_nested_without_end)
     char text[200] = "";
     memset(text, '[', 64);
     ck_assert_uint_eq(weir_rest_guard_check_body(NULL, weir_slice_str(text), &err), 0);
-    ck_assert_uint_eq(weir_rest_guard_check_body(NULL, weir_slice_str(strcat(text, "\"[\\\"[\"]{}")), &err), 0);
-    ck_assert_uint_eq(weir_rest_guard_check_body(NULL, weir_slice_str(strcat(text, "[{")), &err), 400);
+    memcpy(text + 64, "\"[\\\"[\"]{}", 9);
+    ck_assert_uint_eq(weir_rest_guard_check_body(NULL, weir_slice_str(text), &err), 0);
+    memcpy(text + 73, "[{", 2);
+    ck_assert_uint_eq(weir_rest_guard_check_body(NULL, weir_slice_str(text), &err), 400);
     ck_assert_ptr_nonnull(strstr(err.text, "at most 64"));
     ck_assert_uint_eq(weir_rest_guard_check_body("application/yaml", weir_slice_str(text), &err), 0);
 }

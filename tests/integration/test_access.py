@@ -40,7 +40,7 @@ class Answer(NamedTuple):
 
 def weir(*arguments, **environment):
     return subprocess.run([BUILD / "weir", *map(str, arguments)], env={**os.environ, "HOME": "/nonexistent", **environment},
-                          stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=2 * DEADLINE_S)
+                          stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=2 * DEADLINE_S, check=False)
 
 
 class Guarded(Cluster):
@@ -299,7 +299,11 @@ class Standbys(unittest.TestCase):
 
     def served(self, *arguments, **more):
         """503 says that nothing was carried out, so that request may be repeated."""
-        return wait_for(lambda: (lambda answer: answer.status != 503 and answer)(self.ask(*arguments, **more)), "a leader answers")
+        def answered():
+            answer = self.ask(*arguments, **more)
+            return answer.status != 503 and answer
+
+        return wait_for(answered, "a leader answers")
 
     def test_the_console_is_served_whoever_leads(self):
         cluster, job = self.cluster, "a" * 32
@@ -416,6 +420,6 @@ class Https(unittest.TestCase):
                 rpc, rest = free_ports(2)
                 settings = [f"jobmanager.data.dir={folder}/data", f"jobmanager.rpc.port={rpc}", f"rest.port={rest}", *options]
                 result = subprocess.run([BUILD / "weir-jobmanager", *(f"-D{setting}" for setting in settings)], env={"WEIR_HOME_DIR": folder},
-                                        capture_output=True, text=True, timeout=DEADLINE_S)
+                                        capture_output=True, text=True, timeout=DEADLINE_S, check=False)
                 self.assertEqual(result.returncode, 1, result.stderr)
                 self.assertIn(text, result.stderr)

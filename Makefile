@@ -28,9 +28,9 @@ endif
 LIB_RDKAFKA := $(RDKAFKA_SO) -Wl,-rpath,$(dir $(RDKAFKA_SO))
 endif
 # Only what links: which file may include which of these is written in tests/tidy/layers.txt.
-LIBS_COMMON := -lyaml -ljansson -lmicrohttpd -lcurl -lnng -lmbedtls -lmbedx509 -lmbedcrypto -lprotobuf-c -lxxhash -lpcre2-8 -lunistring -lm
+LIBS_COMMON := -lyaml -ljansson -lmicrohttpd -lgnutls -lcurl -lnng -lmbedtls -lmbedx509 -lmbedcrypto -lprotobuf-c -lxxhash -lpcre2-8 -lunistring -lm
 LIBS_CLIENT := $(LIBS_COMMON) -ledit
-LIBS_JM := $(LIBS_COMMON) -lraft
+LIBS_JM := $(LIBS_COMMON) -lraft -lz
 LIBS_TM := $(LIBS_COMMON) $(LIB_RDKAFKA) -lrocksdb -lz -lbz2 -llzma -lzstd -llz4 -lsnappy
 LIBS_TM += -lssl -lcrypto
 LIBS_TM += -lhiredis

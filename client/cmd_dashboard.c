@@ -28,7 +28,7 @@ static enum weir_rc call(struct weir_gateway *gateway, struct weir_gateway_reque
 
 static void add_url(const struct weir_gateway *gateway, json_t *dashboard)
 {
-    (void)json_object_set_new(dashboard, "url", json_sprintf("http://%s/#/dashboard/%s", weir_gateway_address(gateway),
+    (void)json_object_set_new(dashboard, "url", json_sprintf("%s://%s/#/dashboard/%s", weir_gateway_scheme(gateway), weir_gateway_address(gateway),
                                                              weir_json_text(dashboard, "name")));
 }
 

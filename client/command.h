@@ -59,6 +59,10 @@ enum weir_rc weir_cmd_dashboard(const struct weir_options *options, struct weir_
                                 struct weir_error *err) WEIR_CHECKED;
 enum weir_rc weir_cmd_certs(const struct weir_options *options, struct weir_gateway *gateway, enum weir_exit *out_exit,
                             struct weir_error *err) WEIR_CHECKED;
+enum weir_rc weir_cmd_token(const struct weir_options *options, struct weir_gateway *gateway, enum weir_exit *out_exit,
+                            struct weir_error *err) WEIR_CHECKED;
+enum weir_rc weir_cmd_console(const struct weir_options *options, struct weir_gateway *gateway, enum weir_exit *out_exit,
+                              struct weir_error *err) WEIR_CHECKED;
 enum weir_rc weir_cmd_config(const struct weir_options *options, struct weir_gateway *gateway, enum weir_exit *out_exit,
                              struct weir_error *err) WEIR_CHECKED;
 

@@ -273,6 +273,19 @@ const struct weir_command weir_commands[] = {
         .run = weir_cmd_logs,
     },
     {
+        .name = "console",
+        .operands = "",
+        .help = "open the web console, signed in",
+        .details =
+            "Prints the console's address, and on a desktop opens it in the browser. If the\n"
+            "cluster asks for tokens, the address has yours: do not pass it on.\n",
+        .examples =
+            "  weir console\n"
+            "  weir console -m https://node1:8081\n",
+        .remote = true,
+        .run = weir_cmd_console,
+    },
+    {
         .name = "dashboard",
         .operands = "FILE|list|remove NAME",
         .help = "show a job's results on a live page",
@@ -316,17 +329,40 @@ const struct weir_command weir_commands[] = {
             "`init` makes a cluster's own authority in DIR, and for each node a directory\n"
             "that becomes its security.ssl.internal.dir. `add` makes more nodes, `show`\n"
             "lists the certificates, `renew` replaces those of the nodes. ROLE is jobmanager\n"
-            "or taskmanager.\n",
+            "or taskmanager.\n"
+            "\n"
+            "--web makes DIR/web, the security.ssl.rest.dir of every JobManager, for HTTPS\n"
+            "under those names and addresses.\n",
         .examples =
             "  weir certs init certs --nodes jobmanager:3,taskmanager:4\n"
+            "  weir certs add certs --web node1,node2,node3\n"
             "  weir certs add certs --node taskmanager --hosts node5\n"
             "  weir certs renew certs --days 90\n",
         .verbs = "init add show renew",
         .operand = WEIR_OPERAND_DIR,
         .operands_min = 2,
         .operands_max = 2,
-        .options = WEIR_OPTION_NODES | WEIR_OPTION_NODE | WEIR_OPTION_HOSTS | WEIR_OPTION_DAYS,
+        .options = WEIR_OPTION_NODES | WEIR_OPTION_NODE | WEIR_OPTION_HOSTS | WEIR_OPTION_WEB | WEIR_OPTION_DAYS,
         .run = weir_cmd_certs,
+    },
+    {
+        .name = "token",
+        .operands = "add NAME --role ROLE | list | remove NAME",
+        .help = "make and remove the tokens of the HTTP API",
+        .details =
+            "Changes the file rest.tokens.file on this machine; the JobManagers that read it\n"
+            "follow within two seconds. `add` prints the new token once. A viewer reads, and\n"
+            "an operator may do everything. `weir` sends the token that is in the file\n"
+            "$WEIR_TOKEN_FILE, else in ~/.config/weir/token.\n",
+        .examples =
+            "  weir token add anna --role operator > ~/.config/weir/token\n"
+            "  weir token list -D rest.tokens.file=/etc/weir/tokens\n"
+            "  weir token remove anna\n",
+        .verbs = "add list remove",
+        .operands_min = 1,
+        .operands_max = 2,
+        .options = WEIR_OPTION_ROLE | WEIR_OPTION_CONFIG | WEIR_OPTION_DEFINE,
+        .run = weir_cmd_token,
     },
     {
         .name = "config",

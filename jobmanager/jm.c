@@ -211,11 +211,14 @@ static enum weir_rc check_address(const struct weir_config *config, enum weir_co
 {
     const char *host = weir_config_string(config, key);
     bool loopback = strncmp(host, "127.", 4) == 0 || strcmp(host, "localhost") == 0 || strcmp(host, "::1") == 0;
-    bool tls = weir_config_bool(config, WEIR_CFG_TLS_ENABLED) && key != WEIR_CFG_REST_ADDRESS;
+    bool has_tokens = weir_config_string(config, WEIR_CFG_REST_TOKENS_FILE)[0] != '\0';
+    bool tls = key == WEIR_CFG_REST_ADDRESS ? weir_config_bool(config, WEIR_CFG_REST_TLS_ENABLED) && has_tokens
+                                            : weir_config_bool(config, WEIR_CFG_TLS_ENABLED);
     if (!loopback && !tls && !weir_config_bool(config, WEIR_CFG_INSECURE)) {
         return weir_error_set(err, WEIR_INVALID, "%s is %s: a daemon listens beyond loopback only with TLS; use a loopback address, %s, or --insecure if "
                               "the network is trusted", weir_config_name(key), host, key == WEIR_CFG_REST_ADDRESS
-                              ? "since the HTTP API has no TLS yet" : "security.ssl.internal.enabled (`weir certs init` makes the certificates)");
+                              ? "both security.ssl.rest.enabled and rest.tokens.file (`weir certs init --web HOST`, `weir token add`)"
+                              : "security.ssl.internal.enabled (`weir certs init` makes the certificates)");
     }
     return WEIR_OK;
 }
@@ -467,6 +470,7 @@ void weir_jm_destroy(struct weir_jm *jm)
     weir_jm_founders_fini(&jm->founders);
     weir_buf_fini(&jm->known);
     weir_free(jm->reads.items);
+    weir_free(jm->forward);
     weir_free(jm->rest_address);
     weir_free(jm->own_address);
     weir_free(jm);

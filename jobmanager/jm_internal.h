@@ -66,6 +66,7 @@ struct weir_jm_read {
 struct ProtobufCMessage;
 struct weir_dashboard_def;
 struct weir_panel_cache;
+struct weir_jm_forward;
 
 struct weir_jm {
     struct weir_jm_options options;
@@ -87,6 +88,7 @@ struct weir_jm {
     char *rest_address;               /* "" until it is known */
     bool empty;                       /* the directory was, when this process started */
     struct weir_jm_peers *peers;
+    struct weir_jm_forward *forward; /* NULL until the HTTP API has started */
     struct weir_jm_named named; /* the members, as the others say */
     struct weir_jm_joiner joiners[WEIR_JM_JOINERS_MAX];
     struct weir_jm_replacement replacement;

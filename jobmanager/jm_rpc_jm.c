@@ -1,5 +1,6 @@
 /* Between JobManagers: Raft's messages, and who each of them is. */
 #include "common/base/mem.h"
+#include "jobmanager/jm_forward.h"
 #include "jobmanager/jm_internal.h"
 #include "proto/methods.h"
 #include "proto/pb.h"
@@ -161,6 +162,8 @@ void weir__jm_serve_jm(struct weir_jm *jm, struct weir_rpc_request *request_take
         handle_raft(jm, request_take);
     } else if (weir_rpc_request_method(request_take) == WEIR_METHOD_JM_HELLO) {
         handle_hello(jm, request_take);
+    } else if (weir_rpc_request_method(request_take) == WEIR_METHOD_FORWARD) {
+        weir__jm_forward_serve(jm, request_take);
     } else if (weir_rpc_request_method(request_take) == WEIR_METHOD_DASHBOARD_VIEW) {
         weir__jm_dashboards_serve(jm, request_take);
     } else {

@@ -60,6 +60,9 @@ static enum weir_rc rc_of_curl(CURLcode code)
     if (code == CURLE_COULDNT_RESOLVE_HOST) {
         return WEIR_NOT_FOUND;
     }
+    if (code == CURLE_PEER_FAILED_VERIFICATION || code == CURLE_SSL_CACERT_BADFILE) {
+        return WEIR_CORRUPT;
+    }
     if (code == CURLE_URL_MALFORMAT || code == CURLE_UNSUPPORTED_PROTOCOL) {
         return WEIR_INVALID;
     }
@@ -81,6 +84,14 @@ static void set_up(CURL *curl, const struct weir_http_call *call, struct sink *s
     weir_assert(code == CURLE_OK);
     code = curl_easy_setopt(curl, CURLOPT_HTTPHEADER, headers);
     weir_assert(code == CURLE_OK);
+    if (call->bearer != NULL) {
+        (void)curl_easy_setopt(curl, CURLOPT_HTTPAUTH, CURLAUTH_BEARER);
+        (void)curl_easy_setopt(curl, CURLOPT_XOAUTH2_BEARER, call->bearer);
+    }
+    if (call->ca_file != NULL) {
+        (void)curl_easy_setopt(curl, CURLOPT_CAINFO, call->ca_file);
+        (void)curl_easy_setopt(curl, CURLOPT_CAPATH, NULL);
+    }
     (void)curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
     (void)curl_easy_setopt(curl, CURLOPT_ERRORBUFFER, why);
     (void)curl_easy_setopt(curl, CURLOPT_TIMEOUT_MS, (long)call->timeout_ms);

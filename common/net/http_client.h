@@ -17,6 +17,8 @@ struct weir_http_call {
     const char *url;          /* http:// or https:// */
     const char *content_type; /* of the body; may be NULL */
     const char *header;       /* one more, "Name: value"; may be NULL */
+    const char *bearer;       /* a token for the header Authorization; may be NULL */
+    const char *ca_file;      /* the only authorities to believe; NULL: the system's */
     struct weir_slice body;
     uint32_t timeout_ms;      /* of the whole call, > 0 */
     uint64_t body_bytes_max;  /* of the answer; 0: WEIR_HTTP_CLIENT_BODY_BYTES_MAX */
@@ -31,8 +33,8 @@ struct weir_http_client *weir_http_client_create(void);
 void weir_http_client_destroy(struct weir_http_client *client); /* accepts NULL */
 
 /* Does the call and appends the answer's body to body. Any HTTP status is a success here. Redirects are not followed.
- * Blocks. REFUSED (nobody listens), NOT_FOUND (no such host), TIMEOUT, CLOSED, LIMIT (body), INVALID (URL), IO: body is as
- * it was. */
+ * Blocks. REFUSED (nobody listens), NOT_FOUND (no such host), TIMEOUT, CLOSED, LIMIT (body), INVALID (URL), CORRUPT (the
+ * server's certificate is not believed), IO: body is as it was. */
 enum weir_rc weir_http_call(struct weir_http_client *client, const struct weir_http_call *call, unsigned *out_status,
                             struct weir_buf *body, struct weir_error *err) WEIR_CHECKED;
 

@@ -611,6 +611,7 @@ const struct weir_rest_route weir_rest_routes[] = {
     {"GET", "/taskmanagers/:id/log", get_taskmanager_log, WEIR_REST_LEADER},
     {"GET", "/jobmanager/config", get_jobmanager_config, WEIR_REST_ANYBODY},
     {"GET", "/jobmanager/leader", get_leader, WEIR_REST_ANYBODY},
+    {"GET", "/whoami", weir_rest_whoami, WEIR_REST_ANYBODY},
     {"GET", "/jobmanager/log", get_jobmanager_log, WEIR_REST_ANYBODY},
     {"GET", "/metrics", get_metrics, WEIR_REST_LEADER_AT_LENGTH},
     {"PUT", "/log-level", put_log_level, WEIR_REST_LEADER},

@@ -263,7 +263,7 @@ class Tls(unittest.TestCase):
         result = subprocess.run([BUILD / "weir-jobmanager", *options, "-D", "rest.bind-address=192.0.2.1"], capture_output=True, text=True,
                                 stdin=subprocess.DEVNULL, timeout=DEADLINE_S)
         self.assertEqual(result.returncode, 1, result.stderr)
-        self.assertIn("HTTP API has no TLS", result.stderr)
+        self.assertIn("security.ssl.rest.enabled and rest.tokens.file", result.stderr)
 
     def test_weir_certs_refuses_to_overwrite_and_explains_itself(self):
         def run(*arguments):

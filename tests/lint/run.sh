@@ -40,6 +40,7 @@ fi
 mapfile -t scripts < <(find deploy examples tests -name '*.sh' | sort)
 lint ruff check --no-cache --quiet tests
 lint shellcheck --external-sources --source-path=SCRIPTDIR "${scripts[@]}"
+lint python3 tests/lint/api_types.py
 lint tsc --project tests/lint/tsconfig.json
 echo "$passed passed, $failed failed, $skipped skipped"
 [ "$failed" -eq 0 ]

@@ -1,112 +1,121 @@
-// The public HTTP API, as far as the console reads it.
+// Requests to the public HTTP API. Paths have no leading slash, so that the console also works below
+// a proxy's prefix.
 
-const ANSWER_MS_MAX = 10_000;
+import { store, stored } from "./settings";
+import { API as T } from "./text/frame";
+import type { Problem } from "./types";
+import { redraw } from "./view";
+
+const ANSWER_MS_MAX = 12_000; // a standby waits 10 s for the leader
+const REPEAT_MS_MAX = 30_000;
+const TAGS_KEPT = 32;
+export const REDIRECTED = 307;
 
 // The JobManager has answered with an error.
 export class Refusal extends Error {
-  constructor(message: string, readonly status: number) {
+  constructor(message: string, readonly status: number, readonly problems: Problem[] = [], readonly retryMs = 0) {
     super(message);
   }
 }
 
 export class Silence extends Error {}
 
-export async function get<Document>(path: string): Promise<Document> {
-  const deadline = new AbortController();
-  const timer = setTimeout(() => deadline.abort(), ANSWER_MS_MAX);
+export const statusOf = (error: unknown) => error instanceof Refusal ? error.status : undefined;
+export const sleep = (ms: number) => new Promise(resolve => setTimeout(resolve, ms));
+
+export const access = {
+  token: stored("token", "sessionStorage") ?? stored("token"),
+  needsToken: false, // nothing is polled meanwhile
+  wasRefused: false, // the last token was wrong
+};
+
+const tagged = new Map<string, { tag: string; body: unknown }>();
+
+export function setToken(token: string | null, keep = false) {
+  // A header can carry only printable ASCII, and no token has anything else.
+  access.token = token && token.replace(/[^!-~]/g, "?");
+  store("token", access.token, "sessionStorage");
+  store("token", keep ? access.token : null);
+  tagged.clear();
+}
+
+let skewMs = 0;
+
+// The cluster's time. The browser's clock counts unless it is clearly wrong.
+export const now = () => Date.now() + skewMs;
+
+function noteClock(answer: Response, sentAt: number) {
+  const theirs = Date.parse(answer.headers.get("Date") ?? "") + 500;
+  if (Date.now() - sentAt < 1000 && Math.abs(theirs - now()) > 2500) skewMs = theirs - Date.now();
+}
+
+function refusal(answer: Response, body: unknown, token: string | null): Refusal {
+  if (answer.type === "opaqueredirect") return new Refusal(T.redirected, REDIRECTED);
+  if (answer.status === 401 && token === access.token && !access.needsToken) {
+    Object.assign(access, { needsToken: true, wasRefused: token !== null });
+    setToken(null);
+    redraw();
+  }
+  const { errors, problems } = (body ?? {}) as { errors?: string[]; problems?: Problem[] };
+  return new Refusal(errors?.join("\n") || T.status(answer.status), answer.status, problems,
+    1000 * Number(answer.headers.get("Retry-After")) || 0);
+}
+
+// Sends one request at once. The answer is a document, or a string if it is not JSON.
+export async function send<Answer>(method: string, path: string, document?: object): Promise<Answer> {
+  const { token } = access, known = method === "GET" ? tagged.get(path) : undefined, sentAt = Date.now();
+  const headers: Record<string, string> = { "Weir-Console": "1" };
+  if (token) headers.Authorization = `Bearer ${token}`;
+  if (known) headers["If-None-Match"] = known.tag;
+  if (method !== "GET") headers["Content-Type"] = "application/json";
+  const deadline = new AbortController(), timer = setTimeout(() => deadline.abort(), ANSWER_MS_MAX);
   let answer, body;
   try {
-    answer = await fetch(path, { cache: "no-store", redirect: "error", signal: deadline.signal });
-    body = await answer.json();
+    answer = await fetch(path, { method, headers, body: JSON.stringify(document), cache: "no-store", redirect: "manual", signal: deadline.signal });
+    body = await answer.text();
+    if (body && answer.headers.get("Content-Type")?.includes("json")) body = JSON.parse(body);
   } catch {
-    throw new Silence("this JobManager does not answer");
+    throw new Silence(T.silence);
   } finally {
     clearTimeout(timer);
   }
-  if (!answer.ok) throw new Refusal(body.errors?.[0] ?? `${path}: ${answer.status}`, answer.status);
+  noteClock(answer, sentAt);
+  if (known && answer.status === 304) return known.body as Answer;
+  if (!answer.ok) throw refusal(answer, body, token);
+  const tag = answer.headers.get("ETag");
+  if (tag && method === "GET") {
+    tagged.delete(path);
+    tagged.set(path, { tag, body });
+    if (tagged.size > TAGS_KEPT) tagged.delete(tagged.keys().next().value!);
+  }
   return body;
 }
 
-export type Overview = Record<
-  "taskmanagers" | "slots-available" | "slots-total" | "jobs-finished" | "jobs-cancelled" | "jobs-failed", number>;
+let lastInLine: Promise<unknown> = Promise.resolve();
 
-export interface TaskManager {
-  id: string;
-  slotsNumber: number;
-  freeSlots: number;
-  hardware: { managedMemory: number; cpuCores: number };
+// Reads a document, after all reads that were asked for earlier.
+export function get<Answer>(path: string): Promise<Answer> {
+  const answer = lastInLine.then(() => send<Answer>("GET", path));
+  lastInLine = answer.catch(() => {});
+  return answer;
 }
 
-export interface JobLine {
-  jid: string;
-  name: string;
-  state: string;
-  "start-time": number;
-  "end-time": number;
-  duration: number;
-  tasks: { total: number };
+// Repeats a request through a change of leaders. A command must carry an id from `newId`, so that it
+// is carried out once.
+export async function insist<Answer>(request: () => Promise<Answer>): Promise<Answer> {
+  for (const end = Date.now() + REPEAT_MS_MAX; ; await sleep(1000)) {
+    try {
+      return await request();
+    } catch (error) {
+      if (Date.now() > end || !(error instanceof Silence || statusOf(error) === 503)) throw error;
+    }
+  }
 }
 
-export interface Job {
-  name: string;
-  state: string;
-  now: number;
-  restarts: number;
-  timestamps: Record<string, number>;
-  "waiting-for"?: string;
-  vertices: { id: string; name: string; status: string; parallelism: number; metrics: Record<string, number> }[];
-}
+export const newId = () => [...crypto.getRandomValues(new Uint8Array(16))].map(byte => byte.toString(16).padStart(2, "0")).join("");
 
-export interface Server {
-  table: string;
-  system: string;
-  server: string;
-  state: "ok" | "idle" | "waiting" | "unwatched";
-  reason: string;
-  "waiting-ms": number;
-  "rows-held": number;
-}
-
-export type JobHealth = { name: string; jid: null } | {
-  name: string;
-  jid: string;
-  state: string;
-  restarts: number;
-  "checkpoint-time": number;
-  "waiting-for": string | null;
-  failure: string | null;
-  servers: Server[];
-};
-
-export interface Panel {
-  title: string;
-  draw: "figure" | "lines" | "bars" | "table" | "grid" | "map";
-  unit: string;
-  width: number;
-  red: null | { op: "all" } | { op: "=" | "<>" | "<" | "<=" | ">" | ">="; column: string; value: number | string };
-  reading: boolean;
-  version: string | null; // changes when the rows do
-  "age-ms": number;
-  error: string | null;
-}
-
-export interface Dashboard {
-  title: string;
-  description: string;
-  version: string; // changes when the definition does
-  "refresh-ms": number;
-  now: number;
-  panels: Panel[];
-  jobs: JobHealth[];
-  jobmanagers: string[];
-}
-
-export type Kind = "text" | "number" | "boolean" | "time";
-export type Cell = string | number | boolean | null; // a number of many digits comes as a string
-export type Row = Cell[];
-
-export interface Rows {
-  columns: { name: string; kind: Kind }[];
-  rows: Row[];
-  cut: boolean;
+// A query string with its question mark, of the values that are there.
+export function query(values: Record<string, string | number | null | undefined>): string {
+  const pairs = Object.entries(values).filter(([, value]) => value != null && value !== "");
+  return pairs.map(([name, value], i) => `${i ? "&" : "?"}${name}=${encodeURIComponent(value!).replaceAll("%2C", ",")}`).join("");
 }

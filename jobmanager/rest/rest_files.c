@@ -12,23 +12,32 @@
     extern const char name##_end[]
 #define BYTES_OF(name) weir_slice(name##_begin, (size_t)((uintptr_t)name##_end - (uintptr_t)name##_begin))
 
-FILE_IN_PROGRAM(weir__console_html, "console/index.html");
-FILE_IN_PROGRAM(weir__console_html_gz, "console/index.html.gz");
-FILE_IN_PROGRAM(weir__console_css, "console/look.css");
-FILE_IN_PROGRAM(weir__console_css_gz, "console/look.css.gz");
-FILE_IN_PROGRAM(weir__console_js, "console/app.js");
-FILE_IN_PROGRAM(weir__console_js_gz, "console/app.js.gz");
+/* jobmanager/console/bundle.sh writes the list, with one CONSOLE_FILE for each file. */
+#define CONSOLE_FILE(number, name, path, type)                                                                         \
+    FILE_IN_PROGRAM(weir__console_##number, "console/" name);                                                          \
+    FILE_IN_PROGRAM(weir__console_gz_##number, "console/" name ".gz");
+#include "console/files.inc"
+#undef CONSOLE_FILE
+
+bool weir_rest_file_at(size_t index, struct weir_rest_file *out_file)
+{
+    const struct weir_rest_file files[] = {
+#define CONSOLE_FILE(number, name, path, type)                                                                         \
+    {path, type "; charset=utf-8", BYTES_OF(weir__console_##number), BYTES_OF(weir__console_gz_##number)},
+#include "console/files.inc"
+#undef CONSOLE_FILE
+    };
+    if (index >= sizeof(files) / sizeof(files[0])) {
+        return false;
+    }
+    *out_file = files[index];
+    return true;
+}
 
 bool weir_rest_file_find(const char *path, struct weir_rest_file *out_file)
 {
-    const struct weir_rest_file files[] = {
-        {"/", "text/html; charset=utf-8", BYTES_OF(weir__console_html), BYTES_OF(weir__console_html_gz)},
-        {"/console/look.css", "text/css; charset=utf-8", BYTES_OF(weir__console_css), BYTES_OF(weir__console_css_gz)},
-        {"/console/app.js", "text/javascript; charset=utf-8", BYTES_OF(weir__console_js), BYTES_OF(weir__console_js_gz)},
-    };
-    for (size_t i = 0; i < sizeof(files) / sizeof(files[0]); i++) {
-        if (strcmp(files[i].path, path) == 0) {
-            *out_file = files[i];
+    for (size_t i = 0; weir_rest_file_at(i, out_file); i++) {
+        if (strcmp(out_file->path, path) == 0) {
             return true;
         }
     }
@@ -50,9 +59,10 @@ void weir_rest_file_serve(const struct weir_rest_file *file, struct weir_http_re
     char tag[24];
     (void)snprintf(tag, sizeof(tag), "\"%016" PRIx64 "\"", weir_hash_slice(body, 0));
     const char *known = weir_http_request_header(http_take, "If-None-Match");
+    bool has_hash_in_name = strcmp(file->path, "/") != 0;
     const struct weir_http_field headers[] = {
         {"Content-Type", file->content_type},
-        {"Cache-Control", "no-cache"},
+        {"Cache-Control", has_hash_in_name ? "max-age=31536000, immutable" : "no-cache"},
         {"ETag", tag},
         {"Vary", "Accept-Encoding"},
         {packed ? "Content-Encoding" : NULL, "gzip"},

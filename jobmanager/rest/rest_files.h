@@ -11,6 +11,9 @@ struct weir_rest_file {
     struct weir_slice bytes, gzipped;
 };
 
+/* The files one by one, from 0; false: there are no more. */
+bool weir_rest_file_at(size_t index, struct weir_rest_file *out_file);
+
 /* The file at that path; false: there is none. */
 bool weir_rest_file_find(const char *path, struct weir_rest_file *out_file);
 

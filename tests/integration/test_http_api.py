@@ -119,11 +119,11 @@ class HttpApi(unittest.TestCase):
     def test_the_console_is_at_the_address(self):
         answer, page = self.ask("/")
         self.assertEqual((answer.status, answer.getheader("Content-Type")), (200, "text/html; charset=utf-8"))
-        paths = re.findall(r'(?:src|href)="(/[^"]+)"', page)
+        paths = ["/" + path for path in re.findall(r'(?:src|href)="(console/[^"]+)"', page)]
         self.assertEqual(len(paths), 2)
         for path in paths:
             answer, text = self.ask(path)
-            self.assertEqual(answer.status, 200)
+            self.assertEqual((answer.status, answer.getheader("Cache-Control")), (200, "max-age=31536000, immutable"))
             asked = urllib.request.Request(f"http://{self.cluster.address}{path}", headers={"Accept-Encoding": "gzip, br"})
             with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(asked) as packed:
                 self.assertEqual((packed.getheader("Content-Encoding"), gzip.decompress(packed.read()).decode()), ("gzip", text))

@@ -37,7 +37,7 @@ if ! is_installed ruff; then
     python3 -m venv build-lint && build-lint/bin/pip install --quiet --disable-pip-version-check "ruff==$ruff_version"
 fi
 
-mapfile -t scripts < <(find deploy examples tests -name '*.sh' | sort)
+mapfile -t scripts < <(find deploy examples jobmanager tests -name node_modules -prune -o -name '*.sh' -print | sort)
 lint ruff check --no-cache --quiet tests
 lint shellcheck --external-sources --source-path=SCRIPTDIR "${scripts[@]}"
 lint python3 tests/lint/api_types.py

@@ -1,40 +1,60 @@
 // A dashboard. The page polls one small document, and fetches a panel's rows only when their version
 // has changed. What it has drawn stays while a database or the leader is away.
 
-import { type Dashboard, get, Refusal, type Rows, Silence } from "../api";
-import { headline, type Page } from "../page";
+import { get, Refusal, Silence } from "../api";
+import { useLoaded } from "../feed";
+import { duration } from "../format";
+import { healthLine } from "../panels/health";
 import { PanelView } from "../panels/panel";
-import { html, update } from "../parts";
-import { duration } from "../text";
-import { healthLine } from "./health";
+import { type Child, hideTip, html, update } from "../panels/parts";
+import type { Dashboard, Rows } from "../panels/types";
+import type { Page } from "../route";
+import { DASHBOARD as T } from "../text/frame";
 
 const POLL_MS = 1000, POLL_WHILE_READING_MS = 300;
+const RETRY_MS_MAX = 3000;
 const SILENCES_BEFORE_MOVING = 3;
+
+function headline(title: string, below: Child): HTMLElement {
+  return html("div", { class: "stack s8" }, html("h1", {}, html("bdi", {}, title)), html("p", { class: "muted" }, below));
+}
+
+let pagesOpened = 0;
 
 export class DashboardPage implements Page {
   readonly root = html("div", { class: "stack dashboard" });
-  readonly retryMsMax = 3000;
   private readonly notices = html("div", { class: "notices", role: "status" });
   private readonly foot = html("footer", { class: "health" });
   private views: PanelView[] = [];
   private shown?: Dashboard;
   private silences = 0;
+  private readonly number = pagesOpened++;
 
   constructor(private readonly name: string) {}
 
-  async refresh(): Promise<number> {
+  view() {
+    useLoaded(`dashboard ${this.number}`, () => this.refresh(), waitMs => waitMs, RETRY_MS_MAX);
+    return this.root;
+  }
+
+  leave() {
+    hideTip();
+  }
+
+  // Returns after how many milliseconds to ask again.
+  private async refresh(): Promise<number> {
     try {
-      const dashboard = await get<Dashboard>(`/dashboards/${this.name}`);
+      const dashboard = await get<Dashboard>(`dashboards/${encodeURIComponent(this.name)}`);
       this.silences = 0;
       await this.show(dashboard);
       return dashboard.panels.some(panel => panel.reading && !panel.error) ? POLL_WHILE_READING_MS : POLL_MS;
     } catch (error) {
       if (error instanceof Refusal && error.status === 404) {
         this.shown = undefined;
-        update(this.root, headline(`There is no dashboard ${this.name}`, html("a", { href: "#/" }, "See those that exist")));
-        return this.retryMsMax;
+        update(this.root, headline(T.missing(this.name), html("a", { href: "#/" }, T.others)));
+        return RETRY_MS_MAX;
       }
-      update(this.foot, html("div", { class: "look" }, "The cluster gives no news, so this page may be out of date."));
+      update(this.foot, html("div", { class: "look" }, T.noNews));
       this.silences = error instanceof Silence ? this.silences + 1 : 0;
       if (this.silences >= SILENCES_BEFORE_MOVING) this.moveToNextJobManager();
       throw error;
@@ -42,9 +62,8 @@ export class DashboardPage implements Page {
   }
 
   private layOut(dashboard: Dashboard) {
-    if (this.root.isConnected) document.title = `${dashboard.title} · Weir`;
     this.views = dashboard.panels.map(panel => new PanelView(panel));
-    this.root.replaceChildren(headline(dashboard.title, dashboard.description || `Read every ${duration(dashboard["refresh-ms"])}`),
+    this.root.replaceChildren(headline(dashboard.title, dashboard.description || T.every(duration(dashboard["refresh-ms"]))),
       this.notices, html("div", { class: "panels" }, ...this.views.map(view => view.root)), this.foot);
   }
 
@@ -59,7 +78,7 @@ export class DashboardPage implements Page {
     for (const [i, panel] of dashboard.panels.entries()) {
       const view = this.views[i];
       if (panel.version && panel.version !== view.version) {
-        view.setRows(await get<Rows>(`/dashboards/${this.name}/panels/${i + 1}`), panel.version);
+        view.setRows(await get<Rows>(`dashboards/${encodeURIComponent(this.name)}/panels/${i + 1}`), panel.version);
       }
       view.setState(panel, !common.has(panel.error));
     }
@@ -73,7 +92,7 @@ export class DashboardPage implements Page {
     const own = all.map(plain).indexOf(plain(location.host));
     const viewerIsCutOff = !navigator.onLine && !plain(location.host).startsWith("127.");
     if (own >= 0 && all.length > 1 && !viewerIsCutOff && this.root.isConnected) {
-      location.assign(`http://${all[(own + 1) % all.length]}/${location.hash}`);
+      location.assign(`${location.protocol}//${all[(own + 1) % all.length]}/${location.hash}`);
     }
   }
 }

@@ -1,8 +1,8 @@
 // A panel's rows as the drawings use them. An error that is thrown here or in a drawing is shown in the panel.
 
-import type { Kind, Panel, Row, Rows } from "../api";
-import type { Child, Tip } from "../parts";
-import { DAY_MS, numberFormat, time, utcDate } from "../text";
+import type { Kind, Panel, Row, Rows } from "./types";
+import type { Child, Tip } from "./parts";
+import { DAY_MS, numberFormat, time, utcDate } from "../format";
 
 // Gets at least one row, and the width that it may fill.
 export type Drawing = (data: Data, width: number) => Child[];

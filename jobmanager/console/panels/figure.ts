@@ -1,6 +1,6 @@
 // One large value, and a small line of its history.
 
-import { alertMark, html, svg } from "../parts";
+import { alertMark, html, svg } from "./parts";
 import type { Drawing } from "./data";
 import { areaOf, pathOf, type Point, rangeOf, scale } from "./scale";
 

@@ -1,7 +1,7 @@
 // A cell for each row. All cells of one shade are one path, so 10,000 of them need six elements.
 
-import { html, onPointer, svg } from "../parts";
-import { integer } from "../text";
+import { html, onPointer, svg } from "./parts";
+import { integer } from "../format";
 import type { Drawing } from "./data";
 import { rangeOf, scale } from "./scale";
 

@@ -1,7 +1,7 @@
 // Lines over a time or a number.
 
-import type { Row } from "../api";
-import { html, onPointer, svg } from "../parts";
+import type { Row } from "./types";
+import { html, onPointer, svg } from "./parts";
 import type { Column, Data, Drawing } from "./data";
 import { areaOf, nearest, numberTicks, pathOf, type Point, rangeOf, scale, timeTicks, valueTicks } from "./scale";
 

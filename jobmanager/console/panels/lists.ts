@@ -1,7 +1,7 @@
 // Bars and tables, which show the rows one below the other.
 
-import { alertMark, type Child, html, table } from "../parts";
-import { integer, plural } from "../text";
+import { alertMark, type Child, html, table } from "./parts";
+import { integer, plural } from "../format";
 import type { Data, Drawing } from "./data";
 import { rangeOf } from "./scale";
 

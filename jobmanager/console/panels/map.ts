@@ -1,7 +1,7 @@
 // Circles at their latitude and longitude: on the world, or on a grid of degrees if they lie close together.
 
-import { onPointer, svg } from "../parts";
-import { plural } from "../text";
+import { onPointer, svg } from "./parts";
+import { plural } from "../format";
 import type { Drawing } from "./data";
 import { isLand } from "./land";
 import { multiples, nearest, type Range, rangeOf, roundStep, scale } from "./scale";

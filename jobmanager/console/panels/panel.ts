@@ -1,8 +1,8 @@
 // The frame of a panel: its title, its drawing, and what is wrong with it.
 
-import type { Panel, Rows } from "../api";
-import { type Child, html, update } from "../parts";
-import { duration, plural } from "../text";
+import type { Panel, Rows } from "./types";
+import { type Child, html, update } from "./parts";
+import { duration, plural } from "../format";
 import { Data, type Drawing } from "./data";
 import { figure } from "./figure";
 import { grid } from "./grid";

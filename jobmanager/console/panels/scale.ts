@@ -1,6 +1,6 @@
 // Axes and paths.
 
-import { clock, compact, DAY_MS, utcDate, zoneOffsetMs } from "../text";
+import { clock, compact, DAY_MS, utcDate, zoneOffsetMs } from "../format";
 
 export type Range = [low: number, high: number];
 export type Point = [x: number, y: number];

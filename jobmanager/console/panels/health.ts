@@ -1,8 +1,8 @@
 // The foot of a dashboard, which says how the jobs behind it are.
 
-import type { JobHealth, Server } from "../api";
-import { html, state } from "../parts";
-import { duration, plural } from "../text";
+import type { JobHealth, Server } from "./types";
+import { html, state } from "./parts";
+import { duration, plural } from "../format";
 
 const nameOf = (server: Server) => `${server.system} ${server.server}`;
 

@@ -1,4 +1,5 @@
-// The parts that pages are made of. Text always becomes a text node, never markup.
+// The parts that dashboards are drawn with. A drawing is made once for each answer, as real
+// elements. Text always becomes a text node, never markup.
 
 export type Child = Node | string;
 type Attributes = Record<string, string | number>;
@@ -31,10 +32,6 @@ export function table(headings: Heading[], rows: Child[][]): HTMLTableElement {
   const head = headings.map((heading, i) => html("th", kinds[i], typeof heading === "string" ? heading : heading.number));
   const body = rows.map(cells => html("tr", {}, ...cells.map((cell, i) => html("td", kinds[i], cell))));
   return html("table", {}, html("thead", {}, html("tr", {}, ...head)), html("tbody", {}, ...body));
-}
-
-export function section(title: string, content: Child): HTMLElement {
-  return html("section", { class: "panel" }, html("h2", {}, title), html("div", { class: "scroll" }, content));
 }
 
 export function state(name: string): HTMLElement {

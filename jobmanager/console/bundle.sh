@@ -1,0 +1,33 @@
+#!/usr/bin/env bash
+# usage: bundle.sh FOLDER
+#
+# Bundles the console into FOLDER, whose name must be `console`. Every file but index.html has a hash
+# of its content in its name, and a packed copy beside it. A module that is loaded by import() becomes
+# a file of its own. A style sheet that TypeScript imports becomes a string.
+# files.inc, which is written last, lists the files for rest_files.c.
+set -euo pipefail
+source=$(dirname "${BASH_SOURCE[0]}") out=$1
+[ "$(basename "$out")" = console ] || { echo "bundle.sh: $out is not named console" >&2; exit 2; }
+command -v esbuild >/dev/null || { echo 'esbuild is missing: run deploy/deps.sh' >&2; exit 1; }
+release=$(sed -n 's/^#define WEIR_VERSION  *\("[^"]*"\).*/\1/p' "$source/../../common/base/version.h")
+
+mkdir -p "$out"
+rm -f "$out"/*.{js,css,html,gz,inc}
+common=(--bundle --minify --log-level=warning '--entry-names=[name]-[hash]' "--outdir=$out")
+esbuild "$source/look.css" "${common[@]}"
+esbuild "$source/app.ts" "${common[@]}" --format=esm --target=es2022 --splitting '--chunk-names=[name]-[hash]' \
+    --loader:.css=text "--define:RELEASE=$release"
+sed "s/@LOOK@/$(basename "$out"/look-*.css)/; s/@APP@/$(basename "$out"/app-*.js)/" "$source/index.html" >"$out/index.html"
+
+number=0 list=
+for file in "$out"/*.{html,css,js}; do
+    gzip -9nk "$file"
+    name=$(basename "$file")
+    case $name in
+    index.html) path=/ type=text/html ;;
+    *.css) path=/console/$name type=text/css ;;
+    *) path=/console/$name type=text/javascript ;;
+    esac
+    list+="CONSOLE_FILE($((number++)), \"$name\", \"$path\", \"$type\")"$'\n'
+done
+printf %s "$list" >"$out/files.inc"

@@ -1,0 +1,23 @@
+// The table of pages, by the first part of their route.
+
+import { DashboardPage } from "./pages/dashboard";
+import type { IconName } from "./parts/basic";
+import type { Page, Route } from "./route";
+import { PAGE_NAMES as T } from "./text/frame";
+
+export interface PageKind {
+  // A page that is opened through import() is a bundle of its own, fetched when it is first shown.
+  open(route: Route): Page | Promise<Page>;
+  menu?: { title: string; icon: IconName; key: string };
+  under?: string; // the menu's entry that is marked for a page without one
+  // The frame asks for nothing on this page, which may be published through a narrow proxy.
+  standsAlone?: boolean;
+}
+
+export const PAGES = new Map<string, PageKind>([
+  ["", { open: () => ({ view: () => null }), menu: { title: T.overview, icon: "overview", key: "o" } }],
+  ["sql", { open: async () => (await import("./pages/sql")).sqlPage(), menu: { title: T.sql, icon: "sql", key: "s" } }],
+  ["dashboard", { open: route => new DashboardPage(route.path[1] ?? ""), under: "", standsAlone: true }],
+]);
+
+export const MENU = [...PAGES].flatMap(([name, { menu }]) => menu ? [{ name, ...menu }] : []);

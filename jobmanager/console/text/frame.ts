@@ -1,0 +1,107 @@
+// The texts of the frame and of the parts that all pages share.
+
+import { integer } from "../format";
+
+export const PAGE_NAMES = { overview: "Overview", sql: "SQL", machines: "Machines", changes: "Changes", alerts: "Alerts" };
+
+export const API = {
+  silence: "this JobManager does not answer",
+  redirected: "another JobManager leads",
+  status: (status: number) => `the answer had the status ${status}`,
+};
+
+export const FRAME = {
+  product: "Weir",
+  skip: "Skip to the page",
+  pages: "Pages",
+  tools: "Tools",
+  firing: " firing",
+  find: "Find a job, machine or table",
+  live: "Live",
+  notLive: "Waits",
+  utc: "UTC",
+  utcHelp: "Show times in UTC",
+  theme: "Light or dark",
+  keys: "Keys",
+  signedIn: (name: string) => `Signed in as ${name}`,
+  leads: (address: string) => `${address} leads`,
+  noLeader: "No JobManager leads.",
+  jobsGoOn: "Running jobs go on. Buttons come back with a leader.",
+  knownAt: (time: string) => `The page shows what was known at ${time}.`,
+  silent: "This JobManager does not answer.",
+  otherLeads: "Another JobManager leads.",
+  consoleAt: (address: string) => `Open the console at ${address}`,
+  newer: "The cluster is newer than this page.",
+  reloadFor: (release: string) => `Reload for ${release}`,
+  viewerCannot: "Your token has the role viewer. This needs the role operator.",
+  noCommands: "This needs a JobManager that leads, and none can be reached now.",
+  noPage: "There is no such page",
+  toOverview: "Go to the overview",
+  notLoaded: "This page could not be loaded",
+  notShown: "This page could not be shown",
+  reloadPage: "Reload the page",
+};
+
+export const SIGN_IN = {
+  title: "This cluster asks for a token",
+  how: "An operator makes one: ",
+  token: "Token",
+  keep: "Keep it in this browser",
+  signIn: "Sign in",
+  wrong: "The cluster does not know this token.",
+  signedIn: FRAME.signedIn,
+  roles: {
+    viewer: "Your role is viewer: you can see jobs and machines, but change nothing.",
+    operator: "Your role is operator: you can also run, release and stop jobs.",
+  },
+  stay: "Stay signed in",
+  signOut: "Sign out",
+};
+
+export const FINDER = {
+  title: "Find",
+  hint: "A job, machine, table or page",
+  nothing: "Nothing has such a name.",
+  job: "Job",
+  ended: "Ended job",
+  machine: "Machine",
+  table: "Table",
+  dashboard: "Dashboard",
+  page: "Page",
+};
+
+export const KEYS = {
+  title: "Keys",
+  list: [["/", "Find a job, machine, table or page"], ["Ctrl Enter", "Preview the SQL"], ["Esc", "Close a drawer or dialog"], ["?", "Show this list"]],
+  goTo: (page: string) => `Go to ${page}`,
+  on: "Keys of one letter are on",
+  close: "Close",
+};
+
+export const PARTS = {
+  ago: (age: string) => `${age} ago`,
+  reading: "Reading…",
+  notKnown: "This cannot be shown now: ",
+  noNews: (since: string) => `No news since ${since}: `,
+  close: "Close",
+  cannot: "This cannot be done now",
+  rows: (first: number, last: number, all: number) => `${integer(first)} to ${integer(last)} of ${integer(all)}`,
+  previous: "Previous",
+  next: "Next",
+  showNew: (count: number) => `${integer(count)} new, show`,
+};
+
+export const CHART = {
+  valueAt: (value: string, time: string) => `${value} at ${time}`,
+  says: (title: string, now: string, least: string, most: string) => `${title}: now ${now}, in the last hour from ${least} to ${most}`,
+  none: "No samples yet",
+  begins: (time: string) => `history begins ${time}`,
+  more: (text: string, count: number) => `${text} +${count}`,
+};
+
+export const DASHBOARD = {
+  missing: (name: string) => `There is no dashboard ${name}`,
+  others: "See those that exist",
+  noNews: "The cluster gives no news, so this page may be out of date.",
+  every: (duration: string) => `Read every ${duration}`,
+};

@@ -1,0 +1,10 @@
+// The documents of the HTTP API. `make lint` writes their types from jobmanager/rest/schemas.yml; no
+// other file of the console imports from there.
+
+export type {
+  Advice, Alert, AlertRule, Alerts, BadRecord, Catalog, Cause, Checkpoint, Checkpoints, Cluster, Column as SqlColumn, Dashboards,
+  Event as Change, Events as Changes, Exceptions, Failure, Features, Figures, History, Job, JobConfig, JobManager,
+  JobSummaries as Jobs, JobSummary, JobVertex, Leader, Memory, Operation, Overview, PlacedTask, Problem, Rejected, Release,
+  ReleaseBegun, Releases, Requirements, Setting, Split, SqlAnswer, SqlRows, Subtask, TaskManager, Trigger, Verdict, Vertex,
+  VertexCheckpoint, WhoAmI, Why,
+} from "openapi";

@@ -1,6 +1,12 @@
 // The table of pages, by the first part of their route.
 
+import { alertsPage } from "./pages/alerts";
+import { changesPage } from "./pages/changes";
 import { DashboardPage } from "./pages/dashboard";
+import { jobPage } from "./pages/job/job";
+import { machinePage } from "./pages/machines/machine";
+import { machinesPage } from "./pages/machines/machines";
+import { overviewPage } from "./pages/overview/overview";
 import type { IconName } from "./parts/basic";
 import type { Page, Route } from "./route";
 import { PAGE_NAMES as T } from "./text/frame";
@@ -15,8 +21,12 @@ export interface PageKind {
 }
 
 export const PAGES = new Map<string, PageKind>([
-  ["", { open: () => ({ view: () => null }), menu: { title: T.overview, icon: "overview", key: "o" } }],
+  ["", { open: overviewPage, menu: { title: T.overview, icon: "overview", key: "o" } }],
   ["sql", { open: async () => (await import("./pages/sql")).sqlPage(), menu: { title: T.sql, icon: "sql", key: "s" } }],
+  ["machines", { open: ({ path }) => path[1] ? machinePage(path[1]) : machinesPage(), menu: { title: T.machines, icon: "machines", key: "m" } }],
+  ["changes", { open: changesPage, menu: { title: T.changes, icon: "changes", key: "c" } }],
+  ["alerts", { open: alertsPage, menu: { title: T.alerts, icon: "alerts", key: "a" } }],
+  ["job", { open: jobPage, under: "" }],
   ["dashboard", { open: route => new DashboardPage(route.path[1] ?? ""), under: "", standsAlone: true }],
 ]);
 

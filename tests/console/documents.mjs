@@ -78,7 +78,7 @@ export function checkpoints(job) {
            latest: { completed: list.find(one => one.status === "COMPLETED") ?? null, savepoint: null, failed: null, restored: null } };
 }
 
-export const logLines = (scene, count) => range(count, i => `time=${new Date(before((count - i) / 6)).toISOString()} level=${i % 17 === 9 ? "warn" : i % 41 === 37 ? "error" : "info"} ` +
+export const logLines = (scene, count) => range(count, i => `ts=${new Date(before((count - i) / 6)).toISOString()} level=${i % 17 === 9 ? "warn" : i % 41 === 37 ? "error" : "info"} ` +
   `event=${i % 17 === 9 ? "server_slow" : i % 41 === 37 ? "task_failed" : "checkpoint_completed"} job=${scene.logText ?? "vehicle-statistics"} checkpoint=${79_100 + i}`);
 
 export const exceptions = (scene, job) => ({ exceptionHistory: { truncated: false, entries: job.failures.map(([minutes, text, taskName]) => ({

@@ -1,0 +1,54 @@
+// The tab "SQL and plan": the text as it was released, what changed with it, and the way back.
+
+import { use } from "../../feed";
+import { at, empty, feedStack, linkButton, name, nil, panel, state } from "../../parts/basic";
+import { code, colouredSql, difference } from "../../parts/code";
+import { command } from "../../parts/dialog";
+import { type Column, table } from "../../parts/table";
+import { href, jobHref } from "../../route";
+import { COMMANDS, JOB, RELEASES as T } from "../../text/job";
+import type { Job, Release, Releases } from "../../types";
+import { type Child, h } from "../../view";
+import { askToGoBack, canGoBackTo } from "./commands";
+import type { Tab } from "./job";
+
+const releaseHref = (job: Job, release: Release) => href(["job", job.jid, "plan"], { release: release.number });
+
+function list(job: Job, line: Releases, chosen: Release): Child {
+  const columns: Column<Release>[] = [
+    [T.release, "nowrap", one => h("a.name", { href: releaseHref(job, one), "aria-current": one === chosen && "true" }, T.numbered(one.number))],
+    [T.state, "long", one => [state(one.state === "failed" ? "bad" : ["replaced", "ended"].includes(one.state) ? "off" : "", T.states[one.state]),
+      one.failure && h(".small.muted", null, name(one.failure))]],
+    [T.by, "long", one => one.user ? name(one.user) : nil()], [T.at, "num", one => at(one.at)]];
+  return panel(T.title, table(T.title, columns, line.releases, { cards: true, href: one => releaseHref(job, one), key: one => one.number }));
+}
+
+function textPanel(job: Job, line: Releases, release: Release): Child {
+  return panel([T.numbered(release.number), release.job && release.job !== job.jid && linkButton(T.itsJob, jobHref(release.job)),
+    canGoBackTo(line, release) && command(COMMANDS.backTo(release.number), () => askToGoBack(job, line, release)),
+    release.number === line.current && release.language === "sql" && linkButton(JOB.edit, href(["sql"], { job: release.job ?? job.jid }))],
+  release.text === null ? empty(T.noText) : code(release.language === "sql" ? colouredSql(release.text) : release.text));
+}
+
+// Without EXPLAIN's text, the plan is made from the job's steps.
+const planOf = (job: Job) => job.vertices.map(({ weir, parallelism }) => [`${weir.name} ×${parallelism}`, ...weir.steps].join("\n  ")).join("\n");
+
+export const releasesTab: Tab = () => {
+  let compared: { older: string; newer: string; lines: Child } | undefined;
+
+  function changes(older: Release | undefined, newer: Release): Child {
+    if (older?.text == null || newer.text === null) return null;
+    if (compared?.older !== older.text || compared.newer !== newer.text) compared = { older: older.text, newer: newer.text, lines: difference(older.text, newer.text) };
+    return panel(T.compared(older.number), compared.lines ?? empty(T.same));
+  }
+
+  return ({ job, path, route }) => {
+    const feed = use<Releases>(`${path}/releases`);
+    return [feedStack(feed, line => {
+      const all = line.releases;
+      const chosen = all.find(one => one.number === Number(route.query.get("release"))) ?? all.find(one => one.job === job.jid) ?? all[0];
+      if (!chosen) return panel(null, empty(T.none));
+      return [all.length > 1 && list(job, line, chosen), textPanel(job, line, chosen), changes(all[all.indexOf(chosen) + 1], chosen)];
+    }), (feed.data || feed.error) && panel(T.plan, code(feed.data?.explain ?? planOf(job)))];
+  };
+};

@@ -35,6 +35,7 @@ export function useLoaded<Data>(key: string, load: () => Promise<Data>, everyMs:
   const entry = entries.get(key) ?? { load, everyMs, retryMsMax, dueAt: 0, usedAt: 0, failures: 0 };
   // Of two parts that show one document, the more eager one sets the pace.
   if (!used.has(entry) || everyMs < entry.everyMs) entry.everyMs = everyMs;
+  if (typeof everyMs === "number" && !entry.error && entry.dueAt < Infinity) entry.dueAt = Math.min(entry.dueAt, Date.now() + everyMs);
   Object.assign(entry, { load, usedAt: Date.now() });
   entries.set(key, entry);
   used.add(entry);
@@ -47,8 +48,9 @@ export const use = <Data>(path: string, everyMs = SLOW_MS) => useLoaded(path, ()
 export function collectFeeds<Result>(draw: () => Result): Result {
   used = new Set();
   const result = draw();
-  for (const [key, entry] of entries) {
-    if (!used.has(entry) && !entry.error && Date.now() - entry.usedAt > KEPT_MS && !firstError()) entries.delete(key);
+  // While the cluster cannot be asked, what was known is all that the pages have.
+  for (const [key, entry] of entries.get(CLUSTER)?.error ? [] : entries) {
+    if (Date.now() - entry.usedAt > KEPT_MS) entries.delete(key);
   }
   wake();
   return result;

@@ -49,6 +49,8 @@ export const NONE = "–";
 // Makes a format that also takes null.
 const known = (format: (value: number) => string) => (value: number | null | undefined) => value == null ? NONE : format(value);
 
+const oneDigit = new Intl.NumberFormat("en", { maximumSignificantDigits: 1 }).format;
+
 export const count = known(integer);
 export const size = known(bytes);
 
@@ -56,7 +58,7 @@ export const short = known(value => {
   for (const [unit, letter] of [[1e9, "G"], [1e6, "M"], [1e3, "k"]] as const) {
     if (value >= unit * 0.9995) return `${(value / unit).toFixed(value < unit * 9.95 ? 1 : 0)} ${letter}`;
   }
-  return value > 0 && value < 0.95 ? String(Number(value.toPrecision(1))) : value.toFixed(0);
+  return value > 0 && value < 0.95 ? oneDigit(value) : value.toFixed(0);
 });
 
 export const rate = known(value => `${short(value)}/s`);

@@ -40,9 +40,10 @@ export const VIEWS = [
   ["hostile-job", "hostile", job("", 5)],
 ];
 
+let loads = 0;
+
 export async function show(page, url, [, , route, open]) {
-  await page.goto("about:blank");
-  await page.goto(url + route);
+  await page.goto(`${url}?load=${loads++}${route}`); // a new query makes the browser load the page anew
   await settled(page);
   await open?.(page);
   await settled(page);

@@ -17,7 +17,7 @@ export function useChangesOfHour(filter: { job?: string; kind?: string; limit: n
 
 export const changeText = (change: Change): Child => [
   change.job ? h("a", { href: jobHref(change.job) }, name(change.subject)) : h("b", null, name(change.subject)), " ", name(change.text),
-  change.user && h("span.muted", null, T.by, name(change.user))];
+  change.user && [" ", h("span.muted.by", null, T.by, name(change.user))]];
 
 export const changeList = (changes: Change[], format = minute, marked?: Change) => h("ul.events", null, changes.map(change =>
   h("li", { class: change === marked && "marked" }, at(change.at, format), h("span", null, changeText(change)))));

@@ -10,7 +10,7 @@ import type { Change, History } from "../types";
 import { type Child, h } from "../view";
 
 export const HOUR_MS = 3_600_000;
-const TOP = 16, BOTTOM = 84; // where the greatest value and 0 lie, in percent of the height
+const TOP = 22, BOTTOM = 85; // where the greatest value and 0 lie, in percent of the height
 
 type Values = (number | null)[];
 
@@ -36,8 +36,8 @@ const known = (values: Values) => values.filter((value): value is number => valu
 
 export function spark(values: Values = [], isWarm = false): Child {
   const top = Math.max(0, ...known(values)) * 1.4 || 1;
-  return h("svg.spark", { class: isWarm && "warm", viewBox: "0 0 92 24", "aria-hidden": "true" },
-    h("path", { d: lineOf(runsOf(values, i => 1 + 90 * i / (values.length - 1 || 1), value => 22 - 20 * value / top)) }));
+  return h("svg.spark", { class: isWarm && "warm", viewBox: "0 0 76 24", "aria-hidden": "true" },
+    h("path", { d: lineOf(runsOf(values, i => 1 + 74 * i / (values.length - 1 || 1), value => 22 - 20 * value / top)) }));
 }
 
 // The least round number that is about `most` or more. Times are round in minutes and hours, and
@@ -103,8 +103,8 @@ export function chart(title: string, history: History, name: string, format: (va
       [0, 0.5, 1].map(share => h("line", { x1: 0, x2: "100%", y1: `${y(share * top)}%`, y2: `${y(share * top)}%` })),
       h("svg", { viewBox: "0 0 100 100", preserveAspectRatio: "none" },
         h("path.ar", { class: options.asBars && "solid", d: area.join("") }), !options.asBars && h("path.ln", { d: lineOf(runs) })),
-      numbers.length ? [0.5, 1].map(share => h("text", { x: 0, y: `${y(share * top)}%`, dy: 12 }, format(share * top)))
-        : h("text", { x: "50%", y: "38%", "text-anchor": "middle" }, T.none),
+      numbers.length ? [0.5, 1].map(share => h("text", { x: 0, y: `${y(share * top)}%`, dy: -4 }, format(share * top)))
+        : h("text", { x: "50%", y: "42%", "text-anchor": "middle" }, T.none),
       marksOf(options.marks ?? [], x),
       [0, 25, 50, 75, 100].map(at => h("text", { class: at % 50 > 0 && "quarter", x: `${at}%`, y: "100%", dy: -2, "text-anchor": at === 0 ? "start" : at === 100 ? "end" : "middle" },
         minute(begin + HOUR_MS * at / 100))),

@@ -15,7 +15,10 @@ function modal(label: string, look: string, key: string | number, close: () => v
     event.preventDefault(); // which would take the focus away again
     close();
   };
-  return h("dialog", { key, class: look, "aria-label": label, oncancel: close, onpointerdown, created: (made: HTMLDialogElement) => made.showModal() }, content);
+  // A dialog that the page has taken away is closed too, but is no longer in the document then.
+  const onclose = (event: Event) => (event.target as Element).isConnected && close();
+  const created = (made: HTMLDialogElement) => made.showModal();
+  return h("dialog", { key, class: look, "aria-label": label, onclose, onpointerdown, created }, content);
 }
 
 let open: { label: string; look: string; number: number; view: () => Child } | undefined, opened = 0;
@@ -45,6 +48,9 @@ export interface Question {
   run?: () => Child | void | Promise<Child | void>;
 }
 
+// When the button that had the focus is gone, this one takes it.
+const keepFocus = (button: HTMLElement) => document.activeElement === document.body && button.focus();
+
 export function ask(question: Question) {
   let isWorking = false, problem: string | undefined, outcome: Child | void;
   const onsubmit = async (event: Event) => {
@@ -65,7 +71,7 @@ export function ask(question: Question) {
   const view = (): Child => h("form", { onsubmit },
     h(".inside", null, h("h2", null, question.title), !outcome && question.body(),
       h(".stack.s8.outcome", { role: "status" }, outcome || (isWorking && h("p.muted", null, question.working)), problem && h("p.problem", null, problem))),
-    h(".foot", null, button(outcome || isWorking ? T.close : question.no, closeDialog, "", { drawn: outcome && ((made: HTMLElement) => made.closest("dialog")!.contains(document.activeElement) || made.focus()) }),
+    h(".foot", null, button(outcome || isWorking ? T.close : question.no, closeDialog, "", { drawn: keepFocus }),
       !outcome && question.yes && h("button.btn.main", { class: question.isDangerous && "danger", "aria-disabled": isWorking && "true" }, question.yes)));
   openDialog(question.title, "", view);
 }

@@ -81,6 +81,8 @@ export const MACHINES = {
   none: "No TaskManager is here",
   allWell: (count: number) => count === 1 ? "1 TaskManager, and it is well" : `${integer(count)} TaskManagers, all well`,
   gone: (count: number) => `${plural(count, "JobManager")} cannot be reached`,
+  lost: (count: number) => `${plural(count, "machine")} ${count === 1 ? "is" : "are"} gone`,
+  areGone: (count: number) => `${count > 5 ? " and others" : ""} ${count === 1 ? "is" : "are"} not heard. `,
   full: (count: number, all: number) => `Memory is nearly full on ${count} of ${plural(all, "TaskManager")}`,
   fullest: (share: string) => ` has the fullest memory budget: ${share}.`,
   upgrading: (waitsFor: string | null) => ` An upgrade is under way${waitsFor ? `: ${waitsFor}` : ""}.`,
@@ -131,7 +133,7 @@ export const LOG = {
 };
 
 export const CHANGES = {
-  by: " · by ",
+  by: "by ",
   lately: (count: number, isCut: boolean) => count ? `${plural(count, "change")}${isCut ? " or more" : ""} in the last hour` : "No change in the last hour",
   around: (count: number, time: string) => `${count ? plural(count, "change") : "No change"} around ${time}`,
   before: (time: string) => `Changes up to ${time}`,

@@ -1,7 +1,7 @@
 // The page Machines: all TaskManagers and JobManagers.
 
 import { useCluster } from "../../cluster";
-import { FAST_MS, SLOW_MS } from "../../feed";
+import { FAST_MS, SLOW_MS, use } from "../../feed";
 import { bytes, percent, span } from "../../format";
 import { bar, empty, feedStack, headline, name, nameLink, nil, panel, search, state } from "../../parts/basic";
 import { LogPanel } from "../../parts/log";
@@ -9,7 +9,7 @@ import { type Column, Pager, table } from "../../parts/table";
 import { machineHref, type Page } from "../../route";
 import { PAGE_NAMES, PARTS } from "../../text/frame";
 import { MACHINES as T, OVERVIEW } from "../../text/pages";
-import type { Cluster, JobManager, TaskManager } from "../../types";
+import type { Alerts, Cluster, JobManager, TaskManager } from "../../types";
 import { type Child, h } from "../../view";
 import { noMachine } from "../overview/first_run";
 import { slotsOf } from "../overview/side";
@@ -37,7 +37,9 @@ const JOBMANAGER_COLUMNS: Column<JobManager>[] = [
 function answer(cluster: Cluster): Child {
   const all = cluster.taskmanagers, fullest = [...all].sort((a, b) => fullness(b) - fullness(a))[0];
   const gone = cluster.jobmanagers.filter(jm => jm.role === "unreachable").length, full = all.filter(tm => fullness(tm) > FULL).length;
-  return headline(!fullest ? T.none : gone ? T.gone(gone) : full ? T.full(full, all.length) : T.allWell(all.length),
+  const lost = use<Alerts>("alerts").data?.firing.filter(alert => alert.rule === "lost") ?? [];
+  return headline(!fullest ? T.none : gone ? T.gone(gone) : lost.length ? T.lost(lost.length) : full ? T.full(full, all.length) : T.allWell(all.length),
+    lost.length > 0 && [lost.slice(0, 5).map((alert, i) => [i > 0 && ", ", name(alert.subject)]), T.areGone(lost.length)],
     fullest && [OVERVIEW.slotsInUse(...slotsOf(cluster)), fullness(fullest) >= 0.01 && [" ", name(fullest.id), T.fullest(percent(fullness(fullest)))]],
     cluster.upgrade && T.upgrading(cluster.upgrade.waits_for));
 }

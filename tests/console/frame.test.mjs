@@ -1,0 +1,108 @@
+// Tokens, roles, failures of the cluster, and commands.
+
+import assert from "node:assert/strict";
+import { button, heading, sceneTest, until } from "./fixture.mjs";
+import { idOf } from "./scenes.mjs";
+
+const job = `#/job/${idOf(1)}`;
+const sent = (api, method, end) => api.requests.filter(request => request.method === method && request.path.endsWith(end));
+
+sceneTest("a wrong token is sent once, and a viewer cannot stop a job", "token", {}, async (page, api) => {
+  await page.goto(`${api.url}#token=wrong`);
+  await page.getByText("The cluster does not know this token.").waitFor();
+  assert.equal(api.requests.filter(request => request.status === 401).length, 1);
+  await page.getByLabel("Token").fill("viewer-token");
+  await button(page, "Sign in").click();
+  await page.getByRole("link", { name: "See why" }).last().click();
+  assert.ok(await button(page, "Stop…").isDisabled());
+  assert.match(await button(page, "Stop…").getAttribute("title"), /role viewer/);
+  assert.equal(await page.evaluate(() => localStorage.length), 0);
+  await button(page, "Signed in as ines").click();
+  await button(page, "Sign out").click();
+  await heading(page, "This cluster asks for a token");
+  assert.equal(await page.evaluate(() => sessionStorage.length), 0);
+});
+
+sceneTest("a token leaves the address at once", "token", { width: 390 }, async (page, api) => {
+  await page.goto(`${api.url}#token=operator-token`);
+  await heading(page, "2 of 7 jobs need you");
+  assert.equal(page.url(), `${api.url}#/`);
+});
+
+sceneTest("a part fails alone, and without a leader the page keeps what it knew", "usual", {}, async (page, api) => {
+  await page.goto(`${api.url}${job}/checkpoints`);
+  await button(page, "Make a savepoint").waitFor();
+  api.scene.broken = /checkpoints$/;
+  await page.getByText(/No news since .*broken on purpose/).waitFor();
+  assert.equal(await page.locator("tbody tr").count(), 12);
+  assert.ok(await button(page, "Stop…").isEnabled());
+  Object.assign(api.scene, { broken: null, leader: false });
+  await page.getByText("No JobManager leads.").waitFor();
+  assert.equal(await page.locator("tbody tr").count(), 12);
+  assert.ok(await button(page, "Stop…").isDisabled());
+  Object.assign(api.scene, { leader: true, release: "99.0.0" });
+  await button(page, "Reload for 99.0.0").waitFor();
+  await until("the page is well again", async () => await page.locator(".stale, .trouble").count() === 0 && await button(page, "Stop…").isEnabled());
+});
+
+sceneTest("a stop that meets a change of leaders is repeated with the same id", "usual", { width: 390 }, async (page, api) => {
+  await page.goto(api.url + job);
+  await button(page, "Stop…").click();
+  Object.assign(api.scene, { broken: /^POST/, brokenStatus: 503 });
+  await button(page, "Stop the job").click();
+  await until("the request is repeated", () => sent(api, "POST", "/stop").length >= 2);
+  api.scene.broken = null;
+  await page.getByText("The job has stopped.").waitFor();
+  assert.equal(new Set(sent(api, "POST", "/stop").map(request => request.body.triggerId)).size, 1);
+  assert.deepEqual(sent(api, "PATCH", ""), []);
+});
+
+sceneTest("more subtasks change one step, and going back leads to the new job", "usual", {}, async (page, api) => {
+  await page.goto(api.url + job);
+  await button(page, "Give it more subtasks").click();
+  await button(page, "Change the parallelism").click();
+  await page.getByText("The cluster has taken the request.").waitFor();
+  assert.deepEqual(api.scene.jobs[0].steps.map(step => step.parallelism), [4, 1, 4, 4, 4, 4]);
+  await page.goto(`${api.url}${job}/plan?release=6`);
+  await button(page, "Go back to release 6").click();
+  await button(page.getByRole("dialog"), "Go back to release 6").click();
+  await page.waitForURL(`**/#/job/${idOf(3)}`);
+  assert.deepEqual(sent(api, "POST", "/releases").map(request => request.body.back), [6]);
+});
+
+sceneTest("the example shows rows, and ends when the user leaves", "first", {}, async (page, api) => {
+  await page.goto(api.url);
+  await button(page, "Run it").click();
+  await until("rows have come twice", () => sent(api, "GET", "sql/results/1").length >= 3);
+  assert.equal(await page.locator("tbody tr").count(), 4);
+  await page.getByRole("link", { name: "Alerts" }).click();
+  await until("the query is canceled", () => sent(api, "DELETE", "sql/results/1").length === 1);
+});
+
+sceneTest("a list holds still under the pointer", "usual", {}, async (page, api) => {
+  await page.goto(api.url);
+  const rows = page.getByRole("table", { name: "Jobs" }).locator("tbody tr");
+  await rows.first().hover();
+  api.scene.jobs.push({ ...api.scene.jobs[1], id: idOf(20), name: "a-new-job" });
+  await button(page, "1 new, show").waitFor();
+  assert.equal(await rows.count(), 7);
+  await page.mouse.move(0, 0);
+  await rows.first().getByText("a-new-job").waitFor();
+});
+
+sceneTest("a moment in a chart leads to the changes around it", "usual", {}, async (page, api) => {
+  await page.goto(api.url + job);
+  const chart = page.getByRole("img", { name: /^Records read/ });
+  await page.getByRole("img", { name: /^Behind/ }).waitFor();
+  const position = { x: (await chart.boundingBox()).width * (60 - 29) / 60, y: 50 };
+  await chart.hover({ position });
+  assert.equal(await page.locator(".chart .cur").count(), 2);
+  await chart.click({ position });
+  await page.locator(".marked").getByText("release 7 began").waitFor();
+});
+
+sceneTest("a dashboard asks only for what a narrow proxy passes", "leaderless", {}, async (page, api) => {
+  await page.goto(`${api.url}#/dashboard/traffic`);
+  await page.getByRole("cell", { name: "truck" }).waitFor();
+  assert.deepEqual(api.requests.map(request => request.path).filter(path => !/^(console\/|dashboards\/|$)/.test(path)), []);
+});

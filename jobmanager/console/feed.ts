@@ -64,6 +64,11 @@ export function refresh() {
   wake();
 }
 
+// Fetches one document next.
+export function hurry(feed: Feed<unknown>) {
+  (feed as Entry).dueAt = 0;
+}
+
 // Drops all documents, as when another user signs in.
 export function forget() {
   entries.clear();

@@ -79,6 +79,14 @@ sceneTest("the example shows rows, and ends when the user leaves", "first", {}, 
   await until("the query is canceled", () => sent(api, "DELETE", "sql/results/1").length === 1);
 });
 
+sceneTest("a job that fails for good still needs somebody", "usual", {}, async (page, api) => {
+  await page.goto(api.url);
+  await heading(page, "2 of 7 jobs need you");
+  Object.assign(api.scene.jobs[2], { state: "FAILED", verdict: "ended", headline: "It has failed", endedAgo: 0 });
+  await heading(page, "3 of 7 jobs need you");
+  await page.locator(".why.bad").getByText("order-enrichment").waitFor();
+});
+
 sceneTest("a list holds still under the pointer", "usual", {}, async (page, api) => {
   await page.goto(api.url);
   const rows = page.getByRole("table", { name: "Jobs" }).locator("tbody tr");

@@ -35,8 +35,8 @@ const refuse = (status, text) => { throw { status, errors: [text] }; };
 const found = (thing, what) => thing ?? refuse(404, `there is no ${what}`);
 
 function listJobs({ scene, query }) {
-  const jobs = scene.jobs.filter(job => !query.has("ended") || String(job.endedAgo !== undefined) === query.get("ended"));
-  return { jobs: jobs.slice(0, Number(query.get("limit") ?? Infinity)).map(job => documents.summary(scene, job)) };
+  const ended = scene.jobs.filter(job => job.endedAgo !== undefined).slice(0, query.get("ended") === "false" ? 0 : Number(query.get("limit") ?? Infinity));
+  return { jobs: [...scene.jobs.filter(job => job.endedAgo === undefined), ...ended].map(job => documents.summary(scene, job)) };
 }
 
 function listEvents({ scene, query }) {

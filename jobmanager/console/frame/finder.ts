@@ -5,6 +5,7 @@ import { use } from "../feed";
 import { MENU } from "../pages";
 import { name } from "../parts/basic";
 import { closeDialog, openDialog } from "../parts/dialog";
+import { hasEnded } from "../parts/jobs";
 import { go, href, jobHref, machineHref } from "../route";
 import { FINDER as T } from "../text/frame";
 import type { Catalog, Dashboards, Jobs } from "../types";
@@ -15,14 +16,16 @@ const SHOWN_MAX = 9;
 type Place = [kind: string, title: string, to: string, id?: string];
 
 function places(): Place[] {
-  const jobs = (path: string, kind: string) => use<Jobs>(path).data?.jobs.map((job): Place => [kind, job.name, jobHref(job.jid), job.jid]);
+  const all = use<Jobs>("jobs/overview?limit=200").data?.jobs;
+  const jobs = (ended: boolean) => all?.filter(job => hasEnded(job) === ended)
+    .map((job): Place => [ended ? T.ended : T.job, job.name, jobHref(job.jid), job.jid]);
   return [
-    jobs("jobs/overview?ended=false", T.job),
+    jobs(false),
     useCluster().data?.taskmanagers.map((tm): Place => [T.machine, tm.id, machineHref(tm.id)]),
     use<Catalog>("catalog").data?.objects.map((table): Place => [T.table, table.name, href(["sql"], { table: table.name })]),
     use<Dashboards>("dashboards").data?.dashboards.map((board): Place => [T.dashboard, board.title, href(["dashboard", board.name])]),
     MENU.map((entry): Place => [T.page, entry.title, `#/${entry.name}`]),
-    jobs("jobs/overview?ended=true&limit=200", T.ended),
+    jobs(true),
   ].flatMap(list => list ?? []);
 }
 

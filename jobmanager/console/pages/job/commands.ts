@@ -90,7 +90,7 @@ export function askToRescale(job: Job, vertex?: string | null) {
   });
 }
 
-export const canGoBackTo = (line: Releases, release: Release) => release.number < line.current && release.text !== null;
+export const canGoBackTo = (line: Releases, release: Release) => release.number < line.current && release.state !== "failed";
 
 export function askToGoBack(job: Job, line: Releases, release: Release) {
   const path = `jobs/${line.releases.find(one => one.number === line.current)?.job ?? job.jid}/releases`;

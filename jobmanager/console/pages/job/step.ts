@@ -31,7 +31,7 @@ const SUBTASK_COLUMNS: Column<Subtask>[] = [
 const SPLIT_COLUMNS: Column<Split>[] = [
   [T.split, "long", split => [name(split.name), " ", split.holdsWatermark && tag(T.holdsWatermark, "hot")]],
   [T.left, "num", ({ position, end }) => count(position === null || end === null ? null : Math.max(0, end - position))],
-  [T.eventTime, "num", split => split.eventTime === null ? nil() : at(split.eventTime)],
+  [T.eventTime, "num hide-s", split => split.eventTime === null ? nil() : at(split.eventTime)],
   [T.silent, "num", split => span(split.silent)],
 ];
 

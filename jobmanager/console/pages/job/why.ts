@@ -19,7 +19,7 @@ function action({ job, path }: Shown, cause: Cause, which: Advice["action"], loo
   if (which === "machines") return linkButton(T.machines, "#/machines");
   if (which === "rescale") return !hasEnded(job) && command(cause.vertex ? T.moreSubtasks : JOB.rescale, () => askToRescale(job, cause.vertex), look);
   if (which !== "go-back") return linkButton(JOB.tabs[which], jobHref(job.jid, which));
-  const line = use<Releases>(`${path}/releases`).data, earlier = line?.releases.find(one => canGoBackTo(line, one) && one.state !== "failed");
+  const line = use<Releases>(`${path}/releases`).data, earlier = line?.releases.find(one => canGoBackTo(line, one));
   return earlier && command(T.goBack(earlier.number), () => askToGoBack(job, line!, earlier), look);
 }
 

@@ -2,7 +2,7 @@
 
 import { get, now } from "../../api";
 import { useCluster } from "../../cluster";
-import { FAST_MS, use, useLoaded } from "../../feed";
+import { FAST_MS, hurry, useLoaded } from "../../feed";
 import { short, span } from "../../format";
 import { feedStack, headline, linkButton, name } from "../../parts/basic";
 import { HOUR_MS } from "../../parts/chart";
@@ -17,6 +17,7 @@ import { ENDED_SHOWN, JobList } from "./job_list";
 import { sidePanels, slotsOf } from "./side";
 
 const LIVE = "jobs/overview?ended=false";
+const WITH_ENDED = `jobs/overview?ended=true&limit=${ENDED_SHOWN}`; // the live jobs too
 const CARDS_MAX = 4;
 
 // A long list is asked for less often: 2,000 jobs every 8 s.
@@ -45,13 +46,19 @@ function answer(jobs: JobSummary[], needy: JobSummary[], cluster?: Cluster): Chi
 
 export function overviewPage(): Page {
   const list = new JobList();
+  let lastIds = new Set<string>();
   return {
     view() {
-      const feed = useLoaded(LIVE, () => get<Jobs>(LIVE), paceFor), endedFeed = use<Jobs>(`jobs/overview?ended=true&limit=${ENDED_SHOWN}`);
+      const feed = useLoaded(LIVE, () => get<Jobs>(LIVE), paceFor);
+      const endedFeed = useLoaded(WITH_ENDED, () => get<Jobs>(WITH_ENDED), jobs => 5 * paceFor(jobs));
       const cluster = useCluster().data;
       if (!feed.data) return feed.error && h(".stack", null, headline(PAGE_NAMES.overview), feedStack(feed, () => null));
       const live = feed.data.jobs, ended = endedFeed.data?.jobs.filter(job => hasEnded(job) && !job.weir.preview) ?? [];
       const jobs = [...live.filter(job => !job.weir.preview), ...failedLately(live, ended)];
+      // A job that has left the list may have failed, which the headline must say at once.
+      const ids = new Set(live.map(job => job.jid));
+      if ([...lastIds].some(id => !ids.has(id))) hurry(endedFeed);
+      lastIds = ids;
       if (jobs.length + ended.length === 0) {
         if (!cluster || !(endedFeed.data || endedFeed.error)) return null;
         return h(".stack", null, firstRun(cluster), examplePanel(), live.length > 0 && list.view(feed, []));

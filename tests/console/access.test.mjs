@@ -2,14 +2,21 @@
 // and narrow in the other, by turns.
 
 import assert from "node:assert/strict";
+import { test } from "node:test";
 import axe from "axe-core";
-import { button, heading, sceneTest } from "./fixture.mjs";
+import { newPage } from "./browser.mjs";
+import { button, heading, sceneTest, sharedBrowser } from "./fixture.mjs";
 import { idOf } from "./scenes.mjs";
+import { simulate } from "./simulated_api.mjs";
 import { show, VIEWS } from "./views.mjs";
 
 const TAGS = ["wcag2a", "wcag2aa", "wcag21a", "wcag21aa", "wcag22aa"];
 
-VIEWS.forEach((view, i) => sceneTest(`axe finds no fault in ${view[0]}`, view[1], {}, async (page, api) => {
+let shared; // one page for all views, since opening one takes longer than checking it
+
+VIEWS.forEach((view, i) => test(`axe finds no fault in ${view[0]}`, async t => {
+  const page = shared ??= await newPage(await sharedBrowser(), "http://127.0.0.1:"), api = await simulate(view[1]);
+  t.after(api.close);
   await show(page, api.url, view);
   await page.evaluate(axe.source);
   for (const [width, isDark] of [[1440, i % 2 === 1], [390, i % 2 === 0]]) {

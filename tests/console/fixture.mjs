@@ -7,11 +7,13 @@ import { simulate } from "./simulated_api.mjs";
 let browser;
 after(async () => (await browser)?.close());
 
+export const sharedBrowser = () => browser ??= launch();
+
 // `options` are those of newPage. The test gets the page and the simulation, and fails if the page
 // was not clean.
 export function sceneTest(name, scene, options, run) {
   test(name, async () => {
-    const api = await simulate(scene), page = await newPage(await (browser ??= launch()), api.url, options);
+    const api = await simulate(scene), page = await newPage(await sharedBrowser(), api.url, options);
     try {
       await run(page, api);
       await page.assertClean();

@@ -44,7 +44,7 @@ export function spark(values: Values = [], isWarm = false): Child {
 // sizes in powers of 1,024.
 function roundTop(most: number, unit: Options["unit"]): number {
   const units = unit === "time" ? [HOUR_MS, 60_000] : unit === "bytes" ? [2 ** 40, 2 ** 30, 2 ** 20, 2 ** 10] : [];
-  const base = units.find(one => most > 0.8 * one) ?? 1, ten = base * 10 ** Math.floor(Math.log10(most / base));
+  const base = units.find(one => most > one) ?? 1, ten = base * 10 ** Math.floor(Math.log10(most / base));
   return ten * [1, 2, 3, 4, 6, 8, 10].find(factor => factor * ten >= most * 0.97)!;
 }
 

@@ -77,6 +77,7 @@ export const GRAPH = {
   waits: (share: string) => `waits ${share}`,
   late: (count: number) => `${integer(count)} late`,
   skipped: (count: number) => `${integer(count)} skipped`,
+  cause: "the cause",
   culprit: ", holds the job back",
   from: "from ",
   keys: { busy: "works", held: "waits for room behind it", idle: "has no input" },

@@ -65,7 +65,7 @@ export const FIRST_RUN = {
   exampleDoes: "Made-up vehicles, counted by type as they come. It needs no input and writes no file.",
   run: "Run it",
   starting: "Starting…",
-  runs: "It runs",
+  runs: "Its rows are below",
   inTerminal: "The same in a terminal:",
   own: "Write your own",
   ownHow: "Name a Kafka topic or a folder as a table, and see its rows as you type.",

@@ -29,7 +29,7 @@ function card(job: Job, step: JobVertex, isCulprit: boolean): Child {
     h("span.clip.tiny.muted", { title: weir.does }, name(weir.does)),
     inputs.length > 0 && h("span.from.tiny.muted", null, T.from, inputs.map((input, i) => [i > 0 && ", ", name(input)])),
     timeBar(weir.figures),
-    h("span.io", null, h("span", null, rate(rateOf(step))), isCulprit ? tag([says, h("span.vh", null, T.culprit)], "warn") : h("span.muted", null, says)),
+    h("span.io", null, h("span", null, rate(rateOf(step))), isCulprit ? tag([says || T.cause, h("span.vh", null, T.culprit)], "warn") : h("span.muted", null, says)),
     weir.lateTotal + weir.skippedTotal > 0 &&
       h("span.row.wrap", null, weir.lateTotal > 0 && tag(T.late(weir.lateTotal)), weir.skippedTotal > 0 && tag(T.skipped(weir.skippedTotal))));
 }

@@ -3,7 +3,7 @@
 import { get, insist, newId, send } from "../../api";
 import { refresh, useLoaded } from "../../feed";
 import { integer } from "../../format";
-import { button, empty, headline, linkButton, panel, terminal, trouble } from "../../parts/basic";
+import { button, empty, headline, linkButton, panel, state, terminal, trouble } from "../../parts/basic";
 import { command } from "../../parts/dialog";
 import { type Column, table } from "../../parts/table";
 import { currentRoute, jobHref } from "../../route";
@@ -60,7 +60,7 @@ export function examplePanel(job?: string): Child {
     for (const row of answer.rows) if (String(row.op).startsWith("+")) shown.rows.set(row.vehicleType, row);
     return answer;
   }, () => shown.rows.size ? 1000 : 300);
-  const number = (name: string): Column<Row> => [name, "num fixed", row => integer(Number(row[name]))];
+  const number = (name: string): Column<Row> => [name, "num third", row => integer(Number(row[name]))];
   const hasEnded = ["FINISHED", "FAILED", "CANCELED"].includes(feed.data?.state ?? "");
   return h("div", { created: (made: Element) => job || made.scrollIntoView({ block: "center" }) },
     panel([T.rowsTitle, !job && linkButton(T.showJob, jobHref(shown.job)), button(hasEnded ? T.close : T.stop, stop)], trouble(feed),
@@ -80,7 +80,7 @@ export function firstRun(cluster: Cluster): Child {
   return [machines ? headline(T.ready, T.free(machines, all - used)) : headline(T.noMachine, T.jobManagerRuns),
     h(".steps", null,
       machines ? step("✓", T.cluster, T.clusterRuns) : step("1", T.startMachine, T.startOne, startMachine()),
-      step("2", T.example, T.exampleDoes, machines > 0 && h("div", null, command(example ? T.runs : isStarting ? T.starting : T.run, start, example ? "" : "main")),
+      step("2", T.example, T.exampleDoes, machines > 0 && h("div", null, example ? state("", T.runs) : command(isStarting ? T.starting : T.run, start, "main")),
         problem && h("p.problem", { role: "alert" }, problem), h("p.small.muted", null, T.inTerminal), terminal("weir sql -f examples/live-counts.sql")),
       step("3", T.own, T.ownHow, h("div", null, linkButton(T.openEditor, "#/sql"))))];
 }

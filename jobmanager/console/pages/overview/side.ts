@@ -2,7 +2,7 @@
 
 import { useCluster } from "../../cluster";
 import { SELDOM_MS, use } from "../../feed";
-import { bytes } from "../../format";
+import { bytes, integer } from "../../format";
 import { bar, empty, feedPanel, name, panel } from "../../parts/basic";
 import { changeList, useChangesOfHour } from "../../parts/changes";
 import { href } from "../../route";
@@ -19,7 +19,7 @@ function clusterFacts(cluster: Cluster): Child {
   const gauge = (label: string, used: number, all: number, format: (value: number) => string) =>
     h(".stack.s8", null, h(".row", null, label, h("span.push", null, T.of(format(used), format(all)))), bar([["busy", used / all]]));
   const members = cluster.jobmanagers.filter(one => one.role !== "removed"), gone = members.filter(one => one.role === "unreachable").length;
-  return h(".pad.stack.s16", null, gauge(T.slots, ...slotsOf(cluster), String),
+  return h(".pad.stack.s16", null, gauge(T.slots, ...slotsOf(cluster), integer),
     gauge(T.memory, sum(cluster, tm => tm.weir.memoryUsed), sum(cluster, tm => tm.weir.memoryBudget), bytes),
     h(".row", null, h("a", { href: "#/machines" }, T.taskManagers(cluster.taskmanagers.length))),
     h(".row", null, h("span.nowrap", null, T.jobManagers(members.length)),

@@ -186,19 +186,12 @@ $(BUILD)/slow-files.so $(BUILD)/no-links.so:
 	@$(CC) $(CFLAGS_ALL) $(WARN) -fPIC -shared -o $@ $< -ldl
 
 # The console is bundled and packed, and then lies in the JobManager. esbuild checks no types; `make lint` does.
-CONSOLE_FILES := $(addprefix $(GEN)/console/,index.html app.js look.css)
-$(CONSOLE_FILES) &: $(shell find jobmanager/console -type f)
-	@command -v esbuild >/dev/null || { echo 'esbuild is missing: run deploy/deps.sh'; exit 1; }
+$(GEN)/console/files.inc: $(shell find jobmanager/console) common/base/version.h
 	@echo ESBUILD jobmanager/console
-	@esbuild jobmanager/console/app.ts jobmanager/console/look.css --bundle --minify --format=esm --target=es2022 \
-	         --log-level=warning --outdir=$(GEN)/console
-	@cp jobmanager/console/index.html $(GEN)/console/
-
-$(CONSOLE_FILES:%=%.gz): %.gz: %
-	@gzip -9n <$< >$@
+	@jobmanager/console/bundle.sh $(GEN)/console
 
 $(BUILD)/obj/jobmanager/rest/rest_files.o: CFLAGS_ALL += -Wa,-I$(GEN)
-$(BUILD)/obj/jobmanager/rest/rest_files.o: $(CONSOLE_FILES) $(CONSOLE_FILES:%=%.gz)
+$(BUILD)/obj/jobmanager/rest/rest_files.o: $(GEN)/console/files.inc
 
 # --- unit tests: every x_test.c defines `Suite *x_suite(void)`; the list is made from the file names -------------------
 # Those that compute longest come first, so that none is left alone at the end (`weir-unit` names those over 10 s).
@@ -307,6 +300,7 @@ tidy: headers $(BUILD)/weir-tidy $(BUILD)/connectors-page
 	$(BUILD)/weir-tidy
 	python3 tests/tidy/labels.py
 	python3 tests/tidy/problems.py
+	python3 tests/tidy/markup.py
 	python3 tests/mutants/run.py --check
 	python3 tests/limits/make_page.py --check
 	python3 tests/tidy/functions_page.py --check
@@ -319,6 +313,17 @@ functions:
 # Writes docs/limits.md anew from tests/limits/rows.txt and the code's constants.
 limits:
 	python3 tests/limits/make_page.py
+
+# The console in a browser, against a simulated API. These need Node and chromium, but no build.
+.PHONY: console-test console-shots
+tests/console/node_modules: tests/console/package.json
+	cd tests/console && npm install --no-package-lock --no-audit --no-fund && touch node_modules
+
+console-test: tests/console/node_modules
+	cd tests/console && npm test
+
+console-shots: tests/console/node_modules
+	node tests/console/shots.mjs $(BUILD)/shots
 
 # The linters of what is not C: Python, shell scripts, the console's TypeScript.
 lint:

@@ -1,13 +1,31 @@
-/* A job's parallelism: what it begins with, the drain between two, and growing again. */
+/*
+ * A job's parallelism: what it begins with, the drain between two, and growing again.
+ *
+ * A user may give a running job bounds, which the log keeps. The job then asks for as many slots as
+ * the upper bound, and never begins with fewer than the lower one. A job that is outside its bounds
+ * restarts right after its next checkpoint. Nothing else is remembered of the request, so a new
+ * leader finds the job outside its bounds and does the same.
+ */
 #include "jobmanager/job/job_internal.h"
 
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 #include "jobmanager/job/job_drain.h"
 
-static uint32_t slots_asked_for(const struct weir_job *job)
+static uint32_t slots_submitted(const struct weir_job *job)
 {
     return weir_jobgraph_slots_at(job->graph, NULL, 0);
+}
+
+uint32_t weir__job_slots_asked_for(const struct weir_job *job)
+{
+    return weir_jobgraph_slots_at(job->graph, NULL, job->bounds.upper);
+}
+
+static bool is_outside_bounds(const struct weir_job *job)
+{
+    uint32_t has = weir_jobgraph_slots(job->graph);
+    return has < job->bounds.lower || has > weir__job_slots_asked_for(job);
 }
 
 /* --- what was derived from it ------------------------------------------------------------------------------------------ */
@@ -35,11 +53,26 @@ void weir__job_free_exec(struct weir_job *job)
 
 static void tell_limit(struct weir_job *job)
 {
-    uint32_t asked = slots_asked_for(job);
+    uint32_t asked = weir__job_slots_asked_for(job);
     uint32_t has = weir_jobgraph_slots(job->graph);
     weir_free(job->limited);
-    job->limited = has == asked ? NULL
-                                : weir_strfmt("runs with parallelism %u of %u: %u slot%s missing", has, asked, asked - has, asked - has == 1 ? " is" : "s are");
+    job->limited = NULL;
+    if (is_outside_bounds(job)) {
+        job->limited = weir_strfmt("changes from parallelism %u to %u after its next checkpoint", has, asked);
+    } else if (has < asked && job->bounds.upper != 0) {
+        job->limited = weir_strfmt("runs with parallelism %u of %u, and grows after a checkpoint when slots are free", has, asked);
+    } else if (has < asked) {
+        job->limited = weir_strfmt("runs with parallelism %u of %u: %u slot%s missing", has, asked, asked - has, asked - has == 1 ? " is" : "s are");
+    }
+}
+
+void weir_job_bounds_applied(struct weir_job *job, const struct weir_meta_job *meta)
+{
+    job->bounds = meta->bounds;
+    weir_log(job->log, WEIR_LOG_INFO, "job_bounds", "lower", WEIR_LOG_INT(job->bounds.lower), "upper", WEIR_LOG_INT(job->bounds.upper), NULL);
+    if (job->graph != NULL) {
+        tell_limit(job);
+    }
 }
 
 /* Nothing of the job lives, and another parallelism begins: regions have other numbers, tasks others still. */
@@ -83,12 +116,15 @@ bool weir_job_settles_for(struct weir_job *job, uint32_t available, struct weir_
         return available > 0;
     }
     if (weir__job_begins_all(job)) {
-        return weir_adaptive_takes(&job->adaptive, settings, available, job->ran_slots, now.mono_ms);
+        uint32_t usable = available >= job->bounds.lower ? available : 0;
+        /* With the default scheduler too, a higher upper bound must not keep a job from restarting as it was. */
+        bool has_as_many = job->bounds.upper != 0 && usable >= weir_jobgraph_slots(job->graph);
+        return has_as_many || weir_adaptive_takes(&job->adaptive, settings, usable, job->ran_slots, now.mono_ms);
     }
     if (job->ckpt != NULL) { /* without checkpoints regions that do well would begin from the start */
         const char *const *held = NULL;
         uint32_t reach = available + weir_job_held_slots(job, &held);
-        if (weir_adaptive_takes(&job->adaptive, settings, reach, 0, now.mono_ms)) {
+        if (weir_adaptive_takes(&job->adaptive, settings, reach >= job->bounds.lower ? reach : 0, 0, now.mono_ms)) {
             weir__job_take_all_along(job, now);
         }
     }
@@ -98,7 +134,7 @@ bool weir_job_settles_for(struct weir_job *job, uint32_t available, struct weir_
 void weir__job_choose_parallelism(const struct weir_job *job, uint32_t slots, uint32_t *out_max, uint32_t *out_run)
 {
     uint32_t next = job->attempt + 1;
-    *out_max = slots >= slots_asked_for(job) ? 0 : slots;
+    *out_max = slots >= slots_submitted(job) ? 0 : slots;
     if (job->attempt == 0) {
         *out_run = 0;
     } else if (job->newest_ckpt_id != 0) { /* what it restores; of the same parallelism, it goes on with its names */
@@ -143,27 +179,47 @@ bool weir__job_drains_between(const struct weir_job *job)
 uint32_t weir_job_offer(struct weir_job *job, uint32_t spare, struct weir_now now)
 {
     uint32_t usable = 0;
-    if (job->state == WEIR_JOB_RUNNING && job->env->adaptive.enabled) {
-        uint32_t missing = slots_asked_for(job) - weir_jobgraph_slots(job->graph);
+    if (job->state == WEIR_JOB_RUNNING && (job->env->adaptive.enabled || job->bounds.upper != 0)) {
+        uint32_t asked = weir__job_slots_asked_for(job);
+        uint32_t has = weir_jobgraph_slots(job->graph);
+        uint32_t missing = asked > has ? asked - has : 0;
         usable = spare < missing ? spare : missing;
     }
     weir_adaptive_offer(&job->adaptive, &job->env->adaptive, usable, now.mono_ms);
     return usable;
 }
 
+/* How many slots the running job is to have from this checkpoint on. */
+static uint32_t next_slots(const struct weir_job *job, struct weir_now now)
+{
+    const struct weir_adaptive_settings *settings = &job->env->adaptive;
+    uint32_t asked = weir__job_slots_asked_for(job);
+    uint32_t has = weir_jobgraph_slots(job->graph);
+    if (is_outside_bounds(job)) {
+        return asked;
+    }
+    if (settings->enabled && !weir_adaptive_grows(&job->adaptive, settings, now.mono_ms)) {
+        return has;
+    }
+    return has + job->adaptive.spare < asked ? has + job->adaptive.spare : asked;
+}
+
 void weir__job_grow(struct weir_job *job, struct weir_now now)
 {
-    bool grows = job->state == WEIR_JOB_RUNNING && !job->end_proposed;
-    if (!grows || !weir_adaptive_grows(&job->adaptive, &job->env->adaptive, now.mono_ms)) {
+    if (job->state != WEIR_JOB_RUNNING || job->end_proposed) {
         return;
     }
     uint32_t has = weir_jobgraph_slots(job->graph);
+    uint32_t next = next_slots(job, now);
+    if (next == has) {
+        return;
+    }
     weir_free(job->cause);
-    job->cause = weir_strfmt("the job is rescaled from parallelism %u to %u", has, has + job->adaptive.spare);
+    job->cause = weir_strfmt("the job is rescaled from parallelism %u to %u", has, next);
     job->cause_restarts = true;
     job->growing = true;
     job->restart_at_ms = now.mono_ms;
-    weir_log(job->log, WEIR_LOG_INFO, "job_rescales", "from", WEIR_LOG_INT(has), "to", WEIR_LOG_INT(has + job->adaptive.spare), "checkpoint",
+    weir_log(job->log, WEIR_LOG_INFO, "job_rescales", "from", WEIR_LOG_INT(has), "to", WEIR_LOG_INT(next), "checkpoint",
              WEIR_LOG_INT(job->newest_ckpt_id), NULL);
     weir_adaptive_offer(&job->adaptive, &job->env->adaptive, 0, now.mono_ms);
     weir__job_move(job, WEIR_JOB_RESTARTING, now);
@@ -189,7 +245,7 @@ void weir__job_note_homes(struct weir_job *job)
 
 void weir__job_free_homes(struct weir_job *job)
 {
-    for (uint32_t s = 0; job->homes != NULL && s < slots_asked_for(job); s++) {
+    for (uint32_t s = 0; job->homes != NULL && s < slots_submitted(job); s++) {
         weir_free(job->homes[s].tm_id);
         weir_free(job->homes[s].host);
     }

@@ -1,0 +1,111 @@
+#include "jobmanager/rest/rest_flink_requirements.h"
+
+#include "common/net/http_server.h"
+#include "jobmanager/jm_rescale.h"
+
+#include <jansson.h>
+
+enum { DEFAULT_BOUND = -1 }; /* as in Flink */
+
+/* False: answered. */
+static bool find_job_with_graph(struct weir_rest_request *request, struct weir_job_view *out_job)
+{
+    if (!weir_rest_find_job(request, out_job)) {
+        return false;
+    }
+    if (out_job->graph == NULL) {
+        weir_rest_reply_errors(request, 404, "the vertices of this job are no longer known");
+        return false;
+    }
+    return true;
+}
+
+void weir_rest_requirements_get(struct weir_rest_request *request)
+{
+    struct weir_job_view job;
+    if (!find_job_with_graph(request, &job)) {
+        return;
+    }
+    struct weir_ha_bounds bounds = weir_jm_bounds(request->jm, &job);
+    json_t *document = json_object();
+    for (uint32_t v = 0; v < job.graph->nvertices; v++) {
+        uint32_t lower = weir_jobgraph_parallelism_at(job.graph, v, bounds.lower == 0 ? 1 : bounds.lower);
+        uint32_t upper = weir_jobgraph_parallelism_at(job.graph, v, bounds.upper);
+        (void)json_object_set_new(document, job.graph->vertices[v].id,
+                                  json_pack("{s:{s:i, s:i}}", "parallelism", "lowerBound", (int)lower, "upperBound", (int)upper));
+    }
+    weir_rest_reply_json_take(request, 200, document);
+}
+
+/* The bounds that the body has for one vertex. An upper bound of 4 is 1 for a vertex that can only have 1. */
+static enum weir_rc read_vertex(json_t *body, const struct weir_jobgraph *graph, uint32_t v, struct weir_ha_bounds *out,
+                                struct weir_error *err)
+{
+    const struct weir_vertex *vertex = &graph->vertices[v];
+    json_int_t lower, upper;
+    if (json_unpack(json_object_get(body, vertex->id), "{s:{s:I, s:I!}!}", "parallelism", "lowerBound", &lower, "upperBound", &upper) != 0) {
+        return weir_error_set(err, WEIR_INVALID, "expected \"%s\": {\"parallelism\": {\"lowerBound\": N, \"upperBound\": N}}, "
+                              "and the same for every other vertex; GET of this path gives such a body", vertex->id);
+    }
+    lower = lower == DEFAULT_BOUND ? 1 : lower;
+    upper = upper == DEFAULT_BOUND ? vertex->submitted_parallelism : upper;
+    if (lower < 1 || lower > upper) {
+        return weir_error_set(err, WEIR_INVALID, "vertex %s: expected 1 <= lowerBound <= upperBound, or -1 for the default", vertex->id);
+    }
+    if (upper > weir_jobgraph_slots_at(graph, NULL, 0) || lower > vertex->submitted_parallelism) {
+        return weir_error_set(err, WEIR_UNSUPPORTED, "vertex %s cannot have more than the parallelism %u that it was submitted with; "
+                              "for more, use `weir stop` and then `weir run -s SAVEPOINT -p N`", vertex->id, vertex->submitted_parallelism);
+    }
+    *out = (struct weir_ha_bounds){(uint32_t)lower, weir_jobgraph_parallelism_at(graph, v, (uint32_t)upper)};
+    return WEIR_OK;
+}
+
+static enum weir_rc read_bounds(json_t *body, const struct weir_jobgraph *graph, struct weir_ha_bounds *out, struct weir_error *err)
+{
+    struct weir_ha_bounds asked = {0};
+    *out = asked;
+    for (uint32_t v = 0; v < graph->nvertices; v++) {
+        if (read_vertex(body, graph, v, &asked, err) != WEIR_OK) {
+            return err->rc;
+        }
+        out->lower = asked.lower > out->lower ? asked.lower : out->lower;
+        out->upper = asked.upper > out->upper ? asked.upper : out->upper;
+    }
+    if (json_object_size(body) != graph->nvertices) {
+        return weir_error_set(err, WEIR_INVALID, "the body names a vertex that this job does not have");
+    }
+    for (uint32_t v = 0; v < graph->nvertices; v++) {
+        if (read_vertex(body, graph, v, &asked, err) == WEIR_OK && asked.upper != weir_jobgraph_parallelism_at(graph, v, out->upper)) {
+            return weir_error_set(err, WEIR_UNSUPPORTED, "vertex %s has the upperBound %u, and another one has %u; the vertices "
+                                  "of a job change together, so give all the same", graph->vertices[v].id, asked.upper, out->upper);
+        }
+    }
+    return WEIR_OK;
+}
+
+static void put_on_done(void *ctx, enum weir_rc rc, const struct weir_error *err)
+{
+    if (rc == WEIR_OK) {
+        weir_rest_reply_json_take(ctx, 200, json_object());
+    } else {
+        weir_rest_reply_failure(ctx, err);
+    }
+}
+
+void weir_rest_requirements_put(struct weir_rest_request *request)
+{
+    struct weir_job_view job;
+    if (!find_job_with_graph(request, &job)) {
+        return;
+    }
+    struct weir_slice text = weir_http_request_body(request->http);
+    json_t *body = json_loadb((const char *)text.data, text.len, JSON_REJECT_DUPLICATES, NULL);
+    struct weir_ha_bounds bounds;
+    struct weir_error err;
+    if (read_bounds(body, job.graph, &bounds, &err) == WEIR_OK) {
+        weir_jm_bounds_set(request->jm, &job, bounds, put_on_done, request);
+    } else {
+        weir_rest_reply_failure(request, &err);
+    }
+    json_decref(body);
+}

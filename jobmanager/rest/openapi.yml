@@ -135,16 +135,13 @@ paths:
     parameters: [{$ref: '#/components/parameters/filename'}]
     get:
       x-weir: served
-      summary: 'The lines that the daemon has in memory: the newest 1 MiB, or 1 MiB from offset on.'
+      summary: The newest 1 MiB of the lines that the daemon has in memory, leaving out the last offset bytes.
       parameters: [{name: offset, in: query, schema: {type: integer}}]
       responses: {'200': {description: OK, content: {text/plain: {}}}}
   /jobmanager/stdout:
     get: {x-weir: refused, summary: A JobManager writes nothing but its log., responses: {'404': {$ref: '#/components/responses/Error'}}}
   /jobmanager/thread-dump:
-    get:
-      x-weir: served
-      summary: The name, state and processor time of each thread, without stacks.
-      responses: {'200': {description: OK, content: {application/json: {schema: {$ref: 'schemas.yml#/ThreadDump'}}}}}
+    get: {x-weir: refused, summary: A daemon cannot list its stacks., responses: {'501': {$ref: '#/components/responses/Error'}}}
   /jobmanager/profiler:
     get: {x-weir: refused, summary: There is no profiler., responses: {'404': {$ref: '#/components/responses/Error'}}}
     post: {x-weir: refused, summary: There is no profiler., responses: {'404': {$ref: '#/components/responses/Error'}}}
@@ -195,7 +192,7 @@ paths:
     parameters: [{$ref: '#/components/parameters/taskmanagerid'}, {$ref: '#/components/parameters/filename'}]
     get:
       x-weir: served
-      summary: 'The lines that the daemon has in memory: the newest 1 MiB, or 1 MiB from offset on.'
+      summary: The newest 1 MiB of the lines that the daemon has in memory, leaving out the last offset bytes.
       parameters: [{name: offset, in: query, schema: {type: integer}}]
       responses: {'200': {description: OK, content: {text/plain: {}}}}
   /taskmanagers/{taskmanagerid}/stdout:
@@ -206,7 +203,7 @@ paths:
       responses: {'404': {$ref: '#/components/responses/Error'}}
   /taskmanagers/{taskmanagerid}/thread-dump:
     parameters: [{$ref: '#/components/parameters/taskmanagerid'}]
-    get: {x-weir: refused, summary: A TaskManager does not report its threads., responses: {'501': {$ref: '#/components/responses/Error'}}}
+    get: {x-weir: refused, summary: A daemon cannot list its stacks., responses: {'501': {$ref: '#/components/responses/Error'}}}
   /taskmanagers/{taskmanagerid}/profiler:
     parameters: [{$ref: '#/components/parameters/taskmanagerid'}]
     get: {x-weir: refused, summary: There is no profiler., responses: {'404': {$ref: '#/components/responses/Error'}}}
@@ -385,13 +382,13 @@ paths:
   /jobs/{jobid}/jobmanager/log-url:
     parameters: [{$ref: '#/components/parameters/jobid'}]
     get:
-      x-weir: served
+      x-weir: empty
       summary: Empty, as in Flink without an archive of logs.
       responses: {'200': {description: OK, content: {application/json: {schema: {$ref: 'schemas.yml#/LogUrl'}}}}}
   /jobs/{jobid}/taskmanagers/{taskmanagerid}/log-url:
     parameters: [{$ref: '#/components/parameters/jobid'}, {$ref: '#/components/parameters/taskmanagerid'}]
     get:
-      x-weir: served
+      x-weir: empty
       summary: Empty, as in Flink without an archive of logs.
       responses: {'200': {description: OK, content: {application/json: {schema: {$ref: 'schemas.yml#/LogUrl'}}}}}
 
@@ -601,7 +598,7 @@ paths:
       x-weir: served
       summary: Removes a savepoint, and answers when it is gone.
       requestBody: {content: {application/json: {schema: {type: object, required: [savepoint-path], properties: {savepoint-path: {type: string}}}}}}
-      responses: {'200': {description: OK, content: {application/json: {schema: {$ref: 'schemas.yml#/Trigger'}}}}}
+      responses: {'202': {description: Accepted, content: {application/json: {schema: {$ref: 'schemas.yml#/Trigger'}}}}}
   /savepoint-disposal/{triggerid}:
     parameters: [{$ref: '#/components/parameters/triggerid'}]
     get:

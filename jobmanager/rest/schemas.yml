@@ -3,7 +3,7 @@
 #
 # Times are milliseconds since 1970, durations milliseconds, rates per second, shares from 0 to 1,
 # and sizes bytes. What is absent is -1 in Flink's fields and null in Weir's. `x-weir: own` marks a
-# field that Weir adds to a document of Flink's.
+# field that Weir adds to a document of Flink 1.20. Flink 2 has pending-operators too.
 
 # --- Shared by all --------------------------------------------------------------------------------
 Errors:
@@ -216,13 +216,6 @@ Logs:
   properties:
     logs: {type: array, items: {type: object, required: [name, size, mtime], properties: {name: {type: string}, size: {type: integer}, mtime: {type: integer}}}}
 LogUrl: {type: object, required: [url], properties: {url: {type: string}}}
-ThreadDump:
-  type: object
-  required: [threadInfos]
-  properties:
-    threadInfos:
-      type: array
-      items: {type: object, required: [threadName, stringifiedThreadInfo], properties: {threadName: {type: string}, stringifiedThreadInfo: {type: string}}}
 Jars: {type: object, required: [address, files], properties: {address: {type: string}, files: {type: array, items: {}}}}
 DataSets: {type: object, required: [dataSets], properties: {dataSets: {type: array, items: {}}}}
 
@@ -234,7 +227,7 @@ JobIds:
 JobSummaries: {type: object, required: [jobs], properties: {jobs: {type: array, items: {$ref: '#/JobSummary'}}}}
 JobSummary:
   type: object
-  required: [jid, name, start-time, end-time, duration, state, last-modification, tasks, weir]
+  required: [jid, name, start-time, end-time, duration, state, last-modification, pending-operators, tasks, weir]
   properties: {jid: {type: string}, name: {type: string}, start-time: {type: integer}, end-time: {type: integer}, duration: {type: integer},
                state: {$ref: '#/JobState'}, last-modification: {type: integer}, pending-operators: {type: integer, x-weir: own},
                tasks: {type: object, additionalProperties: {type: integer}, description: 'How many tasks are in each state, in lower case, and their total.'},
@@ -254,8 +247,8 @@ JobWeir:
     headline: {type: string}
 Job:
   type: object
-  required: [jid, name, isStoppable, state, job-type, start-time, end-time, duration, maxParallelism, now, timestamps, vertices, status-counts, plan, restarts,
-             waiting-for, undrained, waiting-windows, servers, weir]
+  required: [jid, name, isStoppable, state, job-type, start-time, end-time, duration, maxParallelism, now, timestamps, vertices, status-counts, plan,
+             pending-operators, restarts, waiting-for, undrained, waiting-windows, servers, weir]
   properties: {jid: {type: string}, name: {type: string}, isStoppable: {type: boolean}, state: {$ref: '#/JobState'}, job-type: {enum: [BATCH, STREAMING]},
                start-time: {type: integer}, end-time: {type: integer}, duration: {type: integer}, maxParallelism: {type: integer}, now: {type: integer},
                timestamps: {type: object, additionalProperties: {type: integer}, description: When the job entered each state; 0 if never.},

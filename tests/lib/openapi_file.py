@@ -6,7 +6,7 @@ import sys
 
 # deploy/deps.sh installs Debian's modules, which another Python on the PATH would not find.
 sys.path.append("/usr/lib/python3/dist-packages")
-import yaml  # noqa: E402
+import yaml
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 FOLDER = ROOT / "jobmanager/rest"

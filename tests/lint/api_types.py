@@ -9,7 +9,7 @@ import pathlib
 import sys
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
-from openapi_file import ROOT, SCHEMAS, name_of  # noqa: E402
+from openapi_file import ROOT, SCHEMAS, name_of
 
 
 def type_of(schema):

@@ -140,6 +140,10 @@ class Live(KeyCounts, unittest.TestCase):
         path = f"/jobs/{self.running}/vertices/{self.cluster.get(f'/jobs/{self.running}')['vertices'][1]['id']}"
         marks = wait_for(lambda: len(found := self.get(f"{path}/watermarks")) == 3 and found, "each subtask has a watermark")
         self.assertEqual([mark["id"] for mark in marks], [f"{i}.currentInputWatermark" for i in range(3)])
+        pressures = wait_for(lambda: len(found := self.get(f"{path}/backpressure").get("subtasks", [])) == 3 and found, "each is measured")
+        self.assertEqual([one["backpressureLevel"] for one in pressures], ["ok"] * 3, "a sink has no output to wait for")
+        for one in pressures:
+            self.assertAlmostEqual(one["ratio"] + one["idleRatio"] + one["busyRatio"], 1, delta=0.01)
         subtasks = [self.cluster.get(f"{path}/subtasks/{i}") for i in range(3)]
         self.assertEqual([one["subtask"] for one in subtasks], [0, 1, 2])
         places = [one["taskmanager-id"] for one in subtasks]

@@ -20,6 +20,7 @@ import jsonschema
 
 OPERATIONS = openapi_file.operations()
 ERRORS = openapi_file.SCHEMAS["Errors"]
+OPENER = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 TRIGGER = "7" * 32
 NEEDS_A_DATABASE = "/dashboards/{dashboard}/panels/{panel}"
 DASHBOARD = b"{dashboard: board, job: counts, panels: [{title: T, draw: table, table: stored, sql: SELECT 1}]}"
@@ -66,7 +67,7 @@ class Live(KeyCounts, unittest.TestCase):
         data = body if body is None or isinstance(body, bytes) else json.dumps(body).encode()
         question = urllib.request.Request(f"http://{self.cluster.address}{path}", data, {"Content-Type": content_type}, method=method)
         try:
-            answer = urllib.request.build_opener(urllib.request.ProxyHandler({})).open(question, timeout=DEADLINE_S)
+            answer = OPENER.open(question, timeout=DEADLINE_S)
         except urllib.error.HTTPError as refusal:
             answer = refusal
         with answer:
@@ -114,10 +115,11 @@ class Live(KeyCounts, unittest.TestCase):
         of_taskmanager = operation.path.startswith("/taskmanagers")
         values = {**self.values, "jobid": job, "filename": "taskmanager.log" if of_taskmanager else "jobmanager.log"}
         query = {one["name"]: one.get("example") or values[one["name"]] for one in operation.query if one.get("required") or "example" in one}
-        paths = {operation.path.format(**values, vertexid=vertex["id"]) for vertex in self.cluster.get(f"/jobs/{job}")["vertices"]}
+        paths = {operation.path.format(**values, vertexid=vertex["id"]) for vertex in self.vertices[job]}
         return [f"{path}?{urllib.parse.urlencode(query)}" if query else path for path in sorted(paths)]
 
     def check_operations(self):
+        self.vertices = {job: self.cluster.get(f"/jobs/{job}")["vertices"] for job in (self.running, self.failed, self.finished)}
         self.values = {
             "taskmanagerid": self.cluster.get("/taskmanagers")["taskmanagers"][0]["id"], "subtaskindex": 0, "attempt": 1,
             "checkpointid": self.get(f"/jobs/{self.running}/checkpoints")["latest"]["completed"]["id"], "triggerid": TRIGGER,
@@ -137,7 +139,7 @@ class Live(KeyCounts, unittest.TestCase):
                         self.assertIn(status, [*operation.answers, *others], document)
 
     def check_vertices(self):
-        path = f"/jobs/{self.running}/vertices/{self.cluster.get(f'/jobs/{self.running}')['vertices'][1]['id']}"
+        path = f"/jobs/{self.running}/vertices/{self.vertices[self.running][1]['id']}"
         marks = wait_for(lambda: len(found := self.get(f"{path}/watermarks")) == 3 and found, "each subtask has a watermark")
         self.assertEqual([mark["id"] for mark in marks], [f"{i}.currentInputWatermark" for i in range(3)])
         pressures = wait_for(lambda: len(found := self.get(f"{path}/backpressure").get("subtasks", [])) == 3 and found, "each is measured")

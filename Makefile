@@ -190,6 +190,7 @@ $(GEN)/console/files.inc: $(shell find jobmanager/console) common/base/version.h
 	@echo ESBUILD jobmanager/console
 	@jobmanager/console/bundle.sh $(GEN)/console
 
+$(BUILD)/obj/jobmanager/rest/rest_openapi.o: jobmanager/rest/openapi.yml jobmanager/rest/schemas.yml
 $(BUILD)/obj/jobmanager/rest/rest_files.o: CFLAGS_ALL += -Wa,-I$(GEN)
 $(BUILD)/obj/jobmanager/rest/rest_files.o: $(GEN)/console/files.inc
 
@@ -301,6 +302,7 @@ tidy: headers $(BUILD)/weir-tidy $(BUILD)/connectors-page
 	python3 tests/tidy/labels.py
 	python3 tests/tidy/problems.py
 	python3 tests/tidy/markup.py
+	python3 tests/tidy/routes.py
 	python3 tests/mutants/run.py --check
 	python3 tests/limits/make_page.py --check
 	python3 tests/tidy/functions_page.py --check

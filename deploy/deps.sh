@@ -34,6 +34,7 @@ packages=(
     check                                     # unit tests
     zsh                                       # the test of shell completion
     python3 jq curl procps gawk               # integration tests and the demo's independent count
+    python3-yaml python3-jsonschema           # the checks against openapi.yml
     iproute2 strace                           # chaos tests: networks of their own, disks that fail
 )
 

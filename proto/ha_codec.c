@@ -221,6 +221,12 @@ static Weir__Ha__Record *encode_record(const struct weir_ha_record *record, stru
         to->job_drop = weir_arena_alloc(arena, sizeof(*to->job_drop));
         weir__ha__job_drop__init(to->job_drop);
         break;
+    case WEIR_HA_BOUNDS:
+        to->bounds = weir_arena_alloc(arena, sizeof(*to->bounds));
+        weir__ha__bounds__init(to->bounds);
+        to->bounds->lower = record->u.bounds.lower;
+        to->bounds->upper = record->u.bounds.upper;
+        break;
     case WEIR_HA_CKPT_BEGIN:
         to->checkpoint_begin = encode_ckpt_begin(record, arena);
         break;
@@ -415,6 +421,9 @@ static enum weir_rc decode_record(const Weir__Ha__Record *from, struct weir_aren
         record.u.job_state.skip_drain = from->job_state->skip_drain;
         break;
     case WEIR__HA__RECORD__BODY_JOB_DROP:
+        break;
+    case WEIR__HA__RECORD__BODY_BOUNDS:
+        record.u.bounds = (struct weir_ha_bounds){from->bounds->lower, from->bounds->upper};
         break;
     case WEIR__HA__RECORD__BODY_CHECKPOINT_BEGIN:
         record.u.ckpt_begin.attempt = from->checkpoint_begin->attempt;

@@ -22,6 +22,7 @@ enum weir_ha_kind {
     WEIR_HA_ATTEMPT = 12,
     WEIR_HA_JOB_STATE = 13,
     WEIR_HA_JOB_DROP = 14,
+    WEIR_HA_BOUNDS = 110,
     WEIR_HA_CKPT_BEGIN = 15,
     WEIR_HA_CKPT_COMPLETE = 16,
     WEIR_HA_CKPT_ABORT = 17,
@@ -52,6 +53,11 @@ struct weir_ha_region {
 /* The numbers of both enums are on disk: append only. */
 enum weir_save_then { WEIR_SAVE_THEN_GO_ON, WEIR_SAVE_THEN_FINISH, WEIR_SAVE_THEN_CANCEL };
 enum weir_save_status { WEIR_SAVE_REQUESTED, WEIR_SAVE_TAKEN, WEIR_SAVE_DONE, WEIR_SAVE_FAILED };
+
+/* The least and the greatest parallelism that a job is to have. Both are 0 if nobody has asked. */
+struct weir_ha_bounds {
+    uint32_t lower, upper;
+};
 
 /* A request for a savepoint (jobmanager/ha/meta_savepoints.h). */
 struct weir_ha_savepoint {
@@ -137,6 +143,7 @@ struct weir_ha_record {
             const char *release; /* encoding: NULL, the level's */
         } level;
         struct weir_stored_catalog catalog; /* borrowed; in the log only the entries of one change */
+        struct weir_ha_bounds bounds;
         struct weir_ha_savepoint savepoint;
         struct weir_ha_dashboard dashboard;
     } u;

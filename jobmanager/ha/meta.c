@@ -384,6 +384,18 @@ static enum weir_meta_change apply_savepoint(struct weir_meta *meta, const struc
     return changed ? WEIR_META_SAVEPOINT_CHANGED : WEIR_META_IGNORED;
 }
 
+static enum weir_meta_change apply_bounds(struct weir_meta *meta, const struct weir_ha_record *record)
+{
+    struct weir_meta_job *job = find(meta, record->job_id);
+    struct weir_ha_bounds bounds = record->u.bounds;
+    bool fits = job != NULL && job->state == WEIR_META_LIVE && meta->level >= WEIR_LEVEL_0_4 && bounds.lower > 0 && bounds.lower <= bounds.upper;
+    if (!fits || (bounds.lower == job->bounds.lower && bounds.upper == job->bounds.upper)) {
+        return WEIR_META_IGNORED;
+    }
+    job->bounds = bounds;
+    return WEIR_META_BOUNDS_CHANGED;
+}
+
 static enum weir_meta_change apply_drop(struct weir_meta *meta, const struct weir_ha_record *record)
 {
     struct weir_meta_job *job = find(meta, record->job_id);
@@ -508,6 +520,8 @@ static enum weir_meta_change apply(struct weir_meta *meta, const struct weir_ha_
         return apply_attempt(meta, record, restoring);
     case WEIR_HA_JOB_STATE:
         return apply_state(meta, record);
+    case WEIR_HA_BOUNDS:
+        return apply_bounds(meta, record);
     case WEIR_HA_JOB_DROP:
         return apply_drop(meta, record);
     case WEIR_HA_CKPT_BEGIN:
@@ -608,6 +622,9 @@ static void snapshot_job(const struct weir_meta *meta, const struct weir_meta_jo
     submit->u.submit.text_hash[0] = job->text_hash[0];
     submit->u.submit.text_hash[1] = job->text_hash[1];
     submit->u.submit.graph = job->graph;
+    if (job->bounds.upper != 0) {
+        records[(*count)++] = (struct weir_ha_record){.kind = WEIR_HA_BOUNDS, .epoch = meta->epoch, .job_id = job->id, .u.bounds = job->bounds};
+    }
     if (job->attempt > 0) {
         struct weir_ha_record *attempt = &records[(*count)++];
         *attempt = (struct weir_ha_record){.kind = WEIR_HA_ATTEMPT, .epoch = meta->epoch, .at_ms = job->attempt_ms, .job_id = job->id};
@@ -645,7 +662,7 @@ static void snapshot_job(const struct weir_meta *meta, const struct weir_meta_jo
 
 void weir_meta_snapshot(const struct weir_meta *meta, struct weir_buf *out)
 {
-    enum { PER_JOB_MAX = 6 }; /* and its checkpoints, regions and savepoints */
+    enum { PER_JOB_MAX = 7 }; /* and its checkpoints, regions and savepoints */
     struct weir_arena *arena = weir_arena_create(0);
     size_t records_max = 3 + meta->nmembers + meta->dashboards.count + PER_JOB_MAX * meta->njobs;
     for (size_t i = 0; i < meta->njobs; i++) {

@@ -85,6 +85,7 @@ struct weir_meta_job {
     int64_t attempt_ms;
     uint32_t parallelism_max; /* no vertex has more subtasks; 0: as many as the graph says */
     uint32_t run;             /* the number of the attempt that began with this parallelism; 0: the first */
+    struct weir_ha_bounds bounds;
     char **slot_tm_ids;    /* of base_attempt */
     uint32_t nslots;
     struct weir_meta_region *regions; /* those whose attempt is a later one, by number */
@@ -130,6 +131,7 @@ enum weir_meta_change {
     WEIR_META_LED,
     WEIR_META_SUBMITTED,
     WEIR_META_ATTEMPTED,
+    WEIR_META_BOUNDS_CHANGED,
     WEIR_META_STATE_CHANGED,
     WEIR_META_DROPPED, /* the job is gone from the table */
     WEIR_META_CKPT_BEGUN,

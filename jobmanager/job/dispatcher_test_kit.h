@@ -243,7 +243,7 @@ static inline void check_deploy(struct sim *sim, const struct weir_effect *effec
     ck_assert(present);
     ck_assert(!weir_meta_terminal(job->state)); /* the lease of a sink holds */
     ck_assert(job->drain_of != 0 || job->state == WEIR_META_LIVE);
-    ck_assert(job->drain_of == 0 || job->state != WEIR_META_LIVE || sim->adaptive.enabled);
+    ck_assert(job->drain_of == 0 || job->state != WEIR_META_LIVE || sim->adaptive.enabled || job->bounds.upper != 0);
     ck_assert(job->drain_of == 0 || (!job->skip_drain && job->nckpts > 0 && job->restored_ckpt_id == job->ckpts[job->nckpts - 1].id));
     sim->drain_deploys += job->drain_of != 0;
     sim->deploys++;

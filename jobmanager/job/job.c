@@ -50,6 +50,7 @@ struct weir_job *weir_job_create(const struct weir_job_env *env, const struct we
     }
     job->parallelism_max = meta->parallelism_max;
     job->run = meta->run;
+    job->bounds = meta->bounds;
     if (meta->parallelism_max != 0) {
         weir_jobgraph_limit_parallelism(job->graph, meta->parallelism_max);
     }

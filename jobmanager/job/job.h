@@ -11,7 +11,7 @@
  *   CREATED|RUNNING|RECONCILING|RESTARTING -> FAILING   a task failed or was lost, no slots in time, no splits
  *   FAILING -------------> RESTARTING     the tasks of the regions that fail are gone, the cause may pass and the restart strategy allows it
  *   RESTARTING ----------> RUNNING        time is due, slots found, ATTEMPT(A + 1) applied, and no region is left that fails
- *   RUNNING -------------> RESTARTING     it runs with fewer slots than it asks for, there are more, and a checkpoint is complete (JOB-9)
+ *   RUNNING -------------> RESTARTING     a checkpoint is complete, and it can grow into free slots or is outside its bounds (JOB-9)
  *   start ---------------> RESTARTING     the newest attempt drains between two runs (JOB-9)
  *   FAILING -------------> FAILED         all tasks are gone and nothing is owed; JOB_STATE applied
  *   any not terminal ----> CANCELLING     weir_job_cancelling: JOB_STATE(CANCELLING) applied
@@ -174,6 +174,7 @@ void weir_job_ckpt_loaded(struct weir_job *job, uint32_t attempt, enum weir_rc r
 enum weir_rc weir_job_ckpt_ack(struct weir_job *job, const char *tm_id, uint32_t attempt, uint64_t id, const struct weir_ckpt_handle *handle,
                                bool ended, const char *declined, struct weir_now now, struct weir_error *err) WEIR_CHECKED;
 void weir_job_state_applied(struct weir_job *job, const struct weir_meta_job *meta, struct weir_now now);
+void weir_job_bounds_applied(struct weir_job *job, const struct weir_meta_job *meta);
 void weir_job_savepoint_applied(struct weir_job *job, struct weir_now now);
 /* failure: NULL if the work is done. */
 void weir_job_savepoint_drafted(struct weir_job *job, const char *dir, uint64_t checkpoint_id, const char *failure,

@@ -92,12 +92,13 @@ struct weir_job {
     struct weir_arena *restore_arena;
     struct weir_ckpt_manifest restore; /* the newest that was read; checkpoint_id 0: none */
     uint32_t parallelism_max, run; /* of the newest attempt */
+    struct weir_ha_bounds bounds;  /* as the log has them */
     uint32_t ran_slots;            /* that it had when it last ran; 0: it has not, as far as is known */
     uint64_t drained_ckpt_id;      /* a drain between two runs has drained what that owes, as far as this leader knows */
     struct weir_adaptive adaptive;
-    bool growing;        /* its tasks end so that it begins with more of them */
-    char *limited;       /* for people, while it runs with fewer than it asks for, or NULL */
-    struct home *homes;  /* by slot, as many as it asks for */
+    bool growing;        /* its tasks end so that it begins with another number of them */
+    char *limited;       /* for people, while it runs with another number than it asks for, or NULL */
+    struct home *homes;  /* by slot, as many as it was submitted with */
     uint32_t deploy_tries;
     int64_t slots_deadline_ms;   /* of waiting for slots; INT64_MAX: not waiting */
     int64_t restart_at_ms; /* of the failure under way; INT64_MAX: none */
@@ -156,6 +157,8 @@ void weir__job_keep_undrained(struct weir_job *job, const struct weir_meta_job *
 bool weir__job_begins_all(const struct weir_job *job);
 
 /* --- job_rescale.c ---------------------------------------------------------------------------------------------------- */
+/* The slots that the job was submitted with, or its upper bound if that is less. */
+uint32_t weir__job_slots_asked_for(const struct weir_job *job);
 /* What is derived from the graph's present parallelism. */
 void weir__job_make_exec(struct weir_job *job);
 void weir__job_free_exec(struct weir_job *job);
@@ -165,7 +168,8 @@ void weir__job_take_parallelism(struct weir_job *job, const struct weir_meta_job
 void weir__job_choose_parallelism(const struct weir_job *job, uint32_t slots, uint32_t *out_max, uint32_t *out_run);
 /* Whether the newest attempt drains between two runs (JOB-9). */
 bool weir__job_drains_between(const struct weir_job *job);
-/* A checkpoint is complete, and not the last: the job begins anew with more tasks if it can and may. */
+/* A checkpoint is complete, and not the last: the job begins anew with more tasks if it can and
+ * may, or with another number of them if it is outside its bounds. */
 void weir__job_grow(struct weir_job *job, struct weir_now now);
 void weir__job_note_homes(struct weir_job *job);
 void weir__job_free_homes(struct weir_job *job);

@@ -7,18 +7,24 @@
 #include "jobmanager/rest/rest_catalog.h"
 #include "jobmanager/rest/rest_cluster.h"
 #include "jobmanager/rest/rest_dashboards.h"
+#include "jobmanager/rest/rest_flink_absent.h"
+#include "jobmanager/rest/rest_flink_jobs.h"
+#include "jobmanager/rest/rest_flink_requirements.h"
 #include "jobmanager/rest/rest_gc.h"
 #include "jobmanager/rest/rest_health.h"
 #include "jobmanager/rest/rest_inbox.h"
 #include "jobmanager/rest/rest_job.h"
 #include "jobmanager/rest/rest_level.h"
+#include "jobmanager/rest/rest_logs.h"
 #include "jobmanager/rest/rest_metrics.h"
+#include "jobmanager/rest/rest_openapi.h"
 #include "jobmanager/rest/rest_rejected.h"
 #include "jobmanager/rest/rest_request.h"
 #include "jobmanager/rest/rest_results.h"
 #include "jobmanager/rest/rest_savepoints.h"
 #include "jobmanager/rest/rest_sql.h"
 #include "jobmanager/rest/rest_state.h"
+#include "jobmanager/rest/rest_vertices.h"
 
 #include <jansson.h>
 #include <stdio.h>
@@ -564,6 +570,8 @@ static void post_upgrade(struct weir_rest_request *request)
 
 const struct weir_rest_route weir_rest_routes[] = {
     {"GET", "/overview", get_overview, WEIR_REST_LEADER},
+    {"GET", "/openapi.yml", weir_rest_openapi_get, WEIR_REST_ANYBODY},
+    {"GET", "/schemas.yml", weir_rest_openapi_get_schemas, WEIR_REST_ANYBODY},
     {"GET", "/config", get_config, WEIR_REST_LEADER},
     {"GET", "/jobs", get_jobs, WEIR_REST_LEADER_AT_LENGTH},
     {"POST", "/jobs", post_jobs, WEIR_REST_LEADER},
@@ -571,6 +579,11 @@ const struct weir_rest_route weir_rest_routes[] = {
     {"GET", "/jobs/:jobid", get_job, WEIR_REST_LEADER},
     {"PATCH", "/jobs/:jobid", patch_job, WEIR_REST_LEADER},
     {"GET", "/jobs/:jobid/status", get_job_status, WEIR_REST_LEADER},
+    {"GET", "/jobs/:jobid/execution-result", weir_rest_flink_get_result, WEIR_REST_LEADER},
+    {"GET", "/jobs/:jobid/resource-requirements", weir_rest_requirements_get, WEIR_REST_LEADER},
+    {"PUT", "/jobs/:jobid/resource-requirements", weir_rest_requirements_put, WEIR_REST_LEADER},
+    {"GET", "/jobs/:jobid/jobmanager/config", weir_rest_flink_get_jobmanager_config, WEIR_REST_LEADER},
+    {"GET", "/jobs/:jobid/jobmanager/environment", weir_rest_flink_get_environment, WEIR_REST_LEADER},
     {"GET", "/jobs/:jobid/inboxes", weir_rest_inboxes_get, WEIR_REST_LEADER},
     {"POST", "/jobs/:jobid/gc", post_gc, WEIR_REST_LEADER},
     {"GET", "/jobs/:jobid/plan", get_job_plan, WEIR_REST_LEADER},
@@ -582,6 +595,16 @@ const struct weir_rest_route weir_rest_routes[] = {
     {"GET", "/jobs/:jobid/checkpoints/dir-check", ask_dir_check, WEIR_REST_LEADER},
     {"POST", "/jobs/:jobid/checkpoints/dir-check", ask_dir_check, WEIR_REST_LEADER},
     {"GET", "/jobs/:jobid/vertices/:vertexid", get_job_vertex, WEIR_REST_LEADER_AT_LENGTH},
+    {"GET", "/jobs/:jobid/vertices/:vertexid/backpressure", weir_rest_vertices_get_backpressure, WEIR_REST_LEADER_AT_LENGTH},
+    {"GET", "/jobs/:jobid/vertices/:vertexid/watermarks", weir_rest_vertices_get_watermarks, WEIR_REST_LEADER_AT_LENGTH},
+    {"GET", "/jobs/:jobid/vertices/:vertexid/subtasktimes", weir_rest_vertices_get_times, WEIR_REST_LEADER_AT_LENGTH},
+    {"GET", "/jobs/:jobid/vertices/:vertexid/taskmanagers", weir_rest_vertices_get_taskmanagers, WEIR_REST_LEADER_AT_LENGTH},
+    {"GET", "/jobs/:jobid/vertices/:vertexid/accumulators", weir_rest_vertices_get_accumulators, WEIR_REST_LEADER_AT_LENGTH},
+    {"GET", "/jobs/:jobid/vertices/:vertexid/subtasks/accumulators", weir_rest_vertices_get_subtasks_accumulators, WEIR_REST_LEADER_AT_LENGTH},
+    {"GET", "/jobs/:jobid/vertices/:vertexid/subtasks/:subtask", weir_rest_vertices_get_subtask, WEIR_REST_LEADER_AT_LENGTH},
+    {"GET", "/jobs/:jobid/vertices/:vertexid/subtasks/:subtask/attempts/:attempt", weir_rest_vertices_get_subtask, WEIR_REST_LEADER_AT_LENGTH},
+    {"GET", "/jobs/:jobid/vertices/:vertexid/subtasks/:subtask/attempts/:attempt/accumulators", weir_rest_vertices_get_attempt_accumulators,
+     WEIR_REST_LEADER_AT_LENGTH},
     {"POST", "/ingest/:table", weir_rest_ingest, WEIR_REST_LEADER},
     {"POST", "/jobs/:jobid/savepoints", weir_rest_savepoints_post, WEIR_REST_LEADER},
     {"GET", "/jobs/:jobid/savepoints/:triggerid", weir_rest_savepoints_get, WEIR_REST_LEADER},
@@ -609,11 +632,47 @@ const struct weir_rest_route weir_rest_routes[] = {
     {"GET", "/taskmanagers", get_taskmanagers, WEIR_REST_LEADER_AT_LENGTH},
     {"GET", "/taskmanagers/:id", get_taskmanager, WEIR_REST_LEADER_AT_LENGTH},
     {"GET", "/taskmanagers/:id/log", get_taskmanager_log, WEIR_REST_LEADER},
+    {"GET", "/taskmanagers/:id/logs", weir_rest_logs_get_list, WEIR_REST_LEADER},
+    {"GET", "/taskmanagers/:id/logs/:file", weir_rest_logs_get_file, WEIR_REST_LEADER},
+    {"GET", "/jobmanager/logs", weir_rest_logs_get_list, WEIR_REST_ANYBODY},
+    {"GET", "/jobmanager/logs/:file", weir_rest_logs_get_file, WEIR_REST_ANYBODY},
+    {"GET", "/jobmanager/environment", weir_rest_flink_get_environment, WEIR_REST_ANYBODY},
     {"GET", "/jobmanager/config", get_jobmanager_config, WEIR_REST_ANYBODY},
     {"GET", "/jobmanager/leader", get_leader, WEIR_REST_ANYBODY},
     {"GET", "/whoami", weir_rest_whoami, WEIR_REST_ANYBODY},
     {"GET", "/jobmanager/log", get_jobmanager_log, WEIR_REST_ANYBODY},
     {"GET", "/metrics", get_metrics, WEIR_REST_LEADER_AT_LENGTH},
     {"PUT", "/log-level", put_log_level, WEIR_REST_LEADER},
+    /* Flink's paths with nothing behind them. */
+    {"GET", "/jars", weir_rest_absent_get_jars, WEIR_REST_ANYBODY},
+    {"GET", "/datasets", weir_rest_absent_get_datasets, WEIR_REST_ANYBODY},
+    {"GET", "/jobs/:jobid/accumulators", weir_rest_absent_get_accumulators, WEIR_REST_LEADER},
+    {"GET", "/jobs/:jobid/jobmanager/log-url", weir_rest_absent_get_log_url, WEIR_REST_LEADER},
+    {"GET", "/jobs/:jobid/taskmanagers/:id/log-url", weir_rest_absent_get_log_url, WEIR_REST_LEADER},
+    {"PATCH", "/jobs/:jobid/clientHeartbeat", weir_rest_absent_patch_heartbeat, WEIR_REST_LEADER},
+    {"DELETE", "/cluster", weir_rest_absent_refuse, WEIR_REST_ANYBODY},
+    {"POST", "/jars/upload", weir_rest_absent_refuse, WEIR_REST_ANYBODY},
+    {"DELETE", "/jars/:id", weir_rest_absent_refuse, WEIR_REST_ANYBODY},
+    {"GET", "/jars/:id/plan", weir_rest_absent_refuse, WEIR_REST_ANYBODY},
+    {"POST", "/jars/:id/plan", weir_rest_absent_refuse, WEIR_REST_ANYBODY},
+    {"POST", "/jars/:id/run", weir_rest_absent_refuse, WEIR_REST_ANYBODY},
+    {"DELETE", "/datasets/:id", weir_rest_absent_refuse, WEIR_REST_ANYBODY},
+    {"GET", "/datasets/delete/:triggerid", weir_rest_absent_refuse, WEIR_REST_ANYBODY},
+    {"PATCH", "/jobs/:jobid/rescaling", weir_rest_absent_refuse, WEIR_REST_ANYBODY},
+    {"GET", "/jobs/:jobid/rescaling/:triggerid", weir_rest_absent_refuse, WEIR_REST_ANYBODY},
+    {"POST", "/jobs/:jobid/coordinators/:uid", weir_rest_absent_refuse, WEIR_REST_ANYBODY},
+    {"GET", "/jobs/:jobid/yarn-cancel", weir_rest_absent_refuse, WEIR_REST_ANYBODY},
+    {"GET", "/jobs/:jobid/yarn-stop", weir_rest_absent_refuse, WEIR_REST_ANYBODY},
+    {"GET", "/jobs/:jobid/vertices/:vertexid/flamegraph", weir_rest_absent_refuse, WEIR_REST_ANYBODY},
+    {"GET", "/jobmanager/stdout", weir_rest_absent_refuse, WEIR_REST_ANYBODY},
+    {"GET", "/jobmanager/thread-dump", weir_rest_absent_refuse, WEIR_REST_ANYBODY},
+    {"GET", "/jobmanager/profiler", weir_rest_absent_refuse, WEIR_REST_ANYBODY},
+    {"POST", "/jobmanager/profiler", weir_rest_absent_refuse, WEIR_REST_ANYBODY},
+    {"GET", "/jobmanager/profiler/:file", weir_rest_absent_refuse, WEIR_REST_ANYBODY},
+    {"GET", "/taskmanagers/:id/stdout", weir_rest_absent_refuse, WEIR_REST_ANYBODY},
+    {"GET", "/taskmanagers/:id/thread-dump", weir_rest_absent_refuse, WEIR_REST_ANYBODY},
+    {"GET", "/taskmanagers/:id/profiler", weir_rest_absent_refuse, WEIR_REST_ANYBODY},
+    {"POST", "/taskmanagers/:id/profiler", weir_rest_absent_refuse, WEIR_REST_ANYBODY},
+    {"GET", "/taskmanagers/:id/profiler/:file", weir_rest_absent_refuse, WEIR_REST_ANYBODY},
     {NULL, NULL, NULL, WEIR_REST_LEADER},
 };

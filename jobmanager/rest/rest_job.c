@@ -109,11 +109,11 @@ json_t *weir_rest_job_id_status(const struct weir_rest_job_line *job)
 
 json_t *weir_rest_job_summary(const struct weir_rest_job_line *job, int64_t now_ms)
 {
-    return json_pack("{s:s, s:s, s:I, s:I, s:I, s:s, s:I, s:o, s:o}", "jid", job->id, "name", job->name, "start-time",
+    return json_pack("{s:s, s:s, s:I, s:I, s:I, s:s, s:I, s:o, s:o, s:i}", "jid", job->id, "name", job->name, "start-time",
                      (json_int_t)job->start_ms, "end-time", (json_int_t)job->end_ms, "duration",
                      duration_ms(job->start_ms, job->end_ms, now_ms), "state", weir_job_state_name(job->state),
                      "last-modification", (json_int_t)job->modified_ms, "tasks", counts_lower(job->task_counts), "weir",
-                     weir_rest_steps_job(&job->gist));
+                     weir_rest_steps_job(&job->gist), "pending-operators", 0); /* Flink 2 cannot read a job without it */
 }
 
 static void counters_add(struct weir_task_counters *sum, const struct weir_task_counters *c)
@@ -290,13 +290,14 @@ json_t *weir_rest_job_detail(const struct weir_job_view *job, int64_t now_ms)
     json_t *undrained = job->undrained != NULL ? json_string(job->undrained) : json_null();
     json_int_t max_parallelism = job->graph != NULL ? (json_int_t)job->graph->settings.max_parallelism : -1;
     struct weir_rest_gist gist = weir_rest_gist(job, now_ms);
-    return json_pack("{s:s, s:s, s:b, s:s, s:s, s:I, s:I, s:I, s:I, s:I, s:o, s:o, s:o, s:o, s:o, s:I, s:o, s:o, s:o, s:o}", "jid", job->id, "name",
+    return json_pack("{s:s, s:s, s:b, s:s, s:s, s:I, s:I, s:I, s:I, s:I, s:o, s:o, s:o, s:o, s:o, s:I, s:o, s:o, s:o, s:o, s:i}", "jid", job->id, "name",
                      job->name, "isStoppable", 0, "state", weir_job_state_name(job->state), "job-type", job_type(job), "start-time",
                      (json_int_t)job->start_ms, "end-time", (json_int_t)job->end_ms, "duration",
                      duration_ms(job->start_ms, job->end_ms, now_ms), "maxParallelism", max_parallelism, "now", (json_int_t)now_ms,
                      "timestamps", timestamps, "vertices", vertices, "status-counts", counts_upper(together), "plan", plan(job),
                      "waiting-for", waiting_for, "restarts", (json_int_t)job->restarts, "undrained", undrained,
-                     "waiting-windows", weir_rest_waits(job), "servers", weir_rest_health(job, now_ms), "weir", weir_rest_steps_job(&gist));
+                     "waiting-windows", weir_rest_waits(job), "servers", weir_rest_health(job, now_ms), "weir", weir_rest_steps_job(&gist),
+                     "pending-operators", 0);
 }
 
 static const struct weir_tm_view *find_tm(const struct weir_rest_world *world, const char *id)
@@ -578,8 +579,7 @@ static json_t *aggregate(const struct weir_task_view *tasks, uint32_t ntasks, si
     return object;
 }
 
-json_t *weir_rest_job_vertex(const struct weir_job_view *job, uint32_t vertex_index, struct weir_rest_subtasks listed,
-                             const struct weir_rest_world *world)
+static json_t *aggregated(const struct weir_task_view *tasks, uint32_t ntasks)
 {
     static const struct {
         const char *name;
@@ -593,16 +593,37 @@ json_t *weir_rest_job_vertex(const struct weir_job_view *job, uint32_t vertex_in
         {"accumulated-idle-time", offsetof(struct weir_task_counters, idle_ms)},
         {"accumulated-busy-time", offsetof(struct weir_task_counters, busy_ms)},
     };
-    weir_assert(job->graph != NULL && vertex_index < job->graph->nvertices);
-    const struct weir_vertex *vertex = &job->graph->vertices[vertex_index];
-    uint32_t ntasks;
-    const struct weir_task_view *tasks = weir_step_tasks(job, vertex_index, &ntasks);
     json_t *metrics = json_object();
     for (size_t i = 0; i < sizeof(fields) / sizeof(fields[0]); i++) {
         json_object_set_new(metrics, fields[i].name, aggregate(tasks, ntasks, fields[i].offset));
     }
-    return json_pack("{s:s, s:s, s:I, s:I, s:I, s:o, s:{s:o, s:{}}, s:o}", "id", vertex->id, "name", vertex->name, "parallelism",
+    return json_pack("{s:o, s:{}}", "metrics", metrics, "status-duration");
+}
+
+json_t *weir_rest_job_tasks_together(const struct weir_task_view *tasks, uint32_t ntasks, int64_t now_ms)
+{
+    uint32_t counts[WEIR_TASK_STATE_COUNT_];
+    weir_rest_task_state_counts(tasks, ntasks, counts);
+    struct weir_task_counters sum = {0};
+    for (uint32_t i = 0; i < ntasks; i++) {
+        counters_add(&sum, &tasks[i].counters);
+    }
+    int64_t start_ms, end_ms;
+    tasks_span(tasks, ntasks, &start_ms, &end_ms);
+    return json_pack("{s:s, s:I, s:I, s:I, s:o, s:o, s:o}", "status", weir_task_state_name(weir_rest_task_state_together(counts)),
+                     "start-time", (json_int_t)start_ms, "end-time", (json_int_t)end_ms, "duration", duration_ms(start_ms, end_ms, now_ms),
+                     "metrics", io_metrics(&sum), "status-counts", counts_upper(counts), "aggregated", aggregated(tasks, ntasks));
+}
+
+json_t *weir_rest_job_vertex(const struct weir_job_view *job, uint32_t vertex_index, struct weir_rest_subtasks listed,
+                             const struct weir_rest_world *world)
+{
+    weir_assert(job->graph != NULL && vertex_index < job->graph->nvertices);
+    const struct weir_vertex *vertex = &job->graph->vertices[vertex_index];
+    uint32_t ntasks;
+    const struct weir_task_view *tasks = weir_step_tasks(job, vertex_index, &ntasks);
+    return json_pack("{s:s, s:s, s:I, s:I, s:I, s:o, s:o, s:o}", "id", vertex->id, "name", vertex->name, "parallelism",
                      (json_int_t)vertex->parallelism, "maxParallelism", (json_int_t)vertex->max_parallelism, "now",
-                     (json_int_t)world->now_ms, "subtasks", listed_subtasks(tasks, ntasks, listed, world), "aggregated", "metrics", metrics,
-                     "status-duration", "weir", weir_rest_steps_vertex(job, vertex_index, world->now_ms));
+                     (json_int_t)world->now_ms, "subtasks", listed_subtasks(tasks, ntasks, listed, world), "aggregated",
+                     aggregated(tasks, ntasks), "weir", weir_rest_steps_vertex(job, vertex_index, world->now_ms));
 }

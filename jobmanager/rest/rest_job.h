@@ -69,6 +69,9 @@ struct weir_rest_subtasks {
 struct json_t *weir_rest_job_vertex(const struct weir_job_view *job, uint32_t vertex, struct weir_rest_subtasks listed,
                                     const struct weir_rest_world *world);
 
+/* Some subtasks of a vertex together: their status, times, metrics, status-counts and aggregated. */
+struct json_t *weir_rest_job_tasks_together(const struct weir_task_view *tasks, uint32_t ntasks, int64_t now_ms);
+
 /* The graph's vertex of that id; false when there is none (or the graph is gone). */
 bool weir_rest_job_vertex_find(const struct weir_job_view *job, struct weir_slice vertex_id, uint32_t *out_vertex);
 

@@ -4,6 +4,7 @@
 #include "common/base/mem.h"
 #include "common/net/http_server.h"
 #include "jobmanager/jm_savepoints.h"
+#include "jobmanager/rest/rest_flink_throwable.h"
 
 #include <inttypes.h>
 #include <jansson.h>
@@ -147,8 +148,7 @@ void weir_rest_savepoints_get(struct weir_rest_request *request)
     } else if (asked->status == WEIR_SAVE_DONE) {
         reply_status(request, json_pack("{s:o}", "location", location_of(asked->dir)));
     } else {
-        reply_status(request, json_pack("{s:{s:s, s:o}}", "failure-cause", "class", "SavepointFailure", "stack-trace",
-                                        weir_rest_text(weir_slice_str(asked->failure))));
+        reply_status(request, json_pack("{s:o}", "failure-cause", weir_rest_throwable("SavepointFailure", asked->failure)));
     }
 }
 

@@ -154,6 +154,7 @@ enum weir_rc weir_jm_refuse_below_level(const char *what, uint32_t needed, struc
 enum weir_rc weir_jm_graph_encode(struct weir_jobgraph *graph, uint32_t level, struct weir_buf *out, struct weir_error *err)
 {
     graph->settings.level = level;
+    graph->settings.ngiven = level >= WEIR_LEVEL_0_4 ? graph->settings.ngiven : 0;
     if (weir_connector_job_level(graph) > level) {
         return weir_jm_refuse_below_level("a step, type, function or option of this job", weir_connector_job_level(graph), err);
     }

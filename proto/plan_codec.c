@@ -266,6 +266,19 @@ static Weir__Plan__Edge *encode_edge(struct encoder *encoder, const struct weir_
     return message;
 }
 
+static void encode_given(struct encoder *encoder, const struct weir_job_settings *settings, Weir__Plan__Settings *message)
+{
+    message->n_given = settings->ngiven;
+    message->given = weir_arena_alloc(encoder->arena, message->n_given * sizeof(*message->given));
+    for (size_t i = 0; i < message->n_given; i++) {
+        Weir__Plan__GivenSetting *given = message->given[i] = weir_arena_alloc(encoder->arena, sizeof(*given));
+        weir__plan__given_setting__init(given);
+        given->key = (char *)(uintptr_t)settings->given[i].key;
+        given->value = (char *)(uintptr_t)settings->given[i].value;
+        given->by_job = settings->given[i].by_job;
+    }
+}
+
 static Weir__Plan__Settings *encode_settings(struct encoder *encoder, const struct weir_job_settings *settings)
 {
     Weir__Plan__Settings *message = weir_arena_alloc(encoder->arena, sizeof(*message));
@@ -277,6 +290,7 @@ static Weir__Plan__Settings *encode_settings(struct encoder *encoder, const stru
     message->buffer_timeout_ms = settings->buffer_timeout_ms;
     message->checkpoint_interval_ms = settings->checkpoint_interval_ms;
     message->record_bytes_max = settings->record_bytes_max;
+    encode_given(encoder, settings, message);
     message->savepoints_dir = (char *)(uintptr_t)settings->savepoints_dir;
     message->start_dir = (char *)(uintptr_t)settings->start.dir;
     message->start_hash = settings->start.hash;
@@ -682,6 +696,16 @@ static enum weir_rc decode_edges(const struct decoder *decoder, struct weir_edge
     return WEIR_OK;
 }
 
+static const struct weir_given_setting *decode_given(struct weir_arena *arena, const Weir__Plan__Settings *settings)
+{
+    struct weir_given_setting *given = weir_arena_alloc(arena, settings->n_given * sizeof(*given));
+    for (size_t i = 0; i < settings->n_given; i++) {
+        const Weir__Plan__GivenSetting *message = settings->given[i];
+        given[i] = (struct weir_given_setting){weir_arena_strdup(arena, message->key), weir_arena_strdup(arena, message->value), message->by_job != 0};
+    }
+    return given;
+}
+
 static struct weir_restart_settings decode_restart(const Weir__Plan__Settings *settings)
 {
     enum weir_restart_type type = settings->restart_type != 0     ? (enum weir_restart_type)settings->restart_type
@@ -726,6 +750,8 @@ static enum weir_rc decode_graph(struct decoder *decoder)
         .restart = decode_restart(settings),
         .start = {copy_if_set(graph->arena, settings->start_dir), settings->start_hash, settings->start_allows_loss != 0},
         .savepoints_dir = copy_if_set(graph->arena, settings->savepoints_dir),
+        .given = decode_given(graph->arena, settings),
+        .ngiven = (uint32_t)settings->n_given,
         .checkpoint_timeout_ms = settings->checkpoint_timeout_ms,
         .checkpoint_min_pause_ms = settings->checkpoint_min_pause_ms,
         .checkpoint_failures_max = settings->checkpoint_failures_max,

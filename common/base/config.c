@@ -47,7 +47,7 @@ struct setting {
     int64_t number; /* BOOL, INT, DURATION, BYTES */
     double real;    /* DOUBLE */
     char *origin;
-    bool is_set;
+    bool is_set, is_set_by_job;
 };
 
 struct weir_config {
@@ -460,6 +460,7 @@ struct weir_config *weir_config_copy(const struct weir_config *config)
             .number = from->number,
             .real = from->real,
             .origin = weir_strdup(from->origin),
+            .is_set_by_job = from->is_set_by_job,
             .is_set = from->is_set,
         };
     }
@@ -516,6 +517,7 @@ enum weir_rc weir_config_set(struct weir_config *config, struct weir_slice key, 
         return name_slip(value, err);
     }
     parsed.origin = weir_strdup(origin);
+    parsed.is_set_by_job = scope == WEIR_SCOPE_JOB;
     parsed.is_set = true;
     setting_fini(&config->settings[index]);
     config->settings[index] = parsed;
@@ -741,6 +743,16 @@ enum weir_config_scope weir_config_key_scope(enum weir_config_key key)
 char *weir_config_text_copy(const struct weir_config *config, enum weir_config_key key)
 {
     return weir_strdup(rows[key].type == WEIR_CONFIG_SECRET ? "******" : config->settings[key].text);
+}
+
+bool weir_config_is_set_by_job(const struct weir_config *config, enum weir_config_key key)
+{
+    return config->settings[key].is_set_by_job;
+}
+
+const char *weir_config_default(enum weir_config_key key)
+{
+    return rows[key].def;
 }
 
 const char *weir_config_origin(const struct weir_config *config, enum weir_config_key key)

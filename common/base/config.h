@@ -79,10 +79,12 @@ bool weir_config_bool(const struct weir_config *config, enum weir_config_key key
 int64_t weir_config_int(const struct weir_config *config, enum weir_config_key key); /* INT, DURATION (ms), BYTES */
 double weir_config_double(const struct weir_config *config, enum weir_config_key key);
 bool weir_config_is_set(const struct weir_config *config, enum weir_config_key key); /* by other than the default */
+bool weir_config_is_set_by_job(const struct weir_config *config, enum weir_config_key key);
 
 /* One row's facts, for `weir config show`, documentation and REST: name, value as text (secrets as ******), origin, help. */
 const char *weir_config_name(enum weir_config_key key);
 const char *weir_config_help(enum weir_config_key key);
+const char *weir_config_default(enum weir_config_key key);
 enum weir_config_type weir_config_key_type(enum weir_config_key key);
 enum weir_config_scope weir_config_key_scope(enum weir_config_key key);
 char *weir_config_text_copy(const struct weir_config *config, enum weir_config_key key); /* weir_free */

@@ -67,6 +67,12 @@ struct weir_job_start {
     bool allows_loss; /* state that cannot be restored is left out */
 };
 
+/* A setting of a job that was not left at its default, as people wrote it. */
+struct weir_given_setting {
+    const char *key, *value;
+    bool by_job; /* false: by the JobManager's configuration */
+};
+
 /* The job's own settings; 0 and NULL never mean "default": the JobManager fills every field from -p, settings, configuration. */
 struct weir_job_settings {
     uint32_t parallelism;
@@ -82,6 +88,8 @@ struct weir_job_settings {
     struct weir_restart_settings restart;
     struct weir_job_start start;
     const char *savepoints_dir; /* NULL: none is set */
+    const struct weir_given_setting *given; /* only to be shown; kept from WEIR_LEVEL_0_4 on */
+    uint32_t ngiven;
     uint32_t level; /* of the cluster when the job was submitted (common/base/level.h): what a job writes outside keeps the form it began with */
 };
 

@@ -1,5 +1,6 @@
 #include "jobmanager/plan/plan_options.h"
 
+#include "common/base/mem.h"
 #include "common/catalog/connector_desc.h"
 #include "common/catalog/kafka_reader.h"
 
@@ -62,6 +63,26 @@ static const char *read_path(const struct reading *reading, enum weir_config_key
     return path[0] == '\0' ? NULL : weir_arena_strdup(reading->problems->arena, path);
 }
 
+/* parallelism: as given by -p, or 0. */
+static void note_given(const struct reading *reading, uint32_t parallelism, struct weir_job_settings *settings)
+{
+    struct weir_arena *arena = reading->problems->arena;
+    struct weir_given_setting given[WEIR_CFG_COUNT_];
+    uint32_t count = 0;
+    for (enum weir_config_key key = 0; key < WEIR_CFG_COUNT_; key++) {
+        if (key == WEIR_CFG_PARALLELISM && parallelism != 0) {
+            given[count++] = (struct weir_given_setting){weir_config_name(key), weir_arena_fmt(arena, "%u", parallelism), true};
+        } else if ((weir_config_key_scope(key) & WEIR_SCOPE_JOB) != 0 && weir_config_is_set(reading->config, key)) {
+            char *value = weir_config_text_copy(reading->config, key);
+            given[count++] = (struct weir_given_setting){weir_config_name(key), weir_arena_strdup(arena, value),
+                                                         weir_config_is_set_by_job(reading->config, key)};
+            weir_free(value);
+        }
+    }
+    settings->given = count == 0 ? NULL : memcpy(weir_arena_alloc(arena, count * sizeof(*given)), given, count * sizeof(*given));
+    settings->ngiven = count;
+}
+
 static void read_settings(const struct reading *reading, uint32_t parallelism, struct weir_job_settings *settings)
 {
     const struct weir_config *config = reading->config;
@@ -79,6 +100,7 @@ static void read_settings(const struct reading *reading, uint32_t parallelism, s
     settings->start.dir = read_path(reading, WEIR_CFG_RECOVERY_PATH);
     settings->start.allows_loss = weir_config_bool(config, WEIR_CFG_RECOVERY_ALLOWS_LOSS);
     read_restart(reading, settings);
+    note_given(reading, parallelism, settings);
     if (settings->parallelism > settings->max_parallelism) {
         weir_sql_problem(reading->problems, reading->pos, "the parallelism is %u, more than pipeline.max-parallelism, %u",
                          settings->parallelism, settings->max_parallelism);

@@ -22,6 +22,7 @@
 #include "jobmanager/rest/rest_request.h"
 #include "jobmanager/rest/rest_results.h"
 #include "jobmanager/rest/rest_savepoints.h"
+#include "jobmanager/rest/rest_settings.h"
 #include "jobmanager/rest/rest_sql.h"
 #include "jobmanager/rest/rest_state.h"
 #include "jobmanager/rest/rest_vertices.h"
@@ -586,6 +587,7 @@ const struct weir_rest_route weir_rest_routes[] = {
     {"GET", "/jobs/:jobid/jobmanager/environment", weir_rest_flink_get_environment, WEIR_REST_LEADER},
     {"GET", "/jobs/:jobid/inboxes", weir_rest_inboxes_get, WEIR_REST_LEADER},
     {"POST", "/jobs/:jobid/gc", post_gc, WEIR_REST_LEADER},
+    {"GET", "/jobs/:jobid/config", weir_rest_settings_get, WEIR_REST_LEADER},
     {"GET", "/jobs/:jobid/plan", get_job_plan, WEIR_REST_LEADER},
     {"GET", "/jobs/:jobid/exceptions", get_job_exceptions, WEIR_REST_LEADER},
     {"GET", "/jobs/:jobid/rejected", weir_rest_rejected_get, WEIR_REST_LEADER},

@@ -12,11 +12,11 @@
     extern const char name##_end[]
 #define BYTES_OF(name) weir_slice(name##_begin, (size_t)((uintptr_t)name##_end - (uintptr_t)name##_begin))
 
-/* jobmanager/console/bundle.sh writes the list, with one CONSOLE_FILE for each file. */
+/* jobmanager/console/bundle.sh writes the list among the generated code, with one CONSOLE_FILE for each file. */
 #define CONSOLE_FILE(number, name, path, type)                                                                         \
     FILE_IN_PROGRAM(weir__console_##number, "console/" name);                                                          \
     FILE_IN_PROGRAM(weir__console_gz_##number, "console/" name ".gz");
-#include "console/files.inc"
+#include <console/files.inc>
 #undef CONSOLE_FILE
 
 bool weir_rest_file_at(size_t index, struct weir_rest_file *out_file)
@@ -24,7 +24,7 @@ bool weir_rest_file_at(size_t index, struct weir_rest_file *out_file)
     const struct weir_rest_file files[] = {
 #define CONSOLE_FILE(number, name, path, type)                                                                         \
     {path, type "; charset=utf-8", BYTES_OF(weir__console_##number), BYTES_OF(weir__console_gz_##number)},
-#include "console/files.inc"
+#include <console/files.inc>
 #undef CONSOLE_FILE
     };
     if (index >= sizeof(files) / sizeof(files[0])) {

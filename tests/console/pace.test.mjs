@@ -97,6 +97,7 @@ sceneTest("2,000 jobs come in pages, with no request for a row", "huge", {}, asy
   assert.deepEqual(api.requests.filter(request => /^jobs\/\d/.test(request.path)), []);
   await button(page, "Next").click();
   await page.getByText("101 to 200 of 2,000").waitFor();
+  await page.locator("tbody tr").first().hover(); // a filter works also while the list holds still
   await page.getByLabel("Filter by name").fill("job-1999");
   await until("one job is left", async () => await page.locator("tbody tr").count() === 1);
 });

@@ -31,15 +31,12 @@ function byDay(changes: Change[], marked?: Change): Child {
 
 export function changesPage(): Page {
   const steady = new SteadyList<Change>(change => `${change.at} ${change.subject} ${change.text}`);
-  let lastPath = "";
   return {
     view(route) {
       const time = (name: string) => Math.min(TIME_MAX, Math.max(0, Math.round(Number(route.query.get(name))))) || undefined;
       const at = time("at"), until = time("until"), kind = Object.keys(KINDS).find(key => key === route.query.get("kind")) as keyof typeof KINDS ?? "all";
       const path = `events${query({ kind: KINDS[kind], since: at && Math.max(0, at - AROUND_MS), until: at ? at + AROUND_MS : until, limit: SHOWN_MAX })}`;
-      if (path !== lastPath) steady.reset();
-      lastPath = path;
-      const feed = use<Changes>(path, 4000), all = feed.data?.events, [changes, showNew] = steady.hold(all ?? []);
+      const feed = use<Changes>(path, 4000), all = feed.data?.events, [changes, showNew] = steady.hold(all ?? [], path);
       const nearest = at ? [...changes].sort((a, b) => Math.abs(a.at - at) - Math.abs(b.at - at))[0] : undefined;
       const lately = all?.filter(change => change.at > now() - HOUR_MS).length ?? 0;
       const title = !all ? PAGE_NAMES.changes : at ? T.around(all.length, moment(at)) : until ? T.before(moment(until)) : T.lately(lately, lately === SHOWN_MAX);

@@ -31,8 +31,7 @@ export class LogPanel {
     const asked = use<string>(this.path + query({ contains: this.contains, lines: this.onlyWarnings ? LINES_OF_DAEMON : LINES_SHOWN }), 4000);
     const feed: Feed<string> = { ...asked, data: this.last = asked.data ?? this.last };
     const all = (feed.data ?? "").split("\n").filter(line => line && (!this.onlyWarnings || levelOf(line)));
-    if (asked.data === undefined) this.list.reset();
-    const [lines, showNew] = this.list.hold(all.reverse().slice(0, LINES_SHOWN));
+    const [lines, showNew] = this.list.hold(all.reverse().slice(0, LINES_SHOWN), this.contains, this.onlyWarnings, asked.data === undefined);
     return feedPanel([this.title, showNew, search(T.contains, this.contains, text => this.contains = text),
       checkbox(T.onlyWarnings, this.onlyWarnings, on => this.onlyWarnings = on)],
     feed, () => lines.length ? this.list.around(logLines(lines)) : empty(T.none));

@@ -50,22 +50,20 @@ let listsMade = 0;
 export class SteadyList<Row> {
   private readonly id = `list-${listsMade++}`;
   private shown: Row[] = [];
+  private choice = "";
 
   constructor(private readonly keyOf: (row: Row) => string | number) {}
 
-  // Returns the rows to show, and a button for those that are held back.
-  hold(rows: Row[]): [Row[], Child] {
+  // Returns the rows to show, and a button for those that are held back. `choice` is what the user
+  // has asked for, such as a filter; when it changes, the new rows are shown at once.
+  hold(rows: Row[], ...choice: unknown[]): [Row[], Child] {
+    if (choice.join("\n") !== this.choice) [this.choice, this.shown] = [choice.join("\n"), []];
     const isInUse = this.shown.length > 0 && document.querySelector(`#${this.id}:is(:hover, :focus-within)`);
     if (!isInUse) return [this.shown = rows, null];
     const fresh = new Map(rows.map(row => [this.keyOf(row), row]));
     this.shown = this.shown.map(row => fresh.get(this.keyOf(row)) ?? row);
     for (const row of this.shown) fresh.delete(this.keyOf(row));
-    return [this.shown, fresh.size > 0 && button(T.showNew(fresh.size), () => this.reset(), "bare")];
-  }
-
-  // Lets the next rows through, as when the user has changed a filter.
-  reset() {
-    this.shown = [];
+    return [this.shown, fresh.size > 0 && button(T.showNew(fresh.size), () => this.shown = [], "bare")];
   }
 
   around(list: Child): Child {

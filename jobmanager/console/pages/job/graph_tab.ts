@@ -45,7 +45,7 @@ export const graphTab: Tab = () => {
         [T.rate, "num fixed", step => rate(rateOf(step))],
         [T.time, "", step => h(".meter", null, h("span.tiny", null, timeText(step.weir.figures)), timeBar(step.weir.figures))],
         [T.state, "num fixed", step => size(step.weir.figures.state)],
-      ], steady.hold(page)[0], { cards: true, href: step => stepHref(job, step) })), turn);
+      ], steady.hold(page, filter, pager.page)[0], { cards: true, href: step => stepHref(job, step) })), turn);
   }
 
   return shown => {

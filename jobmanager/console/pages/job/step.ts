@@ -59,11 +59,11 @@ export function stepDrawer(): (shown: Shown) => Child {
   let sought = "", lastStep: string | undefined;
   return ({ job, path, route }) => {
     const step = job.vertices.find(one => one.id === route.query.get("step"));
-    if (step?.id !== lastStep) [sought, lastStep] = ["", step?.id], steady.reset();
+    if (step?.id !== lastStep) [sought, lastStep] = ["", step?.id];
     if (!step) return null;
     const number = Number(sought), exists = Number.isInteger(number) && number >= 1 && number <= step.parallelism;
     const feed = use<Vertex>(`${path}/vertices/${step.id}${query(exists ? { subtask: number - 1 } : { unusual: SUBTASKS_SHOWN })}`, FAST_MS);
-    const [subtasks] = steady.hold(feed.data?.subtasks ?? []), isMany = step.parallelism > SUBTASKS_SHOWN;
+    const [subtasks] = steady.hold(feed.data?.subtasks ?? [], step.id, sought), isMany = step.parallelism > SUBTASKS_SHOWN;
     const history = useHour({ job: job.jid, vertex: step.id }, "busy").data;
     return drawer(step.weir.name, name(step.weir.does), () => go(jobHref(job.jid, "graph")),
       h(".pad.stack", null, stepFacts(step), history && chart(T.busyHour, history, "busy", percent, { top: 1, now: step.weir.figures.busy })),

@@ -40,7 +40,7 @@ function calmPanel({ job, path, why }: Shown): Child {
   const { busiest } = job.weir, headline = why.data?.headline ?? job.weir.headline;
   const line = hasEnded(job) && !job.weir.preview ? use<Releases>(`${path}/releases`).data : undefined;
   const successor = line?.releases.find(one => one.number === line.current && one.job && one.job !== job.jid);
-  return h(".why", { class: toneOf(job) || "well" }, h("h2", null, name(headline)),
+  return headline && h(".why", { class: toneOf(job) || "well" }, h("h2", null, name(headline)),
     successor && h(".acts", null, linkButton(T.toRelease(successor.number), jobHref(successor.job!))),
     h("p.small.muted", null, hasEnded(job) ? [T.ended, at(job["end-time"]), "."]
       : busiest && !headline.includes("%") && [T.busiestIs, name(busiest.name), T.works(percent(busiest.busy))]));

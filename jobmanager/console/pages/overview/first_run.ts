@@ -13,8 +13,7 @@ import { type Child, h } from "../../view";
 import { slotsOf } from "./side";
 
 // The statements of examples/live-counts.sql.
-const EXAMPLE = `SET 'pipeline.name' = 'live-counts';
-CREATE TEMPORARY TABLE vehicles (vehicleType STRING, speed INT) WITH (
+const EXAMPLE = `CREATE TEMPORARY TABLE vehicles (vehicleType STRING, speed INT) WITH (
   'connector' = 'datagen', 'rows-per-second' = '1000',
   'fields.vehicleType.values' = 'car, truck, bus, bicycle', 'fields.speed.min' = '0', 'fields.speed.max' = '130');
 SELECT vehicleType, COUNT(*) AS vehicles, AVG(speed) AS avg_speed FROM vehicles GROUP BY vehicleType;`;

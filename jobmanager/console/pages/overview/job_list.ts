@@ -52,7 +52,7 @@ export class JobList {
     const all = feed.data!.jobs, text = this.filter.trim().toLowerCase();
     const fitting = all.filter(job => job.name.toLowerCase().includes(text) || job.jid === text);
     const [page, pager] = this.pager.cut(fitting.sort((a, b) => urgency(b) - urgency(a) || byName(a.name, b.name)));
-    const [jobs, showNew] = this.steady.hold(page);
+    const [jobs, showNew] = this.steady.hold(page, text, this.pager.page);
     // One request has the lines of all jobs that are shown.
     if (jobs.length) {
       const which = all.length < FILTER_FROM ? "live" : jobs.map(job => job.jid).sort().join();

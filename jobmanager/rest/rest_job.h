@@ -49,15 +49,6 @@ struct json_t *weir_rest_job_detail(const struct weir_job_view *job, int64_t now
 /* GET /jobs/:jobid/plan: {"plan": ...}. */
 struct json_t *weir_rest_job_plan(const struct weir_job_view *job);
 
-/* GET /jobs/:jobid/exceptions; at most entries_max, the newest first. */
-struct json_t *weir_rest_job_exceptions(const struct weir_job_view *job, const struct weir_rest_world *world, uint32_t entries_max);
-
-/* GET /jobs/:jobid/checkpoints. */
-struct json_t *weir_rest_job_checkpoints(const struct weir_job_view *job);
-
-/* GET /jobs/:jobid/checkpoints/config; the job has a graph. */
-struct json_t *weir_rest_job_checkpoints_config(const struct weir_job_view *job);
-
 /* Which subtasks a document lists; all zero: every one, in order. */
 struct weir_rest_subtasks {
     uint32_t unusual; /* only so many, the most unusual first */

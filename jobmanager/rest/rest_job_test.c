@@ -1,5 +1,7 @@
 #include "jobmanager/rest/rest_job.h"
 
+#include "jobmanager/rest/rest_checkpoints.h"
+#include "jobmanager/rest/rest_exceptions.h"
 #include "tests/lib/rest_views.h"
 
 #include <check.h>

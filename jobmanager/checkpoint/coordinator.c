@@ -56,6 +56,7 @@ struct weir_ckpt_coordinator {
     uint64_t state_bytes;
     int64_t next_ms, pause_until_ms, last_retry_ms;
     bool last_done; /* (CKPT-5) */
+    bool is_hurried;
     int64_t failures; /* in a row */
     int64_t excused_until_ms; /* CKPT-7 */
     struct {
@@ -68,6 +69,8 @@ struct weir_ckpt_coordinator {
     uint32_t nhistory;
     struct weir_ckpt_view latest_completed, latest_failed, latest_restored; /* strings owned; id 0: none */
     struct weir_ckpts_view view;
+    struct weir_ckpt_news news;
+    struct weir_ckpt_view newest_failed; /* of the news */
 };
 
 /* --- history ---------------------------------------------------------------------------------------------------------- */
@@ -75,6 +78,7 @@ static void view_fini(struct weir_ckpt_view *view)
 {
     weir_free((char *)(uintptr_t)view->path);
     weir_free((char *)(uintptr_t)view->failure);
+    weir_free((void *)(uintptr_t)view->acks);
     *view = (struct weir_ckpt_view){0};
 }
 
@@ -83,6 +87,7 @@ static void view_copy(struct weir_ckpt_view *to, const struct weir_ckpt_view *fr
     struct weir_ckpt_view copy = *from;
     copy.path = from->path == NULL ? NULL : weir_strdup(from->path);
     copy.failure = from->failure == NULL ? NULL : weir_strdup(from->failure);
+    copy.acks = NULL;
     view_fini(to);
     *to = copy;
 }
@@ -99,7 +104,8 @@ static void history_add(struct weir_ckpt_coordinator *coord)
                                                                 .began_ms = coord->began_wall_ms,
                                                                 .latest_ack_ms = -1,
                                                                 .ended_ms = -1,
-                                                                .tasks = coord->ntasks};
+                                                                .tasks = coord->ntasks,
+                                                                .acks = weir_calloc(coord->ntasks, sizeof(struct weir_ckpt_ack))};
     coord->view.total++;
 }
 
@@ -110,12 +116,20 @@ static struct weir_ckpt_view *history_pending(struct weir_ckpt_coordinator *coor
     return newest != NULL && newest->id == coord->id && newest->status == WEIR_CKPT_IN_PROGRESS ? newest : NULL;
 }
 
+static void history_ended(struct weir_ckpt_coordinator *coord, struct weir_ckpt_view *view, enum weir_ckpt_status status,
+                          struct weir_now now)
+{
+    int64_t took_ms = now.mono_ms - coord->began_mono_ms;
+    view->status = status;
+    view->ended_ms = now.wall_ms;
+    coord->news.slowest_ms = took_ms > coord->news.slowest_ms ? took_ms : coord->news.slowest_ms;
+}
+
 static void history_failed(struct weir_ckpt_coordinator *coord, const char *text, struct weir_now now)
 {
     struct weir_ckpt_view *view = history_pending(coord);
     if (view != NULL) {
-        view->status = WEIR_CKPT_FAILED;
-        view->ended_ms = now.wall_ms;
+        history_ended(coord, view, WEIR_CKPT_FAILED, now);
         weir_free((char *)(uintptr_t)view->path); /* written for a completion that the log did not take */
         view->path = NULL;
         if (view->failure == NULL) {
@@ -135,7 +149,9 @@ static struct weir_ckpt_effect effect_of(const struct weir_ckpt_coordinator *coo
 
 static void emit(struct weir_ckpt_coordinator *coord, const struct weir_ckpt_effect *effect)
 {
-    coord->emit(coord->ctx, effect);
+    struct weir_ckpt_effect whole = *effect;
+    whole.view = history_pending(coord);
+    coord->emit(coord->ctx, &whole);
 }
 
 static void emit_plain(struct weir_ckpt_coordinator *coord, enum weir_ckpt_effect_kind kind, struct weir_now now)
@@ -209,6 +225,7 @@ struct weir_ckpt_coordinator *weir_ckpt_coordinator_create(const struct weir_ckp
     coord->settings = *settings;
     coord->emit = emit_fn;
     coord->ctx = ctx;
+    coord->news.slowest_ms = -1;
     make_tasks(coord, ntasks, is_source);
     return coord;
 }
@@ -245,9 +262,23 @@ void weir_ckpt_coordinator_destroy(struct weir_ckpt_coordinator *coord)
     view_fini(&coord->latest_completed);
     view_fini(&coord->latest_failed);
     view_fini(&coord->latest_restored);
+    view_fini(&coord->newest_failed);
     weir_free(coord->handles);
     weir_free(coord->tasks);
     weir_free(coord);
+}
+
+void weir_ckpt_coordinator_recall(struct weir_ckpt_coordinator *coord, const struct weir_ckpts_view *past)
+{
+    weir_assert(coord->nhistory == 0 && past->nhistory <= WEIR_CKPT_HISTORY_MAX);
+    for (; coord->nhistory < past->nhistory; coord->nhistory++) {
+        weir_assert(past->history[coord->nhistory].status != WEIR_CKPT_IN_PROGRESS);
+        view_copy(&coord->history[coord->nhistory], &past->history[coord->nhistory]);
+    }
+    view_copy(&coord->latest_completed, past->latest_completed);
+    view_copy(&coord->latest_failed, past->latest_failed);
+    view_copy(&coord->latest_restored, past->latest_restored);
+    coord->view = *past; /* its pointers are set anew whenever it is asked for */
 }
 
 /* What an earlier leader completed. */
@@ -330,7 +361,7 @@ void weir_ckpt_coordinator_attempt(struct weir_ckpt_coordinator *coord, uint32_t
     if (log->pending_id != 0) { /* of an earlier leader: nobody knows which tasks have acknowledged it */
         coord->id = log->pending_id;
         coord->phase = STORING;
-        abort_pending(coord, "the JobManager was restarted meanwhile", now);
+        abort_pending(coord, WEIR_CKPT_LEADER_CHANGED, now);
     }
 }
 
@@ -364,6 +395,9 @@ static int64_t due_ms(const struct weir_ckpt_coordinator *coord)
     }
     if (coord->saving.wanted) {
         return coord->saving.due_ms;
+    }
+    if (coord->is_hurried) {
+        return 0;
     }
     if (every_source_ended(coord)) {
         return coord->last_retry_ms;
@@ -447,12 +481,17 @@ enum weir_rc weir_ckpt_coordinator_ack(struct weir_ckpt_coordinator *coord, uint
     coord->handles[task].path = weir_strdup(handle->path);
     coord->handles[task].shared = weir_shared_files_copy(&handle->shared);
     coord->nacked++;
-    coord->state_bytes += handle->state_bytes > handle->bytes ? handle->state_bytes : handle->bytes;
+    bool shares_files = handle->state_bytes > handle->bytes;
+    const struct weir_ckpt_ack ack = {.at_ms = now.wall_ms,
+                                      .state_bytes = shares_files ? handle->state_bytes : handle->bytes,
+                                      .new_bytes = shares_files ? handle->new_bytes : handle->bytes};
+    coord->state_bytes += ack.state_bytes;
     struct weir_ckpt_view *view = history_pending(coord);
     weir_assert(view != NULL);
     view->acked = coord->nacked;
     view->state_bytes = coord->state_bytes;
-    view->new_bytes += handle->state_bytes > handle->bytes ? handle->new_bytes : handle->bytes;
+    view->new_bytes += ack.new_bytes;
+    ((struct weir_ckpt_ack *)(uintptr_t)view->acks)[task] = ack;
     view->latest_ack_ms = now.wall_ms;
     if (coord->nacked == coord->ntasks) {
         coord->phase = STORING;
@@ -604,6 +643,7 @@ void weir_ckpt_coordinator_begun(struct weir_ckpt_coordinator *coord, uint64_t i
     weir_assert(id > coord->last_id); /* (CKPT-1) */
     weir_assert(id == coord->id && coord->phase == BEGINNING);
     coord->last_id = id;
+    coord->is_hurried = false;
     coord->phase = PREPARING;
     if (coord->doom != NULL) {
         char *text = coord->doom;
@@ -630,8 +670,7 @@ void weir_ckpt_coordinator_completed(struct weir_ckpt_coordinator *coord, uint64
     weir_assert(id == coord->id && coord->phase == COMPLETING); /* (CKPT-2) */
     struct weir_ckpt_view *view = history_pending(coord);
     weir_assert(view != NULL);
-    view->status = WEIR_CKPT_COMPLETED;
-    view->ended_ms = now.wall_ms;
+    history_ended(coord, view, WEIR_CKPT_COMPLETED, now);
     view->last = all_acked_ended(coord);
     view_copy(&coord->latest_completed, view);
     coord->view.completed++;
@@ -656,11 +695,16 @@ void weir_ckpt_coordinator_aborted(struct weir_ckpt_coordinator *coord, uint64_t
     struct weir_ckpt_view *view = history_pending(coord);
     char *text = weir_strdup(view == NULL ? "" : view->failure);
     bool last_try = coord->sources_ended;
+    bool is_news = coord->counts && view != NULL;
     if (coord->saves) {
         count_failed_save(coord, text, now);
     }
     coord->failures += coord->counts && now.mono_ms >= coord->excused_until_ms;
     history_failed(coord, text, now);
+    if (is_news) {
+        coord->news.failed++;
+        view_copy(&coord->newest_failed, view);
+    }
     clear_pending(coord);
     coord->notices[ABORTED_NOTICE] = (struct notice){.id = id, .attempt = coord->attempt, .again_ms = INT64_MAX};
     schedule(coord, last_try, now);
@@ -696,6 +740,11 @@ void weir_ckpt_coordinator_barrier_wait(struct weir_ckpt_coordinator *coord, uin
     }
 }
 
+void weir_ckpt_coordinator_hurry(struct weir_ckpt_coordinator *coord)
+{
+    coord->is_hurried = true;
+}
+
 void weir_ckpt_coordinator_tick(struct weir_ckpt_coordinator *coord, struct weir_now now)
 {
     if (timeout_at_ms(coord) <= now.mono_ms) {
@@ -723,6 +772,14 @@ int64_t weir_ckpt_coordinator_deadline_ms(const struct weir_ckpt_coordinator *co
         deadline = waits && coord->notices[i].again_ms < deadline ? coord->notices[i].again_ms : deadline;
     }
     return deadline;
+}
+
+struct weir_ckpt_news weir_ckpt_coordinator_take_news(struct weir_ckpt_coordinator *coord)
+{
+    struct weir_ckpt_news news = coord->news;
+    news.newest_failed = news.failed > 0 ? &coord->newest_failed : NULL;
+    coord->news = (struct weir_ckpt_news){.slowest_ms = -1};
+    return news;
 }
 
 const struct weir_ckpts_view *weir_ckpt_coordinator_view(struct weir_ckpt_coordinator *coord)

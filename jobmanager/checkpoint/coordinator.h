@@ -46,6 +46,8 @@ enum {
     WEIR_CKPT_SAVE_RETRY_MS = 1000,
 };
 
+#define WEIR_CKPT_LEADER_CHANGED "the JobManager was restarted meanwhile"
+
 struct weir_ckpt_settings {
     int64_t interval_ms; /* > 0 */
     int64_t timeout_ms;  /* 0: none */
@@ -81,6 +83,7 @@ struct weir_ckpt_effect {
     bool last, completed;
     bool saves, halts; /* the pending checkpoint is for a savepoint; for that of a stop */
     const char *text;
+    const struct weir_ckpt_view *view; /* of the pending checkpoint; NULL if an earlier leader began it */
 };
 
 typedef void weir_ckpt_emit_fn(void *ctx, const struct weir_ckpt_effect *effect);
@@ -104,6 +107,10 @@ struct weir_ckpt_coordinator;
 struct weir_ckpt_coordinator *weir_ckpt_coordinator_create(const struct weir_ckpt_settings *settings, uint32_t ntasks, const bool *is_source,
                                                            weir_ckpt_emit_fn *emit, void *ctx);
 void weir_ckpt_coordinator_destroy(struct weir_ckpt_coordinator *coord); /* accepts NULL */
+
+/* Takes over the list and the counts that earlier leaders have left, before any other event. No
+ * checkpoint in `past` is in progress, and a latest one with the id 0 is none. */
+void weir_ckpt_coordinator_recall(struct weir_ckpt_coordinator *coord, const struct weir_ckpts_view *past);
 
 /* --- the attempt ------------------------------------------------------------------------------------------------------ */
 /* A new attempt is applied, or a new leader took over the present ones: a pending checkpoint is aborted. Nothing begins before start.
@@ -155,8 +162,19 @@ void weir_ckpt_coordinator_completed(struct weir_ckpt_coordinator *coord, uint64
 void weir_ckpt_coordinator_aborted(struct weir_ckpt_coordinator *coord, uint64_t id, struct weir_now now);
 
 /* --- time ------------------------------------------------------------------------------------------------------------- */
+/* The next checkpoint is due now, whatever the interval and the pause say. It has no effects. */
+void weir_ckpt_coordinator_hurry(struct weir_ckpt_coordinator *coord);
 void weir_ckpt_coordinator_tick(struct weir_ckpt_coordinator *coord, struct weir_now now);
 int64_t weir_ckpt_coordinator_deadline_ms(const struct weir_ckpt_coordinator *coord); /* monotonic; INT64_MAX: none */
+
+/* What has happened since the news were last taken. The list may be too short to tell. */
+struct weir_ckpt_news {
+    int64_t slowest_ms; /* of the checkpoints that have ended; -1: none has */
+    uint32_t failed;    /* not counting those that a restart or the job's end broke off */
+    const struct weir_ckpt_view *newest_failed; /* of those; borrowed until the next event */
+};
+
+struct weir_ckpt_news weir_ckpt_coordinator_take_news(struct weir_ckpt_coordinator *coord);
 
 /* Borrowed until the next event. */
 const struct weir_ckpts_view *weir_ckpt_coordinator_view(struct weir_ckpt_coordinator *coord);

@@ -19,6 +19,11 @@ struct weir_job_ckpt {
 static void propose(struct weir_job_ckpt *ckpt, const struct weir_ckpt_effect *effect)
 {
     struct weir_ha_record record = {.job_id = ckpt->job_id};
+    const struct weir_ckpt_view *view = effect->view;
+    if (view != NULL) {
+        record.remarks.progress = (struct weir_ha_progress){view->tasks, view->acked, view->acked > 0 ? view->latest_ack_ms : 0,
+                                                            view->state_bytes, view->new_bytes};
+    }
     if (effect->kind == WEIR_CKPT_PROPOSE_BEGIN) {
         record.kind = WEIR_HA_CKPT_BEGIN;
         record.u.ckpt_begin.attempt = effect->attempt;
@@ -136,6 +141,53 @@ static bool *sources_copy(const struct weir_execgraph *exec)
     return is_source;
 }
 
+/* No new leader can complete a checkpoint that was pending, so that one is shown as failed. */
+static struct weir_ckpt_view view_of(const struct weir_past_ckpt *ckpt)
+{
+    bool completed = ckpt->status == WEIR_PAST_COMPLETED;
+    bool pending = ckpt->status == WEIR_PAST_PENDING;
+    return (struct weir_ckpt_view){.id = ckpt->id,
+                                   .status = completed ? WEIR_CKPT_COMPLETED : WEIR_CKPT_FAILED,
+                                   .began_ms = ckpt->began_ms,
+                                   .latest_ack_ms = ckpt->progress.acked > 0 ? ckpt->progress.latest_ack_ms : -1,
+                                   .ended_ms = pending ? ckpt->began_ms : ckpt->ended_ms,
+                                   .state_bytes = ckpt->progress.state_bytes,
+                                   .new_bytes = ckpt->progress.new_bytes,
+                                   .tasks = ckpt->progress.tasks,
+                                   .acked = ckpt->progress.acked,
+                                   .path = completed ? ckpt->text : NULL,
+                                   .failure = pending ? WEIR_CKPT_LEADER_CHANGED : completed ? NULL : ckpt->text,
+                                   .last = ckpt->last};
+}
+
+static void recall(struct weir_ckpt_coordinator *coord, const struct weir_meta_past *past)
+{
+    _Static_assert((int)WEIR_PAST_CKPTS_MAX <= (int)WEIR_CKPT_HISTORY_MAX, "the coordinator lists all that the log remembers");
+    struct weir_ckpt_view history[WEIR_PAST_CKPTS_MAX];
+    struct weir_ckpt_view latest[WEIR_PAST_LATEST_COUNT_];
+    for (uint32_t i = 0; i < past->nckpts; i++) {
+        history[i] = view_of(&past->ckpts[i]);
+    }
+    for (uint32_t i = 0; i < WEIR_PAST_LATEST_COUNT_; i++) {
+        latest[i] = view_of(&past->latest[i]);
+    }
+    bool pending = past->nckpts > 0 && past->ckpts[past->nckpts - 1].status == WEIR_PAST_PENDING;
+    const struct weir_ckpts_view view = {.restored = past->restored,
+                                         .total = past->completed + past->failed + pending,
+                                         .completed = past->completed,
+                                         .failed = past->failed + pending,
+                                         .history = history,
+                                         .nhistory = past->nckpts,
+                                         .latest_completed = &latest[WEIR_PAST_LATEST_COMPLETED],
+                                         .latest_failed = &latest[WEIR_PAST_LATEST_FAILED],
+                                         .latest_restored = &latest[WEIR_PAST_LATEST_RESTORED],
+                                         .restored_ms = past->restored_ms};
+    weir_ckpt_coordinator_recall(coord, &view);
+    if (weir_meta_past_wants_ckpt(past)) {
+        weir_ckpt_coordinator_hurry(coord);
+    }
+}
+
 struct weir_job_ckpt *weir_job_ckpt_create(const struct weir_job_ckpt_env *env, const char *job_id, const struct weir_execgraph *exec)
 {
     const struct weir_job_settings *from = &exec->graph->settings;
@@ -153,6 +205,7 @@ struct weir_job_ckpt *weir_job_ckpt_create(const struct weir_job_ckpt_env *env, 
                                                 .failures_max = from->checkpoint_failures_max,
                                                 .retained_max = env->retained_max};
     ckpt->coord = weir_ckpt_coordinator_create(&settings, exec->ntasks, is_source, on_effect, ckpt);
+    recall(ckpt->coord, env->past);
     weir_free(is_source);
     return ckpt;
 }

@@ -21,6 +21,7 @@ struct weir_job_ckpt_env {
     void (*fail)(void *job, const char *text, struct weir_now now);
     void (*fail_save)(void *job, const char *text);
     const struct weir_meta_savepoints *savepoints;
+    const struct weir_meta_past *past;
     void *job;
 };
 

@@ -76,26 +76,6 @@ void weir__job_stop_waiting(struct weir_job *job)
 }
 
 /* --- failing and cancelling ------------------------------------------------------------------------------------------ */
-void weir__job_record_failure(struct weir_job *job, const char *text, uint32_t task, const char *tm_id, struct weir_now now)
-{
-    if (job->nfailures == WEIR_JOB_FAILURES_MAX) {
-        weir_free(job->failures[0].text);
-        weir_free(job->failures[0].task_name);
-        weir_free(job->failures[0].tm_id);
-        memmove(&job->failures[0], &job->failures[1], sizeof(job->failures) - sizeof(job->failures[0]));
-        job->nfailures--;
-    }
-    struct failure *failure = &job->failures[job->nfailures++];
-    char name[WEIR_ERROR_TEXT_MAX];
-    failure->at_ms = now.wall_ms;
-    failure->text = weir_strdup(text);
-    failure->task_name = task == UINT32_MAX ? NULL : weir_strdup(weir_execgraph_task_name(job->exec, task, name, sizeof(name)));
-    failure->tm_id = tm_id == NULL ? NULL : weir_strdup(tm_id);
-    job->modified_ms = now.wall_ms;
-    weir_log(job->log, WEIR_LOG_ERROR, "job_failure", "task", failure->task_name == NULL ? "" : failure->task_name, "tm", tm_id == NULL ? "" : tm_id,
-             "attempt", WEIR_LOG_INT(job->attempt), "error", text, NULL);
-}
-
 void weir__job_cancel_all(struct weir_job *job, const char *only, bool all)
 {
     for (uint32_t t = 0; job->exec != NULL && job->exec->attempt > 0 && t < job->exec->ntms; t++) {
@@ -459,7 +439,7 @@ void weir_job_state_applied(struct weir_job *job, const struct weir_meta_job *me
     weir__job_follow_savepoints(job, now);
     bool was_stopped = weir_meta_savepoints_stop(&meta->savepoints) != NULL;
     if (meta->state == WEIR_META_FAILED && (job->drain.state == WEIR_DRAIN_HOPELESS || was_stopped)) {
-        weir__job_record_failure(job, meta->text, UINT32_MAX, NULL, now);
+        weir__job_list_cause(job, meta);
     }
     weir_drain_move(&job->drain, WEIR_DRAIN_ON_DROPPED, now.mono_ms);
     job->restart_at_ms = INT64_MAX;

@@ -1,0 +1,160 @@
+#include "jobmanager/ha/meta_events.h"
+
+#include <inttypes.h>
+
+/* A record, and the event that is being made of it. */
+struct telling {
+    const struct weir_meta *meta;
+    const struct weir_ha_record *record;
+    const struct weir_meta_job *job; /* NULL if the record is about none */
+    struct weir_arena *arena;        /* for texts */
+    struct weir_event *event;        /* has the time, the user, the row's kind, and the job's name as its subject */
+};
+
+/* Returns the event's text, or NULL if the record is not worth an event. May change t->event. */
+typedef const char *tell_fn(const struct telling *t);
+
+static const char *tell_leader(const struct telling *t)
+{
+    t->event->subject = weir_arena_fmt(t->arena, "JobManager %s", t->record->u.leader.node);
+    return "became the leader";
+}
+
+static const char *tell_submit(const struct telling *t)
+{
+    return t->record->remarks.asker.only_looks ? NULL : "was submitted";
+}
+
+static const char *tell_attempt(const struct telling *t)
+{
+    const struct weir_past_failure *failure = weir_meta_past_open_failure(&t->job->past);
+    uint64_t restored = t->record->u.attempt.restore_checkpoint_id;
+    if (t->record->u.attempt.attempt == 1 || t->record->u.attempt.drain_of != 0) {
+        return NULL;
+    }
+    const char *what = t->record->u.attempt.nregions > 0 ? "was restarted in part"
+                       : t->job->run == t->job->attempt  ? "was restarted with another parallelism"
+                                                         : "was restarted";
+    const char *from = restored == 0 ? "without a checkpoint" : weir_arena_fmt(t->arena, "from checkpoint %" PRIu64, restored);
+    return weir_arena_fmt(t->arena, "%s %s%s%s", what, from, failure == NULL ? "" : ": ", failure == NULL ? "" : failure->text);
+}
+
+static const char *tell_state(const struct telling *t)
+{
+    const struct weir_meta_job *job = t->job;
+    bool was_stopped = weir_meta_savepoints_stop(&job->savepoints) != NULL;
+    switch (job->state) {
+    case WEIR_META_LIVE:
+    case WEIR_META_FAILING:
+        break;
+    case WEIR_META_CANCELLING:
+        return job->skip_drain ? "was canceled without waiting for its sinks" : "was canceled";
+    case WEIR_META_CANCELED:
+        return job->text[0] != '\0' ? weir_arena_fmt(t->arena, "ended without draining %s", job->text)
+               : was_stopped        ? "stopped"
+                                    : NULL;
+    case WEIR_META_FINISHED:
+        return was_stopped ? "stopped" : "finished";
+    case WEIR_META_FAILED:
+        return weir_arena_fmt(t->arena, "failed: %s", job->text);
+    }
+    return NULL;
+}
+
+static const char *tell_savepoint(const struct telling *t)
+{
+    const struct weir_ha_savepoint *savepoint = &t->record->u.savepoint;
+    if (savepoint->status == WEIR_SAVE_DONE) {
+        return weir_arena_fmt(t->arena, "made the savepoint %s", savepoint->dir);
+    }
+    if (savepoint->status == WEIR_SAVE_FAILED) {
+        return weir_arena_fmt(t->arena, "could not make a savepoint: %s", savepoint->failure);
+    }
+    if (savepoint->then == WEIR_SAVE_THEN_GO_ON) {
+        return "was asked for a savepoint";
+    }
+    t->event->kind = WEIR_EVENT_JOB;
+    return "was told to stop with a savepoint";
+}
+
+static const char *name_entry(const struct weir_stored_entry *entry, struct weir_arena *arena)
+{
+    if (entry->name[0] == '\0') {
+        return weir_arena_fmt(arena, "Database %s", entry->database);
+    }
+    bool is_default = strcmp(entry->database, WEIR_DEFAULT_DATABASE) == 0;
+    return is_default ? entry->name : weir_arena_fmt(arena, "%s.%s", entry->database, entry->name);
+}
+
+static const char *tell_catalog(const struct telling *t)
+{
+    const struct weir_stored_catalog *change = &t->record->u.catalog;
+    const struct weir_stored_entry *dropped = NULL;
+    const struct weir_stored_entry *stored = NULL;
+    for (size_t i = 0; i < change->count; i++) {
+        *(change->entries[i].kind == WEIR_STORED_DROP ? &dropped : &stored) = &change->entries[i];
+    }
+    if (dropped != NULL) {
+        t->event->subject = name_entry(dropped, t->arena);
+        return stored == NULL ? "was dropped from the catalog"
+                              : weir_arena_fmt(t->arena, "was renamed to %s", name_entry(stored, t->arena));
+    }
+    t->event->subject = stored == NULL ? "" : name_entry(stored, t->arena);
+    return stored == NULL ? NULL : "was stored in the catalog";
+}
+
+static const char *tell_dashboard(const struct telling *t)
+{
+    t->event->subject = weir_arena_fmt(t->arena, "Dashboard %s", t->record->u.dashboard.name);
+    return t->record->u.dashboard.text[0] == '\0' ? "was removed" : "was stored";
+}
+
+static const char *tell_level(const struct telling *t)
+{
+    bool is_founded = weir_meta_member_count(t->meta) == 0;
+    t->event->subject = "The cluster";
+    return is_founded ? NULL : weir_arena_fmt(t->arena, "finished its upgrade to Weir %s", weir_level_release(t->record->u.level.level));
+}
+
+static const char *tell_jobmanager(const struct telling *t)
+{
+    t->event->subject = weir_arena_fmt(t->arena, "JobManager %s", t->record->u.jobmanager.rpc_address);
+    return t->record->u.jobmanager.removed ? "was removed from the cluster" : NULL;
+}
+
+static const struct {
+    enum weir_ha_kind record;
+    enum weir_event_kind event;
+    tell_fn *tell;
+} rows[] = {
+    {WEIR_HA_LEADER, WEIR_EVENT_LEADER, tell_leader},
+    {WEIR_HA_SUBMIT, WEIR_EVENT_JOB, tell_submit},
+    {WEIR_HA_ATTEMPT, WEIR_EVENT_RESTART, tell_attempt},
+    {WEIR_HA_JOB_STATE, WEIR_EVENT_JOB, tell_state},
+    {WEIR_HA_SAVEPOINT, WEIR_EVENT_CHECKPOINT, tell_savepoint},
+    {WEIR_HA_CATALOG, WEIR_EVENT_SETTING, tell_catalog},
+    {WEIR_HA_DASHBOARD, WEIR_EVENT_SETTING, tell_dashboard},
+    {WEIR_HA_LEVEL, WEIR_EVENT_SETTING, tell_level},
+    {WEIR_HA_JOBMANAGER, WEIR_EVENT_MACHINE, tell_jobmanager},
+};
+
+void weir_meta_events_note(struct weir_event_list *events, const struct weir_meta *meta, const struct weir_ha_record *record)
+{
+    const struct weir_meta_job *job = weir_meta_job(meta, weir_slice_str(record->job_id));
+    for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+        if (rows[i].record != record->kind || (job != NULL && job->past.only_looks)) {
+            continue;
+        }
+        struct weir_event event = {.at_ms = record->at_ms,
+                                   .kind = rows[i].event,
+                                   .job_id = record->job_id,
+                                   .subject = job == NULL ? "" : job->name,
+                                   .user = record->remarks.asker.user};
+        const struct telling telling = {meta, record, job, weir_arena_create(0), &event};
+        event.text = rows[i].tell(&telling);
+        if (event.text != NULL) {
+            (void)weir_event_list_add(events, &event);
+        }
+        weir_arena_destroy(telling.arena);
+    }
+}

@@ -1,0 +1,120 @@
+/*
+ * A job's newest failures. The leader lists a failure at once. From level 4 on it also proposes it,
+ * so that later leaders list it too (jobmanager/ha/meta_past.h).
+ */
+#include "jobmanager/job/job_internal.h"
+
+#include "common/base/mem.h"
+
+static char *copy_unless_empty(const char *text)
+{
+    return text == NULL || text[0] == '\0' ? NULL : weir_strdup(text);
+}
+
+static void failure_fini(struct failure *failure)
+{
+    weir_free(failure->text);
+    weir_free(failure->task_name);
+    weir_free(failure->tm_id);
+}
+
+static struct failure *add_failure(struct weir_job *job, int64_t at_ms, const char *text, const char *task_name, const char *tm_id)
+{
+    struct failure failure = {
+        .at_ms = at_ms, .text = weir_strdup(text), .task_name = copy_unless_empty(task_name), .tm_id = copy_unless_empty(tm_id)};
+    if (job->nfailures == WEIR_JOB_FAILURES_MAX) {
+        failure_fini(&job->failures[0]);
+        memmove(&job->failures[0], &job->failures[1], sizeof(job->failures) - sizeof(job->failures[0]));
+        job->nfailures--;
+    }
+    job->failures[job->nfailures] = failure;
+    return &job->failures[job->nfailures++];
+}
+
+void weir__job_recall_failures(struct weir_job *job, const struct weir_meta_past *past)
+{
+    job->past = past;
+    for (uint32_t i = 0; i < past->nfailures; i++) {
+        const struct weir_past_failure *failure = &past->failures[i];
+        job->failure_number = failure->number;
+        add_failure(job, failure->at_ms, failure->text, failure->task_name, failure->tm_id)->number = failure->number;
+    }
+}
+
+void weir__job_free_failures(struct weir_job *job)
+{
+    for (uint32_t i = 0; i < job->nfailures; i++) {
+        failure_fini(&job->failures[i]);
+    }
+}
+
+static void log_failure(const struct weir_job *job, const char *text, const char *task_name, const char *tm_id)
+{
+    weir_log(job->log, WEIR_LOG_ERROR, "job_failure", "task", task_name, "tm", tm_id, "attempt", WEIR_LOG_INT(job->attempt), "error",
+             text, NULL);
+}
+
+static void propose_failure(struct weir_job *job, const struct failure *failure)
+{
+    char none[] = "";
+    const struct weir_past_failure past = {.number = failure->number,
+                                           .at_ms = failure->at_ms,
+                                           .text = failure->text,
+                                           .task_name = failure->task_name == NULL ? none : failure->task_name,
+                                           .tm_id = failure->tm_id == NULL ? none : failure->tm_id,
+                                           .then = none};
+    struct weir_arena *arena = weir_arena_create(0);
+    const struct weir_ha_record record = {
+        .kind = WEIR_HA_PAST, .job_id = job->id, .u.past = weir_meta_past_encode_failure(&past, arena)};
+    job->env->propose(job->env->ctx, &record);
+    weir_arena_destroy(arena);
+}
+
+void weir__job_record_failure(struct weir_job *job, const char *text, uint32_t task, const char *tm_id, struct weir_now now)
+{
+    char name[WEIR_ERROR_TEXT_MAX];
+    const char *task_name = task == UINT32_MAX ? "" : weir_execgraph_task_name(job->exec, task, name, sizeof(name));
+    struct failure *failure = add_failure(job, now.wall_ms, text, task_name, tm_id);
+    job->modified_ms = now.wall_ms;
+    log_failure(job, text, task_name, tm_id == NULL ? "" : tm_id);
+    if (job->env->level(job->env->ctx) >= WEIR_LEVEL_0_4) {
+        failure->number = ++job->failure_number;
+        propose_failure(job, failure);
+    }
+}
+
+void weir__job_list_cause(struct weir_job *job, const struct weir_meta_job *meta)
+{
+    if (job->nfailures == 0 || strcmp(job->failures[job->nfailures - 1].text, meta->text) != 0) {
+        (void)add_failure(job, meta->state_ms, meta->text, NULL, NULL);
+        log_failure(job, meta->text, "", "");
+    }
+}
+
+/* What became of a failure of which the log does not say so. */
+static const char *tell_from_state(const struct weir_job *job)
+{
+    if (job->state == WEIR_JOB_FAILED || (job->state == WEIR_JOB_FAILING && !job->cause_restarts)) {
+        return "The job failed, and is not restarted.";
+    }
+    if (job->state == WEIR_JOB_CANCELLING || job->state == WEIR_JOB_CANCELED) {
+        return "The job was told to end.";
+    }
+    return job->state == WEIR_JOB_RUNNING || job->state == WEIR_JOB_FINISHED ? NULL : "Weir is about to restart the job.";
+}
+
+void weir__job_view_failures(struct weir_job *job)
+{
+    for (uint32_t i = 0; i < job->nfailures; i++) {
+        const struct failure *failure = &job->failures[i];
+        const struct weir_past_failure *past = weir_meta_past_failure(job->past, failure->number);
+        const char *then = past != NULL && past->then[0] != '\0'     ? past->then
+                           : past != NULL || i == job->nfailures - 1 ? tell_from_state(job)
+                                                                     : NULL;
+        job->failure_views[i] = (struct weir_failure_view){.at_ms = failure->at_ms,
+                                                           .text = failure->text,
+                                                           .task_name = failure->task_name,
+                                                           .tm_id = failure->tm_id,
+                                                           .then = then == NULL ? "Weir restarted the job." : then};
+    }
+}

@@ -2,12 +2,23 @@
 #ifndef WEIR_JOBMANAGER_REST_REST_CHECKPOINTS_H
 #define WEIR_JOBMANAGER_REST_REST_CHECKPOINTS_H
 
-#include "jobmanager/rest/rest_job.h"
+#include "jobmanager/rest/rest_request.h"
 
 /* GET /jobs/:jobid/checkpoints. */
 struct json_t *weir_rest_job_checkpoints(const struct weir_job_view *job);
 
 /* GET /jobs/:jobid/checkpoints/config; the job has a graph. */
 struct json_t *weir_rest_job_checkpoints_config(const struct weir_job_view *job);
+
+/* GET /jobs/:jobid/checkpoints/details/:checkpointid, and the same with /subtasks/:vertexid. The job
+ * has a graph. For `subtasks` the checkpoint has acks. */
+struct json_t *weir_rest_job_checkpoint_details(const struct weir_job_view *job, const struct weir_ckpt_view *ckpt, bool discarded);
+struct json_t *weir_rest_job_checkpoint_subtasks(const struct weir_job_view *job, const struct weir_ckpt_view *ckpt, uint32_t vertex);
+
+void weir_rest_checkpoints_get_details(struct weir_rest_request *request); /* serves both */
+
+/* POST /jobs/:jobid/checkpoints and GET /jobs/:jobid/checkpoints/:triggerid. */
+void weir_rest_checkpoints_post(struct weir_rest_request *request);
+void weir_rest_checkpoints_get_trigger(struct weir_rest_request *request);
 
 #endif

@@ -1,6 +1,8 @@
 #include "jobmanager/rest/rest_exceptions.h"
 
-#include "jobmanager/rest/rest_request.h"
+#include "common/base/mem.h"
+#include "jobmanager/history/failure_words.h"
+#include "jobmanager/jm_history.h"
 
 #include <jansson.h>
 
@@ -31,6 +33,16 @@ static json_t *history_entry(const struct weir_failure_view *failure, const stru
                      "concurrentExceptions");
 }
 
+/* lines may be NULL. */
+static json_t *own_part(const struct weir_failure_view *failure, const char *lines)
+{
+    char *cause = weir_failure_cause_copy(failure->text);
+    json_t *part = json_pack("{s:o, s:s, s:o}", "cause", weir_rest_text(weir_slice_str(cause)), "then",
+                             failure->then == NULL ? "" : failure->then, "log", weir_rest_lines(lines == NULL ? "" : lines));
+    weir_free(cause);
+    return part;
+}
+
 /* The form of Flink before 1.13, still in 1.20. */
 static json_t *all_exceptions_entry(const struct weir_failure_view *failure, const struct weir_rest_world *world)
 {
@@ -41,14 +53,18 @@ static json_t *all_exceptions_entry(const struct weir_failure_view *failure, con
                      "timestamp", (json_int_t)failure->at_ms, "taskManagerId", string_or_null(failure->tm_id));
 }
 
-json_t *weir_rest_job_exceptions(const struct weir_job_view *job, const struct weir_rest_world *world, uint32_t entries_max)
+json_t *weir_rest_job_exceptions(const struct weir_job_view *job, const struct weir_rest_world *world,
+                                 const struct weir_history *history, uint32_t entries_max)
 {
     uint32_t count = job->nfailures < entries_max ? job->nfailures : entries_max;
     json_t *entries = json_array();
     json_t *all = json_array();
     for (uint32_t i = 0; i < count; i++) {
         const struct weir_failure_view *failure = &job->failures[job->nfailures - 1 - i];
-        json_array_append_new(entries, history_entry(failure, world));
+        const char *lines = history == NULL ? NULL : weir_history_excerpt(history, job->id, failure->at_ms);
+        json_t *entry = history_entry(failure, world);
+        json_object_set_new(entry, "weir", own_part(failure, lines));
+        json_array_append_new(entries, entry);
         json_array_append_new(all, all_exceptions_entry(failure, world));
     }
     json_t *root = json_null();
@@ -61,4 +77,16 @@ json_t *weir_rest_job_exceptions(const struct weir_job_view *job, const struct w
     int truncated = count < job->nfailures;
     return json_pack("{s:o, s:o, s:o, s:b, s:{s:o, s:b}}", "root-exception", root, "timestamp", timestamp, "all-exceptions", all,
                      "truncated", truncated, "exceptionHistory", "entries", entries, "truncated", truncated);
+}
+
+void weir_rest_exceptions_get(struct weir_rest_request *request)
+{
+    struct weir_job_view job;
+    uint64_t entries_max;
+    if (weir_rest_query_number(request, "maxExceptions", UINT32_MAX, UINT32_MAX, &entries_max) && weir_rest_find_job(request, &job)) {
+        struct weir_rest_copy *copy = weir_rest_copy_create(request->jm);
+        json_t *document = weir_rest_job_exceptions(&job, &copy->world, weir_jm_history(request->jm), (uint32_t)entries_max);
+        weir_rest_reply_json_take(request, 200, document); /* on this thread, since a job remembers few */
+        weir_rest_copy_destroy(copy);
+    }
 }

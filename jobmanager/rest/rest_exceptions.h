@@ -2,9 +2,15 @@
 #ifndef WEIR_JOBMANAGER_REST_REST_EXCEPTIONS_H
 #define WEIR_JOBMANAGER_REST_REST_EXCEPTIONS_H
 
-#include "jobmanager/rest/rest_job.h"
+#include "jobmanager/rest/rest_request.h"
 
-/* GET /jobs/:jobid/exceptions; at most entries_max, the newest first. */
-struct json_t *weir_rest_job_exceptions(const struct weir_job_view *job, const struct weir_rest_world *world, uint32_t entries_max);
+struct weir_history;
+
+/* GET /jobs/:jobid/exceptions; at most entries_max, the newest first. The log lines come from
+ * `history`, which may be NULL. */
+struct json_t *weir_rest_job_exceptions(const struct weir_job_view *job, const struct weir_rest_world *world,
+                                        const struct weir_history *history, uint32_t entries_max);
+
+void weir_rest_exceptions_get(struct weir_rest_request *request);
 
 #endif

@@ -29,7 +29,7 @@ START_TEST(every_field_of_flink_is_there)
     rest_views_check_sample("jobs_jobid_plan", weir_rest_job_plan(&v.job));
     rest_views_check_sample("jobs_jobid_vertices_vertexid", weir_rest_job_vertex(&v.job, 1, (struct weir_rest_subtasks){0}, &world));
     rest_views_check_sample("jobs_jobid_checkpoints", weir_rest_job_checkpoints(&v.job));
-    rest_views_check_sample("jobs_jobid_exceptions", weir_rest_job_exceptions(&v.job, &world, 10));
+    rest_views_check_sample("jobs_jobid_exceptions", weir_rest_job_exceptions(&v.job, &world, NULL, 10));
     rest_views_check_sample("jobs", json_pack("{s:[o]}", "jobs", weir_rest_job_id_status(&line)));
     rest_views_check_sample("jobs_overview", json_pack("{s:[o]}", "jobs", weir_rest_job_summary(&line, REST_VIEWS_NOW_MS)));
 }
@@ -120,7 +120,7 @@ START_TEST(exceptions_are_newest_first_and_cut)
     v.job.failures = v.failures;
     v.job.nfailures = 2;
     struct weir_rest_world world = {.now_ms = REST_VIEWS_NOW_MS, .tms = v.tms, .ntms = 2};
-    json_t *doc = weir_rest_job_exceptions(&v.job, &world, 1);
+    json_t *doc = weir_rest_job_exceptions(&v.job, &world, NULL, 1);
     const json_t *history = json_object_get(doc, "exceptionHistory");
     ck_assert(json_is_true(json_object_get(history, "truncated")));
     ck_assert_uint_eq(json_array_size(json_object_get(history, "entries")), 1);
@@ -141,7 +141,7 @@ START_TEST(failure_that_quotes_broken_utf8_is_still_shown)
     v.job.failures = v.failures;
     v.job.nfailures = 1;
     struct weir_rest_world world = {.now_ms = REST_VIEWS_NOW_MS};
-    json_t *doc = weir_rest_job_exceptions(&v.job, &world, 10);
+    json_t *doc = weir_rest_job_exceptions(&v.job, &world, NULL, 10);
     ck_assert_str_eq(text_at(doc, "root-exception"), "bad record: ?" "?!");
     json_decref(doc);
 }

@@ -2,6 +2,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/mem.h"
+#include "jobmanager/checkpoint/ckpt_ack.h"
 
 #include <stdio.h>
 

@@ -234,7 +234,7 @@ void weir_history_put_excerpt(struct weir_history *history, const char *job_id, 
         at++;
     }
     if (at < subject->nexcerpts && subject->excerpts[at].at_ms == at_ms) {
-        if (strlen(subject->excerpts[at].lines) >= strlen(copy)) {
+        if (copy[0] == '\0') {
             weir_free(copy);
             return;
         }

@@ -82,7 +82,7 @@ struct weir_history_row {
 
 void weir_history_put(struct weir_history *history, const struct weir_history_row *row);
 
-/* Copies the lines. They replace shorter ones of the same failure. */
+/* Copies the lines. Unless they are empty, they replace those of the same failure. */
 void weir_history_put_excerpt(struct weir_history *history, const char *job_id, int64_t at_ms, const char *lines, bool is_news);
 void weir_history_put_event(struct weir_history *history, const struct weir_event *event);
 void weir_history_clear_news(struct weir_history *history);

@@ -125,7 +125,7 @@ START_TEST(beyond_the_limit_ended_jobs_go_and_then_the_largest_keeps_its_sums)
     for (int s = 0; s < 400; s++) {
         weir_history_sweep(history, time_of(SLOT + s), fate_by_name, NULL);
         put_job(history, "small", 2, SLOT + s, 3);
-        put_job(history, "large", 120, SLOT + s, 4);
+        put_job(history, "large", 130, SLOT + s, 4);
         ck_assert_uint_le(history->bytes, MB);
         lost_only_the_older |= sum_at(history, "e-old", SLOT - 101) < 0 && point(history, "large", 0, 0, SLOT, 1) == 4 &&
                                sum_at(history, "e-new", SLOT - 1) == 1;

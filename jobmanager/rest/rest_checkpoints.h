@@ -2,6 +2,7 @@
 #ifndef WEIR_JOBMANAGER_REST_REST_CHECKPOINTS_H
 #define WEIR_JOBMANAGER_REST_REST_CHECKPOINTS_H
 
+#include "jobmanager/checkpoint/ckpt_ack.h"
 #include "jobmanager/rest/rest_request.h"
 
 /* GET /jobs/:jobid/checkpoints. */

@@ -1,5 +1,6 @@
 """What the JobManagers remember for people: samples, events, checkpoints and failures (docs/history.md)."""
 
+import itertools
 import json
 import re
 import unittest
@@ -49,8 +50,12 @@ class Remembering(unittest.TestCase):
         answer = self.cluster.get(f"/history?job={job}&get={name}")
         return {answer["from"] + i * answer["step"]: value for i, value in enumerate(answer["series"][name]) if value is not None}
 
-    def await_samples(self, job, count, after=0):
-        return wait_for(lambda: (lambda known: sum(at > after for at in known) >= count and known)(self.samples(job)), f"{count} samples")
+    def await_samples(self, job, count, after=0, name="state"):
+        def enough():
+            known = self.samples(job, name)
+            return sum(at > after for at in known) >= count and known
+
+        return wait_for(enough, f"{count} samples", 60)
 
     def events(self, query=""):
         return [f"{event['subject']} {event['text']}" for event in self.cluster.get(f"/events?{query}")["events"]]
@@ -69,8 +74,12 @@ class Remembering(unittest.TestCase):
         wait_for(lambda: self.checkpoints(job)["latest"]["completed"], "a checkpoint")
         self.cluster.taskmanagers[-1].kill()
         self.cluster.start_taskmanager()
-        return wait_for(lambda: (lambda found: found and "restarted" in found[0]["weir"]["then"] and found[0]["weir"]["log"] and found)(
-            self.failures(job)), "a failure with what followed it, and its log lines", 60)
+
+        def whole():
+            found = self.failures(job)
+            return found and "restarted" in found[0]["weir"]["then"] and found[0]["weir"]["log"] and found
+
+        return wait_for(whole, "a failure with what followed it, and its log lines", 60)
 
     def completed(self, job):
         return {entry["id"]: (entry["state_size"], entry["checkpointed_size"], entry["latest_ack_timestamp"], entry["external_path"])
@@ -227,11 +236,15 @@ class SeveralJobManagers(Remembering):
     def test_the_curve_has_no_gap_when_the_leader_is_killed(self):
         cluster = self.start(jobmanagers=3, interval_ms=5000)
         job = self.submit()
-        before = self.await_samples(job, 2)
+        before = self.await_samples(job, 2, name="recordsIn")
         cluster.kill_leader()
-        times = sorted(self.await_samples(job, 2, after=max(before)))
+        rates = self.await_samples(job, 3, after=max(before), name="recordsIn")
+        times = sorted(rates)
+        self.assertAlmostEqual(rates[times[-1]], 100, delta=50)
+        resident = cluster.get(f"/history?taskmanager={cluster.get('/taskmanagers')['taskmanagers'][0]['id']}")["series"]["resident"]
+        self.assertGreater(max(value or 0 for value in resident), 1 << 20)
         self.assertEqual(times[0], min(before))
-        self.assertLessEqual(max(b - a for a, b in zip(times, times[1:], strict=False)), 2 * 5000)
+        self.assertLessEqual(max(b - a for a, b in itertools.pairwise(times)), 2 * 5000)
 
     def test_the_history_outlives_a_restart_of_one_jobmanager_after_the_other(self):
         cluster = self.start(jobmanagers=3)

@@ -115,6 +115,9 @@ static void run_effect(struct weir_jm *jm, const struct weir_effect *effect)
         }
         break;
     case WEIR_EFFECT_TM_LOST:
+        if (weir__jm_leads_in(jm, effect->epoch)) {
+            weir__jm_history_note_lost(jm, effect->tm_id, effect->err.text);
+        }
         weir__jm_link_drop(jm, effect->tm_id);
         break;
     case WEIR_EFFECT_ANSWER:
@@ -170,6 +173,7 @@ void weir__jm_work(struct weir_jm *jm)
     weir__jm_replace_tick(jm);
     weir__jm_results_tick(jm);
     weir__jm_samples_tick(jm);
+    weir__jm_history_tick(jm);
     weir__jm_meet_all(jm);
     weir__jm_known_save(jm);
     if (weir_jm_peers_deadline_ms(jm->peers) <= now.mono_ms) {
@@ -196,7 +200,7 @@ static void sleep_for_mail(struct weir_jm *jm, struct pollfd *fd, int64_t until_
 void weir__jm_sleep(struct weir_jm *jm, struct pollfd *fd, int64_t until_ms)
 {
     const int64_t deadlines_ms[] = {weir_dispatcher_deadline_ms(jm->dispatcher, weir__jm_now(jm)), weir__jm_log_deadline_ms(jm),
-                                    weir_jm_peers_deadline_ms(jm->peers), weir__jm_replace_deadline_ms(jm),
+                                    weir_jm_peers_deadline_ms(jm->peers), weir__jm_replace_deadline_ms(jm), weir__jm_history_deadline_ms(jm),
                                     weir__jm_reads_deadline_ms(jm), weir__jm_results_deadline_ms(jm)};
     for (size_t i = 0; i < sizeof(deadlines_ms) / sizeof(deadlines_ms[0]); i++) {
         until_ms = deadlines_ms[i] < until_ms ? deadlines_ms[i] : until_ms;
@@ -300,6 +304,7 @@ static enum weir_rc name_oneself(struct weir_jm *jm, const struct weir_adaptive_
                                                   .founding_level = weir__jm_founding_level,
                                                   .founding_level_ctx = jm,
                                                   .log_sink = jm->options.sink,
+                                                  .asker = &jm->asker,
                                                   .decode = jm->options.decode};
     jm->dispatcher = weir_dispatcher_create(&brain);
     jm->due_ms = INT64_MAX;
@@ -340,6 +345,7 @@ enum weir_rc weir_jm_create(const struct weir_jm_options *options, struct weir_j
     weir_owner_take(&jm->owner);
     jm->links = weir_hmap_create(0);
     jm->samples = weir__jm_samples_create();
+    jm->history = weir__jm_history_create(options->config);
     jm->results.readers = weir_hmap_create(0);
     jm->dashboards.watched = weir_hmap_create(0);
     jm->executor.submit = executor_submit;
@@ -353,6 +359,7 @@ enum weir_rc weir_jm_create(const struct weir_jm_options *options, struct weir_j
         weir_jm_destroy(jm);
         return rc;
     }
+    weir__jm_history_load(jm);
     *out_jm = jm;
     return WEIR_OK;
 }
@@ -404,6 +411,7 @@ static void leave(struct weir_jm *jm)
         }
     }
     retire(jm);
+    weir__jm_history_save(jm);
     weir_mailbox_close(jm->mailbox);
     int64_t left_ms = deadline_ms - weir_clock_mono_ms(jm->options.clock);
     jm->stuck = !weir_pool_drain(jm->pool, weir_clock_mono_ns(weir_clock_real()) + left_ms * 1000000);
@@ -455,6 +463,7 @@ void weir_jm_destroy(struct weir_jm *jm)
     weir_dispatcher_destroy(jm->dispatcher);
     weir_dir_lock_close(jm->lock);
     weir_hmap_destroy(jm->links);
+    weir__jm_history_destroy(jm->history);
     weir_free(jm->health.records);
     weir__jm_samples_destroy(jm->samples);
     weir__jm_results_fini(jm);

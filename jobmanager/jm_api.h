@@ -93,11 +93,12 @@ struct weir_ckpt_view {
     const char *path;      /* of _metadata; NULL: not completed */
     const char *failure;   /* FAILED only, else NULL */
     bool last;             /* COMPLETED: taken after the end of all input */
+    const struct weir_ckpt_ack *acks; /* by task; only in `history`, and NULL if an earlier leader took it */
 };
 
-enum { WEIR_CKPT_HISTORY_MAX = 10 };
+enum { WEIR_CKPT_HISTORY_MAX = 20 };
 
-/* A job's checkpoints, as far as this JobManager saw them: counts begin anew with a new leader, the latest completed one does not. */
+/* A job's checkpoints. Below level 4, a new leader knows only the latest completed one, and counts anew. */
 struct weir_ckpts_view {
     uint64_t restored, total, completed, failed;
     const struct weir_ckpt_view *history; /* oldest first; the last may be in progress */
@@ -113,6 +114,7 @@ struct weir_failure_view {
     const char *text;
     const char *task_name; /* NULL: of the job as a whole */
     const char *tm_id;     /* may be NULL */
+    const char *then;      /* what became of the job, in a sentence or two */
 };
 
 struct weir_job_view {

@@ -129,6 +129,8 @@ struct weir_jm {
         uint64_t serials;
         uint32_t reads, forwards; /* under way */
     } dashboards;                 /* jm_panels.c, jm_dashboards.c */
+    struct weir_jm_history *history;
+    struct weir_ha_asker asker; /* weir_jm_act_for */
     bool stopping;
     bool stuck; /* after the run: a call on a job's files has not returned */
     bool failed;
@@ -231,6 +233,18 @@ void weir__jm_samples_serve(struct weir_jm *jm, struct weir_rpc_request *request
 void weir__jm_samples_tick(struct weir_jm *jm);
 void weir__jm_samples_show_job(const struct weir_jm *jm, struct weir_job_view *view);
 void weir__jm_samples_show_tm(const struct weir_jm *jm, struct weir_tm_view *view);
+
+/* jm_history.c. load reads what save has written, at the orderly stop of a cluster's only JobManager. */
+struct weir_jm_history *weir__jm_history_create(const struct weir_config *config);
+void weir__jm_history_destroy(struct weir_jm_history *history); /* accepts NULL */
+void weir__jm_history_load(struct weir_jm *jm);
+void weir__jm_history_save(struct weir_jm *jm);
+void weir__jm_history_tick(struct weir_jm *jm);
+int64_t weir__jm_history_deadline_ms(const struct weir_jm *jm);
+void weir__jm_history_note_joined(struct weir_jm *jm, const char *tm_id);
+void weir__jm_history_note_lost(struct weir_jm *jm, const char *tm_id, const char *why);
+/* jm_history_rpc.c: answers HISTORY_SAMPLE and HISTORY_FETCH. */
+void weir__jm_history_serve(struct weir_jm *jm, struct weir_rpc_request *request_take);
 
 /* jm_replace.c */
 void weir__jm_replace_tick(struct weir_jm *jm);

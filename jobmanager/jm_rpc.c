@@ -123,6 +123,7 @@ static void handle_register(struct weir_jm *jm, struct weir_rpc_request *request
         weir_free(reports);
     }
     if (rc == WEIR_OK) {
+        weir__jm_history_note_joined(jm, message->tm_id);
         weir__jm_link_set(jm, message->tm_id, message->rpc_address, weir_rpc_request_peer(request));
         Weir__Control__RegisterReply reply;
         weir__control__register_reply__init(&reply);

@@ -164,6 +164,9 @@ void weir__jm_serve_jm(struct weir_jm *jm, struct weir_rpc_request *request_take
         handle_hello(jm, request_take);
     } else if (weir_rpc_request_method(request_take) == WEIR_METHOD_FORWARD) {
         weir__jm_forward_serve(jm, request_take);
+    } else if (weir_rpc_request_method(request_take) == WEIR_METHOD_HISTORY_SAMPLE ||
+               weir_rpc_request_method(request_take) == WEIR_METHOD_HISTORY_FETCH) {
+        weir__jm_history_serve(jm, request_take);
     } else if (weir_rpc_request_method(request_take) == WEIR_METHOD_DASHBOARD_VIEW) {
         weir__jm_dashboards_serve(jm, request_take);
     } else {

@@ -31,6 +31,7 @@ struct errand {
     struct weir_jobgraph *graph;  /* of a submission, with the next two */
     struct weir_buf encoded;
     uint64_t text_hash[2];
+    struct weir_ha_asker asker;
 };
 
 static struct errand *errand_create(struct weir_jm *jm, weir_jm_done_fn *done, void *ctx)
@@ -38,6 +39,7 @@ static struct errand *errand_create(struct weir_jm *jm, weir_jm_done_fn *done, v
     weir_owner_assert(&jm->owner);
     struct errand *errand = weir_malloc(sizeof(*errand));
     *errand = (struct errand){.jm = jm, .fs = jm->options.fs, .arena = weir_arena_create(0), .done = done, .ctx = ctx};
+    errand->asker = jm->asker;
     return errand;
 }
 
@@ -364,8 +366,10 @@ static enum weir_rc run_check_start(struct errand *errand, struct weir_error *er
 static void submit_checked(struct errand *errand)
 {
     if (errand->err.rc == WEIR_OK) {
+        errand->jm->asker = errand->asker;
         weir_dispatcher_submit(errand->jm->dispatcher, weir_slice_str(errand->job_id), errand->graph->name, errand->text_hash,
                                weir_buf_slice(&errand->encoded), weir__jm_now(errand->jm), errand->done, errand->ctx);
+        errand->jm->asker = (struct weir_ha_asker){0};
         errand->done = NULL;
     }
     finish(errand);

@@ -7,6 +7,7 @@
 #include "common/catalog/inbox_table.h"
 #include "common/catalog/pipeline_table.h"
 #include "common/plan/result_table.h"
+#include "jobmanager/jm_history.h"
 #include "jobmanager/jm_internal.h"
 #include "jobmanager/jobfile/jobfile.h"
 #include "proto/plan_codec.h"
@@ -200,10 +201,12 @@ void weir_jm_graph_submit(struct weir_jm *jm, const char *job_id, const struct w
         return;
     }
     uint32_t vertex;
-    if (weir_result_table_find(graph, &vertex)) {
+    jm->asker.only_looks = weir_result_table_find(graph, &vertex);
+    if (jm->asker.only_looks) {
         weir__jm_results_expect_reader(jm, job_id);
     }
     weir__jm_submit_checking_start(jm, job_id, graph, encoded, hash, done, ctx);
+    jm->asker.only_looks = false;
 }
 
 /* A job file on its way to the dispatcher: a large one takes longer to plan than the JobManager's thread may be away. */
@@ -214,6 +217,7 @@ struct submission {
     struct weir_slice text;
     uint32_t parallelism;
     struct weir_job_start start;
+    struct weir_ha_asker asker;
     uint32_t level; /* the cluster's, when the job came */
     struct weir_jobgraph *graph;
     struct weir_buf encoded; /* the graph */
@@ -253,7 +257,9 @@ static void submission_planned(void *ctx)
     weir_assert(jm->calls > 0);
     jm->calls--;
     if (s->err.rc == WEIR_OK) {
+        jm->asker = s->asker;
         weir_jm_graph_submit(jm, s->job_id, s->graph, weir_buf_slice(&s->encoded), s->hash, s->done, s->ctx);
+        weir_jm_act_for(jm, "");
     } else {
         s->done(s->ctx, s->err.rc, &s->err);
     }
@@ -280,6 +286,7 @@ void weir_jm_submit(struct weir_jm *jm, struct weir_slice job_id, struct weir_sl
     s->file_name = weir_arena_strndup(s->arena, file_name.data, file_name.len);
     s->text = weir_arena_slice(s->arena, text);
     s->parallelism = parallelism;
+    s->asker = jm->asker;
     s->start = start;
     s->start.dir = start.dir == NULL ? NULL : weir_arena_strdup(s->arena, start.dir);
     s->level = weir_meta_level(weir_dispatcher_meta(jm->dispatcher));
@@ -322,6 +329,9 @@ void weir_jm_set_log_level(struct weir_jm *jm, enum weir_log_level level)
     weir_owner_assert(&jm->owner);
     weir_log_sink_set_level(jm->options.sink, level);
     weir__jm_tell_log_level(jm, names[level]);
+    char *text = weir_strfmt("was set to %s", names[level]);
+    weir_jm_event_propose(jm, WEIR_EVENT_SETTING, "", "The log level", text);
+    weir_free(text);
 }
 
 /* --- mails of others -------------------------------------------------------------------------------------------------- */

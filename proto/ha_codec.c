@@ -190,6 +190,7 @@ static Weir__Ha__Record *encode_record(const struct weir_ha_record *record, stru
     to->epoch = record->epoch;
     to->at_ms = record->at_ms;
     to->job_id = unconst(record->job_id);
+    to->remarks = weir_pb_bytes(weir_ha_remarks_encode(&record->remarks, arena));
     to->body_case = (Weir__Ha__Record__BodyCase)record->kind;
     switch (record->kind) {
     case WEIR_HA_LEADER:
@@ -244,6 +245,9 @@ static Weir__Ha__Record *encode_record(const struct weir_ha_record *record, stru
         break;
     case WEIR_HA_DASHBOARD:
         to->dashboard = encode_dashboard(&record->u.dashboard, arena);
+        break;
+    case WEIR_HA_PAST:
+        to->past = weir_pb_bytes(record->u.past);
         break;
     case WEIR_HA_SAVEPOINT:
         to->savepoint = encode_savepoint(&record->u.savepoint, arena);
@@ -453,6 +457,9 @@ static enum weir_rc decode_record(const Weir__Ha__Record *from, struct weir_aren
     case WEIR__HA__RECORD__BODY_DASHBOARD:
         record.u.dashboard = decode_dashboard(from->dashboard, arena);
         break;
+    case WEIR__HA__RECORD__BODY_PAST:
+        record.u.past = from_binary(arena, from->past);
+        break;
     case WEIR__HA__RECORD__BODY_SAVEPOINT:
         record.u.savepoint = decode_savepoint(from->savepoint, arena);
         break;
@@ -462,7 +469,7 @@ static enum weir_rc decode_record(const Weir__Ha__Record *from, struct weir_aren
                               WEIR_VERSION);
     }
     *out = record;
-    return WEIR_OK;
+    return weir_ha_remarks_decode(weir_slice(from->remarks.data, from->remarks.len), &out->remarks, err);
 }
 
 enum weir_rc weir_ha_decode(struct weir_slice bytes, struct weir_arena *arena, struct weir_ha_record *out_record, struct weir_error *err)

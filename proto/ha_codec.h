@@ -13,6 +13,7 @@
 #include "common/base/buf.h"
 #include "common/base/error.h"
 #include "common/catalog/stored_catalog.h"
+#include "proto/remarks_codec.h"
 
 enum { WEIR_HA_VERSION = 1 };
 
@@ -30,6 +31,7 @@ enum weir_ha_kind {
     WEIR_HA_LEVEL = 20,
     WEIR_HA_CATALOG = 21,
     WEIR_HA_SAVEPOINT = 30,
+    WEIR_HA_PAST = 76,
     WEIR_HA_DASHBOARD = 50,
 };
 
@@ -80,6 +82,7 @@ struct weir_ha_record {
     uint64_t epoch;
     int64_t at_ms;
     const char *job_id; /* "" for LEADER */
+    struct weir_ha_remarks remarks;
     union {
         struct {
             const char *node;
@@ -145,6 +148,7 @@ struct weir_ha_record {
         struct weir_stored_catalog catalog; /* borrowed; in the log only the entries of one change */
         struct weir_ha_bounds bounds;
         struct weir_ha_savepoint savepoint;
+        struct weir_slice past; /* jobmanager/ha/meta_past.h */
         struct weir_ha_dashboard dashboard;
     } u;
 };

@@ -4,6 +4,7 @@
 #include "common/base/hmap.h"
 #include "common/base/mem.h"
 #include "common/base/vec.h"
+#include "jobmanager/ha/meta_events.h"
 
 enum { SOURCES_BLOCK_BYTES = 512 }; /* small, since thousands of ended jobs keep theirs */
 
@@ -18,6 +19,7 @@ struct weir_meta {
     struct weir_meta_member *members;
     size_t nmembers;
     size_t members_cap;
+    struct weir_event_list events;
     struct weir_stored_catalog catalog;
     struct weir_meta_dashboards dashboards;
 };
@@ -66,6 +68,7 @@ static void job_destroy(struct weir_meta_job *job)
         weir_free(job->ckpts[i].path);
     }
     weir_free(job->ckpts);
+    weir_meta_past_fini(&job->past);
     weir_meta_savepoints_fini(&job->savepoints);
     weir_arena_destroy(job->sources_arena);
     weir_free((void *)(uintptr_t)job->graph.data);
@@ -89,6 +92,7 @@ static void clear(struct weir_meta *meta)
         weir_free(meta->members[i].rest_address);
     }
     meta->nmembers = 0;
+    weir_event_list_clear(&meta->events);
     weir_stored_catalog_fini(&meta->catalog);
     weir_meta_dashboards_fini(&meta->dashboards);
     meta->epoch = 0;
@@ -396,6 +400,15 @@ static enum weir_meta_change apply_bounds(struct weir_meta *meta, const struct w
     return WEIR_META_BOUNDS_CHANGED;
 }
 
+/* (META-14) */
+static enum weir_meta_change apply_past(struct weir_meta *meta, const struct weir_ha_record *record, bool restoring)
+{
+    struct weir_meta_job *job = find(meta, record->job_id);
+    struct weir_meta_past *past = job != NULL && (restoring || !weir_meta_terminal(job->state)) ? &job->past : NULL;
+    bool changed = meta->level >= WEIR_LEVEL_0_4 && weir_meta_past_apply(past, &meta->events, record->u.past, restoring);
+    return changed ? WEIR_META_PAST_CHANGED : WEIR_META_IGNORED;
+}
+
 static enum weir_meta_change apply_drop(struct weir_meta *meta, const struct weir_ha_record *record)
 {
     struct weir_meta_job *job = find(meta, record->job_id);
@@ -530,6 +543,8 @@ static enum weir_meta_change apply(struct weir_meta *meta, const struct weir_ha_
         return apply_ckpt_complete(meta, record, restoring);
     case WEIR_HA_CKPT_ABORT:
         return apply_ckpt_abort(meta, record);
+    case WEIR_HA_PAST:
+        return apply_past(meta, record, restoring);
     case WEIR_HA_JOBMANAGER:
         return apply_jobmanager(meta, record);
     case WEIR_HA_LEVEL:
@@ -546,7 +561,15 @@ static enum weir_meta_change apply(struct weir_meta *meta, const struct weir_ha_
 
 enum weir_meta_change weir_meta_apply(struct weir_meta *meta, const struct weir_ha_record *record)
 {
-    return apply(meta, record, false);
+    enum weir_meta_change change = apply(meta, record, false);
+    if (change != WEIR_META_IGNORED && meta->level >= WEIR_LEVEL_0_4) { /* (META-14) */
+        struct weir_meta_job *job = find(meta, record->job_id);
+        weir_meta_events_note(&meta->events, meta, record);
+        if (job != NULL) {
+            weir_meta_past_follow(&job->past, record);
+        }
+    }
+    return change;
 }
 
 /* --- snapshots ------------------------------------------------------------------------------------------------------ */
@@ -641,6 +664,10 @@ static void snapshot_job(const struct weir_meta *meta, const struct weir_meta_jo
         snapshot_regions(meta, job, arena, records, count);
     }
     snapshot_ckpts(meta, job, records, count);
+    if (meta->level >= WEIR_LEVEL_0_4) {
+        records[(*count)++] = (struct weir_ha_record){
+            .kind = WEIR_HA_PAST, .epoch = meta->epoch, .job_id = job->id, .u.past = weir_meta_past_encode(&job->past, arena)};
+    }
     for (size_t i = 0; i < job->savepoints.count; i++) {
         records[(*count)++] = (struct weir_ha_record){
             .kind = WEIR_HA_SAVEPOINT, .epoch = meta->epoch, .job_id = job->id, .u.savepoint = job->savepoints.items[i]};
@@ -664,7 +691,7 @@ void weir_meta_snapshot(const struct weir_meta *meta, struct weir_buf *out)
 {
     enum { PER_JOB_MAX = 7 }; /* and its checkpoints, regions and savepoints */
     struct weir_arena *arena = weir_arena_create(0);
-    size_t records_max = 3 + meta->nmembers + meta->dashboards.count + PER_JOB_MAX * meta->njobs;
+    size_t records_max = 4 + meta->nmembers + meta->dashboards.count + PER_JOB_MAX * meta->njobs;
     for (size_t i = 0; i < meta->njobs; i++) {
         records_max += meta->jobs[i]->nckpts + meta->jobs[i]->nregions + meta->jobs[i]->savepoints.count;
     }
@@ -688,6 +715,10 @@ void weir_meta_snapshot(const struct weir_meta *meta, struct weir_buf *out)
     }
     for (size_t i = 0; i < meta->njobs; i++) {
         snapshot_job(meta, meta->jobs[i], arena, records, &count);
+    }
+    if (meta->events.count > 0) {
+        records[count++] = (struct weir_ha_record){
+            .kind = WEIR_HA_PAST, .epoch = meta->epoch, .job_id = "", .u.past = weir_meta_past_encode_events(&meta->events, arena)};
     }
     if (meta->catalog.version > 0) {
         records[count++] =
@@ -740,6 +771,11 @@ bool weir_meta_level_held(const struct weir_meta *meta)
 const struct weir_meta_dashboards *weir_meta_dashboards(const struct weir_meta *meta)
 {
     return &meta->dashboards;
+}
+
+const struct weir_event_list *weir_meta_events(const struct weir_meta *meta)
+{
+    return &meta->events;
 }
 
 const struct weir_stored_catalog *weir_meta_catalog(const struct weir_meta *meta)

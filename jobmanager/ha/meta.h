@@ -29,12 +29,15 @@
  * [META-12] A change of the catalog counts only from WEIR_LEVEL_0_2 on, and as stored_catalog.h says.
  * [META-13] A savepoint can be asked of a LIVE job, from WEIR_LEVEL_0_3 on. The checkpoint of a stop
  *     makes the job CANCELLING, and only such a job can go from there to FINISHED.
+ * [META-14] Events and the jobs' pasts are kept from WEIR_LEVEL_0_4 on. No other record's condition
+ *     depends on them.
  */
 #ifndef WEIR_JOBMANAGER_HA_META_H
 #define WEIR_JOBMANAGER_HA_META_H
 
 #include "common/base/level.h"
 #include "jobmanager/ha/meta_dashboards.h"
+#include "jobmanager/ha/meta_past.h"
 #include "jobmanager/ha/meta_savepoints.h"
 #include "proto/ha_codec.h"
 
@@ -99,6 +102,7 @@ struct weir_meta_job {
     struct weir_meta_ckpt *ckpts; /* retained, oldest first */
     size_t nckpts, ckpts_cap;
     struct weir_meta_savepoints savepoints;
+    struct weir_meta_past past;
 };
 
 /* A JobManager. */
@@ -137,6 +141,7 @@ enum weir_meta_change {
     WEIR_META_CKPT_BEGUN,
     WEIR_META_CKPT_COMPLETED,
     WEIR_META_CKPT_ABORTED,
+    WEIR_META_PAST_CHANGED,
     WEIR_META_MEMBER_CHANGED,
     WEIR_META_LEVEL_RAISED,
     WEIR_META_CATALOG_CHANGED,
@@ -159,6 +164,7 @@ bool weir_meta_level_held(const struct weir_meta *meta);
 
 /* Borrowed until the next apply or restore. */
 const struct weir_stored_catalog *weir_meta_catalog(const struct weir_meta *meta);
+const struct weir_event_list *weir_meta_events(const struct weir_meta *meta);
 const struct weir_meta_dashboards *weir_meta_dashboards(const struct weir_meta *meta);
 
 /* Jobs in order of submission. Borrowed until the next apply or restore. */

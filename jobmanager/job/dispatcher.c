@@ -32,6 +32,7 @@ struct weir_dispatcher {
     enum weir_rc (*decode)(struct weir_slice bytes, struct weir_jobgraph **out_graph, struct weir_error *err);
     uint32_t (*founding_level)(void *ctx);
     void *founding_level_ctx;
+    const struct weir_ha_asker *asker;
     struct weir_log *log;
     struct weir_job_env env;
     struct weir_effects effects;
@@ -73,6 +74,8 @@ static struct proposal *propose(struct weir_dispatcher *d, const struct weir_ha_
     struct weir_ha_record stamped = *record;
     stamped.epoch = d->epoch;
     stamped.at_ms = d->now.wall_ms;
+    stamped.remarks.asker = d->asker == NULL ? stamped.remarks.asker : *d->asker;
+    stamped.remarks = weir_meta_level(d->meta) >= WEIR_LEVEL_0_4 ? stamped.remarks : (struct weir_ha_remarks){0};
     if (stamped.kind == WEIR_HA_ATTEMPT) {
         stamped.at_ms = weir_attempt_start_ms(weir_meta_job(d->meta, weir_slice_str(stamped.job_id)), d->now.wall_ms);
     }
@@ -191,6 +194,7 @@ struct weir_dispatcher *weir_dispatcher_create(const struct weir_dispatcher_opti
     d->node = weir_strdup(options->node);
     d->jobs_max = options->jobs_max;
     d->decode = options->decode;
+    d->asker = options->asker;
     d->founding_level = options->founding_level;
     d->founding_level_ctx = options->founding_level_ctx;
     d->log = options->log_sink == NULL ? NULL : weir_log_create(options->log_sink);
@@ -257,7 +261,7 @@ struct weir_effects *weir_dispatcher_effects(struct weir_dispatcher *d)
 static void lose_tm(struct weir_dispatcher *d, struct weir_tm_entry *tm_take, const char *why)
 {
     weir_log(d->log, WEIR_LOG_WARN, "tm_lost", "tm", tm_take->info.id, "why", why, NULL);
-    weir_effects_add(&d->effects, WEIR_EFFECT_TM_LOST)->tm_id = weir_strdup(tm_take->info.id);
+    (void)weir_error_set(&weir_effects_add_order(&d->effects, WEIR_EFFECT_TM_LOST, tm_take->info.id, "", 0)->err, WEIR_CLOSED, "%s", why);
     for (size_t i = 0; i < d->njobs; i++) {
         weir_job_tm_lost(d->jobs[i], tm_take->info.id, why, d->now);
     }
@@ -355,6 +359,7 @@ static void act_on(struct weir_dispatcher *d, enum weir_meta_change change, cons
     case WEIR_META_LED:
     case WEIR_META_MEMBER_CHANGED:
     case WEIR_META_LEVEL_RAISED:
+    case WEIR_META_PAST_CHANGED:
     case WEIR_META_CATALOG_CHANGED:
     case WEIR_META_DASHBOARD_CHANGED:
         break;

@@ -40,6 +40,7 @@ struct weir_dispatcher_options {
     uint32_t (*founding_level)(void *ctx);
     void *founding_level_ctx;
     struct weir_log_sink *log_sink; /* NULL: no log */
+    const struct weir_ha_asker *asker; /* on whose behalf proposals are made at the moment; may be NULL */
     /* weir_plan_decode, but in tests. */
     enum weir_rc (*decode)(struct weir_slice bytes, struct weir_jobgraph **out_graph, struct weir_error *err);
 };

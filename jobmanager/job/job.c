@@ -40,6 +40,7 @@ struct weir_job *weir_job_create(const struct weir_job_env *env, const struct we
     job->reconcile_deadline_ms = INT64_MAX;
     job->cancel_repeat_ms = INT64_MAX;
     job->cancel_deadline_ms = INT64_MAX;
+    weir__job_recall_failures(job, &meta->past);
     job->save.requests = &meta->savepoints;
     job->save.deadline_ms = INT64_MAX;
     weir_adaptive_init(&job->adaptive);
@@ -75,6 +76,7 @@ struct weir_job *weir_job_create(const struct weir_job_env *env, const struct we
                                                .fail = on_ckpts_failed,
                                                .fail_save = weir__job_on_save_failed,
                                                .savepoints = &meta->savepoints,
+                                               .past = &meta->past,
                                                .job = job};
     job->ckpt = weir_job_ckpt_create(&ckpt_env, job->id, job->exec);
     job->sources = weir_calloc(job->graph->nvertices, sizeof(*job->sources));
@@ -90,11 +92,7 @@ void weir_job_destroy(struct weir_job *job)
         return;
     }
     weir__job_clear_placed(job);
-    for (uint32_t i = 0; i < job->nfailures; i++) {
-        weir_free(job->failures[i].text);
-        weir_free(job->failures[i].task_name);
-        weir_free(job->failures[i].tm_id);
-    }
+    weir__job_free_failures(job);
     weir_arena_destroy(job->splits_arena);
     weir_arena_destroy(job->restore_arena);
     weir_job_ckpt_destroy(job->ckpt);
@@ -181,7 +179,7 @@ static void take_up_end(struct weir_job *job, const struct weir_meta_job *meta, 
     job->cancel_now = meta->skip_drain;
     job->failing_recorded = state == WEIR_JOB_FAILING;
     if (state == WEIR_JOB_FAILING) {
-        weir__job_record_failure(job, meta->text, UINT32_MAX, NULL, (struct weir_now){.wall_ms = meta->state_ms});
+        weir__job_list_cause(job, meta);
         weir_free(job->cause);
         job->cause = weir_strdup(meta->text);
     }
@@ -203,7 +201,7 @@ static void start_ended(struct weir_job *job, const struct weir_meta_job *meta, 
 {
     struct weir_now then = {.wall_ms = meta->state_ms};
     if (state == WEIR_JOB_FAILED) {
-        weir__job_record_failure(job, meta->text, UINT32_MAX, NULL, then);
+        weir__job_list_cause(job, meta);
     }
     weir__job_keep_undrained(job, meta);
     job->attempt = meta->attempt;
@@ -958,12 +956,7 @@ static uint32_t restarts(uint32_t attempt, uint32_t drain_of)
 
 void weir_job_view(struct weir_job *job, struct weir_now now, struct weir_job_view *out_view)
 {
-    for (uint32_t i = 0; i < job->nfailures; i++) {
-        job->failure_views[i] = (struct weir_failure_view){.at_ms = job->failures[i].at_ms,
-                                                           .text = job->failures[i].text,
-                                                           .task_name = job->failures[i].task_name,
-                                                           .tm_id = job->failures[i].tm_id};
-    }
+    weir__job_view_failures(job);
     *out_view = (struct weir_job_view){.id = job->id,
                                        .name = job->name,
                                        .state = job->state,

@@ -84,7 +84,7 @@
 #include "jobmanager/job/placement.h"
 
 enum {
-    WEIR_JOB_FAILURES_MAX = 20,              /* kept of a job's history */
+    WEIR_JOB_FAILURES_MAX = WEIR_PAST_FAILURES_MAX, /* kept of a job's history */
     WEIR_JOB_CANCEL_REPEAT_MS = 1000,        /* CANCEL is sent again to TaskManagers that still have tasks */
     WEIR_JOB_CANCEL_TIMEOUT_MS = 5000,       /* then the job says what it waits for, and --now gives up (JOB-10) */
     WEIR_JOB_ENUMERATE_RETRY_MS = 200,

@@ -12,6 +12,7 @@
 #include "jobmanager/job/restart_strategy.h"
 
 struct failure {
+    uint64_t number; /* in the replicated state; 0: it is not there */
     int64_t at_ms;
     char *text;
     char *task_name;
@@ -55,6 +56,8 @@ struct weir_job {
     int64_t since_ms[WEIR_JOB_STATE_COUNT_];
     struct failure failures[WEIR_JOB_FAILURES_MAX];
     uint32_t nfailures;
+    uint64_t failure_number;           /* the newest that was given */
+    const struct weir_meta_past *past; /* in the replicated state */
     struct weir_failure_view failure_views[WEIR_JOB_FAILURES_MAX];
     struct weir_restart_strategy *restart; /* NULL: the graph is unreadable */
     char *cause;                           /* of the failure under way */
@@ -120,9 +123,8 @@ void weir__job_clear_placed(struct weir_job *job);
 void weir__job_stop_waiting(struct weir_job *job);
 void weir__job_propose_state(struct weir_job *job, enum weir_meta_state state, const char *text);
 
-/* task: index or UINT32_MAX; also of the next. */
-void weir__job_record_failure(struct weir_job *job, const char *text, uint32_t task, const char *tm_id, struct weir_now now);
-/* Fails these regions (NULL: all), or the present attempt that drains. The first cause of each counts. */
+/* Fails these regions (NULL: all), or the present attempt that drains. The first cause of each counts.
+ * task: index or UINT32_MAX. */
 void weir__job_fail(struct weir_job *job, const bool *regions, const char *text, bool retryable, uint32_t task, const char *tm_id,
                     struct weir_now now);
 /* That the job has failed for good is to be in the log before it drains. */
@@ -151,6 +153,15 @@ bool weir__job_draining(const struct weir_job *job);
 void weir__job_tell_draining(struct weir_job *job, const char *error);
 /* What a CANCELED job has not drained. */
 void weir__job_keep_undrained(struct weir_job *job, const struct weir_meta_job *meta);
+
+/* --- job_failures.c --- */
+void weir__job_recall_failures(struct weir_job *job, const struct weir_meta_past *past);
+void weir__job_free_failures(struct weir_job *job);
+/* Lists a new failure, and proposes it. task: index or UINT32_MAX. */
+void weir__job_record_failure(struct weir_job *job, const char *text, uint32_t task, const char *tm_id, struct weir_now now);
+/* Lists the cause that a JOB_STATE names, unless that is the newest failure already. */
+void weir__job_list_cause(struct weir_job *job, const struct weir_meta_job *meta);
+void weir__job_view_failures(struct weir_job *job); /* fills failure_views */
 
 /* --- job_slots.c ------------------------------------------------------------------------------------------------------ */
 /* Whether an attempt begins every region now, or those that are to restart. */

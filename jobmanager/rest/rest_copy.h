@@ -21,6 +21,7 @@ struct weir_rest_copy {
     struct weir_rest_job_line *lines; /* of all jobs, or NULL */
     uint32_t nlines;
     struct weir_rest_held_graph *graphs;
+    const void *own; /* whatever else a handler has put into the arena for its writer */
 };
 
 /* Without jobs. JobManager's thread; what follows too. */

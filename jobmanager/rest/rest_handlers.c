@@ -5,13 +5,17 @@
 #include "common/base/version.h"
 #include "common/net/http_server.h"
 #include "jobmanager/rest/rest_catalog.h"
+#include "jobmanager/rest/rest_checkpoints.h"
 #include "jobmanager/rest/rest_cluster.h"
 #include "jobmanager/rest/rest_dashboards.h"
+#include "jobmanager/rest/rest_events.h"
+#include "jobmanager/rest/rest_exceptions.h"
 #include "jobmanager/rest/rest_flink_absent.h"
 #include "jobmanager/rest/rest_flink_jobs.h"
 #include "jobmanager/rest/rest_flink_requirements.h"
 #include "jobmanager/rest/rest_gc.h"
 #include "jobmanager/rest/rest_health.h"
+#include "jobmanager/rest/rest_history.h"
 #include "jobmanager/rest/rest_inbox.h"
 #include "jobmanager/rest/rest_job.h"
 #include "jobmanager/rest/rest_level.h"
@@ -32,7 +36,7 @@
 #include <stdlib.h>
 #include <strings.h>
 
-enum { EXCEPTIONS_MAX = 16, LOG_LINES_DEFAULT = 1000 };
+enum { LOG_LINES_DEFAULT = 1000 };
 
 /* --- what handlers share ---------------------------------------------------------------------------------------------- */
 
@@ -176,17 +180,6 @@ static void write_job_plan(struct weir_rest_request *request, const struct weir_
 static void get_job_plan(struct weir_rest_request *request)
 {
     show_job(request, write_job_plan);
-}
-
-static void get_job_exceptions(struct weir_rest_request *request)
-{
-    struct weir_job_view job;
-    uint32_t entries_max;
-    if (query_number(request, "maxExceptions", EXCEPTIONS_MAX, UINT32_MAX, &entries_max) && weir_rest_find_job(request, &job)) {
-        struct weir_rest_copy *copy = weir_rest_copy_create(request->jm);
-        weir_rest_reply_json_take(request, 200, weir_rest_job_exceptions(&job, &copy->world, entries_max)); /* a job remembers few */
-        weir_rest_copy_destroy(copy);
-    }
 }
 
 static void get_job_checkpoints(struct weir_rest_request *request)
@@ -589,13 +582,19 @@ const struct weir_rest_route weir_rest_routes[] = {
     {"POST", "/jobs/:jobid/gc", post_gc, WEIR_REST_LEADER},
     {"GET", "/jobs/:jobid/config", weir_rest_settings_get, WEIR_REST_LEADER},
     {"GET", "/jobs/:jobid/plan", get_job_plan, WEIR_REST_LEADER},
-    {"GET", "/jobs/:jobid/exceptions", get_job_exceptions, WEIR_REST_LEADER},
+    {"GET", "/jobs/:jobid/exceptions", weir_rest_exceptions_get, WEIR_REST_LEADER},
     {"GET", "/jobs/:jobid/rejected", weir_rest_rejected_get, WEIR_REST_LEADER},
     {"GET", "/jobs/:jobid/checkpoints", get_job_checkpoints, WEIR_REST_LEADER},
     {"GET", "/jobs/:jobid/checkpoints/config", get_job_checkpoints_config, WEIR_REST_LEADER},
     {"GET", "/jobs/:jobid/server-check", get_server_check, WEIR_REST_LEADER},
     {"GET", "/jobs/:jobid/checkpoints/dir-check", ask_dir_check, WEIR_REST_LEADER},
     {"POST", "/jobs/:jobid/checkpoints/dir-check", ask_dir_check, WEIR_REST_LEADER},
+    {"POST", "/jobs/:jobid/checkpoints", weir_rest_checkpoints_post, WEIR_REST_LEADER},
+    {"GET", "/jobs/:jobid/checkpoints/:triggerid", weir_rest_checkpoints_get_trigger, WEIR_REST_LEADER},
+    {"GET", "/jobs/:jobid/checkpoints/details/:checkpointid", weir_rest_checkpoints_get_details, WEIR_REST_LEADER_AT_LENGTH},
+    {"GET", "/jobs/:jobid/checkpoints/details/:checkpointid/subtasks/:vertexid", weir_rest_checkpoints_get_details, WEIR_REST_LEADER_AT_LENGTH},
+    {"GET", "/history", weir_rest_history_get, WEIR_REST_LEADER_AT_LENGTH},
+    {"GET", "/events", weir_rest_events_get, WEIR_REST_LEADER_AT_LENGTH},
     {"GET", "/jobs/:jobid/vertices/:vertexid", get_job_vertex, WEIR_REST_LEADER_AT_LENGTH},
     {"GET", "/jobs/:jobid/vertices/:vertexid/backpressure", weir_rest_vertices_get_backpressure, WEIR_REST_LEADER_AT_LENGTH},
     {"GET", "/jobs/:jobid/vertices/:vertexid/watermarks", weir_rest_vertices_get_watermarks, WEIR_REST_LEADER_AT_LENGTH},

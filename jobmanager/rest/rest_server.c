@@ -6,6 +6,7 @@
 #include "common/base/version.h"
 #include "common/net/http_server.h"
 #include "common/runtime/thread.h"
+#include "jobmanager/jm_history.h"
 #include "jobmanager/rest/rest_access.h"
 #include "jobmanager/rest/rest_answer.h"
 #include "jobmanager/rest/rest_files.h"
@@ -278,7 +279,10 @@ static void on_proved(void *ctx, enum weir_rc rc, const struct weir_error *err)
     }
     bool anybody = request->route->who == WEIR_REST_LEADER_IF_ANY && weir_jm_leader_rest_address(request->jm) == NULL;
     if (rc == WEIR_OK || (rc == WEIR_REFUSED && anybody)) {
+        struct weir_jm *jm = request->jm;
+        weir_jm_act_for(jm, request->user);
         request->route->handle(request);
+        weir_jm_act_for(jm, "");
     } else if (rc == WEIR_REFUSED) {
         weir_rest_reply_not_leading(request);
     } else {

@@ -4,6 +4,7 @@
 #include "common/base/clock.h"
 #include "common/base/mem.h"
 #include "common/net/http_server.h"
+#include "jobmanager/jm_history.h"
 #include "jobmanager/jm_savepoints.h"
 #include "jobmanager/rest/rest_script_json.h"
 
@@ -157,7 +158,7 @@ static void list_jobs(struct execution *execution)
 }
 
 /* Begins the next statement that needs the cluster, whose end calls this again. */
-static void advance(struct execution *execution)
+static void run_statements(struct execution *execution)
 {
     struct weir_jm *jm = execution->request->jm;
     const struct weir_script *script = &execution->script;
@@ -191,6 +192,14 @@ static void advance(struct execution *execution)
         }
     }
     finish(execution, 200);
+}
+
+static void advance(struct execution *execution)
+{
+    struct weir_jm *jm = execution->request->jm;
+    weir_jm_act_for(jm, execution->request->user);
+    run_statements(execution);
+    weir_jm_act_for(jm, "");
 }
 
 /* Reports names that other jobs have, so that the script does not stop halfway, and else runs it.

@@ -200,6 +200,17 @@ static const char *choose_parent(struct errand *errand, const char *given, const
                              : weir_arena_fmt(errand->arena, "%s/savepoints", weir_config_string(config, WEIR_CFG_CHECKPOINTS_DIR));
 }
 
+char *weir_jm_savepoint_dir_copy(struct weir_jm *jm, const struct weir_job_view *job, const char *request_id, struct weir_error *err)
+{
+    struct errand *errand = errand_create(jm, NULL, NULL);
+    const char *dir = text_take(errand, weir_savepoint_dir_copy(choose_parent(errand, NULL, job->graph), job->id, request_id));
+    dir = errand->err.rc == WEIR_OK ? parse_path(errand, dir) : dir;
+    char *copy = errand->err.rc == WEIR_OK ? weir_strdup(dir) : NULL;
+    *err = errand->err;
+    finish(errand);
+    return copy;
+}
+
 const struct weir_ha_savepoint *weir_jm_savepoint_find(const struct weir_jm *jm, const char *job_id, const char *id)
 {
     const struct weir_meta_job *job = find_meta(jm, job_id);

@@ -22,6 +22,10 @@ struct weir_savepoint_order {
 void weir_jm_savepoint_request(struct weir_jm *jm, const struct weir_job_view *job, const struct weir_savepoint_order *order,
                                weir_jm_done_fn *done, void *ctx);
 
+/* The folder in which that request would make the job's savepoint, by the settings. The caller frees it.
+ * NULL: the settings name no valid folder. */
+char *weir_jm_savepoint_dir_copy(struct weir_jm *jm, const struct weir_job_view *job, const char *request_id, struct weir_error *err);
+
 /* The job's request with that id, or for NULL its newest one that is DONE. Borrowed as a view is; may be NULL. */
 const struct weir_ha_savepoint *weir_jm_savepoint_find(const struct weir_jm *jm, const char *job_id, const char *id);
 

@@ -1,0 +1,113 @@
+#include "jobmanager/release/release_starts.h"
+
+#include "common/base/assert.h"
+#include "common/catalog/connector_desc.h"
+
+#include <inttypes.h>
+
+/* A job without a completed checkpoint may be unable to take one. It is asked for a savepoint while
+ * nothing has failed, or if it has no other state to go on from. */
+static bool can_stop(const struct weir_meta_job *job, const struct weir_job_view *view, bool is_only_state, int64_t now_ms)
+{
+    const struct weir_ckpts_view *checkpoints = view->checkpoints;
+    if (job->state != WEIR_META_LIVE || checkpoints == NULL) {
+        return false;
+    }
+    const struct weir_ckpt_view *newest = checkpoints->nhistory == 0 ? NULL : &checkpoints->history[checkpoints->nhistory - 1];
+    bool is_stuck = newest != NULL && newest->status == WEIR_CKPT_IN_PROGRESS && now_ms - newest->began_ms > WEIR_RELEASE_FIRST_CHECKPOINT_MS;
+    bool has_failed = view->restarts > 0 || checkpoints->failed > 0;
+    return job->nckpts > 0 || (view->state == WEIR_JOB_RUNNING && !is_stuck && (is_only_state || !has_failed));
+}
+
+/* A table that gets rows before a checkpoint has committed them, or NULL. */
+static const char *find_eager_sink(const struct weir_jobgraph *graph)
+{
+    for (uint32_t i = 0; i < graph->nvertices; i++) {
+        const struct weir_opspec *op = graph->vertices[i].ops[graph->vertices[i].nops - 1];
+        const struct weir_table_spec *table = op->tag == WEIR_OP_SINK ? op->u.io.table : NULL;
+        if (table != NULL && strcmp(table->connector, "blackhole") != 0 && !weir_connector_sink_drains(table)) {
+            return table->name;
+        }
+    }
+    return NULL;
+}
+
+static const char *tell_eager_sinks(const struct weir_meta_job *job, const struct weir_jobgraph *graph, struct weir_arena *arena)
+{
+    const char *table = job->attempt == 0 ? NULL : find_eager_sink(graph);
+    return table == NULL ? NULL
+                         : weir_arena_fmt(arena, "table `%s` is not written exactly once, so it gets again what job %s has written "
+                                          "behind that state, as after any restart", table, job->id);
+}
+
+static void add(struct weir_release_starts *starts, struct weir_release_start start)
+{
+    for (uint32_t i = 0; start.dir != NULL && i < starts->count; i++) {
+        if (starts->items[i].dir != NULL && strcmp(starts->items[i].dir, start.dir) == 0) {
+            return;
+        }
+    }
+    weir_assert(starts->count < sizeof(starts->items) / sizeof(starts->items[0]));
+    starts->items[starts->count++] = start;
+}
+
+static struct weir_release_start in_folder(const char *dir, enum weir_release_way way, struct weir_arena *arena)
+{
+    return (struct weir_release_start){.from = WEIR_RELEASE_FROM_FOLDER, .way = way, .dir = weir_arena_strdup(arena, dir),
+                                       .reads = weir_arena_fmt(arena, "from the positions in the savepoint %s", dir)};
+}
+
+static void add_own_state(struct weir_release_starts *starts, const struct weir_meta_job *job, const struct weir_job_view *view,
+                          int64_t now_ms, struct weir_arena *arena)
+{
+    const struct weir_jobgraph *graph = view->graph;
+    const struct weir_ha_savepoint *stop = weir_meta_savepoints_stop(&job->savepoints);
+    if (can_stop(job, view, graph->settings.start.dir == NULL, now_ms)) {
+        add(starts, (struct weir_release_start){.from = WEIR_RELEASE_FROM_STOP, .way = WEIR_RELEASE_BY_STOP,
+                                                .reads = "from where the running job stops, so nothing is lost or read twice"});
+    } else if (stop != NULL && stop->status == WEIR_SAVE_DONE) {
+        add(starts, in_folder(stop->dir, WEIR_RELEASE_BY_CANCEL, arena));
+    } else if (job->nckpts > 0 && weir_meta_terminal(job->state) && job->text[0] != '\0') {
+        add(starts, (struct weir_release_start){
+            .from = WEIR_RELEASE_FROM_CHECKPOINT, .way = WEIR_RELEASE_BY_CANCEL, .twice = tell_eager_sinks(job, graph, arena),
+            .reads = weir_arena_fmt(arena, "from checkpoint %" PRIu64 ", the last one of job %s", weir_meta_ckpt_newest(job)->id, job->id)});
+    }
+}
+
+static void add_stale(struct weir_release_starts *starts, const char *dir, struct weir_arena *arena)
+{
+    struct weir_release_start start = in_folder(dir, starts->scratch.way, arena);
+    start.is_stale = true;
+    start.twice = weir_arena_fmt(arena, "all results since the savepoint %s are written a second time, also into exactly-once tables", dir);
+    add(starts, start);
+}
+
+struct weir_release_starts weir_release_starts_list(const struct weir_meta_job *job, const struct weir_job_view *view,
+                                                    const struct weir_meta_line *line, int64_t now_ms, struct weir_arena *arena)
+{
+    weir_assert(view->graph != NULL);
+    struct weir_release_starts starts = {
+        .scratch = {.from = WEIR_RELEASE_FROM_NOTHING, .is_stale = true,
+                    .reads = "from where the options of each table say, as a new job does",
+                    .way = can_stop(job, view, false, now_ms) ? WEIR_RELEASE_BY_STOP : WEIR_RELEASE_BY_CANCEL,
+                    .twice = "results of input that is read again are written a second time"}};
+    add_own_state(&starts, job, view, now_ms, arena);
+    const char *began_with = view->graph->settings.start.dir;
+    bool has_committed = view->graph->settings.checkpoint_interval_ms > 0 ? job->nckpts > 0 : job->attempt > 0 || job->state == WEIR_META_LIVE;
+    if (began_with != NULL && !has_committed) {
+        struct weir_release_start start = in_folder(began_with, WEIR_RELEASE_BY_REWIND, arena);
+        start.twice = tell_eager_sinks(job, view->graph, arena);
+        add(&starts, start);
+    } else if (began_with != NULL) {
+        add_stale(&starts, began_with, arena);
+    }
+    for (size_t i = line == NULL ? 0 : line->count; i-- > 0;) {
+        const struct weir_ha_release *release = &line->items[i].record;
+        if (release->status == WEIR_RELEASE_STARTED && release->stop_dir[0] != '\0') {
+            add_stale(&starts, release->stop_dir, arena);
+        } else if (release->status == WEIR_RELEASE_STARTED && release->start_dir[0] != '\0') {
+            add_stale(&starts, release->start_dir, arena);
+        }
+    }
+    return starts;
+}

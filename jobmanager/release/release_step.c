@@ -1,0 +1,68 @@
+#include "jobmanager/release/release_step.h"
+
+#include "common/base/assert.h"
+
+static enum weir_release_step follow_stop(const struct weir_ha_release *release, const struct weir_meta_job *old, struct weir_error *why)
+{
+    const struct weir_ha_savepoint *request = weir_meta_savepoints_find(&old->savepoints, release->job_id);
+    bool has_ended = weir_meta_terminal(old->state);
+    if (request == NULL && old->state == WEIR_META_LIVE) {
+        return weir_meta_savepoints_open(&old->savepoints) == NULL ? WEIR_RELEASE_STEP_END_OLD : WEIR_RELEASE_STEP_WAIT;
+    }
+    if (request == NULL) {
+        (void)weir_error_set(why, WEIR_STATE, "job %s was ending before it could be asked for a savepoint", old->id);
+        return WEIR_RELEASE_STEP_FAIL;
+    }
+    if (request->status == WEIR_SAVE_FAILED && (has_ended || request->checkpoint_id == 0)) { /* STEP-3 */
+        (void)weir_error_set(why, WEIR_STATE, "the savepoint failed: %s; job %s %s", request->failure, old->id,
+                             old->state == WEIR_META_LIVE  ? "goes on"
+                             : request->checkpoint_id != 0 ? "has stopped, and the next release starts from its last checkpoint"
+                                                           : "has ended");
+        return WEIR_RELEASE_STEP_FAIL;
+    }
+    return has_ended && request->status == WEIR_SAVE_DONE ? WEIR_RELEASE_STEP_START : WEIR_RELEASE_STEP_WAIT; /* STEP-2 */
+}
+
+enum weir_release_step weir_release_step_next(const struct weir_ha_release *release, const struct weir_meta_job *old,
+                                              struct weir_error *why)
+{
+    weir_assert(release->status == WEIR_RELEASE_OPEN);
+    if (old == NULL) {
+        (void)weir_error_set(why, WEIR_STATE, "job %s was forgotten before the new one could start", release->old_job_id);
+        return WEIR_RELEASE_STEP_FAIL;
+    }
+    if (release->way == WEIR_RELEASE_BY_STOP) {
+        return follow_stop(release, old, why);
+    }
+    if (release->way == WEIR_RELEASE_BY_REWIND && old->nckpts > 0) { /* STEP-3 */
+        (void)weir_error_set(why, WEIR_STATE, "job %s has completed its first checkpoint meanwhile, so its state has changed; "
+                             "repeat the release", old->id);
+        return WEIR_RELEASE_STEP_FAIL;
+    }
+    if (old->state == WEIR_META_LIVE) {
+        return WEIR_RELEASE_STEP_END_OLD;
+    }
+    return weir_meta_terminal(old->state) ? WEIR_RELEASE_STEP_START : WEIR_RELEASE_STEP_WAIT; /* STEP-2 */
+}
+
+struct weir_ha_record weir_release_step_ending(const struct weir_ha_release *release, const struct weir_meta_job *old)
+{
+    if (release->way == WEIR_RELEASE_BY_STOP) {
+        return (struct weir_ha_record){.kind = WEIR_HA_SAVEPOINT,
+                                       .job_id = old->id,
+                                       .u.savepoint = {.id = release->job_id, .dir = release->stop_dir, .then = WEIR_SAVE_THEN_FINISH,
+                                                       .failure = "", .requested_ms = release->at_ms}};
+    }
+    return (struct weir_ha_record){.kind = WEIR_HA_JOB_STATE,
+                                   .job_id = old->id,
+                                   .u.job_state = {.state = WEIR_META_CANCELLING, .attempt = old->attempt, .text = "",
+                                                   .unless_checkpointed = release->way == WEIR_RELEASE_BY_REWIND}};
+}
+
+struct weir_ha_record weir_release_step_failing(const struct weir_ha_release *release, const char *why)
+{
+    return (struct weir_ha_record){.kind = WEIR_HA_RELEASE,
+                                   .job_id = release->old_job_id,
+                                   .u.release = {.number = release->number, .status = WEIR_RELEASE_FAILED, .name = release->name,
+                                                 .job_id = release->job_id, .old_job_id = "", .failure = why}};
+}

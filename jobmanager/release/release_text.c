@@ -1,0 +1,270 @@
+#include "jobmanager/release/release_text.h"
+
+#include "common/base/buf.h"
+#include "common/base/text.h"
+#include "common/base/yaml.h"
+
+#include <ctype.h>
+#include <strings.h>
+
+/* One pass over a text, which copies it and replaces some parts. */
+struct pass {
+    const char *text; /* ends with a NUL */
+    const char *copied; /* up to here */
+    struct weir_buf out;
+    struct weir_arena *arena;
+    const char *line_start; /* YAML: of the line that was looked up last */
+    uint32_t line;
+};
+
+static bool ends_with_any(struct weir_slice name, const char *const *endings)
+{
+    for (; *endings != NULL; endings++) {
+        size_t len = strlen(*endings);
+        if (name.len >= len && strncasecmp((const char *)name.data + name.len - len, *endings, len) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool weir_release_text_is_secret(struct weir_slice option)
+{
+    static const char *const secret[] = {"password", "passwd", "secret", "secret-key", "secretkey", "token", "api-key", "api_key", "apikey",
+                                         "user-info", "credentials.key", "key.pem", "keystore.key", "jaas.config", "authorization", NULL};
+    static const char *const harmless[] = {".content-type", ".content-encoding", ".accept", ".user-agent", ".schema-id",
+                                           ".message-indexes", NULL};
+    bool is_header = option.len > 0 && memmem(option.data, option.len, ".header.", strlen(".header.")) != NULL;
+    return is_header ? !ends_with_any(option, harmless) : ends_with_any(option, secret);
+}
+
+static void hide(struct pass *pass, const char *from, const char *to)
+{
+    size_t len = to > from ? (size_t)(to - from) : 0;
+    if (from >= pass->copied && len > 0 && memmem(from, len, "${file:", 7) == NULL && memmem(from, len, "${env:", 6) == NULL) {
+        weir_buf_put(&pass->out, pass->copied, (size_t)(from - pass->copied));
+        weir_buf_put_str(&pass->out, WEIR_RELEASE_HIDDEN);
+        pass->copied = to;
+    }
+}
+
+/* Makes what this pass has written the text of the next one. */
+static void end_pass(struct pass *pass)
+{
+    weir_buf_put_str(&pass->out, pass->copied);
+    pass->text = pass->copied = pass->out.len == 0 ? "" : weir_arena_strndup(pass->arena, pass->out.data, pass->out.len);
+    weir_buf_clear(&pass->out);
+}
+
+static size_t name_length(const char *at)
+{
+    size_t len = 0;
+    while (isalnum((uint8_t)at[len]) || at[len] == '.' || at[len] == '-' || at[len] == '_') {
+        len++;
+    }
+    return len;
+}
+
+/* The closing quote, or the text's end. A single quote is escaped by itself, a double one by a backslash. */
+static const char *find_closing(const char *opening)
+{
+    const char *at = opening + 1;
+    while (*at != '\0' && (*at != *opening || (*opening != '"' && at[1] == *opening))) {
+        at += (*at == *opening || (*opening == '"' && *at == '\\')) && at[1] != '\0' ? 2 : 1;
+    }
+    return at;
+}
+
+/* --- URLs -------------------------------------------------------------------------------------- */
+
+static void hide_in_url(struct pass *pass, const char *host, const char *end)
+{
+    static const char *const signatures[] = {"key", "sig", "signature", NULL};
+    const char *path = host;
+    while (path < end && *path != '/' && *path != '?') {
+        path++;
+    }
+    const char *login_end = memrchr(host, '@', (size_t)(path - host));
+    if (login_end != NULL) {
+        const char *colon = memchr(host, ':', (size_t)(login_end - host));
+        hide(pass, colon == NULL || memchr(host, '$', (size_t)(colon - host)) != NULL ? host : colon + 1, login_end);
+    }
+    for (const char *at = host; at < end; at++) {
+        struct weir_slice name = weir_slice(at + 1, *at == '?' || *at == '&' || *at == ';' ? name_length(at + 1) : 0);
+        const char *equals = at + 1 + name.len;
+        if (name.len > 0 && equals[0] == '=' && equals[1] != '{' && (weir_release_text_is_secret(name) || ends_with_any(name, signatures))) {
+            at = equals + strcspn(equals + 1, "&;,} \t\r\n'\"");
+            hide(pass, equals + 1, at + 1);
+        }
+    }
+}
+
+static void hide_in_urls(struct pass *pass)
+{
+    for (const char *at = strstr(pass->text, "://"); at != NULL; at = strstr(at, "://")) {
+        const char *host = at + strlen("://");
+        at = host + strcspn(host, " \t\r\n'\"");
+        hide_in_url(pass, host, at);
+    }
+    end_pass(pass);
+}
+
+/* --- SQL --------------------------------------------------------------------------------------- */
+
+/* Only short comments are skipped, so that no text takes quadratic time. */
+static const char *skip_sql_space(const char *at)
+{
+    enum { SPACE_BYTES_MAX = 1024 };
+    const char *end = at + strnlen(at, SPACE_BYTES_MAX);
+    while (at != NULL && at < end && (isspace((uint8_t)*at) || strncmp(at, "--", 2) == 0 || strncmp(at, "/*", 2) == 0)) {
+        const char *closing = *at == '-' ? "\n" : *at == '/' ? "*/" : "";
+        at = closing[0] == '\0' ? at + 1 : memmem(at + 1, (size_t)(end - at - 1), closing, strlen(closing));
+        at = at == NULL ? NULL : at + strlen(closing);
+    }
+    return at == NULL ? end : at;
+}
+
+/* Finds 'name' = 'value' wherever it stands, so also in hints and comments. A name in backticks may be
+ * a column's, unless it has a dot. */
+static void hide_in_sql(struct pass *pass)
+{
+    for (const char *at = strpbrk(pass->text, "'`"); at != NULL; at = strpbrk(at + 1, "'`")) {
+        struct weir_slice name = weir_slice(at + 1, name_length(at + 1));
+        if (at[1 + name.len] != *at || !weir_release_text_is_secret(name) || (*at == '`' && memchr(name.data, '.', name.len) == NULL)) {
+            continue;
+        }
+        const char *equals = skip_sql_space(at + name.len + 2);
+        const char *value = *equals == '=' ? skip_sql_space(equals + 1) : "";
+        value += strncasecmp(value, "U&", 2) == 0 ? 2 : 0;
+        if (*value == '\'' || *value == '`') {
+            at = find_closing(value);
+            hide(pass, value + 1, at);
+            at -= *at == '\0';
+        }
+    }
+    end_pass(pass);
+}
+
+/* --- YAML -------------------------------------------------------------------------------------- */
+
+/* The bytes of the line break that begins here, by YAML's rules, or 0. */
+static size_t break_length(const char *at)
+{
+    static const char *const breaks[] = {"\r\n", "\n", "\r", "\xc2\x85", "\xe2\x80\xa8", "\xe2\x80\xa9"};
+    for (size_t i = 0; i < sizeof(breaks) / sizeof(breaks[0]); i++) {
+        if (*at == breaks[i][0] && strncmp(at, breaks[i], strlen(breaks[i])) == 0) {
+            return strlen(breaks[i]);
+        }
+    }
+    return 0;
+}
+
+/* Nodes are asked for in the order of the text. */
+static const char *find_node(struct pass *pass, const struct weir_yaml *node)
+{
+    while (pass->line < node->line && *pass->line_start != '\0') {
+        size_t len = break_length(pass->line_start);
+        pass->line += len > 0;
+        pass->line_start += len > 0 ? len : 1;
+    }
+    const char *at = pass->line_start;
+    for (uint32_t column = 1; column < node->column && *at != '\0'; column += ((uint8_t)*at & 0xc0) != 0x80) {
+        at++;
+    }
+    return at;
+}
+
+static void hide_scalar(struct pass *pass, const struct weir_yaml *node)
+{
+    const char *from = find_node(pass, node);
+    if (*from == '"' || *from == '\'') {
+        hide(pass, from + 1, find_closing(from));
+        return;
+    }
+    /* Without quotes there are no escapes, so the source has the value's characters and other spaces. */
+    const char *to = node->quoted ? from + strcspn(from, "\r\n") : from;
+    for (size_t i = 0; i < node->text.len; i++) {
+        if (!isspace(node->text.data[i])) {
+            to += strspn(to, " \t\r\n");
+            to += *to != '\0';
+        }
+    }
+    hide(pass, from, to);
+}
+
+/* Nested maps and dotted keys are the same thing. */
+static void hide_in_options(struct pass *pass, const struct weir_yaml *node, const char *name)
+{
+    if (node->kind == WEIR_YAML_SCALAR && node->text.len > 0 && weir_release_text_is_secret(weir_slice_str(name))) {
+        hide_scalar(pass, node);
+    }
+    for (size_t i = 0; node->kind != WEIR_YAML_SCALAR && i < node->count; i++) {
+        hide_in_options(pass, node->items[i],
+                        node->kind == WEIR_YAML_MAP ? weir_arena_fmt(pass->arena, "%.200s.%s", name, (const char *)node->keys[i]->text.data) : name);
+    }
+}
+
+/* Hides the rest of a comment's line behind the name of a secret and a colon. */
+static void hide_in_yaml_comments(struct pass *pass)
+{
+    bool in_comment = false;
+    for (const char *at = pass->text; *at != '\0';) {
+        struct weir_slice name = weir_slice(at, name_length(at));
+        const char *colon = at + name.len + (at[name.len] == '"' || at[name.len] == '\'');
+        in_comment = *at == '#' ? in_comment || at == pass->text || isspace((uint8_t)at[-1]) : in_comment && *at != '\n' && *at != '\r';
+        if (in_comment && *colon == ':' && weir_release_text_is_secret(name)) {
+            at = colon + strcspn(colon, "\r\n");
+            hide(pass, colon + 1 + strspn(colon + 1, " "), at);
+        } else {
+            at += name.len > 0 ? name.len : 1;
+        }
+    }
+    end_pass(pass);
+}
+
+static bool hide_in_yaml(struct pass *pass)
+{
+    const struct weir_yaml *root;
+    struct weir_error err;
+    if (weir_yaml_parse(weir_slice_str(pass->text), "job.yaml", pass->arena, &root, &err) != WEIR_OK) {
+        return false;
+    }
+    pass->line = 1;
+    pass->line_start = pass->text;
+    const struct weir_yaml *tables = weir_yaml_get(root, "tables");
+    for (size_t i = 0; tables != NULL && tables->kind != WEIR_YAML_SCALAR && i < tables->count; i++) {
+        const struct weir_yaml *options = weir_yaml_get(tables->items[i], "with");
+        if (options != NULL) {
+            hide_in_options(pass, options, "");
+        }
+    }
+    end_pass(pass);
+    hide_in_yaml_comments(pass);
+    return true;
+}
+
+const char *weir_release_text_hide(struct weir_slice text, enum weir_release_language language, struct weir_arena *arena)
+{
+    struct pass pass = {.copied = ""};
+    const char *hidden = "";
+    if (text.len == 0 || text.len > WEIR_RELEASE_TEXT_BYTES_MAX) {
+        return hidden;
+    }
+    pass.arena = weir_arena_create(0);
+    weir_buf_put_slice(&pass.out, text);
+    if (weir_text_to_utf8(&pass.out) != WEIR_OK || memchr(pass.out.data, '\0', pass.out.len) != NULL) {
+        goto out;
+    }
+    end_pass(&pass);
+    if (language == WEIR_RELEASE_SQL) {
+        hide_in_sql(&pass);
+    } else if (!hide_in_yaml(&pass)) {
+        goto out;
+    }
+    hide_in_urls(&pass);
+    hidden = weir_arena_strdup(arena, pass.text);
+out:
+    weir_buf_fini(&pass.out);
+    weir_arena_destroy(pass.arena);
+    return hidden;
+}

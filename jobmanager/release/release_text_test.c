@@ -1,0 +1,95 @@
+#include "jobmanager/release/release_text.h"
+
+#include "common/catalog/connector_desc.h"
+
+#include <check.h>
+
+#define H WEIR_RELEASE_HIDDEN
+
+struct example {
+    const char *text, *shown; /* shown: NULL if it is the text */
+};
+
+static const struct example scripts[] = {
+    {"WITH ('password' = 'a''b', 'username' = 'c')", "WITH ('password' = '" H "', 'username' = 'c')"},
+    {"'http.sink.header.X-Key' -- it's ours\n = /* x */ 'k'", "'http.sink.header.X-Key' -- it's ours\n = /* x */ '" H "'"},
+    {"-- it's gone: 'Password'='old'\nSELECT 1", "-- it's gone: 'Password'='" H "'\nSELECT 1"},
+    {"t /*+ OPTIONS(`scan.header.a` = `b`) */", "t /*+ OPTIONS(`scan.header.a` = `" H "`) */"},
+    {"'scan.token' = U&'\\0041'", "'scan.token' = U&'" H "'"},
+    {"'url' = 'https://me:pw@host/a?x=1&api_key=k&y=2'", "'url' = 'https://me:" H "@host/a?x=1&api_key=" H "&y=2'"},
+    {"'url' = 'https://tok@host:80/a@b'", "'url' = 'https://" H "@host:80/a@b'"},
+    {"'password' = 'never closed", "'password' = '" H},
+    {"'password' = '${file:/run/pw}', 'scan.header.Authorization' = 'Bearer ${env:T}'", NULL},
+    {"'url' = 'amqp://me:${file:/run/pw}@host?token=${env:T}&key={{id}}'", NULL},
+    {"'http.sink.header.Content-Type' = 'text/plain', 'protobuf.header.schema-id' = '7', 'csv.skip-header' = 'true'", NULL},
+    {"SELECT token FROM t WHERE `password` = 'x' AND m['token'] = 'y' AND 'password'", NULL},
+};
+
+static const struct example job_files[] = {
+    {"tables:\n  t:\n    columns: {token: STRING}\n    with: {ä: ö, password: a b, url: x}\n",
+     "tables:\n  t:\n    columns: {token: STRING}\n    with: {ä: ö, password: " H ", url: x}\n"},
+    {"tables:\r\n  t:\r\n    with:\r\n      scan.header:\r\n        A: \"x\\\"y\"\r\n        B: 'it''s'\r\n",
+     "tables:\r\n  t:\r\n    with:\r\n      scan.header:\r\n        A: \"" H "\"\r\n        B: '" H "'\r\n"},
+    {"tables:\n  t:\n    with:\n      ssl.key.pem: |\n        ab\n        cd\n      token:\n        one\n        two # c\n      x: y\n",
+     "tables:\n  t:\n    with:\n      ssl.key.pem: " H "\n      token:\n        " H " # c\n      x: y\n"},
+    {"job: a # password: old\ntoken: b\n", "job: a # password: " H "\ntoken: b\n"},
+    {"tables: {t: {with: {password: '${env:P}', url: 'http://h/?sig=1'}}}", "tables: {t: {with: {password: '${env:P}', url: 'http://h/?sig=" H "'}}}"},
+    {"tables: {t: {with: {password: x", ""},
+};
+
+static void check(struct example example, enum weir_release_language language)
+{
+    struct weir_arena *arena = weir_arena_create(0);
+    ck_assert_str_eq(weir_release_text_hide(weir_slice_str(example.text), language, arena), example.shown != NULL ? example.shown : example.text);
+    weir_arena_destroy(arena);
+}
+
+START_TEST(secrets_of_scripts_are_hidden_and_nothing_else)
+{
+    check(scripts[_i], WEIR_RELEASE_SQL);
+}
+END_TEST
+
+START_TEST(secrets_of_job_files_are_hidden_and_nothing_else)
+{
+    check(job_files[_i], WEIR_RELEASE_YAML);
+}
+END_TEST
+
+START_TEST(every_option_that_a_connector_calls_secret_is_one)
+{
+    uint32_t count = 0;
+    for (uint32_t i = 0; weir_option_desc_at(i) != NULL; i++) {
+        const struct weir_option_desc *option = weir_option_desc_at(i);
+        count += option->type == WEIR_OPTION_SECRET;
+        ck_assert_msg(option->type != WEIR_OPTION_SECRET || weir_release_text_is_secret(weir_slice_str(option->name)), "%s", option->name);
+    }
+    ck_assert_uint_gt(count, 5);
+}
+END_TEST
+
+START_TEST(a_text_that_is_too_long_or_has_a_nul_is_not_kept)
+{
+    struct weir_arena *arena = weir_arena_create(0);
+    char *text = memset(weir_arena_alloc(arena, WEIR_RELEASE_TEXT_BYTES_MAX + 1), 'a', WEIR_RELEASE_TEXT_BYTES_MAX + 1);
+    ck_assert_uint_eq(strlen(weir_release_text_hide(weir_slice(text, WEIR_RELEASE_TEXT_BYTES_MAX), WEIR_RELEASE_SQL, arena)),
+                      WEIR_RELEASE_TEXT_BYTES_MAX);
+    ck_assert_str_eq(weir_release_text_hide(weir_slice(text, WEIR_RELEASE_TEXT_BYTES_MAX + 1), WEIR_RELEASE_SQL, arena), "");
+    ck_assert_str_eq(weir_release_text_hide(weir_slice("abc\0d", 5), WEIR_RELEASE_SQL, arena), "");
+    weir_arena_destroy(arena);
+}
+END_TEST
+
+Suite *release_text_suite(void);
+
+Suite *release_text_suite(void)
+{
+    Suite *suite = suite_create("release_text");
+    TCase *tcase = tcase_create("release_text");
+    tcase_add_loop_test(tcase, secrets_of_scripts_are_hidden_and_nothing_else, 0, sizeof(scripts) / sizeof(scripts[0]));
+    tcase_add_loop_test(tcase, secrets_of_job_files_are_hidden_and_nothing_else, 0, sizeof(job_files) / sizeof(job_files[0]));
+    tcase_add_test(tcase, every_option_that_a_connector_calls_secret_is_one);
+    tcase_add_test(tcase, a_text_that_is_too_long_or_has_a_nul_is_not_kept);
+    suite_add_tcase(suite, tcase);
+    return suite;
+}

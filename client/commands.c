@@ -175,6 +175,44 @@ const struct weir_command weir_commands[] = {
         .run = weir_cmd_stop,
     },
     {
+        .name = "release",
+        .operands = "JOB (FILE... | --back N) [--dry-run]",
+        .help = "replace a job's text and keep its state",
+        .details =
+            "Stops the job with a savepoint and starts the new text from it, under the same\n"
+            "name. The text is planned first, and nothing stops if it is wrong or if state\n"
+            "would be lost. Waits until the new job runs, and prints its id.\n"
+            "\n"
+            "With --back an earlier release runs again, from the newest state that fits it.\n",
+        .examples =
+            "  weir release totals totals.sql --dry-run\n"
+            "  weir release totals totals.sql\n"
+            "  weir release totals --back 6\n",
+        .operand = WEIR_OPERAND_JOB,
+        .operands_min = 1,
+        .operands_max = WEIR_OPTIONS_OPERANDS_MAX - 1,
+        .options = WEIR_OPTION_DRY_RUN | WEIR_OPTION_BACK | WEIR_OPTION_SCRATCH | WEIR_OPTION_ALLOW_LOSS |
+                   WEIR_OPTION_ALLOW_DUPLICATES | WEIR_OPTION_PARALLELISM | WEIR_OPTION_DETACHED,
+        .remote = true,
+        .run = weir_cmd_release,
+    },
+    {
+        .name = "releases",
+        .operands = "JOB [N]",
+        .help = "list a job's releases, or print the text of one",
+        .details =
+            "Lists the newest ten releases of a job, or prints the text of release N.\n"
+            "Secrets that were written out in a text are hidden.\n",
+        .examples =
+            "  weir releases totals\n"
+            "  weir releases totals 6 > totals.sql\n",
+        .operand = WEIR_OPERAND_JOB,
+        .operands_min = 1,
+        .operands_max = 2,
+        .remote = true,
+        .run = weir_cmd_releases,
+    },
+    {
         .name = "savepoint",
         .operands = "[--from] JOB [DIR]",
         .help = "save a job's state in a folder",

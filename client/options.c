@@ -22,6 +22,10 @@ static const struct weir_flag rows[] = {
     {"-n", "--allow-non-restored-state", WEIR_OPTION_ALLOW_LOSS, NULL, "leave out state that cannot be restored"},
     {NULL, "--from", WEIR_OPTION_FROM, NULL, "copy a checkpoint that was kept"},
     {NULL, "--against", WEIR_OPTION_AGAINST, "JOB", "the job, or the savepoint, to compare with"},
+    {NULL, "--dry-run", WEIR_OPTION_DRY_RUN, NULL, "only say what would happen"},
+    {NULL, "--back", WEIR_OPTION_BACK, "N", "go back to release N"},
+    {NULL, "--scratch", WEIR_OPTION_SCRATCH, NULL, "start without the old job's state"},
+    {NULL, "--allow-duplicates", WEIR_OPTION_ALLOW_DUPLICATES, NULL, "accept results that are written twice"},
     {NULL, "--config", WEIR_OPTION_CONFIG, "FILE", "the file of settings"},
     {"-D", NULL, WEIR_OPTION_DEFINE, "KEY=VALUE", "one setting; beats the file"},
     {NULL, "--nodes", WEIR_OPTION_NODES, "ROLE:N,...", "how many nodes of each role"},
@@ -128,6 +132,8 @@ static enum weir_rc set(struct weir_options *options, enum weir_option_bit bit, 
             return weir_error_set(err, WEIR_INVALID, "-s needs the path of a savepoint, and is empty");
         }
         return set_once("-s", value, &options->savepoint, err);
+    case WEIR_OPTION_BACK:
+        return set_number("--back", value, INT32_MAX, &options->back, err);
     case WEIR_OPTION_AGAINST:
         return set_once("--against", value, &options->against, err);
     case WEIR_OPTION_DEFINE:
@@ -163,6 +169,9 @@ static enum weir_rc set(struct weir_options *options, enum weir_option_bit bit, 
     case WEIR_OPTION_WATCH:
     case WEIR_OPTION_ALLOW_LOSS:
     case WEIR_OPTION_FROM:
+    case WEIR_OPTION_DRY_RUN:
+    case WEIR_OPTION_SCRATCH:
+    case WEIR_OPTION_ALLOW_DUPLICATES:
     case WEIR_OPTION_HELP:
     case WEIR_OPTION_VERSION:
         break;

@@ -33,6 +33,10 @@ enum weir_option_bit {
     WEIR_OPTION_ALLOW_LOSS = 1 << 25,
     WEIR_OPTION_FROM = 1 << 26,
     WEIR_OPTION_AGAINST = 1 << 27,
+    WEIR_OPTION_DRY_RUN = 1 << 21,
+    WEIR_OPTION_BACK = 1 << 22,
+    WEIR_OPTION_SCRATCH = 1 << 23,
+    WEIR_OPTION_ALLOW_DUPLICATES = 1 << 28,
     WEIR_OPTION_NODES = 1 << 16,
     WEIR_OPTION_NODE = 1 << 17,
     WEIR_OPTION_HOSTS = 1 << 18,
@@ -54,6 +58,7 @@ const struct weir_flag *weir_flag_at(size_t i);
 
 struct weir_options {
     uint32_t given;          /* weir_option_bit */
+    uint32_t back;           /* 0 = not given */
     uint32_t parallelism;    /* 0 = not given */
     const char *jobmanagers; /* NULL = not given */
     const char *config_file; /* NULL = not given */

@@ -94,6 +94,7 @@ struct weir_jm {
     struct weir_jm_replacement replacement;
     struct weir_jm_release releases[WEIR_JM_RELEASES_MAX];
     struct weir_level_raise raise;
+    struct weir_hmap *release_efforts; /* jm_releases.c; NULL until it is needed */
     struct weir_buf known;    /* what jm_known.c has on the disk */
     int64_t known_retry_ms;
     struct {
@@ -213,6 +214,15 @@ void weir__jm_results_fini(struct weir_jm *jm);
 void weir__jm_savepoint_disk(struct weir_jm *jm, const struct weir_effect *effect);
 void weir__jm_submit_checking_start(struct weir_jm *jm, const char *job_id, const struct weir_jobgraph *graph,
                                     struct weir_slice encoded, const uint64_t hash[2], weir_jm_done_fn *done, void *ctx);
+
+/* jm_releases.c. cancel: if a release is replacing the job, fails that release, then cancels the job,
+ * and returns true. */
+void weir__jm_releases_tick(struct weir_jm *jm);
+int64_t weir__jm_releases_deadline_ms(const struct weir_jm *jm);
+bool weir__jm_releases_cancel(struct weir_jm *jm, struct weir_slice job_id, bool skip_drain, weir_jm_done_fn *done, void *ctx);
+void weir__jm_releases_fini(struct weir_jm *jm);
+/* jm_views.c: fails if the job would use an inbox or a pipeline that a job of another name uses. */
+enum weir_rc weir__jm_check_rivals(struct weir_jm *jm, const struct weir_jobgraph *graph, struct weir_error *err) WEIR_CHECKED;
 
 /* jm_panels.c. watch gives the dashboard's cache, borrowed as a view is; with `refresh` it starts the
  * queries that are due. check_tables says which table of a new dashboard cannot be asked. */

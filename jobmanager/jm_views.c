@@ -172,7 +172,7 @@ static enum weir_rc check_apart(const struct weir_jobgraph *job, const struct we
 }
 
 /* A running job of the same name is left to the dispatcher: it may be this very submission. */
-static enum weir_rc check_rivals(struct weir_jm *jm, const struct weir_jobgraph *graph, struct weir_error *err)
+enum weir_rc weir__jm_check_rivals(struct weir_jm *jm, const struct weir_jobgraph *graph, struct weir_error *err)
 {
     bool may_clash = weir_pipeline_is_used_by(graph);
     for (uint32_t v = 0; v < graph->nvertices; v++) {
@@ -196,7 +196,7 @@ void weir_jm_graph_submit(struct weir_jm *jm, const char *job_id, const struct w
 {
     weir_owner_assert(&jm->owner);
     struct weir_error clash;
-    if (check_rivals(jm, graph, &clash) != WEIR_OK) {
+    if (weir__jm_check_rivals(jm, graph, &clash) != WEIR_OK) {
         done(ctx, clash.rc, &clash);
         return;
     }
@@ -307,7 +307,9 @@ void weir_jm_submit(struct weir_jm *jm, struct weir_slice job_id, struct weir_sl
 void weir_jm_cancel(struct weir_jm *jm, struct weir_slice job_id, bool skip_drain, weir_jm_done_fn *done, void *ctx)
 {
     weir_owner_assert(&jm->owner);
-    weir_dispatcher_cancel(jm->dispatcher, job_id, skip_drain, weir__jm_now(jm), done, ctx);
+    if (!weir__jm_releases_cancel(jm, job_id, skip_drain, done, ctx)) {
+        weir_dispatcher_cancel(jm->dispatcher, job_id, skip_drain, weir__jm_now(jm), done, ctx);
+    }
 }
 
 void weir_jm_tm_logs(struct weir_jm *jm, struct weir_slice tm_id, struct weir_slice contains, uint32_t lines_max, weir_jm_logs_fn *done, void *ctx)

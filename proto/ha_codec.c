@@ -217,6 +217,7 @@ static Weir__Ha__Record *encode_record(const struct weir_ha_record *record, stru
         to->job_state->attempt = record->u.job_state.attempt;
         to->job_state->text = unconst(record->u.job_state.text);
         to->job_state->skip_drain = record->u.job_state.skip_drain;
+        to->job_state->unless_checkpointed = record->u.job_state.unless_checkpointed;
         break;
     case WEIR_HA_JOB_DROP:
         to->job_drop = weir_arena_alloc(arena, sizeof(*to->job_drop));
@@ -248,6 +249,9 @@ static Weir__Ha__Record *encode_record(const struct weir_ha_record *record, stru
         break;
     case WEIR_HA_PAST:
         to->past = weir_pb_bytes(record->u.past);
+        break;
+    case WEIR_HA_RELEASE:
+        to->release = (Weir__Release__Release *)weir_release_record_encode(&record->u.release, arena);
         break;
     case WEIR_HA_SAVEPOINT:
         to->savepoint = encode_savepoint(&record->u.savepoint, arena);
@@ -330,6 +334,15 @@ static void decode_attempt(const Weir__Ha__Attempt *from, struct weir_arena *are
     record->u.attempt.run = from->run;
     record->u.attempt.sources = sources;
     record->u.attempt.nsources = (uint32_t)from->n_sources;
+}
+
+static void decode_job_state(const Weir__Ha__JobState *from, struct weir_arena *arena, struct weir_ha_record *record)
+{
+    record->u.job_state.state = from->state;
+    record->u.job_state.attempt = from->attempt;
+    record->u.job_state.text = weir_arena_strdup(arena, from->text);
+    record->u.job_state.skip_drain = from->skip_drain;
+    record->u.job_state.unless_checkpointed = from->unless_checkpointed;
 }
 
 static void decode_ckpt_complete(const Weir__Ha__CheckpointComplete *from, struct weir_arena *arena, struct weir_ha_record *record)
@@ -419,10 +432,7 @@ static enum weir_rc decode_record(const Weir__Ha__Record *from, struct weir_aren
         decode_attempt(from->attempt, arena, &record);
         break;
     case WEIR__HA__RECORD__BODY_JOB_STATE:
-        record.u.job_state.state = from->job_state->state;
-        record.u.job_state.attempt = from->job_state->attempt;
-        record.u.job_state.text = weir_arena_strdup(arena, from->job_state->text);
-        record.u.job_state.skip_drain = from->job_state->skip_drain;
+        decode_job_state(from->job_state, arena, &record);
         break;
     case WEIR__HA__RECORD__BODY_JOB_DROP:
         break;
@@ -459,6 +469,9 @@ static enum weir_rc decode_record(const Weir__Ha__Record *from, struct weir_aren
         break;
     case WEIR__HA__RECORD__BODY_PAST:
         record.u.past = from_binary(arena, from->past);
+        break;
+    case WEIR__HA__RECORD__BODY_RELEASE:
+        record.u.release = weir_release_record_decode(&from->release->base, arena);
         break;
     case WEIR__HA__RECORD__BODY_SAVEPOINT:
         record.u.savepoint = decode_savepoint(from->savepoint, arena);

@@ -13,6 +13,7 @@
 #include "common/base/buf.h"
 #include "common/base/error.h"
 #include "common/catalog/stored_catalog.h"
+#include "proto/release_record.h"
 #include "proto/remarks_codec.h"
 
 enum { WEIR_HA_VERSION = 1 };
@@ -32,6 +33,7 @@ enum weir_ha_kind {
     WEIR_HA_CATALOG = 21,
     WEIR_HA_SAVEPOINT = 30,
     WEIR_HA_PAST = 76,
+    WEIR_HA_RELEASE = 90,
     WEIR_HA_DASHBOARD = 50,
 };
 
@@ -111,6 +113,7 @@ struct weir_ha_record {
             uint32_t attempt;
             const char *text;
             bool skip_drain; /* CANCELLING */
+            bool unless_checkpointed; /* CANCELLING: ignored if the job has a completed checkpoint */
         } job_state;
         struct {
             uint32_t attempt;
@@ -149,6 +152,7 @@ struct weir_ha_record {
         struct weir_ha_bounds bounds;
         struct weir_ha_savepoint savepoint;
         struct weir_slice past; /* jobmanager/ha/meta_past.h */
+        struct weir_ha_release release;
         struct weir_ha_dashboard dashboard;
     } u;
 };

@@ -22,6 +22,7 @@ struct weir_meta {
     struct weir_event_list events;
     struct weir_stored_catalog catalog;
     struct weir_meta_dashboards dashboards;
+    struct weir_meta_releases releases;
 };
 
 struct weir_meta *weir_meta_create(void)
@@ -95,6 +96,7 @@ static void clear(struct weir_meta *meta)
     weir_event_list_clear(&meta->events);
     weir_stored_catalog_fini(&meta->catalog);
     weir_meta_dashboards_fini(&meta->dashboards);
+    weir_meta_releases_fini(&meta->releases);
     meta->epoch = 0;
     meta->level = WEIR_LEVEL_0_1;
     meta->level_held = false;
@@ -121,7 +123,8 @@ static struct weir_meta_job *find(const struct weir_meta *meta, const char *id)
 static enum weir_meta_change apply_submit(struct weir_meta *meta, const struct weir_ha_record *record)
 {
     bool named = weir_meta_job_named(meta, weir_slice_str(record->u.submit.name)) != NULL;
-    if (record->job_id[0] == '\0' || find(meta, record->job_id) != NULL || named) {
+    if (record->job_id[0] == '\0' || find(meta, record->job_id) != NULL || named ||
+        !weir_meta_releases_admit_job(&meta->releases, record->job_id, record->u.submit.name)) {
         return WEIR_META_IGNORED;
     }
     struct weir_meta_job *job = weir_calloc(1, sizeof(*job));
@@ -269,6 +272,7 @@ static enum weir_meta_change apply_state(struct weir_meta *meta, const struct we
     case WEIR_META_CANCELLING:
         skip_drain = record->u.job_state.skip_drain;
         fits = job->state != WEIR_META_CANCELLING || (skip_drain && !job->skip_drain);
+        fits = fits && !(record->u.job_state.unless_checkpointed && job->nckpts > 0);
         break;
     case WEIR_META_CANCELED:
         skip_drain = job->skip_drain;
@@ -409,6 +413,23 @@ static enum weir_meta_change apply_past(struct weir_meta *meta, const struct wei
     return changed ? WEIR_META_PAST_CHANGED : WEIR_META_IGNORED;
 }
 
+/* (META-15) */
+static enum weir_meta_change apply_release(struct weir_meta *meta, const struct weir_ha_release *release, bool restoring)
+{
+    const struct weir_meta_job *old = find(meta, release->old_job_id);
+    struct weir_meta_release_jobs jobs = {.has_job = find(meta, release->job_id) != NULL};
+    if (old != NULL && !restoring) {
+        const struct weir_meta_job *named = weir_meta_job_named(meta, weir_slice_str(old->name));
+        jobs.old_name = old->name;
+        jobs.old_graph = old->graph;
+        jobs.old_submitted_ms = old->submitted_ms;
+        jobs.name_is_taken = named != NULL && named != old;
+    }
+    bool changed = meta->level >= WEIR_LEVEL_0_4 && (restoring ? weir_meta_releases_restore(&meta->releases, release, jobs.has_job)
+                                                               : weir_meta_releases_apply(&meta->releases, release, &jobs));
+    return changed ? WEIR_META_RELEASE_CHANGED : WEIR_META_IGNORED;
+}
+
 static enum weir_meta_change apply_drop(struct weir_meta *meta, const struct weir_ha_record *record)
 {
     struct weir_meta_job *job = find(meta, record->job_id);
@@ -423,6 +444,7 @@ static enum weir_meta_change apply_drop(struct weir_meta *meta, const struct wei
     }
     memmove(&meta->jobs[at], &meta->jobs[at + 1], (meta->njobs - at - 1) * sizeof(meta->jobs[0]));
     meta->njobs--;
+    weir_meta_releases_forget_job(&meta->releases, job->id);
     job_destroy(job);
     return WEIR_META_DROPPED;
 }
@@ -551,6 +573,8 @@ static enum weir_meta_change apply(struct weir_meta *meta, const struct weir_ha_
         return apply_level(meta, record);
     case WEIR_HA_SAVEPOINT:
         return apply_savepoint(meta, record, restoring);
+    case WEIR_HA_RELEASE:
+        return apply_release(meta, &record->u.release, restoring);
     case WEIR_HA_DASHBOARD:
         return apply_dashboard(meta, record);
     case WEIR_HA_CATALOG:
@@ -691,7 +715,7 @@ void weir_meta_snapshot(const struct weir_meta *meta, struct weir_buf *out)
 {
     enum { PER_JOB_MAX = 7 }; /* and its checkpoints, regions and savepoints */
     struct weir_arena *arena = weir_arena_create(0);
-    size_t records_max = 4 + meta->nmembers + meta->dashboards.count + PER_JOB_MAX * meta->njobs;
+    size_t records_max = 4 + meta->nmembers + meta->dashboards.count + meta->releases.count + PER_JOB_MAX * meta->njobs;
     for (size_t i = 0; i < meta->njobs; i++) {
         records_max += meta->jobs[i]->nckpts + meta->jobs[i]->nregions + meta->jobs[i]->savepoints.count;
     }
@@ -720,6 +744,7 @@ void weir_meta_snapshot(const struct weir_meta *meta, struct weir_buf *out)
         records[count++] = (struct weir_ha_record){
             .kind = WEIR_HA_PAST, .epoch = meta->epoch, .job_id = "", .u.past = weir_meta_past_encode_events(&meta->events, arena)};
     }
+    weir_meta_releases_snapshot(&meta->releases, meta->epoch, records, &count);
     if (meta->catalog.version > 0) {
         records[count++] =
             (struct weir_ha_record){.kind = WEIR_HA_CATALOG, .epoch = meta->epoch, .job_id = "", .u.catalog = meta->catalog};
@@ -776,6 +801,11 @@ const struct weir_meta_dashboards *weir_meta_dashboards(const struct weir_meta *
 const struct weir_event_list *weir_meta_events(const struct weir_meta *meta)
 {
     return &meta->events;
+}
+
+const struct weir_meta_releases *weir_meta_releases(const struct weir_meta *meta)
+{
+    return &meta->releases;
 }
 
 const struct weir_stored_catalog *weir_meta_catalog(const struct weir_meta *meta)

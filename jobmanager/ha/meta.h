@@ -31,6 +31,7 @@
  *     makes the job CANCELLING, and only such a job can go from there to FINISHED.
  * [META-14] Events and the jobs' pasts are kept from WEIR_LEVEL_0_4 on. No other record's condition
  *     depends on them.
+ * [META-15] A release counts only from WEIR_LEVEL_0_4 on, and as meta_releases.h says.
  */
 #ifndef WEIR_JOBMANAGER_HA_META_H
 #define WEIR_JOBMANAGER_HA_META_H
@@ -38,6 +39,7 @@
 #include "common/base/level.h"
 #include "jobmanager/ha/meta_dashboards.h"
 #include "jobmanager/ha/meta_past.h"
+#include "jobmanager/ha/meta_releases.h"
 #include "jobmanager/ha/meta_savepoints.h"
 #include "proto/ha_codec.h"
 
@@ -147,6 +149,7 @@ enum weir_meta_change {
     WEIR_META_CATALOG_CHANGED,
     WEIR_META_DASHBOARD_CHANGED,
     WEIR_META_SAVEPOINT_CHANGED,
+    WEIR_META_RELEASE_CHANGED,
 };
 
 /* Applies a record. Never fails: a record that does not fit is IGNORED, on every JobManager alike. */
@@ -166,6 +169,7 @@ bool weir_meta_level_held(const struct weir_meta *meta);
 const struct weir_stored_catalog *weir_meta_catalog(const struct weir_meta *meta);
 const struct weir_event_list *weir_meta_events(const struct weir_meta *meta);
 const struct weir_meta_dashboards *weir_meta_dashboards(const struct weir_meta *meta);
+const struct weir_meta_releases *weir_meta_releases(const struct weir_meta *meta);
 
 /* Jobs in order of submission. Borrowed until the next apply or restore. */
 uint32_t weir_meta_job_count(const struct weir_meta *meta);

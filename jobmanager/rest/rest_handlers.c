@@ -23,6 +23,7 @@
 #include "jobmanager/rest/rest_metrics.h"
 #include "jobmanager/rest/rest_openapi.h"
 #include "jobmanager/rest/rest_rejected.h"
+#include "jobmanager/rest/rest_releases.h"
 #include "jobmanager/rest/rest_request.h"
 #include "jobmanager/rest/rest_results.h"
 #include "jobmanager/rest/rest_savepoints.h"
@@ -403,6 +404,7 @@ static bool is_job_id(const char *text)
 struct submission {
     struct weir_rest_request *request;
     char job_id[WEIR_JOB_ID_TEXT + 1];
+    uint32_t parallelism;
     struct weir_buf warnings; /* one a line */
 };
 
@@ -433,6 +435,14 @@ static void submission_on_done(void *ctx, enum weir_rc rc, const struct weir_err
     }
     weir_buf_fini(&submission->warnings);
     weir_free(submission);
+}
+
+static void submission_on_submitted(void *ctx, enum weir_rc rc, const struct weir_error *err)
+{
+    struct submission *s = ctx;
+    if (rc != WEIR_OK || !weir_rest_releases_keep_job_file(s->request, s->job_id, s->parallelism, submission_on_done, s)) {
+        submission_on_done(s, rc, err);
+    }
 }
 
 /* YAML is what we take; Flink's own submissions (multipart with Java objects) are told so. */
@@ -476,10 +486,11 @@ static void post_jobs(struct weir_rest_request *request)
     }
     struct submission *submission = weir_calloc(1, sizeof(*submission));
     submission->request = request;
+    submission->parallelism = parallelism;
     memcpy(submission->job_id, job_id, sizeof(submission->job_id));
     weir_jm_submit(request->jm, weir_slice_str(submission->job_id), weir_http_request_body(request->http),
                    weir_slice_str(name != NULL ? name : "job.yaml"), parallelism, start, &submission->warnings,
-                   submission_on_done, submission);
+                   submission_on_submitted, submission);
 }
 
 static void cancel_on_done(void *ctx, enum weir_rc rc, const struct weir_error *err)
@@ -610,6 +621,8 @@ const struct weir_rest_route weir_rest_routes[] = {
     {"POST", "/jobs/:jobid/savepoints", weir_rest_savepoints_post, WEIR_REST_LEADER},
     {"GET", "/jobs/:jobid/savepoints/:triggerid", weir_rest_savepoints_get, WEIR_REST_LEADER},
     {"POST", "/jobs/:jobid/stop", weir_rest_savepoints_stop, WEIR_REST_LEADER},
+    {"GET", "/jobs/:jobid/releases", weir_rest_releases_get, WEIR_REST_LEADER},
+    {"POST", "/jobs/:jobid/releases", weir_rest_releases_post, WEIR_REST_LEADER},
     {"POST", "/savepoints", weir_rest_savepoints_from, WEIR_REST_LEADER},
     {"POST", "/savepoint-disposal", weir_rest_savepoints_dispose, WEIR_REST_LEADER},
     {"GET", "/savepoint-disposal/:triggerid", weir_rest_savepoints_get_disposal, WEIR_REST_LEADER},

@@ -246,6 +246,8 @@ static enum weir_rc plan_question(struct weir_script *script, const struct quest
         return weir_error_set(err, WEIR_INVALID, "\"from\" is %" PRIu32 ", but the script has %" PRIu32 " statements",
                               question->from, script->plan->nresults);
     }
+    script->session = weir_arena_slice(script->plan->owner->arena, question->session);
+    script->parallelism = question->parallelism;
     script->from = question->from;
     script->end = end_of_request(script->plan, question->from);
     if (!options->only_checks) {

@@ -30,6 +30,8 @@ struct weir_script {
     struct weir_script_job *jobs; /* one for each result of the plan */
     uint32_t from, end;           /* the statements that this request covers */
     uint64_t hash[2];             /* of all that the graphs were planned from */
+    struct weir_slice session;    /* as the request gave it; owned by the plan */
+    uint32_t parallelism;         /* as the request gave it, or 0 */
 };
 
 struct weir_script_options {

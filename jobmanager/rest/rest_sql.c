@@ -6,6 +6,7 @@
 #include "common/net/http_server.h"
 #include "jobmanager/jm_history.h"
 #include "jobmanager/jm_savepoints.h"
+#include "jobmanager/rest/rest_releases.h"
 #include "jobmanager/rest/rest_script_json.h"
 
 #include <inttypes.h>
@@ -82,6 +83,14 @@ static void statement_on_done(void *ctx, enum weir_rc rc, const struct weir_erro
     } else {
         weir_sql_problem(&plan->problems, plan->results[execution->at].pos, "%s", err->text);
         finish(execution, weir_rest_status(rc));
+    }
+}
+
+static void submit_on_done(void *ctx, enum weir_rc rc, const struct weir_error *err)
+{
+    struct execution *execution = ctx;
+    if (rc != WEIR_OK || !weir_rest_releases_keep_script(execution->request, &execution->script, execution->at, statement_on_done, ctx)) {
+        statement_on_done(ctx, rc, err);
     }
 }
 
@@ -186,7 +195,7 @@ static void run_statements(struct execution *execution)
         case WEIR_SQL_RESULT_STOP_JOB: stop_job(execution, result->job_id); return;
         case WEIR_SQL_RESULT_JOB:
         case WEIR_SQL_RESULT_SELECT:
-            weir_jm_graph_submit(jm, job->id, result->graph, weir_buf_slice(&job->graph), script->hash, statement_on_done,
+            weir_jm_graph_submit(jm, job->id, result->graph, weir_buf_slice(&job->graph), script->hash, submit_on_done,
                                  execution);
             return;
         }

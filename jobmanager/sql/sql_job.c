@@ -99,6 +99,12 @@ struct weir_sql_result weir_sql_job_plan(struct weir_sql_session *session, const
     if (result.graph == NULL) {
         return result;
     }
+    if (result.kind == WEIR_SQL_RESULT_JOB) {
+        struct weir_buf text = {0};
+        (void)weir_plan_explain(plan, WEIR_PLAN_TEXT, &text);
+        result.explain = weir_arena_strndup(session->arena, text.data, text.len);
+        weir_buf_fini(&text);
+    }
     const char *sync = weir_sql_settings_get(&session->settings, "table.dml-sync");
     result.wait = sync != NULL && strcasecmp(sync, "true") == 0;
     result.updating = weir_plan_is_updating(plan);

@@ -3,6 +3,7 @@
  */
 #include "common/base/mem.h"
 #include "jobmanager/jobfile/jobfile.h"
+#include "jobmanager/release/release_text.h"
 #include "proto/plan_codec.h"
 #include "tests/fuzz/fuzz.h"
 
@@ -19,6 +20,9 @@ static void destroy(void *state)
 static void run(void *state, struct weir_slice input)
 {
     static const char name[] = "job.yaml";
+    struct weir_arena *shown = weir_arena_create(0);
+    (void)weir_release_text_hide(input, WEIR_RELEASE_YAML, shown);
+    weir_arena_destroy(shown);
     struct weir_jobgraph *graph = NULL;
     struct weir_error err = {0};
     if (weir_jobfile_plan(input, name, 0, state, &graph, &err) != WEIR_OK) {

@@ -3,6 +3,7 @@
  * it gives problems, or graphs that TaskManagers accept and a session that can be used again.
  */
 #include "common/sql/sql_script.h"
+#include "jobmanager/release/release_text.h"
 #include "jobmanager/sql/sql_plan.h"
 #include "proto/plan_codec.h"
 #include "tests/fuzz/fuzz.h"
@@ -56,6 +57,9 @@ static struct weir_slice first_statements(struct weir_slice input)
 static void run(void *state, struct weir_slice input)
 {
     input = first_statements(input);
+    struct weir_arena *shown = weir_arena_create(0);
+    (void)weir_release_text_hide(input, WEIR_RELEASE_SQL, shown);
+    weir_arena_destroy(shown);
     size_t first_bytes = 0;
     (void)weir_sql_script_cut(input, &first_bytes);
     weir_assert(first_bytes <= input.len);

@@ -1,12 +1,28 @@
 #include "jobmanager/rest/rest_metrics.h"
 
-#include "common/base/buf.h"
+#include "common/base/mem.h"
+#include "common/base/vec.h"
 #include "common/plan/table_health.h"
 
 #include <inttypes.h>
+#include <math.h>
+
+/* A subject with its labels, which are written once and used by all metrics of its scope. */
+struct labelled {
+    struct weir_metric_subject subject;
+    size_t labels_start, labels_end; /* in exposition.labels */
+};
+
+struct exposition {
+    struct {
+        struct labelled *items;
+        size_t count, cap;
+    } scopes[WEIR_METRIC_SCOPE_COUNT_];
+    struct weir_buf labels;
+};
 
 /* Label values escape backslash, quote and newline. */
-static void put_label(struct weir_buf *out, const char *name, const char *value, const char *separator)
+static void put_label(struct weir_buf *out, const char *separator, const char *name, const char *value)
 {
     weir_buf_put_fmt(out, "%s%s=\"", separator, name);
     for (const char *c = value != NULL ? value : ""; *c != '\0'; c++) {
@@ -22,195 +38,108 @@ static void put_label(struct weir_buf *out, const char *name, const char *value,
     weir_buf_put_u8(out, '"');
 }
 
-static void put_type(struct weir_buf *out, const char *name, const char *help)
+static void put_task_labels(struct weir_buf *out, enum weir_metric_scope scope, const struct weir_metric_subject *of)
 {
-    weir_buf_put_fmt(out, "# HELP %s %s\n# TYPE %s gauge\n", name, help, name);
-}
-
-static void put_single(struct weir_buf *out, const char *name, const char *help, uint64_t value)
-{
-    put_type(out, name, help);
-    weir_buf_put_fmt(out, "%s %" PRIu64 "\n", name, value);
-}
-
-struct metric {
-    const char *name;
-    const char *help;
-    size_t offset; /* of 64 bits in weir_task_counters or weir_table_health */
-};
-
-/* Gauges, as Flink's reporter types them: a restart sets them back. */
-static const struct metric task_metrics[] = {
-    {"flink_taskmanager_job_task_numRecordsIn", "records received", offsetof(struct weir_task_counters, records_in)},
-    {"flink_taskmanager_job_task_numRecordsOut", "records emitted", offsetof(struct weir_task_counters, records_out)},
-    {"flink_taskmanager_job_task_numBytesIn", "bytes received", offsetof(struct weir_task_counters, bytes_in)},
-    {"flink_taskmanager_job_task_numBytesOut", "bytes emitted", offsetof(struct weir_task_counters, bytes_out)},
-    {"flink_taskmanager_job_task_accumulateBusyTimeMs", "time spent working", offsetof(struct weir_task_counters, busy_ms)},
-    {"flink_taskmanager_job_task_accumulateIdleTimeMs", "time without input", offsetof(struct weir_task_counters, idle_ms)},
-    {"flink_taskmanager_job_task_accumulateBackPressuredTimeMs", "time without room for output",
-     offsetof(struct weir_task_counters, backpressured_ms)},
-    {"flink_taskmanager_job_task_numLateRecordsDropped", "records behind the watermark, dropped",
-     offsetof(struct weir_task_counters, late_dropped)},
-    {"weir_taskmanager_job_task_numErrorsSkipped", "bad records skipped", offsetof(struct weir_task_counters, errors_skipped)},
-    {"weir_taskmanager_job_task_numIdleSplits", "splits that the watermark does not wait for",
-     offsetof(struct weir_task_counters, idle_splits)},
-    {"weir_taskmanager_job_task_numIdleSplitRecords", "records of splits that were idle",
-     offsetof(struct weir_task_counters, idle_split_rows)},
-    {"weir_taskmanager_job_task_numFilesLost", "files that vanished before their end was read",
-     offsetof(struct weir_task_counters, files_lost)},
-    {"weir_taskmanager_job_task_stateBytes", "size of the state", offsetof(struct weir_task_counters, state_bytes)},
-};
-
-static void put_task_labels(struct weir_buf *out, const struct weir_job_view *job, const struct weir_task_view *task)
-{
-    bool known = job->graph != NULL && task->vertex < job->graph->nvertices;
-    put_label(out, "job_id", job->id, "{");
-    put_label(out, "job_name", job->name, ",");
-    put_label(out, "task_id", known ? job->graph->vertices[task->vertex].id : "", ",");
-    put_label(out, "task_name", known ? job->graph->vertices[task->vertex].name : "", ",");
-    weir_buf_put_fmt(out, ",subtask_index=\"%" PRIu32 "\",task_attempt_num=\"%" PRIu32 "\"", task->subtask, task->attempt);
-    put_label(out, "tm_id", task->tm_id, ",");
-    weir_buf_put_str(out, "} ");
-}
-
-static void put_task_metric(struct weir_buf *out, const struct weir_rest_cluster *cluster, const struct metric *metric)
-{
-    put_type(out, metric->name, metric->help);
-    for (uint32_t j = 0; j < cluster->njobs; j++) {
-        const struct weir_job_view *job = &cluster->jobs[j];
-        for (uint32_t i = 0; i < job->ntasks; i++) {
-            uint64_t value;
-            memcpy(&value, (const char *)&job->tasks[i].counters + metric->offset, sizeof(value));
-            weir_buf_put_str(out, metric->name);
-            put_task_labels(out, job, &job->tasks[i]);
-            weir_buf_put_fmt(out, "%" PRIu64 "\n", value);
-        }
+    const struct weir_jobgraph *graph = of->job->graph;
+    bool known = graph != NULL && of->task->vertex < graph->nvertices;
+    put_label(out, ",", "task_id", known ? graph->vertices[of->task->vertex].id : "");
+    put_label(out, ",", "task_name", known ? graph->vertices[of->task->vertex].name : "");
+    weir_buf_put_fmt(out, ",subtask_index=\"%" PRIu32 "\",task_attempt_num=\"%" PRIu32 "\"", of->task->subtask, of->task->attempt);
+    put_label(out, ",", "tm_id", of->task->tm_id);
+    const struct weir_opspec *op = weir_metric_operator(scope, of);
+    if (op != NULL) {
+        put_label(out, ",", "operator_name", op->name);
     }
 }
 
-static void put_watermarks(struct weir_buf *out, const struct weir_rest_cluster *cluster)
+static void put_labels(struct weir_buf *out, enum weir_metric_scope scope, const struct weir_metric_subject *of)
 {
-    static const char name[] = "flink_taskmanager_job_task_currentInputWatermark";
-    put_type(out, name, "event time reached, in epoch milliseconds");
-    for (uint32_t j = 0; j < cluster->njobs; j++) {
-        const struct weir_job_view *job = &cluster->jobs[j];
-        for (uint32_t i = 0; i < job->ntasks; i++) {
-            weir_buf_put_str(out, name);
-            put_task_labels(out, job, &job->tasks[i]);
-            weir_buf_put_fmt(out, "%" PRId64 "\n", job->tasks[i].counters.watermark_ms);
-        }
+    if (of->tm != NULL) {
+        put_label(out, "{", "tm_id", of->tm->id);
+        weir_buf_put_u8(out, '}');
     }
+    if (of->job == NULL) {
+        return;
+    }
+    put_label(out, "{", "job_id", of->job->id);
+    put_label(out, ",", "job_name", of->job->name);
+    if (of->task != NULL) {
+        put_task_labels(out, scope, of);
+    }
+    if (of->table != NULL) {
+        put_label(out, ",", "table", of->table->table);
+        put_label(out, ",", "system", of->table->system);
+        put_label(out, ",", "server", of->table->server);
+    }
+    weir_buf_put_u8(out, '}');
 }
 
-/* Only of the running sources that know the figure. */
-static void put_pending_records(struct weir_buf *out, const struct weir_rest_cluster *cluster)
+static void add_subject(struct exposition *all, enum weir_metric_scope scope, struct weir_metric_subject subject)
 {
-    static const char name[] = "flink_taskmanager_job_task_operator_pendingRecords";
-    put_type(out, name, "records that a source's server has, and that are not read yet");
-    for (uint32_t j = 0; j < cluster->njobs; j++) {
-        const struct weir_job_view *job = &cluster->jobs[j];
-        for (uint32_t i = 0; i < job->ntasks; i++) {
-            if (job->tasks[i].state == WEIR_TASK_RUNNING && job->tasks[i].counters.has_pending_records) {
-                weir_buf_put_str(out, name);
-                put_task_labels(out, job, &job->tasks[i]);
-                weir_buf_put_fmt(out, "%" PRIu64 "\n", job->tasks[i].counters.pending_records);
+    size_t start = all->labels.len;
+    put_labels(&all->labels, scope, &subject);
+    weir_buf_put_u8(&all->labels, ' ');
+    size_t idx = all->scopes[scope].count++;
+    all->scopes[scope].items = weir_vec_grow(all->scopes[scope].items, &all->scopes[scope].cap, sizeof(struct labelled), idx + 1);
+    all->scopes[scope].items[idx] = (struct labelled){subject, start, all->labels.len};
+}
+
+static void add_job(struct exposition *all, const struct weir_job_view *job, bool with_tasks, int64_t now_ms)
+{
+    add_subject(all, WEIR_METRIC_JOB, (struct weir_metric_subject){.now_ms = now_ms, .job = job});
+    for (uint32_t i = 0; i < job->nhealth; i++) {
+        add_subject(all, WEIR_METRIC_TABLE, (struct weir_metric_subject){.now_ms = now_ms, .job = job, .table = &job->health[i]});
+    }
+    for (uint32_t i = 0; with_tasks && i < job->ntasks; i++) {
+        const struct weir_metric_subject task = {.now_ms = now_ms, .job = job, .task = &job->tasks[i]};
+        for (enum weir_metric_scope scope = WEIR_METRIC_TASK; scope <= WEIR_METRIC_SINK; scope++) {
+            if (scope == WEIR_METRIC_TASK || weir_metric_operator(scope, &task) != NULL) {
+                add_subject(all, scope, task);
             }
         }
     }
 }
 
-static void put_jobs(struct weir_buf *out, const struct weir_rest_cluster *cluster, int64_t now_ms)
+/* All are gauges, as Flink's reporter types them: a restart sets the counters back. */
+static void put_metric(const struct exposition *all, const struct weir_metric *metric, struct weir_buf *out)
 {
-    put_type(out, "flink_jobmanager_job_uptime", "milliseconds since the job is running");
-    for (uint32_t j = 0; j < cluster->njobs; j++) {
-        const struct weir_job_view *job = &cluster->jobs[j];
-        int64_t since_ms = job->state == WEIR_JOB_RUNNING ? job->state_since_ms[WEIR_JOB_RUNNING] : now_ms;
-        weir_buf_put_str(out, "flink_jobmanager_job_uptime");
-        put_label(out, "job_id", job->id, "{");
-        put_label(out, "job_name", job->name, ",");
-        weir_buf_put_fmt(out, "} %" PRId64 "\n", now_ms > since_ms ? now_ms - since_ms : 0);
-    }
-    put_type(out, "flink_jobmanager_job_numRestarts", "restarts since the job was submitted");
-    for (uint32_t j = 0; j < cluster->njobs; j++) {
-        weir_buf_put_str(out, "flink_jobmanager_job_numRestarts");
-        put_label(out, "job_id", cluster->jobs[j].id, "{");
-        put_label(out, "job_name", cluster->jobs[j].name, ",");
-        weir_buf_put_fmt(out, "} %" PRIu32 "\n", cluster->jobs[j].restarts);
-    }
-}
-
-static const struct metric table_metrics[] = {
-    {"weir_job_table_waitingTimeMs", "time since the server began to fail", offsetof(struct weir_table_health, waiting_ms)},
-    {"weir_job_table_numRowsHeld", "rows that wait for the server", offsetof(struct weir_table_health, rows_held)},
-    {"weir_job_table_numBytesHeld", "bytes that wait for the server", offsetof(struct weir_table_health, bytes_held)},
-    {"weir_job_table_numRequests", "requests that have ended", offsetof(struct weir_table_health, requests)},
-    {"weir_job_table_numRequestsUnderWay", "open requests", offsetof(struct weir_table_health, requests_under_way)},
-    {"weir_job_table_numFailures", "failed requests and connections", offsetof(struct weir_table_health, failures)},
-    {"weir_job_table_requestTimeP99Ms", "99th percentile of the latest requests", offsetof(struct weir_table_health, p99_ms)},
-};
-
-static void put_table_metric(struct weir_buf *out, const struct weir_rest_cluster *cluster, const struct metric *metric)
-{
+    struct weir_buf name = {0};
+    weir_metric_put_name(metric, &name);
     size_t start = out->len;
-    for (uint32_t j = 0; j < cluster->njobs; j++) {
-        const struct weir_job_view *job = &cluster->jobs[j];
-        for (uint32_t i = 0; i < job->nhealth; i++) {
-            if (out->len == start) {
-                put_type(out, metric->name, metric->help);
-            }
-            uint64_t value;
-            memcpy(&value, (const char *)&job->health[i] + metric->offset, sizeof(value));
-            weir_buf_put_str(out, metric->name);
-            put_label(out, "job_id", job->id, "{");
-            put_label(out, "job_name", job->name, ",");
-            put_label(out, "table", job->health[i].table, ",");
-            put_label(out, "system", job->health[i].system, ",");
-            put_label(out, "server", job->health[i].server, ",");
-            weir_buf_put_fmt(out, "} %" PRIu64 "\n", value);
+    for (size_t i = 0; i < all->scopes[metric->scope].count; i++) {
+        const struct labelled *item = &all->scopes[metric->scope].items[i];
+        long double value = metric->value(&item->subject);
+        if (isnan(value)) {
+            continue;
         }
+        if (out->len == start) {
+            weir_buf_put_fmt(out, "# HELP %.*s %s\n# TYPE %.*s gauge\n", WEIR_SLICE_ARG(weir_buf_slice(&name)), metric->help,
+                             WEIR_SLICE_ARG(weir_buf_slice(&name)));
+        }
+        weir_buf_put_slice(out, weir_buf_slice(&name));
+        weir_buf_put(out, all->labels.data + item->labels_start, item->labels_end - item->labels_start);
+        weir_metric_put_value(value, out);
+        weir_buf_put_u8(out, '\n');
     }
+    weir_buf_fini(&name);
 }
 
-static void put_tm_memory(struct weir_buf *out, const struct weir_rest_cluster *cluster, const char *name, const char *help,
-                          size_t offset)
+void weir_rest_metrics_put(const struct weir_metric_subject *whole, bool with_tasks, struct weir_buf *out)
 {
-    put_type(out, name, help);
+    const struct weir_rest_cluster *cluster = whole->cluster;
+    struct exposition all = {0};
+    add_subject(&all, WEIR_METRIC_JOBMANAGER, *whole);
     for (uint32_t i = 0; i < cluster->ntms; i++) {
-        uint64_t value;
-        memcpy(&value, (const char *)&cluster->tms[i] + offset, sizeof(value));
-        weir_buf_put_str(out, name);
-        put_label(out, "tm_id", cluster->tms[i].id, "{");
-        weir_buf_put_fmt(out, "} %" PRIu64 "\n", value);
+        add_subject(&all, WEIR_METRIC_TASKMANAGER, (struct weir_metric_subject){.now_ms = whole->now_ms, .tm = &cluster->tms[i]});
     }
-}
-
-void weir_rest_metrics_put(const struct weir_rest_cluster *cluster, int64_t now_ms, struct weir_buf *out)
-{
-    uint64_t slots = 0;
-    uint64_t slots_free = 0;
-    for (uint32_t i = 0; i < cluster->ntms; i++) {
-        slots += cluster->tms[i].slots;
-        slots_free += cluster->tms[i].slots_free;
+    for (uint32_t i = 0; i < cluster->njobs; i++) {
+        add_job(&all, &cluster->jobs[i], with_tasks, whole->now_ms);
     }
-    uint64_t running = 0;
-    for (uint32_t j = 0; j < cluster->njobs; j++) {
-        running += !weir_job_state_terminal(cluster->jobs[j].state);
+    for (const struct weir_metric *metric = weir_metrics; metric->name != NULL; metric++) {
+        put_metric(&all, metric, out);
     }
-    put_single(out, "flink_jobmanager_numRegisteredTaskManagers", "TaskManagers in the cluster", cluster->ntms);
-    put_single(out, "flink_jobmanager_numRunningJobs", "jobs that have not ended", running);
-    put_single(out, "flink_jobmanager_taskSlotsTotal", "task slots", slots);
-    put_single(out, "flink_jobmanager_taskSlotsAvailable", "free task slots", slots_free);
-    put_jobs(out, cluster, now_ms);
-    put_tm_memory(out, cluster, "flink_taskmanager_Status_Flink_Memory_Managed_Total", "the memory budget in bytes",
-                  offsetof(struct weir_tm_view, memory_bytes));
-    put_tm_memory(out, cluster, "flink_taskmanager_Status_Flink_Memory_Managed_Used", "bytes charged to the memory budget",
-                  offsetof(struct weir_tm_view, memory_used_bytes));
-    for (size_t i = 0; i < sizeof(task_metrics) / sizeof(task_metrics[0]); i++) {
-        put_task_metric(out, cluster, &task_metrics[i]);
+    for (int scope = 0; scope < WEIR_METRIC_SCOPE_COUNT_; scope++) {
+        weir_free(all.scopes[scope].items);
     }
-    put_watermarks(out, cluster);
-    put_pending_records(out, cluster);
-    for (size_t i = 0; i < sizeof(table_metrics) / sizeof(table_metrics[0]); i++) {
-        put_table_metric(out, cluster, &table_metrics[i]);
-    }
+    weir_buf_fini(&all.labels);
 }

@@ -1,13 +1,13 @@
 /*
- * GET /metrics: the Prometheus text format (0.0.4), under the names that Flink's PrometheusReporter gives
- * (flink_taskmanager_job_task_numRecordsIn{job_id=..., task_name=..., subtask_index=...}); what Flink does not measure is named weir_*.
+ * The metrics in the text format of Prometheus (0.0.4), under the names and labels that Flink's
+ * PrometheusReporter gives. Pure; any thread.
  */
 #ifndef WEIR_JOBMANAGER_REST_REST_METRICS_H
 #define WEIR_JOBMANAGER_REST_REST_METRICS_H
 
-#include "jobmanager/rest/rest_cluster.h"
+#include "jobmanager/rest/rest_metrics_table.h"
 
-/* Appends the exposition of all metrics of the cluster to out. */
-void weir_rest_metrics_put(const struct weir_rest_cluster *cluster, int64_t now_ms, struct weir_buf *out);
+/* Appends all metrics of the subject's cluster and leader; those of tasks only if with_tasks. */
+void weir_rest_metrics_put(const struct weir_metric_subject *whole, bool with_tasks, struct weir_buf *out);
 
 #endif

@@ -4,6 +4,7 @@
 #include "common/net/http_client.h"
 #include "jobmanager/alerts/alert_webhook.h"
 #include "jobmanager/jm_internal.h"
+#include "jobmanager/jm_samples.h"
 #include "proto/alerts.pb-c.h"
 #include "proto/control.pb-c.h"
 #include "proto/pb.h"
@@ -77,20 +78,12 @@ static bool follow_leadership(struct weir_jm *jm)
 
 /* --- looking --- */
 
-/* What `weir why` says of the job, or NULL. */
-static const char *headline_of(struct weir_jm *jm, const struct weir_job_view *job)
-{
-    (void)jm;
-    (void)job;
-    return NULL;
-}
-
 /* Sets when this JobManager's own certificates end. */
 static void add_certificates(const struct weir_jm *jm, struct weir_alert_world *world)
 {
-    (void)jm;
-    world->node_certificate_ends_ms = 0;
-    world->web_certificate_ends_ms = 0;
+    int64_t web_ms = INT64_MAX; /* the HTTP API has no certificate */
+    world->node_certificate_ends_ms = weir_jm_own_process(jm).certificate_ends_ms;
+    world->web_certificate_ends_ms = web_ms == INT64_MAX ? 0 : web_ms;
 }
 
 static void add_jobs(struct weir_jm *jm, struct weir_arena *arena, struct weir_alert_world *world)
@@ -114,7 +107,9 @@ static void add_jobs(struct weir_jm *jm, struct weir_arena *arena, struct weir_a
         if (view->state == WEIR_JOB_FAILED && view->graph == NULL && view->nfailures == 0) {
             jobs[i].is_unseen = first_sights++ >= FIRST_SIGHTS_MAX || !weir_jm_job_find(jm, weir_slice_str(view->id), view);
         }
-        jobs[i].headline = headline_of(jm, view);
+        /* Of a failed job the failure says more, and `why` may not know yet that anything is wrong. */
+        bool explains = view->state != WEIR_JOB_FAILED && view->verdict != NULL && strcmp(view->verdict, "well") != 0;
+        jobs[i].headline = explains ? view->headline : NULL;
     }
     world->jobs = jobs;
 }

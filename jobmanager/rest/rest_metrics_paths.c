@@ -4,6 +4,7 @@
 #include "common/base/mem.h"
 #include "common/net/http_server.h"
 #include "jobmanager/jm_alerts.h"
+#include "jobmanager/jm_samples.h"
 #include "jobmanager/rest/rest_metrics.h"
 #include "jobmanager/rest/rest_metrics_json.h"
 #include "jobmanager/steps/step_figures.h"
@@ -48,6 +49,7 @@ static void write_from_cluster(struct weir_rest_request *request, weir_rest_writ
     weir_jm_cluster_view(request->jm, &cluster);
     struct weir_metric_leader *leader = weir_arena_alloc(copy->arena, sizeof(*leader));
     *leader = (struct weir_metric_leader){.counts = alerts.counts,
+                                          .process = weir_jm_own_process(request->jm),
                                           .firing_alerts = (uint32_t)alerts.nfiring,
                                           .owed_alerts = (uint32_t)alerts.owed,
                                           .certificate_ends_ms = alerts.certificate_ends_ms};

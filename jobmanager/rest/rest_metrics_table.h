@@ -21,6 +21,7 @@ enum weir_metric_scope {
 /* What the leader knows beyond its jobs and TaskManagers. */
 struct weir_metric_leader {
     struct weir_alert_counts counts;
+    struct weir_process_sample process;
     uint32_t unreachable_jobmanagers, firing_alerts, owed_alerts;
     int64_t certificate_ends_ms; /* wall; 0: it has none */
 };

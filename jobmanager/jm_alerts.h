@@ -8,9 +8,6 @@
 
 #include "jobmanager/alerts/alert_judge.h"
 
-struct weir_jm_alerts;
-struct weir_rpc_request;
-
 /* Borrowed as a view is. */
 struct weir_alerts_view {
     const struct weir_alert_settings *settings;
@@ -31,12 +28,5 @@ void weir_jm_alerts_view(struct weir_jm *jm, struct weir_alerts_view *out_view);
 
 /* The newest text of an alert of the view. */
 const char *weir_jm_alerts_text(struct weir_jm *jm, const struct weir_alert_notice *firing);
-
-/* For the JobManager's own files. create: INVALID, for a wrong setting. */
-enum weir_rc weir__jm_alerts_create(struct weir_jm *jm, struct weir_error *err) WEIR_CHECKED;
-void weir__jm_alerts_destroy(struct weir_jm_alerts *alerts); /* accepts NULL */
-void weir__jm_alerts_tick(struct weir_jm *jm);
-int64_t weir__jm_alerts_deadline_ms(const struct weir_jm *jm);
-void weir__jm_alerts_serve_leave(struct weir_jm *jm, struct weir_rpc_request *request_take);
 
 #endif

@@ -153,12 +153,12 @@ static long double emit_lag_ms(const struct weir_metric_subject *of)
     {                                                                  \
         return value;                                                  \
     }
-#include "jobmanager/rest/rest_metrics.def"
+#include "jobmanager/rest/rest_metrics_table.def"
 #undef X
 
 const struct weir_metric weir_metrics[] = {
 #define X(id, scope, owner, name, value, help) {WEIR_METRIC_##scope, owner, name, help, value_##id},
-#include "jobmanager/rest/rest_metrics.def"
+#include "jobmanager/rest/rest_metrics_table.def"
 #undef X
     {WEIR_METRIC_SCOPE_COUNT_, NULL, NULL, NULL, NULL},
 };

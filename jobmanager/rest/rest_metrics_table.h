@@ -1,4 +1,4 @@
-/* The names and values of all metrics (rest_metrics.def). Pure; any thread. */
+/* The names and values of all metrics (rest_metrics_table.def). Pure; any thread. */
 #ifndef WEIR_JOBMANAGER_REST_REST_METRICS_TABLE_H
 #define WEIR_JOBMANAGER_REST_REST_METRICS_TABLE_H
 

@@ -56,7 +56,7 @@ pipeline:
 
 
 def behind_job(job, settings):
-    start = datetime.datetime.now(datetime.timezone.utc) - datetime.timedelta(minutes=10)
+    start = datetime.datetime.now(datetime.UTC) - datetime.timedelta(minutes=10)
     return TEN_MINUTES_BEHIND.format(job=job, settings=settings, start=f"{start:%Y-%m-%d %H:%M:%S}")
 
 
@@ -177,7 +177,7 @@ class Alerts(unittest.TestCase):
             for command in ([BUILD / "weir", "config", "check"], [BUILD / "weir-jobmanager", "-D", "jobmanager.rpc.port=0", "-D", "rest.port=0"]):
                 with self.subTest(setting=setting, command=command[0].name), tempfile.TemporaryDirectory() as folder:
                     result = subprocess.run([*command, "-D", f"jobmanager.data.dir={folder}", "-D", setting], stdin=subprocess.DEVNULL,
-                                            env={**os.environ, "WEIR_HOME_DIR": folder}, capture_output=True, text=True, timeout=DEADLINE_S)
+                                            env={**os.environ, "WEIR_HOME_DIR": folder}, capture_output=True, text=True, timeout=DEADLINE_S, check=False)
                     self.assertNotEqual(result.returncode, 0)
                     self.assertIn(text, result.stderr)
                     self.assertNotIn(SECRET, result.stderr)

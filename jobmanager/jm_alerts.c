@@ -3,6 +3,7 @@
 #include "common/base/mem.h"
 #include "common/net/http_client.h"
 #include "jobmanager/alerts/alert_webhook.h"
+#include "jobmanager/jm_forward.h"
 #include "jobmanager/jm_internal.h"
 #include "jobmanager/jm_samples.h"
 #include "proto/alerts.pb-c.h"
@@ -81,7 +82,7 @@ static bool follow_leadership(struct weir_jm *jm)
 /* Sets when this JobManager's own certificates end. */
 static void add_certificates(const struct weir_jm *jm, struct weir_alert_world *world)
 {
-    int64_t web_ms = INT64_MAX; /* the HTTP API has no certificate */
+    int64_t web_ms = weir_jm_web_certificate_end_ms(jm);
     world->node_certificate_ends_ms = weir_jm_own_process(jm).certificate_ends_ms;
     world->web_certificate_ends_ms = web_ms == INT64_MAX ? 0 : web_ms;
 }

@@ -43,17 +43,11 @@ static enum weir_rc read_rules_off(const char *text, bool of_job, int64_t *out_b
     return WEIR_OK;
 }
 
-static bool is_given_by_job(const struct weir_config *config, enum weir_config_key key)
-{
-    const char *origin = weir_config_origin(config, key);
-    return strcmp(origin, "job file") == 0 || strcmp(origin, "SET") == 0;
-}
-
 static enum weir_rc read_limits(const struct weir_config *config, bool of_job, struct weir_alert_limits *out_limits, struct weir_error *err)
 {
     *out_limits = (struct weir_alert_limits){0};
     for (int i = 0; i < WEIR_ALERT_LIMIT_COUNT_; i++) {
-        if (of_job && !is_given_by_job(config, keys[i])) {
+        if (of_job && !weir_config_is_set_by_job(config, keys[i])) {
             continue;
         }
         out_limits->given |= of_job ? 1U << i : 0;

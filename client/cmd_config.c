@@ -6,6 +6,7 @@
 #include "common/base/config_warning.h"
 #include "common/base/mem.h"
 #include "common/fs/folders.h"
+#include "common/plan/alert_limits.h"
 
 #include <jansson.h>
 #include <stdio.h>
@@ -80,6 +81,9 @@ enum weir_rc weir_cmd_config(const struct weir_options *options, struct weir_gat
     json_t *warnings = warn(config);
     if (rc == WEIR_OK && !show) {
         rc = weir_config_check(config, err);
+    }
+    if (rc == WEIR_OK && !show) {
+        rc = weir_alert_settings_check(config, err);
     }
     if (rc == WEIR_OK) {
         *out_exit = WEIR_EXIT_OK;

@@ -59,6 +59,8 @@ enum weir_rc weir_cmd_logs(const struct weir_options *options, struct weir_gatew
                            struct weir_error *err) WEIR_CHECKED;
 enum weir_rc weir_cmd_gc(const struct weir_options *options, struct weir_gateway *gateway, enum weir_exit *out_exit,
                          struct weir_error *err) WEIR_CHECKED;
+enum weir_rc weir_cmd_alerts(const struct weir_options *options, struct weir_gateway *gateway, enum weir_exit *out_exit,
+                             struct weir_error *err) WEIR_CHECKED;
 enum weir_rc weir_cmd_dashboard(const struct weir_options *options, struct weir_gateway *gateway, enum weir_exit *out_exit,
                                 struct weir_error *err) WEIR_CHECKED;
 enum weir_rc weir_cmd_certs(const struct weir_options *options, struct weir_gateway *gateway, enum weir_exit *out_exit,

@@ -342,6 +342,19 @@ const struct weir_command weir_commands[] = {
         .run = weir_cmd_dashboard,
     },
     {
+        .name = "alerts",
+        .operands = "",
+        .help = "show which alerts fire, and their rules",
+        .details =
+            "Lists the alerts that fire, the rules with the cluster's limits, and where\n"
+            "alerts are sent. A job may have set other limits for itself.\n",
+        .examples =
+            "  weir alerts\n"
+            "  weir alerts --json | jq '.firing | length'\n",
+        .remote = true,
+        .run = weir_cmd_alerts,
+    },
+    {
         .name = "gc",
         .operands = "JOB [--verify]",
         .help = "sweep and check the files of a job's checkpoints",

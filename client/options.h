@@ -41,8 +41,8 @@ enum weir_option_bit {
     WEIR_OPTION_NODE = 1 << 17,
     WEIR_OPTION_HOSTS = 1 << 18,
     WEIR_OPTION_DAYS = 1 << 19,
-    WEIR_OPTION_WEB = 1 << 22,
-    WEIR_OPTION_ROLE = 1 << 23,
+    WEIR_OPTION_WEB = 1 << 14,
+    WEIR_OPTION_ROLE = 1 << 15,
 };
 
 /* One option, as the parser, the help pages and shell completion know it. */

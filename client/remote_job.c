@@ -37,7 +37,7 @@ bool weir_remote_job_ended(const json_t *job)
 static bool fits_a_path(const char *name)
 {
     return name[0] != '\0' && strlen(name) <= WEIR_NAME_MAX && strchr(name, '/') == NULL &&
-           strcmp(name, ".") != 0 && strcmp(name, "..") != 0 && strcmp(name, "overview") != 0;
+           strcmp(name, ".") != 0 && strcmp(name, "..") != 0 && strcmp(name, "overview") != 0 && strcmp(name, "metrics") != 0;
 }
 
 /* Compares the names itself, since a JobManager of 0.1.0 ignores ?name= and lists every job. */

@@ -42,6 +42,7 @@ test_packages=(
     python3-venv                              # the model of `make demo-engines`
     protobuf-compiler libprotobuf-dev         # protoc and its well-known types, the oracle of the format protobuf
     postgresql mariadb-server redis-server mosquitto mosquitto-clients
+    prometheus                                # promtool, which checks deploy/prometheus
 )
 
 case $* in

@@ -175,6 +175,7 @@ void weir__jm_work(struct weir_jm *jm)
     weir__jm_samples_tick(jm);
     weir__jm_history_tick(jm);
     weir__jm_releases_tick(jm);
+    weir__jm_alerts_tick(jm);
     weir__jm_meet_all(jm);
     weir__jm_known_save(jm);
     if (weir_jm_peers_deadline_ms(jm->peers) <= now.mono_ms) {
@@ -202,7 +203,8 @@ void weir__jm_sleep(struct weir_jm *jm, struct pollfd *fd, int64_t until_ms)
 {
     const int64_t deadlines_ms[] = {weir_dispatcher_deadline_ms(jm->dispatcher, weir__jm_now(jm)), weir__jm_log_deadline_ms(jm),
                                     weir_jm_peers_deadline_ms(jm->peers), weir__jm_replace_deadline_ms(jm), weir__jm_history_deadline_ms(jm),
-                                    weir__jm_releases_deadline_ms(jm), weir__jm_reads_deadline_ms(jm), weir__jm_results_deadline_ms(jm)};
+                                    weir__jm_releases_deadline_ms(jm), weir__jm_alerts_deadline_ms(jm),
+                                    weir__jm_reads_deadline_ms(jm), weir__jm_results_deadline_ms(jm)};
     for (size_t i = 0; i < sizeof(deadlines_ms) / sizeof(deadlines_ms[0]); i++) {
         until_ms = deadlines_ms[i] < until_ms ? deadlines_ms[i] : until_ms;
     }
@@ -352,6 +354,7 @@ enum weir_rc weir_jm_create(const struct weir_jm_options *options, struct weir_j
     jm->executor.submit = executor_submit;
     jm->rest_address = weir_strdup("");
     rc = prepare(jm, err);
+    rc = rc == WEIR_OK ? weir__jm_alerts_create(jm, err) : rc;
     rc = rc == WEIR_OK ? weir_tls_create_configured(options->config, WEIR_ROLE_JOBMANAGER, options->log, &jm->tls, err) : rc;
     rc = rc == WEIR_OK ? listen_for_requests(jm, err) : rc; /* what comes before the brain is there waits in the mailbox */
     rc = rc == WEIR_OK ? name_oneself(jm, &adaptive, err) : rc;
@@ -467,6 +470,7 @@ void weir_jm_destroy(struct weir_jm *jm)
     weir__jm_history_destroy(jm->history);
     weir_free(jm->health.records);
     weir__jm_samples_destroy(jm->samples);
+    weir__jm_alerts_destroy(jm->alerts);
     weir__jm_results_fini(jm);
     weir__jm_releases_fini(jm);
     weir__jm_panels_fini(jm);

@@ -119,6 +119,7 @@ struct weir_jm {
         bool is_stale;
     } health; /* jm_health.c */
     struct weir_jm_samples *samples;
+    struct weir_jm_alerts *alerts; /* jm_alerts.c */
     struct {
         struct weir_hmap *readers; /* by job id */
         uint64_t epoch;            /* in which the jobs were last searched for SELECTs */
@@ -255,6 +256,13 @@ void weir__jm_history_note_joined(struct weir_jm *jm, const char *tm_id);
 void weir__jm_history_note_lost(struct weir_jm *jm, const char *tm_id, const char *why);
 /* jm_history_rpc.c: answers HISTORY_SAMPLE and HISTORY_FETCH. */
 void weir__jm_history_serve(struct weir_jm *jm, struct weir_rpc_request *request_take);
+
+/* jm_alerts.c. create: INVALID, for a wrong setting. */
+enum weir_rc weir__jm_alerts_create(struct weir_jm *jm, struct weir_error *err) WEIR_CHECKED;
+void weir__jm_alerts_destroy(struct weir_jm_alerts *alerts); /* accepts NULL */
+void weir__jm_alerts_tick(struct weir_jm *jm);
+int64_t weir__jm_alerts_deadline_ms(const struct weir_jm *jm);
+void weir__jm_alerts_serve_leave(struct weir_jm *jm, struct weir_rpc_request *request_take);
 
 /* jm_replace.c */
 void weir__jm_replace_tick(struct weir_jm *jm);

@@ -426,6 +426,9 @@ static void handle_request(struct weir_jm *jm, struct weir_rpc_request *request)
     case WEIR_METHOD_LEASE:
         handle_lease(jm, request);
         return;
+    case WEIR_METHOD_LEAVE:
+        weir__jm_alerts_serve_leave(jm, request);
+        return;
     case WEIR_METHOD_WHO_LEADS:
         handle_who_leads(jm, request);
         return;

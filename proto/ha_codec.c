@@ -244,6 +244,9 @@ static Weir__Ha__Record *encode_record(const struct weir_ha_record *record, stru
     case WEIR_HA_LEVEL:
         to->level = encode_level(record, arena);
         break;
+    case WEIR_HA_ALERTS:
+        to->alerts = weir_alerts_encode(&record->u.alerts, arena);
+        break;
     case WEIR_HA_DASHBOARD:
         to->dashboard = encode_dashboard(&record->u.dashboard, arena);
         break;
@@ -463,6 +466,9 @@ static enum weir_rc decode_record(const Weir__Ha__Record *from, struct weir_aren
         break;
     case WEIR__HA__RECORD__BODY_CATALOG:
         record.u.catalog = decode_catalog(from->catalog, arena);
+        break;
+    case WEIR__HA__RECORD__BODY_ALERTS:
+        record.u.alerts = weir_alerts_decode(from->alerts, arena);
         break;
     case WEIR__HA__RECORD__BODY_DASHBOARD:
         record.u.dashboard = decode_dashboard(from->dashboard, arena);

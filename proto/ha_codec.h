@@ -13,6 +13,7 @@
 #include "common/base/buf.h"
 #include "common/base/error.h"
 #include "common/catalog/stored_catalog.h"
+#include "proto/alerts_codec.h"
 #include "proto/release_record.h"
 #include "proto/remarks_codec.h"
 
@@ -31,6 +32,7 @@ enum weir_ha_kind {
     WEIR_HA_JOBMANAGER = 18,
     WEIR_HA_LEVEL = 20,
     WEIR_HA_CATALOG = 21,
+    WEIR_HA_ALERTS = 100,
     WEIR_HA_SAVEPOINT = 30,
     WEIR_HA_PAST = 76,
     WEIR_HA_RELEASE = 90,
@@ -150,6 +152,7 @@ struct weir_ha_record {
         } level;
         struct weir_stored_catalog catalog; /* borrowed; in the log only the entries of one change */
         struct weir_ha_bounds bounds;
+        struct weir_ha_alerts alerts;
         struct weir_ha_savepoint savepoint;
         struct weir_slice past; /* jobmanager/ha/meta_past.h */
         struct weir_ha_release release;

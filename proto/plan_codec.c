@@ -295,6 +295,9 @@ static Weir__Plan__Settings *encode_settings(struct encoder *encoder, const stru
     message->start_dir = (char *)(uintptr_t)settings->start.dir;
     message->start_hash = settings->start.hash;
     message->start_allows_loss = settings->start.allows_loss;
+    message->alerts_given = settings->alerts.given;
+    message->alert_limits = (int64_t *)(uintptr_t)settings->alerts.of;
+    message->n_alert_limits = settings->alerts.given == 0 ? 0 : WEIR_ALERT_LIMIT_COUNT_;
     message->restart_enabled = settings->restart.type != WEIR_RESTART_NONE;
     message->restart_type = settings->restart.type;
     message->restart_attempts = settings->restart.attempts_max;
@@ -706,6 +709,16 @@ static const struct weir_given_setting *decode_given(struct weir_arena *arena, c
     return given;
 }
 
+static struct weir_alert_limits decode_alerts(const Weir__Plan__Settings *settings)
+{
+    struct weir_alert_limits limits = {0};
+    for (size_t i = 0; i < settings->n_alert_limits && i < WEIR_ALERT_LIMIT_COUNT_; i++) {
+        limits.given |= settings->alerts_given & 1U << i;
+        limits.of[i] = settings->alert_limits[i];
+    }
+    return limits;
+}
+
 static struct weir_restart_settings decode_restart(const Weir__Plan__Settings *settings)
 {
     enum weir_restart_type type = settings->restart_type != 0     ? (enum weir_restart_type)settings->restart_type
@@ -748,6 +761,7 @@ static enum weir_rc decode_graph(struct decoder *decoder)
         .checkpoint_interval_ms = settings->checkpoint_interval_ms,
         .record_bytes_max = settings->record_bytes_max,
         .restart = decode_restart(settings),
+        .alerts = decode_alerts(settings),
         .start = {copy_if_set(graph->arena, settings->start_dir), settings->start_hash, settings->start_allows_loss != 0},
         .savepoints_dir = copy_if_set(graph->arena, settings->savepoints_dir),
         .given = decode_given(graph->arena, settings),

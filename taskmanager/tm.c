@@ -740,7 +740,7 @@ static void begin_stop(struct weir_tm *tm)
     weir_log(tm->log, WEIR_LOG_INFO, "stopping", "tasks", WEIR_LOG_INT(weir_tm_attempts_live(tm->attempts)), NULL);
     int64_t timeout_ns = weir_config_int(tm->config, WEIR_CFG_SHUTDOWN_TIMEOUT) * 1000000;
     weir_timers_add(&tm->timers, &tm->stop_timer, weir_clock_mono_ns(tm->clock) + timeout_ns);
-    weir_tm_link_stop(tm->jm);
+    weir_tm_link_leave(tm->jm);
     weir_tm_attempts_cancel_all(tm->attempts);
 }
 
@@ -760,7 +760,7 @@ void weir_tm_run(struct weir_tm *tm, int signal_fd)
     for (;;) {
         (void)weir_mailbox_run(tm->mailbox, MAILS_PER_ROUND);
         (void)weir_timers_run_due(&tm->timers, weir_clock_mono_ns(tm->clock));
-        if (tm->stop_now || (tm->stopping && weir_tm_attempts_live(tm->attempts) == 0)) {
+        if (tm->stop_now || (tm->stopping && weir_tm_attempts_live(tm->attempts) == 0 && !weir_tm_link_is_leaving(tm->jm))) {
             return; /* before the wait: the last task's mail may be the one that has just been run */
         }
         weir_waker_prepare(tm->waker);

@@ -5,6 +5,7 @@
 #include "common/base/vec.h"
 #include "common/base/version.h"
 #include "common/net/address.h"
+#include "proto/alerts.pb-c.h"
 #include "proto/health_codec.h"
 #include "proto/methods.h"
 #include "proto/pb.h"
@@ -44,6 +45,8 @@ struct weir_tm_link {
     bool calling; /* a HEARTBEAT of this bond is outstanding */
     bool expelled; /* waits for its tasks to be over before it registers under a new id */
     bool stopped;
+    bool leaving;   /* a LEAVE is outstanding */
+    uint32_t level; /* the cluster's, by the newest heartbeat */
     struct unanswered *unanswered;
     size_t nunanswered;
     size_t unanswered_cap;
@@ -65,7 +68,7 @@ struct unanswered {
     uint64_t sent_in;     /* the bond of the call that is outstanding with it; 0: none */
 };
 
-enum { UNANSWERED_MAX = 4096 };
+enum { UNANSWERED_MAX = 4096, LEAVE_DEADLINE_MS = 1000 };
 
 /* A call on its way, and its answer on the way back. */
 struct call {
@@ -538,7 +541,8 @@ static void note_level_and_models(struct weir_tm_link *link, const struct call *
     struct weir_error err;
     struct weir_slice body = weir_buf_slice(&heartbeat->body);
     if (weir_pb_decode(&weir__control__heartbeat_reply__descriptor, body, &reply, &err) == WEIR_OK) {
-        weir_tm_attempts_raise_level(link->options.attempts, weir_level_from_wire(reply->level));
+        link->level = weir_level_from_wire(reply->level);
+        weir_tm_attempts_raise_level(link->options.attempts, link->level);
         struct weir_models *models = link->options.models;
         weir_models_update(models, weir_slice(reply->models.data, reply->models.len), weir_models_version(models));
     }
@@ -609,6 +613,8 @@ static void call_ended(void *payload)
         lease_answered(call);
     } else if (call->method == WEIR_METHOD_TASK_SAMPLE) {
         call->sample_done(call->sample_ctx, call->rc, weir_buf_slice(&call->body));
+    } else if (call->method == WEIR_METHOD_LEAVE) {
+        weir_tm_link_stop(link);
     } else if (call->method == WEIR_METHOD_WHO_LEADS) {
         if (!call->peer->retired) {
             who_leads_answered(link, call);
@@ -849,9 +855,29 @@ enum weir_rc weir_tm_link_create(const struct weir_tm_link_options *options, str
     return WEIR_OK;
 }
 
+void weir_tm_link_leave(struct weir_tm_link *link)
+{
+    struct peer *to = leader(link);
+    if (to != NULL && !link->stopped && link->level >= WEIR_LEVEL_0_4) {
+        Weir__Alerts__LeaveRequest request = WEIR__ALERTS__LEAVE_REQUEST__INIT;
+        request.tm_id = (char *)(uintptr_t)link->options.tm_id;
+        link->leaving = send_take(to, weir_calloc(1, sizeof(struct call)), WEIR_METHOD_LEAVE, &request.base, LEAVE_DEADLINE_MS);
+    }
+    link->stopped = true;
+    if (!link->leaving) {
+        weir_tm_link_stop(link);
+    }
+}
+
+bool weir_tm_link_is_leaving(const struct weir_tm_link *link)
+{
+    return link->leaving;
+}
+
 void weir_tm_link_stop(struct weir_tm_link *link)
 {
     link->stopped = true;
+    link->leaving = false;
     weir_timers_cancel(link->options.timers, &link->timer);
     weir_timers_cancel(link->options.timers, &link->look);
     for (uint32_t i = 0; i < WEIR_TM_LEADERS_MAX; i++) {

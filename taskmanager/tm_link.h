@@ -48,6 +48,11 @@ enum weir_rc weir_tm_link_create(const struct weir_tm_link_options *options, str
 void weir_tm_link_stop(struct weir_tm_link *link);    /* no further messages; idempotent */
 void weir_tm_link_destroy(struct weir_tm_link *link); /* blocks; accepts NULL */
 
+/* Stops, and tells the leader that this was meant, so that it raises no alert. The link is leaving
+ * until the answer has come, for a second at most. */
+void weir_tm_link_leave(struct weir_tm_link *link);
+bool weir_tm_link_is_leaving(const struct weir_tm_link *link);
+
 /* Reports a task's state now; heartbeats repeat it. */
 void weir_tm_link_report(struct weir_tm_link *link, const struct weir_tm_status *status);
 

@@ -8,6 +8,7 @@
 #ifndef WEIR_COMMON_PLAN_JOBGRAPH_H
 #define WEIR_COMMON_PLAN_JOBGRAPH_H
 
+#include "common/plan/alert_limits.h"
 #include "common/plan/dropped_rows.h"
 #include "common/plan/opspec.h"
 
@@ -87,6 +88,7 @@ struct weir_job_settings {
     int64_t record_bytes_max;
     struct weir_restart_settings restart;
     struct weir_job_start start;
+    struct weir_alert_limits alerts; /* those that the job has set itself */
     const char *savepoints_dir; /* NULL: none is set */
     const struct weir_given_setting *given; /* only to be shown; kept from WEIR_LEVEL_0_4 on */
     uint32_t ngiven;

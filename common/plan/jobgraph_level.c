@@ -80,5 +80,5 @@ uint32_t weir_jobgraph_level(const struct weir_jobgraph *graph)
             }
         }
     }
-    return level;
+    return graph->settings.alerts.given != 0 && level < WEIR_LEVEL_0_4 ? WEIR_LEVEL_0_4 : level;
 }

@@ -21,6 +21,7 @@ struct weir_meta {
     size_t members_cap;
     struct weir_event_list events;
     struct weir_stored_catalog catalog;
+    struct weir_meta_alerts alerts;
     struct weir_meta_dashboards dashboards;
     struct weir_meta_releases releases;
 };
@@ -95,6 +96,7 @@ static void clear(struct weir_meta *meta)
     meta->nmembers = 0;
     weir_event_list_clear(&meta->events);
     weir_stored_catalog_fini(&meta->catalog);
+    weir_meta_alerts_fini(&meta->alerts);
     weir_meta_dashboards_fini(&meta->dashboards);
     weir_meta_releases_fini(&meta->releases);
     meta->epoch = 0;
@@ -527,6 +529,13 @@ static enum weir_meta_change apply_catalog(struct weir_meta *meta, const struct 
     return weir_stored_catalog_apply(&meta->catalog, change) ? WEIR_META_CATALOG_CHANGED : WEIR_META_IGNORED;
 }
 
+static enum weir_meta_change apply_alerts(struct weir_meta *meta, const struct weir_ha_record *record, bool restoring)
+{
+    bool changed = meta->level >= WEIR_LEVEL_0_4 && (restoring ? weir_meta_alerts_restore(&meta->alerts, &record->u.alerts)
+                                                               : weir_meta_alerts_apply(&meta->alerts, &record->u.alerts));
+    return changed ? WEIR_META_ALERTS_CHANGED : WEIR_META_IGNORED;
+}
+
 static enum weir_meta_change apply_dashboard(struct weir_meta *meta, const struct weir_ha_record *record)
 {
     bool changed = meta->level >= WEIR_LEVEL_0_3 && weir_meta_dashboards_apply(&meta->dashboards, &record->u.dashboard);
@@ -575,6 +584,8 @@ static enum weir_meta_change apply(struct weir_meta *meta, const struct weir_ha_
         return apply_savepoint(meta, record, restoring);
     case WEIR_HA_RELEASE:
         return apply_release(meta, &record->u.release, restoring);
+    case WEIR_HA_ALERTS:
+        return apply_alerts(meta, record, restoring);
     case WEIR_HA_DASHBOARD:
         return apply_dashboard(meta, record);
     case WEIR_HA_CATALOG:
@@ -715,7 +726,7 @@ void weir_meta_snapshot(const struct weir_meta *meta, struct weir_buf *out)
 {
     enum { PER_JOB_MAX = 7 }; /* and its checkpoints, regions and savepoints */
     struct weir_arena *arena = weir_arena_create(0);
-    size_t records_max = 4 + meta->nmembers + meta->dashboards.count + meta->releases.count + PER_JOB_MAX * meta->njobs;
+    size_t records_max = 5 + meta->nmembers + meta->dashboards.count + meta->releases.count + PER_JOB_MAX * meta->njobs;
     for (size_t i = 0; i < meta->njobs; i++) {
         records_max += meta->jobs[i]->nckpts + meta->jobs[i]->nregions + meta->jobs[i]->savepoints.count;
     }
@@ -745,6 +756,10 @@ void weir_meta_snapshot(const struct weir_meta *meta, struct weir_buf *out)
             .kind = WEIR_HA_PAST, .epoch = meta->epoch, .job_id = "", .u.past = weir_meta_past_encode_events(&meta->events, arena)};
     }
     weir_meta_releases_snapshot(&meta->releases, meta->epoch, records, &count);
+    if (meta->alerts.version > 0) {
+        records[count++] = (struct weir_ha_record){
+            .kind = WEIR_HA_ALERTS, .epoch = meta->epoch, .job_id = "", .u.alerts = weir_meta_alerts_whole(&meta->alerts)};
+    }
     if (meta->catalog.version > 0) {
         records[count++] =
             (struct weir_ha_record){.kind = WEIR_HA_CATALOG, .epoch = meta->epoch, .job_id = "", .u.catalog = meta->catalog};
@@ -791,6 +806,11 @@ uint32_t weir_meta_level(const struct weir_meta *meta)
 bool weir_meta_level_held(const struct weir_meta *meta)
 {
     return meta->level_held;
+}
+
+const struct weir_meta_alerts *weir_meta_alerts(const struct weir_meta *meta)
+{
+    return &meta->alerts;
 }
 
 const struct weir_meta_dashboards *weir_meta_dashboards(const struct weir_meta *meta)

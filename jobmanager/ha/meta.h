@@ -37,6 +37,7 @@
 #define WEIR_JOBMANAGER_HA_META_H
 
 #include "common/base/level.h"
+#include "jobmanager/ha/meta_alerts.h"
 #include "jobmanager/ha/meta_dashboards.h"
 #include "jobmanager/ha/meta_past.h"
 #include "jobmanager/ha/meta_releases.h"
@@ -147,6 +148,7 @@ enum weir_meta_change {
     WEIR_META_MEMBER_CHANGED,
     WEIR_META_LEVEL_RAISED,
     WEIR_META_CATALOG_CHANGED,
+    WEIR_META_ALERTS_CHANGED,
     WEIR_META_DASHBOARD_CHANGED,
     WEIR_META_SAVEPOINT_CHANGED,
     WEIR_META_RELEASE_CHANGED,
@@ -168,6 +170,7 @@ bool weir_meta_level_held(const struct weir_meta *meta);
 /* Borrowed until the next apply or restore. */
 const struct weir_stored_catalog *weir_meta_catalog(const struct weir_meta *meta);
 const struct weir_event_list *weir_meta_events(const struct weir_meta *meta);
+const struct weir_meta_alerts *weir_meta_alerts(const struct weir_meta *meta);
 const struct weir_meta_dashboards *weir_meta_dashboards(const struct weir_meta *meta);
 const struct weir_meta_releases *weir_meta_releases(const struct weir_meta *meta);
 

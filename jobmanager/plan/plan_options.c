@@ -101,6 +101,10 @@ static void read_settings(const struct reading *reading, uint32_t parallelism, s
     settings->start.allows_loss = weir_config_bool(config, WEIR_CFG_RECOVERY_ALLOWS_LOSS);
     read_restart(reading, settings);
     note_given(reading, parallelism, settings);
+    struct weir_error err;
+    if (weir_alert_limits_read_job(config, &settings->alerts, &err) != WEIR_OK) {
+        weir_sql_problem(reading->problems, reading->pos, "%s", err.text);
+    }
     if (settings->parallelism > settings->max_parallelism) {
         weir_sql_problem(reading->problems, reading->pos, "the parallelism is %u, more than pipeline.max-parallelism, %u",
                          settings->parallelism, settings->max_parallelism);

@@ -176,6 +176,10 @@ static const struct weir_ckpts_view *copy_checkpoints(struct weir_arena *arena, 
         latest.path = copy_text(arena, latest.path);
         copy.latest_completed = copy_array(arena, &latest, sizeof(latest));
     }
+    if (ckpts->nhistory > 0 && ckpts->history[ckpts->nhistory - 1].status == WEIR_CKPT_IN_PROGRESS) { /* which has no texts */
+        copy.history = copy_array(arena, &ckpts->history[ckpts->nhistory - 1], sizeof(*ckpts->history));
+        copy.nhistory = 1;
+    }
     return copy_array(arena, &copy, sizeof(copy));
 }
 

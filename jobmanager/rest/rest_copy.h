@@ -3,7 +3,7 @@
  * job. A document that may be large is therefore written on another thread, from a copy that was taken at one moment.
  *
  * A copy of a job has what its detail, its plan, its vertices and its metrics say. It has no failures, and of its
- * checkpoints only the counts and the newest completed one.
+ * checkpoints only the counts, the newest completed one and one in progress.
  */
 #ifndef WEIR_JOBMANAGER_REST_REST_COPY_H
 #define WEIR_JOBMANAGER_REST_REST_COPY_H
@@ -12,6 +12,7 @@
 #include "jobmanager/rest/rest_job.h"
 
 struct weir_arena;
+struct weir_metric_leader;
 struct weir_rest_held_graph;
 
 struct weir_rest_copy {
@@ -20,6 +21,7 @@ struct weir_rest_copy {
     struct weir_rest_world world;     /* the same TaskManagers, and the time of the copy */
     struct weir_rest_job_line *lines; /* of all jobs, or NULL */
     uint32_t nlines;
+    const struct weir_metric_leader *leader; /* only for metrics */
     struct weir_rest_held_graph *graphs;
     const void *own; /* whatever else a handler has put into the arena for its writer */
 };

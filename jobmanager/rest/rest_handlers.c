@@ -4,6 +4,7 @@
 #include "common/base/mem.h"
 #include "common/base/version.h"
 #include "common/net/http_server.h"
+#include "jobmanager/rest/rest_alerts.h"
 #include "jobmanager/rest/rest_catalog.h"
 #include "jobmanager/rest/rest_checkpoints.h"
 #include "jobmanager/rest/rest_cluster.h"
@@ -20,7 +21,7 @@
 #include "jobmanager/rest/rest_job.h"
 #include "jobmanager/rest/rest_level.h"
 #include "jobmanager/rest/rest_logs.h"
-#include "jobmanager/rest/rest_metrics.h"
+#include "jobmanager/rest/rest_metrics_paths.h"
 #include "jobmanager/rest/rest_openapi.h"
 #include "jobmanager/rest/rest_rejected.h"
 #include "jobmanager/rest/rest_releases.h"
@@ -306,22 +307,6 @@ static void get_jobmanager_config(struct weir_rest_request *request)
     weir_rest_reply_json_take(request, 200, weir_rest_cluster_config(weir_jm_config(request->jm)));
 }
 
-static void write_metrics(struct weir_rest_request *request, const struct weir_rest_copy *copy)
-{
-    struct weir_buf text = {0};
-    weir_rest_metrics_put(&copy->cluster, copy->world.now_ms, &text);
-    weir_rest_reply_text(request, "text/plain; version=0.0.4; charset=utf-8", weir_buf_slice(&text));
-    weir_buf_fini(&text);
-}
-
-/* Of jobs that have not ended: what has ended does not change any more, and there may be thousands. */
-static void get_metrics(struct weir_rest_request *request)
-{
-    struct weir_rest_copy *copy = weir_rest_copy_create(request->jm);
-    weir_rest_copy_add_live_jobs(copy, request->jm);
-    weir_rest_write_take(request, copy, write_metrics);
-}
-
 /* --- logs ----------------------------------------------------------------------------------------------------------- */
 
 static const char log_type[] = "text/plain; charset=UTF-8";
@@ -581,6 +566,7 @@ const struct weir_rest_route weir_rest_routes[] = {
     {"GET", "/jobs", get_jobs, WEIR_REST_LEADER_AT_LENGTH},
     {"POST", "/jobs", post_jobs, WEIR_REST_LEADER},
     {"GET", "/jobs/overview", get_jobs_overview, WEIR_REST_LEADER_AT_LENGTH},
+    {"GET", "/jobs/metrics", weir_rest_metrics_get_jobs, WEIR_REST_LEADER_AT_LENGTH},
     {"GET", "/jobs/:jobid", get_job, WEIR_REST_LEADER},
     {"PATCH", "/jobs/:jobid", patch_job, WEIR_REST_LEADER},
     {"GET", "/jobs/:jobid/status", get_job_status, WEIR_REST_LEADER},
@@ -606,6 +592,10 @@ const struct weir_rest_route weir_rest_routes[] = {
     {"GET", "/jobs/:jobid/checkpoints/details/:checkpointid/subtasks/:vertexid", weir_rest_checkpoints_get_details, WEIR_REST_LEADER_AT_LENGTH},
     {"GET", "/history", weir_rest_history_get, WEIR_REST_LEADER_AT_LENGTH},
     {"GET", "/events", weir_rest_events_get, WEIR_REST_LEADER_AT_LENGTH},
+    {"GET", "/jobs/:jobid/vertices/:vertexid/metrics", weir_rest_metrics_get_vertex, WEIR_REST_LEADER_AT_LENGTH},
+    {"GET", "/jobs/:jobid/vertices/:vertexid/jm-operator-metrics", weir_rest_metrics_get_coordinator, WEIR_REST_LEADER_AT_LENGTH},
+    {"GET", "/jobs/:jobid/vertices/:vertexid/subtasks/metrics", weir_rest_metrics_get_subtasks, WEIR_REST_LEADER_AT_LENGTH},
+    {"GET", "/jobs/:jobid/vertices/:vertexid/subtasks/:subtaskindex/metrics", weir_rest_metrics_get_subtask, WEIR_REST_LEADER_AT_LENGTH},
     {"GET", "/jobs/:jobid/vertices/:vertexid", get_job_vertex, WEIR_REST_LEADER_AT_LENGTH},
     {"GET", "/jobs/:jobid/vertices/:vertexid/backpressure", weir_rest_vertices_get_backpressure, WEIR_REST_LEADER_AT_LENGTH},
     {"GET", "/jobs/:jobid/vertices/:vertexid/watermarks", weir_rest_vertices_get_watermarks, WEIR_REST_LEADER_AT_LENGTH},
@@ -644,6 +634,7 @@ const struct weir_rest_route weir_rest_routes[] = {
     {"POST", "/cluster/jobmanagers/replace", post_replace_jobmanager, WEIR_REST_LEADER},
     {"POST", "/cluster/upgrade", post_upgrade, WEIR_REST_LEADER},
     {"GET", "/taskmanagers", get_taskmanagers, WEIR_REST_LEADER_AT_LENGTH},
+    {"GET", "/taskmanagers/metrics", weir_rest_metrics_get_taskmanagers, WEIR_REST_LEADER_AT_LENGTH},
     {"GET", "/taskmanagers/:id", get_taskmanager, WEIR_REST_LEADER_AT_LENGTH},
     {"GET", "/taskmanagers/:id/log", get_taskmanager_log, WEIR_REST_LEADER},
     {"GET", "/taskmanagers/:id/logs", weir_rest_logs_get_list, WEIR_REST_LEADER},
@@ -655,7 +646,11 @@ const struct weir_rest_route weir_rest_routes[] = {
     {"GET", "/jobmanager/leader", get_leader, WEIR_REST_ANYBODY},
     {"GET", "/whoami", weir_rest_whoami, WEIR_REST_ANYBODY},
     {"GET", "/jobmanager/log", get_jobmanager_log, WEIR_REST_ANYBODY},
-    {"GET", "/metrics", get_metrics, WEIR_REST_LEADER_AT_LENGTH},
+    {"GET", "/jobmanager/metrics", weir_rest_metrics_get_jobmanager, WEIR_REST_LEADER_AT_LENGTH},
+    {"GET", "/metrics", weir_rest_metrics_get, WEIR_REST_LEADER_AT_LENGTH},
+    {"GET", "/jobs/:jobid/metrics", weir_rest_metrics_get_job, WEIR_REST_LEADER_AT_LENGTH},
+    {"GET", "/taskmanagers/:id/metrics", weir_rest_metrics_get_taskmanager, WEIR_REST_LEADER},
+    {"GET", "/alerts", weir_rest_alerts_get, WEIR_REST_LEADER},
     {"PUT", "/log-level", put_log_level, WEIR_REST_LEADER},
     /* Flink's paths with nothing behind them. */
     {"GET", "/jars", weir_rest_absent_get_jars, WEIR_REST_ANYBODY},

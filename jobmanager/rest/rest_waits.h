@@ -1,11 +1,4 @@
-/*
- * Says which windows of a running job wait for a partition without records.
- *
- * A window waits if a source before it reports a quiet partition, and another split before it has
- * passed the end of a window that this source's watermark has not. So nothing is said of a topic
- * whose partitions have all come to rest in the same window: no setting would fire that one.
- * Of an operator it can read only what rest_copy.c copies.
- */
+/* Says which windows of a running job wait for a partition without records (why/window_waits.h). */
 #ifndef WEIR_JOBMANAGER_REST_REST_WAITS_H
 #define WEIR_JOBMANAGER_REST_REST_WAITS_H
 

@@ -1,0 +1,25 @@
+/*
+ * What holds a job back (why/why.h). The leader shows each live job to its judge once in every
+ * history.interval; a new leader begins with new judges. This is part of what the HTTP API may ask
+ * of a JobManager (jm_api.h), and is called on the JobManager's thread.
+ */
+#ifndef WEIR_JOBMANAGER_JM_WHY_H
+#define WEIR_JOBMANAGER_JM_WHY_H
+
+#include "jobmanager/why/why.h"
+
+/* The job's verdict and headline, in constant time unless the job has just changed. The headline
+ * is borrowed as a view is. Of an ended job, only the view's state is read. */
+struct weir_why_brief weir_jm_why_brief(struct weir_jm *jm, const struct weir_job_view *job);
+
+/* The whole answer. It is borrowed until the next call of either function. */
+struct weir_why_answer weir_jm_why(struct weir_jm *jm, const struct weir_job_view *job);
+
+/* For jm.c. */
+struct weir_jm_why;
+struct weir_jm_why *weir__jm_why_create(void);
+void weir__jm_why_destroy(struct weir_jm_why *why); /* accepts NULL */
+void weir__jm_why_tick(struct weir_jm *jm);
+int64_t weir__jm_why_deadline_ms(const struct weir_jm *jm);
+
+#endif

@@ -1,0 +1,94 @@
+/* The head of the job is held up by nothing but its own work, or by the way to it. */
+#include "jobmanager/why/why_row.h"
+
+#include <string.h>
+
+#define LOADED_SHARE 0.9f /* of a machine's cores */
+
+static bool is_explained(const struct weir_why_hearing *hearing)
+{
+    const struct weir_why_finding *const *earlier = hearing->earlier;
+    const struct weir_task_view *head = hearing->facts->head;
+    const struct weir_why_finding *memory = earlier[WEIR_WHY_ROW_memory];
+    bool checkpoints_stall = earlier[WEIR_WHY_ROW_store] != NULL || earlier[WEIR_WHY_ROW_barrier] != NULL;
+    bool works = !hearing->facts->is_head_still && head->rates.busy > head->rates.idle;
+    return weir__why_waits_for_connector(head) || earlier[WEIR_WHY_ROW_hot_key] != NULL ||
+           (!works && (memory != NULL || checkpoints_stall || earlier[WEIR_WHY_ROW_outage] != NULL));
+}
+
+static const struct weir_tm_view *machine_of(const struct weir_why_scene *scene, const struct weir_task_view *task)
+{
+    for (uint32_t i = 0; task->tm_id != NULL && i < scene->ntms; i++) {
+        if (strcmp(scene->tms[i].id, task->tm_id) == 0) {
+            return &scene->tms[i];
+        }
+    }
+    return NULL;
+}
+
+static void say_blocked(struct weir_why_hearing *hearing, const struct weir_task_view *head)
+{
+    const char *task = weir__why_task(hearing, head);
+    const char *machine = head->tm_id != NULL ? head->tm_id : "?";
+    const char *waiting = weir__why_percent(hearing, hearing->facts->waiting);
+    if (hearing->facts->is_head_still) {
+        weir__why_say(hearing, "busy", WEIR_VERDICT_STUCK, WEIR_WHY_TEXT(hearing, "%s stands still: everything before it waits", task),
+                      WEIR_WHY_TEXT(hearing,
+                                    "It has taken and given no row lately, on TaskManager %s. It may be in a long computation, or in a call "
+                                    "that does not return.%s", machine, weir__why_lag(hearing)));
+        weir__why_advise(hearing, NULL, WEIR_WHY_TEXT(hearing, "weir logs %s", hearing->job->id),
+                         "See what the task logged last, and whether its machine's disks answer.");
+    } else {
+        weir__why_say(hearing, "busy", WEIR_VERDICT_SLOW, WEIR_WHY_TEXT(hearing, "Rows do not get to %s fast enough", task),
+                      WEIR_WHY_TEXT(hearing, "It works only %s of the time, yet its senders wait up to %s for room.%s",
+                                    weir__why_percent(hearing, head->rates.busy), waiting, weir__why_lag(hearing)));
+        weir__why_advise(hearing, "machines", NULL, WEIR_WHY_TEXT(hearing,
+                                                                  "Look at the network to TaskManager %s, and at how long checkpoints take: a "
+                                                                  "task that waits for a barrier does not read its other channels.",
+                                                                  machine));
+    }
+}
+
+static void say_overworked(struct weir_why_hearing *hearing, const struct weir_task_view *head)
+{
+    uint32_t count = hearing->job->graph->vertices[head->vertex].parallelism;
+    double rate = hearing->facts->step_in;
+    bool is_source = weir__why_source_table(hearing->job, head) != NULL;
+    const char *before = is_source || !weir__why_rows_pile_up(hearing->facts)
+                             ? "" : WEIR_WHY_TEXT(hearing, ", and the steps before it wait up to %s",
+                                                  weir__why_percent(hearing, hearing->facts->waiting));
+    weir__why_say(hearing, "busy", WEIR_VERDICT_SLOW,
+                  WEIR_WHY_TEXT(hearing, "The %s %s cannot keep up", is_source ? "source" : "step", weir__why_step(hearing, head->vertex)),
+                  WEIR_WHY_TEXT(hearing, "It works %s of the time to get through %s a second%s.%s",
+                                weir__why_percent(hearing, head->rates.busy),
+                                weir__why_count(hearing, rate, "row"), before, weir__why_lag(hearing)));
+    weir__why_prove(hearing, "records", rate);
+    const struct weir_tm_view *tm = machine_of(hearing->scene, head);
+    if (tm != NULL && tm->process.known && tm->process.cpu_load >= LOADED_SHARE) {
+        weir__why_advise(hearing, "machines", NULL, WEIR_WHY_TEXT(hearing,
+                                                                  "Add a machine first: TaskManager %s already uses all its cores.",
+                                                                  tm->id));
+    }
+    weir__why_advise(hearing, "rescale", NULL, WEIR_WHY_TEXT(hearing, "Give it more subtasks. It has %u%s.", count,
+                                                             is_source ? ", and can use as many as its table has partitions or files" : ""));
+}
+
+void weir__why_busy(struct weir_why_hearing *hearing)
+{
+    const struct weir_why_facts *facts = hearing->facts;
+    const struct weir_task_view *head = facts->head;
+    if (!weir__why_head_holds_back(facts) || is_explained(hearing)) {
+        return;
+    }
+    bool piles_up = weir__why_rows_pile_up(facts);
+    bool loses = facts->pace == WEIR_WHY_FALLS_BEHIND || (facts->pace == WEIR_WHY_LEVEL && piles_up);
+    if (!loses && !(facts->is_head_still && piles_up)) {
+        return;
+    }
+    (facts->is_head_still || head->rates.idle > head->rates.busy ? say_blocked : say_overworked)(hearing, head);
+    weir__why_blame(hearing, head);
+    weir__why_prove(hearing, "busy", head->rates.busy);
+    weir__why_prove(hearing, "waiting", facts->waiting);
+    weir__why_prove(hearing, "behind", facts->behind_ms);
+    weir__why_prove(hearing, "unread", facts->unread);
+}

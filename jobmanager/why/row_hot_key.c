@@ -1,0 +1,103 @@
+/* The head of the job gets far more rows than the other subtasks of its step, and most of them are
+ * of one key group. A key group is a set of keys that always go to the same subtask. */
+#include "common/base/mem.h"
+#include "jobmanager/steps/step_figures.h"
+#include "jobmanager/steps/step_words.h"
+#include "jobmanager/why/why_row.h"
+
+struct hottest {
+    uint32_t key_group;
+    double share;                 /* of the rows that come to the step by key */
+    const struct weir_edge *edge; /* by which most of them come; NULL: none come by key */
+};
+
+/* Adds the rates at which the edge's senders fill each key group. Returns the sum of all. */
+static double add_edge(const struct weir_job_view *job, const struct weir_edge *edge, double *rates, uint32_t nrates)
+{
+    uint32_t count;
+    const struct weir_task_view *senders = weir_step_tasks(job, edge->from, &count);
+    double total = 0;
+    for (uint32_t i = 0; i < count; i++) {
+        const struct weir_task_sample *sample = senders[i].sample;
+        if (sample == NULL || sample->nkey_groups == 0 || sample->keyed_vertex != edge->to || !senders[i].rates.known) {
+            continue;
+        }
+        total += senders[i].rates.records_out;
+        for (uint32_t k = 0; k < sample->nkey_groups; k++) {
+            if (sample->key_groups[k].key_group < nrates) {
+                rates[sample->key_groups[k].key_group] += sample->key_groups[k].share * senders[i].rates.records_out;
+            }
+        }
+    }
+    return total;
+}
+
+/* Among the key groups of the head. */
+static struct hottest find_hottest(const struct weir_job_view *job, const struct weir_task_view *head)
+{
+    const struct weir_vertex *vertex = &job->graph->vertices[head->vertex];
+    double *rates = weir_calloc(vertex->max_parallelism, sizeof(*rates));
+    struct hottest hottest = {0};
+    double total = 0;
+    double most = 0;
+    for (uint32_t i = 0; i < vertex->ninputs; i++) {
+        const struct weir_edge *edge = &job->graph->edges[vertex->inputs[i]];
+        double rate = edge->exchange == WEIR_EXCHANGE_HASH ? add_edge(job, edge, rates, vertex->max_parallelism) : 0;
+        total += rate;
+        if (rate > most) {
+            most = rate;
+            hottest.edge = edge;
+        }
+    }
+    for (uint32_t group = 0; total > 0 && group < vertex->max_parallelism; group++) {
+        bool is_heads = (uint64_t)group * vertex->parallelism / vertex->max_parallelism == head->subtask;
+        if (is_heads && rates[group] / total > hottest.share) {
+            hottest.key_group = group;
+            hottest.share = rates[group] / total;
+        }
+    }
+    weir_free(rates);
+    return hottest;
+}
+
+void weir__why_hot_key(struct weir_why_hearing *hearing)
+{
+    const struct weir_why_facts *facts = hearing->facts;
+    const struct weir_task_view *head = facts->head;
+    if (!weir__why_head_holds_back(facts) || !weir__why_rows_pile_up(facts) || facts->is_head_still) {
+        return;
+    }
+    uint32_t count;
+    const struct weir_task_view *tasks = weir_step_tasks(hearing->job, head->vertex, &count);
+    struct weir_figures step = weir_step_figures(tasks, count, hearing->scene->now.wall_ms);
+    double own = head->rates.records_in;
+    double all = step.of[WEIR_FIGURE_RECORDS_IN];
+    if (count < 2 || own <= 2 * (all - own) / (count - 1)) {
+        return;
+    }
+    struct hottest hottest = find_hottest(hearing->job, head);
+    if (hottest.share <= 2.0 / hearing->job->graph->vertices[head->vertex].max_parallelism || hottest.share < own / all / 2) {
+        return;
+    }
+    char way[WEIR_STEP_TEXT_MAX];
+    weir_step_way(hottest.edge, way);
+    const char *detail = WEIR_WHY_TEXT(hearing,
+                                       "Rows come to it %s, and %s of them fall into key group %u, which one subtask must take alone. That "
+                                       "subtask is busy %s of the time, the least busy of the %u only %s, and the steps before it wait up to %s.%s",
+                                       way, weir__why_percent(hearing, hottest.share), hottest.key_group,
+                                       weir__why_percent(hearing, head->rates.busy + head->rates.connector), count,
+                                       weir__why_percent(hearing, step.of[WEIR_FIGURE_BUSY_MIN]),
+                                       weir__why_percent(hearing, facts->waiting), weir__why_lag(hearing));
+    weir__why_say(hearing, "hot-key", WEIR_VERDICT_SLOW, WEIR_WHY_TEXT(hearing, "One key overloads %s", weir__why_task(hearing, head)),
+                  detail);
+    weir__why_blame(hearing, head);
+    weir__why_prove(hearing, "keyGroup", hottest.key_group);
+    weir__why_prove(hearing, "share", hottest.share);
+    weir__why_prove(hearing, "busy", head->rates.busy + head->rates.connector);
+    weir__why_prove(hearing, "busyMin", step.of[WEIR_FIGURE_BUSY_MIN]);
+    weir__why_prove(hearing, "waiting", facts->waiting);
+    weir__why_advise(hearing, NULL, NULL,
+                     "Count the input's rows by that key. A NULL or a default value is often the one, and can be filtered out first.");
+    weir__why_advise(hearing, NULL, NULL,
+                     "If the key is real, split it with a further column. More subtasks do not help, since one key always goes to one of them.");
+}

@@ -1,0 +1,48 @@
+/* Checkpoints are overdue, since their directory is full, broken or silent. */
+#include "jobmanager/why/why_row.h"
+
+#include <string.h>
+
+static bool blames_store(const char *failure, const char *dir)
+{
+    return strstr(failure, dir) != NULL || strstr(failure, "state.checkpoints.dir") != NULL;
+}
+
+void weir__why_store(struct weir_why_hearing *hearing)
+{
+    const char *dir = hearing->scene->checkpoints_dir;
+    struct weir_why_overdue overdue;
+    if (!weir__why_overdue(hearing->scene, &overdue)) {
+        return;
+    }
+    const char *headline;
+    const char *what;
+    bool is_full = false;
+    if (overdue.pending != NULL && overdue.pending->acked == overdue.pending->tasks) {
+        headline = "Checkpoints cannot be written: their store does not answer";
+        what = WEIR_WHY_TEXT(hearing, "All tasks have done their part of checkpoint %llu, but the JobManager cannot finish it in %s",
+                             (unsigned long long)overdue.pending->id, dir);
+    } else if (overdue.pending == NULL && overdue.failed != NULL && blames_store(overdue.failed->failure, dir)) {
+        is_full = strcasestr(overdue.failed->failure, "no space left") != NULL || strstr(overdue.failed->failure, "quota exceeded") != NULL;
+        headline = is_full ? "Checkpoints cannot be written: their store is full" : "Checkpoints cannot be written to their store";
+        what = WEIR_WHY_TEXT(hearing, "Checkpoint %llu failed: %s", (unsigned long long)overdue.failed->id, overdue.failed->failure);
+    } else {
+        return;
+    }
+    const char *detail = WEIR_WHY_TEXT(hearing,
+                                       "%s. None has completed for %s. Until one does, exactly-once sinks publish nothing, and a restart "
+                                       "would repeat all work since then.", what, weir__why_span(hearing, overdue.age_ms));
+    weir__why_say(hearing, "checkpoint-store", WEIR_VERDICT_STUCK, headline, detail)->since_ms = overdue.since_ms;
+    weir__why_prove(hearing, "checkpointAge", (double)overdue.age_ms);
+    weir__why_prove(hearing, "checkpointsFailed", (double)hearing->job->checkpoints->failed);
+    weir__why_advise(hearing, "checkpoints", NULL,
+                     is_full ? WEIR_WHY_TEXT(hearing,
+                                             "Make room on the disk of %s, but delete no checkpoint by hand. The job then goes on by itself.", dir)
+                             : WEIR_WHY_TEXT(hearing,
+                                             "See whether %s is mounted and writable on every machine. The job then goes on by itself.",
+                                             dir));
+    if (is_full) {
+        weir__why_advise(hearing, NULL, WEIR_WHY_TEXT(hearing, "weir gc %s", hearing->job->id),
+                         "Let Weir delete the files that no checkpoint of this job needs.");
+    }
+}

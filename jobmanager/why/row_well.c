@@ -1,0 +1,36 @@
+/* No other row has anything to say. */
+#include "jobmanager/steps/step_figures.h"
+#include "jobmanager/why/why_row.h"
+
+static const char *describe(struct weir_why_hearing *hearing)
+{
+    const struct weir_why_facts *facts = hearing->facts;
+    uint32_t busiest;
+    struct weir_figures figures = weir_job_figures(hearing->job, hearing->scene->now.wall_ms, &busiest);
+    if (busiest == UINT32_MAX) {
+        return "It runs. Its tasks have not reported their figures yet.";
+    }
+    if (facts->is_head_reader) {
+        return "It gives rows as fast as its client fetches them.";
+    }
+    if (facts->head != NULL && !weir__why_head_holds_back(facts)) {
+        return WEIR_WHY_TEXT(hearing, "It %s as fast as it can, %s a second. The step %s sets the pace%s.%s",
+                             facts->pace == WEIR_WHY_CATCHES_UP ? "catches up" : "reads",
+                             weir__why_count(hearing, figures.of[WEIR_FIGURE_RECORDS_IN], "record"),
+                             weir__why_step(hearing, facts->head->vertex),
+                             weir__why_waits_for_connector(facts->head) ? ", and mostly waits for its connector" : "",
+                             weir__why_lag(hearing));
+    }
+    if (figures.of[WEIR_FIGURE_RECORDS_IN] <= 0 && facts->head == NULL) {
+        return "No records come at the moment, and it waits for the next.";
+    }
+    return WEIR_WHY_TEXT(hearing, "Its busiest step, %s, works %s of the time%s.%s", weir__why_step(hearing, busiest),
+                         weir__why_percent(hearing, figures.of[WEIR_FIGURE_BUSY_MAX]),
+                         facts->waiting < 0.1f ? "; no step waits for another" : "",
+                         weir__why_lag(hearing));
+}
+
+void weir__why_well(struct weir_why_hearing *hearing)
+{
+    weir__why_say(hearing, NULL, WEIR_VERDICT_WELL, "Nothing holds it back", describe(hearing));
+}

@@ -15,11 +15,4 @@ struct weir_why_brief weir_jm_why_brief(struct weir_jm *jm, const struct weir_jo
 /* The whole answer. It is borrowed until the next call of either function. */
 struct weir_why_answer weir_jm_why(struct weir_jm *jm, const struct weir_job_view *job);
 
-/* For jm.c. */
-struct weir_jm_why;
-struct weir_jm_why *weir__jm_why_create(void);
-void weir__jm_why_destroy(struct weir_jm_why *why); /* accepts NULL */
-void weir__jm_why_tick(struct weir_jm *jm);
-int64_t weir__jm_why_deadline_ms(const struct weir_jm *jm);
-
 #endif

@@ -79,6 +79,6 @@ void weir__why_connector(struct weir_why_hearing *hearing)
     if (!facts->is_head_still) {
         weir__why_advise(hearing, "rescale", NULL,
                          WEIR_WHY_TEXT(hearing, "If it has room for more requests at once, give the step more subtasks. It has %u.",
-                                       count));
+                                       vertex->parallelism));
     }
 }

@@ -118,10 +118,8 @@ class Staged(Plays):
 
 @soak_only
 class WithKafka(Plays):
-    def setUp(self):
-        kafka.broker()
-
     def test_idle_split(self):
+        kafka.broker()  # so that run.py gives this class the broker's lane
         self.play("idle_split")
 
     def test_broker_gone(self):

@@ -168,6 +168,14 @@ static void hot_key(struct world *w)
     }
 }
 
+static void hot_key_in_long_batch(struct world *w)
+{
+    hot_key(w);
+    for (uint32_t t = 0; t < w->job.ntasks; t++) {
+        w->tasks[t].rates.records_in = w->tasks[t].rates.records_out = 0;
+    }
+}
+
 static void busy_source(struct world *w)
 {
     set_shares(task(w, READ, 0), 0.99f, 0, 0);
@@ -327,6 +335,20 @@ START_TEST(a_cause_leaves_after_three_looks_and_a_flicker_is_not_told)
 }
 END_TEST
 
+START_TEST(a_hot_key_is_known_between_two_batches)
+{
+    struct world w;
+    world_init(&w, live_job, 2);
+    hot_key_in_long_batch(&w);
+    for (int i = 0; i < 3; i++) {
+        task(&w, COUNT, 1)->counters.records_in += 4096;
+        pass(&w, 1);
+    }
+    ck_assert_str_eq(weir_why_tell(w.why, &w.scene).leading->kind, "hot-key");
+    world_fini(&w);
+}
+END_TEST
+
 START_TEST(old_bad_records_are_forgotten)
 {
     struct world w;
@@ -474,6 +496,7 @@ Suite *jm_why_suite(void)
     TCase *tc = tcase_create("all");
     tcase_add_loop_test(tc, a_cause_is_told_when_it_has_held_for_three_looks, 0, sizeof(situations) / sizeof(situations[0]));
     tcase_add_test(tc, a_cause_leaves_after_three_looks_and_a_flicker_is_not_told);
+    tcase_add_test(tc, a_hot_key_is_known_between_two_batches);
     tcase_add_test(tc, old_bad_records_are_forgotten);
     tcase_add_loop_test(tc, a_job_without_a_pace_to_keep_is_well_until_it_stands_still, 0, 4);
     tcase_add_test(tc, an_idle_topic_without_windows_is_well);

@@ -5,6 +5,10 @@
 #include "jobmanager/steps/step_words.h"
 #include "jobmanager/why/why_row.h"
 
+#include <math.h>
+
+#define RATE_MIN 0.001 /* rows a second; so senders that are all blocked count alike */
+
 struct hottest {
     uint32_t key_group;
     double share;                 /* of the rows that come to the step by key */
@@ -22,10 +26,11 @@ static double add_edge(const struct weir_job_view *job, const struct weir_edge *
         if (sample == NULL || sample->nkey_groups == 0 || sample->keyed_vertex != edge->to || !senders[i].rates.known) {
             continue;
         }
-        total += senders[i].rates.records_out;
+        double rate = fmax(senders[i].rates.records_out, RATE_MIN);
+        total += rate;
         for (uint32_t k = 0; k < sample->nkey_groups; k++) {
             if (sample->key_groups[k].key_group < nrates) {
-                rates[sample->key_groups[k].key_group] += sample->key_groups[k].share * senders[i].rates.records_out;
+                rates[sample->key_groups[k].key_group] += sample->key_groups[k].share * rate;
             }
         }
     }
@@ -70,13 +75,11 @@ void weir__why_hot_key(struct weir_why_hearing *hearing)
     uint32_t count;
     const struct weir_task_view *tasks = weir_step_tasks(hearing->job, head->vertex, &count);
     struct weir_figures step = weir_step_figures(tasks, count, hearing->scene->now.wall_ms);
-    double own = head->rates.records_in;
-    double all = step.of[WEIR_FIGURE_RECORDS_IN];
-    if (count < 2 || own <= 2 * (all - own) / (count - 1)) {
-        return;
-    }
     struct hottest hottest = find_hottest(hearing->job, head);
-    if (hottest.share <= 2.0 / hearing->job->graph->vertices[head->vertex].max_parallelism || hottest.share < own / all / 2) {
+    /* The head's share of the rows. Its rate is 0 while it works on one long batch. */
+    double own = fmax(head->rates.records_in / fmax(step.of[WEIR_FIGURE_RECORDS_IN], RATE_MIN), hottest.share);
+    if (count < 2 || own <= 2 * (1 - own) / (count - 1) || hottest.share < own / 2 ||
+        hottest.share <= 2.0 / hearing->job->graph->vertices[head->vertex].max_parallelism) {
         return;
     }
     char way[WEIR_STEP_TEXT_MAX];

@@ -52,7 +52,7 @@ def generated(name, rate):
 
 
 def record(n):
-    return json.dumps({"n": n, "ts": datetime.datetime.now(datetime.timezone.utc).strftime("%Y-%m-%d %H:%M:%S.%f")[:-3]})
+    return json.dumps({"n": n, "ts": datetime.datetime.now(datetime.UTC).strftime("%Y-%m-%d %H:%M:%S.%f")[:-3]})
 
 
 class Stage:
@@ -188,7 +188,7 @@ class Stage:
         south = self.log_table("south", lambda turn: [record(turn)] if turn == 0 or wakes.is_set() else [])
         self.submit(job, f"""{north} {south} INSERT INTO nowhere SELECT COUNT(*) FROM (SELECT * FROM north UNION ALL SELECT * FROM south)
             GROUP BY TUMBLE(ts, INTERVAL '1' SECOND);""")
-        return Trouble(job, "stuck", ["idle-split"], "^Its windows wait for .*south.log", wakes.set)
+        return Trouble(job, "stuck", ["idle-split"], "^Its windows wait for south ", wakes.set)
 
     def bad_record(self, job="bad-record"):
         mended = threading.Event()

@@ -74,7 +74,7 @@ class Staged(Plays):
     def test_bad_record(self):
         cause = self.play("bad_record")
         self.assertAlmostEqual(cause["evidence"]["share"], 0.1, delta=0.03)
-        self.assertIn("orders.log", cause["detail"])
+        self.assertRegex(cause["detail"], "came from orders .* The newest: .*expected an object")
 
     def test_two_at_once(self):
         self.play("two_at_once")

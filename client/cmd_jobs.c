@@ -158,12 +158,15 @@ static void put_savepoints(const json_t *latest, struct weir_buf *out)
     }
 }
 
-static void print_status(const json_t *job, const json_t *exceptions, const json_t *checkpoints)
+static void print_status(const json_t *job, const json_t *exceptions, const json_t *checkpoints, const json_t *why)
 {
     struct weir_buf out = {0};
     char text[WEIR_RENDER_TEXT];
     weir_buf_put_fmt(&out, "job       %s\nname      %s\nstate     %s\n", weir_json_text(job, "jid"), weir_json_text(job, "name"),
                      weir_json_text(job, "state"));
+    if (json_array_size(json_object_get(why, "causes")) > 0) {
+        weir_buf_put_fmt(&out, "why       %s\n", weir_json_text(why, "headline"));
+    }
     if (weir_json_text(job, "waiting-for")[0] != '\0') {
         weir_buf_put_fmt(&out, "waiting   %s\n", weir_json_text(job, "waiting-for"));
     }
@@ -211,8 +214,12 @@ static enum weir_rc show_status(struct weir_gateway *gateway, const json_t *job,
         rc = weir_remote_job_get(gateway, weir_json_text(job, "jid"), "/checkpoints", &checkpoints, err);
     }
     if (rc == WEIR_OK) {
+        json_t *why = NULL;
+        struct weir_error ignored; /* a JobManager of an older release does not judge */
+        bool is_judged = weir_remote_job_get(gateway, weir_json_text(job, "jid"), "/why", &why, &ignored) == WEIR_OK;
         (void)fputs(before, stdout);
-        print_status(job, exceptions, checkpoints);
+        print_status(job, exceptions, checkpoints, is_judged ? why : NULL);
+        json_decref(why);
     }
     json_decref(exceptions);
     json_decref(checkpoints);

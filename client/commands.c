@@ -138,6 +138,24 @@ const struct weir_command weir_commands[] = {
         .run = weir_cmd_status,
     },
     {
+        .name = "why",
+        .operands = "[JOB]",
+        .help = "say what holds a job back, and what to do",
+        .details =
+            "Says whether a job is well and, if it is not, why, since when, and what helps.\n"
+            "JOB is an id or a name. Without it, every job that has not ended is shown, and\n"
+            "those that need somebody come first.\n"
+            "\n"
+            "The exit code is 0 whatever the verdict, and 1 if the cluster has no leader.\n",
+        .examples =
+            "  weir why\n"
+            "  weir why vehicle-statistics --json\n",
+        .operand = WEIR_OPERAND_JOB,
+        .operands_max = 1,
+        .remote = true,
+        .run = weir_cmd_why,
+    },
+    {
         .name = "cancel",
         .operands = "JOB [--now] [-d]",
         .help = "end a job",

@@ -172,6 +172,7 @@ void weir__jm_work(struct weir_jm *jm)
     }
     weir__jm_replace_tick(jm);
     weir__jm_results_tick(jm);
+    weir__jm_why_tick(jm);
     weir__jm_samples_tick(jm);
     weir__jm_history_tick(jm);
     weir__jm_releases_tick(jm);
@@ -204,7 +205,7 @@ void weir__jm_sleep(struct weir_jm *jm, struct pollfd *fd, int64_t until_ms)
     const int64_t deadlines_ms[] = {weir_dispatcher_deadline_ms(jm->dispatcher, weir__jm_now(jm)), weir__jm_log_deadline_ms(jm),
                                     weir_jm_peers_deadline_ms(jm->peers), weir__jm_replace_deadline_ms(jm), weir__jm_history_deadline_ms(jm),
                                     weir__jm_releases_deadline_ms(jm), weir__jm_alerts_deadline_ms(jm),
-                                    weir__jm_reads_deadline_ms(jm), weir__jm_results_deadline_ms(jm)};
+                                    weir__jm_reads_deadline_ms(jm), weir__jm_results_deadline_ms(jm), weir__jm_why_deadline_ms(jm)};
     for (size_t i = 0; i < sizeof(deadlines_ms) / sizeof(deadlines_ms[0]); i++) {
         until_ms = deadlines_ms[i] < until_ms ? deadlines_ms[i] : until_ms;
     }
@@ -351,6 +352,7 @@ enum weir_rc weir_jm_create(const struct weir_jm_options *options, struct weir_j
     jm->history = weir__jm_history_create(options->config);
     jm->results.readers = weir_hmap_create(0);
     jm->dashboards.watched = weir_hmap_create(0);
+    jm->why = weir__jm_why_create();
     jm->executor.submit = executor_submit;
     jm->rest_address = weir_strdup("");
     rc = prepare(jm, err);
@@ -474,6 +476,7 @@ void weir_jm_destroy(struct weir_jm *jm)
     weir__jm_results_fini(jm);
     weir__jm_releases_fini(jm);
     weir__jm_panels_fini(jm);
+    weir__jm_why_destroy(jm->why);
     weir_mailbox_destroy(jm->mailbox);
     weir_waker_destroy(jm->waker);
     weir_tls_destroy(jm->tls);

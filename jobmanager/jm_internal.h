@@ -133,6 +133,7 @@ struct weir_jm {
     } dashboards;                 /* jm_panels.c, jm_dashboards.c */
     struct weir_jm_history *history;
     struct weir_ha_asker asker; /* weir_jm_act_for */
+    struct weir_jm_why *why;      /* jm_why.c */
     bool stopping;
     bool stuck; /* after the run: a call on a job's files has not returned */
     bool failed;
@@ -263,6 +264,12 @@ void weir__jm_alerts_destroy(struct weir_jm_alerts *alerts); /* accepts NULL */
 void weir__jm_alerts_tick(struct weir_jm *jm);
 int64_t weir__jm_alerts_deadline_ms(const struct weir_jm *jm);
 void weir__jm_alerts_serve_leave(struct weir_jm *jm, struct weir_rpc_request *request_take);
+
+/* jm_why.c */
+struct weir_jm_why *weir__jm_why_create(void);
+void weir__jm_why_destroy(struct weir_jm_why *why); /* accepts NULL */
+void weir__jm_why_tick(struct weir_jm *jm);
+int64_t weir__jm_why_deadline_ms(const struct weir_jm *jm);
 
 /* jm_replace.c */
 void weir__jm_replace_tick(struct weir_jm *jm);

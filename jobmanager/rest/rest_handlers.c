@@ -32,6 +32,7 @@
 #include "jobmanager/rest/rest_sql.h"
 #include "jobmanager/rest/rest_state.h"
 #include "jobmanager/rest/rest_vertices.h"
+#include "jobmanager/rest/rest_why.h"
 
 #include <jansson.h>
 #include <stdio.h>
@@ -575,6 +576,7 @@ const struct weir_rest_route weir_rest_routes[] = {
     {"PUT", "/jobs/:jobid/resource-requirements", weir_rest_requirements_put, WEIR_REST_LEADER},
     {"GET", "/jobs/:jobid/jobmanager/config", weir_rest_flink_get_jobmanager_config, WEIR_REST_LEADER},
     {"GET", "/jobs/:jobid/jobmanager/environment", weir_rest_flink_get_environment, WEIR_REST_LEADER},
+    {"GET", "/jobs/:jobid/why", weir_rest_why_get, WEIR_REST_LEADER},
     {"GET", "/jobs/:jobid/inboxes", weir_rest_inboxes_get, WEIR_REST_LEADER},
     {"POST", "/jobs/:jobid/gc", post_gc, WEIR_REST_LEADER},
     {"GET", "/jobs/:jobid/config", weir_rest_settings_get, WEIR_REST_LEADER},

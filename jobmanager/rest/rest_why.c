@@ -1,11 +1,15 @@
 #include "jobmanager/rest/rest_why.h"
 
+#include "jobmanager/jm_history.h"
 #include "jobmanager/jm_samples.h"
 #include "jobmanager/jm_why.h"
+#include "jobmanager/rest/rest_events.h"
 #include "jobmanager/rest/rest_rejected.h"
 
 #include <jansson.h>
 #include <math.h>
+
+enum { CHANGED_MS = 5 * 60 * 1000, CHANGES_MAX = 10 };
 
 /* Whole numbers are written as such, and others with three decimals. */
 static json_t *number_of(double value)
@@ -57,12 +61,26 @@ static json_t *cause_document(const struct weir_why_finding *cause, json_t *deta
                      "evidence", evidence, "advice", advice);
 }
 
+static bool add_event(void *ctx, const struct weir_event *event)
+{
+    (void)json_array_append_new(ctx, weir_rest_event(event));
+    return json_array_size(ctx) < CHANGES_MAX;
+}
+
+/* What happened to the job or the cluster shortly before the gravest cause began, the newest first. */
 static json_t *changed_before(struct weir_jm *jm, const struct weir_job_view *job, const struct weir_why_answer *answer)
 {
-    (void)jm;
-    (void)job;
-    (void)answer;
-    return json_array();
+    json_t *events = json_array();
+    if (answer->ncauses > 0 && answer->causes[0]->since_ms > 0) {
+        const struct weir_event_filter filter = {
+            .since_ms = answer->causes[0]->since_ms - CHANGED_MS,
+            .until_ms = answer->causes[0]->since_ms,
+            .job_id = job->id,
+            .with_cluster = true,
+            .kinds = 1u << WEIR_EVENT_RELEASE | 1u << WEIR_EVENT_SETTING | 1u << WEIR_EVENT_MACHINE | 1u << WEIR_EVENT_LEADER};
+        weir_jm_events_walk(jm, &filter, add_event, events);
+    }
+    return events;
 }
 
 void weir_rest_why_get(struct weir_rest_request *request)

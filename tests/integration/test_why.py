@@ -43,6 +43,7 @@ class Quick(Plays):
             self.check(stage, healthy)
             waiting = stage.too_few_slots()
             self.assertEqual(self.check(stage, waiting)["evidence"], {"slotsNeeded": 3, "slotsFree": 1})
+            self.assertIn("machine", [event["kind"] for event in stage.why("archive")["changed"]])  # its TaskManager has joined
             self.assertEqual([(job["name"], job["verdict"]) for job in json.loads(weir("why", "--json").stdout)["jobs"]],
                              [("archive", "waiting"), ("healthy", "well")])
             self.assertRegex(weir("why").stdout, r"(?s)^archive \(waiting\): .*Start another TaskManager.*\nhealthy \(well\): ")

@@ -3,6 +3,7 @@
  * that no other test can do with. make sim SEED=n runs one with its trace.
  */
 #include "tests/sim/cluster/cluster.h"
+#include "tests/sim/cluster/staged.h"
 
 #include <check.h>
 #include <stdio.h>
@@ -72,6 +73,16 @@ START_TEST(jobs_are_rescaled)
     (void)_i;
     ck_assert_msg(run_sim("--seeds 1..91 --step 6 cluster", text) == 0, "%s", text);
     ck_assert_msg(count_before(text, " jobs shrunk") > 0 && count_before(text, " jobs grown") > 0, "%s", text);
+}
+END_TEST
+
+START_TEST(why_names_the_cause_of_each_staged_situation)
+{
+    char arguments[64];
+    char text[TEXT_BYTES];
+    (void)_i;
+    (void)snprintf(arguments, sizeof(arguments), "--seeds 1..%d why", WEIR_SIM_STAGED_COUNT);
+    ck_assert_msg(run_sim(arguments, text) == 0, "%s", text);
 }
 END_TEST
 
@@ -173,6 +184,7 @@ Suite *cluster_suite(void)
     tcase_set_timeout(tcase, TIMEOUT_S);
     tcase_add_test(tcase, jobs_come_right_through_everything);
     tcase_add_loop_test(tcase, jobs_are_rescaled, 0, RESCALES);
+    tcase_add_loop_test(tcase, why_names_the_cause_of_each_staged_situation, 0, CANARIES);
     tcase_add_test(tcase, a_seed_repeats);
     tcase_add_loop_test(tcase, a_broken_protocol_is_caught, 0, CANARIES * (int)(sizeof(canaries) / sizeof(canaries[0])));
     tcase_add_test(tcase, each_protocol_is_broken);

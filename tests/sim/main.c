@@ -9,6 +9,7 @@
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 #include "tests/sim/cluster/cluster.h"
+#include "tests/sim/cluster/staged.h"
 #include "tests/sim/engine.h"
 #include "tests/sim/raft_sim.h"
 
@@ -136,6 +137,14 @@ static const char *engine_hit(uint32_t i, char *buf, size_t buf_bytes)
     return buf;
 }
 
+static void run_why(const struct options *options, uint64_t seed, int trace_fd, struct outcome *out)
+{
+    (void)options;
+    out->ok = weir_sim_staged_run(seed, trace_fd, out->why, sizeof(out->why));
+    out->steps = weir_sim_steps();
+    out->virtual_ns = weir_sim_now_ns();
+}
+
 _Static_assert(WEIR_SIM_FAULT_COUNT * WEIR_SIM_PHASE_COUNT <= HITS_MAX && WEIR_RAFT_SIM_FAULTS * WEIR_RAFT_SIM_PHASES <= HITS_MAX, "ledgers fit");
 
 static const struct simulation simulations[] = {
@@ -146,6 +155,7 @@ static const struct simulation simulations[] = {
      cluster_hit},
     {"raft", run_raft, {"elections", "committed", "messages", "restarts"}, WEIR_RAFT_SIM_FAULTS * WEIR_RAFT_SIM_PHASES, raft_hit},
     {"engine", run_engine, {"crashes", "checkpoints", "attempts restored"}, WEIR_ENGINE_PHASES, engine_hit},
+    {"why", run_why, {NULL}, 0, NULL},
 };
 
 enum { SIMULATIONS = sizeof(simulations) / sizeof(simulations[0]) };
@@ -337,7 +347,7 @@ static bool parse_sabotage(const char *text, enum weir_sim_sabotage *out)
 }
 
 static const char usage[] =
-    "weir-sim [--seeds A..B [--step N] | --seed N] [--jobmanagers N] [--sabotage NAME] [--files-unchecked] [--ledger] [--workers N] [cluster] [raft] [engine]\n"
+    "weir-sim [--seeds A..B [--step N] | --seed N] [--jobmanagers N] [--sabotage NAME] [--files-unchecked] [--ledger] [--workers N] [cluster] [raft] [engine] [why]\n"
     "  --seeds A..B     these seeds (1..20) of each simulation named, or of all\n"
     "  --step N         every Nth of them\n"
     "  --seed N         one, with its trace on standard error (cluster, unless another is named)\n"
@@ -387,9 +397,10 @@ static bool parse(int argc, char **argv, struct options *options)
     return ok;
 }
 
+/* The staged situations of "why" are few, so they run only if they are named. */
 static bool named(int argc, char **argv, const char *name)
 {
-    bool found = optind == argc;
+    bool found = optind == argc && strcmp(name, "why") != 0;
     for (int i = optind; i < argc; i++) {
         found |= strcmp(argv[i], name) == 0;
     }

@@ -22,7 +22,7 @@ struct weir_sim_http_question {
 struct weir_sim_http_answer {
     unsigned status;
     char elsewhere[64]; /* of a redirection: the host's address */
-    char text[1024];    /* the body's beginning */
+    char text[4096];    /* the body's beginning */
 };
 
 /* Asks the server at "address:port". Blocks the coroutine; false: nobody has answered within patience_ns. */

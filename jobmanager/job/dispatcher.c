@@ -3,10 +3,10 @@
 #include <stdio.h>
 
 #include "common/base/assert.h"
-#include "common/base/hmap.h"
 #include "common/base/mem.h"
 #include "common/base/vec.h"
 #include "jobmanager/job/attempt_start.h"
+#include "jobmanager/job/dispatcher_private.h"
 #include "jobmanager/job/ended.h"
 #include "jobmanager/job/job_ckpt.h"
 #include "jobmanager/job/slot_pool.h"
@@ -25,39 +25,6 @@ struct proposal {
     weir_jm_done_fn *done;
     void *ctx;
 };
-
-struct weir_dispatcher {
-    char *node;
-    uint32_t jobs_max;
-    enum weir_rc (*decode)(struct weir_slice bytes, struct weir_jobgraph **out_graph, struct weir_error *err);
-    uint32_t (*founding_level)(void *ctx);
-    void *founding_level_ctx;
-    const struct weir_ha_asker *asker;
-    struct weir_log *log;
-    struct weir_job_env env;
-    struct weir_effects effects;
-    struct weir_meta *meta;
-    struct weir_tm_registry *tms;
-    int64_t heartbeat_timeout_ms;
-    uint64_t epoch; /* of the own leadership */
-    bool leader;    /* by the log's word */
-    bool leading;   /* the own LEADER record is applied */
-    bool raises;    /* a LEVEL is proposed in this leadership */
-    struct weir_job **jobs; /* that have not ended, in order of submission; only while leading */
-    size_t njobs, jobs_cap;
-    struct weir_hmap *jobs_by_id; /* and those that have, unless only the log knows them (weir_dispatcher_job) */
-    struct weir_ended *ended;
-    struct proposal **proposals;
-    size_t nproposals, proposals_cap;
-    uint64_t next_proposal;
-    bool dirty; /* something changed that may let a job go on */
-    struct weir_now now; /* of the event under way */
-};
-
-static struct weir_job *find_job(const struct weir_dispatcher *d, struct weir_slice id)
-{
-    return weir_hmap_get(d->jobs_by_id, id);
-}
 
 /* --- proposals ------------------------------------------------------------------------------------------------------- */
 static void emit_proposal(struct weir_dispatcher *d, struct proposal *p)
@@ -132,8 +99,6 @@ static struct weir_error verdict(const struct weir_dispatcher *d, const struct p
     return err;
 }
 
-static void settle(struct weir_dispatcher *d);
-
 void weir_dispatcher_outcome(struct weir_dispatcher *d, uint64_t proposal, enum weir_proposal_outcome outcome, const struct weir_error *err,
                              struct weir_now now)
 {
@@ -165,7 +130,7 @@ void weir_dispatcher_outcome(struct weir_dispatcher *d, uint64_t proposal, enum 
     }
     d->proposals[at] = d->proposals[--d->nproposals];
     proposal_destroy(p);
-    settle(d);
+    weir__dispatcher_settle(d);
 }
 
 /* --- the environment of jobs ------------------------------------------------------------------------------------------ */
@@ -286,7 +251,7 @@ static void sweep_ended(struct weir_dispatcher *d)
 }
 
 /* After each event: what jobs asked for meanwhile, and whether one can go on. */
-static void settle(struct weir_dispatcher *d)
+void weir__dispatcher_settle(struct weir_dispatcher *d)
 {
     sweep_ended(d);
     if (!d->leading || !d->dirty) {
@@ -459,7 +424,7 @@ enum weir_rc weir_dispatcher_apply(struct weir_dispatcher *d, struct weir_slice 
         } else if (d->leading && record.epoch == d->epoch) {
             act_on(d, change, &record);
         }
-        settle(d);
+        weir__dispatcher_settle(d);
     }
     weir_arena_destroy(arena);
     return rc;
@@ -511,7 +476,7 @@ static enum weir_rc check_leading(const struct weir_dispatcher *d, struct weir_e
     return d->leading ? WEIR_OK : weir_error_set(err, WEIR_REFUSED, "this JobManager does not lead the cluster (yet)");
 }
 
-static enum weir_rc check_sender(const struct weir_dispatcher *d, const char *tm_id, uint64_t epoch, struct weir_error *err)
+enum weir_rc weir__dispatcher_check_sender(const struct weir_dispatcher *d, const char *tm_id, uint64_t epoch, struct weir_error *err)
 {
     enum weir_rc rc = check_leading(d, err);
     if (rc == WEIR_OK && weir_tm_registry_find(d->tms, tm_id) == NULL) {
@@ -610,7 +575,7 @@ enum weir_rc weir_dispatcher_register(struct weir_dispatcher *d, const struct we
              WEIR_LOG_INT(nreports), NULL);
     take_reports(d, info->id, true, reports, nreports);
     d->dirty = true;
-    settle(d);
+    weir__dispatcher_settle(d);
     *out_new = added;
     return WEIR_OK;
 }
@@ -619,13 +584,13 @@ enum weir_rc weir_dispatcher_heartbeat(struct weir_dispatcher *d, const char *tm
                                        const struct weir_task_report *reports, uint32_t nreports, struct weir_now now, struct weir_error *err)
 {
     d->now = now;
-    enum weir_rc rc = check_sender(d, tm_id, epoch, err);
+    enum weir_rc rc = weir__dispatcher_check_sender(d, tm_id, epoch, err);
     if (rc == WEIR_OK) {
         rc = weir_tm_registry_heartbeat(d->tms, tm_id, memory_used_bytes, now.mono_ms, now.wall_ms, err);
     }
     if (rc == WEIR_OK) {
         take_reports(d, tm_id, false, reports, nreports);
-        settle(d);
+        weir__dispatcher_settle(d);
     }
     return rc;
 }
@@ -634,13 +599,13 @@ enum weir_rc weir_dispatcher_task_state(struct weir_dispatcher *d, const char *t
                                         struct weir_now now, struct weir_error *err)
 {
     d->now = now;
-    enum weir_rc rc = check_sender(d, tm_id, epoch, err);
+    enum weir_rc rc = weir__dispatcher_check_sender(d, tm_id, epoch, err);
     if (rc == WEIR_OK) {
         rc = take_report(d, tm_id, report, err);
         if (rc == WEIR_STALE) {
             weir_ended_leave(d->ended, report->job_id);
         }
-        settle(d);
+        weir__dispatcher_settle(d);
     }
     return rc;
 }
@@ -648,7 +613,7 @@ enum weir_rc weir_dispatcher_task_state(struct weir_dispatcher *d, const char *t
 enum weir_rc weir_dispatcher_attempt_is_present(const struct weir_dispatcher *d, const char *tm_id, uint64_t epoch, struct weir_slice job_id,
                                                 uint32_t region, uint32_t attempt, bool *out_present, struct weir_error *err)
 {
-    enum weir_rc rc = check_sender(d, tm_id, epoch, err);
+    enum weir_rc rc = weir__dispatcher_check_sender(d, tm_id, epoch, err);
     if (rc != WEIR_OK) {
         return rc;
     }
@@ -683,7 +648,7 @@ void weir_dispatcher_enumerated(struct weir_dispatcher *d, struct weir_slice job
     if (job != NULL) {
         weir_job_enumerated(job, vertex, rc, splits, nsplits, text, now);
         d->dirty = true;
-        settle(d);
+        weir__dispatcher_settle(d);
     }
 }
 
@@ -695,77 +660,8 @@ void weir_dispatcher_deployed(struct weir_dispatcher *d, struct weir_slice job_i
     if (job != NULL) {
         weir_job_deployed(job, attempt, tm_id, rc, text, now);
         d->dirty = true;
-        settle(d);
+        weir__dispatcher_settle(d);
     }
-}
-
-/* --- checkpoints ------------------------------------------------------------------------------------------------------ */
-static struct weir_ckpt_coordinator *coordinator(struct weir_dispatcher *d, struct weir_slice job_id, struct weir_now now)
-{
-    d->now = now;
-    const struct weir_job *job = find_job(d, job_id);
-    return job == NULL ? NULL : weir_job_checkpoints(job);
-}
-
-enum weir_rc weir_dispatcher_ckpt_report(struct weir_dispatcher *d, const char *tm_id, uint64_t epoch, const struct weir_ckpt_report *report,
-                                         struct weir_now now, struct weir_error *err)
-{
-    d->now = now;
-    enum weir_rc rc = check_sender(d, tm_id, epoch, err);
-    if (rc != WEIR_OK) {
-        return rc;
-    }
-    struct weir_job *job = find_job(d, report->job_id);
-    if (job == NULL || weir_job_checkpoints(job) == NULL) {
-        return weir_error_set(err, WEIR_STALE, "there is no job %.*s that takes checkpoints", WEIR_SLICE_ARG(report->job_id));
-    }
-    rc = weir_job_ckpt_ack(job, tm_id, report->attempt, report->checkpoint_id, &report->handle, report->ended, report->declined, now, err);
-    settle(d);
-    return rc;
-}
-
-void weir_dispatcher_ckpt_told(struct weir_dispatcher *d, struct weir_slice job_id, uint32_t attempt, uint64_t checkpoint_id, bool triggered,
-                               enum weir_rc rc, const char *text, struct weir_now now)
-{
-    struct weir_ckpt_coordinator *coord = coordinator(d, job_id, now);
-    if (coord != NULL && rc != WEIR_OK && triggered) {
-        weir_ckpt_coordinator_trigger_failed(coord, attempt, checkpoint_id, text, now);
-    } else if (coord != NULL && rc != WEIR_OK) {
-        weir_ckpt_coordinator_notify_failed(coord, attempt, checkpoint_id, now);
-    }
-    settle(d);
-}
-
-void weir_dispatcher_ckpt_prepared(struct weir_dispatcher *d, struct weir_slice job_id, uint64_t checkpoint_id, enum weir_rc rc, const char *text,
-                                   struct weir_now now)
-{
-    struct weir_ckpt_coordinator *coord = coordinator(d, job_id, now);
-    if (coord != NULL) {
-        weir_ckpt_coordinator_prepared(coord, checkpoint_id, rc, text, now);
-    }
-    settle(d);
-}
-
-void weir_dispatcher_ckpt_stored(struct weir_dispatcher *d, struct weir_slice job_id, uint64_t checkpoint_id, enum weir_rc rc, const char *path,
-                                 uint64_t bytes, uint64_t hash, const char *text, struct weir_now now)
-{
-    struct weir_ckpt_coordinator *coord = coordinator(d, job_id, now);
-    if (coord != NULL) {
-        weir_ckpt_coordinator_stored(coord, checkpoint_id, rc, path, bytes, hash, text, now);
-    }
-    settle(d);
-}
-
-void weir_dispatcher_ckpt_loaded(struct weir_dispatcher *d, struct weir_slice job_id, uint32_t attempt, enum weir_rc rc,
-                                 const struct weir_ckpt_manifest *manifest, const char *text, struct weir_now now)
-{
-    d->now = now;
-    struct weir_job *job = find_job(d, job_id);
-    if (job != NULL) {
-        weir_job_ckpt_loaded(job, attempt, rc, manifest, text, now);
-        d->dirty = true;
-    }
-    settle(d);
 }
 
 /* --- jobs that have ended --------------------------------------------------------------------------------------------- */
@@ -940,7 +836,7 @@ void weir_dispatcher_tick(struct weir_dispatcher *d, struct weir_now now)
     }
     forget_ended(d);
     d->dirty = true;
-    settle(d);
+    weir__dispatcher_settle(d);
 }
 
 int64_t weir_dispatcher_deadline_ms(const struct weir_dispatcher *d, struct weir_now now)

@@ -11,6 +11,7 @@
 #include "jobmanager/jm_api.h"
 #include "jobmanager/rest/rest_copy.h"
 #include "jobmanager/rest/rest_route.h"
+#include "jobmanager/rest/rest_text.h"
 
 #define WEIR_REST_JSON_TYPE "application/json; charset=UTF-8"
 
@@ -92,6 +93,5 @@ unsigned weir_rest_status(enum weir_rc rc);
 /* {"errors": [one per line of the text]}; broken UTF-8 is shown as '?'. A new reference. */
 struct json_t *weir_rest_errors(const char *text);
 struct json_t *weir_rest_lines(const char *text); /* only the array */
-struct json_t *weir_rest_text(struct weir_slice bytes); /* one string */
 
 #endif

@@ -45,23 +45,6 @@ static void reply(struct weir_rest_request *request, unsigned status, const char
     weir_free(request);
 }
 
-json_t *weir_rest_text(struct weir_slice bytes)
-{
-    size_t len = bytes.len;
-    const char *text = len > 0 ? (const char *)bytes.data : "";
-    json_t *string = json_stringn(text, len);
-    if (string != NULL) {
-        return string;
-    }
-    char *ascii = weir_strndup(text, len); /* not UTF-8 */
-    for (size_t i = 0; i < len; i++) {
-        ascii[i] = (unsigned char)ascii[i] < 0x80 ? ascii[i] : '?';
-    }
-    string = json_stringn(ascii, len);
-    weir_free(ascii);
-    return string;
-}
-
 json_t *weir_rest_lines(const char *text)
 {
     json_t *lines = json_array();
@@ -82,7 +65,7 @@ json_t *weir_rest_errors(const char *text)
 
 void weir_rest_reply_json_take(struct weir_rest_request *request, unsigned status, json_t *document)
 {
-    char *text = document != NULL ? json_dumps(document, JSON_COMPACT) : NULL;
+    char *text = document != NULL ? json_dumps(document, JSON_COMPACT | JSON_REAL_PRECISION(15)) : NULL;
     json_decref(document);
     if (text == NULL) {
         weir_rest_reply_errors(request, 500, "a name in the answer is not UTF-8");

@@ -2,7 +2,7 @@
 
 #include "common/base/mem.h"
 #include "common/plan/result_table.h"
-#include "jobmanager/rest/rest_request.h"
+#include "jobmanager/rest/rest_text.h"
 #include "jobmanager/steps/step_words.h"
 
 #include <jansson.h>

@@ -19,11 +19,17 @@ uint32_t weir_jm_job_count(const struct weir_jm *jm)
     return weir_dispatcher_job_count(jm->dispatcher);
 }
 
+static void complete_view(struct weir_jm *jm, struct weir_job_view *view)
+{
+    weir__jm_health_show(jm, view);
+    weir__jm_samples_show_job(jm, view);
+    weir__jm_why_show(jm, view);
+}
+
 void weir_jm_job_view(struct weir_jm *jm, uint32_t i, struct weir_job_view *out_view)
 {
     weir_dispatcher_job_view(jm->dispatcher, i, weir__jm_now(jm), out_view);
-    weir__jm_health_show(jm, out_view);
-    weir__jm_samples_show_job(jm, out_view);
+    complete_view(jm, out_view);
 }
 
 void weir_jm_job_counts(const struct weir_jm *jm, uint32_t out_counts[WEIR_JOB_STATE_COUNT_])
@@ -66,8 +72,7 @@ bool weir_jm_job_find(struct weir_jm *jm, struct weir_slice id_or_name, struct w
     found = named == NULL ? found : weir_dispatcher_job(jm->dispatcher, weir_slice_str(named->id));
     if (found != NULL) {
         weir_job_view(found, weir__jm_now(jm), out_view);
-        weir__jm_health_show(jm, out_view);
-        weir__jm_samples_show_job(jm, out_view);
+        complete_view(jm, out_view);
     }
     return found != NULL;
 }

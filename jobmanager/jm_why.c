@@ -2,6 +2,7 @@
 
 #include "common/base/mem.h"
 #include "jobmanager/jm_internal.h"
+#include "jobmanager/jm_releases.h"
 
 /* A round of looks is taken in parts, so that mails are not kept waiting by thousands of jobs. */
 enum { JOBS_PER_TICK = 100, TASKS_PER_TICK = 20000 };
@@ -68,7 +69,11 @@ static struct judged *judged_of(struct weir_jm *jm, const char *job_id)
 static struct weir_why_scene scene_of(const struct weir_jm *jm, const struct weir_job_view *job)
 {
     const struct weir_config *config = jm->options.config;
+    struct weir_jm_release_age age = {0};
+    (void)weir_jm_releases_age(jm, job->id, &age);
     return (struct weir_why_scene){.job = job,
+                                   .release = age.number,
+                                   .previous_release = age.has_checkpoint ? 0 : age.previous,
                                    .now = weir__jm_now(jm),
                                    .checkpoints_dir = weir_config_string(config, WEIR_CFG_CHECKPOINTS_DIR),
                                    .checkpoint_age_ms = weir_config_int(config, WEIR_CFG_ALERTS_CHECKPOINT),
@@ -81,7 +86,7 @@ struct weir_why_answer weir_jm_why(struct weir_jm *jm, const struct weir_job_vie
     return weir_why_tell(weir_job_state_terminal(job->state) ? jm->why->visitor : judged_of(jm, job->id)->why, &scene);
 }
 
-struct weir_why_brief weir_jm_why_brief(struct weir_jm *jm, const struct weir_job_view *job)
+static struct weir_why_brief brief_of(struct weir_jm *jm, const struct weir_job_view *job)
 {
     if (weir_job_state_terminal(job->state)) {
         return weir_why_of_ended(job->state);
@@ -93,6 +98,13 @@ struct weir_why_brief weir_jm_why_brief(struct weir_jm *jm, const struct weir_jo
         (void)weir_why_recall(why, job, &brief);
     }
     return brief;
+}
+
+void weir__jm_why_show(struct weir_jm *jm, struct weir_job_view *view)
+{
+    struct weir_why_brief brief = brief_of(jm, view);
+    view->verdict = weir_verdict_name(brief.verdict);
+    view->headline = brief.headline;
 }
 
 /* Looks at the next jobs of the round. Jobs that expire meanwhile shift the others' indices, so a

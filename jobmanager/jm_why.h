@@ -8,11 +8,7 @@
 
 #include "jobmanager/why/why.h"
 
-/* The job's verdict and headline, in constant time unless the job has just changed. The headline
- * is borrowed as a view is. Of an ended job, only the view's state is read. */
-struct weir_why_brief weir_jm_why_brief(struct weir_jm *jm, const struct weir_job_view *job);
-
-/* The whole answer. It is borrowed until the next call of either function. */
+/* The whole answer, of which views have the verdict and the headline. It is borrowed until the next call or view. */
 struct weir_why_answer weir_jm_why(struct weir_jm *jm, const struct weir_job_view *job);
 
 #endif

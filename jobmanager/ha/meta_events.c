@@ -1,5 +1,7 @@
 #include "jobmanager/ha/meta_events.h"
 
+#include "common/base/mem.h"
+
 #include <inttypes.h>
 
 /* A record, and the event that is being made of it. */
@@ -22,7 +24,30 @@ static const char *tell_leader(const struct telling *t)
 
 static const char *tell_submit(const struct telling *t)
 {
+    const struct weir_ha_release *release = weir_meta_releases_of_job(weir_meta_releases(t->meta), t->record->job_id);
+    if (release != NULL) {
+        t->event->kind = WEIR_EVENT_RELEASE;
+        t->event->user = release->user;
+        return weir_arena_fmt(t->arena, "began to run as release %u", release->number);
+    }
     return t->record->remarks.asker.only_looks ? NULL : "was submitted";
+}
+
+/* A release that opens or fails is about the job that it is to replace. */
+static const char *tell_release(const struct telling *t)
+{
+    const struct weir_ha_release *release = weir_meta_releases_of_job(weir_meta_releases(t->meta), t->record->u.release.job_id);
+    if (release == NULL || release->status == WEIR_RELEASE_STARTED) {
+        return NULL;
+    }
+    t->event->job_id = release->old_job_id;
+    t->event->subject = release->name;
+    t->event->user = release->user;
+    if (release->status == WEIR_RELEASE_FAILED) {
+        return weir_arena_fmt(t->arena, "did not get release %u: %s", release->number, release->failure);
+    }
+    return release->back_to != 0 ? weir_arena_fmt(t->arena, "was told to go back to release %u", release->back_to)
+                                 : weir_arena_fmt(t->arena, "was given release %u", release->number);
 }
 
 static const char *tell_attempt(const struct telling *t)
@@ -129,6 +154,7 @@ static const struct {
 } rows[] = {
     {WEIR_HA_LEADER, WEIR_EVENT_LEADER, tell_leader},
     {WEIR_HA_SUBMIT, WEIR_EVENT_JOB, tell_submit},
+    {WEIR_HA_RELEASE, WEIR_EVENT_RELEASE, tell_release},
     {WEIR_HA_ATTEMPT, WEIR_EVENT_RESTART, tell_attempt},
     {WEIR_HA_JOB_STATE, WEIR_EVENT_JOB, tell_state},
     {WEIR_HA_SAVEPOINT, WEIR_EVENT_CHECKPOINT, tell_savepoint},
@@ -138,8 +164,23 @@ static const struct {
     {WEIR_HA_JOBMANAGER, WEIR_EVENT_MACHINE, tell_jobmanager},
 };
 
+/* One record may begin and end many alerts. */
+static void note_alerts(struct weir_event_list *events, const struct weir_ha_record *record)
+{
+    for (size_t i = 0; i < record->u.alerts.nnotices; i++) {
+        const struct weir_alert_notice *notice = &record->u.alerts.notices[i];
+        char *text = notice->ends == 0 ? weir_strfmt("raised an alert: it %s", notice->text)
+                                       : weir_strfmt("no longer raises the alert \"%s\"", notice->rule);
+        (void)weir_event_list_add(events, &(struct weir_event){record->at_ms, WEIR_EVENT_ALERT, notice->job_id, notice->subject, text, ""});
+        weir_free(text);
+    }
+}
+
 void weir_meta_events_note(struct weir_event_list *events, const struct weir_meta *meta, const struct weir_ha_record *record)
 {
+    if (record->kind == WEIR_HA_ALERTS) {
+        note_alerts(events, record);
+    }
     const struct weir_meta_job *job = weir_meta_job(meta, weir_slice_str(record->job_id));
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
         if (rows[i].record != record->kind || (job != NULL && job->past.only_looks)) {

@@ -5,6 +5,7 @@
 #include "common/base/mem.h"
 #include "common/net/http_server.h"
 #include "jobmanager/jm_history.h"
+#include "jobmanager/rest/rest_flink_throwable.h"
 
 #include <inttypes.h>
 #include <jansson.h>
@@ -425,8 +426,7 @@ void weir_rest_checkpoints_get_trigger(struct weir_rest_request *request)
     if (asked.status == WEIR_CKPT_COMPLETED) {
         operation = json_pack("{s:I}", "checkpointId", (json_int_t)asked.checkpoint_id);
     } else if (asked.status == WEIR_CKPT_FAILED) {
-        operation = json_pack("{s:{s:s, s:o}}", "failureCause", "class", "CheckpointFailure", "stack-trace",
-                              weir_rest_text(weir_slice_str(asked.failure)));
+        operation = json_pack("{s:o}", "failureCause", weir_rest_throwable("CheckpointFailure", asked.failure));
     }
     const char *status = operation == NULL ? "IN_PROGRESS" : "COMPLETED";
     weir_rest_reply_json_take(request, 200, json_pack("{s:{s:s}, s:o?}", "status", "id", status, "operation", operation));

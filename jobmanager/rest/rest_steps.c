@@ -74,7 +74,7 @@ json_t *weir_rest_steps_job(const struct weir_rest_gist *gist)
     if (gist->checkpoint_id != 0) {
         checkpoint = json_pack("{s:I, s:I}", "id", (json_int_t)gist->checkpoint_id, "completedAt", (json_int_t)gist->checkpoint_ms);
     }
-    return json_pack("{s:o, s:o?, s:o?, s:o, s:I, s:o, s:b, s:s?, s:o}", "figures", figures_object(gist->figures), "busiest", busiest,
+    return json_pack("{s:o, s:o?, s:o?, s:o, s:I, s:o, s:b, s:s, s:o}", "figures", figures_object(gist->figures), "busiest", busiest,
                      "checkpoint", checkpoint, "checkpointInterval", integer_if(gist->checkpoint_interval_ms > 0, gist->checkpoint_interval_ms),
                      "restarts", (json_int_t)gist->restarts, "runningSince", integer_if(gist->running_since_ms > 0, gist->running_since_ms),
                      "preview", gist->is_select, "verdict", gist->verdict, "headline", text(gist->headline));

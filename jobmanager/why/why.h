@@ -69,6 +69,8 @@ struct weir_why_scene {
     struct weir_now now;
     const char *checkpoints_dir;
     int64_t checkpoint_age_ms; /* a checkpoint that is younger is never too old */
+    uint32_t release;          /* the number of the one that the job runs */
+    uint32_t previous_release; /* to which it could go back while it has no checkpoint of its own; 0: none */
     uint32_t restarts_max;     /* so many restarts in ten minutes are too many */
 };
 

@@ -35,7 +35,8 @@ void rest_views_init(struct rest_views *v)
     v->failures[1] = (struct weir_failure_view){.at_ms = 200, .text = "newer\nsecond line", .task_name = "write (2/2)", .tm_id = "tm-b"};
     v->job = (struct weir_job_view){.id = "00112233445566778899aabbccddeeff", .name = "vehicles", .state = WEIR_JOB_RUNNING,
                                     .start_ms = REST_VIEWS_NOW_MS - 1000, .end_ms = -1, .modified_ms = REST_VIEWS_NOW_MS - 600,
-                                    .graph = &v->graph, .tasks = v->tasks, .ntasks = 4, .restarts = 1, .attempt = 1};
+                                    .graph = &v->graph, .tasks = v->tasks, .ntasks = 4, .restarts = 1, .attempt = 1,
+                                    .verdict = "well", .headline = "Nothing holds it back"};
     v->job.state_since_ms[WEIR_JOB_RUNNING] = REST_VIEWS_NOW_MS - 600;
     v->tms[0] = (struct weir_tm_view){.id = "tm-a", .rpc_address = "127.0.0.1:1000", .data_address = "127.0.0.1:2000", .slots = 2,
                                       .slots_free = 1, .last_heartbeat_wall_ms = REST_VIEWS_NOW_MS - 10, .memory_bytes = 64 << 20,

@@ -182,6 +182,38 @@ static Weir__Ha__Savepoint *encode_savepoint(const struct weir_ha_savepoint *sav
     return to;
 }
 
+static Weir__Ha__Submit *encode_submit(const struct weir_ha_record *record, struct weir_arena *arena)
+{
+    Weir__Ha__Submit *to = weir_arena_alloc(arena, sizeof(*to));
+    weir__ha__submit__init(to);
+    to->name = unconst(record->u.submit.name);
+    to->text_hash_1 = record->u.submit.text_hash[0];
+    to->text_hash_2 = record->u.submit.text_hash[1];
+    to->graph = weir_pb_bytes(record->u.submit.graph);
+    return to;
+}
+
+static Weir__Ha__JobState *encode_job_state(const struct weir_ha_record *record, struct weir_arena *arena)
+{
+    Weir__Ha__JobState *to = weir_arena_alloc(arena, sizeof(*to));
+    weir__ha__job_state__init(to);
+    to->state = record->u.job_state.state;
+    to->attempt = record->u.job_state.attempt;
+    to->text = unconst(record->u.job_state.text);
+    to->skip_drain = record->u.job_state.skip_drain;
+    to->unless_checkpointed = record->u.job_state.unless_checkpointed;
+    return to;
+}
+
+static Weir__Ha__Bounds *encode_bounds(struct weir_ha_bounds bounds, struct weir_arena *arena)
+{
+    Weir__Ha__Bounds *to = weir_arena_alloc(arena, sizeof(*to));
+    weir__ha__bounds__init(to);
+    to->lower = bounds.lower;
+    to->upper = bounds.upper;
+    return to;
+}
+
 static Weir__Ha__Record *encode_record(const struct weir_ha_record *record, struct weir_arena *arena)
 {
     Weir__Ha__Record *to = weir_arena_alloc(arena, sizeof(*to));
@@ -200,34 +232,20 @@ static Weir__Ha__Record *encode_record(const struct weir_ha_record *record, stru
         to->leader->holds_level = record->u.leader.holds_level;
         break;
     case WEIR_HA_SUBMIT:
-        to->submit = weir_arena_alloc(arena, sizeof(*to->submit));
-        weir__ha__submit__init(to->submit);
-        to->submit->name = unconst(record->u.submit.name);
-        to->submit->text_hash_1 = record->u.submit.text_hash[0];
-        to->submit->text_hash_2 = record->u.submit.text_hash[1];
-        to->submit->graph = weir_pb_bytes(record->u.submit.graph);
+        to->submit = encode_submit(record, arena);
         break;
     case WEIR_HA_ATTEMPT:
         to->attempt = encode_attempt(record, arena);
         break;
     case WEIR_HA_JOB_STATE:
-        to->job_state = weir_arena_alloc(arena, sizeof(*to->job_state));
-        weir__ha__job_state__init(to->job_state);
-        to->job_state->state = record->u.job_state.state;
-        to->job_state->attempt = record->u.job_state.attempt;
-        to->job_state->text = unconst(record->u.job_state.text);
-        to->job_state->skip_drain = record->u.job_state.skip_drain;
-        to->job_state->unless_checkpointed = record->u.job_state.unless_checkpointed;
+        to->job_state = encode_job_state(record, arena);
         break;
     case WEIR_HA_JOB_DROP:
         to->job_drop = weir_arena_alloc(arena, sizeof(*to->job_drop));
         weir__ha__job_drop__init(to->job_drop);
         break;
     case WEIR_HA_BOUNDS:
-        to->bounds = weir_arena_alloc(arena, sizeof(*to->bounds));
-        weir__ha__bounds__init(to->bounds);
-        to->bounds->lower = record->u.bounds.lower;
-        to->bounds->upper = record->u.bounds.upper;
+        to->bounds = encode_bounds(record->u.bounds, arena);
         break;
     case WEIR_HA_CKPT_BEGIN:
         to->checkpoint_begin = encode_ckpt_begin(record, arena);
@@ -410,13 +428,43 @@ static struct weir_ha_savepoint decode_savepoint(const Weir__Ha__Savepoint *from
                                       .requested_ms = from->requested_ms};
 }
 
+static void decode_submit(const Weir__Ha__Submit *from, struct weir_arena *arena, struct weir_ha_record *record)
+{
+    record->u.submit.name = weir_arena_strdup(arena, from->name);
+    record->u.submit.text_hash[0] = from->text_hash_1;
+    record->u.submit.text_hash[1] = from->text_hash_2;
+    record->u.submit.graph = from_binary(arena, from->graph);
+}
+
+static void decode_ckpt_abort(const Weir__Ha__CheckpointAbort *from, struct weir_arena *arena, struct weir_ha_record *record)
+{
+    record->u.ckpt_abort.attempt = from->attempt;
+    record->u.ckpt_abort.id = from->checkpoint_id;
+    record->u.ckpt_abort.text = weir_arena_strdup(arena, from->text);
+}
+
+static enum weir_rc decode_level(const Weir__Ha__Level *from, struct weir_arena *arena, struct weir_ha_record *record, struct weir_error *err)
+{
+    record->u.level.level = from->level;
+    record->u.level.release = weir_arena_strdup(arena, from->release);
+    return weir_level_check(from->level, from->release, err);
+}
+
+static enum weir_rc check_version(const Weir__Ha__Record *from, struct weir_error *err)
+{
+    if (from->version == WEIR_HA_VERSION) {
+        return WEIR_OK;
+    }
+    return weir_error_set(err, WEIR_UNSUPPORTED,
+                          "cluster log record of version %u; Weir %s reads version %d: start the newer release that wrote it",
+                          from->version, WEIR_VERSION, WEIR_HA_VERSION);
+}
+
 static enum weir_rc decode_record(const Weir__Ha__Record *from, struct weir_arena *arena, struct weir_ha_record *out,
                                   struct weir_error *err)
 {
-    if (from->version != WEIR_HA_VERSION) {
-        return weir_error_set(err, WEIR_UNSUPPORTED,
-                              "cluster log record of version %u; Weir %s reads version %d: start the newer release that wrote it",
-                              from->version, WEIR_VERSION, WEIR_HA_VERSION);
+    if (check_version(from, err) != WEIR_OK) {
+        return WEIR_UNSUPPORTED;
     }
     struct weir_ha_record record = {.kind = (enum weir_ha_kind)from->body_case, .epoch = from->epoch, .at_ms = from->at_ms,
                                     .job_id = weir_arena_strdup(arena, from->job_id)};
@@ -426,10 +474,7 @@ static enum weir_rc decode_record(const Weir__Ha__Record *from, struct weir_aren
         record.u.leader.holds_level = from->leader->holds_level != 0;
         break;
     case WEIR__HA__RECORD__BODY_SUBMIT:
-        record.u.submit.name = weir_arena_strdup(arena, from->submit->name);
-        record.u.submit.text_hash[0] = from->submit->text_hash_1;
-        record.u.submit.text_hash[1] = from->submit->text_hash_2;
-        record.u.submit.graph = from_binary(arena, from->submit->graph);
+        decode_submit(from->submit, arena, &record);
         break;
     case WEIR__HA__RECORD__BODY_ATTEMPT:
         decode_attempt(from->attempt, arena, &record);
@@ -450,17 +495,13 @@ static enum weir_rc decode_record(const Weir__Ha__Record *from, struct weir_aren
         decode_ckpt_complete(from->checkpoint_complete, arena, &record);
         break;
     case WEIR__HA__RECORD__BODY_CHECKPOINT_ABORT:
-        record.u.ckpt_abort.attempt = from->checkpoint_abort->attempt;
-        record.u.ckpt_abort.id = from->checkpoint_abort->checkpoint_id;
-        record.u.ckpt_abort.text = weir_arena_strdup(arena, from->checkpoint_abort->text);
+        decode_ckpt_abort(from->checkpoint_abort, arena, &record);
         break;
     case WEIR__HA__RECORD__BODY_JOBMANAGER:
         decode_jobmanager(from->jobmanager, arena, &record);
         break;
     case WEIR__HA__RECORD__BODY_LEVEL:
-        record.u.level.level = from->level->level;
-        record.u.level.release = weir_arena_strdup(arena, from->level->release);
-        if (weir_level_check(from->level->level, from->level->release, err) != WEIR_OK) {
+        if (decode_level(from->level, arena, &record, err) != WEIR_OK) {
             return WEIR_UNSUPPORTED;
         }
         break;

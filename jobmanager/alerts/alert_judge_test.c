@@ -163,7 +163,8 @@ START_TEST(restarts_count_for_ten_minutes)
 {
     struct bench *b = bench_create();
     int64_t now_ms = b->world.now.wall_ms;
-    const struct weir_failure_view failures[] = {{now_ms - 5 * MINUTE_MS, "a", NULL, NULL}, {now_ms, "b", NULL, NULL}, {now_ms, "c", NULL, NULL}};
+    const struct weir_failure_view failures[] = {
+        {.at_ms = now_ms - 5 * MINUTE_MS, .text = "a"}, {.at_ms = now_ms, .text = "b"}, {.at_ms = now_ms, .text = "c"}};
     b->job.view.restarts = 7; /* by rescaling */
     ck_assert_str_eq(look_after(b, 1), "");
     b->job.view.failures = failures;

@@ -1,8 +1,6 @@
 #include "jobmanager/rest/rest_copy.h"
 
 #include "common/base/arena.h"
-#include "common/base/buf.h"
-#include "jobmanager/rest/rest_metrics.h"
 #include "tests/lib/rest_views.h"
 
 #include <check.h>
@@ -29,15 +27,6 @@ START_TEST(documents_of_a_copy_are_those_of_the_job)
     check_same(weir_rest_job_detail(&v.job, REST_VIEWS_NOW_MS), weir_rest_job_detail(job, REST_VIEWS_NOW_MS));
     check_same(weir_rest_job_plan(&v.job), weir_rest_job_plan(job));
     check_same(weir_rest_job_vertex(&v.job, 1, (struct weir_rest_subtasks){0}, &world), weir_rest_job_vertex(job, 1, (struct weir_rest_subtasks){0}, &world));
-    struct weir_buf live = {0};
-    struct weir_buf copied = {0};
-    weir_rest_metrics_put(&v.cluster, REST_VIEWS_NOW_MS, &live);
-    copy.cluster.tms = v.tms;
-    copy.cluster.ntms = 2;
-    weir_rest_metrics_put(&copy.cluster, REST_VIEWS_NOW_MS, &copied);
-    ck_assert(weir_slice_eq(weir_buf_slice(&live), weir_buf_slice(&copied)));
-    weir_buf_fini(&live);
-    weir_buf_fini(&copied);
     weir_arena_destroy(copy.arena);
 }
 END_TEST

@@ -5,6 +5,7 @@
  */
 #include "common/base/assert.h"
 #include "common/base/mem.h"
+#include "common/plan/preview.h"
 #include "common/plan/result_table.h"
 #include "jobmanager/jm_internal.h"
 #include "proto/control.pb-c.h"
@@ -59,6 +60,14 @@ static void select_on_cancelled(void *ctx, enum weir_rc rc, const struct weir_er
     }
 }
 
+static bool has_left(struct weir_jm *jm, const struct reader *reader)
+{
+    struct weir_job_view job;
+    return reader->silent_ms > weir_config_int(jm->options.config, WEIR_CFG_CLIENT_TIMEOUT) ||
+           (reader->silent_ms > WEIR_PREVIEW_SILENCE_MS_MAX && weir_jm_leads(jm) &&
+            weir_jm_job_find(jm, weir_slice_str(reader->job_id), &job) && weir_preview_user(job.graph) != NULL);
+}
+
 static void sweep(struct weir_jm *jm)
 {
     struct weir_hmap_iter it = {0};
@@ -66,7 +75,7 @@ static void sweep(struct weir_jm *jm)
         struct reader *reader = it.value;
         struct weir_slice id = weir_slice_str(reader->job_id);
         reader->silent_ms += SWEEP_INTERVAL_MS;
-        if (reader->silent_ms <= weir_config_int(jm->options.config, WEIR_CFG_CLIENT_TIMEOUT)) {
+        if (!has_left(jm, reader)) {
             continue;
         }
         const struct weir_meta_job *job = weir_meta_job(weir_dispatcher_meta(jm->dispatcher), id);

@@ -53,6 +53,7 @@ struct weir_tm {
     struct weir_tm_local *local;
     struct weir_machine machine;
     struct weir_mem *mem;
+    struct weir_mem *preview_mem; /* NULL without preview slots */
     struct weir_tm_memory memory;
     struct weir_links *links;
     struct weir_tm_leases *leases;
@@ -633,6 +634,7 @@ static enum weir_rc open_services(struct weir_tm *tm, struct weir_error *err)
         .fs = tm->fs,
         .clock = tm->clock,
         .mem = tm->mem,
+        .preview_mem = tm->preview_mem,
         .backend = tm->backend,
         .log = tm->log,
         .links = tm->links,
@@ -703,6 +705,10 @@ enum weir_rc weir_tm_create(const struct weir_config *config, struct weir_machin
     tm->health = weir_health_board_create();
     tm->models = weir_models_create();
     tm->mem = weir_mem_create("taskmanager", weir_tm_memory_limit(config, &machine, log), NULL);
+    uint32_t preview_slots = (uint32_t)weir_config_int(config, WEIR_CFG_TM_PREVIEW_SLOTS);
+    if (preview_slots > 0) {
+        tm->preview_mem = weir_mem_create("previews", weir_tm_memory_preview_limit(weir_mem_limit(tm->mem), preview_slots), NULL);
+    }
     weir_timers_init(&tm->timers);
     tm->stop_timer = (struct weir_timer){.fire = stop_deadline, .ctx = tm};
     (void)snprintf(tm->id, sizeof(tm->id), "%s", weir_config_string(config, WEIR_CFG_TM_HOST));
@@ -810,6 +816,7 @@ void weir_tm_destroy(struct weir_tm *tm)
     weir_timers_fini(&tm->timers);
     weir_mailbox_destroy(tm->mailbox);
     weir_waker_destroy(tm->waker);
+    weir_mem_destroy(tm->preview_mem);
     weir_mem_destroy(tm->mem);
     weir_fs_local_destroy(tm->fs);
     weir_free(tm);

@@ -57,6 +57,7 @@ struct weir_tm_attempts_options {
     struct weir_fs *fs;
     const struct weir_clock *clock;
     struct weir_mem *mem;
+    struct weir_mem *preview_mem; /* (PREVIEW-2) NULL: previews are charged to `mem` */
     struct weir_state_backend *backend; /* of the tasks' keyed state */
     const struct weir_log *log;
     struct weir_links *links;

@@ -3,6 +3,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/vec.h"
+#include "common/plan/preview.h"
 #include "proto/pb.h"
 #include "taskmanager/tm_attempts_internal.h"
 #include "taskmanager/tm_deploy.h"
@@ -244,16 +245,18 @@ static void add_tasks(struct build *build, struct attempt *attempt)
 }
 
 /* (ATTEMPT-7) A new reference to the share of the job's other regions here, or a new share. */
-static struct weir_mem *share_of_job(const struct build *build)
+static struct weir_mem *share_of_job(const struct build *build, const struct weir_jobgraph *graph)
 {
     const struct weir_tm_attempts *attempts = build->owner;
+    bool is_apart = attempts->options.preview_mem != NULL && weir_preview_user(graph) != NULL;
     const struct attempt *other = build->regions[0];
     for (size_t i = 0; other == NULL && i < attempts->count; i++) {
         if (strcmp(attempts->items[i]->job_id, build->order->job_id) == 0) {
             other = attempts->items[i];
         }
     }
-    return other != NULL ? weir_mem_ref(other->host.mem) : weir_mem_create("job", 0, attempts->options.mem);
+    struct weir_mem *whole = is_apart ? attempts->options.preview_mem : attempts->options.mem;
+    return other != NULL ? weir_mem_ref(other->host.mem) : weir_mem_create("job", 0, whole);
 }
 
 static struct attempt *make_attempt(struct build *build, uint32_t region, struct shared_graph *shared)
@@ -280,7 +283,7 @@ static struct attempt *make_attempt(struct build *build, uint32_t region, struct
         .pool = attempts->options.pool,
         .fs = attempts->options.fs,
         .clock = attempts->options.clock,
-        .mem = share_of_job(build),
+        .mem = share_of_job(build, shared->graph),
         .lease = weir_tm_lease_create(attempts->options.leases, order->job_id, region, order->attempt),
         .fence = weir_tm_fences_add(attempts->options.fences, &(struct weir_tm_fence_of){order->job_id, region, order->attempt}),
         .backend = attempts->options.backend,

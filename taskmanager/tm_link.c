@@ -389,6 +389,7 @@ static void send_register(struct weir_tm_link *link, struct peer *to)
     request.rpc_address = weir_arena_strdup(arena, link->options.rpc_address);
     request.data_address = weir_arena_strdup(arena, link->options.data_address);
     request.slots = (uint32_t)weir_config_int(config, WEIR_CFG_TM_SLOTS);
+    request.preview_slots = (uint32_t)weir_config_int(config, WEIR_CFG_TM_PREVIEW_SLOTS);
     request.memory_bytes = weir_mem_limit(link->options.mem);
     request.pid = (uint32_t)getpid();
     request.version = version;

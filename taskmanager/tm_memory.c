@@ -27,6 +27,13 @@ uint64_t weir_tm_memory_limit(const struct weir_config *config, const struct wei
     return bytes;
 }
 
+uint64_t weir_tm_memory_preview_limit(uint64_t limit_bytes, uint32_t slots)
+{
+    enum { PARTS = 32, PARTS_MAX = 8, BYTES_MIN = 32 << 20 };
+    uint64_t bytes = limit_bytes / PARTS * (slots < PARTS_MAX ? slots : PARTS_MAX);
+    return bytes > BYTES_MIN ? bytes : BYTES_MIN;
+}
+
 static void trim_run(void *ctx)
 {
     (void)ctx;

@@ -24,6 +24,10 @@ enum {
 uint64_t weir_tm_memory_limit(const struct weir_config *config, const struct weir_machine *machine,
                               const struct weir_log *log);
 
+/* The limit of the budget that the previews share besides (PREVIEW-2): a 32nd of the jobs' for each
+ * slot, but at most a quarter and at least 32 MiB in all. */
+uint64_t weir_tm_memory_preview_limit(uint64_t limit_bytes, uint32_t slots);
+
 /* The owner sets the first four fields and zeroes the rest. */
 struct weir_tm_memory {
     const struct weir_clock *clock;

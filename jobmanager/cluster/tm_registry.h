@@ -27,6 +27,7 @@ enum { WEIR_TM_GRACE_MS = 100, WEIR_TM_SLOTS_MAX = 1024, WEIR_TM_MAX = 10000 };
 struct weir_tm_info {
     const char *id, *rpc_address, *data_address, *version;
     uint32_t slots, cpu_cores, pid;
+    uint32_t preview_slots; /* besides `slots`: common/plan/preview.h */
     uint64_t memory_bytes, physical_memory_bytes;
     uint32_t level_newest; /* that its release knows: common/base/level.h */
 };
@@ -39,6 +40,7 @@ struct weir_tm_entry {
     int64_t grace_deadline_ms;     /* monotonic; INT64_MAX: the connection is up */
     uint32_t slots_used;           /* kept by the dispatcher, with those below */
     uint32_t slots_stuck;          /* (REGISTRY-3) */
+    uint32_t preview_slots_used, preview_slots_stuck; /* likewise */
 };
 
 struct weir_tm_registry;

@@ -2,20 +2,35 @@
 
 #include "common/base/assert.h"
 #include "common/base/mem.h"
+#include "common/plan/preview.h"
 #include "jobmanager/job/placement.h"
+
+static bool is_preview(const struct weir_job *job)
+{
+    return weir_job_exec(job) != NULL && weir_preview_user(weir_job_exec(job)->graph) != NULL;
+}
+
+/* (PREVIEW-2) This follows from the graph and the registration alone, so every leader counts alike. */
+static bool takes_preview_slot(const struct weir_job *job, const struct weir_tm_entry *tm)
+{
+    return tm->info.preview_slots > 0 && is_preview(job);
+}
 
 void weir_slot_pool_count(struct weir_tm_registry *tms, struct weir_job *const *jobs, size_t njobs)
 {
     for (uint32_t i = 0; i < weir_tm_registry_count(tms); i++) {
         struct weir_tm_entry *tm = weir_tm_registry_at(tms, i);
         tm->slots_used = tm->slots_stuck;
+        tm->preview_slots_used = tm->preview_slots_stuck;
     }
     for (size_t i = 0; i < njobs; i++) {
         const char *const *tm_ids = NULL;
         uint32_t nslots = weir_job_held_slots(jobs[i], &tm_ids);
         for (uint32_t s = 0; s < nslots; s++) {
             struct weir_tm_entry *tm = weir_tm_registry_find(tms, tm_ids[s]);
-            if (tm != NULL) {
+            if (tm != NULL && takes_preview_slot(jobs[i], tm)) {
+                tm->preview_slots_used++;
+            } else if (tm != NULL) {
                 tm->slots_used++;
             }
         }
@@ -40,7 +55,9 @@ void weir_slot_pool_keep_stuck(struct weir_tm_registry *tms, struct weir_job *jo
     uint32_t nslots = weir_job_held_slots(job, &tm_ids);
     for (uint32_t s = 0; s < nslots; s++) {
         struct weir_tm_entry *tm = weir_tm_registry_find(tms, tm_ids[s]);
-        if (tm != NULL) {
+        if (tm != NULL && takes_preview_slot(job, tm)) {
+            tm->preview_slots_stuck++;
+        } else if (tm != NULL) {
             set_stuck(tm, tm->slots_stuck + 1, log);
         }
     }
@@ -69,8 +86,14 @@ void weir_slot_pool_reported(struct weir_tm_registry *tms, const char *tm_id, co
             stuck[count++] = i;
         }
     }
+    struct weir_tm_entry *tm = weir_tm_registry_find(tms, tm_id);
+    tm->preview_slots_stuck = 0;
+    for (uint32_t k = 0; tm->info.preview_slots > 0 && k < count; k++) {
+        const struct weir_meta_job *job = weir_meta_job(meta, reports[stuck[k]].job_id);
+        tm->preview_slots_stuck += job != NULL && weir_preview_is_name(job->name, reports[stuck[k]].job_id);
+    }
     weir_free(stuck);
-    set_stuck(weir_tm_registry_find(tms, tm_id), count, log);
+    set_stuck(tm, count - tm->preview_slots_stuck, log);
 }
 
 char *weir_slot_pool_host_copy(const char *address)
@@ -123,10 +146,39 @@ static void give(struct weir_tm_registry *tms, struct weir_job *job, uint32_t sl
     weir_free(from);
 }
 
+/* Gives a preview the slot of the TaskManager with the most free ones, or lets it wait. False if the
+ * cluster has no preview slots at all. */
+static bool place_preview(struct weir_tm_registry *tms, struct weir_job *job)
+{
+    const char *chosen = NULL;
+    uint32_t most_free = 0;
+    uint64_t total = 0;
+    for (uint32_t i = 0; i < weir_tm_registry_count(tms); i++) {
+        const struct weir_tm_entry *tm = weir_tm_registry_at(tms, i);
+        total += tm->info.preview_slots;
+        if (tm->info.preview_slots > tm->preview_slots_used + most_free) {
+            most_free = tm->info.preview_slots - tm->preview_slots_used;
+            chosen = tm->info.id;
+        }
+    }
+    if (chosen != NULL) {
+        weir_job_place(job, &chosen, 1);
+    } else if (total > 0) {
+        char *why = weir_strfmt("a preview slot, of which all %llu are taken: end another preview, or raise "
+                                "taskmanager.numberOfPreviewSlots", (unsigned long long)total);
+        weir_job_set_unplaced(job, why);
+        weir_free(why);
+    }
+    return total > 0;
+}
+
 static void place(struct weir_tm_registry *tms, struct weir_job *const *jobs, size_t njobs, struct weir_job *job, uint32_t wanted, struct weir_now now)
 {
     uint64_t total = 0;
     weir_slot_pool_count(tms, jobs, njobs);
+    if (wanted == 1 && is_preview(job) && place_preview(tms, job)) {
+        return;
+    }
     uint32_t available = free_slots(tms, &total);
     if (weir_job_slots_are_free(job)) {
         available = total < UINT32_MAX ? (uint32_t)total : UINT32_MAX;
@@ -172,7 +224,7 @@ void weir_slot_pool_offer(struct weir_tm_registry *tms, struct weir_job *const *
     uint32_t spare = free_slots(tms, &total);
     for (size_t i = 0; i < njobs; i++) {
         uint32_t slots = 0;
-        spare = weir_job_wants_slots(jobs[i], now, &slots) ? 0 : spare;
+        spare = weir_job_wants_slots(jobs[i], now, &slots) && !is_preview(jobs[i]) ? 0 : spare;
     }
     for (size_t i = 0; i < njobs; i++) {
         spare -= weir_job_offer(jobs[i], spare, now);

@@ -1,6 +1,7 @@
 #include "jobmanager/rest/rest_catalog.h"
 
 #include "common/base/mem.h"
+#include "common/net/http_server.h"
 #include "common/sql/sql_print.h"
 #include "jobmanager/sql/sql_plan.h"
 
@@ -11,6 +12,7 @@ struct reading {
     struct weir_stored_catalog catalog;
     const struct weir_config *defaults;
     const struct weir_clock *clock;
+    bool with_columns;
 };
 
 static json_t *text_of(const char *text)
@@ -22,22 +24,6 @@ static json_t *summary_of(const struct weir_stored_entry *entry)
 {
     return json_pack("{s:o, s:o, s:s, s:I}", "database", text_of(entry->database), "name", text_of(entry->name), "kind",
                      weir_stored_kind_word(entry->kind), "version", (json_int_t)entry->since_version);
-}
-
-static json_t *list_all(const struct weir_stored_catalog *catalog)
-{
-    json_t *databases = json_pack("[s]", WEIR_DEFAULT_DATABASE);
-    json_t *objects = json_array();
-    for (size_t i = 0; i < catalog->count; i++) {
-        const struct weir_stored_entry *entry = &catalog->entries[i];
-        if (entry->until_version == 0 && entry->kind == WEIR_STORED_DATABASE) {
-            json_array_append_new(databases, text_of(entry->database));
-        } else if (entry->until_version == 0) {
-            json_array_append_new(objects, summary_of(entry));
-        }
-    }
-    return json_pack("{s:s, s:I, s:o, s:o}", "name", WEIR_STORED_CATALOG, "version", (json_int_t)catalog->version, "databases",
-                     databases, "objects", objects);
 }
 
 /* The first three cells of DESCRIBE's rows are name, type and null. */
@@ -62,12 +48,28 @@ static json_t *describe(const struct reading *reading, const struct weir_stored_
         .clock = reading->clock});
     bool valid = plan->problems.count == 0;
     json_t *object = summary_of(entry);
-    (void)json_object_set_new(object, "text", text_of(entry->text));
     (void)json_object_set_new(object, "columns", valid ? columns_of(&plan->results[0].answer) : json_array());
     (void)json_object_set_new(object, "problem", text_of(valid ? NULL : plan->problems.items[0].message));
     weir_sql_plan_destroy(plan);
     weir_buf_fini(&text);
     return object;
+}
+
+static json_t *list_all(const struct reading *reading)
+{
+    const struct weir_stored_catalog *catalog = &reading->catalog;
+    json_t *databases = json_pack("[s]", WEIR_DEFAULT_DATABASE);
+    json_t *objects = json_array();
+    for (size_t i = 0; i < catalog->count; i++) {
+        const struct weir_stored_entry *entry = &catalog->entries[i];
+        if (entry->until_version == 0 && entry->kind == WEIR_STORED_DATABASE) {
+            json_array_append_new(databases, text_of(entry->database));
+        } else if (entry->until_version == 0) {
+            json_array_append_new(objects, reading->with_columns ? describe(reading, entry) : summary_of(entry));
+        }
+    }
+    return json_pack("{s:s, s:I, s:o, s:o}", "name", WEIR_STORED_CATALOG, "version", (json_int_t)catalog->version, "databases",
+                     databases, "objects", objects);
 }
 
 /* On a pool thread. */
@@ -77,7 +79,7 @@ static void write_answer(void *ctx)
     struct weir_rest_request *request = reading->request;
     reading->request = NULL;
     if (request->params.count == 0) {
-        weir_rest_reply_json_take(request, 200, list_all(&reading->catalog));
+        weir_rest_reply_json_take(request, 200, list_all(reading));
         return;
     }
     const struct weir_stored_entry *entry = weir_stored_catalog_find(&reading->catalog, request->params.text[0]);
@@ -88,7 +90,9 @@ static void write_answer(void *ctx)
         weir_rest_reply_failure(request, &err);
         return;
     }
-    weir_rest_reply_json_take(request, 200, describe(reading, entry));
+    json_t *object = describe(reading, entry);
+    (void)json_object_set_new(object, "text", text_of(entry->text));
+    weir_rest_reply_json_take(request, 200, object);
 }
 
 /* On any thread. */
@@ -104,7 +108,13 @@ static void reading_destroy(void *ctx)
 
 void weir_rest_catalog_get(struct weir_rest_request *request)
 {
+    const char *columns = weir_http_request_query(request->http, "columns");
+    if (columns != NULL && strcmp(columns, "true") != 0 && strcmp(columns, "false") != 0) {
+        weir_rest_reply_errors(request, 400, "columns: expected true or false");
+        return;
+    }
     struct reading *reading = weir_calloc(1, sizeof(*reading));
+    reading->with_columns = columns != NULL && strcmp(columns, "true") == 0;
     reading->request = request;
     reading->defaults = weir_jm_config(request->jm);
     reading->clock = weir_jm_clock(request->jm);

@@ -6,6 +6,7 @@
 #include "common/base/hmap.h"
 #include "common/base/level.h"
 #include "common/base/mem.h"
+#include "common/plan/preview.h"
 #include "jobmanager/rest/rest_route.h"
 
 #include <inttypes.h>
@@ -18,6 +19,7 @@ struct question {
     uint32_t parallelism, from;
     struct weir_job_start start;
     bool has_request_id;
+    bool is_preview, from_last;
 };
 
 /* Both readers leave their result alone if the member is absent or null. */
@@ -45,9 +47,28 @@ static bool read_number(const json_t *body, const char *key, uint32_t max, uint3
     return true;
 }
 
+static enum weir_rc read_preview(const json_t *preview, struct question *question, struct weir_error *err)
+{
+    if (preview == NULL || json_is_null(preview)) {
+        return WEIR_OK;
+    }
+    const json_t *from = json_object_get(preview, "from");
+    struct weir_slice word = json_is_string(from) ? weir_slice(json_string_value(from), json_string_length(from)) : weir_slice_str("");
+    question->is_preview = true;
+    question->from_last = weir_slice_eq(word, weir_slice_str("last"));
+    if (json_object_size(preview) != 1 || (!question->from_last && !weir_slice_eq(word, weir_slice_str("now")))) {
+        return weir_error_set(err, WEIR_INVALID, "\"preview\": expected {\"from\": \"now\"} or {\"from\": \"last\"}");
+    }
+    if (question->from != 0 || question->start.dir != NULL) {
+        return weir_error_set(err, WEIR_INVALID, "a preview runs the whole script without state; leave out \"from\" and "
+                              "\"savepointPath\"");
+    }
+    return WEIR_OK;
+}
+
 static enum weir_rc read_question(json_t *body, struct question *question, struct weir_error *err)
 {
-    static const char known[] = "text session name parallelism requestId from savepointPath allowNonRestoredState";
+    static const char known[] = "text session name parallelism requestId from savepointPath allowNonRestoredState preview";
     if (!json_is_string(json_object_get(body, "text"))) {
         return weir_error_set(err, WEIR_INVALID, "expected a JSON object with the script as \"text\"");
     }
@@ -68,12 +89,12 @@ static enum weir_rc read_question(json_t *body, struct question *question, struc
     }
     valid = valid && read_text(body, "savepointPath", &savepoint, err);
     question->start = (struct weir_job_start){.dir = (const char *)savepoint.data, .allows_loss = json_is_true(allows_loss)};
-    return valid ? WEIR_OK : WEIR_INVALID;
+    return valid ? read_preview(json_object_get(body, "preview"), question, err) : WEIR_INVALID;
 }
 
 bool weir_script_waits_for(const struct weir_sql_result *result)
 {
-    return result->kind == WEIR_SQL_RESULT_SELECT || result->kind == WEIR_SQL_RESULT_STOP_JOB ||
+    return (result->kind == WEIR_SQL_RESULT_SELECT && !result->is_preview) || result->kind == WEIR_SQL_RESULT_STOP_JOB ||
            (result->kind == WEIR_SQL_RESULT_JOB && result->wait);
 }
 
@@ -116,9 +137,10 @@ static const char *unique_name(const char *wanted, struct weir_hmap *taken, stru
 
 /* Rows that a client has shown cannot be taken back, so a SELECT never restarts. It then has no use
  * for checkpoints, which would also move the consumer groups of its sources. */
-static void adapt_select(struct weir_jobgraph *graph, const char *job_id)
+static void adapt_select(struct weir_jobgraph *graph, const char *job_id, bool is_preview)
 {
-    graph->name = weir_arena_fmt(graph->arena, "select-%.8s", job_id);
+    graph->name = weir_arena_fmt(graph->arena, "%s%.*s", is_preview ? WEIR_PREVIEW_NAME_PREFIX : "select-",
+                                 WEIR_PREVIEW_NAME_ID_BYTES, job_id);
     graph->settings.checkpoint_interval_ms = 0;
     graph->settings.restart = (struct weir_restart_settings){.type = WEIR_RESTART_NONE};
 }
@@ -175,7 +197,7 @@ static void prepare_jobs(struct weir_script *script, struct weir_slice request_i
         }
         make_id(request_id, i, job->id);
         if (result->kind == WEIR_SQL_RESULT_SELECT) {
-            adapt_select(result->graph, job->id);
+            adapt_select(result->graph, job->id, result->is_preview);
         } else {
             result->graph->name = unique_name(result->graph->name, names, result->graph->arena);
         }
@@ -227,7 +249,10 @@ static enum weir_rc plan_question(struct weir_script *script, const struct quest
 {
     for (uint64_t i = 0; i < 2; i++) {
         script->hash[i] = weir_hash_slice(question->text, weir_hash_slice(question->session, i << 32 | question->parallelism));
+        script->hash[i] += (uint64_t)question->is_preview + question->from_last;
     }
+    const struct weir_sql_preview preview = {.from_last = question->from_last, .user = options->user, .level = options->level};
+    script->is_preview = question->is_preview;
     uint64_t run_id = weir_hash_slice(question->request_id, script->hash[0]);
     script->plan = weir_sql_plan_create(&(struct weir_sql_request){.text = question->text,
                                                                    .file_name = (const char *)question->name.data,
@@ -238,7 +263,8 @@ static enum weir_rc plan_question(struct weir_script *script, const struct quest
                                                                    .catalog = options->catalog,
                                                                    .run_id = run_id,
                                                                    .from = options->only_checks ? 0 : question->from,
-                                                                   .ends_part = ends_request});
+                                                                   .ends_part = ends_request,
+                                                                   .preview = question->is_preview ? &preview : NULL});
     if (script->plan->problems.count > 0) {
         return WEIR_OK;
     }
@@ -249,7 +275,7 @@ static enum weir_rc plan_question(struct weir_script *script, const struct quest
     script->session = weir_arena_slice(script->plan->owner->arena, question->session);
     script->parallelism = question->parallelism;
     script->from = question->from;
-    script->end = end_of_request(script->plan, question->from);
+    script->end = question->is_preview ? script->plan->nresults : end_of_request(script->plan, question->from); /* (SCRIPT-5) */
     if (!options->only_checks) {
         check_changes(script, question, options->catalog);
         check_stored_models(script->plan, options->level);

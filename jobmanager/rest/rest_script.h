@@ -11,6 +11,8 @@
  * [SCRIPT-4] Changes of the stored catalog carry the request's id, too. Once a script has made one,
  *     all its requests are planned with the same version of the catalog, and repeat no change.
  *
+ * [SCRIPT-5] A preview takes one request, and its results are only SELECTs, rows and DONE.
+ *
  * Pure; any thread.
  */
 #ifndef WEIR_JOBMANAGER_REST_REST_SCRIPT_H
@@ -27,6 +29,7 @@ struct weir_script_job {
 
 struct weir_script {
     struct weir_sql_plan *plan;   /* the members below are set only if it has no problems */
+    bool is_preview;
     struct weir_script_job *jobs; /* one for each result of the plan */
     uint32_t from, end;           /* the statements that this request covers */
     uint64_t hash[2];             /* of all that the graphs were planned from */
@@ -40,6 +43,7 @@ struct weir_script_options {
     const struct weir_stored_catalog *catalog;
     uint32_t level;         /* the cluster's */
     const char *request_id; /* for a body that has none */
+    const char *user;       /* who asks; needed for a preview */
     bool only_checks;       /* no statement will run */
 };
 

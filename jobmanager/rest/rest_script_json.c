@@ -5,6 +5,7 @@
 #include "common/data/datetime.h"
 #include "common/plan/result_table.h"
 #include "jobmanager/rest/rest_request.h"
+#include "jobmanager/sql/sql_fix.h"
 
 #include <jansson.h>
 
@@ -22,28 +23,17 @@ static json_t *text_take(struct weir_buf *text)
 
 /* --- problems --------------------------------------------------------------------------------- */
 
-/* The suggestion of "... `wrong`; did you mean `right`?", if the problem marks just the wrong name. */
-static json_t *fix_of(const struct weir_sql_problem *problem)
-{
-    static const char lead[] = "`; did you mean ";
-    const char *wrong_end = strstr(problem->message, lead);
-    const char *quote = wrong_end != NULL ? memrchr(problem->message, '`', (size_t)(wrong_end - problem->message)) : NULL;
-    if (quote == NULL || wrong_end - quote - 1 != problem->pos.length) {
-        return json_null();
-    }
-    const char *right = wrong_end + strlen(lead);
-    const char *right_end = strstr(right, "`?"); /* the quotes stay: the name may need them */
-    return right_end != NULL ? weir_rest_text(weir_slice(right, (size_t)(right_end + 1 - right))) : json_null();
-}
-
 static json_t *places(const struct weir_sql_problems *problems)
 {
     json_t *list = json_array();
     for (uint32_t i = 0; i < problems->count; i++) {
         const struct weir_sql_problem *problem = &problems->items[i];
-        json_array_append_new(list, json_pack("{s:i, s:i, s:i, s:o, s:o}", "line", (int)problem->pos.line, "column",
-                                              (int)problem->pos.column, "length", (int)problem->pos.length, "text",
-                                              text_or_null(problem->message), "fix", fix_of(problem)));
+        struct weir_expr_pos pos = problem->pos;
+        struct weir_buf fix = {0};
+        bool has_fix = weir_sql_fix_find(problems->text, problem->message, &pos, &fix);
+        json_array_append_new(list, json_pack("{s:i, s:i, s:i, s:o, s:o}", "line", (int)pos.line, "column", (int)pos.column,
+                                              "length", (int)pos.length, "text", text_or_null(problem->message), "fix",
+                                              has_fix ? text_take(&fix) : json_null()));
     }
     return list;
 }
@@ -101,9 +91,10 @@ static json_t *job_table(const struct weir_rest_copy *listed)
     return table;
 }
 
-/* Such as "2 steps, shuffle by vehicleType". */
-static json_t *summary_of(const struct weir_jobgraph *graph)
+/* Such as "2 steps, shuffle by vehicleType; keeps a row for each key, for ever (grows without end)". */
+static json_t *summary_of(const struct weir_sql_result *result)
 {
+    const struct weir_jobgraph *graph = result->graph;
     struct weir_buf text = {0};
     weir_buf_put_fmt(&text, "%u step%s", graph->nvertices, graph->nvertices == 1 ? "" : "s");
     for (uint32_t e = 0; e < graph->nedges; e++) {
@@ -113,6 +104,7 @@ static json_t *summary_of(const struct weir_jobgraph *graph)
             weir_buf_put_str(&text, weir_schema_field(edge->schema, edge->keys[i])->name);
         }
     }
+    weir_buf_put_str(&text, result->keeps);
     return text_take(&text);
 }
 
@@ -140,7 +132,11 @@ static json_t *result_of(const struct weir_sql_result *result, const char *job_i
     (void)json_object_set_new(object, "wait", json_boolean(weir_script_waits_for(result)));
     if (result->graph != NULL) {
         (void)json_object_set_new(object, "bounded", json_boolean(result->graph->bounded));
-        (void)json_object_set_new(object, "summary", summary_of(result->graph));
+        (void)json_object_set_new(object, "summary", summary_of(result));
+        (void)json_object_set_new(object, "grows", json_boolean(result->grows));
+    }
+    if (result->is_preview) {
+        (void)json_object_set_new(object, "sink", text_or_null(result->sink));
     }
     return object;
 }

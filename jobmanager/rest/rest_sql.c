@@ -7,6 +7,7 @@
 #include "jobmanager/jm_history.h"
 #include "jobmanager/jm_savepoints.h"
 #include "jobmanager/rest/rest_releases.h"
+#include "jobmanager/rest/rest_results.h"
 #include "jobmanager/rest/rest_script_json.h"
 
 #include <inttypes.h>
@@ -60,6 +61,9 @@ static void write_answer(void *ctx)
 static void finish(struct execution *execution, unsigned status)
 {
     execution->status = status;
+    if (execution->script.is_preview) {
+        weir_rest_results_limit_previews(execution->request);
+    }
     if (!weir_jm_read(execution->request->jm, write_answer, execution_destroy, execution_destroy, execution)) {
         execution_destroy(execution);
     }
@@ -282,7 +286,7 @@ static void begin(struct weir_rest_request *request, bool only_checks)
     const struct weir_clock *clock = weir_jm_clock(request->jm);
     execution->options = (struct weir_script_options){
         .defaults = weir_jm_config(request->jm), .level = level.level, .request_id = execution->request_id,
-        .clock = clock, .catalog = &execution->catalog, .only_checks = only_checks};
+        .clock = clock, .catalog = &execution->catalog, .user = request->user, .only_checks = only_checks};
     (void)snprintf(execution->request_id, sizeof(execution->request_id), "%" PRId64 " %" PRId64, weir_clock_wall_ms(clock),
                    weir_clock_mono_ns(clock));
     if (!weir_jm_plan(request->jm, plan_script, plan_script_on_done, execution_destroy, execution)) {

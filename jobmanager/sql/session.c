@@ -43,6 +43,7 @@ size_t weir__session_end_statement(struct weir_sql_session *session)
     session->uses.count = 0;
     session->change = (struct weir_stored_change){0};
     session->stores_view = false;
+    session->previews = false;
     return bytes;
 }
 
@@ -340,6 +341,13 @@ const struct weir_table_spec *weir_sql_session_table_spec(struct weir_sql_sessio
     if (spec != NULL && spec->on_error == WEIR_ON_ERROR_TABLE) {
         spec->error_table = find_error_table(session, object, overrides);
         spec = spec->error_table != NULL ? spec : NULL;
+    }
+    if (spec != NULL && session->previews && session->skips_bad && role == WEIR_ROLE_SOURCE && !spec->on_error_given) {
+        spec->on_error = WEIR_ON_ERROR_SKIP;
+    }
+    if (spec != NULL && session->previews &&
+        !weir_sql_preview_adapt_table(session->preview, spec, role, pos, session->problems, session->context.notices)) {
+        spec = NULL;
     }
     if (overrides.count == 0) {
         WEIR_SQL_ADD(session->arena, session->uses, ((struct weir_sql_table_use){object->table, role, spec}));

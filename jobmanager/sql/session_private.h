@@ -5,6 +5,7 @@
 #define WEIR_JOBMANAGER_SQL_SESSION_PRIVATE_H
 
 #include "jobmanager/sql/session.h"
+#include "jobmanager/sql/sql_preview.h"
 #include "jobmanager/sql/sql_settings.h"
 
 enum {
@@ -33,11 +34,14 @@ struct weir_sql_session {
     struct weir_sql_objects objects;
     bool redefined; /* the script has changed, hidden or dropped a table or view */
     bool replaying; /* the statements are those of a saved session, whose views need no check */
+    const struct weir_sql_preview *preview; /* NULL: the script is meant as it is written */
     /* Of the statement that is being planned */
     struct weir_jobgraph *scratch; /* holds its rels */
     struct weir_sql_table_uses uses;
     struct weir_stored_origin origin;
     struct weir_stored_change change;
+    bool previews;    /* its tables are about to be read by a preview */
+    bool skips_bad;   /* with `previews`: its job would send bad records to job$errors */
     bool stores_view; /* its query may read only what is stored, too */
 };
 

@@ -25,16 +25,36 @@ static const struct weir_rel *show_local_times(struct weir_planner *planner, con
     return weir_rel_project(planner, rows, exprs, names);
 }
 
-static const struct weir_rel *bind_select(struct weir_planner *planner, struct weir_sql_session *session,
-                                          const struct weir_sql_query *query)
+static const struct weir_rel *collect(struct weir_planner *planner, struct weir_sql_session *session, const struct weir_rel *rows,
+                                      struct weir_expr_pos pos)
 {
-    const struct weir_rel *rows = show_local_times(planner, weir_binder_query(planner, session, query));
+    rows = show_local_times(planner, rows);
     if (rows == NULL) {
         return NULL;
     }
     struct weir_table_spec *table = weir_planner_array(planner, 1, sizeof(*table));
     *table = (struct weir_table_spec){.name = WEIR_COLLECT_CONNECTOR, .connector = WEIR_COLLECT_CONNECTOR, .schema = rows->schema};
-    return weir_rel_make1(planner, rows, (struct weir_rel){.kind = WEIR_REL_SINK, .pos = query->pos, .u.sink.table = table});
+    if (session->previews) {
+        weir_sql_preview_mark(session->preview, table, planner->arena);
+    }
+    return weir_rel_make1(planner, rows, (struct weir_rel){.kind = WEIR_REL_SINK, .pos = pos, .u.sink.table = table});
+}
+
+/* A preview shows the rows that the table would get, under the names of its columns. */
+static const struct weir_rel *bind_insert(struct weir_planner *planner, struct weir_sql_session *session,
+                                          const struct weir_sql_insert *insert)
+{
+    const struct weir_rel *sink = weir_binder_insert(planner, session, insert);
+    if (sink == NULL || !session->previews) {
+        return sink;
+    }
+    const struct weir_rel *rows = sink->inputs.items[0];
+    struct weir_exprs exprs = weir_bound_columns(planner, rows->schema);
+    const char **names = weir_planner_array(planner, exprs.count, sizeof(*names));
+    for (uint32_t i = 0; i < exprs.count; i++) {
+        names[i] = weir_schema_field(sink->u.sink.table->schema, i)->name;
+    }
+    return collect(planner, session, weir_rel_project(planner, rows, exprs, names), sink->pos);
 }
 
 /* pipeline.name, or the name that Flink would give the job. */
@@ -58,6 +78,17 @@ static const char *name_job(struct weir_sql_session *session, struct weir_sql_in
     return name;
 }
 
+static bool reads_dropped_rows(struct weir_planner *planner, struct weir_rels sinks)
+{
+    struct weir_rels rels = weir_rels_below(planner, sinks);
+    for (uint32_t i = 0; i < rels.count; i++) {
+        if (rels.items[i]->kind == WEIR_REL_DROPPED) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static const struct weir_plan *make_plan(struct weir_sql_session *session, const struct weir_sql_statement *statement)
 {
     uint32_t reported = session->problems->reported;
@@ -65,14 +96,24 @@ static const struct weir_plan *make_plan(struct weir_sql_session *session, const
     if (planner == NULL) {
         return NULL;
     }
+    if (session->previews) {
+        planner->options.settings.parallelism = 1;
+        planner->options.settings.start = (struct weir_job_start){0};
+    }
     struct weir_rels sinks = {0};
     if (statement->query != NULL) {
-        weir_rels_add(planner, &sinks, bind_select(planner, session, statement->query));
+        weir_rels_add(planner, &sinks, collect(planner, session, weir_binder_query(planner, session, statement->query),
+                                               statement->query->pos));
     }
     for (uint32_t i = 0; i < statement->inserts.count; i++) {
-        weir_rels_add(planner, &sinks, weir_binder_insert(planner, session, &statement->inserts.items[i]));
+        weir_rels_add(planner, &sinks, bind_insert(planner, session, &statement->inserts.items[i]));
     }
     if (session->problems->reported != reported) {
+        return NULL;
+    }
+    if (session->previews && statement->query == NULL && sinks.count == 1 && sinks.items[0] != NULL &&
+        reads_dropped_rows(planner, sinks)) {
+        weir_sql_problem(session->context.notices, statement->pos, "this INSERT has no preview, since it reads what its job drops");
         return NULL;
     }
     return weir_plan_make(planner, name_job(session, statement->inserts), sinks);
@@ -93,11 +134,19 @@ static void inspect_sink(struct weir_sql_session *session, const struct weir_tab
 
 struct weir_sql_result weir_sql_job_plan(struct weir_sql_session *session, const struct weir_sql_statement *statement)
 {
+    session->previews = session->preview != NULL;
+    if (session->previews) {
+        session->skips_bad = statement->text != NULL && strstr(statement->text, "job$errors") != NULL;
+        session->uses.count = 0; /* CREATE TABLE AS has bound its query before, with the tables as they are */
+    }
     const struct weir_plan *plan = make_plan(session, statement);
-    struct weir_sql_result result = {.kind = statement->query != NULL ? WEIR_SQL_RESULT_SELECT : WEIR_SQL_RESULT_JOB,
+    bool shows_rows = statement->query != NULL || session->previews;
+    struct weir_sql_result result = {.kind = shows_rows ? WEIR_SQL_RESULT_SELECT : WEIR_SQL_RESULT_JOB,
+                                     .is_preview = session->previews,
+                                     .sink = shows_rows && statement->query == NULL ? statement->inserts.items[0].table.name : NULL,
                                      .graph = plan != NULL ? weir_plan_graph_copy(plan) : NULL};
     if (result.graph == NULL) {
-        return result;
+        return session->previews ? (struct weir_sql_result){.kind = WEIR_SQL_RESULT_DONE} : result;
     }
     if (result.kind == WEIR_SQL_RESULT_JOB) {
         struct weir_buf text = {0};
@@ -108,6 +157,10 @@ struct weir_sql_result weir_sql_job_plan(struct weir_sql_session *session, const
     const char *sync = weir_sql_settings_get(&session->settings, "table.dml-sync");
     result.wait = sync != NULL && strcasecmp(sync, "true") == 0;
     result.updating = weir_plan_is_updating(plan);
+    struct weir_buf keeps = {0};
+    result.grows = weir_plan_describe_state(plan, &keeps);
+    result.keeps = weir_arena_fmt(session->arena, "%.*s", (int)keeps.len, keeps.len > 0 ? (const char *)keeps.data : "");
+    weir_buf_fini(&keeps);
     for (uint32_t i = 0; i < result.graph->nvertices; i++) {
         const struct weir_vertex *vertex = &result.graph->vertices[i];
         if (vertex->ops[vertex->nops - 1]->tag == WEIR_OP_SINK) {

@@ -185,8 +185,13 @@ static void plan_script(struct weir_sql_plan *plan, const struct weir_sql_reques
     struct weir_sql_session session;
     weir__session_init(&session, context, request->defaults, request->parallelism);
     if (restore_session(plan, &session) && open_catalog(&session, request)) {
-        plan_statements(plan, &session, weir_sql_script_parse(plan->problems.text, session.arena, &plan->problems),
+        struct weir_sql_statements statements = weir_sql_script_parse(plan->problems.text, session.arena, &plan->problems);
+        session.preview = request->preview;
+        plan_statements(plan, &session, request->preview != NULL ? weir_sql_preview_split(statements, session.arena) : statements,
                         request->from, request->ends_part);
+    }
+    if (request->preview != NULL) {
+        weir_sql_preview_disarm(plan->results, plan->nresults, &plan->problems, &plan->notices);
     }
     if (session.settings.invalid_since.line != 0) {
         (void)weir_sql_settings_read(&session.settings, &(struct weir_plan_options){0});

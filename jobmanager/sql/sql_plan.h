@@ -11,7 +11,7 @@
 
 #include "common/base/config.h"
 #include "common/sql/sql_problems.h"
-#include "jobmanager/sql/sql_result.h"
+#include "jobmanager/sql/sql_preview.h"
 
 struct weir_sql_request {
     struct weir_slice text;    /* UTF-8 or UTF-16, with or without a byte order mark */
@@ -26,6 +26,7 @@ struct weir_sql_request {
      * whose result ends the part. Queries outside of it are skipped, and their result is DONE. */
     uint32_t from;
     bool (*ends_part)(const struct weir_sql_result *result);
+    const struct weir_sql_preview *preview; /* NULL: the script is meant as it is written */
 };
 
 struct weir_sql_plan {

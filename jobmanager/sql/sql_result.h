@@ -37,6 +37,10 @@ struct weir_sql_result {
     bool wait;                        /* JOB: table.dml-sync asks to await its end before going on */
     const struct weir_schema *schema; /* SELECT: the columns of its rows; owned by graph */
     bool updating;                    /* SELECT: rows may be updated or deleted */
+    bool is_preview;                  /* SELECT */
+    const char *sink;                 /* SELECT: the table whose INSERT is previewed, or NULL */
+    const char *keeps;                /* with a graph: its state in words, or "" */
+    bool grows;                       /* with a graph: some of that state grows without end */
     struct weir_sql_answer answer;
     const char *job_id;
     bool with_savepoint;              /* STOP_JOB */

@@ -4,6 +4,7 @@
 #include "common/catalog/connector_desc.h"
 #include "common/catalog/kafka_topics.h"
 #include "common/data/number.h"
+#include "common/plan/preview.h"
 #include "taskmanager/connectors/kafka/kafka_client.h"
 #include "taskmanager/connectors/kafka/kafka_subscription.h"
 
@@ -226,6 +227,19 @@ static enum weir_rc resolve_specific_starts(struct enumeration *of, int64_t *out
     return WEIR_OK;
 }
 
+/* Offsets that have no record, such as those of a transaction's end, count as well. */
+static enum weir_rc resolve_last(struct enumeration *of, int64_t *out, struct weir_error *err)
+{
+    if (ask_earliest(of, err) != WEIR_OK || ask_latest(of, err) != WEIR_OK) {
+        return err->rc;
+    }
+    for (uint32_t i = 0; i < of->count; i++) {
+        int64_t start = of->latest[i] - WEIR_PREVIEW_LAST_RECORDS;
+        out[i] = start > of->earliest[i] ? start : of->earliest[i];
+    }
+    return WEIR_OK;
+}
+
 static enum weir_rc resolve_starts(struct enumeration *of, int64_t *out, struct weir_error *err)
 {
     const char *mode = weir_connector_option(of->table, "scan.startup.mode");
@@ -237,6 +251,9 @@ static enum weir_rc resolve_starts(struct enumeration *of, int64_t *out, struct 
     }
     if (option_is(mode, "timestamp")) {
         return resolve_time(of, "scan.startup.timestamp-millis", out, err);
+    }
+    if (option_is(mode, WEIR_PREVIEW_LAST_MODE)) {
+        return resolve_last(of, out, err);
     }
     bool earliest = option_is(mode, "earliest-offset");
     if (!earliest && !option_is(mode, "latest-offset")) {

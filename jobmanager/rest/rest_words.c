@@ -11,9 +11,11 @@
 __asm__(".pushsection .rodata\nweir__fn_def_text:\n.incbin \"common/expr/fn.def\"\n.byte 0\n.popsection\n");
 extern const char weir__fn_def_text[];
 
-static const char *const scalars[] = {
-#define X(id, name, ...) name,
-#define REWRITE(name, ...) name,
+static const struct {
+    const char *name, *rule;
+} scalars[] = {
+#define X(id, name, level, rule, ...) {name, #rule},
+#define REWRITE(name, ...) {name, ""},
 #include "common/expr/fn.def"
 #undef X
 };
@@ -71,7 +73,9 @@ static json_t *list_functions(void)
 {
     json_t *by_name = json_object();
     for (size_t i = 0; i < sizeof(scalars) / sizeof(scalars[0]); i++) {
-        add_function(by_name, scalars[i], "");
+        const char *name = scalars[i].name;
+        bool is_nested = strcmp(scalars[i].rule, "NESTED") == 0 && strcmp(name, "ITEM") != 0 && strcmp(name, "PAD_TO_TYPE") != 0;
+        add_function(by_name, name, is_nested ? "a function of ARRAY and MAP; see docs/sql/types.md." : "");
     }
     for (const char *at = strstr(weir__fn_def_text, "\n/* `"); at != NULL; at = strstr(at, "\n/* `")) {
         struct weir_buf comment = {0};

@@ -13,11 +13,16 @@ static size_t skip_characters(struct weir_slice text, size_t at, uint32_t count)
     return at;
 }
 
+static bool ends_line(struct weir_slice text, size_t at)
+{
+    return text.data[at] == '\n' || (text.data[at] == '\r' && (at + 1 == text.len || text.data[at + 1] != '\n'));
+}
+
 static size_t offset_of(struct weir_slice text, struct weir_expr_pos pos)
 {
     size_t at = 0;
     for (uint32_t line = 1; line < pos.line && at < text.len; at++) {
-        line += text.data[at] == '\n';
+        line += ends_line(text, at);
     }
     return skip_characters(text, at, pos.column - 1);
 }
@@ -26,8 +31,8 @@ static struct weir_expr_pos place_of_word(struct weir_slice text, size_t offset,
 {
     struct weir_expr_pos pos = {.line = 1, .column = 1, .length = (uint32_t)length};
     for (size_t at = 0; at < offset; at = skip_characters(text, at, 1)) {
-        pos.line += text.data[at] == '\n';
-        pos.column = text.data[at] == '\n' ? 1 : pos.column + 1;
+        pos.line += ends_line(text, at);
+        pos.column = ends_line(text, at) ? 1 : pos.column + 1;
     }
     return pos;
 }
@@ -68,6 +73,7 @@ static bool fix_key(struct weir_slice said, struct weir_slice key, struct weir_s
     size_t prefix_bytes = sizeof(prefix) - 1;
     bool lacks_prefix = key.len > prefix_bytes && memcmp(key.data, prefix, prefix_bytes) == 0 &&
                         (meant.len < prefix_bytes || memcmp(meant.data, prefix, prefix_bytes) != 0);
+    key = lacks_prefix ? weir_slice(key.data + prefix_bytes, key.len - prefix_bytes) : key;
     if (key.len == 0 || memmem(said.data, said.len, key.data, key.len) == NULL || memchr(meant.data, '#', meant.len) != NULL ||
         memchr(meant.data, '*', meant.len) != NULL) {
         return false;

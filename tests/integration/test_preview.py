@@ -121,10 +121,12 @@ class FullCluster(unittest.TestCase):
 
     def test_a_fix_mends_the_text(self):
         table = "CREATE TABLE cars (größe INT, speed INT) WITH ('connector' = 'datagen', 'rows-per-second' = '1');\n"
+        table += "CREATE TABLE k (n INT) WITH ('connector' = 'kafka', 'format' = 'json', 'properties.client.id' = 'a');\n"
         query = "SET 'parallelism.default' = '1'; SELECT '🚗é', größe, `speed`, cars.speed, UPPER('a') FROM cars WHERE speed > 1"
         for right, wrong in (("größe,", "größ,"), ("`speed`", "`sped`"), ("cars.speed", "cars.sped"), ("UPPER", "UPER"),
                              ("FROM cars", "FROM cras"), ("SELECT", "SELEC"), ("FROM", "FORM"), ("WHERE", "WHER"),
-                             ("rows-per-second", "rows-per-secnd"), ("parallelism.default", "parallelism.defalt")):
+                             ("rows-per-second", "rows-per-secnd"), ("parallelism.default", "parallelism.defalt"),
+                             ("client.id", "client.idd")):
             with self.subTest(wrong):
                 lines = (table + query).replace(right, wrong).split("\n")
                 problem = post(self.cluster, "\n".join(lines), path="/sql/check")["problems"][0]
@@ -147,7 +149,7 @@ class FullCluster(unittest.TestCase):
         self.assertIn("SELECT", words["keywords"])
         self.assertEqual(functions["IFNULL"], {"name": "IFNULL", "signature": "IFNULL(x, y)", "help": "the first value that is not NULL."})
         self.assertEqual(functions["NULLIF"]["help"], "a if the condition is TRUE, else b; NULL if x = y, else x.")
-        self.assertLessEqual({"COUNT", "UPPER", "JSON_VALUE", "DATE_FORMAT"}, set(functions))
+        self.assertLessEqual({"COUNT", "UPPER", "JSON_VALUE", "DATE_FORMAT", "ARRAY_JOIN"}, set(functions))
 
 
 class OtherClusters(unittest.TestCase):

@@ -113,6 +113,7 @@ static void handle_register(struct weir_jm *jm, struct weir_rpc_request *request
                                           .version = message->version,
                                           .level_newest = release->newest,
                                           .slots = message->slots,
+                                          .preview_slots = message->preview_slots,
                                           .cpu_cores = message->cpu_cores,
                                           .pid = message->pid,
                                           .memory_bytes = message->memory_bytes,

@@ -36,6 +36,24 @@ static bool grows(const struct weir_node *node)
     return node->state != NULL && node->piles_up && (for_ever || node->op.tag == WEIR_OP_JOIN);
 }
 
+bool weir__explain_state(const struct weir_physical *physical, struct weir_buf *out)
+{
+    bool any_grows = false;
+    for (const struct weir_node *node = physical->first; node != NULL; node = node->next) {
+        if (node->state == NULL || node->op.tag == WEIR_OP_SOURCE || node->op.tag == WEIR_OP_SINK) {
+            continue;
+        }
+        bool is_endless = grows(node) && !physical->planner->sources_end;
+        const char *text = weir_arena_fmt(physical->planner->arena, "; keeps %s, %s%s", node->state, lifetime_of(physical, node),
+                                          is_endless ? " (grows without end)" : "");
+        if (out->len == 0 || memmem(out->data, out->len, text, strlen(text)) == NULL) {
+            weir_buf_put_str(out, text);
+        }
+        any_grows = any_grows || is_endless;
+    }
+    return any_grows;
+}
+
 /* A CALC is written without `AS` where a column keeps its name. */
 static const char *describe(const struct weir_physical *physical, const struct weir_node *node)
 {

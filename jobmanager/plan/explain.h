@@ -10,6 +10,9 @@ void weir__explain_text(const struct weir_physical *physical, struct weir_buf *o
 /* An object whose list `nodes` has the operators, inputs first. */
 void weir__explain_json(const struct weir_physical *physical, struct weir_buf *out);
 
+/* See weir_plan_describe_state. */
+bool weir__explain_state(const struct weir_physical *physical, struct weir_buf *out);
+
 /* Appends the text in quotes, as both JSON and YAML read it. */
 void weir__explain_quote(const char *text, struct weir_buf *out);
 

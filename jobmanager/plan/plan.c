@@ -114,6 +114,11 @@ bool weir_plan_is_updating(const struct weir_plan *plan)
     return updating;
 }
 
+bool weir_plan_describe_state(const struct weir_plan *plan, struct weir_buf *out)
+{
+    return weir__explain_state(plan->physical, out);
+}
+
 bool weir_plan_explain(const struct weir_plan *plan, enum weir_plan_form form, struct weir_buf *out)
 {
     struct weir_rels written = plan->written;

@@ -27,6 +27,9 @@ struct weir_jobgraph *weir_plan_graph_copy(const struct weir_plan *plan);
 /* Whether a sink receives other changes than inserts. */
 bool weir_plan_is_updating(const struct weir_plan *plan);
 
+/* Appends the state in a line, as "; keeps WHAT, HOW LONG" for each kind. True if some grows without end. */
+bool weir_plan_describe_state(const struct weir_plan *plan, struct weir_buf *out);
+
 enum weir_plan_form {
     WEIR_PLAN_TEXT,  /* operators, shuffles, state and changes, for people */
     WEIR_PLAN_JSON,  /* the same for programs */

@@ -30,6 +30,7 @@
 #include "jobmanager/rest/rest_savepoints.h"
 #include "jobmanager/rest/rest_settings.h"
 #include "jobmanager/rest/rest_sql.h"
+#include "jobmanager/rest/rest_words.h"
 #include "jobmanager/rest/rest_state.h"
 #include "jobmanager/rest/rest_vertices.h"
 #include "jobmanager/rest/rest_why.h"
@@ -630,6 +631,7 @@ const struct weir_rest_route weir_rest_routes[] = {
     {"GET", "/dashboards/:name/panels/:number", weir_rest_dashboards_get, WEIR_REST_ANYBODY},
     {"POST", "/sql", weir_rest_sql_post, WEIR_REST_LEADER},
     {"POST", "/sql/check", weir_rest_sql_check, WEIR_REST_LEADER},
+    {"GET", "/sql/words", weir_rest_words_get, WEIR_REST_ANYBODY},
     {"GET", "/sql/results/:id", weir_rest_results_get, WEIR_REST_LEADER},
     {"DELETE", "/sql/results/:id", weir_rest_results_delete, WEIR_REST_LEADER},
     {"GET", "/cluster", get_cluster, WEIR_REST_LEADER_IF_ANY},

@@ -724,9 +724,11 @@ static void snapshot_job(const struct weir_meta *meta, const struct weir_meta_jo
 
 void weir_meta_snapshot(const struct weir_meta *meta, struct weir_buf *out)
 {
-    enum { PER_JOB_MAX = 7 }; /* and its checkpoints, regions and savepoints */
+    enum { SINGLES_MAX = 5 }; /* LEADER, LEVEL, the events, ALERTS, CATALOG */
+    /* SUBMIT, BOUNDS, ATTEMPT, CKPT_BEGIN, CKPT_ABORT, PAST and two states; and its checkpoints, regions and savepoints. */
+    enum { PER_JOB_MAX = 8 };
     struct weir_arena *arena = weir_arena_create(0);
-    size_t records_max = 5 + meta->nmembers + meta->dashboards.count + meta->releases.count + PER_JOB_MAX * meta->njobs;
+    size_t records_max = SINGLES_MAX + meta->nmembers + meta->dashboards.count + meta->releases.count + PER_JOB_MAX * meta->njobs;
     for (size_t i = 0; i < meta->njobs; i++) {
         records_max += meta->jobs[i]->nckpts + meta->jobs[i]->nregions + meta->jobs[i]->savepoints.count;
     }
@@ -768,6 +770,7 @@ void weir_meta_snapshot(const struct weir_meta *meta, struct weir_buf *out)
         records[count++] = (struct weir_ha_record){
             .kind = WEIR_HA_DASHBOARD, .epoch = meta->epoch, .job_id = "", .u.dashboard = meta->dashboards.items[i]};
     }
+    weir_assert(count <= records_max);
     weir_ha_encode_snapshot(records, count, out);
     weir_arena_destroy(arena);
     weir_free(records);

@@ -213,6 +213,26 @@ START_TEST(a_select_makes_no_events)
 }
 END_TEST
 
+START_TEST(a_snapshot_has_room_for_every_record_of_a_job)
+{
+    start_job(4, (struct weir_ha_asker){0});
+    ck_assert_int_eq(apply((struct weir_ha_record){.kind = WEIR_HA_BOUNDS, .u.bounds = {1, 2}}), WEIR_META_BOUNDS_CHANGED);
+    ck_assert_int_eq(apply((struct weir_ha_record){.kind = WEIR_HA_ALERTS, .job_id = "", .u.alerts.version = 1}), WEIR_META_ALERTS_CHANGED);
+    begin(1);
+    abort_ckpt(1);
+    end_job(WEIR_META_CANCELLING, 1, "", (struct weir_ha_asker){0});
+    end_job(WEIR_META_CANCELED, 1, "", (struct weir_ha_asker){0});
+    struct weir_buf snapshot = {0};
+    struct weir_ha_record *records;
+    uint32_t count;
+    struct weir_error err;
+    weir_meta_snapshot(meta, &snapshot);
+    ck_assert_int_eq(weir_ha_decode_snapshot(weir_buf_slice(&snapshot), arena, &records, &count, &err), WEIR_OK);
+    ck_assert_uint_eq(count, 4 + 8); /* all single records but the catalog, and the most that a job has */
+    weir_buf_fini(&snapshot);
+}
+END_TEST
+
 Suite *meta_past_suite(void);
 Suite *meta_past_suite(void)
 {
@@ -223,6 +243,7 @@ Suite *meta_past_suite(void)
     tcase_add_test(tc, a_failure_learns_what_followed_it);
     tcase_add_test(tc, a_request_is_served_by_the_first_checkpoint_behind_it);
     tcase_add_test(tc, below_level_4_nothing_is_kept);
+    tcase_add_test(tc, a_snapshot_has_room_for_every_record_of_a_job);
     tcase_add_loop_test(tc, a_select_makes_no_events, 0, 2);
     suite_add_tcase(suite, tc);
     return suite;

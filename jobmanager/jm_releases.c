@@ -11,12 +11,14 @@
 #include <stdio.h>
 
 enum { REPEAT_MS = 500 };
+enum { START_PATIENCE_MS = 30000 }; /* the old job has ended by then, so a refusal that may be a passing fault is tried again */
 
 /* What this leadership has last done for an open release. */
 struct effort {
     uint64_t epoch;
     enum weir_release_step step;
     int64_t repeat_ms; /* monotonic; INT64_MAX while the step is under way */
+    int64_t began_ms;  /* monotonic; when this step was first taken */
 };
 
 /* A proposal or a submission that waits for its answer. */
@@ -116,6 +118,10 @@ enum weir_rc weir_jm_releases_check_room(struct weir_jm *jm, const struct weir_j
         return weir_error_set(err, WEIR_STATE, "the new job needs %u slots, and %u would be free once the old one has stopped; "
                               "lower the parallelism, or start a TaskManager", weir_jobgraph_slots(graph), slots);
     }
+    if (all_releases(jm)->bytes > 2 * (size_t)WEIR_META_RELEASES_BYTES_MAX) {
+        return weir_error_set(err, WEIR_STATE, "the texts and plans of this cluster's releases take more than %d MiB; stop the job with a "
+                              "savepoint and run the new text from it, or wait until ended jobs are forgotten", 2 * (WEIR_META_RELEASES_BYTES_MAX >> 20));
+    }
     return weir__jm_check_rivals(jm, graph, err);
 }
 
@@ -205,7 +211,8 @@ static void step_on_done(void *ctx, enum weir_rc rc, const struct weir_error *er
     if (errand->step == WEIR_RELEASE_STEP_START) {
         WEIR_FAILPOINT("release.started");
     }
-    if (effort != NULL && errand->step == WEIR_RELEASE_STEP_START && !may_pass(rc)) {
+    if (effort != NULL && errand->step == WEIR_RELEASE_STEP_START && !may_pass(rc) &&
+        weir__jm_now(jm).mono_ms - effort->began_ms >= START_PATIENCE_MS) {
         char *why = weir_strfmt("the old job has ended, but the new one was refused: %s", err->text);
         errand->step = WEIR_RELEASE_STEP_FAIL;
         propose_failure(jm, release, why, step_on_done, errand);
@@ -251,7 +258,10 @@ static void take_step(struct weir_jm *jm, const struct weir_ha_release *release,
     struct errand *errand = errand_create(jm, release, NULL, NULL);
     struct effort *effort = weir_malloc(sizeof(*effort));
     errand->step = step;
-    *effort = (struct effort){.epoch = errand->epoch, .step = step, .repeat_ms = INT64_MAX};
+    const struct effort *last = find_effort(jm, release->job_id);
+    bool is_repeated = last != NULL && last->step == step && last->epoch == errand->epoch;
+    *effort = (struct effort){
+        .epoch = errand->epoch, .step = step, .repeat_ms = INT64_MAX, .began_ms = is_repeated ? last->began_ms : weir__jm_now(jm).mono_ms};
     if (jm->release_efforts == NULL) {
         jm->release_efforts = weir_hmap_create(0);
     }

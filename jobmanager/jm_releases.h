@@ -36,7 +36,8 @@ void weir_jm_releases_keep_text(struct weir_jm *jm, const struct weir_ha_release
  * every leader finishes the release from then on. STATE: another release or job has come in between. */
 void weir_jm_releases_open(struct weir_jm *jm, const struct weir_ha_release *release, weir_jm_done_fn *done, void *ctx);
 
-/* Whether the graph could run in the place of that job: it has slots, and no other job's inbox. STATE. */
+/* Whether the graph could run in the place of that job: it has slots and no other job's inbox, and the
+ * replicated state has room for it. STATE. */
 enum weir_rc weir_jm_releases_check_room(struct weir_jm *jm, const struct weir_job_view *old, const struct weir_jobgraph *graph,
                                          struct weir_error *err) WEIR_CHECKED;
 

@@ -260,8 +260,8 @@ class Kills(Interrupting, unittest.TestCase):
         self.assertEqual(self.states(), [(2, "failed"), (1, "ended")])
         self.check_exact(self.weir("release", job, self.script()))
 
-    @soak_only
-    def test_a_savepoint_that_is_gone_fails_the_release(self):
+    def lose_savepoint(self):
+        """Moves the savepoint aside between the two jobs of a release, and returns its folder."""
         cluster = self.start(taskmanagers=0, build=FAILPOINTS)
         cluster.jobmanager.stop()
         cluster.start_jobmanager({"WEIR_FAILPOINT": "release.before_start:1"})
@@ -272,6 +272,19 @@ class Kills(Interrupting, unittest.TestCase):
         shutil.move(folder, self.folder / "aside")
         cluster.start_jobmanager()
         cluster.wait_registered(1)
+        return folder
+
+    @soak_only
+    def test_a_savepoint_that_is_away_for_a_moment_does_not_fail_the_release(self):
+        folder = self.lose_savepoint()
+        wait_for(lambda: self.cluster.jobmanager.log_tail(200).count("event=release_starting") >= 3, "the start is tried again")
+        shutil.move(self.folder / "aside", folder)
+        wait_for(lambda: self.states() == [(2, "running"), (1, "replaced")], "the release runs")
+        self.check_exact(self.line()["releases"][0]["job"])
+
+    @soak_only
+    def test_a_savepoint_that_is_gone_fails_the_release(self):
+        folder = self.lose_savepoint()
         wait_for(lambda: self.states() == [(2, "failed"), (1, "ended")], "the release fails", 120)
         self.assertIn("the new one was refused", self.line()["releases"][0]["failure"])
         self.assertIn("cannot be taken over", self.weir("release", "numbers", self.script(), status=1))

@@ -62,6 +62,21 @@ static void merge_all(struct weir_jm *jm)
     jm->health.is_stale = false;
 }
 
+static size_t first_record_from(const struct weir_jm *jm, const char *job_id)
+{
+    size_t low = 0;
+    size_t high = jm->health.count;
+    while (low < high) {
+        size_t middle = low + (high - low) / 2;
+        if (strcmp(jm->health.records[middle].job_id, job_id) < 0) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
+    }
+    return low;
+}
+
 void weir__jm_health_show(struct weir_jm *jm, struct weir_job_view *view)
 {
     if (weir_job_state_terminal(view->state)) {
@@ -70,10 +85,9 @@ void weir__jm_health_show(struct weir_jm *jm, struct weir_job_view *view)
     if (jm->health.is_stale) {
         merge_all(jm);
     }
-    for (size_t i = jm->health.count; i-- > 0;) {
-        if (strcmp(jm->health.records[i].job_id, view->id) == 0) {
-            view->health = &jm->health.records[i];
-            view->nhealth++;
-        }
+    size_t first = first_record_from(jm, view->id);
+    for (size_t i = first; i < jm->health.count && strcmp(jm->health.records[i].job_id, view->id) == 0; i++) {
+        view->health = &jm->health.records[first];
+        view->nhealth++;
     }
 }

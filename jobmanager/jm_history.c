@@ -172,6 +172,8 @@ static void note_failed_ckpts(struct weir_jm *jm, const struct weir_job_view *jo
 
 /* --- samples --- */
 
+enum { FAILING_JOBS_TOLD_MAX = 10 }; /* in one sample; a store that is down must not push all other events out */
+
 static enum weir_history_fate fate_of(void *ctx, const char *job_id)
 {
     const struct weir_meta_job *job = find_job(ctx, job_id);
@@ -183,14 +185,15 @@ void weir__jm_history_sweep(struct weir_jm *jm, int64_t now_ms)
     weir_history_sweep(jm->history->kept, now_ms, fate_of, jm);
 }
 
-static void sample_job(struct weir_jm *jm, uint32_t i, int64_t now_ms)
+/* *failing counts the jobs whose checkpoints have failed since the last sample. */
+static void sample_job(struct weir_jm *jm, uint32_t i, int64_t now_ms, uint32_t *failing)
 {
     struct weir_job_view job;
     weir_jm_job_view(jm, i, &job);
     struct weir_ckpt_coordinator *coord = weir_job_checkpoints(weir_dispatcher_job_at(jm->dispatcher, i));
     struct weir_ckpt_news news = coord == NULL ? (struct weir_ckpt_news){.slowest_ms = -1} : weir_ckpt_coordinator_take_news(coord);
     weir_history_sample_job(jm->history->kept, &job, news.slowest_ms < 0 ? NAN : (float)news.slowest_ms, now_ms);
-    if (news.failed > 0 && !find_job(jm, job.id)->past.only_looks) {
+    if (news.failed > 0 && !find_job(jm, job.id)->past.only_looks && ++*failing <= FAILING_JOBS_TOLD_MAX) {
         note_failed_ckpts(jm, &job, news);
     }
 }
@@ -199,10 +202,16 @@ static void sample(struct weir_jm *jm, struct weir_now now)
 {
     struct weir_jm_history *history = jm->history;
     weir__jm_history_sweep(jm, now.wall_ms);
+    uint32_t failing = 0;
     for (uint32_t i = 0; i < weir_jm_job_count(jm); i++) {
         if (weir_jm_job_live(jm, i)) {
-            sample_job(jm, i, now.wall_ms);
+            sample_job(jm, i, now.wall_ms, &failing);
         }
+    }
+    if (failing > FAILING_JOBS_TOLD_MAX) {
+        char *subject = weir_strfmt("%u more jobs", failing - FAILING_JOBS_TOLD_MAX);
+        weir_history_put_event(history->kept, &(struct weir_event){now.wall_ms, WEIR_EVENT_CHECKPOINT, "", subject, "could not take a checkpoint", ""});
+        weir_free(subject);
     }
     for (uint32_t i = 0; i < weir_jm_tm_count(jm); i++) {
         struct weir_tm_view tm;

@@ -9,23 +9,31 @@ set -euo pipefail
 source=$(dirname "${BASH_SOURCE[0]}") out=$1
 [ "$(basename "$out")" = console ] || { echo "bundle.sh: $out is not named console" >&2; exit 2; }
 command -v esbuild >/dev/null || { echo 'esbuild is missing: run deploy/deps.sh' >&2; exit 1; }
+# The editor is CodeMirror 5, from where Debian's package puts it.
+libraries=/usr/share/javascript licence=/usr/share/doc/libjs-codemirror/copyright
+for needed in "$libraries/codemirror/lib/codemirror.js" "$licence"; do
+    [ -f "$needed" ] || { echo "$needed of libjs-codemirror is missing: run deploy/deps.sh" >&2; exit 1; }
+done
 release=$(sed -n 's/^#define WEIR_VERSION  *\("[^"]*"\).*/\1/p' "$source/../../common/base/version.h")
 
 mkdir -p "$out"
-rm -f "$out"/*.{js,css,html,gz,inc}
+rm -f "$out"/*.{js,css,html,txt,gz,inc}
+licence_name=sql-licence-$(md5sum <"$licence" | cut -c1-8).txt
+cp "$licence" "$out/$licence_name"
 common=(--bundle --minify --log-level=warning '--entry-names=[name]-[hash]' "--outdir=$out")
 esbuild "$source/look.css" "${common[@]}"
-esbuild "$source/app.ts" "${common[@]}" --format=esm --target=es2022 --splitting '--chunk-names=[name]-[hash]' \
-    --loader:.css=text "--define:RELEASE=$release"
+NODE_PATH=$libraries esbuild "$source/app.ts" "${common[@]}" --format=esm --target=es2022 --splitting '--chunk-names=[name]-[hash]' \
+    --loader:.css=text "--define:RELEASE=$release" "--define:EDITOR_LICENCE=\"console/$licence_name\""
 sed "s/@LOOK@/$(basename "$out"/look-*.css)/; s/@APP@/$(basename "$out"/app-*.js)/" "$source/index.html" >"$out/index.html"
 
 number=0 list=
-for file in "$out"/*.{html,css,js}; do
+for file in "$out"/*.{html,css,js,txt}; do
     gzip -9nk "$file"
     name=$(basename "$file")
     case $name in
     index.html) path=/ type=text/html ;;
     *.css) path=/console/$name type=text/css ;;
+    *.txt) path=/console/$name type=text/plain ;;
     *) path=/console/$name type=text/javascript ;;
     esac
     list+="CONSOLE_FILE($((number++)), \"$name\", \"$path\", \"$type\")"$'\n'

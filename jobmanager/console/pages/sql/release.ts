@@ -1,0 +1,130 @@
+// "Release…": a dialog says what the text would do, and then does it. The text becomes new jobs, the
+// next release of a job, or only changes of the catalog.
+
+import { get, insist, send, sleep, statusOf } from "../../api";
+import { size } from "../../format";
+import { checkbox, input, name, tag } from "../../parts/basic";
+import { ask } from "../../parts/dialog";
+import { RELEASE as T } from "../../text/sql";
+import type { Jobs, ReleaseBegun, ReleasePlan, Releases } from "../../types";
+import { type Child, h, redraw } from "../../view";
+import { Failed, waitFor, withOneId } from "../job/commands";
+import { checkText } from "./check";
+import { type Result, runScript } from "./script";
+
+export const LIVE_JOBS = "jobs/overview?ended=false";
+
+// Is called with the text as it was released, and the job that runs it.
+type Done = (text: string, job: string) => void;
+
+type Plan = ReleasePlan & { twice?: string | null; refusal?: string | null };
+
+const FATE_TONES = { kept: "", converted: "hot", new: "hot", lost: "bad" } as const;
+
+function obstacle(results: Result[]): string | undefined {
+  if (results.length === 0) return T.empty;
+  for (const result of results) {
+    if (result.kind === "SELECT") return T.hasSelect(result.line);
+    if (result.kind === "STOP") return T.hasStop(result.line);
+    if (result.wait && result !== results.at(-1)) return T.hasWait(result.line);
+  }
+}
+
+async function startJobs(text: string, requestId: string): Promise<string[]> {
+  const ids = [];
+  for await (const results of runScript({ text, requestId })) ids.push(...results.filter(({ kind }) => kind === "JOB").map(({ jobId }) => jobId!));
+  return ids;
+}
+
+function askToStore(text: string) {
+  ask({
+    title: T.storeTitle, no: T.notNow, yes: T.storeYes, body: () => h("p", null, T.storeDoes),
+    run: withOneId(requestId => startJobs(text, requestId).then(() => h("p", null, T.stored))),
+  });
+}
+
+// A name that the user gives here becomes the text's first line, so the text finds its job again.
+function askToStart(text: string, jobs: Result[], done: Done) {
+  const table = jobs.length === 1 && /^insert-into_.*\.([^.]*)$/s.exec(jobs[0].jobName!)?.[1];
+  const asksName = table && !/^[^-]*SET\s+'?pipeline\.name/im.test(text);
+  let wanted = table || "";
+  const describe = (job: Result) => h("li", null, !asksName && h("b", null, name(job.jobName!), ": "), `${job.summary}. `, job.bounded ? T.ends.bounded : T.ends.endless);
+  ask({
+    title: T.newTitle(jobs.length), no: T.notNow, yes: T.newYes(jobs.length), working: T.starting,
+    body: () => [asksName && h("label.field-row", null, T.name, input(wanted, value => wanted = value, { required: true, pattern: ".*\\S.*", dir: "auto" })),
+      h("ul.stack.s8", null, jobs.map(describe)), h("p.small.muted", null, T.newDoes)],
+    run: withOneId(async requestId => {
+      const named = asksName ? `SET 'pipeline.name' = '${wanted.trim().replaceAll("'", "''")}';\n${text}` : text;
+      done(named, (await startJobs(named, requestId))[0]);
+    }),
+  });
+}
+
+function planView(plan: Plan): Child {
+  return [plan.state.length > 0 && h("ul.fates.small", null, plan.state.map(({ step, fate, bytes, why }) => h("li", null, tag(T.fates[fate], FATE_TONES[fate]),
+    h("span", null, h("b", null, name(step)), bytes !== null && `, ${size(bytes)}`, why && h("span.muted.reason", null, name(why)))))),
+  h("p.small", null, h("span.muted", null, `${T.reads}: `), name(plan.reads)),
+  plan.twice && h("p.small.twice", null, name(plan.twice))];
+}
+
+// Returns once the new job can be shown, which may be long before it runs.
+async function waitForJob(path: string, begun: ReleaseBegun) {
+  const find = ({ releases }: Releases) => releases.find(one => one.number === begun.number);
+  const made = find(await waitFor<Releases>(path, line => find(line)?.state !== "stopping"));
+  if (made?.state === "failed") throw new Failed(made.failure ?? T.notReleased);
+  if (made?.state !== "starting") return;
+  await insist(() => get(`jobs/${begun.job}`)).catch(async error => {
+    if (statusOf(error) !== 404) throw error;
+    await sleep(500);
+    await waitForJob(path, begun);
+  });
+}
+
+function askToReplace(text: string, job: string, line: Releases, done: Done) {
+  const path = `jobs/${line.releases.find(one => one.number === line.current)?.job ?? job}/releases`;
+  const request = { text, language: "sql", from: "savepoint" as keyof typeof T.does, allowLoss: false };
+  let plan: Plan | undefined, refusal: string | null | undefined, dryRuns = 0, isPlanning = true;
+  async function planWith(change: Partial<typeof request>) {
+    const mine = ++dryRuns, body = { ...Object.assign(request, change), dryRun: true };
+    isPlanning = true;
+    const answer = await insist(() => send<Plan>("POST", path, body)).catch((error: Error) => error);
+    if (mine !== dryRuns) return;
+    [plan, refusal, isPlanning] = answer instanceof Error ? [undefined, answer.message, false] : [answer, answer.refusal, false];
+    redraw();
+  }
+  const loses = () => request.from === "savepoint" && plan?.state.some(({ fate }) => fate === "lost");
+  planWith({});
+  ask({
+    title: T.nextTitle(line.name), no: T.notNow, working: T.releasing,
+    // The button is there only for a plan that the user sees, and that the cluster would accept.
+    get yes() { return plan && !isPlanning && !refusal && (request.allowLoss || !loses()) ? T.nextYes(plan.number) : undefined; },
+    get isDangerous() { return request.from === "scratch" || loses(); },
+    body: () => [h("p", null, T.replaces(line.current), T.does[request.from]),
+      h(".stack.s12", { "aria-live": "polite" }, plan ? planView(plan) : isPlanning && h("p.muted", null, T.planning), refusal && h("p.problem.small", null, refusal)),
+      h(".stack.choices", null, loses() && checkbox(T.allowLoss, request.allowLoss, allowLoss => planWith({ allowLoss })),
+        checkbox(T.scratch, request.from === "scratch", on => planWith({ from: on ? "scratch" : "savepoint" }))),
+      h("p.small.muted", null, T.wayBack(line.current))],
+    run: withOneId(async requestId => {
+      if (isPlanning || refusal) throw new Error(refusal ?? T.planning);
+      const body = { ...request, requestId }, begun = await insist(() => send<ReleaseBegun>("POST", path, body));
+      await waitForJob(path, begun);
+      done(text, begun.job);
+    }),
+  });
+}
+
+// `job` is the job whose text is being edited, if any. `isWanted` tells whether the user is still there.
+export async function askToRelease(text: string, job: string | null, isWanted: () => boolean, done: Done) {
+  let open: () => void;
+  try {
+    const { results, errors } = await checkText(text), problem = errors?.join("\n") ?? obstacle(results);
+    if (problem) throw new Error(problem);
+    const jobs = results.filter(({ kind }) => kind === "JOB");
+    const replaced = job ?? (jobs.length === 1 && (await get<Jobs>(LIVE_JOBS)).jobs.find(one => one.name === jobs[0].jobName)?.jid);
+    const line = replaced && await get<Releases>(`jobs/${replaced}/releases`);
+    open = () => line ? askToReplace(text, replaced, line, done) : jobs.length > 0 ? askToStart(text, jobs, done) : askToStore(text);
+  } catch (error) {
+    open = () => ask({ title: T.cannot, no: T.close, body: () => h("p.problem", null, (error as Error).message) });
+  }
+  if (isWanted()) open();
+}

@@ -6,6 +6,7 @@ import { CHECK as T } from "../../text/sql";
 import type { Problem, SqlAnswer } from "../../types";
 import { type Child, h, redraw } from "../../view";
 import type { Editor, Place } from "./editor";
+import type { Result } from "./script";
 
 const QUIET_MS = 300, RETRY_MS = 3000;
 const LINES_MAX = 5;
@@ -78,7 +79,8 @@ export class Checker {
     if (error) return [state("warn", T.notChecked), h("span.muted.grow", null, error.message)];
     if (!answer) return h("span.muted", null, this.editor.text.trim() ? T.checking : T.empty);
     if (answer.problems.length > 0) return null;
-    return answer.errors ? h("p.problem", null, answer.errors.join("\n")) : [state("", T.valid), h("span.muted.grow", null, summary(answer))];
+    if (answer.errors) return h("p.problem", null, answer.errors.join("\n"));
+    return [answer.results.some((result: Result) => result.grows) ? state("warn", T.grows) : state("", T.valid), h("span.muted.grow", null, summary(answer))];
   }
 
   view(): Child {

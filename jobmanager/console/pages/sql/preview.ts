@@ -9,6 +9,7 @@ import { runScript } from "./script";
 
 export class Preview {
   private readonly tabs: ResultTab[] = [];
+  private readonly notices = new Set<string>();
   private readonly started: Promise<void>;
   private shown?: ResultTab;
   private isStarting = true;
@@ -24,8 +25,9 @@ export class Preview {
     await before?.stop();
     try {
       if (this.isStopped) return;
-      for await (const results of runScript({ text: this.text, requestId: newId(), preview: { from } })) {
+      for await (const { results, notices } of runScript({ text: this.text, requestId: newId(), preview: { from } })) {
         this.tabs.push(...results.filter(({ kind }) => kind === "SELECT" || kind === "ROWS").map(result => new ResultTab(result, from)));
+        for (const { line, text } of notices) this.notices.add(`${T.tab(line)}: ${text}`);
         this.shown ??= this.tabs[0];
         redraw();
         if (this.isStopped) break;
@@ -47,10 +49,8 @@ export class Preview {
 
   private tabButtons(): Child {
     const { tabs } = this;
-    return tabs.length > 1 && h(".row.wrap.statements", { role: "group", "aria-label": T.statements }, tabs.map((tab, i) => {
-      const nth = tabs.slice(0, i + 1).filter(other => other.result.line === tab.result.line).length;
-      return button(T.tab(tab.result.line, nth), () => this.shown = tab, "bare", { "aria-pressed": String(tab === this.shown) });
-    }));
+    return tabs.length > 1 && h(".row.wrap.statements", { role: "group", "aria-label": T.statements }, tabs.map(tab =>
+      button(h("span.clip", null, T.tab(tab.result.line, tab.result.sink)), () => this.shown = tab, "bare", { "aria-pressed": String(tab === this.shown) })));
   }
 
   view(textNow: string, close: () => void): Child {
@@ -63,7 +63,8 @@ export class Preview {
         h(".push.row", null,
           shown && (shown.runs || shown.isPaused) && button(T.pause, () => shown.togglePause(), "", { "aria-pressed": String(shown.isPaused) }),
           runs ? button(T.stop, () => this.stop()) : button(T.close, close))),
-      this.tabButtons(), problem && h("pre.pad.problem", { role: "alert", dir: "ltr" }, problem),
+      [...this.notices].map(notice => h("p.trouble", null, notice)), this.tabButtons(),
+      problem && h("pre.pad.problem", { role: "alert", dir: "ltr" }, problem),
       shown ? h("div", { key: this.tabs.indexOf(shown) }, shown.view()) : !problem && !this.isStopped && empty(this.isStarting ? T.noRowsYet : T.nothing));
   }
 }

@@ -32,7 +32,7 @@ function obstacle(results: Result[]): string | undefined {
 
 async function startJobs(text: string, requestId: string): Promise<string[]> {
   const ids = [];
-  for await (const results of runScript({ text, requestId })) ids.push(...results.filter(({ kind }) => kind === "JOB").map(({ jobId }) => jobId!));
+  for await (const { results } of runScript({ text, requestId })) ids.push(...results.filter(({ kind }) => kind === "JOB").map(({ jobId }) => jobId!));
   return ids;
 }
 

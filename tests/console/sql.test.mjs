@@ -153,7 +153,7 @@ sceneTest("a running job's name leads to its release, lost state needs consent, 
   await open(page, api, `SET 'pipeline.name' = 'vehicle-statistics';\n${RIGHT}`);
   await button(page, "Release…").click();
   await heading(page, "Release this to vehicle-statistics?");
-  await page.getByText("the state of 1 step would be lost").waitFor();
+  await page.getByText("State would be lost.").waitFor();
   assert.equal(await button(page, "Make it release 8").count(), 0);
   await page.getByLabel("Go on without the state that is lost").check();
   await button(page, "Make it release 8").click();

@@ -76,7 +76,7 @@ function release({ scene, job, body }) {
   const state = [{ step: "per type and road", fate: "kept", bytes: 1126 * 2 ** 20, why: "" },
     { step: "on their road", fate: loses ? "lost" : "converted", bytes: 184 * 2 ** 20, why: loses ? "the new text has no such join" : "the column speed becomes BIGINT" },
     { step: "fastest per road", fate: "new", bytes: null, why: "it counts from now on" }];
-  return { number: 8, reads: "where the old job stops", state, twice: null,
+  return { number: 8, reads: "from where the old job stops", state, twice: null,
            refusal: loses && !body.allowLoss && body.from === "savepoint" ? "the state of 1 step would be lost" : null };
 }
 

@@ -48,9 +48,10 @@ export class Preview {
   }
 
   private tabButtons(): Child {
-    const { tabs } = this;
-    return tabs.length > 1 && h(".row.wrap.statements", { role: "group", "aria-label": T.statements }, tabs.map(tab =>
-      button(h("span.clip", null, T.tab(tab.result.line, tab.result.sink)), () => this.shown = tab, "bare", { "aria-pressed": String(tab === this.shown) })));
+    const { tabs } = this, labels = tabs.map(({ result }) => T.tab(result.line, result.sink));
+    const label = (i: number) => T.nth(labels[i], labels.slice(0, i + 1).filter(other => other === labels[i]).length);
+    return tabs.length > 1 && h(".row.wrap.statements", { role: "group", "aria-label": T.statements }, tabs.map((tab, i) =>
+      button(h("span.clip", null, label(i)), () => this.shown = tab, "bare", { "aria-pressed": String(tab === this.shown) })));
   }
 
   view(textNow: string, close: () => void): Child {

@@ -63,7 +63,7 @@ function askToStart(text: string, jobs: Result[], done: Done) {
 function planView(plan: Plan): Child {
   return [plan.state.length > 0 && h("ul.fates.small", null, plan.state.map(({ step, fate, bytes, why }) => h("li", null, tag(T.fates[fate], FATE_TONES[fate]),
     h("span", null, h("b", null, name(step)), bytes !== null && `, ${size(bytes)}`, why && h("span.muted.reason", null, name(why)))))),
-  h("p.small", null, h("span.muted", null, `${T.reads}: `), name(plan.reads)),
+  h("p.small", null, T.reads(plan.reads)),
   plan.twice && h("p.small.twice", null, name(plan.twice))];
 }
 
@@ -100,7 +100,8 @@ function askToReplace(text: string, job: string, line: Releases, done: Done) {
     get yes() { return plan && !isPlanning && !refusal && (request.allowLoss || !loses()) ? T.nextYes(plan.number) : undefined; },
     get isDangerous() { return request.from === "scratch" || loses(); },
     body: () => [h("p", null, T.replaces(line.current), T.does[request.from]),
-      h(".stack.s12", { "aria-live": "polite" }, plan ? planView(plan) : isPlanning && h("p.muted", null, T.planning), refusal && h("p.problem.small", null, refusal)),
+      h(".stack.s12", { "aria-live": "polite" }, plan ? planView(plan) : isPlanning && h("p.muted", null, T.planning),
+        h("p.problem.small", null, loses() && !request.allowLoss ? T.wouldLose : !isPlanning && refusal)),
       h(".stack.choices", null, loses() && checkbox(T.allowLoss, request.allowLoss, allowLoss => planWith({ allowLoss })),
         checkbox(T.scratch, request.from === "scratch", on => planWith({ from: on ? "scratch" : "savepoint" }))),
       h("p.small.muted", null, T.wayBack(line.current))],

@@ -109,6 +109,7 @@ class SqlPage implements Page {
   private release() {
     const { script, job, editor } = this, { text } = editor, isWanted = () => this.isOpen && script === this.script;
     return script && askToRelease(text, job ?? null, isWanted, (released, newJob) => {
+      if (isWanted() && editor.text === text && released !== text) editor.text = released;
       if (stored(script.key) === text) store(script.key, job ? null : released);
       if (stored(script.key) === null) store(`base.${script.key}`, null);
       if (isWanted()) go(jobHref(newJob));

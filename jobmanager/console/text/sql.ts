@@ -86,7 +86,7 @@ export const PREVIEW = {
   nothing: "This text has no SELECT or INSERT, so there are no rows to show.",
   noRowsYet: "No rows yet",
   noRows: "No rows",
-  quiet: { now: "Nothing holds the query back. It shows only what arrives from now on; “Last 1,000 records” also reads older ones.",
+  quiet: { now: "Nothing holds the query back. No new record has led to a row so far; a window gives its rows when it ends. “Last 1,000 records” also reads older ones.",
            last: "Nothing holds the query back. No record has led to a row so far; a window gives its rows when it ends." },
   change: "Change",
   changes: { "+I": "+I new", "-U": "-U before", "+U": "+U after", "-D": "-D deleted" } as Record<string, string>,
@@ -108,7 +108,8 @@ export const RELEASE = {
   newTitle: (count: number) => count === 1 ? "Start this as a new job?" : `Start this as ${count} new jobs?`,
   newYes: (count: number) => count === 1 ? "Start the job" : "Start the jobs",
   name: "Name of the job",
-  newDoes: "A new job starts without state, and reads each table from where that table's options say. Unlike a preview, it writes its results.",
+  newDoes: "A new job starts without state, and reads each table from where that table's options say. Unlike a preview, it writes its results, " +
+    "and what the text defines in the catalog cluster is stored.",
   ends: { bounded: "It ends with its input.", endless: "It runs until it is stopped." },
   storeTitle: "Run these statements?",
   storeYes: "Run them",

@@ -14,7 +14,7 @@ set -euo pipefail
 
 packages=(
     gcc make pkg-config flex bison            # build
-    esbuild                                   # bundles the console
+    esbuild libjs-codemirror                  # bundles the console; its SQL editor
     protobuf-c-compiler libprotobuf-c-dev     # messages on the wire and on disk
     libnng-dev libmbedtls-dev                 # control RPC and data streams
     librdkafka-dev libssl-dev                 # Kafka

@@ -62,7 +62,7 @@ function refusal(answer: Response, body: unknown, token: string | null): Refusal
 }
 
 // Sends one request at once. The answer is a document, or a string if it is not JSON.
-export async function send<Answer>(method: string, path: string, document?: object): Promise<Answer> {
+export async function send<Answer>(method: string, path: string, document?: object, parse: (json: string) => any = JSON.parse): Promise<Answer> {
   const { token } = access, known = method === "GET" ? tagged.get(path) : undefined, sentAt = Date.now();
   const headers: Record<string, string> = { "Weir-Console": "1" };
   if (token) headers.Authorization = `Bearer ${token}`;
@@ -73,7 +73,7 @@ export async function send<Answer>(method: string, path: string, document?: obje
   try {
     answer = await fetch(path, { method, headers, body: JSON.stringify(document), cache: "no-store", redirect: "manual", signal: deadline.signal });
     body = await answer.text();
-    if (body && answer.headers.get("Content-Type")?.includes("json")) body = JSON.parse(body);
+    if (body && answer.headers.get("Content-Type")?.includes("json")) body = parse(body);
   } catch {
     throw new Silence(T.silence);
   } finally {

@@ -5,6 +5,6 @@ export type {
   Advice, Alert, AlertRule, Alerts, BadRecord, Catalog, Cause, Checkpoint, Checkpoints, Cluster, Column as SqlColumn, Dashboards,
   Event as Change, Events as Changes, Exceptions, Failure, Features, Figures, History, Job, JobConfig, JobManager,
   JobSummaries as Jobs, JobSummary, JobVertex, Leader, Memory, Operation, Overview, PlacedTask, Problem, Rejected, Release,
-  ReleaseBegun, Releases, Requirements, Setting, Split, SqlAnswer, SqlRows, Subtask, TaskManager, Trigger, Verdict, Vertex,
+  ReleaseBegun, ReleasePlan, Releases, Requirements, Setting, Split, SqlAnswer, SqlRows, SqlWords, Subtask, TaskManager, Trigger, Verdict, Vertex,
   VertexCheckpoint, WhoAmI, Why,
 } from "openapi";

@@ -100,8 +100,8 @@ export const config = scene => ({ weir: { settings: [["execution.buffer-timeout.
 
 export const releases = job => ({ name: job.name, current: job.releases[0]?.[0] ?? 0,
   explain: job.releases.length ? job.steps.map((step, i) => `${"  ".repeat(i)}${step.name}: ${step.does}`).join("\n") : null,
-  releases: job.releases.map(([number, minutes, user, text], i) => ({ number, job: i ? null : job.id, language: "sql", text, user, at: before(minutes),
-    savepoint: `/data/savepoints/savepoint-${number}`, state: i ? "replaced" : "running", failure: null })) });
+  releases: [job.begun ?? []].flat().concat(job.releases.map(([number, minutes, user, text], i) => ({ number, job: i ? null : job.id, language: "sql", text, user, at: before(minutes),
+    savepoint: `/data/savepoints/savepoint-${number}`, state: i ? "replaced" : "running", failure: null }))) });
 
 export function taskManager(scene, machine, withTasks) {
   const [state, rows, network, connectors] = machine.memory, isNew = scene.level >= 4;

@@ -11,13 +11,14 @@ import { tmpdir } from "node:os";
 import { extname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import * as documents from "./documents.mjs";
-import { idOf, SCENES } from "./scenes.mjs";
+import { SCENES } from "./scenes.mjs";
+import { SQL_ROUTES } from "./sql_api.mjs";
 
 export const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 
 // The policy is taken from the real server, so that the two cannot differ.
 const POLICY = /"Content-Security-Policy",([^}]*)\}/.exec(readFileSync(join(ROOT, "common/net/http_server.c"), "utf8"))[1].replace(/\s*"/g, match => match.includes("\n") ? " " : "");
-const TYPES = { ".html": "text/html", ".css": "text/css", ".js": "text/javascript" };
+const TYPES = { ".html": "text/html", ".css": "text/css", ".js": "text/javascript", ".txt": "text/plain" };
 
 function bundle() {
   const folder = mkdtempSync(join(tmpdir(), "weir-console-")), out = join(folder, "console");
@@ -45,15 +46,8 @@ function listEvents({ scene, query }) {
   return { events: documents.events(scene).filter(fits).slice(0, Number(query.get("limit") ?? 100)) };
 }
 
-function resultRows({ query }) {
-  const from = Number(query.get("from"));
-  const rows = ["car", "truck", "bus", "bicycle"].map((vehicleType, i) => ({ op: from ? "+U" : "+I", vehicleType, vehicles: (from + 4) * (60 + i), avg_speed: 64 + i }));
-  return { next: from + rows.length, state: "RUNNING", waitingFor: null, failure: null, rows };
-}
-
 const endJob = ({ job }) => void Object.assign(job, { state: "CANCELED", verdict: "ended", headline: "It was stopped", causes: [], endedAgo: 0 });
 const log = ({ scene, query }) => documents.logLines(scene, 120).filter(line => line.includes(query.get("contains") ?? "")).map(line => `${line}\n`).join("");
-const COLUMNS = [{ name: "vehicleType", type: "STRING" }, { name: "vehicles", type: "BIGINT" }, { name: "avg_speed", type: "INT" }];
 
 // A handler gets {scene, query, body, user, job} and the path's stars. `job` is the one in the path.
 export const ROUTES = {
@@ -65,7 +59,6 @@ export const ROUTES = {
   "GET alerts": ({ scene }) => documents.alerts(scene),
   "GET events": listEvents,
   "GET history": ({ scene, query }) => documents.history(scene, query),
-  "GET catalog": () => ({ name: "cluster", version: 1, databases: ["default"], objects: [{ database: "default", name: "vehicles", kind: "TABLE", version: 1, columns: COLUMNS }] }),
   "GET dashboards": ({ scene }) => ({ dashboards: scene.dashboards }),
   "GET dashboards/*": ({ scene }, name) => documents.dashboard(scene, found(scene.dashboards.find(one => one.name === name), "such dashboard").title),
   "GET dashboards/*/panels/*": (_, name, number) => documents.panelRows(Number(number)),
@@ -82,21 +75,18 @@ export const ROUTES = {
   "GET jobs/*/rejected": ({ job, user }) => documents.rejected(job, user[1]),
   "GET jobs/*/config": ({ scene }) => documents.config(scene),
   "GET jobs/*/releases": ({ job }) => documents.releases(job),
-  "POST jobs/*/releases": () => ({ number: 8, job: idOf(3) }),
   "POST jobs/*/savepoints": ({ body }) => ({ "request-id": body.triggerId }),
   "POST jobs/*/stop": request => endJob(request) ?? { "request-id": request.body.triggerId },
   "GET jobs/*/savepoints/*": () => ({ status: { id: "COMPLETED" }, operation: { location: "/data/savepoints/savepoint-8" } }),
   "PATCH jobs/*": request => endJob(request) ?? {},
   "GET jobs/*/resource-requirements": ({ job }) => Object.fromEntries(job.steps.map(step => [step.id, { parallelism: { lowerBound: 1, upperBound: step.parallelism } }])),
   "PUT jobs/*/resource-requirements": ({ job, body }) => job.steps.forEach(step => step.parallelism = body[step.id].parallelism.upperBound) ?? {},
-  "POST sql": () => ({ next: null, problems: [], notices: [], results: [{ kind: "DONE" }, { kind: "SELECT", resultId: "1", jobId: idOf(99), columns: COLUMNS, updating: true }] }),
-  "GET sql/results/*": resultRows,
-  "DELETE sql/results/*": () => ({}),
+  ...SQL_ROUTES,
 };
 
 function answer(scene, { method, path, query, body, headers }) {
   const user = scene.tokens ? scene.tokens[headers.authorization?.slice("Bearer ".length)] ?? refuse(401, "this needs a token") : [null, "operator"];
-  if (method !== "GET" && user[1] === "viewer") refuse(403, "this needs the role operator");
+  if (method !== "GET" && path !== "sql/check" && user[1] === "viewer") refuse(403, "this needs the role operator");
   if (!scene.leader && !/^(cluster|whoami|dashboards)/.test(path)) refuse(503, "no JobManager leads");
   if (scene.broken?.test(`${method} ${path}`)) refuse(scene.brokenStatus ?? 500, "this part is broken on purpose");
   for (const [pattern, handler] of Object.entries(ROUTES)) {
@@ -113,7 +103,7 @@ function respond(scene, request) {
   if (FILES.has(file)) return [200, TYPES[extname(file)], FILES.get(file)];
   try {
     const document = answer(scene, request);
-    return typeof document === "string" ? [200, "text/plain", document] : [200, "application/json", JSON.stringify(document)];
+    return typeof document === "string" ? [200, "text/plain", document] : [200, "application/json", Buffer.isBuffer(document) ? document : JSON.stringify(document)];
   } catch (error) {
     if (!error.status) throw error;
     return [error.status, "application/json", JSON.stringify({ errors: error.errors })];

@@ -2,6 +2,7 @@
 
 import { settled } from "./browser.mjs";
 import { idOf } from "./scenes.mjs";
+import { SQL_VIEWS } from "./sql_views.mjs";
 
 const job = (rest = "", number = 1) => `#/job/${idOf(number)}${rest}`;
 const press = name => page => page.getByRole("button", { name, exact: true }).click();
@@ -21,6 +22,7 @@ export const VIEWS = [
   ["rescale", "usual", job(), press("Give it more subtasks")],
   ["savepoint", "usual", job("/checkpoints"), press("Make a savepoint")],
   ["go-back", "usual", job("/plan?release=6"), press("Go back to release 6")],
+  ...SQL_VIEWS,
   ["machines", "usual", "#/machines"],
   ["machine", "usual", "#/machines/node-4"],
   ["changes", "usual", "#/changes"],

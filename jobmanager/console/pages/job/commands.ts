@@ -11,7 +11,7 @@ import { type Child, h } from "../../view";
 
 const WAIT_MS_MAX = 30 * 60_000;
 
-async function waitFor<Answer>(path: string, isDone: (answer: Answer) => boolean): Promise<Answer> {
+export async function waitFor<Answer>(path: string, isDone: (answer: Answer) => boolean): Promise<Answer> {
   for (const end = Date.now() + WAIT_MS_MAX; Date.now() < end; await sleep(500)) {
     const answer = await insist(() => get<Answer>(path));
     if (isDone(answer)) return answer;
@@ -20,9 +20,9 @@ async function waitFor<Answer>(path: string, isDone: (answer: Answer) => boolean
 }
 
 // A failure that the cluster has reported is final for its id. The next try gets a new one.
-class Failed extends Error {}
+export class Failed extends Error {}
 
-function withOneId<Result>(run: (id: string) => Promise<Result>): () => Promise<Result> {
+export function withOneId<Result>(run: (id: string) => Promise<Result>): () => Promise<Result> {
   let id = newId();
   return () => run(id).catch(error => {
     if (error instanceof Failed || (error instanceof Refusal && error.status < 500)) id = newId();

@@ -7,6 +7,7 @@
 #include "common/fs/fs_local.h"
 #include "common/net/address.h"
 #include "common/runtime/daemon.h"
+#include "common/runtime/notify.h"
 #include "jobmanager/jm.h"
 #include "jobmanager/jm_members.h"
 #include "jobmanager/rest/rest_server.h"
@@ -20,8 +21,10 @@
  * leads is another matter, unless it is the only one. */
 static enum weir_rc announce(const struct weir_jm_options *options, const struct weir_jm *jm, const struct weir_rest *rest, struct weir_error *err)
 {
-    char *line = weir_strfmt("weir-jobmanager ready rpc=tcp://%s:%u rest=%s:%u\n", weir_config_string(options->config, WEIR_CFG_JM_RPC_ADDRESS),
-                             weir_jm_rpc_port(jm), weir_config_string(options->config, WEIR_CFG_REST_ADDRESS), weir_rest_port(rest));
+    const char *scheme = weir_config_bool(options->config, WEIR_CFG_REST_TLS_ENABLED) ? "https://" : "";
+    const char *tokens = weir_config_string(options->config, WEIR_CFG_REST_TOKENS_FILE)[0] != '\0' ? " tokens=true" : "";
+    char *line = weir_strfmt("weir-jobmanager ready rpc=tcp://%s:%u rest=%s%s:%u%s\n", weir_config_string(options->config, WEIR_CFG_JM_RPC_ADDRESS),
+                             weir_jm_rpc_port(jm), scheme, weir_config_string(options->config, WEIR_CFG_REST_ADDRESS), weir_rest_port(rest), tokens);
     char *path = weir_strfmt("%s/jobmanager.endpoints", weir_config_string(options->config, WEIR_CFG_JM_DATA_DIR));
     enum weir_rc rc = weir_fs_write_atomic(options->fs, path, weir_slice_str(line), err);
     if (rc == WEIR_OK) {
@@ -29,6 +32,7 @@ static enum weir_rc announce(const struct weir_jm_options *options, const struct
         (void)fflush(stdout);
         weir_log(options->log, WEIR_LOG_INFO, "started", "version", WEIR_VERSION, "rpc_port", WEIR_LOG_INT(weir_jm_rpc_port(jm)), "rest_port",
                  WEIR_LOG_INT(weir_rest_port(rest)), NULL);
+        weir_notify_ready(options->log);
     }
     weir_free(path);
     weir_free(line);

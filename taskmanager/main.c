@@ -3,6 +3,7 @@
  */
 #include "common/base/version.h"
 #include "common/runtime/daemon.h"
+#include "common/runtime/notify.h"
 #include "common/runtime/thread.h"
 #include "taskmanager/tm.h"
 
@@ -21,6 +22,7 @@ static int serve(const struct weir_config *config, struct weir_log_sink *sink, c
     (void)printf("weir-taskmanager ready rpc=%s data=%s\n", weir_tm_rpc_address(tm), weir_tm_data_address(tm));
     (void)fflush(stdout);
     weir_log(log, WEIR_LOG_INFO, "started", "version", WEIR_VERSION, "rpc", weir_tm_rpc_address(tm), "data", weir_tm_data_address(tm), NULL);
+    weir_notify_ready(log);
     weir_tm_run(tm, signal_fd);
     if (!weir_tm_stopped_clean(tm)) {
         weir_log(log, WEIR_LOG_WARN, "stopped_late", "cure", "raise shutdown.timeout if tasks need longer", NULL);

@@ -5,6 +5,7 @@
 #include "common/base/version.h"
 #include "common/base/visible.h"
 #include "common/runtime/machine.h"
+#include "common/runtime/notify.h"
 
 #include <getopt.h>
 #include <signal.h>
@@ -154,6 +155,7 @@ int weir_daemon_main(int argc, char **argv, const struct weir_daemon *daemon)
     struct weir_log *log = weir_log_bind(root, "daemon", daemon->role);
     log_config_warnings(config, log);
     set_limits(log);
+    weir_notify_open(log);
     code = daemon->serve(config, sink, log, signal_fd);
     weir_log_destroy(log);
     weir_log_destroy(root);

@@ -34,6 +34,7 @@ log_mb=${WEIR_LOG_MB:-64}
 log_files=${WEIR_LOG_FILES:-10}
 start_deadline_s=20
 stop_deadline_s=30
+declare -A log_start # for each daemon that this script has launched, the size of its log before that
 
 die() {
     echo "${0##*/}: $*" >&2
@@ -108,6 +109,7 @@ launch() {
     mkdir -p "$run"
     : >"$run/$name.out"
     rotate_log "$name"
+    log_start[$name]=$(stat -c %s "$run/$name.log" 2>/dev/null || echo 0)
     WEIR_HOME_DIR=$run setsid "$bin/$binary" "${opts[@]}" "$@" >"$run/$name.out" 2>>"$run/$name.log" </dev/null &
     echo $! >"$run/$name.pid"
 }
@@ -209,12 +211,25 @@ present_addresses() {
                    if (!seen[address]++) { print address; printed++ } } }' "$several" | paste -sd,
 }
 
-# rest_addresses: of all JobManagers that have ever been ready, and were not removed.
+# rest_addresses: of all JobManagers that have ever been ready, and were not removed, as `weir -m`
+# takes them. Only HTTPS has its scheme. One that listens everywhere is named as its certificate must.
 rest_addresses() {
-    local name
+    local name rest rpc
     for name in $(jobmanager_names); do
-        endpoint rest "$name"
+        rest=$(endpoint rest "$name")
+        [ -n "$rest" ] || continue
+        if [[ ${rest%:*} == 0.0.0.0 || ${rest%:*} == :: ]]; then
+            rpc=$(endpoint rpc "$name")
+            rest=${rpc%:*}:${rest##*:}
+        fi
+        ! grep -q ' rest=https://' "$run/$name.out" || rest=https://$rest
+        echo "$rest"
     done | paste -sd,
+}
+
+# jobmanagers_say PATTERN: whether the ready line of a JobManager matches.
+jobmanagers_say() {
+    grep -Eqs "$1" "$run"/jobmanager*.out
 }
 
 any_jobmanager_alive() {
@@ -320,8 +335,24 @@ taskmanager_start() {
     await "taskmanager-$number"
 }
 
-# registered: TaskManagers that the leader knows.
+# count_logged EVENT: how many of the TaskManagers that this script has launched have logged it since.
+count_logged() {
+    local name count=0
+    for name in "${!log_start[@]}"; do
+        if [[ $name == taskmanager-* ]] && grep -aq " event=$1 " < <(tail -c "+$((log_start[$name] + 1))" "$run/$name.log"); then
+            count=$((count + 1))
+        fi
+    done
+    echo "$count"
+}
+
+# registered: TaskManagers that the leader knows. The caller may lack the token or the authority's
+# certificate to ask it, so then the TaskManagers' logs tell, unless log.level hides those lines.
 registered() {
+    if jobmanagers_say ' rest=https://| tokens=true' && [ "$(count_logged started)" -gt 0 ]; then
+        count_logged registered
+        return
+    fi
     "$bin/weir" cluster --json -m "$(rest_addresses)" 2>/dev/null | jq '.taskmanagers | length' 2>/dev/null || echo 0
 }
 

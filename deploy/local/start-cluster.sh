@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Starts JobManagers and TaskManagers on this machine and waits until all are registered.
+# The last line of its output is the console's address.
 #
 #   start-cluster.sh [-j 1|3|5] [-t TASKMANAGERS] [-s SLOTS]      by default one JobManager and one TaskManager of two slots
 #
@@ -64,8 +65,13 @@ trap - EXIT
 for ((i = 1; i <= taskmanagers; i++)); do
     taskmanager_start "$i"
 done
-until_true "$start_deadline_s" has_registered "$taskmanagers" ||
+if ! until_true "$start_deadline_s" has_registered "$taskmanagers"; then
+    if jobmanagers_say ' rest=https://| tokens=true' && [ "$(count_logged started)" -eq 0 ]; then
+        "$bin/weir" cluster -m "$(rest_addresses)" >/dev/null ||
+            die "the daemons run, but neither \`weir cluster\` nor, at this log.level, the logs in $run tell whether they have met"
+    fi
     die "only $(registered) of $taskmanagers TaskManagers registered; logs are in $run"
+fi
 learn_removed # of replacements that no script has seen
 for name in $names; do
     if was_removed "$name"; then
@@ -76,5 +82,9 @@ done
 rest=$(rest_addresses)
 leaders=
 [ "$jobmanagers" -eq 1 ] || leaders="$(jobmanager_names | wc -l) JobManagers and "
-echo "cluster of $leaders$taskmanagers TaskManagers with $slots slots each: http://${rest//,/ http://}  (logs in $run)"
+echo "cluster of $leaders$taskmanagers TaskManagers with $slots slots each  (logs in $run)"
 [ "$rest" = 127.0.0.1:8081 ] || echo "export WEIR_JOBMANAGERS=$rest"
+! jobmanagers_say ' tokens=true' || echo "the cluster asks for a token; \`weir console\` opens the console with yours"
+console=${rest%%,*}
+[[ $console == https://* ]] || console=http://$console
+echo "console: $console/"

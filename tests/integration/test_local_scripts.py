@@ -42,6 +42,22 @@ class LocalScripts(unittest.TestCase):
     def taskmanagers(self):
         return len(json.loads(self.weir("cluster", "--json"))["taskmanagers"])
 
+    def test_https_and_tokens_need_nothing_of_the_caller(self):
+        folder = pathlib.Path(self.folder.name)
+        subprocess.run([BUILD / "weir", "certs", "init", folder / "certs", "--web", "127.0.0.1"], capture_output=True, check=True)
+        tokens = f"rest.tokens.file={folder}/tokens"
+        token = subprocess.run([BUILD / "weir", "token", "add", "anna", "--role", "viewer", "-D", tokens], capture_output=True, check=True).stdout
+        (folder / "token").write_bytes(token)
+        self.environment["HOME"] = str(folder)
+        self.environment["WEIR_OPTS"] += f" -D {tokens} -D security.ssl.rest.enabled=true -D security.ssl.rest.dir={folder}/certs/web"
+        out = self.ok("start-cluster.sh", "-t", "2")
+        address = f"https://{self.endpoint('jobmanager')}"
+        self.assertIn(f"export WEIR_JOBMANAGERS={address}\n", out)
+        self.assertTrue(out.endswith(f"\nconsole: {address}/\n"), out)
+        anna = {**self.environment, "WEIR_JOBMANAGERS": address, "WEIR_TOKEN_FILE": folder / "token", "WEIR_CA_FILE": folder / "certs/web/ca.pem"}
+        seen = subprocess.run([BUILD / "weir", "cluster", "--json"], env=anna, capture_output=True, check=True).stdout
+        self.assertEqual(len(json.loads(seen)["taskmanagers"]), 2)
+
     def test_life_of_a_cluster(self):
         self.assertIn("cluster of 2 TaskManagers with 3 slots", self.ok("start-cluster.sh", "-t", "2", "-s", "3"))
         self.assertEqual(json.loads(self.weir("cluster", "--json"))["slots-total"], 6)

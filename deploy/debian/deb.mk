@@ -1,0 +1,18 @@
+# `make deb` writes the Debian package into DEB_DIR. The Makefile includes this file.
+DEB_DIR ?= $(BUILD)/deb
+DEB_TREE = $(DEB_DIR)/tree
+
+# Debian 12 has the right libraft only in its backports, so the package carries it in the program.
+$(BUILD)/static-raft/weir-jobmanager: $(BUILD)/obj/jobmanager/main.o $(BUILD)/libjm.a $(BUILD)/libproto.a $(BUILD)/libcommon.a
+	@mkdir -p $(@D)
+	@echo LD $@
+	@$(CC) $(LDFLAGS_ALL) -o $@ $^ $(LIBS_JM:-lraft=-l:libraft.a)
+
+.PHONY: deb
+deb: all $(BUILD)/static-raft/weir-jobmanager
+	$(if $(RDKAFKA),$(error the package depends on Debian's librdkafka: make it without RDKAFKA))
+	rm -rf "$(DEB_TREE)" "$(DEB_DIR)"/weir_*.deb
+	mkdir -p "$(DEB_TREE)/usr/bin" "$(DEB_TREE)/usr/share/weir"
+	install -s $(BUILD)/weir $(BUILD)/weir-taskmanager $(BUILD)/static-raft/weir-jobmanager "$(DEB_TREE)/usr/bin"
+	$(call ship,$(DEB_TREE)/usr/share/weir,weir)
+	deploy/debian/pack.sh "$(DEB_TREE)" $(VERSION) $(CARQUET)

@@ -1,0 +1,90 @@
+#!/usr/bin/env bash
+# The second half of `make deb`. TREE has the programs and usr/share/weir. This adds the rest, writes
+# the package beside TREE, and removes TREE.
+#
+#   pack.sh TREE VERSION [CARQUET]      CARQUET: the folder of that library, if it is linked in
+set -euo pipefail
+here=$(dirname "$(realpath "${BASH_SOURCE[0]}")")
+tree=$(realpath "$1") version=$2 carquet=${3:-}
+maintainer=${DEB_MAINTAINER:-Weir maintainers <maintainers@weir.invalid>}
+architecture=$(dpkg --print-architecture)
+SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$(git -C "$here" log -1 --format=%ct 2>/dev/null || date +%s)}
+export SOURCE_DATE_EPOCH
+umask 022
+cd "$tree"
+doc=usr/share/doc/weir
+
+add_files() {
+    mkdir -p "$doc" usr/share/bash-completion/completions usr/share/zsh/vendor-completions
+    install -D -m 644 -t etc/weir "$here/weir.yaml"
+    install -D -m 644 -t lib/systemd/system "$here"/../systemd/*.service
+    usr/bin/weir completion bash >usr/share/bash-completion/completions/weir
+    usr/bin/weir completion zsh >usr/share/zsh/vendor-completions/_weir
+    python3 "$here/man_pages.py" usr/bin "$here/../../common/base/config.def" "$version" usr/share/man
+    ln -s ../../bin usr/share/weir/bin
+    ln -s ../../weir/{README.md,docs,examples} "$doc"
+    rm -r usr/share/weir/deploy/debian
+    find usr/share/weir -name __pycache__ -prune -exec rm -r {} +
+    printf 'weir (%s) unstable; urgency=medium\n\n  * Release %s.\n\n -- %s  %s\n' \
+        "$version" "$version" "$maintainer" "$(date -uR -d "@$SOURCE_DATE_EPOCH")" | gzip -9n >"$doc/changelog.gz"
+}
+
+# add_licence WHAT FILE
+add_licence() {
+    printf '\n==== %s ====\n\n' "$1"
+    cat "$2"
+}
+
+print_copyright() {
+    echo "Weir is the work of its authors. Its programs contain the following work of others."
+    add_licence "libraft, in weir-jobmanager" /usr/share/doc/libraft-dev/copyright
+    [ -z "$carquet" ] || add_licence "carquet, in weir-taskmanager" "$carquet/LICENSE"
+    if grep -rqi codemirror "$here/../../jobmanager/console"; then
+        add_licence "CodeMirror, in the console of weir-jobmanager" /usr/share/doc/libjs-codemirror/copyright
+    fi
+}
+
+# dpkg-shlibdeps insists on a source package's control file.
+print_libraries() {
+    mkdir debian
+    echo "Source: weir" >debian/control
+    dpkg-shlibdeps -O --warnings=0 "$tree"/usr/bin/* | sed -n 's/^shlibs:Depends=//p'
+    rm -r debian
+}
+
+add_control() {
+    local libraries size
+    mkdir DEBIAN
+    libraries=$(print_libraries)
+    [ -n "$libraries" ] || exit 1
+    size=$(du -sk --apparent-size . | cut -f1)
+    install -m 755 -t DEBIAN "$here"/{postinst,prerm,postrm}
+    echo /etc/weir/weir.yaml >DEBIAN/conffiles
+    find lib usr -type f -print0 | LC_ALL=C sort -z | xargs -0 md5sum >DEBIAN/md5sums
+    cat >DEBIAN/control <<END
+Package: weir
+Version: $version
+Architecture: $architecture
+Maintainer: $maintainer
+Installed-Size: $size
+Depends: $libraries, passwd, tzdata
+Recommends: ca-certificates, jq
+Suggests: curl, libsasl2-modules-gssapi-mit
+Built-Using: $(dpkg-query -W -f='${source:Package} (= ${source:Version})' libraft-dev)
+Section: database
+Priority: optional
+Description: distributed stream processor
+ Weir runs SQL jobs over streams, with event time, state and exactly-once
+ checkpoints. This package has the JobManager, the TaskManager and the client.
+END
+}
+
+add_files
+print_copyright >"$doc/copyright"
+add_control
+chmod -R u=rwX,go=rX .
+package=${tree%/*}/weir_${version}_$architecture.deb
+dpkg-deb --root-owner-group "-Z${DEB_COMPRESSION:-xz}" --build . "$package" >/dev/null
+cd ..
+rm -r "$tree"
+echo "$package"

@@ -45,8 +45,8 @@ def snapshot(tree):
 
 
 def run_in(tree, script, network=False):
-    """Mounts and processes end with the script. Without `network` it has a loopback of its own."""
-    enter = '[ -n "$2" ] || ip link set lo up; mount -t proc proc "$0/proc"; exec chroot "$0" bash -euc "$1"'
+    """Mounts, processes and what is in /run end with the script. Without `network` it has a loopback of its own."""
+    enter = '[ -n "$2" ] || ip link set lo up; mount -nt proc proc "$0/proc"; mount -nt tmpfs run "$0/run"; exec chroot "$0" bash -euc "$1"'
     return output_of("unshare", "--mount", "--pid", "--kill-child", *([] if network else ["--net"]), "sh", "-ec", enter, tree,
                      f"export PATH=/usr/sbin:/usr/bin LC_ALL=C TMPDIR=/tmp DEBIAN_FRONTEND=noninteractive\n{script}", "yes" if network else "")
 
@@ -118,7 +118,8 @@ class Package(unittest.TestCase):
         shutil.copy(self.package, tree / "tmp")
         before = snapshot(tree)
 
-        run_in(tree, "dpkg -i /tmp/weir_*.deb; systemctl enable weir-jobmanager weir-taskmanager; systemd-analyze verify --man=no weir-taskmanager.service")
+        run_in(tree, """dpkg -i /tmp/weir_*.deb; systemctl enable weir-jobmanager weir-taskmanager
+                        systemd-analyze verify --man=no weir-jobmanager.service weir-taskmanager.service""")
         self.assertIn("FINISHED", run_in(tree, RUN_THE_JOB))
         job = tree / "var/lib/weir/job"
         self.assertEqual(sum(row["vehicles"] for row in read_rows(job / "statistics")), count_vehicles(job / "vehicles"))

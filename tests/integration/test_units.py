@@ -10,7 +10,16 @@ import socket
 import tempfile
 import unittest
 
-from cluster import BUILD, DEADLINE_S, ROOT, Cluster, Daemon, free_ports, read_rows, wait_for
+from cluster import (
+    BUILD,
+    DEADLINE_S,
+    ROOT,
+    Cluster,
+    Daemon,
+    free_ports,
+    read_rows,
+    wait_for,
+)
 from servers import output_of, soak_only
 
 ROLES = ("jobmanager", "taskmanager")

@@ -11,13 +11,15 @@
 
 enum { READY_WAIT_S = 5, FEEDS_PER_PERIOD = 4 };
 
-static struct {
+struct manager {
     int fd;
     struct sockaddr_un address;
     socklen_t address_len; /* 0: there is no manager */
     int64_t interval_ms;   /* 0: there is no watchdog */
     int64_t due_ms;
-} manager;
+};
+
+static struct manager manager;
 
 static void log_failure(const struct weir_log *log, const char *why)
 {

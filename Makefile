@@ -542,6 +542,8 @@ install: all
 	$(call ship_completion,zsh,$(ZSH_COMPLETIONS)/_weir)
 	@echo "installed; $(TO)/share/weir/deploy/local/start-cluster.sh starts a cluster"
 
+include deploy/debian/deb.mk
+
 uninstall:
 	rm -f $(foreach program,$(notdir $(BINARIES)),"$(TO)/bin/$(program)") "$(TO)/share/doc/weir"
 	rm -f "$(BASH_COMPLETIONS)/weir" "$(ZSH_COMPLETIONS)/_weir"
@@ -549,7 +551,7 @@ uninstall:
 	[ ! -d "$(TO)/share/weir" ] || rmdir --ignore-fail-on-non-empty "$(TO)/share/weir"
 
 clean:
-	rm -rf build build-demo build-rdkafka build-asan build-tsan build-fp build-fuzz build-releases build-lint build-sqlgen
+	rm -rf build build-demo build-rdkafka build-asan build-tsan build-fp build-fuzz build-releases build-kubernetes build-lint build-sqlgen
 
 # Tests make their preloaded libraries, which need none of these files, while another make may be writing them.
 ifneq ($(filter-out %.so,$(or $(MAKECMDGOALS),all)),)

@@ -14,6 +14,7 @@ set -euo pipefail
 
 packages=(
     gcc make pkg-config flex bison            # build
+    dpkg-dev                                  # `make deb`
     esbuild libjs-codemirror                  # bundles the console; its SQL editor
     protobuf-c-compiler libprotobuf-c-dev     # messages on the wire and on disk
     libnng-dev libmbedtls-dev                 # control RPC and data streams
@@ -41,6 +42,7 @@ packages=(
 test_packages=(
     python3-venv                              # the model of `make demo-engines`
     protobuf-compiler libprotobuf-dev         # protoc and its well-known types, the oracle of the format protobuf
+    systemd groff-base                        # check the units and the manual pages
     postgresql mariadb-server redis-server mosquitto mosquitto-clients
     prometheus                                # promtool, which checks deploy/prometheus
 )
@@ -48,7 +50,7 @@ test_packages=(
 case $* in
 --tests) packages+=("${test_packages[@]}") ;;
 --soak)
-    packages+=("${test_packages[@]}" rabbitmq-server python3-pika openssl libmosquitto-dev librabbitmq-dev)
+    packages+=("${test_packages[@]}" rabbitmq-server python3-pika openssl libmosquitto-dev librabbitmq-dev mmdebstrap)
     command -v npm >/dev/null || packages+=(npm) # fetches the stand-in for Kinesis
     # Go builds versitygw and the stand-in for Pub/Sub. The first needs one that knows toolchains,
     # which Debian 12 has in the backports that libraft comes from.

@@ -7,6 +7,7 @@
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 #include "common/net/address.h"
+#include "common/runtime/notify.h"
 #include "jobmanager/jm_internal.h"
 #include "proto/methods.h"
 
@@ -428,7 +429,7 @@ enum weir_rc weir_jm_run(struct weir_jm *jm, int signal_fd, struct weir_error *e
     struct pollfd fd = {.fd = signal_fd, .events = POLLIN};
     while (!jm->failed && fd.revents == 0) {
         weir__jm_work(jm);
-        weir__jm_sleep(jm, &fd, INT64_MAX);
+        weir__jm_sleep(jm, &fd, weir_notify_feed(weir_clock_mono_ms(jm->options.clock)));
     }
     weir_log(jm->options.log, WEIR_LOG_INFO, "stopping", "jobs", WEIR_LOG_INT(weir_dispatcher_job_count(jm->dispatcher)), NULL);
     leave(jm);

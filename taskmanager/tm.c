@@ -4,6 +4,7 @@
 #include "common/base/rand.h"
 #include "common/catalog/kafka_reader.h"
 #include "common/fs/fs_local.h"
+#include "common/runtime/notify.h"
 #include "common/runtime/pool.h"
 #include "common/runtime/timer.h"
 #include "proto/methods.h"
@@ -750,9 +751,12 @@ static void begin_stop(struct weir_tm *tm)
     weir_tm_attempts_cancel_all(tm->attempts);
 }
 
-static int64_t sleep_ms(struct weir_tm *tm)
+static int64_t sleep_ms(struct weir_tm *tm, int64_t until_ms)
 {
     int64_t deadline_ns = weir_timers_next_deadline(&tm->timers);
+    if (until_ms < deadline_ns / 1000000) {
+        deadline_ns = until_ms * 1000000;
+    }
     if (deadline_ns == INT64_MAX) {
         return -1;
     }
@@ -766,6 +770,7 @@ void weir_tm_run(struct weir_tm *tm, int signal_fd)
     for (;;) {
         (void)weir_mailbox_run(tm->mailbox, MAILS_PER_ROUND);
         (void)weir_timers_run_due(&tm->timers, weir_clock_mono_ns(tm->clock));
+        int64_t feed_ms = weir_notify_feed(weir_clock_mono_ns(tm->clock) / 1000000);
         if (tm->stop_now || (tm->stopping && weir_tm_attempts_live(tm->attempts) == 0 && !weir_tm_link_is_leaving(tm->jm))) {
             return; /* before the wait: the last task's mail may be the one that has just been run */
         }
@@ -775,7 +780,7 @@ void weir_tm_run(struct weir_tm *tm, int signal_fd)
             continue;
         }
         fd.revents = 0;
-        weir_waker_wait(tm->waker, sleep_ms(tm), &fd, tm->stopping ? 0 : 1);
+        weir_waker_wait(tm->waker, sleep_ms(tm, feed_ms), &fd, tm->stopping ? 0 : 1);
         if (fd.revents != 0 && !tm->stopping) {
             begin_stop(tm);
         }

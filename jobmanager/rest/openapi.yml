@@ -14,7 +14,16 @@ openapi: 3.1.0
 info:
   title: Weir
   version: v1
-  description: Every path also answers under /v1. A JobManager that does not lead redirects with 307, or answers 503 while there is no leader.
+  description: |
+    Every path also answers under /v1. A JobManager that does not lead redirects with 307, or passes a request with `Weir-Console: 1` on to the leader.
+    Besides its own statuses, any operation may answer with one of these, and the document Errors:
+
+    - 401: the cluster asks for a token, and none or a wrong one was sent.
+    - 403: the operation needs the role operator, or the request came from another site.
+    - 429: there were too many requests or wrong tokens. Retry-After says how many seconds to wait.
+    - 502: the leader's answer is too large for a standby to pass on.
+    - 503: there is no leader, or it cannot serve the request now. Repeat the request.
+    - 504: the leader did not answer a standby in time. A command may have been carried out.
 servers: [{url: .}]
 security: [{}, {token: []}]
 paths:
@@ -229,7 +238,7 @@ paths:
   /jobs/overview:
     get:
       x-weir: served
-      summary: A summary of every job.
+      summary: A summary of every job. With limit, of the live ones and then of so many ended ones, the last to end first.
       parameters: [{name: ended, in: query, schema: {type: boolean}}, {name: limit, in: query, schema: {type: integer}},
                    {name: name, in: query, schema: {type: string}}]
       responses: {'200': {description: OK, content: {application/json: {schema: {$ref: 'schemas.yml#/JobSummaries'}}}}}
@@ -320,6 +329,8 @@ paths:
       responses:
         '202': {description: Accepted, content: {application/json: {schema: {$ref: 'schemas.yml#/ReleaseBegun'}}}}
         '200': {description: OK, content: {application/json: {schema: {$ref: 'schemas.yml#/ReleasePlan'}}}}
+        '400': {$ref: '#/components/responses/Error'}
+        '409': {$ref: '#/components/responses/Error'}
   /jobs/{jobid}/inboxes:
     parameters: [{$ref: '#/components/parameters/jobid'}]
     get:

@@ -120,8 +120,9 @@ Leader:
                rest: {type: [string, 'null'], description: 'Where the leader serves this API, if that is another JobManager and known.'}}
 WhoAmI:
   type: object
-  required: [tokens, name, role]
-  properties: {tokens: {type: boolean, description: Whether this cluster asks for tokens.}, name: {type: [string, 'null']}, role: {enum: [viewer, operator]}}
+  required: [tokens, name, role, problem]
+  properties: {tokens: {type: boolean, description: Whether this cluster asks for tokens.}, name: {type: [string, 'null']}, role: {enum: [viewer, operator]},
+               problem: {type: [string, 'null'], description: What is wrong with this JobManager's file of tokens or its web.pem.}}
 TaskManagers: {type: object, required: [taskmanagers], properties: {taskmanagers: {type: array, items: {$ref: '#/TaskManager'}}}}
 TaskManager:
   description: Only /taskmanagers/ID has allocatedSlots and metrics, and only /cluster has release.
@@ -406,7 +407,8 @@ Rejected:
 BadRecord:
   type: object
   required: [at, vertex, table, position, reason, bytes]
-  properties: {at: {type: integer}, vertex: {type: string}, table: {type: string}, position: {type: string}, reason: {type: string},
+  properties: {at: {type: integer}, vertex: {type: [string, 'null']}, table: {type: string}, position: {type: string},
+               reason: {type: string, description: For a viewer it ends where it would quote the record.},
                bytes: {type: [string, 'null'], description: 'Its first bytes, made printable; null for a viewer.'}}
 Inboxes:
   type: object
@@ -696,8 +698,8 @@ Event:
                subject: {type: string}, text: {type: string, description: Continues the subject.}, user: {type: [string, 'null']}}
 Why:
   type: object
-  required: [verdict, headline, since, changed, causes]
-  properties: {verdict: {$ref: '#/Verdict'}, headline: {type: string}, since: {type: [integer, 'null']},
+  required: [verdict, headline, detail, since, changed, causes]
+  properties: {verdict: {$ref: '#/Verdict'}, headline: {type: string}, detail: {type: string}, since: {type: [integer, 'null']},
                changed: {type: array, items: {$ref: '#/Event'}, description: What happened in the five minutes before since.},
                causes: {type: array, items: {$ref: '#/Cause'}}}
 Cause:
@@ -720,14 +722,16 @@ Advice:
                action: {enum: [machines, failures, checkpoints, rejected, config, rescale, go-back, null]}}
 Alerts:
   type: object
-  required: [firing, webhook, rules]
+  required: [firing, webhook, rules, warning]
   properties:
     firing: {type: array, items: {$ref: '#/Alert'}}
     webhook:
       type: object
-      required: [configured, host, lastError]
-      properties: {configured: {type: boolean}, host: {type: [string, 'null']}, lastError: {type: [string, 'null']}}
+      required: [configured, host, lastError, owed]
+      properties: {configured: {type: boolean}, host: {type: [string, 'null']}, lastError: {type: [string, 'null']},
+                   owed: {type: integer, description: Messages that wait to be delivered.}}
     rules: {type: array, items: {$ref: '#/AlertRule'}}
+    warning: {type: [string, 'null'], description: Why the list of alerts is not complete.}
 RuleName: {enum: [failed, restarts, checkpoint, behind, lost, memory, certificate]}
 Alert:
   type: object
@@ -746,27 +750,32 @@ Releases:
                explain: {type: [string, 'null']}}
 Release:
   type: object
-  required: [number, job, language, text, user, at, savepoint, state, failure]
+  required: [number, job, language, text, user, at, savepoint, state, failure, back]
   properties: {number: {type: integer}, job: {type: [string, 'null']}, language: {enum: [sql, yaml]}, text: {type: [string, 'null']},
                user: {type: [string, 'null']}, at: {type: integer}, savepoint: {type: [string, 'null']},
-               state: {enum: [stopping, starting, running, replaced, ended, failed]}, failure: {type: [string, 'null']}}
+               state: {enum: [stopping, starting, running, replaced, ended, failed]}, failure: {type: [string, 'null']},
+               back: {type: [integer, 'null'], description: The number of the release that this one went back to.}}
 ReleaseRequest:
   type: object
   properties: {text: {type: string}, session: {type: string}, from: {enum: [savepoint, scratch]}, allowLoss: {type: boolean}, dryRun: {type: boolean},
-               back: {type: integer, description: 'The number of a release to go back to, instead of a text.'}, requestId: {type: string}}
+               back: {type: integer, description: 'The number of a release to go back to, instead of a text.'}, requestId: {type: string},
+               language: {enum: [sql, yaml], description: By default that of the current release.}, name: {type: string, description: Names the text in errors.},
+               parallelism: {type: integer}, allowDuplicates: {type: boolean, description: Lets the way back start from an older savepoint.}}
 ReleaseBegun: {type: object, required: [number, job], properties: {number: {type: integer}, job: {type: string, description: The new job's id.}}}
 ReleasePlan:
   type: object
-  required: [number, reads, state]
+  required: [number, reads, state, twice, refusal]
   properties:
     number: {type: integer}
     reads: {type: string, description: From where the new job reads.}
+    twice: {type: [string, 'null'], description: Which results would be written twice.}
+    refusal: {type: [string, 'null'], description: Why the release would be refused.}
     state:
       type: array
       items:
         type: object
-        required: [step, fate, bytes, why]
-        properties: {step: {type: string}, fate: {$ref: '#/Fate'}, bytes: {type: [integer, 'null']}, why: {type: string}}
+        required: [step, operator, fate, bytes, why]
+        properties: {step: {type: string}, operator: {type: string}, fate: {$ref: '#/Fate'}, bytes: {type: [integer, 'null']}, why: {type: string}}
 
 # --- SQL and dashboards ---------------------------------------------------------------------------
 SqlRequest:

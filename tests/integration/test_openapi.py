@@ -172,11 +172,23 @@ class Live(KeyCounts, unittest.TestCase):
             self.assertEqual(self.get(f"{daemon}/logs/{log['name']}?offset={1 << 30}"), "")
             self.assertEqual(self.ask("GET", f"{daemon}/logs/another.log")[0], 404)
 
+    def check_releases(self):
+        path, text = "/jobs/counts/releases", (self.cluster.folder / "counts.yaml").read_text()
+        self.assertEqual(self.ask("POST", path, {"text": "SELEC", "language": "sql"})[0], 400)
+        self.assertEqual(self.ask("POST", path, {"back": 7})[0], 409)
+        order = {"text": text, "language": "yaml", "name": "new.yaml", "parallelism": 2, "from": "savepoint", "allowLoss": False,
+                 "allowDuplicates": False, "requestId": "second"}
+        self.assertEqual(faults(openapi_file.SCHEMAS["ReleaseRequest"], order), [])
+        self.assertTrue(self.ask("POST", path, {**order, "dryRun": True})[1]["state"])
+        self.assertEqual(self.ask("POST", path, order)[0], 202)
+        self.assertEqual(len(self.get(path)["releases"]), 2)
+
     def test_the_answers_are_as_described(self):
         self.start()
         self.check_operations()
         self.check_vertices()
         self.check_results()
         self.check_logs()
+        self.check_releases()
         for name in ("openapi.yml", "schemas.yml"):
             self.assertEqual(self.get(f"/{name}"), (openapi_file.FOLDER / name).read_text())

@@ -673,7 +673,7 @@ paths:
     get:
       x-weir: own
       summary: The stored tables, views and models.
-      parameters: [{name: columns, in: query, schema: {type: boolean}}]
+      parameters: [{name: columns, in: query, schema: {type: boolean}, example: 'true'}]
       responses: {'200': {description: OK, content: {application/json: {schema: {$ref: 'schemas.yml#/Catalog'}}}}}
   /catalog/{object}:
     parameters: [{$ref: '#/components/parameters/object'}]

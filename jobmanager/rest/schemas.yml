@@ -808,7 +808,8 @@ SqlResult:
   properties: {kind: {enum: [DONE, ROWS, JOB, SELECT, STOP]}, line: {type: integer}, wait: {type: boolean}, columns: {type: array, items: {$ref: '#/Column'}},
                rows: {type: array, items: {type: object, additionalProperties: {}}}, verbatim: {type: boolean}, jobId: {type: [string, 'null']},
                jobName: {type: [string, 'null']}, resultId: {type: [string, 'null']}, updating: {type: boolean}, bounded: {type: boolean},
-               summary: {type: string}, triggerId: {type: string}}
+               summary: {type: string}, triggerId: {type: string}, grows: {type: boolean, description: Whether some of the job's state grows without end.},
+               sink: {type: [string, 'null'], description: 'In a preview, the table that would get the rows.'}}
 Column: {type: object, required: [name, type], properties: {name: {type: string}, type: {type: string}, nullable: {type: boolean}}}
 SqlRows:
   type: object

@@ -172,6 +172,12 @@ class Live(KeyCounts, unittest.TestCase):
             self.assertEqual(self.get(f"{daemon}/logs/{log['name']}?offset={1 << 30}"), "")
             self.assertEqual(self.ask("GET", f"{daemon}/logs/another.log")[0], 404)
 
+    def check_previews(self):
+        order = {"text": "CREATE TABLE hole (n INT) WITH ('connector' = 'blackhole'); INSERT INTO hole SELECT 1; SELECT 2"}
+        self.assertEqual([one["kind"] for one in self.ask("POST", "/sql/check", order)[1]["results"]], ["DONE", "JOB", "SELECT"])
+        _, insert, _ = self.ask("POST", "/sql", {**order, "preview": {"from": "now"}})[1]["results"]
+        wait_for(lambda: self.get(f"/sql/results/{insert['resultId']}")["rows"], "a row of the preview")
+
     def check_releases(self):
         path, text = "/jobs/counts/releases", (self.cluster.folder / "counts.yaml").read_text()
         self.assertEqual(self.ask("POST", path, {"text": "SELEC", "language": "sql"})[0], 400)
@@ -189,6 +195,7 @@ class Live(KeyCounts, unittest.TestCase):
         self.check_vertices()
         self.check_results()
         self.check_logs()
+        self.check_previews()
         self.check_releases()
         for name in ("openapi.yml", "schemas.yml"):
             self.assertEqual(self.get(f"/{name}"), (openapi_file.FOLDER / name).read_text())

@@ -1,5 +1,6 @@
 """Who may use the HTTP API, and by which way: tokens and roles, standbys, HTTPS, limits."""
 
+import collections
 import gzip
 import http.client
 import http.server
@@ -18,10 +19,33 @@ from typing import NamedTuple
 
 from cluster import BUILD, DEADLINE_S, Cluster, free_ports, wait_for
 from servers import soak_only
+from test_alerts import Receiver
 from test_first_jobs import datagen_job
+from test_openapi import OPERATIONS
+from test_releases import Hook
 
 CONSOLE = {"Weir-Console": "1"}
 YAML = {"Content-Type": "application/yaml"}
+SECRET, RECORD = "zq7secret4fx", "zq7record4fx"
+
+SECRET_SCRIPT = """SET 'pipeline.name' = 'script'; SET 'execution.checkpointing.interval' = '300 ms';
+    CREATE TABLE cluster.default_database.stored (n BIGINT) WITH ('connector' = 'http-sink', 'format' = 'json', 'url' = '{url}',
+      'http.sink.header.X-Key' = '${{file:{key}}}');
+    CREATE TABLE lines (n BIGINT) WITH ('connector' = 'filesystem', 'path' = '{lines}', 'format' = 'json', 'on-error' = 'skip', 'source.tail' = 'true');
+    CREATE TABLE hook (n BIGINT) WITH ('connector' = 'http-sink', 'format' = 'json', 'url' = '{url}?token={secret}', 'http.sink.header.X-Key' = '{secret}');
+    EXECUTE STATEMENT SET BEGIN
+      INSERT INTO hook /*+ OPTIONS('http.sink.header.X-Other' = '{secret}') */ SELECT n FROM lines;
+      INSERT INTO cluster.default_database.stored SELECT n FROM lines;
+    END;"""
+SECRET_JOB = """
+job: file
+settings: {{execution.checkpointing.interval: 300 ms}}
+tables:
+  ticks: {{columns: {{n: INT}}, with: {{connector: datagen, rows-per-second: 5}}}}
+  hook:
+    columns: {{n: INT}}
+    with: {{connector: http-sink, format: json, url: "{url}?token={secret}", http.sink.header.X-Key: {secret}}}
+pipeline: [{{id: read, source: ticks}}, {{id: write, input: read, sink: hook}}]"""
 
 
 class Answer(NamedTuple):
@@ -44,12 +68,13 @@ def weir(*arguments, **environment):
 
 
 class Guarded(Cluster):
-    """A cluster with the operator anna and the viewer vera, perhaps with HTTPS."""
+    """A cluster with the operator anna and the viewer vera, perhaps with HTTPS and a second operator."""
 
-    def __init__(self, https=False, options=(), **more):
+    def __init__(self, https=False, options=(), colleague=None, **more):
         self.folder = pathlib.Path(tempfile.mkdtemp(prefix="weir-it-"))
         self.tokens = self.folder / "tokens"
         self.operator, self.viewer = self.add_token("anna", "operator"), self.add_token("vera", "viewer")
+        self.colleague = colleague and self.add_token(colleague, "operator")
         self.tls = None
         options = [f"rest.tokens.file={self.tokens}", *options]
         if https:
@@ -93,7 +118,7 @@ class Guarded(Cluster):
 
     def http(self, method, path, body=None, content_type=None):
         def settled():
-            answer = self.ask(path, self.operator, method, body, {"Weir-Release": "0.3.0"})
+            answer = self.ask(path, self.operator, method, body, {"Weir-Release": "0.3.0", **({"Content-Type": content_type} if content_type else {})})
             return answer.status not in (307, 503) and (answer.status, answer.body.decode())
 
         return wait_for(settled, f"a JobManager answers {method} {path}")
@@ -281,6 +306,112 @@ class Rights(unittest.TestCase):
         answer = self.ask("/sql", self.operator, "POST", b"{", {"Content-Length": "10"}, connection)
         self.assertEqual(answer.status, 408)
         self.assertIn("30 s", answer.error)
+
+
+class Viewers(unittest.TestCase):
+    """Jobs whose secrets are written out, and records that cannot be read."""
+
+    def start(self):
+        hook, webhook = Hook(), Receiver()
+        self.addCleanup(hook.close)
+        self.addCleanup(webhook.close)
+        webhook.status = 500
+        webhook.start()
+        self.cluster = cluster = Guarded(slots=4, checkpoints=True, options=["history.interval=100 ms",
+                                                                             f"alerts.webhook.url=http://127.0.0.1:{webhook.port}/{SECRET}"])
+        self.addCleanup(cluster.close)
+        lines = cluster.write("lines.json", f'{{"n": 1}}\n{RECORD}\n{{"n": "{RECORD}"}}\n{{"n": {RECORD}}}\n')
+        values = {"url": hook.url, "secret": SECRET, "lines": lines, "key": cluster.write("key", SECRET)}
+        script = SECRET_SCRIPT.format(**values)
+        self.assertEqual(cluster.ask("/sql", cluster.operator, "POST", json.dumps({"text": script})).json["problems"], [])
+        failing = datagen_job("failed", rows=10).replace("MOD(id, 3) = 0", "id / (id - 5) = 0")
+        for job, text in (("a" * 32, SECRET_JOB.format(**values)), ("b" * 32, failing)):
+            self.assertEqual(cluster.ask(f"/jobs?jobid={job}", cluster.operator, "POST", text, YAML).status, 202)
+        wait_for(lambda: len(cluster.get("/jobs/script/rejected")["records"]) >= 3, "the bad records are reported")
+        wait_for(lambda: cluster.get("/jobs/script/why")["causes"], "why names them")
+        wait_for(lambda: cluster.get("/alerts")["webhook"]["lastError"], "the webhook has failed")
+        self.assertEqual(hook.keys, {SECRET})
+
+    def targets(self):
+        """Of each GET, for each job and vertex."""
+        common = {"taskmanagerid": self.cluster.get("/taskmanagers")["taskmanagers"][0]["id"], "subtaskindex": 0, "attempt": 1, "checkpointid": 1,
+                  "object": "stored"}
+        choices = [{"jobid": job, "vertexid": vertex["id"], "filename": log}
+                   for job, log in (("script", "jobmanager.log"), ("file", "taskmanager.log"))
+                   for vertex in self.cluster.get(f"/jobs/{job}")["vertices"]]
+        paths = {operation.path.format_map(collections.defaultdict(lambda: "x", common | choice))
+                 for operation in OPERATIONS if operation.method == "GET" for choice in choices}
+        return [*sorted(paths), "/catalog?columns=true", "/history?jobs=live"]
+
+    def test_no_route_shows_them_a_secret_or_a_record(self):
+        self.start()
+        cluster, served = self.cluster, 0
+        for target in self.targets():
+            answer = cluster.ask(target, cluster.viewer, headers={"Weir-Release": "0.3.0"})
+            served += answer.status == 200
+            with self.subTest(target=target):
+                self.assertNotRegex(answer.body.decode(), f".{{0,200}}({SECRET}|{RECORD})")
+        self.assertGreater(served, 80)
+        for text in ("SHOW CREATE TABLE stored", "DESCRIBE stored", "EXPLAIN INSERT INTO stored SELECT 1", "SELECT nothing FROM stored"):
+            answer = cluster.ask("/sql/check", cluster.viewer, "POST", json.dumps({"text": f"USE CATALOG cluster; {text}"}))
+            self.assertEqual(answer.status, 200)
+            self.assertNotIn(SECRET, answer.body.decode(), text)
+        for job in ("script", "file"):
+            self.assertIn("<hidden-secret>", cluster.ask(f"/jobs/{job}/releases", cluster.viewer).json["releases"][0]["text"])
+        self.assertIn(RECORD, cluster.get("/jobs/script/rejected")["records"][0]["bytes"])
+
+
+class Names(unittest.TestCase):
+    """Events and releases name the user who asked for them."""
+
+    def test_at_the_leader(self):
+        with Guarded(slots=3, checkpoints=True, colleague="ben") as self.cluster:
+            self.play(self.cluster.address)
+
+    @soak_only
+    def test_through_a_standby(self):
+        with Guarded(slots=3, checkpoints=True, colleague="ben", jobmanagers=3) as self.cluster:
+            self.play(self.cluster.rest_addresses[(self.cluster.wait_leader() + 1) % 3])
+
+    def ask(self, path, token, method="GET", body=None, kind="application/json"):
+        def answered():
+            text = json.dumps(body) if isinstance(body, dict) else body
+            answer = self.cluster.ask(path, token, method, text, {**CONSOLE, "Content-Type": kind}, address=self.address)
+            return answer.status != 503 and answer
+
+        answer = wait_for(answered, "a leader answers")
+        self.assertIn(answer.status, (200, 202), answer.body)
+        return answer.json
+
+    def play(self, address):
+        self.address, cluster, anna = address, self.cluster, self.cluster.operator
+        ben = cluster.colleague
+        tables = """SET 'execution.checkpointing.interval' = '1 h'; CREATE TABLE ticks (n INT) WITH ('connector' = 'datagen', 'rows-per-second' = '5');
+                    CREATE TABLE hole (n INT) WITH ('connector' = 'blackhole');"""
+        stored = "CREATE TABLE cluster.default_database.one (n INT) WITH ('connector' = 'jdbc', 'url' = '${env:UNSET}', 'table-name' = 't');"
+        first, second = (f"SET 'pipeline.name' = '{name}'; INSERT INTO hole SELECT n FROM ticks;" for name in ("first", "second"))
+        self.ask("/sql", anna, "POST", {"text": f"{stored} {tables} {first} {second}"})
+        self.ask(f"/jobs?jobid={'a' * 32}", anna, "POST", datagen_job("file", rate=1), "application/yaml")
+        for job in ("first", "second"):
+            cluster.wait_state(job, "RUNNING")
+        self.ask("/jobs/first/releases", ben, "POST", {"text": tables + first})
+        self.ask("/sql", ben, "POST", {"text": "STOP JOB 'second' WITH SAVEPOINT"})
+        self.ask("/jobs/file", ben, "PATCH")
+        self.ask("/dashboards", ben, "POST", "{dashboard: board, job: first, panels: [{title: T, draw: table, table: one, sql: SELECT 1}]}", "application/yaml")
+        self.ask("/log-level?level=info", ben, "PUT")
+        expected = {("one", "was stored in the catalog", "anna"), ("Dashboard board", "was stored", "ben"),
+                    *((job, "was submitted", "anna") for job in ("first", "second", "file")), ("file", "was canceled", "ben"),
+                    ("first", "was given release 2", "ben"), ("first", "began to run as release 2", "ben"),
+                    ("second", "was told to stop with a savepoint", "ben"), ("The log level", "was set to info", "ben")}
+
+        def events():
+            return {(event["subject"], event["text"], event["user"]) for event in self.ask("/events", cluster.viewer)["events"]}
+
+        wait_for(lambda: {event[:2] for event in events()} >= {event[:2] for event in expected}, "all events are there")
+        self.assertEqual(expected - events(), set())
+        self.assertEqual({user for subject, _, user in events() if "Manager" in subject}, {None})
+        for job, users in (("first", ["ben", "anna"]), ("second", ["anna"]), ("file", ["anna"])):
+            self.assertEqual([release["user"] for release in self.ask(f"/jobs/{job}/releases", cluster.viewer)["releases"]], users)
 
 
 class Standbys(unittest.TestCase):

@@ -7,16 +7,20 @@
 #include "common/data/value.h"
 #include "common/net/rpc_frame.h"
 #include "jobmanager/ha/raft_core.h"
+#include "proto/alerts.pb-c.h"
 #include "proto/checkpoint.pb-c.h"
 #include "proto/ckpt_codec.h"
 #include "proto/control.pb-c.h"
 #include "proto/dashboard.pb-c.h"
+#include "proto/forward.pb-c.h"
 #include "proto/ha.pb-c.h"
 #include "proto/ha_codec.h"
+#include "proto/history.pb-c.h"
 #include "proto/pb.h"
 #include "proto/plan.pb-c.h"
 #include "proto/plan_codec.h"
 #include "proto/raft.pb-c.h"
+#include "proto/sample.pb-c.h"
 #include "taskmanager/exchange/frame.h"
 #include "taskmanager/task/snap_file.h"
 
@@ -53,6 +57,18 @@ const ProtobufCMessageDescriptor *const weir_wire_messages[] = {
     &weir__control__state_read_request__descriptor,
     &weir__dashboard__table_read_request__descriptor,
     &weir__dashboard__view_request__descriptor,
+    &weir__sample__sample_request__descriptor,
+    &weir__sample__sample_reply__descriptor,
+    &weir__alerts__leave_request__descriptor,
+    &weir__forward__forward_request__descriptor,
+    &weir__forward__forward_reply__descriptor,
+    &weir__history__history_sample__descriptor,
+    &weir__history__history_request__descriptor,
+    &weir__history__history_reply__descriptor,
+    &weir__history__piece__descriptor,
+    &weir__history__events__descriptor,
+    &weir__history__past__descriptor,
+    &weir__history__remarks__descriptor,
     &weir__raft__raft_request__descriptor,
     &weir__raft__chunk__descriptor,
     &weir__raft__message__descriptor,
@@ -125,6 +141,10 @@ static void put_value(struct weir_buf *out, const char *path, const ProtobufCFie
             double number;
             memcpy(&number, &bits, sizeof(number));
             weir_buf_put_fmt(out, "%s = %g\n", path, number);
+        } else if (field->type == PROTOBUF_C_TYPE_FLOAT && bits != 0) {
+            float number;
+            memcpy(&number, member, sizeof(number));
+            weir_buf_put_fmt(out, "%s = %g\n", path, (double)number);
         } else if (listed || bits != 0) {
             bool is_signed = field->type == PROTOBUF_C_TYPE_SINT64 || field->type == PROTOBUF_C_TYPE_INT64;
             int64_t number = field->type == PROTOBUF_C_TYPE_SINT32 || field->type == PROTOBUF_C_TYPE_INT32 ? (int32_t)bits : (int64_t)bits;

@@ -18,6 +18,8 @@ To add a stored format:
 import base64
 import contextlib
 import functools
+import json
+import os
 import pathlib
 import re
 import subprocess
@@ -25,6 +27,7 @@ import sys
 import tarfile
 import tempfile
 import time
+import unittest.mock
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "tests" / "integration"))
@@ -32,10 +35,13 @@ sys.path.insert(0, str(ROOT / "tests" / "integration"))
 import format_versions
 import kafka
 import sql_state_job
+import stored_console
 import stored_jobs as stored
 import stored_sources
 import stored_stories
 from cluster import BUILD, Cluster, wait_for
+from test_access import Guarded
+from test_alerts import Receiver
 
 DATA = ROOT / "tests" / "data" / "formats"
 RELEASED = ("0.1.0", "0.2.0", "0.3.0")
@@ -249,6 +255,26 @@ def write_savepoint(build, data):
         pack(folder, ["savepoint", "job.sql", *outputs], data / "savepoint.tar.xz")
 
 
+def write_console(build, data):
+    """What the console shows, once in a snapshot and once in the log behind it. The JobManager is stopped in order, so that it leaves its history."""
+    with contextlib.closing(Receiver()) as webhook:
+        webhook.status = 500  # so the log has messages that are owed
+        webhook.start()
+        options = [*stored.OPTIONS, *stored_console.OPTIONS, f"alerts.webhook.url=http://127.0.0.1:{webhook.port}/"]
+        with (Guarded(slots=5, options=options, build=build) as cluster,
+              unittest.mock.patch.dict(os.environ, WEIR_TOKEN_FILE=str(cluster.folder / "anna.token"))):
+            stored_console.live(cluster, stored_console.IN_SNAPSHOT)
+            fill_log(cluster)
+            stored_console.live(cluster, stored_console.IN_LOG)
+            cluster.write("answers.json", json.dumps({path: cluster.get(path) for path in stored_console.lasting_paths(cluster)}))
+            assert cluster.jobmanager.stop() == 0
+            kill(cluster)
+            assert cluster.jobmanager.log_path.read_text().count("event=raft_log_compacted") == 1, "the second jobs are in a snapshot too"
+            log = b"".join(path.read_bytes() for path in cluster.folder.glob("jobmanager.data/log-*"))
+            assert b"\xd0\x05\x01" in log, "no record has JobState.unless_checkpointed"
+            pack(cluster.folder, ["jobmanager.data", "checkpoints", "answers.json", *stored_console.NAMES], data / "console.tar.xz")
+
+
 def write_story(story_class, _build, data):
     with story_class(pathlib.Path(tempfile.mkdtemp(prefix="weir-formats-"))) as story:
         story.begin()
@@ -272,7 +298,7 @@ def write_wire(build, data):
 
 def main():
     parts = {"versions.txt": write_versions, "wire.txt": write_wire, "cluster.tar.xz": write_cluster, "kafka.tar.xz": write_kafka,
-             "sql.tar.xz": write_sql, "savepoint.tar.xz": write_savepoint,
+             "sql.tar.xz": write_sql, "savepoint.tar.xz": write_savepoint, "console.tar.xz": write_console,
              **{f"{story.name}.tar.xz": functools.partial(write_story, story) for story in stored_stories.STORIES + stored_sources.STORIES}}
     if len(sys.argv) < 2 or not re.fullmatch(r"\d+\.\d+\.\d+", sys.argv[1]) or not set(sys.argv[2:]) <= set(parts):
         sys.exit(f"{__doc__}\nThe files are {', '.join(parts)}.")

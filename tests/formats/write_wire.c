@@ -19,6 +19,7 @@
 #include "proto/ckpt_codec.h"
 #include "proto/ha.pb-c.h"
 #include "proto/ha_codec.h"
+#include "proto/history.pb-c.h"
 #include "proto/pb.h"
 #include "proto/plan_codec.h"
 #include "taskmanager/exchange/frame.h"
@@ -65,6 +66,12 @@ static size_t fill_value(const ProtobufCFieldDescriptor *field, void *to, uint32
         *(char **)to = weir_strfmt("%s %u", field->name, item);
         return sizeof(char *);
     }
+    if (field->type == PROTOBUF_C_TYPE_BYTES && strcmp(field->name, "remarks") == 0) { /* the log's codec reads into them */
+        struct weir_buf bytes = {0};
+        weir_pb_encode(fill(&weir__history__remarks__descriptor, NULL), &bytes);
+        *(ProtobufCBinaryData *)to = (ProtobufCBinaryData){.len = bytes.len, .data = bytes.data};
+        return sizeof(ProtobufCBinaryData);
+    }
     if (field->type == PROTOBUF_C_TYPE_BYTES) {
         *(ProtobufCBinaryData *)to = (ProtobufCBinaryData){.len = 3, .data = (uint8_t *)weir_strfmt("%c%c%c", 1 + (int)item, 255, 10)};
         return sizeof(ProtobufCBinaryData);
@@ -77,6 +84,10 @@ static size_t fill_value(const ProtobufCFieldDescriptor *field, void *to, uint32
         double real = (double)field->id + 0.5;
         memcpy(to, &real, sizeof(real));
         return sizeof(real);
+    }
+    if (field->type == PROTOBUF_C_TYPE_FLOAT) {
+        float real = (float)field->id + 0.5f;
+        memcpy(&half, &real, sizeof(real));
     }
     if (field->type == PROTOBUF_C_TYPE_SINT64) {
         number = -number;

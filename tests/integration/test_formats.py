@@ -2,7 +2,9 @@
 
 import collections
 import functools
+import json
 import pathlib
+import re
 import shutil
 import struct
 import tarfile
@@ -12,6 +14,7 @@ import unittest
 import format_versions
 import kafka
 import sql_state_job
+import stored_console
 import stored_jobs as stored
 import stored_sources
 import stored_stories
@@ -60,6 +63,12 @@ class Versions(unittest.TestCase):
 
     def test_every_version_in_the_sources_is_listed(self):
         self.assertEqual(format_versions.unlisted(), [], "tests/formats/write.py says how a format is added")
+
+    def test_every_message_of_a_method_has_a_fixture(self):
+        written = {name for path in DATA.glob("*/wire.txt") for name in re.findall(r"^weir\.\w+\.(\w+)", path.read_text(), re.MULTILINE)}
+        methods = re.findall(r"^X\(.*, (\w+), (\w+)\)", (ROOT / "proto/methods.def").read_text(), re.MULTILINE)
+        self.assertGreater(len(methods), 20)
+        self.assertEqual({name for pair in methods for name in pair} - written, set(), "list them in tests/formats/wire.c, and write wire.txt")
 
 
 class StoredDirectory(unittest.TestCase):
@@ -184,6 +193,22 @@ class StoredSavepoint(unittest.TestCase):
                 result = cluster.weir("run", "-d", "-p", "3", "-s", str(cluster.folder / "savepoint"), str(cluster.folder / "job.sql"))
                 self.assertEqual(result.returncode, 0, result.stderr)
                 sql_state_job.STORED.check(self, cluster, result.stdout.strip())
+
+
+class StoredConsole(unittest.TestCase):
+    maxDiff = None
+
+    def test_releases_events_alerts_bounds_and_history_are_as_they_were(self):
+        for archive in archives_of("console"):
+            with (self.subTest(release=archive.parent.name),
+                  Cluster(taskmanagers=0, slots=4, options=(*OPTIONS, *stored_console.OPTIONS), folder=unpack(archive)) as cluster):
+                for path, answer in json.loads((cluster.folder / "answers.json").read_text()).items():
+                    self.assertEqual(stored_console.as_far_as(cluster.get(path), answer), answer, path)
+                self.assertNotIn("history_not_read", cluster.jobmanager.log_path.read_text())
+                cluster.start_taskmanager()
+                for name in stored_console.NAMES:
+                    stored_console.check_past(self, cluster, name)
+                    stored_console.go_on(self, cluster, name)
 
 
 class StoredStories(unittest.TestCase):

@@ -16,7 +16,7 @@ static bool has_segment(const char *pattern, const char *segment)
 struct weir_rest_rights weir_rest_rights_of(const char *method, const char *pattern)
 {
     /* The last two are commands of Flink that are sent as GET. */
-    static const char *const of_operators[] = {"results", "rows", "records", "state", "stdout", "yarn-cancel", "yarn-stop"};
+    static const char *const of_operators[] = {"results", "rows", "records", "state", "stdout", "log", "logs", "yarn-cancel", "yarn-stop"};
     bool is_post = strcmp(method, "POST") == 0;
     if (is_post && strcmp(pattern, "/ingest/:table") == 0) {
         return (struct weir_rest_rights){.is_open = true};

@@ -4,8 +4,9 @@
  *
  * [RIGHTS-1] Everything but GET needs an operator, except POST /sql/check.
  * [RIGHTS-2] A GET needs an operator if its pattern has one of the segments that stand for users'
- *     data: results, rows, records, state, stdout. A handler that shows such data elsewhere leaves
- *     it out for a viewer. Dashboards are made to be shown, so a viewer sees their panels.
+ *     data: results, rows, records, state, stdout, log, logs. A handler that shows such data
+ *     elsewhere leaves it out for a viewer, and rest_redact.h takes it out of failures. Dashboards
+ *     are made to be shown, so a viewer sees their panels.
  * [RIGHTS-3] POST /ingest needs no token. It only names the TaskManager that listens, which asks
  *     for the table's own token.
  */

@@ -19,7 +19,8 @@ END_TEST
 
 START_TEST(data_is_for_operators)
 {
-    static const char *const data[] = {"/sql/results/:id", "/state", "/state/rows", "/taskmanagers/:id/stdout", "/new/:id/records"};
+    static const char *const data[] = {"/sql/results/:id", "/state", "/state/rows", "/taskmanagers/:id/stdout", "/new/:id/records",
+                                       "/jobmanager/log", "/taskmanagers/:id/logs/:file"};
     static const char *const other[] = {"/jobs/:jobid/status", "/jobs/:state", "/jobs/:jobid/execution-result", "/dashboards/:name/panels/:number"};
     for (size_t i = 0; i < sizeof(data) / sizeof(data[0]); i++) {
         ck_assert_msg(weir_rest_rights_of("GET", data[i]).needs_operator, "%s", data[i]);

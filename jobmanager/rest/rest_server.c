@@ -13,6 +13,7 @@
 #include "jobmanager/rest/rest_forward.h"
 #include "jobmanager/rest/rest_guard.h"
 #include "jobmanager/rest/rest_request.h"
+#include "jobmanager/rest/rest_redact.h"
 #include "jobmanager/rest/rest_rights.h"
 
 #include <errno.h>
@@ -65,6 +66,9 @@ json_t *weir_rest_errors(const char *text)
 
 void weir_rest_reply_json_take(struct weir_rest_request *request, unsigned status, json_t *document)
 {
+    if (request->is_viewer) {
+        weir_rest_redact(document);
+    }
     char *text = document != NULL ? json_dumps(document, JSON_COMPACT | JSON_REAL_PRECISION(15)) : NULL;
     json_decref(document);
     if (text == NULL) {

@@ -18,7 +18,7 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import NamedTuple
 
 from cluster import BUILD, DEADLINE_S, Cluster, free_ports, wait_for
-from servers import soak_only
+from servers import SOAK, soak_only
 from test_alerts import Receiver
 from test_first_jobs import datagen_job
 from test_openapi import OPERATIONS
@@ -324,20 +324,36 @@ class Viewers(unittest.TestCase):
         values = {"url": hook.url, "secret": SECRET, "lines": lines, "key": cluster.write("key", SECRET)}
         script = SECRET_SCRIPT.format(**values)
         self.assertEqual(cluster.ask("/sql", cluster.operator, "POST", json.dumps({"text": script})).json["problems"], [])
-        failing = datagen_job("failed", rows=10).replace("MOD(id, 3) = 0", "id / (id - 5) = 0")
-        for job, text in (("a" * 32, SECRET_JOB.format(**values)), ("b" * 32, failing)):
-            self.assertEqual(cluster.ask(f"/jobs?jobid={job}", cluster.operator, "POST", text, YAML).status, 202)
+        self.assertEqual(cluster.ask(f"/jobs?jobid={'a' * 32}", cluster.operator, "POST", SECRET_JOB.format(**values), YAML).status, 202)
+        self.fail_jobs()
         wait_for(lambda: len(cluster.get("/jobs/script/rejected")["records"]) >= 3, "the bad records are reported")
-        wait_for(lambda: cluster.get("/jobs/script/why")["causes"], "why names them")
+        if SOAK:
+            wait_for(lambda: cluster.get("/jobs/script/why")["causes"], "why names them")
         wait_for(lambda: cluster.get("/alerts")["webhook"]["lastError"], "the webhook has failed")
         self.assertEqual(hook.keys, {SECRET})
+
+    def fail_jobs(self):
+        """Each at a record, in another way."""
+        cluster, refuser = self.cluster, Receiver()
+        self.addCleanup(refuser.close)
+        refuser.status = 400
+        refuser.start()
+        nowhere, refusing = "'connector' = 'blackhole'", f"'connector' = 'http-sink', 'format' = 'json', 'url' = 'http://127.0.0.1:{refuser.port}/'"
+        row = json.dumps({"n": RECORD})
+        for name, line, value, sink in (("unread", RECORD, "n", nowhere), ("cast", row, "CAST(CAST(n AS INT) AS STRING)", nowhere),
+                                        ("refused", row, "n", refusing)):
+            text = f"""SET 'pipeline.name' = '{name}'; CREATE TABLE b (n STRING) WITH ({sink});
+                CREATE TABLE a (n STRING) WITH ('connector' = 'filesystem', 'path' = '{cluster.write(name, line)}', 'format' = 'json');
+                INSERT INTO b SELECT {value} FROM a"""
+            self.assertEqual(cluster.ask("/sql", cluster.operator, "POST", json.dumps({"text": text})).json["problems"], [])
+            wait_for(lambda name=name: RECORD in str(cluster.get(f"/jobs/{name}/why")), f"an operator sees why {name} has failed")
 
     def targets(self):
         """Of each GET, for each job and vertex."""
         common = {"taskmanagerid": self.cluster.get("/taskmanagers")["taskmanagers"][0]["id"], "subtaskindex": 0, "attempt": 1, "checkpointid": 1,
                   "object": "stored"}
         choices = [{"jobid": job, "vertexid": vertex["id"], "filename": log}
-                   for job, log in (("script", "jobmanager.log"), ("file", "taskmanager.log"))
+                   for job, log in (("script", "jobmanager.log"), *((job, "taskmanager.log") for job in ("file", "unread", "cast", "refused")))
                    for vertex in self.cluster.get(f"/jobs/{job}")["vertices"]]
         paths = {operation.path.format_map(collections.defaultdict(lambda: "x", common | choice))
                  for operation in OPERATIONS if operation.method == "GET" for choice in choices}
@@ -358,6 +374,7 @@ class Viewers(unittest.TestCase):
             self.assertNotIn(SECRET, answer.body.decode(), text)
         for job in ("script", "file"):
             self.assertIn("<hidden-secret>", cluster.ask(f"/jobs/{job}/releases", cluster.viewer).json["releases"][0]["text"])
+        self.assertIn("line 1: bad record", cluster.ask("/jobs/unread/exceptions", cluster.viewer).json["root-exception"])
         self.assertIn(RECORD, cluster.get("/jobs/script/rejected")["records"][0]["bytes"])
 
 

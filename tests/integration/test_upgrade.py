@@ -4,6 +4,7 @@ With WEIR_UPGRADE_FAULTS=SEED daemons are killed instead of asked to leave, anot
 
 import collections
 import datetime
+import json
 import os
 import pathlib
 import random
@@ -11,14 +12,19 @@ import shutil
 import subprocess
 import tempfile
 import unittest
+import urllib.error
+import urllib.request
 
 import kafka
 import release
+import stored_console
 import stored_jobs as stored
 import test_ha
+import test_openapi
 import test_tls
-from cluster import BUILD, Cluster, read_rows, wait_for
+from cluster import BUILD, Cluster, read_rows, request, wait_for
 from servers import soak_only
+from stored_console import await_running, has_rates, send, take_checkpoint, text_of
 
 FAULTS = os.environ.get("WEIR_UPGRADE_FAULTS")
 
@@ -173,6 +179,150 @@ class UpgradeFromTheFirstRelease(Upgrade):
 @soak_only
 class UpgradeFromTheSecondRelease(Upgrade):
     commit = release.SECOND
+
+
+@soak_only
+class ConsoleDuringUpgrade(unittest.TestCase):
+    """What the console asks for, from 0.3.0 on: in a mixed cluster, before the level rises, after the way back, and at the new level."""
+
+    maxDiff = None
+
+    def test_it_answers_throughout_and_stores_nothing_before_the_level_rises(self):
+        old = release.build(release.PREVIOUS)
+        folder = pathlib.Path(tempfile.mkdtemp(prefix="weir-it-"))
+        self.cluster = cluster = Cluster(jobmanagers=3, taskmanagers=2, slots=4, build=old, options=stored.OPTIONS, folder=folder)
+        self.addCleanup(cluster.close)
+        self.old_options = cluster.options
+        self.submit("old")
+        self.change(BUILD, jobmanagers=[(cluster.wait_leader() + 1) % 3], taskmanagers=1)
+        self.check_standbys(503)
+        self.change(BUILD, jobmanagers=[(cluster.wait_leader() + 2) % 3])
+        while cluster.jobmanager.build == old:
+            self.change(old, jobmanagers=[cluster.wait_leader()])
+        self.check_below_the_level("mixed")
+        self.change(BUILD, jobmanagers=range(3), taskmanagers=2)
+        self.check_below_the_level("held")
+        self.change(old, jobmanagers=range(3), taskmanagers=2)
+        for name in ("old", "mixed", "held"):
+            cluster.wait_state(name, "RUNNING")
+        self.check_nothing_new()
+        self.change(BUILD, jobmanagers=range(3), taskmanagers=2)
+        wait_for(lambda: cluster.weir("cluster", "upgrade", "--now").returncode == 0 and cluster.get("/cluster")["level"] == 4, "the level rises")
+        self.check_at_the_level()
+
+    def change(self, build, jobmanagers, taskmanagers=0):
+        cluster = self.cluster
+        cluster.options = self.old_options + (["-D", "history.interval=200 ms"] if build == BUILD else [])
+        for number in jobmanagers:
+            self.assertEqual(cluster.jobmanagers[number].stop(), 0)
+            cluster.start_jobmanager(number=number, build=build)
+            wait_for(lambda: sorted(one["role"] for one in cluster.get("/cluster")["jobmanagers"]) == ["leader", "standby", "standby"], "all are back")
+        for daemon in [daemon for daemon in cluster.taskmanagers if daemon.alive()][:taskmanagers]:
+            self.assertEqual(daemon.stop(), 0)
+            cluster.start_taskmanager(build=build)
+            cluster.wait_registered(2)
+
+    def submit(self, name):
+        """A job that runs, and one that fails."""
+        for job, state in ((name, "RUNNING"), (f"{name}-failed", "FAILED")):
+            text = self.text_of(job, can_write=state == "RUNNING")
+            status, answer = self.cluster.http("POST", f"/jobs?jobid={job.encode().hex().ljust(32, '0')}", text.encode(), "application/yaml")
+            self.assertEqual(status, 202, answer)
+            self.cluster.wait_state(job, state)
+
+    def text_of(self, name, can_write=True):
+        lines = text_of(name, can_write=can_write).replace("1 h", "300 ms").replace("jobmanager.log", "jobmanager-0.log").splitlines()
+        return "\n".join(["# only in the text", *(line for line in lines if "alerts." not in line)])
+
+    def at_leader(self, *question):
+        """A standby of 0.3.0 does not redirect the paths that it does not know."""
+        return wait_for(lambda: (answer := request(self.cluster.address, *question))[0] not in (307, 503) and answer[:2], "the leader answers")
+
+    def get(self, path):
+        status, text = self.at_leader("GET", path)
+        self.assertEqual(status, 200, f"{path}: {text}")
+        document = json.loads(text)
+        self.assertEqual(test_openapi.faults(test_openapi.operation_of("GET", path.partition("?")[0]).answers[200][1], document), [], path)
+        return document
+
+    def check_pages(self, *jobs):
+        for path in ("/whoami", "/cluster", "/jobs/overview", "/events", "/alerts", "/history?jobs=live", "/catalog?columns=true"):
+            self.get(path)
+        for taskmanager in self.get("/taskmanagers")["taskmanagers"]:
+            self.get(f"/taskmanagers/{taskmanager['id']}")
+            self.get(f"/history?taskmanager={taskmanager['id']}")
+        for job in (*jobs, *(f"{job}-failed" for job in jobs)):
+            vertex = self.get(f"/jobs/{job}")["vertices"][0]["id"]
+            for part in ("why", "rejected", "releases", "config", "exceptions", "checkpoints", "resource-requirements", f"vertices/{vertex}"):
+                self.get(f"/jobs/{job}/{part}")
+        for job in jobs:
+            wait_for(lambda job=job: self.get(f"/jobs/{job}/why")["verdict"] == "well", f"{job} is well")
+            wait_for(lambda job=job: self.get(f"/jobs/{job}")["weir"]["checkpoint"], f"{job} shows a checkpoint")
+            self.assertIn("Not a directory", json.dumps(self.get(f"/jobs/{job}-failed/why")))
+            self.assertIn("Not a directory", self.get(f"/jobs/{job}-failed/exceptions")["root-exception"])
+
+    def check_standbys(self, status):
+        """The new ones, as the console asks them."""
+        def status_at(address):
+            try:
+                with test_openapi.OPENER.open(urllib.request.Request(f"http://{address}/overview", headers={"Weir-Console": "1"})) as answer:
+                    return answer.status
+            except urllib.error.HTTPError as refusal:
+                with refusal:
+                    return b"upgrade" in refusal.read() and refusal.status
+
+        for number, daemon in enumerate(self.cluster.jobmanagers):
+            if daemon.build == BUILD and daemon is not self.cluster.jobmanager:
+                wait_for(lambda daemon=daemon: status_at(daemon.ready["rest"]) == status, f"JobManager {number} answers {status}")
+
+    def check_below_the_level(self, name):
+        cluster = self.cluster
+        self.submit(name)
+        self.check_pages("old", name)
+        self.check_standbys(503)
+        self.assertIn("upgrade", self.get("/alerts")["warning"])
+        self.assertEqual([(one["number"], one["state"], one["text"]) for one in self.get(f"/jobs/{name}/releases")["releases"]], [(1, "running", None)])
+        bounds = self.get("/jobs/old/resource-requirements")
+        for method, path, body in (("POST", "/jobs/old/releases", json.dumps({"text": "x"})), ("POST", "/jobs/old/checkpoints", "{}"),
+                                   ("PUT", "/jobs/old/resource-requirements", json.dumps(bounds)), ("POST", f"/jobs?jobid={'c' * 32}", text_of("limits"))):
+            status, answer = self.at_leader(method, path, body.encode(), "application/yaml" if "jobid" in path else "application/json")
+            self.assertIn(status, range(400, 500), path)
+            self.assertIn("upgrade", answer, path)
+        self.assertEqual(cluster.http("PUT", "/log-level?level=info")[0], 200)
+
+    def check_nothing_new(self):
+        """0.3.0 has read the whole log, so it knows the kinds of its records. It would pass over new fields."""
+        folder = self.cluster.folder
+        self.assertEqual(list(folder.glob("*.data/history")), [])
+        log = b"".join(path.read_bytes() for path in folder.glob("*.data/log-*"))
+        self.assertIn(b"held-failed", log)
+        for new in (b"only in the text", b"parallelism.default"):
+            self.assertNotIn(new, log)
+        for path in folder.glob("*manager-*.log"):
+            self.assertNotRegex(path.read_text(), "(?i).*(unknown|no such|no) method.*")
+
+    def check_at_the_level(self):
+        cluster = self.cluster
+        self.check_standbys(200)
+        self.check_pages("old", "mixed", "held")
+        wait_for(lambda: has_rates(cluster, "old"), "a job of 0.3.0 has a history")
+        wait_for(lambda: all(one["weir"]["resident"] for one in self.get("/taskmanagers")["taskmanagers"]), "TaskManagers send samples")
+        vertex = self.get("/jobs/old")["vertices"][0]["id"]
+        wait_for(lambda: all(one["weir"]["splits"] for one in self.get(f"/jobs/old/vertices/{vertex}")["subtasks"]), "its tasks have samples")
+        wait_for(lambda: "old-failed" in [alert["subject"] for alert in self.get("/alerts")["firing"]], "an alert")
+        self.assertIsNone(self.get("/alerts")["warning"])
+        self.assertIn("finished its upgrade to Weir 0.4.0", [event["text"] for event in self.get("/events")["events"]])
+        self.assertTrue(take_checkpoint(cluster, "old")["checkpointId"])
+        send(cluster, "PUT", "/jobs/held/resource-requirements",
+             {vertex: {"parallelism": {"lowerBound": 1, "upperBound": 1}} for vertex in self.get("/jobs/held/resource-requirements")})
+        wait_for(lambda: stored_console.parallelism_of(cluster, "held") == {1}, "a job shrinks")
+        for number, order in ((2, {"text": self.text_of("old"), "language": "yaml"}), (3, {"back": 1})):
+            send(cluster, "POST", "/jobs/old/releases", order)
+            await_running(cluster, "old", number)
+        self.assertTrue(self.get("/jobs/old/releases")["releases"][1]["text"])
+        for name in ("old", "mixed", "held"):
+            self.assertEqual(cluster.weir("stop", name).returncode, 0)
+            stored_console.check_output(self, cluster.folder / name)
 
 
 class UpgradeOfKafkaJob(unittest.TestCase):

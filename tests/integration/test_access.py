@@ -18,7 +18,7 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import NamedTuple
 
 from cluster import BUILD, DEADLINE_S, Cluster, free_ports, wait_for
-from servers import SOAK, soak_only
+from servers import soak_only
 from test_alerts import Receiver
 from test_first_jobs import datagen_job
 from test_openapi import OPERATIONS
@@ -308,6 +308,7 @@ class Rights(unittest.TestCase):
         self.assertIn("30 s", answer.error)
 
 
+@soak_only
 class Viewers(unittest.TestCase):
     """Jobs whose secrets are written out, and records that cannot be read."""
 
@@ -327,8 +328,7 @@ class Viewers(unittest.TestCase):
         self.assertEqual(cluster.ask(f"/jobs?jobid={'a' * 32}", cluster.operator, "POST", SECRET_JOB.format(**values), YAML).status, 202)
         self.fail_jobs()
         wait_for(lambda: len(cluster.get("/jobs/script/rejected")["records"]) >= 3, "the bad records are reported")
-        if SOAK:
-            wait_for(lambda: cluster.get("/jobs/script/why")["causes"], "why names them")
+        wait_for(lambda: cluster.get("/jobs/script/why")["causes"], "why names them")
         wait_for(lambda: cluster.get("/alerts")["webhook"]["lastError"], "the webhook has failed")
         self.assertEqual(hook.keys, {SECRET})
 

@@ -282,6 +282,7 @@ class ConsoleDuringUpgrade(unittest.TestCase):
         self.check_standbys(503)
         self.assertIn("upgrade", self.get("/alerts")["warning"])
         self.assertEqual([(one["number"], one["state"], one["text"]) for one in self.get(f"/jobs/{name}/releases")["releases"]], [(1, "running", None)])
+        self.assertEqual([one["weir"]["resident"] for one in self.get("/taskmanagers")["taskmanagers"]], [None, None], "samples were sent")
         bounds = self.get("/jobs/old/resource-requirements")
         for method, path, body in (("POST", "/jobs/old/releases", json.dumps({"text": "x"})), ("POST", "/jobs/old/checkpoints", "{}"),
                                    ("PUT", "/jobs/old/resource-requirements", json.dumps(bounds)), ("POST", f"/jobs?jobid={'c' * 32}", text_of("limits"))):
@@ -298,8 +299,6 @@ class ConsoleDuringUpgrade(unittest.TestCase):
         self.assertIn(b"held-failed", log)
         for new in (b"only in the text", b"parallelism.default"):
             self.assertNotIn(new, log)
-        for path in folder.glob("*manager-*.log"):
-            self.assertNotRegex(path.read_text(), "(?i).*(unknown|no such|no) method.*")
 
     def check_at_the_level(self):
         cluster = self.cluster

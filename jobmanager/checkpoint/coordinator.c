@@ -423,11 +423,14 @@ static void consider(struct weir_ckpt_coordinator *coord, struct weir_now now)
     emit_plain(coord, WEIR_CKPT_PROPOSE_BEGIN, now);
 }
 
-void weir_ckpt_coordinator_start(struct weir_ckpt_coordinator *coord, struct weir_now now)
+void weir_ckpt_coordinator_start(struct weir_ckpt_coordinator *coord, int64_t since_ms, struct weir_now now)
 {
     weir_assert(coord->activity == WAITING || coord->activity == PAUSED);
+    const struct weir_ckpt_view *completed = weir_ckpt_coordinator_view(coord)->latest_completed;
+    since_ms = completed != NULL && completed->began_ms > since_ms ? completed->began_ms : since_ms;
+    int64_t passed_ms = now.wall_ms > since_ms ? now.wall_ms - since_ms : 0;
     coord->activity = ACTIVE;
-    coord->next_ms = now.mono_ms + coord->settings.interval_ms;
+    coord->next_ms = now.mono_ms + (passed_ms < coord->settings.interval_ms ? coord->settings.interval_ms - passed_ms : 0);
     coord->pause_until_ms = now.mono_ms;
     for (int i = 0; i < NOTICES; i++) {
         tell(coord, &coord->notices[i], now);

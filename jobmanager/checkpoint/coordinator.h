@@ -121,8 +121,9 @@ void weir_ckpt_coordinator_attempt(struct weir_ckpt_coordinator *coord, uint32_t
 void weir_ckpt_coordinator_resize(struct weir_ckpt_coordinator *coord, uint32_t ntasks, const bool *is_source, struct weir_now now);
 /* The attempt was begun from the newest completed checkpoint. */
 void weir_ckpt_coordinator_restored(struct weir_ckpt_coordinator *coord, struct weir_now now);
-/* The job is RUNNING. */
-void weir_ckpt_coordinator_start(struct weir_ckpt_coordinator *coord, struct weir_now now);
+/* The job is RUNNING, as it has been since `since_ms` (wall). If that is before now, an earlier leader
+ * has begun the interval, and it goes on: leaders that change often must not keep checkpoints away. */
+void weir_ckpt_coordinator_start(struct weir_ckpt_coordinator *coord, int64_t since_ms, struct weir_now now);
 /* Some of its regions restart; text says why. Nothing begins until start. */
 void weir_ckpt_coordinator_pause(struct weir_ckpt_coordinator *coord, const char *text, struct weir_now now);
 /* It no longer is; text says why. Nothing begins any more in this attempt. */

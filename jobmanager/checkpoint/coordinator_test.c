@@ -133,7 +133,7 @@ static void fini(struct world *w)
 
 static void run_tasks(struct world *w)
 {
-    weir_ckpt_coordinator_start(w->coord, w->now);
+    weir_ckpt_coordinator_start(w->coord, w->now.wall_ms, w->now);
     for (uint32_t i = 0; i < TASKS; i++) {
         weir_ckpt_coordinator_task(w->coord, i, true, false, w->now);
     }
@@ -494,7 +494,7 @@ START_TEST(a_region_restarts_between_any_two_steps)
         }
         advance(&w, 10 * INTERVAL_MS);
         ck_assert_uint_eq(w.nproposals, 0); /* nothing begins without the region */
-        weir_ckpt_coordinator_start(w.coord, w.now);
+        weir_ckpt_coordinator_start(w.coord, w.now.wall_ms, w.now);
         weir_ckpt_coordinator_task(w.coord, 1, true, false, w.now);
         weir_ckpt_coordinator_task(w.coord, 2, true, true, w.now); /* not a source */
         advance(&w, INTERVAL_MS);
@@ -629,12 +629,29 @@ START_TEST(random_events)
 }
 END_TEST
 
+START_TEST(the_interval_of_an_earlier_leader_goes_on)
+{
+    struct world w;
+    init(&w);
+    weir_ckpt_coordinator_start(w.coord, w.now.wall_ms - INTERVAL_MS + 10, w.now);
+    for (uint32_t i = 0; i < TASKS; i++) {
+        weir_ckpt_coordinator_task(w.coord, i, true, false, w.now);
+    }
+    advance(&w, 9);
+    ck_assert_uint_eq(w.nproposals, 0);
+    advance(&w, 1);
+    ck_assert_uint_eq(w.nproposals, 1);
+    fini(&w);
+}
+END_TEST
+
 Suite *coordinator_suite(void);
 
 Suite *coordinator_suite(void)
 {
     Suite *suite = suite_create("coordinator");
     TCase *tcase = tcase_create("coordinator");
+    tcase_add_test(tcase, the_interval_of_an_earlier_leader_goes_on);
     tcase_add_test(tcase, a_checkpoint_completes);
     tcase_add_test(tcase, a_checkpoint_fails);
     tcase_add_test(tcase, checkpoints_that_expire_during_an_outage_do_not_count);

@@ -161,6 +161,7 @@ static void take_up(struct weir_job *job, const struct weir_meta_job *meta, stru
     if (job->exec == NULL || meta->attempt == 0) {
         return;
     }
+    job->adopted_since_ms = meta->attempt_ms;
     job->reconcile_deadline_ms = now.mono_ms + job->env->reconcile_timeout_ms;
     begin_tasks(job, meta);
     weir__job_take_parallelism(job, meta, now);

@@ -105,6 +105,7 @@ struct weir_job {
     uint32_t deploy_tries;
     int64_t slots_deadline_ms;   /* of waiting for slots; INT64_MAX: not waiting */
     int64_t restart_at_ms; /* of the failure under way; INT64_MAX: none */
+    int64_t adopted_since_ms;      /* wall: when an earlier leader began the attempt that this one has found */
     int64_t reconcile_deadline_ms; /* until when TaskManagers of an earlier leader may come */
     int64_t cancel_repeat_ms;
     int64_t cancel_deadline_ms;

@@ -28,15 +28,16 @@ void weir__job_move(struct weir_job *job, enum weir_job_state to, struct weir_no
     weir_assert(arrow_is_legal(job->state, to));
     weir_log(job->log, WEIR_LOG_INFO, "job_state", "from", weir_job_state_name(job->state), "to", weir_job_state_name(to), "attempt",
              WEIR_LOG_INT(job->attempt), NULL);
+    bool goes_on = job->state == WEIR_JOB_RECONCILING && to == WEIR_JOB_RUNNING && job->adopted_since_ms < now.wall_ms;
     job->state = to;
-    job->since_ms[to] = now.wall_ms;
+    job->since_ms[to] = goes_on ? job->adopted_since_ms : now.wall_ms;
     job->modified_ms = now.wall_ms;
     weir_job_set_waiting(job, NULL);
     if (weir_job_state_terminal(to)) {
         job->end_ms = now.wall_ms;
     }
     if (job->ckpt != NULL && to == WEIR_JOB_RUNNING) {
-        weir_ckpt_coordinator_start(weir_job_ckpt_coordinator(job->ckpt), now);
+        weir_ckpt_coordinator_start(weir_job_ckpt_coordinator(job->ckpt), job->since_ms[to], now);
     } else if (job->ckpt != NULL && (to == WEIR_JOB_FAILING || to == WEIR_JOB_RESTARTING) && job->cause_restarts) {
         weir_ckpt_coordinator_pause(weir_job_ckpt_coordinator(job->ckpt), job->cause, now);
     } else if (job->ckpt != NULL && to != WEIR_JOB_RECONCILING) {
@@ -332,7 +333,13 @@ void weir__job_end_tasks(struct weir_job *job, const bool *regions, struct weir_
 static void begin_failing(struct weir_job *job, const bool *regions, const char *text, bool retryable, uint32_t task, const char *tm_id,
                           struct weir_now now)
 {
-    weir__job_record_failure(job, text, task, tm_id, now);
+    /* A new leader finds no tasks of a job that waits for its restart. That is no further failure. */
+    const struct weir_past_failure *known = job->state == WEIR_JOB_RECONCILING ? weir_meta_past_open_failure(job->past) : NULL;
+    if (known != NULL) {
+        text = known->text;
+    } else {
+        weir__job_record_failure(job, text, task, tm_id, now);
+    }
     char *cause = weir_strdup(text); /* which may be the old one's */
     weir_free(job->cause);
     job->cause = cause;

@@ -233,6 +233,24 @@ class SeveralJobManagers(Remembering):
         self.assertEqual(sum("joined" in text for text in self.events()), 2)
         self.assertGreaterEqual(len(self.events("kind=leader")), 3)
 
+    def test_a_new_leader_invents_no_failure_and_restarts_no_clock(self):
+        cluster = self.start(jobmanagers=3)
+        tables = ("CREATE TABLE n (n INT) WITH ('connector' = 'datagen', 'rows-per-second' = '10', 'fields.n.min' = '0', 'fields.n.max' = '0');"
+                  "CREATE TABLE o (n INT) WITH ('connector' = 'blackhole');")
+        script = tables + """SET 'restart-strategy.type' = 'fixed-delay'; SET 'restart-strategy.fixed-delay.delay' = '1 h';
+                             INSERT INTO o SELECT 1 / n FROM n; SET 'pipeline.name' = 'well'; INSERT INTO o SELECT n FROM n"""
+        waiting, well = (result["jobId"] for result in self.post("/sql", {"text": script})[1]["results"] if result["kind"] == "JOB")
+        cluster.wait_state(waiting, "RESTARTING")
+        cluster.wait_state(well, "RUNNING")
+        self.assertEqual(cluster.http("PUT", "/log-level?level=info")[0], 200)  # it is committed behind the failure
+        self.await_event("log level")
+        since = cluster.get(f"/jobs/{well}")["timestamps"]["RUNNING"]
+        cluster.kill_leader()
+        cluster.wait_state(well, "RUNNING")
+        cluster.wait_state(waiting, "RESTARTING")
+        self.assertEqual(["divided by zero" in failure["stacktrace"] for failure in self.failures(waiting)], [True])
+        self.assertLessEqual(cluster.get(f"/jobs/{well}")["timestamps"]["RUNNING"], since)
+
     def test_the_curve_has_no_gap_when_the_leader_is_killed(self):
         cluster = self.start(jobmanagers=3, interval_ms=5000)
         job = self.submit()

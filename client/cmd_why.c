@@ -11,6 +11,9 @@
 /* An election takes less. Whoever asks why does not want to wait half a minute to hear of none. */
 enum { LEADER_WAIT_MS = 6000 };
 
+/* Of more jobs, those that are well get only their headline, which costs no request. */
+enum { JOBS_IN_FULL_MAX = 20 };
+
 enum { LINE_COLUMNS_MAX = 100, LINE_COLUMNS_MIN = 30 };
 
 /* Appends the text as a paragraph. Its first line begins with `lead`, the others with as many blanks. */
@@ -95,7 +98,8 @@ static void print_no_leader(const char *said, bool as_json)
     json_t *cause = json_pack("{s:s, s:s, s:O, s:n, s:n, s:n, s:{}, s:[{s:s, s:s, s:s}]}", "kind", "leader", "headline", headline,
                               "detail", text,
                               "vertex", "subtask", "since", "evidence", "advice", "text",
-                              "See which JobManagers are missing, and start them again.",
+                              "Start the JobManagers that are missing. If all run, they may be too busy to keep a leader: raise "
+                              "jobmanager.raft.election-timeout.",
                               "command", "weir cluster", "action", "machines");
     json_t *why = json_pack("{s:s, s:s, s:o, s:n, s:[o], s:[]}", "verdict", "waiting", "headline", headline, "detail", text, "since",
                             "causes", cause,
@@ -142,6 +146,15 @@ static enum weir_rc show_one(struct weir_gateway *gateway, const char *id_or_nam
     return rc;
 }
 
+/* The same from the job's line in the overview, which has no causes. */
+static json_t *brief_why(const json_t *job)
+{
+    const json_t *own = json_object_get(job, "weir");
+    return json_pack("{s:s, s:s, s:s, s:n, s:[], s:[], s:s, s:s}", "verdict", weir_json_text(own, "verdict"), "headline",
+                     weir_json_text(own, "headline"), "detail", "", "since", "causes", "changed", "jid", weir_json_text(job, "jid"), "name",
+                     weir_json_text(job, "name"));
+}
+
 /* The jobs that need somebody come first. */
 static enum weir_rc show_all(struct weir_gateway *gateway, bool as_json, struct weir_error *err)
 {
@@ -154,8 +167,10 @@ static enum weir_rc show_all(struct weir_gateway *gateway, bool as_json, struct 
     json_t *answers = json_array();
     size_t troubled = 0;
     for (size_t i = 0; rc == WEIR_OK && i < json_array_size(jobs); i++) {
-        json_t *why = NULL;
-        rc = ask_why(gateway, json_array_get(jobs, i), &why, err);
+        const json_t *job = json_array_get(jobs, i);
+        bool is_brief = json_array_size(jobs) > JOBS_IN_FULL_MAX && strcmp(weir_json_text(json_object_get(job, "weir"), "verdict"), "well") == 0;
+        json_t *why = is_brief ? brief_why(job) : NULL;
+        rc = is_brief ? WEIR_OK : ask_why(gateway, job, &why, err);
         if (rc == WEIR_OK) {
             bool has_causes = json_array_size(json_object_get(why, "causes")) > 0;
             (void)json_array_insert_new(answers, has_causes ? troubled++ : json_array_size(answers), why);

@@ -16,7 +16,7 @@ usage() {
 jobmanagers=1
 taskmanagers=1
 slots=2
-while getopts "j:t:s:h" option; do
+while getopts ":j:t:s:h" option; do
     case $option in
     j) jobmanagers=$OPTARG ;;
     t) taskmanagers=$OPTARG ;;

@@ -16,7 +16,7 @@ CREATE TABLE counts (kind INT, n BIGINT) WITH ('connector' = 'blackhole');
 class Steps(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.cluster = Cluster(slots=8, checkpoints=True, options=["pipeline.auto-watermark-interval=50ms"])
+        cls.cluster = Cluster(slots=8, checkpoints=True, options=["pipeline.auto-watermark-interval=50 ms"])
         cls.addClassCleanup(cls.cluster.close)
 
     def start(self, statements):

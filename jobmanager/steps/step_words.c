@@ -89,6 +89,25 @@ static void put_table(struct weir_buf *out, const struct weir_table_spec *table)
     }
 }
 
+/* The plan's text of an operator, without the names that the planner made up and without an empty
+ * list of keys. Whole seconds are written as such. */
+static void put_plainly(struct weir_buf *out, const char *text)
+{
+    static const char made_up[] = " AS EXPR$", no_keys[] = "by () ", thousand_ms[] = "000 ms";
+    while (*text != '\0') {
+        if (strncmp(text, made_up, strlen(made_up)) == 0) {
+            text += strlen(made_up) + strspn(text + strlen(made_up), "0123456789");
+        } else if (strncmp(text, no_keys, strlen(no_keys)) == 0) {
+            text += strlen(no_keys);
+        } else if (strncmp(text, thousand_ms, strlen(thousand_ms)) == 0) {
+            weir_buf_put_str(out, " s");
+            text += strlen(thousand_ms);
+        } else {
+            weir_buf_put(out, text++, 1);
+        }
+    }
+}
+
 static void put_does(struct weir_buf *out, const struct weir_opspec *op)
 {
     bool is_table = op->tag == WEIR_OP_SOURCE || op->tag == WEIR_OP_SINK;
@@ -103,7 +122,7 @@ static void put_does(struct weir_buf *out, const struct weir_opspec *op)
         weir_expr_format(op->u.calc.filter, out);
     } else {
         const char *rest = strchr(op->name, ' '); /* behind the operator's tag */
-        weir_buf_put_str(out, rest != NULL ? rest + 1 : kind_of(op));
+        put_plainly(out, rest != NULL ? rest + 1 : op->name);
     }
 }
 

@@ -42,7 +42,8 @@ export function vertex(scene, job, step, query) {
 
 export const events = scene => scene.level < 4 ? [] : scene.events.map(({ minutes, ...rest }) => ({ ...rest, at: before(minutes) }));
 
-export const why = (scene, job) => ({ verdict: job.verdict, headline: job.headline, since: job.causes[0] ? before(job.causes[0].minutes) : null,
+export const why = (scene, job) => ({ verdict: job.verdict, headline: job.headline, detail: job.causes[0]?.detail ?? "No step waits for another.",
+  since: job.causes[0] ? before(job.causes[0].minutes) : null,
   changed: events(scene).filter(event => event.job === job.id && event.kind === "release"),
   causes: job.causes.map(({ minutes, ...cause }) => ({ ...cause, since: before(minutes) })) });
 

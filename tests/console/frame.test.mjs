@@ -57,17 +57,24 @@ sceneTest("a stop that meets a change of leaders is repeated with the same id", 
   assert.deepEqual(sent(api, "PATCH", ""), []);
 });
 
-sceneTest("more subtasks change one step, and going back leads to the new job", "usual", {}, async (page, api) => {
+sceneTest("a stop whose answer was lost is looked for, and not repeated", "usual", {}, async (page, api) => {
   await page.goto(api.url + job);
-  await button(page, "Give it more subtasks").click();
-  await button(page, "Change the parallelism").click();
-  await page.getByText("The cluster has taken the request.").waitFor();
-  assert.deepEqual(api.scene.jobs[0].steps.map(step => step.parallelism), [4, 1, 4, 4, 4, 4]);
+  await button(page, "Stop…").click();
+  Object.assign(api.scene, { broken: /^POST/, brokenStatus: 504 });
+  await button(page, "Stop the job").click();
+  await page.getByText("The job has stopped.").waitFor();
+  assert.equal(sent(api, "POST", "/stop").length, 1);
+});
+
+sceneTest("going back writes rows twice only if the user chooses so, and leads to the new job", "usual", {}, async (page, api) => {
+  api.scene.needsConsent = true;
   await page.goto(`${api.url}${job}/plan?release=6`);
   await button(page, "Go back to release 6").click();
   await button(page.getByRole("dialog"), "Go back to release 6").click();
+  await page.getByLabel("write all results since then again").check();
+  await button(page.getByRole("dialog"), "Go back to release 6").click();
   await page.waitForURL(`**/#/job/${idOf(3)}`);
-  assert.deepEqual(sent(api, "POST", "/releases").map(request => request.body.back), [6]);
+  assert.deepEqual(sent(api, "POST", "/releases").map(({ body }) => [body.back, body.allowDuplicates]), [[6, undefined], [6, true]]);
 });
 
 sceneTest("the example shows rows, and ends when the user leaves", "first", {}, async (page, api) => {

@@ -80,7 +80,7 @@ export const ROUTES = {
   "GET jobs/*/savepoints/*": () => ({ status: { id: "COMPLETED" }, operation: { location: "/data/savepoints/savepoint-8" } }),
   "PATCH jobs/*": request => endJob(request) ?? {},
   "GET jobs/*/resource-requirements": ({ job }) => Object.fromEntries(job.steps.map(step => [step.id, { parallelism: { lowerBound: 1, upperBound: step.parallelism } }])),
-  "PUT jobs/*/resource-requirements": ({ job, body }) => job.steps.forEach(step => step.parallelism = body[step.id].parallelism.upperBound) ?? {},
+  "PUT jobs/*/resource-requirements": () => ({}),
   ...SQL_ROUTES,
 };
 
@@ -88,6 +88,7 @@ function answer(scene, { method, path, query, body, headers }) {
   const user = scene.tokens ? scene.tokens[headers.authorization?.slice("Bearer ".length)] ?? refuse(401, "this needs a token") : [null, "operator"];
   if (method !== "GET" && path !== "sql/check" && user[1] === "viewer") refuse(403, "this needs the role operator");
   if (!scene.leader && !/^(cluster|whoami|dashboards)/.test(path)) refuse(503, "no JobManager leads");
+  if (scene.needsConsent && body?.back && !body.allowDuplicates) refuse(409, 'only an older state fits; "allowDuplicates" accepts that');
   if (scene.broken?.test(`${method} ${path}`)) refuse(scene.brokenStatus ?? 500, "this part is broken on purpose");
   for (const [pattern, handler] of Object.entries(ROUTES)) {
     const stars = new RegExp(`^${pattern.replaceAll("*", "([^/]+)")}$`).exec(`${method} ${path}`)?.slice(1).map(decodeURIComponent);

@@ -26,7 +26,7 @@ function ruleTable({ rules, firing }: Alerts): Child {
     return count ? state(toneOf(rule.rule), T.fires(count)) : rule.on ? state("", T.quiet) : state("off", T.off);
   };
   return table(T.rules, [[T.rule, "", rule => [h("b", null, rule.title), h(".small.muted", null, rule.text)]], [T.now, "nowrap", condition],
-    [T.limit, "", rule => rule.limit], [T.setBy, "long", rule => rule.settings.map(key => h("div", null, h("code.muted", null, key)))]], rules, { cards: true });
+    [T.limit, "", rule => rule.limit], [T.setBy, "nowrap", rule => rule.settings.map(key => h("div", null, h("code.muted", null, key)))]], rules, { cards: true });
 }
 
 export function alertsPage(): Page {

@@ -7,7 +7,7 @@ import { jobHref } from "../route";
 import { CHANGES as T } from "../text/pages";
 import type { Change, Changes } from "../types";
 import { type Child, h } from "../view";
-import { at, name } from "./basic";
+import { at, name, tag } from "./basic";
 import { HOUR_MS } from "./chart";
 
 export function useChangesOfHour(filter: { job?: string; kind?: string; limit: number }): Feed<Changes> {
@@ -19,5 +19,18 @@ export const changeText = (change: Change): Child => [
   change.job ? h("a", { href: jobHref(change.job) }, name(change.subject)) : h("b", null, name(change.subject)), " ", name(change.text),
   change.user && [" ", h("span.muted.by", null, T.by, name(change.user))]];
 
-export const changeList = (changes: Change[], format = minute, marked?: Change) => h("ul.events", null, changes.map(change =>
-  h("li", { class: change === marked && "marked" }, at(change.at, format), h("span", null, changeText(change)))));
+// Changes that differ only in their numbers, such as the restarts of a job that keeps failing, are
+// told once if they follow each other. `changes` has the newest first, and so has each run.
+function runsOf(changes: Change[], apart?: Change): Change[][] {
+  const runs: Change[][] = [], gist = (change: Change) => `${change.subject} ${change.text.replace(/\d+/g, "")}`;
+  for (const change of changes) {
+    const run = runs.at(-1);
+    if (run && change.kind === "restart" && change !== apart && gist(run[0]) === gist(change)) run.push(change);
+    else runs.push([change]);
+  }
+  return runs;
+}
+
+export const changeList = (changes: Change[], format = minute, marked?: Change, linesMax = Infinity) =>
+  h("ul.events", null, runsOf(changes, marked).slice(0, linesMax).map(run => h("li", { class: run[0] === marked && "marked" }, at(run[0].at, format),
+    h("span", null, changeText(run[0]), run.length > 1 && [" ", tag([T.times(run.length), at(run.at(-1)!.at, format)])]))));

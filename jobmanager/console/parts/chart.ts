@@ -10,6 +10,7 @@ import type { Change, History } from "../types";
 import { type Child, h } from "../view";
 
 export const HOUR_MS = 3_600_000;
+const REACHES_MS = [4, 8, 20, 40].map(minutes => minutes * 60_000);
 const TOP = 22, BOTTOM = 85; // where the greatest value and 0 lie, in percent of the height
 
 type Values = (number | null)[];
@@ -34,7 +35,8 @@ function runsOf(values: Values, x: (i: number) => number, y: (value: number) => 
 const lineOf = (runs: string[][][]) => runs.map(run => `M${run.join("L")}h0`).join("");
 const known = (values: Values) => values.filter((value): value is number => value !== null);
 
-export function spark(values: Values = [], isWarm = false): Child {
+export function spark(hour: Values = [], isWarm = false): Child {
+  const values = hour.slice(Math.max(0, hour.findIndex(value => value !== null)));
   const top = Math.max(0, ...known(values)) * 1.4 || 1;
   return h("svg.spark", { class: isWarm && "warm", viewBox: "0 0 76 24", "aria-hidden": "true" },
     h("path", { d: lineOf(runsOf(values, i => 1 + 74 * i / (values.length - 1 || 1), value => 22 - 20 * value / top)) }));
@@ -46,6 +48,12 @@ function roundTop(most: number, unit: Options["unit"]): number {
   const units = unit === "time" ? [HOUR_MS, 60_000] : unit === "bytes" ? [2 ** 40, 2 ** 30, 2 ** 20, 2 ** 10] : [];
   const base = units.find(one => most > one) ?? 1, ten = base * 10 ** Math.floor(Math.log10(most / base));
   return ten * [1, 2, 3, 4, 6, 8, 10].find(factor => factor * ten >= most * 0.97)!;
+}
+
+// How far back a chart reaches. While the history is young, an hour would squeeze it into the margin.
+function reachOf({ from, step, series }: History, end: number): number {
+  const first = Math.min(...Object.values(series ?? {}).map(values => values.findIndex(value => value !== null)).filter(i => i >= 0));
+  return REACHES_MS.find(reach => reach >= 16 * step && end - reach <= from + first * step) ?? HOUR_MS;
 }
 
 // Events that lie close together share a label.
@@ -60,7 +68,7 @@ function marksOf(changes: Change[], x: (ms: number) => number): Child {
   const place = (mark: typeof marks[0]) => `${Math.min(100, mark.x).toFixed(2)}%`;
   return [marks.map(mark => h("line.ev", { x1: place(mark), x2: place(mark), y1: 0, y2: `${BOTTOM}%` })),
     labelled.map(mark => {
-      const text = /\brelease \d+/.exec(mark.change.text)?.[0] ?? T.kinds[mark.change.kind], isLate = mark.x > 100 - room;
+      const text = /\brelease \d+|^stopped|^failed|submitted$/.exec(mark.change.text)?.[0] ?? T.kinds[mark.change.kind], isLate = mark.x > 100 - room;
       return h("text", { x: place(mark), dx: isLate ? -5 : 5, y: 8, "text-anchor": isLate && "end" }, mark.more ? T.more(text, mark.more) : text);
     })];
 }
@@ -79,20 +87,21 @@ addEventListener("hashchange", () => pointerMs = undefined);
 
 export function chart(title: string, history: History, name: string, format: (value: number | null) => string, options: Options = {}): Child {
   const { from, step } = history, values = history.series?.[name] ?? [], numbers = known(values);
-  const end = values.length ? from + (values.length - 1) * step : now(), begin = end - HOUR_MS;
+  const end = values.length ? from + (values.length - 1) * step : now(), reach = reachOf(history, end), begin = end - reach;
   const most = Math.max(0, ...numbers), top = roundTop(Math.max(most, options.top ?? 0) || 1, options.unit);
-  const x = (ms: number) => 100 * (ms - begin) / HOUR_MS, xAt = (i: number) => Math.max(0, x(from + i * step));
+  const x = (ms: number) => 100 * (ms - begin) / reach, xAt = (i: number) => Math.max(0, x(from + i * step));
   const y = (value: number) => BOTTOM - (BOTTOM - TOP) * value / top, runs = runsOf(values, xAt, y);
   const timeAt = (event: PointerEvent) => {
     const box = (event.currentTarget as Element).getBoundingClientRect();
-    return Math.round(begin + HOUR_MS * Math.max(0, Math.min(1, (event.clientX - box.left) / box.width)));
+    return Math.round(begin + reach * Math.max(0, Math.min(1, (event.clientX - box.left) / box.width)));
   };
-  const latest = options.now ?? values[values.length - 1] ?? values[values.length - 2] ?? null, pointed = Math.round((pointerMs! - from) / step);
-  const area = options.asBars ? runs.flat().map(([left, height]) => `M${left} ${BOTTOM}V${Math.min(+height, BOTTOM - 2)}h${-Math.min(+left, 1.3)}V${BOTTOM}z`)
+  const latest = options.now !== undefined ? options.now : values[values.length - 1] ?? values[values.length - 2] ?? null,
+    pointed = Math.round((pointerMs! - from) / step);
+  const area = options.asBars ? runs.flat().map(([left, height]) => `M${left} ${BOTTOM}V${Math.min(+height, BOTTOM - 2)}h${-Math.min(+left, 78 * step / reach)}V${BOTTOM}z`)
     : runs.map(run => `M${run[0][0]} ${BOTTOM}L${run.join("L")}V${BOTTOM}z`);
   const late = history.begins !== null && history.begins > begin + 2 * step + 60_000;
   return h("div", null,
-    h(".row.chart-head", null, h("span.muted.small.clip", null, title, late && ` · ${T.begins(minute(history.begins!))}`),
+    h(".row.chart-head", null, h("span.muted.small.clip", null, title, late && h("span.begins", null, ` · ${T.begins(minute(history.begins!))}`)),
       h("b.push.nowrap", null, pointerMs === undefined ? format(latest) : T.valueAt(format(values[pointed] ?? null), clock(from + pointed * step)))),
     h(".chart", {
       class: options.isWarm && "warm", role: "img",
@@ -107,6 +116,6 @@ export function chart(title: string, history: History, name: string, format: (va
         : h("text", { x: "50%", y: "42%", "text-anchor": "middle" }, T.none),
       marksOf(options.marks ?? [], x),
       [0, 25, 50, 75, 100].map(at => h("text", { class: at % 50 > 0 && "quarter", x: `${at}%`, y: "100%", dy: -2, "text-anchor": at === 0 ? "start" : at === 100 ? "end" : "middle" },
-        minute(begin + HOUR_MS * at / 100))),
+        minute(begin + reach * at / 100))),
       pointerMs !== undefined && h("line.cur", { x1: `${x(pointerMs)}%`, x2: `${x(pointerMs)}%`, y1: 0, y2: `${BOTTOM}%` }))));
 }

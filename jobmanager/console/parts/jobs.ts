@@ -6,6 +6,8 @@ import { state, type Tone } from "./basic";
 
 export const TONES: Record<Verdict, Tone> = { well: "", slow: "warn", waiting: "warn", stuck: "bad", failing: "bad", ended: "off" };
 
+export const BEHIND_NOTED_MS = 5000; // less is usual for a job that is well
+
 export const hasEnded = (job: Job | JobSummary) => ["FINISHED", "CANCELED", "FAILED"].includes(job.state);
 export const toneOf = (job: Job | JobSummary): Tone => job.state === "FAILED" ? "bad" : hasEnded(job) ? "off" : TONES[job.weir.verdict];
 export const needsSomebody = (job: Job | JobSummary) => ["warn", "bad"].includes(toneOf(job));

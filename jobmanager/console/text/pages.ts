@@ -134,6 +134,7 @@ export const LOG = {
 
 export const CHANGES = {
   by: "by ",
+  times: (count: number) => `${count} times since `,
   lately: (count: number, isCut: boolean) => count ? `${plural(count, "change")}${isCut ? " or more" : ""} in the last hour` : "No change in the last hour",
   around: (count: number, time: string) => `${count ? plural(count, "change") : "No change"} around ${time}`,
   before: (time: string) => `Changes up to ${time}`,

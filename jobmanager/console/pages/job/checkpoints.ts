@@ -1,9 +1,10 @@
 // The tab Checkpoints, and the drawer that tells who was late for one.
 
-import { FAST_MS, use } from "../../feed";
+import { get } from "../../api";
+import { FAST_MS, use, useLoaded } from "../../feed";
 import { integer, size, span } from "../../format";
 import { ago, at, empty, facts, feedStack, feedPanel, name, nil, panel, state, trouble } from "../../parts/basic";
-import { chart, useHour } from "../../parts/chart";
+import { chart, HOUR_MS, useHour } from "../../parts/chart";
 import { command, drawer } from "../../parts/dialog";
 import { type Column, SteadyList, table } from "../../parts/table";
 import { go, href, jobHref } from "../../route";
@@ -35,9 +36,13 @@ function summary(job: Job, { latest, counts }: Checkpoints): Child {
     [T.failed, T.of(counts.failed, counts.failed + counts.completed)]]));
 }
 
+// A checkpoint that has ended changes no more, and the cluster soon forgets it.
+const useCheckpoint = <Data extends { status: string }>(path: string) =>
+  useLoaded(path, () => get<Data>(path), ({ status }) => status === "IN_PROGRESS" ? FAST_MS : HOUR_MS);
+
 // The subtasks of a step that have not answered, or else the slowest one.
 function lateSubtasks(path: string, [id]: Part): Child {
-  const subtasks = use<VertexCheckpoint>(`${path}/subtasks/${id}`).data?.subtasks ?? [];
+  const subtasks = useCheckpoint<VertexCheckpoint>(`${path}/subtasks/${id}`).data?.subtasks ?? [];
   const silent = subtasks.filter(task => task.end_to_end_duration === undefined);
   const slowest = [...subtasks].sort((a, b) => (b.end_to_end_duration ?? 0) - (a.end_to_end_duration ?? 0))[0];
   if (silent.length) return T.silentSubtasks(silent.slice(0, LATE_SHOWN).map(task => task.index + 1), silent.length);
@@ -47,7 +52,7 @@ function lateSubtasks(path: string, [id]: Part): Child {
 function details({ job, path, route }: Shown): Child {
   const id = Number(route.query.get("checkpoint"));
   if (!id) return null;
-  const own = `${path}/checkpoints/details/${id}`, feed = use<Checkpoint>(own), one = feed.data;
+  const own = `${path}/checkpoints/details/${id}`, feed = useCheckpoint<Checkpoint>(own), one = feed.data;
   const nameOf = (step: string) => job.vertices.find(vertex => vertex.id === step)?.weir.name ?? step;
   const parts = Object.entries(one?.tasks ?? {}).sort(([, a], [, b]) => missing(b) - missing(a) || b.end_to_end_duration - a.end_to_end_duration);
   const columns: Column<Part>[] = [[T.step, "fit", ([step]) => h("b.clip", { title: nameOf(step) }, name(nameOf(step)))],

@@ -1,15 +1,16 @@
 // The dialogs that change a job. A dialog keeps one id for its request, so the cluster carries the
 // request out once, however often it is sent.
 
-import { get, insist, newId, Refusal, send, sleep } from "../../api";
+import { get, insist, newId, Refusal, send, sleep, statusOf } from "../../api";
 import { checkbox, input, name } from "../../parts/basic";
 import { ask } from "../../parts/dialog";
 import { currentRoute, go, jobHref } from "../../route";
 import { COMMANDS as T } from "../../text/job";
-import type { Job, Operation, Release, ReleaseBegun, Releases, Requirements, Trigger } from "../../types";
+import type { Job, Operation, Release, ReleaseBegun, Releases, Requirements } from "../../types";
 import { type Child, h } from "../../view";
 
 const WAIT_MS_MAX = 30 * 60_000;
+const REFUSED = 409, BEYOND_SUBMITTED = 501, IN_DOUBT = 504;
 
 export async function waitFor<Answer>(path: string, isDone: (answer: Answer) => boolean): Promise<Answer> {
   for (const end = Date.now() + WAIT_MS_MAX; Date.now() < end; await sleep(500)) {
@@ -30,10 +31,15 @@ export function withOneId<Result>(run: (id: string) => Promise<Result>): () => P
   });
 }
 
-// Returns where the savepoint lies.
-async function makeSavepoint(job: Job, verb: "savepoints" | "stop", request: object): Promise<string> {
-  const trigger = await insist(() => send<Trigger>("POST", `jobs/${job.jid}/${verb}`, request));
-  const { operation } = await waitFor<Operation>(`jobs/${job.jid}/savepoints/${trigger["request-id"]}`, answer => answer.status.id === "COMPLETED");
+// Returns where the savepoint lies. A request whose answer was lost is not repeated, but looked for.
+async function makeSavepoint(job: Job, verb: "savepoints" | "stop", request: { triggerId: string; [folder: string]: string | undefined }): Promise<string> {
+  let isInDoubt = false;
+  await insist(() => send("POST", `jobs/${job.jid}/${verb}`, request)).catch(error => {
+    isInDoubt = statusOf(error) === IN_DOUBT;
+    if (!isInDoubt) throw error;
+  });
+  const { operation } = await waitFor<Operation>(`jobs/${job.jid}/savepoints/${request.triggerId}`, answer => answer.status.id === "COMPLETED")
+    .catch(error => { throw isInDoubt && statusOf(error) === 404 ? new Error(T.notTaken) : error; });
   if (!operation?.location) throw new Failed(operation?.["failure-cause"]?.["stack-trace"] ?? T.noSavepoint);
   return operation.location;
 }
@@ -65,44 +71,71 @@ export function askToStop(job: Job) {
   });
 }
 
-export function askToRescale(job: Job, vertex?: string | null) {
-  let chosen = vertex ?? "";
-  const steps = () => job.vertices.filter(step => !chosen || step.id === chosen);
-  const most = (of: "parallelism" | "maxParallelism") => Math.max(1, ...steps().map(step => step[of]));
-  let wanted = String(Math.min(most("maxParallelism"), most("parallelism") * (vertex ? 2 : 1)));
+const currentOf = (line: Releases) => line.releases.find(one => one.number === line.current);
+const parallelismOf = (job: Job) => Math.max(1, ...job.vertices.map(step => step.parallelism));
+
+// Makes a release of the job with this id, and waits until it runs.
+async function release(id: string, request: object): Promise<ReleaseBegun> {
+  const path = `jobs/${id}/releases`, begun = await insist(() => send<ReleaseBegun>("POST", path, request));
+  const find = ({ releases }: Releases) => releases.find(one => one.number === begun.number);
+  const made = find(await waitFor<Releases>(path, answer => !["stopping", "starting"].includes(find(answer)?.state ?? "")));
+  if (made?.state === "failed") throw new Failed(made.failure ?? T.notReleased);
+  return begun;
+}
+
+const follow = (job: Job, begun: ReleaseBegun) => void (currentRoute().path[1] === job.jid && go(jobHref(begun.job)));
+
+async function releaseWider(job: Job, parallelism: number, requestId: string): Promise<Child> {
+  const text = (await insist(() => get<Releases>(`jobs/${job.jid}/releases`))).releases.find(one => one.job === job.jid)?.text;
+  if (!text || text.includes("<hidden-secret>")) throw new Error(T.textNotKept);
+  const begun = await release(job.jid, { text, parallelism, requestId });
+  const hasGrown = parallelismOf(await insist(() => get<Job>(`jobs/${begun.job}`))) > parallelismOf(job);
+  follow(job, begun);
+  return !hasGrown && h("p", null, T.textDecides(begun.number));
+}
+
+// The dialog proposes `factor` times the present parallelism.
+export function askToRescale(job: Job, factor = 1) {
+  const most = Math.max(1, ...job.vertices.map(step => step.maxParallelism));
+  let wanted = String(Math.min(most, factor * parallelismOf(job)));
   ask({
     title: T.rescaleTitle, no: T.leaveIt, yes: T.rescaleIt, working: T.asking,
     body: () => [
-      h("label.field-row", null, T.step, h("select", { value: chosen, onchange: (event: Event) => chosen = (event.target as HTMLSelectElement).value },
-        h("option", { value: "" }, T.allSteps), job.vertices.map(step => h("option", { value: step.id }, step.weir.name)))),
-      h("label.field-row", null, T.subtasks(most("parallelism")),
-        input(wanted, value => wanted = value, { type: "number", min: 1, max: most("maxParallelism"), required: true })),
+      h("label.field-row", null, T.subtasks(parallelismOf(job)), input(wanted, value => wanted = value, { type: "number", min: 1, max: most, required: true })),
       h("p.small.muted", null, job.weir.checkpointInterval ? T.rescaleDoes : T.rescaleWithoutCheckpoints)],
-    async run() {
-      const path = `jobs/${job.jid}/resource-requirements`, all = { ...await insist(() => get<Requirements>(path)) };
-      for (const step of steps()) {
-        const upperBound = Math.min(Number(wanted), step.maxParallelism);
-        all[step.id] = { parallelism: { lowerBound: Math.min(all[step.id].parallelism.lowerBound, upperBound), upperBound } };
+    run: withOneId(async requestId => {
+      const path = `jobs/${job.jid}/resource-requirements`, upperBound = Number(wanted);
+      const bounds = Object.entries(await insist(() => get<Requirements>(path)))
+        .map(([step, { parallelism }]) => [step, { parallelism: { lowerBound: Math.min(parallelism.lowerBound, upperBound), upperBound } }]);
+      try {
+        await insist(() => send("PUT", path, Object.fromEntries(bounds)));
+        return h("p", null, T.rescaled);
+      } catch (error) {
+        if (statusOf(error) !== BEYOND_SUBMITTED || upperBound <= parallelismOf(job)) throw error;
+        return releaseWider(job, upperBound, requestId);
       }
-      await insist(() => send("PUT", path, all));
-      return h("p", null, T.rescaled);
-    },
+    }),
   });
 }
 
-export const canGoBackTo = (line: Releases, release: Release) => release.number < line.current && release.state !== "failed";
+export const canGoBackTo = (line: Releases, earlier: Release) => earlier.number < line.current && earlier.state !== "failed";
 
-export function askToGoBack(job: Job, line: Releases, release: Release) {
-  const path = `jobs/${line.releases.find(one => one.number === line.current)?.job ?? job.jid}/releases`;
+const CONSENTS = ["allowDuplicates", "allowLoss"] as const;
+
+// If the way back costs something, the cluster refuses and names the ways that it has. The dialog then offers them.
+export function askToGoBack(job: Job, line: Releases, { number }: Release) {
+  let offered: typeof CONSENTS[number][] = [], chosen: string | undefined;
   ask({
-    title: T.backTitle(release.number), no: T.stayWith(line.current), yes: T.backTo(release.number), working: T.releasing,
-    body: () => h("p", null, name(job.name), T.backDoes(release.number)),
+    title: T.backTitle(number), no: T.stayWith(line.current), yes: T.backTo(number), working: T.releasing,
+    body: () => [h("p", null, name(job.name), T.backDoes(number)), offered.length > 0 &&
+      h(".stack.choices", null, offered.map(way => checkbox(T[way], chosen === way, () => chosen = way, { type: "radio", name: "way" })))],
     run: withOneId(async requestId => {
-      const begun = await insist(() => send<ReleaseBegun>("POST", path, { back: release.number, requestId }));
-      const find = ({ releases }: Releases) => releases.find(one => one.number === begun.number);
-      const made = find(await waitFor<Releases>(path, answer => !["stopping", "starting"].includes(find(answer)?.state ?? "")));
-      if (made?.state === "failed") throw new Failed(made.failure ?? T.notReleased);
-      if (currentRoute().path[1] === job.jid) go(jobHref(begun.job));
+      try {
+        follow(job, await release(currentOf(line)?.job ?? job.jid, { back: number, requestId, ...chosen && { [chosen]: true } }));
+      } catch (error) {
+        if (statusOf(error) === REFUSED) offered = CONSENTS.filter(way => offered.includes(way) || (error as Error).message.includes(`"${way}"`));
+        throw error;
+      }
     }),
   });
 }

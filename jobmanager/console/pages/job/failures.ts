@@ -14,13 +14,15 @@ const causeOf = (failure: Failure) => failure.weir?.cause ?? failure.exceptionNa
 
 function group(cause: string, failures: Failure[]): Child {
   const [{ timestamp, stacktrace, taskName, taskManagerId, weir }] = failures;
+  // The newest failure gets its log a moment later.
+  const log = failures.find(failure => failure.weir?.log.length)?.weir.log;
   return h("section.panel", { key: cause }, h(".pad.stack.s8", null,
     h(".row.wrap", null, h("h2", null, at(timestamp)), failures.length > 1 && tag([T.times(failures.length), at(failures.at(-1)!.timestamp)])),
     h("p.mono.cause", null, name(stacktrace)),
     (taskName || taskManagerId) && h("p.small.muted", null, taskName && [T.in, name(taskName), " "],
       taskManagerId && [taskName ? T.on : T.onFirst, h("a", { href: machineHref(taskManagerId) }, name(taskManagerId))]),
     weir?.then && h("p", null, name(weir.then))),
-  weir?.log.length > 0 && h("details.more", null, h("summary", null, T.log), logLines(weir.log)));
+  log && h("details.more", null, h("summary", null, T.log), logLines(log)));
 }
 
 export const failuresTab: Tab = () => ({ path }) => feedStack(use<Exceptions>(`${path}/exceptions`, 4000), ({ exceptionHistory: { entries, truncated } }) => {

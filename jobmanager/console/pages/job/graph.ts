@@ -18,7 +18,8 @@ export const rateOf = ({ weir }: JobVertex) => weir.inputs.length ? weir.figures
 export const timeText = ({ busy, waiting }: Figures) => (waiting ?? 0) > 0.1 ? T.waits(percent(waiting)) : busy !== null && T.busy(percent(busy));
 
 function card(job: Job, step: JobVertex, isCulprit: boolean): Child {
-  const { weir } = step, says = step.status === "RUNNING" ? timeText(weir.figures) : stateName(step.status);
+  const { weir } = step, says = step.status === "RUNNING" ? timeText(weir.figures) : stateName(job.state === "FINISHED" ? job.state : step.status);
+  const isLoaded = weir.figures.busy! > 0.5; // a silent source is a cause too, and "busy 0 %" would not tell that
   const inputs = weir.inputs.map(input => job.vertices.find(other => other.id === input.vertex)?.weir.name ?? "");
   const reveal = (made: HTMLElement) => {
     const box = made.closest(".scroll")!;
@@ -29,7 +30,7 @@ function card(job: Job, step: JobVertex, isCulprit: boolean): Child {
     h("span.clip.tiny.muted", { title: weir.does }, name(weir.does)),
     inputs.length > 0 && h("span.from.tiny.muted", null, T.from, inputs.map((input, i) => [i > 0 && ", ", name(input)])),
     timeBar(weir.figures),
-    h("span.io", null, h("span", null, rate(rateOf(step))), isCulprit ? tag([says || T.cause, h("span.vh", null, T.culprit)], "warn") : h("span.muted", null, says)),
+    h("span.io", null, h("span", null, rate(rateOf(step))), isCulprit ? tag([isLoaded && says || T.cause, h("span.vh", null, T.culprit)], "warn") : h("span.muted", null, says)),
     weir.lateTotal + weir.skippedTotal > 0 &&
       h("span.row.wrap", null, weir.lateTotal > 0 && tag(T.late(weir.lateTotal)), weir.skippedTotal > 0 && tag(T.skipped(weir.skippedTotal))));
 }

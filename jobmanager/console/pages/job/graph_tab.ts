@@ -4,7 +4,7 @@ import { integer, rate, size, span } from "../../format";
 import { empty, feedPanel, legend, name, nameLink, panel, search } from "../../parts/basic";
 import { useChangesOfHour } from "../../parts/changes";
 import { chart, useHour } from "../../parts/chart";
-import { needsSomebody } from "../../parts/jobs";
+import { BEHIND_NOTED_MS, needsSomebody } from "../../parts/jobs";
 import { Pager, SteadyList, table } from "../../parts/table";
 import { GRAPH as T } from "../../text/job";
 import type { Job, JobVertex } from "../../types";
@@ -28,7 +28,7 @@ function hour(job: Job): Child {
   return feedPanel(T.hour, feed, history => h(".pad.stack", null, chart(T.read, history, "recordsIn", rate, { marks, now: figures.recordsIn }),
     // A job without event time is never behind.
     (figures.behind !== null || history.series?.behind?.some(value => value !== null)) &&
-      chart(T.behind, history, "behind", span, { marks, unit: "time", top: 1000, isWarm: needsSomebody(job), now: figures.behind })));
+      chart(T.behind, history, "behind", span, { marks, unit: "time", top: 1000, isWarm: needsSomebody(job) && figures.behind! > BEHIND_NOTED_MS, now: figures.behind })));
 }
 
 export const graphTab: Tab = () => {

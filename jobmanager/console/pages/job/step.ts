@@ -69,7 +69,7 @@ export function stepDrawer(): (shown: Shown) => Child {
       h(".pad.stack", null, stepFacts(step), history && chart(T.busyHour, history, "busy", percent, { top: 1, now: step.weir.figures.busy })),
       h(".row.wrap.drawer-row", null, h("h3", null, isMany ? T.unusual(SUBTASKS_SHOWN, step.parallelism) : T.subtasks),
         h(".push.row.wrap", null, isMany && input(sought, text => sought = text, { type: "search", inputmode: "numeric", size: 14, placeholder: T.seek, "aria-label": T.seek }),
-          !hasEnded(job) && !job.weir.preview && command(JOB.rescale, () => askToRescale(job, step.id)))),
+          !hasEnded(job) && !job.weir.preview && command(JOB.rescale, () => askToRescale(job)))),
       trouble(feed), sought && !exists ? empty(T.noSuch(step.parallelism)) : [steady.around(table(T.subtasks, SUBTASK_COLUMNS, subtasks)), findings(subtasks)],
       h("h3", null, T.does), h("ol.pad.stack.s8.small.mono.operators", null, step.weir.steps.map(text => h("li", null, name(text)))));
   };

@@ -5,7 +5,6 @@ import { at, linkButton, name, terminal, trouble } from "../../parts/basic";
 import { command } from "../../parts/dialog";
 import { hasEnded, needsSomebody, toneOf } from "../../parts/jobs";
 import { href, jobHref } from "../../route";
-import { percent } from "../../format";
 import { JOB, WHY as T } from "../../text/job";
 import type { Advice, Cause, Change, Job, Releases } from "../../types";
 import { type Child, h } from "../../view";
@@ -17,7 +16,7 @@ const CHANGES_SHOWN = 3;
 function action({ job, path }: Shown, cause: Cause, which: Advice["action"], look: string): Child {
   if (which === null) return null;
   if (which === "machines") return linkButton(T.machines, "#/machines");
-  if (which === "rescale") return !hasEnded(job) && command(cause.vertex ? T.moreSubtasks : JOB.rescale, () => askToRescale(job, cause.vertex), look);
+  if (which === "rescale") return !hasEnded(job) && command(T.moreSubtasks, () => askToRescale(job, 2), look);
   if (which !== "go-back") return linkButton(JOB.tabs[which], jobHref(job.jid, which));
   const line = use<Releases>(`${path}/releases`).data, earlier = line?.releases.find(one => canGoBackTo(line, one));
   return earlier && command(T.goBack(earlier.number), () => askToGoBack(job, line!, earlier), look);
@@ -37,17 +36,17 @@ function causePanel(shown: Shown, cause: Cause, isFirst: boolean): Child {
 }
 
 function calmPanel({ job, path, why }: Shown): Child {
-  const { busiest } = job.weir, headline = why.data?.headline ?? job.weir.headline;
+  const headline = why.data?.headline ?? job.weir.headline;
   const line = hasEnded(job) && !job.weir.preview ? use<Releases>(`${path}/releases`).data : undefined;
   const successor = line?.releases.find(one => one.number === line.current && one.job && one.job !== job.jid);
-  return headline && h(".why", { class: toneOf(job) || "well" }, h("h2", null, name(headline)),
+  return headline && h(".why", { class: toneOf(job) || "well" }, h("h2", null, successor && job.state === "FINISHED" ? T.replaced : name(headline)),
     successor && h(".acts", null, linkButton(T.toRelease(successor.number), jobHref(successor.job!))),
-    h("p.small.muted", null, hasEnded(job) ? [T.ended, at(job["end-time"]), "."]
-      : busiest && !headline.includes("%") && [T.busiestIs, name(busiest.name), T.works(percent(busiest.busy))]));
+    h("p.small.muted", null, hasEnded(job) ? [T.ended, at(job["end-time"]), "."] : name(why.data?.detail ?? "")));
 }
 
 export function whyPanels(shown: Shown): Child {
-  const causes = shown.why.data?.causes ?? [];
+  // Of a job that keeps restarting, the single restart would come and go, and tell the same failure.
+  const all = shown.why.data?.causes ?? [], causes = all.filter(cause => cause.kind !== "restarting" || !all.some(other => other.kind === "restarts"));
   return h("section.stack.s16", { "aria-label": T.title }, trouble(shown.why),
     causes.length ? causes.map((cause, i) => causePanel(shown, cause, i === 0)) : calmPanel(shown));
 }

@@ -14,6 +14,7 @@ import { type Child, h } from "../../view";
 
 export const ENDED_SHOWN = 50;
 const FILTER_FROM = 51;
+const FINE_LINES_BELOW = 20; // jobs
 
 const byName = new Intl.Collator("en", { numeric: true }).compare;
 const urgency = (job: JobSummary) => job.weir.preview ? -1 : ["warn", "bad"].indexOf(toneOf(job)) + 1;
@@ -48,15 +49,15 @@ export class JobList {
   private readonly pager = new Pager();
   private readonly steady = new SteadyList<JobSummary>(job => job.jid);
 
-  view(feed: Feed<Jobs>, ended: JobSummary[]): Child {
-    const all = feed.data!.jobs, text = this.filter.trim().toLowerCase();
+  view(feed: Feed<Jobs>, all: JobSummary[], ended: JobSummary[]): Child {
+    const text = this.filter.trim().toLowerCase();
     const fitting = all.filter(job => job.name.toLowerCase().includes(text) || job.jid === text);
     const [page, pager] = this.pager.cut(fitting.sort((a, b) => urgency(b) - urgency(a) || byName(a.name, b.name)));
     const [jobs, showNew] = this.steady.hold(page, text, this.pager.page);
     // One request has the lines of all jobs that are shown.
     if (jobs.length) {
       const which = all.length < FILTER_FROM ? "live" : jobs.map(job => job.jid).sort().join();
-      this.lines = useHour({ jobs: which }, "recordsIn", 60_000).data?.jobs ?? this.lines;
+      this.lines = useHour({ jobs: which }, "recordsIn", all.length < FINE_LINES_BELOW ? 20_000 : 60_000).data?.jobs ?? this.lines;
     }
     const filter = (all.length >= FILTER_FROM || text) && search(T.filter, this.filter, value => [this.filter, this.pager.page] = [value, 0]);
     return feedPanel([T.title, showNew, filter, linkButton(T.newJob, "#/sql")], feed, () => [

@@ -2,11 +2,11 @@
 
 import { get, now } from "../../api";
 import { useCluster } from "../../cluster";
-import { FAST_MS, hurry, useLoaded } from "../../feed";
+import { FAST_MS, useLoaded } from "../../feed";
 import { short, span } from "../../format";
 import { feedStack, headline, linkButton, name } from "../../parts/basic";
 import { HOUR_MS } from "../../parts/chart";
-import { hasEnded, needsSomebody, toneOf } from "../../parts/jobs";
+import { BEHIND_NOTED_MS, hasEnded, needsSomebody, toneOf } from "../../parts/jobs";
 import { jobHref, type Page } from "../../route";
 import { PAGE_NAMES } from "../../text/frame";
 import { OVERVIEW as T } from "../../text/pages";
@@ -16,8 +16,7 @@ import { examplePanel, firstRun, noMachine } from "./first_run";
 import { ENDED_SHOWN, JobList } from "./job_list";
 import { sidePanels, slotsOf } from "./side";
 
-const LIVE = "jobs/overview?ended=false";
-const WITH_ENDED = `jobs/overview?ended=true&limit=${ENDED_SHOWN}`; // the live jobs too
+const JOBS = `jobs/overview?ended=true&limit=${ENDED_SHOWN}`; // all live jobs, then those that ended last
 const CARDS_MAX = 4;
 
 // A long list is asked for less often: 2,000 jobs every 8 s.
@@ -32,7 +31,7 @@ function failedLately(live: JobSummary[], ended: JobSummary[]): JobSummary[] {
 function card(job: JobSummary): Child {
   const { headline, figures, restarts } = job.weir;
   const notes = [hasEnded(job) && T.failedAgo(now() - job["end-time"]), job.state === "CREATED" && T.submittedAgo(now() - job["start-time"]),
-    figures.behind !== null && T.nowBehind(span(figures.behind)), restarts > 0 && T.restarts(restarts)];
+    figures.behind! > BEHIND_NOTED_MS && T.nowBehind(span(figures.behind)), restarts > 0 && T.restarts(restarts)];
   return h(".why", { key: job.jid, class: toneOf(job) }, h("h2.clip", { title: job.name }, name(job.name)),
     h(".acts", null, linkButton(T.seeWhy, jobHref(job.jid))), h("p", null, name(headline)), h("p.small.muted", null, notes.filter(Boolean).join(" ")));
 }
@@ -46,28 +45,22 @@ function answer(jobs: JobSummary[], needy: JobSummary[], cluster?: Cluster): Chi
 
 export function overviewPage(): Page {
   const list = new JobList();
-  let lastIds = new Set<string>();
   return {
     view() {
-      const feed = useLoaded(LIVE, () => get<Jobs>(LIVE), paceFor);
-      const endedFeed = useLoaded(WITH_ENDED, () => get<Jobs>(WITH_ENDED), jobs => 5 * paceFor(jobs));
+      const feed = useLoaded(JOBS, () => get<Jobs>(JOBS), paceFor);
       const cluster = useCluster().data;
       if (!feed.data) return feed.error && h(".stack", null, headline(PAGE_NAMES.overview), feedStack(feed, () => null));
-      const live = feed.data.jobs, ended = endedFeed.data?.jobs.filter(job => hasEnded(job) && !job.weir.preview) ?? [];
+      const live = feed.data.jobs.filter(job => !hasEnded(job)), ended = feed.data.jobs.filter(job => hasEnded(job) && !job.weir.preview);
       const jobs = [...live.filter(job => !job.weir.preview), ...failedLately(live, ended)];
-      // A job that has left the list may have failed, which the headline must say at once.
-      const ids = new Set(live.map(job => job.jid));
-      if ([...lastIds].some(id => !ids.has(id))) hurry(endedFeed);
-      lastIds = ids;
       if (jobs.length + ended.length === 0) {
-        if (!cluster || !(endedFeed.data || endedFeed.error)) return null;
-        return h(".stack", null, firstRun(cluster), examplePanel(), live.length > 0 && list.view(feed, []));
+        if (!cluster) return null;
+        return h(".stack", null, firstRun(cluster), examplePanel(), live.length > 0 && list.view(feed, live, []));
       }
       const needy = jobs.filter(needsSomebody).sort((a, b) => toneOf(a).localeCompare(toneOf(b)) || a.name.localeCompare(b.name));
       return h(".stack", null, answer(jobs, needy, cluster), cluster?.taskmanagers.length === 0 && noMachine(),
         needy.length > 0 && h(".stack.s8", null, h(".needs", null, needy.slice(0, CARDS_MAX).map(card)),
           needy.length > CARDS_MAX && h("p.muted", null, T.moreNeed(needy.length - CARDS_MAX))),
-        examplePanel(), h(".two", null, list.view(feed, ended), sidePanels()));
+        examplePanel(), h(".two", null, list.view(feed, live, ended), sidePanels()));
     },
   };
 }

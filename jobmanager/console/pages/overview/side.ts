@@ -2,7 +2,7 @@
 
 import { useCluster } from "../../cluster";
 import { SELDOM_MS, use } from "../../feed";
-import { bytes, integer } from "../../format";
+import { bytes, integer, minute } from "../../format";
 import { bar, empty, feedPanel, name, panel } from "../../parts/basic";
 import { changeList, useChangesOfHour } from "../../parts/changes";
 import { href } from "../../route";
@@ -31,6 +31,6 @@ export function sidePanels(): Child {
   return h("aside.stack", null, feedPanel(T.cluster, useCluster(), clusterFacts),
     dashboards.length > 0 && panel(T.dashboards, h("ul.pad.stack.s8", null, dashboards.map(board =>
       h("li", null, h("a.clip.link-row", { href: href(["dashboard", board.name]), title: board.title }, name(board.title)))))),
-    feedPanel(T.changed, useChangesOfHour({ limit: 6 }), ({ events }) =>
-      [events.length ? changeList(events) : empty(T.nothingChanged), h("p.pad.small", null, h("a", { href: "#/changes" }, T.allChanges))]));
+    feedPanel(T.changed, useChangesOfHour({ limit: 50 }), ({ events }) =>
+      [events.length ? changeList(events, minute, undefined, 6) : empty(T.nothingChanged), h("p.pad.small", null, h("a", { href: "#/changes" }, T.allChanges))]));
 }

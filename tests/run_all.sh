@@ -7,7 +7,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.." || exit 1
 . tests/stages.sh
 
 # These stages only compute, and give the same results however slowly they run. They use the time
-# in which the integration tests wait. What depends on a real clock (units, fuzz, chaos) runs alone.
+# in which the integration tests wait. What depends on a real clock (console, units, fuzz, chaos) runs alone.
 computing_stages() {
     stage tidy make -j"$(nproc)" tidy
     stage unit-sim make -j"$(nproc)" unit-sim
@@ -36,6 +36,7 @@ fi
 stage lint tests/lint/run.sh
 stage integration python3 tests/integration/run.py --lanes "${LANES:-3}"
 [ "${BESIDE:-1}" = 0 ] || end_beside
+stage console tests/console/run.sh --quick
 stage unit make -j"$(nproc)" unit
 stage fuzz make -j"$(nproc)" fuzz SECONDS=6
 stage chaos python3 tests/chaos/run.py --minutes 2 --seed 1

@@ -59,6 +59,7 @@ PARTS = [
     Part("integration", "WEIR_SOAK=1 WEIR_ISOLATION_JOBS=10000 make integration T='--kafka without'"),
     Part("integration-asan", f"{PROGRAMS} && make integration-asan T='--kafka without'"),
     Part("integration-tsan", f"{PROGRAMS} && make integration-tsan T='--kafka without'"),
+    Part("console", "tests/console/run.sh", 3),
     Part("upgrade", f"{PROGRAMS} && WEIR_UPGRADE_FAULTS=$now {RUN} --kafka without test_upgrade"),
     Part("mutants", 'make mutants T="--seeds $now..$((now + 59))"', 1),
 ]

@@ -1,0 +1,131 @@
+// The console against real daemons, always through a JobManager that does not lead.
+
+import assert from "node:assert/strict";
+import { settled } from "./browser.mjs";
+import { button, heading, until } from "./fixture.mjs";
+import { counting, generated, testsOnCluster } from "./real_fixture.mjs";
+import { HOSTILE } from "./scenes.mjs";
+
+const realTest = testsOnCluster("--slots", "3", "heartbeat.timeout=10 s", "history.interval=500 ms");
+const tab = (page, name) => page.getByRole("link", { name, exact: true }).click();
+
+realTest("first run: the example shows rows, and `weir list` has its job", async (page, cluster, t) => {
+  await page.goto(cluster.standby);
+  await button(page, "Run it").click();
+  const began = Date.now();
+  await page.getByRole("cell", { name: "truck" }).waitFor();
+  t.diagnostic(`rows after ${Date.now() - began} ms`);
+  const [job] = (await cluster.call("get", "/jobs/overview?ended=false")).jobs;
+  assert.ok((await cluster.call("weir", "list")).includes(job.name));
+  await page.locator(`a[href="#/job/${job.jid}"]`).first().waitFor();
+});
+
+realTest("overview: who needs somebody comes first, and a job outlives its TaskManager", async (page, cluster) => {
+  const id = await cluster.call("begin", "healthy", "a-well-job");
+  await cluster.call("begin", "slow_sink", "b-slow");
+  await cluster.call("begin", "restart_loop", "d-failing");
+  await cluster.call("submit", "c-waiting", `SET 'parallelism.default' = '20'; ${counting(10)}`);
+  await page.goto(cluster.standby);
+  await heading(page, "3 of 4 jobs need you");
+  assert.match(await page.title(), /3 of 4 jobs need you/);
+  for (const words of [/^It keeps restarting: /, /^The sink dashboard is too slow/, /^It waits for \d+ more slots/]) await page.locator(".needs").getByText(words).waitFor();
+  await until("the most urgent job is the first", async () =>
+    (await page.getByRole("table", { name: "Jobs" }).locator("a.name").allTextContents()).join() === "d-failing,b-slow,c-waiting,a-well-job");
+  await page.locator(".events").getByText(/times since/).first().waitFor(); // restarts do not crowd out other changes
+
+  const [step] = (await cluster.call("get", `/jobs/${id}`)).vertices;
+  const machine = (await cluster.call("get", `/jobs/${id}/vertices/${step.id}`)).subtasks[0]["taskmanager-id"];
+  await cluster.call("kill_taskmanager", machine);
+  await page.goto(`${cluster.standby}#/changes?kind=machines`);
+  await page.getByText(`${machine} was lost`).waitFor();
+  await page.goto(`${cluster.standby}#/job/${id}/failures`);
+  await page.getByText(/^Weir restarted the job from checkpoint/).waitFor();
+  await tab(page, "Graph");
+  await heading(page, "Nothing holds it back");
+
+  await cluster.call("cancel_all");
+  await page.reload();
+  await tab(page, "Failures");
+  await page.getByText(`${machine} was lost`).first().waitFor();
+  await tab(page, "Checkpoints");
+  await page.getByRole("table", { name: "History" }).getByText("Completed").first().waitFor();
+});
+
+for (const [situation, link] of [["slow_sink", "Its subtasks"], ["bad_record", "Late and skipped"]]) {
+  realTest(`why: page, API and \`weir why\` say the same of ${situation}`, async (page, cluster) => {
+    const id = await cluster.call("begin", situation, situation);
+    await cluster.call("told", situation);
+    await page.goto(`${cluster.standby}#/job/${id}`);
+    const why = page.getByRole("region", { name: "What holds it back" });
+    // Figures move between the three questions.
+    const gist = text => text.replace(/[\d.,]+/g, "#");
+    await until("all three agree", async () => {
+      const { headline, causes: [cause] } = await cluster.call("told", situation), texts = [await why.innerText(), await cluster.call("weir", "why", id)];
+      return texts.every(text => [headline, cause.detail, ...cause.advice.map(advice => advice.text)].every(part => gist(text.replace(/\s+/g, " ")).includes(gist(part))));
+    });
+    await page.locator(".node.culprit").waitFor();
+    await why.getByRole("link", { name: link }).click();
+    await page.getByText(situation === "slow_sink" ? /waits longest for the outside system/ : /^no record$/).first().waitFor();
+  });
+}
+
+realTest("job: its rate is right, its drawers open, and it gets more subtasks than it began with", async (page, cluster) => {
+  const id = await cluster.call("submit", "counts", `${generated(500)} INSERT INTO nowhere SELECT COUNT(*) FROM numbers GROUP BY n;`), card = page.locator(".node").first();
+  await page.goto(`${cluster.standby}#/job/${id}`);
+  await until("the rate is within 10 % of 500/s", async () => Math.abs(parseFloat(await card.locator(".io").innerText()) - 500) <= 50);
+  assert.doesNotMatch(await card.innerText(), /EXPR/);
+  await card.press("Enter");
+  await page.getByRole("table", { name: "Subtasks" }).getByRole("link").waitFor();
+  await page.keyboard.press("Escape");
+  await tab(page, "Checkpoints");
+  await page.getByRole("table", { name: "History" }).getByRole("link").first().click();
+  await page.getByText("The slowest step was").waitFor();
+  await page.keyboard.press("Escape");
+  await tab(page, "Graph");
+  for (const subtasks of [2, 1]) { // by a release, and then within it
+    await button(page, "Parallelism…").click();
+    await page.getByLabel(/^Subtasks \(now/).fill(String(subtasks));
+    await button(page, "Change the parallelism").click();
+    await card.getByText(`×${subtasks}`).waitFor();
+  }
+  assert.deepEqual((await cluster.call("get", `/jobs/${id}/releases`)).releases.map(release => release.state), ["running", "replaced"]);
+});
+
+realTest("texts: names, values and errors are shown as they are", async (page, cluster) => {
+  for (const text of HOSTILE) {
+    const literal = text.replaceAll("'", "''"), table = `\`${[...text].slice(0, 40).join("")}\``;
+    const id = await cluster.call("submit", text, `${generated(10, table)} INSERT INTO nowhere SELECT CAST('${literal}' || CAST(n AS STRING) AS BIGINT) FROM ${table};`);
+    const beginning = [...text].slice(0, 12).join("");
+    for (const [route, part] of [["graph", ".node"], ["failures", ".cause"], ["plan", "pre"]]) {
+      await page.goto(`${cluster.standby}#/job/${id}/${route}`);
+      await page.waitForFunction(([text, part, beginning]) => document.querySelector("h1")?.textContent === text &&
+        document.querySelector(part)?.textContent.replaceAll("''", "'").includes(beginning), [text, part, beginning]);
+      assert.equal(await page.locator("#app :is(img, script)").count(), 0);
+      await page.assertClean();
+    }
+    await cluster.call("cancel_all");
+  }
+  await page.goto(`${cluster.standby}#/changes?kind=releases`);
+  await page.waitForFunction(texts => texts.every(text => document.querySelector("main").textContent.includes(text)), HOSTILE);
+  assert.equal(await page.locator("#app :is(img, script)").count(), 0);
+});
+
+realTest("leader dies: the chart has no gap, and a Stop is carried out once", async (page, cluster) => {
+  const id = await cluster.call("begin", "healthy", "survivor");
+  const rates = async () => (await cluster.call("get", `/history?job=${id}&get=recordsIn&step=10000`)).series.recordsIn;
+  await until("the job has a history", async () => (await rates()).some(rate => rate > 0));
+  await page.goto(`${cluster.standby}#/job/${id}`);
+  await settled(page);
+  await button(page, "Stop…").click();
+  const killedAt = Date.now();
+  await cluster.call("kill_leader");
+  await button(page, "Stop the job").click();
+  await page.getByText("The job has stopped.").waitFor();
+  await button(page, "Close").click();
+  const { events } = await cluster.call("get", `/events?job=${id}`);
+  assert.equal(events.filter(event => event.text.startsWith("made the savepoint")).length, 1);
+  assert.ok((await cluster.call("get", `/history?job=${id}&get=recordsIn`)).begins < killedAt, "the new leader knows the time before it");
+  await page.getByRole("img", { name: /^Records read: .* from / }).waitFor();
+  // Points are 10 s apart. One may be missing, but not two.
+  assert.doesNotMatch((await rates()).map(rate => rate === null ? "-" : "x").join(""), /x--+x/);
+});

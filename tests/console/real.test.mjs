@@ -93,7 +93,7 @@ realTest("job: its rate is right, its drawers open, and it gets more subtasks th
 
 realTest("texts: names, values and errors are shown as they are", async (page, cluster) => {
   for (const text of HOSTILE) {
-    const literal = text.replaceAll("'", "''"), table = `\`${[...text].slice(0, 40).join("")}\``;
+    const literal = text.replaceAll("'", "''"), table = `\`${[...text].slice(0, 40).join("").replaceAll("`", "``")}\``;
     const id = await cluster.call("submit", text, `${generated(10, table)} INSERT INTO nowhere SELECT CAST('${literal}' || CAST(n AS STRING) AS BIGINT) FROM ${table};`);
     const beginning = [...text].slice(0, 12).join("");
     for (const [route, part] of [["graph", ".node"], ["failures", ".cause"], ["plan", "pre"]]) {

@@ -126,6 +126,20 @@ static void put_does(struct weir_buf *out, const struct weir_opspec *op)
     }
 }
 
+/* The name of a step in which no operator is worth naming. */
+static void put_plain_name(struct weir_buf *out, const struct weir_vertex *vertex)
+{
+    for (uint32_t i = 0; i < vertex->nops; i++) {
+        const struct weir_opspec *op = vertex->ops[i];
+        if (op->tag == WEIR_OP_LOCAL_AGG) {
+            weir_buf_put_str(out, "subtotals");
+            put_columns(out, " per ", op->u.agg.raw_input, op->u.agg.keys, op->u.agg.nkeys);
+            return;
+        }
+    }
+    weir_buf_put_str(out, vertex->name);
+}
+
 void weir_step_words(const struct weir_vertex *vertex, struct weir_step_words *out_words)
 {
     struct weir_buf name = {0};
@@ -142,7 +156,7 @@ void weir_step_words(const struct weir_vertex *vertex, struct weir_step_words *o
     }
     if (out_words->kind == NULL) {
         out_words->kind = "calc";
-        weir_buf_put_str(&name, vertex->name);
+        put_plain_name(&name, vertex);
     }
     set_text_take(out_words->name, &name);
     set_text_take(out_words->does, &does);

@@ -25,11 +25,13 @@ try {
   await sleep(pauseMs);
   await cluster.call("wait_verdict", id, "slow");
   const browser = await launch(), page = await newPage(browser, cluster.standby);
-  for (const [name, route, height] of [["overview", "#/", 700], ["job", `#/job/${id}`, 1060]]) {
-    await page.setViewportSize({ width: 1360, height });
+  for (const [name, route, height] of [["overview", "#/", 700], ["job", `#/job/${id}`, 1090]]) {
+    await page.setViewportSize({ width: 1440, height });
     await page.goto(`${cluster.standby}?${name}${route}`);
     await settled(page);
     await page.locator(".spark path[d^=M], .chart .ln[d^=M]").first().waitFor({ state: "attached" });
+    // A job that waits reads in bursts.
+    await page.waitForFunction(() => !/^0/.test(document.querySelector(".rate, .node .io").textContent));
     await page.screenshot({ path: fileURLToPath(new URL(`../../docs/console-${name}.png`, import.meta.url)) });
   }
   await browser.close();

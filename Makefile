@@ -316,13 +316,13 @@ functions:
 limits:
 	python3 tests/limits/make_page.py
 
-# The console in a browser, against a simulated API. These need Node and chromium, but no build.
+# The console in a browser, against a simulated API and real daemons. These need Node and chromium.
 .PHONY: console-test console-shots
-tests/console/node_modules: tests/console/package.json
-	cd tests/console && npm install --no-package-lock --no-audit --no-fund && touch node_modules
+tests/console/node_modules: tests/console/package-lock.json
+	cd tests/console && npm ci --no-audit --no-fund && touch node_modules
 
-console-test: tests/console/node_modules
-	cd tests/console && npm test
+console-test: all
+	tests/console/run.sh $(T)
 
 console-shots: tests/console/node_modules
 	node tests/console/shots.mjs $(BUILD)/shots

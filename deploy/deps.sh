@@ -45,13 +45,15 @@ test_packages=(
     systemd groff-base                        # check the units and the manual pages
     postgresql mariadb-server redis-server mosquitto mosquitto-clients
     prometheus                                # promtool, which checks deploy/prometheus
+    chromium                                  # the tests of the console
 )
+
+command -v npm >/dev/null || test_packages+=(nodejs npm) # run the tests of the console, and fetch the stand-in for Kinesis
 
 case $* in
 --tests) packages+=("${test_packages[@]}") ;;
 --soak)
     packages+=("${test_packages[@]}" rabbitmq-server python3-pika openssl libmosquitto-dev librabbitmq-dev mmdebstrap)
-    command -v npm >/dev/null || packages+=(npm) # fetches the stand-in for Kinesis
     # Go builds versitygw and the stand-in for Pub/Sub. The first needs one that knows toolchains,
     # which Debian 12 has in the backports that libraft comes from.
     [ -n "$(go env GOTOOLCHAIN 2>/dev/null)" ] || packages+=(golang-go golang-1.23-go)

@@ -78,3 +78,6 @@ listenToKeys();
 openPage();
 drawWith(draw);
 poll();
+
+// The texts are English, but ?dir=rtl shows that the layout can be mirrored.
+if (new URLSearchParams(location.search).get("dir") === "rtl") document.dir = "rtl";

@@ -34,7 +34,6 @@ static void reading_run(void *ctx)
 {
     struct weir_process_sampler *sampler = ctx;
     sampler->next.usage = weir_process_usage_read(sampler->options.dir);
-    sampler->next.at_ns = weir_clock_mono_ns(sampler->options.clock);
     sampler->next.certificate_ends_ms = sampler->options.tls != NULL ? weir_tls_certificate_ends_ms(sampler->options.tls) : 0;
 }
 
@@ -62,6 +61,7 @@ void weir_process_sampler_refresh(struct weir_process_sampler *sampler)
 {
     if (!sampler->is_reading) {
         struct weir_pool_job job = {.run = reading_run, .done = reading_done, .ctx = sampler, .lane = "process"};
+        sampler->next.at_ns = weir_clock_mono_ns(sampler->options.clock);
         sampler->is_reading = weir_pool_submit(sampler->options.pool, job, sampler->options.mailbox) == WEIR_OK;
     }
 }

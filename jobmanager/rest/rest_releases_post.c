@@ -309,7 +309,7 @@ static void conclude_without_fit(struct asking *asking)
         return;
     }
     const char *why = asking->unread.rc != WEIR_OK                               ? asking->unread.text
-                      : asking->old_graph->settings.checkpoint_interval_ms == 0 ? "it takes no checkpoints"
+                      : asking->old_graph->settings.checkpoint_interval_ms == 0 ? "it takes no checkpoints (execution.checkpointing.interval)"
                       : asking->vertex_bytes != NULL                             ? "it has no completed checkpoint, and cannot take one now"
                                                                                  : "it has ended without a savepoint or a kept checkpoint";
     (void)weir_error_set(&err, WEIR_STATE, "the state of job %s cannot be taken over: %.300s. \"from\": \"scratch\" (--scratch) starts "

@@ -134,6 +134,7 @@ static json_t *result_of(const struct weir_sql_result *result, const char *job_i
         (void)json_object_set_new(object, "bounded", json_boolean(result->graph->bounded));
         (void)json_object_set_new(object, "summary", summary_of(result));
         (void)json_object_set_new(object, "grows", json_boolean(result->grows));
+        (void)json_object_set_new(object, "checkpoints", json_boolean(result->graph->settings.checkpoint_interval_ms > 0));
     }
     if (result->is_preview) {
         (void)json_object_set_new(object, "sink", text_or_null(result->sink));

@@ -809,6 +809,7 @@ SqlResult:
                rows: {type: array, items: {type: object, additionalProperties: {}}}, verbatim: {type: boolean}, jobId: {type: [string, 'null']},
                jobName: {type: [string, 'null']}, resultId: {type: [string, 'null']}, updating: {type: boolean}, bounded: {type: boolean},
                summary: {type: string}, triggerId: {type: string}, grows: {type: boolean, description: Whether some of the job's state grows without end.},
+               checkpoints: {type: boolean, description: Whether the job takes checkpoints.},
                sink: {type: [string, 'null'], description: 'In a preview, the table that would get the rows.'}}
 Column: {type: object, required: [name, type], properties: {name: {type: string}, type: {type: string}, nullable: {type: boolean}}}
 SqlRows:

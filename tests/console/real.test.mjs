@@ -5,6 +5,7 @@ import { settled } from "./browser.mjs";
 import { button, heading, until } from "./fixture.mjs";
 import { counting, generated, testsOnCluster } from "./real_fixture.mjs";
 import { HOSTILE } from "./scenes.mjs";
+import { write } from "./sql_views.mjs";
 
 const realTest = testsOnCluster("--slots", "3", "heartbeat.timeout=10 s", "history.interval=500 ms");
 const tab = (page, name) => page.getByRole("link", { name, exact: true }).click();
@@ -128,4 +129,31 @@ realTest("leader dies: the chart has no gap, and a Stop is carried out once", as
   await page.getByRole("img", { name: /^Records read: .* from / }).waitFor();
   // Points are 10 s apart. One may be missing, but not two.
   assert.doesNotMatch((await rates()).map(rate => rate === null ? "-" : "x").join(""), /x--+x/);
+});
+
+realTest("SQL: a long value is cut, a new job gets checkpoints, and its next release keeps the state", async (page, cluster) => {
+  await page.goto(`${cluster.standby}#/sql`);
+  await write(page, "SELECT REPEAT('x', 500000) AS long_text");
+  await button(page, "Preview").click();
+  await page.getByText("about 500,002 characters").waitFor();
+  const script = `CREATE TABLE totals (n BIGINT) WITH ('connector' = 'blackhole'); ${generated(100)}
+INSERT INTO totals SELECT COUNT(*) FROM numbers GROUP BY n;`;
+  await write(page, script);
+  await button(page, "Release…").click();
+  await page.getByLabel("Take a checkpoint every 10 s").uncheck();
+  await page.getByText("Without checkpoints").waitFor();
+  await page.getByLabel("Take a checkpoint every 10 s").check();
+  await button(page, "Start the job").click();
+  await page.waitForURL("**/#/job/*");
+  const first = page.url().split("/").at(-1);
+  assert.equal((await cluster.call("get", `/jobs/${first}/checkpoints/config`)).interval, 10_000);
+  await heading(page, "Nothing holds it back");
+  await page.goto(`${cluster.standby}#/sql?job=${first}`);
+  await page.getByText("Release 1, unchanged").waitFor({ state: "attached" });
+  await write(page, `SET 'execution.checkpointing.interval' = '1 s'; ${script}`);
+  await button(page, "Release…").click();
+  await page.locator(".fates li", { hasText: /kept/i }).first().waitFor();
+  await button(page, "Make it release 2").click();
+  await page.waitForURL(url => /#\/job\//.test(url.hash) && !url.hash.includes(first));
+  assert.deepEqual((await cluster.call("get", `/jobs/${first}/releases`)).releases.map(({ number }) => number), [2, 1]);
 });

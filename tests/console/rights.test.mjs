@@ -23,6 +23,9 @@ realTest("rights: nobody reads without a token, a viewer only reads, and an oper
   assert.ok(await button(page, "Stop…").isDisabled());
   assert.equal(await page.evaluate(async ([id, token]) => (await fetch(`jobs/${id}?mode=cancel`,
     { method: "PATCH", headers: { Authorization: `Bearer ${token}`, "Weir-Console": "1" } })).status, [id, cluster.viewer]), 403);
+  await page.goto(`${cluster.standby}#/machines`);
+  await page.getByText("only operators see them").waitFor();
+  await page.goto(`${cluster.standby}#/job/${id}/rejected`);
   await button(page, "Signed in as vera").click();
   await button(page, "Sign out").click();
   await signIn(cluster.operator);

@@ -1,11 +1,12 @@
 // The log of a daemon. The daemon filters it, and sends its newest lines.
 
 import { query } from "../api";
+import { useUser } from "../cluster";
 import { type Feed, use } from "../feed";
 import { clock, exact } from "../format";
 import { LOG as T } from "../text/pages";
 import { type Child, h } from "../view";
-import { checkbox, empty, feedPanel, search } from "./basic";
+import { checkbox, empty, feedPanel, panel, search } from "./basic";
 import { SteadyList } from "./table";
 
 const LINES_SHOWN = 200, LINES_OF_DAEMON = 2000;
@@ -28,6 +29,9 @@ export class LogPanel {
   constructor(private readonly path: string, private readonly title: string) {}
 
   view(): Child {
+    const user = useUser();
+    if (user.data?.role === "viewer") return panel(this.title, empty(T.notForViewers));
+    if (!user.data && !user.error) return;
     const asked = use<string>(this.path + query({ contains: this.contains, lines: this.onlyWarnings ? LINES_OF_DAEMON : LINES_SHOWN }), 4000);
     const feed: Feed<string> = { ...asked, data: this.last = asked.data ?? this.last };
     const all = (feed.data ?? "").split("\n").filter(line => line && (!this.onlyWarnings || levelOf(line)));

@@ -129,6 +129,7 @@ export const LOG = {
   lines: "Log lines",
   contains: "Lines that contain…",
   onlyWarnings: "Only warnings",
+  notForViewers: "Logs can quote records, so only operators see them.",
   none: "There is no such line among the daemon's newest 2,000.",
 };
 

@@ -66,6 +66,7 @@ export const CATALOG = {
 export const PREVIEW = {
   title: "Preview",
   statements: "Statements",
+  cut: (characters: number) => `… (about ${integer(characters)} characters)`,
   tab: (line: number, sink?: string | null) => `Line ${line}${sink ? `: ${sink}` : ""}`,
   nth: (label: string, nth: number) => nth > 1 ? `${label} (${nth})` : label,
   starting: "Starting",
@@ -108,6 +109,8 @@ export const RELEASE = {
   newTitle: (count: number) => count === 1 ? "Start this as a new job?" : `Start this as ${count} new jobs?`,
   newYes: (count: number) => count === 1 ? "Start the job" : "Start the jobs",
   name: "Name of the job",
+  addCheckpoints: "Take a checkpoint every 10 s",
+  noCheckpoints: "Without checkpoints, a failure or the next release loses the job's state, and files are finished only when the job ends.",
   newDoes: "A new job starts without state, and reads each table from where that table's options say. Unlike a preview, it writes its results, " +
     "and what the text defines in the catalog cluster is stored.",
   ends: { bounded: "It ends with its input.", endless: "It runs until it is stopped." },

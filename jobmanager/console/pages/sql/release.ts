@@ -17,7 +17,7 @@ export const LIVE_JOBS = "jobs/overview?ended=false";
 // Is called with the text as it was released, and the job that runs it.
 type Done = (text: string, job: string) => void;
 
-type Plan = ReleasePlan & { twice?: string | null; refusal?: string | null };
+const INTERVAL = "execution.checkpointing.interval";
 
 const FATE_TONES = { kept: "", converted: "hot", new: "hot", lost: "bad" } as const;
 
@@ -47,20 +47,25 @@ function askToStore(text: string) {
 function askToStart(text: string, jobs: Result[], done: Done) {
   const table = jobs.length === 1 && /^insert-into_.*\.([^.]*)$/s.exec(jobs[0].jobName!)?.[1];
   const asksName = table && !/^[^-]*SET\s+'?pipeline\.name/im.test(text);
-  let wanted = table || "";
+  const lacksCheckpoints = jobs.some(job => !job.bounded && job.checkpoints === false);
+  let wanted = table || "", addsCheckpoints = lacksCheckpoints && !text.includes(INTERVAL);
+  const offersCheckpoints = addsCheckpoints;
   const describe = (job: Result) => h("li", null, !asksName && h("b", null, name(job.jobName!), ": "), `${job.summary}. `, job.bounded ? T.ends.bounded : T.ends.endless);
   ask({
     title: T.newTitle(jobs.length), no: T.notNow, yes: T.newYes(jobs.length), working: T.starting,
     body: () => [asksName && h("label.field-row", null, T.name, input(wanted, value => wanted = value, { required: true, pattern: ".*\\S.*", dir: "auto" })),
-      h("ul.stack.s8", null, jobs.map(describe)), h("p.small.muted", null, T.newDoes)],
+      h("ul.stack.s8", null, jobs.map(describe)),
+      offersCheckpoints && checkbox(T.addCheckpoints, addsCheckpoints, on => addsCheckpoints = on),
+      lacksCheckpoints && !addsCheckpoints && h("p.problem.small", null, T.noCheckpoints), h("p.small.muted", null, T.newDoes)],
     run: withOneId(async requestId => {
-      const named = asksName ? `SET 'pipeline.name' = '${wanted.trim().replaceAll("'", "''")}';\n${text}` : text;
+      const script = addsCheckpoints ? `SET '${INTERVAL}' = '10 s';\n${text}` : text;
+      const named = asksName ? `SET 'pipeline.name' = '${wanted.trim().replaceAll("'", "''")}';\n${script}` : script;
       done(named, (await startJobs(named, requestId))[0]);
     }),
   });
 }
 
-function planView(plan: Plan): Child {
+function planView(plan: ReleasePlan): Child {
   return [plan.state.length > 0 && h("ul.fates.small", null, plan.state.map(({ step, fate, bytes, why }) => h("li", null, tag(T.fates[fate], FATE_TONES[fate]),
     h("span", null, h("b", null, name(step)), bytes !== null && `, ${size(bytes)}`, why && h("span.muted.reason", null, name(why)))))),
   h("p.small", null, T.reads(plan.reads)),
@@ -83,11 +88,11 @@ async function waitForJob(path: string, begun: ReleaseBegun) {
 function askToReplace(text: string, job: string, line: Releases, done: Done) {
   const path = `jobs/${line.releases.find(one => one.number === line.current)?.job ?? job}/releases`;
   const request = { text, language: "sql", from: "savepoint" as keyof typeof T.does, allowLoss: false };
-  let plan: Plan | undefined, refusal: string | null | undefined, dryRuns = 0, isPlanning = true;
+  let plan: ReleasePlan | undefined, refusal: string | null | undefined, dryRuns = 0, isPlanning = true;
   async function planWith(change: Partial<typeof request>) {
     const mine = ++dryRuns, body = { ...Object.assign(request, change), dryRun: true };
     isPlanning = true;
-    const answer = await insist(() => send<Plan>("POST", path, body)).catch((error: Error) => error);
+    const answer = await insist(() => send<ReleasePlan>("POST", path, body)).catch((error: Error) => error);
     if (mine !== dryRuns) return;
     [plan, refusal, isPlanning] = answer instanceof Error ? [undefined, answer.message, false] : [answer, answer.refusal, false];
     redraw();
@@ -99,7 +104,7 @@ function askToReplace(text: string, job: string, line: Releases, done: Done) {
     // The button is there only for a plan that the user sees, and that the cluster would accept.
     get yes() { return plan && !isPlanning && !refusal && (request.allowLoss || !loses()) ? T.nextYes(plan.number) : undefined; },
     get isDangerous() { return request.from === "scratch" || loses(); },
-    body: () => [h("p", null, T.replaces(line.current), T.does[request.from]),
+    body: () => [h("p", null, T.replaces(line.current), (plan || isPlanning) && T.does[request.from]),
       h(".stack.s12", { "aria-live": "polite" }, plan ? planView(plan) : isPlanning && h("p.muted", null, T.planning),
         h("p.problem.small", null, loses() && !request.allowLoss ? T.wouldLose : !isPlanning && refusal)),
       h(".stack.choices", null, loses() && checkbox(T.allowLoss, request.allowLoss, allowLoss => planWith({ allowLoss })),

@@ -17,8 +17,12 @@ const EAGER_MS = 250, CALM_MS = 700;
 const WHY_AFTER_MS = 1500;
 const NUMERIC = /^(TINYINT|SMALLINT|INT|BIGINT|DECIMAL|FLOAT|DOUBLE)(?!ERVAL)/;
 
-function cell(json: string): Child {
+// Laying out megabytes of text takes the browser seconds.
+const CELL_CHARACTERS_MAX = 2000;
+
+function cell(json: string, charactersMax = CELL_CHARACTERS_MAX): Child {
   if (json === "null") return h("span.muted.null", null, "NULL");
+  if (json.length > charactersMax) return [name(json.slice(Number(json.startsWith('"')), charactersMax)), h("span.muted", null, T.cut(json.length))];
   return json.startsWith('"') ? name(JSON.parse(json)) : json;
 }
 
@@ -117,7 +121,7 @@ export class ResultTab {
   }
 
   view(): Child {
-    if (this.result.verbatim) return code(this.rows.current.map(row => cell(row.cells[0])));
+    if (this.result.verbatim) return code(this.rows.current.map(row => cell(row.cells[0], Infinity)));
     const failure = this.ending === "failed" && (this.feed.error?.message ?? this.feed.data?.failure);
     return [this.runs && trouble(this.feed), failure && h("p.pad.problem", null, name(failure)),
       this.ending === "canceled" && h("p.trouble", null, T.canceledWhy), this.table()];

@@ -3,7 +3,7 @@
 import { insist, send } from "../../api";
 import type { SqlAnswer } from "../../types";
 
-export type Result = SqlAnswer["results"][0] & { sink?: string | null; grows?: boolean };
+export type Result = SqlAnswer["results"][0];
 
 // Yields the answer to each request that the script takes. It waits for no job in between.
 export async function* runScript(request: { text: string; requestId: string; preview?: object }): AsyncGenerator<SqlAnswer> {

@@ -121,19 +121,6 @@ static enum weir_exit print_plan(const struct weir_options *options, json_t *pla
     return refusal[0] != '\0' ? WEIR_EXIT_FAILED : WEIR_EXIT_OK;
 }
 
-static void tell_waiting(struct weir_gateway *gateway, const char *job_id, char **told)
-{
-    json_t *job = NULL;
-    struct weir_error err;
-    const char *why = weir_remote_job_get(gateway, job_id, "", &job, &err) == WEIR_OK ? weir_json_text(job, "waiting-for") : "";
-    if (why[0] != '\0' && (*told == NULL || strcmp(*told, why) != 0)) {
-        weir_printf(stderr, "%s\n", why);
-        weir_free(*told);
-        *told = weir_strdup(why);
-    }
-    json_decref(job);
-}
-
 static enum weir_rc check_outcome(const json_t *line, const json_t *release, struct weir_error *err)
 {
     int64_t number = weir_json_int(release, "number");
@@ -171,7 +158,7 @@ static enum weir_rc await_release(struct weir_gateway *gateway, const char *old_
             over = rc != WEIR_OK || (strcmp(state, "stopping") != 0 && strcmp(state, "starting") != 0);
         }
         if (!over && polls % POLLS_PER_LOOK == 0) {
-            tell_waiting(gateway, job_id, &told);
+            weir_remote_job_tell_waiting(gateway, job_id, &told);
         }
         json_decref(line);
     }

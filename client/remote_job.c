@@ -96,3 +96,16 @@ bool weir_remote_gives_up(enum weir_rc rc, int64_t *heard_ms)
     }
     return !weir_rc_retryable(rc) || now_ms - *heard_ms > WEIR_REMOTE_LOST_MS_MAX;
 }
+
+void weir_remote_job_tell_waiting(struct weir_gateway *gateway, const char *job_id, char **told)
+{
+    json_t *job = NULL;
+    struct weir_error err;
+    const char *why = weir_remote_job_get(gateway, job_id, "", &job, &err) == WEIR_OK ? weir_json_text(job, "waiting-for") : "";
+    if (why[0] != '\0' && (*told == NULL || strcmp(*told, why) != 0)) {
+        weir_printf(stderr, "%s\n", why);
+        weir_free(*told);
+        *told = weir_strdup(why);
+    }
+    json_decref(job);
+}

@@ -34,4 +34,8 @@ const struct json_t *weir_remote_job_failing_checkpoint(const struct json_t *che
  * time of the last answer, and is kept up here. */
 bool weir_remote_gives_up(enum weir_rc rc, int64_t *heard_ms);
 
+/* Prints what the job waits for to standard error, unless *told says the same. *told keeps the last
+ * sentence; it begins as NULL, and the caller frees it. */
+void weir_remote_job_tell_waiting(struct weir_gateway *gateway, const char *job_id, char **told);
+
 #endif

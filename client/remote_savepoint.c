@@ -36,19 +36,6 @@ char *weir_remote_job_or_path_copy(struct weir_gateway *gateway, const char *ope
 
 /* --- making ------------------------------------------------------------------------------------ */
 
-static void tell_waiting(struct weir_gateway *gateway, const char *job_id, char **told)
-{
-    json_t *job = NULL;
-    struct weir_error err;
-    const char *why = weir_remote_job_get(gateway, job_id, "", &job, &err) == WEIR_OK ? weir_json_text(job, "waiting-for") : "";
-    if (why[0] != '\0' && (*told == NULL || strcmp(*told, why) != 0)) {
-        weir_printf(stderr, "%s\n", why);
-        weir_free(*told);
-        *told = weir_strdup(why);
-    }
-    json_decref(job);
-}
-
 static enum weir_rc read_outcome(const json_t *operation, const char *job_id, char **out_path, struct weir_error *err)
 {
     const char *location = weir_json_text(operation, "location");
@@ -81,7 +68,7 @@ enum weir_rc weir_remote_savepoint_await(struct weir_gateway *gateway, const cha
             over = true;
             rc = weir_error_set(err, WEIR_CANCELED, "the savepoint of job %s is still being taken", job_id);
         } else if (polls % POLLS_PER_LOOK == 0) {
-            tell_waiting(gateway, job_id, &told);
+            weir_remote_job_tell_waiting(gateway, job_id, &told);
         }
         json_decref(status);
     }

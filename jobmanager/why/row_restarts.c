@@ -1,31 +1,18 @@
 /* The job has restarted too often in the last ten minutes. */
+#include "common/base/mem.h"
+#include "jobmanager/history/failure_words.h"
 #include "jobmanager/why/why_row.h"
-
-#include <ctype.h>
 
 enum { RECENT_MS = 10 * 60 * 1000 };
 
-/* Passes over a word that has a digit in it, such as an offset or an id. */
-static const char *skip_number(const char *text)
-{
-    const char *end = text;
-    bool has_digit = false;
-    for (; isalnum((unsigned char)*end); end++) {
-        has_digit |= isdigit((unsigned char)*end) != 0;
-    }
-    return has_digit ? end : text;
-}
-
 static bool is_same_cause(const char *a, const char *b)
 {
-    for (;; a++, b++) {
-        a = skip_number(a);
-        b = skip_number(b);
-        bool a_ends = *a == '\0' || *a == '\n';
-        if (a_ends || *a != *b) {
-            return a_ends && (*b == '\0' || *b == '\n');
-        }
-    }
+    char *first = weir_failure_cause_copy(a);
+    char *second = weir_failure_cause_copy(b);
+    bool is_same = strcmp(first, second) == 0;
+    weir_free(first);
+    weir_free(second);
+    return is_same;
 }
 
 /* The newest failure of the cause that most of them have. */

@@ -12,6 +12,7 @@ const char *weir_level_release(uint32_t level)
     case WEIR_LEVEL_0_5: return "0.5.0";
     case WEIR_LEVEL_0_6: return "0.6.0";
     case WEIR_LEVEL_0_7: return "0.7.0";
+    case WEIR_LEVEL_0_8: return "0.8.0";
     default: return "a newer release";
     }
 }

@@ -17,7 +17,8 @@ SECOND = "6d1069f"  # 0.2.0; only the soak builds it
 THIRD = "5a5e59a"  # 0.3.0; only the soak builds it
 FOURTH = "8cb7806"  # 0.4.0; only the soak builds it
 FIFTH = "117ea6a6"  # 0.5.0; only the soak builds it
-PREVIOUS = "4881f552"  # 0.6.0
+SIXTH = "4881f552"  # 0.6.0; only the soak builds it
+PREVIOUS = "9e95dfa0"  # 0.7.0
 
 
 def git(*words):

@@ -3,6 +3,7 @@
 #include "common/base/mem.h"
 #include "common/base/vec.h"
 #include "proto/books.pb-c.h"
+#include "proto/news_codec.h"
 #include "proto/pb.h"
 
 #include <stdlib.h>
@@ -14,6 +15,7 @@ void weir_books_fini(struct weir_books *books)
     weir_free(books->steps);
     weir_free(books->splits);
     weir_arena_destroy(books->keys);
+    weir_news_fini(&books->news);
     *books = (struct weir_books){0};
 }
 
@@ -119,6 +121,7 @@ void weir_books_add_part(struct weir_books *sum, const struct weir_books *part, 
     for (size_t i = 0; i < part->nsplits; i++) {
         weir_books_add_split(sum, &part->splits[i]);
     }
+    weir_news_add_part(&sum->news, &part->news);
     if (before->checkpoint != 0 && part->attempt > before->attempt && part->restored != before->checkpoint) { /* BOOKS-3 */
         sum->passed_over = before->checkpoint;
     }
@@ -195,7 +198,11 @@ void weir_books_encode(const struct weir_books *books, struct weir_buf *out)
     for (; message.n_splits < books->nsplits; message.n_splits++) {
         message.splits[message.n_splits] = encode_split(&books->splits[message.n_splits], arena);
     }
+    struct weir_buf news = {0};
+    weir_news_encode(&books->news, &news);
+    message.news = weir_pb_bytes(weir_buf_slice(&news));
     weir_pb_encode(&message.base, out);
+    weir_buf_fini(&news);
     weir_arena_destroy(arena);
 }
 
@@ -236,10 +243,12 @@ enum weir_rc weir_books_decode(struct weir_slice bytes, struct weir_books *out_b
                                                                 .from = from->from, .to = from->to,
                                                                 .read = {from->rows, from->digest}, .skipped = from->skipped});
     }
+    enum weir_rc rc = is_sorted ? weir_news_decode(weir_slice(message->news.data, message->news.len), &books.news, err)
+                                : weir_error_set(err, WEIR_CORRUPT, "a job's books list their steps out of order");
     weir_pb_free(message);
-    if (!is_sorted) {
+    if (rc != WEIR_OK) {
         weir_books_fini(&books);
-        return weir_error_set(err, WEIR_CORRUPT, "a job's books list their steps out of order");
+        return rc;
     }
     *out_books = books;
     return WEIR_OK;

@@ -19,6 +19,7 @@
 #include "common/base/buf.h"
 #include "common/base/error.h"
 #include "common/data/tally.h"
+#include "common/plan/ckpt_news.h"
 
 /* Splits that are listed outside a task's state. The figures of their step count all of them. */
 enum { WEIR_BOOKS_SPLITS_MAX = 100 };
@@ -58,6 +59,7 @@ struct weir_books {
     struct weir_split_books *splits;
     size_t nsteps, steps_cap, nsplits, splits_cap;
     struct weir_arena *keys;
+    struct weir_ckpt_news news; /* they travel with the books; the caller closes those of a sum */
 };
 
 void weir_books_fini(struct weir_books *books);

@@ -104,6 +104,30 @@ START_TEST(steps_out_of_order_are_corrupt)
 }
 END_TEST
 
+START_TEST(news_travel_with_the_books)
+{
+    struct weir_books part = {.news.wholeness = WEIR_WHOLE_NOT}, sum = {0}, none = {0}, read;
+    weir_news_add_note(&part.news, (struct weir_source_note){3, 1, weir_slice_str("data"), weir_slice_str("0/16")});
+    weir_news_add_mark(&part.news, (struct weir_sink_mark){.vertex = 4, .interval_ms = 60000, .is_short_of_room = true});
+    weir_books_add_part(&sum, &part, &none);
+    weir_news_close(&sum.news, &none.news, (struct weir_news_occasion){.checkpoint = 7, .began_ms = 1234});
+    struct weir_buf bytes = {0};
+    struct weir_error err;
+    weir_books_encode(&sum, &bytes);
+    ck_assert_int_eq(weir_books_decode(weir_buf_slice(&bytes), &read, &err), WEIR_OK);
+    const struct weir_sink_mark *mark = weir_news_mark(&read.news, 4);
+    ck_assert(read.news.checkpoint == 7 && read.news.wholeness == WEIR_WHOLE_NOT);
+    ck_assert(weir_slice_eq(weir_news_note(&read.news, 3, 1)->data, weir_slice_str("data")));
+    ck_assert(mark->checkpoint == 7 && mark->began_ms == 1234 && mark->interval_ms == 60000 && mark->is_short_of_room && !mark->is_whole);
+    ck_assert(weir_slice_eq(mark->position, weir_slice_str("0/16")));
+    weir_books_fini(&part);
+    weir_books_fini(&sum);
+    weir_books_fini(&read);
+    weir_buf_fini(&bytes);
+    ck_assert_int_eq(weir_books_decode(weir_slice_str("\x42\x02\x10\x03"), &read, &err), WEIR_CORRUPT);
+}
+END_TEST
+
 Suite *books_suite(void);
 Suite *books_suite(void)
 {
@@ -113,6 +137,7 @@ Suite *books_suite(void)
     tcase_add_loop_test(tc, a_fault_is_found_and_never_forgotten, 0, FAULTS);
     tcase_add_test(tc, a_source_with_many_splits_leaves_room_for_another);
     tcase_add_test(tc, steps_out_of_order_are_corrupt);
+    tcase_add_test(tc, news_travel_with_the_books);
     suite_add_tcase(suite, tc);
     return suite;
 }

@@ -16,6 +16,7 @@
 #include "proto/control.pb-c.h"
 #include "proto/methods.h"
 #include "proto/models_codec.h"
+#include "proto/news_codec.h"
 #include "proto/pb.h"
 #include "proto/pins_codec.h"
 
@@ -280,6 +281,28 @@ static bool deploys_any(const struct weir_job *job, uint32_t attempt, const char
     return false;
 }
 
+/* What tasks are told of a committed checkpoint. */
+struct commit_facts {
+    struct weir_owed owed;
+    struct weir_buf news;
+};
+
+/* The facts are empty unless the checkpoint is the job's newest. The caller finishes `news`. */
+static struct commit_facts read_commit_facts(const struct weir_jm *jm, const char *job_id, uint64_t checkpoint)
+{
+    struct commit_facts facts = {0};
+    struct weir_books books;
+    struct weir_error err;
+    if (weir_books_decode(weir_jm_job_books(jm, job_id), &books, &err) == WEIR_OK && books.checkpoint == checkpoint) {
+        facts.owed = weir_books_owed(&books);
+        if (weir_news_has_readers(&books.news)) {
+            weir_news_encode(&books.news, &facts.news);
+        }
+    }
+    weir_books_fini(&books);
+    return facts;
+}
+
 static void send_deploy(struct weir_jm *jm, struct call *call, const struct weir_meta_job *job, const struct weir_job *of)
 {
     const struct weir_execgraph *exec = weir_job_exec(of);
@@ -333,8 +356,11 @@ static void send_deploy(struct weir_jm *jm, struct call *call, const struct weir
     }
     /* The output that a savepoint owes is written to the tables of the saved plan, which only the TaskManager reads. */
     call->needs_all_secrets = restore == NULL && exec->graph->settings.start.dir != NULL;
+    struct commit_facts restored = read_commit_facts(jm, job->id, order.restored_checkpoint_id);
+    order.news = weir_pb_bytes(weir_buf_slice(&restored.news));
     WEIR_FAILPOINT("jm.deploy");
     call_send(call, &order.base, DEPLOY_DEADLINE_MS);
+    weir_buf_fini(&restored.news);
     weir_arena_destroy(arena);
 }
 
@@ -369,16 +395,6 @@ static void send_trigger(struct weir_jm *jm, struct call *call, const struct wei
     weir_free(directory);
 }
 
-static struct weir_owed owed_in(const struct weir_jm *jm, const char *job_id, uint64_t checkpoint)
-{
-    struct weir_books books;
-    struct weir_error err;
-    bool is_known = weir_books_decode(weir_jm_job_books(jm, job_id), &books, &err) == WEIR_OK && books.checkpoint == checkpoint;
-    struct weir_owed owed = is_known ? weir_books_owed(&books) : (struct weir_owed){0};
-    weir_books_fini(&books);
-    return owed;
-}
-
 static void send_notify(struct weir_jm *jm, struct call *call, const struct weir_effect *effect)
 {
     Weir__Control__NotifyRequest order;
@@ -391,12 +407,12 @@ static void send_notify(struct weir_jm *jm, struct call *call, const struct weir
     order.checkpoint_id = call->checkpoint_id;
     order.completed = effect->completed;
     order.last = effect->last;
-    if (effect->completed) {
-        struct weir_owed owed = owed_in(jm, call->job_id, call->checkpoint_id);
-        order.owes_rows = owed.rows > 0;
-        order.written_through = owed.written_through;
-    }
+    struct commit_facts facts = effect->completed ? read_commit_facts(jm, call->job_id, call->checkpoint_id) : (struct commit_facts){0};
+    order.owes_rows = facts.owed.rows > 0;
+    order.written_through = facts.owed.written_through;
+    order.news = weir_pb_bytes(weir_buf_slice(&facts.news));
     call_send(call, &order.base, CHECKPOINT_DEADLINE_MS);
+    weir_buf_fini(&facts.news);
 }
 
 void weir__jm_order(struct weir_jm *jm, const struct weir_effect *effect)

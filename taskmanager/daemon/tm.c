@@ -321,7 +321,8 @@ static enum weir_rc notify(struct weir_tm *tm, const void *message, struct weir_
     enum weir_rc rc = check_newest(tm, order->leader_epoch, order->sequence, err);
     if (rc == WEIR_OK) {
         weir_tm_attempts_notify(tm->attempts, order->job_id, order->attempt,
-                                (struct weir_ckpt_notice){order->checkpoint_id, outcome, order->written_through});
+                                (struct weir_ckpt_notice){order->checkpoint_id, outcome, order->written_through,
+                                                          weir_slice(order->news.data, order->news.len)});
     }
     if (rc == WEIR_OK && order->completed) {
         weir_tm_local_committed(tm->local, order->job_id, order->checkpoint_id);

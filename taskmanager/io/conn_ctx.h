@@ -6,6 +6,7 @@
 #include "common/base/log.h"
 #include "common/data/batch.h"
 #include "common/fs/fs.h"
+#include "common/plan/ckpt_news.h"
 #include "common/plan/jobgraph.h"
 #include "common/runtime/executor.h"
 #include "common/store/shared_files.h"
@@ -37,6 +38,11 @@ struct weir_conn_ctx {
     const char *work_dir;            /* sinks keep working files in <work_dir>/<job-id>/log; NULL: checkpoints_dir */
     const char *restore_dir;         /* holds the state to restore; NULL: the job's own chk-<n> does */
     struct weir_shared_files *shared; /* whoever writes a state lists here the shared files that it refers to */
+    /* Both are NULL in a job without checkpoints, and below WEIR_LEVEL_0_8. `news` are those of the newest
+     * committed checkpoint that the task has restored or heard of; they change between two calls. A sink
+     * adds to `told_news` in `prepare`, and a source in `tell_news`. */
+    const struct weir_ckpt_news *news;
+    struct weir_ckpt_news *told_news;
     const char *uid;                 /* of the operator: stable across attempts, unique in the job */
     uint32_t attempt;
     /* When the attempt began, in microseconds since 1970. It is above that of every earlier attempt

@@ -97,6 +97,9 @@ struct weir_source_vtable {
     /* Appends the split's position behind the last row handed out: state of a checkpoint. */
     void (*split_position)(const struct weir_source *source, uint32_t split, struct weir_buf *out);
 
+    /* At a barrier, behind split_position: adds the source's part to ctx->told_news. May be NULL. */
+    void (*tell_news)(struct weir_source *source);
+
     /* Whether the split has been handed out to its end. */
     bool (*split_finished)(const struct weir_source *source, uint32_t split);
 

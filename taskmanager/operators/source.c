@@ -110,6 +110,13 @@ bool weir_source_op_knows_positions(const struct weir_source_op *op)
     return op->cuts.batch == NULL && (op->source->vtable->knows_positions == NULL || op->source->vtable->knows_positions(op->source));
 }
 
+void weir_source_op_tell_news(const struct weir_source_op *op)
+{
+    if (op->source->vtable->tell_news != NULL) {
+        op->source->vtable->tell_news(op->source);
+    }
+}
+
 /* Version 1: u8 version | i64 watermark | u32 splits | each: id, data, position (u32 length + bytes) | i64 greatest time */
 void weir_source_op_snapshot(struct weir_source_op *op, uint64_t checkpoint, struct weir_buf *out)
 {

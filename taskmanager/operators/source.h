@@ -109,6 +109,9 @@ struct weir_batch *weir_source_op_take_bad_records(struct weir_source_op *op);
 /* Whether a snapshot may be taken. If not, poll on. */
 bool weir_source_op_knows_positions(const struct weir_source_op *op);
 
+/* Behind weir_source_op_snapshot: calls the connector's hook of that name. */
+void weir_source_op_tell_news(const struct weir_source_op *op);
+
 /* True while pieces of a batch are left (SOURCE-10). A barrier then needs further polls, even under back pressure. */
 bool weir_source_op_is_within_batch(const struct weir_source_op *op);
 

@@ -414,6 +414,9 @@ static enum weir_rc run_hook(struct weir_chain *chain, struct link *link, struct
     case WEIR_CHAIN_BARRIER:
         weir_buf_clear(&link->state);
         link->background = weir_op_has_state(link->op);
+        if (link->ctx.backlog != NULL && link->ctx.backlog->fill != WEIR_BACKLOG_EMPTY && link->ctx.conn.told_news != NULL) {
+            weir_news_limit_wholeness(link->ctx.conn.told_news, WEIR_WHOLE_NOT); /* the barrier overtakes these rows */
+        }
         return weir_op_snapshot(link->op, (uint64_t)chain->value, &link->state, err);
     case WEIR_CHAIN_NOTIFY:
         return weir_op_notify(link->op, (uint64_t)chain->value, err);

@@ -119,6 +119,7 @@ struct weir_task *weir_task_create(const struct weir_task_spec *spec)
     task->ctx.halts_behind = &task->halts_behind;
     task->ctx.watch = &task->watch;
     task->books = weir_task_books_create(&task->ctx.conn, spec->nrestore > 0 ? spec->restore_checkpoint : 0);
+    weir_task_books_hear_news(task->books, spec->news);
     atomic_init(&task->counts.watermark_ms, INT64_MIN);
     atomic_init(&task->counts.pending_records, -1);
     weir_mutex_init(&task->board.mutex);
@@ -237,6 +238,9 @@ static enum weir_rc begin_snapshot(struct weir_task *task, uint64_t checkpoint, 
         weir_source_op_snapshot(task->source, checkpoint, &task->source_state);
     }
     weir_task_books_enter_input(task->books, checkpoint, task->source);
+    if (task->overtake.owed && task->ctx.conn.told_news != NULL) {
+        weir_news_limit_wholeness(task->ctx.conn.told_news, WEIR_WHOLE_NOT);
+    }
     return weir_chain_control(task->chain, WEIR_CHAIN_BARRIER, (int64_t)checkpoint, err);
 }
 

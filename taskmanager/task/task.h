@@ -48,6 +48,7 @@ struct weir_ckpt_notice {
     uint64_t checkpoint;
     enum weir_ckpt_outcome outcome;
     uint64_t written_through; /* with OWING, as in struct weir_owed */
+    struct weir_slice news;   /* of a committed one (proto/news_codec.h); borrowed for the call */
 };
 
 /* How a task's part of a checkpoint went. */
@@ -83,6 +84,7 @@ struct weir_task_spec {
     const struct weir_task_part *restore;
     uint32_t nrestore; /* 0: from the beginning */
     uint64_t restore_checkpoint;
+    struct weir_slice news; /* of that checkpoint (proto/news_codec.h); only read by weir_task_create */
     uint32_t run; /* which attempt gave the job its present parallelism */
     uint32_t level; /* at which it writes: common/base/level.h */
     uint64_t step_effort; /* after which a step ends; 0: WEIR_STEP_EFFORT_MAX */

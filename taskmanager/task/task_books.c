@@ -5,6 +5,7 @@
 #include "common/base/mem.h"
 #include "common/plan/samples.h"
 #include "proto/books.h"
+#include "proto/news_codec.h"
 #include "taskmanager/operators/sink.h"
 
 /* A task reports its share of the splits that are listed, and so many more, since it may have more than others. */
@@ -17,9 +18,10 @@ struct weir_task_books {
     struct weir_tally received;
     struct weir_books stored, reported; /* of the barrier in the chain; they differ only in their splits */
     struct weir_buf stored_bytes, reported_bytes;
+    struct weir_ckpt_news heard;
 };
 
-struct weir_task_books *weir_task_books_create(const struct weir_conn_ctx *conn, uint64_t restored)
+struct weir_task_books *weir_task_books_create(struct weir_conn_ctx *conn, uint64_t restored)
 {
     if (!weir_job_keeps_books(conn->settings)) {
         return NULL;
@@ -27,6 +29,10 @@ struct weir_task_books *weir_task_books_create(const struct weir_conn_ctx *conn,
     struct weir_task_books *books = weir_calloc(1, sizeof(*books));
     books->conn = conn;
     books->restored = restored;
+    if (conn->level >= WEIR_LEVEL_0_8) {
+        conn->news = &books->heard;
+        conn->told_news = &books->reported.news;
+    }
     return books;
 }
 
@@ -40,6 +46,7 @@ void weir_task_books_destroy(struct weir_task_books *books)
     weir_books_fini(&books->reported);
     weir_buf_fini(&books->stored_bytes);
     weir_buf_fini(&books->reported_bytes);
+    weir_news_fini(&books->heard);
     weir_free(books);
 }
 
@@ -107,6 +114,21 @@ void weir_task_books_begin_here(struct weir_task_books *books, const struct weir
     }
 }
 
+void weir_task_books_hear_news(struct weir_task_books *books, struct weir_slice bytes)
+{
+    struct weir_ckpt_news news;
+    struct weir_error ignored; /* NEWS-2 */
+    if (books == NULL || weir_news_decode(bytes, &news, &ignored) != WEIR_OK) {
+        return;
+    }
+    if (news.checkpoint <= books->heard.checkpoint) {
+        weir_news_fini(&news);
+        return;
+    }
+    weir_news_fini(&books->heard);
+    books->heard = news;
+}
+
 void weir_task_books_note_received(struct weir_task_books *books, const struct weir_batch *batch)
 {
     if (books != NULL) {
@@ -155,6 +177,9 @@ void weir_task_books_enter_input(struct weir_task_books *books, uint64_t checkpo
     enter_step(books, (struct weir_step_books){.vertex = books->conn->vertex, .received = books->received});
     for (uint32_t i = 0; source != NULL && i < weir_source_op_split_count(source); i++) {
         enter_split(books, source, i);
+    }
+    if (source != NULL && books->conn->told_news != NULL) {
+        weir_source_op_tell_news(source);
     }
 }
 

@@ -15,8 +15,9 @@
 
 struct weir_task_books;
 
-/* NULL if the job keeps no books. conn is borrowed. restored: the checkpoint that the task begins with, or 0. */
-struct weir_task_books *weir_task_books_create(const struct weir_conn_ctx *conn, uint64_t restored);
+/* NULL if the job keeps no books. conn is borrowed, and gets its `news` and `told_news` from here.
+ * restored: the checkpoint that the task begins with, or 0. */
+struct weir_task_books *weir_task_books_create(struct weir_conn_ctx *conn, uint64_t restored);
 void weir_task_books_destroy(struct weir_task_books *books);
 
 /* Takes over what is this task's in one part of the checkpoint, after the source has. CORRUPT. */
@@ -25,6 +26,9 @@ enum weir_rc weir_task_books_restore(struct weir_task_books *books, const struct
 
 /* The source was filled from a savepoint: the ranges of its splits begin where they stand now. */
 void weir_task_books_begin_here(struct weir_task_books *books, const struct weir_source_op *source);
+
+/* Takes the encoded news of a committed checkpoint, unless it has newer ones. */
+void weir_task_books_hear_news(struct weir_task_books *books, struct weir_slice bytes);
 
 void weir_task_books_note_received(struct weir_task_books *books, const struct weir_batch *batch);
 

@@ -219,7 +219,7 @@ struct checkpoint_mail {
     struct weir_task_thread *thread;
     uint64_t checkpoint; /* with the next, of a trigger */
     enum weir_halt halt;
-    struct weir_ckpt_notice notice;
+    struct weir_ckpt_notice notice; /* its news lie behind the mail */
 };
 
 static void trigger_mail(void *payload)
@@ -241,8 +241,11 @@ static void notify_mail(void *payload)
 
 static void post_checkpoint(struct weir_task_thread *thread, void (*run)(void *), struct checkpoint_mail content)
 {
-    struct checkpoint_mail *mail = weir_calloc(1, sizeof(*mail));
+    struct checkpoint_mail *mail = weir_calloc(1, sizeof(*mail) + content.notice.news.len);
     *mail = content;
+    if (content.notice.news.len > 0) {
+        mail->notice.news.data = memcpy(mail + 1, content.notice.news.data, content.notice.news.len);
+    }
     mail->thread = thread;
     struct weir_mail posted = {.run = run, .drop = weir_free, .payload = mail};
     if (weir_mailbox_post(thread->mailbox, WEIR_MAIL_CONTROL, posted) != WEIR_OK) {

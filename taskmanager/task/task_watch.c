@@ -25,6 +25,7 @@ void weir_task_notify(struct weir_task *task, struct weir_ckpt_notice notice)
     uint64_t checkpoint = notice.checkpoint;
     task->watch.decided = checkpoint > task->watch.decided ? checkpoint : task->watch.decided;
     if (notice.outcome != WEIR_CKPT_ABORTED) {
+        weir_task_books_hear_news(task->books, notice.news);
         task->last = notice.outcome == WEIR_CKPT_LAST ? checkpoint : task->last;
         task->owing = notice.outcome == WEIR_CKPT_OWING && checkpoint > task->owing.checkpoint ? notice : task->owing;
         task->to_notify = checkpoint > task->to_notify ? checkpoint : task->to_notify;

@@ -608,10 +608,10 @@ static void deliver(struct sim *sim, struct slot *slot)
     case MAIL_COMPLETED:
     case MAIL_LAST:
         sim->coord.told += mail.checkpoint == sim->coord.committed;
-        weir_task_notify(slot->task, (struct weir_ckpt_notice){mail.checkpoint, mail.kind == MAIL_LAST ? WEIR_CKPT_LAST : WEIR_CKPT_COMMITTED, 0});
+        weir_task_notify(slot->task, (struct weir_ckpt_notice){mail.checkpoint, mail.kind == MAIL_LAST ? WEIR_CKPT_LAST : WEIR_CKPT_COMMITTED, 0, {0}});
         break;
     case MAIL_ABORTED:
-        weir_task_notify(slot->task, (struct weir_ckpt_notice){mail.checkpoint, WEIR_CKPT_ABORTED, 0});
+        weir_task_notify(slot->task, (struct weir_ckpt_notice){mail.checkpoint, WEIR_CKPT_ABORTED, 0, {0}});
         break;
     }
 }

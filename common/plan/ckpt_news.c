@@ -1,0 +1,137 @@
+#include "common/plan/ckpt_news.h"
+
+#include "common/base/assert.h"
+#include "common/base/buf.h"
+#include "common/base/mem.h"
+#include "common/base/vec.h"
+
+enum { ARENA_BLOCK_BYTES = 512 };
+
+void weir_news_fini(struct weir_ckpt_news *news)
+{
+    weir_free(news->notes);
+    weir_free(news->marks);
+    weir_arena_destroy(news->arena);
+    *news = (struct weir_ckpt_news){0};
+}
+
+bool weir_news_has_readers(const struct weir_ckpt_news *news)
+{
+    return news->nnotes > 0 || news->nmarks > 0;
+}
+
+void weir_news_limit_wholeness(struct weir_ckpt_news *news, enum weir_wholeness wholeness)
+{
+    news->wholeness = wholeness > news->wholeness ? wholeness : news->wholeness;
+}
+
+static struct weir_arena *arena_of(struct weir_ckpt_news *news)
+{
+    news->arena = news->arena != NULL ? news->arena : weir_arena_create(ARENA_BLOCK_BYTES);
+    return news->arena;
+}
+
+void weir_news_add_note(struct weir_ckpt_news *news, struct weir_source_note note)
+{
+    weir_assert(note.data.len + note.position.len <= WEIR_NOTE_BYTES_MAX);
+    note.data = weir_arena_slice(arena_of(news), note.data);
+    note.position = weir_arena_slice(arena_of(news), note.position);
+    news->notes = weir_vec_grow(news->notes, &news->notes_cap, sizeof(*news->notes), news->nnotes + 1);
+    news->notes[news->nnotes++] = note;
+}
+
+void weir_news_add_mark(struct weir_ckpt_news *news, struct weir_sink_mark mark)
+{
+    const struct weir_sink_mark *known = weir_news_mark(news, mark.vertex);
+    if (known != NULL) {
+        news->marks[known - news->marks].is_short_of_room |= mark.is_short_of_room;
+        return;
+    }
+    mark.position = weir_arena_slice(arena_of(news), mark.position);
+    news->marks = weir_vec_grow(news->marks, &news->marks_cap, sizeof(*news->marks), news->nmarks + 1);
+    news->marks[news->nmarks++] = mark;
+}
+
+void weir_news_add_part(struct weir_ckpt_news *sum, const struct weir_ckpt_news *part)
+{
+    weir_news_limit_wholeness(sum, part->wholeness);
+    for (size_t i = 0; i < part->nnotes; i++) {
+        weir_news_add_note(sum, part->notes[i]);
+    }
+    for (size_t i = 0; i < part->nmarks; i++) {
+        weir_news_add_mark(sum, part->marks[i]);
+    }
+}
+
+/* NEWS-3 and NEWS-4. `old` is NULL if the sink has no mark yet. */
+static bool moves(const struct weir_sink_mark *mark, const struct weir_sink_mark *old, enum weir_wholeness wholeness,
+                  struct weir_news_occasion occasion)
+{
+    if (mark->is_short_of_room || occasion.ends_job) {
+        return true;
+    }
+    if (wholeness == WEIR_WHOLE_SOON) {
+        return false;
+    }
+    if (old == NULL || (wholeness == WEIR_WHOLE && !old->is_whole)) {
+        return true;
+    }
+    bool clock_went_back = occasion.began_ms < old->began_ms;
+    return clock_went_back || (uint64_t)occasion.began_ms - (uint64_t)old->began_ms >= (uint64_t)mark->interval_ms;
+}
+
+void weir_news_close(struct weir_ckpt_news *sum, const struct weir_ckpt_news *before, struct weir_news_occasion occasion)
+{
+    sum->checkpoint = occasion.checkpoint;
+    struct weir_slice position = sum->nmarks > 0 ? weir_news_position(sum, arena_of(sum)) : weir_slice(NULL, 0);
+    for (size_t i = 0; i < sum->nmarks; i++) {
+        struct weir_sink_mark *mark = &sum->marks[i];
+        const struct weir_sink_mark *old = weir_news_mark(before, mark->vertex);
+        old = old != NULL && old->checkpoint != 0 && old->checkpoint <= occasion.newest_kept ? old : NULL;
+        if (moves(mark, old, sum->wholeness, occasion)) {
+            mark->checkpoint = occasion.checkpoint;
+            mark->began_ms = occasion.began_ms;
+            mark->is_whole = sum->wholeness == WEIR_WHOLE;
+            mark->position = position;
+        } else if (old != NULL) {
+            mark->checkpoint = old->checkpoint;
+            mark->began_ms = old->began_ms;
+            mark->is_whole = old->is_whole;
+            mark->position = weir_arena_slice(sum->arena, old->position);
+        }
+    }
+}
+
+const struct weir_source_note *weir_news_note(const struct weir_ckpt_news *news, uint32_t vertex, uint32_t subtask)
+{
+    for (size_t i = 0; i < news->nnotes; i++) {
+        if (news->notes[i].vertex == vertex && news->notes[i].subtask == subtask) {
+            return &news->notes[i];
+        }
+    }
+    return NULL;
+}
+
+const struct weir_sink_mark *weir_news_mark(const struct weir_ckpt_news *news, uint32_t vertex)
+{
+    for (size_t i = 0; i < news->nmarks; i++) {
+        if (news->marks[i].vertex == vertex) {
+            return &news->marks[i];
+        }
+    }
+    return NULL;
+}
+
+struct weir_slice weir_news_position(const struct weir_ckpt_news *news, struct weir_arena *arena)
+{
+    struct weir_buf text = {0};
+    for (size_t i = 0; i < news->nnotes; i++) {
+        if (news->notes[i].position.len > 0) {
+            weir_buf_put_slice(&text, weir_slice_str(text.len > 0 ? "; " : ""));
+            weir_buf_put_slice(&text, news->notes[i].position);
+        }
+    }
+    struct weir_slice position = weir_arena_slice(arena, weir_buf_slice(&text));
+    weir_buf_fini(&text);
+    return position;
+}

@@ -1,0 +1,90 @@
+/*
+ * The news of a checkpoint are what its tasks must know of each other. Each task tells its part at
+ * the barrier. The leader joins the parts, commits them with the checkpoint's books, and repeats
+ * them to every task. Pure; any thread. They need WEIR_LEVEL_0_8.
+ *
+ * A checkpoint is *whole* if the job's state in it is the query's result on a state that the
+ * sources' databases really had. A *note* is what a source's subtask tells its siblings. A *mark*
+ * is a checkpoint up to which all subtasks of a sink publish together.
+ *
+ * [NEWS-1] A checkpoint is as whole as the least whole of its parts.
+ * [NEWS-2] A task may miss the news of some checkpoints. So a source says all that still holds in
+ *     each note, and the news repeat a sink's newest mark.
+ * [NEWS-3] A sink's mark moves to a checkpoint if the sink's interval has passed, or if that one is
+ *     whole and the marked one is not. It passes over a checkpoint that is WEIR_WHOLE_SOON.
+ * [NEWS-4] The mark moves at once if a subtask of the sink is short of room, or if the job ends.
+ */
+#ifndef WEIR_COMMON_PLAN_CKPT_NEWS_H
+#define WEIR_COMMON_PLAN_CKPT_NEWS_H
+
+#include "common/base/arena.h"
+
+/* The most bytes of a note's data and position together. Each checkpoint puts them into the cluster log. */
+enum { WEIR_NOTE_BYTES_MAX = 32 * 1024 };
+
+/* The numbers are stored. */
+enum weir_wholeness {
+    WEIR_WHOLE = 0,
+    WEIR_WHOLE_SOON = 1, /* the barrier lies inside a transaction, and a whole checkpoint is worth waiting for */
+    WEIR_WHOLE_NOT = 2,  /* a table is being loaded, or rows wait in an operator; that may last */
+};
+
+struct weir_source_note {
+    uint32_t vertex, subtask;
+    struct weir_slice data;     /* the connector's own */
+    struct weir_slice position; /* in the database's log, as text for people; may be empty */
+};
+
+struct weir_sink_mark {
+    uint32_t vertex;
+    int64_t interval_ms;    /* that the sink has asked for */
+    bool is_short_of_room;  /* NEWS-4 */
+    uint64_t checkpoint;    /* 0: none is marked yet, and the members below mean nothing */
+    int64_t began_ms;
+    bool is_whole;
+    struct weir_slice position; /* of that checkpoint, as weir_news_position gives it */
+};
+
+/* {0} is empty. It owns all that its members point to. */
+struct weir_ckpt_news {
+    uint64_t checkpoint; /* 0 in a task's part, and if there are no news */
+    enum weir_wholeness wholeness;
+    struct weir_source_note *notes;
+    struct weir_sink_mark *marks;
+    size_t nnotes, notes_cap, nmarks, marks_cap;
+    struct weir_arena *arena;
+};
+
+void weir_news_fini(struct weir_ckpt_news *news);
+
+/* True if there is a note or a mark. No task asks for the news otherwise. */
+bool weir_news_has_readers(const struct weir_ckpt_news *news);
+
+/* Makes the checkpoint no more whole than `wholeness` (NEWS-1). */
+void weir_news_limit_wholeness(struct weir_ckpt_news *news, enum weir_wholeness wholeness);
+
+/* Both add a copy. A second mark of a vertex only adds its is_short_of_room to the first. */
+void weir_news_add_note(struct weir_ckpt_news *news, struct weir_source_note note);
+void weir_news_add_mark(struct weir_ckpt_news *news, struct weir_sink_mark mark);
+
+void weir_news_add_part(struct weir_ckpt_news *sum, const struct weir_ckpt_news *part);
+
+/* What the leader knows of the checkpoint whose parts it has joined. */
+struct weir_news_occasion {
+    uint64_t checkpoint;
+    int64_t began_ms;
+    bool ends_job;
+    uint64_t newest_kept; /* the newest committed checkpoint that was not discarded as damaged */
+};
+
+/* After the last part: moves the marks, or takes them over from `before`, the news of the previous commit. */
+void weir_news_close(struct weir_ckpt_news *sum, const struct weir_ckpt_news *before, struct weir_news_occasion occasion);
+
+/* Borrowed; NULL if there is none. */
+const struct weir_source_note *weir_news_note(const struct weir_ckpt_news *news, uint32_t vertex, uint32_t subtask);
+const struct weir_sink_mark *weir_news_mark(const struct weir_ckpt_news *news, uint32_t vertex);
+
+/* The positions of all notes, separated by "; ". The text lies in `arena`. */
+struct weir_slice weir_news_position(const struct weir_ckpt_news *news, struct weir_arena *arena);
+
+#endif

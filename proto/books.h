@@ -59,7 +59,7 @@ struct weir_books {
     struct weir_split_books *splits;
     size_t nsteps, steps_cap, nsplits, splits_cap;
     struct weir_arena *keys;
-    struct weir_ckpt_news news; /* they travel with the books; the caller closes those of a sum */
+    struct weir_news news; /* they travel with the books; the caller closes those of a sum */
 };
 
 void weir_books_fini(struct weir_books *books);

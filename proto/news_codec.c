@@ -28,7 +28,7 @@ static Weir__Books__Mark *encode_mark(const struct weir_sink_mark *mark, struct 
     return to;
 }
 
-void weir_news_encode(const struct weir_ckpt_news *news, struct weir_buf *out)
+void weir_news_encode(const struct weir_news *news, struct weir_buf *out)
 {
     if (news->wholeness == WEIR_WHOLE && !weir_news_has_readers(news)) {
         return;
@@ -64,10 +64,10 @@ static bool is_valid(const Weir__Books__News *message)
     return message->wholeness <= WEIR_WHOLE_NOT;
 }
 
-enum weir_rc weir_news_decode(struct weir_slice bytes, struct weir_ckpt_news *out_news, struct weir_error *err)
+enum weir_rc weir_news_decode(struct weir_slice bytes, struct weir_news *out_news, struct weir_error *err)
 {
     Weir__Books__News *message = NULL;
-    *out_news = (struct weir_ckpt_news){0};
+    *out_news = (struct weir_news){0};
     if (bytes.len == 0) {
         return WEIR_OK;
     }

@@ -7,9 +7,9 @@
 #include "common/plan/ckpt_news.h"
 
 /* Empty news take no bytes. */
-void weir_news_encode(const struct weir_ckpt_news *news, struct weir_buf *out);
+void weir_news_encode(const struct weir_news *news, struct weir_buf *out);
 
 /* *out_news is the caller's to finish, and empty after an error. CORRUPT, LIMIT. */
-enum weir_rc weir_news_decode(struct weir_slice bytes, struct weir_ckpt_news *out_news, struct weir_error *err) WEIR_CHECKED;
+enum weir_rc weir_news_decode(struct weir_slice bytes, struct weir_news *out_news, struct weir_error *err) WEIR_CHECKED;
 
 #endif

@@ -7,31 +7,31 @@
 
 enum { ARENA_BLOCK_BYTES = 512 };
 
-void weir_news_fini(struct weir_ckpt_news *news)
+void weir_news_fini(struct weir_news *news)
 {
     weir_free(news->notes);
     weir_free(news->marks);
     weir_arena_destroy(news->arena);
-    *news = (struct weir_ckpt_news){0};
+    *news = (struct weir_news){0};
 }
 
-bool weir_news_has_readers(const struct weir_ckpt_news *news)
+bool weir_news_has_readers(const struct weir_news *news)
 {
     return news->nnotes > 0 || news->nmarks > 0;
 }
 
-void weir_news_limit_wholeness(struct weir_ckpt_news *news, enum weir_wholeness wholeness)
+void weir_news_limit_wholeness(struct weir_news *news, enum weir_wholeness wholeness)
 {
     news->wholeness = wholeness > news->wholeness ? wholeness : news->wholeness;
 }
 
-static struct weir_arena *arena_of(struct weir_ckpt_news *news)
+static struct weir_arena *arena_of(struct weir_news *news)
 {
     news->arena = news->arena != NULL ? news->arena : weir_arena_create(ARENA_BLOCK_BYTES);
     return news->arena;
 }
 
-void weir_news_add_note(struct weir_ckpt_news *news, struct weir_source_note note)
+void weir_news_add_note(struct weir_news *news, struct weir_source_note note)
 {
     weir_assert(note.data.len + note.position.len <= WEIR_NOTE_BYTES_MAX);
     note.data = weir_arena_slice(arena_of(news), note.data);
@@ -40,7 +40,7 @@ void weir_news_add_note(struct weir_ckpt_news *news, struct weir_source_note not
     news->notes[news->nnotes++] = note;
 }
 
-void weir_news_add_mark(struct weir_ckpt_news *news, struct weir_sink_mark mark)
+void weir_news_add_mark(struct weir_news *news, struct weir_sink_mark mark)
 {
     const struct weir_sink_mark *known = weir_news_mark(news, mark.vertex);
     if (known != NULL) {
@@ -52,7 +52,7 @@ void weir_news_add_mark(struct weir_ckpt_news *news, struct weir_sink_mark mark)
     news->marks[news->nmarks++] = mark;
 }
 
-void weir_news_add_part(struct weir_ckpt_news *sum, const struct weir_ckpt_news *part)
+void weir_news_add_part(struct weir_news *sum, const struct weir_news *part)
 {
     weir_news_limit_wholeness(sum, part->wholeness);
     for (size_t i = 0; i < part->nnotes; i++) {
@@ -80,7 +80,7 @@ static bool moves(const struct weir_sink_mark *mark, const struct weir_sink_mark
     return clock_went_back || (uint64_t)occasion.began_ms - (uint64_t)old->began_ms >= (uint64_t)mark->interval_ms;
 }
 
-void weir_news_close(struct weir_ckpt_news *sum, const struct weir_ckpt_news *before, struct weir_news_occasion occasion)
+void weir_news_close(struct weir_news *sum, const struct weir_news *before, struct weir_news_occasion occasion)
 {
     sum->checkpoint = occasion.checkpoint;
     struct weir_slice position = sum->nmarks > 0 ? weir_news_position(sum, arena_of(sum)) : weir_slice(NULL, 0);
@@ -102,7 +102,7 @@ void weir_news_close(struct weir_ckpt_news *sum, const struct weir_ckpt_news *be
     }
 }
 
-const struct weir_source_note *weir_news_note(const struct weir_ckpt_news *news, uint32_t vertex, uint32_t subtask)
+const struct weir_source_note *weir_news_note(const struct weir_news *news, uint32_t vertex, uint32_t subtask)
 {
     for (size_t i = 0; i < news->nnotes; i++) {
         if (news->notes[i].vertex == vertex && news->notes[i].subtask == subtask) {
@@ -112,7 +112,7 @@ const struct weir_source_note *weir_news_note(const struct weir_ckpt_news *news,
     return NULL;
 }
 
-const struct weir_sink_mark *weir_news_mark(const struct weir_ckpt_news *news, uint32_t vertex)
+const struct weir_sink_mark *weir_news_mark(const struct weir_news *news, uint32_t vertex)
 {
     for (size_t i = 0; i < news->nmarks; i++) {
         if (news->marks[i].vertex == vertex) {
@@ -122,7 +122,7 @@ const struct weir_sink_mark *weir_news_mark(const struct weir_ckpt_news *news, u
     return NULL;
 }
 
-struct weir_slice weir_news_position(const struct weir_ckpt_news *news, struct weir_arena *arena)
+struct weir_slice weir_news_position(const struct weir_news *news, struct weir_arena *arena)
 {
     struct weir_buf text = {0};
     for (size_t i = 0; i < news->nnotes; i++) {

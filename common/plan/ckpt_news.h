@@ -46,7 +46,7 @@ struct weir_sink_mark {
 };
 
 /* {0} is empty. It owns all that its members point to. */
-struct weir_ckpt_news {
+struct weir_news {
     uint64_t checkpoint; /* 0 in a task's part, and if there are no news */
     enum weir_wholeness wholeness;
     struct weir_source_note *notes;
@@ -55,19 +55,19 @@ struct weir_ckpt_news {
     struct weir_arena *arena;
 };
 
-void weir_news_fini(struct weir_ckpt_news *news);
+void weir_news_fini(struct weir_news *news);
 
 /* True if there is a note or a mark. No task asks for the news otherwise. */
-bool weir_news_has_readers(const struct weir_ckpt_news *news);
+bool weir_news_has_readers(const struct weir_news *news);
 
 /* Makes the checkpoint no more whole than `wholeness` (NEWS-1). */
-void weir_news_limit_wholeness(struct weir_ckpt_news *news, enum weir_wholeness wholeness);
+void weir_news_limit_wholeness(struct weir_news *news, enum weir_wholeness wholeness);
 
 /* Both add a copy. A second mark of a vertex only adds its is_short_of_room to the first. */
-void weir_news_add_note(struct weir_ckpt_news *news, struct weir_source_note note);
-void weir_news_add_mark(struct weir_ckpt_news *news, struct weir_sink_mark mark);
+void weir_news_add_note(struct weir_news *news, struct weir_source_note note);
+void weir_news_add_mark(struct weir_news *news, struct weir_sink_mark mark);
 
-void weir_news_add_part(struct weir_ckpt_news *sum, const struct weir_ckpt_news *part);
+void weir_news_add_part(struct weir_news *sum, const struct weir_news *part);
 
 /* What the leader knows of the checkpoint whose parts it has joined. */
 struct weir_news_occasion {
@@ -78,13 +78,13 @@ struct weir_news_occasion {
 };
 
 /* After the last part: moves the marks, or takes them over from `before`, the news of the previous commit. */
-void weir_news_close(struct weir_ckpt_news *sum, const struct weir_ckpt_news *before, struct weir_news_occasion occasion);
+void weir_news_close(struct weir_news *sum, const struct weir_news *before, struct weir_news_occasion occasion);
 
 /* Borrowed; NULL if there is none. */
-const struct weir_source_note *weir_news_note(const struct weir_ckpt_news *news, uint32_t vertex, uint32_t subtask);
-const struct weir_sink_mark *weir_news_mark(const struct weir_ckpt_news *news, uint32_t vertex);
+const struct weir_source_note *weir_news_note(const struct weir_news *news, uint32_t vertex, uint32_t subtask);
+const struct weir_sink_mark *weir_news_mark(const struct weir_news *news, uint32_t vertex);
 
 /* The positions of all notes, separated by "; ". The text lies in `arena`. */
-struct weir_slice weir_news_position(const struct weir_ckpt_news *news, struct weir_arena *arena);
+struct weir_slice weir_news_position(const struct weir_news *news, struct weir_arena *arena);
 
 #endif

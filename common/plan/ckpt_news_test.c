@@ -14,14 +14,14 @@ struct step {
 };
 
 /* Makes *news those of the next checkpoint of a job with two subtasks at the source and two at the sink. */
-static void commit(struct weir_ckpt_news *news, const struct step *step)
+static void commit(struct weir_news *news, const struct step *step)
 {
     uint64_t checkpoint = news->checkpoint + 1;
     char position[32];
     (void)snprintf(position, sizeof(position), "at %llu", (unsigned long long)checkpoint);
-    struct weir_ckpt_news sum = {0};
+    struct weir_news sum = {0};
     for (uint32_t subtask = 0; subtask < 2; subtask++) {
-        struct weir_ckpt_news part = {.wholeness = subtask == 0 ? step->wholeness : WEIR_WHOLE};
+        struct weir_news part = {.wholeness = subtask == 0 ? step->wholeness : WEIR_WHOLE};
         weir_news_add_note(&part, (struct weir_source_note){SOURCE, subtask, weir_slice_str(subtask == 0 ? "log" : "ranges"),
                                                             weir_slice_str(subtask == 0 ? position : "")});
         weir_news_add_mark(&part, (struct weir_sink_mark){.vertex = SINK, .interval_ms = INTERVAL_MS,
@@ -52,7 +52,7 @@ START_TEST(marks_move_by_the_rules)
         {500, WEIR_WHOLE, .marked = 12, .is_whole = true},
         {600, WEIR_WHOLE_SOON, .ends_job = true, .marked = 13},
     };
-    struct weir_ckpt_news news = {0};
+    struct weir_news news = {0};
     for (size_t i = 0; i < sizeof(steps) / sizeof(steps[0]); i++) {
         commit(&news, &steps[i]);
         const struct weir_sink_mark *mark = weir_news_mark(&news, SINK);
@@ -69,7 +69,7 @@ END_TEST
 
 START_TEST(each_subtask_has_its_own_note)
 {
-    struct weir_ckpt_news news = {0};
+    struct weir_news news = {0};
     ck_assert(!weir_news_has_readers(&news));
     commit(&news, &(struct step){0});
     ck_assert(weir_news_has_readers(&news));

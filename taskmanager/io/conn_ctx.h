@@ -41,8 +41,8 @@ struct weir_conn_ctx {
     /* Both are NULL in a job without checkpoints, and below WEIR_LEVEL_0_8. `news` are those of the newest
      * committed checkpoint that the task has restored or heard of; they change between two calls. A sink
      * adds to `told_news` in `prepare`, and a source in `tell_news`. */
-    const struct weir_ckpt_news *news;
-    struct weir_ckpt_news *told_news;
+    const struct weir_news *news;
+    struct weir_news *told_news;
     const char *uid;                 /* of the operator: stable across attempts, unique in the job */
     uint32_t attempt;
     /* When the attempt began, in microseconds since 1970. It is above that of every earlier attempt

@@ -18,7 +18,7 @@ struct weir_task_books {
     struct weir_tally received;
     struct weir_books stored, reported; /* of the barrier in the chain; they differ only in their splits */
     struct weir_buf stored_bytes, reported_bytes;
-    struct weir_ckpt_news heard;
+    struct weir_news heard;
 };
 
 struct weir_task_books *weir_task_books_create(struct weir_conn_ctx *conn, uint64_t restored)
@@ -116,7 +116,7 @@ void weir_task_books_begin_here(struct weir_task_books *books, const struct weir
 
 void weir_task_books_hear_news(struct weir_task_books *books, struct weir_slice bytes)
 {
-    struct weir_ckpt_news news;
+    struct weir_news news;
     struct weir_error ignored; /* NEWS-2 */
     if (books == NULL || weir_news_decode(bytes, &news, &ignored) != WEIR_OK) {
         return;

@@ -12,6 +12,7 @@
 #include "common/plan/table_facts.h"
 #include "common/sql/sql_problems.h"
 
+struct weir_catalog_hooks;
 struct weir_sql_options;
 struct weir_url_scheme;
 
@@ -63,6 +64,9 @@ struct weir_table_hooks {
     /* One connector reads the files that a string names, as in FROM 'orders.csv'. It writes the
      * options for them, and returns their number, at most WEIR_TABLE_FILE_OPTIONS_MAX. */
     uint32_t (*put_file_options)(const char *text, struct weir_arena *arena, struct weir_option *out_options);
+
+    /* CREATE CATALOG takes the connector as a type (catalog_hooks.h). */
+    const struct weir_catalog_hooks *catalog;
 
     /* Returns what EXPLAIN shows as the source's reader. config may be NULL. */
     const char *(*explain_reader)(const struct weir_table_spec *table, const struct weir_config *config, struct weir_arena *arena);

@@ -22,6 +22,7 @@ struct weir_connector {
     const struct weir_lookup_vtable *lookup;
     const struct weir_predict_vtable *predict;
     const struct weir_query_vtable *query;
+    const struct weir_catalog_vtable *catalog; /* outside_catalog.h; may be NULL */
     weir_look_fn *look; /* for tables that no adapter's client opens; may be NULL */
     weir_describe_fn *describe; /* finds the columns of a table that has none; may be NULL */
     weir_measure_fn *measure;   /* may be NULL */

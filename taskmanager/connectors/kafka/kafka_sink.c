@@ -19,6 +19,7 @@
 #include "common/base/config.h"
 #include "common/catalog/connector_desc.h"
 #include "taskmanager/connectors/kafka/kafka.h"
+#include "taskmanager/connectors/kafka/kafka_drain_watch.h"
 #include "taskmanager/connectors/kafka/kafka_encode.h"
 #include "taskmanager/connectors/kafka/kafka_look.h"
 #include "taskmanager/connectors/kafka/kafka_produce.h"
@@ -40,6 +41,7 @@ struct kafka_sink {
     struct weir_kafka_encoder *encoder;
     struct weir_kafka_produce *produce; /* KAFKASINK-1, else NULL */
     struct weir_sink_log *log;         /* KAFKASINK-2, else NULL */
+    struct weir_kafka_drain_watch *watch; /* of that log */
     struct weir_client *look;          /* NULL once the brokers have answered */
     size_t charged_bytes;
 
@@ -245,6 +247,7 @@ static void destroy(struct weir_sink *base)
     weir__kafka_survey_destroy(sink->survey);
     weir__kafka_produce_destroy(sink->produce);
     weir_sink_log_destroy(sink->log);
+    weir__kafka_drain_watch_destroy(sink->watch);
     weir__kafka_encoder_destroy(sink->encoder);
     weir_mem_uncharge(sink->ctx->mem, sink->charged_bytes);
     weir_buf_fini(&sink->log_bytes);
@@ -262,9 +265,11 @@ static enum weir_rc open_log(struct kafka_sink *sink, struct weir_error *err)
     const char *size = weir_connector_option(table, "sink.log.bytes.max");
     int64_t bytes_max = 0;
     struct weir_drain_target *target = NULL;
-    enum weir_rc rc = weir_config_parse_bytes(weir_slice_str(size), &bytes_max, err);
-    rc = rc != WEIR_OK ? rc : weir__kafka_txn_create(sink->ctx, &target, err);
-    return rc != WEIR_OK ? rc : weir_sink_log_create(sink->ctx, (uint64_t)bytes_max, target, &sink->log, err);
+    if (weir_config_parse_bytes(weir_slice_str(size), &bytes_max, err) != WEIR_OK || weir__kafka_txn_create(sink->ctx, &target, err) != WEIR_OK) {
+        return err->rc;
+    }
+    sink->watch = weir__kafka_drain_watch_create(sink->ctx, &target);
+    return weir_sink_log_create(sink->ctx, (uint64_t)bytes_max, target, &sink->log, err);
 }
 
 static enum weir_rc open_output(struct kafka_sink *sink, struct weir_error *err)
@@ -388,6 +393,9 @@ static enum weir_rc attend(struct weir_sink *base, struct weir_error *err)
     if (sink->look != NULL && !weir_client_is_opening(sink->look)) {
         weir_client_destroy(sink->look);
         sink->look = NULL;
+    }
+    if (sink->watch != NULL && weir__kafka_drain_watch_check(sink->watch, sink->survey, err) != WEIR_OK) {
+        return err->rc;
     }
     enum weir_rc rc = sink->ctx->drain_only ? WEIR_OK : weir__kafka_encoder_read_schemas(sink->encoder, err);
     return rc == WEIR_AGAIN ? WEIR_OK : rc;

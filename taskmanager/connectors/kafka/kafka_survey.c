@@ -10,6 +10,7 @@ enum {
     LIMITS_TRIES = 3,
     LIMITS_BACKOFF_MS = 200,
     REPEAT_MS_MIN = 1000,
+    PROBE_MS = 5000, /* between the questions of weir__kafka_survey_probe */
 };
 
 /* One question. Whoever leaves it last frees it: the survey or the thread. */
@@ -32,6 +33,9 @@ struct weir_kafka_survey {
     rd_kafka_conf_t *conf; /* each client takes a copy */
     int64_t patience_ms;   /* what is left of it */
     int64_t repeat_ms, ask_at_ms;
+    int64_t asked_ms;            /* the newest question */
+    int64_t answer_asked_ms;     /* the newest question that is over */
+    struct weir_error unreached; /* why that one has not reached the topic; OK if it has */
     struct question *question; /* under way, or NULL */
     struct weir_kafka_facts facts;
     enum weir_rc rc;       /* what poll says */
@@ -124,6 +128,8 @@ static void note_failure(struct weir_kafka_survey *survey, const struct weir_err
 
 static void take_answer(struct weir_kafka_survey *survey, const struct question *question)
 {
+    survey->answer_asked_ms = survey->asked_ms;
+    survey->unreached = question->partitions == 0 ? question->err : (struct weir_error){0};
     if (question->partitions == 0) {
         survey->patience_ms -= PARTITIONS_MS;
         note_failure(survey, &question->err, question->rc == WEIR_EXTERNAL && survey->patience_ms > 0);
@@ -150,6 +156,7 @@ enum weir_rc weir__kafka_survey_poll(struct weir_kafka_survey *survey, struct we
     }
     if (survey->question == NULL && (survey->rc == WEIR_AGAIN || now_ms >= survey->ask_at_ms)) {
         struct weir_error why;
+        survey->asked_ms = now_ms;
         survey->ask_at_ms = now_ms + survey->repeat_ms;
         if (start_question(survey, &why) != WEIR_OK) {
             note_failure(survey, &why, false);
@@ -160,6 +167,21 @@ enum weir_rc weir__kafka_survey_poll(struct weir_kafka_survey *survey, struct we
         *err = survey->err;
     }
     return survey->rc;
+}
+
+enum weir_rc weir__kafka_survey_probe(struct weir_kafka_survey *survey, int64_t since_ms, struct weir_error *err)
+{
+    struct weir_kafka_facts facts;
+    if (survey->asked_ms + PROBE_MS < survey->ask_at_ms) {
+        survey->ask_at_ms = survey->asked_ms + PROBE_MS;
+    }
+    enum weir_rc rc = weir__kafka_survey_poll(survey, &facts, err);
+    (void)rc; /* the sink meets that error when it writes */
+    if (survey->answer_asked_ms < since_ms) {
+        return WEIR_OK;
+    }
+    *err = survey->unreached;
+    return err->rc;
 }
 
 bool weir__kafka_survey_stalled(const struct weir_kafka_survey *survey, struct weir_error *out_why)

@@ -4,7 +4,7 @@
  * Each question is asked by a thread and a client that live for it alone. So brokers that do not
  * answer hold up neither a pool that other jobs need nor the end of the task. A topic's settings can
  * change, so the question is repeated in the background: every WEIR_KAFKA_SURVEY_MS, or every
- * properties.metadata.max.age.ms if that is less. A repetition that fails changes nothing.
+ * properties.metadata.max.age.ms if that is less. A repetition that fails changes no fact.
  *
  * All calls on the task's thread; none waits for a broker.
  */
@@ -38,6 +38,10 @@ void weir__kafka_survey_destroy(struct weir_kafka_survey *survey);
  * stays until a repetition succeeds. */
 enum weir_rc weir__kafka_survey_poll(struct weir_kafka_survey *survey, struct weir_kafka_facts *out_facts,
                                      struct weir_error *err) WEIR_CHECKED;
+
+/* For a sink that gets nothing through: repeats the question every few seconds. Returns the error of
+ * the newest answer if that was asked for at since_ms or later, else OK. */
+enum weir_rc weir__kafka_survey_probe(struct weir_kafka_survey *survey, int64_t since_ms, struct weir_error *err) WEIR_CHECKED;
 
 /* True if poll says AGAIN after a question that no broker answered; out_why is that question's error. */
 bool weir__kafka_survey_stalled(const struct weir_kafka_survey *survey, struct weir_error *out_why);

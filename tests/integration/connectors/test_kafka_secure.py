@@ -3,7 +3,9 @@
 import base64
 import http.server
 import json
+import os
 import pathlib
+import signal
 import socketserver
 import struct
 import subprocess
@@ -309,6 +311,47 @@ class Secure(Scripts, unittest.TestCase):
             why = self.cluster.get(f"/jobs/{job}/exceptions")["root-exception"]
             self.assertIn("invalid credentials", why)
             self.check_no_secret(why)
+
+    def start_exact_numbers(self, name: str, properties: dict[str, str]) -> tuple[str, kafka.Reader]:
+        """A job that writes rising numbers exactly once, through brief sessions. The first have arrived."""
+        topic = self.broker.topic(name)
+        sink = self.secure_table("u", topic, "BRIEF", {**self.trust(), **properties}, {
+            "sink.delivery-guarantee": "exactly-once", "scan.startup.mode": None, "properties.fetch.max.wait.ms": None})
+        job = self.run_script("SET 'execution.checkpointing.interval' = '200 ms';"
+                              "CREATE TABLE t (n BIGINT) WITH ('connector' = 'datagen', 'rows-per-second' = '20', 'fields.n.kind' = 'sequence',"
+                              f"'fields.n.start' = '0', 'fields.n.end' = '999999'); {sink} INSERT INTO u SELECT n FROM t;", "-d")
+        reader = kafka.Reader(self.broker, topic, self.cluster.folder)
+        self.addCleanup(reader.close)
+        reader.wait(lambda records: len(records) > 0, "the first row")
+        return job, reader
+
+    def check_numbers_go_on(self, reader: kafka.Reader) -> None:
+        wanted = set(range(len(reader.records()) + 100))
+        records = reader.wait(lambda records: wanted <= {json.loads(record[4])["n"] for record in records}, "further rows, without a gap")
+        self.assertEqual(len({record[4] for record in records}), len(records))
+
+    def test_an_exactly_once_sink_takes_up_a_new_password(self) -> None:
+        secret = self.cluster.write("password", PASSWORD)
+        self.broker.set_password("dora", "SCRAM-SHA-256", PASSWORD)
+        properties = login("SCRAM-SHA-256", user="dora")
+        properties["sasl.jaas.config"] = properties["sasl.jaas.config"].replace("env:PASSWORD", f"file:{secret}")
+        job, reader = self.start_exact_numbers("rotated", properties)
+        secret.write_text(WRONG)
+        self.broker.set_password("dora", "SCRAM-SHA-256", WRONG)
+        wait_for(lambda: "invalid credentials" in json.dumps(self.cluster.get(f"/jobs/{job}/exceptions")), "a restart for the login", 60)
+        self.check_numbers_go_on(reader)
+        self.check_no_secret()
+
+    def test_an_exactly_once_sink_says_that_it_gets_nothing_through(self) -> None:
+        job, reader = self.start_exact_numbers("stuck", login("PLAIN"))
+        pid = int((self.broker.folder / "broker.pid").read_text())
+        os.kill(pid, signal.SIGSTOP)
+        try:
+            wait_for(lambda: "the server of the table u" in self.cluster.weir("why", job).stdout, "a diagnosis", 60)
+        finally:
+            os.kill(pid, signal.SIGCONT)
+        self.check_numbers_go_on(reader)
+        wait_for(lambda: "the server of the table u" not in self.cluster.weir("why", job).stdout, "the end of the diagnosis", 60)
 
     def test_a_running_job_outlasts_a_wrong_certificate(self):
         topic = self.topic_with_a_row("outlasted")

@@ -847,6 +847,14 @@ enum weir_rc weir__kafka_survey_poll(struct weir_kafka_survey *survey, struct we
     return WEIR_OK;
 }
 
+enum weir_rc weir__kafka_survey_probe(struct weir_kafka_survey *survey, int64_t since_ms, struct weir_error *err)
+{
+    (void)survey;
+    (void)since_ms;
+    (void)err;
+    return WEIR_OK;
+}
+
 bool weir__kafka_survey_stalled(const struct weir_kafka_survey *survey, struct weir_error *out_why)
 {
     (void)survey;

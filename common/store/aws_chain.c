@@ -13,6 +13,7 @@
 #define LETTERS_AND_DIGITS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
 #define SPACES " \t\r\n"
 #define FORM_HEADER "Content-Type: application/x-www-form-urlencoded"
+#define TOKEN_PATH "/latest/api/token"
 #define ROLES_PATH "/latest/meta-data/iam/security-credentials/"
 
 enum { STS_TIMEOUT_MS = 10000, CONTAINER_TIMEOUT_MS = 5000, INSTANCE_TIMEOUT_S = 2, INSTANCE_TIMEOUT_S_MAX = 60, CODE_BYTES_MAX = 40 };
@@ -37,6 +38,7 @@ struct weir_aws_chain {
     struct role roles[WEIR_AWS_ROLES_MAX]; /* still to be assumed, the last one first */
     uint32_t nroles;
     const char *instance_url, *instance_header;
+    bool has_asked_twice; /* for the instance's token */
     struct weir_aws_keys keys;
 };
 
@@ -361,6 +363,10 @@ static enum weir_rc on_instance_role(struct weir_aws_chain *chain, const struct 
 
 static enum weir_rc on_instance_token(struct weir_aws_chain *chain, const struct weir_aws_reply *reply, struct weir_error *err)
 {
+    if (reply->failure != NULL && reply->failure->rc == WEIR_TIMEOUT && !chain->has_asked_twice) {
+        chain->has_asked_twice = true; /* one slow answer does not prove that this is no instance */
+        return ask_instance(chain, "PUT", TOKEN_PATH, on_instance_token);
+    }
     if (reply->failure != NULL) {
         return find_nothing("no instance's metadata service answers (a container on EC2 needs a hop limit of 2)", err);
     }
@@ -386,7 +392,7 @@ static enum weir_rc use_instance(struct weir_aws_chain *chain, struct weir_error
     chain->source = "the instance's role";
     chain->instance_url = weir_arena_strndup(chain->arena, url, strlen(url) - (url[strlen(url) - 1] == '/'));
     chain->instance_header = "X-aws-ec2-metadata-token-ttl-seconds: 300";
-    return ask_instance(chain, "PUT", "/latest/api/token", on_instance_token);
+    return ask_instance(chain, "PUT", TOKEN_PATH, on_instance_token);
 }
 
 /* --- profiles --- */

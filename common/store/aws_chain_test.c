@@ -156,12 +156,33 @@ START_TEST(the_first_source_that_is_set_up_decides)
 }
 END_TEST
 
+START_TEST(a_slow_metadata_service_is_asked_once_more)
+{
+    const char *environment[] = {NULL};
+    const struct weir_aws_identity identity = {.source = WEIR_AWS_AUTO};
+    const struct weir_error missing = {WEIR_NOT_FOUND, "it is not there"}, slow = {WEIR_TIMEOUT, "no answer in time"};
+    struct weir_aws_chain *chain = weir_aws_chain_create(&identity, environment);
+    struct weir_aws_reply reply = {0};
+    struct weir_error err;
+    enum weir_rc rc;
+    for (int slow_answers = _i; (rc = weir_aws_chain_step(chain, &reply, &err)) == WEIR_AGAIN;) {
+        const struct weir_aws_need *need = weir_aws_chain_need(chain);
+        const char *body = serve(&(struct story){0}, need, &reply.status);
+        reply.failure = body == NULL ? &missing : slow_answers-- > 0 ? &slow : NULL;
+        reply.body = weir_slice_str(body != NULL ? body : "");
+    }
+    ck_assert_int_eq(rc, _i < 2 ? WEIR_OK : WEIR_NOT_FOUND);
+    weir_aws_chain_destroy(chain);
+}
+END_TEST
+
 Suite *aws_chain_suite(void);
 Suite *aws_chain_suite(void)
 {
     Suite *suite = suite_create("aws_chain");
     TCase *tc = tcase_create("all");
     tcase_add_loop_test(tc, the_first_source_that_is_set_up_decides, 0, sizeof(stories) / sizeof(stories[0]));
+    tcase_add_loop_test(tc, a_slow_metadata_service_is_asked_once_more, 1, 3);
     suite_add_tcase(suite, tc);
     return suite;
 }

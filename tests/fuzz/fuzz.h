@@ -27,7 +27,7 @@ struct weir_fuzz_target {
     void (*seed)(void *state, weir_fuzz_seed_fn *add, void *ctx);
 };
 
-extern const struct weir_fuzz_target weir_fuzz_dashboard, weir_fuzz_testfile, weir_fuzz_sample, weir_fuzz_history;
+extern const struct weir_fuzz_target weir_fuzz_dashboard, weir_fuzz_testfile, weir_fuzz_sample, weir_fuzz_history, weir_fuzz_aws;
 extern const struct weir_fuzz_target weir_fuzz_json, weir_fuzz_jobfile, weir_fuzz_expr, weir_fuzz_frames, weir_fuzz_control, weir_fuzz_plan,
     weir_fuzz_savepoint, weir_fuzz_objects,
     weir_fuzz_avro, weir_fuzz_debezium, weir_fuzz_protobuf,

@@ -33,7 +33,7 @@ enum { INPUT_MS_DEFAULT = 5000, STUCK_FACTOR = 12, GROWTH_RUNS = 4, TARGETS_MAX 
 
 static const struct weir_fuzz_target *const targets[] = {&weir_fuzz_json,       &weir_fuzz_jobfile,    &weir_fuzz_expr, &weir_fuzz_frames,
                                                          &weir_fuzz_savepoint, &weir_fuzz_objects, &weir_fuzz_dashboard, &weir_fuzz_testfile, &weir_fuzz_sample,
-                                                         &weir_fuzz_history,
+                                                         &weir_fuzz_history,    &weir_fuzz_aws,
                                                          &weir_fuzz_control,    &weir_fuzz_plan,       &weir_fuzz_log,  &weir_fuzz_raft,
                                                          &weir_fuzz_raft_store, &weir_fuzz_checkpoint, &weir_fuzz_rest, &weir_fuzz_tls,
                                                          &weir_fuzz_avro,       &weir_fuzz_debezium,   &weir_fuzz_protobuf,

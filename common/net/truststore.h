@@ -6,7 +6,7 @@
  * for. It is Debian's if none can be read. */
 const char *weir_truststore_of_system(void);
 
-/* The PEM file of further authorities that SSL_CERT_FILE names, or NULL if none can be read. */
+/* The PEM file of further authorities that SSL_CERT_FILE names, or NULL if it has none or cannot be read. */
 const char *weir_truststore_of_environment(void);
 
 /* Makes an easy handle of libcurl trust only the authorities in `path`. With NULL it trusts those of the

@@ -7,6 +7,7 @@
 #include "common/base/config_warning.h"
 #include "common/base/mem.h"
 #include "common/fs/folders.h"
+#include "common/net/http_proxy.h"
 #include "common/net/own_address.h"
 #include "common/plan/alert_limits.h"
 
@@ -98,6 +99,9 @@ static enum weir_rc config_command(const struct weir_options *options, struct we
     }
     if (rc == WEIR_OK && !show) {
         rc = weir_alert_settings_check(config, err);
+    }
+    if (rc == WEIR_OK && !show) {
+        rc = weir_http_proxy_check(config, err);
     }
     if (rc == WEIR_OK && !show) {
         rc = weir_config_check_code_guards(config, true, err);

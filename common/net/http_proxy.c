@@ -2,7 +2,6 @@
 
 #include "common/base/assert.h"
 #include "common/base/buf.h"
-#include "common/base/config.h"
 #include "common/base/mem.h"
 #include "common/runtime/process_config.h"
 
@@ -54,9 +53,8 @@ enum weir_rc weir_http_proxy_read_bypass(const char *text, char **out_bypass, st
     return WEIR_OK;
 }
 
-enum weir_rc weir_http_proxy_init(struct weir_http_proxy *proxy, struct weir_error *err)
+static enum weir_rc read_settings(const struct weir_config *config, struct weir_http_proxy *proxy, struct weir_error *err)
 {
-    const struct weir_config *config = weir_process_config();
     *proxy = (struct weir_http_proxy){0};
     if (config == NULL) {
         return WEIR_OK;
@@ -81,6 +79,19 @@ enum weir_rc weir_http_proxy_init(struct weir_http_proxy *proxy, struct weir_err
         return err->rc;
     }
     return WEIR_OK;
+}
+
+enum weir_rc weir_http_proxy_init(struct weir_http_proxy *proxy, struct weir_error *err)
+{
+    return read_settings(weir_process_config(), proxy, err);
+}
+
+enum weir_rc weir_http_proxy_check(const struct weir_config *config, struct weir_error *err)
+{
+    struct weir_http_proxy proxy;
+    enum weir_rc rc = read_settings(config, &proxy, err);
+    weir_http_proxy_fini(&proxy);
+    return rc == WEIR_INVALID ? rc : WEIR_OK;
 }
 
 void weir_http_proxy_fini(struct weir_http_proxy *proxy)

@@ -5,7 +5,7 @@
 #ifndef WEIR_COMMON_NET_HTTP_PROXY_H
 #define WEIR_COMMON_NET_HTTP_PROXY_H
 
-#include "common/base/error.h"
+#include "common/base/config.h"
 
 /* {0} stands for no proxy. */
 struct weir_http_proxy {
@@ -16,6 +16,9 @@ struct weir_http_proxy {
  * REFUSED: that file cannot be read. INVALID. No message has the URL. */
 enum weir_rc weir_http_proxy_init(struct weir_http_proxy *proxy, struct weir_error *err) WEIR_CHECKED;
 void weir_http_proxy_fini(struct weir_http_proxy *proxy);
+
+/* For a daemon's start. INVALID as above; a file that cannot be read now is no error. */
+enum weir_rc weir_http_proxy_check(const struct weir_config *config, struct weir_error *err) WEIR_CHECKED;
 
 /* Turns a list of hosts into libcurl's form, which the caller frees. It may be written as for Java,
  * as in `*.example.com|localhost`. INVALID: it has an entry that would never match. */

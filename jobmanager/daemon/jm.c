@@ -9,6 +9,7 @@
 #include "common/base/local_mode.h"
 #include "common/base/mem.h"
 #include "common/net/address.h"
+#include "common/net/http_proxy.h"
 #include "common/net/own_address.h"
 #include "common/runtime/notify.h"
 #include "jobmanager/daemon/jm_internal.h"
@@ -356,6 +357,7 @@ enum weir_rc weir_jm_create(const struct weir_jm_options *options, struct weir_j
     enum weir_rc rc = weir_config_check(options->config, err);
     rc = rc == WEIR_OK ? weir_config_check_code_guards(options->config, true, err) : rc;
     rc = rc == WEIR_OK ? check_machine(options, err) : rc;
+    rc = rc == WEIR_OK ? weir_http_proxy_check(options->config, err) : rc;
     if (rc != WEIR_OK) {
         return rc;
     }

@@ -6,6 +6,7 @@
 #include "common/base/rand.h"
 #include "common/fs/fs_local.h"
 #include "common/net/address.h"
+#include "common/net/http_proxy.h"
 #include "common/net/own_address.h"
 #include "common/runtime/notify.h"
 #include "common/runtime/pool.h"
@@ -799,6 +800,7 @@ enum weir_rc weir_tm_create(const struct weir_config *config, struct weir_machin
     enum weir_rc rc = weir_config_check(config, err);
     rc = rc != WEIR_OK ? rc : weir_config_check_code_guards(config, false, err);
     rc = rc != WEIR_OK ? rc : check_address(config, err);
+    rc = rc != WEIR_OK ? rc : weir_http_proxy_check(config, err);
     if (rc != WEIR_OK) {
         return rc;
     }

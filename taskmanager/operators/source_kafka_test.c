@@ -342,7 +342,8 @@ static void refuse_split(void *ctx, struct weir_split split)
 START_TEST(a_leader_that_cannot_be_reached_is_named_by_its_advertised_address)
 {
     const char *second = strchr(rd_kafka_mock_cluster_bootstraps(rig.cluster), ',') + 1;
-    ck_assert_int_eq(rd_kafka_mock_broker_set_down(rig.cluster, 2), 0);
+    /* Newer mocks would leave a broker that is down out of their metadata. */
+    ck_assert_int_eq(rd_kafka_mock_broker_set_rtt(rig.cluster, 2, 10 * TIMEOUT_MS), 0);
     set_option("scan.startup.mode", "earliest-offset");
     for (int64_t timeout_ms = 500; strstr(rig.err.text, "advertise") == NULL && timeout_ms < TIMEOUT_MS; timeout_ms *= 2) {
         ck_assert_int_eq(weir__kafka_splits_list(&rig.kit.table, timeout_ms, refuse_split, NULL, &rig.err), WEIR_EXTERNAL);

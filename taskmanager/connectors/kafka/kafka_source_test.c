@@ -36,6 +36,7 @@ static void choose_librdkafka(void)
 struct stand {
     struct weir_config *config;
     struct conn_kit kit;
+    rd_kafka_t *owner; /* of the mock; it connects to nobody, so it cannot see the versions change */
     rd_kafka_t *producer;
     rd_kafka_mock_cluster_t *cluster;
     int event;
@@ -62,17 +63,22 @@ static void stand_make(struct stand *stand, uint32_t partitions, const char *con
     char text[512];
     memset(stand, 0, sizeof(*stand));
     rd_kafka_conf_t *conf = rd_kafka_conf_new();
-    ck_assert_int_eq(rd_kafka_conf_set(conf, "linger.ms", "1", text, sizeof(text)), RD_KAFKA_CONF_OK);
-    ck_assert_int_eq(rd_kafka_conf_set(conf, "test.mock.num.brokers", "1", text, sizeof(text)), RD_KAFKA_CONF_OK);
-    stand->producer = rd_kafka_new(RD_KAFKA_PRODUCER, conf, text, sizeof(text));
-    ck_assert_msg(stand->producer != NULL, "%s", text);
-    stand->cluster = rd_kafka_handle_mock_cluster(stand->producer);
+    ck_assert_int_eq(rd_kafka_conf_set(conf, "log_level", "4", text, sizeof(text)), RD_KAFKA_CONF_OK);
+    stand->owner = rd_kafka_new(RD_KAFKA_PRODUCER, conf, text, sizeof(text));
+    ck_assert_msg(stand->owner != NULL, "%s", text);
+    stand->cluster = rd_kafka_mock_cluster_new(stand->owner, 1);
     ck_assert_ptr_nonnull(stand->cluster);
     if (reads_itself && rd_kafka_version() >= 0x02010000) {
         /* From version 9 on the mock's answers to Metadata end with their tagged fields twice, which Weir's reader refuses. */
         ck_assert_int_eq(rd_kafka_mock_set_apiversion(stand->cluster, 3 /* Metadata */, 0, 8), RD_KAFKA_RESP_ERR_NO_ERROR);
     }
     ck_assert_int_eq(rd_kafka_mock_topic_create(stand->cluster, "topic", (int)partitions, 1), RD_KAFKA_RESP_ERR_NO_ERROR);
+    conf = rd_kafka_conf_new();
+    ck_assert_int_eq(rd_kafka_conf_set(conf, "linger.ms", "1", text, sizeof(text)), RD_KAFKA_CONF_OK);
+    ck_assert_int_eq(rd_kafka_conf_set(conf, "bootstrap.servers", rd_kafka_mock_cluster_bootstraps(stand->cluster), text, sizeof(text)),
+                     RD_KAFKA_CONF_OK);
+    stand->producer = rd_kafka_new(RD_KAFKA_PRODUCER, conf, text, sizeof(text));
+    ck_assert_msg(stand->producer != NULL, "%s", text);
     conn_kit_init(&stand->kit, "kafka", columns, options);
     struct weir_table_spec *table = &stand->kit.table;
     stand->kit.options[table->noptions++] = (struct weir_option){.key = "topic", .value = "topic"};
@@ -103,6 +109,8 @@ static void stand_fini(struct stand *stand)
         weir_buf_fini(&stand->data[i]);
     }
     rd_kafka_destroy(stand->producer);
+    rd_kafka_mock_cluster_destroy(stand->cluster);
+    rd_kafka_destroy(stand->owner);
     conn_kit_fini(&stand->kit);
     weir_config_destroy(stand->config);
     ck_assert_int_eq(close(stand->event), 0);

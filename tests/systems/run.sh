@@ -42,7 +42,7 @@ clang13)
 aarch64)
     build_aarch64 weir-unit weir-slt
     export WEIR_BIN_DIR=$systems/run-aarch64
-    CK_DEFAULT_TIMEOUT=3000 "$WEIR_BIN_DIR/weir-unit" --no-simulators
+    CK_DEFAULT_TIMEOUT=100 CK_TIMEOUT_MULTIPLIER=30 "$WEIR_BIN_DIR/weir-unit" --no-simulators
     "$WEIR_BIN_DIR/weir-slt" --seed 1 tests/conformance/*.slt
     deploy/local/demo.sh
     ;;

@@ -25,6 +25,7 @@
 #include "common/store/store_dir.h"
 #include "proto/ckpt_codec.h"
 #include "taskmanager/io/client/room_notice.h"
+#include "taskmanager/io/exactly_once/sink_buffer.h"
 #include "taskmanager/io/exactly_once/sink_names.h"
 #include "taskmanager/io/exactly_once/sink_room.h"
 
@@ -41,13 +42,6 @@ _Static_assert(WEIR_DRAIN_RECORDS_MAX % BLOCK_RECORDS_MAX == 0 && WEIR_DRAIN_BYT
 
 enum job { WRITE, PREPARE, RESTORE };
 
-/* Records; ends count from the first byte. */
-struct rows {
-    struct weir_buf bytes;
-    uint32_t *ends;
-    size_t count, cap;
-};
-
 struct numbers {
     uint32_t *items;
     size_t len, cap;
@@ -63,7 +57,7 @@ struct weir_sink_log {
 
     /* The task's thread; of the book, `run` reads the segments and notes how they are shared. */
     struct weir__sink_book book;
-    struct rows fill;
+    struct weir__sink_buffer fill;
     struct numbers drained; /* own names to unlink with the next job */
     struct weir_shared_files drained_shared; /* the shared names of the same segments */
     struct weir_fs_space space;              /* of the disk, after the last job */
@@ -84,7 +78,7 @@ struct weir_sink_log {
 
     /* Handed over with the job in flight. */
     enum job job;
-    struct rows writing;
+    struct weir__sink_buffer writing;
     size_t written;         /* so many of them are in the file */
     bool sealed;            /* PREPARE: the open segment is whole and durable */
     bool again;             /* RESTORE: some may be linked already */
@@ -361,7 +355,7 @@ static void run(struct weir_work *work)
 
 static void charge(struct weir_sink_log *log, uint64_t drain_bytes)
 {
-    const struct rows *fill = &log->fill, *writing = &log->writing;
+    const struct weir__sink_buffer *fill = &log->fill, *writing = &log->writing;
     uint64_t held = drain_bytes + fill->bytes.cap + writing->bytes.cap + (fill->cap + writing->cap) * sizeof(*fill->ends);
     if (held > log->charged_bytes) {
         weir_mem_charge(log->ctx->mem, held - log->charged_bytes);
@@ -374,7 +368,7 @@ static void charge(struct weir_sink_log *log, uint64_t drain_bytes)
 /* Hands what is filled to `run`. Nothing is in flight. */
 static void begin(struct weir_sink_log *log, enum job job)
 {
-    struct rows rows = log->writing;
+    struct weir__sink_buffer rows = log->writing;
     weir_buf_clear(&rows.bytes);
     rows.count = 0;
     log->writing = log->fill;
@@ -447,44 +441,12 @@ static void restored(struct weir_sink_log *log)
     log->begun = true;
 }
 
-static void fill_rows(struct rows *rows, struct weir_slice bytes, const uint32_t *ends, size_t count)
-{
-    uint32_t base = (uint32_t)rows->bytes.len;
-    weir_buf_put_slice(&rows->bytes, bytes);
-    rows->ends = weir_vec_grow(rows->ends, &rows->cap, sizeof(*rows->ends), rows->count + count);
-    uint32_t *to = rows->ends + rows->count;
-    for (size_t i = 0; i < count; i++) {
-        to[i] = base + ends[i];
-    }
-    rows->count += count;
-}
-
-/* What could not be written comes before what was filled meanwhile. */
-static void put_back(struct weir_sink_log *log)
-{
-    struct rows left = log->writing, newer = log->fill;
-    uint32_t cut = log->written == 0 ? 0 : left.ends[log->written - 1];
-    left.bytes.len -= cut;
-    left.count -= log->written;
-    if (cut > 0) {
-        memmove(left.bytes.data, left.bytes.data + cut, left.bytes.len);
-    }
-    for (size_t i = 0; i < left.count; i++) {
-        left.ends[i] = left.ends[i + log->written] - cut;
-    }
-    fill_rows(&left, weir_buf_slice(&newer.bytes), newer.ends, newer.count);
-    weir_buf_clear(&newer.bytes);
-    newer.count = 0;
-    log->fill = left;
-    log->writing = newer;
-}
-
 /* The job found no room (SEGMENT-4). */
 static void stall(struct weir_sink_log *log)
 {
     log->rc = WEIR_OK;
     log->why = log->err;
-    put_back(log);
+    weir__sink_buffer_put_back(&log->writing, log->written, &log->fill);
     sealed(log);
     if (!log->stalled) {
         log->stalled = true;
@@ -675,12 +637,6 @@ static void begin_new(struct weir_sink_log *log)
     }
 }
 
-static void rows_fini(struct rows *rows)
-{
-    weir_buf_fini(&rows->bytes);
-    weir_free(rows->ends);
-}
-
 /* What has an own name, or may have. */
 static char **own_paths(const struct weir_sink_log *log, size_t *out_count)
 {
@@ -720,8 +676,8 @@ void weir_sink_log_destroy(struct weir_sink_log *log)
         weir__drain_stop(log->drain, paths, count);
     }
     weir_mem_uncharge(log->ctx->mem, log->charged_bytes);
-    rows_fini(&log->fill);
-    rows_fini(&log->writing);
+    weir__sink_buffer_fini(&log->fill);
+    weir__sink_buffer_fini(&log->writing);
     weir_free(log->drained.items);
     weir_free(log->unlinking.items);
     weir_shared_files_fini(&log->drained_shared);
@@ -813,7 +769,7 @@ enum weir_rc weir_sink_log_append(struct weir_sink_log *log, struct weir_slice b
     if (rc != WEIR_OK) {
         return rc;
     }
-    fill_rows(&log->fill, bytes, ends, count);
+    weir__sink_buffer_add(&log->fill, bytes, ends, count);
     weir__sink_book_append(&log->book, count, bytes.len + (uint64_t)count * sizeof(*ends));
     if (log->book.by_name) {
         weir__cuts_append(&log->book.cuts, ends, count, weir_clock_mono_ms(log->ctx->clock));

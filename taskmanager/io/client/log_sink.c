@@ -2,6 +2,7 @@
 
 #include "common/base/vec.h"
 #include "taskmanager/io/client/client_adapter.h"
+#include "taskmanager/io/client/once_rows.h"
 
 enum { LOOK_AGAIN_MS = 1000 };
 
@@ -25,6 +26,17 @@ uint32_t *weir_log_records_add(struct weir_log_records *records, uint32_t count)
     records->ends = weir_vec_grow(records->ends, &records->ends_cap, sizeof(*records->ends), (size_t)records->count + count);
     records->count += count;
     return records->ends + records->count - count;
+}
+
+void weir_log_records_add_rows(struct weir_log_records *records, const struct weir_batch *batch)
+{
+    weir__once_rows_encode(batch, &records->bytes, weir_log_records_add(records, weir_batch_rows(batch)));
+}
+
+enum weir_rc weir_log_record_split(struct weir_slice record, enum weir_row_kind *out_kind, struct weir_slice *out_row,
+                                   struct weir_error *err)
+{
+    return weir__once_rows_split(record, out_kind, out_row, err);
 }
 
 /* Ends each call that used the log: brings counters and health up to date. */

@@ -30,6 +30,13 @@ struct weir_log_records {
 /* Adds `count` records, and returns their part of `ends` for the caller to fill. */
 uint32_t *weir_log_records_add(struct weir_log_records *records, uint32_t count);
 
+/* Adds a record for each logical row of a batch that has some, with the row's kind (once_rows.h). */
+void weir_log_records_add_rows(struct weir_log_records *records, const struct weir_batch *batch);
+
+/* Gives the kind of such a record, and the bytes of its row (common/data/rowbytes.h). CORRUPT. */
+enum weir_rc weir_log_record_split(struct weir_slice record, enum weir_row_kind *out_kind, struct weir_slice *out_row,
+                                   struct weir_error *err) WEIR_CHECKED;
+
 /* The first member of a connector's encoder. */
 struct weir_log_encoder {
     const struct weir_log_encoder_vtable *vtable;

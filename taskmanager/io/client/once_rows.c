@@ -48,16 +48,27 @@ void weir__once_rows_add(struct weir__once_rows *rows, const struct weir_drain_c
     weir_mem_charge(rows->mem, bytes);
 }
 
+enum weir_rc weir__once_rows_split(struct weir_slice record, enum weir_row_kind *out_kind, struct weir_slice *out_row,
+                                   struct weir_error *err)
+{
+    uint8_t tag = record.len > 0 ? record.data[0] : 0;
+    if (tag < FIRST_TAG || tag > FIRST_TAG + WEIR_DELETE) {
+        return weir_error_set(err, WEIR_CORRUPT, "the sink's log has a record that is no row of version %d", FORMAT_VERSION);
+    }
+    *out_kind = (enum weir_row_kind)(tag - FIRST_TAG);
+    *out_row = weir_slice(record.data + 1, record.len - 1);
+    return WEIR_OK;
+}
+
 static enum weir_rc split_records(const struct weir__once_rows *rows, uint8_t *kinds, struct weir_slice *values,
                                   struct weir_error *err)
 {
     for (uint32_t i = 0, start = 0; i < rows->count; start = rows->ends[i++]) {
-        uint8_t tag = rows->ends[i] > start ? rows->bytes.data[start] : 0;
-        if (tag < FIRST_TAG || tag > FIRST_TAG + WEIR_DELETE) {
-            return weir_error_set(err, WEIR_CORRUPT, "the sink's log has a record that is no row of version %d", FORMAT_VERSION);
+        enum weir_row_kind kind = WEIR_INSERT;
+        if (weir__once_rows_split(weir_slice(rows->bytes.data + start, rows->ends[i] - start), &kind, &values[i], err) != WEIR_OK) {
+            return err->rc;
         }
-        kinds[i] = (uint8_t)(tag - FIRST_TAG);
-        values[i] = weir_slice(rows->bytes.data + start + 1, rows->ends[i] - start - 1);
+        kinds[i] = (uint8_t)kind;
     }
     return WEIR_OK;
 }

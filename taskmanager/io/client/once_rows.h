@@ -28,6 +28,10 @@ void weir__once_rows_add(struct weir__once_rows *rows, const struct weir_drain_c
 /* The enum weir_row_kind of one of the chunk's records. */
 uint8_t weir__once_rows_kind(const struct weir_drain_chunk *chunk, uint32_t record);
 
+/* As weir_log_record_split. */
+enum weir_rc weir__once_rows_split(struct weir_slice record, enum weir_row_kind *out_kind, struct weir_slice *out_row,
+                                   struct weir_error *err) WEIR_CHECKED;
+
 /* CORRUPT: the records are not rows of this schema. */
 enum weir_rc weir__once_rows_decode(const struct weir__once_rows *rows, const struct weir_schema *schema,
                                     struct weir_batch **out_batch, struct weir_error *err) WEIR_CHECKED;

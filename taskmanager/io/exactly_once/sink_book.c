@@ -103,7 +103,17 @@ bool weir__sink_book_full(const struct weir__sink_book *book, uint64_t bytes_max
     if (book->by_name && (cuts->len == 0 || cuts->items[0].end > book->committed)) {
         return false; /* the oldest cut waits for more input, or for a barrier behind it */
     }
-    return book->cursor < book->committed && book->held_bytes + book->open_bytes > bytes_max;
+    uint64_t due = book->by_marks ? book->marked : book->committed;
+    return book->cursor < due && book->held_bytes + book->open_bytes > bytes_max;
+}
+
+uint64_t weir__sink_book_unmarked_bytes(const struct weir__sink_book *book)
+{
+    uint64_t bytes = book->open_bytes;
+    for (size_t i = 0; i < book->nsegments; i++) {
+        bytes += book->segments[i].end > book->marked ? book->segments[i].bytes : 0;
+    }
+    return bytes;
 }
 
 /* --- the state -------------------------------------------------------------------------------------------------------- */

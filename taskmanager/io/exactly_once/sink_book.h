@@ -47,6 +47,8 @@ struct weir__sink_book {
     bool shares;            /* checkpoints have its segments in shared/ (SINKLOG-2) */
     bool by_name;           /* SINKLOG-13 */
     struct weir__cuts cuts; /* by_name: they cover [cursor, next) */
+    bool by_marks;          /* SINKLOG-17 */
+    uint64_t marked;        /* by_marks: below it is being published */
 };
 
 /* {0} is the book of a new log. */
@@ -69,6 +71,9 @@ void weir__sink_book_advance(struct weir__sink_book *book, uint64_t cursor, uint
 /* (SINKLOG-6) Only what will be drained by and by without help of this task counts: a prepared period whose checkpoint was aborted waits for the next
  * barrier, and that comes behind the rows that would wait here. */
 bool weir__sink_book_full(const struct weir__sink_book *book, uint64_t bytes_max);
+
+/* The bytes of the records at and above `marked`. */
+uint64_t weir__sink_book_unmarked_bytes(const struct weir__sink_book *book);
 
 /* Whose files a state names: `log-<vertex>-<subtask>-<attempt>-<number>`; and of which run its log is. */
 struct weir__segment_owner {

@@ -31,6 +31,8 @@ struct weir__drain {
     size_t nqueue, queue_cap;
     struct weir__cut_list cuts; /* ended and not written */
     uint64_t cuts_end;       /* of the newest cut that was added */
+    struct weir__marks marks;
+    uint64_t published;      /* the checkpoint up to which a log by marks is; only the thread changes it */
     char **doomed;           /* to unlink at the end */
     size_t ndoomed;
     struct weir__drain_view view;
@@ -55,6 +57,7 @@ struct weir__drain {
     int64_t end_ms_max;  /* the target's */
     bool cursor_first;   /* SINKLOG-12 holds for this log */
     bool by_name;        /* SINKLOG-13 */
+    bool by_marks;       /* SINKLOG-17 */
 
     /* The thread's. */
     struct weir_drain_target *target;
@@ -91,6 +94,7 @@ struct weir__drain *weir__drain_create(const struct weir_conn_ctx *ctx, struct w
     drain->cursor_first = drain->renew_ms > 0 && ctx->table->level >= WEIR_LEVEL_0_2;
     drain->view.awaits_cursor = drain->cursor_first;
     drain->by_name = target_take->vtable->write_cut != NULL;
+    drain->by_marks = target_take->vtable->publish != NULL;
     drain->fenced = drain->by_name;
     drain->fs = ctx->fs;
     drain->clock = ctx->clock;
@@ -160,6 +164,26 @@ void weir__drain_commit(struct weir__drain *drain, uint64_t checkpoint, uint64_t
     say(drain);
 }
 
+void weir__drain_add_end(struct weir__drain *drain, struct weir__period_end end)
+{
+    weir_mutex_lock(&drain->mutex);
+    weir__marks_add(&drain->marks, end);
+    weir_mutex_unlock(&drain->mutex);
+}
+
+uint64_t weir__drain_hear(struct weir__drain *drain, struct weir__marks_notice notice)
+{
+    weir_mutex_lock(&drain->mutex);
+    bool has_moved = weir__marks_hear(&drain->marks, notice);
+    uint64_t marked = drain->marks.marked.end;
+    if (has_moved) {
+        say(drain);
+    } else {
+        weir_mutex_unlock(&drain->mutex);
+    }
+    return marked;
+}
+
 void weir__drain_release(struct weir__drain *drain)
 {
     weir_mutex_lock(&drain->mutex);
@@ -177,6 +201,7 @@ enum weir_rc weir__drain_poll(struct weir__drain *drain, bool want_wake, struct 
                             " s: it is given up, another attempt takes the output over", drain->table, (now_ms - drain->called_ms) / 1000);
     } else if (rc == WEIR_OK) {
         *out_view = drain->view;
+        out_view->owes_mark = drain->marks.marked.checkpoint > drain->published;
         drain->wake_wanted = drain->wake_wanted || want_wake;
     } else {
         *err = drain->err;
@@ -192,6 +217,7 @@ static void drain_free(struct weir__drain *drain)
     }
     weir_free(drain->queue);
     weir__cut_list_fini(&drain->cuts);
+    weir__marks_fini(&drain->marks);
     weir_cond_fini(&drain->cond);
     weir_mutex_fini(&drain->mutex);
     weir_log_destroy(drain->log);
@@ -434,6 +460,9 @@ static enum weir_rc judge(struct weir__drain *drain, const struct inbox *inbox, 
     };
     if (drain->by_name) {
         drain->seen = (struct weir__cursor_seen){.found = true, .cursor = inbox->known};
+    }
+    if (drain->by_marks && drain->seen.cursor == WEIR_CURSOR_AT_END) {
+        drain->seen.cursor = inbox->end;
     }
     uint64_t cursor = 0;
     enum weir_rc rc = weir__book_cursor_check(drain->seen, bounds, &cursor, err);
@@ -712,6 +741,76 @@ static enum weir_rc write_cut(struct weir__drain *drain, struct weir_cut cut, st
     return rc;
 }
 
+/* --- by marks --------------------------------------------------------------------------------------------------------- */
+
+static enum weir_rc find_end(struct weir__drain *drain, uint64_t checkpoint, uint64_t *out_end, struct weir_error *err)
+{
+    weir_mutex_lock(&drain->mutex);
+    enum weir_rc rc = weir__marks_find(&drain->marks, checkpoint, out_end);
+    weir_mutex_unlock(&drain->mutex);
+    if (rc == WEIR_AGAIN) {
+        return weir_error_set(err, rc, "the commit of checkpoint %" PRIu64 " is not known here yet", checkpoint);
+    }
+    if (rc != WEIR_OK || *out_end < drain->cursor) {
+        return weir_error_set(err, WEIR_IO, "the sink's log cannot be published up to checkpoint %" PRIu64 ", which it does not hold", checkpoint);
+    }
+    return WEIR_OK;
+}
+
+enum weir_rc weir_cut_open(struct weir_cut_reader *reader, uint64_t checkpoint, uint64_t *out_first, uint64_t *out_end,
+                           struct weir_error *err)
+{
+    struct weir__drain *drain = reader->drain;
+    uint64_t end = 0;
+    weir_assert(drain->by_marks);
+    if (find_end(drain, checkpoint, &end, err) != WEIR_OK) {
+        return err->rc;
+    }
+    weir__segment_close(&drain->reader);
+    *out_first = reader->next = drain->cursor;
+    *out_end = reader->end = end;
+    return WEIR_OK;
+}
+
+/* Gives the mark, if it is not published yet. The caller then frees its position. */
+static bool find_mark(struct weir__drain *drain, struct weir_log_mark *out_mark, char **out_position)
+{
+    weir_mutex_lock(&drain->mutex);
+    const struct weir__marks *marks = &drain->marks;
+    bool found = marks->marked.checkpoint > drain->published;
+    if (found) {
+        *out_position = weir_strdup(marks->position);
+        *out_mark = (struct weir_log_mark){.checkpoint = marks->marked.checkpoint, .is_whole = marks->is_whole, .position = *out_position};
+    }
+    weir_mutex_unlock(&drain->mutex);
+    return found;
+}
+
+static enum weir_rc publish_mark(struct weir__drain *drain, const struct weir_log_mark *mark, struct weir_error *err)
+{
+    struct weir_cut_reader reader = {.drain = drain};
+    uint64_t checkpoint = 0, end = 0;
+    WEIR_FAILPOINT("sink.before_mark");
+    enter(drain);
+    enum weir_rc rc = drain->target->vtable->publish(drain->target, mark, &reader, &checkpoint, err);
+    leave(drain);
+    weir__segment_close(&drain->reader);
+    if (rc != WEIR_OK) {
+        return rc == WEIR_STALE ? fenced(err) : rc;
+    }
+    if (find_end(drain, checkpoint, &end, err) != WEIR_OK) {
+        return err->rc;
+    }
+    drain->cursor = end;
+    weir_mutex_lock(&drain->mutex);
+    drain->published = checkpoint;
+    drain->view.cursor = end; /* whoever sees that no mark is owed also sees the cursor behind it */
+    weir__marks_forget(&drain->marks, checkpoint);
+    weir_mutex_unlock(&drain->mutex);
+    publish(drain);
+    return WEIR_OK;
+}
+
 /* --- the thread ------------------------------------------------------------------------------------------------------- */
 
 enum weir__drain_next weir__drain_step(struct weir__drain *drain)
@@ -738,6 +837,14 @@ enum weir__drain_next weir__drain_step(struct weir__drain *drain)
             return WEIR__DRAIN_IDLE;
         }
         rc = write_cut(drain, cut, &err);
+    } else if (drain->by_marks) {
+        struct weir_log_mark mark = {0};
+        char *position = NULL;
+        if (!find_mark(drain, &mark, &position)) {
+            return WEIR__DRAIN_IDLE;
+        }
+        rc = publish_mark(drain, &mark, &err);
+        weir_free(position);
     } else if (drain->cursor >= inbox.committed || inbox.is_held) {
         if (drain->renew_ms == 0 || weir_clock_mono_ms(drain->clock) < drain->renew_at_ms) {
             return WEIR__DRAIN_IDLE;

@@ -35,6 +35,7 @@
 
 #include "taskmanager/io/exactly_once/sink_book.h"
 #include "taskmanager/io/exactly_once/sink_log.h"
+#include "taskmanager/io/exactly_once/sink_marks.h"
 
 enum {
     WEIR__DRAIN_LEASE_TIMEOUT_MS = 2000,
@@ -70,6 +71,11 @@ void weir__drain_add_cuts(struct weir__drain *drain, const struct weir__cut_list
 /* Below end it may be drained now. */
 void weir__drain_commit(struct weir__drain *drain, uint64_t checkpoint, uint64_t end);
 
+/* For a log by marks (SINKLOG-17). The second follows weir__drain_begin or weir__drain_commit, and
+ * returns the position of the mark. */
+void weir__drain_add_end(struct weir__drain *drain, struct weir__period_end end);
+uint64_t weir__drain_hear(struct weir__drain *drain, struct weir__marks_notice notice);
+
 /* A drain that was created with ctx->holds_drain sends no records before this call. */
 void weir__drain_release(struct weir__drain *drain);
 
@@ -77,6 +83,7 @@ struct weir__drain_view {
     uint64_t cursor;     /* below it is drained, when judged */
     bool judged;         /* the cursor outside was read and is in order */
     bool awaits_cursor;  /* a log's first records may not enter a checkpoint yet (SINKLOG-12) */
+    bool owes_mark;      /* the newest mark is not published yet (SINKLOG-17) */
     uint64_t held_bytes; /* memory */
 };
 

@@ -72,6 +72,7 @@ struct weir_sink_log {
     int64_t retry_at_ms;
     struct weir_error why;
     uint64_t charged_bytes; /* to ctx->mem */
+    int64_t mark_interval_ms; /* the target's */
     struct weir_work work;
     enum weir_rc rc;        /* of the last job; once it failed, it stays */
     struct weir_error err;
@@ -409,7 +410,18 @@ static void prepared(struct weir_sink_log *log)
     sealed(log);
     weir_assert(!log->segment_open);
     weir__sink_book_prepared(&log->book, log->checkpoint);
+    if (log->book.by_marks) {
+        weir__drain_add_end(log->drain, (struct weir__period_end){log->checkpoint, log->book.sealed});
+    }
     log->linked = true;
+}
+
+/* (SINKLOG-17) */
+static void move_mark(struct weir_sink_log *log, enum weir__marks_event event, uint64_t checkpoint)
+{
+    if (log->book.by_marks) {
+        log->book.marked = weir__drain_hear(log->drain, (struct weir__marks_notice){event, checkpoint, log->ctx->news, log->ctx->vertex});
+    }
 }
 
 /* Takes the segments below the cursor off the book, and leaves their files to the next job. */
@@ -437,6 +449,10 @@ static void restored(struct weir_sink_log *log)
     }
     weir__drain_add_cuts(log->drain, &book->cuts.ended);
     weir__drain_begin(log->drain, log->checkpoint, book->cursor, book->committed);
+    if (book->by_marks) {
+        weir__drain_add_end(log->drain, (struct weir__period_end){log->checkpoint, book->committed});
+    }
+    move_mark(log, WEIR__MARKS_RESTORED, log->checkpoint);
     weir__book_state_fini(&log->state);
     log->begun = true;
 }
@@ -713,6 +729,8 @@ enum weir_rc weir__sink_log_create(const struct weir_conn_ctx *ctx, const struct
     if (ctx->level >= WEIR_LEVEL_0_6 && ctx->work_dir == NULL) {
         log->shared_dir = weir_strfmt("%s/%s/shared", ctx->checkpoints_dir, ctx->job_id);
     }
+    log->book.by_marks = target_take->vtable->publish != NULL;
+    log->mark_interval_ms = target_take->mark_interval_ms;
     log->book.by_name = target_take->vtable->write_cut != NULL;
     if (log->book.by_name) {
         weir__cuts_init(&log->book.cuts, &target_take->cuts, origin_of(ctx));
@@ -846,6 +864,11 @@ enum weir_rc weir_sink_log_prepare(struct weir_sink_log *log, uint64_t checkpoin
         }
         weir__drain_add_cuts(log->drain, &log->book.cuts.ended);
     }
+    if (log->book.by_marks && log->ctx->told_news != NULL) { /* (SINKLOG-17) */
+        bool is_short = weir__sink_book_unmarked_bytes(&log->book) > log->options.bytes_max / 2 || is_short_of_room(log);
+        weir_news_add_mark(log->ctx->told_news,
+                           (struct weir_sink_mark){.vertex = log->ctx->vertex, .interval_ms = log->mark_interval_ms, .is_short_of_room = is_short});
+    }
     weir__sink_book_encode(&log->book, log->owner, out);
     for (size_t i = 0; log->book.shares && !log->is_finishing && log->ctx->shared != NULL && i < log->book.nsegments; i++) {
         weir_shared_files_add(log->ctx->shared, &log->book.segments[i].shared.file);
@@ -864,6 +887,7 @@ enum weir_rc weir_sink_log_commit(struct weir_sink_log *log, uint64_t checkpoint
     if (weir__sink_book_commit(&log->book, checkpoint)) {
         weir__drain_commit(log->drain, checkpoint, log->book.committed);
     }
+    move_mark(log, WEIR__MARKS_COMMITTED, checkpoint);
     return look(log, false, &view, err);
 }
 
@@ -920,10 +944,14 @@ enum weir_rc weir_sink_log_drain(struct weir_sink_log *log, struct weir_error *e
     struct weir__drain_view view;
     begin_new(log);
     end_cut_at(log, log->book.committed); /* as a restore of that checkpoint would (CUT-2) */
+    move_mark(log, WEIR__MARKS_ENDED, 0);
     enum weir_rc rc = settled(log, err);
     rc = rc != WEIR_OK ? rc : look(log, true, &view, err);
     if (rc != WEIR_OK) {
         return rc;
+    }
+    if (log->book.by_marks) { /* even a log without records takes part in the last publication */
+        return view.judged && !view.owes_mark ? WEIR_OK : WEIR_AGAIN;
     }
     bool drained = log->book.committed == 0 || (view.judged && view.cursor >= log->book.committed);
     return drained ? WEIR_OK : WEIR_AGAIN;

@@ -73,6 +73,10 @@
  *     segment's end.
  * [SINKLOG-16] A log for a server that exceeds bytes_max stops the input as in SINKLOG-14, so that a
  *     slow server holds no checkpoint up. SINKLOG-6 then applies 64 MiB later. This needs debloating.
+ * [SINKLOG-17] A log by marks has a cursor outside too, but its target publishes only up to marked
+ *     checkpoints (sink_marks.h), together with the sink's other subtasks. Only marked records make
+ *     it full, since it would otherwise hold up the barrier that brings the next mark. It asks for a
+ *     mark at once when its unmarked records take half of bytes_max, or when it is short of room.
  *
  * All calls on the task's thread. The drain thread owns the target.
  */
@@ -102,9 +106,26 @@ struct weir_drain_target {
     int64_t renew_ms;    /* how often an unmoved cursor is written again (SINKLOG-11); 0: the target never forgets it */
     int64_t end_ms_max;  /* how long weir_sink_log_destroy waits for the drain thread to destroy the target */
     struct weir_cut_rules cuts; /* for a target with write_cut; constant */
+    int64_t mark_interval_ms;   /* for a target with publish; constant */
+};
+
+/* From `recover`, in place of a cursor: all that the restored checkpoint holds is drained. */
+#define WEIR_CURSOR_AT_END UINT64_MAX
+
+/* A checkpoint up to which a log by marks is to be published. */
+struct weir_log_mark {
+    uint64_t checkpoint;
+    bool is_whole;
+    const char *position; /* in the logs of the job's sources, for people; may be "" */
 };
 
 struct weir_cut_reader;
+
+/* Makes the records from the cursor to the end of a committed checkpoint the cut that is read, from
+ * its beginning. Only within `publish`. AGAIN: the log has not heard of that commit yet. IO: it does
+ * not have that checkpoint. */
+enum weir_rc weir_cut_open(struct weir_cut_reader *reader, uint64_t checkpoint, uint64_t *out_first, uint64_t *out_end,
+                           struct weir_error *err) WEIR_CHECKED;
 
 /* Gives the next records of the cut that is being written, about 1 MB of them, borrowed until the
  * next call. The target's call_ms_max counts anew. Drain thread; blocks. END: the cut has no more.
@@ -128,6 +149,11 @@ struct weir_drain_vtable {
      * AGAIN: the call is repeated after a pause. Anything else ends the task. */
     enum weir_rc (*write_cut)(struct weir_drain_target *target, const struct weir_cut *cut,
                               struct weir_cut_reader *reader, struct weir_error *err);
+    /* A target by marks has this instead of drain. OK: the cursor outside stands at the end of
+     * *out_checkpoint. That is the mark's, or a committed one which another subtask has chosen; the
+     * call is repeated until it has reached the mark. It waits out what may pass: any error ends the task. */
+    enum weir_rc (*publish)(struct weir_drain_target *target, const struct weir_log_mark *mark, struct weir_cut_reader *reader,
+                            uint64_t *out_checkpoint, struct weir_error *err);
     void (*destroy)(struct weir_drain_target *target);
 };
 

@@ -232,7 +232,7 @@ bool weir_connector_writes_by_key(const struct weir_table_spec *table)
 
 bool weir_connector_overwrites(const struct weir_table_spec *table)
 {
-    return table->nprimary_key > 0 && weir_connector_writes_by_key(table) && !weir_connector_needs_checkpoints(table);
+    return table->nprimary_key > 0 && weir_connector_writes_by_key(table) && !weir_connector_sink_drains(table);
 }
 
 bool weir_connector_job_overwrites(const struct weir_jobgraph *graph)

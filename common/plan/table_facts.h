@@ -43,6 +43,11 @@ struct weir_table_facts {
     /* The sink publishes rows when their checkpoint is committed, without an option that asks for
      * it. A job that ends must drain it. */
     bool publishes_at_commit;
+    /* Its subtasks publish together, at marks (ckpt_news.h). So they restart together, each key goes
+     * to one of them, and a job without checkpoints has only one. It needs publishes_at_commit. */
+    bool publishes_at_marks;
+    /* It can take INSERT OVERWRITE, although it has no files of its own. */
+    bool replaces_partitions;
     /* A commit publishes nothing but the rows of its checkpoint (REWIND-3). */
     bool publishes_only_new_rows;
     /* Nobody sees the rows, so writing them twice does no harm, and updates need no key. */

@@ -2,6 +2,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/mem.h"
+#include "common/plan/table_facts.h"
 
 /* Union-find: each task points towards the one that stands for its set. */
 static uint32_t find(uint32_t *parent, uint32_t task)
@@ -48,6 +49,18 @@ static void join_edge(uint32_t *parent, const struct weir_jobgraph *graph, const
             join(parent, from, to + i);
         }
         break;
+    }
+}
+
+static void join_publishers(uint32_t *parent, const struct weir_jobgraph *graph, uint32_t v)
+{
+    const struct weir_vertex *vertex = &graph->vertices[v];
+    const struct weir_opspec *last = vertex->nops > 0 ? vertex->ops[vertex->nops - 1] : NULL;
+    if (last != NULL && last->tag == WEIR_OP_SINK && weir_table_facts(last->u.io.table).publishes_at_marks) {
+        uint32_t first = weir_jobgraph_task_index(graph, v, 0);
+        for (uint32_t i = 1; i < vertex->parallelism; i++) {
+            join(parent, first, first + i);
+        }
     }
 }
 
@@ -114,6 +127,9 @@ struct weir_regions *weir_regions_create(const struct weir_jobgraph *graph)
     }
     for (uint32_t e = 0; e < graph->nedges; e++) {
         join_edge(parent, graph, &graph->edges[e]);
+    }
+    for (uint32_t v = 0; v < graph->nvertices; v++) {
+        join_publishers(parent, graph, v);
     }
     regions->of = weir_calloc(ntasks, sizeof(*regions->of));
     regions->tasks = weir_calloc(ntasks, sizeof(*regions->tasks));

@@ -68,7 +68,9 @@ uint32_t weir__physical_parallelism(const struct weir_physical *physical, uint32
 uint32_t weir__physical_sink_parallelism(const struct weir_physical *physical, const struct weir_table_spec *table,
                                          uint32_t of_input)
 {
-    if (weir_table_facts(table).needs_one_writer || weir_table_option(table, WEIR_MARK_OVERWRITE) != NULL) {
+    struct weir_table_facts facts = weir_table_facts(table);
+    bool lacks_marks = facts.publishes_at_marks && physical->planner->options.settings.checkpoint_interval_ms == 0;
+    if (facts.needs_one_writer || lacks_marks || weir_table_option(table, WEIR_MARK_OVERWRITE) != NULL) {
         return 1;
     }
     int64_t wanted = 0, most = physical->planner->options.settings.max_parallelism;

@@ -13,6 +13,7 @@
 #include "common/plan/op_class.h"
 #include "common/plan/spec_materialize.h"
 #include "common/plan/spec_repair.h"
+#include "common/plan/table_facts.h"
 #include "common/plan/table_marks.h"
 #include "jobmanager/plan/calc_nodes.h"
 #include "jobmanager/plan/plan_options.h"
@@ -279,6 +280,11 @@ static struct weir_node *sink_lower(struct weir_physical *physical, const struct
     if (weir_table_option(table, WEIR_MARK_OVERWRITE) != NULL && !prepare_overwrite(physical)) {
         return NULL;
     }
+    bool has_marks = weir_table_facts(table).publishes_at_marks;
+    if (has_marks && planner->options.settings.checkpoint_interval_ms == 0 && !rel->inputs.items[0]->traits->ends) {
+        return weir__physical_refuse(physical, "table `%s` gets the rows of an endless query only at checkpoints; SET "
+                                     "'execution.checkpointing.interval' = '1 s'", table->name);
+    }
     struct weir_node *upserter = find_upserter(physical, inputs[0]);
     enum repair repair = choose_repair(physical, upserter);
     if (upserter != NULL && repair != REPAIR_AS_RETRACTED) {
@@ -300,7 +306,8 @@ static struct weir_node *sink_lower(struct weir_physical *physical, const struct
     node->op.input = table->schema;
     node->op.u.io.table = weir_pipeline_is_table(table) ? table_with_lags(planner, rel) : table;
     node->label = rel->uid != NULL ? uid : weir_arena_fmt(planner->arena, "Sink: %s", table->name);
-    if (scatters && table->nprimary_key > 0) {
+    bool gathers_keys = has_marks && parallelism > 1 && !weir__node_is_spread_by(physical, input, primary_key_of(rel));
+    if ((scatters || gathers_keys) && table->nprimary_key > 0) {
         weir__node_shuffle(physical, node, input, primary_key_of(rel));
     } else {
         weir__node_read(physical, node, input);

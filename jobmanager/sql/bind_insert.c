@@ -279,6 +279,9 @@ static const struct weir_rel *bind_rows(const struct weir_scope *outer, struct t
 
 static void check_overwrite(const struct target *target, const struct weir_table_spec *table, struct weir_expr_pos pos)
 {
+    if (weir_table_facts(table).replaces_partitions) {
+        return;
+    }
     if (!weir_table_facts(table).holds_files || weir_s3_holds_table(table)) {
         weir__problem(target->binding, pos, "INSERT OVERWRITE is only supported for files in a folder, and `%s` %s; use INSERT INTO", table->name,
                       weir_table_facts(table).holds_files ? "lies on S3" : "has none");

@@ -13,6 +13,8 @@ struct weir_slice weir_question_encode(const struct weir_question *question, str
     message.table = weir_proto_text(table->name != NULL ? table->name : "");
     message.connector = weir_proto_text(table->connector != NULL ? table->connector : "");
     message.format = weir_proto_text(table->format != NULL ? table->format : "");
+    message.database = weir_proto_text(question->database != NULL ? question->database : "");
+    message.definition = weir_pb_bytes(question->definition);
     message.level = table->level;
     message.n_options = table->noptions;
     message.options = weir_arena_alloc(arena, (table->noptions + 1) * sizeof(Weir__Question__Option *));
@@ -51,6 +53,8 @@ enum weir_rc weir_question_decode(struct weir_slice bytes, struct weir_arena *ar
                   .noptions = (uint32_t)message->n_options,
                   .level = message->level},
         .call = weir_arena_slice(arena, weir_slice(message->call.data, message->call.len)),
+        .database = message->database[0] != '\0' ? weir_arena_strdup(arena, message->database) : NULL,
+        .definition = weir_arena_slice(arena, weir_slice(message->definition.data, message->definition.len)),
     };
     weir_pb_free(message);
     return WEIR_OK;

@@ -19,7 +19,8 @@ static bool needs_cluster(const struct weir_sql_statement *statement)
     if (kind == WEIR_SQL_USE || kind == WEIR_SQL_CREATE_DATABASE || kind == WEIR_SQL_DROP_DATABASE) {
         return is_stored_catalog(statement->path.database); /* the part before a database's name */
     }
-    return kind == WEIR_SQL_INSERT || kind == WEIR_SQL_STOP_JOB || (kind == WEIR_SQL_CREATE_TABLE && statement->query != NULL) ||
+    return kind == WEIR_SQL_INSERT || kind == WEIR_SQL_STOP_JOB || kind == WEIR_SQL_COPY_DATABASE ||
+           (kind == WEIR_SQL_CREATE_TABLE && statement->query != NULL) ||
            (kind == WEIR_SQL_SHOW && strcmp(statement->subject.text, "JOBS") == 0) ||
            (kind == WEIR_SQL_USE_CATALOG && is_stored_catalog(statement->path.name)) || is_stored_catalog(statement->path.catalog);
 }

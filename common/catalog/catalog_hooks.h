@@ -53,6 +53,9 @@ struct weir_catalog_hooks {
 
     /* The connector has `make_table` and `make_database`. */
     bool makes_tables;
+
+    /* Its tables give their changes without end, and heed WEIR_MARK_FOLLOWS. */
+    bool is_followed;
 };
 
 #endif

@@ -30,12 +30,24 @@ enum weir_question_kind {
     WEIR_QUESTION_DESCRIBE = 2,
     /* The answer is as in common/plan/table_size.h. It needs WEIR_LEVEL_0_7. */
     WEIR_QUESTION_SIZE = 3,
+
+    /* The others are about an outside catalog, and need WEIR_LEVEL_0_8. Their answers are as in catalog_answer.h. */
+    WEIR_QUESTION_DATABASES = 4,
+    WEIR_QUESTION_TABLES = 5, /* the names of the database's tables */
+    WEIR_QUESTION_SHAPE = 6,  /* the description of one table */
+    WEIR_QUESTION_SHAPES = 7, /* those of all tables of the database */
+    /* These two are orders, which only travel as questions do. The planner writes them, but only a
+     * statement that runs sends them. They may be repeated (OUTSIDE-3). */
+    WEIR_QUESTION_MAKE_DATABASE = 8,
+    WEIR_QUESTION_MAKE_TABLE = 9,
 };
 
 struct weir_question {
     enum weir_question_kind kind;
     struct weir_table_spec table; /* has only name, connector, format, options and level */
     struct weir_slice call;       /* DESCRIBE: for weir_user_call_decode. The table then has only the level */
+    const char *database;         /* of an outside catalog; NULL in all other questions */
+    struct weir_slice definition; /* MAKE_TABLE: a CREATE TABLE without options */
 };
 
 enum weir_answer_kind {

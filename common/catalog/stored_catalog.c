@@ -14,6 +14,12 @@ static size_t bytes_of(const struct weir_stored_entry *entry)
     return strlen(entry->database) + strlen(entry->name) + strlen(entry->text) + 3;
 }
 
+size_t weir_stored_outside_name_bytes(const struct weir_stored_entry *entry)
+{
+    size_t len = strlen(entry->name);
+    return len > strlen(WEIR_STORED_OUTSIDE_MARK) ? len - strlen(WEIR_STORED_OUTSIDE_MARK) : len;
+}
+
 /* The three texts of an entry, beginning with the database. Catalogs may share them across threads. */
 struct texts {
     _Atomic uint32_t refs;
@@ -97,7 +103,8 @@ const struct weir_stored_entry *weir_stored_catalog_find(const struct weir_store
     for (size_t i = 0; i < catalog->count; i++) {
         const struct weir_stored_entry *entry = &catalog->entries[i];
         size_t dot = strlen(entry->database);
-        if (entry->until_version != 0 || entry->kind == WEIR_STORED_DATABASE || entry->kind == WEIR_STORED_FUNCTION) {
+        if (entry->until_version != 0 || entry->kind == WEIR_STORED_DATABASE || entry->kind == WEIR_STORED_FUNCTION ||
+            entry->kind == WEIR_STORED_OUTSIDE) {
             continue;
         }
         if (strncmp(path, entry->database, dot) == 0 && path[dot] == '.' && strcmp(path + dot + 1, entry->name) == 0) {

@@ -31,10 +31,21 @@ enum {
 };
 
 /* Numbers are on disk: append. */
-enum weir_stored_kind { WEIR_STORED_DROP, WEIR_STORED_DATABASE, WEIR_STORED_TABLE, WEIR_STORED_VIEW, WEIR_STORED_MODEL, WEIR_STORED_FUNCTION };
+enum weir_stored_kind {
+    WEIR_STORED_DROP,
+    WEIR_STORED_DATABASE,
+    WEIR_STORED_TABLE,
+    WEIR_STORED_VIEW,
+    WEIR_STORED_MODEL,
+    WEIR_STORED_FUNCTION,
+    WEIR_STORED_OUTSIDE, /* an outside catalog, as an entry of the default database. It needs WEIR_LEVEL_0_8 */
+};
 
 /* Ends the name of a function's entry, since a function and a table may have the same name. */
 #define WEIR_STORED_FUNCTION_MARK "()"
+
+/* Likewise ends the name of an outside catalog's entry. */
+#define WEIR_STORED_OUTSIDE_MARK " (catalog)"
 
 /* The word behind CREATE: "TABLE", "VIEW" or "MODEL". */
 static inline const char *weir_stored_kind_word(enum weir_stored_kind kind)
@@ -52,11 +63,14 @@ struct weir_stored_origin {
 struct weir_stored_entry {
     enum weir_stored_kind kind;
     const char *database, *name; /* name is "" for the database itself */
-    const char *text;            /* "" unless it is a table, view, model or function */
+    const char *text;            /* "" unless it is a table, view, model, function or outside catalog */
     struct weir_stored_origin origin;
     /* Set by the catalog: the first version that has the entry, and the first that lacks it or 0. */
     uint64_t since_version, until_version;
 };
+
+/* The length of an outside catalog's name, with which its entry's name begins. */
+size_t weir_stored_outside_name_bytes(const struct weir_stored_entry *entry);
 
 /* One entry, or two with the same origin for a RENAME. No entry: nothing changes. */
 struct weir_stored_change {

@@ -805,6 +805,30 @@ struct weir_table_spec *weir_table_def_options(const struct weir_table_context *
     return draft.spec;
 }
 
+struct weir_table_spec *weir_table_def_connection(const struct weir_table_context *context, struct weir_sql_name name, bool is_used,
+                                                  struct weir_sql_options *options)
+{
+    static const struct weir_sql_table no_columns;
+    struct draft draft = {.context = context, .problems = context->problems, .arena = context->owner->arena, .pos = name.pos,
+                          .reported_before = context->problems->reported, .declared = &no_columns};
+    draft.spec = weir_arena_zalloc(draft.arena, sizeof(*draft.spec));
+    draft.spec->name = name.text;
+    const struct weir_connector_desc *connector = choose_connector(&draft, *options);
+    weir_assert(connector != NULL);
+    draft.role = !is_used ? 0 : (connector->roles & WEIR_ROLE_SOURCE) != 0 ? WEIR_ROLE_SOURCE : WEIR_ROLE_SINK;
+    for (uint32_t i = 0; i < options->count; i++) {
+        const struct weir_option_desc *desc = weir_connector_find_option(connector, NULL, options->items[i].key.text);
+        if (desc != NULL && (desc->type == WEIR_OPTION_COLUMNS || desc->columns != WEIR_FOR_NONE)) {
+            weir_sql_problem(draft.problems, options->items[i].key.pos, "option \"%s\" names columns, so a catalog cannot have it; give it "
+                             "to one table by the hint OPTIONS", options->items[i].key.text);
+        }
+    }
+    if (!failed(&draft) && keep_passwords(&draft, *options)) {
+        read_options(&draft, *options);
+    }
+    return failed(&draft) ? NULL : draft.spec;
+}
+
 /* A source takes its watermark from a column. So any other expression becomes a last, computed
  * column that queries do not see. */
 static struct weir_table_spec *source_with_watermark_column(const struct draft *draft, struct weir_table_def def,

@@ -54,6 +54,11 @@ const struct weir_table_def *weir_table_def_make(const struct weir_table_context
 struct weir_table_spec *weir_table_def_options(const struct weir_table_context *context, struct weir_sql_name name,
                                                struct weir_sql_options options);
 
+/* Checks the options by which an outside catalog connects, and gives a table that has nothing else, with
+ * the options of all roles. References take the places of the passwords in *options. NULL after problems. */
+struct weir_table_spec *weir_table_def_connection(const struct weir_table_context *context, struct weir_sql_name name, bool is_used,
+                                                  struct weir_sql_options *options);
+
 /* The table in one role, with `overrides` laid over its options. pos is where it is
  * used. Returns NULL after it has reported problems. */
 struct weir_table_spec *weir_table_def_spec(const struct weir_table_context *context, const struct weir_table_def *def,

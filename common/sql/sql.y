@@ -174,6 +174,11 @@ statement: query { $$ = WEIR_SQL_SELECT; THIS->query = $query; }
     | ALTER temporary function if_exists target routine { $$ = WEIR_SQL_ALTER_FUNCTION; }
     | DROP temporary function if_exists target { $$ = WEIR_SQL_DROP_FUNCTION; }
     | CREATE DATABASE if_not_exists target comment with_options { $$ = WEIR_SQL_CREATE_DATABASE; }
+    | CREATE DATABASE if_not_exists target comment with_options AS DATABASE path table_choices
+        { $$ = WEIR_SQL_COPY_DATABASE; THIS->other = $path; }
+    | create CATALOG if_not_exists target comment with_options { $$ = WEIR_SQL_CREATE_CATALOG; THIS->table.comment = $comment; }
+    | DROP temporary CATALOG if_exists target { $$ = WEIR_SQL_DROP_CATALOG; }
+    | describe CATALOG extended target { $$ = WEIR_SQL_DESCRIBE_CATALOG; }
     | ALTER TABLE if_exists target table_change { $$ = WEIR_SQL_ALTER_TABLE; THIS->alter = $table_change; }
     | ALTER VIEW if_exists target view_change { $$ = WEIR_SQL_ALTER_VIEW; THIS->alter = $view_change; }
     | ALTER MODEL if_exists target model_change { $$ = WEIR_SQL_ALTER_MODEL; THIS->alter = $model_change; }
@@ -213,7 +218,7 @@ explain: EXPLAIN | EXPLAIN PLAN FOR | EXPLAIN details { THIS->names = $details; 
 details: word { ONE($$, $word); } | details "," word { $$ = $1; ADD($$, $word); };
 
 show_subject: IDENT | IDENT IDENT;
-show_create: CREATE TABLE | CREATE VIEW | CREATE MODEL | CREATE FUNCTION;
+show_create: CREATE TABLE | CREATE VIEW | CREATE MODEL | CREATE FUNCTION | CREATE CATALOG;
 show_place: %empty | FROM target | IN target;
 show_filter: %empty
     | not LIKE string { THIS->filter = (struct weir_sql_filter){$string.text, $not, false}; }
@@ -243,6 +248,12 @@ table_origin: %empty
     | LIKE path "(" like_options ")" { THIS->other = $path; };
 like_options: %empty | like_options word like_part { ADD(THIS->like, ((struct weir_sql_option){$word, UPPER(@3)})); };
 like_part: IDENT | ALL;
+
+table_choices: %empty
+    | table_choices all_tables { ADD(THIS->like, ((struct weir_sql_option){.key = UPPER(@2)})); }
+    | table_choices some_tables string { ADD(THIS->like, ((struct weir_sql_option){UPPER(@2), $string})); };
+all_tables: IDENT ALL IDENT;
+some_tables: IDENT TABLE;
 
 elements: element | elements "," element;
 element: column { ADD(THIS->table.columns, *$column); }

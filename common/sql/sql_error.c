@@ -8,7 +8,7 @@
 
 #include <ctype.h>
 
-enum { QUOTED_BYTES_MAX = 60, EXPECTED_SHOWN_MAX = 8, AT_START = -1 };
+enum { QUOTED_BYTES_MAX = 60, EXPECTED_SHOWN_MAX = 9, AT_START = -1 };
 
 #define NO_MODULES "; define each function with CREATE FUNCTION"
 
@@ -22,16 +22,12 @@ static const struct {
     {"LOAD MODULE", AT_START, NO_MODULES},
     {"UNLOAD MODULE", AT_START, NO_MODULES},
     {"USE MODULES", AT_START, NO_MODULES},
-    {"CREATE CATALOG", AT_START, "; to keep tables beyond a session, USE CATALOG cluster"},
-    {"ALTER CATALOG", AT_START, ""},
-    {"DROP CATALOG", AT_START, ""},
+    {"ALTER CATALOG", AT_START, "; use DROP CATALOG and CREATE CATALOG"},
     {"ALTER DATABASE", AT_START, ""},
     {"CREATE MATERIALIZED TABLE", AT_START, "; use CREATE TABLE ... AS SELECT"},
     {"REPLACE TABLE", AT_START, "; use CREATE OR REPLACE TABLE"},
     {"DESCRIBE JOB", AT_START, "; use SHOW JOBS"},
-    {"DESCRIBE CATALOG", AT_START, "; use SHOW CATALOGS"},
     {"DESCRIBE DATABASE", AT_START, "; use SHOW TABLES FROM"},
-    {"SHOW CREATE CATALOG", AT_START, "; use SHOW CATALOGS"},
     {"SHOW FULL MODULES", AT_START, "; use SHOW MODULES"},
     {"UPDATE", AT_START, "; rows are written by INSERT INTO"},
     {"DELETE", AT_START, "; rows are written by INSERT INTO"},
@@ -137,8 +133,9 @@ static void put_expected(const struct weir_sql_state *state, const bool *expecte
     if (expected[TOK_SLASH] || expected[TOK_IS]) {
         names[count++] = "an operator";
     }
+    bool shows_all = all + count <= EXPECTED_SHOWN_MAX;
     for (int kind = TOK_NUMBER; kind < TOK_KINDS; kind++) {
-        if (expected[kind] && is_worth_naming(kind) && (all <= EXPECTED_SHOWN_MAX || ends_a_part(kind))) {
+        if (expected[kind] && is_worth_naming(kind) && (shows_all || ends_a_part(kind))) {
             names[count++] = weir__sql_token_name(kind);
         }
     }

@@ -60,6 +60,15 @@ static void print_column(struct weir_buf *out, const struct weir_sql_column *col
     }
 }
 
+void weir_sql_print_options(struct weir_buf *out, struct weir_sql_options options)
+{
+    for (uint32_t i = 0; i < options.count; i++) {
+        const struct weir_sql_option *option = &options.items[i];
+        weir_sql_print(out, "%s\n  %q = %q%s", i == 0 ? " WITH (" : ",", option->key.text, option->value.text,
+                       i + 1 == options.count ? "\n)" : "");
+    }
+}
+
 void weir_sql_print_table(struct weir_buf *out, const struct weir_sql_table *table)
 {
     for (uint32_t i = 0; i < table->inputs.count; i++) {
@@ -84,9 +93,5 @@ void weir_sql_print_table(struct weir_buf *out, const struct weir_sql_table *tab
         weir_buf_put_str(out, " PARTITIONED BY ");
         weir_sql_print_names(out, table->partitioned_by);
     }
-    for (uint32_t i = 0; i < table->options.count; i++) {
-        const struct weir_sql_option *option = &table->options.items[i];
-        weir_sql_print(out, "%s\n  %q = %q%s", i == 0 ? " WITH (" : ",", option->key.text, option->value.text,
-                       i + 1 == table->options.count ? "\n)" : "");
-    }
+    weir_sql_print_options(out, table->options);
 }

@@ -17,6 +17,9 @@ void weir_sql_print_names(struct weir_buf *out, struct weir_sql_names names);
 /* "AS expression" or "METADATA ..."; nothing for a physical column. */
 void weir_sql_print_origin(struct weir_buf *out, const struct weir_sql_column *column);
 
+/* " WITH (...)", with one option on each line; nothing if there is none. */
+void weir_sql_print_options(struct weir_buf *out, struct weir_sql_options options);
+
 /* What follows the name in CREATE TABLE or CREATE MODEL. */
 void weir_sql_print_table(struct weir_buf *out, const struct weir_sql_table *table);
 

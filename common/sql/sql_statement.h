@@ -103,6 +103,10 @@ enum weir_sql_statement_kind {
     WEIR_SQL_ALTER_MODEL,     /* path, alter */
     WEIR_SQL_DROP_MODEL,      /* path */
     WEIR_SQL_DESCRIBE_MODEL,  /* path */
+    WEIR_SQL_CREATE_CATALOG,  /* path, table.comment, table.options */
+    WEIR_SQL_DROP_CATALOG,    /* path */
+    WEIR_SQL_DESCRIBE_CATALOG, /* path */
+    WEIR_SQL_COPY_DATABASE,   /* path, table.options; AS DATABASE other; like: words such as INCLUDING TABLE, with their pattern */
 };
 
 /* [NOT] LIKE 'pattern', or ILIKE */

@@ -991,7 +991,9 @@ Catalog:
   type: object
   required: [name, version, databases, objects]
   properties: {name: {type: string}, version: {type: integer}, databases: {type: array, items: {type: string}},
-               objects: {type: array, items: {$ref: '#/CatalogObject'}}}
+               objects: {type: array, items: {$ref: '#/CatalogObject'}},
+               catalogs: {type: array, description: The stored outside catalogs.,
+                          items: {type: object, required: [name, text], properties: {name: {type: string}, text: {type: string}}}}}
 CatalogObject:
   type: object
   required: [database, name, kind, version]

@@ -88,11 +88,12 @@ enum weir_rc weir_script_only_job(const struct weir_sql_plan *plan, struct weir_
 }
 
 /* Only the first request sees all jobs of the script (SCRIPT-1). */
-static enum weir_rc apply_start(const struct weir_script *script, struct weir_job_start start, struct weir_error *err)
+static enum weir_rc apply_start(struct weir_script *script, struct weir_job_start start, struct weir_error *err)
 {
     for (uint32_t i = 0; i < script->plan->nresults; i++) {
         if (script->plan->results[i].kind == WEIR_SQL_RESULT_JOB) {
             weir_jobgraph_start_from(script->plan->results[i].graph, start);
+            script->resumes |= script->plan->results[i].graph->settings.start.dir != NULL;
         }
     }
     struct weir_jobgraph *graph = NULL;
@@ -234,6 +235,7 @@ enum weir_rc weir_script_init(struct weir_script *script, const struct weir_scri
                                                                    .run_id = run_id,
                                                                    .request_id = request_id,
                                                                    .from = options->only_checks ? 0 : question->from,
+                                                                   .known_shape = options->known_shape,
                                                                    .ends_part = ends_request,
                                                                    .gets_state = question->start.dir != NULL || options->only_checks,
                                                                    .answers = inquiry != NULL ? &inquiry->answers : NULL,

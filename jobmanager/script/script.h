@@ -45,6 +45,7 @@ struct weir_script_job {
 struct weir_script {
     struct weir_sql_plan *plan;   /* the members below are set only if it has no problems */
     bool is_preview;
+    bool resumes;                 /* a job of the script starts from a savepoint */
     struct weir_script_job *jobs; /* one for each result of the plan */
     uint32_t from, end;           /* the statements that this request covers */
     struct weir_buf code;         /* names the files of code that its jobs and stored functions need */
@@ -63,6 +64,7 @@ struct weir_script_options {
     const char *user;       /* who asks; needed for a preview */
     bool only_checks;       /* no statement will run */
     struct weir_inquiry *inquiry; /* NULL: nobody answers the planner's questions */
+    const char *known_shape;      /* as in struct weir_sql_request */
 };
 
 /* STATE: a cluster at that level runs no SQL, so weir_script_init must not be called. */

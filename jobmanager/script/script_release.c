@@ -38,7 +38,9 @@ void weir_script_release_describe(const struct weir_script *script, uint32_t sta
                                   struct weir_ha_release *release)
 {
     struct weir_buf text = {0};
-    if (script->session.len <= WEIR_RELEASE_TEXT_BYTES_MAX) {
+    if (script->plan->results[statement].own_text != NULL) {
+        weir_buf_put_str(&text, script->plan->results[statement].own_text);
+    } else if (script->session.len <= WEIR_RELEASE_TEXT_BYTES_MAX) {
         put_script(script, statement, &text);
     }
     if (script->files.count > 0) { /* so the text shows when the code has changed, and needs no upload to be released again */

@@ -5,6 +5,7 @@
 #include "common/base/mem.h"
 #include "jobmanager/api/jm_code.h"
 #include "jobmanager/api/jm_commands.h"
+#include "jobmanager/api/jm_questions.h"
 #include "jobmanager/api/jm_secrets.h"
 #include "jobmanager/script/script_previews.h"
 #include "jobmanager/script/script_release.h"
@@ -163,6 +164,18 @@ static void store(struct execution *execution, struct weir_stored_change change)
     }
 }
 
+static void order_on_answer(void *ctx, enum weir_answer_kind kind, struct weir_slice text)
+{
+    struct execution *execution = ctx;
+    struct weir_error err = {0};
+    if (!weir_jm_leads(execution->jm)) {
+        execution_destroy(execution);
+        return;
+    }
+    statement_on_done(execution, kind == WEIR_ANSWER_GIVEN ? WEIR_OK : weir_error_set(&err, WEIR_INVALID, "%.*s", WEIR_SLICE_ARG(text)),
+                      &err);
+}
+
 static void give_way_on_mail(void *ctx, void *mail)
 {
     (void)ctx;
@@ -209,6 +222,10 @@ static void run_statements(struct execution *execution)
             store(execution, result->change);
             return;
         }
+        if (result->order.len > 0) {
+            weir_jm_question_ask(jm, result->order, order_on_answer, execution);
+            return;
+        }
         switch (result->kind) {
         case WEIR_SQL_RESULT_DONE:
         case WEIR_SQL_RESULT_ROWS:
@@ -234,6 +251,20 @@ static void advance(struct execution *execution)
     weir_jm_act_for(jm, execution->order.user);
     run_statements(execution);
     weir_jm_act_for(jm, "");
+}
+
+/* A job that this very request has submitted before, or that goes on from a savepoint, has made its tables itself. */
+static void check_clashes(struct execution *execution)
+{
+    const struct weir_script *script = &execution->script;
+    for (uint32_t i = script->from; i < script->plan->nresults; i++) {
+        const struct weir_sql_result *result = &script->plan->results[i];
+        struct weir_job_view job;
+        if (result->clash != NULL && !script->resumes &&
+            (result->graph == NULL || !weir_jm_job_find(execution->jm, weir_slice_str(script->jobs[i].id), &job))) {
+            weir_sql_problem(&script->plan->problems, result->pos, "%s", result->clash);
+        }
+    }
 }
 
 /* Reports names that other jobs have, so that the script does not stop halfway, and else runs it.
@@ -295,6 +326,7 @@ static void code_on_claimed(void *ctx, enum weir_rc rc, const struct weir_error 
 {
     struct execution *execution = ctx;
     if (rc == WEIR_OK) {
+        check_clashes(execution);
         check_names(execution);
     } else if (is_fault_of_statement(rc)) {
         weir_sql_problem(&execution->script.plan->problems, (struct weir_expr_pos){0}, "%s", err->text);

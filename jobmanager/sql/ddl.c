@@ -3,6 +3,7 @@
 #include "common/catalog/table_edit.h"
 #include "jobmanager/sql/binder.h"
 #include "jobmanager/sql/inferred_table.h"
+#include "jobmanager/sql/outside_table.h"
 #include "jobmanager/sql/session_private.h"
 #include "jobmanager/sql/view_def.h"
 
@@ -91,21 +92,28 @@ static bool add_query_columns(struct weir_sql_session *session, const struct wei
     return true;
 }
 
-static const struct weir_table_def *define_table(struct weir_sql_session *session, const struct weir_sql_statement *statement,
-                                                 struct weir_sql_names *out_query_columns)
+bool weir_ddl_declare(struct weir_sql_session *session, const struct weir_sql_statement *statement, struct weir_sql_table *out_table,
+                      struct weir_sql_names *out_query_columns)
 {
-    struct weir_sql_table table = statement->table;
+    *out_table = statement->table;
     if (statement->other.name != NULL) {
         const struct weir_sql_object *base = weir_sql_session_find(session, &statement->other, NULL);
         if (base == NULL || !weir__session_check_kind(session, base, WEIR_STORED_TABLE, statement->other.pos)) {
-            return NULL;
+            return false;
         }
-        table = base->table->declared;
-        if (!weir_table_edit_like(session->problems, statement, &table)) {
-            return NULL;
+        *out_table = base->table->declared;
+        if (!weir_table_edit_like(session->problems, statement, out_table)) {
+            return false;
         }
     }
-    if (statement->query != NULL && !add_query_columns(session, statement, &table, out_query_columns)) {
+    return statement->query == NULL || add_query_columns(session, statement, out_table, out_query_columns);
+}
+
+static const struct weir_table_def *define_table(struct weir_sql_session *session, const struct weir_sql_statement *statement,
+                                                 struct weir_sql_names *out_query_columns)
+{
+    struct weir_sql_table table;
+    if (!weir_ddl_declare(session, statement, &table, out_query_columns)) {
         return NULL;
     }
     session->table_database = weir__session_database_of(session, &statement->path);
@@ -121,7 +129,8 @@ struct weir_sql_names weir_ddl_create(struct weir_sql_session *session, const st
     struct weir_sql_names query_columns = {0};
     struct weir_sql_object *object = weir__session_object(session, path, statement->temporary);
     bool is_view = subject_of(statement) == WEIR_STORED_VIEW;
-    if (!check_place(session, path) || (object != NULL && statement->conditional)) {
+    if (!check_place(session, path) || (object != NULL && statement->conditional) ||
+        (!statement->temporary && !weir__session_check_inside(session, weir__session_database_of(session, path), statement))) {
         return query_columns;
     }
     struct weir_sql_object deferred = {.database = weir__session_database_of(session, path), .name = path->name, .temporary = statement->temporary};
@@ -152,11 +161,15 @@ static struct weir_sql_object *find_target(struct weir_sql_session *session, con
     const struct weir_sql_path *path = &statement->path;
     struct weir_sql_object *object = weir__session_object(session, path, true);
     object = object != NULL ? object : weir__session_object(session, path, false);
-    if (!weir__session_check_catalog(session, path->catalog, path->pos)) {
+    struct weir_sql_database database = weir__session_database_of(session, path);
+    bool may_be_outside = object == NULL && !statement->temporary && subject_of(statement) == WEIR_STORED_TABLE;
+    if (!weir__session_check_catalog(session, path->catalog, path->pos) || (may_be_outside && !weir__session_check_inside(session, database, statement))) {
         return NULL;
     }
     session->redefined |= object != NULL;
-    if (object == NULL && !statement->conditional) {
+    if (object == NULL && !statement->conditional && database.outside != NULL) {
+        weir_sql_problem(session->problems, path->pos, "there is no temporary `%s`", path->name);
+    } else if (object == NULL && !statement->conditional) {
         (void)(subject_of(statement) == WEIR_STORED_MODEL ? weir_sql_session_find_model : weir_sql_session_find)(session, path, NULL);
     }
     return object != NULL && weir__session_check_kind(session, object, subject_of(statement), path->pos) ? object : NULL;
@@ -238,17 +251,20 @@ static void note_database(struct weir_sql_session *session, struct weir_sql_data
     }
 }
 
-void weir_ddl_create_database(struct weir_sql_session *session, const struct weir_sql_statement *statement)
+struct weir_sql_result weir_ddl_create_database(struct weir_sql_session *session, const struct weir_sql_statement *statement)
 {
     const struct weir_sql_path *path = &statement->path;
     if (!weir__session_check_database_path(session, path)) {
-        return;
+        return (struct weir_sql_result){.kind = WEIR_SQL_RESULT_DONE};
     }
     if (statement->table.options.count > 0) {
         weir_sql_problem(session->context.notices, statement->table.options.items[0].key.pos,
                          "the options of a database have no effect");
     }
     struct weir_sql_database database = weir__session_database_named(session, path);
+    if (database.outside != NULL) {
+        return weir_outside_table_create_database(session, statement);
+    }
     if (!weir__session_has_database(session, database)) {
         WEIR_SQL_ADD(session->arena, session->databases, database);
         weir__session_check_room(session, path->pos);
@@ -256,13 +272,14 @@ void weir_ddl_create_database(struct weir_sql_session *session, const struct wei
     } else if (!statement->conditional) {
         weir_sql_problem(session->problems, path->pos, "the database `%s` exists already; write IF NOT EXISTS", path->name);
     }
+    return (struct weir_sql_result){.kind = WEIR_SQL_RESULT_DONE};
 }
 
 void weir_ddl_drop_database(struct weir_sql_session *session, const struct weir_sql_statement *statement)
 {
     const struct weir_sql_path *path = &statement->path;
     struct weir_sql_database database = weir__session_database_named(session, path);
-    if (!weir__session_check_database_path(session, path) ||
+    if (!weir__session_check_database_path(session, path) || !weir__session_check_inside(session, database, statement) ||
         (statement->conditional && !weir__session_has_database(session, database)) ||
         !weir__session_check_database(session, database, path->pos)) {
         return;
@@ -293,6 +310,15 @@ void weir_ddl_drop_database(struct weir_sql_session *session, const struct weir_
     note_database(session, database, WEIR_STORED_DROP);
 }
 
+static void use_catalog(struct weir_sql_session *session, const struct weir_sql_path *path)
+{
+    if (!weir__session_check_catalog(session, path->name, path->pos) || strcmp(path->name, weir_sql_database_catalog(session->database)) == 0) {
+        return;
+    }
+    const struct weir_sql_catalog *outside = weir_sql_catalog_is_outside(path->name) ? weir_catalog_def_find(session, path->name, path->pos) : NULL;
+    session->database = weir_sql_database_in(path->name, outside != NULL ? outside->default_database : WEIR_DEFAULT_DATABASE);
+}
+
 void weir_ddl_use(struct weir_sql_session *session, const struct weir_sql_statement *statement)
 {
     const struct weir_sql_path *path = &statement->path;
@@ -300,14 +326,15 @@ void weir_ddl_use(struct weir_sql_session *session, const struct weir_sql_statem
         return;
     }
     if (statement->kind == WEIR_SQL_USE_CATALOG) {
-        bool stored = strcmp(path->name, WEIR_STORED_CATALOG) == 0;
-        if (weir__session_check_catalog(session, path->name, path->pos) && stored != session->database.stored) {
-            session->database = (struct weir_sql_database){WEIR_DEFAULT_DATABASE, stored};
-        }
+        use_catalog(session, path);
         return;
     }
     struct weir_sql_database database = weir__session_database_named(session, path);
-    if (weir__session_check_database(session, database, path->pos)) {
-        session->database = database;
+    if (!weir__session_check_database(session, database, path->pos)) {
+        return;
+    }
+    session->database = database; /* also while the question is open, so that the next statements ask theirs */
+    if (database.outside != NULL) {
+        (void)weir_outside_table_check_database(session, database, path->pos);
     }
 }

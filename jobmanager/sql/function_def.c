@@ -40,11 +40,9 @@ static struct weir_sql_function *find_exactly(const struct weir_sql_session *ses
 static struct weir_sql_function *find_path(const struct weir_sql_session *session, const struct weir_sql_path *path,
                                            struct weir_sql_database current)
 {
-    bool stored = path->catalog != NULL ? strcmp(path->catalog, WEIR_STORED_CATALOG) == 0 : current.stored;
-    if (path->catalog != NULL && !stored && strcmp(path->catalog, WEIR_SQL_CATALOG) != 0) {
-        return NULL;
-    }
-    struct weir_sql_function wanted = {{path->database != NULL ? path->database : current.name, stored}, path->name, .temporary = true};
+    const char *catalog = path->catalog != NULL ? path->catalog : weir_sql_database_catalog(current);
+    struct weir_sql_function wanted = {weir_sql_database_in(catalog, path->database != NULL ? path->database : current.name), path->name,
+                                       .temporary = true};
     wanted.system = path->database == NULL;
     struct weir_sql_function *function = find_exactly(session, wanted);
     wanted.system = false;
@@ -447,6 +445,7 @@ static bool check_statement(struct weir_sql_session *session, const struct weir_
         return false;
     }
     return weir__session_check_catalog(session, path->catalog, path->pos) &&
+           (statement->temporary || weir__session_check_inside(session, database, statement)) &&
            (statement->system || (statement->conditional && statement->kind != WEIR_SQL_CREATE_FUNCTION) ||
             weir__session_check_database(session, database, path->pos));
 }

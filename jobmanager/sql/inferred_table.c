@@ -73,6 +73,27 @@ static void merge(struct weir_arena *arena, const struct weir_sql_table *found, 
     table->partitioned_by = given.partitioned_by.count > 0 ? given.partitioned_by : found->partitioned_by;
 }
 
+bool weir_inferred_table_read(struct weir_sql_session *session, struct weir_sql_name name, const char *answer,
+                              struct weir_sql_table *out_table)
+{
+    while (strncmp(answer, WEIR_ANSWER_NOTICE, strlen(WEIR_ANSWER_NOTICE)) == 0) {
+        const char *notice = answer + strlen(WEIR_ANSWER_NOTICE);
+        int len = (int)strcspn(notice, "\n");
+        weir_sql_problem(session->context.notices, name.pos, "table `%s`: %.*s", name.text, len, notice);
+        answer = notice + len + (notice[len] == '\n');
+    }
+    struct weir_sql_problems unparsed = {.arena = session->arena};
+    struct weir_sql_statements found = weir_sql_script_parse_unplaced(weir_slice_str(answer), session->arena, &unparsed);
+    if (unparsed.count > 0 || found.count != 1 || found.items[0].kind != WEIR_SQL_CREATE_TABLE) {
+        weir_sql_problem(session->problems, name.pos,
+                         "the columns of `%s` were found, but are not valid: %s; declare them with CREATE TABLE", name.text,
+                         unparsed.count > 0 ? unparsed.items[0].message : "expected CREATE TABLE");
+        return false;
+    }
+    *out_table = found.items[0].table;
+    return true;
+}
+
 static bool add_columns(struct weir_sql_session *session, struct weir_sql_name name, struct weir_sql_table *table)
 {
     const struct weir_table_spec *spec = weir_table_def_options(&session->context, name, table->options);
@@ -87,23 +108,11 @@ static bool add_columns(struct weir_sql_session *session, struct weir_sql_name n
     const char *subject = weir_arena_fmt(session->arena, "the columns of `%s`", name.text);
     const struct weir_question question = {.kind = WEIR_QUESTION_COLUMNS, .table = *spec};
     const char *answer = weir_sql_questions_ask(&session->questions, question, subject, name.pos);
-    if (answer == NULL) {
+    struct weir_sql_table found;
+    if (answer == NULL || !weir_inferred_table_read(session, name, answer, &found)) {
         return false;
     }
-    while (strncmp(answer, WEIR_ANSWER_NOTICE, strlen(WEIR_ANSWER_NOTICE)) == 0) {
-        const char *notice = answer + strlen(WEIR_ANSWER_NOTICE);
-        int len = (int)strcspn(notice, "\n");
-        weir_sql_problem(session->context.notices, name.pos, "table `%s`: %.*s", name.text, len, notice);
-        answer = notice + len + (notice[len] == '\n');
-    }
-    struct weir_sql_problems unparsed = {.arena = session->arena};
-    struct weir_sql_statements found = weir_sql_script_parse_unplaced(weir_slice_str(answer), session->arena, &unparsed);
-    if (unparsed.count > 0 || found.count != 1 || found.items[0].kind != WEIR_SQL_CREATE_TABLE) {
-        weir_sql_problem(session->problems, name.pos, "%s were found, but are not valid: %s; declare them with CREATE TABLE", subject,
-                         unparsed.count > 0 ? unparsed.items[0].message : "expected CREATE TABLE");
-        return false;
-    }
-    merge(session->arena, &found.items[0].table, table);
+    merge(session->arena, &found, table);
     return true;
 }
 
@@ -160,7 +169,9 @@ const struct weir_sql_object *weir_inferred_table_of_file(struct weir_sql_sessio
         return NULL;
     }
     struct weir_sql_object *object = weir_arena_alloc(session->arena, sizeof(*object));
-    *object = (struct weir_sql_object){.database = session->database, .name = path->name, .table = table};
+    *object = (struct weir_sql_object){.database = session->database.outside == NULL ? session->database : session->databases.items[0],
+                                       .name = path->name,
+                                       .table = table};
     if (hints.count == 0) {
         WEIR_SQL_ADD(session->arena, session->files, ((struct weir_sql_file){path->file, object}));
     }

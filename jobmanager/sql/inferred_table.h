@@ -13,6 +13,10 @@
 const struct weir_table_def *weir_inferred_table_define(struct weir_sql_session *session, struct weir_sql_name name,
                                                         struct weir_sql_table declared);
 
+/* Reads the answer to WEIR_QUESTION_COLUMNS, and reports its notices. False after a problem. */
+bool weir_inferred_table_read(struct weir_sql_session *session, struct weir_sql_name name, const char *answer,
+                              struct weir_sql_table *out_table);
+
 /* The table of path->file, with the options of the hint OPTIONS. Returns NULL likewise. */
 const struct weir_sql_object *weir_inferred_table_of_file(struct weir_sql_session *session, const struct weir_sql_path *path,
                                                           struct weir_sql_hints hints);

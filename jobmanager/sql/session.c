@@ -2,10 +2,12 @@
 
 #include "common/base/assert.h"
 #include "common/catalog/table_edit.h"
+#include "common/catalog/table_hooks.h"
 #include "common/plan/error_table.h"
 #include "common/plan/table_marks.h"
 #include "common/sql/sql_print.h"
 #include "jobmanager/sql/function_call.h"
+#include "jobmanager/sql/outside_table.h"
 #include "jobmanager/sql/session_private.h"
 #include "jobmanager/sql/stand_in.h"
 
@@ -67,6 +69,7 @@ size_t weir__session_end_statement(struct weir_sql_session *session)
     session->change = (struct weir_stored_change){0};
     session->stores_view = false;
     session->previews = false;
+    session->follows_sources = false;
     return bytes;
 }
 
@@ -81,6 +84,9 @@ void weir__session_check_room(struct weir_sql_session *session, struct weir_expr
     }
     for (uint32_t i = 0; i < session->databases.count; i++) {
         count += !session->databases.items[i].stored;
+    }
+    for (uint32_t i = 0; i < session->catalogs.count; i++) {
+        count += !session->catalogs.items[i]->is_stored;
     }
     if (count == WEIR_SQL_OBJECTS_MAX + 1) {
         weir_sql_problem(session->problems, pos, "a session can have at most %d tables, views and databases",
@@ -97,12 +103,36 @@ bool weir_sql_session_has_functions(const struct weir_sql_session *session)
 
 bool weir__session_check_catalog(struct weir_sql_session *session, const char *catalog, struct weir_expr_pos pos)
 {
-    if (catalog == NULL || strcmp(catalog, WEIR_SQL_CATALOG) == 0 || strcmp(catalog, WEIR_STORED_CATALOG) == 0) {
+    /* A saved session may name a stored catalog, or one that was dropped since. */
+    if (catalog == NULL || !weir_sql_catalog_is_outside(catalog) || session->replaying || weir_catalog_def_exists(session, catalog)) {
         return true;
+    }
+    struct weir_sql_texts names = {0};
+    for (uint32_t i = 0; i < session->catalogs.count; i++) {
+        WEIR_SQL_ADD(session->arena, names, session->catalogs.items[i]->name);
+    }
+    if (names.count > 0) {
+        const char *advice = weir_sql_problems_suggest(session->problems, catalog, names.items, names.count);
+        weir_sql_problem(session->problems, pos, "there is no catalog `%s`%s", catalog, advice[0] != '\0' ? advice : "; SHOW CATALOGS lists them");
+        return false;
     }
     weir_sql_problem(session->problems, pos,
                      "there is no catalog `%s`; expected " WEIR_SQL_CATALOG ", which lasts for one session, or "
                      WEIR_STORED_CATALOG ", which is stored", catalog);
+    return false;
+}
+
+bool weir__session_check_inside(struct weir_sql_session *session, struct weir_sql_database database, const struct weir_sql_statement *statement)
+{
+    enum weir_sql_statement_kind kind = statement->kind;
+    if (database.outside == NULL) {
+        return true;
+    }
+    weir_sql_problem(session->problems, statement->path.pos,
+                     kind == WEIR_SQL_CREATE_VIEW || kind == WEIR_SQL_CREATE_MODEL || kind == WEIR_SQL_CREATE_FUNCTION
+                         ? "the catalog `%s` keeps only tables; write CREATE TEMPORARY, or name a database of another catalog"
+                         : "Weir alters and drops nothing in the outside catalog `%s`; use that system's own tools",
+                     database.outside);
     return false;
 }
 
@@ -147,17 +177,22 @@ struct weir_sql_texts weir__session_database_names(struct weir_sql_session *sess
 
 bool weir__session_check_database(struct weir_sql_session *session, struct weir_sql_database database, struct weir_expr_pos pos)
 {
+    if (database.outside != NULL) {
+        return weir__session_check_catalog(session, database.outside, pos);
+    }
     /* A saved session may name a database that was dropped since. */
     if (session->replaying || weir__session_has_database(session, database)) {
         return true;
     }
     struct weir_sql_texts names = weir__session_database_names(session, database.stored);
-    struct weir_sql_database twin = {database.name, !database.stored};
+    struct weir_sql_database twin = {.name = database.name, .stored = !database.stored};
     const char *advice = weir_sql_problems_suggest(session->problems, database.name, names.items, names.count);
     if (weir__session_has_database(session, twin)) {
         advice = weir_arena_fmt(session->arena, "; did you mean `%s`.`%s`?", weir_sql_database_catalog(twin), twin.name);
     } else if (strcmp(database.name, WEIR_STORED_CATALOG) == 0) {
         advice = "; for the catalog, write " WEIR_STORED_CATALOG "." WEIR_DEFAULT_DATABASE;
+    } else if (weir_catalog_def_exists(session, database.name)) {
+        advice = weir_arena_fmt(session->arena, "; for the catalog, write `%s`.DATABASE", database.name);
     }
     weir_sql_problem(session->problems, pos, "there is no database `%s`%s", database.name, advice);
     return false;
@@ -165,9 +200,8 @@ bool weir__session_check_database(struct weir_sql_session *session, struct weir_
 
 static struct weir_sql_database resolve(const struct weir_sql_path *path, struct weir_sql_database current)
 {
-    return (struct weir_sql_database){
-        .name = path->database != NULL ? path->database : current.name,
-        .stored = path->catalog != NULL ? strcmp(path->catalog, WEIR_STORED_CATALOG) == 0 : current.stored};
+    return weir_sql_database_in(path->catalog != NULL ? path->catalog : weir_sql_database_catalog(current),
+                                path->database != NULL ? path->database : current.name);
 }
 
 struct weir_sql_database weir__session_database_of(const struct weir_sql_session *session, const struct weir_sql_path *path)
@@ -257,7 +291,7 @@ static void report_missing(struct weir_sql_session *session, struct weir_sql_dat
         }
         if (weir_sql_database_equals(object->database, database)) {
             WEIR_SQL_ADD(session->arena, names, object->name);
-        } else if (strcmp(object->name, path->name) == 0 && object->database.stored == database.stored) {
+        } else if (strcmp(object->name, path->name) == 0 && object->database.stored == database.stored && object->database.outside == NULL) {
             advice = weir_arena_fmt(session->arena, "; did you mean `%s`.`%s`?", object->database.name, object->name);
         } else if (strcmp(object->name, path->name) == 0 && advice == NULL) {
             advice = weir_arena_fmt(session->arena, "; did you mean `%s`.`%s`.`%s`?", weir_sql_database_catalog(object->database),
@@ -274,6 +308,19 @@ const struct weir_sql_object *weir_sql_session_find(struct weir_sql_session *ses
     return weir_sql_session_find_near(session, path, database, NULL);
 }
 
+static const struct weir_sql_object *find_outside(struct weir_sql_session *session, struct weir_sql_database home, const struct weir_sql_path *path)
+{
+    const struct weir_sql_catalog *catalog = weir_catalog_def_find(session, home.outside, path->pos);
+    if (catalog != NULL && session->stores_view && !catalog->is_stored) {
+        weir_sql_problem(session->problems, path->pos, "a stored view cannot read `%s`, since the catalog `%s` ends with this session; "
+                         "store that, or make the view TEMPORARY", path->name, catalog->name);
+        return NULL;
+    }
+    const struct weir_sql_object *object = catalog != NULL ? weir_outside_table_find(session, home, (struct weir_sql_name){path->name, path->pos}) : NULL;
+    session->problems->reported += object != NULL && object->table == NULL;
+    return object != NULL && object->table != NULL ? object : NULL;
+}
+
 static const struct weir_sql_object *find_object(struct weir_sql_session *session, const struct weir_sql_path *path,
                                                  const struct weir_sql_database *database, const char *near, bool wants_model)
 {
@@ -283,6 +330,9 @@ static const struct weir_sql_object *find_object(struct weir_sql_session *sessio
     }
     struct weir_sql_object *object = object_in(session, home, path->name, true);
     object = object != NULL ? object : object_in(session, home, path->name, false);
+    if (object == NULL && home.outside != NULL && !wants_model) {
+        return find_outside(session, home, path);
+    }
     if (object == NULL) {
         report_missing(session, home, path, near, wants_model);
         return NULL;
@@ -363,6 +413,26 @@ static const struct weir_table_spec *find_error_table(struct weir_sql_session *s
     return spec;
 }
 
+/* The table in its role. One of an outside catalog also gets its marks. NULL after a problem. */
+static struct weir_table_spec *make_spec(struct weir_sql_session *session, const struct weir_sql_object *object, enum weir_table_role role,
+                                         struct weir_sql_options overrides, struct weir_expr_pos pos)
+{
+    bool is_outside = object->database.outside != NULL && !object->temporary;
+    const struct weir_sql_catalog *catalog = is_outside ? weir_catalog_def_find(session, object->database.outside, pos) : NULL;
+    if (is_outside && (catalog == NULL || !weir_catalog_def_check_additions(session, catalog, overrides))) {
+        return NULL;
+    }
+    session->table_database = object->database;
+    struct weir_table_spec *spec = weir_table_def_spec(&session->context, object->table, role, overrides, pos);
+    if (spec != NULL && role == WEIR_ROLE_SINK && object->is_made) {
+        weir_table_set_option(spec, WEIR_MARK_MAKE, object->database.name, session->arena);
+    }
+    if (spec != NULL && role == WEIR_ROLE_SOURCE && session->follows_sources) {
+        weir_table_set_option(spec, WEIR_MARK_FOLLOWS, "true", session->arena);
+    }
+    return spec;
+}
+
 const struct weir_table_spec *weir_sql_session_table_spec(struct weir_sql_session *session,
                                                           const struct weir_sql_object *object, enum weir_table_role role,
                                                           struct weir_sql_hints hints, struct weir_expr_pos pos)
@@ -384,8 +454,7 @@ const struct weir_table_spec *weir_sql_session_table_spec(struct weir_sql_sessio
         weir_sql_problem(session->problems, (struct weir_expr_pos){0}, "the statement uses too many tables to be planned");
         return NULL;
     }
-    session->table_database = object->database;
-    struct weir_table_spec *spec = weir_table_def_spec(&session->context, object->table, role, overrides, pos);
+    struct weir_table_spec *spec = make_spec(session, object, role, overrides, pos);
     if (spec == NULL && session->context.lists_all) {
         return weir_stand_in_spec(&session->context, object->table, role);
     }
@@ -460,11 +529,22 @@ static struct weir_sql_database print_functions(const struct weir_sql_session *s
     return current;
 }
 
-void weir__session_print(const struct weir_sql_session *session, struct weir_buf *out)
+void weir__session_print_settings(const struct weir_sql_session *session, struct weir_buf *out)
 {
     for (uint32_t i = 0; i < session->settings.values.count; i++) {
         const struct weir_sql_option *setting = &session->settings.values.items[i];
         weir_sql_print(out, "SET %q = %q;\n", setting->key.text, setting->value.text);
+    }
+}
+
+void weir__session_print(const struct weir_sql_session *session, struct weir_buf *out)
+{
+    weir__session_print_settings(session, out);
+    for (uint32_t i = 0; i < session->catalogs.count; i++) {
+        if (!session->catalogs.items[i]->is_stored && session->catalogs.items[i]->hooks != NULL) {
+            weir_catalog_def_print(session->catalogs.items[i], true, out);
+            weir_buf_put_str(out, ";\n");
+        }
     }
     for (uint32_t i = 1; i < session->databases.count; i++) { /* the first is the default one */
         if (!session->databases.items[i].stored) {

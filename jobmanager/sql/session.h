@@ -16,16 +16,27 @@
 struct weir_sql_database {
     const char *name;
     bool stored; /* in WEIR_STORED_CATALOG, not in the session's own WEIR_SQL_CATALOG */
+    const char *outside; /* the name of its catalog if that is neither of the two (catalog_def.h), else NULL */
 };
+
+static inline bool weir_sql_catalog_is_outside(const char *catalog)
+{
+    return strcmp(catalog, WEIR_SQL_CATALOG) != 0 && strcmp(catalog, WEIR_STORED_CATALOG) != 0;
+}
+
+static inline struct weir_sql_database weir_sql_database_in(const char *catalog, const char *name)
+{
+    return (struct weir_sql_database){name, strcmp(catalog, WEIR_STORED_CATALOG) == 0, weir_sql_catalog_is_outside(catalog) ? catalog : NULL};
+}
 
 static inline const char *weir_sql_database_catalog(struct weir_sql_database database)
 {
-    return database.stored ? WEIR_STORED_CATALOG : WEIR_SQL_CATALOG;
+    return database.outside != NULL ? database.outside : database.stored ? WEIR_STORED_CATALOG : WEIR_SQL_CATALOG;
 }
 
 static inline bool weir_sql_database_equals(struct weir_sql_database left, struct weir_sql_database right)
 {
-    return left.stored == right.stored && strcmp(left.name, right.name) == 0;
+    return strcmp(left.name, right.name) == 0 && strcmp(weir_sql_database_catalog(left), weir_sql_database_catalog(right)) == 0;
 }
 
 struct weir_sql_view {
@@ -54,6 +65,7 @@ struct weir_sql_object {
     struct weir_sql_database database;
     const char *name;
     bool temporary; /* a temporary object hides another one of the same name */
+    bool is_made;   /* it lies in an outside catalog, where the script creates it */
     const struct weir_table_def *table;
     const struct weir_sql_view *view;
     const struct weir_stored_entry *unparsed; /* stands for table or view until the object is used */

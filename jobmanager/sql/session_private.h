@@ -4,13 +4,14 @@
 #ifndef WEIR_JOBMANAGER_SQL_SESSION_PRIVATE_H
 #define WEIR_JOBMANAGER_SQL_SESSION_PRIVATE_H
 
+#include "jobmanager/sql/catalog_def.h"
 #include "jobmanager/sql/function_def.h"
 #include "jobmanager/sql/sql_preview.h"
 #include "jobmanager/sql/sql_questions.h"
 #include "jobmanager/sql/sql_settings.h"
 
 enum {
-    WEIR_SQL_OBJECTS_MAX = 2000,             /* tables, views, functions, jars and databases of a session */
+    WEIR_SQL_OBJECTS_MAX = 2000,             /* tables, views, functions, jars, databases and catalogs of a session */
     WEIR_SQL_PLANNING_BYTES_MAX = 512 << 20, /* allocated while one script is planned */
 };
 
@@ -42,6 +43,11 @@ struct weir_sql_session {
     struct weir_sql_database table_database; /* of the table whose computed columns are being bound */
     struct weir_sql_objects objects;
     struct weir_sql_files files;
+    struct weir_sql_catalogs catalogs;
+    /* Of outside catalogs: the tables that the script has named, and the databases that it creates. */
+    struct weir_sql_objects outside_tables;
+    struct weir_sql_databases outside_databases;
+    const char *known_shape; /* the request's */
     struct weir_sql_functions functions;
     struct weir_sql_texts jars;               /* the URIs of ADD JAR */
     const struct weir_code_files *code_files; /* the request's; may be NULL */
@@ -57,6 +63,7 @@ struct weir_sql_session {
     bool precedes_overwrite; /* a later statement of the script has an INSERT OVERWRITE */
     bool previews;    /* its tables are about to be read by a preview */
     bool skips_bad;   /* with `previews`: its job would send bad records to job$errors */
+    bool follows_sources; /* its sources get WEIR_MARK_FOLLOWS */
     bool stores_view; /* it stores a definition, which may use only what is stored, too */
 };
 
@@ -73,10 +80,13 @@ size_t weir__session_end_statement(struct weir_sql_session *session);
 /* Follows each addition to the session's own definitions. The stored catalog has its own limits. */
 void weir__session_check_room(struct weir_sql_session *session, struct weir_expr_pos pos);
 
-/* These two return false after a problem. A NULL catalog is the current one. */
+/* These two return false after a problem. A NULL catalog is the current one. Neither asks an outside catalog. */
 bool weir__session_check_catalog(struct weir_sql_session *session, const char *catalog, struct weir_expr_pos pos);
 bool weir__session_check_database(struct weir_sql_session *session, struct weir_sql_database database, struct weir_expr_pos pos);
 bool weir__session_has_database(const struct weir_sql_session *session, struct weir_sql_database database);
+
+/* False after it has reported that the database lies in an outside catalog, where the statement cannot act. */
+bool weir__session_check_inside(struct weir_sql_session *session, struct weir_sql_database database, const struct weir_sql_statement *statement);
 
 /* Checks the catalog of a table's path, and that its name is not a built-in one. */
 bool weir__session_check_name(struct weir_sql_session *session, const struct weir_sql_path *path);
@@ -112,6 +122,8 @@ struct weir_sql_object *weir__session_object(const struct weir_sql_session *sess
 void weir__session_print_object(const struct weir_sql_object *object, struct weir_buf *out);
 
 void weir__session_print_use(struct weir_sql_database database, struct weir_buf *out);
+
+void weir__session_print_settings(const struct weir_sql_session *session, struct weir_buf *out);
 
 /* Appends the statements that make the session again. */
 void weir__session_print(const struct weir_sql_session *session, struct weir_buf *out);

@@ -29,6 +29,10 @@ void weir__session_add_stored(struct weir_sql_session *session, const struct wei
             weir_function_def_add_stored(session, entry);
             continue;
         }
+        if (entry->kind == WEIR_STORED_OUTSIDE) {
+            weir_catalog_def_add_stored(session, entry);
+            continue;
+        }
         struct weir_sql_database database = {.name = weir_arena_strdup(session->arena, entry->database), .stored = true};
         if (entry->kind == WEIR_STORED_DATABASE) {
             WEIR_SQL_ADD(session->arena, session->databases, database);

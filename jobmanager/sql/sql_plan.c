@@ -5,8 +5,10 @@
 #include "common/base/text.h"
 #include "common/data/type_parts.h"
 #include "common/sql/sql_script.h"
+#include "jobmanager/sql/database_copy.h"
 #include "jobmanager/sql/ddl.h"
 #include "jobmanager/sql/function_files.h"
+#include "jobmanager/sql/outside_table.h"
 #include "jobmanager/sql/session_private.h"
 #include "jobmanager/sql/sql_job.h"
 #include "jobmanager/sql/sql_races.h"
@@ -20,12 +22,20 @@ static struct weir_sql_result create_table(struct weir_sql_session *session, con
 {
     uint32_t reported = session->problems->reported;
     struct weir_sql_insert insert = {.pos = statement->pos, .table = statement->path, .query = statement->query};
-    insert.columns = weir_ddl_create(session, statement);
+    struct weir_sql_result created = {.kind = WEIR_SQL_RESULT_DONE};
+    if (statement->temporary || weir__session_database_of(session, &statement->path).outside == NULL) {
+        insert.columns = weir_ddl_create(session, statement);
+    } else if (weir__session_check_name(session, &statement->path)) {
+        struct weir_sql_table declared;
+        created = weir_outside_table_create(session, statement, weir_ddl_declare(session, statement, &declared, &insert.columns) ? &declared : NULL);
+    }
     if (statement->query == NULL || session->problems->reported != reported) {
-        return (struct weir_sql_result){.kind = WEIR_SQL_RESULT_DONE};
+        return created;
     }
     struct weir_sql_statement job = {.kind = WEIR_SQL_INSERT, .pos = statement->pos, .inserts = {&insert, 1}};
-    return weir_sql_job_plan(session, &job);
+    struct weir_sql_result result = weir_sql_job_plan(session, &job);
+    result.clash = created.clash;
+    return result;
 }
 
 static struct weir_sql_result set(struct weir_sql_session *session, struct weir_sql_option option)
@@ -37,6 +47,13 @@ static struct weir_sql_result set(struct weir_sql_session *session, struct weir_
         weir_sql_settings_set(&session->settings, option);
     }
     return (struct weir_sql_result){.kind = WEIR_SQL_RESULT_DONE};
+}
+
+static struct weir_sql_result stop_job(const struct weir_sql_session *session, const struct weir_sql_statement *statement)
+{
+    return (struct weir_sql_result){.kind = WEIR_SQL_RESULT_STOP_JOB, .job_id = statement->subject.text,
+                                    .with_savepoint = statement->with_savepoint,
+                                    .savepoints_dir = weir_sql_settings_get(&session->settings, "state.savepoints.dir")};
 }
 
 static struct weir_sql_result plan_statement(struct weir_sql_session *session, const struct weir_sql_statement *statement)
@@ -51,11 +68,10 @@ static struct weir_sql_result plan_statement(struct weir_sql_session *session, c
     case WEIR_SQL_DESCRIBE:
     case WEIR_SQL_DESCRIBE_MODEL:
     case WEIR_SQL_DESCRIBE_FUNCTION:
+    case WEIR_SQL_DESCRIBE_CATALOG:
         return weir_sql_show(session, statement);
     case WEIR_SQL_STOP_JOB:
-        return (struct weir_sql_result){.kind = WEIR_SQL_RESULT_STOP_JOB, .job_id = statement->subject.text,
-                                        .with_savepoint = statement->with_savepoint,
-                                        .savepoints_dir = weir_sql_settings_get(&session->settings, "state.savepoints.dir")};
+        return stop_job(session, statement);
     case WEIR_SQL_CREATE_TABLE:
         return create_table(session, statement);
     case WEIR_SQL_CREATE_VIEW:
@@ -73,7 +89,12 @@ static struct weir_sql_result plan_statement(struct weir_sql_session *session, c
         weir_ddl_drop(session, statement);
         break;
     case WEIR_SQL_CREATE_DATABASE:
-        weir_ddl_create_database(session, statement);
+        return weir_ddl_create_database(session, statement);
+    case WEIR_SQL_COPY_DATABASE:
+        return weir_database_copy_plan(session, statement);
+    case WEIR_SQL_CREATE_CATALOG:
+    case WEIR_SQL_DROP_CATALOG:
+        (statement->kind == WEIR_SQL_CREATE_CATALOG ? weir_catalog_def_create : weir_catalog_def_drop)(session, statement);
         break;
     case WEIR_SQL_DROP_DATABASE:
         weir_ddl_drop_database(session, statement);
@@ -138,7 +159,8 @@ static void plan_statements(struct weir_sql_plan *plan, struct weir_sql_session 
         }
         session->origin.statement = i;
         session->precedes_overwrite = i < before_overwrite;
-        plan->has_query |= is_query(statement) || (statement->kind == WEIR_SQL_CREATE_TABLE && statement->query != NULL);
+        plan->has_query |= is_query(statement) || (statement->kind == WEIR_SQL_CREATE_TABLE && statement->query != NULL) ||
+                           statement->kind == WEIR_SQL_COPY_DATABASE;
         bool skips = (i < from || part_has_ended) && is_query(statement);
         uint32_t reported = plan->problems.reported;
         struct weir_sql_result result = skips ? weir_sql_job_skip(session, statement) : plan_statement(session, statement);
@@ -175,7 +197,7 @@ static bool restore_session(struct weir_sql_plan *plan, struct weir_sql_session 
     plan_statements(plan, session, weir_sql_script_parse_unplaced(plan->session, session->arena, &plan->problems), 0, NULL);
     session->replaying = false;
     for (uint32_t i = 0; i < plan->nresults; i++) {
-        if (plan->results[i].kind != WEIR_SQL_RESULT_DONE || plan->results[i].change.count > 0) {
+        if (plan->results[i].kind != WEIR_SQL_RESULT_DONE || plan->results[i].change.count > 0 || plan->results[i].order.len > 0) {
             weir_sql_problem(&plan->problems, nowhere, "expected only SET, CREATE and USE");
         }
     }
@@ -228,6 +250,7 @@ static void plan_script(struct weir_sql_plan *plan, const struct weir_sql_reques
     session.settings.gets_state = request->gets_state;
     session.questions.answers = request->answers;
     session.code_files = request->files;
+    session.known_shape = request->known_shape;
     if (restore_session(plan, &session) && open_catalog(&session, request)) {
         struct weir_sql_statements statements = weir_sql_script_parse(plan->problems.text, session.arena, &plan->problems);
         session.preview = request->preview;

@@ -36,6 +36,7 @@ struct weir_sql_request {
     const struct weir_code_files *files;    /* what the client has uploaded for the script; may be NULL */
     bool gets_state; /* the caller may start the jobs from a savepoint that the script does not name */
     bool lists_all; /* for `weir check`: also finds the problems that those of a table would hide */
+    const char *known_shape; /* the copy of a database with this shape is not planned (database_copy.h); may be NULL */
 };
 
 struct weir_sql_plan {

@@ -29,8 +29,9 @@ const char *weir_sql_questions_ask(struct weir_sql_questions *questions, struct 
     bool is_new = !is_listed(questions->all, asked.bytes);
     if (is_new && questions->all.count == WEIR_QUESTIONS_MAX) {
         weir_sql_problem(problems, pos,
-                         is_call
-                             ? "a script can have at most %d different calls of functions and tables without columns; split it"
+                         is_call ? "a script can have at most %d different calls of functions and tables without columns; split it"
+                         : question.database != NULL
+                             ? "a script can name at most %d tables of outside catalogs; split it"
                              : "a script can have at most %d tables without columns; read files as a folder or with *, or split the script",
                          WEIR_QUESTIONS_MAX);
         return NULL;
@@ -44,7 +45,7 @@ const char *weir_sql_questions_ask(struct weir_sql_questions *questions, struct 
     }
     if (answer != NULL && answer->kind == WEIR_ANSWER_FAILED) {
         weir_sql_problem(problems, pos, is_call ? "function `%s`: %s%s" : "%s were not found: %s%s", subject, answer->text,
-                         !is_call && questions->follows_writer
+                         question.kind == WEIR_QUESTION_COLUMNS && questions->follows_writer
                              ? ". If an earlier INSERT writes these files, put SET 'table.dml-sync' = 'true' before it"
                              : "");
         return NULL;
@@ -90,6 +91,8 @@ void weir_sql_questions_report(const struct weir_sql_questions *questions)
         weir_sql_problem(questions->problems, question->pos,
                          question->kind == WEIR_QUESTION_DESCRIBE
                              ? "the types of `%s` were not found: no code runs here, or too many calls each read the one before"
+                         : question->kind != WEIR_QUESTION_COLUMNS
+                             ? "%s can be found only when a script runs"
                              : "%s can be found only when a script runs; declare them with CREATE TABLE",
                          question->subject);
     }

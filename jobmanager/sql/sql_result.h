@@ -6,6 +6,7 @@
 
 #include "common/catalog/stored_catalog.h"
 #include "common/plan/jobgraph.h"
+#include "common/sql/sql_ast.h"
 
 enum weir_sql_result_kind {
     WEIR_SQL_RESULT_DONE,      /* CREATE, ALTER, DROP, USE, SET, RESET */
@@ -46,6 +47,14 @@ struct weir_sql_result {
     bool with_savepoint;              /* STOP_JOB */
     const char *savepoints_dir;       /* STOP_JOB: as the session has set it, or NULL */
     const char *skipped_job; /* DONE: the name that the job of a skipped INSERT would have */
+
+    /* For outside catalogs. */
+    struct weir_slice order; /* DONE: an encoded question that makes a database or table; the caller sends it */
+    /* Why the statement must not run, since what it creates exists already; else NULL. It does not
+     * count for a job that was submitted before, or that starts from a savepoint. */
+    const char *clash;
+    struct weir_sql_texts existing; /* the tables of a copied database that `clash` is about */
+    const char *own_text;           /* JOB: the cluster keeps this text in place of the script's (COPY-3); may be NULL */
 };
 
 #endif

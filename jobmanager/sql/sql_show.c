@@ -5,6 +5,7 @@
 #include "jobmanager/sql/binder.h"
 #include "jobmanager/sql/function_files.h"
 #include "jobmanager/sql/inferred_table.h"
+#include "jobmanager/sql/outside_table.h"
 #include "jobmanager/sql/session_private.h"
 
 #include <ctype.h>
@@ -234,6 +235,40 @@ static struct weir_sql_result describe_function(struct weir_sql_session *session
     return rows_of(columns, 2, cells);
 }
 
+static struct weir_sql_result show_create_catalog(struct weir_sql_session *session, const struct weir_sql_path *path)
+{
+    const struct weir_sql_catalog *catalog = weir_catalog_def_find(session, path->name, path->pos);
+    struct weir_buf text = {0};
+    if (catalog != NULL) {
+        weir_catalog_def_print(catalog, false, &text);
+        weir_buf_put_str(&text, "\n");
+    }
+    return weir_sql_show_text_take(session, &text);
+}
+
+/* The rows are those of Flink's DESCRIBE CATALOG EXTENDED. */
+static struct weir_sql_result describe_catalog(struct weir_sql_session *session, const struct weir_sql_path *path)
+{
+    static const char *const columns[] = {"info name", "info value"};
+    const struct weir_sql_catalog built_in = {.name = path->name, .type = "built in"};
+    const struct weir_sql_catalog *catalog = weir_sql_catalog_is_outside(path->name) ? weir_catalog_def_find(session, path->name, path->pos) : &built_in;
+    struct weir_sql_texts cells = {0};
+    if (catalog == NULL) {
+        return rows_of(columns, 2, cells);
+    }
+    const char *const first[] = {"name", catalog->name, "type", catalog->type, "comment", catalog->comment != NULL ? catalog->comment : ""};
+    for (size_t i = 0; i < sizeof(first) / sizeof(first[0]); i++) {
+        WEIR_SQL_ADD(session->arena, cells, first[i]);
+    }
+    for (uint32_t i = 0; i < catalog->declared.count; i++) {
+        if (strcmp(catalog->declared.items[i].key.text, WEIR_OPTION_CATALOG_TYPE) != 0) {
+            WEIR_SQL_ADD(session->arena, cells, weir_arena_fmt(session->arena, "option:%s", catalog->declared.items[i].key.text));
+            WEIR_SQL_ADD(session->arena, cells, catalog->declared.items[i].value.text);
+        }
+    }
+    return rows_of(columns, 2, cells);
+}
+
 /* --- lists of names --- */
 
 enum list_kind { TABLES, VIEWS, MODELS, FUNCTIONS, USER_FUNCTIONS, JARS, ALWAYS_EMPTY, DATABASES, CURRENT_DATABASE, CATALOGS, CURRENT_CATALOG, MODULES };
@@ -262,9 +297,13 @@ static struct weir_sql_texts user_functions(struct weir_sql_session *session, st
     return names;
 }
 
-static struct weir_sql_texts names_of(struct weir_sql_session *session, enum list_kind kind, struct weir_sql_database database)
+static struct weir_sql_texts names_of(struct weir_sql_session *session, enum list_kind kind, struct weir_sql_database database,
+                                      struct weir_expr_pos pos)
 {
     struct weir_sql_texts names = {0};
+    if (kind == TABLES && database.outside != NULL) {
+        names = weir_outside_table_names(session, database, pos);
+    }
     switch (kind) {
     case TABLES:
     case VIEWS:
@@ -294,10 +333,13 @@ static struct weir_sql_texts names_of(struct weir_sql_session *session, enum lis
         }
         break;
     case DATABASES:
-        return weir__session_database_names(session, database.stored);
+        return database.outside != NULL ? weir_outside_table_databases(session, database, pos) : weir__session_database_names(session, database.stored);
     case CATALOGS:
         WEIR_SQL_ADD(session->arena, names, WEIR_SQL_CATALOG);
         WEIR_SQL_ADD(session->arena, names, WEIR_STORED_CATALOG);
+        for (uint32_t i = 0; i < session->catalogs.count; i++) {
+            WEIR_SQL_ADD(session->arena, names, session->catalogs.items[i]->name);
+        }
         break;
     case CURRENT_DATABASE:
     case CURRENT_CATALOG:
@@ -322,9 +364,9 @@ static struct weir_sql_result show_list(struct weir_sql_session *session, const 
         database = weir__session_database_named(session, path);
         (void)weir__session_check_database(session, database, path->pos);
     } else if (named && weir__session_check_catalog(session, path->name, path->pos)) {
-        database.stored = strcmp(path->name, WEIR_STORED_CATALOG) == 0;
+        database = weir_sql_database_in(path->name, database.name);
     }
-    struct weir_sql_texts names = names_of(session, list->kind, database);
+    struct weir_sql_texts names = names_of(session, list->kind, database, named ? path->pos : statement->pos);
     struct weir_sql_texts cells = {0};
     sort_rows(names, 1);
     for (uint32_t i = 0; i < names.count; i++) {
@@ -343,6 +385,9 @@ struct weir_sql_result weir_sql_show(struct weir_sql_session *session, const str
     if (statement->kind == WEIR_SQL_DESCRIBE_FUNCTION) {
         return describe_function(session, weir_function_def_named(session, &statement->path));
     }
+    if (statement->kind == WEIR_SQL_DESCRIBE_CATALOG) {
+        return describe_catalog(session, &statement->path);
+    }
     const char *subject = statement->kind == WEIR_SQL_DESCRIBE ? "COLUMNS" : statement->subject.text;
     bool has_path = statement->path.name != NULL;
     if (strcmp(subject, "COLUMNS") == 0 && has_path) {
@@ -353,6 +398,9 @@ struct weir_sql_result weir_sql_show(struct weir_sql_session *session, const str
     }
     if (strcmp(subject, "CREATE MODEL") == 0) {
         return show_create(session, weir_sql_session_find_model(session, &statement->path, NULL));
+    }
+    if (strcmp(subject, "CREATE CATALOG") == 0) {
+        return show_create_catalog(session, &statement->path);
     }
     if (strcmp(subject, "CREATE FUNCTION") == 0) {
         return show_create_function(session, weir_function_def_named(session, &statement->path));

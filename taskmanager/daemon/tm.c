@@ -29,6 +29,7 @@
 #include "taskmanager/daemon/tm_state_read.h"
 #include "taskmanager/daemon/tm_table_read.h"
 #include "taskmanager/functions/runtime.h"
+#include "taskmanager/io/catalog_visit.h"
 #include "taskmanager/io/client/health_board.h"
 #include "taskmanager/io/collect.h"
 #include "taskmanager/io/first_look.h"
@@ -177,8 +178,9 @@ static enum weir_rc enumerate(struct enumerate_job *job, const Weir__Control__En
         rc = weir_error_set(err, WEIR_UNSUPPORTED, "table %s: this TaskManager has no source connector \"%s\"", table->name, table->connector);
         goto out;
     }
-    rc = order->vertex == 0 ? weir_first_look(graph, err) : WEIR_OK; /* once a job: the first vertex is a source */
-    if (rc != WEIR_OK) {
+    /* Once for each job, since the first vertex is a source. */
+    if (order->vertex == 0 && (weir_catalog_visit_make_targets(graph, job->tm->fs, err) != WEIR_OK || weir_first_look(graph, err) != WEIR_OK)) {
+        rc = err->rc;
         goto out;
     }
     rc = weir_task_start_list_splits(graph, order->vertex, job->tm->fs, add_split, &list, err);

@@ -7,6 +7,7 @@
 #include "proto/pb.h"
 #include "proto/question_codec.h"
 #include "taskmanager/functions/task_hosts.h"
+#include "taskmanager/io/catalog_visit.h"
 #include "taskmanager/io/conn_registry.h"
 
 #include <stdio.h>
@@ -82,6 +83,9 @@ enum weir_rc weir_tm_questions_answer(struct weir_fs *fs, struct weir_mem *mem, 
     }
     if (question.kind == WEIR_QUESTION_DESCRIBE) {
         return describe_call(launcher, question.call, arena, out, err);
+    }
+    if (question.database != NULL) {
+        return weir_catalog_visit_answer(&question, fs, mem, arena, out, err);
     }
     if (question.kind == WEIR_QUESTION_SIZE) {
         return measure_table(&(struct weir_inference){.table = &question.table, .fs = fs, .mem = mem, .arena = arena}, out, err);

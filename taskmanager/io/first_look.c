@@ -10,6 +10,7 @@
 #include "taskmanager/io/client/receiver.h"
 #include "taskmanager/io/client/table_writer.h"
 #include "taskmanager/io/conn_registry.h"
+#include "taskmanager/io/outside_catalog.h"
 
 #include <stdlib.h>
 
@@ -96,6 +97,9 @@ static enum weir_rc look_at(const struct weir_opspec *op, struct weir_fs *fs, in
     }
     if (left_ms <= 0) {
         return weir_error_set(err, WEIR_TIMEOUT, "table %s was not checked, since the tables before it have taken all the time", table->name);
+    }
+    if (weir_table_option(table, WEIR_MARK_MAKE) != NULL && connector->catalog != NULL) { /* it need not exist yet */
+        return weir_client_visit(table, &connector->catalog->client, left_ms, NULL, NULL, err);
     }
     const struct weir_client_vtable *client = weir_table_has_server(table) ? client_of(op, connector) : NULL;
     if (client != NULL) {

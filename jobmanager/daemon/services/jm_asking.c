@@ -189,8 +189,9 @@ static void send_question(struct question *question)
     uint32_t count = weir_jm_leads(jm) && !jm->stopping ? weir_jm_tm_count(jm) : 0;
     int64_t left_ms = question->began_ms + WEIR_QUESTION_MS_MAX - weir__jm_now(jm).mono_ms;
     if (count == 0 || left_ms <= 0) {
-        retry_or_fail(question, is_about_code(question)
-                                    ? "a TaskManager must load its code, and none is registered; start one"
+        retry_or_fail(question, is_about_code(question) ? "a TaskManager must load its code, and none is registered; start one"
+                                : question->message->database[0] != '\0'
+                                    ? "a TaskManager must contact the catalog, and none is registered; start one"
                                     : "a TaskManager must read them, and none is registered; start one, or declare the columns");
         return;
     }

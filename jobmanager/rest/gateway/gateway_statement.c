@@ -136,13 +136,14 @@ static enum weir_rc put_statement(const json_t *body, struct weir_slice text, en
     }
     const struct weir_sql_statement *statement = statements.items;
     bool is_query = statement->kind == WEIR_SQL_SELECT || statement->kind == WEIR_SQL_INSERT || statement->kind == WEIR_SQL_EXPLAIN;
-    bool fills_table = statement->kind == WEIR_SQL_CREATE_TABLE && statement->query != NULL;
+    bool fills_table = (statement->kind == WEIR_SQL_CREATE_TABLE && statement->query != NULL) || statement->kind == WEIR_SQL_COPY_DATABASE;
     json_t *config = json_object_get(body, "executionConfig");
     if (purpose == WEIR_GATEWAY_CONFIGURE && (is_query || fills_table || statement->kind == WEIR_SQL_STOP_JOB)) {
         return weir_error_set(err, WEIR_INVALID, "a session is configured by SET, RESET, CREATE, ALTER, DROP and USE, and not by a query");
     }
     if (fills_table && json_object_size(config) > 0) {
-        return weir_error_set(err, WEIR_UNSUPPORTED, "CREATE TABLE AS takes no \"executionConfig\"; SET these keys in the session");
+        return weir_error_set(err, WEIR_UNSUPPORTED, "CREATE %s AS takes no \"executionConfig\"; SET these keys in the session",
+                              statement->kind == WEIR_SQL_CREATE_TABLE ? "TABLE" : "DATABASE");
     }
     script->is_transient = is_query;
     if (is_query && put_settings(config, NULL, arena, &script->text, err) != WEIR_OK) {

@@ -60,16 +60,20 @@ static json_t *list_all(const struct reading *reading)
     const struct weir_stored_catalog *catalog = &reading->catalog;
     json_t *databases = json_pack("[s]", WEIR_DEFAULT_DATABASE);
     json_t *objects = json_array();
+    json_t *outside = json_array();
     for (size_t i = 0; i < catalog->count; i++) {
         const struct weir_stored_entry *entry = &catalog->entries[i];
         if (entry->until_version == 0 && entry->kind == WEIR_STORED_DATABASE) {
             json_array_append_new(databases, text_of(entry->database));
+        } else if (entry->until_version == 0 && entry->kind == WEIR_STORED_OUTSIDE) {
+            json_array_append_new(outside, json_pack("{s:o, s:o}", "name", weir_rest_text(weir_slice(entry->name, weir_stored_outside_name_bytes(entry))),
+                                                     "text", text_of(entry->text)));
         } else if (entry->until_version == 0 && entry->kind != WEIR_STORED_FUNCTION) {
             json_array_append_new(objects, reading->with_columns ? describe(reading, entry) : summary_of(entry));
         }
     }
-    return json_pack("{s:s, s:I, s:o, s:o}", "name", WEIR_STORED_CATALOG, "version", (json_int_t)catalog->version, "databases",
-                     databases, "objects", objects);
+    return json_pack("{s:s, s:I, s:o, s:o, s:o}", "name", WEIR_STORED_CATALOG, "version", (json_int_t)catalog->version, "databases",
+                     databases, "objects", objects, "catalogs", outside);
 }
 
 /* On a pool thread. */

@@ -5,4 +5,5 @@ WEIR_CONNECTOR(JDBC) = {
     .writer = &weir__jdbc_writer,
     .lookup = &weir__jdbc_lookup,
     .query = &weir__jdbc_query,
+    .catalog = &weir__jdbc_catalog,
 };

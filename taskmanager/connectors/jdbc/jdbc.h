@@ -4,6 +4,7 @@
 
 #include "taskmanager/io/conn_registry.h"
 
+extern const struct weir_catalog_vtable weir__jdbc_catalog;
 extern const struct weir_fetcher_vtable weir__jdbc_fetcher;
 extern const struct weir_lookup_vtable weir__jdbc_lookup;
 extern const struct weir_query_vtable weir__jdbc_query;

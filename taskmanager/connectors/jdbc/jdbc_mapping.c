@@ -81,8 +81,9 @@ static const char *fold(struct weir_jdbc_session *session, struct weir_jdbc_iden
 static enum weir_rc find_named_table(struct weir_jdbc_session *session, struct weir_jdbc_table *table, struct weir_error *err)
 {
     const char *text = weir_table_option(weir_client_table(session->client), "table-name");
-    struct weir_jdbc_name name;
-    if (weir_jdbc_name_parse(text != NULL ? text : "", session->arena, &name, err) != WEIR_OK ||
+    const char *database = weir_table_option(weir_client_table(session->client), WEIR_JDBC_OPTION_DATABASE);
+    struct weir_jdbc_name name = weir_jdbc_name_in_catalog(session->url.system, database, text != NULL ? text : "", session->arena);
+    if ((database == NULL && weir_jdbc_name_parse(text != NULL ? text : "", session->arena, &name, err) != WEIR_OK) ||
         weir__jdbc_find_table(session, fold(session, name.schema), fold(session, name.table), table, err) != WEIR_OK ||
         (table->name == NULL && weir__jdbc_find_table(session, name.schema.text, name.table.text, table, err) != WEIR_OK)) {
         return err->rc;
@@ -144,6 +145,18 @@ static enum weir_rc list_keys(struct weir_jdbc_session *session, struct weir_jdb
         }
     }
     return rc == WEIR_END ? WEIR_OK : rc;
+}
+
+enum weir_rc weir__jdbc_map_table(struct weir_jdbc_session *session, const char *schema, const char *name,
+                                   struct weir_jdbc_mapping *out_mapping, struct weir_error *err)
+{
+    struct weir_jdbc_mapping mapping = {0};
+    if (weir__jdbc_find_table(session, schema, name, &mapping.table, err) != WEIR_OK ||
+        (mapping.table.name != NULL && (list_columns(session, &mapping, err) != WEIR_OK || list_keys(session, &mapping, err) != WEIR_OK))) {
+        return err->rc;
+    }
+    *out_mapping = mapping;
+    return WEIR_OK;
 }
 
 const struct weir_jdbc_column *weir__jdbc_find_column(const struct weir_jdbc_table *table, const char *name,

@@ -52,6 +52,11 @@ enum weir_rc weir__jdbc_check_mapping(struct weir_jdbc_session *session, struct 
 enum weir_rc weir__jdbc_find_table(struct weir_jdbc_session *session, const char *schema, const char *name,
                                    struct weir_jdbc_table *table, struct weir_error *err) WEIR_CHECKED;
 
+/* Reads the table of exactly this name with its columns and keys, and maps no declared column. The
+ * name of the mapping's table is NULL if there is none. */
+enum weir_rc weir__jdbc_map_table(struct weir_jdbc_session *session, const char *schema, const char *name,
+                                   struct weir_jdbc_mapping *out_mapping, struct weir_error *err) WEIR_CHECKED;
+
 /* The column of exactly that name, or else the only one that differs just by case. NULL: err is set. */
 const struct weir_jdbc_column *weir__jdbc_find_column(const struct weir_jdbc_table *table, const char *name,
                                                       struct weir_error *err);

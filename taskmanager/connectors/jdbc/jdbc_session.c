@@ -30,6 +30,10 @@ enum weir_rc weir__jdbc_configure(const struct weir_table_spec *table, struct we
         settings->system = weir_jdbc_system_name(url.system);
         (void)snprintf(settings->server, sizeof(settings->server), "%s", url.server != NULL ? url.server : text);
     }
+    const char *database = weir_table_option(table, WEIR_JDBC_OPTION_DATABASE);
+    if (rc == WEIR_OK && url.server != NULL && database != NULL) {
+        (void)snprintf(settings->server, sizeof(settings->server), "%.*s/%s", (int)strcspn(url.server, "/"), url.server, database);
+    }
     weir_arena_destroy(arena);
     return rc;
 }
@@ -50,18 +54,26 @@ static enum weir_rc read_options(struct weir_jdbc_session *session, struct weir_
         weir_client_option(client, "password", &password, err) != WEIR_OK) {
         return err->rc;
     }
+    const char *database = weir_table_option(weir_client_table(client), WEIR_JDBC_OPTION_DATABASE);
+    url->database = database != NULL ? database : url->database;
     if (url->password != NULL) { /* it may be a mere part of a secret */
         weir_client_hide(client, url->password);
     }
     url->user = user != NULL ? user : url->user;
     url->password = password != NULL ? password : url->password;
+    return WEIR_OK;
+}
+
+static void follow_url(struct weir_jdbc_session *session)
+{
+    struct weir_client *client = session->client;
+    struct weir_jdbc_url *url = &session->url;
     const struct weir_client_settings *settings = weir_client_settings(client);
     url->connect_timeout_ms = url->connect_timeout_ms > 0 ? url->connect_timeout_ms : settings->connect_timeout_ms;
     session->timeout_ms = url->socket_timeout_ms > 0 && !weir_client_is_visit(client) ? url->socket_timeout_ms
                                                                                       : settings->request_timeout_ms;
     session->dialect = url->system == WEIR_JDBC_POSTGRESQL ? &weir__jdbc_pg_dialect : &weir__jdbc_mysql_dialect;
     session->driver = url->system == WEIR_JDBC_POSTGRESQL ? &weir__jdbc_pg_driver : &weir__jdbc_mysql_driver;
-    return WEIR_OK;
 }
 
 static void close_link(struct weir_jdbc_session *session)
@@ -157,13 +169,8 @@ enum weir_rc weir__jdbc_follow_zone(struct weir_jdbc_session *session, struct we
     return session->driver->set_offset(session->link, minutes, err);
 }
 
-enum weir_rc weir__jdbc_open(struct weir_jdbc_session *session, struct weir_client *client, enum weir_jdbc_use use,
-                             struct weir_error *err)
+static enum weir_rc try_hosts(struct weir_jdbc_session *session, enum weir_jdbc_use use, struct weir_error *err)
 {
-    *session = (struct weir_jdbc_session){.client = client, .arena = weir_arena_create(0)};
-    if (read_options(session, err) != WEIR_OK) {
-        return err->rc;
-    }
     enum weir_rc rc = WEIR_EXTERNAL;
     for (uint32_t i = 0; i < session->url.nhosts && (rc == WEIR_EXTERNAL || rc == WEIR_TIMEOUT || rc == WEIR_UNKNOWN); i++) {
         rc = try_host(session, session->url.hosts[i], use, err);
@@ -171,8 +178,26 @@ enum weir_rc weir__jdbc_open(struct weir_jdbc_session *session, struct weir_clie
     if (rc == WEIR_OK) {
         choose_zone(session);
     }
+    return rc;
+}
+
+enum weir_rc weir__jdbc_open(struct weir_jdbc_session *session, struct weir_client *client, enum weir_jdbc_use use,
+                             struct weir_error *err)
+{
+    *session = (struct weir_jdbc_session){.client = client, .arena = weir_arena_create(0)};
+    if (read_options(session, err) != WEIR_OK) {
+        return err->rc;
+    }
+    follow_url(session);
+    enum weir_rc rc = try_hosts(session, use, err);
     session->timeout_ms *= use == WEIR_JDBC_STREAMS ? STREAM_TIMEOUT_FACTOR : 1;
     return rc;
+}
+
+enum weir_rc weir__jdbc_open_at(struct weir_jdbc_session *session, struct weir_error *err)
+{
+    follow_url(session);
+    return try_hosts(session, WEIR_JDBC_READS, err);
 }
 
 void weir__jdbc_close(struct weir_jdbc_session *session)

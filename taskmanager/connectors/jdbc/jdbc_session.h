@@ -34,6 +34,9 @@ enum weir_rc weir__jdbc_configure(const struct weir_table_spec *table, struct we
 /* Connects to the first host of the URL that answers and suits the use. Close it also after an error. */
 enum weir_rc weir__jdbc_open(struct weir_jdbc_session *session, struct weir_client *client, enum weir_jdbc_use use,
                              struct weir_error *err) WEIR_CHECKED;
+
+/* The same for WEIR_JDBC_READS, where the caller has set the session's client, arena and URL itself. */
+enum weir_rc weir__jdbc_open_at(struct weir_jdbc_session *session, struct weir_error *err) WEIR_CHECKED;
 void weir__jdbc_close(struct weir_jdbc_session *session);
 
 /* Keeps a session that writes in the zone's present offset, so that NOW() in the table's defaults and

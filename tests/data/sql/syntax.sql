@@ -60,7 +60,7 @@ CREATE TABLE t (a INT) WITH ('a' = 'b' 'c' = 'd');
 CREATE TABLE t (a INT) CREATE TABLE u (a INT);
 ALTER TABLE t CHANGE a;
 SELECT * FROM t; -- not reported again
---> 2 'TABEL': expected OR, TABLE, DATABASE, TEMPORARY, VIEW, MODEL, FUNCTION or SYSTEM, found 'TABEL'; did you mean TABLE?
+--> 2 'TABEL': expected OR, TABLE, CATALOG, DATABASE, TEMPORARY, VIEW, MODEL, FUNCTION or SYSTEM, found 'TABEL'; did you mean TABLE?
 --> 3 ')': expected a column, WATERMARK or PRIMARY KEY, found ')'; remove the comma before it
 --> 4 ')': expected the column's type, or AS and an expression, found ')'
 --> 5 'from': expected a column, WATERMARK or PRIMARY KEY, found 'from'; if this reserved word is a name, write `from`
@@ -105,7 +105,7 @@ SELECT 1 /*+ -- */
 
 -- Refused by name
 CREATE TEMPORARY FUNCTION f AS 'org.example.F';
-CREATE CATALOG hive WITH ('type' = 'hive');
+ALTER CATALOG hive SET ('a' = 'b');
 DELETE FROM t;
 MERGE INTO t;
 STOP JOB 'abc' WITH SAVEPOINT WITH DRAIN;
@@ -119,7 +119,7 @@ CREATE TABLE t (a INT, UNIQUE (a));
 CREATE TABLE t (a INT) DISTRIBUTED INTO 4 BUCKETS;
 SHOW GRANTS;
 --> 2 'CREATE': function `f`: this cluster runs no code of its users, since functions.code is off; use --local, start a cluster with `start-cluster.sh --code`, or set functions.code to on for all daemons, with TLS and tokens
---> 3 'CREATE CATALOG': CREATE CATALOG is not supported; to keep tables beyond a session, USE CATALOG cluster
+--> 3 'ALTER CATALOG': ALTER CATALOG is not supported; use DROP CATALOG and CREATE CATALOG
 --> 4 'DELETE': DELETE is not supported; rows are written by INSERT INTO
 --> 5 'MERGE': MERGE is not supported; rows are written by INSERT INTO
 --> 6 'WITH DRAIN': WITH DRAIN is not supported; without it, open windows stay in the savepoint
@@ -161,6 +161,6 @@ quit; nothing behind it is read
 --> name | type | null | key | extras | watermark
 --> extended | INT | FALSE | - | - | -
 
-EXIT now; DESCRIBE CATALOG cluster;
+EXIT now; DESCRIBE JOB 'abc';
 --> 1 'EXIT': expected a statement such as SELECT, INSERT, CREATE, SET or SHOW, found 'EXIT'
---> 1 'DESCRIBE CATALOG': DESCRIBE CATALOG is not supported; use SHOW CATALOGS
+--> 1 'DESCRIBE JOB': DESCRIBE JOB is not supported; use SHOW JOBS

@@ -25,6 +25,7 @@ class Catalog(unittest.TestCase):
                 self.assertEqual(post(cluster, text, requestId="run"), first)
                 self.assertIsNone(post(cluster, text, requestId="run", **{"from": first["next"]})["next"])
             self.assertEqual(cluster.get("/catalog"), {
+                "catalogs": [],
                 "name": "cluster", "version": 6, "databases": ["default_database", "shop"], "objects": [
                     {"database": "default_database", "name": "numbers", "kind": "TABLE", "version": 1},
                     {"database": "shop", "name": "doubled", "kind": "VIEW", "version": 4}]})

@@ -1,5 +1,6 @@
 #include "taskmanager/connectors/jdbc/table/jdbc_table.h"
 
+#include "common/catalog/catalog_hooks.h"
 #include "common/catalog/table_hooks.h"
 #include "common/data/datetime.h"
 #include "common/data/number.h"
@@ -74,7 +75,7 @@ static enum weir_rc check_driver(const char *driver, enum weir_jdbc_system syste
 static enum weir_rc jdbc_table_check(const struct weir_table_spec *table, uint32_t roles, struct weir_error *err)
 {
     const char *url_text = weir_table_option(table, "url");
-    const char *name_text = weir_table_option(table, "table-name");
+    const char *name_text = weir_table_option(table, WEIR_JDBC_OPTION_DATABASE) == NULL ? weir_table_option(table, "table-name") : NULL;
     struct weir_arena *arena = weir_arena_create(0);
     struct weir_jdbc_url url = {0};
     struct weir_jdbc_name name;
@@ -94,4 +95,29 @@ static struct weir_table_facts jdbc_facts(const struct weir_table_spec *table)
     return (struct weir_table_facts){.has_end = true, .can_read_again = true, .answers_queries = true};
 }
 
-WEIR_TABLE_HOOKS(JDBC) = {.check = jdbc_table_check, .facts = jdbc_facts};
+static uint32_t put_place(struct weir_catalog_place place, struct weir_arena *arena, struct weir_option *out_options)
+{
+    (void)arena;
+    out_options[0] = (struct weir_option){.key = WEIR_JDBC_OPTION_DATABASE, .value = place.database};
+    out_options[1] = (struct weir_option){.key = "table-name", .value = place.table};
+    return place.table != NULL ? 2 : 1;
+}
+
+static enum weir_rc check_catalog(const struct weir_table_spec *catalog, struct weir_error *err)
+{
+    const char *text = weir_table_option(catalog, "url");
+    if (text == NULL) {
+        return weir_error_set(err, WEIR_INVALID, "it needs the option 'base-url', such as jdbc:postgresql://db1:5432");
+    }
+    struct weir_arena *arena = weir_arena_create(0);
+    struct weir_jdbc_url url;
+    bool is_valid = weir_jdbc_url_parse(text, NULL, arena, &url, err) == WEIR_OK &&
+                    check_driver(weir_table_option(catalog, "driver"), url.system, err) == WEIR_OK;
+    weir_arena_destroy(arena);
+    return is_valid ? WEIR_OK : err->rc;
+}
+
+static const struct weir_catalog_hooks jdbc_catalog = {
+    .put_place = put_place, .catalog_key = "base-url", .table_key = "url", .check = check_catalog, .makes_tables = true};
+
+WEIR_TABLE_HOOKS(JDBC) = {.check = jdbc_table_check, .facts = jdbc_facts, .catalog = &jdbc_catalog};

@@ -368,3 +368,10 @@ enum weir_rc weir_jdbc_name_parse(const char *text, struct weir_arena *arena, st
     *out_name = name;
     return WEIR_OK;
 }
+
+struct weir_jdbc_name weir_jdbc_name_in_catalog(enum weir_jdbc_system system, const char *database, const char *text, struct weir_arena *arena)
+{
+    const char *dot = system == WEIR_JDBC_POSTGRESQL ? strchr(text, '.') : NULL;
+    const char *schema = dot != NULL ? weir_arena_strndup(arena, text, (size_t)(dot - text)) : system == WEIR_JDBC_POSTGRESQL ? "public" : database;
+    return (struct weir_jdbc_name){.schema = {schema, true}, .table = {dot != NULL ? dot + 1 : text, true}};
+}

@@ -10,6 +10,9 @@
 
 enum { WEIR_JDBC_HOSTS_MAX = 8 };
 
+/* The option that the tables of a catalog have. It takes the place of the URL's database. */
+#define WEIR_JDBC_OPTION_DATABASE "catalog-database"
+
 enum weir_jdbc_system {
     WEIR_JDBC_UNKNOWN, /* a secret that was not resolved hides the server */
     WEIR_JDBC_POSTGRESQL,
@@ -78,5 +81,9 @@ struct weir_jdbc_name {
 /* Reads TABLE or SCHEMA.TABLE, where each part may stand in "quotes" or `backticks`. INVALID. */
 enum weir_rc weir_jdbc_name_parse(const char *text, struct weir_arena *arena, struct weir_jdbc_name *out_name,
                                   struct weir_error *err) WEIR_CHECKED;
+
+/* Reads a name as a catalog lists it: exactly, and without quotes. In PostgreSQL, the part before its
+ * first dot is the schema, which is otherwise `public`. */
+struct weir_jdbc_name weir_jdbc_name_in_catalog(enum weir_jdbc_system system, const char *database, const char *text, struct weir_arena *arena);
 
 #endif

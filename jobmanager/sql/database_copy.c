@@ -1,0 +1,358 @@
+#include "jobmanager/sql/database_copy.h"
+
+#include "common/base/hash.h"
+#include "common/catalog/table_edit.h"
+#include "common/sql/sql_print.h"
+#include "common/sql/sql_script.h"
+#include "jobmanager/sql/outside_table.h"
+#include "jobmanager/sql/session_private.h"
+#include "jobmanager/sql/sql_job.h"
+
+#include <inttypes.h>
+
+/* It stands among the job's given settings, where no API shows it, since neither a job nor the cluster has set it. */
+#define SHAPE_SETTING "$shape"
+
+struct copied_table {
+    const char *name;
+    struct weir_sql_table declared;
+};
+WEIR_SQL_LIST(copied_tables, struct copied_table);
+
+struct copy {
+    struct weir_sql_session *session;
+    const struct weir_sql_statement *statement;
+    struct weir_sql_database from, to;
+    const struct weir_sql_catalog *source, *target;
+    const char *included, *excluded; /* patterns; may be NULL */
+    struct copied_tables tables;
+    struct weir_sql_texts existing;         /* the tables that the target has already */
+    struct weir_sql_options target_options; /* of the statement, without their passwords */
+};
+
+/* --- choosing the tables --- */
+
+static bool read_choice(struct copy *copy)
+{
+    struct weir_sql_options choices = copy->statement->like;
+    bool is_valid = choices.count == 1 || (choices.count == 2 && strcmp(choices.items[1].key.text, "EXCLUDING TABLE") == 0);
+    if (!is_valid ||
+        (strcmp(choices.items[0].key.text, "INCLUDING ALL TABLES") != 0 && strcmp(choices.items[0].key.text, "INCLUDING TABLE") != 0)) {
+        weir_sql_problem(copy->session->problems, choices.count > 0 ? choices.items[0].key.pos : copy->statement->other.pos,
+                         "expected INCLUDING ALL TABLES or INCLUDING TABLE 'pattern', and then perhaps EXCLUDING TABLE 'pattern'");
+        return false;
+    }
+    copy->included = choices.items[0].value.text;
+    copy->excluded = choices.count == 2 ? choices.items[1].value.text : NULL;
+    return true;
+}
+
+/* Whether the regular expression matches the whole name. It folds the function that queries have for that. */
+static bool matches(struct copy *copy, const char *pattern, const char *name)
+{
+    struct weir_sql_session *session = copy->session;
+    struct weir_buf text = {0};
+    weir_sql_print(&text, "REGEXP(%q, %q)", name, weir_arena_fmt(session->arena, "\\A(?:%s)\\z", pattern));
+    struct weir_expr *parsed = NULL, *bound = NULL;
+    struct weir_error err;
+    bool is_folded = weir_expr_parse(weir_buf_slice(&text), session->arena, &parsed, &err) == WEIR_OK &&
+                     weir_expr_bind(parsed, NULL, session->arena, &bound, &err) == WEIR_OK && bound->kind == WEIR_EXPR_LITERAL &&
+                     !bound->value.is_null;
+    weir_buf_fini(&text);
+    if (!is_folded) {
+        weir_sql_problem(session->problems, copy->statement->like.items[0].key.pos, "'%.100s' is not a regular expression", pattern);
+    }
+    return is_folded && bound->value.u.boolean;
+}
+
+static bool has_name(struct weir_sql_names names, const char *name)
+{
+    for (uint32_t i = 0; i < names.count; i++) {
+        if (strcmp(names.items[i].text, name) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* (COPY-1) */
+static void loosen(struct weir_sql_table *table)
+{
+    for (struct weir_sql_column *column = table->columns.items; column < table->columns.items + table->columns.count; column++) {
+        if (!has_name(table->key.columns, column->name.text)) {
+            column->type = weir_type_is_string(column->type.id) ? weir_type_of(column->type.id) : column->type;
+            column->type.not_null = false;
+        }
+    }
+}
+
+static void choose_table(struct copy *copy, const struct weir_catalog_entry *entry)
+{
+    struct weir_sql_session *session = copy->session;
+    struct weir_expr_pos pos = copy->statement->other.pos;
+    struct copied_table table = {.name = entry->name};
+    if ((copy->included != NULL && !matches(copy, copy->included, entry->name)) ||
+        (copy->excluded != NULL && matches(copy, copy->excluded, entry->name))) {
+        return;
+    }
+    if (entry->is_unreadable) {
+        weir_sql_problem(session->problems, pos, "table `%s`: %s. To copy the others, add EXCLUDING TABLE '%s'", entry->name, entry->text,
+                         entry->name);
+        return;
+    }
+    if (!weir_outside_table_read(session, entry, pos, &table.declared)) {
+        return;
+    }
+    if (copy->source->hooks->is_followed && table.declared.key.columns.count == 0) {
+        weir_sql_problem(session->problems, pos,
+                         "table `%s` has no primary key, so its changes cannot be copied; give it one, or add "
+                         "EXCLUDING TABLE '%s'",
+                         entry->name, entry->name);
+    }
+    if (copy->source->hooks->is_followed) {
+        loosen(&table.declared);
+    }
+    WEIR_SQL_ADD(session->arena, copy->tables, table);
+}
+
+static bool choose_tables(struct copy *copy)
+{
+    struct weir_sql_session *session = copy->session;
+    struct weir_expr_pos pos = copy->statement->other.pos;
+    uint32_t reported = session->problems->reported;
+    struct weir_catalog_answer answer;
+    if (!weir_outside_table_ask(session, WEIR_QUESTION_SHAPES, copy->from, (struct weir_sql_name){.pos = pos}, &answer)) {
+        return false;
+    }
+    for (uint32_t i = 0; i < answer.entries.count && weir_sql_problems_in_time(session->problems); i++) {
+        choose_table(copy, &answer.entries.items[i]);
+    }
+    if (session->problems->reported == reported && copy->tables.count == 0 && weir_outside_table_check_database(session, copy->from, pos)) {
+        weir_sql_problem(session->problems, pos, "`%s`.`%s` has no table to copy", copy->from.outside, copy->from.name);
+    }
+    return session->problems->reported == reported;
+}
+
+static const char *hash_shape(const struct copy *copy)
+{
+    struct weir_buf text = {0};
+    for (uint32_t i = 0; i < copy->tables.count; i++) {
+        weir_sql_print(&text, "%n", copy->tables.items[i].name);
+        weir_sql_print_table(&text, &copy->tables.items[i].declared);
+    }
+    const char *shape = weir_arena_fmt(copy->session->arena, "%016" PRIx64, weir_hash_slice(weir_buf_slice(&text), 0));
+    weir_buf_fini(&text);
+    return shape;
+}
+
+/* --- the job --- */
+
+static bool has_column(const struct weir_sql_table *table, const char *name)
+{
+    for (uint32_t i = 0; i < table->columns.count; i++) {
+        if (strcmp(table->columns.items[i].name.text, name) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Defines the table in both catalogs, and appends its INSERT. `existing` is NULL if the target lacks it. */
+static void put_insert(struct copy *copy, const struct copied_table *table, const struct weir_catalog_entry *existing, struct weir_buf *out)
+{
+    struct weir_sql_session *session = copy->session;
+    struct weir_expr_pos pos = copy->statement->path.pos;
+    struct weir_sql_table target = {.key.columns = table->declared.key.columns, .options = copy->statement->table.options};
+    struct weir_sql_table found = {0};
+    if (existing != NULL && weir_outside_table_read(session, existing, pos, &found)) {
+        WEIR_SQL_ADD(session->arena, copy->existing, table->name);
+        target.partitioned_by = found.partitioned_by;
+    }
+    weir_sql_print(out, "INSERT INTO %n.%n.%n SELECT ", copy->to.outside, copy->to.name, table->name);
+    for (uint32_t i = 0; i < table->declared.columns.count; i++) {
+        WEIR_SQL_ADD(session->arena, target.columns, table->declared.columns.items[i]);
+        weir_sql_print(out, i == 0 ? "%n" : ", %n", table->declared.columns.items[i].name.text);
+    }
+    for (const struct weir_sql_column *column = found.columns.items; column != NULL && column < found.columns.items + found.columns.count;
+         column++) {
+        if (!column->type.not_null && !has_column(&table->declared, column->name.text)) { /* (COPY-2) */
+            WEIR_SQL_ADD(session->arena, target.columns, *column);
+            weir_buf_put_str(out, ", NULL");
+        }
+    }
+    weir_sql_print(out, " FROM %n.%n.%n;\n", copy->from.outside, copy->from.name, table->name);
+    (void)weir_outside_table_add(session, copy->from, (struct weir_sql_name){table->name, copy->statement->other.pos}, table->declared);
+    struct weir_sql_object *made = weir_outside_table_add(session, copy->to, (struct weir_sql_name){table->name, pos}, target);
+    made->is_made = true;
+    if (made->table != NULL) {
+        copy->target_options = made->table->declared.options;
+    }
+}
+
+/* A temporary table would take the place of the catalog's in the INSERT. */
+static void check_hidden(struct copy *copy)
+{
+    struct weir_sql_session *session = copy->session;
+    for (uint32_t i = 0; i < session->objects.count; i++) {
+        const struct weir_sql_object *object = session->objects.items[i];
+        bool is_near = weir_sql_database_equals(object->database, copy->from) || weir_sql_database_equals(object->database, copy->to);
+        for (uint32_t k = 0; is_near && k < copy->tables.count; k++) {
+            if (strcmp(object->name, copy->tables.items[k].name) == 0) {
+                weir_sql_problem(session->problems, copy->statement->pos, "the temporary `%s` hides a table of the copy; drop it first",
+                                 object->name);
+            }
+        }
+    }
+}
+
+static struct weir_sql_result plan_job(struct copy *copy)
+{
+    struct weir_sql_session *session = copy->session;
+    struct weir_sql_result result = {.kind = WEIR_SQL_RESULT_DONE};
+    uint32_t reported = session->problems->reported;
+    struct weir_catalog_answer targets;
+    if (!weir_outside_table_ask(session, WEIR_QUESTION_SHAPES, copy->to, (struct weir_sql_name){.pos = copy->statement->path.pos},
+                                &targets)) {
+        return result;
+    }
+    struct weir_buf text = {0};
+    weir_buf_put_str(&text, "EXECUTE STATEMENT SET BEGIN\n");
+    for (uint32_t i = 0; i < copy->tables.count && weir_sql_problems_in_time(session->problems); i++) {
+        put_insert(copy, &copy->tables.items[i], weir_catalog_answer_find(&targets, copy->tables.items[i].name), &text);
+    }
+    weir_buf_put_str(&text, "END");
+    check_hidden(copy);
+    struct weir_sql_statements inserts =
+        weir_sql_script_parse_unplaced(weir_arena_slice(session->arena, weir_buf_slice(&text)), session->arena, session->problems);
+    weir_buf_fini(&text);
+    if (session->problems->reported != reported) {
+        return result;
+    }
+    inserts.items[0].pos = copy->statement->pos;
+    session->follows_sources = copy->source->hooks->is_followed;
+    return weir_sql_job_plan(session, inserts.items);
+}
+
+/* (COPY-3) */
+static const char *write_text(const struct copy *copy)
+{
+    const struct weir_sql_statement *statement = copy->statement;
+    struct weir_sql_session *session = copy->session;
+    struct weir_sql_options options = {0};
+    for (uint32_t i = 0; i < statement->table.options.count; i++) {
+        WEIR_SQL_ADD(session->arena, options, *weir_table_edit_option(copy->target_options, statement->table.options.items[i].key.text));
+    }
+    struct weir_buf text = {0};
+    weir__session_print_settings(session, &text);
+    weir_catalog_def_print(copy->source, true, &text);
+    if (copy->target != copy->source) {
+        weir_buf_put_str(&text, ";\n");
+        weir_catalog_def_print(copy->target, true, &text);
+    }
+    weir_sql_print(&text, ";\nCREATE DATABASE %s%n.%n", statement->conditional ? "IF NOT EXISTS " : "", copy->to.outside, copy->to.name);
+    weir_sql_print_options(&text, options);
+    weir_sql_print(&text, " AS DATABASE %n.%n", copy->from.outside, copy->from.name);
+    for (uint32_t i = 0; i < statement->like.count; i++) {
+        const struct weir_sql_option *choice = &statement->like.items[i];
+        weir_sql_print(&text, choice->value.text != NULL ? " %s %q" : " %s", choice->key.text, choice->value.text);
+    }
+    weir_buf_put_str(&text, ";\n");
+    const char *kept = weir_arena_strndup(session->arena, text.data, text.len);
+    weir_buf_fini(&text);
+    return kept;
+}
+
+static void note_shape(struct weir_jobgraph *graph, const char *shape)
+{
+    struct weir_job_settings *settings = &graph->settings;
+    struct weir_given_setting *given = weir_arena_alloc(graph->arena, (settings->ngiven + 1) * sizeof(*given));
+    for (uint32_t i = 0; i < settings->ngiven; i++) {
+        given[i] = settings->given[i];
+    }
+    given[settings->ngiven++] = (struct weir_given_setting){.key = SHAPE_SETTING, .value = weir_arena_strdup(graph->arena, shape)};
+    settings->given = given;
+}
+
+static void complete(const struct copy *copy, const char *shape, struct weir_sql_result *result)
+{
+    struct weir_sql_session *session = copy->session;
+    const char *name = weir_arena_fmt(result->graph->arena, "%s.%s", copy->to.outside, copy->to.name);
+    if (weir_sql_settings_get(&session->settings, "pipeline.name") == NULL && weir_sql_settings_is_job_name(name)) {
+        result->graph->name = name;
+    }
+    if (copy->existing.count > 0 && !copy->statement->conditional) {
+        result->existing = copy->existing;
+        result->clash = weir_arena_fmt(session->arena,
+                                       "`%s`.`%s` has the table `%s` already, whose old rows would stay; drop it there, or "
+                                       "write IF NOT EXISTS",
+                                       copy->to.outside, copy->to.name, copy->existing.items[0]);
+    }
+    if (!copy->source->hooks->is_followed) {
+        return;
+    }
+    if (result->graph->settings.checkpoint_interval_ms == 0) {
+        weir_sql_problem(
+            session->problems, copy->statement->pos,
+            "a copy follows new tables and columns by savepoints; SET 'execution.checkpointing.interval' = '1 s' in streaming mode");
+    }
+    note_shape(result->graph, shape);
+    result->own_text = write_text(copy);
+}
+
+/* --- the statement --- */
+
+static bool find_catalogs(struct copy *copy)
+{
+    struct weir_sql_session *session = copy->session;
+    const struct weir_sql_statement *statement = copy->statement;
+    if (!weir__session_check_database_path(session, &statement->path) || !weir__session_check_database_path(session, &statement->other)) {
+        return false;
+    }
+    copy->to = weir__session_database_named(session, &statement->path);
+    copy->from = weir__session_database_named(session, &statement->other);
+    if (copy->to.outside == NULL || copy->from.outside == NULL) {
+        weir_sql_problem(session->problems, copy->to.outside == NULL ? statement->path.pos : statement->other.pos,
+                         "a copy needs databases of outside catalogs; CREATE CATALOG, and write catalog.database");
+        return false;
+    }
+    if (weir_sql_database_equals(copy->from, copy->to)) {
+        weir_sql_problem(session->problems, statement->path.pos, "a database cannot be copied into itself");
+        return false;
+    }
+    copy->source = weir_catalog_def_find(session, copy->from.outside, statement->other.pos);
+    copy->target = weir_outside_table_maker(session, copy->to, statement->path.pos);
+    return copy->source != NULL && copy->target != NULL &&
+           weir_catalog_def_check_additions(session, copy->target, statement->table.options);
+}
+
+struct weir_sql_result weir_database_copy_plan(struct weir_sql_session *session, const struct weir_sql_statement *statement)
+{
+    struct copy copy = {.session = session, .statement = statement};
+    if (!read_choice(&copy) || !find_catalogs(&copy)) {
+        return (struct weir_sql_result){.kind = WEIR_SQL_RESULT_DONE};
+    }
+    if (session->preview != NULL) {
+        weir_sql_problem(session->context.notices, statement->pos, "the copy of a database has no preview; SELECT from one of its tables");
+        return (struct weir_sql_result){.kind = WEIR_SQL_RESULT_DONE};
+    }
+    WEIR_SQL_ADD(session->arena, session->outside_databases, copy.to);
+    const char *shape = choose_tables(&copy) ? hash_shape(&copy) : NULL;
+    if (shape == NULL || (session->known_shape != NULL && strcmp(shape, session->known_shape) == 0)) {
+        return (struct weir_sql_result){.kind = WEIR_SQL_RESULT_DONE};
+    }
+    struct weir_sql_result result = plan_job(&copy);
+    if (result.graph != NULL) {
+        complete(&copy, shape, &result);
+    }
+    return result;
+}
+
+const char *weir_database_copy_shape(const struct weir_jobgraph *graph)
+{
+    for (uint32_t i = 0; i < graph->settings.ngiven; i++) {
+        if (strcmp(graph->settings.given[i].key, SHAPE_SETTING) == 0) {
+            return graph->settings.given[i].value;
+        }
+    }
+    return NULL;
+}

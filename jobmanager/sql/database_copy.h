@@ -1,0 +1,27 @@
+/*
+ * CREATE DATABASE AS DATABASE: one job that copies the tables of a database in an outside catalog into
+ * tables that it makes in another. It is planned as a statement set with one INSERT for each table.
+ *
+ * The *shape* of a copy is a hash of the chosen tables, with their columns and keys. If the source can be
+ * followed, the job carries its shape. The leader then plans the job's text from time to time, and
+ * releases it when the shape differs (jobmanager/script/script_follow.h).
+ *
+ * [COPY-1] Outside the key, every column of a followed table may be NULL and has no limit of length. So
+ *     the running job still reads a table that has just lost a column, or got a longer one.
+ * [COPY-2] A column that only the target has is written as NULL, so a dropped column keeps no old values.
+ * [COPY-3] The job's text is written anew, with the settings and both catalogs. So planning it again
+ *     does not depend on the stored catalog, nor on the rest of the script.
+ */
+#ifndef WEIR_JOBMANAGER_SQL_DATABASE_COPY_H
+#define WEIR_JOBMANAGER_SQL_DATABASE_COPY_H
+
+#include "jobmanager/sql/session.h"
+#include "jobmanager/sql/sql_result.h"
+
+/* As weir_sql_job_plan. The result is DONE if the shape is the request's `known_shape`. */
+struct weir_sql_result weir_database_copy_plan(struct weir_sql_session *session, const struct weir_sql_statement *statement);
+
+/* The shape of a job that is to be followed, else NULL. Borrowed from the graph. */
+const char *weir_database_copy_shape(const struct weir_jobgraph *graph);
+
+#endif

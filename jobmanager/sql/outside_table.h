@@ -1,0 +1,53 @@
+/*
+ * The databases and tables of outside catalogs (catalog_def.h). The planner asks for them
+ * (sql_questions.h) whenever a script names one, so no session keeps them.
+ *
+ * Planning creates nothing. CREATE DATABASE and CREATE TABLE give an order, which the caller has a
+ * TaskManager carry out. The table of CREATE TABLE AS is made when its job starts (WEIR_MARK_MAKE).
+ * Either way, the rest of the script sees the table as it was declared.
+ */
+#ifndef WEIR_JOBMANAGER_SQL_OUTSIDE_TABLE_H
+#define WEIR_JOBMANAGER_SQL_OUTSIDE_TABLE_H
+
+#include "common/catalog/catalog_answer.h"
+#include "common/catalog/question.h"
+#include "jobmanager/sql/catalog_def.h"
+#include "jobmanager/sql/sql_result.h"
+
+/* Asks about a database, or about its table `name` unless that is NULL. False after `reported` of the problems has grown. */
+bool weir_outside_table_ask(struct weir_sql_session *session, enum weir_question_kind kind, struct weir_sql_database database,
+                            struct weir_sql_name name, struct weir_catalog_answer *out_answer);
+
+/* Reads the description in an entry of an answer. False after a problem. */
+bool weir_outside_table_read(struct weir_sql_session *session, const struct weir_catalog_entry *entry, struct weir_expr_pos pos,
+                             struct weir_sql_table *out_table);
+
+/* From now on the script sees this table in the database. It gets the catalog's options, and its own
+ * lie over them. Its object has no table after a problem. */
+struct weir_sql_object *weir_outside_table_add(struct weir_sql_session *session, struct weir_sql_database database,
+                                               struct weir_sql_name name, struct weir_sql_table declared);
+
+/* NULL after `reported` of the problems has grown. */
+struct weir_sql_object *weir_outside_table_find(struct weir_sql_session *session, struct weir_sql_database database,
+                                                struct weir_sql_name name);
+
+/* The databases of that database's catalog, and its tables. A name may come twice. */
+struct weir_sql_texts weir_outside_table_databases(struct weir_sql_session *session, struct weir_sql_database database,
+                                                   struct weir_expr_pos pos);
+struct weir_sql_texts weir_outside_table_names(struct weir_sql_session *session, struct weir_sql_database database,
+                                               struct weir_expr_pos pos);
+
+/* False after `reported` of the problems has grown. */
+bool weir_outside_table_check_database(struct weir_sql_session *session, struct weir_sql_database database, struct weir_expr_pos pos);
+
+/* The database's catalog, if tables can be made there. NULL likewise. */
+const struct weir_sql_catalog *weir_outside_table_maker(struct weir_sql_session *session, struct weir_sql_database database,
+                                                        struct weir_expr_pos pos);
+
+struct weir_sql_result weir_outside_table_create_database(struct weir_sql_session *session, const struct weir_sql_statement *statement);
+
+/* `declared` has the columns of the statement's query or LIKE. It is NULL if these have had a problem. The result is DONE. */
+struct weir_sql_result weir_outside_table_create(struct weir_sql_session *session, const struct weir_sql_statement *statement,
+                                                 const struct weir_sql_table *declared);
+
+#endif

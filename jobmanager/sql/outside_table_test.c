@@ -1,0 +1,345 @@
+/* Outside catalogs in the planner, against a made-up server that answers its questions. */
+#include "jobmanager/sql/outside_table.h"
+
+#include "common/base/level.h"
+#include "jobmanager/sql/database_copy.h"
+#include "jobmanager/sql/sql_plan.h"
+#include "proto/question_codec.h"
+
+#include <check.h>
+#include <fnmatch.h>
+
+#define CATALOG(name, more) \
+    "CREATE CATALOG " name " WITH ('type' = 'jdbc', 'base-url' = 'jdbc:postgresql://" name ":5432', 'default-database' = 'main'" more ");"
+#define BOTH CATALOG("shop", "") CATALOG("mart", "")
+#define COPY "CREATE DATABASE mart.main AS DATABASE shop.main "
+#define ORDERS "CREATE TABLE found (id BIGINT NOT NULL, note VARCHAR(9) NOT NULL, PRIMARY KEY (id) NOT ENFORCED)"
+#define ASSERT_HAS(text, part) ck_assert_msg(strstr(text, part) != NULL, "\"%s\" lacks \"%s\"", text, part)
+
+/* Each server has the one database `main`. */
+static struct table {
+    const char *server, *name, *text;
+    bool is_unreadable;
+} tables[8];
+
+static struct weir_config *defaults;
+static struct weir_sql_plan *plan;
+static struct weir_sql_request request;
+static struct weir_stored_catalog stored;
+static uint32_t asked;
+
+static void setup(void)
+{
+    defaults = weir_config_create();
+    plan = NULL;
+    stored = (struct weir_stored_catalog){0};
+    request = (struct weir_sql_request){.file_name = "sql", .defaults = defaults, .catalog = &stored};
+    memset(tables, 0, sizeof(tables));
+    tables[0] = (struct table){"shop", "orders", ORDERS, false};
+    tables[1] = (struct table){"shop", "it's `odd`", ORDERS, false};
+    tables[2] = (struct table){"shop", "maps", "column \"area\" is geometry", true};
+}
+
+static void teardown(void)
+{
+    weir_sql_plan_destroy(plan);
+    weir_stored_catalog_fini(&stored);
+    weir_config_destroy(defaults);
+}
+
+static struct weir_question decode(struct weir_slice bytes)
+{
+    struct weir_question question;
+    struct weir_error err;
+    ck_assert_int_eq(weir_question_decode(bytes, plan->owner->arena, &question, &err), WEIR_OK);
+    return question;
+}
+
+static void answer(struct weir_slice bytes, struct weir_answers *answers)
+{
+    struct weir_question question = decode(bytes);
+    struct weir_catalog_answer found = {.is_absent = strcmp(question.database, "main") != 0};
+    ck_assert_int_le(question.kind, WEIR_QUESTION_SHAPES); /* (QUESTION-1) */
+    for (const struct table *table = tables; question.kind != WEIR_QUESTION_DATABASES && !found.is_absent && table->name != NULL; table++) {
+        bool is_meant = question.kind != WEIR_QUESTION_SHAPE || strcmp(table->name, question.table.name) == 0;
+        if (is_meant && strstr(weir_table_option(&question.table, "url"), table->server) != NULL) {
+            WEIR_SQL_ADD(plan->owner->arena, found.entries, ((struct weir_catalog_entry){table->name, table->text, table->is_unreadable}));
+        }
+    }
+    if (question.kind == WEIR_QUESTION_DATABASES) {
+        WEIR_SQL_ADD(plan->owner->arena, found.entries, ((struct weir_catalog_entry){.name = "main", .text = ""}));
+    }
+    struct weir_buf text = {0};
+    weir_catalog_answer_encode(&found, &text);
+    weir_buf_put_str(&text, strcmp(question.database, "damaged") == 0 ? "T9:" : "");
+    weir_answers_add(answers, bytes, WEIR_ANSWER_GIVEN, weir_buf_slice(&text));
+    weir_buf_fini(&text);
+    asked++;
+}
+
+/* Returns the first problem, or "". The session and the stored catalog go on to the next script. */
+static const char *run(const char *text)
+{
+    struct weir_answers answers = {0};
+    request.text = weir_slice_str(text);
+    request.answers = &answers;
+    request.run_id++;
+    asked = 0;
+    do {
+        struct weir_sql_plan *next = weir_sql_plan_create(&request);
+        weir_sql_plan_destroy(plan);
+        plan = next;
+        request.session = plan->session;
+        for (uint32_t i = 0; i < plan->questions.count; i++) {
+            answer(plan->questions.items[i].bytes, &answers);
+        }
+    } while (plan->questions.count > 0);
+    for (uint32_t i = 0; i < plan->nresults; i++) {
+        (void)weir_stored_catalog_apply(&stored, plan->results[i].change);
+    }
+    request.answers = NULL;
+    weir_answers_fini(&answers);
+    return plan->problems.count > 0 ? plan->problems.items[0].message : "";
+}
+
+static const struct weir_sql_result *result_of(const char *text)
+{
+    ck_assert_str_eq(run(text), "");
+    return &plan->results[plan->nresults - 1];
+}
+
+static const char *first_column(const char *text)
+{
+    const struct weir_sql_answer *rows = &result_of(text)->answer;
+    const char *joined = "";
+    for (size_t i = 0; i < rows->nrows; i++) {
+        joined = weir_arena_fmt(plan->owner->arena, "%s%s%s", joined, i == 0 ? "" : "|", rows->cells[i * rows->ncolumns]);
+    }
+    return joined;
+}
+
+static const struct weir_table_spec *find_table(const struct weir_jobgraph *graph, enum weir_op_tag tag, const char *name)
+{
+    for (const struct weir_vertex *vertex = graph->vertices; vertex < graph->vertices + graph->nvertices; vertex++) {
+        for (uint32_t i = 0; i < vertex->nops; i++) {
+            if (vertex->ops[i]->tag == tag && strcmp(vertex->ops[i]->u.io.table->name, name) == 0) {
+                return vertex->ops[i]->u.io.table;
+            }
+        }
+    }
+    return NULL;
+}
+
+START_TEST(a_definition_asks_nobody_and_lasts_for_the_session)
+{
+    ck_assert_str_eq(first_column(BOTH "USE CATALOG shop; SHOW CATALOGS"), "cluster|default_catalog|mart|shop");
+    ck_assert_uint_eq(asked, 0);
+    ck_assert_str_eq(first_column("SHOW CURRENT DATABASE"), "main");
+    ck_assert_str_eq(first_column("CREATE TEMPORARY VIEW v AS SELECT * FROM orders; SHOW TABLES"), "it's `odd`|maps|orders|v");
+    ck_assert_str_eq(first_column("USE CATALOG default_catalog; DESCRIBE shop.main.v"), "id|note");
+    ck_assert_str_eq(first_column("SHOW DATABASES FROM shop"), "main");
+    ck_assert_str_eq(first_column("DROP CATALOG shop; DROP CATALOG IF EXISTS shop; SHOW CATALOGS"), "cluster|default_catalog|mart");
+    ASSERT_HAS(run("SELECT * FROM shop.main.orders"), "there is no catalog `shop`");
+}
+END_TEST
+
+START_TEST(a_table_has_the_options_of_its_catalog_and_its_hint)
+{
+    const struct weir_sql_result *result =
+        result_of(BOTH "SELECT shop.main.`it's ``odd```.id FROM shop.main.`it's ``odd``` /*+ OPTIONS('scan.fetch-size' = '7') */");
+    const struct weir_table_spec *table = find_table(result->graph, WEIR_OP_SOURCE, "it's `odd`");
+    ck_assert_str_eq(weir_table_option(table, "url"), "jdbc:postgresql://shop:5432");
+    ck_assert_str_eq(weir_table_option(table, "catalog-database"), "main");
+    ck_assert_str_eq(weir_table_option(table, "table-name"), "it's `odd`");
+    ck_assert_str_eq(weir_table_option(table, "scan.fetch-size"), "7");
+    ck_assert_uint_eq(asked, 1);
+}
+END_TEST
+
+/* (OUTSIDE-1) */
+START_TEST(a_stored_password_serves_all_tables_and_no_other_server)
+{
+    const char *shown = first_column("USE CATALOG cluster;" CATALOG("shop", ", 'password' = 'tiger'") "SHOW CREATE CATALOG shop");
+    ASSERT_HAS(shown, "'base-url' = 'jdbc:postgresql://shop:5432',\n  'default-database' = 'main',\n  'password' = '${secret:");
+    ck_assert_ptr_null(strstr(stored.entries[0].text, "tiger"));
+    request.session = (struct weir_slice){0};
+    const struct weir_table_spec *table = find_table(result_of("SELECT * FROM shop.main.orders")->graph, WEIR_OP_SOURCE, "orders");
+    ASSERT_HAS(stored.entries[0].text, weir_table_option(table, "password"));
+    ASSERT_HAS(run("SELECT * FROM shop.main.orders /*+ OPTIONS('url' = 'jdbc:postgresql://other:5432') */"), "given for another server");
+    ck_assert_str_eq(run("CREATE VIEW cluster.default_database.v AS SELECT id FROM shop.main.orders"), "");
+    ck_assert_str_eq(first_column("DROP CATALOG shop; SHOW CATALOGS"), "cluster|default_catalog");
+    ck_assert_str_eq(first_column("SHOW TABLES FROM cluster.default_database"), "v");
+}
+END_TEST
+
+START_TEST(a_job_makes_its_table_and_the_script_sees_it)
+{
+    ck_assert_str_eq(first_column(BOTH "CREATE TABLE mart.fresh.t (PRIMARY KEY (id) NOT ENFORCED) WITH ('sink.max-retries' = '3') AS "
+                                       "SELECT id, 1 AS one FROM shop.main.orders; INSERT INTO mart.fresh.t VALUES (1, 2); "
+                                       "SHOW TABLES FROM mart.fresh"),
+                     "t");
+    for (uint32_t i = 2; i < 4; i++) {
+        const struct weir_table_spec *table = find_table(plan->results[i].graph, WEIR_OP_SINK, "t");
+        ck_assert_str_eq(weir_table_option(table, WEIR_MARK_MAKE), "fresh");
+        ck_assert_str_eq(weir_table_option(table, "sink.max-retries"), "3");
+        ck_assert_uint_eq(table->nprimary_key, 1);
+        ck_assert_ptr_null(plan->results[i].clash);
+        ck_assert_uint_eq(plan->results[i].order.len, 0);
+    }
+    ASSERT_HAS(result_of("CREATE TABLE shop.main.orders AS SELECT 1 AS id")->clash, "`shop`.`main`.`orders` exists already");
+    ck_assert_ptr_null(result_of("CREATE TABLE IF NOT EXISTS shop.main.orders AS SELECT 1 AS id")->clash);
+    const struct weir_table_spec *plain =
+        find_table(result_of("INSERT INTO shop.main.orders VALUES (1, 'a')")->graph, WEIR_OP_SINK, "orders");
+    ck_assert_ptr_null(weir_table_option(plain, WEIR_MARK_MAKE));
+}
+END_TEST
+
+START_TEST(a_definition_without_a_job_is_an_order)
+{
+    struct weir_question order = decode(result_of(BOTH "CREATE TABLE mart.main.t LIKE shop.main.orders")->order);
+    ck_assert_int_eq(order.kind, WEIR_QUESTION_MAKE_TABLE);
+    ck_assert_str_eq(weir_table_option(&order.table, "url"), "jdbc:postgresql://mart:5432");
+    ck_assert(weir_slice_eq_str(order.definition, "CREATE TABLE wanted (\n  `id` BIGINT NOT NULL,\n  `note` VARCHAR(9) NOT NULL,\n"
+                                                  "  PRIMARY KEY (`id`) NOT ENFORCED\n)"));
+    ck_assert_str_eq(decode(result_of("CREATE DATABASE mart.fresh")->order).database, "fresh");
+    ck_assert_uint_eq(result_of("CREATE DATABASE IF NOT EXISTS mart.main")->order.len, 0);
+    ck_assert_uint_eq(result_of("CREATE TABLE IF NOT EXISTS shop.main.orders (other INT)")->order.len, 0);
+    request.preview = &(struct weir_sql_preview){.user = ""};
+    ck_assert_uint_eq(result_of("CREATE TABLE mart.main.t (id INT)")->order.len, 0);
+    ck_assert_int_eq(result_of(COPY "INCLUDING ALL TABLES")->kind, WEIR_SQL_RESULT_DONE);
+    ck_assert_str_eq(plan->notices.items[0].message, "the copy of a database has no preview; SELECT from one of its tables");
+}
+END_TEST
+
+START_TEST(a_copy_is_one_job)
+{
+    tables[3] = (struct table){"mart", "orders", "CREATE TABLE found (id BIGINT NOT NULL, dropped INT, own DATE NOT NULL)", false};
+    const struct weir_sql_result *result = result_of(BOTH COPY "INCLUDING ALL TABLES EXCLUDING TABLE 'm.*|order'");
+    ck_assert_uint_eq(asked, 2);
+    ck_assert_str_eq(result->graph->name, "mart.main");
+    ck_assert_ptr_null(weir_database_copy_shape(result->graph));
+    ck_assert_uint_eq(weir_schema_count(find_table(result->graph, WEIR_OP_SINK, "it's `odd`")->schema), 2);
+    const struct weir_schema *orders = find_table(result->graph, WEIR_OP_SINK, "orders")->schema;
+    ck_assert_uint_eq(weir_schema_count(orders), 3);
+    ck_assert_str_eq(weir_schema_field(orders, 2)->name, "dropped"); /* (COPY-2) */
+    ASSERT_HAS(result->clash, "has the table `orders` already");
+    ck_assert_ptr_null(find_table(result_of(COPY "INCLUDING TABLE 'it.*'")->graph, WEIR_OP_SINK, "orders"));
+}
+END_TEST
+
+/* In a problem, * stands for any text. */
+static const struct {
+    const char *script, *problem;
+} refused[] = {
+    {"CREATE CATALOG c", "the catalog `c` needs the option 'type'; expected one of *jdbc*"},
+    {"CREATE CATALOG c WITH ('type' = 'hive')",
+     "catalogs of the type \"hive\" are not supported; expected one of *jdbc*. To keep tables beyond a session, USE CATALOG cluster"},
+    {"CREATE CATALOG c WITH ('type' = 'jdbc', 'base-url' = 'jdbc:mysql://h')",
+     "the catalog `c` needs a database's name as 'default-database'"},
+    {"CREATE CATALOG c WITH ('type' = 'jdbc', 'default-database' = 'd')", "catalog `c`: it needs the option 'base-url', such as *"},
+    {CATALOG("c", ", 'usrname' = 'u'"), "*usrname*username*"},
+    {CATALOG("c", ", 'table-name' = 't'"), "option \"table-name\" follows from a table's name in the catalog `c`; leave it out"},
+    {CATALOG("c", ", 'url' = 'jdbc:mysql://h'"), "option \"url\" is given under another name as well; leave one out"},
+    {CATALOG("shop", ""), "the catalog `shop` exists already; drop it first, or write IF NOT EXISTS"},
+    {CATALOG("cluster", ""), "the catalog `cluster` is built in"},
+    {CATALOG("cluster.c", ""), "a catalog's name has one part; to store it, first USE CATALOG cluster"},
+    {"CREATE OR REPLACE CATALOG shop", "CREATE OR REPLACE CATALOG is not supported; DROP CATALOG first"},
+    {"DROP CATALOG c", "there is no catalog `c`; SHOW CATALOGS lists them"},
+    {"DROP TEMPORARY CATALOG c", "there is no temporary catalog `c`; SHOW CATALOGS lists them"},
+    {"SHOW CREATE CATALOG cluster", "there is no outside catalog `cluster`; define it with CREATE CATALOG"},
+    {"USE CATALOG shop; DROP CATALOG shop", "the current catalog cannot be dropped; first USE CATALOG default_catalog"},
+    {"USE shop.mian", "the catalog `shop` has no database `mian`; did you mean `main`?"},
+    {"DESCRIBE shop.damaged.t", "the columns of `shop`.`damaged`.`t` were not found: the TaskManager's answer is damaged"},
+    {"SELECT * FROM shp.main.orders", "there is no catalog `shp`; did you mean `shop`?"},
+    {"SELECT * FROM shop.orders", "there is no database `shop`; for the catalog, write `shop`.DATABASE"},
+    {"SELECT * FROM shop.main.ordres", "`shop`.`main` has no table `ordres`; did you mean `orders`?"},
+    {"SELECT * FROM shop.main.maps", "table `maps`: column \"area\" is geometry"},
+    {"SELECT * FROM shop.main.orders /*+ OPTIONS('table-name' = 'other') */", "option \"table-name\" follows from *"},
+    {"DROP TABLE IF EXISTS shop.main.orders", "Weir alters and drops nothing in the outside catalog `shop`; use that system's own tools"},
+    {"ALTER TABLE shop.main.orders ADD more INT", "Weir alters and drops nothing *"},
+    {"DROP DATABASE shop.main", "Weir alters and drops nothing *"},
+    {"DROP VIEW shop.main.orders", "there is no temporary `orders`"},
+    {"CREATE VIEW shop.main.v AS SELECT 1",
+     "the catalog `shop` keeps only tables; write CREATE TEMPORARY, or name a database of another catalog"},
+    {"CREATE FUNCTION shop.main.f(a INT) RETURN a", "the catalog `shop` keeps only tables*"},
+    {"CREATE VIEW cluster.default_database.v AS SELECT id FROM shop.main.orders",
+     "a stored view cannot read `orders`, since the catalog `shop` ends with this session; store that, or make the view TEMPORARY"},
+    {"CREATE TABLE mart.main.t (a INT) WITH ('connector' = 'print')",
+     "the tables of the catalog `mart` have the connector \"jdbc\"; for a table with its own, write CREATE TEMPORARY TABLE"},
+    {"CREATE TABLE mart.main.t (a INT, b AS a + 1)",
+     "an outside catalog keeps no watermark, and no computed or METADATA column; add them by CREATE TEMPORARY TABLE ... LIKE"},
+    {"CREATE TABLE mart.main.t (a ROW<b INT>)", "*does not support*"},
+    {"CREATE OR REPLACE TABLE mart.main.t AS SELECT 1 AS a",
+     "Weir drops no table of an outside catalog; drop it there, and leave out OR REPLACE"},
+    {"CREATE TABLE mart.main.t (a INT); CREATE TABLE mart.main.t (a INT)", "`mart`.`main`.`t` exists already*"},
+    {COPY, "expected INCLUDING ALL TABLES or INCLUDING TABLE 'pattern', and then perhaps EXCLUDING TABLE 'pattern'"},
+    {COPY "INCLUDING ALL TABLES", "table `maps`: column \"area\" is geometry. To copy the others, add EXCLUDING TABLE 'maps'"},
+    {COPY "INCLUDING TABLE '('", "'(' is not a regular expression"},
+    {COPY "INCLUDING TABLE 'none'", "`shop`.`main` has no table to copy"},
+    {"CREATE TEMPORARY VIEW shop.main.orders AS SELECT 1;" COPY "INCLUDING TABLE 'orders'",
+     "the temporary `orders` hides a table of the copy; drop it first"},
+    {"CREATE DATABASE d AS DATABASE shop.main INCLUDING ALL TABLES",
+     "a copy needs databases of outside catalogs; CREATE CATALOG, and write catalog.database"},
+    {"CREATE DATABASE shop.main AS DATABASE shop.main INCLUDING ALL TABLES", "a database cannot be copied into itself"},
+};
+
+START_TEST(each_refusal_says_why)
+{
+    ck_assert_str_eq(run(BOTH), "");
+    const char *problem = run(refused[_i].script);
+    ck_assert_msg(fnmatch(refused[_i].problem, problem, 0) == 0, "%s: %s", refused[_i].script, problem);
+}
+END_TEST
+
+START_TEST(an_older_cluster_has_no_catalogs)
+{
+    request.level = WEIR_LEVEL_0_7;
+    ck_assert_str_eq(run(BOTH), "catalogs can be defined only when all daemons have release 0.8.0; upgrade the cluster");
+    ck_assert_str_eq(first_column("CREATE TABLE catalog (a INT); DESCRIBE catalog"), "a");
+}
+END_TEST
+
+START_TEST(a_damaged_stored_catalog_can_be_dropped)
+{
+    struct weir_stored_entry entry = {WEIR_STORED_OUTSIDE, WEIR_DEFAULT_DATABASE, "c" WEIR_STORED_OUTSIDE_MARK, "USE c",
+                                      .since_version = 0};
+    ck_assert(weir_stored_catalog_apply(&stored, (struct weir_stored_change){&entry, 1}));
+    ck_assert_str_eq(run("USE CATALOG c"), "the stored definition of the catalog `c` is not valid; drop it");
+    ck_assert_str_eq(first_column("DROP CATALOG c; SHOW CATALOGS"), "cluster|default_catalog");
+}
+END_TEST
+
+START_TEST(a_cut_answer_is_damaged)
+{
+    struct weir_arena *arena = weir_arena_create(0);
+    struct weir_catalog_answer found;
+    const char whole[] = "+U1:b3:whyT1:a0:";
+    for (size_t len = 0; len < sizeof(whole); len++) {
+        bool is_valid = weir_catalog_answer_decode(weir_arena_strndup(arena, whole, len), arena, &found);
+        ck_assert_int_eq(is_valid, len == 1 || len == 10 || len == 16);
+    }
+    ck_assert_str_eq(found.entries.items[0].name, "a");
+    ck_assert_str_eq(weir_catalog_answer_find(&found, "b")->text, "why");
+    weir_arena_destroy(arena);
+}
+END_TEST
+
+Suite *outside_table_suite(void);
+Suite *outside_table_suite(void)
+{
+    Suite *suite = suite_create("outside_table");
+    TCase *tcase = tcase_create("all");
+    tcase_add_checked_fixture(tcase, setup, teardown);
+    tcase_add_test(tcase, a_definition_asks_nobody_and_lasts_for_the_session);
+    tcase_add_test(tcase, a_table_has_the_options_of_its_catalog_and_its_hint);
+    tcase_add_test(tcase, a_stored_password_serves_all_tables_and_no_other_server);
+    tcase_add_test(tcase, a_job_makes_its_table_and_the_script_sees_it);
+    tcase_add_test(tcase, a_definition_without_a_job_is_an_order);
+    tcase_add_test(tcase, a_copy_is_one_job);
+    tcase_add_loop_test(tcase, each_refusal_says_why, 0, sizeof(refused) / sizeof(refused[0]));
+    tcase_add_test(tcase, an_older_cluster_has_no_catalogs);
+    tcase_add_test(tcase, a_damaged_stored_catalog_can_be_dropped);
+    tcase_add_test(tcase, a_cut_answer_is_damaged);
+    suite_add_tcase(suite, tcase);
+    return suite;
+}

@@ -1,0 +1,257 @@
+#include "taskmanager/connectors/jdbc/jdbc_make.h"
+
+#include "taskmanager/connectors/jdbc/jdbc_mapping.h"
+#include "taskmanager/connectors/jdbc/jdbc_types.h"
+
+enum {
+    STEPS_MAX = 8,
+    PG_NAME_BYTES_MAX = 63, /* PostgreSQL cuts a longer name without an error */
+};
+
+struct making {
+    struct weir_jdbc_session *session;
+    bool is_mysql;
+    const char *schema, *name; /* of a database: only the name */
+    const struct weir_table_spec *table;
+    struct weir_buf step; /* the next statement; empty if nothing is left to do */
+};
+
+/* Writes the next step. */
+typedef enum weir_rc plan_fn(struct making *making, struct weir_error *err);
+
+static enum weir_rc check_name(const struct making *making, const char *name, struct weir_error *err)
+{
+    return making->is_mysql || strlen(name) <= PG_NAME_BYTES_MAX
+               ? WEIR_OK
+               : weir_error_set(err, WEIR_INVALID, "the name \"%s\" has more than the %d bytes that PostgreSQL keeps; choose a shorter one",
+                                name, PG_NAME_BYTES_MAX);
+}
+
+static enum weir_rc count_rows(struct making *making, const char *query, const char *text, int64_t *out_count, struct weir_error *err)
+{
+    weir__jdbc_put(making->session, query, text);
+    return weir__jdbc_run(making->session, out_count, err);
+}
+
+/* A step that is still needed after it was tried has failed for good. */
+static enum weir_rc take_steps(struct making *making, plan_fn *plan, struct weir_error *err)
+{
+    const char *last = "";
+    struct weir_error refusal = {0};
+    enum weir_rc rc = WEIR_OK;
+    for (int steps = 0; (rc = plan(making, err)) == WEIR_OK && making->step.len > 0; steps++) {
+        if (weir_slice_eq_str(weir_buf_slice(&making->step), last) || steps == STEPS_MAX) {
+            rc = weir_error_set(err, WEIR_INVALID, "%.60s... has failed: %s", last,
+                                refusal.rc != WEIR_OK ? refusal.text : "it had no effect");
+            break;
+        }
+        last = weir_arena_strndup(making->session->arena, making->step.data, making->step.len);
+        weir_buf_clear(&making->step);
+        refusal.rc = weir__jdbc_delimit(making->session, last, &refusal); /* CREATE DATABASE must stand outside a transaction */
+        if (refusal.rc == WEIR_EXTERNAL || refusal.rc == WEIR_TIMEOUT || refusal.rc == WEIR_CLOSED || refusal.rc == WEIR_CANCELED) {
+            *err = refusal;
+            rc = err->rc;
+            break;
+        }
+    }
+    weir_buf_fini(&making->step);
+    return rc;
+}
+
+/* --- databases --- */
+
+static enum weir_rc plan_database(struct making *making, struct weir_error *err)
+{
+    int64_t count = 0;
+    const char *query = making->is_mysql ? "SELECT count(*) FROM information_schema.schemata WHERE schema_name = ?"
+                                         : "SELECT count(*) FROM pg_database WHERE datname = ?";
+    if (check_name(making, making->name, err) != WEIR_OK || count_rows(making, query, making->name, &count, err) != WEIR_OK) {
+        return err->rc;
+    }
+    if (count == 0) {
+        weir_buf_put_fmt(&making->step, "CREATE DATABASE %s", weir__jdbc_quote(making->session, making->name));
+    }
+    return WEIR_OK;
+}
+
+enum weir_rc weir__jdbc_make_database(struct weir_jdbc_session *session, const char *database, struct weir_error *err)
+{
+    return take_steps(&(struct making){.session = session, .is_mysql = session->url.system != WEIR_JDBC_POSTGRESQL, .name = database},
+                      plan_database, err);
+}
+
+/* --- columns --- */
+
+static const char *key_name(const struct weir_table_spec *table, uint32_t idx)
+{
+    return weir_schema_field(table->schema, table->primary_key[idx])->name;
+}
+
+/* The column with the type that it is to have in the database. */
+static struct weir_field wanted_column(const struct making *making, uint32_t idx)
+{
+    struct weir_field field = *weir_schema_field(weir_table_physical(making->table), idx);
+    for (uint32_t i = 0; making->is_mysql && i < making->table->nprimary_key; i++) {
+        field.type = strcmp(key_name(making->table, i), field.name) == 0 ? weir__jdbc_type_in_mysql_key(field.type) : field.type;
+    }
+    return field;
+}
+
+/* Appends the name, the words `between`, and the type. */
+static enum weir_rc put_column(struct making *making, struct weir_field field, const char *between, struct weir_error *err)
+{
+    weir_buf_put_fmt(&making->step, "%s %s", weir__jdbc_quote(making->session, field.name), between);
+    if (!weir__jdbc_type_put(field.type, making->is_mysql, &making->step)) {
+        return weir_error_set(err, WEIR_INVALID,
+                              "column \"%s\" is %s, for which the database has no type; convert it to STRING in the query", field.name,
+                              weir_type_text(field.type).text);
+    }
+    return check_name(making, field.name, err);
+}
+
+static const char *null_words(bool is_nullable)
+{
+    return is_nullable ? " NULL" : " NOT NULL";
+}
+
+/* --- a new table --- */
+
+/* The collation of MySQL under which only equal texts are equal, so that no two keys merge. */
+static enum weir_rc put_collation(struct making *making, struct weir_error *err)
+{
+    int64_t is_mariadb = 0;
+    if (count_rows(making, "SELECT count(*) FROM information_schema.collations WHERE collation_name = ?", "utf8mb4_nopad_bin", &is_mariadb,
+                   err) != WEIR_OK) {
+        return err->rc;
+    }
+    weir_buf_put_fmt(&making->step, " ENGINE = InnoDB CHARACTER SET utf8mb4 COLLATE %s",
+                     is_mariadb != 0 ? "utf8mb4_nopad_bin" : "utf8mb4_0900_bin");
+    return WEIR_OK;
+}
+
+static enum weir_rc plan_creation(struct making *making, struct weir_error *err)
+{
+    struct weir_jdbc_session *session = making->session;
+    int64_t schemas = 1;
+    if (check_name(making, making->schema, err) != WEIR_OK || check_name(making, making->name, err) != WEIR_OK ||
+        (!making->is_mysql &&
+         count_rows(making, "SELECT count(*) FROM pg_namespace WHERE nspname = ?", making->schema, &schemas, err) != WEIR_OK)) {
+        return err->rc;
+    }
+    if (schemas == 0) {
+        weir_buf_put_fmt(&making->step, "CREATE SCHEMA %s", weir__jdbc_quote(session, making->schema));
+        return WEIR_OK;
+    }
+    weir_buf_put_fmt(&making->step, "CREATE TABLE %s.%s", weir__jdbc_quote(session, making->schema),
+                     weir__jdbc_quote(session, making->name));
+    for (uint32_t i = 0; i < weir_schema_count(weir_table_physical(making->table)); i++) {
+        struct weir_field field = wanted_column(making, i);
+        weir_buf_put_str(&making->step, i == 0 ? " (" : ", ");
+        if (put_column(making, field, "", err) != WEIR_OK) {
+            return err->rc;
+        }
+        weir_buf_put_str(&making->step, null_words(!field.type.not_null));
+    }
+    for (uint32_t i = 0; i < making->table->nprimary_key; i++) {
+        weir_buf_put_fmt(&making->step, "%s%s", i == 0 ? ", PRIMARY KEY (" : ", ", weir__jdbc_quote(session, key_name(making->table, i)));
+    }
+    weir_buf_put_str(&making->step, making->table->nprimary_key > 0 ? "))" : ")");
+    return making->is_mysql ? put_collation(making, err) : WEIR_OK;
+}
+
+/* --- a table that exists --- */
+
+/* As the sink will find it, unless that column is the namesake of another one of ours. */
+static const struct weir_jdbc_column *find_column(const struct making *making, const struct weir_jdbc_table *found, const char *name)
+{
+    struct weir_error ignored;
+    const struct weir_jdbc_column *column = weir__jdbc_find_column(found, name, &ignored);
+    bool is_taken = column != NULL && strcmp(column->name, name) != 0 &&
+                    weir_schema_find(weir_table_physical(making->table), weir_slice_str(column->name)) != WEIR_NO_COLUMN;
+    return is_taken ? NULL : column;
+}
+
+static bool is_wanted_key(const struct making *making, const struct weir_jdbc_table *found, const struct weir_jdbc_key *key)
+{
+    uint32_t same = 0;
+    for (uint32_t i = 0; i < making->table->nprimary_key; i++) {
+        for (uint32_t k = 0; k < key->count; k++) {
+            same += key->columns[k] == find_column(making, found, key_name(making->table, i));
+        }
+    }
+    return !key->is_odd && key->count == same && same == making->table->nprimary_key;
+}
+
+/* A column whose type Weir only knows as text, such as an unlimited numeric, is left to the sink's own check. */
+static bool suits(const struct weir_jdbc_column *column, struct weir_type has, struct weir_type wanted)
+{
+    bool is_flag = wanted.id == WEIR_TYPE_BOOLEAN && column->kind == WEIR_JDBC_INTEGER;
+    bool is_any_number = column->kind == WEIR_JDBC_DECIMAL && has.id == WEIR_TYPE_VARCHAR && weir_type_is_numeric(wanted.id);
+    return is_flag || is_any_number || weir__jdbc_type_holds(has, wanted);
+}
+
+/* Appends the clause that makes the table take the column, if it needs one. */
+static enum weir_rc plan_column(struct making *making, const struct weir_jdbc_table *found, struct weir_field wanted,
+                                struct weir_error *err)
+{
+    const struct weir_jdbc_column *column = find_column(making, found, wanted.name);
+    struct weir_type has = {0};
+    if (column != NULL && weir__jdbc_type_of_column(column, making->is_mysql, &has, err) != WEIR_OK) {
+        return err->rc;
+    }
+    if (column != NULL && suits(column, has, wanted.type)) {
+        return WEIR_OK;
+    }
+    if (column != NULL && (column->kind == WEIR_JDBC_OTHER || !weir__jdbc_type_holds(wanted.type, has))) {
+        return weir_error_set(err, WEIR_INVALID, "column \"%s\" of %s.%s is %s, which cannot be widened to %s; change or drop it there",
+                              column->name, found->schema, found->name, column->full_type, weir_type_text(wanted.type).text);
+    }
+    if (making->step.len == 0) {
+        weir_buf_put_fmt(&making->step, "ALTER TABLE %s", found->quoted);
+    } else {
+        weir_buf_put_str(&making->step, ",");
+    }
+    weir_buf_put_str(&making->step, column == NULL ? " ADD COLUMN " : making->is_mysql ? " MODIFY COLUMN " : " ALTER COLUMN ");
+    wanted.name = column != NULL ? column->name : wanted.name;
+    if (put_column(making, wanted, column != NULL && !making->is_mysql ? "TYPE " : "", err) != WEIR_OK) {
+        return err->rc;
+    }
+    if (column != NULL && making->is_mysql && column->collation[0] != '\0') {
+        weir_buf_put_fmt(&making->step, " COLLATE %s", weir__jdbc_quote(making->session, column->collation));
+    }
+    weir_buf_put_str(&making->step, making->is_mysql ? null_words(column == NULL || column->is_nullable) : "");
+    return WEIR_OK;
+}
+
+static enum weir_rc plan_table(struct making *making, struct weir_error *err)
+{
+    struct weir_jdbc_mapping found;
+    if (weir__jdbc_map_table(making->session, making->schema, making->name, &found, err) != WEIR_OK) {
+        return err->rc;
+    }
+    if (found.table.name == NULL) {
+        return plan_creation(making, err);
+    }
+    const struct weir_jdbc_key *key = found.keys;
+    while (key != NULL && !is_wanted_key(making, &found.table, key)) {
+        key = key->next;
+    }
+    if (key == NULL && making->table->nprimary_key > 0) {
+        return weir_error_set(err, WEIR_INVALID, "%s.%s exists with another primary key, which Weir does not change; drop the table there",
+                              found.table.schema, found.table.name);
+    }
+    for (uint32_t i = 0; i < weir_schema_count(weir_table_physical(making->table)); i++) {
+        if (plan_column(making, &found.table, wanted_column(making, i), err) != WEIR_OK) {
+            return err->rc;
+        }
+    }
+    return WEIR_OK;
+}
+
+enum weir_rc weir__jdbc_make_table(struct weir_jdbc_session *session, const char *schema, const char *name,
+                                   const struct weir_table_spec *table, struct weir_error *err)
+{
+    struct making making = {
+        .session = session, .is_mysql = session->url.system != WEIR_JDBC_POSTGRESQL, .schema = schema, .name = name, .table = table};
+    return take_steps(&making, plan_table, err);
+}

@@ -48,6 +48,19 @@ sceneTest("words are completed, the catalog inserts names, and Tab leaves the ed
   }
 });
 
+sceneTest("an outside catalog is asked branch by branch", "usual", {}, async (page, api) => {
+  api.scene.sql = { catalogs: [{ name: "shop", text: "" }], shown: {
+    "SHOW DATABASES FROM shop": [{ "database name": "away" }, { "database name": "public" }], "SHOW TABLES FROM shop.away": "no answer in time",
+    "SHOW TABLES FROM shop.public": [{ "table name": "order lines" }], "DESCRIBE shop.public.`order lines`": [{ name: "price", type: "DOUBLE" }] } };
+  await open(page, api, "TABLE ");
+  assert.deepEqual(sent(api, "POST", "sql"), []);
+  for (const path of ["shop", "shop.away", "shop.public", "shop.public.order lines"]) await button(page, `Content of ${path}`).click();
+  await page.getByText("no answer in time").waitFor();
+  await button(page, "price DOUBLE").waitFor();
+  await button(page, "order lines").click();
+  assert.equal(await textOf(page), "TABLE shop.public.`order lines`");
+});
+
 sceneTest("one key runs the example, and leaving ends it", "usual", {}, async (page, api) => {
   await open(page, api);
   await page.keyboard.press("Control+Enter");

@@ -5,6 +5,8 @@
 //   state     members that replace those of an answer with rows
 //   loses     true if a release would lose state
 //   fails     why a release fails
+//   catalogs  the stored outside catalogs
+//   shown     for each SHOW or DESCRIBE, its rows or why it fails
 
 import { idOf } from "./scenes.mjs";
 
@@ -50,6 +52,9 @@ function check({ scene, body }) {
 function run({ scene, body }) {
   const [problem] = problemsOf(body.text), from = body.from ?? 0;
   if (problem) refuse(400, `sql:${problem.line}: ${problem.text}`);
+  const shown = wishes(scene).shown?.[body.text];
+  if (typeof shown === "string") refuse(400, shown);
+  if (shown) return { results: [{ kind: "ROWS", line: 1, wait: false, rows: shown }], next: null, problems: [], notices: [] };
   const all = resultsOf(scene, body.text, body.preview), end = all.findIndex((result, i) => i >= from && result.wait) + 1 || all.length;
   return { results: all.slice(from, end), next: end < all.length ? end : null, problems: [], notices: [] };
 }
@@ -83,7 +88,8 @@ function release({ scene, job, body }) {
 }
 
 export const SQL_ROUTES = {
-  "GET catalog": ({ scene }) => ({ name: "cluster", version: 1, databases: ["default_database"], objects: wishes(scene).objects ?? OBJECTS }),
+  "GET catalog": ({ scene }) => ({ name: "cluster", version: 1, databases: ["default_database"], objects: wishes(scene).objects ?? OBJECTS,
+    catalogs: wishes(scene).catalogs ?? [] }),
   "GET sql/words": () => WORDS,
   "POST sql/check": check,
   "POST sql/plan": check,

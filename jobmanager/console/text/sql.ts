@@ -64,6 +64,11 @@ export const CATALOG = {
   insert: (name: string) => `Insert ${name}`,
   columnsOf: (name: string) => `Columns of ${name}`,
   more: (count: number) => `${integer(count)} more; type a name to find them.`,
+  outside: "Outside catalogs",
+  contentOf: (name: string) => `Content of ${name}`,
+  asking: "Asking the server",
+  isEmpty: "Empty",
+  unlisted: (count: number) => `${integer(count)} more; SHOW lists them all.`,
 };
 
 export const PREVIEW = {

@@ -1,4 +1,4 @@
-// The stored tables, views and models with their columns. A click inserts a name into the editor.
+// The stored tables, views and models with their columns, and the outside catalogs. A click inserts a name into the editor.
 
 import type { Feed } from "../../feed";
 import { feedPanel, search, terminal } from "../../parts/basic";
@@ -6,6 +6,7 @@ import { CATALOG as T } from "../../text/sql";
 import type { Catalog } from "../../types";
 import { type Child, h } from "../../view";
 import type { Editor } from "./editor";
+import { OutsideTree } from "./outside";
 import type { Stored } from "./words";
 
 const FILTER_FROM = 12, SHOWN_MAX = 200;
@@ -14,8 +15,11 @@ export class CatalogTree {
   private readonly toggled = new Map<string, boolean>();
   private filter = "";
   private sought: string | null = null;
+  private readonly outside: OutsideTree;
 
-  constructor(private readonly editor: Editor) {}
+  constructor(private readonly editor: Editor) {
+    this.outside = new OutsideTree(editor);
+  }
 
   private entry(object: Stored, label: string, isOpenAtFirst: boolean): Child {
     const { editor } = this, key = `${object.kind} ${label}`, isOpen = this.toggled.get(key) ?? isOpenAtFirst;
@@ -29,8 +33,8 @@ export class CatalogTree {
         object.columns?.map(({ name, type }) => h("li", null, insert(name, () => editor.words.quote(name), type)))));
   }
 
-  private tree({ objects }: Catalog): Child {
-    if (objects.length === 0) return h(".pad.stack.s8.small", null, h("h2", null, T.title), h("p.muted", null, T.empty), terminal(T.how));
+  private tree({ objects, catalogs = [] }: Catalog): Child {
+    if (objects.length + catalogs.length === 0) return h(".pad.stack.s8.small", null, h("h2", null, T.title), h("p.muted", null, T.empty), terminal(T.how));
     const hasDatabases = objects.some(object => object.database !== objects[0].database);
     const labelOf = (object: Stored) => hasDatabases ? `${object.database}.${object.name}` : object.name;
     const fitting = objects.filter(object => labelOf(object).toLowerCase().includes(this.filter.toLowerCase())), shown = fitting.slice(0, SHOWN_MAX);
@@ -41,8 +45,9 @@ export class CatalogTree {
         return some.length > 0 && [h("h2", null, title),
           h("ul", null, some.map(object => this.entry(object, labelOf(object), this.sought ? object.name === this.sought : object === shown[0])))];
       }),
-      shown.length === 0 && h("p.small.muted", null, T.nothing),
-      fitting.length > shown.length && h("p.small.muted", null, T.more(fitting.length - shown.length)));
+      objects.length > 0 && shown.length === 0 && h("p.small.muted", null, T.nothing),
+      fitting.length > shown.length && h("p.small.muted", null, T.more(fitting.length - shown.length)),
+      this.outside.view(catalogs.map(({ name }) => name)));
   }
 
   // `sought` is the name that the finder has led to.

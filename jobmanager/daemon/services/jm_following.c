@@ -1,0 +1,267 @@
+/*
+ * Lets each copy of a database follow new tables and columns (script/script_follow.h). The leader plans the
+ * job's text in *rounds*, and opens a release when the shape has changed. Nothing here is stored: a new
+ * leader begins new rounds, and finishes an open release like any other.
+ *
+ * A copy that cannot follow goes on with its old shape, and gets a warning that says why.
+ */
+#include "common/base/hash.h"
+#include "common/base/hmap.h"
+#include "common/base/mem.h"
+#include "jobmanager/daemon/jm_internal.h"
+#include "jobmanager/daemon/services/jm_releases.h"
+#include "jobmanager/daemon/services/jm_rescale.h"
+#include "jobmanager/daemon/services/jm_savepoints.h"
+#include "jobmanager/script/script_follow.h"
+#include "jobmanager/sql/database_copy.h"
+
+#include <inttypes.h>
+
+/* The pause between two rounds is ten intervals of the job's checkpoints, within these bounds. It is
+ * also ten times what the last round took, so that a large or slow database is asked less often. */
+enum { PAUSE_FACTOR = 10, FOLLOW_PAUSE_MIN_MS = 1000, FOLLOW_PAUSE_MAX_MS = 10000, SLOW_PAUSE_MAX_MS = 60000 };
+
+enum {
+    SCAN_MS = 500,
+    ROUND_MS_MAX = 4 * WEIR_QUESTION_MS_MAX, /* a round that has not ended by then was dropped */
+    OUTAGE_MS = 60000,                       /* a catalog that does not answer is warned of only after so long */
+};
+
+struct weir_jm_following {
+    struct weir_hmap *watches; /* by the id of each job that has been seen running */
+    int64_t scan_ms;
+};
+
+struct watch {
+    int64_t due_ms;          /* monotonic; INT64_MAX for a job that is no copy */
+    int64_t silent_since_ms; /* 0 while the catalogs answer */
+};
+
+/* One thread at a time has it. */
+struct round {
+    struct weir_jm *jm;
+    struct weir_arena *arena;
+    int64_t began_ms;
+    struct weir_script_options options;
+    struct weir_inquiry inquiry;
+    struct weir_ha_release release;
+    struct weir_jobgraph *old, *graph;
+    struct weir_error err;
+};
+
+/* Any thread. */
+static void round_destroy(void *ctx)
+{
+    struct round *round = ctx;
+    weir_inquiry_fini(&round->inquiry);
+    weir_jobgraph_destroy(round->old);
+    weir_jobgraph_destroy(round->graph);
+    weir_arena_destroy(round->arena);
+    weir_free(round);
+}
+
+/* The number of the release that could replace the job now, or 0. */
+static uint32_t next_number(struct weir_jm *jm, const struct weir_job_view *job)
+{
+    const struct weir_meta_line *line = weir_jm_releases_line(jm, job->id);
+    if (job->state != WEIR_JOB_RUNNING || (line != NULL && weir_meta_line_newest(line)->status == WEIR_RELEASE_OPEN)) {
+        return 0;
+    }
+    return line != NULL ? weir_meta_line_newest(line)->number + 1 : 2;
+}
+
+/* --- the end of a round --- */
+
+static void open_on_done(void *ctx, enum weir_rc rc, const struct weir_error *err)
+{
+    (void)rc, (void)err; /* the next round finds out */
+    round_destroy(ctx);
+}
+
+/* With OK the round belongs to the release. */
+static enum weir_rc open_release(struct round *round, const struct weir_job_view *old)
+{
+    struct weir_jm *jm = round->jm;
+    struct weir_ha_release *release = &round->release;
+    char *dir = weir_jm_releases_check_room(jm, old, round->graph, &round->err) == WEIR_OK
+                    ? weir_jm_savepoint_dir_copy(jm, old, release->job_id, &round->err)
+                    : NULL;
+    if (dir == NULL) {
+        return round->err.rc;
+    }
+    release->start_dir = release->stop_dir = weir_arena_strdup(round->arena, dir);
+    weir_free(dir);
+    release->at_ms = weir_clock_wall_ms(jm->options.clock);
+    round->graph->settings.start = (struct weir_job_start){.dir = release->start_dir, .allows_loss = true}; /* (COPY-4) */
+    struct weir_buf encoded = {0};
+    enum weir_rc rc = weir_jm_graph_encode(round->graph, round->options.level, &encoded, &round->err);
+    if (rc == WEIR_OK) {
+        weir_log(jm->options.log, WEIR_LOG_INFO, "copy_follows", "job", old->id, "release", WEIR_LOG_INT(release->number), NULL);
+        release->graph = weir_buf_slice(&encoded);
+        weir_jm_releases_open(jm, release, open_on_done, round);
+    }
+    weir_buf_fini(&encoded);
+    return rc;
+}
+
+static bool lacks_answer(const struct weir_answers *answers)
+{
+    for (struct weir_hmap_iter it = {0}; answers->by_question != NULL && weir_hmap_next(answers->by_question, &it);) {
+        if (((const struct weir_answer *)it.value)->kind == WEIR_ANSWER_FAILED) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static int64_t clamp(int64_t value, int64_t least, int64_t most)
+{
+    return value < least ? least : value > most ? most : value;
+}
+
+static void schedule(const struct round *round, struct watch *watch, int64_t now_ms)
+{
+    bool is_silent = lacks_answer(&round->inquiry.answers);
+    int64_t interval_ms = round->graph != NULL ? FOLLOW_PAUSE_MAX_MS : round->old->settings.checkpoint_interval_ms;
+    int64_t pause_ms = clamp(interval_ms, FOLLOW_PAUSE_MIN_MS / PAUSE_FACTOR, FOLLOW_PAUSE_MAX_MS / PAUSE_FACTOR) * PAUSE_FACTOR;
+    watch->due_ms = now_ms + clamp(is_silent ? 0 : (now_ms - round->began_ms) * PAUSE_FACTOR, pause_ms, SLOW_PAUSE_MAX_MS);
+    watch->silent_since_ms = !is_silent ? 0 : watch->silent_since_ms != 0 ? watch->silent_since_ms : now_ms;
+}
+
+static void round_on_planned(void *ctx)
+{
+    struct round *round = ctx;
+    struct weir_jm *jm = round->jm;
+    struct weir_slice job_id = weir_slice_str(round->release.old_job_id);
+    struct watch *watch = weir_hmap_get(jm->following->watches, job_id);
+    int64_t now_ms = weir__jm_now(jm).mono_ms;
+    struct weir_job_view old;
+    if (watch == NULL || !weir_jm_leads(jm) || jm->stopping || !weir_jm_job_find(jm, job_id, &old)) {
+        round_destroy(round);
+        return;
+    }
+    schedule(round, watch, now_ms);
+    if (round->graph != NULL && next_number(jm, &old) == round->release.number && open_release(round, &old) == WEIR_OK) {
+        return;
+    }
+    if (round->err.rc != WEIR_OK && (watch->silent_since_ms == 0 || now_ms - watch->silent_since_ms >= OUTAGE_MS)) {
+        weir__jm_health_add_warning(
+            jm, round->release.old_job_id,
+            weir_arena_fmt(round->arena, "the copy follows no new tables and columns until this is mended: %s", round->err.text));
+    }
+    round_destroy(round);
+}
+
+/* --- the beginning of a round --- */
+
+/* On a pool thread. */
+static void plan_round(void *ctx)
+{
+    struct round *round = ctx;
+    round->err.rc = weir_script_follow_plan(round->old, round->options, &round->release, round->arena, &round->graph, &round->err);
+}
+
+static struct weir_ha_release draft_release(struct weir_jm *jm, const struct weir_job_view *job, uint32_t number, struct weir_arena *arena)
+{
+    const struct weir_meta_line *line = weir_jm_releases_line(jm, job->id);
+    const struct weir_ha_release *current = line != NULL ? weir_meta_line_current(line) : NULL;
+    struct weir_ha_bounds bounds = weir_jm_bounds(jm, job);
+    uint64_t hash = weir_hash_slice(weir_slice_str(job->id), number);
+    struct weir_ha_release draft = {
+        .number = number,
+        .name = job->name,
+        .job_id = weir_arena_fmt(arena, "%016" PRIx64 "%016" PRIx64, hash, weir_hash_slice(weir_slice_str(job->id), hash)),
+        .old_job_id = job->id,
+        .request_hash = hash,
+        .text = current != NULL ? current->text : "",
+        .parallelism = current != NULL ? current->parallelism : 0,
+        .way = WEIR_RELEASE_BY_STOP};
+    if (bounds.rescale_attempt != 0) {
+        draft.parallelism = bounds.pins.count > 0 ? bounds.pins.base : bounds.upper;
+    }
+    return weir_release_record_copy(&draft, arena);
+}
+
+static void begin_round(struct weir_jm *jm, const struct weir_job_view *job, uint32_t number, struct watch *watch)
+{
+    struct round *round = weir_calloc(1, sizeof(*round));
+    round->jm = jm;
+    round->arena = weir_arena_create(0);
+    round->began_ms = weir__jm_now(jm).mono_ms;
+    round->old = weir_jobgraph_ref(job->graph);
+    round->release = draft_release(jm, job, number, round->arena);
+    round->options = (struct weir_script_options){.defaults = weir_jm_config(jm),
+                                                  .clock = weir_jm_clock(jm),
+                                                  .inquiry = &round->inquiry,
+                                                  .level = weir_meta_level(weir_dispatcher_meta(jm->dispatcher))};
+    if (weir_inquiry_plan(&round->inquiry, jm, plan_round, round_on_planned, round_destroy, round)) {
+        watch->due_ms = weir__jm_now(jm).mono_ms + ROUND_MS_MAX;
+    } else {
+        round_destroy(round);
+    }
+}
+
+static void look_at_job(struct weir_jm *jm, uint32_t idx, int64_t now_ms)
+{
+    struct weir_slice id = weir_slice_str(weir_jm_job_id(jm, idx));
+    struct watch *watch = weir_hmap_get(jm->following->watches, id);
+    struct weir_job_view job;
+    if (watch != NULL && watch->due_ms > now_ms) {
+        return;
+    }
+    weir_jm_job_view(jm, idx, &job);
+    if (watch == NULL) {
+        watch = weir_calloc(1, sizeof(*watch));
+        watch->due_ms = job.graph != NULL && weir_database_copy_shape(job.graph) != NULL ? now_ms + FOLLOW_PAUSE_MIN_MS : INT64_MAX;
+        (void)weir_hmap_put(jm->following->watches, id, watch);
+    } else if (next_number(jm, &job) != 0) {
+        begin_round(jm, &job, next_number(jm, &job), watch);
+    }
+}
+
+static void forget_watches(struct weir_jm *jm, bool all)
+{
+    for (struct weir_hmap_iter it = {0}; weir_hmap_next(jm->following->watches, &it);) {
+        const struct weir_meta_job *job = all ? NULL : weir_meta_job(weir_dispatcher_meta(jm->dispatcher), it.key);
+        if (job == NULL || job->state != WEIR_META_LIVE) {
+            weir_free(weir_hmap_remove(jm->following->watches, it.key));
+        }
+    }
+}
+
+/* It needs no deadline: while a job runs, the heartbeats of its TaskManagers begin rounds of the main loop. */
+static void following_tick(struct weir_jm *jm)
+{
+    int64_t now_ms = weir__jm_now(jm).mono_ms;
+    if (now_ms < jm->following->scan_ms) {
+        return;
+    }
+    jm->following->scan_ms = now_ms + SCAN_MS;
+    bool leads = weir_jm_leads(jm) && !jm->stopping;
+    forget_watches(jm, !leads);
+    for (uint32_t i = 0; leads && i < weir_jm_job_count(jm); i++) {
+        if (weir_jm_job_live(jm, i)) {
+            look_at_job(jm, i, now_ms);
+        }
+    }
+}
+
+static enum weir_rc following_init(struct weir_jm *jm, struct weir_error *err)
+{
+    (void)err;
+    jm->following->watches = weir_hmap_create(0);
+    return WEIR_OK;
+}
+
+static void following_fini(struct weir_jm *jm)
+{
+    forget_watches(jm, true);
+    weir_hmap_destroy(jm->following->watches);
+}
+
+const struct weir_jm_service weir__jm_following_service = {
+    .state_bytes = sizeof(struct weir_jm_following),
+    .init = following_init,
+    .tick = following_tick,
+    .fini = following_fini,
+};

@@ -1,0 +1,98 @@
+#include "jobmanager/script/script_follow.h"
+
+#include "common/layout/state_match.h"
+#include "jobmanager/script/script_release.h"
+#include "jobmanager/sql/database_copy.h"
+
+static bool writes(const struct weir_jobgraph *graph, const char *table)
+{
+    for (const struct weir_vertex *vertex = graph->vertices; vertex < graph->vertices + graph->nvertices; vertex++) {
+        const struct weir_opspec *op = vertex->ops[vertex->nops - 1];
+        if (op->tag == WEIR_OP_SINK && strcmp(op->u.io.table->name, table) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Notes the table for a node of the flow, and for all that feed it. */
+static void note_feeders(struct weir_flow flow, uint32_t idx, const char *table, const char **tables)
+{
+    if (tables[idx] != NULL) {
+        return;
+    }
+    tables[idx] = table;
+    for (uint32_t i = 0; i < flow.nodes[idx].nlinks; i++) {
+        note_feeders(flow, flow.nodes[idx].links[i].from, table, tables);
+    }
+}
+
+/* (COPY-4) */
+static enum weir_rc check_state(const struct weir_jobgraph *old, const struct weir_jobgraph *graph, struct weir_arena *arena,
+                                struct weir_error *err)
+{
+    struct weir_flow flow = weir_flow_trace(old, arena);
+    const char **needed_by = (const char **)weir_arena_zalloc(arena, flow.count * sizeof(*needed_by));
+    for (uint32_t i = 0; i < flow.count; i++) {
+        const struct weir_opspec *op = flow.nodes[i].op;
+        if (op->tag == WEIR_OP_SINK && writes(graph, op->u.io.table->name)) {
+            note_feeders(flow, i, op->u.io.table->name, needed_by);
+        }
+    }
+    struct weir_state_match match = weir_state_match(old, graph, arena);
+    for (const struct weir_state_fate *fate = match.items; fate < match.items + match.count; fate++) {
+        const char *table = fate->fate == WEIR_FATE_LOST ? needed_by[fate->saved->before] : NULL;
+        if (table != NULL) {
+            return weir_error_set(err, WEIR_STATE, "the state of table `%s` would be lost: %s", table, fate->why);
+        }
+    }
+    return WEIR_OK;
+}
+
+/* (COPY-5) */
+static enum weir_rc check_targets(const struct weir_jobgraph *old, const struct weir_sql_result *result, struct weir_error *err)
+{
+    for (uint32_t i = 0; i < result->existing.count; i++) {
+        if (!writes(old, result->existing.items[i])) {
+            return weir_error_set(err, WEIR_EXISTS,
+                                  "the table `%s` is new, but the target has one of that name, whose old rows would stay; drop it there",
+                                  result->existing.items[i]);
+        }
+    }
+    return WEIR_OK;
+}
+
+enum weir_rc weir_script_follow_plan(const struct weir_jobgraph *old, struct weir_script_options options, struct weir_ha_release *release,
+                                     struct weir_arena *arena, struct weir_jobgraph **out_graph, struct weir_error *err)
+{
+    const struct weir_script_question question = {.text = weir_slice_str(release->text), .parallelism = release->parallelism};
+    struct weir_script script = {0};
+    options.only_checks = true;
+    options.request_id = release->job_id;
+    options.known_shape = weir_database_copy_shape(old);
+    *out_graph = NULL;
+    enum weir_rc rc = weir_script_init(&script, &question, &options, err);
+    if (rc != WEIR_OK) {
+        goto out;
+    }
+    if (script.plan->problems.count > 0 || script.plan->nresults == 0) {
+        rc = weir_error_set(err, WEIR_INVALID, "%s",
+                            script.plan->problems.count > 0 ? script.plan->problems.items[0].message : "its text was not kept");
+        goto out;
+    }
+    struct weir_sql_result *result = &script.plan->results[script.plan->nresults - 1];
+    if (result->graph == NULL) {
+        goto out;
+    }
+    result->graph->name = weir_arena_strdup(result->graph->arena, release->name);
+    if (check_targets(old, result, err) != WEIR_OK || check_state(old, result->graph, arena, err) != WEIR_OK) {
+        rc = err->rc;
+        goto out;
+    }
+    weir_script_release_describe(&script, script.plan->nresults - 1, arena, release);
+    *out_graph = result->graph;
+    result->graph = NULL;
+out:
+    weir_script_fini(&script);
+    return rc;
+}

@@ -22,6 +22,9 @@ Weir__Control__TableHealth *weir_health_encode(const struct weir_table_health *h
     message->requests = health->requests;
     message->failures = health->failures;
     message->is_refused = health->is_refused;
+    message->log_bytes = health->log_bytes;
+    message->log_lag_ms = (uint64_t)health->log_lag_ms;
+    message->loading_tables = health->loading_tables;
     return message;
 }
 
@@ -50,5 +53,8 @@ void weir_health_decode(const Weir__Control__TableHealth *message, struct weir_t
     out_health->requests = message->requests;
     out_health->failures = message->failures;
     out_health->is_refused = message->is_refused;
+    out_health->log_bytes = message->log_bytes;
+    out_health->log_lag_ms = duration_ms(message->log_lag_ms);
+    out_health->loading_tables = message->loading_tables;
     out_health->has_worked = false;
 }

@@ -57,6 +57,9 @@ static uint32_t table_ref(struct encoder *encoder, const struct weir_table_spec 
         }
     }
     (void)table_ref(encoder, table->error_table);
+    for (uint32_t i = 0; i < table->nmembers; i++) {
+        (void)table_ref(encoder, table->members[i]);
+    }
     (void)schema_ref(encoder, table->schema);
     (void)schema_ref(encoder, table->physical);
     (void)schema_ref(encoder, table->stored);
@@ -132,6 +135,10 @@ static Weir__Plan__Table *encode_table(struct encoder *encoder, const struct wei
     }
     message->has_watermark = table->has_watermark;
     message->watermark_delay_ms = table->watermark_delay_ms;
+    message->member_refs = weir_arena_alloc(encoder->arena, table->nmembers * sizeof(*message->member_refs));
+    for (uint32_t i = 0; i < table->nmembers; i++) {
+        message->member_refs[message->n_member_refs++] = table_ref(encoder, table->members[i]);
+    }
     message->on_error = (uint32_t)table->on_error;
     message->error_table_ref = table_ref(encoder, table->error_table);
     message->n_primary_key = table->nprimary_key;
@@ -270,6 +277,7 @@ static Weir__Plan__Edge *encode_edge(struct encoder *encoder, const struct weir_
     }
     message->schema_ref = schema_ref(encoder, edge->schema);
     message->side = edge->side;
+    message->branch = edge->branch;
     return message;
 }
 
@@ -573,6 +581,14 @@ static enum weir_rc decode_table(struct decoder *decoder, size_t index)
     table->on_error = (enum weir_on_error)message->on_error;
     table->error_table = message->error_table_ref == 0 ? NULL : &decoder->tables[message->error_table_ref - 1];
     table->level = weir_level_from_wire(decoder->message->settings->level);
+    const struct weir_table_spec **members = weir_arena_alloc(decoder->arena, message->n_member_refs * sizeof(*members));
+    for (size_t i = 0; i < message->n_member_refs; i++) {
+        if (message->member_refs[i] == 0 || message->member_refs[i] > index) {
+            return corrupt(decoder, "a table's member is out of range");
+        }
+        members[table->nmembers++] = &decoder->tables[message->member_refs[i] - 1];
+    }
+    table->members = table->nmembers > 0 ? members : NULL;
     return decode_table_columns(decoder, message, table);
 }
 
@@ -751,6 +767,7 @@ static enum weir_rc decode_edges(const struct decoder *decoder, struct weir_edge
             .keys = copy_u32(decoder, message->keys, message->n_keys),
             .nkeys = (uint32_t)message->n_keys,
             .side = (enum weir_side)message->side,
+            .branch = message->branch,
         };
         enum weir_rc rc = get_schema(decoder, message->schema_ref, false, &edges[i].schema);
         if (rc != WEIR_OK) {

@@ -11,7 +11,8 @@ bool weir_changelog_in_format(const struct weir_table_spec *table)
 
 bool weir_changelog_is_read(const struct weir_table_spec *table)
 {
-    return weir_changelog_in_format(table) || weir_table_facts(table).has_upsert_records;
+    struct weir_table_facts facts = weir_table_facts(table);
+    return weir_changelog_in_format(table) || facts.has_upsert_records || facts.log_options != NULL;
 }
 
 enum weir_sink_changes weir_changelog_written(const struct weir_table_spec *table)

@@ -240,11 +240,25 @@ static uint64_t added_output(const struct weir_flow_node *node, uint32_t added)
     return weir_hash_combine(node->kin, added);
 }
 
+/* The rows in a MERGE's input have the columns of its output, which go by their names. */
+static const uint64_t *merge_outputs(struct weir_flow_node *node, struct weir_arena *arena)
+{
+    uint64_t *outputs = weir_arena_alloc(arena, weir_schema_count(node->op->output) * sizeof(*outputs));
+    for (uint32_t i = 0; i < weir_schema_count(node->op->output); i++) {
+        outputs[i] = with_text(node->kin, weir_schema_field(node->op->output, i)->name);
+    }
+    node->inputs[0] = outputs;
+    return outputs;
+}
+
 static const uint64_t *trace_outputs(struct weir_flow_node *node, struct weir_arena *arena)
 {
     const struct weir_opspec *op = node->op;
     if (op->tag == WEIR_OP_SOURCE) {
         return source_outputs(node, arena);
+    }
+    if (op->tag == WEIR_OP_MERGE) {
+        return merge_outputs(node, arena);
     }
     uint32_t count = op->output == NULL || op->tag == WEIR_OP_LOCAL_AGG ? 0 : weir_schema_count(op->output);
     uint32_t width = weir_schema_count(op->input);
@@ -320,13 +334,13 @@ static bool takes_rows_back(const struct weir_flow_node *node)
         return ((const struct weir_rank_spec *)op->u.own)->emit == WEIR_RANK_CHANGES;
     }
     if (op->tag == WEIR_OP_SOURCE) {
-        return weir_changelog_is_read(op->u.io.table);
+        return weir_changelog_is_read(op->u.io.table) && op->u.io.table->nmembers == 0; /* a MERGE needs no earlier change */
     }
     if (op->tag == WEIR_OP_MATERIALIZE) {
         return !((const struct weir_materialize_spec *)op->u.own)->at_end;
     }
     bool passes_updates = node->updaters.count > 0 && !weir_flow_is_aggregate(op) && op->tag != WEIR_OP_AS_OF && !weir_op_is_process(op);
-    return op->tag == WEIR_OP_GROUP_AGG || op->tag == WEIR_OP_SET_OP || op->tag == WEIR_OP_NORMALIZE || passes_updates;
+    return op->tag == WEIR_OP_GROUP_AGG || op->tag == WEIR_OP_SET_OP || op->tag == WEIR_OP_NORMALIZE || op->tag == WEIR_OP_MERGE || passes_updates;
 }
 
 static struct weir_flow_set united(struct weir_flow_set set, struct weir_flow_set more, struct weir_arena *arena)

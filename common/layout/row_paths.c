@@ -95,12 +95,12 @@ static const uint64_t *source_columns(const struct weir_flow_node *node, struct 
 }
 
 /* An operator that takes over a state has the saved one's columns in the same places, except for
- * the calls of an aggregate, and the columns of a process function, which go by their names. */
+ * the calls of an aggregate, and the columns of a process function or a MERGE, which go by their names. */
 static const uint64_t *state_columns(const struct weir_flow_node *node, const uint32_t *calls, struct weir_arena *arena)
 {
     const struct weir_opspec *op = node->op;
     uint32_t count = weir_schema_count(op->output);
-    if (weir_op_is_process(op)) {
+    if (weir_op_is_process(op) || op->tag == WEIR_OP_MERGE) {
         return node->outputs;
     }
     uint32_t first_call = weir_flow_is_aggregate(op) && calls != NULL ? count - op->u.agg.ncalls : count;

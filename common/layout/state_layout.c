@@ -14,6 +14,7 @@
 #include "common/plan/spec_join.h"
 #include "common/plan/spec_live_sessions.h"
 #include "common/plan/spec_materialize.h"
+#include "common/plan/spec_merge.h"
 #include "common/plan/spec_normalize.h"
 #include "common/plan/spec_over.h"
 #include "common/plan/spec_process.h"
@@ -68,6 +69,7 @@ struct weir_layout_input weir_layout_input(const struct weir_opspec *op, uint32_
         {WEIR_OP_FIRE, offsetof(struct weir_fire_spec, keys)},
         {WEIR_OP_LIVE_SESSIONS, offsetof(struct weir_live_sessions_spec, partition)},
         {WEIR_OP_MATERIALIZE, offsetof(struct weir_materialize_spec, keys)},
+        {WEIR_OP_MERGE, offsetof(struct weir_merge_spec, keys)},
         {WEIR_OP_NORMALIZE, offsetof(struct weir_normalize_spec, keys)},
         {WEIR_OP_OVER, offsetof(struct weir_over_spec, partition)},
         {WEIR_OP_RANK, offsetof(struct weir_rank_spec, partition)},
@@ -80,6 +82,8 @@ struct weir_layout_input weir_layout_input(const struct weir_opspec *op, uint32_
     struct weir_layout_input rows = {.schema = input == 0 ? op->input : op->right_input};
     if (rows.schema != NULL && weir_flow_is_aggregate(op)) {
         rows = (struct weir_layout_input){op->u.agg.raw_input, {op->u.agg.keys, op->u.agg.nkeys, op->u.agg.nkeys}};
+    } else if (rows.schema != NULL && op->tag == WEIR_OP_MERGE) {
+        rows.schema = op->output;
     } else if (op->tag == WEIR_OP_JOIN) {
         rows.keys = ((const struct weir_join_spec *)op->u.own)->sides[input].keys;
     } else if (op->tag == WEIR_OP_AS_OF) {
@@ -284,6 +288,28 @@ static const char *compare_rows(struct comparison *comparison)
         obstacle = strcmp(was, is) == 0 && calls_user_aggregate(op, arena)
                        ? "the fields or the retract of a user's aggregate have changed, which only GROUP BY and windows can follow"
                        : differs(comparison, "the operator", was, is);
+    }
+    return obstacle;
+}
+
+/* LAYOUT-5 */
+static const char *compare_merges(struct comparison *comparison)
+{
+    const struct weir_opspec *saved = comparison->saved->op, *op = comparison->node->op;
+    bool keeps_rows = !weir_merge_of(op)->has_bare_deletes;
+    if (keeps_rows && weir_merge_of(saved)->has_bare_deletes) {
+        return "it has kept only keys, and the query now needs the rows that are replaced";
+    }
+    const char *obstacle = compare_fields(comparison, 0, true);
+    for (uint32_t i = 0; obstacle == NULL && i < weir_schema_count(op->output); i++) {
+        const struct weir_field *field = weir_schema_field(op->output, i);
+        const char *what = weir_arena_fmt(comparison->arena, "column `%s`", field->name);
+        int32_t before = weir_schema_find(saved->output, weir_slice_str(field->name));
+        if (before == WEIR_NO_COLUMN) {
+            weir_buf_put_fmt(next_note(comparison), "%s is new, so the table is loaded again", what);
+        } else if (keeps_rows) {
+            obstacle = compare_types(comparison, what, weir_schema_field(saved->output, (uint32_t)before)->type, field->type, false);
+        }
     }
     return obstacle;
 }
@@ -770,6 +796,9 @@ static const char *compare_operators(struct comparison *comparison)
         if (had_ttl != has_ttl) {
             return differs(comparison, "the state", lives[had_ttl], lives[has_ttl]);
         }
+    }
+    if (op->tag == WEIR_OP_MERGE) {
+        return compare_merges(comparison);
     }
     if (weir_op_is_process(op)) {
         return compare_process(comparison);

@@ -10,6 +10,7 @@
  * [LAYOUT-4] The fields and maps of a process function are found by name. They may be added,
  *     removed (USERSTATE-2) and reordered, and their values may widen. So may the columns of the
  *     rows that wait for its ORDER BY.
+ * [LAYOUT-5] The columns of a MERGE are found by name, too, and only its key must stay as it is.
  *
  * Pure; any thread.
  */

@@ -264,10 +264,25 @@ static bool lose_updaters(struct matching *matching, const struct weir_flow_node
     return lost;
 }
 
+/* A source loads a table that is new to it, but not one whose MERGE has lost its state. */
+static bool lose_log(struct matching *matching, const struct weir_state_fate *merge)
+{
+    struct weir_state_fate *source = &matching->fates[merge->node->links[0].from];
+    if (merge->saved == NULL || is_restored(merge) || !is_restored(source)) {
+        return false;
+    }
+    lose(source, weir_arena_fmt(matching->arena, "%s starts with nothing, so the tables are loaded again", merge->node->op->uid));
+    source->follows = true;
+    return true;
+}
+
 /* For one operator that keeps rows. Returns true if a state was lost by it. */
 static bool lose_together(struct matching *matching, struct weir_state_fate *fate)
 {
     struct weir_arena *arena = matching->arena;
+    if (fate->node->op->tag == WEIR_OP_MERGE) {
+        return lose_log(matching, fate);
+    }
     const char *why = is_restored(fate) ? compare_updates(matching, fate) : NULL;
     if (why != NULL) {
         lose(fate, weir_arena_fmt(arena, "it holds updated rows, and the operators or filters that they come from have "
@@ -362,6 +377,9 @@ static const char *own_change(const struct matching *matching, const struct weir
     const struct weir_opspec *saved = fate->saved->op, *op = fate->node->op;
     if (op->tag == WEIR_OP_SOURCE) {
         return weir_table_read_change(saved->u.io.table, op->u.io.table, matching->arena);
+    }
+    if (op->tag == WEIR_OP_MERGE) {
+        return NULL;
     }
     const char *why = weir_call_table(op) == NULL ? NULL : weir_table_call_change(saved, op, matching->arena);
     if (op->tag == WEIR_OP_RECOGNIZE) {

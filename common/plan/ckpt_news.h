@@ -22,6 +22,10 @@
 /* The most bytes of a note's data and position together. Each checkpoint puts them into the cluster log. */
 enum { WEIR_NOTE_BYTES_MAX = 32 * 1024 };
 
+/* The `subtask` of a note in which the leader asks a source to load a table again. Its data is a u64 that
+ * differs from request to request, and then the table's name. All later news repeat it. */
+#define WEIR_NOTE_OF_RELOAD UINT32_MAX
+
 /* The numbers are stored. */
 enum weir_wholeness {
     WEIR_WHOLE = 0,

@@ -4,6 +4,7 @@
 #include "common/base/mem.h"
 #include "common/data/type_parts.h"
 #include "common/plan/op_class.h"
+#include "common/plan/spec_merge.h"
 #include "common/plan/table_server.h"
 
 #include <ctype.h>
@@ -203,7 +204,7 @@ static enum weir_rc check_vertex(const struct weir_jobgraph *graph, uint32_t ind
         if (rc != WEIR_OK) {
             return rc;
         }
-        if (i > 0 && weir_op_class(op->tag)->inputs != WEIR_INPUTS_ONE) {
+        if (i > 0 && (weir_op_class(op->tag)->inputs != WEIR_INPUTS_ONE || op->tag == WEIR_OP_MERGE)) {
             return weir_opspec_invalid(op, "only the first of a chain can be a source or union or have two inputs", err);
         }
         if (i + 1 < vertex->nops && op->tag == WEIR_OP_SINK) {
@@ -276,6 +277,9 @@ static enum weir_rc check_edge(const struct weir_jobgraph *graph, uint32_t index
             return weir_error_set(err, WEIR_INVALID, "job graph: edge %u: key column %u of %u", index, edge->keys[i],
                                   weir_schema_count(output));
         }
+    }
+    if (!weir_merge_fits_edge(from, edge, head_op(to))) {
+        return weir_error_set(err, WEIR_INVALID, "job graph: edge %u: a source's member and its MERGE do not fit", index);
     }
     switch (edge->exchange) {
     case WEIR_EXCHANGE_FORWARD:

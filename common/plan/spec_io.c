@@ -2,6 +2,7 @@
 #include "common/plan/column_ranges.h"
 #include "common/plan/error_table.h"
 #include "common/plan/op_class.h"
+#include "common/plan/spec_merge.h"
 #include "common/plan/table_marks.h"
 
 static bool name_ok(const char *name)
@@ -46,6 +47,13 @@ static enum weir_rc check_io(const struct weir_opspec *op, struct weir_error *er
     if (rc == WEIR_OK && !weir_schema_same(op->u.io.table->schema, op->tag == WEIR_OP_SINK ? op->input : op->output)) {
         rc = weir_opspec_invalid(op, "its columns are not its table's", err);
     }
+    const struct weir_table_spec *table = op->u.io.table;
+    for (uint32_t i = 0; rc == WEIR_OK && i < table->nmembers; i++) {
+        rc = check_table(op, table->members[i], err);
+    }
+    if (rc == WEIR_OK && table->nmembers > 0 && (op->tag != WEIR_OP_SOURCE || !weir_merge_fits_source(table))) {
+        rc = weir_opspec_invalid(op, "its table cannot have these members", err);
+    }
     return rc;
 }
 
@@ -84,6 +92,9 @@ static void format_io(const struct weir_opspec *op, struct weir_buf *out)
     weir_buf_put_fmt(out, " %s %s", table->name, table->connector);
     if (table->format != NULL) {
         weir_buf_put_fmt(out, "/%s", table->format);
+    }
+    for (uint32_t i = 0; table->nmembers > 1 && i < table->nmembers; i++) {
+        weir_buf_put_fmt(out, "%s%s%s", i == 0 ? " reads the log of (" : ", ", table->members[i]->name, i + 1 == table->nmembers ? ")" : "");
     }
     if (table->stored != NULL) {
         format_reading(table, out);

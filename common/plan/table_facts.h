@@ -38,6 +38,16 @@ struct weir_table_facts {
     /* Why a preview must not read this inbox. NULL: it would take messages away from their owner. */
     const char *harm_of_preview;
 
+    /* The source reads a database's log, and its rows need a MERGE (spec_merge.h). Tables that agree in
+     * these options share one source. The names are separated by semicolons. */
+    const char *log_options;
+    /* With log_options: those that the source needs of each of its tables. It takes all others from one of them. */
+    const char *member_options;
+    /* With log_options: the source reads the rows that the table has at the start, and not only later changes. */
+    bool loads_rows;
+    /* Appends what such a source leaves on its server when its job has ended, and how to remove that. May be NULL. */
+    void (*put_leftovers)(const struct weir_table_spec *table, const char *job_name, const char *uid, struct weir_buf *out);
+
     /* --- as a sink --- */
 
     /* The sink publishes rows when their checkpoint is committed, without an option that asks for

@@ -48,6 +48,9 @@ bool weir_table_health_merge(struct weir_table_health *health, const struct weir
     health->requests_under_way += other->requests_under_way;
     health->requests += other->requests;
     health->failures += other->failures;
+    health->log_bytes += other->log_bytes;
+    health->log_lag_ms = other->log_lag_ms > health->log_lag_ms ? other->log_lag_ms : health->log_lag_ms;
+    health->loading_tables += other->loading_tables;
     return true;
 }
 

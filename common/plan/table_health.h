@@ -33,6 +33,11 @@ struct weir_table_health {
     uint64_t rows_held, bytes_held;
     uint64_t requests_under_way; /* opening a connection counts as one */
     uint64_t requests, failures; /* since the attempt began */
+
+    /* Of a source that reads a database's log. */
+    uint64_t log_bytes;      /* that the server keeps only for this job */
+    int64_t log_lag_ms;      /* between a transaction's commit and its reading */
+    uint32_t loading_tables; /* whose rows the job does not have yet */
 };
 
 /* Adds `other` to `health` if both are about the same job, table and server. A refusal, or else

@@ -93,7 +93,7 @@ static bool origins_agree(const struct weir_table_spec *table, bool sink)
     uint32_t written = 0;
     for (uint32_t i = 0; i < weir_schema_count(stored); i++) {
         struct weir_column_origin origin = table->origins[i];
-        if (origin.metadata != NULL && table->format != NULL) {
+        if (origin.metadata != NULL && (table->format != NULL || weir_table_facts(table).log_options != NULL)) {
             continue; /* the connector checks key and type */
         }
         bool in_order = sink ? origin.column == written++ : i == 0 || comes_before(table->origins[i - 1], origin);

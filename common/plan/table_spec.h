@@ -72,6 +72,11 @@ struct weir_table_spec {
      * is TRUE for every row that the job needs. A source may skip other partitions. NULL: none. */
     const struct weir_expr *partition_filter;
 
+    /* Need WEIR_LEVEL_0_8. The tables whose changes this source reads from one log, each with only its
+     * stored columns. The source's own columns are then those of spec_merge.h. */
+    const struct weir_table_spec *const *members;
+    uint32_t nmembers;
+
     /* Only the planner reads the members below, and they are not shipped. */
     bool on_error_given;    /* an option has chosen on_error */
     const char *event_time; /* the column of event time, if the watermark has a hidden column; else NULL */

@@ -4,6 +4,7 @@
 #include "common/json/json.h"
 #include "common/plan/op_class.h"
 #include "common/plan/spec_materialize.h"
+#include "common/plan/spec_merge.h"
 #include "common/plan/table_server.h"
 
 enum { INDENT_MAX = 200 };
@@ -16,8 +17,11 @@ static const char *changes_of(const struct weir_node *node)
     while (node->op.tag == WEIR_OP_SINK || node->op.tag == WEIR_OP_CALC) {
         node = node->links[0].from;
     }
+    if (node->op.tag == WEIR_OP_MERGE) {
+        return weir_merge_of(&node->op)->upserts ? "UPSERTS" : "RETRACTS";
+    }
     if (node->op.tag == WEIR_OP_SOURCE) {
-        return node->op.u.io.table->nprimary_key > 0 ? "UPSERTS" : "RETRACTS";
+        return node->op.u.io.table->nprimary_key > 0 || node->op.u.io.table->nmembers > 0 ? "UPSERTS" : "RETRACTS";
     }
     bool materializes = node->op.tag == WEIR_OP_MATERIALIZE && !((const struct weir_materialize_spec *)node->op.u.own)->retracts;
     return materializes || node->op.tag == WEIR_OP_REPAIR || (node->upserts != NULL && *node->upserts) ? "UPSERTS" : "RETRACTS";
@@ -101,7 +105,9 @@ struct printer {
 
 static void print_exchange(const struct weir_node *node, const struct weir_node_link *link, int indent, struct weir_buf *out)
 {
-    if (link->exchange == WEIR_EXCHANGE_HASH) {
+    if (link->branch != 0) {
+        weir_buf_put_fmt(out, "%*sshuffle the changes of %s by key\n", indent, "", link->from->op.u.io.table->members[link->branch - 1]->name);
+    } else if (link->exchange == WEIR_EXCHANGE_HASH) {
         weir_buf_put_fmt(out, "%*sshuffle by ", indent, "");
         weir_spec_format_columns(link->from->op.output, link->keys.items, link->keys.count, out);
         weir_buf_put_u8(out, '\n');

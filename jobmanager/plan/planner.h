@@ -60,6 +60,7 @@ struct weir_plan_options {
     bool omits_repair;                 /* table.exec.sink.repair is false */
     uint32_t rules_off;                /* table.optimizer.rules-off: a bit for each row of rules.def */
     const struct weir_config *config;  /* borrowed, for the connectors' part of EXPLAIN; may be NULL */
+    bool reads_tables_apart;           /* set by a SQL session, for tests: each table has a source of its own, and no MERGE */
     bool as_written;                   /* for job files: no rule applies, and each rel has a uid */
 };
 

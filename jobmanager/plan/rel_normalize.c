@@ -3,6 +3,7 @@
 #include "common/catalog/changelog_table.h"
 #include "common/plan/spec_materialize.h"
 #include "common/plan/spec_normalize.h"
+#include "jobmanager/plan/merge_nodes.h"
 #include "jobmanager/plan/rel_class.h"
 
 /* The stored columns that a column is made of, apart from metadata and the primary key. A delete
@@ -123,7 +124,7 @@ struct weir_node *weir__normalize_final_rows(struct weir_physical *physical, str
 static struct weir_node *normalize_lower(struct weir_physical *physical, const struct weir_rel *rel, struct weir_node **inputs)
 {
     struct weir_columns key = rel->u.normalize.key;
-    struct weir_node *node = key.count > 0 ? weir__normalize_node(physical, inputs[0], key) : inputs[0];
+    struct weir_node *node = key.count > 0 && !weir__merge_retract(inputs[0]) ? weir__normalize_node(physical, inputs[0], key) : inputs[0];
     if (rel->traits->updates != NULL) {
         return node;
     }

@@ -5,6 +5,7 @@
 #include "common/plan/table_facts.h"
 #include "common/plan/table_marks.h"
 #include "jobmanager/plan/calc_nodes.h"
+#include "jobmanager/plan/merge_nodes.h"
 #include "jobmanager/plan/recall_nodes.h"
 #include "jobmanager/plan/rel_class.h"
 #include "jobmanager/plan/rule_partitions.h"
@@ -176,6 +177,9 @@ static struct weir_node *scan_lower(struct weir_physical *physical, const struct
         *timeless = *table;
         timeless->has_watermark = false;
         table = timeless;
+    }
+    if (weir__merge_is_needed(planner, table)) {
+        return weir__merge_scan(physical, rel);
     }
     const struct weir_expr *partition_filter = weir__rule_partitions(planner, physical->rels, rel);
     if (partition_filter != NULL) {

@@ -12,10 +12,12 @@
 #include "common/catalog/groups/pipeline_table.h"
 #include "common/plan/op_class.h"
 #include "common/plan/spec_materialize.h"
+#include "common/plan/spec_merge.h"
 #include "common/plan/spec_repair.h"
 #include "common/plan/table_facts.h"
 #include "common/plan/table_marks.h"
 #include "jobmanager/plan/calc_nodes.h"
+#include "jobmanager/plan/merge_nodes.h"
 #include "jobmanager/plan/plan_options.h"
 #include "jobmanager/plan/rel_class.h"
 #include "jobmanager/plan/rel_normalize.h"
@@ -179,6 +181,10 @@ static enum repair choose_repair(struct weir_physical *physical, const struct we
         !weir_connector_overwrites(table)) {
         return REPAIR_NOTHING;
     }
+    /* The table may have rows that such a MERGE has never seen, and a replay repeats each change of the log. */
+    if (upserter != NULL && upserter->op.tag == WEIR_OP_MERGE && !weir_merge_of(&upserter->op)->is_loaded) {
+        return REPAIR_NOTHING;
+    }
     /* A DEDUP that need not retract keeps no rows, and passes each new winner on as it comes. */
     if (rows->traits->updates != NULL && (upserter == NULL || upserter->op.tag != WEIR_OP_DEDUP)) {
         bool is_ordered = is_ordered_by_primary_key(rel) || (!planner->options.as_written && needs_materialize(planner, rel));
@@ -293,6 +299,9 @@ static struct weir_node *sink_lower(struct weir_physical *physical, const struct
     struct weir_node *input = planner->options.as_written ? inputs[0] : adapt_changes(physical, inputs[0], repair != REPAIR_NOTHING);
     if (input == NULL) {
         return NULL;
+    }
+    if (upserter != NULL && *upserter->upserts && table->nprimary_key > 0 && !weir_connector_deletes_by_values(table)) {
+        weir__merge_keep_only_keys(input);
     }
     const char *uid = weir__physical_uid(physical, "sink", weir__meaning_of_text(0, table->name));
     input = repair != REPAIR_NOTHING ? add_repair(physical, input, repair, uid) : input;

@@ -114,6 +114,7 @@ static const struct weir_edge *make_edges(const struct weir_physical *physical, 
                 .nkeys = link->keys.count,
                 .schema = link->side != WEIR_SIDE_NONE ? node->op.input : link->from->op.output,
                 .side = link->side,
+                .branch = link->branch,
             };
         }
     }

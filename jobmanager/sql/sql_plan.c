@@ -248,6 +248,7 @@ static void plan_script(struct weir_sql_plan *plan, const struct weir_sql_reques
     session.settings.keeper = &plan->keeper;
     session.settings.level = session.questions.level = request->level;
     session.settings.gets_state = request->gets_state;
+    session.settings.reads_tables_apart = request->reads_tables_apart;
     session.questions.answers = request->answers;
     session.code_files = request->files;
     session.known_shape = request->known_shape;

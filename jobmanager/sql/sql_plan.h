@@ -35,6 +35,7 @@ struct weir_sql_request {
     const struct weir_answers *answers;     /* to the questions of earlier plannings; may be NULL */
     const struct weir_code_files *files;    /* what the client has uploaded for the script; may be NULL */
     bool gets_state; /* the caller may start the jobs from a savepoint that the script does not name */
+    bool reads_tables_apart; /* as in struct weir_plan_options */
     bool lists_all; /* for `weir check`: also finds the problems that those of a table would hide */
     const char *known_shape; /* the copy of a database with this shape is not planned (database_copy.h); may be NULL */
 };

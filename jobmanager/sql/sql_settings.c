@@ -357,6 +357,7 @@ bool weir_sql_settings_read(struct weir_sql_settings *settings, struct weir_plan
     *out_options = weir_plan_options_read(settings->config, settings->parallelism, settings->problems, settings->invalid_since);
     out_options->settings.level = settings->level;
     out_options->gets_state = settings->gets_state;
+    out_options->reads_tables_apart = settings->reads_tables_apart;
     read_parameters(settings, &out_options->settings);
     static const char *const async_keys[2][2] = {{ASYNC "scalar.max-concurrent-operations", ASYNC "scalar.timeout"},
                                                  {ASYNC "table.max-concurrent-operations", ASYNC "table.timeout"}};

@@ -12,7 +12,7 @@ struct weir_sql_settings {
     struct weir_config *config;     /* the defaults with the values applied */
     const struct weir_config *defaults;
     uint32_t parallelism;
-    bool gets_state; /* as in struct weir_sql_request */
+    bool gets_state, reads_tables_apart; /* as in struct weir_sql_request */
     uint32_t level; /* the cluster's; 0: the newest */
     struct weir_expr_pos invalid_since; /* the statement that made the settings invalid, if any */
     struct weir_sql_problems *problems, *notices;

@@ -3,7 +3,9 @@
 #include "common/base/assert.h"
 #include "common/base/failpoint.h"
 #include "common/base/vec.h"
+#include "common/base/hash.h"
 #include "common/data/rowkey.h"
+#include "common/plan/spec_merge.h"
 #include "common/runtime/debloat.h"
 #include "taskmanager/exchange/key_tally.h"
 #include "taskmanager/exchange/outlet.h"
@@ -27,6 +29,7 @@ struct weir_writer {
     struct weir_arena *arena; /* scratch of one emit */
     uint32_t max_parallelism;
     uint32_t subtask;
+    uint32_t last_branch; /* the greatest of its edges */
     const struct weir_clock *clock;
     int64_t debloat_ms;
     int64_t now_ms; /* of the present emit, with debloating */
@@ -83,6 +86,7 @@ void weir_writer_add_edge_take(struct weir_writer *writer, const struct weir_edg
         .count = count,
         .next = writer->subtask % count,
     };
+    writer->last_branch = edge->branch > writer->last_branch ? edge->branch : writer->last_branch;
     for (uint32_t i = 0; i < count; i++) {
         weir_outlet_init_take(&out->outlets[i], channels[i]);
     }
@@ -217,9 +221,68 @@ void weir_writer_emit_side_take(struct weir_writer *writer, enum weir_side side,
     weir_batch_unref(batch);
 }
 
+/* (MERGE-1) `rows` are those of the edge's branch. */
+static void emit_branch(struct weir_writer *writer, struct out_edge *out, const struct weir_batch *batch, const uint16_t *rows, uint32_t count)
+{
+    enum { EVERY = UINT16_MAX };
+    uint16_t *targets = weir_arena_zalloc(writer->arena, count * sizeof(*targets));
+    uint16_t *picked = weir_arena_alloc(writer->arena, count * sizeof(*picked));
+    for (uint32_t i = 0; out->count > 1 && i < count; i++) {
+        struct weir_slice key = weir_column_slice(&batch->cols[WEIR_MERGE_KEY], rows[i]);
+        uint32_t group = weir_key_group(weir_hash_slice(key, 0), writer->max_parallelism);
+        targets[i] = key.len == 0 ? EVERY : (uint16_t)weir_key_group_owner(group, writer->max_parallelism, out->count);
+    }
+    for (uint32_t to = 0; to < out->count; to++) {
+        uint32_t npicked = 0;
+        for (uint32_t i = 0; i < count; i++) {
+            picked[npicked] = rows[i];
+            npicked += targets[i] == to || targets[i] == EVERY;
+        }
+        if (npicked > 0) {
+            struct weir_batch *piece = weir_batch_gather(batch, picked, npicked);
+            writer->rows += npicked;
+            writer->bytes += weir_batch_bytes(piece);
+            tally_rows(writer, out, piece);
+            send_batch_take(writer, out, to, piece);
+        }
+    }
+}
+
+/* Sorts the rows by branch first, so that a row costs the same however many edges there are. */
+static void emit_branches(struct weir_writer *writer, const struct weir_batch *batch)
+{
+    weir_assert(batch->sel == NULL);
+    const uint32_t *branches = WEIR_COLUMN_VALUES(&batch->cols[WEIR_MERGE_BRANCH], const uint32_t);
+    uint32_t *ends = weir_arena_zalloc(writer->arena, (writer->last_branch + 2) * sizeof(*ends));
+    uint16_t *order = weir_arena_alloc(writer->arena, batch->nrows * sizeof(*order));
+    for (uint32_t row = 0; row < batch->nrows; row++) {
+        weir_assert(branches[row] > 0 && branches[row] <= writer->last_branch);
+        ends[branches[row] + 1]++;
+    }
+    for (uint32_t branch = 1; branch <= writer->last_branch; branch++) {
+        ends[branch] += ends[branch - 1];
+    }
+    for (uint32_t row = 0; row < batch->nrows; row++) {
+        order[ends[branches[row]]++] = (uint16_t)row;
+    }
+    writer->now_ms = writer->debloat_ms > 0 ? weir_clock_mono_ms(writer->clock) : 0;
+    for (struct out_edge *out = writer->edges; out < writer->edges + writer->nedges; out++) {
+        uint32_t branch = out->edge->branch;
+        if (branch != 0 && ends[branch] > ends[branch - 1]) {
+            emit_branch(writer, out, batch, order + ends[branch - 1], ends[branch] - ends[branch - 1]);
+        }
+    }
+    weir_arena_reset(writer->arena);
+}
+
 void weir_writer_emit_take(struct weir_writer *writer, struct weir_batch *batch)
 {
-    weir_writer_emit_side_take(writer, WEIR_SIDE_NONE, batch);
+    if (writer->last_branch == 0) {
+        weir_writer_emit_side_take(writer, WEIR_SIDE_NONE, batch);
+        return;
+    }
+    emit_branches(writer, batch);
+    weir_batch_unref(batch);
 }
 
 const struct weir_schema *weir_writer_side_schema(const struct weir_writer *writer, enum weir_side side)

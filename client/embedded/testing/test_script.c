@@ -105,6 +105,7 @@ static struct weir_sql_plan *plan_create(struct planning *planning, uint32_t par
                                              .clock = weir_clock_real(),
                                              .answers = &planning->answers,
                                              .gets_state = true,
+                                             .reads_tables_apart = true,
                                              .files = planning->code};
     for (int round = 0;; round++) {
         struct weir_sql_plan *plan = weir_sql_plan_create(&request);

@@ -113,6 +113,15 @@ void weir_client_report_remark(struct weir_client *client, const char *remark)
     weir_mutex_unlock(&client->health_mutex);
 }
 
+void weir_client_report_log(struct weir_client *client, uint64_t log_bytes, int64_t log_lag_ms, uint32_t loading_tables)
+{
+    weir_mutex_lock(&client->health_mutex);
+    client->health.log_bytes = log_bytes;
+    client->health.log_lag_ms = log_lag_ms;
+    client->health.loading_tables = loading_tables;
+    weir_mutex_unlock(&client->health_mutex);
+}
+
 static void show_health(struct weir_client *client, struct weir_health_board *board)
 {
     struct weir_table_health *health = &client->health;

@@ -87,6 +87,7 @@ bool weir_client_is_served(struct weir_client *client, bool needs_connection);
 /* For the health record: what the adapter holds for the server, and a remark such as "98% from cache". */
 void weir_client_report_held(struct weir_client *client, uint64_t rows, uint64_t bytes);
 void weir_client_report_remark(struct weir_client *client, const char *remark);
+void weir_client_report_log(struct weir_client *client, uint64_t log_bytes, int64_t log_lag_ms, uint32_t loading_tables);
 
 /* --- the client's thread --- */
 

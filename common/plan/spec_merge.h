@@ -1,0 +1,65 @@
+/*
+ * MERGE joins the changes in a database's log with the chunks of a table's load, key by key, and gives
+ * the table's changes. docs/internals/changes.md has the rules that it follows. One source serves all
+ * tables of a database, its *members*, so the source's rows wrap theirs: each is one *entry* below.
+ *
+ * [MERGE-1] An edge with a `branch` takes the entries of that branch, which is the number of a member
+ *     from 1 on. It hashes them by their key, as an edge would hash the table's rows by its primary key.
+ *     An entry without a key goes to every subtask.
+ * [MERGE-2] The entries of the log come from one subtask, in their order. A chunk's entries may come
+ *     from any, but only behind the WEIR_ENTRY_BEGIN of their generation.
+ */
+#ifndef WEIR_COMMON_PLAN_SPEC_MERGE_H
+#define WEIR_COMMON_PLAN_SPEC_MERGE_H
+
+#include "common/plan/jobgraph.h"
+#include "common/plan/spec_keys.h"
+
+enum { WEIR_MERGE_MEMBERS_MAX = 1000 }; /* their loads must fit a checkpoint's note */
+
+/* The columns of an entry. A source with watermarks has one more, which is always NULL. */
+enum {
+    WEIR_MERGE_BRANCH,     /* INT */
+    WEIR_MERGE_KIND,       /* TINYINT: enum weir_entry_kind */
+    WEIR_MERGE_GENERATION, /* INT: the number of the table's newest load, as the sender knows it */
+    WEIR_MERGE_KEY,        /* BYTES, as in common/data/rowkey.h */
+    WEIR_MERGE_ROW,        /* BYTES, as in common/data/rowbytes.h */
+    WEIR_MERGE_LEFT_OUT,   /* BYTES: a bit for each column whose value the log lacks; empty if it has all */
+    WEIR_MERGE_COLUMNS
+};
+
+/* The numbers are on the wire. */
+enum weir_entry_kind {
+    WEIR_ENTRY_PUT = 0,           /* from the log: the key has this row now */
+    WEIR_ENTRY_DELETE = 1,        /* from the log; the row has only the key and metadata */
+    WEIR_ENTRY_CHUNK = 2,         /* a SELECT has found this row */
+    WEIR_ENTRY_BEGIN = 3,         /* a load begins */
+    WEIR_ENTRY_BEGIN_KEEPING = 4, /* the same, and the log may leave values out, so MERGE must keep whole rows */
+    WEIR_ENTRY_END = 5,           /* the load is complete */
+};
+
+struct weir_merge_spec {
+    struct weir_spec_keys keys; /* of the output */
+    bool upserts;               /* it emits no -U */
+    /* With `upserts`: a -D has only its key, and is emitted even for a key that has no row. */
+    bool has_bare_deletes;
+    bool is_loaded; /* false: it gets only the changes from some moment on */
+};
+
+static inline const struct weir_merge_spec *weir_merge_of(const struct weir_opspec *op)
+{
+    return op->u.own;
+}
+
+/* The columns of entries. The caller owns the reference. */
+const struct weir_schema *weir_merge_entry_schema(bool has_time);
+
+/* For the check of a graph: whether a source with members gives entries, and whether an edge is a branch
+ * exactly if it leads from such a source to the MERGE of one of its members. */
+bool weir_merge_fits_source(const struct weir_table_spec *table);
+bool weir_merge_fits_edge(const struct weir_vertex *from, const struct weir_edge *edge, const struct weir_opspec *to);
+
+/* The MERGE of a member of the vertex's source, or NULL. */
+const struct weir_opspec *weir_merge_find(const struct weir_jobgraph *graph, uint32_t vertex, uint32_t member);
+
+#endif

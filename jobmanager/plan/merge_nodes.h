@@ -1,0 +1,23 @@
+/*
+ * The SCAN of a table whose changes come from a database's log. All such tables of one database
+ * become members of one source, and each gets a MERGE (common/plan/spec_merge.h).
+ *
+ * A MERGE begins as the SCAN of any table with upserts. What reads it may then ask for more or less.
+ */
+#ifndef WEIR_JOBMANAGER_PLAN_MERGE_NODES_H
+#define WEIR_JOBMANAGER_PLAN_MERGE_NODES_H
+
+#include "jobmanager/plan/physical.h"
+
+bool weir__merge_is_needed(const struct weir_planner *planner, const struct weir_table_spec *table);
+
+/* Returns the node that gives the SCAN's columns, or NULL after a reported problem. */
+struct weir_node *weir__merge_scan(struct weir_physical *physical, const struct weir_rel *scan);
+
+/* If `node` gives the rows of a MERGE that can do the work of a NORMALIZE behind it, makes it do that and returns true. */
+bool weir__merge_retract(struct weir_node *node);
+
+/* A sink that reads `node` needs only the key of a deleted row. If nothing in between needs more, a MERGE in front keeps no rows. */
+void weir__merge_keep_only_keys(struct weir_node *node);
+
+#endif

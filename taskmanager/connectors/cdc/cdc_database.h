@@ -1,0 +1,167 @@
+/*
+ * What the source of changes (cdc_source.h) needs of one family of databases, and what that family's
+ * reader of the log tells it. The source does all the rest: threads, positions, loads, checkpoints.
+ *
+ * All calls run on a client's thread, and their errors have the codes of io/client/client.h. They
+ * block only in weir_client_wait, as the statements of a weir_jdbc_session do.
+ *
+ * A position is bytes of the database's own, which begin with a version. It names a place between
+ * two transactions, and is stored in checkpoints.
+ */
+#ifndef WEIR_TASKMANAGER_CONNECTORS_CDC_CDC_DATABASE_H
+#define WEIR_TASKMANAGER_CONNECTORS_CDC_CDC_DATABASE_H
+
+#include "taskmanager/connectors/cdc/cdc_row.h"
+#include "taskmanager/connectors/jdbc/jdbc_mapping.h"
+
+/* One table that the job reads. Two members may name the same table of the database. */
+struct weir_cdc_member {
+    const struct weir_table_spec *spec; /* its schema has the columns that are read; it has only the fact's member_options */
+    const char *schema, *name;          /* as the options spell them */
+    bool follows;                       /* it has WEIR_MARK_FOLLOWS */
+
+    /* What the catalog said last. `arena` has it, and is NULL while the table is not mapped. */
+    struct weir_arena *arena;
+    struct weir_jdbc_mapping mapping; /* `columns` has NULL for metadata, and for what a table that is followed lacks */
+    const struct weir_jdbc_key *key;  /* the unique index that has the columns of the declared PRIMARY KEY */
+    bool may_leave_out;               /* set by check_table: the log's updates may lack values */
+};
+
+/* A client's connection for SQL. weir_client_table gives the options that all members share. */
+struct weir_cdc_link {
+    struct weir_client *client;
+    const struct weir_cdc_database *database;
+    struct weir_jdbc_session session;
+    struct weir_cdc_member *members;
+    uint32_t nmembers;
+};
+
+/* --- what a reader of the log calls --------------------------------------------------------------- */
+
+struct weir_cdc_log;
+
+/* The columns that the log gives for a table, bound by name to the members that read it. */
+struct weir_cdc_shape;
+
+/* Returns NULL if the job does not read the table. Otherwise the caller owns the shape, and destroys it
+ * in `close` at the latest. The columns are copied. With takes_kinds_from_catalog only their names count. */
+struct weir_cdc_shape *weir__cdc_shape_create(struct weir_cdc_log *log, const char *schema, const char *name,
+                                              const struct weir_jdbc_column *columns, uint32_t ncolumns);
+void weir__cdc_shape_destroy(struct weir_cdc_shape *shape); /* accepts NULL */
+
+/* False if no member reads the column, whose cells may then hold anything. */
+bool weir__cdc_shape_reads(const struct weir_cdc_shape *shape, uint32_t column);
+
+/* A transaction begins. `id` is the same whenever it is sent again, and time_us is when it committed.
+ * From now until it is committed, `position` must give a place at which this transaction comes next.
+ * After a restart it is sent from its beginning, and the source passes over what it has had. */
+void weir__cdc_log_begin(struct weir_cdc_log *log, uint64_t id, int64_t time_us);
+
+/* One row has changed. Both arrays have a cell for each column of the shape. `before` is NULL for an
+ * insert, and may be NULL for an update that keeps the key. `after` is NULL for a delete. Of `before`
+ * only the key is needed. The call may run SQL on the link. Any error ends `read`. */
+enum weir_rc weir__cdc_log_change(struct weir_cdc_log *log, struct weir_cdc_shape *shape, const struct weir_cdc_cell *before,
+                                  const struct weir_cdc_cell *after, struct weir_error *err) WEIR_CHECKED;
+
+/* The table has lost all its rows at this place in the transaction. That needs no reload. */
+void weir__cdc_log_truncate(struct weir_cdc_log *log, const char *schema, const char *name);
+
+/* The transaction has ended, or the log has moved on between two. `position` already gives the new place. */
+void weir__cdc_log_commit(struct weir_cdc_log *log);
+void weir__cdc_log_advance(struct weir_cdc_log *log);
+
+/* The table's rows may have changed in a way that the log does not show; `why` is a clause for people.
+ * A NULL name means all tables. The catalog is read anew, and the table's changes are dropped until
+ * the log has caught up with the present. Then the table is loaded again. At any time. */
+void weir__cdc_log_reload(struct weir_cdc_log *log, const char *schema, const char *name, const char *why);
+
+/* For `start`: the server has our position, but is another one, so it may lack later transactions that
+ * SELECTs have seen. The tables that such rows were read from are loaded again. */
+void weir__cdc_log_failover(struct weir_cdc_log *log);
+
+/* [CDC-7] For `start` and `read`: the log no longer has all changes behind our position. Returns the
+ * error that they return. By scan.on-gap the job ends, or the source connects again without a position. */
+enum weir_rc weir__cdc_log_gap(struct weir_cdc_log *log, struct weir_error *err, const char *format, ...) __attribute__((format(printf, 3, 4)));
+
+/* --- the database --------------------------------------------------------------------------------- */
+
+struct weir_cdc_start {
+    struct weir_slice position; /* empty: there is none, and the reader begins where scan.startup.mode says */
+    bool follows_gap;           /* without a position: the reader begins at the log's end, whatever the mode */
+    bool is_temporary;          /* the job takes no checkpoints, so nothing may stay on the server */
+};
+
+/* What `weir status` says of the log. */
+struct weir_cdc_measures {
+    uint64_t held_bytes; /* that the server keeps only for this job */
+    char holder[80];     /* what holds them, such as "the slot weir_shop"; may be empty */
+};
+
+struct weir_cdc_database {
+    enum weir_jdbc_system system;
+    const char *schema_option;     /* the member's option that names the schema of its table */
+    bool takes_kinds_from_catalog; /* the log gives the same text as a SELECT, and only the names of its columns */
+
+    /* Changes a URL that has system, host, port, database, user and password. Texts go into the arena. May be NULL. */
+    enum weir_rc (*complete_url)(struct weir_client *client, struct weir_arena *arena, struct weir_jdbc_url *url, struct weir_error *err);
+
+    /* Both run at submission and at each login of the log's reader, and change nothing. INVALID has
+     * the statements that mend a setting or a right. check_table follows each mapping of a member, and
+     * may change its columns. The source itself refuses views, and keys that no unique index has. */
+    enum weir_rc (*check_server)(struct weir_cdc_link *link, struct weir_error *err);
+    enum weir_rc (*check_table)(struct weir_cdc_link *link, struct weir_cdc_member *member, struct weir_error *err);
+
+    /* Appends the expression by which a SELECT gets a column. NULL: the dialect's. */
+    void (*put_selected)(struct weir_buf *sql, const struct weir_jdbc_column *column);
+    bool zero_dates_are_null;
+
+    /* Hashes all that the catalog says of changes which the log does not show. The source asks again
+     * and again, and reloads a table whose hash has changed. NULL: the log shows them all. */
+    enum weir_rc (*fingerprint)(struct weir_cdc_link *link, const struct weir_cdc_member *member, uint64_t *out_hash, struct weir_error *err);
+
+    /* [CDC-1] OK once all transactions that may have written the table before the first call have
+     * ended and are visible. AGAIN: call again later. `memo` is the hook's, and empty at the first call. */
+    enum weir_rc (*await_writers)(struct weir_cdc_link *link, const struct weir_cdc_member *member, struct weir_buf *memo, struct weir_error *err);
+
+    /* [CDC-5] Appends a place in the log behind all transactions that SELECTs have seen so far. No crash
+     * of the server takes these back afterwards. The source also calls it behind each chunk for that reason. */
+    enum weir_rc (*find_end)(struct weir_cdc_link *link, struct weir_buf *out, struct weir_error *err);
+
+    /* [CDC-4] Blocks until other sessions see the transaction with this id. NULL if the log leaves no value out. */
+    enum weir_rc (*await_visible)(struct weir_cdc_link *link, uint64_t id, struct weir_error *err);
+
+    /* --- the reader of the log. Its state is zeroed before each `start`. --- */
+    size_t reader_bytes;
+
+    /* Opens the log. `close` follows, also after an error. Link and log outlive the reader. */
+    enum weir_rc (*start)(void *reader, struct weir_cdc_link *link, struct weir_cdc_log *log, struct weir_cdc_start start, struct weir_error *err);
+    void (*close)(void *reader);
+
+    /* Handles one message or event without waiting for it. AGAIN: none has come; wait for `fd`. The
+     * source holds all changes of one call in memory. */
+    enum weir_rc (*read)(void *reader, struct weir_error *err);
+    int (*fd)(const void *reader);
+
+    /* Appends the place behind the last whole transaction, and the same as text for people. */
+    void (*position)(const void *reader, struct weir_buf *out, struct weir_buf *out_text);
+
+    /* True if that place is at or behind one that find_end has given on this link. */
+    bool (*has_passed)(const void *reader, struct weir_slice end);
+
+    /* False while changes were given whose outcome is open, as those of a prepared transaction. May be NULL. */
+    bool (*is_whole)(const void *reader);
+
+    /* Called about once a second, also while the job takes no rows. is_reading says that `read` has been
+     * called until AGAIN since the last call, so that a silent server is a lost one. [CDC-6] `committed` is the
+     * newest position that the server may forget, or empty. `measures` keeps what the hook does not set. */
+    enum weir_rc (*tend)(void *reader, struct weir_slice committed, bool is_reading, struct weir_cdc_measures *measures, struct weir_error *err);
+};
+
+/* Opens a session by the client's options. Close it with weir__jdbc_close, also after an error. */
+enum weir_rc weir__cdc_session_open(struct weir_jdbc_session *session, struct weir_client *client, const struct weir_cdc_database *database,
+                                    struct weir_error *err) WEIR_CHECKED;
+
+/* The `configure` of a client with such a session. */
+enum weir_rc weir__cdc_configure(const struct weir_table_spec *table, struct weir_client_settings *settings, struct weir_error *err) WEIR_CHECKED;
+
+#endif

@@ -230,6 +230,8 @@ static bool parse_field(struct parser *parser, struct weir_avro_member *field, j
 {
     field->name = weir_arena_strdup(parser->arena, text_of(json_object_get(json, "name")));
     field->schema = parse_type(parser, json_object_get(json, "type"), space, depth);
+    const json_t *id = json_object_get(json, "field-id");
+    field->id = json_is_integer(id) ? json_integer_value(id) : -1;
     const json_t *aliases = json_object_get(json, "aliases");
     field->aliases = weir_arena_alloc(parser->arena, json_array_size(aliases) * sizeof(*field->aliases));
     for (; field->naliases < json_array_size(aliases); field->naliases++) {

@@ -38,6 +38,7 @@ struct weir_avro_member {
     const char **aliases;
     uint32_t naliases;
     bool has_default;
+    int64_t id; /* the "field-id" that Iceberg gives a field; -1: none */
     struct weir_slice default_value; /* in the binary encoding */
 };
 

@@ -7,18 +7,35 @@
 #define WEIR_TASKMANAGER_FORMATS_BULK_FORMAT_H
 
 #include "common/catalog/formats/record_part.h"
-#include "common/data/batch.h"
 #include "common/data/losses.h"
+#include "common/data/value.h"
 #include "common/fs/fs.h"
 
 struct weir_bulk_reader;
 struct weir_bulk_writer;
+
+/* A column, or a part of one, in a file of a lake's table. Such a file knows its fields by ids. */
+struct weir_bulk_field {
+    int32_t id;
+    const struct weir_bulk_field *parts; /* one for each part of a nested type */
+
+    /* For a writer, whose caller has checked that the values fit. */
+    bool is_required;
+    struct weir_type stored; /* of a scalar; it may be wider than the column's type */
+    uint32_t fixed_bytes;    /* unless it is 0, each value is stored in so many bytes */
+    bool is_uuid;
+
+    /* For a reader. Both may be NULL. */
+    const char *const *names;        /* under which a file without any ids may have it, up to a NULL */
+    const struct weir_value *absent; /* its value, if the file lacks it */
+};
 
 struct weir_bulk_file {
     struct weir_fs_file *file;
     const struct weir_record_part *part; /* which of the table's columns are in the file */
     struct weir_mem *mem;
     struct weir_losses *losses; /* where a reader notes the values that it changes; may be NULL */
+    const struct weir_bulk_field *fields; /* only for Parquet: one for each of the part's columns; NULL: names count */
 };
 
 /* Which rows of a file are read. Ranges that cover a file yield each of its rows once. */

@@ -1,5 +1,7 @@
 #include "taskmanager/formats/parquet/parquet_fields.h"
 
+#include "taskmanager/formats/parquet/parquet_ids.h"
+
 #include <strings.h>
 
 enum { DEPTH_MAX = 63 }; /* the library cuts longer paths */
@@ -8,7 +10,8 @@ enum { DEPTH_MAX = 63 }; /* the library cuts longer paths */
 struct node {
     const char *name;
     struct weir_parquet_leaf leaf; /* of a group, only the logical type counts */
-    bool is_repeated;
+    bool is_repeated, has_id;
+    int32_t id;
     int32_t definition, repetition;
     struct node *first, *last, *next; /* its children; its sibling */
 };
@@ -16,6 +19,7 @@ struct node {
 struct finder {
     struct weir_arena *arena;
     struct weir_parquet_fields fields;
+    bool has_ids;
 };
 
 /* --- the file's schema as a tree --- */
@@ -25,6 +29,7 @@ static struct node *add_node(struct node *parent, const carquet_schema_node_t *e
     const carquet_logical_type_t *logical = carquet_schema_node_logical_type(element);
     struct node *node = weir_arena_zalloc(arena, sizeof(*node));
     node->is_repeated = carquet_schema_node_max_rep_level(element) > 0;
+    node->has_id = weir__parquet_id_get(element, &node->id);
     node->definition = parent->definition + carquet_schema_node_max_def_level(element);
     node->repetition = parent->repetition + node->is_repeated;
     node->leaf.stored.physical = carquet_schema_node_is_leaf(element) ? carquet_schema_node_physical_type(element)
@@ -76,6 +81,27 @@ static const struct node *child_named(const struct node *group, const char *name
         alike = alike == NULL && strcasecmp(child->name, name) == 0 ? child : alike;
     }
     return alike;
+}
+
+/* The child for a column or a ROW's field, or NULL. */
+static const struct node *child_for(const struct finder *finder, const struct node *group, const char *name,
+                                    const struct weir_bulk_field *lake)
+{
+    for (const struct node *child = group->first; lake != NULL && child != NULL; child = child->next) {
+        bool is_found = child->has_id && child->id == lake->id;
+        for (const char *const *other = lake->names; !finder->has_ids && other != NULL && *other != NULL; other++) {
+            is_found = is_found || strcmp(child->name, *other) == 0;
+        }
+        if (is_found) {
+            return child;
+        }
+    }
+    return lake == NULL ? child_named(group, name) : NULL;
+}
+
+static const struct weir_bulk_field *part_of(const struct weir_bulk_field *lake, uint32_t i)
+{
+    return lake == NULL ? NULL : &lake->parts[i];
 }
 
 /* The repeated node within a LIST or a MAP; NULL for other nodes. */
@@ -210,42 +236,60 @@ static enum weir_rc find_leaf(struct finder *finder, const struct node *node, st
     return WEIR_OK;
 }
 
-static enum weir_rc find_field(struct finder *finder, const struct node *node, struct weir_parquet_field *field,
-                               struct weir_error *err);
+static enum weir_rc find_field(struct finder *finder, const struct node *node, const struct weir_bulk_field *lake,
+                               struct weir_parquet_field *field, struct weir_error *err);
 
-static enum weir_rc find_row(struct finder *finder, const struct node *node, struct weir_parquet_field *field, struct weir_error *err)
+static enum weir_rc find_witness(struct finder *finder, const struct node *row, struct weir_parquet_field *field, struct weir_error *err)
+{
+    const struct node *leaf = row;
+    while (leaf->first != NULL) {
+        leaf = leaf->first;
+    }
+    struct weir_type type = {0};
+    field->has_witness = true;
+    field->repetition = row->repetition;
+    (void)weir__parquet_type_in_sql(&leaf->leaf.stored, &type);
+    return find_leaf(finder, leaf, type, err);
+}
+
+static enum weir_rc find_row(struct finder *finder, const struct node *node, const struct weir_bulk_field *lake,
+                             struct weir_parquet_field *field, struct weir_error *err)
 {
     for (uint32_t i = 0; i < field->type.parts->count; i++) {
         const char *name = field->type.parts->fields[i].name;
-        if (find_field(finder, child_named(node, name), &field->parts[i], err) != WEIR_OK) {
+        if (find_field(finder, child_for(finder, node, name, part_of(lake, i)), part_of(lake, i), &field->parts[i], err) != WEIR_OK) {
             return weir_error_prefix(err, "field \"%s\"", name);
         }
     }
-    return finder->fields.nleaves > field->first_leaf ? WEIR_OK : no_common_name(node, err);
+    if (finder->fields.nleaves > field->first_leaf) {
+        return WEIR_OK;
+    }
+    return lake != NULL ? find_witness(finder, node, field, err) : no_common_name(node, err);
 }
 
 static enum weir_rc find_list(struct finder *finder, const struct node *node, const struct node *entries,
-                              struct weir_parquet_field *field, struct weir_error *err)
+                              const struct weir_bulk_field *lake, struct weir_parquet_field *field, struct weir_error *err)
 {
     const struct node *first = entries->first;
     field->definition = entries->definition - 1;
     field->repetition = entries->repetition;
     if (weir_type_is_map(field->type.id) && first != NULL && first->next == entries->last) {
-        return find_field(finder, first, &field->parts[0], err) == WEIR_OK ? find_field(finder, first->next, &field->parts[1], err)
-                                                                           : err->rc;
+        return find_field(finder, first, part_of(lake, 0), &field->parts[0], err) == WEIR_OK
+                   ? find_field(finder, first->next, part_of(lake, 1), &field->parts[1], err) : err->rc;
     }
     if (field->type.id != WEIR_TYPE_ARRAY) {
         return mismatch(node->leaf.stored.logical.id == CARQUET_LOGICAL_MAP ? "a MAP" : "an ARRAY", field->type, err);
     }
     struct node room;
-    return find_field(finder, element_of(node, entries, &room, finder->arena), &field->parts[0], err);
+    return find_field(finder, element_of(node, entries, &room, finder->arena), part_of(lake, 0), &field->parts[0], err);
 }
 
 /* Fills a field whose type is set. The node may be NULL. */
-static enum weir_rc find_field(struct finder *finder, const struct node *node, struct weir_parquet_field *field,
-                               struct weir_error *err)
+static enum weir_rc find_field(struct finder *finder, const struct node *node, const struct weir_bulk_field *lake,
+                               struct weir_parquet_field *field, struct weir_error *err)
 {
     if (node == NULL) {
+        field->absent = lake == NULL ? NULL : lake->absent;
         return WEIR_OK;
     }
     const struct weir_type_parts *parts = field->type.parts;
@@ -260,18 +304,19 @@ static enum weir_rc find_field(struct finder *finder, const struct node *node, s
     }
     enum weir_rc rc;
     if (entries != NULL) {
-        rc = find_list(finder, node, entries, field, err);
+        rc = find_list(finder, node, entries, lake, field, err);
     } else if (node->first == NULL) {
         rc = find_leaf(finder, node, field->type, err);
     } else {
-        rc = parts != NULL && field->type.id == WEIR_TYPE_ROW ? find_row(finder, node, field, err) : mismatch("a ROW", field->type, err);
+        rc = parts != NULL && field->type.id == WEIR_TYPE_ROW ? find_row(finder, node, lake, field, err) : mismatch("a ROW", field->type, err);
     }
     field->end_leaf = finder->fields.nleaves;
     return rc;
 }
 
 enum weir_rc weir__parquet_fields_find(const carquet_schema_t *schema, const struct weir_table_spec *table,
-                                       struct weir_arena *arena, struct weir_parquet_fields *out_fields, struct weir_error *err)
+                                       const struct weir_bulk_field *lake, struct weir_arena *arena,
+                                       struct weir_parquet_fields *out_fields, struct weir_error *err)
 {
     struct node root = {0};
     if (!read_tree(schema, &root, arena)) {
@@ -285,7 +330,15 @@ enum weir_rc weir__parquet_fields_find(const carquet_schema_t *schema, const str
         leaves_max += declared->type.parts != NULL ? declared->type.parts->total : 1;
         has_common_name |= child_named(&root, declared->name) != NULL;
     }
-    if (!has_common_name) {
+    for (const struct node *child = root.first; child != NULL; child = child->next) {
+        finder.has_ids |= child->has_id;
+    }
+    for (uint32_t i = 0; lake != NULL && !finder.has_ids && i < weir_schema_count(table->schema); i++) {
+        if (lake[i].names == NULL) {
+            return weir_error_set(err, WEIR_INVALID, "the file's columns have no ids, and its table does not say which names stand for them");
+        }
+    }
+    if (!has_common_name && lake == NULL) {
         return no_common_name(&root, err);
     }
     finder.fields.leaves = weir_arena_alloc(arena, leaves_max * sizeof(*finder.fields.leaves));
@@ -293,7 +346,8 @@ enum weir_rc weir__parquet_fields_find(const carquet_schema_t *schema, const str
     for (uint32_t i = 0; i < weir_schema_count(table->schema); i++) {
         const struct weir_field *column = weir_schema_field(weir_table_physical(table), weir_table_origin(table, i).column);
         finder.fields.columns[i].type = column->type;
-        if (find_field(&finder, child_named(&root, column->name), &finder.fields.columns[i], err) != WEIR_OK) {
+        const struct weir_bulk_field *of_lake = lake == NULL ? NULL : &lake[i];
+        if (find_field(&finder, child_for(&finder, &root, column->name, of_lake), of_lake, &finder.fields.columns[i], err) != WEIR_OK) {
             return weir_error_prefix(err, "column \"%s\"", column->name);
         }
     }

@@ -130,11 +130,20 @@ static void read_items(struct weir_bulk_reader *reader, const struct weir_parque
     }
 }
 
+/* Moves past the entries that a ROW's witness has within that ROW. */
+static void skip_witness(struct weir_bulk_reader *reader, const struct weir_parquet_field *field)
+{
+    struct cursor *witness = &reader->cursors[field->first_leaf];
+    do {
+        (void)take_entry(witness);
+    } while (has_entry(reader, witness) && witness->entries.repetitions[witness->at] > field->repetition);
+}
+
 /* The value is borrowed until the next call. After a flaw or a failure it is NULL, or has a NULL in it. */
 static void read_value(struct weir_bulk_reader *reader, const struct weir_parquet_field *field, struct weir_value *value)
 {
     struct cursor *first = &reader->cursors[field->first_leaf];
-    *value = (struct weir_value){.type = field->type, .is_null = true};
+    *value = field->absent != NULL ? *field->absent : (struct weir_value){.type = field->type, .is_null = true};
     if (field->first_leaf == field->end_leaf || !need_entry(reader, first)) {
         return;
     }
@@ -152,6 +161,9 @@ static void read_value(struct weir_bulk_reader *reader, const struct weir_parque
     value->is_null = definition < field->definition;
     if (definition >= field->definition + (field->type.id != WEIR_TYPE_ROW)) {
         read_items(reader, field, value);
+        if (field->has_witness) {
+            skip_witness(reader, field);
+        }
         return;
     }
     value->u.str = weir_slice_str("");
@@ -224,7 +236,7 @@ static uint32_t plan_stretch(struct weir_bulk_reader *reader, uint64_t rows, siz
     for (uint32_t i = 0; i < reader->part->ncolumns; i++) {
         const struct weir_parquet_field *field = &reader->fields.columns[i];
         struct cursor *cursor = cursor_of(reader, i);
-        reader->is_copied[i] = field->first_leaf == field->end_leaf && !field->type.not_null && !reader->is_slow;
+        reader->is_copied[i] = field->first_leaf == field->end_leaf && field->absent == NULL && !field->type.not_null && !reader->is_slow;
         if (cursor != NULL && need_entry(reader, cursor)) {
             rows = rows < cursor->entries.count - cursor->at ? rows : cursor->entries.count - cursor->at;
             reader->is_copied[i] = prepare_entries(reader, cursor, field->type);
@@ -503,7 +515,8 @@ enum weir_rc weir__parquet_reader_create(struct weir_bulk_file file, struct weir
 {
     struct weir_bulk_reader *reader = NULL;
     if (open_file(file, &reader, err) != WEIR_OK ||
-        weir__parquet_fields_find(carquet_reader_schema(reader->library), &file.part->table, reader->arena, &reader->fields, err) != WEIR_OK) {
+        weir__parquet_fields_find(carquet_reader_schema(reader->library), &file.part->table, file.fields, reader->arena,
+                                  &reader->fields, err) != WEIR_OK) {
         weir__parquet_reader_destroy(reader);
         return err->rc;
     }

@@ -148,6 +148,24 @@ size_t weir__parquet_type_width(const struct weir_parquet_type *stored)
 
 /* --- values --- */
 
+static void put_fixed(const struct weir_parquet_type *stored, const struct weir_value *value, struct weir_buf *values)
+{
+    size_t length = (size_t)stored->length;
+    if (value->type.id == WEIR_TYPE_DECIMAL) {
+        uint64_t words[2] = {__builtin_bswap64((uint64_t)(value->u.decimal >> 64)), __builtin_bswap64((uint64_t)value->u.decimal)};
+        weir_buf_put(values, (const uint8_t *)words + sizeof(words) - length, length);
+    } else if (value->type.id == WEIR_TYPE_VARBINARY) {
+        weir_assert(value->u.str.len == length);
+        weir_buf_put_slice(values, value->u.str);
+    } else { /* the text of a UUID, in small letters */
+        weir_assert(value->u.str.len == 2 * UUID_BYTES + 4);
+        for (const uint8_t *at = value->u.str.data, *end = at + value->u.str.len; at < end; at += 2) {
+            at += *at == '-';
+            weir_buf_put_u8(values, (uint8_t)(((at[0] & 15) + (at[0] >> 6) * 9) << 4 | ((at[1] & 15) + (at[1] >> 6) * 9)));
+        }
+    }
+}
+
 void weir__parquet_value_put(const struct weir_parquet_type *stored, const struct weir_value *value, struct weir_buf *values)
 {
     int64_t number = value->type.id == WEIR_TYPE_DECIMAL ? (int64_t)value->u.decimal : value->u.i64;
@@ -163,10 +181,7 @@ void weir__parquet_value_put(const struct weir_parquet_type *stored, const struc
         weir_buf_put(values, &(carquet_byte_array_t){(uint8_t *)(uintptr_t)value->u.str.data, (int32_t)value->u.str.len},
                      sizeof(carquet_byte_array_t));
         break;
-    case CARQUET_PHYSICAL_FIXED_LEN_BYTE_ARRAY:
-        weir_buf_put_u64(values, __builtin_bswap64((uint64_t)(value->u.decimal >> 64)));
-        weir_buf_put_u64(values, __builtin_bswap64((uint64_t)number));
-        break;
+    case CARQUET_PHYSICAL_FIXED_LEN_BYTE_ARRAY: put_fixed(stored, value, values); break;
     }
 }
 

@@ -6,6 +6,7 @@
 #include "common/base/vec.h"
 #include "common/catalog/connector_desc.h"
 #include "common/data/nested.h"
+#include "taskmanager/formats/parquet/parquet_ids.h"
 #include "taskmanager/formats/parquet/parquet_types.h"
 
 #include <strings.h>
@@ -60,14 +61,53 @@ enum weir_rc weir__parquet_check_rows(const struct weir_batch *batch, struct wei
     return WEIR_OK;
 }
 
-/* --- the schema: everything but the key of a MAP is optional --- */
+/* --- the schema: outside a lake, everything but the key of a MAP is optional --- */
 
-static bool add_field(struct weir_bulk_writer *writer, struct weir_field field, bool is_key, int32_t parent)
+/* What a file has beyond a value's type. `lake` is NULL outside a lake. */
+struct shape {
+    bool is_required;
+    const struct weir_bulk_field *lake;
+};
+
+static struct shape shape_of(const struct weir_bulk_field *fields, uint32_t i, bool is_key)
 {
-    carquet_field_repetition_t repetition = is_key ? CARQUET_REPETITION_REQUIRED : CARQUET_REPETITION_OPTIONAL;
+    return fields == NULL ? (struct shape){.is_required = is_key} : (struct shape){is_key || fields[i].is_required, &fields[i]};
+}
+
+static struct shape shape_of_part(struct shape whole, struct weir_type type, uint32_t i)
+{
+    return shape_of(whole.lake == NULL ? NULL : whole.lake->parts, i, i == 0 && weir_type_is_map(type.id));
+}
+
+static struct weir_parquet_type stored_type_of(struct weir_type type, const struct weir_bulk_field *lake)
+{
+    struct weir_parquet_type stored = weir__parquet_type_for(lake == NULL ? type : lake->stored);
+    if (lake != NULL && lake->fixed_bytes > 0) {
+        stored.physical = CARQUET_PHYSICAL_FIXED_LEN_BYTE_ARRAY;
+        stored.length = (int32_t)lake->fixed_bytes;
+        stored.logical.id = lake->is_uuid ? CARQUET_LOGICAL_UUID : stored.logical.id;
+    }
+    return stored;
+}
+
+static bool add_element(struct weir_bulk_writer *writer, struct weir_field field, struct shape shape, int32_t parent);
+
+static bool add_field(struct weir_bulk_writer *writer, struct weir_field field, struct shape shape, int32_t parent)
+{
+    int32_t element = carquet_schema_num_elements(writer->schema);
+    bool added = add_element(writer, field, shape, parent);
+    if (added && shape.lake != NULL) {
+        weir__parquet_id_set(writer->schema, element, shape.lake->id);
+    }
+    return added;
+}
+
+static bool add_element(struct weir_bulk_writer *writer, struct weir_field field, struct shape shape, int32_t parent)
+{
+    carquet_field_repetition_t repetition = shape.is_required ? CARQUET_REPETITION_REQUIRED : CARQUET_REPETITION_OPTIONAL;
     struct weir_type type = field.type;
     if (!weir_type_is_nested(type.id)) {
-        struct weir_parquet_type stored = weir__parquet_type_for(type);
+        struct weir_parquet_type stored = stored_type_of(type, shape.lake);
         writer->leaves = weir_vec_grow(writer->leaves, &writer->leaves_cap, sizeof(*writer->leaves), writer->nleaves + 1);
         writer->leaves[writer->nleaves++] = (struct leaf){.stored = stored};
         return carquet_schema_add_column(writer->schema, field.name, stored.physical,
@@ -84,7 +124,7 @@ static bool add_field(struct weir_bulk_writer *writer, struct weir_field field, 
         if (type.id != WEIR_TYPE_ROW) {
             part.name = !is_map ? "element" : i == 0 ? "key" : "value";
         }
-        added = add_field(writer, part, is_map && i == 0, group);
+        added = add_field(writer, part, shape_of_part(shape, type, i), group);
     }
     return added;
 }
@@ -110,14 +150,14 @@ static struct leaf *add_levels(struct leaf *leaf, struct weir_type type, struct 
     return leaf;
 }
 
-static struct leaf *add_value(struct leaf *first, const struct weir_value *value, bool is_key, struct levels levels)
+static struct leaf *add_value(struct leaf *first, const struct weir_value *value, struct shape shape, struct levels levels)
 {
     struct weir_type type = value->type;
     if (value->is_null) {
-        weir_assert(!is_key); /* weir__parquet_check_rows */
+        weir_assert(!shape.is_required); /* the rows were checked */
         return add_levels(first, type, levels);
     }
-    levels.definition = (uint16_t)(levels.definition + !is_key);
+    levels.definition = (uint16_t)(levels.definition + !shape.is_required);
     if (!weir_type_is_nested(type.id)) {
         weir__parquet_value_put(&first->stored, value, &first->values);
         return add_levels(first, type, levels);
@@ -137,7 +177,7 @@ static struct leaf *add_value(struct leaf *first, const struct weir_value *value
         leaf = first;
         for (uint32_t i = 0; i < parts; i++) {
             struct weir_value item = weir_item_value(weir_nested_item(&items, entry * parts + i), type.parts->fields[i].type);
-            leaf = add_value(leaf, &item, i == 0 && weir_type_is_map(type.id), levels);
+            leaf = add_value(leaf, &item, shape_of_part(shape, type, i), levels);
         }
     }
     return leaf;
@@ -147,10 +187,12 @@ static carquet_status_t write_leaf(struct weir_bulk_writer *writer, int32_t numb
 {
     struct leaf *leaf = &writer->leaves[number];
     bool repeats = carquet_schema_max_rep_level(writer->schema, number) > 0;
+    bool has_levels = carquet_schema_max_def_level(writer->schema, number) > 0;
     (void)weir_buf_reserve(&leaf->values, 1); /* the library wants an array even without values */
     carquet_status_t status = carquet_writer_write_batch(writer->library, number, leaf->values.data,
                                                          (int64_t)(leaf->definitions.len / sizeof(int16_t)),
-                                                         (void *)leaf->definitions.data, repeats ? (void *)leaf->repetitions.data : NULL);
+                                                         has_levels ? (void *)leaf->definitions.data : NULL,
+                                                         repeats ? (void *)leaf->repetitions.data : NULL);
     weir_buf_fini(&leaf->values);
     weir_buf_fini(&leaf->definitions);
     weir_buf_fini(&leaf->repetitions);
@@ -158,7 +200,7 @@ static carquet_status_t write_leaf(struct weir_bulk_writer *writer, int32_t numb
 }
 
 /* Fills the column's leaves, and returns the leaf behind them. */
-static struct leaf *add_column(struct leaf *first, const struct weir_column *col, uint32_t nrows)
+static struct leaf *add_column(struct leaf *first, const struct weir_column *col, struct shape shape, uint32_t nrows)
 {
     bool is_copy = col->type.id == WEIR_TYPE_TIMESTAMP || col->type.id == WEIR_TYPE_TIMESTAMP_LTZ ||
                    weir__parquet_type_is_same(&first->stored, col->type);
@@ -174,7 +216,7 @@ static struct leaf *add_column(struct leaf *first, const struct weir_column *col
     }
     for (uint32_t row = 0; row < nrows; row++) {
         struct weir_value value = weir_value_get(col, row);
-        end = add_value(first, &value, false, (struct levels){0});
+        end = add_value(first, &value, shape, (struct levels){0});
     }
     return end;
 }
@@ -204,7 +246,7 @@ enum weir_rc weir__parquet_write(struct weir_bulk_writer *writer, const struct w
     }
     struct leaf *leaf = writer->leaves;
     for (uint32_t i = 0; status == CARQUET_OK && i < writer->file.part->ncolumns; i++) {
-        const struct leaf *end = add_column(leaf, &batch->cols[writer->file.part->columns[i]], batch->nrows);
+        const struct leaf *end = add_column(leaf, &batch->cols[writer->file.part->columns[i]], shape_of(writer->file.fields, i, false), batch->nrows);
         for (; status == CARQUET_OK && leaf < end; leaf++) {
             status = write_leaf(writer, (int32_t)(leaf - writer->leaves));
         }
@@ -245,7 +287,7 @@ static carquet_status_t open_library(struct weir_bulk_writer *writer)
     carquet_error_t why = CARQUET_ERROR_INIT;
     bool has_schema = (writer->schema = carquet_schema_create(&why)) != NULL;
     for (uint32_t i = 0; has_schema && i < weir_schema_count(table->schema); i++) {
-        has_schema = add_field(writer, *weir_schema_field(table->schema, i), false, 0);
+        has_schema = add_field(writer, *weir_schema_field(table->schema, i), shape_of(writer->file.fields, i, false), 0);
     }
     if (!has_schema) {
         return CARQUET_ERROR_INVALID_SCHEMA;

@@ -12,7 +12,7 @@ bool weir_changelog_in_format(const struct weir_table_spec *table)
 bool weir_changelog_is_read(const struct weir_table_spec *table)
 {
     struct weir_table_facts facts = weir_table_facts(table);
-    return weir_changelog_in_format(table) || facts.has_upsert_records || facts.log_options != NULL;
+    return weir_changelog_in_format(table) || facts.has_upsert_records || facts.gives_changes || facts.log_options != NULL;
 }
 
 enum weir_sink_changes weir_changelog_written(const struct weir_table_spec *table)

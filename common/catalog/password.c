@@ -25,7 +25,8 @@ static bool is_password(const char *key)
     static const char *const headers[] = {"Authorization", "Api-Key",       "ApiKey", "Subscription-Key", "Api-Token", "Auth-Token",
                                           "Access-Token",  "Private-Token", "Secret", "Password",         "Cookie",    NULL};
     static const char *const options[] = {"password", "passwd", "secret",    "secret-key",   "secret.key",      "secretkey", "token",
-                                          "api-key",  "apikey", "user-info", "keystore.key", "credentials.key", "user.info", NULL};
+                                          "api-key",  "apikey", "user-info", "keystore.key", "credentials.key", "user.info",
+                                          "credential", NULL};
     return ends_with_any(key, strstr(key, ".header.") != NULL ? headers : options);
 }
 

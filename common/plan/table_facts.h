@@ -23,6 +23,10 @@ struct weir_table_facts {
     bool is_inferred;
     /* It can give one field of a ROW without the others, although it has no format. */
     bool reads_single_fields;
+    /* Its rows are changes, although it has no format: upserts if it has a primary key, else complete. */
+    bool gives_changes;
+    /* It can leave out the rows outside the ranges that a job needs (column_ranges.h), although it has no format. */
+    bool skips_by_ranges;
     /* It makes up its rows, so their event times say nothing about the world outside. */
     bool makes_up_rows;
     /* It makes up its rows at a set rate, and not as fast as the job takes them. */

@@ -6,7 +6,7 @@
 
 static const char *address_of(const struct weir_table_spec *table)
 {
-    static const char *const keys[] = {"url", "hosts", "hostname", "endpoint", "s3.endpoint", "s3.region", "aws.endpoint", "aws.region"};
+    static const char *const keys[] = {"url", "uri", "hosts", "hostname", "endpoint", "s3.endpoint", "s3.region", "aws.endpoint", "aws.region"};
     const char *address = NULL;
     for (size_t i = 0; address == NULL && i < sizeof(keys) / sizeof(keys[0]); i++) {
         address = weir_table_option(table, keys[i]);

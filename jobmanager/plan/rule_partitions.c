@@ -131,10 +131,11 @@ static bool ignores_event_time(const struct weir_rel *rel)
 /* Even a file whose rows are all filtered out has effects. It holds back or moves the watermark, which
  * decides what is late, and its bad records belong into a table of errors. A followed folder would
  * read a skipped file, however old, once the filter changes. */
-static bool may_skip(struct weir_rels rels, const struct weir_rel *scan)
+static bool may_skip(struct weir_rels rels, const struct weir_rel *scan, bool only_partitions)
 {
     const struct weir_table_spec *table = scan->u.scan.table;
-    bool may = weir_table_facts(table).holds_files && scan->traits->ends && table->on_error != WEIR_ON_ERROR_TABLE;
+    struct weir_table_facts facts = weir_table_facts(table);
+    bool may = (facts.holds_files || (facts.skips_by_ranges && !only_partitions)) && scan->traits->ends && table->on_error != WEIR_ON_ERROR_TABLE;
     bool gives_event_time = false;
     for (uint32_t i = 0; i < weir_rel_width(scan); i++) {
         gives_event_time |= weir__time_for_windows(scan->traits->columns[i].time) == WEIR_TIME_EVENT;
@@ -149,7 +150,7 @@ static const struct weir_expr *needed_of_scan(struct weir_planner *planner, stru
                                               bool only_partitions)
 {
     const struct weir_table_spec *table = scan->u.scan.table;
-    if (!weir_planner_uses(planner, WEIR_RULE_OF_PARTITIONS) || !may_skip(rels, scan)) {
+    if (!weir_planner_uses(planner, WEIR_RULE_OF_PARTITIONS) || !may_skip(rels, scan, only_partitions)) {
         return NULL;
     }
     struct search search = {.planner = planner, .rels = rels, .physical = weir_table_physical(table)};
@@ -175,7 +176,8 @@ const struct weir_expr *weir__rule_partitions(struct weir_planner *planner, stru
 const struct weir_table_spec *weir__rule_ranges(struct weir_planner *planner, struct weir_rels rels, const struct weir_rel *scan,
                                                 const struct weir_table_spec *table)
 {
-    if (!weir_format_is_bulk(table->format) || table->on_error != WEIR_ON_ERROR_FAIL || !weir_planner_has_level(planner, WEIR_LEVEL_0_6)) {
+    bool can_skip = weir_format_is_bulk(table->format) || weir_table_facts(table).skips_by_ranges;
+    if (!can_skip || table->on_error != WEIR_ON_ERROR_FAIL || !weir_planner_has_level(planner, WEIR_LEVEL_0_6)) {
         return table;
     }
     const struct weir_expr *needed = needed_of_scan(planner, rels, scan, false);

@@ -25,6 +25,7 @@ struct weir_fetch {
     struct weir_split split;
     struct weir_buf *position;          /* empty at a split's beginning; the fetcher moves it behind its rows */
     struct weir_batch_builder *builder; /* empty; takes the rows, up to about WEIR_BATCH_BYTES_MAX */
+    struct weir_batch *batch;           /* the fetcher may give its rows here instead, without a selection, if it returns OK */
     struct weir_records *records;       /* takes bad records, and decodes if the table has a format */
     bool finished;                      /* the fetcher sets it when the split has no further rows */
     bool holds_time;                    /* the fetcher sets it if older rows may follow (weir_split_run) */

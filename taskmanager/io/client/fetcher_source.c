@@ -198,7 +198,8 @@ static enum weir_rc fetch_piece(struct shared *shared, struct weir_client *clien
     weir_client_begin(client, &request);
     enum weir_rc rc = weir_client_end(client, &request, shared->fetcher->fetch(weir_client_state(client), &fetch, err), err);
     if (rc == WEIR_OK) { /* FETCH-1 */
-        piece->batch = weir_batch_builder_finish(&shared->builder);
+        weir_assert(fetch.batch == NULL || (fetch.batch->sel == NULL && shared->builder.nrows == 0));
+        piece->batch = fetch.batch != NULL ? fetch.batch : weir_batch_builder_finish(&shared->builder);
         piece->holds_time = fetch.holds_time;
         piece->end.finished = fetch.finished;
         copy_place(&split->fetched, &piece->end);

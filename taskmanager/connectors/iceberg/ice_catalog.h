@@ -1,0 +1,69 @@
+/*
+ * A link is a client's connection to an Iceberg catalog and to the files of its tables. The options
+ * of the client's table say which catalog it is: a REST server, or a folder.
+ *
+ * Every call blocks on the client's thread, and has the codes of client.h. None repeats a request,
+ * except after it has renewed a token.
+ */
+#ifndef WEIR_TASKMANAGER_CONNECTORS_ICEBERG_ICE_CATALOG_H
+#define WEIR_TASKMANAGER_CONNECTORS_ICEBERG_ICE_CATALOG_H
+
+#include "taskmanager/connectors/iceberg/ice_change.h"
+#include "taskmanager/connectors/iceberg/ice_files.h"
+#include "taskmanager/connectors/iceberg/table/iceberg_table.h"
+
+/* A client's state, or the first member of one. */
+struct ice_link {
+    struct weir_client *client;
+    struct ice_files *files; /* they have the login that the catalog gave for the table that was loaded last */
+    struct ice_name name;    /* of the client's table */
+    const struct ice_catalog_ops *ops;
+    void *catalog;
+};
+
+/* The functions of a struct weir_client_vtable. Opening logs in, and loads no table. */
+enum weir_rc weir__ice_link_configure(const struct weir_table_spec *table, struct weir_client_settings *settings,
+                                      struct weir_error *err) WEIR_CHECKED;
+enum weir_rc weir__ice_link_open(void *state, struct weir_client *client, struct weir_error *err) WEIR_CHECKED;
+void weir__ice_link_close(void *state);
+
+/* A client of only these three, for visits. */
+extern const struct weir_client_vtable weir__ice_link_client;
+
+/* Gives the newest version, which the caller destroys; it may outlive the link. NOT_FOUND. */
+enum weir_rc weir__ice_load(struct ice_link *link, struct ice_name name, struct ice_table **out_table,
+                            struct weir_error *err) WEIR_CHECKED;
+
+/* Tries once to make the change (ice_change.h). *out_is_conflict: a condition did not hold. After an
+ * error the outcome is unknown, and the change may even be made later. A conflict may also be with
+ * this very change, which a proxy or libcurl has sent twice, so only a load shows which files are in
+ * use. */
+enum weir_rc weir__ice_commit(struct ice_link *link, struct ice_name name, const struct ice_table *base,
+                              const struct ice_change *change, bool *out_is_conflict, struct weir_error *err) WEIR_CHECKED;
+
+/* Both succeed without a change if the name exists. A new table has format 2, and its namespace is
+ * created with it. */
+enum weir_rc weir__ice_create_table(struct ice_link *link, struct ice_name name, const struct ice_new_table *table,
+                                    struct weir_error *err) WEIR_CHECKED;
+enum weir_rc weir__ice_create_namespace(struct ice_link *link, const char *database, struct weir_error *err) WEIR_CHECKED;
+
+/* Calls `each` for the tables of a namespace, or with `database` NULL for the namespaces. NOT_FOUND. */
+typedef void ice_name_fn(void *ctx, const char *name);
+enum weir_rc weir__ice_names(struct ice_link *link, const char *database, ice_name_fn *each, void *ctx,
+                             struct weir_error *err) WEIR_CHECKED;
+
+/* What each type of catalog implements. `close` follows every `open`. */
+struct ice_catalog_ops {
+    enum weir_rc (*open)(struct ice_link *link, struct weir_error *err);
+    void (*close)(struct ice_link *link);
+    enum weir_rc (*load)(struct ice_link *link, struct ice_name name, struct ice_table **out_table, struct weir_error *err);
+    enum weir_rc (*commit)(struct ice_link *link, struct ice_name name, const struct json_t *request, bool *out_is_conflict,
+                           struct weir_error *err);
+    enum weir_rc (*create_table)(struct ice_link *link, struct ice_name name, const struct ice_new_table *table, struct weir_error *err);
+    enum weir_rc (*create_namespace)(struct ice_link *link, const char *database, struct weir_error *err);
+    enum weir_rc (*names)(struct ice_link *link, const char *database, ice_name_fn *each, void *ctx, struct weir_error *err);
+};
+
+extern const struct ice_catalog_ops weir__ice_rest_catalog, weir__ice_folder_catalog;
+
+#endif

@@ -1,0 +1,446 @@
+/*
+ * The catalog behind Iceberg's REST protocol. It logs in with a token, with OAuth's client credentials
+ * or with signatures for AWS, and passes on to the files what the server says about S3. The address
+ * never comes from the server, so a token goes only where the table's options say.
+ */
+#include "taskmanager/connectors/iceberg/ice_catalog.h"
+
+#include "common/base/assert.h"
+#include "common/base/visible.h"
+#include "common/catalog/connector_desc.h"
+#include "common/catalog/groups/aws_table.h"
+#include "taskmanager/connectors/iceberg/ice_json.h"
+#include "taskmanager/io/client/client_aws.h"
+#include "taskmanager/io/client/http_calls.h"
+
+#include <strings.h>
+
+#define DELEGATION_HEADER "X-Iceberg-Access-Delegation"
+
+enum { UNAUTHORIZED = 401, NOT_FOUND = 404, CONFLICT = 409, TOKEN_EXPIRED = 419, PAGES_MAX = 1000, MESSAGE_BYTES_MAX = 250 };
+enum { TOKEN_S_USUAL = 3600, TOKEN_S_MAX = 86400 };
+
+struct rest {
+    struct ice_link *link;
+    struct weir_http_calls *calls;
+    struct weir_arena *arena;   /* for as long as the link is open */
+    struct weir_arena *scratch; /* for one call of the catalog */
+    const char *uri, *base;     /* the second ends with the server's prefix */
+    const char *separator;      /* of a namespace's levels, encoded */
+    const char *credential;     /* NULL: no OAuth */
+    char *authorization;        /* the header; NULL: none */
+    int64_t renew_at_ms;
+    json_t *defaults, *overrides;
+    char *loaded_url; /* of the table whose login the files have */
+    unsigned status;  /* of the last answer; 0: none came */
+};
+
+static const char *encode(struct rest *rest, struct weir_slice text)
+{
+    struct weir_buf out = {0};
+    weir_http_calls_escape(text, &out);
+    const char *encoded = out.len > 0 ? weir_arena_strndup(rest->scratch, out.data, out.len) : "";
+    weir_buf_fini(&out);
+    return encoded;
+}
+
+/* --- logging in --- */
+
+static enum weir_rc use_token(struct rest *rest, const char *token, struct weir_error *err)
+{
+    if (token[0] == '\0' || strpbrk(token, "\r\n") != NULL) {
+        return weir_error_set(err, WEIR_REFUSED, "the token is missing or has a line break; expected one line");
+    }
+    weir_client_hide(rest->link->client, token);
+    weir_free(rest->authorization);
+    rest->authorization = weir_strfmt("Authorization: Bearer %s", token);
+    return WEIR_OK;
+}
+
+static const char *token_form(struct rest *rest)
+{
+    static const char *const options[] = {"scope", "audience", "resource"};
+    const char *colon = strchr(rest->credential, ':');
+    const char *plain = colon != NULL ? colon + 1 : rest->credential;
+    const char *secret = encode(rest, weir_slice_str(plain));
+    const char *form = weir_arena_fmt(rest->scratch, "grant_type=client_credentials&client_secret=%s", secret);
+    weir_client_hide(rest->link->client, plain);
+    weir_client_hide(rest->link->client, secret);
+    if (colon != NULL) {
+        form = weir_arena_fmt(rest->scratch, "%s&client_id=%s", form, encode(rest, weir_slice(rest->credential, (size_t)(colon - rest->credential))));
+    }
+    for (size_t i = 0; i < sizeof(options) / sizeof(options[0]); i++) {
+        const char *value = weir_connector_option(weir_client_table(rest->link->client), options[i]);
+        form = value == NULL ? form : weir_arena_fmt(rest->scratch, "%s&%s=%s", form, options[i], encode(rest, weir_slice_str(value)));
+    }
+    return form;
+}
+
+/* No part of a refusal is shown, since it may repeat the secret. */
+static enum weir_rc fetch_token(struct rest *rest, struct weir_error *err)
+{
+    static const char *const headers[] = {"Content-Type: application/x-www-form-urlencoded", NULL};
+    const char *url = NULL;
+    if (weir_client_option(rest->link->client, "oauth2-server-uri", &url, err) != WEIR_OK) {
+        return err->rc;
+    }
+    const struct weir_http_calls_request request = {.method = "POST",
+                                                    .url = url != NULL ? url : weir_arena_fmt(rest->scratch, "%s/v1/oauth/tokens", rest->uri),
+                                                    .headers = headers,
+                                                    .body = weir_slice_str(token_form(rest))};
+    struct weir_http_calls_answer answer;
+    enum weir_rc rc = weir_http_calls_ask(rest->calls, &request, &answer);
+    if (rc != WEIR_OK && answer.status == 0) {
+        *err = answer.err;
+        return weir_error_prefix(err, "asking for a token");
+    }
+    if (rc != WEIR_OK) {
+        bool may_pass = rc == WEIR_EXTERNAL || rc == WEIR_TIMEOUT || rc == WEIR_UNKNOWN;
+        return weir_error_set(err, may_pass ? WEIR_EXTERNAL : WEIR_REFUSED, "asking for a token: HTTP status %u%s", answer.status,
+                              may_pass ? "" : "; check the options credential, scope and oauth2-server-uri");
+    }
+    json_t *body = ice_json_parse(answer.body);
+    int64_t life_s = ice_json_number(body, "expires_in", TOKEN_S_USUAL);
+    life_s = life_s < 1 ? 1 : life_s > TOKEN_S_MAX ? TOKEN_S_MAX : life_s;
+    rc = use_token(rest, ice_json_text(body, "access_token", ""), err);
+    rest->renew_at_ms = rc == WEIR_OK ? weir_client_now_ms(rest->link->client) + life_s * 1000 * 3 / 4 : 0;
+    json_decref(body);
+    return rc;
+}
+
+/* --- requests --- */
+
+/* A table without a login of its own for S3 asks the catalog for one. */
+static bool asks_for_login(const struct weir_table_spec *table)
+{
+    for (uint32_t i = 0; i < table->noptions; i++) {
+        if (strcasecmp(table->options[i].key, "header." DELEGATION_HEADER) == 0) {
+            return false;
+        }
+    }
+    return weir_aws_table_provider(table) == NULL;
+}
+
+static enum weir_rc send_once(struct rest *rest, const char *url, const json_t *body, struct weir_http_calls_answer *answer)
+{
+    const char *headers[4] = {0};
+    size_t count = 0;
+    struct weir_buf text = {0};
+    if (body != NULL) {
+        ice_json_put(body, &text);
+        headers[count++] = "Content-Type: application/json";
+    }
+    if (asks_for_login(weir_client_table(rest->link->client)) && body == NULL) {
+        headers[count++] = DELEGATION_HEADER ": vended-credentials";
+    }
+    headers[count] = rest->authorization;
+    const struct weir_http_calls_request request = {
+        .method = body != NULL ? "POST" : "GET", .url = url, .headers = headers, .body = weir_buf_slice(&text)};
+    enum weir_rc rc = weir_http_calls_ask(rest->calls, &request, answer);
+    weir_buf_fini(&text);
+    rest->status = answer->status;
+    return rc;
+}
+
+/* The codes DATA and LIMIT would make the client look for a bad row. */
+static enum weir_rc explain(const struct weir_http_calls_answer *answer, struct weir_error *err)
+{
+    enum weir_rc rc = answer->status == TOKEN_EXPIRED ? WEIR_REFUSED : answer->err.rc;
+    rc = rc == WEIR_DATA || rc == WEIR_LIMIT ? WEIR_INVALID : rc;
+    json_t *body = rc == WEIR_REFUSED ? NULL : ice_json_parse(answer->body);
+    const char *message = ice_json_text(json_object_get(body, "error"), "message", NULL);
+    *err = answer->err;
+    if (answer->status == TOKEN_EXPIRED) {
+        (void)weir_error_set(err, rc, "HTTP status %u; the token has expired", answer->status);
+    } else if (message != NULL) {
+        struct weir_buf text = {0};
+        weir_visible_put(&text, weir_slice(message, strnlen(message, MESSAGE_BYTES_MAX)), false);
+        weir_buf_put(&text, "...", strlen(message) > MESSAGE_BYTES_MAX ? strlen("...") : 0);
+        weir_buf_put_u8(&text, 0);
+        (void)weir_error_set(err, rc, "HTTP status %u: %s", answer->status, (const char *)text.data);
+        weir_buf_fini(&text);
+    }
+    json_decref(body);
+    err->rc = rc;
+    return rc;
+}
+
+/* Gets a URL, or posts a body to it. The caller owns *out_answer, if it asks for one. */
+static enum weir_rc ask(struct rest *rest, const char *url, const json_t *body, json_t **out_answer, struct weir_error *err)
+{
+    struct weir_http_calls_answer answer;
+    bool is_fresh = rest->credential != NULL && weir_client_now_ms(rest->link->client) >= rest->renew_at_ms;
+    rest->status = 0;
+    if (is_fresh && fetch_token(rest, err) != WEIR_OK) {
+        return err->rc;
+    }
+    enum weir_rc rc = send_once(rest, url, body, &answer);
+    if ((answer.status == UNAUTHORIZED || answer.status == TOKEN_EXPIRED) && rest->credential != NULL && !is_fresh) {
+        if (fetch_token(rest, err) != WEIR_OK) {
+            return err->rc;
+        }
+        rc = send_once(rest, url, body, &answer);
+    }
+    if (rc != WEIR_OK) {
+        return explain(&answer, err);
+    }
+    if (out_answer != NULL && (*out_answer = ice_json_parse(answer.body)) == NULL) {
+        return weir_error_set(err, weir_client_doubt_setting(rest->link->client),
+                              "the answer is no JSON; check that the option \"uri\" names an Iceberg REST catalog");
+    }
+    return WEIR_OK;
+}
+
+/* Begins a call of the catalog. */
+static struct rest *rest_of(struct ice_link *link)
+{
+    struct rest *rest = link->catalog;
+    weir_arena_reset(rest->scratch);
+    return rest;
+}
+
+static const char *namespace_url(struct rest *rest, struct weir_slice database)
+{
+    const char *url = weir_arena_fmt(rest->scratch, "%s/namespaces", rest->base);
+    for (const char *before = "/"; database.len > 0; before = rest->separator) {
+        const uint8_t *dot = memchr(database.data, '.', database.len);
+        size_t len = dot != NULL ? (size_t)(dot - database.data) : database.len;
+        url = weir_arena_fmt(rest->scratch, "%s%s%s", url, before, encode(rest, weir_slice(database.data, len)));
+        database = dot != NULL ? weir_slice(dot + 1, database.len - len - 1) : weir_slice(NULL, 0);
+    }
+    return url;
+}
+
+static const char *table_url(struct rest *rest, struct ice_name name)
+{
+    return weir_arena_fmt(rest->scratch, "%s/tables/%s", namespace_url(rest, weir_slice_str(name.database)),
+                          encode(rest, weir_slice_str(name.table)));
+}
+
+/* --- opening --- */
+
+static const char *setting_of(const struct rest *rest, const char *key, const char *own)
+{
+    return ice_json_text(rest->overrides, key, own != NULL ? own : ice_json_text(rest->defaults, key, NULL));
+}
+
+static enum weir_rc read_config(struct rest *rest, struct weir_error *err)
+{
+    const struct weir_table_spec *table = weir_client_table(rest->link->client);
+    const char *warehouse = weir_table_option(table, "warehouse");
+    const char *url = weir_arena_fmt(rest->scratch, "%s/v1/config%s%s", rest->uri, warehouse != NULL ? "?warehouse=" : "",
+                                     warehouse != NULL ? encode(rest, weir_slice_str(warehouse)) : "");
+    json_t *config = NULL;
+    if (ask(rest, url, NULL, &config, err) != WEIR_OK) {
+        if (rest->status == NOT_FOUND) { /* a caller would take NOT_FOUND for a missing table */
+            err->rc = weir_client_doubt_setting(rest->link->client);
+            return weir_error_prefix(err, "check the options \"uri\", which ends before /v1, and \"warehouse\"");
+        }
+        return err->rc;
+    }
+    rest->defaults = json_incref(json_object_get(config, "defaults"));
+    rest->overrides = json_incref(json_object_get(config, "overrides"));
+    json_decref(config);
+    const char *prefix = setting_of(rest, "prefix", weir_table_option(table, "prefix"));
+    const char *separator = setting_of(rest, "namespace-separator", NULL);
+    rest->base = weir_arena_fmt(rest->arena, "%s/v1%s%s", rest->uri, prefix != NULL && prefix[0] != '\0' ? "/" : "", prefix != NULL ? prefix : "");
+    rest->separator = separator != NULL ? separator : "%1F";
+    return WEIR_OK;
+}
+
+static enum weir_rc rest_open(struct ice_link *link, struct weir_error *err)
+{
+    const struct weir_table_spec *table = weir_client_table(link->client);
+    struct rest *rest = weir_malloc(sizeof(*rest));
+    *rest = (struct rest){.link = link, .arena = weir_arena_create(0), .scratch = weir_arena_create(0), .renew_at_ms = INT64_MIN};
+    link->catalog = rest;
+    struct weir_http_calls_setup setup = {.header_prefix = "header.", .answer_bytes_max = ICE_METADATA_BYTES_MAX};
+    const char *uri = NULL, *token = NULL;
+    if (weir_client_option(link->client, "uri", &uri, err) != WEIR_OK || weir_client_option(link->client, "token", &token, err) != WEIR_OK ||
+        weir_client_option(link->client, "credential", &rest->credential, err) != WEIR_OK ||
+        (token != NULL && use_token(rest, token, err) != WEIR_OK)) {
+        return err->rc;
+    }
+    size_t len = strlen(uri);
+    rest->uri = weir_arena_strndup(rest->arena, uri, len - (len > 0 && uri[len - 1] == '/'));
+    if (weir_iceberg_signs_catalog_requests(table)) {
+        setup.aws.region = weir_table_option(table, "rest.signing-region");
+        setup.aws.service = weir_connector_option(table, "rest.signing-name");
+        if (weir_client_aws_identity(link->client, WEIR_AWS_AUTO, &setup.aws.identity, err) != WEIR_OK) {
+            return err->rc;
+        }
+    }
+    return weir_http_calls_open(link->client, &setup, &rest->calls, err) == WEIR_OK ? read_config(rest, err) : err->rc;
+}
+
+static void rest_close(struct ice_link *link)
+{
+    struct rest *rest = link->catalog;
+    weir_http_calls_close(rest->calls);
+    json_decref(rest->defaults);
+    json_decref(rest->overrides);
+    weir_free(rest->authorization);
+    weir_free(rest->loaded_url);
+    weir_arena_destroy(rest->scratch);
+    weir_arena_destroy(rest->arena);
+    weir_free(rest);
+}
+
+/* --- tables --- */
+
+/* Of several logins, the one counts whose prefix is the longest of the table's location. */
+static json_t *login_of(const json_t *loaded)
+{
+    const json_t *logins = json_object_get(loaded, "storage-credentials");
+    const char *location = ice_json_text(json_object_get(loaded, "metadata"), "location", "");
+    json_t *best = NULL;
+    size_t best_len = 0;
+    for (size_t i = 0; i < json_array_size(logins); i++) {
+        const char *prefix = ice_json_text(json_array_get(logins, i), "prefix", "");
+        size_t len = strlen(prefix);
+        len -= len > 0 && prefix[len - 1] == '/';
+        if (len >= best_len && strncmp(prefix, location, len) == 0) {
+            best = json_object_get(json_array_get(logins, i), "config");
+            best_len = len;
+        }
+    }
+    return best;
+}
+
+static enum weir_rc renew_login(void *ctx, struct weir_error *err);
+
+static void configure_files(struct rest *rest, const json_t *loaded)
+{
+    json_t *const layers[] = {rest->defaults, rest->overrides, json_object_get(loaded, "config"), login_of(loaded)};
+    json_t *all = json_object();
+    for (size_t i = 0; i < sizeof(layers) / sizeof(layers[0]); i++) {
+        (void)json_object_update(all, layers[i]);
+    }
+    weir__ice_files_configure(rest->link->files, weir__ice_pairs_parse(all, rest->scratch), renew_login, rest->link);
+    json_decref(all);
+}
+
+static enum weir_rc renew_login(void *ctx, struct weir_error *err)
+{
+    struct rest *rest = rest_of(ctx);
+    json_t *loaded = NULL;
+    if (ask(rest, rest->loaded_url, NULL, &loaded, err) != WEIR_OK) {
+        err->rc = err->rc == WEIR_NOT_FOUND ? WEIR_EXTERNAL : err->rc; /* it is not the file that is missing */
+        return weir_error_prefix(err, "asking the catalog for a new login at S3");
+    }
+    configure_files(rest, loaded);
+    json_decref(loaded);
+    return WEIR_OK;
+}
+
+static enum weir_rc rest_load(struct ice_link *link, struct ice_name name, struct ice_table **out_table, struct weir_error *err)
+{
+    struct rest *rest = rest_of(link);
+    const char *url = table_url(rest, name);
+    json_t *loaded = NULL;
+    if (ask(rest, url, NULL, &loaded, err) != WEIR_OK) {
+        return err->rc;
+    }
+    weir_free(rest->loaded_url);
+    rest->loaded_url = weir_strdup(url);
+    configure_files(rest, loaded);
+    enum weir_rc rc = weir__ice_table_parse(json_object_get(loaded, "metadata"), ice_json_text(loaded, "metadata-location", ""), out_table, err);
+    json_decref(loaded);
+    return rc;
+}
+
+/* A commit to another branch takes the sequence number without breaking a requirement, and Iceberg's
+ * own server calls that a bad request. */
+static enum weir_rc rest_commit(struct ice_link *link, struct ice_name name, const struct json_t *request, bool *out_is_conflict,
+                                struct weir_error *err)
+{
+    struct rest *rest = rest_of(link);
+    enum weir_rc rc = ask(rest, table_url(rest, name), request, NULL, err);
+    *out_is_conflict = rest->status == CONFLICT || (rc == WEIR_INVALID && strstr(err->text, "older than last sequence number") != NULL);
+    return *out_is_conflict ? WEIR_OK : rc;
+}
+
+static enum weir_rc create_take(struct rest *rest, const char *url, json_t *request, struct weir_error *err)
+{
+    weir_assert(request != NULL);
+    enum weir_rc rc = ask(rest, url, request, NULL, err);
+    json_decref(request);
+    return rest->status == CONFLICT ? WEIR_OK : rc;
+}
+
+static enum weir_rc rest_create_table(struct ice_link *link, struct ice_name name, const struct ice_new_table *table, struct weir_error *err)
+{
+    struct rest *rest = rest_of(link);
+    const char *url = weir_arena_fmt(rest->scratch, "%s/tables", namespace_url(rest, weir_slice_str(name.database)));
+    return create_take(rest, url, weir__ice_new_table_request(name.table, table), err);
+}
+
+/* --- namespaces --- */
+
+/* It asks first, since a login may be allowed to create tables but no namespaces. */
+static enum weir_rc ensure_namespace(struct rest *rest, struct weir_slice database, struct weir_error *err)
+{
+    enum weir_rc rc = ask(rest, namespace_url(rest, database), NULL, NULL, err);
+    const uint8_t *last_dot = memrchr(database.data, '.', database.len);
+    if (rc != WEIR_NOT_FOUND) {
+        return rc;
+    }
+    if (last_dot != NULL && ensure_namespace(rest, weir_slice(database.data, (size_t)(last_dot - database.data)), err) != WEIR_OK) {
+        return err->rc;
+    }
+    json_t *levels = json_array();
+    for (size_t start = 0, end = 0; end <= database.len; end++) {
+        if (end == database.len || database.data[end] == '.') {
+            (void)json_array_append_new(levels, json_stringn((const char *)database.data + start, end - start));
+            start = end + 1;
+        }
+    }
+    return create_take(rest, namespace_url(rest, weir_slice(NULL, 0)), json_pack("{so s{}}", "namespace", levels, "properties"), err);
+}
+
+static enum weir_rc rest_create_namespace(struct ice_link *link, const char *database, struct weir_error *err)
+{
+    return ensure_namespace(rest_of(link), weir_slice_str(database), err);
+}
+
+static void give_names(const json_t *page, ice_name_fn *each, void *ctx)
+{
+    const json_t *tables = json_object_get(page, "identifiers"), *namespaces = json_object_get(page, "namespaces");
+    const json_t *listed = tables != NULL ? tables : namespaces;
+    for (size_t i = 0; i < json_array_size(listed); i++) {
+        const json_t *item = json_array_get(listed, i);
+        const char *name = tables != NULL ? ice_json_text(item, "name", NULL) : json_string_value(json_array_get(item, 0));
+        if (name != NULL) {
+            each(ctx, name);
+        }
+    }
+}
+
+static enum weir_rc rest_names(struct ice_link *link, const char *database, ice_name_fn *each, void *ctx, struct weir_error *err)
+{
+    struct rest *rest = rest_of(link);
+    const char *first = weir_arena_fmt(rest->scratch, "%s%s", namespace_url(rest, weir_slice_str(database != NULL ? database : "")),
+                                       database != NULL ? "/tables" : "");
+    const char *url = first;
+    for (int pages = 0; url != NULL && pages < PAGES_MAX; pages++) {
+        json_t *page = NULL;
+        if (ask(rest, url, NULL, &page, err) != WEIR_OK) {
+            return err->rc;
+        }
+        give_names(page, each, ctx);
+        const char *token = ice_json_text(page, "next-page-token", "");
+        url = token[0] == '\0' ? NULL : weir_arena_fmt(rest->scratch, "%s?pageToken=%s", first, encode(rest, weir_slice_str(token)));
+        json_decref(page);
+    }
+    return url == NULL ? WEIR_OK : weir_error_set(err, WEIR_UNSUPPORTED, "the list has more than %d pages", PAGES_MAX);
+}
+
+const struct ice_catalog_ops weir__ice_rest_catalog = {
+    .open = rest_open,
+    .close = rest_close,
+    .load = rest_load,
+    .commit = rest_commit,
+    .create_table = rest_create_table,
+    .create_namespace = rest_create_namespace,
+    .names = rest_names,
+};

@@ -29,8 +29,8 @@ static bool hear(struct heard heard)
 {
     struct weir_news news = {.checkpoint = heard.newest, .wholeness = heard.wholeness};
     weir_news_add_note(&news, (struct weir_source_note){.position = weir_slice_str("newest")});
-    weir_news_add_mark(
-        &news, (struct weir_sink_mark){.vertex = VERTEX, .checkpoint = heard.marked, .is_whole = true, .position = weir_slice_str("marked")});
+    weir_news_add_mark(&news, (struct weir_sink_mark){
+                                  .vertex = VERTEX, .checkpoint = heard.marked, .is_whole = true, .position = weir_slice_str("marked")});
     bool has_moved = weir__marks_hear(&marks, (struct weir__marks_notice){heard.event, heard.checkpoint, &news, VERTEX});
     weir_news_fini(&news);
     return has_moved;

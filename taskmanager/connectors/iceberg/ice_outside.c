@@ -1,7 +1,7 @@
 /* Answers the planner's questions about a catalog and its tables, and makes tables for it (outside_catalog.h). */
 #include "taskmanager/connectors/iceberg/iceberg.h"
 
-#include "taskmanager/connectors/iceberg/ice_catalog.h"
+#include "taskmanager/connectors/iceberg/ice_create.h"
 #include "taskmanager/connectors/iceberg/ice_position.h"
 #include "taskmanager/io/client/client_adapter.h"
 
@@ -149,18 +149,6 @@ static enum weir_rc widen(struct weir_catalog_call *call, const struct ice_table
     return is_changed ? weir__ice_commit(call->state, name_of(call), table, &(struct ice_change){.schema = &widened}, &is_conflict, err) : WEIR_OK;
 }
 
-static enum weir_rc create(struct weir_catalog_call *call, struct weir_error *err)
-{
-    const struct weir_table_spec *spec = call->inference.table;
-    struct ice_schema schema;
-    struct ice_spec parts;
-    if (weir__ice_schema_make(spec->schema, spec->primary_key, spec->nprimary_key, call->inference.arena, &schema, err) != WEIR_OK ||
-        weir__ice_spec_make(&schema, spec->partition_keys, spec->npartition_keys, NULL, call->inference.arena, &parts, err) != WEIR_OK) {
-        return err->rc;
-    }
-    return weir__ice_create_table(call->state, name_of(call), &(struct ice_new_table){.schema = &schema, .spec = &parts}, err);
-}
-
 static enum weir_rc make_table(struct weir_catalog_call *call, struct weir_error *err)
 {
     bool is_done = false;
@@ -168,7 +156,11 @@ static enum weir_rc make_table(struct weir_catalog_call *call, struct weir_error
     for (int tries = 0; rc == WEIR_OK && !is_done && tries < WIDEN_TRIES; tries++) {
         struct ice_table *table = NULL;
         rc = weir__ice_load(call->state, name_of(call), &table, err);
-        rc = rc == WEIR_OK ? widen(call, table, &is_done, err) : rc == WEIR_NOT_FOUND && tries == 0 ? create(call, err) : rc;
+        if (rc == WEIR_OK) {
+            rc = widen(call, table, &is_done, err);
+        } else if (rc == WEIR_NOT_FOUND && tries == 0) {
+            rc = weir__ice_create_for(call->state, name_of(call), call->inference.table, err);
+        }
         weir__ice_table_destroy(table);
     }
     return rc != WEIR_OK || is_done ? rc : weir_error_set(err, WEIR_EXTERNAL, "other commits keep overtaking the change of the table's columns");

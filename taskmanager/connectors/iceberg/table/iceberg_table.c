@@ -5,6 +5,7 @@
 #include "common/catalog/groups/http_table.h"
 #include "common/catalog/groups/s3_table.h"
 #include "common/catalog/table_hooks.h"
+#include "taskmanager/connectors/iceberg/table/iceberg_sink_table.h"
 
 static bool has(const struct weir_table_spec *table, const char *key)
 {
@@ -157,7 +158,7 @@ static enum weir_rc check_source(const struct weir_table_spec *table, struct wei
 
 static enum weir_rc iceberg_table_check(const struct weir_table_spec *table, uint32_t roles, struct weir_error *err)
 {
-    if (check_catalog(table, err) != WEIR_OK) {
+    if (check_catalog(table, err) != WEIR_OK || ((roles & WEIR_ROLE_SINK) != 0 && weir_iceberg_sink_check(table, err) != WEIR_OK)) {
         return err->rc;
     }
     return (roles & WEIR_ROLE_SOURCE) != 0 ? check_source(table, err) : WEIR_OK;
@@ -177,6 +178,9 @@ static struct weir_table_facts iceberg_facts(const struct weir_table_spec *table
         .can_read_again = true,
         .gives_changes = weir_iceberg_gives_changes(table),
         .skips_by_ranges = true,
+        .publishes_at_commit = true,
+        .publishes_at_marks = true,
+        .replaces_partitions = true,
         .keeps_partition_columns = true,
         .signs_requests = FIRST_GIVEN(table, "token", "credential", "header.*") == NULL,
     };

@@ -1,0 +1,224 @@
+#include "taskmanager/connectors/iceberg/ice_commit.h"
+
+#include "common/base/failpoint.h"
+#include "common/base/vec.h"
+
+#include <inttypes.h>
+
+enum { MISSES_MAX = 20 };
+
+static const char *const action_names[] = {[ICE_FENCING] = "fence", [ICE_PUBLISHING] = "rows", [ICE_REWRITING] = "rewrite"};
+
+/* A request whose fate is not known yet. */
+struct ice_sent {
+    enum ice_action action;
+    struct ice_request request;
+    struct ice_edit *edit;
+    struct ice_snapshot snapshot;
+    struct ice_cursor cursor;
+};
+
+void weir__ice_committer_fini(struct ice_committer *committer)
+{
+    for (size_t i = 0; i < committer->priv.nsent; i++) {
+        weir__ice_edit_destroy(committer->priv.sent[i].edit, NULL);
+    }
+    weir_free(committer->priv.sent);
+    weir_free(committer->priv.uuid);
+    weir__ice_view_fini(&committer->view);
+    weir__ice_table_destroy(committer->table);
+}
+
+/* --- loading --- */
+
+static void learn_fates(struct ice_committer *committer)
+{
+    size_t left = 0;
+    for (size_t i = 0; i < committer->priv.nsent; i++) {
+        const struct ice_sent *sent = &committer->priv.sent[i];
+        enum ice_fate fate = weir__ice_request_fate(&sent->request, committer->table, &committer->claim, &committer->verdict);
+        if (fate == ICE_PENDING) {
+            committer->priv.sent[left++] = *sent;
+            continue;
+        }
+        if (fate == ICE_MADE) {
+            committer->priv.misses = 0;
+            weir_log(committer->author->ctx->log, WEIR_LOG_DEBUG, "iceberg_committed", "action", action_names[sent->action], "snapshot",
+                     WEIR_LOG_INT(sent->snapshot.id), NULL);
+        }
+        weir__ice_edit_destroy(sent->edit, fate == ICE_LOST ? committer->author : NULL);
+    }
+    committer->priv.nsent = left;
+}
+
+static enum weir_rc check_table(const struct ice_committer *committer, struct weir_error *err)
+{
+    const struct ice_ref *ref = weir__ice_table_ref(committer->table, committer->claim.branch);
+    if (committer->priv.uuid != NULL && strcmp(committer->priv.uuid, committer->table->uuid) != 0) {
+        return weir_error_set(err, WEIR_CORRUPT,
+                              "the table was dropped and created anew, and has lost this job's rows. Submit the job anew");
+    }
+    if (ref != NULL && ref->is_tag) {
+        return weir_error_set(err, WEIR_INVALID, "the option `branch` names the tag %s, and only a branch can be written", ref->name);
+    }
+    return WEIR_OK;
+}
+
+enum weir_rc weir__ice_committer_load(struct ice_committer *committer, struct weir_error *err)
+{
+    struct ice_author *author = committer->author;
+    struct ice_table *table = NULL;
+    if (weir__ice_author_load(author, &table, err) != WEIR_OK) {
+        return err->rc;
+    }
+    weir__ice_table_destroy(committer->table);
+    committer->table = table;
+    if (check_table(committer, err) != WEIR_OK ||
+        weir__ice_cursor_judge(table, &committer->claim, author->epoch != 0, table->arena, &committer->verdict, err) != WEIR_OK) {
+        return err->rc;
+    }
+    learn_fates(committer);
+    if (committer->verdict.standing == ICE_SPENT) {
+        return WEIR_OK;
+    }
+    if (committer->verdict.standing == ICE_OWNS && author->epoch == 0) {
+        author->epoch = committer->verdict.cursor.epoch;
+        committer->priv.uuid = weir_strdup(table->uuid);
+    }
+    return weir__ice_view_update(&committer->view, author->link->files, table, committer->claim.branch, err);
+}
+
+/* --- sending --- */
+
+static int64_t head_id(const struct ice_committer *committer)
+{
+    const struct ice_snapshot *head = weir__ice_table_head(committer->table, committer->claim.branch);
+    return head != NULL ? head->id : ICE_NO_SNAPSHOT;
+}
+
+/* A fence also removes the cursors that jobs with a single commit have left long ago. */
+static struct ice_pairs properties_of(const struct ice_committer *committer, const struct ice_sent *sent, struct weir_arena *arena)
+{
+    struct ice_pairs present = committer->table->properties;
+    struct ice_pair *pairs = weir_arena_alloc(arena, (present.count + 1) * sizeof(*pairs));
+    uint32_t count = 0;
+    pairs[count++] = (struct ice_pair){weir_arena_fmt(arena, ICE_CURSOR_PREFIX "%s", committer->claim.sink),
+                                       weir__ice_cursor_format(&sent->cursor, arena)};
+    for (uint32_t i = 0; sent->action == ICE_FENCING && i < present.count; i++) {
+        if (strcmp(present.items[i].key, pairs[0].key) != 0 &&
+            weir__ice_cursor_is_outdated(present.items[i], sent->snapshot.timestamp_ms, arena)) {
+            pairs[count++] = (struct ice_pair){present.items[i].key, NULL};
+        }
+    }
+    return (struct ice_pairs){pairs, count};
+}
+
+/* The tag keeps the limits that somebody has given it. A branch of its name is left alone. */
+static void move_tag(const struct ice_committer *committer, const struct ice_sent *sent, struct ice_ref *tag, struct ice_change *change)
+{
+    if (committer->tag == NULL || sent->action != ICE_PUBLISHING || !sent->cursor.is_whole) {
+        return;
+    }
+    const struct ice_ref *present = weir__ice_table_ref(committer->table, committer->tag);
+    *tag = present != NULL ? *present : (struct ice_ref){.name = committer->tag, .is_tag = true};
+    tag->snapshot_id = sent->snapshot.id;
+    change->refs = tag;
+    change->nrefs = tag->is_tag ? 1 : 0;
+}
+
+static enum weir_rc ask_catalog(struct ice_committer *committer, struct ice_sent *sent, bool *out_is_conflict, struct weir_error *err)
+{
+    const struct ice_table *table = committer->table;
+    struct ice_link *link = committer->author->link;
+    struct weir_arena *arena = weir_arena_create(0);
+    int64_t now_ms = weir_clock_wall_ms(committer->author->ctx->clock);
+    sent->snapshot.timestamp_ms = now_ms > table->updated_ms ? now_ms : table->updated_ms;
+    sent->cursor.published_ms = sent->action == ICE_PUBLISHING ? now_ms : sent->cursor.published_ms;
+    struct ice_ref tag;
+    struct ice_change change = {.branch = committer->claim.branch, .snapshot = &sent->snapshot};
+#ifdef WEIR_FAILPOINTS
+    if (sent->action == ICE_FENCING && committer->verdict.has_cursor && weir_failpoint_is("iceberg.no_fence")) {
+        change.snapshot = NULL;
+        sent->cursor.snapshot_id = committer->verdict.cursor.snapshot_id;
+        sent->cursor.sequence = committer->verdict.cursor.sequence;
+    }
+    if (sent->action == ICE_FENCING && weir_failpoint_is("iceberg.no_cursor")) {
+        memset(sent->cursor.positions, 0, sent->cursor.count * sizeof(*sent->cursor.positions));
+    }
+#endif
+    change.properties = properties_of(committer, sent, arena);
+    move_tag(committer, sent, &tag, &change);
+    enum weir_rc rc = weir__ice_commit(link, link->name, table, &change, out_is_conflict, err);
+    weir_arena_destroy(arena);
+    return rc;
+}
+
+static enum weir_rc send_last(struct ice_committer *committer, struct weir_error *err)
+{
+    struct ice_sent *sent = &committer->priv.sent[committer->priv.nsent - 1];
+    bool is_conflict = false;
+    if (sent->action == ICE_PUBLISHING) {
+        WEIR_FAILPOINT("writer.before_send");
+    }
+    enum weir_rc rc = ask_catalog(committer, sent, &is_conflict, err);
+    if (sent->action == ICE_PUBLISHING) {
+        WEIR_FAILPOINT("writer.after_answer");
+    }
+    if (rc != WEIR_OK) {
+        return rc;
+    }
+    if (++committer->priv.misses > MISSES_MAX) {
+        return weir_error_set(err, WEIR_EXTERNAL, "the last %u commits were not made: other writers keep changing the branch %s",
+                              committer->priv.misses - 1, committer->claim.branch);
+    }
+    return is_conflict ? weir_error_set(err, WEIR_AGAIN, "another writer has changed the table") : WEIR_OK;
+}
+
+enum weir_rc weir__ice_committer_send(struct ice_committer *committer, enum ice_action action, struct ice_edit *edit_take,
+                                      const struct ice_cursor *cursor, struct weir_error *err)
+{
+    struct ice_sent sent = {.action = action, .edit = edit_take, .cursor = *cursor};
+    weir__ice_edit_note(edit_take, ICE_SUMMARY_SINK, committer->claim.sink);
+    weir__ice_edit_note(edit_take, "weir.action", action_names[action]);
+    if (weir__ice_edit_write(edit_take, committer->author, &committer->view, &sent.snapshot, err) != WEIR_OK) {
+        weir__ice_edit_destroy(edit_take, committer->author);
+        return err->rc;
+    }
+    size_t bytes = cursor->count * sizeof(*cursor->positions);
+    sent.cursor.positions = memcpy(weir_arena_alloc(edit_take->arena, bytes), cursor->positions, bytes);
+    sent.cursor.snapshot_id = sent.snapshot.id;
+    sent.cursor.sequence = sent.snapshot.sequence;
+    sent.request = (struct ice_request){.base_id = head_id(committer), .snapshot_id = sent.snapshot.id, .sequence = sent.snapshot.sequence};
+    committer->priv.sent = weir_vec_grow(committer->priv.sent, &committer->priv.sent_cap, sizeof(sent), committer->priv.nsent + 1);
+    committer->priv.sent[committer->priv.nsent++] = sent;
+    return send_last(committer, err);
+}
+
+enum weir_rc weir__ice_committer_resend(struct ice_committer *committer, enum ice_action action, struct weir_error *err)
+{
+    const struct ice_sent *last = committer->priv.nsent > 0 ? &committer->priv.sent[committer->priv.nsent - 1] : NULL;
+    const struct ice_snapshot *base = committer->view.base;
+    bool fits = last != NULL && last->action == action && last->request.base_id == head_id(committer) &&
+                last->snapshot.parent_id == (base != NULL ? base->id : ICE_NO_SNAPSHOT) &&
+                last->request.sequence == committer->table->last_sequence + 1;
+    return fits ? send_last(committer, err) : WEIR_END;
+}
+
+enum weir_rc weir__ice_committer_fence(struct ice_committer *committer, struct weir_error *err)
+{
+    const struct ice_verdict *verdict = &committer->verdict;
+    enum weir_rc rc = weir__ice_committer_load(committer, err);
+    while (rc == WEIR_OK && verdict->standing == ICE_MUST_FENCE) {
+        committer->inherited_sequence = verdict->has_cursor ? verdict->cursor.sequence : 0;
+        rc = weir__ice_committer_resend(committer, ICE_FENCING, err);
+        if (rc == WEIR_END) {
+            struct ice_edit *edit = weir__ice_edit_create();
+            struct ice_cursor cursor = weir__ice_cursor_fence(committer->table, &committer->claim, verdict, edit->arena);
+            rc = weir__ice_committer_send(committer, ICE_FENCING, edit, &cursor, err);
+        }
+        if (rc == WEIR_OK) {
+            rc = weir__ice_committer_load(committer, err);
+        }
+    }
+    return rc;
+}

@@ -1,0 +1,80 @@
+#include "taskmanager/connectors/iceberg/ice_create.h"
+
+#include "taskmanager/connectors/iceberg/table/iceberg_sink_table.h"
+#include "taskmanager/io/client/client_warning.h"
+
+/* The partition keys are indices of the declaration's columns, which a table that exists may have in
+ * another order. INVALID. */
+static enum weir_rc make_partitions(const struct ice_schema *schema, const struct weir_table_spec *spec, struct weir_arena *arena,
+                                    struct ice_spec *out_partitions, struct weir_error *err)
+{
+    uint32_t *columns = weir_arena_alloc(arena, (spec->npartition_keys + 1) * sizeof(*columns));
+    for (uint32_t i = 0; i < spec->npartition_keys; i++) {
+        const char *name = weir_schema_field(weir_table_physical(spec), spec->partition_keys[i])->name;
+        const struct ice_field *field = weir__ice_schema_column(schema, name);
+        if (field == NULL) {
+            return weir_error_set(err, WEIR_INVALID, "the table has no column \"%s\"", name);
+        }
+        columns[i] = (uint32_t)(field - schema->fields);
+    }
+    if (weir__ice_spec_make(schema, columns, spec->npartition_keys, weir_table_option(spec, "partitioning"), arena, out_partitions, err) !=
+        WEIR_OK) {
+        return weir_error_prefix(err, "its partitions");
+    }
+    return WEIR_OK;
+}
+
+enum weir_rc weir__ice_create_for(struct ice_link *link, struct ice_name name, const struct weir_table_spec *spec, struct weir_error *err)
+{
+    struct weir_arena *arena = weir_arena_create(0);
+    struct ice_pair *properties = weir_arena_alloc(arena, (spec->noptions + 1) * sizeof(*properties));
+    struct ice_schema schema = {0};
+    struct ice_spec partitions = {0};
+    struct ice_new_table table = {.schema = &schema, .spec = &partitions, .properties.items = properties};
+    for (uint32_t i = 0; i < spec->noptions; i++) {
+        if (weir_iceberg_is_property(spec->options[i].key)) {
+            properties[table.properties.count++] = (struct ice_pair){spec->options[i].key, spec->options[i].value};
+        }
+    }
+    enum weir_rc rc = weir__ice_schema_make(spec->schema, spec->primary_key, spec->nprimary_key, arena, &schema, err);
+    if (rc == WEIR_OK) {
+        rc = make_partitions(&schema, spec, arena, &partitions, err);
+    }
+    if (rc == WEIR_OK) {
+        rc = weir__ice_create_table(link, name, &table, err);
+    }
+    weir_arena_destroy(arena);
+    return rc;
+}
+
+static bool has_part(const struct ice_spec *spec, const struct ice_part *wanted)
+{
+    for (uint32_t i = 0; i < spec->count; i++) {
+        if (spec->parts[i].source_id == wanted->source_id && strcmp(spec->parts[i].transform_name, wanted->transform_name) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void weir__ice_warn_of_differences(struct ice_link *link, const struct ice_table *table, const struct weir_table_spec *spec)
+{
+    for (uint32_t i = 0; i < spec->noptions; i++) {
+        struct weir_option option = spec->options[i];
+        const char *value = weir__ice_pairs_get(table->properties, option.key);
+        if (weir_iceberg_is_property(option.key) && strcmp(option.key, WEIR_ICEBERG_UPSERTS) != 0 &&
+            (value == NULL || strcmp(value, option.value) != 0)) {
+            weir_client_warn(link->client, "the option %s counts only for a new table; this one exists, and keeps its own properties",
+                             option.key);
+        }
+    }
+    struct ice_spec wanted = {0};
+    struct weir_error err;
+    bool is_same = make_partitions(table->schema, spec, table->arena, &wanted, &err) == WEIR_OK;
+    for (uint32_t i = 0; is_same && i < wanted.count; i++) {
+        is_same = has_part(table->spec, &wanted.parts[i]);
+    }
+    if (!is_same) {
+        weir_client_warn(link->client, "the Iceberg table exists with other partitions than those declared, and keeps its own");
+    }
+}

@@ -1,0 +1,241 @@
+#include "taskmanager/connectors/iceberg/ice_cursor.h"
+
+#include "common/base/assert.h"
+
+#include <inttypes.h>
+
+enum { CURSOR_VERSION = 1, SUBTASKS_MAX = 1 << 16, DIGITS_MAX = 19, OUTDATED_MS = 7 * 24 * 3600 * 1000 };
+
+/* --- the property's text --- */
+
+const char *weir__ice_cursor_format(const struct ice_cursor *cursor, struct weir_arena *arena)
+{
+    struct weir_buf text = {0};
+    weir_buf_put_fmt(&text, "version=%d run=%u attempt=%u began=%" PRIu64 " epoch=%" PRId64, CURSOR_VERSION, cursor->run, cursor->attempt,
+                     cursor->began_us, cursor->epoch);
+    weir_buf_put_fmt(&text, " snapshot=%" PRId64 " sequence=%" PRId64 " published=%" PRId64 " whole=%d final=%d", cursor->snapshot_id,
+                     cursor->sequence, cursor->published_ms, cursor->is_whole, cursor->is_final);
+    for (uint32_t i = 0; i < cursor->count; i++) {
+        weir_buf_put_fmt(&text, "%s%" PRIu64, i == 0 ? " positions=" : ",", cursor->positions[i]);
+    }
+    const char *result = weir_arena_strndup(arena, text.data, text.len);
+    weir_buf_fini(&text);
+    return result;
+}
+
+/* Reads a label and a number. *at becomes NULL if they are not there. */
+static uint64_t read_number(const char **at, const char *label, uint64_t most)
+{
+    if (*at == NULL || strncmp(*at, label, strlen(label)) != 0) {
+        *at = NULL;
+        return 0;
+    }
+    const char *digits = *at + strlen(label);
+    size_t count = strspn(digits, "0123456789");
+    uint64_t number = 0;
+    for (size_t i = 0; i < count && i < DIGITS_MAX; i++) {
+        number = number * 10 + (uint64_t)(digits[i] - '0');
+    }
+    *at = count > 0 && count <= DIGITS_MAX && number <= most ? digits + count : NULL;
+    return *at != NULL ? number : 0;
+}
+
+bool weir__ice_cursor_parse(const char *text, struct weir_arena *arena, struct ice_cursor *out_cursor)
+{
+    struct ice_cursor cursor = {.count = 1};
+    const char *at = text;
+    uint64_t version = read_number(&at, "version=", UINT32_MAX);
+    cursor.run = (uint32_t)read_number(&at, " run=", UINT32_MAX);
+    cursor.attempt = (uint32_t)read_number(&at, " attempt=", UINT32_MAX);
+    cursor.began_us = read_number(&at, " began=", INT64_MAX);
+    cursor.epoch = (int64_t)read_number(&at, " epoch=", INT64_MAX);
+    cursor.snapshot_id = (int64_t)read_number(&at, " snapshot=", INT64_MAX);
+    cursor.sequence = (int64_t)read_number(&at, " sequence=", INT64_MAX);
+    cursor.published_ms = (int64_t)read_number(&at, " published=", INT64_MAX);
+    cursor.is_whole = read_number(&at, " whole=", 1) != 0;
+    cursor.is_final = read_number(&at, " final=", 1) != 0;
+    for (const char *letter = text; *letter != '\0' && cursor.count < SUBTASKS_MAX; letter++) {
+        cursor.count += *letter == ',';
+    }
+    cursor.positions = weir_arena_alloc(arena, cursor.count * sizeof(*cursor.positions));
+    for (uint32_t i = 0; i < cursor.count; i++) {
+        cursor.positions[i] = read_number(&at, i == 0 ? " positions=" : ",", INT64_MAX);
+    }
+    if (at == NULL || *at != '\0' || version != CURSOR_VERSION) {
+        return false;
+    }
+    *out_cursor = cursor;
+    return true;
+}
+
+bool weir__ice_cursor_is_outdated(struct ice_pair property, int64_t now_ms, struct weir_arena *arena)
+{
+    struct ice_cursor cursor;
+    return strncmp(property.key, ICE_CURSOR_PREFIX, strlen(ICE_CURSOR_PREFIX)) == 0 &&
+           weir__ice_cursor_parse(property.value, arena, &cursor) && cursor.is_final && cursor.published_ms < now_ms - OUTDATED_MS;
+}
+
+/* --- who may commit --- */
+
+static bool has_snapshot_of(const struct ice_table *table, const char *sink)
+{
+    for (uint32_t i = 0; i < table->nsnapshots; i++) {
+        const char *name = weir__ice_pairs_get(table->snapshots[i].summary, ICE_SUMMARY_SINK);
+        if (name != NULL && strcmp(name, sink) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A rollback takes rows back and leaves properties. Once the ancestors of the head have expired, only
+ * its sequence number can still show one. */
+static bool is_rolled_back(const struct ice_table *table, const char *branch, const struct ice_cursor *cursor)
+{
+    const struct ice_snapshot *snapshot = weir__ice_table_head(table, branch);
+    for (uint32_t i = 0; snapshot != NULL && i < table->nsnapshots; i++) {
+        if (snapshot->id == cursor->snapshot_id || snapshot->parent_id == cursor->snapshot_id) {
+            return false;
+        }
+        const struct ice_snapshot *parent = weir__ice_table_snapshot(table, snapshot->parent_id);
+        if (snapshot->sequence <= cursor->sequence) {
+            return true;
+        }
+        if (snapshot->parent_id == ICE_NO_SNAPSHOT) { /* some catalogs also erase the id of a parent that has expired */
+            const struct ice_snapshot *own = weir__ice_table_snapshot(table, cursor->snapshot_id);
+            return own != NULL && snapshot->sequence - 1 == cursor->sequence;
+        }
+        if (parent == NULL) {
+            return snapshot->sequence - 1 == cursor->sequence;
+        }
+        snapshot = parent;
+    }
+    return true;
+}
+
+/* Negative if the cursor is of an older attempt, positive if it is of a newer one. */
+static int compare_attempts(const struct ice_cursor *cursor, const struct ice_claim *claim)
+{
+    if (cursor->began_us != claim->began_us) {
+        return cursor->began_us < claim->began_us ? -1 : 1;
+    }
+    return (cursor->attempt > claim->attempt) - (cursor->attempt < claim->attempt);
+}
+
+static enum weir_rc find_standing(const struct ice_claim *claim, bool has_fenced, struct ice_verdict *verdict, struct weir_error *err)
+{
+    const struct ice_cursor *cursor = &verdict->cursor;
+    int order = compare_attempts(cursor, claim);
+    /* A run begins only after the one before it was drained, but a new leader repeats that drain. */
+    bool is_drained = claim->only_drains && cursor->run > claim->run;
+    if (is_drained || (claim->starts_over && cursor->is_final && order != 0)) {
+        verdict->standing = ICE_SPENT;
+        return WEIR_OK;
+    }
+    if (order > 0 || cursor->run > claim->run) {
+        return weir_error_set(err, WEIR_STALE, "attempt %u of the job writes the table now", cursor->attempt);
+    }
+    if ((order < 0 && has_fenced) || (cursor->run == claim->run && cursor->count != claim->parallelism)) {
+        return weir_error_set(err, WEIR_CORRUPT,
+                              "the table's property " ICE_CURSOR_PREFIX "%s was changed by somebody else, or the catalog was set back, "
+                              "so nobody knows which rows the table has. Submit the job anew",
+                              claim->sink);
+    }
+    verdict->standing = order == 0 && cursor->run == claim->run ? ICE_OWNS : ICE_MUST_FENCE;
+    return WEIR_OK;
+}
+
+enum weir_rc weir__ice_cursor_judge(const struct ice_table *table, const struct ice_claim *claim, bool has_fenced, struct weir_arena *arena,
+                                    struct ice_verdict *out_verdict, struct weir_error *err)
+{
+    const char *text = weir__ice_pairs_get(table->properties, weir_arena_fmt(arena, ICE_CURSOR_PREFIX "%s", claim->sink));
+    struct ice_verdict verdict = {.standing = ICE_MUST_FENCE, .has_cursor = text != NULL};
+    if (text == NULL && (has_fenced || has_snapshot_of(table, claim->sink))) {
+        return weir_error_set(err, WEIR_CORRUPT,
+                              "the table has lost its property " ICE_CURSOR_PREFIX "%s, which says how far this job has written it. "
+                              "Submit the job anew: a new job has a cursor of its own, but its rows come again",
+                              claim->sink);
+    }
+    if (text != NULL && !weir__ice_cursor_parse(text, arena, &verdict.cursor)) {
+        return weir_error_set(err, WEIR_CORRUPT, "the table's property " ICE_CURSOR_PREFIX "%s is no cursor of version %d: %.100s",
+                              claim->sink, CURSOR_VERSION, text);
+    }
+    if (text != NULL && find_standing(claim, has_fenced, &verdict, err) != WEIR_OK) {
+        return err->rc;
+    }
+    if (text != NULL && verdict.standing != ICE_SPENT && is_rolled_back(table, claim->branch, &verdict.cursor)) {
+        return weir_error_set(err, WEIR_CORRUPT,
+                              "the branch %s was rolled back behind this job's snapshot %" PRId64 ", so it may lack rows that the job "
+                              "has written. Make that snapshot the current one again, or submit the job anew",
+                              claim->branch, verdict.cursor.snapshot_id);
+    }
+    *out_verdict = verdict;
+    return WEIR_OK;
+}
+
+/* --- what is committed --- */
+
+static uint64_t *copy_positions(const struct ice_cursor *cursor, struct weir_arena *arena)
+{
+    size_t bytes = cursor->count * sizeof(*cursor->positions);
+    return memcpy(weir_arena_alloc(arena, bytes), cursor->positions, bytes);
+}
+
+struct ice_cursor weir__ice_cursor_fence(const struct ice_table *table, const struct ice_claim *claim, const struct ice_verdict *verdict,
+                                         struct weir_arena *arena)
+{
+    weir_assert(verdict->standing == ICE_MUST_FENCE);
+    struct ice_cursor next = verdict->has_cursor ? verdict->cursor : (struct ice_cursor){0};
+    bool is_same_run = verdict->has_cursor && verdict->cursor.run == claim->run; /* else the logs are new (SINKLOG-8) */
+    next.positions = is_same_run ? copy_positions(&next, arena) : weir_arena_zalloc(arena, claim->parallelism * sizeof(*next.positions));
+    next.count = claim->parallelism;
+    next.run = claim->run;
+    next.attempt = claim->attempt;
+    next.began_us = claim->began_us;
+    next.epoch = table->last_sequence + 1;
+    return next;
+}
+
+enum weir_rc weir__ice_cursor_advance(const struct ice_cursor *cursor, const struct ice_round *round, struct weir_arena *arena,
+                                      struct ice_cursor *out_next, struct weir_error *err)
+{
+    bool is_at_end = true;
+    const struct ice_span *misfit = NULL;
+    for (uint32_t i = 0; i < round->count; i++) {
+        const struct ice_span *span = &round->spans[i];
+        weir_assert(span->subtask < cursor->count);
+        is_at_end &= cursor->positions[span->subtask] == span->end;
+        misfit = cursor->positions[span->subtask] != span->first ? span : misfit;
+    }
+    bool is_whole = round->is_whole && round->count == cursor->count;
+    bool tells_news = (is_whole && !cursor->is_whole) || (round->is_final && !cursor->is_final);
+    if (is_at_end && (misfit != NULL || !tells_news)) {
+        return WEIR_END;
+    }
+    if (misfit != NULL) {
+        return weir_error_set(err, WEIR_CORRUPT,
+                              "the table's cursor stands at row %" PRIu64 " of subtask %u instead of %" PRIu64 ": somebody else has "
+                              "changed it, or the catalog was set back. Submit the job anew",
+                              cursor->positions[misfit->subtask], misfit->subtask, misfit->first);
+    }
+    *out_next = *cursor;
+    out_next->positions = copy_positions(cursor, arena);
+    out_next->is_whole = is_whole;
+    out_next->is_final = round->is_final;
+    for (uint32_t i = 0; i < round->count; i++) {
+        out_next->positions[round->spans[i].subtask] = round->spans[i].end;
+    }
+    return WEIR_OK;
+}
+
+enum ice_fate weir__ice_request_fate(const struct ice_request *request, const struct ice_table *table, const struct ice_claim *claim,
+                                     const struct ice_verdict *verdict)
+{
+    if (verdict->has_cursor && verdict->cursor.snapshot_id == request->snapshot_id) {
+        return ICE_MADE;
+    }
+    const struct ice_snapshot *head = weir__ice_table_head(table, claim->branch);
+    bool has_moved = (head != NULL ? head->id : ICE_NO_SNAPSHOT) != request->base_id && table->last_sequence >= request->sequence;
+    /* A cursor that a newer attempt has set would hide that the request was made. */
+    return has_moved && verdict->standing != ICE_SPENT ? ICE_LOST : ICE_PENDING;
+}

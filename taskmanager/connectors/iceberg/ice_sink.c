@@ -1,0 +1,193 @@
+#include "taskmanager/connectors/iceberg/ice_sink.h"
+
+#include "common/catalog/connector_desc.h"
+#include "taskmanager/connectors/iceberg/ice_create.h"
+#include "taskmanager/connectors/iceberg/ice_follow.h"
+#include "taskmanager/connectors/iceberg/ice_lead.h"
+#include "taskmanager/connectors/iceberg/table/iceberg_sink_table.h"
+#include "taskmanager/io/client/client_adapter.h"
+#include "taskmanager/io/client/log_sink.h"
+#include "taskmanager/io/client/parcel.h"
+
+#include <strings.h>
+
+enum { END_MS = 1000 };
+
+/* --- the drain thread --- */
+
+struct target {
+    struct weir_drain_target base;
+    struct ice_author author;
+    struct ice_lead *lead; /* NULL: the subtask follows */
+    struct ice_follower follower;
+    /* The table as the attempt has found it. Once `is_bound` is set, the task's thread reads the binding. */
+    struct ice_table *first;
+    struct ice_binding binding;
+    _Atomic bool is_bound;
+};
+
+static enum weir_rc check_key(const struct ice_table *table, const struct weir_table_spec *spec, struct weir_error *err)
+{
+    const char *upserts = weir__ice_pairs_get(table->properties, WEIR_ICEBERG_UPSERTS);
+    if (spec->nprimary_key == 0 && upserts != NULL && strcasecmp(upserts, "true") == 0) {
+        return weir_error_set(err, WEIR_INVALID,
+                              "the Iceberg table has " WEIR_ICEBERG_UPSERTS ", but without a key Weir would add "
+                              "every row; declare PRIMARY KEY (...) NOT ENFORCED");
+    }
+    return WEIR_OK;
+}
+
+/* The lead makes a table that is missing, and refuses one that does not fit before it leaves a trace. */
+static enum weir_rc meet_table(void *arg, struct weir_error *err)
+{
+    struct target *target = arg;
+    struct ice_author *author = &target->author;
+    const struct weir_table_spec *spec = author->ctx->table;
+    enum weir_rc rc = weir__ice_author_load(author, &target->first, err);
+    if (rc == WEIR_NOT_FOUND && target->lead != NULL) {
+        rc = weir__ice_create_for(author->link, author->link->name, spec, err) == WEIR_OK
+                 ? weir__ice_author_load(author, &target->first, err)
+                 : err->rc;
+    }
+    if (rc != WEIR_OK || author->ctx->drain_only) { /* an attempt that only drains may have nothing to write */
+        return rc;
+    }
+    if (check_key(target->first, spec, err) != WEIR_OK ||
+        weir__ice_bind(target->first->schema, spec->schema, ICE_WRITING, target->first->arena, &target->binding, err) != WEIR_OK) {
+        return err->rc;
+    }
+    weir__ice_warn_of_differences(author->link, target->first, spec);
+    target->is_bound = true;
+    return WEIR_OK;
+}
+
+static enum weir_rc recover(struct weir_drain_target *base, bool *out_found, uint64_t *out_cursor, struct weir_error *err)
+{
+    struct target *target = (struct target *)base;
+    *out_found = true;
+    if (target->lead == NULL && weir__ice_follower_recover(&target->follower, out_cursor, err) != WEIR_OK) {
+        return err->rc;
+    }
+    if (weir__ice_insist(&target->author, meet_table, target, err) != WEIR_OK) {
+        return err->rc;
+    }
+    return target->lead != NULL ? weir__ice_lead_recover(target->lead, out_cursor, err) : WEIR_OK;
+}
+
+static enum weir_rc publish(struct weir_drain_target *base, const struct weir_log_mark *mark, struct weir_cut_reader *reader,
+                            uint64_t *out_checkpoint, struct weir_error *err)
+{
+    struct target *target = (struct target *)base;
+    if (target->lead == NULL) {
+        return weir__ice_follower_publish(&target->follower, mark, reader, out_checkpoint, err);
+    }
+    *out_checkpoint = mark->checkpoint;
+    return weir__ice_lead_publish(target->lead, mark, reader, err);
+}
+
+static void destroy_target(struct weir_drain_target *base)
+{
+    struct target *target = (struct target *)base;
+    struct weir_client *client = target->author.client;
+    weir__ice_lead_destroy(target->lead);
+    weir__ice_table_destroy(target->first);
+    weir__ice_author_fini(&target->author);
+    weir_client_destroy(client); /* last: it keeps the table and the memory account alive */
+    weir_free(target);
+}
+
+/* --- the task's thread --- */
+
+struct encoder {
+    struct weir_log_encoder base;
+    const struct weir_conn_ctx *ctx;
+    struct target *target; /* valid as long as the log */
+};
+
+/* Of a row that is retracted only the key counts. */
+static enum weir_rc check_rows(const struct encoder *encoder, const struct weir_batch *batch, struct weir_error *err)
+{
+    const uint8_t *kinds = weir_batch_kinds(batch);
+    if (kinds == NULL) {
+        return weir__ice_binding_check_rows(&encoder->target->binding, batch, err);
+    }
+    const uint16_t *sel = weir_batch_sel(batch);
+    struct weir_buffer *chosen = weir_buffer_create(weir_batch_rows(batch) * sizeof(uint16_t), encoder->ctx->mem);
+    uint16_t *rows = (uint16_t *)(void *)chosen->data;
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < weir_batch_rows(batch); i++) {
+        uint16_t row = sel != NULL ? sel[i] : (uint16_t)i;
+        rows[count] = row;
+        count += kinds[row] == WEIR_INSERT || kinds[row] == WEIR_UPDATE_AFTER;
+    }
+    struct weir_batch *written = weir_batch_select_take(batch, chosen, count);
+    enum weir_rc rc = weir__ice_binding_check_rows(&encoder->target->binding, written, err);
+    weir_batch_unref(written);
+    return rc;
+}
+
+/* Rows that come before the catalog has answered are checked only when they are written. */
+static enum weir_rc encode(struct weir_log_encoder *base, const struct weir_batch *batch, struct weir_log_records *out,
+                           struct weir_error *err)
+{
+    const struct encoder *encoder = (const struct encoder *)base;
+    if (encoder->target->is_bound && check_rows(encoder, batch, err) != WEIR_OK) {
+        return weir_error_prefix(err, "table %s", encoder->ctx->table->name);
+    }
+    struct weir_batch *fewer = weir_parcel_drop_replaced(encoder->ctx->table, batch);
+    weir_log_records_add_rows(out, fewer != NULL ? fewer : batch);
+    weir_batch_unref(fewer);
+    return WEIR_OK;
+}
+
+/* Each checkpoint brings the age of the last commit up to date. */
+static bool barrier(struct weir_log_encoder *base, uint64_t checkpoint, struct weir_log_records *out)
+{
+    (void)checkpoint, (void)out;
+    const struct encoder *encoder = (const struct encoder *)base;
+    if (encoder->target->lead != NULL) {
+        weir__ice_lead_report(encoder->target->lead);
+    }
+    return false;
+}
+
+static void destroy_encoder(struct weir_log_encoder *base)
+{
+    weir_free(base);
+}
+
+static enum weir_rc create(const struct weir_conn_ctx *ctx, struct weir_sink **out_sink, struct weir_error *err)
+{
+    static const struct weir_drain_vtable target_vtable = {.recover = recover, .publish = publish, .destroy = destroy_target};
+    static const struct weir_log_encoder_vtable encoder_vtable = {.encode = encode, .barrier = barrier, .destroy = destroy_encoder};
+    /* What a savepoint owes is published by one subtask after the other (owed_output.h). */
+    struct ice_lead_settings settings = {.maintains = weir_connector_option_is(ctx->table, "sink.maintenance", "on"),
+                                         .is_alone = ctx->drain_only && ctx->restore_dir != NULL};
+    bool has_checkpoints = ctx->settings->checkpoint_interval_ms > 0;
+    if (has_checkpoints ? ctx->news == NULL && !settings.is_alone : ctx->parallelism > 1) { /* the planner refuses both */
+        return weir_error_set(err, WEIR_UNSUPPORTED,
+                              "table %s: the sink needs the cluster's level 8, and with several subtasks checkpoints", ctx->table->name);
+    }
+    int64_t bytes_max = 0;
+    struct weir_client *client = NULL;
+    if (weir_connector_number(ctx->table, "sink.log.bytes.max", &bytes_max, err) != WEIR_OK ||
+        weir_connector_number(ctx->table, "sink.commit-interval", &settings.interval_ms, err) != WEIR_OK ||
+        weir_client_create(ctx, &weir__ice_link_client, &client, err) != WEIR_OK) {
+        return err->rc;
+    }
+    weir_client_await_open(client);
+    struct target *target = weir_calloc(1, sizeof(*target));
+    target->base = (struct weir_drain_target){.vtable = &target_vtable,
+                                              .call_ms_max = INT64_MAX, /* the client limits each request */
+                                              .end_ms_max = END_MS,
+                                              .mark_interval_ms = settings.interval_ms};
+    weir__ice_author_init(&target->author, client);
+    target->follower.author = &target->author;
+    target->lead = ctx->subtask == 0 || settings.is_alone ? weir__ice_lead_create(&target->author, settings) : NULL;
+    struct encoder *encoder = weir_malloc(sizeof(*encoder));
+    *encoder = (struct encoder){.base.vtable = &encoder_vtable, .ctx = ctx, .target = target};
+    return weir_logged_sink_create(ctx, &encoder->base, &target->base, client, (uint64_t)bytes_max, out_sink, err);
+}
+
+/* The sink that it creates brings its own vtable. */
+const struct weir_sink_vtable weir__ice_sink = {.connector = "iceberg", .create = create};

@@ -1,0 +1,137 @@
+#include "taskmanager/connectors/iceberg/ice_upkeep.h"
+
+#include <stdlib.h>
+#include <strings.h>
+
+enum {
+    MERGED_FILES_MIN = 5,
+    REWRITTEN_FILES_MAX = 500,
+    DELETED_PERCENT = 30,
+    DELETED_ROWS_MIN = 1000,
+    SNAPSHOT_AGE_MS = 5 * 24 * 3600 * 1000, /* Iceberg's default */
+    EXPIRED_ENOUGH = 50,
+    EXPIRED_MAX = 200,
+};
+
+/* --- rewrites --- */
+
+static double deleted_share(const struct ice_candidate *file)
+{
+    return file->deleted_rows <= 0 ? 0 : file->deleted_rows >= file->rows ? 1 : (double)file->deleted_rows / (double)file->rows;
+}
+
+static double live_bytes(const struct ice_candidate *file)
+{
+    return (double)file->bytes * (1 - deleted_share(file));
+}
+
+static int compare_sizes(const void *a, const void *b)
+{
+    double left = live_bytes(a), right = live_bytes(b);
+    return (left > right) - (left < right);
+}
+
+/* (UPKEEP-1) Fewer files will do if they fill half of the target, or those of a middle size would stay. */
+static size_t count_small(const struct ice_candidate *files, size_t count, double target_bytes)
+{
+    size_t chosen = 0;
+    double sum = 0;
+    for (size_t i = 0; i < count && i < REWRITTEN_FILES_MAX && sum + live_bytes(&files[i]) <= target_bytes; i++) {
+        bool doubles = i > 0 && live_bytes(&files[i]) <= sum;
+        sum += live_bytes(&files[i]);
+        chosen = doubles && (i + 1 >= MERGED_FILES_MIN || sum >= target_bytes / 2) ? i + 1 : chosen;
+    }
+    return chosen;
+}
+
+size_t weir__ice_choose_rewrite(struct ice_candidate *files, size_t count, int64_t target_bytes)
+{
+    qsort(files, count, sizeof(*files), compare_sizes);
+    size_t chosen = count_small(files, count, (double)target_bytes);
+    double sum = 0;
+    for (size_t i = 0; i < count && chosen < REWRITTEN_FILES_MAX; i++) {
+        struct ice_candidate file = files[i];
+        bool is_worn = file.deleted_rows >= DELETED_ROWS_MIN && deleted_share(&file) * 100 >= DELETED_PERCENT; /* UPKEEP-2 */
+        if (i < chosen) {
+            sum += live_bytes(&file);
+        } else if (is_worn && (chosen == 0 || sum + live_bytes(&file) <= (double)target_bytes)) {
+            sum += live_bytes(&file);
+            files[i] = files[chosen];
+            files[chosen++] = file;
+        }
+    }
+    return chosen;
+}
+
+/* --- expiry --- */
+
+static bool is_young(const struct ice_snapshot *snapshot, int64_t now_ms, int64_t age_ms_max)
+{
+    return (double)now_ms - (double)snapshot->timestamp_ms <= (double)age_ms_max;
+}
+
+static void keep_ancestors(const struct ice_table *table, const struct ice_ref *ref, int64_t now_ms, int64_t age_ms_max, bool *is_kept)
+{
+    int64_t count_min = weir__ice_table_number(table, "history.expire.min-snapshots-to-keep", 1);
+    count_min = ref->snapshots_min > 0 ? ref->snapshots_min : count_min;
+    age_ms_max = ref->snapshot_age_ms_max > 0 ? ref->snapshot_age_ms_max : age_ms_max;
+    const struct ice_snapshot *snapshot = weir__ice_table_snapshot(table, ref->snapshot_id);
+    for (uint32_t count = 0; snapshot != NULL && count < table->nsnapshots; count++) {
+        if (count > 0 && (ref->is_tag || (count >= count_min && !is_young(snapshot, now_ms, age_ms_max)))) {
+            return;
+        }
+        is_kept[snapshot - table->snapshots] = true;
+        snapshot = weir__ice_table_snapshot(table, snapshot->parent_id);
+    }
+}
+
+static int compare_ages(const void *a, const void *b)
+{
+    const struct ice_snapshot *left = a, *right = b;
+    if (left->sequence != right->sequence) {
+        return left->sequence < right->sequence ? -1 : 1;
+    }
+    return (left->timestamp_ms > right->timestamp_ms) - (left->timestamp_ms < right->timestamp_ms);
+}
+
+uint32_t weir__ice_choose_expiry(const struct ice_table *table, int64_t now_ms, struct weir_arena *arena, const int64_t **out_ids)
+{
+    const char *collects = weir__ice_pairs_get(table->properties, "gc.enabled");
+    if (collects != NULL && strcasecmp(collects, "true") != 0) {
+        return 0;
+    }
+    int64_t age_ms_max = weir__ice_table_number(table, "history.expire.max-snapshot-age-ms", SNAPSHOT_AGE_MS);
+    bool *is_kept = weir_arena_zalloc(arena, (table->nsnapshots + 1) * sizeof(*is_kept));
+    for (uint32_t i = 0; i < table->nrefs; i++) {
+        keep_ancestors(table, &table->refs[i], now_ms, age_ms_max, is_kept);
+    }
+    struct ice_snapshot *old = weir_arena_alloc(arena, (table->nsnapshots + 1) * sizeof(*old));
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < table->nsnapshots; i++) {
+        if (!is_kept[i] && !is_young(&table->snapshots[i], now_ms, age_ms_max)) {
+            old[count++] = table->snapshots[i];
+        }
+    }
+    if (count < EXPIRED_ENOUGH && count < table->nsnapshots / 10) {
+        return 0;
+    }
+    qsort(old, count, sizeof(*old), compare_ages);
+    count = count < EXPIRED_MAX ? count : EXPIRED_MAX;
+    int64_t *ids = weir_arena_alloc(arena, (count + 1) * sizeof(*ids));
+    for (uint32_t i = 0; i < count; i++) {
+        ids[i] = old[i].id;
+    }
+    *out_ids = ids;
+    return count;
+}
+
+bool weir__ice_guards_files(const struct ice_table *table, const struct ice_snapshot *snapshot, int64_t expired_sequence)
+{
+    bool is_named = false; /* somebody may have added an old file to it again */
+    for (uint32_t i = 0; i < table->nrefs; i++) {
+        is_named |= table->refs[i].snapshot_id == snapshot->id;
+    }
+    bool is_cherry_picked = weir__ice_pairs_get(snapshot->summary, "source-snapshot-id") != NULL;
+    return is_named || is_cherry_picked || snapshot->sequence <= expired_sequence ||
+           weir__ice_table_snapshot(table, snapshot->parent_id) == NULL;
+}

@@ -1,0 +1,386 @@
+"""The sink "iceberg" with the catalog in a folder: kills, rescaling, deletes, maintenance and batch jobs.
+
+test_iceberg_sink_rest.py has the REST catalog, S3, other writers and the readers of other projects."""
+
+import json
+import pathlib
+import random
+import shutil
+import unittest
+from collections.abc import Callable
+from typing import Any
+
+import duck
+import iceberg_files
+import kit
+from change_log import ChangeLog
+from cluster import Cluster
+from iceberg_files import Version
+from servers import soak_only
+
+COLUMNS = {"k": "BIGINT", "region": "STRING", "v": "BIGINT"}
+PAIRS = {"k": "BIGINT", "v": "BIGINT"}
+REGIONS = ("north", "south", "a/b=c", None)
+SHORT_HISTORY = {"history.expire.max-snapshot-age-ms": 1, "history.expire.min-snapshots-to-keep": 3}
+Row = tuple[Any, ...]
+
+
+class Writing(kit.Jobs, unittest.TestCase):
+    """A job copies a log of changes, which the test makes, into the table `outside`."""
+
+    cluster: Cluster
+    job: str
+
+    def setUp(self) -> None:
+        duck.connection()
+        self.random = random.Random(7)
+        self.truth: dict[int, Row] = {}
+        self.name = f"t{next(kit.SERIAL)}"
+
+    def catalog(self) -> dict[str, object]:
+        return {"catalog-type": "hadoop", "warehouse": self.cluster.folder / "lake"}
+
+    def folder(self) -> pathlib.Path:
+        return pathlib.Path(self.cluster.folder / "lake" / "db" / self.name)
+
+    def version(self) -> Version:
+        return Version(iceberg_files.newest_in(self.folder()) or {})
+
+    def declare(self, columns: dict[str, str], key: str | None = None, more: dict[str, Any] | None = None) -> str:
+        options = {"connector": "iceberg", "catalog-database": "db", "catalog-table": self.name, "sink.commit-interval": "0 s"}
+        return str(kit.create_table("outside", columns, {**options, **self.catalog(), **(more or {})}, key))
+
+    def look(self, read: Callable[[Version], Any]) -> Any:
+        """Reads again if the sink has expired the snapshot meanwhile."""
+        while True:
+            version = self.version()
+            try:
+                return read(version)
+            except Exception:
+                if self.version().metadata == version.metadata:
+                    raise
+
+    def rows(self, columns: str = "k, region, v", ref: str = "main") -> list[Row]:
+        return sorted(self.look(lambda version: version.select(columns, version.at(ref))), key=lambda row: row[0])
+
+    def follow(self, more: dict[str, Any] | None = None, settings: dict[str, Any] | None = None) -> None:
+        self.log = ChangeLog(self.cluster.folder / "changes.log", COLUMNS, "k")
+        self.submit([self.log.table("changes"), self.declare(COLUMNS, "k", more), "INSERT INTO outside SELECT * FROM changes;"], settings)
+
+    def change(self, count: int = 300, keys: int = 500) -> None:
+        """Inserts, updates and deletes; an update mostly moves its row to another partition."""
+        changes = []
+        for _ in range(count):
+            k = self.random.randrange(keys)
+            before = self.truth.pop(k, None)
+            if before is None or self.random.random() < 0.8:
+                self.truth[k] = (k, self.random.choice(REGIONS), self.random.randrange(10**9))
+            old, new = (dict(zip(COLUMNS, row, strict=True)) if row else None for row in (before, self.truth.get(k)))
+            changes.append((old, new))
+        self.log.append(changes)
+
+    def await_truth(self) -> None:
+        def is_true() -> bool:
+            if self.cluster.get(f"/jobs/{self.job}/status")["status"] == "FAILED":
+                self.fail(self.status())
+            return self.rows() == sorted(self.truth.values())
+
+        self.until(is_true, "the table has the rows of the log")
+
+    def await_death(self, taskmanager: Any) -> None:
+        taskmanager.killed = True
+        self.until(lambda: not taskmanager.alive(), "the TaskManager dies at its failpoint")
+
+    def await_failure(self, pattern: str) -> None:
+        self.assertEqual(self.cluster.wait_state(self.job, "FAILED", deadline_s=kit.PATIENCE_S), "FAILED")
+        self.assertRegex(self.status(), pattern)
+
+    def await_tidy(self) -> None:
+        self.until(lambda: self.look(Version.strays) == ([], []), "the folder has exactly the files that the snapshots need")
+
+    def count_up(self, more: dict[str, Any] | None = None, settings: dict[str, Any] | None = None, rate: int = 2000) -> None:
+        """Appends the rows (n, 3n) for ever."""
+        self.submit([kit.NUMBERS.format(rate=rate), self.declare(PAIRS, None, more), "INSERT INTO outside SELECT n, 3 * n FROM numbers;"], settings)
+
+    def counts(self) -> tuple[int, int, int]:
+        """Rows, different keys, and the first key that is missing."""
+        keys = [row[0] for row in self.rows("k")]
+        return len(keys), len(set(keys)), min(set(range(len(keys) + 1)) - set(keys))
+
+    def advance(self) -> None:
+        goal = max((row[0] for row in self.rows("k")), default=0) + 100
+        self.until(lambda: self.counts()[2] > goal, f"all rows up to {goal} are published")
+
+    def assert_no_repeats(self) -> None:
+        rows, keys, _ = self.counts()
+        self.assertEqual(rows, keys)
+
+    def batch(self, *statements: str) -> Any:
+        script = self.cluster.write(f"batch-{next(kit.SERIAL)}.sql", "\n".join(["SET 'execution.runtime-mode' = 'batch';", *statements]))
+        return self.cluster.weir("run", str(script), timeout_s=kit.PATIENCE_S)
+
+    def run_batch(self, *statements: str) -> None:
+        result = self.batch(*statements)
+        self.assertEqual(result.returncode, 0, result.stdout + result.stderr)
+
+
+class Stories(Writing):
+    def test_upserts_survive_a_kill_and_another_parallelism(self) -> None:
+        taskmanager = self.start(slots=3)
+        self.follow({"partitioning": "region", **SHORT_HISTORY}, {"parallelism.default": 2})
+        for step in range(4):
+            self.change()
+            self.await_truth()
+            self.change()
+            if step == 1:
+                taskmanager.kill()
+                taskmanager = self.add_taskmanager(slots=3)
+            if step == 2:
+                self.assertEqual(self.cluster.weir("rescale", self.job, "-p", "3", timeout_s=kit.PATIENCE_S).returncode, 0)
+        self.await_truth()
+        self.assertEqual(self.rows(ref="whole"), sorted(self.truth.values()))
+        self.until(lambda: "s ago; " in self.status(), "the status has the last commit")
+        self.assertRegex(self.status(), r"outside .*committed \d+ s ago; \d+ files, \d+% of their rows deleted")
+        self.stop_job()
+        self.assertEqual(self.rows(), sorted(self.truth.values()))
+        self.assertEqual(self.version().strays()[1], [])
+
+    def test_batch_jobs_append_overwrite_and_upsert(self) -> None:
+        self.start()
+        table = self.declare(COLUMNS).replace(") WITH", ") PARTITIONED BY (region) WITH")
+        self.run_batch(table, "INSERT INTO outside VALUES (1, 'north', 10), (2, 'south', 20), (2, 'south', 21), (3, NULL, 30);")
+        self.run_batch(table, "INSERT OVERWRITE outside VALUES (4, 'north', 40);")
+        self.assertEqual(sorted(self.rows(), key=str), [(2, "south", 20), (2, "south", 21), (3, None, 30), (4, "north", 40)])
+        self.run_batch(self.declare(COLUMNS, "k"), "INSERT INTO outside VALUES (2, 'west', 1), (2, 'east', 22);")
+        self.assertEqual(self.rows(), [(2, "east", 22), (3, None, 30), (4, "north", 40)])
+        self.assertEqual(self.version().strays(), ([], []))
+
+    def test_what_cannot_be_written_is_refused(self) -> None:
+        self.start()
+        endless = [kit.create_table("noise", PAIRS, {"connector": "datagen"}), self.declare(PAIRS), "INSERT INTO outside SELECT * FROM noise;"]
+        self.assertIn("only at checkpoints", self.weir_run(endless, {"execution.checkpointing.interval": "0 s"}, ["-d"]).stderr)
+        one = "INSERT INTO outside VALUES (1, 1);"
+        self.run_batch(self.declare({"k": "BIGINT NOT NULL", "v": "BIGINT"}), one)
+        for statements, pattern in (((self.declare(PAIRS), "INSERT INTO outside VALUES (NULL, 1);"), 'column "k".*NULL'),
+                                    ((self.declare({"k": "BIGINT", "w": "BIGINT"}), one), 'column "w": the Iceberg table lacks it'),
+                                    ((self.declare({"k": "DOUBLE", "v": "BIGINT"}, "k"), one), "not allow in a PRIMARY KEY"),
+                                    ((self.declare(PAIRS, None, {"write.upsert.enabled": "true"}), one), "needs a key")):
+            result = self.batch(*statements)
+            self.assertRegex(result.stdout + result.stderr, pattern)
+            self.assertNotEqual(result.returncode, 0)
+        self.assertEqual(self.rows("k, v"), [(1, 1)])
+
+
+@soak_only
+class Crashes(Writing):
+    def dies_at(self, point: str, switch: str | None = None) -> None:
+        doomed = self.start(failpoint=point, switch=switch)
+        self.count_up({"partitioning": "bucket(2, k)"}, {"parallelism.default": 2})
+        self.await_death(doomed)
+        self.add_taskmanager(switch=switch)
+        self.advance()
+
+    def test_appends_are_exact_and_leave_no_orphan_wherever_the_sink_dies(self) -> None:
+        for point in ("iceberg.after_fence:1", "sink.before_mark:4", "iceberg.before_receipt:3", "writer.before_send:3", "writer.after_answer:3",
+                      "iceberg.before_rewrite:1"):
+            with self.subTest(point):
+                self.dies_at(point)
+                self.await_tidy()
+                self.cancel()
+                self.assert_no_repeats()
+                self.doCleanups()
+
+    def test_without_the_cursor_rows_come_twice(self) -> None:
+        """The checkpoint of the commit does not know of it yet, and no later one completes."""
+        for switch in (None, "iceberg.no_cursor"):
+            doomed = self.start(failpoint="writer.after_answer:1", switch=switch)
+            self.count_up(settings={"execution.checkpointing.interval": "1 h"})
+            self.until(lambda: self.cluster.get(f"/jobs/{self.job}")["vertices"][0]["metrics"]["write-records"] > 0, "rows have come")
+            self.cluster.weir("savepoint", self.job, str(self.cluster.folder / "saved"))
+            self.await_death(doomed)
+            self.add_taskmanager(switch=switch)
+            self.until(lambda: len(self.version().of_action("fence")) == 2, "the next attempt has fenced")
+            self.cancel()
+            rows, keys, _ = self.counts()
+            self.assertGreater(keys, 0)
+            self.assertEqual(rows, 2 * keys if switch else keys)
+            self.doCleanups()
+
+    def test_only_the_fence_stops_a_replaced_attempt(self) -> None:
+        """Its request comes after the fence, and before its successor commits any row."""
+        for switch in (None, "iceberg.no_fence"):
+            self.start(["heartbeat.timeout=5 s", "cluster.fencing.timeout=1 h"]).stop()
+            go, never = self.cluster.folder / "go", self.cluster.folder / "never"
+            old = self.add_taskmanager(f"writer.before_send:2:until:{go}", switch)
+            self.count_up()
+            self.until(lambda old=old: "failpoint_stalls" in old.log_path.read_text(), "a request is held back")  # type: ignore[misc]
+            old.freeze()
+            new = self.add_taskmanager(f"iceberg.after_fence:1:until:{never}", switch)
+            self.until(lambda new=new: "failpoint_stalls" in new.log_path.read_text(), "the successor has fenced")  # type: ignore[misc]
+            before = len(self.version().of_action("rows"))
+            self.cluster.jobmanager.kill()  # nobody tells the old attempt that it is over
+            go.touch()
+            old.thaw()
+            self.until(lambda old=old: "reached name=writer.after_answer" in old.log_path.read_text(), "it is answered")  # type: ignore[misc]
+            self.assertEqual(len(self.version().of_action("rows")) > before, switch is not None)
+            old.kill()
+            new.kill()
+            self.doCleanups()
+
+    def test_a_batch_job_that_restarts_after_its_commit_does_not_repeat_it(self) -> None:
+        doomed = self.start(failpoint="writer.after_answer:1")
+        self.submit([self.declare(PAIRS), "INSERT INTO outside VALUES (1, 1), (2, 2);"], {"execution.runtime-mode": "batch"})
+        self.await_death(doomed)
+        self.add_taskmanager()
+        self.assertEqual(self.cluster.wait_state(self.job, "FINISHED", "FAILED", deadline_s=kit.PATIENCE_S), "FINISHED")
+        self.assertEqual(self.rows("k, v"), [(1, 1), (2, 2)])
+
+    def test_a_new_job_publishes_what_the_checkpoint_of_a_lost_cluster_owes(self) -> None:
+        worker = self.start()
+        lost, catalog, folder = self.cluster, self.catalog(), self.folder()
+        self.count_up({"sink.commit-interval": "1 h"}, {"parallelism.default": 2})
+        self.until(lambda: self.version().of_action("rows"), "the first checkpoint is published")
+        for _ in range(3):
+            self.await_checkpoint()
+        lost.jobmanager.kill()
+        worker.kill()
+        published = self.counts()[0]
+        newest = max(lost.folder.glob(f"checkpoints/{self.job}/chk-*/_metadata"), key=lambda path: int(path.parent.name[4:])).parent
+        self.catalog, self.folder = lambda: catalog, lambda: folder  # type: ignore[method-assign]
+        doomed = self.start(failpoint="savepoint.published_owed:1")
+        savepoint = self.cluster.weir("savepoint", "--from", str(newest)).stdout.strip()
+        self.count_up(settings={"execution.state-recovery.path": savepoint})
+        self.await_death(doomed)
+        self.assertGreater(self.counts()[0], published)
+        self.add_taskmanager()
+        self.advance()
+        self.cancel()
+        self.assert_no_repeats()
+
+
+@soak_only
+class Snapshots(Writing):
+    def test_no_whole_snapshot_has_half_a_transfer(self) -> None:
+        """The two accounts of a transfer mostly belong to different subtasks."""
+        taskmanager = self.start(kit.ADAPTIVE, slots=3)
+        transfers = ("SELECT account, SUM(amount) FROM numbers CROSS JOIN UNNEST(ARRAY[ROW(n % 97, n), ROW((7 * n + 1) % 97, -n)]) "
+                     "AS legs (account, amount) GROUP BY account")
+        self.submit([kit.NUMBERS.format(rate=3000), self.declare(PAIRS, "k"), f"INSERT INTO outside {transfers};"], {"parallelism.default": 3})
+        for slots in (2, 3, 1):
+            goal = len(self.version().of_action("rows")) + 5
+            self.until(lambda goal=goal: len(self.version().of_action("rows")) >= goal, "five more commits")  # type: ignore[misc]
+            taskmanager.kill()
+            taskmanager = self.add_taskmanager(slots=slots)
+        self.await_checkpoint()
+        self.cancel()
+        version = self.version()
+        whole = [snapshot for snapshot in version.of_action("rows") if snapshot["summary"]["weir.whole"] == "true"]
+        self.assertGreaterEqual(len(whole), 10)
+        for snapshot in whole + version.of_action("rewrite"):
+            self.assertIn(version.select("SUM(v), COUNT(*) - COUNT(DISTINCT k)", snapshot), ([(0, 0)], []))
+        self.assertEqual(version.at("whole"), whole[-1])
+
+    def test_rows_wait_for_the_interval_and_a_stop_publishes_them(self) -> None:
+        self.start()
+        self.count_up({"sink.commit-interval": "1 h"}, {"parallelism.default": 2})
+        self.until(lambda: self.version().of_action("rows"), "the first checkpoint is published")
+        for _ in range(5):
+            self.await_checkpoint()
+        self.assertEqual(len(self.version().of_action("rows")), 1)
+        savepoint = self.stop_job()
+        self.assertEqual(len(self.version().of_action("rows")), 2)
+        self.count_up(settings={"execution.state-recovery.path": savepoint})
+        self.advance()
+        self.cancel()
+        self.assert_no_repeats()
+
+    def test_a_log_that_is_half_full_commits_early(self) -> None:
+        self.start()
+        self.count_up({"sink.commit-interval": "1 h", "sink.log.bytes.max": "1 mb"}, rate=100_000)
+        self.until(lambda: len(self.version().of_action("rows")) >= 4, "the log has asked for marks")
+        self.cancel()
+        self.assertEqual(len(set(self.counts())), 1)
+
+    def test_another_branch_leaves_the_main_one_alone(self) -> None:
+        self.start()
+        self.run_batch(self.declare(PAIRS, "k"), "INSERT INTO outside VALUES (1, 1), (2, 2);")
+        self.run_batch(self.declare(PAIRS, "k", {"branch": "draft"}), "INSERT INTO outside VALUES (2, 20), (3, 30);")
+        self.assertEqual((self.rows("k, v"), self.rows("k, v", "draft")), ([(1, 1), (2, 2)], [(1, 1), (2, 20), (3, 30)]))
+        self.run_batch(self.declare(PAIRS), "INSERT OVERWRITE outside SELECT * FROM (VALUES (1, 1)) WHERE FALSE;")
+        self.assertEqual(self.rows("k, v"), [])
+
+    def edit_metadata(self, edit: Callable[[Version], None]) -> None:
+        """Commits as another engine would. The sink must be idle."""
+        version = self.version()
+        edit(version)
+        number = max(int(path.name[1:].split(".")[0]) for path in self.folder().glob("metadata/v*.metadata.json"))
+        draft = self.cluster.write("draft", json.dumps(version.metadata))
+        (self.folder() / "metadata" / f"v{number + 1}.metadata.json").hardlink_to(draft)
+
+    def test_a_table_that_loses_rows_or_the_cursor_ends_the_job(self) -> None:
+        def roll_back(version: Version) -> None:
+            version.metadata["current-snapshot-id"] = version.metadata["refs"]["main"]["snapshot-id"] = version.snapshots[0]["snapshot-id"]
+
+        for harm, pattern in ((lambda: self.edit_metadata(roll_back), "was rolled back behind this job's snapshot"),
+                              (lambda: self.edit_metadata(lambda version: version.metadata["properties"].clear()), "has lost its property"),
+                              (self.make_anew, "dropped and created anew")):
+            self.start()
+            self.truth.clear()
+            self.follow({"sink.maintenance": "off"})
+            self.change()
+            self.await_truth()
+            harm()
+            self.await_failure(pattern)
+            self.doCleanups()
+
+    def make_anew(self) -> None:
+        shutil.rmtree(self.folder())
+        self.run_batch(self.declare(COLUMNS, "k"), "INSERT INTO outside VALUES (1, 'north', 1);")
+
+
+@soak_only
+class Maintenance(Writing):
+    def test_files_manifests_and_snapshots_stay_level(self) -> None:
+        self.start()
+        self.follow(SHORT_HISTORY, {"parallelism.default": 2, "execution.checkpointing.interval": "50 ms"})
+        for step in range(60):
+            self.change(20_000 if step == 0 else 400, keys=20_000)
+            self.await_truth()
+            files, manifests, snapshots = self.look(lambda at: (at.files(at.at()), at.manifests(at.at()), at.snapshots))
+            self.assertLessEqual(len(files), 30)
+            self.assertLessEqual(len(manifests), 22)
+            self.assertLessEqual(len(snapshots), 10)
+            self.assertLess(sum(file["record_count"] for file in files), 2.2 * len(self.truth))
+        self.await_tidy()
+
+    def test_without_maintenance_nothing_is_rewritten_or_expired(self) -> None:
+        self.start()
+        self.follow({"sink.maintenance": "off", **SHORT_HISTORY})
+        for _ in range(12):
+            self.change(50)
+            self.await_truth()
+        self.assertEqual(self.version().of_action("rewrite"), [])
+        self.assertGreater(len(self.version().snapshots), 12)
+
+    def test_a_rewrite_keeps_the_columns_that_the_job_does_not_know(self) -> None:
+        self.start()
+        wide = {**PAIRS, "note": "ARRAY<STRING>", "at": "TIMESTAMP(6)"}
+        self.run_batch(self.declare(wide), "INSERT INTO outside VALUES (-1, 0, ARRAY['kept'], TIMESTAMP '2026-01-02 03:04:05.678901');")
+        self.count_up(rate=50)
+        first = self.until(lambda: self.version().of_action("rows"), "the first job's commit")[0]
+        path = self.version().files(first)[0]["file_path"]
+        self.until(lambda: path not in [file["file_path"] for file in self.look(lambda at: at.files(at.at()))], "its file is rewritten")
+        self.assertEqual(self.rows('k, note, "at"::VARCHAR')[0], (-1, ["kept"], "2026-01-02 03:04:05.678901"))
+
+    def test_a_table_ten_times_the_memory_is_updated_after_a_restart(self) -> None:
+        """The rows have 760 MB, and their keys 160 MB. The second job builds its index from the files."""
+        taskmanager = self.start(["taskmanager.memory.size=64 mb"])
+        count = 4_000_000
+        numbers = ("CREATE TABLE numbers (n BIGINT) WITH ('connector' = 'datagen', 'rows-per-second' = '0', 'fields.n.kind' = 'sequence', "
+                   f"'fields.n.start' = '1', 'fields.n.end' = '{count}');")
+        table = self.declare({"k": "STRING", "v": "BIGINT", "filler": "STRING"}, "k")
+        key = "MD5(CAST(n AS STRING))"
+        self.run_batch(numbers, table, f"INSERT INTO outside SELECT {key}, 1, REPEAT('x', 150) FROM numbers;")
+        self.run_batch(numbers, table, f"INSERT INTO outside SELECT {key}, 2, '' FROM numbers WHERE n % 10 = 0;")
+        self.assertEqual(self.rows("COUNT(*), SUM(v)"), [(count, count + count // 10)])
+        self.assertLess(taskmanager.memory_mb("VmHWM"), 64 + 64)

@@ -1,0 +1,350 @@
+"""Reads Iceberg tables that its Java library and PyIceberg have written, and compares them with a model of their rows."""
+
+import collections
+import datetime
+import decimal
+import json
+import random
+import shutil
+import unittest
+from collections.abc import Mapping, Sequence
+from typing import Any
+
+import duck
+import kit
+import kit_source
+import kit_values
+import lake
+from lake import Row
+from servers import soak_only
+
+KINDS = {"BOOLEAN": "boolean", "TINYINT": "int", "SMALLINT": "int", "INT": "int", "BIGINT": "long", "FLOAT": "float", "DOUBLE": "double",
+         "DECIMAL(38, 10)": "decimal(38, 10)", "STRING": "string", "BYTES": "binary", "DATE": "date", "TIME": "time",
+         "TIMESTAMP(3)": "timestamp", "TIMESTAMP_LTZ(3)": "timestamptz"}
+PAIRS = {"k": "long", "v": "long"}
+FOLLOW = {"streaming": "true", "monitor-interval": "20 ms"}
+
+
+def pairs(keys: Any, value: int = 0) -> list[Row]:
+    return [{"k": k, "v": k + value} for k in keys]
+
+
+def without(model: Mapping[int, int], keys: Any) -> dict[int, int]:
+    gone = set(keys)
+    return {k: v for k, v in model.items() if k not in gone}
+
+
+@soak_only
+class KitStream(kit.Described, kit_source.Stream, unittest.TestCase):
+    server_name = "iceberg-rest"
+    repeats = False
+
+    def table(self, target: kit.Target) -> lake.Table:
+        return lake.Table(f"http://{self.server.address}", f"kit.{target.name}")
+
+    def options(self, target: kit.Target) -> dict[str, Any]:
+        return {**self.table(target).options(), **FOLLOW}
+
+    def create(self, target: kit.Target) -> None:
+        self.table(target).create({name: KINDS[kind] for name, kind in target.columns.items()})
+
+    def write(self, target: kit.Target, rows: Sequence[Row]) -> None:
+        self.table(target).change(rows)
+
+    def wrong_options(self, target: kit.Target) -> list[tuple[dict[str, str], str]]:
+        return [({"catalog-table": "other"}, "kit.other: HTTP status 404"), ({"branch": "twig"}, 'no branch "twig"'),
+                ({"uri": f"http://{self.server.address}/v1"}, "HTTP status 400|ends before /v1"), ({"start-snapshot-id": "7"}, "no snapshot 7")]
+
+    def secret_options(self, target: kit.Target) -> dict[str, str]:
+        return {"token": kit.SECRET, "catalog-table": "other"}
+
+
+class Reading(kit.Jobs):
+    """A cluster, and a catalog in its folder."""
+
+    def setUp(self) -> None:
+        duck.connection()
+        self.taskmanager = self.start()
+        self.table = lake.Table(self.cluster.folder / "lake", "shop.t")
+
+    def declared(self, more: Mapping[str, object] | None = None, columns: str = "", table: lake.Table | None = None) -> str:
+        """Without columns, the table gets those of Iceberg."""
+        return str(kit.create_table("t", {}, {**(table or self.table).options(), **(more or {})})).replace("()", columns and f"({columns})", 1)
+
+    def select(self, query: str, more: Mapping[str, object] | None = None, columns: str = "", table: lake.Table | None = None) -> list[Row]:
+        text = f"SET 'table.local-time-zone' = 'UTC'; SET 'parallelism.default' = '2'; {self.declared(more, columns, table)} {query}"
+        status, answer = self.cluster.http("POST", "/sql", json.dumps({"text": text}).encode(), "application/json")
+        self.assertEqual(status, 200, answer)
+        result, rows = json.loads(answer)["results"][-1], []
+
+        def has_ended() -> bool:
+            page = kit_values.json_row(self.cluster.http("GET", f"/sql/results/{result['resultId']}?from={len(rows)}")[1])
+            rows.extend(page["rows"])
+            self.assertIsNone(page["failure"])
+            return bool(page["state"] == "FINISHED")
+
+        if result["kind"] != "SELECT":
+            return list(result["rows"])
+        self.until(has_ended, "the query ends")
+        return lake.in_order({name: value for name, value in row.items() if name != "op"} for row in rows)
+
+    def everything(self, more: Mapping[str, object] | None = None, columns: str = "") -> list[Row]:
+        return self.select("SELECT * FROM t", more, columns)
+
+    def refused(self, pattern: str, more: Mapping[str, object] | None = None, columns: str = "k BIGINT, v BIGINT") -> None:
+        self.fails([self.declared(more, columns), "CREATE TABLE nowhere (k BIGINT, v BIGINT) WITH ('connector' = 'blackhole');",
+                    "INSERT INTO nowhere SELECT k, v FROM t;"], pattern)
+
+
+@soak_only
+class Snapshots(Reading, unittest.TestCase):
+    def test_nested_values_and_types_that_sql_lacks(self) -> None:
+        columns = {"k": "long", "id": "uuid", "code": "fixed[3]", "price": "decimal(20, 2)", "lists": [["int"]],
+                   "tags": ("string", {"x": "long", "y": ["string"]}), "r": {"a": "boolean", "b": {"c": "string"}}}
+        rows = [{"k": 1, "id": "f79c3e09-677c-4bbd-a479-3f349cb785e7", "code": b"abc", "price": decimal.Decimal("-123456789012345678.91"),
+                 "lists": [[1, None], None, []], "tags": {"a": {"x": 1, "y": ["p", ""]}, "b": None}, "r": {"a": True, "b": {"c": None}}},
+                {"k": 2, "id": None, "code": None, "price": None, "lists": [], "tags": {}, "r": {"a": None, "b": None}},
+                {**dict.fromkeys(columns), "k": 3}]
+        self.table.create(columns, "k", ["identity id", "identity price"]).change(rows)
+        self.assertEqual(self.everything(), [{**rows[0], "code": "YWJj"}, *rows[1:]])
+        self.assertEqual(self.select("SELECT k, r.b.c AS c FROM t WHERE k < 3"), [{"k": 1, "c": None}, {"k": 2, "c": None}])
+        described = self.select("DESCRIBE t")
+        self.assertEqual([(row["type"], row["key"]) for row in described[:4]], [("BIGINT", "PRI(k)"), ("STRING", None), ("BYTES", None), ("DECIMAL(20, 2)", None)])
+
+    def test_each_kind_of_delete_in_each_snapshot(self) -> None:
+        """The first deletes are many, so that a vector has runs, bits and arrays."""
+        for version, how in ((2, "merged"), (2, "added"), (2, "equality"), (3, "merged")):
+            with self.subTest(version=version, how=how):
+                chance, model, states = random.Random(version), {}, {}
+                self.table = lake.Table(self.table.catalog, f"shop.{how}{version}")
+                self.table.create(PAIRS, properties={"format-version": version, "write.parquet.row-group-size-bytes": 200000})
+                changes: list[tuple[Any, Any]] = [(range(140000), ()), ((), [*range(100, 30000), *range(66000, 90000, 2), 135000])]
+                changes += [(chance.sample(range(200), 30), chance.sample(range(200), 30)) for _ in range(3)]
+                for number, (written, deleted) in enumerate(changes):
+                    if number == 3:
+                        self.table.java("partition", name="v")
+                    rows = [{"k": k, "v": number * (k % 3)} for k in written]
+                    snapshot = self.table.change(rows, [*deleted, *written] if number else (), how)
+                    model = without(model, deleted)
+                    model.update((row["k"], row["v"]) for row in rows)
+                    states[snapshot] = [{"n": len(model), "ks": sum(model), "vs": sum(k * v for k, v in model.items())}]
+                for snapshot, state in states.items():
+                    query = "SET 'execution.runtime-mode' = 'batch'; SELECT COUNT(*) AS n, SUM(k) AS ks, SUM(k * v) AS vs FROM t"
+                    self.assertEqual(self.select(query, {"snapshot-id": snapshot}), state)
+                self.assertEqual(self.select("SET 'execution.runtime-mode' = 'batch'; SELECT COUNT(*) AS n FROM t"), [{"n": len(model)}])
+
+    def test_times_tags_and_branches(self) -> None:
+        self.table.create(PAIRS, properties={"format-version": 1})
+        self.assertEqual(self.everything(), [])
+        self.table.change(pairs([1]))
+        self.table.java("tag", name="first")
+        self.table.java("branch", name="twig")
+        self.table.change(pairs([2]))
+        self.table.change(pairs([3]), branch="twig")
+        self.table.java("rename", name="v", to="w")
+        first_ms = self.table.metadata()["snapshot-log"][0]["timestamp-ms"]
+        self.assertEqual(self.everything(), [{"k": 1, "w": 1}, {"k": 2, "w": 2}])
+        self.assertEqual(self.everything({"branch": "twig"}), [{"k": 1, "w": 1}, {"k": 3, "w": 3}])
+        self.assertEqual(self.everything({"tag": "first"}), pairs([1]))
+        self.assertEqual(self.everything({"as-of-timestamp": first_ms}), pairs([1]))
+        self.refused("had no snapshot at that time", {"as-of-timestamp": first_ms - 1})
+        self.refused('column "v": the Iceberg table lacks it, and has: k, w')
+        self.refused('column "v": it is declared as DOUBLE, but the Iceberg table has long', {"tag": "first"}, "k BIGINT, v DOUBLE")
+
+    def test_columns_go_by_their_ids(self) -> None:
+        self.table.create({"k": "int", "a": "string", "b": "string", "f": "float", "r": {"old": ["int"]}}, None, ["bucket[2] k"], {"format-version": 3})
+        self.table.change([{"k": 1, "a": "was a", "b": "was b", "f": 0.5, "r": {"old": [1, 2]}}, {"k": 2, "r": None}, {"k": 4, "r": {"old": None}}])
+        self.table.java("drop", name="b")
+        self.table.java("rename", name="a", to="b")
+        self.table.java("add", name="a", to="string")
+        self.table.java("add", name="seven", to="decimal(5, 2)", default="7.00")
+        self.table.java("add", name="new", parent="r", to="string", default="x")
+        self.table.java("drop", name="r.old")
+        self.table.java("widen", name="k", to="long")
+        self.table.java("widen", name="f", to="double")
+        self.table.change([{"k": 1 << 40, "a": "is a", "f": 0.1, "r": {"new": None}}])
+        empty = {"b": None, "f": None, "a": None, "seven": 7}
+        rows = [{"k": 1, **empty, "b": "was a", "f": 0.5, "r": {"new": "x"}}, {"k": 2, **empty, "r": None}, {"k": 4, **empty, "r": {"new": "x"}},
+                {"k": 1 << 40, **empty, "f": decimal.Decimal("0.1"), "r": {"new": None}, "a": "is a", "seven": None}]
+        self.assertEqual(self.everything(), rows)
+        self.assertEqual(self.select("SELECT k FROM t WHERE k = 1 AND seven = 7"), [{"k": 1}])
+        self.refused('the value of "k" .INT. is out of', columns="k INT, v AS 0")
+        self.assertEqual(self.everything({"on-error": "skip"}, "k INT"), [{"k": 1}, {"k": 2}, {"k": 4}])
+
+    def test_imported_files_have_no_ids_and_lack_their_partition(self) -> None:
+        self.table.create({**PAIRS, "day": "date"}, partitions=["identity day"])
+        path = self.cluster.folder / "old.parquet"
+        duck.write(path, "SELECT 10 * n AS value, n AS k FROM range(2) t(n)")
+        self.table.java("import", name=path, to="day=2026-11-21", count=2)
+        self.refused("old.parquet: the file's columns have no ids")
+        self.table.java("set", name="schema.name-mapping.default", to=json.dumps([{"field-id": 1, "names": ["k"]}, {"field-id": 2, "names": ["v", "value"]}]))
+        self.assertEqual(self.everything(), [{"k": k, "v": 10 * k, "day": "2026-11-21"} for k in range(2)])
+
+    def test_pruning_changes_no_result_and_leaves_files_unread(self) -> None:
+        start = datetime.datetime.fromisoformat("1969-11-30 22:00:00")
+        rows = [{"k": k - 20, "at": None if k % 11 == 0 else start + datetime.timedelta(hours=37 * k), "s": f"{k % 7}é{'x' * 20}{k}"} for k in range(60)]
+        conditions = {"k = -3": lambda row: row["k"] == -3, "k BETWEEN 10 AND 12": lambda row: 10 <= row["k"] <= 12,
+                      "`at` IS NULL": lambda row: row["at"] is None,
+                      "`at` >= TIMESTAMP '1970-02-01 00:00:00'": lambda row: row["at"] and row["at"].month == 2,
+                      "`at` < TIMESTAMP '1969-12-05 00:00:00'": lambda row: row["at"] and row["at"] < start + datetime.timedelta(hours=98),
+                      f"s = '{rows[9]['s']}'": lambda row: row is rows[9], "s > '5z'": lambda row: row["s"] > "5z"}
+        for number, partitions in enumerate((["bucket[4] k", "month at"], ["truncate[10] k", "year at", "truncate[2] s"], ["hour at"], [])):
+            self.table = lake.Table(self.table.catalog, f"shop.p{number}")
+            properties = {"write.metadata.metrics.default": "none"} if partitions else {}
+            self.table.create({"k": "int", "at": "timestamp", "s": "string"}, None, partitions, properties)
+            for first in range(0, len(rows), 20):
+                self.table.change(rows[first:first + 20])
+            for condition, holds in conditions.items():
+                with self.subTest(partitions=partitions, condition=condition):
+                    self.assertEqual(self.select(f"SELECT k FROM t WHERE {condition}"), [{"k": row["k"]} for row in rows if holds(row)])
+            for path in self.table.folder.glob("data/*.parquet"):
+                if duck.ask(f"SELECT count(*) FROM '{path}' WHERE k = 39") == [(0,)]:
+                    path.unlink()
+            last = rows[-1]
+            self.assertEqual(self.select(f"SELECT k FROM t WHERE k = 39 AND `at` = TIMESTAMP '{last['at']}' AND s = '{last['s']}'"), [{"k": 39}])
+            self.refused("has lost a file", columns="k BIGINT, v AS 0")
+
+    def test_a_damaged_file_is_named(self) -> None:
+        self.table.create(PAIRS).change(pairs(range(3)))
+        whole = self.cluster.folder / "whole"
+        shutil.copytree(self.table.folder, whole)
+        for pattern in ("metadata/v2.metadata.json", "metadata/snap-*.avro", "metadata/*-m0.avro", "data/*.parquet"):
+            path = next(self.table.folder.glob(pattern))
+            path.write_bytes(path.read_bytes()[:-20])
+            self.refused(f"{path.name}: .*(damaged|cut)")
+            shutil.copytree(whole, self.table.folder, dirs_exist_ok=True)
+
+
+@soak_only
+class Streams(Reading, unittest.TestCase):
+    def follow(self, columns: str, more: Mapping[str, object] | None = None, settings: Mapping[str, object] | None = None) -> None:
+        """The table `seen` gets each change as a row, so it shows a change that is lost or repeated."""
+        source = self.declared({**FOLLOW, **(more or {})}, columns)
+        self.submit([source, self.files("seen", {"op": "STRING", "k": "BIGINT", "v": "BIGINT"}),
+                     "INSERT INTO seen SELECT op, k, v FROM TO_CHANGELOG(input => TABLE t);"], settings)
+
+    def seen(self) -> list[Row]:
+        return list(self.in_files("seen", {"op": "STRING", "k": "BIGINT", "v": "BIGINT"}))
+
+    def await_rows(self, rows: Sequence[Row]) -> None:
+        def net() -> dict[tuple[int, int], int]:
+            counts: collections.Counter[tuple[int, int]] = collections.Counter()
+            for row in self.seen():
+                counts[row["k"], row["v"]] += 1 if row["op"] in ("INSERT", "UPDATE_AFTER") else -1
+            return {row: count for row, count in counts.items() if count}
+
+        self.until(lambda: net() == {(row["k"], row["v"]): 1 for row in rows} or "FAILED" in self.status(), "the changes add up to the table")
+        self.assertNotIn("FAILED", self.status())
+
+    def await_failure(self, pattern: str) -> None:
+        self.assertEqual(self.cluster.wait_state(self.job, "FAILED", deadline_s=kit.PATIENCE_S), "FAILED")
+        self.assertRegex(" ".join(self.status().split()), pattern)
+
+    def test_changes_add_up_through_kills_and_rescaling(self) -> None:
+        for seed, (version, columns) in enumerate(((2, "k BIGINT, v BIGINT"), (3, "k BIGINT, v BIGINT, PRIMARY KEY (k) NOT ENFORCED"))):
+            chance = random.Random(seed)
+            model = {k: 0 for k in range(9000)}
+            shutil.rmtree(self.cluster.folder / "seen", ignore_errors=True)
+            self.table = lake.Table(self.table.catalog, f"shop.v{version}").create(PAIRS, None, ["bucket[2] k"], {"format-version": version})
+            self.table.change([{"k": k, "v": v} for k, v in model.items()])
+            self.follow(columns, {"scan.changes": "true"}, {"parallelism.default": 2})
+            for number in range(1, 15):
+                written, deleted = chance.sample(range(10000), 300), chance.sample(range(10000), 200)
+                model = without(model, deleted) | dict.fromkeys(written, number)
+                rows = [{"k": k, "v": v} for k, v in model.items()]
+                if number % 7 == 5:
+                    self.table.java("rewrite", rows=rows, compacts=False)
+                else:
+                    how = ("merged", "added" if version == 2 else "merged", "equality")[number % 3]
+                    self.table.change([{"k": k, "v": number} for k in written], written + deleted, how)
+                if number % 7 == 3:
+                    self.table.java("rewrite", rows=rows, compacts=True)
+                if number % 4 == 1:
+                    self.await_checkpoint()
+                    self.taskmanager.kill()
+                    self.taskmanager = self.add_taskmanager()
+                if number == 8:
+                    self.resume_job(self.stop_job(), 1)
+            self.await_rows(rows)
+            self.cancel()
+
+    def test_an_update_is_no_delete_and_a_compaction_is_no_change(self) -> None:
+        self.table.create(PAIRS, "k")
+        self.follow("")
+        self.table.change(pairs([1, 2]))
+        self.table.java("rewrite", rows=pairs([1, 2]), compacts=True)
+        self.table.change(pairs([1], 10), [1, 2])
+        self.await_rows(pairs([1], 10))
+        self.assertEqual(sorted((row["k"], row["op"]) for row in self.seen()),
+                         [(1, "INSERT"), (1, "UPDATE_AFTER"), (1, "UPDATE_BEFORE"), (2, "DELETE"), (2, "INSERT")])
+
+    def test_where_a_stream_begins(self) -> None:
+        self.table.create(PAIRS)
+        ids = [self.table.change(pairs([k])) for k in range(3)]
+        second_ms = self.table.metadata()["snapshot-log"][1]["timestamp-ms"]
+        starts: list[tuple[dict[str, object], int]] = [
+            ({}, 0), ({"start-snapshot-id": ids[0]}, 1), ({"starting-strategy": "INCREMENTAL_FROM_EARLIEST_SNAPSHOT"}, 0),
+            ({"starting-strategy": "INCREMENTAL_FROM_SNAPSHOT_ID", "start-snapshot-id": ids[1]}, 1),
+            ({"starting-strategy": "INCREMENTAL_FROM_SNAPSHOT_TIMESTAMP", "start-snapshot-timestamp": second_ms}, 1),
+            ({"starting-strategy": "INCREMENTAL_FROM_LATEST_SNAPSHOT"}, -1), ({"starting-strategy": "INCREMENTAL_FROM_LATEST_SNAPSHOT_EXCLUSIVE"}, 0)]
+        for count, (options, first) in enumerate(starts, len(ids)):
+            shutil.rmtree(self.cluster.folder / "seen", ignore_errors=True)
+            self.follow("k BIGINT, v BIGINT", options)
+            self.await_checkpoint()
+            self.table.change(pairs([count]))
+            self.await_rows(pairs(range(first + count * ("LATEST" in str(options)), count + 1)))
+            self.cancel()
+
+    def test_what_a_stream_cannot_follow_ends_it(self) -> None:
+        def expire() -> None:
+            self.table.change(pairs([7]))
+            self.table.change(pairs([8]))
+            self.table.java("expire")
+
+        def replace() -> None:
+            shutil.rmtree(self.table.folder)
+            self.table.create(PAIRS)
+
+        troubles = {"deletes or updates rows": lambda: self.table.change(keys=[1]), "next one has expired": expire, "is another table": replace,
+                    "rolled back": lambda: self.table.java("rollback", to=first), 'has dropped "v"': lambda: self.table.java("drop", name="v")}
+        for number, (pattern, trouble) in enumerate(troubles.items()):
+            shutil.rmtree(self.cluster.folder / "seen", ignore_errors=True)
+            self.table = lake.Table(self.table.catalog, f"shop.t{number}").create(PAIRS)
+            first = self.table.change(pairs([1]))
+            self.table.change(pairs([2]))
+            self.follow("k BIGINT, v BIGINT")
+            self.await_rows(pairs([1, 2]))
+            savepoint = self.stop_job()
+            trouble()
+            self.resume_job(savepoint, 1)
+            self.await_failure(pattern)
+
+    def test_an_append_needs_no_parent(self) -> None:
+        self.table.create(PAIRS).change(pairs([1]))
+        self.follow("k BIGINT, v BIGINT")
+        self.await_rows(pairs([1]))
+        savepoint = self.stop_job()
+        self.table.java("rename", name="v", to="w")
+        self.table.change([{"k": 2, "w": 2}])
+        self.table.java("expire")
+        self.resume_job(savepoint, 2)
+        self.await_rows(pairs([1, 2]))
+
+
+@soak_only
+class OfPyIceberg(Reading, unittest.TestCase):
+    @classmethod
+    def setUpClass(cls) -> None:
+        cls.server = kit.Server("iceberg-rest")
+        cls.addClassCleanup(cls.server.close)
+
+    def test_every_type_and_a_delete_by_rewriting(self) -> None:
+        self.table = lake.Table(f"http://{self.server.address}", "shop.by_python")
+        columns, rows = kit_values.hard_table(KINDS)
+        kinds = {name: KINDS[kind] for name, kind in columns.items()}
+        self.table.write_by_pyiceberg(kinds, rows[:3])
+        self.table.write_by_pyiceberg(kinds, [{**rows[1], "k": 99}])
+        self.table.write_by_pyiceberg(kinds, rows[3:], "k = 99")
+        self.finish([kit.create_table("t", columns, self.table.options()), self.files("taken", columns), "INSERT INTO taken SELECT * FROM t;"])
+        self.assert_same_rows(self.in_files("taken", columns), rows)
+        self.assertEqual(self.table.rows(), rows)

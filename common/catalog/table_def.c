@@ -791,7 +791,7 @@ struct weir_table_spec *weir_table_def_options(const struct weir_table_context *
     }
     bool names_format = weir_table_edit_option(options, "format") != NULL || weir_table_edit_option(options, "value.format") != NULL;
     const char *implied = implied_format(options);
-    if (!names_format) { /* without any, the connector's options could not be checked */
+    if (!names_format && (connector == NULL || connector->format_keys != NULL)) { /* without any, the connector's options could not be checked */
         WEIR_SQL_ADD(draft.arena, usable, ((struct weir_sql_option){{"format", name.pos}, {implied != NULL ? implied : "raw", name.pos}}));
     }
     if (!failed(&draft)) {

@@ -49,7 +49,7 @@ static const struct weir_table_hooks *hooks_of(const struct weir_sql_table *tabl
     return weir_table_hooks_of(connector != NULL ? connector->value.text : NULL);
 }
 
-/* The found columns stand first. Of options and partitions, those that the user gave win. */
+/* The found columns stand first. Of options, keys and partitions, those that the user gave win. */
 static void merge(struct weir_arena *arena, const struct weir_sql_table *found, struct weir_sql_table *table)
 {
     const struct weir_sql_table given = *table;
@@ -70,6 +70,7 @@ static void merge(struct weir_arena *arena, const struct weir_sql_table *found, 
             WEIR_SQL_ADD(arena, table->options, *option);
         }
     }
+    table->key = given.key.columns.count > 0 ? given.key : found->key;
     table->partitioned_by = given.partitioned_by.count > 0 ? given.partitioned_by : found->partitioned_by;
 }
 

@@ -443,12 +443,13 @@ enum weir_rc weir__once_target_create(const struct weir_writer_vtable *writer, s
         return err->rc;
     }
     name_cursor(target, ctx);
+    int64_t age_ms = target->limits.gather_ms - ctx->settings->checkpoint_interval_ms;
     target->base = (struct weir_drain_target){
         .vtable = writer->names ? &by_name : &by_cursor,
         .call_ms_max = INT64_MAX, /* the client limits each request */
         .end_ms_max = END_MS,
         .cuts = {.records_max = WEIR_BATCH_ROWS_MAX - WEIR_BATCH_ROWS_MAX % target->limits.rows_max,
-                 .bytes_max = CUT_BYTES, .version = ctx->attempt_start_us},
+                 .bytes_max = CUT_BYTES, .age_ms = age_ms > 0 ? age_ms : 0, .version = ctx->attempt_start_us},
     };
     *out_target = &target->base;
     return WEIR_OK;

@@ -63,6 +63,7 @@ struct weir_writer_limits {
     uint32_t rows_max;     /* of a request; default 1,000 */
     uint32_t bytes_max;    /* of its records, or else its values; a larger row goes alone; default 4 MiB */
     uint32_t requests_max; /* under way at once; default 1, and always 1 by key, which keeps the order */
+    int64_t gather_ms;     /* by name: the rows of checkpoints that come faster are gathered for about so long */
 };
 
 /* The place in the outside system that says how many of a subtask's rows are written. */

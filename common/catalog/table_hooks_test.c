@@ -54,6 +54,7 @@ static const struct {
      "writes_by_key has_upsert_records waits_for_schemas skips_server_check"},
     {"redis", "writes_by_key"},
     {"cassandra", "writes_by_key"},
+    {"clickhouse", "drains writes_by_key"},
     {"elasticsearch-7", "writes_by_key"},
     {"opensearch sink.delivery-guarantee=exactly-once", "drains writes_by_key"},
     {"pipeline", "drains connects_jobs"},

@@ -124,6 +124,14 @@ static bool choose_tables(struct copy *copy)
     if (!weir_outside_table_ask(session, WEIR_QUESTION_SHAPES, copy->from, (struct weir_sql_name){.pos = pos}, &answer)) {
         return false;
     }
+    for (uint32_t i = 0; i < session->outside_tables.count; i++) {
+        const struct weir_sql_object *object = session->outside_tables.items[i];
+        if (object->is_made && weir_sql_database_equals(object->database, copy->from) &&
+            weir_catalog_answer_find(&answer, object->name) == NULL) {
+            weir_sql_problem(session->problems, pos, "this script has yet to create `%s`, so the copy would lack it; copy in a later script",
+                             object->name);
+        }
+    }
     for (uint32_t i = 0; i < answer.entries.count && weir_sql_problems_in_time(session->problems); i++) {
         choose_table(copy, &answer.entries.items[i]);
     }

@@ -211,6 +211,21 @@ START_TEST(a_definition_without_a_job_is_an_order)
 }
 END_TEST
 
+static bool is_awaited(const struct weir_sql_result *result)
+{
+    return result->wait;
+}
+
+START_TEST(what_follows_an_awaited_job_is_left_to_a_later_request)
+{
+    request.ends_part = is_awaited;
+    const struct weir_sql_result *result =
+        result_of(BOTH "SET 'table.dml-sync' = 'true'; CREATE TABLE shop.main.t AS SELECT 1 AS a;" COPY "INCLUDING TABLE 't'");
+    ck_assert_int_eq(result[-1].kind, WEIR_SQL_RESULT_JOB);
+    ck_assert_int_eq(result->kind, WEIR_SQL_RESULT_DONE);
+}
+END_TEST
+
 START_TEST(a_copy_is_one_job)
 {
     tables[3] = (struct table){"mart", "orders", "CREATE TABLE found (id BIGINT NOT NULL, dropped INT, own DATE NOT NULL)", false};
@@ -272,6 +287,8 @@ static const struct {
     {"CREATE OR REPLACE TABLE mart.main.t AS SELECT 1 AS a",
      "Weir drops no table of an outside catalog; drop it there, and leave out OR REPLACE"},
     {"CREATE TABLE mart.main.t (a INT); CREATE TABLE mart.main.t (a INT)", "`mart`.`main`.`t` exists already*"},
+    {"CREATE TABLE shop.main.t (a INT);" COPY "INCLUDING TABLE 't'",
+     "this script has yet to create `t`, so the copy would lack it; copy in a later script"},
     {COPY, "expected INCLUDING ALL TABLES or INCLUDING TABLE 'pattern', and then perhaps EXCLUDING TABLE 'pattern'"},
     {COPY "INCLUDING ALL TABLES", "table `maps`: column \"area\" is geometry. To copy the others, add EXCLUDING TABLE 'maps'"},
     {COPY "INCLUDING TABLE '('", "'(' is not a regular expression"},
@@ -335,6 +352,7 @@ Suite *outside_table_suite(void)
     tcase_add_test(tcase, a_stored_password_serves_all_tables_and_no_other_server);
     tcase_add_test(tcase, a_job_makes_its_table_and_the_script_sees_it);
     tcase_add_test(tcase, a_definition_without_a_job_is_an_order);
+    tcase_add_test(tcase, what_follows_an_awaited_job_is_left_to_a_later_request);
     tcase_add_test(tcase, a_copy_is_one_job);
     tcase_add_loop_test(tcase, each_refusal_says_why, 0, sizeof(refused) / sizeof(refused[0]));
     tcase_add_test(tcase, an_older_cluster_has_no_catalogs);

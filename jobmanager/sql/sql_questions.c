@@ -39,7 +39,9 @@ const char *weir_sql_questions_ask(struct weir_sql_questions *questions, struct 
     if (is_new) {
         WEIR_SQL_ADD(problems->arena, questions->all, asked);
     }
-    const struct weir_answer *answer = weir_answers_find(questions->answers, asked.bytes);
+    /* An earlier round, which had no plan yet for the job that is awaited, may have asked too soon. */
+    bool is_too_soon = questions->defers && question.database != NULL;
+    const struct weir_answer *answer = is_too_soon ? NULL : weir_answers_find(questions->answers, asked.bytes);
     if (answer != NULL && answer->kind == WEIR_ANSWER_GIVEN) {
         return answer->text;
     }

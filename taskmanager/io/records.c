@@ -101,7 +101,7 @@ enum weir_rc weir__records_create(const struct weir_conn_ctx *ctx, struct weir_r
     struct weir_records *records = weir_calloc(1, sizeof(*records) + weir_schema_count(table->schema) * sizeof(records->outer[0]));
     records->ctx = ctx;
     records->has_changes = weir_changelog_is_read(table);
-    records->has_upserts = records->has_changes && !weir_changelog_in_format(table);
+    records->has_upserts = records->has_changes && table->format != NULL && !weir_changelog_in_format(table);
     records->value_lacks_key = weir_record_value_lacks_key(table);
     bool has_records = table->format != NULL && !weir_format_makes_files(table);
     /* A column that is in both key and value is read from the value, as in Flink. */

@@ -72,6 +72,8 @@ static const struct {
     {"http-model", "has_connection_pool"},
     {"http-sink", "has_connection_pool"},
     {"http-async-sink", "has_connection_pool"},
+    {"iceberg", "bounded can_read_again drains writes_by_key keeps_partition_columns signs_requests"},
+    {"iceberg streaming=true token=t", "can_read_again drains writes_by_key keeps_partition_columns"},
     {"unknown", ""},
 };
 

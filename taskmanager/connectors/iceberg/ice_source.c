@@ -47,15 +47,17 @@ static struct weir_slice split_id_of(uint32_t share, uint32_t shares, char text[
 
 /* --- the table --- */
 
-/* ICESOURCE-2. A job that starts from a savepoint may have columns that only the current schema has. */
+/* ICESOURCE-2. A job may have columns that only the current schema has, if it starts from a savepoint
+ * or takes them from the catalog. */
 static enum weir_rc bind_columns(const struct weir_schema *columns, struct ice_table *table, int32_t schema_id, struct ice_binding *out_binding,
                                  struct weir_error *err)
 {
     const struct ice_schema *schema = weir__ice_table_schema(table, schema_id);
-    if (schema != NULL && weir__ice_bind(schema, columns, ICE_READING, table->arena, out_binding, err) == WEIR_OK) {
+    struct weir_error of_current;
+    if (weir__ice_bind(schema != NULL ? schema : table->schema, columns, ICE_READING, table->arena, out_binding, err) == WEIR_OK) {
         return WEIR_OK;
     }
-    return weir__ice_bind(table->schema, columns, ICE_READING, table->arena, out_binding, err);
+    return weir__ice_bind(table->schema, columns, ICE_READING, table->arena, out_binding, &of_current) == WEIR_OK ? WEIR_OK : err->rc;
 }
 
 static enum weir_rc check_kept(const struct ice_schema *schema, const struct ice_bound *bound, uint32_t count, struct weir_error *err)
@@ -218,7 +220,7 @@ static enum weir_rc list_splits(void *state, struct weir_client *client, void *a
     }
     enum weir_rc rc = weir__ice_split_choose(options, table, &split, err);
     if (rc == WEIR_OK) {
-        rc = weir__ice_bind(weir__ice_table_schema(table, split.schema_id), weir_table_stored(options), ICE_READING, table->arena, &binding, err);
+        rc = bind_columns(weir_table_stored(options), table, split.schema_id, &binding, err);
     }
     split.shares = is_stream(options) || split.start.to_id == ICE_NO_SNAPSHOT ? 1 : BATCH_SHARES;
     for (; rc == WEIR_OK && split.share < split.shares; split.share++) {

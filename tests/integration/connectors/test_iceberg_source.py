@@ -1,13 +1,12 @@
 """Reads Iceberg tables that its Java library and PyIceberg have written, and compares them with a model of their rows."""
 
-import collections
 import datetime
 import decimal
 import json
 import random
 import shutil
 import unittest
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
 import duck
@@ -22,6 +21,7 @@ KINDS = {"BOOLEAN": "boolean", "TINYINT": "int", "SMALLINT": "int", "INT": "int"
          "DECIMAL(38, 10)": "decimal(38, 10)", "STRING": "string", "BYTES": "binary", "DATE": "date", "TIME": "time",
          "TIMESTAMP(3)": "timestamp", "TIMESTAMP_LTZ(3)": "timestamptz"}
 PAIRS = {"k": "long", "v": "long"}
+KEYED = "k BIGINT, v BIGINT, PRIMARY KEY (k) NOT ENFORCED"
 FOLLOW = {"streaming": "true", "monitor-interval": "20 ms"}
 
 
@@ -62,10 +62,20 @@ class KitStream(kit.Described, kit_source.Stream, unittest.TestCase):
 class Reading(kit.Jobs):
     """A cluster, and a catalog in its folder."""
 
+    job = ""
+
     def setUp(self) -> None:
         duck.connection()
-        self.taskmanager = self.start()
+        self.taskmanager = self.start(slots=4)
         self.table = lake.Table(self.cluster.folder / "lake", "shop.t")
+
+    def until(self, condition: Callable[[], object], what: str) -> None:
+        def holds() -> object:
+            if self.job and self.cluster.get(f"/jobs/{self.job}/status")["status"] == "FAILED":
+                self.fail(self.status())
+            return condition()
+
+        super().until(holds, what)
 
     def declared(self, more: Mapping[str, object] | None = None, columns: str = "", table: lake.Table | None = None) -> str:
         """Without columns, the table gets those of Iceberg."""
@@ -88,8 +98,8 @@ class Reading(kit.Jobs):
         self.until(has_ended, "the query ends")
         return lake.in_order({name: value for name, value in row.items() if name != "op"} for row in rows)
 
-    def everything(self, more: Mapping[str, object] | None = None, columns: str = "") -> list[Row]:
-        return self.select("SELECT * FROM t", more, columns)
+    def everything(self, more: Mapping[str, object] | None = None, columns: str = "", table: lake.Table | None = None) -> list[Row]:
+        return self.select("SELECT * FROM t", more, columns, table)
 
     def refused(self, pattern: str, more: Mapping[str, object] | None = None, columns: str = "k BIGINT, v BIGINT") -> None:
         self.fails([self.declared(more, columns), "CREATE TABLE nowhere (k BIGINT, v BIGINT) WITH ('connector' = 'blackhole');",
@@ -112,7 +122,7 @@ class Snapshots(Reading, unittest.TestCase):
         self.assertEqual([(row["type"], row["key"]) for row in described[:4]], [("BIGINT", "PRI(k)"), ("STRING", None), ("BYTES", None), ("DECIMAL(20, 2)", None)])
 
     def test_each_kind_of_delete_in_each_snapshot(self) -> None:
-        """The first deletes are many, so that a vector has runs, bits and arrays."""
+        # The first deletes are many, so that a vector has runs, bits and arrays.
         for version, how in ((2, "merged"), (2, "added"), (2, "equality"), (3, "merged")):
             with self.subTest(version=version, how=how):
                 chance, model, states = random.Random(version), {}, {}
@@ -149,7 +159,7 @@ class Snapshots(Reading, unittest.TestCase):
         self.assertEqual(self.everything({"as-of-timestamp": first_ms}), pairs([1]))
         self.refused("had no snapshot at that time", {"as-of-timestamp": first_ms - 1})
         self.refused('column "v": the Iceberg table lacks it, and has: k, w')
-        self.refused('column "v": it is declared as DOUBLE, but the Iceberg table has long', {"tag": "first"}, "k BIGINT, v DOUBLE")
+        self.refused('column "v": it is declared as DECIMAL.9, 0., but the Iceberg table has long', {"tag": "first"}, "k BIGINT, v DECIMAL(9, 0)")
 
     def test_columns_go_by_their_ids(self) -> None:
         self.table.create({"k": "int", "a": "string", "b": "string", "f": "float", "r": {"old": ["int"]}}, None, ["bucket[2] k"], {"format-version": 3})
@@ -185,7 +195,7 @@ class Snapshots(Reading, unittest.TestCase):
         rows = [{"k": k - 20, "at": None if k % 11 == 0 else start + datetime.timedelta(hours=37 * k), "s": f"{k % 7}é{'x' * 20}{k}"} for k in range(60)]
         conditions = {"k = -3": lambda row: row["k"] == -3, "k BETWEEN 10 AND 12": lambda row: 10 <= row["k"] <= 12,
                       "`at` IS NULL": lambda row: row["at"] is None,
-                      "`at` >= TIMESTAMP '1970-02-01 00:00:00'": lambda row: row["at"] and row["at"].month == 2,
+                      "`at` >= TIMESTAMP '1970-02-01 00:00:00'": lambda row: row["at"] and row["at"].month in (2, 3),
                       "`at` < TIMESTAMP '1969-12-05 00:00:00'": lambda row: row["at"] and row["at"] < start + datetime.timedelta(hours=98),
                       f"s = '{rows[9]['s']}'": lambda row: row is rows[9], "s > '5z'": lambda row: row["s"] > "5z"}
         for number, partitions in enumerate((["bucket[4] k", "month at"], ["truncate[10] k", "year at", "truncate[2] s"], ["hour at"], [])):
@@ -215,36 +225,56 @@ class Snapshots(Reading, unittest.TestCase):
             shutil.copytree(whole, self.table.folder, dirs_exist_ok=True)
 
 
-@soak_only
-class Streams(Reading, unittest.TestCase):
+class Following(Reading):
     def follow(self, columns: str, more: Mapping[str, object] | None = None, settings: Mapping[str, object] | None = None) -> None:
-        """The table `seen` gets each change as a row, so it shows a change that is lost or repeated."""
-        source = self.declared({**FOLLOW, **(more or {})}, columns)
-        self.submit([source, self.files("seen", {"op": "STRING", "k": "BIGINT", "v": "BIGINT"}),
-                     "INSERT INTO seen SELECT op, k, v FROM TO_CHANGELOG(input => TABLE t);"], settings)
-
-    def seen(self) -> list[Row]:
-        return list(self.in_files("seen", {"op": "STRING", "k": "BIGINT", "v": "BIGINT"}))
+        """The table `seen` counts how often each row is there, so it shows a change that is lost or repeated."""
+        self.seen = lake.Table(self.table.catalog, f"shop.seen{next(kit.SERIAL)}")
+        seen = kit.create_table("seen", {"k": "BIGINT", "v": "BIGINT", "n": "BIGINT"}, {**self.seen.options(), "sink.commit-interval": "0 s"}, "k, v")
+        self.submit([self.declared({**FOLLOW, **(more or {})}, columns), seen, "INSERT INTO seen SELECT k, v, COUNT(*) FROM t GROUP BY k, v;"], settings)
 
     def await_rows(self, rows: Sequence[Row]) -> None:
-        def net() -> dict[tuple[int, int], int]:
-            counts: collections.Counter[tuple[int, int]] = collections.Counter()
-            for row in self.seen():
-                counts[row["k"], row["v"]] += 1 if row["op"] in ("INSERT", "UPDATE_AFTER") else -1
-            return {row: count for row, count in counts.items() if count}
+        expected = lake.in_order({**row, "n": 1} for row in rows)
+        looked_at = set()
 
-        self.until(lambda: net() == {(row["k"], row["v"]): 1 for row in rows} or "FAILED" in self.status(), "the changes add up to the table")
-        self.assertNotIn("FAILED", self.status())
+        def is_there() -> bool:
+            versions = set(self.seen.folder.glob("metadata/v*.json")) - looked_at
+            looked_at.update(versions)
+            return bool(versions) and self.everything(table=self.seen) == expected
+
+        self.until(is_there, "the changes add up to the table")
 
     def await_failure(self, pattern: str) -> None:
         self.assertEqual(self.cluster.wait_state(self.job, "FAILED", deadline_s=kit.PATIENCE_S), "FAILED")
         self.assertRegex(" ".join(self.status().split()), pattern)
 
+
+class OwnTables(Following, unittest.TestCase):
+    """These need no programs of other projects."""
+
+    def test_a_job_follows_what_others_write_through_a_kill(self) -> None:
+        def upsert(keys: range, value: int) -> None:
+            rows = ", ".join(f"({k}, {k + value})" for k in keys)
+            self.finish([self.declared({"partitioning": "bucket(2, k)"}, KEYED), f"INSERT INTO t VALUES {rows};"])
+
+        upsert(range(100), 0)
+        self.follow("k BIGINT, v BIGINT", {"scan.changes": "true"})
+        self.await_checkpoint()
+        upsert(range(50, 150), 1)
+        self.taskmanager.kill()
+        self.add_taskmanager(slots=4)
+        upsert(range(25, 75), 2)
+        rows = [*pairs(range(25)), *pairs(range(25, 75), 2), *pairs(range(75, 150), 1)]
+        self.await_rows(rows)
+        self.assertEqual(self.everything(), rows)
+        self.assertEqual(self.select("SELECT v FROM t WHERE k = 74"), [{"v": 76}])
+
+
+@soak_only
+class Streams(Following, unittest.TestCase):
     def test_changes_add_up_through_kills_and_rescaling(self) -> None:
-        for seed, (version, columns) in enumerate(((2, "k BIGINT, v BIGINT"), (3, "k BIGINT, v BIGINT, PRIMARY KEY (k) NOT ENFORCED"))):
+        for seed, (version, columns) in enumerate(((2, "k BIGINT, v BIGINT"), (3, KEYED))):
             chance = random.Random(seed)
             model = {k: 0 for k in range(9000)}
-            shutil.rmtree(self.cluster.folder / "seen", ignore_errors=True)
             self.table = lake.Table(self.table.catalog, f"shop.v{version}").create(PAIRS, None, ["bucket[2] k"], {"format-version": version})
             self.table.change([{"k": k, "v": v} for k, v in model.items()])
             self.follow(columns, {"scan.changes": "true"}, {"parallelism.default": 2})
@@ -262,7 +292,7 @@ class Streams(Reading, unittest.TestCase):
                 if number % 4 == 1:
                     self.await_checkpoint()
                     self.taskmanager.kill()
-                    self.taskmanager = self.add_taskmanager()
+                    self.taskmanager = self.add_taskmanager(slots=4)
                 if number == 8:
                     self.resume_job(self.stop_job(), 1)
             self.await_rows(rows)
@@ -270,13 +300,20 @@ class Streams(Reading, unittest.TestCase):
 
     def test_an_update_is_no_delete_and_a_compaction_is_no_change(self) -> None:
         self.table.create(PAIRS, "k")
-        self.follow("")
+        text = f"{self.declared(FOLLOW)} SELECT * FROM t"
+        result = json.loads(self.cluster.http("POST", "/sql", json.dumps({"text": text}).encode(), "application/json")[1])["results"][-1]
+
+        def changes() -> list[tuple[int, str]]:
+            page = self.cluster.get(f"/sql/results/{result['resultId']}?from=0")
+            self.assertIsNone(page["failure"])
+            return [(row["k"], row["op"]) for row in page["rows"]]
+
         self.table.change(pairs([1, 2]))
+        self.until(changes, "the first rows are read")
         self.table.java("rewrite", rows=pairs([1, 2]), compacts=True)
         self.table.change(pairs([1], 10), [1, 2])
-        self.await_rows(pairs([1], 10))
-        self.assertEqual(sorted((row["k"], row["op"]) for row in self.seen()),
-                         [(1, "INSERT"), (1, "UPDATE_AFTER"), (1, "UPDATE_BEFORE"), (2, "DELETE"), (2, "INSERT")])
+        self.until(lambda: len(changes()) >= 5, "the changes are read")
+        self.assertEqual(changes(), [(1, "+I"), (2, "+I"), (2, "-D"), (1, "-U"), (1, "+U")])
 
     def test_where_a_stream_begins(self) -> None:
         self.table.create(PAIRS)
@@ -288,7 +325,6 @@ class Streams(Reading, unittest.TestCase):
             ({"starting-strategy": "INCREMENTAL_FROM_SNAPSHOT_TIMESTAMP", "start-snapshot-timestamp": second_ms}, 1),
             ({"starting-strategy": "INCREMENTAL_FROM_LATEST_SNAPSHOT"}, -1), ({"starting-strategy": "INCREMENTAL_FROM_LATEST_SNAPSHOT_EXCLUSIVE"}, 0)]
         for count, (options, first) in enumerate(starts, len(ids)):
-            shutil.rmtree(self.cluster.folder / "seen", ignore_errors=True)
             self.follow("k BIGINT, v BIGINT", options)
             self.await_checkpoint()
             self.table.change(pairs([count]))
@@ -308,7 +344,6 @@ class Streams(Reading, unittest.TestCase):
         troubles = {"deletes or updates rows": lambda: self.table.change(keys=[1]), "next one has expired": expire, "is another table": replace,
                     "rolled back": lambda: self.table.java("rollback", to=first), 'has dropped "v"': lambda: self.table.java("drop", name="v")}
         for number, (pattern, trouble) in enumerate(troubles.items()):
-            shutil.rmtree(self.cluster.folder / "seen", ignore_errors=True)
             self.table = lake.Table(self.table.catalog, f"shop.t{number}").create(PAIRS)
             first = self.table.change(pairs([1]))
             self.table.change(pairs([2]))

@@ -1,5 +1,6 @@
 """PyIceberg and DuckDB for lake.py, in a Python of their own. Each request is the pickled name of a function here, and its arguments."""
 
+import datetime
 import functools
 import pathlib
 import pickle
@@ -19,6 +20,7 @@ def duck() -> Any:
     connection = duckdb.connect(config={"autoinstall_known_extensions": False, "threads": 1})
     for name in ("avro", "iceberg"):
         connection.load_extension(str(next(pathlib.Path(duckdb.__file__).parent.parent.glob(f"duckdb_extension_{name}/**/*.duckdb_extension"))))
+    connection.execute("SET TimeZone = 'UTC'")
     return connection
 
 
@@ -42,6 +44,13 @@ def pyiceberg_write(uri: str, name: str, schema: str, rows: list[dict[str, Any]]
         table.append(pyarrow.Table.from_pylist(rows, table.schema().as_arrow()))
 
 
+class Pickler(pickle.Pickler):
+    """The other side lacks the package of the readers' time zone, which is always UTC."""
+
+    def reducer_override(self, value: object) -> Any:
+        return (datetime.timezone, (datetime.timedelta(0),)) if isinstance(value, datetime.tzinfo) else NotImplemented
+
+
 def main() -> None:
     output, sys.stdout = sys.stdout.buffer, sys.stderr
     while True:
@@ -53,7 +62,7 @@ def main() -> None:
             answer = {"result": globals()[name](*arguments)}
         except Exception:  # noqa: BLE001
             answer = {"error": traceback.format_exc()}
-        pickle.dump(answer, output)
+        Pickler(output).dump(answer)
         output.flush()
 
 

@@ -112,9 +112,10 @@ class Version:
         return found
 
     def strays(self) -> tuple[list[str], list[str]]:
-        """The names of the files in its folder that no snapshot needs, and of those that one needs in vain."""
+        """The names of the files in its folders that no snapshot needs, and of those that one needs in vain."""
         manifests = {path for snapshot in self.snapshots for path in self.manifests(snapshot)}
         files = {entry["data_file"]["file_path"] for path in manifests for entry in read_avro(self.local(path)) if entry["status"] != DELETED}
         needed = {self.local(url).name for url in (*files, *manifests, *(snapshot["manifest-list"] for snapshot in self.snapshots))}
-        there = {path.name for path in self.local(self.metadata["location"]).rglob("*") if path.suffix in (".parquet", ".avro")}
+        folders = {self.metadata["properties"].get(key, self.metadata["location"]) for key in ("write.data.path", "write.metadata.path")}
+        there = {path.name for folder in folders for path in self.local(folder).rglob("*") if path.suffix in (".parquet", ".avro")}
         return sorted(there - needed), sorted(needed - there)

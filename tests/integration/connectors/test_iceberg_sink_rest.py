@@ -1,0 +1,277 @@
+"""The sink "iceberg" among others: Iceberg's REST catalog, S3, and the readers and writers of other projects."""
+
+import json
+import pathlib
+import random
+import subprocess
+import unittest
+from typing import Any
+
+import kit
+import kit_sink
+import kit_values
+import lake
+import s3_front
+from cluster import request
+from iceberg_files import Version
+from iceberg_writing import COLUMNS, SHORT_HISTORY, Writing
+from servers import Server, soak_only
+
+FIELDS = {"k": "long", "region": "string", "v": "long"}
+
+
+def version_at(server: Server, name: str) -> Version:
+    status, body = request(server.address, "GET", f"/v1/namespaces/db/tables/{name}")[:2]
+    return Version(json.loads(body)["metadata"] if status == 200 else {})
+
+
+class Rest(kit.Described):
+    server_name = "iceberg-rest"
+    server: Server
+
+    def options(self, target: kit.Target) -> dict[str, Any]:
+        return {**lake.Table(f"http://{self.server.address}", f"db.{target.name}").options(), "sink.commit-interval": "0 s"}
+
+    def read(self, target: kit.Target) -> list[dict[str, Any]]:
+        casts = ", ".join(name if kind == "BYTES" else f"{name}::VARCHAR" for name, kind in target.columns.items())
+        version = version_at(self.server, target.name)
+        return [dict(zip(target.columns, row, strict=True)) for row in version.select(casts, version.at())]
+
+    def wrong_options(self, target: kit.Target) -> list[tuple[dict[str, Any], str]]:
+        return [({"catalog-table": f"{target.name}_new", "partitioning": "day(k)"}, "partitions"), ({"on-error": "skip"}, "on-error"),
+                ({"write.target-file-size-bytes": "1 mb"}, "expected a whole number")]
+
+    def secret_options(self, target: kit.Target) -> dict[str, Any]:
+        return {"token": kit.SECRET, "catalog-table": f"{target.name}_new", "partitioning": "day(k)"}
+
+
+@soak_only
+class RestAppends(Rest, kit_sink.AtLeastOnce, unittest.TestCase):
+    repeats = False
+
+
+@soak_only
+class RestUpserts(Rest, kit_sink.AtLeastOnce, unittest.TestCase):
+    key, repeats, query, stride = "k", False, kit_sink.ByKey.query, kit_sink.ByKey.stride
+
+    def value_of(self, k: int) -> int:
+        return 500
+
+
+class Commits(s3_front.Handler):
+    do_POST = s3_front.Handler.serve
+
+
+@soak_only
+class WithOthers(Writing):
+    server: Server
+
+    @classmethod
+    def setUpClass(cls) -> None:
+        cls.server = Server("iceberg-rest")
+        cls.addClassCleanup(cls.server.close)
+
+    def setUp(self) -> None:
+        super().setUp()
+        self.uri = f"http://{self.server.address}"
+        self.table = lake.Table(self.uri, f"db.{self.name}")
+
+    def catalog(self) -> dict[str, object]:
+        return {"catalog-type": "rest", "uri": self.uri}
+
+    def version(self) -> Version:
+        return version_at(self.server, self.name)
+
+    def true_rows(self) -> list[dict[str, Any]]:
+        return [dict(zip(COLUMNS, row, strict=True)) for row in sorted(self.truth.values())]
+
+    def judge(self) -> None:
+        self.await_truth()
+        self.assertEqual(self.restarts(), 0)
+        self.cancel()
+        self.assertEqual(self.table.rows(), self.true_rows())
+        self.assertEqual(self.version().strays()[1], [])
+
+    def add_front(self) -> s3_front.Front:
+        front = s3_front.Front(self.server.address)
+        front.RequestHandlerClass = Commits
+        self.addCleanup(front.close)
+        self.uri = front.url
+        return front
+
+    def test_three_readers_agree_on_every_type_and_transform(self) -> None:
+        self.start()
+        columns, rows = kit_values.hard_table(kit_values.VALUES)
+        partitioning = "c_boolean, bucket(3, k), truncate(2, c_string), month(c_date), hour(c_timestamp_ltz), day(c_timestamp), c_decimal"
+        statements = [self.files("given", columns, rows), self.declare(columns, "k", {"partitioning": partitioning})]
+        for _ in range(2):
+            self.finish([*statements, "INSERT INTO outside SELECT * FROM given;"])
+            self.assertEqual(self.table.rows(), rows)
+
+    def test_three_readers_agree_on_each_snapshot_of_upserts(self) -> None:
+        self.start()
+        self.follow({"partitioning": "region"}, {"parallelism.default": 2})
+        states = {}
+        for _ in range(6):
+            self.change()
+            self.await_truth()
+            states[self.version().snapshots[-1]["snapshot-id"]] = self.true_rows()
+        self.judge()
+        self.assertTrue(self.version().of_action("rewrite"))
+        for snapshot, rows in states.items():
+            self.assertEqual(self.table.rows(snapshot), rows)
+
+    def test_upserts_meet_the_rows_deletes_compaction_and_expiry_of_the_java_library(self) -> None:
+        self.table.create(FIELDS, "k", ["bucket[2] k"])
+        theirs = [{"k": k, "region": "theirs", "v": k} for k in range(400, 600)]
+        self.table.change(theirs[:100] + theirs[:5])  # five keys are there twice
+        self.table.change(theirs[100:], keys=range(450, 460), how="added")
+        self.table.change(keys=range(495, 505), how="added")
+        self.start()
+        self.follow(settings={"parallelism.default": 2})
+        self.log.insert(*({**row, "v": 0} for row in theirs[:100]))
+        self.truth = {row["k"]: (row["k"], "theirs", 0) for row in theirs[:100]} | {k: (k, "theirs", k) for k in range(505, 600)}
+        for step in range(8):
+            self.change()
+            self.await_truth()
+            if step in (2, 5):
+                self.until(self.compact, "the other engine's compaction wins")
+                self.table.java("expire")
+            if step == 3:
+                self.table.java("partition", name="region")
+        self.judge()
+
+    def compact(self) -> bool:
+        try:
+            self.table.java("rewrite", rows=self.true_rows()[::-1], compacts=True)
+        except AssertionError:
+            return False
+        return True
+
+    def held_at(self, point: str) -> tuple[Any, pathlib.Path]:
+        self.start().stop()
+        go = self.cluster.folder / "go"
+        return self.add_taskmanager(f"{point}:until:{go}"), go
+
+    def test_deletes_are_computed_again_after_a_compaction(self) -> None:
+        """LAKE-3. The first commit makes the empty table whole."""
+        taskmanager, go = self.held_at("writer.before_send:3")
+        self.follow()
+        self.await_commits(1)
+        self.change()
+        self.await_truth()
+        before = self.true_rows()
+        self.change()
+        self.await_line(taskmanager, "failpoint_stalls")
+        self.table.java("rewrite", rows=before[::-1], compacts=True)
+        go.touch()
+        self.judge()
+
+    def test_a_row_that_is_deleted_during_a_rewrite_stays_deleted(self) -> None:
+        taskmanager, go = self.held_at("iceberg.before_rewrite:1")
+        self.follow()
+        while "failpoint_stalls" not in taskmanager.log_path.read_text():
+            self.change(20, keys=10**6)
+            self.until(lambda: self.rows() == sorted(self.truth.values()) or "failpoint_stalls" in taskmanager.log_path.read_text(), "a commit")
+        gone = [row[0] for row in self.rows()[::2]]
+        self.table.change(keys=gone)
+        self.truth = {k: row for k, row in self.truth.items() if k not in gone}
+        go.touch()
+        self.await_line(taskmanager, "another writer has changed the files")
+        self.until(lambda: self.version().of_action("rewrite"), "the rewrite is done again")
+        self.await_tidy()
+        self.judge()
+
+    def test_equality_deletes_stop_only_the_compaction(self) -> None:
+        self.table.create(FIELDS, "k")
+        self.table.change([{"k": k, "region": None, "v": 0} for k in (1, 1000, 1001)])
+        self.table.change(keys=[1, 1000], how="equality")
+        self.start()
+        self.follow()
+        self.log.insert({"k": 1, "region": None, "v": 1})
+        self.truth = {1: (1, None, 1), 1001: (1001, None, 0)}
+        for _ in range(7):
+            self.change(20)
+            self.until(lambda: self.table.read("java") == self.true_rows(), "the table has the rows of the log")
+        self.until(lambda: "compacts no files while the table has equality deletes" in self.status(), "the job warns")
+        self.assertEqual(self.version().of_action("rewrite"), [])
+
+    def test_a_rollback_by_the_java_library_ends_the_job(self) -> None:
+        self.start()
+        self.follow({"sink.maintenance": "off"})
+        for _ in range(2):
+            self.change()
+            self.await_truth()
+        self.table.java("rollback", to=self.version().snapshots[-2]["snapshot-id"])
+        self.await_failure("was rolled back")
+
+    def test_lost_answers_and_refused_commits_cost_no_row_and_leave_no_file(self) -> None:
+        front, chance = self.add_front(), random.Random(3)
+        front.fault = lambda method, _: chance.choice(("cut answer", "cut request", "500", "503", None, None)) if method == "POST" else None
+        self.start()
+        self.follow({"history.expire.max-snapshot-age-ms": 86_400_000}, {"parallelism.default": 2})
+        for _ in range(12):
+            self.change()
+            self.await_truth()
+        front.fault = lambda *_: None
+        self.assertEqual(len({fault for method, _, fault in front.requests if method == "POST"}), 5)
+        self.change()
+        self.await_truth()
+        self.await_tidy()
+        self.judge()
+
+    def test_a_request_that_arrives_after_its_attempt_has_died_changes_nothing(self) -> None:
+        front = self.add_front()
+        taskmanager = self.start()
+        self.count_up()
+        self.advance()
+        front.fault = lambda method, _: "held" if method == "POST" else None
+        self.until(lambda: any(fault == "held" for *_, fault in front.requests), "a commit is held back")
+        taskmanager.kill()
+        front.fault = lambda *_: None
+        self.add_taskmanager()
+        self.advance()
+        front.released.set()
+        self.until(lambda: any(fault == "held" for *_, fault in front.answered), "the catalog has answered it")
+        self.advance()
+        self.await_tidy()
+        self.cancel()
+        self.assert_no_repeats()
+        self.assertEqual(len(self.table.rows()), self.counts()[0])
+
+
+@soak_only
+class OnS3(Writing):
+    """The table's files and the job's checkpoints are objects. Only the catalog lies in a folder."""
+
+    def version(self) -> Version:
+        return Version(super().version().metadata, self.server.folder / "data")
+
+    def test_upserts_survive_a_kill_and_a_store_that_fails(self) -> None:
+        self.server = Server("s3proxy")
+        self.addCleanup(self.server.close)
+        subprocess.run(["curl", "-fsS", "--noproxy", "*", "--aws-sigv4", "aws:amz:us-east-1:s3", "--user", "weir:weirsecret", "-X", "PUT",
+                        "-Hx-amz-content-sha256: UNSIGNED-PAYLOAD", f"http://{self.server.address}/lake"], check=True, timeout=kit.PATIENCE_S)
+        front, chance = s3_front.Front(self.server.address), random.Random(5)
+        self.addCleanup(front.close)
+        self.cluster = kit.Cluster(taskmanagers=0, options=("heartbeat.timeout=30 s", "state.checkpoints.dir=s3://lake/checkpoints",
+                                                            f"s3.endpoint={front.url}", "s3.access-key=weir", "s3.secret-key=weirsecret"))
+        self.addCleanup(self.cluster.close)
+        taskmanager = self.add_taskmanager()
+        self.follow({"write.data.path": "s3://lake/table/data", "write.metadata.path": "s3://lake/table/metadata", "partitioning": "region",
+                     "s3.endpoint": front.url, "s3.access-key": "weir", "s3.secret-key": f"${{file:{self.cluster.write('secret', 'weirsecret')}}}",
+                     **SHORT_HISTORY}, {"parallelism.default": 2})
+        for step in range(8):
+            is_failing = step in (2, 3)
+            front.fault = lambda *_, fails=is_failing: chance.choice(("503", "cut answer", *[None] * 60)) if fails else None
+            self.change()
+            self.await_truth()
+            self.change()
+            if step == 5:
+                taskmanager.kill()
+                taskmanager = self.add_taskmanager()
+        self.await_truth()
+        self.assertEqual(self.restarts(), 1)
+        self.cancel()
+        self.assertEqual(self.version().strays()[1], [])
+        self.assertTrue(any(method == "DELETE" and "/table/data/" in path for method, path, _ in front.requests))

@@ -101,7 +101,7 @@ class Version:
         files = self.files(snapshot)
         data, deletes = ({str(self.local(file["file_path"])): file for file in files if file["content"] == content} for content in (0, 1))
         assert len(data) + len(deletes) == len(files), "a file is listed twice, or has equality deletes"
-        assert max(collections.Counter(file["referenced_data_file"] for file in deletes.values()).values(), default=0) <= 1
+        assert max(collections.Counter(filter(None, (file.get("referenced_data_file") for file in deletes.values()))).values(), default=0) <= 1
         if not data:
             return []
         rows = f"read_parquet({list(data)}, filename = 'ice_file', file_row_number = true, hive_partitioning = false, union_by_name = true)"

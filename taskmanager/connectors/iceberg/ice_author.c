@@ -159,12 +159,26 @@ int64_t weir__ice_target_bytes(const struct ice_table *table)
 enum weir_rc weir__ice_author_load(const struct ice_author *author, struct ice_table **out_table, struct weir_error *err)
 {
     struct ice_table *table = NULL;
-    if (weir__ice_load(author->link, author->link->name, &table, err) != WEIR_OK || weir__ice_table_check_writable(table, err) != WEIR_OK) {
+    struct weir_request request;
+    weir_client_begin(author->client, &request);
+    enum weir_rc rc = weir__ice_load(author->link, author->link->name, &table, err);
+    weir_client_end_part(author->client, &request);
+    if (rc != WEIR_OK || weir__ice_table_check_writable(table, err) != WEIR_OK) {
         weir__ice_table_destroy(table);
         return err->rc;
     }
     *out_table = table;
     return WEIR_OK;
+}
+
+enum weir_rc weir__ice_author_commit(const struct ice_author *author, const struct ice_table *base, const struct ice_change *change,
+                                     bool *out_is_conflict, struct weir_error *err)
+{
+    struct weir_request request;
+    weir_client_begin(author->client, &request);
+    enum weir_rc rc = weir__ice_commit(author->link, author->link->name, base, change, out_is_conflict, err);
+    weir_client_end_part(author->client, &request);
+    return rc;
 }
 
 /* --- steps --- */

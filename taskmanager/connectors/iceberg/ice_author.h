@@ -53,8 +53,11 @@ void weir__ice_author_tidy(struct ice_author *author);
 /* The size at which a data file ends. */
 int64_t weir__ice_target_bytes(const struct ice_table *table);
 
-/* Loads the sink's table, and checks that it can be written. The caller destroys it. */
+/* As weir__ice_load and weir__ice_commit for the sink's table, but a catalog that is silent shows in
+ * its health. The first also checks that the table can be written. */
 enum weir_rc weir__ice_author_load(const struct ice_author *author, struct ice_table **out_table, struct weir_error *err) WEIR_CHECKED;
+enum weir_rc weir__ice_author_commit(const struct ice_author *author, const struct ice_table *base, const struct ice_change *change,
+                                     bool *out_is_conflict, struct weir_error *err) WEIR_CHECKED;
 
 /* Repeats a step, with the link open, until it is done or can never be. A step has the codes of
  * client.h, so that an outage shows in the table's health. With AGAIN it waits for somebody else, and

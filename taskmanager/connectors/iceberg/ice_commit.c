@@ -129,7 +129,6 @@ static void move_tag(const struct ice_committer *committer, const struct ice_sen
 static enum weir_rc ask_catalog(struct ice_committer *committer, struct ice_sent *sent, bool *out_is_conflict, struct weir_error *err)
 {
     const struct ice_table *table = committer->table;
-    struct ice_link *link = committer->author->link;
     struct weir_arena *arena = weir_arena_create(0);
     int64_t now_ms = weir_clock_wall_ms(committer->author->ctx->clock);
     sent->snapshot.timestamp_ms = now_ms > table->updated_ms ? now_ms : table->updated_ms;
@@ -148,7 +147,7 @@ static enum weir_rc ask_catalog(struct ice_committer *committer, struct ice_sent
 #endif
     change.properties = properties_of(committer, sent, arena);
     move_tag(committer, sent, &tag, &change);
-    enum weir_rc rc = weir__ice_commit(link, link->name, table, &change, out_is_conflict, err);
+    enum weir_rc rc = weir__ice_author_commit(committer->author, table, &change, out_is_conflict, err);
     weir_arena_destroy(arena);
     return rc;
 }

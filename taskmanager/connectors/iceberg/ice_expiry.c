@@ -181,7 +181,7 @@ enum weir_rc weir__ice_expire(struct ice_committer *committer, struct weir_error
         old[i].summary = (struct ice_pairs){0};
     }
     bool is_conflict = false;
-    enum weir_rc answer = weir__ice_commit(author->link, author->link->name, committer->table, &change, &is_conflict, err);
+    enum weir_rc answer = weir__ice_author_commit(author, committer->table, &change, &is_conflict, err);
     struct weir_error refusal = *err;
     if (weir__ice_committer_load(committer, err) != WEIR_OK) {
         return end_search(&search, err->rc);

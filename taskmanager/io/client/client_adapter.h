@@ -121,6 +121,10 @@ void weir_client_note_rows(struct weir_client *client, uint32_t rows);
 enum weir_rc weir_client_end(struct weir_client *client, struct weir_request *request, enum weir_rc rc,
                              struct weir_error *err) WEIR_CHECKED;
 
+/* Ends a request that is only a part of what the adapter tries. It is counted, and its outcome is left
+ * to a later weir_client_end. */
+void weir_client_end_part(struct weir_client *client, struct weir_request *request);
+
 /* Makes a message of the connector one line without secrets, as weir_client_end does. */
 void weir_client_clean(const struct weir_client *client, struct weir_error *err);
 

@@ -399,6 +399,11 @@ static void forget_request(struct weir_client *client, const struct weir_request
     weir_mutex_unlock(&client->health_mutex);
 }
 
+void weir_client_end_part(struct weir_client *client, struct weir_request *request)
+{
+    forget_request(client, request, false);
+}
+
 enum weir_rc weir_client_end(struct weir_client *client, struct weir_request *request, enum weir_rc rc, struct weir_error *err)
 {
     bool is_aside = client->is_aside;

@@ -67,7 +67,7 @@ void weir_news_add_part(struct weir_news *sum, const struct weir_news *part)
 static bool moves(const struct weir_sink_mark *mark, const struct weir_sink_mark *old, enum weir_wholeness wholeness,
                   struct weir_news_occasion occasion)
 {
-    if (mark->is_short_of_room || occasion.ends_job) {
+    if (mark->is_short_of_room || occasion.must_publish) {
         return true;
     }
     if (wholeness == WEIR_WHOLE_SOON) {

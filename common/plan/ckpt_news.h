@@ -12,7 +12,8 @@
  *     each note, and the news repeat a sink's newest mark.
  * [NEWS-3] A sink's mark moves to a checkpoint if the sink's interval has passed, or if that one is
  *     whole and the marked one is not. It passes over a checkpoint that is WEIR_WHOLE_SOON.
- * [NEWS-4] The mark moves at once if a subtask of the sink is short of room, or if the job ends.
+ * [NEWS-4] The mark moves at once if a subtask of the sink is short of room, if the job ends, and
+ *     at a savepoint, since a job that starts from that leaves its rows to the saved job.
  */
 #ifndef WEIR_COMMON_PLAN_CKPT_NEWS_H
 #define WEIR_COMMON_PLAN_CKPT_NEWS_H
@@ -77,7 +78,7 @@ void weir_news_add_part(struct weir_news *sum, const struct weir_news *part);
 struct weir_news_occasion {
     uint64_t checkpoint;
     int64_t began_ms;
-    bool ends_job;
+    bool must_publish;
     uint64_t newest_kept; /* the newest committed checkpoint that was not discarded as damaged */
 };
 

@@ -8,7 +8,7 @@ enum { SOURCE = 0, SINK = 2, INTERVAL_MS = 5000 };
 struct step {
     int64_t began_ms;
     enum weir_wholeness wholeness;
-    bool is_short_of_room, ends_job, follows_discard;
+    bool is_short_of_room, must_publish, follows_discard;
     uint64_t marked; /* expected */
     bool is_whole;   /* expected */
 };
@@ -29,7 +29,7 @@ static void commit(struct weir_news *news, const struct step *step)
         weir_news_add_part(&sum, &part);
         weir_news_fini(&part);
     }
-    weir_news_close(&sum, news, (struct weir_news_occasion){checkpoint, step->began_ms, step->ends_job,
+    weir_news_close(&sum, news, (struct weir_news_occasion){checkpoint, step->began_ms, step->must_publish,
                                                             news->checkpoint - (step->follows_discard ? 1 : 0)});
     weir_news_fini(news);
     *news = sum;
@@ -50,7 +50,7 @@ START_TEST(marks_move_by_the_rules)
         {99300, WEIR_WHOLE_SOON, .follows_discard = true, .marked = 0},
         {99400, WEIR_WHOLE, .marked = 11, .is_whole = true},
         {500, WEIR_WHOLE, .marked = 12, .is_whole = true},
-        {600, WEIR_WHOLE_SOON, .ends_job = true, .marked = 13},
+        {600, WEIR_WHOLE_SOON, .must_publish = true, .marked = 13},
     };
     struct weir_news news = {0};
     for (size_t i = 0; i < sizeof(steps) / sizeof(steps[0]); i++) {

@@ -43,7 +43,7 @@ static bool sum_up_books(const struct weir_job_ckpt *ckpt, const struct weir_ckp
     if (is_whole) {
         weir_books_close(&sum, &before);
         weir_news_close(&sum.news, &before.news,
-                        (struct weir_news_occasion){effect->id, effect->began_ms, effect->last || effect->halts, *ckpt->env.newest_id});
+                        (struct weir_news_occasion){effect->id, effect->began_ms, effect->last || effect->saves, *ckpt->env.newest_id});
         weir_books_encode(&sum, out);
     }
     bool wrote_nothing = is_whole && weir_rewind_wrote_nothing(ckpt->exec->graph, &sum, &before);

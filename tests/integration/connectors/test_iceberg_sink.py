@@ -167,15 +167,19 @@ class Snapshots(Writing):
             self.assertIn(version.select("SUM(v), COUNT(*) - COUNT(DISTINCT k)", snapshot), ([(0, 0)], []))
         self.assertEqual(version.at("whole"), whole[-1])
 
-    def test_rows_wait_for_the_interval_and_a_stop_publishes_them(self) -> None:
+    def test_rows_wait_for_the_interval_or_a_savepoint_or_a_stop(self) -> None:
         self.start()
         self.count_up({"sink.commit-interval": "1 h"}, {"parallelism.default": 2})
         self.until(lambda: self.version().of_action("rows"), "the first checkpoint is published")
         for _ in range(5):
             self.await_checkpoint()
         self.assertEqual(len(self.version().of_action("rows")), 1)
+        self.assertEqual(self.cluster.weir("savepoint", self.job, str(self.cluster.folder / "saved")).returncode, 0)
+        self.until(lambda: len(self.version().of_action("rows")) == 2, "the savepoint's rows are published")
+        for _ in range(3):
+            self.await_checkpoint()
         savepoint = self.stop_job()
-        self.assertEqual(len(self.version().of_action("rows")), 2)
+        self.assertEqual(len(self.version().of_action("rows")), 3)
         self.count_up(settings={"execution.state-recovery.path": savepoint})
         self.advance()
         self.cancel()

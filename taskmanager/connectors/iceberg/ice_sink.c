@@ -1,6 +1,7 @@
 #include "taskmanager/connectors/iceberg/ice_sink.h"
 
 #include "common/catalog/connector_desc.h"
+#include "common/plan/table_marks.h"
 #include "taskmanager/connectors/iceberg/ice_create.h"
 #include "taskmanager/connectors/iceberg/ice_follow.h"
 #include "taskmanager/connectors/iceberg/ice_lead.h"
@@ -102,6 +103,7 @@ struct encoder {
     struct weir_log_encoder base;
     const struct weir_conn_ctx *ctx;
     struct target *target; /* valid as long as the log */
+    bool has_all_rows;
 };
 
 /* Of a row that is retracted only the key counts. */
@@ -140,6 +142,23 @@ static enum weir_rc encode(struct weir_log_encoder *base, const struct weir_batc
     return WEIR_OK;
 }
 
+static void note_watermark(struct weir_log_encoder *base, int64_t watermark_ms)
+{
+    ((struct encoder *)base)->has_all_rows |= watermark_ms == INT64_MAX;
+}
+
+/* A savepoint would publish a part of the rows in place of the old ones. */
+static bool declines_checkpoint(struct weir_log_encoder *base, struct weir_error *out_why)
+{
+    const struct encoder *encoder = (const struct encoder *)base;
+    if (encoder->has_all_rows || weir_table_option(encoder->ctx->table, WEIR_MARK_OVERWRITE) == NULL) {
+        return false;
+    }
+    (void)weir_error_set(out_why, WEIR_EXTERNAL, "table %s: INSERT OVERWRITE takes no checkpoint or savepoint before its last row",
+                         encoder->ctx->table->name);
+    return true;
+}
+
 /* Each checkpoint brings the age of the last commit up to date. */
 static bool barrier(struct weir_log_encoder *base, uint64_t checkpoint, struct weir_log_records *out)
 {
@@ -159,7 +178,11 @@ static void destroy_encoder(struct weir_log_encoder *base)
 static enum weir_rc create(const struct weir_conn_ctx *ctx, struct weir_sink **out_sink, struct weir_error *err)
 {
     static const struct weir_drain_vtable target_vtable = {.recover = recover, .publish = publish, .destroy = destroy_target};
-    static const struct weir_log_encoder_vtable encoder_vtable = {.encode = encode, .barrier = barrier, .destroy = destroy_encoder};
+    static const struct weir_log_encoder_vtable encoder_vtable = {.encode = encode,
+                                                                  .watermark = note_watermark,
+                                                                  .declines_checkpoint = declines_checkpoint,
+                                                                  .barrier = barrier,
+                                                                  .destroy = destroy_encoder};
     /* What a savepoint owes is published by one subtask after the other (owed_output.h). */
     struct ice_lead_settings settings = {.maintains = weir_connector_option_is(ctx->table, "sink.maintenance", "on"),
                                          .is_alone = ctx->drain_only && ctx->restore_dir != NULL};

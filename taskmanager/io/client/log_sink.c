@@ -125,6 +125,9 @@ static enum weir_rc append_barrier(struct log_sink *sink, uint64_t checkpoint, s
 static enum weir_rc sink_prepare(struct weir_sink *base, uint64_t checkpoint, struct weir_buf *out, struct weir_error *err)
 {
     struct log_sink *sink = (struct log_sink *)base;
+    if (sink->encoder->vtable->declines_checkpoint != NULL && sink->encoder->vtable->declines_checkpoint(sink->encoder, err)) {
+        return WEIR_RESOURCE;
+    }
     enum weir_rc rc = append_barrier(sink, checkpoint, err);
     if (rc != WEIR_OK) {
         return report(sink, rc);

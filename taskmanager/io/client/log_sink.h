@@ -55,6 +55,9 @@ struct weir_log_encoder_vtable {
     void (*watermark)(struct weir_log_encoder *encoder, int64_t watermark_ms);
     void (*idle)(struct weir_log_encoder *encoder);
 
+    /* True if no checkpoint may be taken now. That is no failure of the job. */
+    bool (*declines_checkpoint)(struct weir_log_encoder *encoder, struct weir_error *out_why);
+
     /* Adds the records that belong in front of the checkpoint's barrier, and returns true if the open
      * cut is to end behind them. A job without checkpoints calls it at its end, with checkpoint 0. */
     bool (*barrier)(struct weir_log_encoder *encoder, uint64_t checkpoint, struct weir_log_records *out);

@@ -200,6 +200,25 @@ class Snapshots(Writing):
         self.run_batch(self.declare(PAIRS), "INSERT OVERWRITE outside SELECT * FROM (VALUES (1, 1)) WHERE FALSE;")
         self.assertEqual(self.rows("k, v"), [])
 
+    def test_an_overwrite_shows_all_its_rows_or_none(self) -> None:
+        self.start()
+        self.run_batch(self.declare(PAIRS), "INSERT INTO outside VALUES (1, 1);")
+        self.submit([kit.NUMBERS.format(rate=1000), self.declare(PAIRS), "INSERT OVERWRITE outside SELECT n, n FROM numbers;"],
+                    {"execution.runtime-mode": "batch"})
+        self.cluster.wait_state(self.job, "RUNNING")
+        result = self.cluster.weir("savepoint", self.job, str(self.cluster.folder / "saved"), timeout_s=kit.PATIENCE_S)
+        self.assertIn("no checkpoint or savepoint before its last row", result.stderr)
+        self.cancel()
+        self.assertEqual(self.rows("k, v"), [(1, 1)])
+
+    def test_two_sinks_of_one_job_share_a_table(self) -> None:
+        self.start()
+        self.submit([kit.NUMBERS.format(rate=2000), self.declare(PAIRS), "EXECUTE STATEMENT SET BEGIN",
+                     *(f"INSERT INTO outside SELECT n, 3 * n FROM numbers WHERE n % 2 = {rest};" for rest in (0, 1)), "END;"])
+        self.await_commits(20)
+        self.cancel()
+        self.assertEqual((self.restarts(), len(set(self.counts()))), (0, 1))
+
     def edit_metadata(self, edit: Callable[[Version], None]) -> None:
         """Commits as another engine would. The sink must be idle."""
         version = self.version()

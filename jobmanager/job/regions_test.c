@@ -39,6 +39,20 @@ static void expect(const struct graph *g, uint32_t count, const uint32_t *of)
     weir_regions_destroy(regions);
 }
 
+START_TEST(the_subtasks_of_a_sink_that_publishes_at_marks_restart_together)
+{
+    struct graph g;
+    const struct weir_table_spec table = {.name = "t", .connector = _i == 0 ? "iceberg" : "print"};
+    const struct weir_opspec sink = {.tag = WEIR_OP_SINK, .u.io.table = &table};
+    const struct weir_opspec *ops[] = {&sink};
+    make(&g, 2, (const uint32_t[]){2, 2});
+    edge(&g, 0, 1, WEIR_EXCHANGE_FORWARD);
+    g.vertices[1].ops = ops;
+    g.vertices[1].nops = 1;
+    expect(&g, _i == 0 ? 1 : 2, (const uint32_t[]){0, (uint32_t)_i, 0, (uint32_t)_i});
+}
+END_TEST
+
 START_TEST(forward_edges_join_subtask_by_subtask)
 {
     struct graph g;
@@ -162,6 +176,7 @@ Suite *regions_suite(void)
     Suite *suite = suite_create("regions");
     TCase *tcase = tcase_create("all");
     tcase_add_test(tcase, forward_edges_join_subtask_by_subtask);
+    tcase_add_loop_test(tcase, the_subtasks_of_a_sink_that_publishes_at_marks_restart_together, 0, 2);
     tcase_add_loop_test(tcase, every_other_exchange_joins_all, 0, 3);
     tcase_add_test(tcase, one_shuffle_downstream_joins_what_was_apart);
     tcase_add_loop_test(tcase, random_graphs_agree_with_the_model, 1, 4);

@@ -63,6 +63,15 @@ void weir__ice_eraser_destroy(struct ice_eraser *eraser)
     }
 }
 
+static enum weir_rc check_rows(const struct ice_file *data, struct weir_error *err)
+{
+    if (data->rows < 0 || data->rows > FILE_ROWS_MAX) {
+        return weir_error_set(err, WEIR_UNSUPPORTED, "%s has %" PRId64 " rows, and Weir deletes only from files of at most %" PRId64,
+                              data->path, data->rows, FILE_ROWS_MAX);
+    }
+    return WEIR_OK;
+}
+
 /* --- the index --- */
 
 /* The key's columns, so wide that no two values of the table become one. */
@@ -112,6 +121,9 @@ static enum weir_rc index_file(struct ice_eraser *eraser, const struct ice_view 
                                const struct ice_file *file, struct weir_error *err)
 {
     struct ice_reader *reader = NULL;
+    if (check_rows(file, err) != WEIR_OK) {
+        return err->rc;
+    }
     weir__ice_index_begin_file(eraser->index, file->path);
     enum weir_rc rc =
         weir__ice_reader_create(eraser->author->link->files, view->table, binding, file, (struct ice_read_range){0}, &reader, err);
@@ -119,7 +131,10 @@ static enum weir_rc index_file(struct ice_eraser *eraser, const struct ice_view 
         struct weir_batch *batch = NULL;
         int64_t position = 0;
         rc = weir__ice_read(reader, &batch, &position, err);
-        if (rc == WEIR_OK) {
+        if (rc == WEIR_OK && position + weir_batch_rows(batch) > file->rows) {
+            rc =
+                weir_error_set(err, WEIR_CORRUPT, "%s has more than the %" PRId64 " rows that its manifest states", file->path, file->rows);
+        } else if (rc == WEIR_OK) {
             rc = index_batch(eraser, batch, position, err);
         } else if (rc == WEIR_DATA && is_narrower(binding)) { /* no row of the job can have that key */
             rc = WEIR_OK;
@@ -286,9 +301,7 @@ static struct cached *find_cached(struct ice_eraser *eraser, const struct ice_vi
                                   struct weir_error *err)
 {
     const struct ice_file *data = &file->entry->file;
-    if (data->rows < 0 || data->rows > FILE_ROWS_MAX) {
-        weir_error_set(err, WEIR_UNSUPPORTED, "%s has %" PRId64 " rows, and Weir deletes only from files of at most %" PRId64, data->path,
-                       data->rows, FILE_ROWS_MAX);
+    if (check_rows(data, err) != WEIR_OK) {
         return NULL;
     }
     struct weir_buf paths = {0};

@@ -12,11 +12,12 @@ enum {
 };
 
 struct file {
-    uint64_t number, rows;
+    uint32_t number;
+    uint64_t rows;
     char *path;
 };
 
-/* An entry's value is its file's number and its position, as varints. */
+/* An entry's value is its file's number and its position, as two u32 in the machine's order. */
 struct ice_index {
     const struct ice_scratch *scratch;
     struct file *files; /* by number, which is never used again */
@@ -24,7 +25,6 @@ struct ice_index {
     uint32_t next_number;
     struct weir_hmap *paths; /* of the kept files */
     struct ice_sorter *added;
-    struct weir_buf value;
     struct ice_run *runs[RUNS_MAX]; /* oldest first */
     struct ice_run_reader readers[RUNS_MAX];
     size_t nruns;
@@ -52,14 +52,13 @@ void weir__ice_index_destroy(struct ice_index *index)
         weir_free(index->files[i].path);
     }
     weir_hmap_destroy(index->paths);
-    weir_buf_fini(&index->value);
     weir_free(index->files);
     weir_free(index);
 }
 
 /* --- files --- */
 
-static const struct file *find_file(const struct ice_index *index, uint64_t number)
+static const struct file *find_file(const struct ice_index *index, uint32_t number)
 {
     size_t low = 0, high = index->nkept;
     while (low < high) {
@@ -127,10 +126,9 @@ enum weir_rc weir__ice_index_add(struct ice_index *index, struct weir_slice key,
     weir_assert(index->nfiles > index->nkept);
     struct file *file = &index->files[index->nfiles - 1];
     file->rows++;
-    weir_buf_clear(&index->value);
-    weir_buf_put_varint(&index->value, file->number);
-    weir_buf_put_varint(&index->value, (uint64_t)position);
-    return weir__ice_sorter_add(index->added, (struct ice_record){key, weir_buf_slice(&index->value)}, err);
+    const uint32_t value[] = {file->number, (uint32_t)position};
+    weir_assert(position >= 0 && position <= UINT32_MAX);
+    return weir__ice_sorter_add(index->added, (struct ice_record){key, weir_slice(value, sizeof(value))}, err);
 }
 
 void weir__ice_index_abandon(struct ice_index *index)
@@ -142,10 +140,16 @@ void weir__ice_index_abandon(struct ice_index *index)
     index->added = NULL;
 }
 
+static struct ice_hit hit_of(struct ice_record record)
+{
+    uint32_t value[2];
+    memcpy(value, record.value.data, sizeof(value));
+    return (struct ice_hit){value[0], value[1]};
+}
+
 static bool is_of_kept_file(void *index, struct ice_record record)
 {
-    struct weir_reader value = weir_reader(record.value);
-    return find_file(index, weir_read_varint(&value)) != NULL;
+    return find_file(index, hit_of(record).file) != NULL;
 }
 
 /* The runs from this one on are to become one. All are if most entries belong to forgotten files. */
@@ -217,9 +221,7 @@ enum weir_rc weir__ice_index_find(struct ice_index *index, struct weir_slice key
         reader->run = index->runs[i];
         rc = weir__ice_run_seek(reader, key, err);
         while (rc == WEIR_OK && reader->has_record && weir_slice_eq(reader->record.key, key)) {
-            struct weir_reader value = weir_reader(reader->record.value);
-            struct ice_hit hit = {.file = (uint32_t)weir_read_varint(&value)};
-            hit.position = (int64_t)weir_read_varint(&value);
+            struct ice_hit hit = hit_of(reader->record);
             if (find_file(index, hit.file) != NULL && each(ctx, hit, err) != WEIR_OK) {
                 return err->rc;
             }

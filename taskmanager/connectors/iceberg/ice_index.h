@@ -25,7 +25,7 @@ bool weir__ice_index_has(const struct ice_index *index, const char *path);
 typedef bool ice_is_live_fn(void *ctx, const char *path);
 void weir__ice_index_retain(struct ice_index *index, ice_is_live_fn *is_live, void *ctx);
 
-/* Adding: each file is begun, and followed by its rows. Then `keep` makes all these files count, or
+/* Adding: each file is begun, and followed by its rows, of which it has at most 2^32. Then `keep` makes all these files count, or
  * `abandon` forgets them, which is the only choice after an error. */
 void weir__ice_index_begin_file(struct ice_index *index, const char *path);
 enum weir_rc weir__ice_index_add(struct ice_index *index, struct weir_slice key, int64_t position, struct weir_error *err) WEIR_CHECKED;

@@ -70,7 +70,7 @@ START_TEST(a_sorter_keeps_the_order_of_ties_or_only_the_last)
     world.scratch.buffer_bytes_max = _i < 2 ? 4 << 20 : _i < 4 ? 64 << 10 : 600; /* no run, a few, and merges of merges */
     struct ice_sorter *sorter = weir__ice_sorter_create(&world.scratch, ties);
     for (uint32_t i = 0; i < RECORDS; i++) {
-        keys[i] = below(KEYS);
+        keys[i] = i < RECORDS / 2 ? below(KEYS) : (i / 3) % KEYS; /* the second half mostly comes in order */
         ck_assert(weir__ice_sorter_add(sorter, (struct ice_record){key_of(keys[i]), weir_slice(&i, sizeof(i))}, &world.err) == WEIR_OK);
     }
     for (uint32_t pass = 0; pass < 2; pass++) {

@@ -29,6 +29,18 @@ struct ice_run {
 
 void weir__ice_record_put(struct weir_buf *out, struct ice_record record)
 {
+    if (record.key.len > 0 && (record.key.len | record.value.len) <= INT8_MAX) { /* two short lengths */
+        size_t bytes = 2 + record.key.len + record.value.len;
+        uint8_t *to = out->cap - out->len >= bytes ? out->data + out->len : weir_buf_reserve(out, bytes);
+        to[0] = (uint8_t)record.key.len;
+        to[1] = (uint8_t)record.value.len;
+        memcpy(to + 2, record.key.data, record.key.len);
+        if (record.value.len > 0) {
+            memcpy(to + 2 + record.key.len, record.value.data, record.value.len);
+        }
+        out->len += bytes;
+        return;
+    }
     weir_buf_put_varint(out, record.key.len);
     weir_buf_put_varint(out, record.value.len);
     weir_buf_put_slice(out, record.key);

@@ -1,6 +1,6 @@
 /*
- * A *run* is a local file of records in the order of their keys. It is written once, and never
- * outlives its process: the file loses its name as soon as it is open, so a crash leaves nothing.
+ * A *run* is a local file of records in the order of their keys. It never outlives its
+ * process: the file loses its name as soon as it is open, so a crash leaves nothing.
  * In memory a run keeps the first key and the checksum of each block.
  *
  * One thread; all calls may block on the disk. IO, RESOURCE, and CANCELED.
@@ -36,7 +36,8 @@ enum weir_rc weir__ice_run_create(const struct ice_scratch *scratch, size_t bloc
     WEIR_CHECKED;
 void weir__ice_run_destroy(struct ice_run *run); /* accepts NULL */
 
-/* No key is less than the one before it. A run can be read once it is finished. */
+/* No key is less than the one before it. A run can be read once it is finished, and may grow
+ * again while nobody reads it. */
 enum weir_rc weir__ice_run_add(struct ice_run *run, struct ice_record record, struct weir_error *err) WEIR_CHECKED;
 enum weir_rc weir__ice_run_finish(struct ice_run *run, struct weir_error *err) WEIR_CHECKED;
 

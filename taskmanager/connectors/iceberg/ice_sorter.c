@@ -32,6 +32,7 @@ struct ice_sorter {
     struct ice_run *runs[RUNS_PER_MERGE * LEVELS_MAX]; /* oldest first */
     uint8_t levels[RUNS_PER_MERGE * LEVELS_MAX];       /* how often the records of each were merged */
     size_t nruns;
+    struct weir_buf last_key; /* of the run that was spilled last */
     bool is_sorted;
     size_t next_item;
     struct ice_merger *merger;
@@ -65,6 +66,7 @@ void weir__ice_sorter_destroy(struct ice_sorter *sorter)
         weir__ice_run_destroy(sorter->runs[i]);
     }
     free_buffer(sorter);
+    weir_buf_fini(&sorter->last_key);
     weir_free(sorter);
 }
 
@@ -143,19 +145,26 @@ static enum weir_rc merge_full_levels(struct ice_sorter *sorter, struct weir_err
 
 static enum weir_rc spill(struct ice_sorter *sorter, struct weir_error *err)
 {
-    struct ice_run **run = &sorter->runs[sorter->nruns];
-    if (weir__ice_run_create(sorter->scratch, BLOCK_BYTES, run, err) != WEIR_OK) {
-        return err->rc;
-    }
-    sorter->levels[sorter->nruns++] = 0;
     sort_items(sorter);
+    /* Records that come in order make a single run, which needs no merging. */
+    bool goes_on = sorter->nruns > 0 && sorter->levels[sorter->nruns - 1] == 0 &&
+                   weir_slice_cmp(weir_buf_slice(&sorter->last_key), record_of(sorter, &sorter->items[0]).key) < 0;
+    if (!goes_on) {
+        if (weir__ice_run_create(sorter->scratch, BLOCK_BYTES, &sorter->runs[sorter->nruns], err) != WEIR_OK) {
+            return err->rc;
+        }
+        sorter->levels[sorter->nruns++] = 0;
+    }
+    struct ice_run *run = sorter->runs[sorter->nruns - 1];
     for (size_t i = 0; i < sorter->nitems; i++) {
-        if (weir__ice_run_add(*run, record_of(sorter, &sorter->items[i]), err) != WEIR_OK) {
+        if (weir__ice_run_add(run, record_of(sorter, &sorter->items[i]), err) != WEIR_OK) {
             return err->rc;
         }
     }
+    weir_buf_clear(&sorter->last_key);
+    weir_buf_put_slice(&sorter->last_key, record_of(sorter, &sorter->items[sorter->nitems - 1]).key);
     free_buffer(sorter);
-    return weir__ice_run_finish(*run, err) == WEIR_OK ? merge_full_levels(sorter, err) : err->rc;
+    return weir__ice_run_finish(run, err) == WEIR_OK ? merge_full_levels(sorter, err) : err->rc;
 }
 
 /* Sorting takes as much again as the items do. */
@@ -183,14 +192,16 @@ static bool must_spill(struct ice_sorter *sorter)
 enum weir_rc weir__ice_sorter_add(struct ice_sorter *sorter, struct ice_record record, struct weir_error *err)
 {
     weir_assert(!sorter->is_sorted);
-    uint8_t start[HEAD_BYTES] = {0};
-    if (record.key.len > 0) {
-        memcpy(start, record.key.data, record.key.len < HEAD_BYTES ? record.key.len : HEAD_BYTES);
+    struct item item = {.offset = (uint32_t)sorter->bytes.len};
+    for (size_t i = 0; i < HEAD_BYTES && i < record.key.len; i++) {
+        if (i < sizeof(item.head)) {
+            item.head |= (uint64_t)record.key.data[i] << (8 * (sizeof(item.head) - 1 - i));
+        } else {
+            item.neck |= (uint32_t)record.key.data[i] << (8 * (HEAD_BYTES - 1 - i));
+        }
     }
     sorter->items = weir_vec_grow(sorter->items, &sorter->items_cap, sizeof(*sorter->items), sorter->nitems + 1);
-    sorter->items[sorter->nitems++] = (struct item){.head = __builtin_bswap64(weir_le_get_u64(start)),
-                                                    .neck = __builtin_bswap32(weir_le_get_u32(start + sizeof(uint64_t))),
-                                                    .offset = (uint32_t)sorter->bytes.len};
+    sorter->items[sorter->nitems++] = item;
     weir__ice_record_put(&sorter->bytes, record);
     sorter->count++;
     return must_spill(sorter) ? spill(sorter, err) : WEIR_OK;

@@ -193,7 +193,7 @@ static enum weir_rc tell_client(struct ice_author *author, int64_t began_ms, enu
     }
     struct weir_request request;
     weir_client_begin(author->client, &request);
-    request.began_ms = began_ms;
+    request.began_ms = rc != WEIR_OK ? began_ms : request.began_ms; /* long work is no slow server */
     rc = rc == WEIR_RESOURCE ? WEIR_EXTERNAL : rc;
     /* A restart would meet the same rows and files again. */
     return weir_client_end(author->client, &request, rc == WEIR_DATA || rc == WEIR_LIMIT ? WEIR_INVALID : rc, err);

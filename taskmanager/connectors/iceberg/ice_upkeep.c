@@ -9,6 +9,7 @@ enum {
     DELETED_PERCENT = 30,
     DELETED_ROWS_MIN = 1000,
     SNAPSHOT_AGE_MS = 5 * 24 * 3600 * 1000, /* Iceberg's default */
+    SNAPSHOTS_KEPT = 2000,
     EXPIRED_ENOUGH = 50,
     EXPIRED_MAX = 200,
 };
@@ -65,19 +66,32 @@ size_t weir__ice_choose_rewrite(struct ice_candidate *files, size_t count, int64
 
 /* --- expiry --- */
 
-static bool is_young(const struct ice_snapshot *snapshot, int64_t now_ms, int64_t age_ms_max)
+/* What a snapshot needs to count as young. */
+struct youth {
+    int64_t now_ms, age_ms_max;
+    int64_t sequence_min;
+};
+
+static struct youth youth_of(const struct ice_table *table, int64_t now_ms)
 {
-    return (double)now_ms - (double)snapshot->timestamp_ms <= (double)age_ms_max;
+    int64_t age_ms_max = weir__ice_table_number(table, "history.expire.max-snapshot-age-ms", -1);
+    return age_ms_max >= 0 ? (struct youth){now_ms, age_ms_max, 0}
+                           : (struct youth){now_ms, SNAPSHOT_AGE_MS, table->last_sequence - SNAPSHOTS_KEPT + 1};
 }
 
-static void keep_ancestors(const struct ice_table *table, const struct ice_ref *ref, int64_t now_ms, int64_t age_ms_max, bool *is_kept)
+static bool is_young(const struct ice_snapshot *snapshot, struct youth youth)
+{
+    return (double)youth.now_ms - (double)snapshot->timestamp_ms <= (double)youth.age_ms_max && snapshot->sequence >= youth.sequence_min;
+}
+
+static void keep_ancestors(const struct ice_table *table, const struct ice_ref *ref, struct youth youth, bool *is_kept)
 {
     int64_t count_min = weir__ice_table_number(table, "history.expire.min-snapshots-to-keep", 1);
     count_min = ref->snapshots_min > 0 ? ref->snapshots_min : count_min;
-    age_ms_max = ref->snapshot_age_ms_max > 0 ? ref->snapshot_age_ms_max : age_ms_max;
+    youth = ref->snapshot_age_ms_max > 0 ? (struct youth){youth.now_ms, ref->snapshot_age_ms_max, 0} : youth;
     const struct ice_snapshot *snapshot = weir__ice_table_snapshot(table, ref->snapshot_id);
     for (uint32_t count = 0; snapshot != NULL && count < table->nsnapshots; count++) {
-        if (count > 0 && (ref->is_tag || (count >= count_min && !is_young(snapshot, now_ms, age_ms_max)))) {
+        if (count > 0 && (ref->is_tag || (count >= count_min && !is_young(snapshot, youth)))) {
             return;
         }
         is_kept[snapshot - table->snapshots] = true;
@@ -100,15 +114,15 @@ uint32_t weir__ice_choose_expiry(const struct ice_table *table, int64_t now_ms, 
     if (collects != NULL && strcasecmp(collects, "true") != 0) {
         return 0;
     }
-    int64_t age_ms_max = weir__ice_table_number(table, "history.expire.max-snapshot-age-ms", SNAPSHOT_AGE_MS);
+    struct youth youth = youth_of(table, now_ms);
     bool *is_kept = weir_arena_zalloc(arena, (table->nsnapshots + 1) * sizeof(*is_kept));
     for (uint32_t i = 0; i < table->nrefs; i++) {
-        keep_ancestors(table, &table->refs[i], now_ms, age_ms_max, is_kept);
+        keep_ancestors(table, &table->refs[i], youth, is_kept);
     }
     struct ice_snapshot *old = weir_arena_alloc(arena, (table->nsnapshots + 1) * sizeof(*old));
     uint32_t count = 0;
     for (uint32_t i = 0; i < table->nsnapshots; i++) {
-        if (!is_kept[i] && !is_young(&table->snapshots[i], now_ms, age_ms_max)) {
+        if (!is_kept[i] && !is_young(&table->snapshots[i], youth)) {
             old[count++] = table->snapshots[i];
         }
     }

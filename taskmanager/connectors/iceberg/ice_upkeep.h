@@ -8,6 +8,8 @@
  * [UPKEEP-2] A file is rewritten when 30% of its rows, and at least a thousand, are deleted.
  * [UPKEEP-3] Snapshots expire as Iceberg's specification says, by the table's `history.expire.*` and
  *     the limits of its branches. No ref expires, and nothing does if `gc.enabled` is false.
+ * [UPKEEP-4] A table that sets no age keeps five days, but only its last 2,000 commits. Every commit
+ *     reads the list of all snapshots, which would grow beyond its limit with an interval of seconds.
  */
 #ifndef WEIR_TASKMANAGER_CONNECTORS_ICEBERG_ICE_UPKEEP_H
 #define WEIR_TASKMANAGER_CONNECTORS_ICEBERG_ICE_UPKEEP_H

@@ -99,6 +99,10 @@ START_TEST(snapshots_expire_by_the_limits_of_table_and_refs)
     make_line(&history, 40, "10");
     expect_expiry(&history, 14, "");
     expect_expiry(&history, 15, "1 2 3 4 ");
+    history.table.last_sequence = 2005; /* UPKEEP-4 */
+    expect_expiry(&history, 14, "");
+    history.table.properties.count = 0;
+    expect_expiry(&history, 14, "1 2 3 4 5 ");
 }
 END_TEST
 

@@ -282,6 +282,18 @@ class Maintenance(Writing):
         self.until(lambda: path not in [file["file_path"] for file in self.look(lambda at: at.files(at.at()))], "its file is rewritten")
         self.assertEqual(self.rows('k, note, "at"::VARCHAR')[0], (-1, ["kept"], "2026-01-02 03:04:05.678901"))
 
+    def test_many_sinks_of_one_job_share_its_memory(self) -> None:
+        """All of them write at the same mark, and together six times the memory."""
+        self.start(["taskmanager.memory.size=64 mb"])
+        numbers = kit.NUMBERS.format(rate=0).replace("999999999999", "199999")
+        tables = [self.declare({"k": "BIGINT", "s": "STRING"}, "k", {"catalog-table": f"{self.name}_{i}", "sink.commit-interval": "1 h"})
+                  .replace("outside", f"t{i}") for i in range(12)]
+        inserts = [f"INSERT INTO t{i} SELECT n, CAST(n AS STRING) || REPEAT('x', 150) FROM numbers;" for i in range(12)]
+        self.run_batch(numbers, *tables, "EXECUTE STATEMENT SET BEGIN", *inserts, "END;")
+        self.name += "_11"
+        self.assertEqual(self.rows("COUNT(DISTINCT k)"), [(200_000,)])
+        self.assertLess(self.cluster.taskmanagers[0].memory_mb("VmHWM"), 64 + 12 * 20)
+
     def test_a_table_ten_times_the_memory_is_updated_after_a_restart(self) -> None:
         """The rows have 760 MB, and their keys 160 MB. The second job builds its index from the files."""
         taskmanager = self.start(["taskmanager.memory.size=64 mb"])

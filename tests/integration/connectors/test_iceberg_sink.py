@@ -3,6 +3,7 @@
 test_iceberg_sink_rest.py has the REST catalog, S3, other writers and the readers of other projects."""
 
 import json
+import re
 import shutil
 from collections.abc import Callable
 
@@ -26,9 +27,9 @@ class Stories(Writing):
             if step == 2:
                 self.assertEqual(self.cluster.weir("rescale", self.job, "-p", "3", timeout_s=kit.PATIENCE_S).returncode, 0)
         self.await_truth()
-        self.assertEqual(self.rows(ref="whole"), sorted(self.truth.values()))
-        self.until(lambda: "s ago; " in self.status(), "the status has the last commit")
-        self.assertRegex(self.status(), r"outside .*committed \d+ s ago; \d+ files, \d+% of their rows deleted")
+        self.until(lambda: self.rows(ref="whole") == sorted(self.truth.values()), "the tag has followed")
+        figures = r"outside .*committed \d+ s ago; \d+ files, \d+% of their rows deleted"
+        self.until(lambda: re.search(figures, self.status()), "the status has the last commit")
         self.stop_job()
         self.assertEqual(self.rows(), sorted(self.truth.values()))
         self.assertEqual(self.version().strays()[1], [])
@@ -114,6 +115,38 @@ class Crashes(Writing):
             old.kill()
             new.kill()
             self.doCleanups()
+
+    def test_subtasks_in_several_processes_outlive_each_other_and_the_leader(self) -> None:
+        self.start(slots=1)
+        living = [self.cluster.taskmanagers[0], self.add_taskmanager(slots=1), self.add_taskmanager(slots=1)]
+        self.follow({"partitioning": "bucket(3, k)", **SHORT_HISTORY}, {"parallelism.default": 3})
+        for step in range(8):
+            self.change()
+            self.await_truth()
+            self.change()
+            if step % 4 == 3:
+                self.cluster.jobmanager.kill()
+                self.cluster.start_jobmanager()
+            else:
+                living.pop(self.random.randrange(3)).kill()
+                living.append(self.add_taskmanager(slots=1))
+        self.await_truth()
+        self.cancel()
+        self.assertEqual((self.rows(), self.version().strays()[1]), (sorted(self.truth.values()), []))
+
+    def test_a_rescaling_publishes_the_rows_that_wait(self) -> None:
+        self.start(slots=3)
+        self.count_up({"sink.commit-interval": "1 h"}, {"parallelism.default": 2})
+        for parallelism in ("3", "1", "2"):
+            for _ in range(3):
+                self.await_checkpoint()
+            before = self.counts()[0]
+            self.assertEqual(self.cluster.weir("rescale", self.job, "-p", parallelism, timeout_s=kit.PATIENCE_S).returncode, 0)
+            self.assertGreater(self.counts()[0], before)
+        goal = self.rows("k")[-1][0]
+        self.count_up(settings={"execution.state-recovery.path": self.stop_job()})
+        self.until(lambda: self.counts()[2] > goal, "no row is missing")
+        self.assert_no_repeats()
 
     def test_a_batch_job_that_restarts_after_its_commit_does_not_repeat_it(self) -> None:
         doomed = self.start(failpoint="writer.after_answer:1")

@@ -130,7 +130,7 @@ class WithOthers(Writing):
         self.start()
         self.follow(settings={"parallelism.default": 2})
         self.log.insert(*({**row, "v": 0} for row in theirs[:100]))
-        self.truth = {row["k"]: (row["k"], "theirs", 0) for row in theirs[:100]} | {k: (k, "theirs", k) for k in range(505, 600)}
+        self.truth = {k: (k, "theirs", 0) for k in range(400, 500)} | {k: (k, "theirs", k) for k in range(505, 600)}
         for step in range(8):
             self.change()
             self.await_truth()

@@ -284,6 +284,37 @@ void weir__jdbc_put_select(struct weir_jdbc_session *session, const struct weir_
     weir_buf_put_fmt(sql, " FROM %s", mapping->table.quoted);
 }
 
+/* A bare name in ORDER BY could mean a column of the answer. */
+void weir__jdbc_put_key_columns(struct weir_jdbc_session *session, const struct weir_jdbc_table *table, const struct weir_jdbc_key *key)
+{
+    for (uint32_t i = 0; i < key->count; i++) {
+        weir_buf_put_fmt(&session->statement.sql, "%s%s.%s", i == 0 ? "" : ", ", table->quoted, key->columns[i]->quoted);
+    }
+}
+
+/* Appends "(a, b) > (1, 2)", or else "(a > 1 OR a = 1 AND b > 2)". */
+void weir__jdbc_put_behind(struct weir_jdbc_session *session, const struct weir_jdbc_table *table, const struct weir_jdbc_key *key,
+                           const struct weir_slice *texts)
+{
+    const struct weir_jdbc_dialect *dialect = session->dialect;
+    struct weir_buf *sql = &session->statement.sql;
+    weir_buf_put_u8(sql, '(');
+    if (dialect->compares_rows) {
+        weir__jdbc_put_key_columns(session, table, key);
+        for (uint32_t i = 0; i < key->count; i++) {
+            weir_buf_put_str(sql, i == 0 ? ") > (" : ", ");
+            dialect->put_literal(sql, texts[i], key->columns[i]->kind);
+        }
+    }
+    for (uint32_t last = 0; !dialect->compares_rows && last < key->count; last++) {
+        for (uint32_t i = 0; i <= last; i++) {
+            weir_buf_put_fmt(sql, "%s%s %c ", i > 0 ? " AND " : last > 0 ? " OR " : "", key->columns[i]->quoted, i == last ? '>' : '=');
+            dialect->put_literal(sql, texts[i], key->columns[i]->kind);
+        }
+    }
+    weir_buf_put_u8(sql, ')');
+}
+
 static enum weir_rc refuse_cell(const struct weir_field *field, struct weir_slice text, const char *expected,
                                 struct weir_error *err)
 {

@@ -66,6 +66,13 @@ const struct weir_jdbc_column *weir__jdbc_find_column(const struct weir_jdbc_tab
 void weir__jdbc_put_select(struct weir_jdbc_session *session, const struct weir_jdbc_mapping *mapping,
                            const struct weir_jdbc_key *also);
 
+/* Appends the key's columns, as ORDER BY takes them. */
+void weir__jdbc_put_key_columns(struct weir_jdbc_session *session, const struct weir_jdbc_table *table, const struct weir_jdbc_key *key);
+
+/* Appends the condition that a row comes behind the key with these texts in that order. */
+void weir__jdbc_put_behind(struct weir_jdbc_session *session, const struct weir_jdbc_table *table, const struct weir_jdbc_key *key,
+                           const struct weir_slice *texts);
+
 /* Adds the session's present row, an answer to such a SELECT, to the builder. DATA: a value does not
  * fit, or the row is longer than record.bytes.max. */
 enum weir_rc weir__jdbc_read_row(const struct weir_jdbc_session *session, const struct weir_jdbc_mapping *mapping,

@@ -205,38 +205,6 @@ static enum weir_rc decode_position(const struct scan *scan, struct weir_slice p
 
 /* --- reading ------------------------------------------------------------------------------------ */
 
-/* A bare name in ORDER BY could mean a column of the answer. */
-static void put_order_columns(struct scan *scan)
-{
-    for (uint32_t i = 0; i < scan->order.count; i++) {
-        weir_buf_put_fmt(&scan->session.statement.sql, "%s%s.%s", i == 0 ? "" : ", ", scan->mapping.table.quoted,
-                         scan->order.columns[i]->quoted);
-    }
-}
-
-/* Appends "(a, b) > (1, 2)", or else "(a > 1 OR a = 1 AND b > 2)". */
-static void put_behind(struct scan *scan, const struct weir_slice *key)
-{
-    const struct weir_jdbc_dialect *dialect = scan->session.dialect;
-    const struct weir_jdbc_column *const *columns = scan->order.columns;
-    struct weir_buf *sql = &scan->session.statement.sql;
-    weir_buf_put_u8(sql, '(');
-    if (dialect->compares_rows) {
-        put_order_columns(scan);
-        for (uint32_t i = 0; i < scan->order.count; i++) {
-            weir_buf_put_str(sql, i == 0 ? ") > (" : ", ");
-            dialect->put_literal(sql, key[i], columns[i]->kind);
-        }
-    }
-    for (uint32_t last = 0; !dialect->compares_rows && last < scan->order.count; last++) {
-        for (uint32_t i = 0; i <= last; i++) {
-            weir_buf_put_fmt(sql, "%s%s %c ", i > 0 ? " AND " : last > 0 ? " OR " : "", columns[i]->quoted, i == last ? '>' : '=');
-            dialect->put_literal(sql, key[i], columns[i]->kind);
-        }
-    }
-    weir_buf_put_u8(sql, ')');
-}
-
 static enum weir_rc next_row(struct scan *scan, struct weir_error *err)
 {
     enum weir_rc rc = weir__jdbc_next(&scan->session, scan->mapping.count + scan->order.count, err);
@@ -347,13 +315,13 @@ static enum weir_rc start_select(struct scan *scan, const struct weir_fetch *fet
     }
     if (continues) { /* JDBC-4 */
         weir__jdbc_put(session, " AND ");
-        put_behind(scan, key);
+        weir__jdbc_put_behind(session, &scan->mapping.table, &scan->order, key);
     }
     if (sorts_only_keys(scan)) {
         end_key_list(scan);
     } else {
         weir__jdbc_put(session, " ORDER BY ");
-        put_order_columns(scan);
+        weir__jdbc_put_key_columns(session, &scan->mapping.table, &scan->order);
     }
     return weir__jdbc_send(session, err);
 }

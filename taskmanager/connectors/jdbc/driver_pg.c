@@ -1,5 +1,5 @@
 /* The driver for PostgreSQL, on libpq. */
-#include "taskmanager/connectors/jdbc/driver.h"
+#include "taskmanager/connectors/jdbc/driver_pg.h"
 
 #include "common/base/assert.h"
 #include "common/net/truststore.h"
@@ -18,6 +18,7 @@ struct pg_link {
     PGconn *conn;
     PGresult *result;           /* has the present row */
     struct weir_buf settings;   /* (JDBC-6) a SELECT that sets them for one transaction; $1 is the zone */
+    char *copied;               /* the last message of a replication stream */
     char zone[32];
     bool is_busy;               /* a statement is not answered yet */
     bool awaits_settings;       /* the next results are those of `settings` */
@@ -283,7 +284,7 @@ static void drop_notice(void *ctx, const char *message)
     (void)message;
 }
 
-static PGconn *start_connecting(const struct weir_jdbc_login *login, struct weir_arena *arena)
+static PGconn *start_connecting(const struct weir_jdbc_login *login, bool replicates, struct weir_arena *arena)
 {
     static const char *const tls_modes[] = {"disable", "prefer", "require", "verify-ca", "verify-full"};
     const struct weir_jdbc_url *url = login->url;
@@ -295,6 +296,7 @@ static PGconn *start_connecting(const struct weir_jdbc_login *login, struct weir
         {"password", url->password},
         {"options", url->server_options},
         {"application_name", url->application != NULL ? url->application : "weir"},
+        {"replication", replicates ? "database" : NULL},
         {"client_encoding", "UTF8"},
         {"keepalives_idle", "30"},
         {"keepalives_interval", "10"},
@@ -385,10 +387,9 @@ static enum weir_rc set_offset(struct weir_jdbc_link *link, int32_t minutes, str
     return WEIR_OK;
 }
 
-static enum weir_rc connect_link(struct weir_jdbc_link *link, const struct weir_jdbc_login *login, struct weir_error *err)
+static enum weir_rc log_in(struct pg_link *pg, const struct weir_jdbc_login *login, bool replicates, struct weir_error *err)
 {
-    struct pg_link *pg = (struct pg_link *)link;
-    pg->conn = start_connecting(login, link->arena);
+    pg->conn = start_connecting(login, replicates, pg->base.arena);
     if (PQstatus(pg->conn) == CONNECTION_BAD) {
         return fail_login(pg, err);
     }
@@ -402,7 +403,16 @@ static enum weir_rc connect_link(struct weir_jdbc_link *link, const struct weir_
             return err->rc;
         }
     }
-    if (PQsetnonblocking(pg->conn, 1) != 0 || !PQenterPipelineMode(pg->conn)) {
+    return PQsetnonblocking(pg->conn, 1) == 0 ? WEIR_OK : fail_lost(pg, err);
+}
+
+static enum weir_rc connect_link(struct weir_jdbc_link *link, const struct weir_jdbc_login *login, struct weir_error *err)
+{
+    struct pg_link *pg = (struct pg_link *)link;
+    if (log_in(pg, login, false, err) != WEIR_OK) {
+        return err->rc;
+    }
+    if (!PQenterPipelineMode(pg->conn)) {
         return fail_lost(pg, err);
     }
     const char *zone = PQparameterStatus(pg->conn, "TimeZone");
@@ -418,6 +428,7 @@ static void close_link(struct weir_jdbc_link *link)
         weir__jdbc_break_socket(PQsocket(pg->conn));
     }
     PQclear(pg->result);
+    PQfreemem(pg->copied);
     PQfinish(pg->conn);
     weir_buf_fini(&pg->settings);
 }
@@ -430,3 +441,87 @@ const struct weir_jdbc_driver weir__jdbc_pg_driver = {
     .send = send_statement,
     .next = next_row,
 };
+
+/* --- replication -------------------------------------------------------------------------------- */
+
+enum weir_rc weir__jdbc_pg_replicate(struct weir_client *client, const struct weir_jdbc_url *url, struct weir_jdbc_link **out_link, struct weir_error *err)
+{
+    struct pg_link *pg = weir_calloc(1, sizeof(*pg));
+    pg->base = (struct weir_jdbc_link){.client = client, .arena = weir_arena_create(0), .deadline_ms = weir_client_now_ms(client) + url->connect_timeout_ms};
+    *out_link = &pg->base;
+    return log_in(pg, &(struct weir_jdbc_login){.url = url, .host = url->hosts[0]}, true, err);
+}
+
+void weir__jdbc_pg_destroy(struct weir_jdbc_link *link)
+{
+    if (link != NULL) {
+        close_link(link);
+        weir_arena_destroy(link->arena);
+        weir_free(link);
+    }
+}
+
+enum weir_rc weir__jdbc_pg_command(struct weir_jdbc_link *link, const char *sql, struct weir_error *err)
+{
+    struct pg_link *pg = (struct pg_link *)link;
+    enum weir_rc outcome = WEIR_OK;
+    link->ncolumns = 0;
+    if (!PQsendQuery(pg->conn, sql)) {
+        return fail_lost(pg, err);
+    }
+    while (receive_result(pg, err) == WEIR_OK) {
+        ExecStatusType status = PQresultStatus(pg->result);
+        if (pg->result == NULL || status == PGRES_COPY_BOTH) {
+            return outcome;
+        }
+        if (status == PGRES_TUPLES_OK && PQntuples(pg->result) > 0) {
+            note_columns(pg);
+            for (int i = 0; i < (int)link->ncolumns; i++) {
+                link->cells[i] = weir_arena_slice(link->arena, weir_slice(PQgetvalue(pg->result, 0, i), (size_t)PQgetlength(pg->result, 0, i)));
+            }
+        } else if (status != PGRES_TUPLES_OK && status != PGRES_COMMAND_OK && (outcome = fail_statement(pg, err)) == WEIR_EXTERNAL) {
+            break;
+        }
+    }
+    return err->rc;
+}
+
+enum weir_rc weir__jdbc_pg_copy_receive(struct weir_jdbc_link *link, struct weir_slice *out_message, struct weir_error *err)
+{
+    struct pg_link *pg = (struct pg_link *)link;
+    PQfreemem(pg->copied);
+    pg->copied = NULL;
+    int len = PQgetCopyData(pg->conn, &pg->copied, 1);
+    if (len == 0) {
+        len = PQconsumeInput(pg->conn) ? PQgetCopyData(pg->conn, &pg->copied, 1) : -2;
+    }
+    if (len >= 0) {
+        *out_message = weir_slice(pg->copied, (size_t)len);
+        return len > 0 ? WEIR_OK : WEIR_AGAIN;
+    }
+    if (len != -1) {
+        return fail_lost(pg, err);
+    }
+    if (receive_result(pg, err) != WEIR_OK) {
+        return err->rc;
+    }
+    bool has_failed = pg->result != NULL && PQresultStatus(pg->result) == PGRES_FATAL_ERROR;
+    return has_failed ? fail_statement(pg, err) : weir_error_set(err, WEIR_EXTERNAL, "the server has ended the stream of its log");
+}
+
+enum weir_rc weir__jdbc_pg_copy_send(struct weir_jdbc_link *link, struct weir_slice message, struct weir_error *err)
+{
+    struct pg_link *pg = (struct pg_link *)link;
+    int unsent = PQputCopyData(pg->conn, (const char *)message.data, (int)message.len) == 1 ? PQflush(pg->conn) : -1;
+    for (; unsent > 0; unsent = PQflush(pg->conn)) {
+        if (wait_for(pg, POLLOUT, err) != WEIR_OK) {
+            return err->rc;
+        }
+    }
+    return unsent == 0 ? WEIR_OK : fail_lost(pg, err);
+}
+
+int weir__jdbc_pg_socket(const struct weir_jdbc_link *link)
+{
+    return PQsocket(((const struct pg_link *)link)->conn);
+}

@@ -12,7 +12,11 @@
 #define WEIR_TASKMANAGER_CONNECTORS_CDC_CDC_DATABASE_H
 
 #include "taskmanager/connectors/cdc/cdc_row.h"
+#include "taskmanager/connectors/cdc/cdc_state.h"
 #include "taskmanager/connectors/jdbc/jdbc_mapping.h"
+
+/* A job that follows the database's shapes is replaced when one changes. For so long, what does not fit its plan is taken for such a change. */
+enum { WEIR_CDC_FOLLOW_WAIT_MS = 120000 };
 
 /* One table that the job reads. Two members may name the same table of the database. */
 struct weir_cdc_member {
@@ -22,9 +26,12 @@ struct weir_cdc_member {
 
     /* What the catalog said last. `arena` has it, and is NULL while the table is not mapped. */
     struct weir_arena *arena;
-    struct weir_jdbc_mapping mapping; /* `columns` has NULL for metadata, and for what a table that is followed lacks */
+    struct weir_jdbc_mapping mapping; /* `columns` has NULL for metadata */
     const struct weir_jdbc_key *key;  /* the unique index that has the columns of the declared PRIMARY KEY */
     bool may_leave_out;               /* set by check_table: the log's updates may lack values */
+    const struct weir_cdc_origin *origins; /* of its columns in the answer to a SELECT */
+    const uint8_t *widths;
+    uint32_t mappings; /* how often it was mapped */
 };
 
 /* A client's connection for SQL. weir_client_table gives the options that all members share. */
@@ -111,13 +118,17 @@ struct weir_cdc_database {
     enum weir_rc (*check_server)(struct weir_cdc_link *link, struct weir_error *err);
     enum weir_rc (*check_table)(struct weir_cdc_link *link, struct weir_cdc_member *member, struct weir_error *err);
 
+    /* Makes the log carry the changes of a member that check_table has accepted. May be NULL. */
+    enum weir_rc (*publish_table)(struct weir_cdc_link *link, const struct weir_cdc_member *member, struct weir_error *err);
+
     /* Appends the expression by which a SELECT gets a column. NULL: the dialect's. */
     void (*put_selected)(struct weir_buf *sql, const struct weir_jdbc_column *column);
     bool zero_dates_are_null;
 
-    /* Hashes all that the catalog says of changes which the log does not show. The source asks again
-     * and again, and reloads a table whose hash has changed. NULL: the log shows them all. */
-    enum weir_rc (*fingerprint)(struct weir_cdc_link *link, const struct weir_cdc_member *member, uint64_t *out_hash, struct weir_error *err);
+    /* Replaces `print` by what the catalog says now, and tells whether rows may have changed since in a way that
+     * the log does not show. The source asks again and again, and then reloads the table. NULL: the log shows all. */
+    enum weir_rc (*fingerprint)(struct weir_cdc_link *link, const struct weir_cdc_member *member, struct weir_cdc_fingerprint *print, bool *out_has_changed,
+                                struct weir_error *err);
 
     /* [CDC-1] OK once all transactions that may have written the table before the first call have
      * ended and are visible. AGAIN: call again later. `memo` is the hook's, and empty at the first call. */

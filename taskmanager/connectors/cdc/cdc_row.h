@@ -5,6 +5,7 @@
 #ifndef WEIR_TASKMANAGER_CONNECTORS_CDC_CDC_ROW_H
 #define WEIR_TASKMANAGER_CONNECTORS_CDC_CDC_ROW_H
 
+#include "common/data/number.h"
 #include "common/data/rowitems.h"
 #include "common/plan/table_spec.h"
 #include "taskmanager/connectors/jdbc/jdbc_value.h"
@@ -23,9 +24,12 @@ struct weir_cdc_cell {
     int64_t number;
 };
 
+/* The cell's text, which it may write into `room`. */
+struct weir_slice weir__cdc_cell_text(const struct weir_cdc_cell *cell, char room[WEIR_NUMBER_TEXT_MAX]);
+
 /* Where one column of a member comes from. */
 struct weir_cdc_origin {
-    const struct weir_jdbc_column *column; /* NULL: it is metadata, or always NULL */
+    const struct weir_jdbc_column *column; /* NULL: it is metadata */
     uint32_t cell;
     uint32_t metadata; /* of enum weir_cdc_metadata, or WEIR_METADATA_NONE */
 };
@@ -44,6 +48,7 @@ struct weir_cdc_binding {
 struct weir_cdc_row {
     struct weir_buf key, row;
     struct weir_buf left_out; /* a bit for each column; empty if the row has all values */
+    int64_t event_time_us;    /* in the column of its watermark; INT64_MIN: none */
     struct weir_buf scratch;
 };
 

@@ -1,0 +1,38 @@
+/*
+ * The client that reads the log, in subtask 0. It decides when each table's load begins and ends, so
+ * these entries have their place among the log's changes. The task's thread makes all calls below;
+ * cdc_database.h has those of the client's thread.
+ *
+ * A piece ends between two transactions unless one of them fills it. When a connection is lost, the
+ * client goes back to the state behind its last piece.
+ */
+#ifndef WEIR_TASKMANAGER_CONNECTORS_CDC_CDC_LOG_H
+#define WEIR_TASKMANAGER_CONNECTORS_CDC_CDC_LOG_H
+
+#include "taskmanager/connectors/cdc/cdc_piece.h"
+
+struct weir_cdc_log;
+
+/* It connects and checks the server at once, but reads nothing before `start`. INVALID, RESOURCE. */
+enum weir_rc weir__cdc_log_create(const struct weir_conn_ctx *ctx, struct weir_cdc_log **out_log, struct weir_error *err) WEIR_CHECKED;
+void weir__cdc_log_destroy(struct weir_cdc_log *log); /* accepts NULL */
+
+/* Reads on behind the state. Loads are divided among `nlanes` lanes. */
+void weir__cdc_log_start(struct weir_cdc_log *log, const struct weir_cdc_state *state, uint32_t nlanes);
+
+/* Gives the caller the next piece, or NULL; a wake follows when there is one. Any error ends the task. */
+enum weir_rc weir__cdc_log_take(struct weir_cdc_log *log, struct weir_cdc_piece **out_piece, struct weir_error *err) WEIR_CHECKED;
+
+/* True if the log is open, and its server answers. */
+bool weir__cdc_log_is_served(struct weir_cdc_log *log);
+
+/* (CDC-6) No checkpoint needs the log before this place any more. */
+void weir__cdc_log_confirm(struct weir_cdc_log *log, const struct weir_cdc_place *place);
+
+/* (CDC-5) All chunks of the load will reach MERGE before any piece that the task has not taken yet. */
+void weir__cdc_log_note_read(struct weir_cdc_log *log, const struct weir_cdc_load *load);
+
+/* Has the member loaded again, unless that was done for this request. */
+void weir__cdc_log_ask_reload(struct weir_cdc_log *log, uint32_t member, uint64_t request);
+
+#endif

@@ -1,0 +1,180 @@
+#include "taskmanager/connectors/cdc/cdc_row.h"
+
+#include "common/base/bitmap.h"
+#include "common/data/number.h"
+#include "taskmanager/connectors/cdc/table/cdc_table.h"
+
+#include <ctype.h>
+
+enum { SHOWN_BYTES_MAX = 60, DESCRIBED_BYTES_MAX = 4096, MS_US = 1000 };
+
+void weir__cdc_row_fini(struct weir_cdc_row *row)
+{
+    weir_buf_fini(&row->key);
+    weir_buf_fini(&row->row);
+    weir_buf_fini(&row->left_out);
+    weir_buf_fini(&row->scratch);
+}
+
+struct weir_slice weir__cdc_cell_text(const struct weir_cdc_cell *cell, char room[WEIR_NUMBER_TEXT_MAX])
+{
+    if (cell->form == WEIR_CDC_INTEGER) {
+        return weir_slice(room, weir_i64_write(cell->number, room));
+    }
+    return cell->form == WEIR_CDC_TEXT ? cell->text : weir_slice_str(cell->form == WEIR_CDC_NULL ? "NULL" : "?");
+}
+
+static enum weir_rc refuse_cell(const struct weir_field *field, const struct weir_cdc_cell *cell, const char *expected, struct weir_error *err)
+{
+    if (cell->form == WEIR_CDC_BAD) {
+        return weir_error_set(err, WEIR_DATA, "column \"%s\": %.*s", field->name, WEIR_SLICE_ARG(cell->text));
+    }
+    char room[WEIR_NUMBER_TEXT_MAX];
+    struct weir_slice text = weir__cdc_cell_text(cell, room);
+    size_t shown = 0;
+    while (shown < text.len && shown < SHOWN_BYTES_MAX && isprint(text.data[shown])) {
+        shown++;
+    }
+    return weir_error_set(err, WEIR_DATA, "column \"%s\" is %s: expected %s, found %.*s%s", field->name, weir_type_text(field->type).text, expected,
+                          (int)shown, text.data, shown < text.len ? "..." : "");
+}
+
+static bool fits_integer(int64_t number, enum weir_type_id id)
+{
+    return id == WEIR_TYPE_BIGINT || (id == WEIR_TYPE_INT && number == (int32_t)number) || (id == WEIR_TYPE_SMALLINT && number == (int16_t)number) ||
+           (id == WEIR_TYPE_TINYINT && number == (int8_t)number);
+}
+
+/* Reads a value of value->type, which borrows the cell, `digits` or `scratch`. Returns NULL, or what was expected. */
+static const char *read_value(const struct weir_cdc_binding *binding, const struct weir_jdbc_column *column, const struct weir_cdc_cell *cell,
+                              char digits[WEIR_NUMBER_TEXT_MAX], struct weir_buf *scratch, struct weir_value *value)
+{
+    if (cell->form == WEIR_CDC_INTEGER && fits_integer(cell->number, value->type.id)) {
+        value->u.i64 = cell->number;
+        return NULL;
+    }
+    if (cell->form == WEIR_CDC_BAD || cell->form == WEIR_CDC_LEFT_OUT) {
+        return "a value";
+    }
+    struct weir_slice text = weir__cdc_cell_text(cell, digits);
+    bool is_date = column->kind == WEIR_JDBC_DATE || column->kind == WEIR_JDBC_TIMESTAMP;
+    if (cell->form == WEIR_CDC_NULL || (is_date && binding->zero_dates_are_null && text.len >= 10 && memcmp(text.data, "0000-00-00", 10) == 0)) {
+        value->is_null = true;
+        return value->type.not_null ? "a value" : NULL;
+    }
+    /* A SELECT drops the blanks that pad a CHAR, and a log may not. */
+    while (column->is_padded && column->kind == WEIR_JDBC_TEXT && !column->is_array && text.len > 0 && text.data[text.len - 1] == ' ') {
+        text.len--;
+    }
+    return weir__jdbc_value_read(text, column, scratch, value);
+}
+
+enum weir_rc weir__cdc_row_read_key(struct weir_cdc_row *row, const struct weir_cdc_binding *binding, const struct weir_cdc_cell *cells, struct weir_error *err)
+{
+    weir_buf_clear(&row->key);
+    for (uint32_t i = 0; i < binding->spec->nprimary_key; i++) {
+        uint32_t column = binding->spec->primary_key[i];
+        const struct weir_field *field = weir_schema_field(binding->spec->schema, column);
+        const struct weir_cdc_cell *cell = &cells[binding->origins[column].cell];
+        struct weir_value value = {.type = field->type};
+        struct weir_item_room room;
+        char digits[WEIR_NUMBER_TEXT_MAX];
+        const char *expected = read_value(binding, binding->origins[column].column, cell, digits, &row->scratch, &value);
+        if (expected != NULL || value.is_null) {
+            return refuse_cell(field, cell, expected != NULL ? expected : "a value", err);
+        }
+        weir_rowitems_put_key(binding->widths[column], weir_item_of(&value, &room), &row->key);
+    }
+    return WEIR_OK;
+}
+
+static void read_metadata(const struct weir_cdc_binding *binding, uint32_t metadata, int64_t time_us, struct weir_value *value)
+{
+    if (metadata == WEIR_METADATA_CDC_TIME) {
+        value->u.i64 = time_us / MS_US * MS_US;
+        return;
+    }
+    const char *text = metadata == WEIR_METADATA_CDC_DATABASE ? binding->database : metadata == WEIR_METADATA_CDC_SCHEMA ? binding->schema : binding->name;
+    value->u.str = weir_slice_str(text);
+}
+
+/* Unlike a key, a row keeps the sign of a zero. */
+static struct weir_item item_of(const struct weir_value *value, struct weir_item_room *room)
+{
+    struct weir_item item = weir_item_of(value, room);
+    if (!value->is_null && value->type.id == WEIR_TYPE_DOUBLE && value->u.f64 == 0) {
+        memcpy(room->bytes, &value->u.f64, sizeof(double));
+    } else if (!value->is_null && value->type.id == WEIR_TYPE_FLOAT && value->u.f64 == 0) {
+        float zero = (float)value->u.f64;
+        memcpy(room->bytes, &zero, sizeof(zero));
+    }
+    return item;
+}
+
+static bool is_key(const struct weir_table_spec *spec, uint32_t column)
+{
+    bool found = false;
+    for (uint32_t i = 0; i < spec->nprimary_key; i++) {
+        found |= spec->primary_key[i] == column;
+    }
+    return found;
+}
+
+static void note_left_out(struct weir_cdc_row *row, uint32_t column, uint32_t count)
+{
+    while (row->left_out.len < weir_bitmap_bytes(count)) {
+        weir_buf_put_u8(&row->left_out, 0);
+    }
+    weir_bitmap_set(row->left_out.data, column);
+}
+
+enum weir_rc weir__cdc_row_read(struct weir_cdc_row *row, const struct weir_cdc_binding *binding, const struct weir_cdc_cell *cells, bool only_key,
+                                int64_t time_us, struct weir_error *err)
+{
+    const struct weir_schema *schema = binding->spec->schema;
+    uint32_t count = weir_schema_count(schema);
+    int32_t time_column = weir_schema_time_column(schema);
+    struct weir_rowitems_writer writer = weir_rowitems_begin(binding->widths, count, &row->row);
+    size_t fixed_bytes = row->row.len;
+    weir_buf_clear(&row->left_out);
+    row->event_time_us = INT64_MIN;
+    for (uint32_t i = 0; i < count; i++) {
+        const struct weir_field *field = weir_schema_field(schema, i);
+        const struct weir_cdc_origin *origin = &binding->origins[i];
+        struct weir_value value = {.type = field->type};
+        struct weir_item_room room;
+        char digits[WEIR_NUMBER_TEXT_MAX];
+        if (origin->column == NULL) {
+            read_metadata(binding, origin->metadata, time_us, &value);
+        } else if (only_key ? !is_key(binding->spec, i) : cells[origin->cell].form == WEIR_CDC_LEFT_OUT) {
+            if (!only_key) {
+                note_left_out(row, i, count);
+            }
+            weir_rowitems_add(&writer, weir_rowitems_blank(field->type));
+            continue;
+        } else {
+            const char *expected = read_value(binding, origin->column, &cells[origin->cell], digits, &row->scratch, &value);
+            if (expected != NULL) {
+                return refuse_cell(field, &cells[origin->cell], expected, err);
+            }
+        }
+        struct weir_item item = item_of(&value, &room);
+        if (binding->widths[i] == 0 && (row->row.len - fixed_bytes + item.bytes.len > binding->row_bytes_max ||
+                                        row->row.len + item.bytes.len > WEIR_RECORD_BYTES_MAX)) {
+            return weir_error_set(err, WEIR_DATA, "the row is longer than record.bytes.max, which is %zu", binding->row_bytes_max);
+        }
+        row->event_time_us = (int32_t)i == time_column && !value.is_null ? value.u.i64 : row->event_time_us;
+        weir_rowitems_add(&writer, item);
+    }
+    return WEIR_OK;
+}
+
+void weir__cdc_row_describe(const struct weir_cdc_binding *binding, const struct weir_cdc_cell *cells, struct weir_buf *out)
+{
+    for (uint32_t i = 0; i < weir_schema_count(binding->spec->schema) && binding->origins[i].column != NULL; i++) {
+        char room[WEIR_NUMBER_TEXT_MAX];
+        struct weir_slice text = weir__cdc_cell_text(&cells[binding->origins[i].cell], room);
+        weir_buf_put_str(out, i == 0 ? "" : ", ");
+        weir_buf_put(out, text.data, text.len < DESCRIBED_BYTES_MAX ? text.len : DESCRIBED_BYTES_MAX);
+    }
+}

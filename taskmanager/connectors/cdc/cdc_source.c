@@ -1,0 +1,491 @@
+#include "taskmanager/connectors/cdc/cdc_source.h"
+
+#include "common/base/failpoint.h"
+#include "common/base/hash.h"
+#include "common/base/vec.h"
+#include "common/plan/samples.h"
+#include "taskmanager/connectors/cdc/cdc_chunks.h"
+#include "taskmanager/connectors/cdc/cdc_log.h"
+#include "taskmanager/connectors/cdc/table/cdc_table.h"
+
+#include <stdio.h>
+
+enum { LANES_MIN = 8, POSITION_TEXT_MAX = 1024 };
+
+struct split {
+    int32_t lane; /* -1: the log */
+    struct weir_cdc_lane ranges;
+    uint64_t skipped; /* bad records */
+};
+
+struct cdc_source {
+    struct weir_source base;
+    const struct weir_conn_ctx *ctx;
+    struct split *splits;
+    size_t nsplits, splits_cap;
+    uint32_t nlanes;
+    bool is_started, prefers_chunks;
+    uint64_t news_heard; /* their checkpoint */
+
+    /* The loads under way, as far as this subtask may know of them (MERGE-2). */
+    struct weir_cdc_load *loads;
+    uint32_t nloads;
+    struct weir_cdc_chunks *chunks; /* NULL until there is a range */
+
+    /* Subtask 0 only. */
+    struct weir_cdc_log *log;
+    uint32_t log_split;
+    struct weir_cdc_state state; /* behind the pieces that were taken */
+    int64_t inside_since_ms, max_wait_ms;
+};
+
+static int64_t now_ms(const struct cdc_source *source)
+{
+    return weir_clock_mono_ms(source->ctx->clock);
+}
+
+/* --- splits ------------------------------------------------------------------------------------- */
+
+/* The data of each split is the number of lanes, as a u32. There are some to spare for a higher parallelism. */
+static enum weir_rc enumerate(const struct weir_table_spec *table, uint32_t parallelism, uint32_t level, struct weir_fs *fs,
+                              void (*add)(void *add_ctx, struct weir_split split), void *add_ctx, struct weir_error *err)
+{
+    (void)table, (void)level, (void)fs, (void)err;
+    uint32_t nlanes = (LANES_MIN + parallelism - 1) / parallelism * parallelism;
+    uint8_t data[sizeof(nlanes)];
+    weir_le_put_u32(data, nlanes);
+    add(add_ctx, (struct weir_split){weir_slice_str(WEIR_CDC_LOG_SPLIT), weir_slice(data, sizeof(data))});
+    for (uint32_t lane = 0; lane < nlanes; lane++) {
+        char id[32];
+        (void)snprintf(id, sizeof(id), WEIR_CDC_LANE_SPLIT "%u", lane);
+        add(add_ctx, (struct weir_split){weir_slice_str(id), weir_slice(data, sizeof(data))});
+    }
+    return WEIR_OK;
+}
+
+static enum weir_rc add_split(struct weir_source *base, struct weir_split given, struct weir_slice position, uint32_t *out_split, struct weir_error *err)
+{
+    struct cdc_source *source = (struct cdc_source *)base;
+    struct split split = {.lane = weir_cdc_lane_of_split(given.id)};
+    source->nlanes = given.data.len == sizeof(uint32_t) ? weir_le_get_u32(given.data.data) : 0;
+    enum weir_rc rc = WEIR_OK;
+    if (source->nlanes == 0 || source->nlanes > UINT16_MAX || (split.lane < 0 && source->log == NULL)) {
+        rc = weir_error_set(err, WEIR_CORRUPT, "split %.*s is damaged, or not this subtask's", WEIR_SLICE_ARG(given.id));
+    } else if (position.len > 0) {
+        rc = split.lane < 0 ? weir__cdc_state_decode(&source->state, position, weir_table_facts(source->ctx->table).loads_rows, err)
+                            : weir__cdc_lane_decode(&split.ranges, position, err);
+    }
+    if (rc != WEIR_OK) {
+        weir__cdc_lane_fini(&split.ranges);
+        return weir_error_prefix(err, "table %s", source->ctx->table->name);
+    }
+    *out_split = (uint32_t)source->nsplits;
+    source->log_split = split.lane < 0 ? *out_split : source->log_split;
+    source->splits = weir_vec_grow(source->splits, &source->splits_cap, sizeof(split), source->nsplits + 1);
+    source->splits[source->nsplits++] = split;
+    return WEIR_OK;
+}
+
+static void split_position(const struct weir_source *base, uint32_t number, struct weir_buf *out)
+{
+    const struct cdc_source *source = (const struct cdc_source *)base;
+    if (source->splits[number].lane < 0) {
+        weir__cdc_state_encode(&source->state, out);
+    } else {
+        weir__cdc_lane_encode(&source->splits[number].ranges, out);
+    }
+}
+
+/* Only the log moves the watermark, so a lane must not hold it. */
+static bool split_finished(const struct weir_source *base, uint32_t number)
+{
+    return ((const struct cdc_source *)base)->splits[number].lane >= 0;
+}
+
+static bool split_has_backlog(const struct weir_source *base, uint32_t number)
+{
+    (void)number;
+    return weir__cdc_state_wholeness(&((const struct cdc_source *)base)->state) != WEIR_WHOLE;
+}
+
+static int64_t split_confirmed_ms(const struct weir_source *base, uint32_t number)
+{
+    (void)number;
+    const struct cdc_source *source = (const struct cdc_source *)base;
+    return source->log != NULL && weir__cdc_log_is_served(source->log) ? now_ms(source) : WEIR_UNCONFIRMED;
+}
+
+static void describe_split(const struct weir_source *base, uint32_t number, struct weir_split_sample *sample)
+{
+    sample->skipped = ((const struct cdc_source *)base)->splits[number].skipped;
+}
+
+/* --- loads -------------------------------------------------------------------------------------- */
+
+/* How many of the load's ranges lie in this subtask's lanes. Of these, *out_unread are not finished. */
+static uint32_t count_ranges(const struct cdc_source *source, const struct weir_cdc_load *load, uint32_t *out_unread)
+{
+    uint32_t count = 0;
+    *out_unread = 0;
+    for (const struct split *split = source->splits; split != source->splits + source->nsplits; split++) {
+        if (split->lane >= 0 && weir__cdc_load_range_in(load, (uint32_t)split->lane, source->nlanes) >= 0) {
+            const struct weir_cdc_progress *progress = weir__cdc_lane_find(&split->ranges, load->generation);
+            count++;
+            *out_unread += progress == NULL || !progress->is_finished;
+        }
+    }
+    return count;
+}
+
+/* (CDC-5) The chunks of subtask 0 share their channels with the log, so a load that is all its own needs no checkpoint. */
+static void note_if_read_alone(struct cdc_source *source, const struct weir_cdc_load *load)
+{
+    uint32_t unread = 0;
+    if (source->log != NULL && count_ranges(source, load, &unread) == load->nranges && unread == 0) {
+        weir__cdc_log_note_read(source->log, load);
+    }
+}
+
+/* Has the ranges of source->loads read, and forgets all others. */
+static enum weir_rc follow_loads(struct cdc_source *source, struct weir_error *err)
+{
+    struct weir_cdc_range *ranges = NULL;
+    size_t count = 0, cap = 0;
+    for (size_t i = 0; i < source->nsplits; i++) {
+        weir__cdc_lane_keep(&source->splits[i].ranges, source->loads, source->nloads);
+    }
+    for (const struct weir_cdc_load *load = source->loads; load < source->loads + source->nloads; load++) {
+        for (struct split *split = source->splits; split != source->splits + source->nsplits; split++) {
+            int32_t idx = split->lane >= 0 ? weir__cdc_load_range_in(load, (uint32_t)split->lane, source->nlanes) : -1;
+            const struct weir_cdc_progress *progress = idx >= 0 ? weir__cdc_lane_get(&split->ranges, load->generation) : NULL;
+            if (progress != NULL && !progress->is_finished) {
+                ranges = weir_vec_grow(ranges, &cap, sizeof(*ranges), count + 1);
+                ranges[count++] = (struct weir_cdc_range){*load, (uint32_t)split->lane, (uint32_t)idx, weir_buf_slice(&progress->after)};
+            }
+        }
+        note_if_read_alone(source, load);
+    }
+    enum weir_rc rc = source->chunks == NULL && count > 0 ? weir__cdc_chunks_create(source->ctx, &source->chunks, err) : WEIR_OK;
+    if (source->chunks != NULL) {
+        weir__cdc_chunks_set_ranges(source->chunks, ranges, count);
+    }
+    weir_free(ranges);
+    return rc;
+}
+
+static enum weir_rc follow_state(struct cdc_source *source, struct weir_error *err)
+{
+    source->nloads = 0;
+    for (uint32_t i = 0; i < source->state.ntables; i++) {
+        if (source->state.tables[i].phase == WEIR_CDC_LOADING) {
+            source->loads[source->nloads++] = source->state.tables[i].load;
+        }
+    }
+    return follow_loads(source, err);
+}
+
+/* --- news --------------------------------------------------------------------------------------- */
+
+static void tell_news(struct weir_source *base)
+{
+    struct cdc_source *source = (struct cdc_source *)base;
+    const struct weir_conn_ctx *ctx = source->ctx;
+    struct weir_cdc_note note = {.parallelism = ctx->parallelism,
+                                 .loads = weir_calloc(source->state.ntables + 1, sizeof(*note.loads)),
+                                 .finished = weir_calloc(source->nloads + 1, sizeof(*note.finished))};
+    for (uint32_t i = 0; i < source->state.ntables; i++) {
+        if (source->state.tables[i].phase == WEIR_CDC_LOADING) {
+            note.loads[note.nloads++] = source->state.tables[i].load;
+        }
+    }
+    for (uint32_t i = 0, unread = 0; i < source->nloads; i++) {
+        (void)count_ranges(source, &source->loads[i], &unread);
+        note.finished[note.nfinished] = source->loads[i].generation;
+        note.nfinished += unread == 0;
+    }
+    struct weir_buf data = {0};
+    struct weir_slice text = weir_buf_slice(&source->state.place.text);
+    text.len = text.len < POSITION_TEXT_MAX ? text.len : POSITION_TEXT_MAX;
+    weir__cdc_note_encode(&note, &data);
+    weir_news_add_note(ctx->told_news, (struct weir_source_note){ctx->vertex, ctx->subtask, weir_buf_slice(&data), text});
+    if (source->log != NULL) {
+        weir_news_limit_wholeness(ctx->told_news, weir__cdc_state_wholeness(&source->state));
+    }
+    weir_buf_fini(&data);
+    weir_free(note.finished);
+    weir_free(note.loads);
+}
+
+/* A committed checkpoint shows that every MERGE has seen these loads begin. */
+static enum weir_rc hear_loads(struct cdc_source *source, struct weir_error *err)
+{
+    const struct weir_source_note *told = weir_news_note(source->ctx->news, source->ctx->vertex, 0);
+    uint32_t nmembers = source->ctx->table->nmembers;
+    struct weir_arena *arena = weir_arena_create(0);
+    struct weir_cdc_note note = {0};
+    bool is_valid = told != NULL && weir__cdc_note_decode(told->data, arena, &note) && note.nloads <= nmembers, is_same = note.nloads == source->nloads;
+    for (uint32_t i = 0; is_valid && i < note.nloads; i++) {
+        is_valid = note.loads[i].member < nmembers;
+        is_same = is_same && note.loads[i].generation == source->loads[i].generation;
+    }
+    if (is_valid && !is_same) {
+        source->nloads = note.nloads;
+        memcpy(source->loads, note.loads, note.nloads * sizeof(*note.loads));
+    }
+    weir_arena_destroy(arena);
+    return is_valid && !is_same ? follow_loads(source, err) : WEIR_OK;
+}
+
+static void hear_finished(struct cdc_source *source)
+{
+    struct weir_buf finished = {0};
+    weir__cdc_news_list_finished(source->ctx->news, source->ctx->vertex, &finished);
+    for (struct weir_reader reader = weir_reader(weir_buf_slice(&finished)); reader.rest.len > 0;) {
+        uint32_t generation = weir_read_u32(&reader);
+        for (uint32_t i = 0; i < source->nloads; i++) {
+            if (source->loads[i].generation == generation) {
+                weir__cdc_log_note_read(source->log, &source->loads[i]);
+            }
+        }
+    }
+    weir_buf_fini(&finished);
+}
+
+static void hear_reloads(struct cdc_source *source)
+{
+    const struct weir_conn_ctx *ctx = source->ctx;
+    for (const struct weir_source_note *note = ctx->news->notes; note != ctx->news->notes + ctx->news->nnotes; note++) {
+        struct weir_reader reader = weir_reader(note->data);
+        uint64_t request = note->vertex == ctx->vertex && note->subtask == WEIR_NOTE_OF_RELOAD ? weir_read_u64(&reader) : 0;
+        for (uint32_t i = 0; request != 0 && i < ctx->table->nmembers; i++) {
+            if (request != source->state.tables[i].reload_heard && weir_slice_eq_str(reader.rest, ctx->table->members[i]->name)) {
+                weir__cdc_log_ask_reload(source->log, i, request);
+            }
+        }
+    }
+}
+
+static enum weir_rc hear_news(struct cdc_source *source, struct weir_error *err)
+{
+    const struct weir_news *news = source->ctx->news;
+    if (news == NULL || news->checkpoint == source->news_heard) {
+        return WEIR_OK;
+    }
+    source->news_heard = news->checkpoint;
+    if (source->log == NULL) {
+        return hear_loads(source, err);
+    }
+    hear_finished(source);
+    hear_reloads(source);
+    return WEIR_OK;
+}
+
+/* CDC-6 */
+static void committed(struct weir_source *base, uint32_t number, struct weir_slice position)
+{
+    struct cdc_source *source = (struct cdc_source *)base;
+    struct weir_cdc_state state = {0};
+    struct weir_error ignored;
+    if (source->splits[number].lane < 0 && weir__cdc_state_decode(&state, position, false, &ignored) == WEIR_OK) {
+        weir__cdc_log_confirm(source->log, &state.place);
+    }
+    weir__cdc_state_fini(&state);
+}
+
+/* --- rows --------------------------------------------------------------------------------------- */
+
+/* For how long a barrier still waits for the end of the transaction that the job has a part of. */
+static int64_t barrier_wait_ms(const struct cdc_source *source)
+{
+#ifdef WEIR_FAILPOINTS
+    if (weir_failpoint_is("cdc.any_barrier")) {
+        return 0;
+    }
+#endif
+    int64_t left_ms = source->state.place.is_inside ? source->inside_since_ms + source->max_wait_ms - now_ms(source) : 0;
+    return left_ms > 0 ? left_ms : 0;
+}
+
+static bool knows_positions(const struct weir_source *base)
+{
+    return barrier_wait_ms((const struct cdc_source *)base) == 0;
+}
+
+static void give_piece(struct cdc_source *source, struct weir_cdc_piece *piece, uint32_t number, struct weir_source_poll *out_poll)
+{
+    const struct weir_conn_ctx *ctx = source->ctx;
+    *ctx->errors_skipped += piece->skipped;
+    source->splits[number].skipped += piece->skipped;
+    if (ctx->rejected != NULL) {
+        weir_rejected_move(ctx->rejected, &piece->rejected);
+    }
+    if (piece->bad != NULL) {
+        weir_bad_records_move(ctx->bad_records, piece->bad);
+    }
+    out_poll->batch = piece->batch;
+    out_poll->nruns = piece->batch != NULL;
+    out_poll->runs[0] = (struct weir_split_run){.split = number, .rows = piece->batch != NULL ? piece->batch->nrows : 0, .holds_time = true};
+    out_poll->has_time = piece->watermark_ms != INT64_MIN;
+    out_poll->time_ms = piece->watermark_ms;
+    piece->batch = NULL;
+}
+
+static enum weir_rc poll_log(struct cdc_source *source, struct weir_source_poll *out_poll, struct weir_error *err)
+{
+    struct weir_cdc_piece *piece = NULL;
+    if (source->log != NULL && weir__cdc_log_take(source->log, &piece, err) != WEIR_OK) {
+        return err->rc;
+    }
+    if (piece == NULL) {
+        return WEIR_AGAIN;
+    }
+    source->inside_since_ms = source->state.place.is_inside ? source->inside_since_ms : now_ms(source);
+    weir__cdc_state_copy(&source->state, &piece->state);
+    enum weir_rc rc = piece->state.ntables > 0 ? follow_state(source, err) : WEIR_OK;
+    if (rc == WEIR_OK) {
+        give_piece(source, piece, source->log_split, out_poll);
+    }
+    weir__cdc_piece_destroy(piece);
+    return rc;
+}
+
+/* The piece of a load that was given up is dropped. */
+static enum weir_rc poll_chunks(struct cdc_source *source, struct weir_source_poll *out_poll, struct weir_error *err)
+{
+    struct weir_cdc_piece *piece = NULL;
+    if (source->chunks != NULL && weir__cdc_chunks_take(source->chunks, &piece, err) != WEIR_OK) {
+        return err->rc;
+    }
+    if (piece == NULL) {
+        return WEIR_AGAIN;
+    }
+    uint32_t number = 0;
+    while (source->splits[number].lane != (int32_t)piece->lane) {
+        number++;
+    }
+    struct weir_cdc_progress *progress = weir__cdc_lane_find(&source->splits[number].ranges, piece->progress.generation);
+    if (progress != NULL) {
+        struct weir_cdc_progress before = *progress;
+        *progress = piece->progress;
+        piece->progress = before;
+        give_piece(source, piece, number, out_poll);
+    }
+    for (uint32_t i = 0; progress != NULL && progress->is_finished && i < source->nloads; i++) {
+        if (source->loads[i].generation == progress->generation) {
+            note_if_read_alone(source, &source->loads[i]);
+        }
+    }
+    weir__cdc_piece_destroy(piece);
+    return WEIR_OK;
+}
+
+/* Without checkpoints there are no news, so subtask 0 loads alone. */
+static enum weir_rc start(struct cdc_source *source, struct weir_error *err)
+{
+    source->is_started = true;
+    if (source->log == NULL) {
+        return WEIR_OK;
+    }
+    weir__cdc_log_start(source->log, &source->state, source->ctx->news != NULL ? source->nlanes : 1);
+    return follow_state(source, err);
+}
+
+static enum weir_rc poll_rows(struct weir_source *base, struct weir_source_poll *out_poll, struct weir_error *err)
+{
+    struct cdc_source *source = (struct cdc_source *)base;
+    out_poll->has_time = false;
+    if ((!source->is_started && start(source, err) != WEIR_OK) || hear_news(source, err) != WEIR_OK) {
+        return err->rc;
+    }
+    source->prefers_chunks = !source->prefers_chunks;
+    enum weir_rc rc = (source->prefers_chunks ? poll_chunks : poll_log)(source, out_poll, err);
+    if (rc == WEIR_AGAIN) {
+        rc = (source->prefers_chunks ? poll_log : poll_chunks)(source, out_poll, err);
+    }
+    int64_t wait_ms = barrier_wait_ms(source);
+    out_poll->wait_ms = wait_ms > 0 ? wait_ms : -1;
+    return rc;
+}
+
+/* --- life --------------------------------------------------------------------------------------- */
+
+static uint64_t hash_text(const char *text, uint64_t seed)
+{
+    return weir_hash_slice(weir_slice_str(text != NULL ? text : ""), seed);
+}
+
+/* All that decides which bytes a row of the database becomes. */
+static uint64_t shape_of(const struct weir_table_spec *member)
+{
+    uint64_t hash = hash_text(weir_connector_option(member, "schema-name"), hash_text(weir_table_option(member, "database-name"), 0));
+    hash = hash_text(weir_table_option(member, "table-name"), hash);
+    for (uint32_t i = 0; i < weir_schema_count(member->schema); i++) {
+        const struct weir_field *field = weir_schema_field(member->schema, i);
+        hash = hash_text(weir_type_text(field->type).text, hash_text(field->name, hash));
+    }
+    return weir_hash_bytes(member->primary_key, member->nprimary_key * sizeof(*member->primary_key), hash);
+}
+
+static enum weir_rc list_tables(struct cdc_source *source, struct weir_error *err)
+{
+    const struct weir_conn_ctx *ctx = source->ctx;
+    source->state.ntables = ctx->table->nmembers;
+    source->state.tables = weir_calloc(ctx->table->nmembers, sizeof(*source->state.tables));
+    for (uint32_t i = 0; i < ctx->table->nmembers; i++) {
+        const struct weir_opspec *merge = weir_merge_find(ctx->graph, ctx->vertex, i);
+        if (merge == NULL) {
+            return weir_error_set(err, WEIR_INVALID, "table %s has no MERGE in the job's graph", ctx->table->members[i]->name);
+        }
+        source->state.tables[i] = (struct weir_cdc_table){.id = hash_text(merge->uid, 0), .shape = shape_of(ctx->table->members[i])};
+    }
+    return WEIR_OK;
+}
+
+static void destroy(struct weir_source *base)
+{
+    struct cdc_source *source = (struct cdc_source *)base;
+    weir__cdc_log_destroy(source->log);
+    weir__cdc_chunks_destroy(source->chunks);
+    for (size_t i = 0; i < source->nsplits; i++) {
+        weir__cdc_lane_fini(&source->splits[i].ranges);
+    }
+    weir__cdc_state_fini(&source->state);
+    weir_free(source->splits);
+    weir_free(source->loads);
+    weir_free(source);
+}
+
+static enum weir_rc create(const struct weir_conn_ctx *ctx, struct weir_source **out_source, struct weir_error *err)
+{
+    if (ctx->table->nmembers == 0 || ctx->graph == NULL) {
+        return weir_error_set(err, WEIR_UNSUPPORTED, "table %s: only a job of SQL can read a database's changes", ctx->table->name);
+    }
+    struct cdc_source *source = weir_malloc(sizeof(*source));
+    *source = (struct cdc_source){.base.vtable = &weir__cdc_source, .ctx = ctx, .loads = weir_calloc(ctx->table->nmembers, sizeof(*source->loads))};
+    source->inside_since_ms = now_ms(source);
+    if (ctx->subtask == 0 && (weir_connector_number(ctx->table, "scan.transaction.max-wait", &source->max_wait_ms, err) != WEIR_OK ||
+                              list_tables(source, err) != WEIR_OK || weir__cdc_log_create(ctx, &source->log, err) != WEIR_OK)) {
+        destroy(&source->base);
+        return err->rc;
+    }
+    *out_source = &source->base;
+    return WEIR_OK;
+}
+
+const struct weir_source_vtable weir__cdc_source = {
+    .connector = "cdc",
+    .bounded = weir_connector_bounded,
+    .enumerate = enumerate,
+    .create = create,
+    .destroy = destroy,
+    .add_split = add_split,
+    .poll = poll_rows,
+    .split_position = split_position,
+    .tell_news = tell_news,
+    .split_finished = split_finished,
+    .committed = committed,
+    .split_has_backlog = split_has_backlog,
+    .split_confirmed_ms = split_confirmed_ms,
+    .knows_positions = knows_positions,
+    .describe_split = describe_split,
+};

@@ -1,0 +1,314 @@
+#include "taskmanager/connectors/cdc/cdc_state.h"
+
+#include "common/base/mem.h"
+#include "common/base/vec.h"
+
+enum { STATE_VERSION = 1, LANE_VERSION = 1, NOTE_VERSION = 1 };
+
+static void copy_bytes(struct weir_buf *to, struct weir_slice from)
+{
+    weir_buf_clear(to);
+    weir_buf_put_slice(to, from);
+}
+
+void weir__cdc_place_fini(struct weir_cdc_place *place)
+{
+    weir_buf_fini(&place->position);
+    weir_buf_fini(&place->text);
+}
+
+void weir__cdc_place_copy(struct weir_cdc_place *to, const struct weir_cdc_place *from)
+{
+    struct weir_buf position = to->position, text = to->text;
+    copy_bytes(&position, weir_buf_slice(&from->position));
+    copy_bytes(&text, weir_buf_slice(&from->text));
+    *to = *from;
+    to->position = position;
+    to->text = text;
+}
+
+void weir__cdc_state_fini(struct weir_cdc_state *state)
+{
+    weir__cdc_place_fini(&state->place);
+    weir_free(state->tables);
+    *state = (struct weir_cdc_state){0};
+}
+
+void weir__cdc_state_copy(struct weir_cdc_state *to, const struct weir_cdc_state *from)
+{
+    weir__cdc_place_copy(&to->place, &from->place);
+    if (from->ntables > 0) {
+        to->tables = weir_realloc(to->tables, from->ntables * sizeof(*to->tables));
+        memcpy(to->tables, from->tables, from->ntables * sizeof(*to->tables));
+        to->ntables = from->ntables;
+    }
+}
+
+/* --- the log's position ------------------------------------------------------------------------- */
+
+static void put_load(struct weir_buf *out, const struct weir_cdc_load *load)
+{
+    weir_buf_put_u32(out, load->generation);
+    weir_buf_put_u16(out, load->member);
+    weir_buf_put_u16(out, load->first_lane);
+    weir_buf_put_u16(out, load->nranges);
+    weir_buf_put_i64(out, load->low);
+    weir_buf_put_i64(out, load->high);
+}
+
+static struct weir_cdc_load read_load(struct weir_reader *reader)
+{
+    struct weir_cdc_load load = {.generation = weir_read_u32(reader)};
+    load.member = weir_read_u16(reader);
+    load.first_lane = weir_read_u16(reader);
+    load.nranges = weir_read_u16(reader);
+    load.low = weir_read_i64(reader);
+    load.high = weir_read_i64(reader);
+    reader->failed |= load.low > load.high;
+    return load;
+}
+
+/* Version 1: u8 version | the members of the place | u32 tables | the members of each table. The task's file has the checksum. */
+void weir__cdc_state_encode(const struct weir_cdc_state *state, struct weir_buf *out)
+{
+    const struct weir_cdc_place *place = &state->place;
+    weir_buf_put_u8(out, STATE_VERSION);
+    weir_buf_put_bytes(out, weir_buf_slice(&place->position));
+    weir_buf_put_bytes(out, weir_buf_slice(&place->text));
+    weir_buf_put_u32(out, place->gaps);
+    weir_buf_put_u32(out, place->generations);
+    weir_buf_put_u8(out, place->is_inside);
+    weir_buf_put_u64(out, place->transaction);
+    weir_buf_put_u64(out, place->changes);
+    weir_buf_put_u8(out, place->is_ahead);
+    weir_buf_put_u8(out, place->is_undecided);
+    weir_buf_put_u32(out, state->ntables);
+    for (const struct weir_cdc_table *table = state->tables; table != state->tables + state->ntables; table++) {
+        weir_buf_put_u64(out, table->id);
+        weir_buf_put_u64(out, table->shape);
+        weir_buf_put_u8(out, (uint8_t)table->phase);
+        weir_buf_put_u8(out, table->keeps_rows);
+        put_load(out, &table->load);
+        weir_buf_put_u64(out, table->fingerprint.hash);
+        weir_buf_put_u64(out, table->fingerprint.mark);
+        weir_buf_put_u64(out, table->reload_heard);
+    }
+}
+
+static void read_place(struct weir_reader *reader, struct weir_cdc_place *place)
+{
+    copy_bytes(&place->position, weir_read_bytes(reader));
+    copy_bytes(&place->text, weir_read_bytes(reader));
+    place->gaps = weir_read_u32(reader);
+    place->generations = weir_read_u32(reader);
+    place->is_inside = weir_read_u8(reader) != 0;
+    place->transaction = weir_read_u64(reader);
+    place->changes = weir_read_u64(reader);
+    place->is_ahead = weir_read_u8(reader) != 0;
+    place->is_undecided = weir_read_u8(reader) != 0;
+}
+
+static struct weir_cdc_table read_table(struct weir_reader *reader)
+{
+    struct weir_cdc_table table = {.id = weir_read_u64(reader)};
+    table.shape = weir_read_u64(reader);
+    uint8_t phase = weir_read_u8(reader);
+    reader->failed |= phase > WEIR_CDC_COMPLETE;
+    table.phase = reader->failed ? WEIR_CDC_NEW : (enum weir_cdc_phase)phase;
+    table.keeps_rows = weir_read_u8(reader) != 0;
+    table.load = read_load(reader);
+    table.fingerprint.hash = weir_read_u64(reader);
+    table.fingerprint.mark = weir_read_u64(reader);
+    table.reload_heard = weir_read_u64(reader);
+    return table;
+}
+
+enum weir_rc weir__cdc_state_decode(struct weir_cdc_state *state, struct weir_slice bytes, bool reloads, struct weir_error *err)
+{
+    struct weir_reader reader = weir_reader(bytes);
+    reader.failed = weir_read_u8(&reader) != STATE_VERSION;
+    read_place(&reader, &state->place);
+    uint32_t count = weir_read_u32(&reader), unchanged = 0;
+    for (uint32_t i = 0; i < count && state->ntables > 0 && !reader.failed; i++) {
+        struct weir_cdc_table saved = read_table(&reader);
+        uint32_t member = 0;
+        while (member < state->ntables && state->tables[member].id != saved.id) {
+            member++;
+        }
+        if (member == state->ntables) {
+            continue;
+        }
+        bool is_same = saved.shape == state->tables[member].shape;
+        unchanged += is_same;
+        saved.shape = state->tables[member].shape;
+        saved.phase = !is_same && (reloads || saved.phase == WEIR_CDC_LOADING) ? WEIR_CDC_WAITING : saved.phase;
+        saved.fingerprint = is_same ? saved.fingerprint : (struct weir_cdc_fingerprint){0};
+        saved.load.member = (uint16_t)member;
+        state->tables[member] = saved;
+    }
+    /* Only the changes of the members were counted. MERGE comes to the same rows if a transaction's are repeated. */
+    if (unchanged != count || unchanged != state->ntables) {
+        state->place.changes = 0;
+    }
+    return reader.failed ? weir_error_set(err, WEIR_CORRUPT, "the position in the log is damaged, or not of version %d", STATE_VERSION) : WEIR_OK;
+}
+
+enum weir_wholeness weir__cdc_state_wholeness(const struct weir_cdc_state *state)
+{
+    bool is_complete = state->place.position.len > 0 && !state->place.is_ahead && !state->place.is_undecided;
+    for (uint32_t i = 0; i < state->ntables; i++) {
+        is_complete &= state->tables[i].phase == WEIR_CDC_COMPLETE;
+    }
+    return !is_complete ? WEIR_WHOLE_NOT : state->place.is_inside ? WEIR_WHOLE_SOON : WEIR_WHOLE;
+}
+
+/* --- ranges ------------------------------------------------------------------------------------- */
+
+int32_t weir__cdc_load_range_in(const struct weir_cdc_load *load, uint32_t lane, uint32_t nlanes)
+{
+    uint32_t idx = (lane + nlanes - load->first_lane % nlanes) % nlanes;
+    return idx < load->nranges ? (int32_t)idx : -1;
+}
+
+int64_t weir__cdc_load_bound(const struct weir_cdc_load *load, uint32_t idx)
+{
+    return (int64_t)(load->low + ((__int128)load->high - load->low + 1) * idx / load->nranges);
+}
+
+void weir__cdc_lane_fini(struct weir_cdc_lane *lane)
+{
+    weir__cdc_lane_keep(lane, NULL, 0);
+    weir_free(lane->items);
+    *lane = (struct weir_cdc_lane){0};
+}
+
+/* Version 1: u8 version | for each range: u32 generation, u8 finished, the last key (u32 length + bytes). */
+void weir__cdc_lane_encode(const struct weir_cdc_lane *lane, struct weir_buf *out)
+{
+    weir_buf_put_u8(out, LANE_VERSION);
+    for (size_t i = 0; i < lane->count; i++) {
+        weir_buf_put_u32(out, lane->items[i].generation);
+        weir_buf_put_u8(out, lane->items[i].is_finished);
+        weir_buf_put_bytes(out, weir_buf_slice(&lane->items[i].after));
+    }
+}
+
+enum weir_rc weir__cdc_lane_decode(struct weir_cdc_lane *lane, struct weir_slice bytes, struct weir_error *err)
+{
+    struct weir_reader reader = weir_reader(bytes);
+    reader.failed = weir_read_u8(&reader) != LANE_VERSION;
+    while (!reader.failed && reader.rest.len > 0) {
+        struct weir_cdc_progress *progress = weir__cdc_lane_get(lane, weir_read_u32(&reader));
+        progress->is_finished = weir_read_u8(&reader) != 0;
+        copy_bytes(&progress->after, weir_read_bytes(&reader));
+    }
+    return reader.failed ? weir_error_set(err, WEIR_CORRUPT, "the position of a load is damaged, or not of version %d", LANE_VERSION) : WEIR_OK;
+}
+
+struct weir_cdc_progress *weir__cdc_lane_find(const struct weir_cdc_lane *lane, uint32_t generation)
+{
+    for (size_t i = 0; i < lane->count; i++) {
+        if (lane->items[i].generation == generation) {
+            return &lane->items[i];
+        }
+    }
+    return NULL;
+}
+
+struct weir_cdc_progress *weir__cdc_lane_get(struct weir_cdc_lane *lane, uint32_t generation)
+{
+    struct weir_cdc_progress *progress = weir__cdc_lane_find(lane, generation);
+    if (progress == NULL) {
+        lane->items = weir_vec_grow(lane->items, &lane->cap, sizeof(*lane->items), lane->count + 1);
+        progress = &lane->items[lane->count++];
+        *progress = (struct weir_cdc_progress){.generation = generation};
+    }
+    return progress;
+}
+
+void weir__cdc_lane_keep(struct weir_cdc_lane *lane, const struct weir_cdc_load *loads, size_t nloads)
+{
+    size_t kept = 0;
+    for (size_t i = 0; i < lane->count; i++) {
+        size_t load = 0;
+        while (load < nloads && loads[load].generation != lane->items[i].generation) {
+            load++;
+        }
+        if (load < nloads) {
+            lane->items[kept++] = lane->items[i];
+        } else {
+            weir_buf_fini(&lane->items[i].after);
+        }
+    }
+    lane->count = kept;
+}
+
+/* --- notes -------------------------------------------------------------------------------------- */
+
+/* Version 1: u8 version | u32 parallelism | u16 loads | each load | u16 finished | each u32 generation. */
+void weir__cdc_note_encode(const struct weir_cdc_note *note, struct weir_buf *out)
+{
+    weir_buf_put_u8(out, NOTE_VERSION);
+    weir_buf_put_u32(out, note->parallelism);
+    weir_buf_put_u16(out, (uint16_t)note->nloads);
+    for (uint32_t i = 0; i < note->nloads; i++) {
+        put_load(out, &note->loads[i]);
+    }
+    weir_buf_put_u16(out, (uint16_t)note->nfinished);
+    for (uint32_t i = 0; i < note->nfinished; i++) {
+        weir_buf_put_u32(out, note->finished[i]);
+    }
+}
+
+bool weir__cdc_note_decode(struct weir_slice bytes, struct weir_arena *arena, struct weir_cdc_note *out_note)
+{
+    struct weir_reader reader = weir_reader(bytes);
+    reader.failed = weir_read_u8(&reader) != NOTE_VERSION;
+    struct weir_cdc_note note = {.parallelism = weir_read_u32(&reader)};
+    note.nloads = weir_read_u16(&reader);
+    note.loads = weir_arena_alloc(arena, note.nloads * sizeof(*note.loads));
+    for (uint32_t i = 0; i < note.nloads; i++) {
+        note.loads[i] = read_load(&reader);
+    }
+    note.nfinished = weir_read_u16(&reader);
+    note.finished = weir_arena_alloc(arena, note.nfinished * sizeof(*note.finished));
+    for (uint32_t i = 0; i < note.nfinished; i++) {
+        note.finished[i] = weir_read_u32(&reader);
+    }
+    *out_note = note;
+    return !reader.failed;
+}
+
+/* Leaves those of `common` that the note has too. */
+static void intersect(struct weir_cdc_note *common, const struct weir_cdc_note *note)
+{
+    uint32_t kept = 0;
+    for (uint32_t i = 0; i < common->nfinished; i++) {
+        bool is_there = false;
+        for (uint32_t k = 0; k < note->nfinished && !is_there; k++) {
+            is_there = note->finished[k] == common->finished[i];
+        }
+        common->finished[kept] = common->finished[i];
+        kept += is_there;
+    }
+    common->nfinished = kept;
+}
+
+void weir__cdc_news_list_finished(const struct weir_news *news, uint32_t vertex, struct weir_buf *out)
+{
+    struct weir_arena *arena = weir_arena_create(0);
+    struct weir_cdc_note common = {.parallelism = 1}, note;
+    for (uint32_t subtask = 0; subtask < common.parallelism && (subtask == 0 || common.nfinished > 0); subtask++) {
+        const struct weir_source_note *told = weir_news_note(news, vertex, subtask);
+        if (told == NULL || !weir__cdc_note_decode(told->data, arena, &note)) {
+            common.nfinished = 0;
+            break;
+        }
+        common = subtask == 0 ? note : common;
+        intersect(&common, &note);
+    }
+    for (uint32_t i = 0; i < common.nfinished; i++) {
+        weir_buf_put_u32(out, common.finished[i]);
+    }
+    weir_arena_destroy(arena);
+}

@@ -1,0 +1,128 @@
+/*
+ * What the source of changes keeps in checkpoints, and what its subtasks tell each other. Pure.
+ *
+ * The split "log" has the *state*: the place in the log, and how far each table's load is. A load is
+ * divided into *ranges* of keys, each of which lies in another *lane*. A lane is a split, and its position
+ * says how far each of its ranges was read. The number of lanes is fixed, so a rescaling only deals
+ * them out anew.
+ */
+#ifndef WEIR_TASKMANAGER_CONNECTORS_CDC_CDC_STATE_H
+#define WEIR_TASKMANAGER_CONNECTORS_CDC_CDC_STATE_H
+
+#include "common/base/buf.h"
+#include "common/base/error.h"
+#include "common/plan/ckpt_news.h"
+
+/* The numbers are stored. */
+enum weir_cdc_phase {
+    WEIR_CDC_NEW = 0,     /* the job has not read the table before */
+    WEIR_CDC_WAITING = 1, /* a load is due. The table's changes are dropped until the log has caught up with the present */
+    WEIR_CDC_LOADING = 2,
+    WEIR_CDC_COMPLETE = 3,
+};
+
+/* One load of a table. Range i lies in the lane first_lane + i, modulo the number of lanes. */
+struct weir_cdc_load {
+    uint32_t generation; /* no other load of the source has it */
+    uint16_t member;
+    uint16_t first_lane, nranges;
+    int64_t low, high; /* with several ranges: the least and the greatest value of the key's first column */
+};
+
+/* What a database's catalog said of a table. Its members mean something only to that database. */
+struct weir_cdc_fingerprint {
+    uint64_t hash, mark;
+};
+
+struct weir_cdc_table {
+    uint64_t id;    /* of its MERGE */
+    uint64_t shape; /* a hash of its name in the database, and of the columns that the job reads */
+    enum weir_cdc_phase phase;
+    bool keeps_rows; /* its MERGE can fill in the values that the log leaves out */
+    struct weir_cdc_load load;
+    struct weir_cdc_fingerprint fingerprint;
+    uint64_t reload_heard; /* the last request of `weir reload` that was followed */
+};
+
+struct weir_cdc_place {
+    struct weir_buf position; /* the database's; empty before the log was opened, and after a gap */
+    struct weir_buf text;     /* the same for people */
+    uint32_t gaps;            /* so far. A position from before a gap may mean nothing behind it */
+    uint32_t generations;     /* so far */
+    bool is_inside;           /* some changes of the transaction behind `position` were passed on */
+    uint64_t transaction, changes;
+    bool is_ahead;     /* a row was read again, and the log has not caught up with it (CDC-4) */
+    bool is_undecided; /* the database says that the place is not whole */
+};
+
+/* {0} is empty. */
+struct weir_cdc_state {
+    struct weir_cdc_place place;
+    struct weir_cdc_table *tables; /* one for each member */
+    uint32_t ntables;
+};
+
+void weir__cdc_place_fini(struct weir_cdc_place *place);
+void weir__cdc_place_copy(struct weir_cdc_place *to, const struct weir_cdc_place *from);
+void weir__cdc_state_fini(struct weir_cdc_state *state);
+void weir__cdc_state_copy(struct weir_cdc_state *to, const struct weir_cdc_state *from);
+
+void weir__cdc_state_encode(const struct weir_cdc_state *state, struct weir_buf *out);
+
+/* Restores a state whose tables are NEW and have their `id` and `shape`. Tables that it lacks are
+ * forgotten. With `reloads`, one whose shape has changed is WAITING. Without tables, only the place is read. CORRUPT. */
+enum weir_rc weir__cdc_state_decode(struct weir_cdc_state *state, struct weir_slice bytes, bool reloads, struct weir_error *err) WEIR_CHECKED;
+
+enum weir_wholeness weir__cdc_state_wholeness(const struct weir_cdc_state *state);
+
+/* --- ranges ------------------------------------------------------------------------------------- */
+
+/* The index of the load's range in a lane, or -1 if it has none there. */
+int32_t weir__cdc_load_range_in(const struct weir_cdc_load *load, uint32_t lane, uint32_t nlanes);
+
+/* The least value of the first key column in range `idx`, which is not the first. The first and the last range are open. */
+int64_t weir__cdc_load_bound(const struct weir_cdc_load *load, uint32_t idx);
+
+/* How far a lane has read its range of a load. */
+struct weir_cdc_progress {
+    uint32_t generation;
+    bool is_finished;
+    struct weir_buf after; /* the last key that was read, in the chunk reader's form; empty: none */
+};
+
+/* {0} is empty. */
+struct weir_cdc_lane {
+    struct weir_cdc_progress *items;
+    size_t count, cap;
+};
+
+void weir__cdc_lane_fini(struct weir_cdc_lane *lane);
+void weir__cdc_lane_encode(const struct weir_cdc_lane *lane, struct weir_buf *out);
+enum weir_rc weir__cdc_lane_decode(struct weir_cdc_lane *lane, struct weir_slice bytes, struct weir_error *err) WEIR_CHECKED;
+
+/* Borrowed until the lane changes. `find` gives NULL if the lane has no such range, and `get` adds it. */
+struct weir_cdc_progress *weir__cdc_lane_find(const struct weir_cdc_lane *lane, uint32_t generation);
+struct weir_cdc_progress *weir__cdc_lane_get(struct weir_cdc_lane *lane, uint32_t generation);
+
+/* Forgets the ranges of all other loads. */
+void weir__cdc_lane_keep(struct weir_cdc_lane *lane, const struct weir_cdc_load *loads, size_t nloads);
+
+/* --- notes (ckpt_news.h) ------------------------------------------------------------------------ */
+
+/* What one subtask tells the others. Only subtask 0 names the loads that are under way. */
+struct weir_cdc_note {
+    uint32_t parallelism;
+    struct weir_cdc_load *loads;
+    uint32_t *finished; /* the generations whose ranges in this subtask's lanes are all read */
+    uint32_t nloads, nfinished;
+};
+
+void weir__cdc_note_encode(const struct weir_cdc_note *note, struct weir_buf *out);
+
+/* The arrays lie in the arena. False: the bytes are damaged. */
+bool weir__cdc_note_decode(struct weir_slice bytes, struct weir_arena *arena, struct weir_cdc_note *out_note) WEIR_CHECKED;
+
+/* (CDC-5) Appends to `out`, as u32, the generations that every subtask of the vertex has finished in these news. */
+void weir__cdc_news_list_finished(const struct weir_news *news, uint32_t vertex, struct weir_buf *out);
+
+#endif

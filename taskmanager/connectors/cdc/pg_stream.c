@@ -1,0 +1,522 @@
+#include "taskmanager/connectors/cdc/pg_stream.h"
+
+#include "common/base/failpoint.h"
+#include "common/base/hash.h"
+#include "common/base/hmap.h"
+#include "common/catalog/connector_desc.h"
+#include "common/data/number.h"
+#include "taskmanager/connectors/cdc/pg_catalog.h"
+#include "taskmanager/connectors/cdc/pg_messages.h"
+#include "taskmanager/connectors/cdc/table/postgres_cdc_table.h"
+#include "taskmanager/connectors/jdbc/driver_pg.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+enum {
+    POSITION_VERSION = 1,
+    COMMAND_MS = 60000,
+    CREATE_MS = 3600000, /* a new slot waits for all transactions that are open */
+    RELEASE_MS = 10000,  /* for the last user of the slot to let it go */
+    RELEASE_PAUSE_MS = 50,
+    LEASE_MS = 5000,
+    SILENCE_MS = 300000, /* a server that decodes a large transaction of other tables may not answer for long */
+    MEASURE_MS = 2000,
+    FAILOVER_VERSION = 170000,
+};
+
+#define LSN_FORMAT "%" PRIX64 "/%" PRIX64
+#define LSN_ARG(lsn) (lsn) >> 32, (lsn)&UINT32_MAX
+
+struct position {
+    uint64_t system, lsn;
+    uint32_t timeline;
+    struct weir_pg_slot_name slot;
+};
+
+struct relation {
+    struct relation *next;
+    char *schema, *name;
+    uint32_t ncolumns;
+    struct weir_cdc_shape *shape; /* NULL: the job does not read it */
+};
+
+struct stream {
+    struct weir_cdc_link *link;
+    struct weir_cdc_log *log;
+    struct weir_jdbc_link *sender; /* the replication connection */
+    char application[WEIR_PG_NAME_BYTES_MAX + 1];
+    int64_t server_version;
+    struct position at; /* behind the last whole transaction */
+    uint64_t committed_lsn;
+    bool is_in_transaction, has_heard;
+    int64_t heard_ms, measure_ms;
+    struct weir_hmap *by_oid;
+    struct relation *relations;
+    struct weir_pg_message message;
+};
+
+/* --- positions ---------------------------------------------------------------------------------- */
+
+/* Version 1: u8 version | u64 system | u32 timeline | u64 place | the slot's name. */
+static void put_position(const void *reader, struct weir_buf *out, struct weir_buf *out_text)
+{
+    const struct position *at = &((const struct stream *)reader)->at;
+    weir_buf_put_u8(out, POSITION_VERSION);
+    weir_buf_put_u64(out, at->system);
+    weir_buf_put_u32(out, at->timeline);
+    weir_buf_put_u64(out, at->lsn);
+    weir_buf_put_str(out, at->slot.text);
+    weir_buf_put_fmt(out_text, LSN_FORMAT, LSN_ARG(at->lsn));
+}
+
+static enum weir_rc read_position(struct weir_slice bytes, struct position *out_position, struct weir_error *err)
+{
+    struct weir_reader reader = weir_reader(bytes);
+    bool is_known = weir_read_u8(&reader) == POSITION_VERSION;
+    out_position->system = weir_read_u64(&reader);
+    out_position->timeline = weir_read_u32(&reader);
+    out_position->lsn = weir_read_u64(&reader);
+    if (!is_known || reader.failed || reader.rest.len == 0) {
+        return weir_error_set(err, WEIR_CORRUPT, "the position in PostgreSQL's log is damaged, or not of version %d", POSITION_VERSION);
+    }
+    (void)snprintf(out_position->slot.text, sizeof(out_position->slot.text), "%.*s", WEIR_SLICE_ARG(reader.rest));
+    return WEIR_OK;
+}
+
+static bool has_passed(const void *reader, struct weir_slice end)
+{
+    return ((const struct stream *)reader)->at.lsn >= weir_le_get_u64(end.data);
+}
+
+/* --- the replication connection ----------------------------------------------------------------- */
+
+/* Runs the statement that the link's session has, but on the replication connection. */
+static enum weir_rc command(struct stream *stream, int64_t timeout_ms, uint32_t width, struct weir_error *err)
+{
+    struct weir_buf *sql = &stream->link->session.statement.sql;
+    weir_buf_put_u8(sql, '\0');
+    stream->sender->deadline_ms = weir_client_now_ms(stream->link->client) + timeout_ms;
+    enum weir_rc rc = weir__jdbc_pg_command(stream->sender, (const char *)sql->data, err);
+    weir_buf_clear(sql);
+    if (rc == WEIR_DATA || rc == WEIR_LIMIT) {
+        return err->rc = WEIR_EXTERNAL;
+    }
+    return rc == WEIR_OK && stream->sender->ncolumns < width ? weir_error_set(err, WEIR_EXTERNAL, "the server has answered with too few columns") : rc;
+}
+
+static int64_t number_at(const struct stream *stream, uint32_t cell)
+{
+    int64_t number = 0;
+    return weir_i64_read(stream->sender->cells[cell], &number) == WEIR_OK ? number : 0;
+}
+
+static enum weir_rc lsn_at(const struct stream *stream, uint32_t cell, uint64_t *out_lsn, struct weir_error *err)
+{
+    return weir__pg_lsn_read(stream->sender->cells[cell], out_lsn) ? WEIR_OK : weir_error_set(err, WEIR_EXTERNAL, "the server has answered without a place");
+}
+
+/* The settings make the log's texts those of a SELECT. Sets stream->at to the end of the log. */
+static enum weir_rc connect_sender(struct stream *stream, bool is_temporary, struct weir_error *err)
+{
+    struct weir_jdbc_session *session = &stream->link->session;
+    const struct weir_conn_ctx *ctx = weir_client_ctx(stream->link->client);
+    (void)snprintf(stream->application, sizeof(stream->application), "weir %.32s %08x", ctx->job_id, (uint32_t)weir_hash_slice(weir_slice_str(ctx->uid), 0));
+    struct weir_jdbc_url url = session->url;
+    url.application = stream->application;
+    if (weir__jdbc_pg_replicate(stream->link->client, &url, &stream->sender, err) != WEIR_OK) {
+        return err->rc;
+    }
+    weir__jdbc_put(session, "SELECT current_setting('server_version_num'), pg_backend_pid(), set_config('TimeZone', 'UTC', false), "
+                            "set_config('DateStyle', 'ISO', false), set_config('extra_float_digits', '3', false), set_config('bytea_output', 'hex', false), "
+                            "set_config('statement_timeout', '0', false), set_config('lock_timeout', '0', false)");
+    if (command(stream, COMMAND_MS, 2, err) != WEIR_OK) {
+        return err->rc;
+    }
+    stream->server_version = number_at(stream, 0);
+    stream->at.slot = weir_pg_slot_name(ctx->table, ctx->job_name, ctx->uid);
+    if (is_temporary) {
+        (void)snprintf(stream->at.slot.text, sizeof(stream->at.slot.text), "weir_temporary_%" PRId64, number_at(stream, 1));
+    }
+    weir__jdbc_put(session, "IDENTIFY_SYSTEM");
+    if (command(stream, COMMAND_MS, 3, err) != WEIR_OK) {
+        return err->rc;
+    }
+    stream->at.system = weir_hash_slice(stream->sender->cells[0], 0);
+    stream->at.timeline = (uint32_t)number_at(stream, 1);
+    return lsn_at(stream, 2, &stream->at.lsn, err);
+}
+
+/* --- the slot ----------------------------------------------------------------------------------- */
+
+enum { IS_ACTIVE, CONFIRMED, IS_USABLE, IS_LOST, USER_PID, USER_NAME };
+
+static enum weir_rc ask_slot(struct stream *stream, struct weir_pg_answer *out_slot, struct weir_error *err)
+{
+    weir__jdbc_put(&stream->link->session,
+                   "SELECT active, confirmed_flush_lsn, plugin = 'pgoutput' AND database = current_database(), "
+                   "wal_status = 'lost' OR to_jsonb(s) ->> 'invalidation_reason' IS NOT NULL, active_pid, "
+                   "(SELECT application_name FROM pg_stat_activity WHERE pid = active_pid) FROM pg_replication_slots s WHERE slot_name = ?",
+                   stream->at.slot.text);
+    return weir__pg_ask(&stream->link->session, out_slot, err);
+}
+
+/* Only an attempt that is still the job's present one may end a sender or drop a slot. */
+static enum weir_rc check_lease(struct stream *stream, struct weir_error *err)
+{
+    struct weir_lease *lease = weir_client_ctx(stream->link->client)->lease;
+    return lease != NULL ? lease->check(lease, LEASE_MS, err) : WEIR_OK;
+}
+
+static enum weir_rc end_old_sender(struct stream *stream, const struct weir_pg_answer *slot, struct weir_error *err)
+{
+    struct weir_pg_answer ignored;
+    if (check_lease(stream, err) != WEIR_OK) {
+        return err->rc;
+    }
+    weir__jdbc_put(&stream->link->session, "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE pid = ?::int AND application_name = ?",
+                   slot->cells[USER_PID], stream->application);
+    return weir__pg_ask(&stream->link->session, &ignored, err);
+}
+
+/* Describes the slot once nobody uses it. A job that has not read it before does not wait for it, since it would take it from its owner. */
+static enum weir_rc await_slot(struct stream *stream, bool is_ours, struct weir_pg_answer *out_slot, struct weir_error *err)
+{
+    struct weir_client *client = stream->link->client;
+    int64_t deadline_ms = weir_client_now_ms(client) + RELEASE_MS;
+    while (ask_slot(stream, out_slot, err) == WEIR_OK) {
+        if (out_slot->has_row && !weir__pg_is_true(out_slot, IS_USABLE)) {
+            return weir_error_set(err, WEIR_INVALID, "the slot %s belongs to another database or plugin; choose another \"slot.name\"", stream->at.slot.text);
+        }
+        if (!weir__pg_is_true(out_slot, IS_ACTIVE)) {
+            return WEIR_OK;
+        }
+        bool is_old_attempt = strcmp(out_slot->cells[USER_NAME], stream->application) == 0;
+        if (weir_client_now_ms(client) >= deadline_ms) {
+            return weir_error_set(err, is_ours || is_old_attempt ? WEIR_EXTERNAL : WEIR_INVALID,
+                                  "the slot %s is in use by \"%s\" (process %s); give each job a \"slot.name\" of its own", stream->at.slot.text,
+                                  out_slot->cells[USER_NAME], out_slot->cells[USER_PID]);
+        }
+        if ((is_old_attempt && end_old_sender(stream, out_slot, err) != WEIR_OK) ||
+            weir_client_wait(client, -1, 0, weir_client_now_ms(client) + RELEASE_PAUSE_MS, NULL, err) == WEIR_CANCELED) {
+            break;
+        }
+    }
+    return err->rc;
+}
+
+/* From PostgreSQL 17 on, a standby can keep a copy of the slot. */
+static enum weir_rc create_slot(struct stream *stream, bool is_temporary, struct weir_error *err)
+{
+    bool fails_over = !is_temporary && stream->server_version >= FAILOVER_VERSION;
+    weir_buf_put_fmt(&stream->link->session.statement.sql, "CREATE_REPLICATION_SLOT \"%s\" %sLOGICAL pgoutput %s", stream->at.slot.text,
+                     is_temporary ? "TEMPORARY " : "", fails_over ? "(SNAPSHOT 'nothing', FAILOVER true)" : "NOEXPORT_SNAPSHOT");
+    if (command(stream, CREATE_MS, 2, err) == WEIR_OK) {
+        return lsn_at(stream, 1, &stream->at.lsn, err);
+    }
+    if (weir__pg_has_state(err, "53400")) {
+        return weir_error_set(err, WEIR_EXTERNAL, "all replication slots are taken; drop one that pg_replication_slots shows as inactive, or raise "
+                                                  "max_replication_slots");
+    }
+    return err->rc;
+}
+
+/* A slot that is there is made anew, since its log may be older than the publication. It stays if the job is to read what it has kept. */
+static enum weir_rc begin_at_slot(struct stream *stream, bool follows_gap, struct weir_error *err)
+{
+    const struct weir_conn_ctx *ctx = weir_client_ctx(stream->link->client);
+    bool was_made_by_job = weir_connector_option_is(ctx->table, "scan.startup.mode", "latest-offset") && ctx->attempt > 1;
+    bool keeps_slot = !follows_gap && (was_made_by_job || weir_connector_option_is(ctx->table, "scan.startup.mode", "committed-offset"));
+    struct weir_pg_answer slot;
+    if (await_slot(stream, follows_gap, &slot, err) != WEIR_OK) {
+        return err->rc;
+    }
+    if (keeps_slot && weir__pg_is_true(&slot, IS_LOST)) {
+        return weir__cdc_log_gap(stream->log, err, "the server has removed the log of the slot %s", stream->at.slot.text);
+    }
+    if (keeps_slot && slot.has_row && weir__pg_lsn_read(weir_slice_str(slot.cells[CONFIRMED]), &stream->at.lsn)) {
+        return WEIR_OK;
+    }
+    if (check_lease(stream, err) != WEIR_OK) {
+        return err->rc;
+    }
+    if (slot.has_row) {
+        weir_buf_put_fmt(&stream->link->session.statement.sql, "DROP_REPLICATION_SLOT \"%s\"", stream->at.slot.text);
+        if (command(stream, COMMAND_MS, 0, err) != WEIR_OK) {
+            return err->rc;
+        }
+    }
+    return create_slot(stream, false, err);
+}
+
+/* CDC-7 */
+static enum weir_rc check_history(struct stream *stream, const struct position *ours, struct weir_error *err)
+{
+    if (ours->system != stream->at.system) {
+        return weir__cdc_log_gap(stream->log, err, "the server is not the one that the job has read, nor a standby of it");
+    }
+    bool has_ours = ours->timeline == stream->at.timeline && ours->lsn <= stream->at.lsn;
+    if (ours->timeline < stream->at.timeline) {
+        weir_buf_put_fmt(&stream->link->session.statement.sql, "TIMELINE_HISTORY %u", stream->at.timeline);
+        if (command(stream, COMMAND_MS, 2, err) != WEIR_OK) {
+            return err->rc;
+        }
+        has_ours = weir__pg_history_has(stream->sender->cells[1], ours->timeline, ours->lsn);
+        weir__cdc_log_failover(stream->log);
+    }
+    return has_ours ? WEIR_OK
+                    : weir__cdc_log_gap(stream->log, err, "the job has read up to " LSN_FORMAT ", which the server's history does not contain", LSN_ARG(ours->lsn));
+}
+
+/* CDC-7 */
+static enum weir_rc resume(struct stream *stream, const struct position *ours, struct weir_error *err)
+{
+    const char *name = stream->at.slot.text;
+    struct weir_pg_answer slot;
+    uint64_t confirmed = 0;
+    if (strcmp(ours->slot.text, name) != 0) {
+        return weir_error_set(err, WEIR_INVALID, "the job's state was read from the slot %s, and this job would use %s; give its tables 'slot.name' = '%s'",
+                              ours->slot.text, name, ours->slot.text);
+    }
+    if (check_history(stream, ours, err) != WEIR_OK || await_slot(stream, true, &slot, err) != WEIR_OK) {
+        return err->rc;
+    }
+    if (!slot.has_row || weir__pg_is_true(&slot, IS_LOST)) {
+        return weir__cdc_log_gap(stream->log, err, slot.has_row ? "the server has removed the log of the slot %s" : "the slot %s is gone", name);
+    }
+    bool has_moved_on = !weir__pg_lsn_read(weir_slice_str(slot.cells[CONFIRMED]), &confirmed) || confirmed > ours->lsn;
+#ifdef WEIR_FAILPOINTS
+    has_moved_on = has_moved_on && !weir_failpoint_is("cdc.no_gap_check");
+#endif
+    if (has_moved_on) {
+        return weir__cdc_log_gap(stream->log, err, "the slot %s has moved on to " LSN_FORMAT ", and the job's state is at " LSN_FORMAT, name,
+                                 LSN_ARG(confirmed), LSN_ARG(ours->lsn));
+    }
+    stream->at.lsn = ours->lsn;
+    return WEIR_OK;
+}
+
+static enum weir_rc start(void *reader, struct weir_cdc_link *link, struct weir_cdc_log *log, struct weir_cdc_start start, struct weir_error *err)
+{
+    struct stream *stream = reader;
+    struct position ours;
+    stream->link = link;
+    stream->log = log;
+    stream->by_oid = weir_hmap_create(0);
+    if (start.is_temporary && start.position.len > 0) {
+        return weir__cdc_log_gap(log, err, "the temporary slot has gone with its connection");
+    }
+    if ((start.position.len > 0 && read_position(start.position, &ours, err) != WEIR_OK) || connect_sender(stream, start.is_temporary, err) != WEIR_OK) {
+        return err->rc;
+    }
+    enum weir_rc rc = start.is_temporary        ? create_slot(stream, true, err)
+                      : start.position.len == 0 ? begin_at_slot(stream, start.follows_gap, err)
+                                                : resume(stream, &ours, err);
+    if (rc != WEIR_OK) {
+        return rc;
+    }
+    /* The publication's name is an identifier within a text, and a command knows no backslashes. */
+    struct weir_buf *sql = &link->session.statement.sql;
+    weir_buf_put_fmt(sql, "START_REPLICATION SLOT \"%s\" LOGICAL " LSN_FORMAT " (proto_version '1', publication_names '\"", stream->at.slot.text,
+                     LSN_ARG(stream->at.lsn));
+    for (const char *at = weir_connector_option(weir_client_table(link->client), "debezium.publication.name"); *at != '\0'; at++) {
+        weir_buf_put(sql, at, 1);
+        weir_buf_put(sql, at, *at == '"' || *at == '\'');
+    }
+    weir_buf_put_str(sql, "\"')");
+    stream->heard_ms = weir_client_now_ms(link->client);
+    rc = command(stream, COMMAND_MS, 0, err);
+    return rc == WEIR_INVALID ? (err->rc = WEIR_EXTERNAL) : rc; /* the next look at the slot says what has become of it */
+}
+
+static void close_stream(void *reader)
+{
+    struct stream *stream = reader;
+    weir__jdbc_pg_destroy(stream->sender);
+    weir_hmap_destroy(stream->by_oid);
+    for (struct relation *relation = stream->relations, *next; relation != NULL; relation = next) {
+        next = relation->next;
+        weir__cdc_shape_destroy(relation->shape);
+        weir_free(relation->schema);
+        weir_free(relation->name);
+        weir_free(relation);
+    }
+}
+
+/* --- the stream --------------------------------------------------------------------------------- */
+
+static enum weir_rc send_status(struct stream *stream, bool wants_reply, struct weir_error *err)
+{
+    uint8_t status[WEIR_PG_STATUS_BYTES];
+    int64_t now_us = weir_clock_wall_ms(weir_client_ctx(stream->link->client)->clock) * 1000;
+    weir__pg_status_write(stream->at.lsn, stream->committed_lsn, now_us, wants_reply, status);
+    stream->sender->deadline_ms = weir_client_now_ms(stream->link->client) + COMMAND_MS;
+    return weir__jdbc_pg_copy_send(stream->sender, weir_slice(status, sizeof(status)), err);
+}
+
+static struct relation *find_relation(const struct stream *stream, uint32_t oid)
+{
+    return weir_hmap_get(stream->by_oid, weir_slice(&oid, sizeof(oid)));
+}
+
+static void take_relation(struct stream *stream, const struct weir_pg_message *message)
+{
+    struct relation *relation = find_relation(stream, message->relation);
+    if (relation == NULL) {
+        relation = weir_calloc(1, sizeof(*relation));
+        relation->next = stream->relations;
+        stream->relations = relation;
+        (void)weir_hmap_put(stream->by_oid, weir_slice(&message->relation, sizeof(message->relation)), relation);
+    }
+    struct weir_jdbc_column *columns = weir_calloc(message->count + 1, sizeof(*columns));
+    for (uint32_t i = 0; i < message->count; i++) {
+        columns[i].name = message->names[i];
+    }
+    weir__cdc_shape_destroy(relation->shape);
+    weir_free(relation->schema);
+    weir_free(relation->name);
+    *relation = (struct relation){.next = relation->next,
+                                  .schema = weir_strdup(message->schema),
+                                  .name = weir_strdup(message->name),
+                                  .ncolumns = message->count,
+                                  .shape = weir__cdc_shape_create(stream->log, message->schema, message->name, columns, message->count)};
+    weir_free(columns);
+}
+
+static enum weir_rc out_of_turn(struct weir_error *err)
+{
+    return weir_error_set(err, WEIR_UNKNOWN, "the server has sent a message that does not follow pgoutput's protocol");
+}
+
+static enum weir_rc take_change(struct stream *stream, const struct weir_pg_message *message, struct weir_error *err)
+{
+    for (uint32_t i = 0; i < (message->kind == WEIR_PG_TRUNCATE ? message->count : 1); i++) {
+        const struct relation *relation = find_relation(stream, message->kind == WEIR_PG_TRUNCATE ? weir__pg_truncated(message, i) : message->relation);
+        if (relation == NULL || !stream->is_in_transaction || (message->kind == WEIR_PG_CHANGE && message->count != relation->ncolumns)) {
+            return out_of_turn(err);
+        }
+        if (message->kind == WEIR_PG_TRUNCATE) {
+            weir__cdc_log_truncate(stream->log, relation->schema, relation->name);
+        } else if (relation->shape != NULL) {
+            return weir__cdc_log_change(stream->log, relation->shape, message->has_before ? message->before : NULL, message->has_after ? message->after : NULL,
+                                        err);
+        }
+    }
+    return WEIR_OK;
+}
+
+static enum weir_rc take_message(struct stream *stream, const struct weir_pg_message *message, struct weir_error *err)
+{
+    switch (message->kind) {
+    case WEIR_PG_KEEPALIVE: /* CDC-6 */
+        if (!stream->is_in_transaction && message->lsn > stream->at.lsn) {
+            stream->at.lsn = message->lsn;
+            weir__cdc_log_advance(stream->log);
+        }
+        return message->wants_reply ? send_status(stream, false, err) : WEIR_OK;
+    case WEIR_PG_BEGIN:
+    case WEIR_PG_COMMIT:
+        if (stream->is_in_transaction != (message->kind == WEIR_PG_COMMIT)) {
+            return out_of_turn(err);
+        }
+        stream->is_in_transaction = !stream->is_in_transaction;
+        if (stream->is_in_transaction) {
+            weir__cdc_log_begin(stream->log, message->xid, message->time_us);
+        } else {
+            stream->at.lsn = message->lsn;
+            weir__cdc_log_commit(stream->log);
+        }
+        return WEIR_OK;
+    case WEIR_PG_RELATION:
+        take_relation(stream, message);
+        return WEIR_OK;
+    case WEIR_PG_CHANGE:
+    case WEIR_PG_TRUNCATE:
+        return take_change(stream, message, err);
+    case WEIR_PG_OTHER:
+        break;
+    }
+    return WEIR_OK;
+}
+
+static enum weir_rc read_message(void *reader, struct weir_error *err)
+{
+    struct stream *stream = reader;
+    struct weir_slice bytes;
+    enum weir_rc rc = weir__jdbc_pg_copy_receive(stream->sender, &bytes, err);
+    if (rc == WEIR_AGAIN) {
+        return rc;
+    }
+    if (rc != WEIR_OK && weir__pg_has_state(err, "42704")) {
+        return weir__cdc_log_gap(stream->log, err, "the publication did not exist when some of them were made");
+    }
+    if (rc != WEIR_OK) {
+        return rc == WEIR_DATA || rc == WEIR_LIMIT || rc == WEIR_INVALID ? (err->rc = WEIR_UNKNOWN) : rc;
+    }
+    stream->has_heard = true;
+    return weir__pg_message_read(bytes, &stream->message) ? take_message(stream, &stream->message, err) : out_of_turn(err);
+}
+
+static int socket_of(const void *reader)
+{
+    return weir__jdbc_pg_socket(((const struct stream *)reader)->sender);
+}
+
+static enum weir_rc measure(struct stream *stream, struct weir_cdc_measures *measures, struct weir_error *err)
+{
+    int64_t bytes = 0;
+    weir__jdbc_put(&stream->link->session, "SELECT (pg_current_wal_lsn() - restart_lsn)::bigint FROM pg_replication_slots WHERE slot_name = ?",
+                   stream->at.slot.text);
+    if (weir__jdbc_run(&stream->link->session, &bytes, err) != WEIR_OK) {
+        return err->rc;
+    }
+    measures->held_bytes = bytes > 0 ? (uint64_t)bytes : 0;
+    (void)snprintf(measures->holder, sizeof(measures->holder), "the slot %s", stream->at.slot.text);
+    return WEIR_OK;
+}
+
+static enum weir_rc tend(void *reader, struct weir_slice committed, bool is_reading, struct weir_cdc_measures *measures, struct weir_error *err)
+{
+    struct stream *stream = reader;
+    struct position position = {0};
+    int64_t now_ms = weir_client_now_ms(stream->link->client);
+    stream->heard_ms = stream->has_heard || !is_reading ? now_ms : stream->heard_ms;
+    stream->has_heard = false;
+    if (now_ms - stream->heard_ms >= SILENCE_MS) {
+        return weir_error_set(err, WEIR_TIMEOUT, "the server has sent nothing of its log for %d s", SILENCE_MS / 1000);
+    }
+    if (committed.len > 0 && read_position(committed, &position, err) != WEIR_OK) {
+        return err->rc;
+    }
+    stream->committed_lsn = position.lsn;
+    if (send_status(stream, is_reading, err) != WEIR_OK) {
+        return err->rc;
+    }
+    if (now_ms < stream->measure_ms) {
+        return WEIR_OK;
+    }
+    stream->measure_ms = now_ms + MEASURE_MS;
+    return measure(stream, measures, err);
+}
+
+const struct weir_cdc_database weir__cdc_postgres = {
+    .system = WEIR_JDBC_POSTGRESQL,
+    .schema_option = "schema-name",
+    .takes_kinds_from_catalog = true,
+    .complete_url = weir__pg_complete_url,
+    .check_server = weir__pg_check_server,
+    .check_table = weir__pg_check_table,
+    .publish_table = weir__pg_publish_table,
+    .fingerprint = weir__pg_fingerprint,
+    .await_writers = weir__pg_await_writers,
+    .find_end = weir__pg_find_end,
+    .await_visible = weir__pg_await_visible,
+    .reader_bytes = sizeof(struct stream),
+    .start = start,
+    .close = close_stream,
+    .read = read_message,
+    .fd = socket_of,
+    .position = put_position,
+    .has_passed = has_passed,
+    .tend = tend,
+};

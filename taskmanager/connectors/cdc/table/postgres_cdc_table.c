@@ -1,0 +1,68 @@
+#include "taskmanager/connectors/cdc/table/postgres_cdc_table.h"
+
+#include "common/base/hash.h"
+#include "taskmanager/connectors/cdc/table/cdc_table.h"
+
+#include <ctype.h>
+#include <stdio.h>
+
+enum { JOB_NAME_BYTES_MAX = 48 };
+
+static const char slot_letters[] = "abcdefghijklmnopqrstuvwxyz0123456789_";
+
+static bool is_slot_name(const char *name)
+{
+    return name[0] != '\0' && strlen(name) <= WEIR_PG_NAME_BYTES_MAX && name[strspn(name, slot_letters)] == '\0';
+}
+
+struct weir_pg_slot_name weir_pg_slot_name(const struct weir_table_spec *source, const char *job_name, const char *uid)
+{
+    const char *given = NULL;
+    for (uint32_t i = 0; i < source->nmembers; i++) {
+        const char *own = weir_table_option(source->members[i], "slot.name");
+        given = own != NULL && is_slot_name(own) && (given == NULL || strcmp(own, given) < 0) ? own : given;
+    }
+    struct weir_pg_slot_name name;
+    if (given != NULL) {
+        (void)snprintf(name.text, sizeof(name.text), "%.63s", given);
+        return name;
+    }
+    uint32_t hash = (uint32_t)weir_hash_slice(weir_slice_str(uid), weir_hash_slice(weir_slice_str(job_name), 0));
+    (void)snprintf(name.text, sizeof(name.text), "weir_%.*s_%08x", JOB_NAME_BYTES_MAX, job_name, hash);
+    for (char *at = name.text; *at != '\0'; at++) {
+        *at = (char)tolower((unsigned char)*at);
+        *at = strchr(slot_letters, *at) != NULL ? *at : '_';
+    }
+    return name;
+}
+
+static enum weir_rc postgres_cdc_check(const struct weir_table_spec *table, uint32_t roles, struct weir_error *err)
+{
+    (void)roles;
+    const char *slot = weir_table_option(table, "slot.name"), *publication = weir_table_option(table, "debezium.publication.name");
+    if (slot != NULL && !is_slot_name(slot)) {
+        return weir_error_set(err, WEIR_INVALID, "option \"slot.name\": expected at most %d small letters, digits and underscores", WEIR_PG_NAME_BYTES_MAX);
+    }
+    if (publication != NULL && strlen(publication) > WEIR_PG_NAME_BYTES_MAX) {
+        return weir_error_set(err, WEIR_INVALID, "option \"debezium.publication.name\": expected at most %d bytes", WEIR_PG_NAME_BYTES_MAX);
+    }
+    return weir_cdc_table_check(table, true, err);
+}
+
+static void put_leftovers(const struct weir_table_spec *table, const char *job_name, const char *uid, struct weir_buf *out)
+{
+    struct weir_pg_slot_name slot = weir_pg_slot_name(table, job_name, uid);
+    weir_buf_put_fmt(out,
+                     "PostgreSQL at %s keeps its log for the slot %s, until a job reads on or its disk is full. If no job will, run there: "
+                     "SELECT pg_drop_replication_slot('%s');",
+                     weir_connector_option(table, "hostname"), slot.text, slot.text);
+}
+
+static struct weir_table_facts postgres_cdc_facts(const struct weir_table_spec *table)
+{
+    return weir_cdc_table_facts(table, (struct weir_table_facts){.log_options = WEIR_CDC_LOG_OPTIONS ";database-name;debezium.publication.name",
+                                                                 .member_options = WEIR_CDC_MEMBER_OPTIONS ";schema-name;slot.name",
+                                                                 .put_leftovers = put_leftovers});
+}
+
+WEIR_TABLE_HOOKS(POSTGRES_CDC) = {.check = postgres_cdc_check, .facts = postgres_cdc_facts, .metadata = weir_cdc_metadata_keys};

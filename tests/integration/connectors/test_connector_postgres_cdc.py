@@ -1,0 +1,268 @@
+"""The connector postgres-cdc against PostgreSQL: one table through faults, its types, and what is refused.
+
+test_postgres_cdc_races.py has the rules of the load, and test_postgres_cdc_queries.py several tables."""
+
+import unittest
+from typing import Any
+
+import kit
+import kit_values
+from pg_changes import Changes
+from servers import soak_only
+
+
+class PostgresCdc(Changes, unittest.TestCase):
+    def test_a_table_is_copied_through_a_kill_a_truncate_and_a_lost_slot(self) -> None:
+        self.open_bank()
+        taskmanager = self.start(kit.ADAPTIVE, slots=2)
+        self.copy({"scan.on-gap": "reload"}, {"parallelism.default": 3})
+        self.work()
+        self.await_checkpoint()
+        self.work()
+        taskmanager.kill()
+        taskmanager = self.add_taskmanager(slots=3)
+        self.work()
+        self.await_equal()
+        self.sql("TRUNCATE accounts")
+        self.work()
+        self.await_equal()
+        self.await_slot_at_end()
+        taskmanager.kill()
+        self.drop_slot()
+        self.work()
+        self.add_taskmanager(slots=2)
+        self.work()
+        self.await_equal()
+        self.assertGreater(self.logged("event=log_gap"), 0)
+
+
+@soak_only
+class Troubles(Changes, unittest.TestCase):
+    def test_every_type_is_equal_by_chunk_and_by_log(self) -> None:
+        columns, rows = kit_values.hard_table(self.types)
+        original, copied = self.target(columns, "k"), self.target(columns, "k")
+        self.write(original, rows)
+        self.start()
+        self.submit([self.source(original.name, columns, "k"), self.sink(copied.name, columns, "k"),
+                     f"INSERT INTO {copied.name} SELECT * FROM {original.name};"])
+        self.await_equal(f"TABLE {original.name}", f"TABLE {copied.name}")
+        self.sql(f"UPDATE {original.name} SET k = k + 100000")
+        self.await_equal(f"TABLE {original.name}", f"TABLE {copied.name}")
+
+    def test_types_that_are_read_as_text_and_arrays_give_no_difference_at_a_reload(self) -> None:
+        values = {"char(5)": "'a'", "uuid": "gen_random_uuid()", "json": "'{\"a\":  1}'", "jsonb": "'{\"a\":  1}'", "interval": "'1 year 2 days 3 s'",
+                  "money": "12.5", "inet": "'10.0.0.1'", "mood": "'glad'", "numeric": "'NaN'", "timetz": "'10:00+03'", "bit(3)": "B'101'", "point": "'(0.1,2)'",
+                  "int4range": "'[1,5)'", "timestamptz": "'infinity'", "date": "'0044-03-15 BC'", "float8": "0.1::float8 + 0.2", "small": "3", "oid": "7",
+                  "xml": "'<a/>'", "char(2)[]": "'{a,NULL}'"}
+        arrays = {"int[]": ("ARRAY<INT>", "'[0:1]={1,NULL}'"), "text[]": ("ARRAY<STRING>", """'{"a,b","",NULL,"NULL"}'"""), "bytea[]": ("ARRAY<BYTES>", "ARRAY['\\x00ff'::bytea]")}
+        kinds = [*values, *arrays]
+        columns = {"id": "INT", **{f"c{i}": arrays[kind][0] if kind in arrays else "STRING" for i, kind in enumerate(kinds)}}
+        row = ", ".join([*values.values(), *(value for _, value in arrays.values())])
+        self.sql(f"CREATE TYPE mood AS ENUM ('glad'); CREATE DOMAIN small AS int; CREATE TABLE odd (id int PRIMARY KEY, "
+                 f"{', '.join(f'c{i} {kind}' for i, kind in enumerate(kinds))}); INSERT INTO odd VALUES (1, {row}); CREATE TABLE copied (id int PRIMARY KEY, n bigint)")
+        self.start()
+        self.submit([self.source("odd", columns), self.sink(columns={"id": "INT", "n": "BIGINT"}),
+                     f"INSERT INTO copied SELECT MAX(id), COUNT(*) FROM odd GROUP BY {', '.join(list(columns)[1:])};"])
+        self.await_loads()
+        self.sql(f"INSERT INTO odd SELECT 2, {', '.join(list(columns)[1:])} FROM odd")
+        self.await_equal("VALUES (2, 2)")
+
+    def test_a_crash_of_the_server_costs_no_restart(self) -> None:
+        self.open_bank()
+        self.start()
+        self.copy()
+        self.work()
+        self.await_loads()
+        self.sql("SET synchronous_commit = off; CALL work(200, 0.5)")
+        self.server.kill()
+        self.until(lambda: "waiting" in self.status(), "`weir status` names the server")
+        self.server.start()
+        self.work()
+        self.await_equal()
+        self.assertEqual((self.restarts(), self.logged("event=table_loaded")), (0, 1))
+
+    def test_a_lost_slot_ends_the_job(self) -> None:
+        self.open_bank()
+        self.start()
+        self.copy({"slot.name": "bank"})
+        self.await_loads()
+        self.drop_slot()
+        self.cluster.wait_state(self.job, "FAILED", deadline_s=kit.PATIENCE_S)
+        self.assertRegex(self.status(), "the slot bank is gone.*'scan.on-gap' = 'reload'")
+
+    def test_a_return_to_an_older_savepoint_is_a_gap(self) -> None:
+        self.open_bank()
+        self.start(slots=3)
+        self.copy(settings={"parallelism.default": 2})
+        self.work()
+        old = self.stop_job()
+        self.work()
+        self.resume_job(old, 3)
+        self.await_equal()
+        self.await_slot_at_end()
+        self.cancel()
+        self.fails([f"SET 'execution.state-recovery.path' = '{old}';", *self.submitted], "the slot weir_.* has moved on")
+        self.work()
+        self.copy({"scan.on-gap": "reload"}, {"execution.state-recovery.path": old})
+        self.await_equal("TABLE accounts", "SELECT * FROM copied WHERE id IN (SELECT id FROM accounts)")
+
+    def test_a_quiet_table_holds_no_log_back(self) -> None:
+        self.open_bank()
+        self.start()
+        self.copy()
+        self.await_loads()
+        self.sql("\\c postgres\nCREATE TABLE IF NOT EXISTS busy (n int); INSERT INTO busy SELECT generate_series(1, 20000)")
+        end = self.value("SELECT pg_current_wal_lsn()")
+        self.until(lambda: self.sql(f"CHECKPOINT; SELECT 1 FROM pg_replication_slots WHERE restart_lsn >= '{end}'"), "the slot lets the log go")
+        self.assertRegex(self.status(), r"accounts.*log \d+\.\d s behind; \d+ kB held by the slot weir_")
+
+    def test_what_only_the_catalog_shows_starts_a_reload(self) -> None:
+        self.open_bank()
+        self.start()
+        self.copy()
+        self.await_loads()
+        for change in ("ALTER TABLE accounts ALTER seed TYPE int USING seed / 2",
+                       "ALTER TABLE accounts DROP seed, ADD seed int DEFAULT 5",
+                       "CREATE TABLE swapped (LIKE accounts INCLUDING ALL); INSERT INTO swapped SELECT * FROM accounts WHERE id % 3 = 0; "
+                       "ALTER TABLE accounts RENAME TO old; ALTER TABLE swapped RENAME TO accounts",
+                       "ALTER PUBLICATION weir DROP TABLE accounts; DELETE FROM accounts WHERE id < 50"):
+            with self.subTest(change=change):
+                self.sql(f"BEGIN; UPDATE accounts SET seed = seed + 1000; {change}; COMMIT; UPDATE accounts SET balance = id WHERE id % 5 = 0")
+                self.await_equal("SELECT id, balance, seed, doc FROM accounts")
+
+    def test_partitions_come_and_go(self) -> None:
+        self.sql("CREATE TABLE parts (id int PRIMARY KEY, v int) PARTITION BY RANGE (id); CREATE TABLE copied (id int PRIMARY KEY, v int);"
+                 "CREATE TABLE low PARTITION OF parts FOR VALUES FROM (0) TO (100); CREATE TABLE high PARTITION OF parts FOR VALUES FROM (100) TO (200);"
+                 "INSERT INTO parts SELECT i, i FROM generate_series(0, 199, 3) AS i")
+        columns = {"id": "INT", "v": "INT"}
+        self.start()
+        self.submit([self.source("parts", columns), self.sink(columns=columns), "INSERT INTO copied SELECT * FROM parts;"])
+        self.await_loads()
+        self.sql("CREATE TABLE next PARTITION OF parts FOR VALUES FROM (200) TO (300); UPDATE parts SET id = id + 100 WHERE id < 10")
+        self.await_equal("TABLE parts")
+        self.await_slot_at_end()
+        self.sql("INSERT INTO next VALUES (250, 1)")
+        self.await_equal("TABLE parts")
+        self.assertEqual(self.logged("event=table_reload"), 0, "an empty partition needs no reload")
+        for change in ("TRUNCATE low", "ALTER TABLE parts DETACH PARTITION high", "ALTER TABLE parts ATTACH PARTITION high FOR VALUES FROM (100) TO (200)"):
+            with self.subTest(change=change):
+                self.sql(change)
+                self.await_equal("TABLE parts")
+
+    def test_keys_that_only_the_server_can_order(self) -> None:
+        self.sql("CREATE COLLATION loose (provider = icu, locale = 'und-u-ks-level1', deterministic = false);"
+                 "CREATE TABLE words (n int NOT NULL, word text COLLATE loose NOT NULL, v int, UNIQUE (word, n)); ALTER TABLE words REPLICA IDENTITY FULL;"
+                 "INSERT INTO words SELECT i % 2, (ARRAY['a', 'B', 'é', 'Z', '''\\'])[1 + i % 5] || i / 2, i FROM generate_series(0, 299) AS i;"
+                 "CREATE TABLE copied (n int, word text, v int, PRIMARY KEY (n, word))")
+        columns = {"n": "INT", "word": "STRING", "v": "INT"}
+        self.start()
+        self.submit([self.source("words", columns, "n, word"), self.sink(columns=columns, key="n, word"), "INSERT INTO copied SELECT * FROM words;"],
+                    {"parallelism.default": 2})
+        self.await_equal('SELECT n, word COLLATE "default", v FROM words')
+        self.sql("UPDATE words SET word = upper(word COLLATE \"C\")")
+        self.await_equal('SELECT n, word COLLATE "default", v FROM words')
+
+    def test_a_dropped_column_ends_the_job(self) -> None:
+        self.open_bank()
+        self.start()
+        self.copy()
+        self.await_loads()
+        self.sql("ALTER TABLE accounts ADD ignored int DEFAULT 1")
+        self.work()
+        self.await_equal("SELECT id, balance, seed, doc FROM accounts")
+        self.sql("ALTER TABLE accounts DROP seed; UPDATE accounts SET balance = 1")
+        self.cluster.wait_state(self.job, "FAILED", deadline_s=kit.PATIENCE_S)
+        self.assertRegex(self.status(), 'public.accounts has no column "seed"')
+        self.assertEqual(self.sql("SELECT 1 FROM copied WHERE balance = 1"), [])
+
+    def test_a_bad_row_leaves_the_result_until_it_is_mended(self) -> None:
+        self.open_bank()
+        self.sql("UPDATE accounts SET seed = 40000 WHERE id = 1")
+        self.start()
+        columns = {"id": "INT", "balance": "INT", "seed": "SMALLINT", "doc": "STRING"}
+        query = "INSERT INTO copied SELECT * FROM accounts;"
+        self.fails([self.source(columns=columns), self.sink(), query], 'public.accounts: a row of its load: bad record: column "seed" is SMALLINT')
+        self.submit([self.source(columns=columns, more={"on-error": "skip"}), self.sink(), query])
+        self.await_equal("SELECT * FROM accounts WHERE id <> 1")
+        self.sql("UPDATE accounts SET seed = CASE id WHEN 1 THEN 1 ELSE 40000 END WHERE id <= 2")
+        self.await_equal("SELECT * FROM accounts WHERE id <> 2")
+
+    def test_from_the_latest_offset_an_existing_copy_is_kept_up(self) -> None:
+        self.open_bank()
+        self.sql("INSERT INTO copied TABLE accounts")
+        self.start()
+        self.copy({"scan.startup.mode": "latest-offset"})
+        self.await_slot_at_end()
+        self.work()
+        self.await_equal()
+        self.assertEqual(self.logged("event=table_loaded"), 0)
+
+    def test_a_second_job_does_not_take_the_slot(self) -> None:
+        self.open_bank()
+        self.start()
+        self.copy({"slot.name": "bank"})
+        self.await_loads()
+        self.fails(["SET 'pipeline.name' = 'other';", *self.submitted], 'the slot bank is in use by "weir ')
+        self.work()
+        self.await_equal()
+        self.assertEqual(self.restarts(), 0)
+
+    def test_a_select_leaves_no_slot(self) -> None:
+        self.open_bank()
+        self.start()
+        result = self.weir_run([self.source(), "SELECT id, table_name, op_ts FROM accounts WHERE id = 5 LIMIT 1;"])
+        self.assertRegex(result.stdout + result.stderr, "table_name")
+        self.until(lambda: not self.sql("SELECT 1 FROM pg_replication_slots"), "the slot is gone")
+
+    def test_what_cannot_be_read_exactly_is_refused_with_its_remedy(self) -> None:
+        self.sql("DROP ROLE IF EXISTS plain, reader; CREATE ROLE plain LOGIN; CREATE ROLE reader LOGIN REPLICATION;"
+                 "CREATE TABLE good (id int PRIMARY KEY, v int); CREATE TABLE granted (id int PRIMARY KEY, v int); GRANT SELECT ON granted TO reader;"
+                 "CREATE TABLE guarded (LIKE good INCLUDING ALL); ALTER TABLE guarded ENABLE ROW LEVEL SECURITY; GRANT SELECT ON guarded TO reader;"
+                 "CREATE VIEW shown AS TABLE good; CREATE UNLOGGED TABLE brief (LIKE good INCLUDING ALL); CREATE TABLE keyless (id int, v int);"
+                 "CREATE TABLE late (id int PRIMARY KEY DEFERRABLE, v int); CREATE TABLE nameless (id int NOT NULL UNIQUE, v int);"
+                 "CREATE TABLE fine (id numeric(5, 2) PRIMARY KEY, v int); CREATE TABLE made (id int PRIMARY KEY, v int GENERATED ALWAYS AS (id) STORED);"
+                 "CREATE PUBLICATION inserts FOR TABLE good WITH (publish = 'insert'); CREATE PUBLICATION some_rows FOR TABLE good WHERE (id > 5)")
+        cases: list[tuple[str, dict[str, Any], str]] = [
+            ("good", {"username": "plain"}, "ALTER ROLE plain REPLICATION;"),
+            ("good", {"username": "reader"}, 'GRANT SELECT ON "public"."good" TO reader;'),
+            ("granted", {"username": "reader"}, 'CREATE PUBLICATION weir FOR TABLE "public"."granted" WITH'),
+            ("guarded", {"username": "reader"}, "ALTER ROLE reader BYPASSRLS;"),
+            ("good", {"debezium.publication.name": "inserts"}, "ALTER PUBLICATION inserts SET"),
+            ("good", {"debezium.publication.name": "some_rows"}, "only some rows"),
+            ("good", {"debezium.decimal.handling.mode": "double"}, "does not run Debezium"),
+            ("good", {"slot.name": "Bad-name"}, "small letters"),
+            ("missing", {}, "no table public.missing"),
+            ("shown", {}, "is a view"),
+            ("brief", {}, "unlogged"),
+            ("keyless", {}, "has no primary key"),
+            ("late", {}, "DEFERRABLE"),
+            ("nameless", {}, "ALTER TABLE nameless REPLICA IDENTITY FULL;"),
+            ("fine", {}, "could make two keys equal"),
+            ("made", {}, 'generated column "v"'),
+        ]
+        columns = {"id": "INT", "v": "INT"}
+        self.start()
+        for table, more, pattern in cases:
+            with self.subTest(table=table, more=more):
+                self.fails([self.source(table, columns, more=more), kit.create_table("nowhere", columns, {"connector": "blackhole"}),
+                            f"INSERT INTO nowhere SELECT * FROM {table};"], pattern)
+        self.assertEqual(self.sql("SELECT 1 FROM pg_replication_slots UNION SELECT 2 FROM pg_publication WHERE pubname = 'weir'"), [])
+
+    def test_the_password_is_shown_nowhere(self) -> None:
+        self.start()
+        options = {**self.reading_options("accounts"), "username": kit.SECRET, "password": kit.SECRET}
+        self.assert_password_hidden([kit.create_table("outside", {"id": "INT"}, options, "id"), kit.create_table("nowhere", {"id": "INT"}, {"connector": "blackhole"}),
+                                     "INSERT INTO nowhere SELECT * FROM outside;"])
+
+    def test_cancelling_beside_a_frozen_server_leaves_nothing_behind(self) -> None:
+        self.open_bank()
+        self.start()
+        footprints = []
+        for loads in (1, 2, 3):
+            self.copy()
+            self.await_loads(loads)
+            self.server.freeze()
+            self.cancel("--now")
+            self.server.thaw()
+            footprints.append(self.footprint())
+        self.until(lambda: self.footprint() <= footprints[0], f"threads and descriptors are as few as at first: {footprints}")

@@ -2,7 +2,7 @@
  * The driver for MariaDB and MySQL, on libmariadb. The library runs each call on a stack of its own and
  * suspends it when it would block. A call is always continued to its end, so that it frees what it has.
  */
-#include "taskmanager/connectors/jdbc/driver.h"
+#include "taskmanager/connectors/jdbc/driver_mysql.h"
 
 #include "common/data/number.h"
 
@@ -40,6 +40,8 @@ struct mysql_link {
     MYSQL_RES *result;        /* NULL unless rows are coming */
     int64_t packet_bytes_max; /* the server's max_allowed_packet */
     struct weir_error broken; /* why a wait has failed; its rc is OK until then */
+    int asked;                /* what a suspended call of `receive` waits for; 0: there is none */
+    unsigned long packet_len; /* of the packet that it has read */
 };
 
 /* Errors whose SQLSTATE says too little, or the wrong thing. */
@@ -400,11 +402,91 @@ static enum weir_rc connect_link(struct weir_jdbc_link *link, const struct weir_
     return set_session(my, login, err);
 }
 
+/* --- commands and packets --- */
+
+bool weir__jdbc_mysql_is_mariadb(const struct weir_jdbc_link *link)
+{
+    return mariadb_connection(((const struct mysql_link *)link)->mysql);
+}
+
+unsigned weir__jdbc_mysql_error(const struct weir_jdbc_link *link)
+{
+    return mysql_errno(((const struct mysql_link *)link)->mysql);
+}
+
+int weir__jdbc_mysql_fd(const struct weir_jdbc_link *link)
+{
+    return mysql_get_socket(((const struct mysql_link *)link)->mysql);
+}
+
+/* The library can send a command and read a packet, but suspends neither. It does suspend the reading of a
+ * result, which it looks up in the connection's table of methods. So that one call gets a table of ours. */
+struct detour {
+    struct st_mariadb_methods methods;
+    const struct st_mariadb_methods *usual;
+    struct mysql_link *my;
+    uint8_t command; /* 0: a packet is read */
+    struct weir_slice arguments;
+};
+
+/* The detour itself is gone once this call has been suspended. */
+static int run_detour(MYSQL *mysql)
+{
+    const struct detour *detour = (const struct detour *)mysql->methods;
+    struct mysql_link *my = detour->my;
+    mysql->methods = detour->usual;
+    if (detour->command != 0) {
+        return mysql->methods->db_command(mysql, detour->command, (const char *)detour->arguments.data, detour->arguments.len, true, NULL);
+    }
+    my->packet_len = mysql_net_read_packet(mysql);
+    return my->packet_len == packet_error;
+}
+
+static int start_detour(struct mysql_link *my, uint8_t command, struct weir_slice arguments, my_bool *out_failed)
+{
+    struct detour detour = {.methods.db_read_query_result = run_detour, .methods.set_error = my->mysql->methods->set_error,
+                            .usual = my->mysql->methods, .my = my, .command = command, .arguments = arguments};
+    my->mysql->methods = &detour.methods;
+    int asked = mysql_read_query_result_start(out_failed, my->mysql);
+    my->mysql->methods = detour.usual;
+    return asked;
+}
+
+enum weir_rc weir__jdbc_mysql_command(struct weir_jdbc_link *link, uint8_t command, struct weir_slice arguments, struct weir_error *err)
+{
+    struct mysql_link *my = (struct mysql_link *)link;
+    my_bool failed = false;
+    for (int asked = start_detour(my, command, arguments, &failed); asked != 0;) {
+        asked = mysql_read_query_result_cont(&failed, my->mysql, wait_for(my, asked));
+    }
+    return failed ? fail(my, err) : WEIR_OK;
+}
+
+enum weir_rc weir__jdbc_mysql_receive(struct weir_jdbc_link *link, struct weir_slice *out_packet, struct weir_error *err)
+{
+    struct mysql_link *my = (struct mysql_link *)link;
+    my_bool failed = false;
+    my->asked = my->asked == 0 ? start_detour(my, 0, weir_slice(NULL, 0), &failed)
+                               : mysql_read_query_result_cont(&failed, my->mysql, my->asked & (MYSQL_WAIT_READ | MYSQL_WAIT_WRITE));
+    if (my->asked != 0) {
+        return WEIR_AGAIN;
+    }
+    if (failed) {
+        return fail(my, err);
+    }
+    *out_packet = weir_slice(my->mysql->net.read_pos, my->packet_len);
+    return WEIR_OK;
+}
+
 static void close_link(struct weir_jdbc_link *link)
 {
     struct mysql_link *my = (struct mysql_link *)link;
     if (my->mysql == NULL) {
         return;
+    }
+    for (my_bool failed = false; my->asked != 0;) {
+        weir__jdbc_break_socket(mysql_get_socket(my->mysql));
+        my->asked = mysql_read_query_result_cont(&failed, my->mysql, MYSQL_WAIT_TIMEOUT);
     }
     if (my->result != NULL) { /* the library would read all remaining rows */
         weir__jdbc_break_socket(mysql_get_socket(my->mysql));

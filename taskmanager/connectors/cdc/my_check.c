@@ -1,0 +1,245 @@
+#include "taskmanager/connectors/cdc/my_check.h"
+
+#include "common/catalog/connector_desc.h"
+#include "common/expr/scan.h"
+#include "taskmanager/connectors/cdc/my_server.h"
+#include "taskmanager/connectors/jdbc/driver_mysql.h"
+#include "taskmanager/io/client/client_warning.h"
+
+#include <stdio.h>
+
+enum { SYNTAX_ERROR = 1064 };
+
+enum setting { LOG_BIN, FORMAT, ROW_IMAGE, ROW_METADATA, GTID_MODE, REPLICA_UPDATES, SYNC_BINLOG, SETTINGS };
+
+static const char *const setting_names[SETTINGS] = {"log_bin",   "binlog_format",     "binlog_row_image", "binlog_row_metadata",
+                                                    "gtid_mode", "log_slave_updates", "sync_binlog"};
+
+/* A value is empty if the server lacks the setting. */
+struct settings {
+    char values[SETTINGS][24];
+};
+
+static enum weir_rc read_settings(struct weir_jdbc_session *session, struct settings *settings, struct weir_error *err)
+{
+    weir__jdbc_put(session, "SHOW GLOBAL VARIABLES WHERE variable_name IN ('log_replica_updates'");
+    for (int i = 0; i < SETTINGS; i++) {
+        weir__jdbc_put(session, ", ?", setting_names[i]);
+    }
+    weir__jdbc_put(session, ")");
+    enum weir_rc rc = weir__jdbc_send(session, err);
+    while (rc == WEIR_OK && (rc = weir__jdbc_next(session, 2, err)) == WEIR_OK) {
+        const struct weir_slice *cells = session->link->cells;
+        int found = REPLICA_UPDATES;
+        for (int i = 0; i < SETTINGS; i++) {
+            found = weir__is_word_any_case(cells[0], setting_names[i]) ? i : found;
+        }
+        (void)snprintf(settings->values[found], sizeof(settings->values[found]), "%.*s", WEIR_SLICE_ARG(cells[1]));
+    }
+    return rc == WEIR_END ? WEIR_OK : rc;
+}
+
+static bool is_set(const struct settings *settings, enum setting setting, const char *value)
+{
+    return strcasecmp(settings->values[setting], value) == 0;
+}
+
+static bool mentions(struct weir_slice text, const char *words)
+{
+    return text.len > 0 && memmem(text.data, text.len, words, strlen(words)) != NULL;
+}
+
+static void put_setting_statements(const struct settings *settings, bool is_mariadb, struct weir_buf *mends)
+{
+    for (enum setting i = FORMAT; i <= ROW_METADATA; i++) {
+        const char *wanted = i == FORMAT ? "ROW" : "FULL";
+        if (!is_set(settings, i, wanted)) {
+            weir_buf_put_fmt(mends, " SET %s %s = '%s';", is_mariadb ? "GLOBAL" : "PERSIST", setting_names[i], wanted);
+        }
+    }
+    if (!is_mariadb && !is_set(settings, GTID_MODE, "ON")) {
+        weir_buf_put_str(mends, " SET PERSIST enforce_gtid_consistency = ON;");
+        weir_buf_put_str(mends, is_set(settings, GTID_MODE, "OFF") ? " SET GLOBAL gtid_mode = OFF_PERMISSIVE;" : "");
+        weir_buf_put_str(mends, " SET GLOBAL gtid_mode = ON_PERMISSIVE; SET PERSIST gtid_mode = ON;");
+    }
+}
+
+/* The server's list has the rights of the session's roles too. */
+static enum weir_rc put_grant_statement(struct weir_jdbc_session *session, struct weir_buf *mends, struct weir_error *err)
+{
+    bool may_read = false, may_ask = false;
+    weir__jdbc_put(session, "SHOW GRANTS");
+    enum weir_rc rc = weir__jdbc_send(session, err);
+    while (rc == WEIR_OK && (rc = weir__jdbc_next(session, 1, err)) == WEIR_OK) {
+        struct weir_slice grant = session->link->cells[0];
+        bool has_all = mentions(grant, "GRANT ALL PRIVILEGES ON *.*");
+        may_read |= has_all || mentions(grant, "REPLICATION SLAVE,") || mentions(grant, "REPLICATION SLAVE ON");
+        may_ask |= has_all || mentions(grant, "REPLICATION CLIENT") || mentions(grant, "BINLOG MONITOR");
+    }
+    if (rc != WEIR_END || (may_read && may_ask)) {
+        return rc == WEIR_END ? WEIR_OK : rc;
+    }
+    weir_buf_put_str(mends, " GRANT REPLICATION SLAVE, REPLICATION CLIENT ON *.* TO ");
+    weir__jdbc_put(session, "SELECT CONCAT(QUOTE(LEFT(u, CHAR_LENGTH(u) - CHAR_LENGTH(h) - 1)), '@', QUOTE(h), ';') "
+                            "FROM (SELECT CURRENT_USER() AS u, SUBSTRING_INDEX(CURRENT_USER(), '@', -1) AS h) AS account");
+    return weir__my_server_ask(session, 0, mends, err);
+}
+
+/* MariaDB does not log its primary's changes by default, which matters only on a replica. */
+static enum weir_rc check_replica(struct weir_jdbc_session *session, bool is_mariadb, struct weir_error *err)
+{
+    int64_t is_replica = !is_mariadb;
+    if (is_mariadb) {
+        weir__jdbc_put(session, "SELECT variable_value > 0 OR (@@gtid_slave_pos <> '' AND CONCAT(@@read_only) NOT IN ('0', 'OFF')) "
+                                "FROM information_schema.global_status WHERE variable_name = 'SLAVES_RUNNING'");
+        if (weir__jdbc_run(session, &is_replica, err) != WEIR_OK) {
+            return err->rc;
+        }
+    }
+    return is_replica == 0
+               ? WEIR_OK
+               : weir_error_set(err, WEIR_INVALID, "the server does not log the changes that it gets as a replica; restart it with %s",
+                                is_mariadb ? "--log-slave-updates" : "--log-replica-updates");
+}
+
+enum weir_rc weir__my_check_server(struct weir_cdc_link *link, struct weir_error *err)
+{
+    struct weir_jdbc_session *session = &link->session;
+    bool is_mariadb = weir__jdbc_mysql_is_mariadb(session->link);
+    struct settings settings = {0};
+    if (read_settings(session, &settings, err) != WEIR_OK) {
+        return err->rc;
+    }
+    if (is_set(&settings, ROW_METADATA, "")) {
+        return weir_error_set(err, WEIR_UNSUPPORTED,
+                              "the server cannot log the names of columns; Weir needs MySQL 8.0 or MariaDB 10.5 at least");
+    }
+    if (!is_set(&settings, LOG_BIN, "ON")) {
+        return weir_error_set(err, WEIR_INVALID,
+                              "the server keeps no binary log; restart it with --log-bin --binlog-format=ROW "
+                              "--binlog-row-metadata=FULL%s",
+                              is_mariadb ? "" : " --gtid-mode=ON --enforce-gtid-consistency=ON");
+    }
+    struct weir_buf mends = {0};
+    put_setting_statements(&settings, is_mariadb, &mends);
+    bool needs_file = is_mariadb && mends.len > 0;
+    enum weir_rc rc = put_grant_statement(session, &mends, err);
+    if (rc == WEIR_OK && mends.len > 0) {
+        rc = weir_error_set(err, WEIR_INVALID, "its changes cannot be read yet; %shave an administrator run:%.*s",
+                            needs_file ? "put these settings into the server's configuration, and " : "",
+                            WEIR_SLICE_ARG(weir_buf_slice(&mends)));
+    }
+    weir_buf_fini(&mends);
+    if (rc == WEIR_OK && !is_set(&settings, SYNC_BINLOG, "1")) {
+        weir_client_warn(link->client,
+                         "sync_binlog is not 1, so a crash of the server's machine can take back changes that the job has read");
+    }
+    return rc == WEIR_OK && !is_set(&settings, REPLICA_UPDATES, "ON") ? check_replica(session, is_mariadb, err) : rc;
+}
+
+/* --- a table --- */
+
+static bool lists(struct weir_slice list, const char *name)
+{
+    bool has_name = false;
+    for (; list.len > 0; (void)weir__scan_bytes(&list, 1)) {
+        has_name |= weir_slice_eq_str(weir__scan_until(&list, ","), name);
+    }
+    return has_name;
+}
+
+static enum weir_rc check_filters(struct weir_jdbc_session *session, const char *schema, struct weir_error *err)
+{
+    bool is_mariadb = weir__jdbc_mysql_is_mariadb(session->link), is_logged = true;
+    weir__jdbc_put(session, is_mariadb ? "SHOW MASTER STATUS" : "SHOW BINARY LOG STATUS");
+    enum weir_rc rc = weir__jdbc_send(session, err);
+    if (rc != WEIR_OK && weir__jdbc_mysql_error(session->link) == SYNTAX_ERROR) { /* before 8.2 */
+        weir__jdbc_put(session, "SHOW MASTER STATUS");
+        rc = weir__jdbc_send(session, err);
+    }
+    while (rc == WEIR_OK && (rc = weir__jdbc_next(session, 4, err)) == WEIR_OK) {
+        const struct weir_slice *cells = session->link->cells;
+        is_logged = cells[2].len > 0 ? lists(cells[2], schema) : !lists(cells[3], schema);
+    }
+    if (rc == WEIR_END && !is_logged) {
+        return weir_error_set(err, WEIR_INVALID, "the server does not log the database %s; change its binlog-do-db or binlog-ignore-db",
+                              schema);
+    }
+    return rc == WEIR_END ? WEIR_OK : rc;
+}
+
+static enum weir_rc check_line(const struct weir_cdc_member *member, struct weir_slice line, struct weir_error *err)
+{
+    static const char *const actions[] = {" ON DELETE CASCADE", " ON DELETE SET ", " ON UPDATE CASCADE", " ON UPDATE SET "};
+    static const char *const engines[] = {"BLACKHOLE", "FEDERATED", "MRG_MyISAM", "CONNECT", "SPIDER", "OQGRAPH"};
+    const struct weir_jdbc_table *table = &member->mapping.table;
+    struct weir_slice rest = line;
+    if (weir__scan_word(&rest, "  CONSTRAINT ") && !weir_connector_option_is(member->spec, "scan.on-cascade", "ignore")) {
+        for (size_t i = 0; mentions(rest, " FOREIGN KEY (") && i < sizeof(actions) / sizeof(actions[0]); i++) {
+            if (mentions(rest, actions[i])) {
+                return weir_error_set(err, WEIR_INVALID,
+                                      "the server does not log the rows of %s.%s that a foreign key changes: %.*s. Drop that "
+                                      "action, or accept the loss with 'scan.on-cascade' = 'ignore'",
+                                      table->schema, table->name, (int)(rest.len < 200 ? rest.len : 200), (const char *)rest.data);
+            }
+        }
+    }
+    if (weir__scan_word(&rest, ") ENGINE=")) {
+        struct weir_slice engine = weir__scan_until(&rest, " ");
+        for (size_t i = 0; i < sizeof(engines) / sizeof(engines[0]); i++) {
+            if (weir__is_word_any_case(engine, engines[i])) {
+                return weir_error_set(err, WEIR_INVALID, "%s.%s has the engine %s, whose rows do not follow from the binary log",
+                                      table->schema, table->name, engines[i]);
+            }
+        }
+        if (mentions(rest, " WITH SYSTEM VERSIONING")) {
+            return weir_error_set(err, WEIR_UNSUPPORTED, "%s.%s has system versioning, whose history the log does not tell from its rows",
+                                  table->schema, table->name);
+        }
+    }
+    return WEIR_OK;
+}
+
+/* MariaDB's information_schema hides foreign keys from a user who may only read, so the definition is searched. */
+static enum weir_rc check_definition(struct weir_jdbc_session *session, const struct weir_cdc_member *member, struct weir_error *err)
+{
+    struct weir_buf definition = {0};
+    weir_buf_put_fmt(&session->statement.sql, "SHOW CREATE TABLE %s", member->mapping.table.quoted);
+    enum weir_rc rc = weir__my_server_ask(session, 1, &definition, err);
+    for (struct weir_slice rest = weir_buf_slice(&definition); rc == WEIR_OK && rest.len > 0; (void)weir__scan_bytes(&rest, 1)) {
+        rc = check_line(member, weir__scan_until(&rest, "\n"), err);
+    }
+    weir_buf_fini(&definition);
+    return rc;
+}
+
+static bool has_no_text(const char *type)
+{
+    return strstr(type, "geom") != NULL || strstr(type, "point") != NULL || strstr(type, "linestring") != NULL ||
+           strstr(type, "polygon") != NULL || strcmp(type, "vector") == 0;
+}
+
+enum weir_rc weir__my_check_table(struct weir_cdc_link *link, struct weir_cdc_member *member, struct weir_error *err)
+{
+    struct weir_jdbc_table *table = &member->mapping.table;
+    for (struct weir_jdbc_column *column = table->columns; column < table->columns + table->ncolumns; column++) {
+        if (strstr(column->full_type, "/* mariadb-5.3 */") != NULL) {
+            return weir_error_set(err, WEIR_INVALID,
+                                  "column \"%s\" has an old form of times, which the log does not describe; run ALTER TABLE %s FORCE",
+                                  column->name, table->quoted);
+        }
+    }
+    for (uint32_t i = 0; i < member->mapping.count; i++) {
+        const struct weir_jdbc_column *column = member->mapping.columns[i];
+        if (column != NULL && has_no_text(column->type)) {
+            return weir_error_set(err, WEIR_UNSUPPORTED, "column \"%s\" is %s, which Weir cannot read; do not declare it", column->name,
+                                  column->type);
+        }
+        bool is_instant = weir_schema_field(member->mapping.schema, i)->type.id == WEIR_TYPE_TIMESTAMP_LTZ;
+        if (column != NULL && column->kind == WEIR_JDBC_TIMESTAMP && column->is_instant != is_instant && link->session.zone_doubt != NULL) {
+            weir_client_warn(link->client, "column \"%s\" of %s.%s is read in UTC, but %s; set the option \"server-time-zone\"",
+                             column->name, table->schema, table->name, link->session.zone_doubt);
+        }
+    }
+    return check_definition(&link->session, member, err) == WEIR_OK ? check_filters(&link->session, table->schema, err) : err->rc;
+}

@@ -1,0 +1,223 @@
+#include "taskmanager/connectors/cdc/my_log.h"
+
+#include "common/base/failpoint.h"
+#include "common/base/hash.h"
+#include "common/plan/table_facts.h"
+#include "taskmanager/connectors/cdc/my_statement.h"
+#include "taskmanager/io/client/client_warning.h"
+
+#include <stdio.h>
+
+enum { SHAPES_KEPT_MAX = 512 };
+
+#define ALL_TABLES UINT64_MAX
+
+void weir__my_log_fini(struct weir_my_log *log)
+{
+    weir__my_shapes_fini(&log->shapes);
+    weir__my_gtids_fini(&log->position.gtids);
+    weir__my_change_fini(&log->change);
+}
+
+static uint64_t bit_of(const struct weir_cdc_member *member)
+{
+    return weir__my_table_bit(weir__my_member_schema(member), weir__my_member_name(member));
+}
+
+bool weir__my_log_is_whole(const struct weir_my_log *log)
+{
+    const struct weir_cdc_link *link = log->shapes.link;
+    uint64_t in_doubt = 0;
+    for (uint32_t i = 0; i < log->position.nprepared; i++) {
+        in_doubt |= log->position.prepared[i].tables;
+    }
+    for (uint32_t i = 0; in_doubt != 0 && i < link->nmembers; i++) {
+        if ((in_doubt & bit_of(&link->members[i])) != 0) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static void reload(struct weir_my_log *log, const struct weir_cdc_member *member, const char *why)
+{
+#ifdef WEIR_FAILPOINTS
+    if (weir_failpoint_is("binlog.no_reload")) {
+        return;
+    }
+#endif
+    weir__cdc_log_reload(log->shapes.log, weir__my_member_schema(member), weir__my_member_name(member), why);
+}
+
+static void reload_tables(struct weir_my_log *log, uint64_t tables, const char *why)
+{
+    const struct weir_cdc_link *link = log->shapes.link;
+    for (const struct weir_cdc_member *member = link->members; member < link->members + link->nmembers; member++) {
+        if ((tables & bit_of(member)) != 0) {
+            reload(log, member, why);
+        }
+    }
+}
+
+/* (BINLOG-1) */
+static void commit(struct weir_my_log *log)
+{
+    if (log->is_open) {
+        log->is_open = false;
+        weir__my_gtids_add(&log->position.gtids, &log->gtid);
+        weir__cdc_log_commit(log->shapes.log);
+    }
+}
+
+/* After a crash, MariaDB may leave the beginning of a transaction in its log, and use its GTID again. */
+static void begin(struct weir_my_log *log, const struct weir_my_event *event)
+{
+    if (log->is_open) {
+        reload_tables(log, log->tables, "the log has a transaction without an end");
+        weir__cdc_log_commit(log->shapes.log);
+    }
+    if (log->shapes.count > SHAPES_KEPT_MAX) {
+        weir__my_shapes_clear(&log->shapes);
+    }
+    log->is_open = true;
+    log->has_end_mark = event->has_end_mark;
+    log->gtid = event->gtid;
+    log->tables = 0;
+    uint64_t id = weir_hash_bytes(&event->gtid.source, sizeof(event->gtid.source), weir_hash_u64(event->gtid.last, event->gtid.server));
+    weir__cdc_log_begin(log->shapes.log, log->position.gtids.is_mariadb ? weir_hash_u64((uint64_t)event->time_us, id) : id, event->time_us);
+}
+
+static enum weir_rc prepare(struct weir_my_log *log, uint64_t xid, struct weir_error *err)
+{
+    struct weir_my_position *position = &log->position;
+    if (position->nprepared == WEIR_MY_PREPARED_MAX) {
+        return weir_error_set(err, WEIR_UNSUPPORTED, "the log has more than %d prepared XA transactions at once", WEIR_MY_PREPARED_MAX);
+    }
+    position->prepared[position->nprepared++] = (struct weir_my_prepared){xid, log->tables};
+    commit(log);
+    return WEIR_OK;
+}
+
+/* (BINLOG-2) A transaction that is not in the list was prepared before the job began, and its rows never came. */
+static void decide(struct weir_my_log *log, const struct weir_my_statement *statement)
+{
+    struct weir_my_position *position = &log->position;
+    struct weir_client *client = log->shapes.link->client;
+    uint64_t xid = weir__my_xid(statement->rest), tables = 0;
+    bool is_known = false;
+    for (uint32_t i = position->nprepared; i-- > 0;) {
+        if (position->prepared[i].xid == xid) {
+            is_known = true;
+            tables |= position->prepared[i].tables;
+            position->prepared[i] = position->prepared[--position->nprepared];
+        }
+    }
+    if (statement->kind == WEIR_MY_XA_ROLLBACK) {
+        reload_tables(log, tables, "an XA transaction was rolled back");
+    } else if (!weir_table_facts(weir_client_table(client)).loads_rows) {
+        if (!is_known) {
+            weir_client_warn(client, "an XA transaction was prepared before the place where the job began, so its changes are missing");
+        }
+    } else if (!log->sees_prepared) {
+        weir_client_warn(client,
+                         "each XA transaction reloads its tables, since the user cannot list them; grant it XA_RECOVER_ADMIN ON *.*");
+        reload_tables(log, is_known ? tables : ALL_TABLES, "a load may have missed an XA transaction");
+    }
+    commit(log);
+}
+
+static void reload_named(struct weir_my_log *log, const struct weir_my_statement *statement)
+{
+    const struct weir_cdc_link *link = log->shapes.link;
+    char why[64];
+    (void)snprintf(why, sizeof(why), statement->kind == WEIR_MY_WRITE ? "the log has %s in the place of its rows" : "the log has %s for it",
+                   statement->verb);
+    for (const struct weir_cdc_member *member = link->members; member < link->members + link->nmembers; member++) {
+        if (weir__my_statement_changes(statement, weir__my_member_schema(member), weir__my_member_name(member))) {
+            reload(log, member, why);
+        }
+    }
+    /* Hosted servers write their heartbeats into the database mysql in this way. */
+    if (statement->kind == WEIR_MY_WRITE && !weir__my_statement_changes(statement, "mysql", NULL)) {
+        weir_client_warn(link->client,
+                         "a session logs statements in the place of rows; a table that such a statement names is reloaded, but what "
+                         "it changes through a trigger, view or function is missed. Keep binlog_format at ROW");
+    }
+}
+
+/* The rows before a rollback are logged only if the transaction has also changed a table that cannot roll back. */
+static void take_statement(struct weir_my_log *log, const struct weir_my_event *event)
+{
+    struct weir_my_statement statement = weir__my_statement_read(event->sql, event->database);
+    enum weir_my_statement_kind kind = statement.kind;
+    log->has_end_mark |= kind == WEIR_MY_BEGIN || statement.opens_transaction;
+    if (kind == WEIR_MY_XA_COMMIT || kind == WEIR_MY_XA_ROLLBACK) {
+        decide(log, &statement);
+    } else if (kind == WEIR_MY_ROLLBACK || kind == WEIR_MY_ROLLBACK_TO) {
+        reload_tables(log, log->tables, "the log has rows that were rolled back");
+    } else if (kind == WEIR_MY_DEFINITION || kind == WEIR_MY_WRITE) {
+        reload_named(log, &statement);
+    }
+    if (kind == WEIR_MY_COMMIT || kind == WEIR_MY_ROLLBACK || !log->has_end_mark) {
+        commit(log);
+    }
+}
+
+static enum weir_rc take_rows(struct weir_my_log *log, struct weir_my_event *event, struct weir_error *err)
+{
+    struct weir_my_change *change = &log->change;
+    if (log->is_open && event->rows.bytes.len == 0) { /* it only ends a statement */
+        return WEIR_OK;
+    }
+    struct weir_my_shape *shape = weir__my_shapes_find(&log->shapes, event->table_id);
+    if (shape == NULL || !log->is_open) {
+        return weir_error_set(err, WEIR_CORRUPT, "the binary log has rows outside a transaction, or of a table that it has not described");
+    }
+    log->tables |= shape->bit;
+    if (shape->member != NULL && shape->bound == NULL) {
+        reload(log, shape->member, "its rows were logged while binlog_row_metadata was not FULL");
+    }
+    while (shape->bound != NULL && event->rows.bytes.len > 0) {
+        if (weir__my_change_take(change, &shape->table, &event->rows, err) != WEIR_OK) {
+            return err->rc;
+        }
+        if (change->lacks_values) {
+            reload(log, shape->member, "its rows were logged while binlog_row_image was not FULL");
+            break;
+        }
+        if (weir__cdc_log_change(log->shapes.log, shape->bound, change->before, change->after, err) != WEIR_OK) {
+            return err->rc;
+        }
+    }
+    return WEIR_OK;
+}
+
+enum weir_rc weir__my_log_take(struct weir_my_log *log, struct weir_my_event *event, struct weir_error *err)
+{
+    switch (event->kind) {
+    case WEIR_MY_EVENT_NOTHING:
+        break;
+    case WEIR_MY_EVENT_GTID:
+        begin(log, event);
+        break;
+    case WEIR_MY_EVENT_STATEMENT:
+        take_statement(log, event);
+        break;
+    case WEIR_MY_EVENT_TABLE:
+        return weir__my_shapes_describe(&log->shapes, event->table_id, event->table, err);
+    case WEIR_MY_EVENT_ROWS:
+        return take_rows(log, event, err);
+    case WEIR_MY_EVENT_COMMIT:
+        commit(log);
+        break;
+    case WEIR_MY_EVENT_PREPARE:
+        return prepare(log, event->xid, err);
+    case WEIR_MY_EVENT_INCIDENT:
+        reload_tables(log, ALL_TABLES, "the server could not log some changes");
+        if (!log->has_end_mark) {
+            commit(log);
+        }
+        break;
+    }
+    return WEIR_OK;
+}

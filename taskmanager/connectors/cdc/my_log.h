@@ -1,0 +1,37 @@
+/*
+ * Follows the transactions in the events of the binary log, and tells the source of changes what they
+ * do to its tables. Whatever changes a table without logging its rows leads to a reload. The client's thread.
+ *
+ * [BINLOG-1] The position has exactly the transactions whose last event has been taken.
+ * [BINLOG-2] An XA transaction's rows are logged when it is prepared, and are passed on at once. The
+ *     position keeps its id until its outcome, and is not whole meanwhile. A rollback reloads its tables.
+ */
+#ifndef WEIR_TASKMANAGER_CONNECTORS_CDC_MY_LOG_H
+#define WEIR_TASKMANAGER_CONNECTORS_CDC_MY_LOG_H
+
+#include "taskmanager/connectors/cdc/my_changes.h"
+#include "taskmanager/connectors/cdc/my_shapes.h"
+
+/* The caller sets the first three members, and zeroes the others. */
+struct weir_my_log {
+    struct weir_my_shapes shapes;
+    struct weir_my_position position;
+    bool sees_prepared; /* a load waits for prepared transactions (CDC-1) */
+
+    struct weir_my_change change;
+
+    /* The present transaction. */
+    bool is_open;
+    bool has_end_mark; /* else its first statement ends it */
+    struct weir_my_range gtid;
+    uint64_t tables; /* the bits of those that it has changed, also of tables that are not read */
+};
+
+void weir__my_log_fini(struct weir_my_log *log);
+
+enum weir_rc weir__my_log_take(struct weir_my_log *log, struct weir_my_event *event, struct weir_error *err) WEIR_CHECKED;
+
+/* (BINLOG-2) */
+bool weir__my_log_is_whole(const struct weir_my_log *log);
+
+#endif

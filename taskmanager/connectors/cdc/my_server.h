@@ -1,0 +1,44 @@
+/*
+ * The questions that the source of changes asks MySQL and MariaDB about their transactions. They block
+ * on a session, and their errors are that session's.
+ */
+#ifndef WEIR_TASKMANAGER_CONNECTORS_CDC_MY_SERVER_H
+#define WEIR_TASKMANAGER_CONNECTORS_CDC_MY_SERVER_H
+
+#include "taskmanager/connectors/cdc/cdc_database.h"
+#include "taskmanager/connectors/cdc/my_charset.h"
+#include "taskmanager/connectors/cdc/my_gtid.h"
+
+/* Sends the session's statement, and appends one cell of the answer's first row. NULL appends nothing. */
+enum weir_rc weir__my_server_ask(struct weir_jdbc_session *session, uint32_t cell, struct weir_buf *out, struct weir_error *err)
+    WEIR_CHECKED;
+
+/* A hash that tells the server from its replicas. */
+enum weir_rc weir__my_server_identity(struct weir_jdbc_session *session, uint64_t *out_identity, struct weir_error *err) WEIR_CHECKED;
+
+enum weir_my_extent {
+    WEIR_MY_PURGED,    /* the transactions in front of the log's oldest file */
+    WEIR_MY_COMMITTED, /* those that a reader who starts now need not get */
+    WEIR_MY_LOGGED,    /* all that a reader or a SELECT may have seen */
+};
+
+/* Adds to the set, whose is_mariadb must be the server's. */
+enum weir_rc weir__my_server_gtids(struct weir_jdbc_session *session, enum weir_my_extent extent, struct weir_my_gtids *set,
+                                   struct weir_error *err) WEIR_CHECKED;
+
+/* Appends a hash for each prepared XA transaction. *out_may_list is false if the user lacks the right. */
+enum weir_rc weir__my_server_prepared(struct weir_jdbc_session *session, struct weir_buf *out_hashes, bool *out_may_list,
+                                      struct weir_error *err) WEIR_CHECKED;
+
+/* Initialises the character set of a collation, without its characters. Free it also after an error. */
+enum weir_rc weir__my_server_charset(struct weir_jdbc_session *session, uint32_t collation, struct weir_my_charset *charset,
+                                     struct weir_error *err) WEIR_CHECKED;
+enum weir_rc weir__my_server_characters(struct weir_jdbc_session *session, struct weir_my_charset *charset, struct weir_error *err)
+    WEIR_CHECKED;
+
+/* The hooks of these names in cdc_database.h. An end is a set of GTIDs as text. */
+enum weir_rc weir__my_await_writers(struct weir_cdc_link *link, const struct weir_cdc_member *member, struct weir_buf *memo,
+                                    struct weir_error *err) WEIR_CHECKED;
+enum weir_rc weir__my_find_end(struct weir_cdc_link *link, struct weir_buf *out, struct weir_error *err) WEIR_CHECKED;
+
+#endif

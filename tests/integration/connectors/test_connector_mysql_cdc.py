@@ -1,0 +1,441 @@
+"""The connector mysql-cdc against MariaDB and MySQL. Debian lacks MySQL, so only the soak runs that."""
+
+import json
+import unittest
+from typing import Any
+
+import kit
+import mysql_values
+from my_changes import BANK, Changes
+from servers import Server, soak_only
+
+PAIR = {"id": "INT", "v": "INT"}
+
+
+class Story(Changes):
+    def test_a_table_is_copied_through_a_kill_a_truncate_and_a_purged_log(self) -> None:
+        self.open_bank()
+        taskmanager = self.start(kit.ADAPTIVE, slots=2)
+        self.copy({"scan.on-gap": "reload"}, {"parallelism.default": 3})
+        self.work()
+        self.await_checkpoint()
+        self.work()
+        taskmanager.kill()
+        taskmanager = self.add_taskmanager(slots=3)
+        self.work()
+        self.await_equal()
+        self.sql("TRUNCATE accounts")
+        self.work()
+        self.await_equal()
+        self.await_committed()
+        taskmanager.kill()
+        self.work()
+        self.purge()
+        self.add_taskmanager(slots=2)
+        self.work()
+        self.await_equal()
+        self.assertGreater(self.logged("event=log_gap"), 0)
+
+
+class Values(Changes):
+    def read_twice(self, columns: list[tuple[str, str]], rows: list[list[str]]) -> None:
+        """Reads the same rows by chunk and by log, each value as its declared type and as text. The server then compares the texts."""
+        names = [f"c{i}" for i in range(len(columns))]
+        read = [name for name, (_, declared) in zip(names, columns, strict=True) if declared]
+        table = f"values_{next(kit.SERIAL)}"
+        self.sql(f"CREATE TABLE {table} (id INT PRIMARY KEY, {', '.join(f'{name} {own}' for name, (own, _) in zip(names, columns, strict=True))});"
+                 f"CREATE TABLE {table}_copy (id INT, form VARCHAR(9), {', '.join(f'{name} LONGTEXT' for name in read)}, PRIMARY KEY (id, form));"
+                 f"INSERT INTO {table} VALUES " + ", ".join(f"({i}, {', '.join(row)})" for i, row in enumerate(rows)))
+        statements, loads = [], self.logged("event=table_loaded")
+        for form in ("typed", "text"):
+            kinds = {name: declared if form == "typed" or declared == "BYTES" else "STRING" for name, (_, declared) in zip(names, columns, strict=True)
+                     if declared}
+            texts = ", ".join(f"TO_BASE64({name})" if kind == "BYTES" else f"TO_BASE64(CAST({name} AS STRING))" for name, kind in kinds.items())
+            statements += [kit.create_table(form, {"id": "INT", **kinds}, self.reading_options(table), "id"),
+                           f"CREATE VIEW of_{form} AS SELECT id, '{form}' AS form, {texts} FROM {form};"]
+        self.submit([*statements, self.sink(f"{table}_copy", {"id": "INT", "form": "STRING", **dict.fromkeys(read, "STRING")}, "id, form"),
+                     f"BEGIN STATEMENT SET; INSERT INTO {table}_copy SELECT * FROM of_typed; INSERT INTO {table}_copy SELECT * FROM of_text; END;"],
+                    {"record.bytes.max": "8 mb"})
+        self.await_loads(loads + 2)
+        self.await_that(lambda: self.value(f"SELECT COUNT(*) FROM {table}_copy") == str(2 * len(rows)))
+        by_chunk = self.sql(f"SELECT * FROM {table}_copy ORDER BY id, form")
+        self.sql(f"UPDATE {table} SET id = id + 1000000")
+        self.await_that(lambda: self.sql(f"SELECT COUNT(*), MIN(id) FROM {table}_copy") == [[str(2 * len(rows)), "1000000"]])
+        by_log = self.sql(f"SELECT * FROM {table}_copy ORDER BY id, form")
+        own = [column for column in columns if column[1]]
+        self.assertEqual([(column[0][:40], chunk[:2], a[:200], b[:200]) for chunk, log in zip(by_chunk, by_log, strict=True)
+                          for column, a, b in zip(own, chunk[2:], log[2:], strict=True) if a != b][:8], [])
+        self.assertEqual(self.logged("event=table_reload"), 0)
+        self.cancel()
+
+    def test_every_type_is_equal_by_chunk_and_by_log(self) -> None:
+        self.start(slots=4)
+        columns = mysql_values.columns_of(self.is_mariadb, seed=1, count=150)
+        count = max(len(column.values) for column in columns) + 1
+        for part in (columns[0::2], columns[1::2]):
+            self.read_twice([(column.own, column.declared) for column in part],
+                            [[column.values[i] if i < len(column.values) else "NULL" for column in part] for i in range(count)])
+
+    def test_every_character_of_every_character_set_is_equal_by_chunk_and_by_log(self) -> None:
+        self.start(slots=4)
+        names = [name for name, in self.sql("SELECT character_set_name FROM information_schema.character_sets WHERE character_set_name <> 'binary'")]
+        codes = [code for code in [*range(0x10000), 0x10000, 0x1f697, 0x20087, 0x10ffff] if not 0xd800 <= code < 0xe000]
+        texts = [mysql_values.quoted("".join(map(chr, codes[at:at + 16000]))) for at in range(0, len(codes), 16000)]
+        self.sql("CREATE TABLE alphabet (n INT, text MEDIUMTEXT); INSERT INTO alphabet VALUES " + ", ".join(f"({n}, {text})" for n, text in enumerate(texts)))
+        self.read_twice([(f"MEDIUMTEXT CHARACTER SET {name}", "STRING") for name in names],
+                        [[f"(SELECT CONVERT(text USING {name}) FROM alphabet WHERE n = {n})" for name in names] for n in range(len(texts))])
+
+    def test_times_follow_the_zone_and_odd_dates_are_null_or_bad(self) -> None:
+        self.sql("CREATE TABLE times (id INT PRIMARY KEY, s TIMESTAMP NULL, d DATE); CREATE TABLE copied (id INT PRIMARY KEY, s TEXT, d TEXT);"
+                 "INSERT INTO times VALUES (1, '2026-07-01 00:00:00', '0000-00-00'), (2, NULL, '2020-00-15')")
+        self.start()
+        query = [self.sink(columns={"id": "INT", "s": "STRING", "d": "STRING"}), "INSERT INTO copied SELECT id, CAST(s AS STRING), CAST(d AS STRING) FROM times;"]
+        columns = {"id": "INT", "s": "TIMESTAMP(0)", "d": "DATE"}
+        self.fails([self.source("times", columns), *query], 'bad record: column "d" is DATE.*2020-00-15')
+        self.submit([self.source("times", columns, more={"on-error": "skip"}), *query])
+        self.await_that(lambda: 'is read in UTC, but the server\'s time zone is +09:00; set the option "server-time-zone"' in self.status())
+        self.cancel()
+        loads = self.logged("event=table_loaded")
+        self.submit([self.source("times", columns, more={"on-error": "skip", "server-time-zone": "Europe/Berlin"}), *query])
+        self.await_loads(loads + 1)
+        self.sql("INSERT INTO times SELECT id + 2, s, d FROM times")
+        self.await_equal("SELECT 1, '2026-07-01 02:00:00', NULL UNION SELECT 3, '2026-07-01 02:00:00', NULL")
+
+    def test_keys_that_only_the_server_can_order(self) -> None:
+        rows = ", ".join(f"({i % 2}, {mysql_values.quoted('aBéZ'[i % 4] + chr(39) + chr(92) + str(i))}, {i})" for i in range(300))
+        self.sql("CREATE TABLE words (n BIGINT UNSIGNED NOT NULL, word VARCHAR(20) CHARACTER SET latin1 NOT NULL, v INT, UNIQUE (word, n));"
+                 f"INSERT INTO words VALUES {rows}; UPDATE words SET n = n + 18446744073709551614;"
+                 "CREATE TABLE copied (n DECIMAL(20), word VARBINARY(40), v INT, PRIMARY KEY (n, word))")
+        columns = {"n": "DECIMAL(20, 0)", "word": "STRING", "v": "INT"}
+        self.start()
+        self.submit([self.source("words", columns, "n, word"), self.sink(columns=columns, key="n, word"), "INSERT INTO copied SELECT * FROM words;"],
+                    {"parallelism.default": 2})
+        self.await_equal("SELECT * FROM words")
+        self.sql("UPDATE words SET word = CONCAT(UPPER(word), ' ')")
+        self.await_equal("SELECT * FROM words")
+
+
+class Traps(Changes):
+    def follow(self, more: dict[str, Any] | None = None, switch: str | None = None) -> Any:
+        self.open_bank()
+        taskmanager = self.start(switch=switch)
+        self.copy(more)
+        self.await_loads()
+        return taskmanager
+
+    def test_what_changes_a_table_without_its_rows_starts_a_reload(self) -> None:
+        self.follow()
+        self.sql(f"CREATE TABLE other {BANK}; CREATE TABLE plain (n INT) ENGINE = MyISAM")
+        for change in ("ALTER TABLE accounts DROP doc, ADD doc VARCHAR(999) DEFAULT 'new' FIRST",
+                       "CREATE TABLE _new LIKE accounts; INSERT INTO _new SELECT * FROM accounts WHERE id % 3 > 0; RENAME TABLE accounts TO _old, _new TO accounts",
+                       "ALTER TABLE accounts PARTITION BY HASH (id) PARTITIONS 2; ALTER TABLE accounts TRUNCATE PARTITION p0",
+                       "SET binlog_row_image = MINIMAL; UPDATE accounts SET balance = 5 WHERE id < 99",
+                       "SET binlog_format = STATEMENT; UPDATE accounts SET balance = id",
+                       "XA START 'a'; DELETE FROM accounts WHERE id < 200; XA END 'a'; XA PREPARE 'a'; XA ROLLBACK 'a'",
+                       "BEGIN; DELETE FROM accounts WHERE id < 9; SAVEPOINT s; DELETE FROM accounts; INSERT INTO plain VALUES (1); ROLLBACK TO s; COMMIT",
+                       "SET GLOBAL binlog_row_metadata = MINIMAL; UPDATE accounts SET balance = 6; SET GLOBAL binlog_row_metadata = FULL",
+                       "DROP TABLE accounts; CREATE TABLE accounts (PRIMARY KEY (id)) AS SELECT * FROM _old"):
+            with self.subTest(change=change):
+                self.sql(f"{change}; INSERT INTO accounts (id, balance) SELECT MAX(id) + 1000, 0 FROM accounts")
+                self.await_equal("SELECT id, balance, doc FROM accounts")
+        self.assertIn("a session logs statements in the place of rows", self.status())
+
+    def test_without_the_reload_rows_are_wrong(self) -> None:
+        self.follow(switch="binlog.no_reload")
+        self.sql("TRUNCATE accounts; INSERT INTO accounts VALUES (1000, 1, '')")
+        self.await_equal(copy="SELECT * FROM copied WHERE id = 1000")
+        self.assertNotEqual(self.differences(), [])
+
+    def test_other_forms_of_the_log_need_no_reload(self) -> None:
+        taskmanager = self.follow()
+        self.sql(f"CREATE TABLE other LIKE accounts; TRUNCATE other; ALTER TABLE accounts ADD INDEX (balance); CREATE DATABASE {self.database}_2;"
+                 f"CREATE TABLE {self.database}_2.accounts AS SELECT * FROM accounts; DROP DATABASE {self.database}_2; FLUSH BINARY LOGS;"
+                 "CREATE TABLE ACCOUNTS_2 (g GEOMETRY); INSERT INTO ACCOUNTS_2 VALUES (POINT(1, 2));"
+                 "XA START 'a', 'b', 7; DELETE FROM accounts WHERE id < 9; XA END 'a', 'b', 7; XA COMMIT 'a', 'b', 7 ONE PHASE")
+        self.change_setting("binlog_checksum", "NONE")
+        self.work()
+        if self.is_mariadb:
+            self.change_setting("log_bin_compress", "1")
+        for settings in ["SET gtid_domain_id = 7;"] if self.is_mariadb else ["SET binlog_transaction_compression = 1;", "SET gtid_next = 'AUTOMATIC:a_1';"]:
+            self.work(settings=settings)
+        self.await_equal()
+        self.await_committed()
+        taskmanager.kill()
+        self.work()
+        self.add_taskmanager()
+        self.await_equal()
+        self.assertEqual((self.logged("event=table_reload"), self.logged("event=log_gap")), (0, 0))
+
+    def test_a_prepared_transaction_is_remembered_across_a_restart(self) -> None:
+        taskmanager = self.follow()
+        self.sql("XA START 'a'; DELETE FROM accounts WHERE id < 99; XA END 'a'; XA PREPARE 'a'")
+        self.await_equal("SELECT * FROM accounts WHERE id >= 99")
+        self.await_committed()
+        taskmanager.kill()
+        self.add_taskmanager()
+        self.sql("XA ROLLBACK 'a'")
+        self.await_equal()
+
+    def load_beside_a_prepared_transaction(self, switch: str | None = None) -> None:
+        self.open_bank()
+        self.sql("XA START 'a'; DELETE FROM accounts WHERE id < 99; XA END 'a'; XA PREPARE 'a'")
+        self.start(switch=switch)
+        self.copy()
+        self.await_that(lambda: self.logged("event=table_loaded") or "once older transactions end" in self.status())
+        self.sql("XA COMMIT 'a'; INSERT INTO accounts VALUES (1000, 1, '')")
+        self.await_loads()
+        self.await_equal("SELECT * FROM accounts WHERE id >= 99", "SELECT * FROM copied WHERE id >= 99")
+
+    def test_a_load_waits_for_a_prepared_transaction(self) -> None:
+        self.load_beside_a_prepared_transaction()
+        self.assertEqual(self.differences(), [])
+
+    def test_without_that_wait_rows_are_wrong(self) -> None:
+        self.load_beside_a_prepared_transaction("cdc.no_wait")
+        self.assertNotEqual(self.differences(), [])
+
+    def test_a_large_transaction_is_read_once_through_a_kill(self) -> None:
+        self.open_bank()
+        self.sql("CREATE TABLE big (id INT PRIMARY KEY, v INT); CREATE TABLE sums (id INT PRIMARY KEY, v BIGINT)")
+        taskmanager = self.start()
+        self.submit([self.source("big", PAIR, more={"scan.transaction.max-wait": "0 s"}), self.sink("sums", {"id": "INT", "v": "BIGINT"}),
+                     "INSERT INTO sums SELECT id % 10, SUM(CAST(v AS BIGINT)) FROM big GROUP BY id % 10;"], {"execution.checkpointing.interval": "20 ms"})
+        self.await_loads()
+        self.sql(("" if self.is_mariadb else "SET binlog_transaction_compression = 1;") +
+                 "BEGIN; INSERT INTO big SELECT a.id * 400 + b.id, b.id FROM accounts a, accounts b; UPDATE big SET v = v + 1; COMMIT")
+        self.await_that(lambda: self.sql("SELECT * FROM sums"))
+        taskmanager.kill()
+        self.add_taskmanager()
+        self.await_equal("SELECT id % 10, SUM(v) FROM big GROUP BY id % 10", "SELECT * FROM sums")
+        self.assertEqual(self.logged("event=table_reload"), 0)
+
+    def test_a_load_is_exact_under_writers_and_kills(self) -> None:
+        self.open_bank()
+        taskmanager = self.start(slots=2)
+        self.copy({"scan.incremental.snapshot.chunk.size": 1}, {"parallelism.default": 2})
+        for _ in range(3):
+            writer = self.session(self.transactions(150))
+            self.await_checkpoint()
+            taskmanager.kill()
+            taskmanager = self.add_taskmanager(slots=2)
+            writer.communicate()
+            self.sql("ALTER TABLE accounts COMMENT 'load it again'")
+        self.work()
+        self.await_equal()
+
+    def test_a_dropped_column_ends_the_job(self) -> None:
+        self.follow()
+        self.sql("ALTER TABLE accounts DROP doc; UPDATE accounts SET balance = 1")
+        self.await_end('accounts has no column "doc"')
+        self.assertEqual(self.sql("SELECT 1 FROM copied WHERE balance = 1"), [])
+
+    def test_a_job_can_begin_at_other_places(self) -> None:
+        self.open_bank()
+        self.start()
+        for mode in ("earliest-offset", "specific-offset", "latest-offset"):
+            with self.subTest(mode):
+                self.sql("DELETE FROM copied; INSERT INTO copied SELECT * FROM accounts")
+                self.purge()
+                offset = self.position() if mode == "specific-offset" else None
+                if mode != "latest-offset":
+                    self.work()
+                self.copy({"scan.startup.mode": mode, "scan.startup.specific-offset.gtid-set": offset})
+                self.await_that(lambda: "s behind" in self.status())
+                self.work()
+                self.await_equal()
+                self.cancel()
+        self.assertEqual(self.logged("event=table_loaded"), 0)
+
+
+class Outages(Changes):
+    def test_a_crash_of_the_server_costs_no_restart_and_no_load(self) -> None:
+        self.open_bank()
+        self.start()
+        self.copy()
+        self.await_loads()
+        writer = self.session(self.transactions(200))
+        self.await_checkpoint()
+        self.server.kill()
+        self.end_session(writer)
+        self.until(lambda: "waiting" in self.status(), "`weir status` names the server")
+        self.server.start()
+        self.work()
+        self.await_equal()
+        self.assertEqual((self.restarts(), self.logged("event=table_loaded")), (0, 1))
+
+    def test_a_purged_log_ends_the_job_and_an_older_savepoint_goes_on_until_then(self) -> None:
+        self.open_bank()
+        self.start(slots=3)
+        self.copy()
+        self.await_loads()
+        old = self.stop_job()
+        self.work()
+        self.resume_job(old, 3)
+        self.await_equal()
+        self.cancel()
+        self.purge()
+        self.resume_job(old, 1)
+        self.await_end("purged.*'scan.on-gap' = 'reload'")
+
+    def test_two_jobs_do_not_disturb_each_other(self) -> None:
+        self.open_bank()
+        self.sql(f"CREATE TABLE second {BANK}")
+        self.start()
+        same = {} if self.is_mariadb else {"server-id": "5400-5404"}
+        self.copy(same)
+        self.submit([self.source(more=same), self.sink("second"), "INSERT INTO second SELECT * FROM accounts;"])
+        self.await_loads(2)
+        readers = "SELECT id FROM information_schema.processlist WHERE command LIKE 'Binlog Dump%' ORDER BY id DESC LIMIT 2"
+        before = self.sql(readers)
+        self.work()
+        self.await_equal()
+        self.await_equal(copy="SELECT * FROM second")
+        self.assertEqual((len(before), self.sql(readers)), (2, before))
+
+    def add_server(self, name: str) -> Server:
+        server = Server(name, environment={"BINARY_LOG": "1"})
+        self.addCleanup(server.close)
+        return server
+
+    def test_a_replica_takes_over(self) -> None:
+        """Each server in turn takes the port of the one before. The last has not got the newest transactions."""
+        self.database = "weir"
+        self.server, whole, behind = (self.add_server(self.server_name) for _ in range(3))
+        self.copies = self.add_server("mariadb")
+        port = self.server.port
+        for number, replica in enumerate((whole, behind), 1):
+            replica.restart_with(f"--server-id={number}", "--log-slave-updates")
+            self.sql(f"CHANGE MASTER TO MASTER_HOST = '127.0.0.1', MASTER_PORT = {port}, MASTER_USER = 'weir', MASTER_PASSWORD = 'weir', "
+                     "MASTER_USE_GTID = slave_pos; START SLAVE" if self.is_mariadb else
+                     f"CHANGE REPLICATION SOURCE TO SOURCE_HOST = '127.0.0.1', SOURCE_PORT = {port}, SOURCE_USER = 'weir', SOURCE_PASSWORD = 'weir', "
+                     "SOURCE_AUTO_POSITION = 1, SOURCE_SSL = 1; START REPLICA", replica)
+        self.open_bank()
+        self.start()
+        self.copy({"scan.on-gap": "reload"})
+        self.await_loads()
+        self.work()
+        self.until(lambda: self.position(whole) == self.position(behind) == self.position(), "the replicas have caught up")
+        for replica, gaps in ((whole, 0), (behind, 1)):
+            self.sql("STOP REPLICA; RESET REPLICA ALL", behind)
+            self.sql("STOP REPLICA; RESET REPLICA ALL", replica)
+            self.await_equal()
+            self.server.kill()
+            replica.stop()
+            replica.port, replica.address = self.server.port, self.server.address
+            replica.start()
+            self.server = replica
+            self.work(100)
+            self.await_equal()
+            self.assertEqual((self.logged("event=log_gap"), self.restarts()), (gaps, 0))
+
+    def test_cancelling_beside_a_frozen_server_leaves_nothing_behind(self) -> None:
+        self.open_bank()
+        self.start()
+        footprints = []
+        for loads in (1, 2, 3):
+            self.copy()
+            self.await_loads(loads)
+            self.server.freeze()
+            self.cancel("--now")
+            self.server.thaw()
+            footprints.append(self.footprint())
+        self.until(lambda: self.footprint() <= footprints[0], f"threads and descriptors are as few as at first: {footprints}")
+
+
+class Checks(Changes):
+    def reading(self, table: str, more: dict[str, Any] | None = None, columns: dict[str, str] | None = None) -> list[str]:
+        return [self.source(table, columns or PAIR, more=more), kit.create_table("nowhere", columns or PAIR, {"connector": "blackhole"}),
+                f"INSERT INTO nowhere SELECT * FROM {table};"]
+
+    def test_the_printed_statements_mend_the_server(self) -> None:
+        self.open_bank()
+        user = f"'{self.database}'@'127.0.0.1'"
+        self.sql(f"CREATE USER {user} IDENTIFIED BY 'weir'; GRANT SELECT ON accounts TO {user};"
+                 "SET GLOBAL binlog_format = MIXED, GLOBAL binlog_row_image = MINIMAL, GLOBAL binlog_row_metadata = MINIMAL;" +
+                 ("" if self.is_mariadb else "SET GLOBAL gtid_mode = ON_PERMISSIVE; SET GLOBAL gtid_mode = OFF_PERMISSIVE; SET GLOBAL gtid_mode = OFF"))
+        self.start()
+        said = self.weir_run([self.source(more={"username": self.database}), self.sink(), "INSERT INTO copied SELECT * FROM accounts;"],
+                             {**kit.NO_RESTART, "table.dml-sync": "true"})
+        statements = (said.stdout + said.stderr).split("have an administrator run:")[1].split("\n")[0]
+        self.sql(statements[:statements.rindex(";")])
+        self.copy({"username": self.database})
+        self.await_loads()
+        self.work()
+        self.sql("XA START 'a'; DELETE FROM accounts WHERE id < 99; XA END 'a'; XA PREPARE 'a'; XA COMMIT 'a'")
+        self.await_equal()
+        self.await_that(lambda: self.is_mariadb or "XA_RECOVER_ADMIN" in self.status())
+
+    def test_what_cannot_be_read_exactly_is_refused_with_its_remedy(self) -> None:
+        self.sql("CREATE TABLE good (id INT PRIMARY KEY, v INT); CREATE VIEW shown AS SELECT * FROM good; CREATE TABLE keyless (id INT UNIQUE, v INT);"
+                 "CREATE TABLE child (id INT PRIMARY KEY, v INT, FOREIGN KEY (v) REFERENCES good (id) ON DELETE CASCADE);"
+                 "CREATE TABLE merged (id INT PRIMARY KEY, v INT) ENGINE = MERGE; CREATE TABLE places (id INT PRIMARY KEY, v POINT)")
+        cases: list[tuple[str, dict[str, Any], str]] = [
+            ("good", {"password": "wrong"}, '"username" and "password"'),
+            ("good", {"server-id": "9-5"}, "5400-5404"),
+            ("good", {"server-time-zone": "Mars"}, '"server-time-zone"'),
+            ("good", {"jdbc.properties.useSLL": "false"}, 'did you mean "useSSL"'),
+            ("good", {"scan.startup.mode": "specific-offset"}, "need each other"),
+            ("good", {"scan.startup.mode": "specific-offset", "scan.startup.specific-offset.gtid-set": "x"}, "expected GTIDs"),
+            ("good", {"table-name": "goo.*"}, "one exact name"),
+            ("shown", {}, "is a view"),
+            ("keyless", {}, "has no primary key"),
+            ("child", {}, "ON DELETE CASCADE.*'scan.on-cascade' = 'ignore'"),
+            ("merged", {}, "engine MRG_MyISAM"),
+        ]
+        if self.is_mariadb:
+            self.sql("CREATE TABLE history (id INT PRIMARY KEY, v INT) WITH SYSTEM VERSIONING")
+            cases += [("history", {}, "system versioning|has no primary key"), ("good", {"jdbc.properties.sslMode": "REQUIRED"}, "does not support")]
+        self.start()
+        for table, more, pattern in cases:
+            with self.subTest(table=table, more=more):
+                self.fails(self.reading(table, more), pattern)
+        self.fails(self.reading("places", columns={"id": "INT", "v": "STRING"}), "is point, which Weir cannot read")
+        self.submit(self.reading("child", {"scan.on-cascade": "ignore", "jdbc.properties.useSSL": "false"}))
+        self.await_loads()
+
+    def test_the_password_is_shown_nowhere(self) -> None:
+        self.start()
+        options = {**self.reading_options("accounts"), "username": kit.SECRET, "password": kit.SECRET}
+        self.assert_password_hidden([kit.create_table("outside", PAIR, options, "id"), kit.create_table("nowhere", PAIR, {"connector": "blackhole"}),
+                                     "INSERT INTO nowhere SELECT * FROM outside;"])
+
+
+class MariaDbCdc(Story, unittest.TestCase):
+    pass
+
+
+@soak_only
+class MariaDbTroubles(Values, Traps, Outages, Checks, unittest.TestCase):
+    def test_a_clash_of_server_ids_is_named(self) -> None:
+        self.open_bank()
+        self.start()
+        for _ in range(2):
+            self.copy({"server-id": 5400})
+        self.until(lambda: self.logged("another reader has taken the server id 5400"), "the clash is logged")
+
+
+@soak_only
+class MySqlTroubles(Story, Values, Traps, Outages, Checks, unittest.TestCase):
+    server_name = "mysql"
+
+    def test_partial_updates_of_json_are_applied(self) -> None:
+        paths = ["$.a", "$.b", '$."a b"', '$."é"', '$."q\\"\\\\"', "$.a.a", "$.a[0]", "$.a[last]", "$.b[1]", "$.b[last-1]", "$.b[9]", "$.b[0].a", "$.b[0][0]"]
+        pad = json.dumps({"a": {"a": "x" * 99}, "b": [{"a": 1}, "y" * 99, [2], 3.5], "a b": "z" * 99, "é": 1, 'q"\\': "w" * 99, "pad": "p" * 999})
+        self.sql("CREATE TABLE docs (id INT PRIMARY KEY, unread JSON, j JSON); CREATE TABLE copied (id INT PRIMARY KEY, j TEXT);"
+                 "INSERT INTO docs VALUES " + ", ".join(f"({i}, '[1, 2]', {mysql_values.quoted(pad)})" for i in range(100)))
+        columns = {"id": "INT", "j": "STRING"}
+        self.start()
+        self.submit([self.source("docs", columns), self.sink(columns=columns), "INSERT INTO copied SELECT * FROM docs;"])
+        self.await_loads()
+
+        def changed(document: str) -> str:
+            path, value = mysql_values.quoted(self.dice.choice(paths)), mysql_values.quoted(json.dumps(mysql_values.some_json(self.dice, 2)))
+            return self.dice.choice([f"JSON_REMOVE({document}, {path})", *(f"{name}({document}, {path}, CAST({value} AS JSON))" for name in ("JSON_SET", "JSON_REPLACE"))])
+
+        for _ in range(4):
+            self.sql("SET binlog_row_value_options = PARTIAL_JSON; BEGIN;" +
+                     "".join(f"UPDATE docs SET j = {changed(changed('j'))}, unread = JSON_SET(unread, '$[0]', {i % 3}) WHERE id = {i};" for i in range(100)) + "COMMIT")
+            self.await_equal("SELECT id, j FROM docs")
+        file = self.sql("SHOW BINARY LOG STATUS")[0][0]
+        self.assertIn("Update_rows_partial", {row[2] for row in self.sql(f"SHOW BINLOG EVENTS IN '{file}'") if len(row) > 2})
+        self.assertEqual(self.logged("event=table_reload"), 0)

@@ -21,7 +21,7 @@ struct target {
     struct ice_author author;
     struct ice_lead *lead; /* NULL: the subtask follows */
     struct ice_follower follower;
-    /* The table as the attempt has found it. Once `is_bound` is set, the task's thread reads the binding. */
+    /* The table as the attempt has found it. Once `is_bound` is set, the task's thread reads both. */
     struct ice_table *first;
     struct ice_binding binding;
     _Atomic bool is_bound;
@@ -36,6 +36,14 @@ static enum weir_rc check_key(const struct ice_table *table, const struct weir_t
                               "every row; declare PRIMARY KEY (...) NOT ENFORCED");
     }
     return WEIR_OK;
+}
+
+/* UNSUPPORTED: no row could be given its partition. */
+static enum weir_rc check_partitions(const struct target *target, struct weir_error *err)
+{
+    const struct weir_slice *tuples = NULL;
+    const struct weir_batch no_rows = {.schema = target->binding.columns};
+    return weir__ice_partitions_of(target->first->spec, &target->binding, &no_rows, target->first->arena, &tuples, err);
 }
 
 /* The lead makes a table that is missing, and refuses one that does not fit before it leaves a trace. */
@@ -57,8 +65,12 @@ static enum weir_rc meet_table(void *arg, struct weir_error *err)
         weir__ice_bind(target->first->schema, spec->schema, ICE_WRITING, target->first->arena, &target->binding, err) != WEIR_OK) {
         return err->rc;
     }
+    if (check_partitions(target, err) != WEIR_OK) {
+        return err->rc;
+    }
     weir__ice_warn_of_differences(author->link, target->first, spec);
     target->is_bound = true;
+    weir_client_wake_task(author->client);
     return WEIR_OK;
 }
 
@@ -106,12 +118,36 @@ struct encoder {
     bool has_all_rows;
 };
 
+/* A row that entered a checkpoint and cannot be written would stop the job for good. */
+static bool is_ready(const struct weir_log_encoder *base)
+{
+    return ((const struct encoder *)base)->target->is_bound;
+}
+
+/* Of all transforms, only `truncate` refuses some values. */
+static enum weir_rc check_written(const struct target *target, const struct weir_batch *batch, struct weir_error *err)
+{
+    const struct ice_spec *spec = target->first->spec;
+    bool truncates = false;
+    for (uint32_t i = 0; i < spec->count; i++) {
+        truncates |= spec->parts[i].transform == ICE_TRUNCATE;
+    }
+    enum weir_rc rc = weir__ice_binding_check_rows(&target->binding, batch, err);
+    if (rc == WEIR_OK && truncates) {
+        struct weir_arena *arena = weir_arena_create(0);
+        const struct weir_slice *tuples = NULL;
+        rc = weir__ice_partitions_of(spec, &target->binding, batch, arena, &tuples, err);
+        weir_arena_destroy(arena);
+    }
+    return rc;
+}
+
 /* Of a row that is retracted only the key counts. */
 static enum weir_rc check_rows(const struct encoder *encoder, const struct weir_batch *batch, struct weir_error *err)
 {
     const uint8_t *kinds = weir_batch_kinds(batch);
     if (kinds == NULL) {
-        return weir__ice_binding_check_rows(&encoder->target->binding, batch, err);
+        return check_written(encoder->target, batch, err);
     }
     const uint16_t *sel = weir_batch_sel(batch);
     struct weir_buffer *chosen = weir_buffer_create(weir_batch_rows(batch) * sizeof(uint16_t), encoder->ctx->mem);
@@ -123,17 +159,16 @@ static enum weir_rc check_rows(const struct encoder *encoder, const struct weir_
         count += kinds[row] == WEIR_INSERT || kinds[row] == WEIR_UPDATE_AFTER;
     }
     struct weir_batch *written = weir_batch_select_take(batch, chosen, count);
-    enum weir_rc rc = weir__ice_binding_check_rows(&encoder->target->binding, written, err);
+    enum weir_rc rc = check_written(encoder->target, written, err);
     weir_batch_unref(written);
     return rc;
 }
 
-/* Rows that come before the catalog has answered are checked only when they are written. */
 static enum weir_rc encode(struct weir_log_encoder *base, const struct weir_batch *batch, struct weir_log_records *out,
                            struct weir_error *err)
 {
     const struct encoder *encoder = (const struct encoder *)base;
-    if (encoder->target->is_bound && check_rows(encoder, batch, err) != WEIR_OK) {
+    if (check_rows(encoder, batch, err) != WEIR_OK) {
         return weir_error_prefix(err, "table %s", encoder->ctx->table->name);
     }
     struct weir_batch *fewer = weir_parcel_drop_replaced(encoder->ctx->table, batch);
@@ -179,6 +214,7 @@ static enum weir_rc create(const struct weir_conn_ctx *ctx, struct weir_sink **o
 {
     static const struct weir_drain_vtable target_vtable = {.recover = recover, .publish = publish, .destroy = destroy_target};
     static const struct weir_log_encoder_vtable encoder_vtable = {.encode = encode,
+                                                                  .is_ready = is_ready,
                                                                   .watermark = note_watermark,
                                                                   .declines_checkpoint = declines_checkpoint,
                                                                   .barrier = barrier,

@@ -17,6 +17,8 @@ struct log_sink {
     bool ends_cut;                   /* the open cut ends behind the records of this barrier */
     bool is_sealing;                 /* the log has the barrier's records, and prepares or finishes */
     bool is_restoring;               /* the log has said AGAIN to restore */
+    bool awaits_encoder;             /* a batch waits until the encoder is ready */
+    int64_t awaited_since_ms;
     size_t loaded_bytes;             /* the length of the encoder's part of the state being restored */
 };
 
@@ -75,12 +77,25 @@ static enum weir_rc offer(struct log_sink *sink, struct weir_error *err)
     return rc;
 }
 
+/* AGAIN, or what has ended the log meanwhile. */
+static enum weir_rc await_encoder(struct log_sink *sink, struct weir_error *err)
+{
+    sink->awaited_since_ms = sink->awaits_encoder ? sink->awaited_since_ms : weir_clock_mono_ms(sink->ctx->clock);
+    sink->awaits_encoder = true;
+    enum weir_rc rc = weir_sink_log_append(sink->log, weir_slice(NULL, 0), NULL, 0, err);
+    return rc == WEIR_OK ? WEIR_AGAIN : rc;
+}
+
 static enum weir_rc sink_write(struct weir_sink *base, const struct weir_batch *batch, struct weir_error *err)
 {
     struct log_sink *sink = (struct log_sink *)base;
     if (weir_batch_rows(batch) == 0) {
         return WEIR_OK;
     }
+    if (sink->encoder->vtable->is_ready != NULL && !sink->encoder->vtable->is_ready(sink->encoder)) {
+        return await_encoder(sink, err);
+    }
+    sink->awaits_encoder = false;
     if (sink->offered.count == 0 && sink->encoder->vtable->encode(sink->encoder, batch, &sink->offered, err) != WEIR_OK) {
         drop_offered(sink);
         return err->rc;
@@ -193,6 +208,13 @@ static bool sink_stalled(const struct weir_sink *base, int64_t *out_wait_ms, str
     const struct log_sink *sink = (const struct log_sink *)base;
     if (sink->is_sealing) {
         return false; /* LOGSINK-3 */
+    }
+    if (sink->awaits_encoder && weir_clock_mono_ms(sink->ctx->clock) - sink->awaited_since_ms >= LOOK_AGAIN_MS) {
+        if (weir_client_waiting_ms(sink->client, out_why) == 0) {
+            (void)weir_error_set(out_why, WEIR_EXTERNAL, "table %s takes no rows until it is open", sink->ctx->table->name);
+        }
+        *out_wait_ms = LOOK_AGAIN_MS;
+        return true;
     }
     if (weir_sink_log_progress(sink->log).full && weir_client_waiting_ms(sink->client, out_why) >= LOOK_AGAIN_MS) {
         *out_wait_ms = LOOK_AGAIN_MS;

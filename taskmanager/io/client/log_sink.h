@@ -55,6 +55,10 @@ struct weir_log_encoder_vtable {
     void (*watermark)(struct weir_log_encoder *encoder, int64_t watermark_ms);
     void (*idle)(struct weir_log_encoder *encoder);
 
+    /* False while the encoder cannot judge rows yet, since its target has not reached the server. The
+     * input then waits, and the target wakes the task when it may go on. */
+    bool (*is_ready)(const struct weir_log_encoder *encoder);
+
     /* True if no checkpoint may be taken now. That is no failure of the job. */
     bool (*declines_checkpoint)(struct weir_log_encoder *encoder, struct weir_error *out_why);
 

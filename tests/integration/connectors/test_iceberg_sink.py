@@ -8,6 +8,7 @@ import shutil
 from collections.abc import Callable
 
 import kit
+from change_log import ChangeLog
 from iceberg_files import Version
 from iceberg_writing import COLUMNS, PAIRS, SHORT_HISTORY, Writing
 from servers import soak_only
@@ -232,6 +233,25 @@ class Snapshots(Writing):
         self.assertEqual((self.rows("k, v"), self.rows("k, v", "draft")), ([(1, 1), (2, 2)], [(1, 1), (2, 20), (3, 30)]))
         self.run_batch(self.declare(PAIRS), "INSERT OVERWRITE outside SELECT * FROM (VALUES (1, 1)) WHERE FALSE;")
         self.assertEqual(self.rows("k, v"), [])
+
+    def test_a_row_that_the_table_cannot_hold_enters_no_checkpoint(self) -> None:
+        """So the job can be mended. The row is among the first, which come before the catalog has answered."""
+        self.start()
+        log = ChangeLog(self.cluster.folder / "changes.log", PAIRS, "k")
+        log.insert({"k": 1, "v": -2**63}, {"k": 2, "v": 2})
+        self.submit([log.table("changes"), self.declare(PAIRS, "k", {"partitioning": "truncate(10, v)"}), "INSERT INTO outside SELECT * FROM changes;"],
+                    {**kit.NO_RESTART, "execution.checkpointing.interval": "10 ms"})
+        self.await_failure("too small for the partitions")
+        self.assertNotIn("drain", self.status())
+
+    def test_keys_beyond_the_declared_type_leave_their_neighbours_in_place(self) -> None:
+        self.start()
+        rows = {k: 2**40 + k if k % 1000 == 500 or k in (0, 4095, 4096, 4097, 9999) else k for k in range(10_000)}
+        given = self.files("given", PAIRS, [{"k": k, "v": 0} for k in rows.values()])
+        self.run_batch(given, self.declare(PAIRS), "INSERT INTO outside SELECT * FROM given;")
+        self.run_batch(given, self.declare({"k": "INT", "v": "BIGINT"}, "k"),
+                       "INSERT INTO outside SELECT CAST(k AS INT), 1 FROM given WHERE k < 10000 AND k % 3 <> 0;")
+        self.assertEqual(self.rows("k, v"), sorted((k, int(k < 10_000 and k % 3 != 0)) for k in rows.values()))
 
     def test_an_overwrite_shows_all_its_rows_or_none(self) -> None:
         self.start()

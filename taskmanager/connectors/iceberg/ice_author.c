@@ -5,6 +5,7 @@
 #include "common/base/vec.h"
 #include "taskmanager/io/client/client_adapter.h"
 
+#include <fnmatch.h>
 #include <inttypes.h>
 #include <stdlib.h>
 
@@ -118,6 +119,12 @@ const char *weir__ice_name_of(const char *url)
 {
     const char *slash = strrchr(url, '/');
     return slash != NULL ? slash + 1 : url;
+}
+
+bool weir__ice_name_is_weirs(const char *url)
+{
+    static const char pattern[] = "*.????????????????[-][1-9]*-[0-9]*-????????????????.parquet"; /* the sink's name ends with a hash */
+    return fnmatch(pattern, weir__ice_name_of(url), 0) == 0;
 }
 
 bool weir__ice_name_parse(const char *sink, const char *url, int64_t *out_epoch, int64_t *out_sequence)

@@ -44,6 +44,9 @@ const char *weir__ice_name_data(const struct ice_author *author, const struct ic
 /* Reads the numbers in the name of a file. False: this sink has not written it. */
 bool weir__ice_name_parse(const char *sink, const char *url, int64_t *out_epoch, int64_t *out_sequence) WEIR_CHECKED;
 
+/* True if any sink of Weir may have written the data file. */
+bool weir__ice_name_is_weirs(const char *url);
+
 /* What follows the last slash. */
 const char *weir__ice_name_of(const char *url);
 

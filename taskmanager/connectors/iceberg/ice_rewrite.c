@@ -57,15 +57,29 @@ static int compare_groups(const void *a, const void *b)
     return (left->count < right->count) - (left->count > right->count);
 }
 
+/* (REWRITE-4) */
+static bool has_nested_reals(const struct ice_field *fields, uint32_t count, bool is_nested)
+{
+    bool has = false;
+    for (uint32_t i = 0; !has && i < count; i++) {
+        bool is_real = fields[i].kind == ICE_FLOAT || fields[i].kind == ICE_DOUBLE;
+        has = (is_nested && is_real) || has_nested_reals(fields[i].parts, fields[i].nparts, true);
+    }
+    return has;
+}
+
 static size_t choose_groups(const struct rewriting *rewriting, struct group **out_groups)
 {
     const struct ice_view *view = &rewriting->committer->view;
     struct ice_candidate *files = weir_arena_alloc(rewriting->arena, (view->nfiles + 1) * sizeof(*files));
     struct group *groups = weir_arena_alloc(rewriting->arena, (view->nfiles + 1) * sizeof(*groups));
     size_t nfiles = 0, ngroups = 0;
+    bool spares_foreign = has_nested_reals(view->table->schema->fields, view->table->schema->count, false);
     for (size_t i = 0; i < view->nfiles; i++) {
         const struct ice_file *file = &view->files[i].entry->file;
-        if (strcmp(file->format, "PARQUET") == 0 && weir_hmap_get(rewriting->spared, weir_slice_str(file->path)) == NULL) {
+        bool is_spared = weir_hmap_get(rewriting->spared, weir_slice_str(file->path)) != NULL ||
+                         (spares_foreign && !weir__ice_name_is_weirs(file->path));
+        if (strcmp(file->format, "PARQUET") == 0 && !is_spared) {
             files[nfiles++] = (struct ice_candidate){file->bytes, file->rows, view->files[i].deleted_rows, &view->files[i]};
         }
     }

@@ -7,6 +7,8 @@
  * [REWRITE-2] Nothing is rewritten while the table has equality deletes. They would not apply to the
  *     new files, so the rows that they delete would come back.
  * [REWRITE-3] A file that cannot be copied exactly stays as it is, with a warning.
+ * [REWRITE-4] Within a nested value Weir has no -0.0 and only one NaN (NESTED-1). So in a table that
+ *     nests FLOAT or DOUBLE, the files of other writers are not rewritten.
  */
 #ifndef WEIR_TASKMANAGER_CONNECTORS_ICEBERG_ICE_REWRITE_H
 #define WEIR_TASKMANAGER_CONNECTORS_ICEBERG_ICE_REWRITE_H

@@ -196,6 +196,15 @@ class WithOthers(Writing):
         self.until(lambda: "compacts no files while the table has equality deletes" in self.status(), "the job warns")
         self.assertEqual(self.version().of_action("rewrite"), [])
 
+    def test_files_of_others_with_nested_reals_are_not_rewritten(self) -> None:
+        self.table.create({"k": "long", "v": "long", "reals": ["double"]})
+        self.table.change([{"k": -1, "v": 0, "reals": [-0.0]}])
+        theirs = self.version().files(self.version().at())[0]["file_path"]
+        self.start()
+        self.count_up(rate=50)
+        self.until(lambda: len(self.version().of_action("rewrite")) >= 2, "the job's own files are merged")
+        self.assertIn(theirs, [file["file_path"] for file in self.version().files(self.version().at())])
+
     def test_a_rollback_by_the_java_library_ends_the_job(self) -> None:
         self.start()
         self.follow({"sink.maintenance": "off"})

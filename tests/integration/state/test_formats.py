@@ -18,6 +18,7 @@ import stored_console
 import stored_heirs
 import stored_jobs as stored
 import stored_joins
+import stored_lake
 import stored_local
 import stored_owing
 import stored_patterns
@@ -248,7 +249,8 @@ def add_story(story):
         setattr(StoredStories, f"test_{story.name}_{where}", test if has_log and not story.is_slow else soak_only(test))
 
 
-for each in stored_stories.STORIES + stored_sources.STORIES + stored_patterns.STORIES + stored_heirs.STORIES + stored_owing.STORIES + stored_joins.STORIES:
+for each in (stored_stories.STORIES + stored_sources.STORIES + stored_patterns.STORIES + stored_heirs.STORIES + stored_owing.STORIES
+             + stored_joins.STORIES + stored_lake.STORIES):
     add_story(each)
 
 

@@ -226,8 +226,8 @@ static struct weir_columns choose_columns(struct target *target, struct weir_sql
     }
     if (left_out != NULL && !target->misspelled && target->object->table->declared.key.columns.count > 0) {
         weir_sql_problem(target->binding->session->context.notices, listed.items[0].pos,
-                         "the column `%s` gets no value, so it becomes NULL also where the key has a value already; to keep that "
-                         "value, declare a table without the column", left_out);
+                         "the column `%s` gets no value, so it becomes NULL also where the key has a value already; a SQL database "
+                         "keeps that value if the table is declared without the column", left_out);
     }
     return (struct weir_columns){columns, count};
 }

@@ -28,7 +28,7 @@ EXECUTE STATEMENT SET BEGIN INSERT INTO shown SELECT a FROM events; INSERT INTO 
 SET 'pipeline.name' = 'counts';
 CREATE TABLE counts (note CHAR(2), tags MULTISET<VARCHAR(3)>, n DOUBLE, PRIMARY KEY (a) NOT ENFORCED) WITH ('connector' = 'print')
   AS SELECT a, COUNT(*) AS n FROM events GROUP BY a;
---> notice 3 'SELECT': the column `note` gets no value, so it becomes NULL also where the key has a value already; to keep that value, declare a table without the column
+--> notice 3 'SELECT': the column `note` gets no value, so it becomes NULL also where the key has a value already; a SQL database keeps that value if the table is declared without the column
 --> job counts, parallelism 1, updating
 -->   reads events path=/in watermark=max-2000
 -->   writes counts(note VARCHAR(2), tags MULTISET<VARCHAR(3)>, a INT NOT NULL, n DOUBLE) key=a print-form=flink

@@ -79,7 +79,7 @@ INSERT INTO t (f) SELECT * FROM queue;
 CREATE TABLE by_key (k BIGINT PRIMARY KEY NOT ENFORCED, s STRING, f DOUBLE) WITH ('connector' = 'blackhole');
 
 INSERT INTO by_key (k, f) SELECT n, f FROM wide;
---> notice 1 'k': the column `s` gets no value, so it becomes NULL also where the key has a value already; to keep that value, declare a table without the column
+--> notice 1 'k': the column `s` gets no value, so it becomes NULL also where the key has a value already; a SQL database keeps that value if the table is declared without the column
 --> job insert-into_default_catalog.default_database.by_key, parallelism 1
 -->   reads wide path=/in
 -->   writes by_key(k BIGINT NOT NULL, s STRING, f DOUBLE) key=k

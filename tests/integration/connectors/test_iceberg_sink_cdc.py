@@ -1,0 +1,51 @@
+"""A bank in PostgreSQL is copied into Iceberg: which snapshots are whole, and what their summaries say."""
+
+import unittest
+
+import duck
+import iceberg_files
+import kit
+from iceberg_files import Version
+from pg_changes import ACCOUNTS, Changes
+from servers import soak_only
+
+
+@soak_only
+class WholeSnapshots(Changes, unittest.TestCase):
+    def version(self) -> Version:
+        return Version(iceberg_files.newest_in(self.cluster.folder / "lake" / "db" / "copied") or {})
+
+    def is_equal(self) -> bool:
+        version = self.version()
+        there = sorted(version.select("id, balance, seed", version.at("whole")))
+        return there == [tuple(map(int, row)) for row in self.sql("SELECT id, balance, seed FROM accounts ORDER BY id")]
+
+    def test_only_states_of_the_database_are_called_whole(self) -> None:
+        """Each transaction keeps the sum of the balances at 0. The load lasts for many checkpoints."""
+        duck.connection()
+        self.open_bank(3000)
+        self.work(1000)
+        taskmanager = self.start(kit.ADAPTIVE, slots=3)
+        writer = self.session("CALL work(1000000, 0.9, 0.002);")
+        place = {"catalog-type": "hadoop", "warehouse": self.cluster.folder / "lake", "catalog-database": "db"}
+        sink = kit.create_table("copied", ACCOUNTS, {"connector": "iceberg", **place, "sink.commit-interval": "0 s"}, "id")
+        self.submit([self.source(more={"scan.incremental.snapshot.chunk.size": 2}), sink, "INSERT INTO copied SELECT * FROM accounts;"],
+                    {"parallelism.default": 3, "execution.checkpointing.interval": "50 ms"})
+        for slots in (2, 3):
+            goal = len(self.whole_ones()) + 5
+            while len(self.whole_ones()) < goal:
+                self.await_checkpoint()
+            taskmanager.kill()
+            taskmanager = self.add_taskmanager(slots=slots)
+        self.end_session(writer)
+        self.sql("SELECT pg_terminate_backend(pid, 10000) FROM pg_stat_activity WHERE query LIKE 'CALL work%'")
+        self.until(self.is_equal, "the tag has the database's rows")
+        self.stop_job()
+        version = self.version()
+        self.assertEqual(version.of_action("rows")[0]["summary"]["weir.whole"], "false")
+        for snapshot in self.whole_ones():
+            self.assertEqual(version.select("SUM(balance), COUNT(*) - COUNT(DISTINCT id)", snapshot), [(0, 0)])
+            self.assertRegex(snapshot["summary"]["weir.position"], r"[0-9A-F]+/[0-9A-F]+")
+
+    def whole_ones(self) -> list[iceberg_files.Json]:
+        return [snapshot for snapshot in self.version().of_action("rows") if snapshot["summary"]["weir.whole"] == "true"]

@@ -176,6 +176,13 @@ static enum weir_rc add_manifest(struct ice_files *files, struct loading loading
     if (weir_hmap_get(listing->held, path) != NULL) {
         return weir_error_set(err, WEIR_CORRUPT, "a snapshot lists the manifest %.300s twice", manifest->path);
     }
+    const struct ice_spec *spec = weir__ice_table_spec(loading.table, manifest->spec_id);
+    for (uint32_t i = 0; spec != NULL && i < spec->count; i++) {
+        if (weir__ice_part_is_disputed(&spec->parts[i])) {
+            return weir_error_set(err, WEIR_UNSUPPORTED, "the table is partitioned by \"%s\", a %.40s, which is not supported",
+                                  spec->parts[i].name, spec->parts[i].source->type_name);
+        }
+    }
     loading.held = earlier != NULL && loading.filter == NULL ? weir_hmap_get(earlier->held, path) : NULL;
     bool is_new = loading.held == NULL;
     if (is_new) {

@@ -122,7 +122,7 @@ enum weir_rc weir__ice_table_check_writable(const struct ice_table *table, struc
     }
     for (const struct ice_part *part = table->spec->parts; part < table->spec->parts + table->spec->count; part++) {
         if (!weir__ice_part_is_known(part)) {
-            return weir_error_set(err, WEIR_UNSUPPORTED, "the Iceberg table is partitioned by \"%s\" (%.40s), which Weir cannot compute",
+            return weir_error_set(err, WEIR_UNSUPPORTED, "the Iceberg table is partitioned by \"%s\" (%.40s), which Weir cannot write",
                                   part->name, part->transform_name);
         }
     }

@@ -188,6 +188,11 @@ enum ice_kind weir__ice_part_kind(const struct ice_part *part)
     return part->transform == ICE_DAY ? ICE_DATE : is_by_time(part->transform) || part->transform == ICE_BUCKET ? ICE_INT : part->source->kind;
 }
 
+bool weir__ice_part_is_disputed(const struct ice_part *part)
+{
+    return part->transform == ICE_IDENTITY && part->source != NULL && part->source->kind == ICE_FIXED;
+}
+
 bool weir__ice_part_is_known(const struct ice_part *part)
 {
     enum ice_kind kind = part->source != NULL ? part->source->kind : ICE_OTHER;
@@ -201,7 +206,7 @@ bool weir__ice_part_is_known(const struct ice_part *part)
     if (part->transform == ICE_TRUNCATE) {
         return kind == ICE_INT || kind == ICE_LONG || kind == ICE_DECIMAL || kind == ICE_STRING || kind == ICE_BINARY;
     }
-    return part->transform != ICE_BUCKET || (kind != ICE_BOOLEAN && kind != ICE_FLOAT && kind != ICE_DOUBLE);
+    return part->transform == ICE_BUCKET ? kind != ICE_BOOLEAN && kind != ICE_FLOAT && kind != ICE_DOUBLE : !weir__ice_part_is_disputed(part);
 }
 
 static uint32_t rotate(uint32_t word, int bits)

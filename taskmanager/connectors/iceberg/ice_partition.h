@@ -54,6 +54,10 @@ enum weir_rc weir__ice_spec_make(const struct ice_schema *schema, const uint32_t
 /* The kind of the part's values. It needs its source. */
 enum ice_kind weir__ice_part_kind(const struct ice_part *part);
 
+/* True for the identity of a FIXED. Iceberg's Java library 1.12 puts a length before such a value in a
+ * manifest, against Avro's rules, and misreads one that has none. So Weir neither writes nor reads it. */
+bool weir__ice_part_is_disputed(const struct ice_part *part);
+
 /* True if the part has a source whose values Weir can transform. */
 bool weir__ice_part_is_known(const struct ice_part *part);
 

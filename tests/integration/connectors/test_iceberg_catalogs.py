@@ -82,7 +82,7 @@ class Catalogs(Following, unittest.TestCase):
         return "CREATE CATALOG lake WITH ('type' = 'iceberg', " + ", ".join(f"'{key}' = '{value}'" for key, value in options.items()) + ");"
 
     def ask(self, place: Any, query: str) -> list[list[object]]:
-        return [list(row.values()) for row in self.select(f"{self.catalog(place)} {query}", columns="unused INT")]
+        return [[value for name, value in row.items() if name != "op"] for row in self.select(f"{self.catalog(place)} {query}", columns="unused INT")]
 
     def test_tables_are_made_listed_and_widened(self) -> None:
         for place in self.places():
@@ -121,7 +121,7 @@ class Catalogs(Following, unittest.TestCase):
     def test_weir_writes_the_types_and_required_fields_of_a_foreign_table(self) -> None:
         columns = {"k": "long", "id": "uuid", "code": "fixed[2]", "price": "decimal(20, 2)", "wide": "double", "tags": ("string", ["int"]),
                    "r": {"a": "string", "b": "long"}, "left": "string"}
-        self.table.create(columns, "k", ["bucket[3] id", "identity code"])
+        self.table.create(columns, "k", ["bucket[3] id", "identity id", "bucket[2] code"])
         declared = self.declared(None, "r ROW<b INT>, tags MAP<STRING, ARRAY<INT>>, wide FLOAT, price DECIMAL(5, 2), code BYTES, id STRING, k INT")
         values = "ROW(7), MAP['a', ARRAY[1, CAST(NULL AS INT)]], CAST(0.5 AS FLOAT), -1.25, X'00ff', '{}', {}"
         uuid = "f79c3e09-677c-4bbd-a479-3f349cb785e7"
@@ -131,12 +131,16 @@ class Catalogs(Following, unittest.TestCase):
         self.fails([declared, f"INSERT INTO t SELECT {values.format(uuid.upper(), 2)};"], "no UUID in small letters")
         self.fails([declared, f"INSERT INTO t SELECT {values.format(uuid, 'CAST(NULL AS INT)')};"], "NULL where the Iceberg table requires")
         self.fails([self.declared(None, "id STRING"), "INSERT INTO t VALUES ('x');"], 'needs a value for its column "k"')
+        self.table = lake.Table(self.table.catalog, "shop.fixed").create({"k": "fixed[1]"}, None, ["identity k"])
+        self.table.change([{"k": b"a"}])
+        self.fails([self.declared(), "INSERT INTO t VALUES (X'00');"], 'partitioned by "k" .identity., which Weir cannot write')
+        self.fails([self.declared(), "SELECT * FROM t;"], 'partitioned by "k", a fixed.1., which is not supported')
         for version in (1, 3):
             self.table = lake.Table(self.table.catalog, f"shop.v{version}").create({"k": "int"}, properties={"format-version": version})
             self.fails([self.declared(None, "k INT"), "INSERT INTO t VALUES (1);"], f"has format {version}, and Weir writes only format 2")
 
     def test_a_frozen_writer_does_not_set_a_folder_back(self) -> None:
-        """ICEFOLDER-3. The writer wakes when the name that it wanted has been used and removed."""
+        # ICEFOLDER-3. The writer wakes when the name that it wanted has been used and removed.
         self.table.create({"k": "long", "v": "long"}, None, (), {"write.metadata.previous-versions-max": 1, "write.metadata.delete-after-commit.enabled": "true"})
         go = self.cluster.folder / "go"
         self.taskmanager.kill()

@@ -118,10 +118,47 @@ enum weir_rc weir__ice_create_namespace(struct ice_link *link, const char *datab
     return link->ops->create_namespace(link, database, err) == WEIR_OK ? WEIR_OK : weir_error_prefix(err, "namespace %.100s", database);
 }
 
+struct search {
+    char *parents[ICE_PARENTS_MAX];
+    size_t count;
+    const char *parent;
+    ice_name_fn *each;
+    void *ctx;
+};
+
+/* A server that knows only one level may answer with the top one again. */
+static void search_on_name(void *ctx, const char *name)
+{
+    struct search *search = ctx;
+    size_t len = strlen(search->parent);
+    if (len > 0 && (strncmp(name, search->parent, len) != 0 || name[len] != '.')) {
+        return;
+    }
+    if (search->count < ICE_PARENTS_MAX) {
+        search->parents[search->count++] = weir_strdup(name);
+    }
+    search->each(search->ctx, name);
+}
+
+/* It may also refuse to look into a namespace, which then has no others. */
+static enum weir_rc list_namespaces(struct ice_link *link, struct search search, struct weir_error *err)
+{
+    enum weir_rc rc = link->ops->namespaces(link, search.parent, search_on_name, &search, err);
+    for (size_t i = 0; i < search.count; i++) {
+        search.parent = search.parents[i];
+        if (rc == WEIR_OK && check_name((struct ice_name){.database = search.parent}, err) == WEIR_OK) {
+            rc = link->ops->namespaces(link, search.parent, search_on_name, &search, err);
+            rc = rc == WEIR_INVALID || rc == WEIR_NOT_FOUND || rc == WEIR_REFUSED ? WEIR_OK : rc;
+        }
+        weir_free(search.parents[i]);
+    }
+    return rc;
+}
+
 enum weir_rc weir__ice_names(struct ice_link *link, const char *database, ice_name_fn *each, void *ctx, struct weir_error *err)
 {
-    if (database != NULL && check_name((struct ice_name){.database = database}, err) != WEIR_OK) {
-        return err->rc;
+    if (database == NULL) {
+        return list_namespaces(link, (struct search){.parent = "", .each = each, .ctx = ctx}, err);
     }
-    return link->ops->names(link, database, each, ctx, err);
+    return check_name((struct ice_name){.database = database}, err) == WEIR_OK ? link->ops->tables(link, database, each, ctx, err) : err->rc;
 }

@@ -47,7 +47,9 @@ enum weir_rc weir__ice_create_table(struct ice_link *link, struct ice_name name,
                                     struct weir_error *err) WEIR_CHECKED;
 enum weir_rc weir__ice_create_namespace(struct ice_link *link, const char *database, struct weir_error *err) WEIR_CHECKED;
 
-/* Calls `each` for the tables of a namespace, or with `database` NULL for the namespaces. NOT_FOUND. */
+/* Calls `each` for the tables of a namespace, or with `database` NULL for the namespaces. Those within
+ * others are looked for only in the first ICE_PARENTS_MAX, since each takes a request. NOT_FOUND. */
+enum { ICE_PARENTS_MAX = 50 };
 typedef void ice_name_fn(void *ctx, const char *name);
 enum weir_rc weir__ice_names(struct ice_link *link, const char *database, ice_name_fn *each, void *ctx,
                              struct weir_error *err) WEIR_CHECKED;
@@ -61,7 +63,9 @@ struct ice_catalog_ops {
                            struct weir_error *err);
     enum weir_rc (*create_table)(struct ice_link *link, struct ice_name name, const struct ice_new_table *table, struct weir_error *err);
     enum weir_rc (*create_namespace)(struct ice_link *link, const char *database, struct weir_error *err);
-    enum weir_rc (*names)(struct ice_link *link, const char *database, ice_name_fn *each, void *ctx, struct weir_error *err);
+    enum weir_rc (*tables)(struct ice_link *link, const char *database, ice_name_fn *each, void *ctx, struct weir_error *err);
+    /* Gives the whole names of those directly within `parent`, which is "" for the top. */
+    enum weir_rc (*namespaces)(struct ice_link *link, const char *parent, ice_name_fn *each, void *ctx, struct weir_error *err);
 };
 
 extern const struct ice_catalog_ops weir__ice_rest_catalog, weir__ice_folder_catalog;

@@ -48,7 +48,6 @@ static void folder_close(struct ice_link *link)
     (void)link;
 }
 
-/* `database` may be NULL. */
 static const char *path_of(const struct ice_link *link, const char *database, struct weir_arena *arena)
 {
     const char *warehouse = weir__ice_local_path(weir_table_option(weir_client_table(link->client), "warehouse"));
@@ -56,7 +55,7 @@ static const char *path_of(const struct ice_link *link, const char *database, st
     while (len > 0 && warehouse[len - 1] == '/') {
         len--;
     }
-    char *path = weir_arena_fmt(arena, "%.*s/%s", (int)len, warehouse, database != NULL ? database : "");
+    char *path = weir_arena_fmt(arena, "%.*s/%s", (int)len, warehouse, database);
     for (char *dot = path + len; (dot = strchr(dot, '.')) != NULL;) {
         *dot = '/';
     }
@@ -290,7 +289,8 @@ static enum weir_rc folder_create_namespace(struct ice_link *link, const char *d
 }
 
 /* A folder is a table if it has a folder of metadata, and otherwise a namespace. */
-static enum weir_rc folder_names(struct ice_link *link, const char *database, ice_name_fn *each, void *ctx, struct weir_error *err)
+static enum weir_rc list_folders(struct ice_link *link, const char *database, bool wants_tables, ice_name_fn *each, void *ctx,
+                                 struct weir_error *err)
 {
     struct weir_fs *fs = weir__ice_files_fs(link->files);
     struct weir_arena *arena = weir_arena_create(0);
@@ -301,15 +301,24 @@ static enum weir_rc folder_names(struct ice_link *link, const char *database, ic
         const char *name = names.items[i].name;
         struct weir_fs_stat stat;
         struct weir_error absent;
-        bool is_listed = database == NULL ? strchr(name, '.') == NULL
-                                          : weir_fs_stat(fs, weir_arena_fmt(arena, "%s/%s/metadata", path, name), &stat, &absent) == WEIR_OK;
-        if (names.items[i].is_dir && is_listed) {
-            each(ctx, name);
+        bool is_table = database[0] != '\0' && weir_fs_stat(fs, weir_arena_fmt(arena, "%s/%s/metadata", path, name), &stat, &absent) == WEIR_OK;
+        if (names.items[i].is_dir && is_table == wants_tables && (is_table || strchr(name, '.') == NULL)) {
+            each(ctx, is_table || database[0] == '\0' ? name : weir_arena_fmt(arena, "%s.%s", database, name));
         }
     }
     weir_fs_names_fini(&names);
     weir_arena_destroy(arena);
-    return rc == WEIR_NOT_FOUND && database == NULL ? WEIR_OK : weir__ice_local_outcome(rc, err);
+    return rc == WEIR_NOT_FOUND && database[0] == '\0' ? WEIR_OK : weir__ice_local_outcome(rc, err);
+}
+
+static enum weir_rc folder_tables(struct ice_link *link, const char *database, ice_name_fn *each, void *ctx, struct weir_error *err)
+{
+    return list_folders(link, database, true, each, ctx, err);
+}
+
+static enum weir_rc folder_namespaces(struct ice_link *link, const char *parent, ice_name_fn *each, void *ctx, struct weir_error *err)
+{
+    return list_folders(link, parent, false, each, ctx, err);
 }
 
 const struct ice_catalog_ops weir__ice_folder_catalog = {
@@ -319,5 +328,6 @@ const struct ice_catalog_ops weir__ice_folder_catalog = {
     .commit = folder_commit,
     .create_table = folder_create_table,
     .create_namespace = folder_create_namespace,
-    .names = folder_names,
+    .tables = folder_tables,
+    .namespaces = folder_namespaces,
 };

@@ -11,10 +11,10 @@
 #include "common/plan/table_spec.h"
 #include "taskmanager/connectors/iceberg/ice_metadata.h"
 
-enum ice_phase { ICE_DELETING, ICE_ADDING };
+enum ice_phase { ICE_DELETING, ICE_ADDING, ICE_RESTORING };
 
 /* Pieces are ordered by these numbers. The file's place is that in the step's older snapshot while
- * deleting, and in the newer one while adding. */
+ * deleting, and otherwise in the newer one. */
 struct ice_piece_id {
     uint32_t phase, manifest, entry, part;
 };

@@ -199,10 +199,11 @@ static struct rest *rest_of(struct ice_link *link)
     return rest;
 }
 
-static const char *namespace_url(struct rest *rest, struct weir_slice database)
+/* `before` stands in front of the levels, if there are any. */
+static const char *namespace_url(struct rest *rest, const char *before, struct weir_slice database)
 {
     const char *url = weir_arena_fmt(rest->scratch, "%s/namespaces", rest->base);
-    for (const char *before = "/"; database.len > 0; before = rest->separator) {
+    for (; database.len > 0; before = rest->separator) {
         const uint8_t *dot = memchr(database.data, '.', database.len);
         size_t len = dot != NULL ? (size_t)(dot - database.data) : database.len;
         url = weir_arena_fmt(rest->scratch, "%s%s%s", url, before, encode(rest, weir_slice(database.data, len)));
@@ -213,7 +214,7 @@ static const char *namespace_url(struct rest *rest, struct weir_slice database)
 
 static const char *table_url(struct rest *rest, struct ice_name name)
 {
-    return weir_arena_fmt(rest->scratch, "%s/tables/%s", namespace_url(rest, weir_slice_str(name.database)),
+    return weir_arena_fmt(rest->scratch, "%s/tables/%s", namespace_url(rest, "/", weir_slice_str(name.database)),
                           encode(rest, weir_slice_str(name.table)));
 }
 
@@ -371,7 +372,7 @@ static enum weir_rc create_take(struct rest *rest, const char *url, json_t *requ
 static enum weir_rc rest_create_table(struct ice_link *link, struct ice_name name, const struct ice_new_table *table, struct weir_error *err)
 {
     struct rest *rest = rest_of(link);
-    const char *url = weir_arena_fmt(rest->scratch, "%s/tables", namespace_url(rest, weir_slice_str(name.database)));
+    const char *url = weir_arena_fmt(rest->scratch, "%s/tables", namespace_url(rest, "/", weir_slice_str(name.database)));
     return create_take(rest, url, weir__ice_new_table_request(name.table, table), err);
 }
 
@@ -380,7 +381,7 @@ static enum weir_rc rest_create_table(struct ice_link *link, struct ice_name nam
 /* It asks first, since a login may be allowed to create tables but no namespaces. */
 static enum weir_rc ensure_namespace(struct rest *rest, struct weir_slice database, struct weir_error *err)
 {
-    enum weir_rc rc = ask(rest, namespace_url(rest, database), NULL, NULL, err);
+    enum weir_rc rc = ask(rest, namespace_url(rest, "/", database), NULL, NULL, err);
     const uint8_t *last_dot = memrchr(database.data, '.', database.len);
     if (rc != WEIR_NOT_FOUND) {
         return rc;
@@ -395,7 +396,7 @@ static enum weir_rc ensure_namespace(struct rest *rest, struct weir_slice databa
             start = end + 1;
         }
     }
-    return create_take(rest, namespace_url(rest, weir_slice(NULL, 0)), json_pack("{so s{}}", "namespace", levels, "properties"), err);
+    return create_take(rest, namespace_url(rest, "/", weir_slice(NULL, 0)), json_pack("{so s{}}", "namespace", levels, "properties"), err);
 }
 
 static enum weir_rc rest_create_namespace(struct ice_link *link, const char *database, struct weir_error *err)
@@ -403,36 +404,51 @@ static enum weir_rc rest_create_namespace(struct ice_link *link, const char *dat
     return ensure_namespace(rest_of(link), weir_slice_str(database), err);
 }
 
-static void give_names(const json_t *page, ice_name_fn *each, void *ctx)
+/* An item is a table's identifier, or the levels of a namespace. */
+static void give_name(const json_t *item, ice_name_fn *each, void *ctx)
 {
-    const json_t *tables = json_object_get(page, "identifiers"), *namespaces = json_object_get(page, "namespaces");
-    const json_t *listed = tables != NULL ? tables : namespaces;
-    for (size_t i = 0; i < json_array_size(listed); i++) {
-        const json_t *item = json_array_get(listed, i);
-        const char *name = tables != NULL ? ice_json_text(item, "name", NULL) : json_string_value(json_array_get(item, 0));
-        if (name != NULL) {
-            each(ctx, name);
-        }
+    struct weir_buf name = {0};
+    weir_buf_put_str(&name, ice_json_text(item, "name", ""));
+    for (size_t i = 0; i < json_array_size(item); i++) {
+        const char *level = json_string_value(json_array_get(item, i));
+        weir_buf_put_fmt(&name, "%s%s", i > 0 ? "." : "", level != NULL ? level : "");
     }
+    if (name.len > 0) {
+        weir_buf_put_u8(&name, 0);
+        each(ctx, (const char *)name.data);
+    }
+    weir_buf_fini(&name);
 }
 
-static enum weir_rc rest_names(struct ice_link *link, const char *database, ice_name_fn *each, void *ctx, struct weir_error *err)
+static enum weir_rc list_pages(struct rest *rest, const char *first, const char *member, ice_name_fn *each, void *ctx, struct weir_error *err)
 {
-    struct rest *rest = rest_of(link);
-    const char *first = weir_arena_fmt(rest->scratch, "%s%s", namespace_url(rest, weir_slice_str(database != NULL ? database : "")),
-                                       database != NULL ? "/tables" : "");
     const char *url = first;
     for (int pages = 0; url != NULL && pages < PAGES_MAX; pages++) {
         json_t *page = NULL;
         if (ask(rest, url, NULL, &page, err) != WEIR_OK) {
             return err->rc;
         }
-        give_names(page, each, ctx);
-        const char *token = ice_json_text(page, "next-page-token", "");
-        url = token[0] == '\0' ? NULL : weir_arena_fmt(rest->scratch, "%s?pageToken=%s", first, encode(rest, weir_slice_str(token)));
+        for (size_t i = 0; i < json_array_size(json_object_get(page, member)); i++) {
+            give_name(json_array_get(json_object_get(page, member), i), each, ctx);
+        }
+        const char *token = encode(rest, weir_slice_str(ice_json_text(page, "next-page-token", "")));
+        url = token[0] == '\0' ? NULL : weir_arena_fmt(rest->scratch, "%s%cpageToken=%s", first, strchr(first, '?') != NULL ? '&' : '?', token);
         json_decref(page);
     }
     return url == NULL ? WEIR_OK : weir_error_set(err, WEIR_UNSUPPORTED, "the list has more than %d pages", PAGES_MAX);
+}
+
+static enum weir_rc rest_tables(struct ice_link *link, const char *database, ice_name_fn *each, void *ctx, struct weir_error *err)
+{
+    struct rest *rest = rest_of(link);
+    const char *url = weir_arena_fmt(rest->scratch, "%s/tables", namespace_url(rest, "/", weir_slice_str(database)));
+    return list_pages(rest, url, "identifiers", each, ctx, err);
+}
+
+static enum weir_rc rest_namespaces(struct ice_link *link, const char *parent, ice_name_fn *each, void *ctx, struct weir_error *err)
+{
+    struct rest *rest = rest_of(link);
+    return list_pages(rest, namespace_url(rest, "?parent=", weir_slice_str(parent)), "namespaces", each, ctx, err);
 }
 
 const struct ice_catalog_ops weir__ice_rest_catalog = {
@@ -442,5 +458,6 @@ const struct ice_catalog_ops weir__ice_rest_catalog = {
     .commit = rest_commit,
     .create_table = rest_create_table,
     .create_namespace = rest_create_namespace,
-    .names = rest_names,
+    .tables = rest_tables,
+    .namespaces = rest_namespaces,
 };

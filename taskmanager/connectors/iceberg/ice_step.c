@@ -9,13 +9,18 @@
 
 #include <inttypes.h>
 
-/* The two snapshots of a step are numbered like the phases that give their rows. */
-enum { OLDER = ICE_DELETING, NEWER = ICE_ADDING, SIDES };
+enum { OLDER, NEWER, SIDES }; /* the two snapshots of a step */
 enum { PARTS_MAX = 1024, MAP_ENTRY_BYTES = 112, KEPT_EQUALITIES_BYTES = 64 << 20 };
 
 struct piece {
     struct ice_piece_id id;
     const struct ice_listed *listed[SIDES]; /* NULL in a snapshot that lacks the file */
+};
+
+struct key_set {
+    struct weir_hmap *keys; /* NULL until a piece needs them */
+    uint64_t bytes;         /* that are charged for them */
+    bool is_whole;
 };
 
 struct ice_step {
@@ -26,12 +31,22 @@ struct ice_step {
     struct ice_equalities equalities[SIDES];
     struct piece *pieces; /* in the order of their ids */
     size_t npieces, pieces_cap;
-    struct weir_hmap *inserted; /* keys (ICESTEP-3); NULL until a delete asks for them */
-    uint64_t inserted_bytes;
+    struct key_set inserted, removed; /* the second: deleted, and not among the first */
 
     struct ice_piece_reader *reader;
     struct ice_position at; /* of that reader */
 };
+
+/* The snapshot whose rows a phase gives. */
+static int side_of(uint32_t phase)
+{
+    return phase == ICE_DELETING ? OLDER : NEWER;
+}
+
+static bool is_keyed(const struct ice_step *step)
+{
+    return step->setup.options->nprimary_key > 0 && weir_iceberg_gives_changes(step->setup.options);
+}
 
 /* --- planning --- */
 
@@ -45,7 +60,7 @@ static void add_pieces(struct ice_step *step, enum ice_phase phase, struct ice_d
 {
     for (uint32_t part = 0; part < parts_of(step, &file.listed->file); part++) {
         struct piece piece = {.id = {phase, file.manifest, file.listed->entry, part}, .listed = {in_other, in_other}};
-        piece.listed[phase] = file.listed;
+        piece.listed[side_of(phase)] = file.listed;
         if (step->setup.is_own[weir__ice_piece_share(piece.id, step->setup.shares)]) {
             step->pieces = weir_vec_grow(step->pieces, &step->pieces_cap, sizeof(*step->pieces), step->npieces + 1);
             step->pieces[step->npieces++] = piece;
@@ -135,10 +150,11 @@ static bool has_further(const struct ice_deletes *deletes, const struct ice_dele
     return false;
 }
 
-/* A snapshot may have rows of a file that the other lacks if that one lacks the file, or has further deletes for it. */
+/* A snapshot may have rows of a file that the other lacks if that one lacks the file, or has further
+ * deletes for it. Rows to restore may be in any file that both have. */
 static enum weir_rc add_differing_files(struct ice_step *step, enum ice_phase phase, struct weir_error *err)
 {
-    const struct ice_listing *own = step->listings[phase], *other = step->listings[phase == ICE_DELETING ? NEWER : OLDER];
+    const struct ice_listing *own = step->listings[side_of(phase)], *other = step->listings[phase == ICE_DELETING ? NEWER : OLDER];
     struct weir_hmap *by_path = weir_hmap_create((uint64_t)weir__ice_random_id());
     struct ice_deletes own_deletes = {0}, other_deletes = {0};
     enum weir_rc rc = WEIR_OK;
@@ -152,6 +168,12 @@ static enum weir_rc add_differing_files(struct ice_step *step, enum ice_phase ph
     files = weir__ice_listing_data(own, &count);
     for (size_t i = 0; rc == WEIR_OK && i < count; i++) {
         const struct ice_listed *in_other = weir_hmap_get(by_path, weir_slice_str(files[i].listed->file.path));
+        if (phase == ICE_RESTORING) {
+            if (in_other != NULL) {
+                add_pieces(step, phase, files[i], NULL);
+            }
+            continue;
+        }
         if (in_other != NULL) {
             weir__ice_listing_deletes(own, files[i].listed, &own_deletes);
             weir__ice_listing_deletes(other, in_other, &other_deletes);
@@ -164,6 +186,12 @@ static enum weir_rc add_differing_files(struct ice_step *step, enum ice_phase ph
     weir_free(other_deletes.items);
     weir_hmap_destroy(by_path);
     return rc;
+}
+
+/* ICESTEP-4 */
+static bool deletes_whole_keys(const struct ice_snapshot *snapshot)
+{
+    return weir__ice_pairs_get(snapshot->summary, "weir.action") != NULL && weir__ice_pairs_get(snapshot->summary, "replace-partitions") == NULL;
 }
 
 static enum weir_rc plan(struct ice_step *step, struct ice_listing **kept, struct weir_error *err)
@@ -194,7 +222,11 @@ static enum weir_rc plan(struct ice_step *step, struct ice_listing **kept, struc
     if (make_listing(step, NEWER, NULL, step->listings[OLDER], err) != WEIR_OK || add_differing_files(step, ICE_DELETING, err) != WEIR_OK) {
         return err->rc;
     }
-    return add_differing_files(step, ICE_ADDING, err);
+    bool may_restore = is_keyed(step) && step->npieces > 0 && newer != NULL && !deletes_whole_keys(newer);
+    if (add_differing_files(step, ICE_ADDING, err) != WEIR_OK) {
+        return err->rc;
+    }
+    return may_restore ? add_differing_files(step, ICE_RESTORING, err) : WEIR_OK;
 }
 
 enum weir_rc weir__ice_step_create(const struct ice_step_setup *setup, struct ice_listing **kept, struct ice_step **out_step, struct weir_error *err)
@@ -227,8 +259,9 @@ void weir__ice_step_destroy(struct ice_step *step, struct ice_listing **kept)
         weir__ice_equalities_fini(&step->equalities[side]);
         weir__ice_listing_destroy(step->listings[side]);
     }
-    weir_hmap_destroy(step->inserted);
-    weir_mem_uncharge(step->mem, step->inserted_bytes);
+    weir_hmap_destroy(step->inserted.keys);
+    weir_hmap_destroy(step->removed.keys);
+    weir_mem_uncharge(step->mem, step->inserted.bytes + step->removed.bytes);
     weir_free(step->pieces);
     weir_free(step);
 }
@@ -236,8 +269,8 @@ void weir__ice_step_destroy(struct ice_step *step, struct ice_listing **kept)
 /* --- reading --- */
 
 /* No other piece may be open, since it would lose its equality deletes. */
-static enum weir_rc open_piece(struct ice_step *step, const struct piece *piece, int64_t first_row, struct ice_piece_reader **out_reader,
-                               struct weir_error *err)
+static enum weir_rc open_piece(struct ice_step *step, const struct piece *piece, const struct ice_binding *binding, int64_t first_row,
+                               struct ice_piece_reader **out_reader, struct weir_error *err)
 {
     const struct weir_conn_ctx *ctx = weir_client_ctx(weir__ice_files_client(step->setup.reading.files));
     struct ice_side sides[SIDES];
@@ -247,7 +280,7 @@ static enum weir_rc open_piece(struct ice_step *step, const struct piece *piece,
         }
         sides[side] = (struct ice_side){piece->listed[side], step->listings[side], &step->equalities[side]};
     }
-    uint32_t own = piece->id.phase;
+    int own = side_of(piece->id.phase);
     bool is_last = piece->id.part + 1 == parts_of(step, &piece->listed[own]->file);
     const struct ice_read_range range = {.start = (uint64_t)piece->id.part * ICE_PIECE_BYTES,
                                          .end = is_last ? 0 : ((uint64_t)piece->id.part + 1) * ICE_PIECE_BYTES,
@@ -255,81 +288,156 @@ static enum weir_rc open_piece(struct ice_step *step, const struct piece *piece,
                                          .ranges = weir_table_option(step->setup.options, WEIR_MARK_RANGES),
                                          .row_bytes_max = (size_t)ctx->settings->record_bytes_max,
                                          .losses = step->setup.losses};
-    return weir__ice_piece_open(step->setup.reading, sides[own], sides[own == OLDER ? NEWER : OLDER], range, out_reader, err);
+    const struct ice_reading reading = {step->setup.reading.files, step->setup.reading.table, binding};
+    return weir__ice_piece_open(reading, sides[own], sides[own == OLDER ? NEWER : OLDER], range, out_reader, err);
 }
 
-static const struct weir_slice *keys_of(const struct ice_step *step, const struct weir_batch *batch, struct weir_arena *arena)
-{
-    return weir_rowkeys_encode(batch, step->setup.options->primary_key, step->setup.options->nprimary_key, arena);
-}
+/* Gives the keys of some rows of a piece, and returns whether to go on. */
+typedef bool keys_fn(struct ice_step *step, const struct weir_slice *keys, uint32_t count);
 
-/* False if there is no room for more. */
-static bool note_inserted(struct ice_step *step, const struct weir_batch *batch)
+/* Calls `each` for the keys of a piece. With `reads_rows` a row counts only if all its columns are good; a
+ * bad one is reported in its turn. OK: `each` has had enough. END. */
+static enum weir_rc walk_keys(struct ice_step *step, const struct piece *piece, bool reads_rows, keys_fn *each, struct weir_error *err)
 {
-    struct weir_arena *arena = weir_arena_create(0);
-    const struct weir_slice *keys = keys_of(step, batch, arena);
-    uint64_t bytes = 0;
-    for (uint32_t i = 0; i < weir_batch_rows(batch); i++) {
-        bytes += keys[i].len + MAP_ENTRY_BYTES;
+    const struct weir_table_spec *options = step->setup.options;
+    const struct ice_binding *all = step->setup.reading.binding;
+    struct weir_arena *arena = weir_arena_create(0), *scratch = weir_arena_create(0);
+    struct weir_field *fields = weir_arena_alloc(arena, options->nprimary_key * sizeof(*fields));
+    struct ice_bound *bound = weir_arena_alloc(arena, options->nprimary_key * sizeof(*bound));
+    uint32_t *columns = weir_arena_alloc(arena, options->nprimary_key * sizeof(*columns));
+    for (uint32_t i = 0; i < options->nprimary_key; i++) {
+        fields[i] = *weir_schema_field(all->columns, options->primary_key[i]);
+        bound[i] = all->bound[options->primary_key[i]];
+        columns[i] = reads_rows ? options->primary_key[i] : i;
     }
-    bool fits = step->inserted_bytes + bytes <= ICE_UPDATED_KEYS_BYTES_MAX && bytes < weir_mem_room(step->mem) && weir_mem_try_charge(step->mem, bytes);
-    for (uint32_t i = 0; fits && i < weir_batch_rows(batch); i++) {
-        (void)weir_hmap_put(step->inserted, keys[i], step);
+    struct weir_schema *schema = NULL;
+    struct ice_piece_reader *reader = NULL;
+    enum weir_rc rc = weir_schema_create(fields, options->nprimary_key, WEIR_NO_COLUMN, &schema, err);
+    const struct ice_binding of_key = {.columns = schema, .bound = bound};
+    rc = rc == WEIR_OK ? open_piece(step, piece, reads_rows ? all : &of_key, 0, &reader, err) : rc;
+    for (bool goes_on = true; goes_on && (rc == WEIR_OK || rc == WEIR_DATA); weir_arena_reset(scratch)) {
+        struct weir_batch *batch = NULL;
+        int64_t next_row = 0;
+        rc = weir__ice_piece_next(reader, &batch, &next_row, err);
+        goes_on = batch == NULL || each(step, weir_rowkeys_encode(batch, columns, options->nprimary_key, scratch), weir_batch_rows(batch));
+        weir_batch_unref(batch);
     }
-    step->inserted_bytes += fits ? bytes : 0;
+    weir__ice_piece_close(reader);
+    weir_schema_unref(schema);
+    weir_arena_destroy(scratch);
     weir_arena_destroy(arena);
-    return fits;
+    return rc;
 }
 
-/* ICESTEP-3. A bad row is passed over here, and reported in its turn. */
-static enum weir_rc find_inserted(struct ice_step *step, struct weir_error *err)
+/* False if there is no room for it. */
+static bool add_key(struct ice_step *step, struct key_set *set, struct weir_slice key)
 {
-    step->inserted = weir_hmap_create((uint64_t)weir__ice_random_id());
-    bool has_room = true;
-    enum weir_rc rc = WEIR_END;
-    for (size_t i = 0; has_room && rc == WEIR_END && i < step->npieces; i++) {
-        struct ice_piece_reader *reader = NULL;
-        rc = step->pieces[i].id.phase == ICE_ADDING ? open_piece(step, &step->pieces[i], 0, &reader, err) : WEIR_END;
-        while (has_room && (rc == WEIR_OK || rc == WEIR_DATA)) {
-            struct weir_batch *batch = NULL;
-            int64_t next_row = 0;
-            rc = weir__ice_piece_next(reader, &batch, &next_row, err);
-            has_room = batch == NULL || note_inserted(step, batch);
-            weir_batch_unref(batch);
-        }
-        weir__ice_piece_close(reader);
+    uint64_t bytes = key.len + MAP_ENTRY_BYTES;
+    if (set->bytes + bytes > ICE_UPDATED_KEYS_BYTES_MAX || bytes > weir_mem_room(step->mem) || !weir_mem_try_charge(step->mem, bytes)) {
+        return false;
     }
-    return rc == WEIR_END ? WEIR_OK : rc;
+    set->bytes += bytes;
+    (void)weir_hmap_put(set->keys, key, set);
+    return true;
 }
 
-/* Takes a batch of rows, and gives those that need a delete as such, or NULL. */
-static struct weir_batch *make_deletes(const struct ice_step *step, struct weir_batch *batch_take)
+static bool note_inserted(struct ice_step *step, const struct weir_slice *keys, uint32_t count)
 {
+    bool has_room = true;
+    for (uint32_t i = 0; has_room && i < count; i++) {
+        has_room = add_key(step, &step->inserted, keys[i]);
+    }
+    return has_room;
+}
+
+static bool note_removed(struct ice_step *step, const struct weir_slice *keys, uint32_t count)
+{
+    bool has_room = true;
+    for (uint32_t i = 0; has_room && i < count; i++) {
+        has_room = weir_hmap_get(step->inserted.keys, keys[i]) != NULL || add_key(step, &step->removed, keys[i]);
+    }
+    return has_room;
+}
+
+static bool may_be_removed(const struct ice_step *step, struct weir_slice key)
+{
+    return !step->removed.is_whole || weir_hmap_get(step->removed.keys, key) != NULL;
+}
+
+static bool has_none_removed(struct ice_step *step, const struct weir_slice *keys, uint32_t count)
+{
+    bool has_none = true;
+    for (uint32_t i = 0; has_none && i < count; i++) {
+        has_none = !may_be_removed(step, keys[i]);
+    }
+    return has_none;
+}
+
+/* Fills a set from the pieces of a phase, unless that was done. */
+static enum weir_rc find_keys(struct ice_step *step, enum ice_phase phase, struct key_set *set, keys_fn *note, struct weir_error *err)
+{
+    if (set->keys != NULL) {
+        return WEIR_OK;
+    }
+    set->keys = weir_hmap_create((uint64_t)weir__ice_random_id());
+    bool skips_bad_rows = step->setup.options->on_error != WEIR_ON_ERROR_FAIL;
+    enum weir_rc rc = WEIR_END;
+    for (size_t i = 0; rc == WEIR_END && i < step->npieces; i++) {
+        rc = step->pieces[i].id.phase == phase ? walk_keys(step, &step->pieces[i], skips_bad_rows, note, err) : WEIR_END;
+    }
+    set->is_whole = rc == WEIR_END;
+    return set->is_whole ? WEIR_OK : rc;
+}
+
+/* Finds the keys that a piece of a table with a key needs. END: it has nothing to give. */
+static enum weir_rc prepare_keys(struct ice_step *step, const struct piece *piece, struct weir_error *err)
+{
+    if (!is_keyed(step) || piece->id.phase == ICE_ADDING) {
+        return WEIR_OK;
+    }
+    if (find_keys(step, ICE_ADDING, &step->inserted, note_inserted, err) != WEIR_OK) {
+        return err->rc;
+    }
+    if (piece->id.phase == ICE_DELETING) {
+        return WEIR_OK;
+    }
+    if (find_keys(step, ICE_DELETING, &step->removed, note_removed, err) != WEIR_OK) {
+        return err->rc;
+    }
+    bool has_removed = !step->removed.is_whole || weir_hmap_count(step->removed.keys) > 0;
+    return has_removed ? walk_keys(step, piece, false, has_none_removed, err) : WEIR_END;
+}
+
+/* Takes rows that are deleted or restored, and gives those that need it (ICESTEP-3, ICESTEP-4), or NULL. */
+static struct weir_batch *make_changes(const struct ice_step *step, bool are_deletes, struct weir_batch *batch_take)
+{
+    const struct weir_table_spec *options = step->setup.options;
     struct weir_arena *arena = weir_arena_create(0);
-    const struct weir_slice *keys = step->inserted != NULL ? keys_of(step, batch_take, arena) : NULL;
+    const struct weir_slice *keys = is_keyed(step) ? weir_rowkeys_encode(batch_take, options->primary_key, options->nprimary_key, arena) : NULL;
     const uint16_t *sel = weir_batch_sel(batch_take);
     uint16_t *rows = weir_arena_alloc(arena, weir_batch_rows(batch_take) * sizeof(*rows));
     uint32_t count = 0;
     for (uint32_t i = 0; i < weir_batch_rows(batch_take); i++) {
         rows[count] = sel != NULL ? sel[i] : (uint16_t)i;
-        count += keys == NULL || weir_hmap_get(step->inserted, keys[i]) == NULL;
+        count += keys == NULL || (weir_hmap_get(step->inserted.keys, keys[i]) == NULL && (are_deletes || may_be_removed(step, keys[i])));
     }
-    struct weir_batch *deletes = NULL;
+    struct weir_batch *changes = NULL;
     if (count > 0) {
         struct weir_column *columns = weir_arena_alloc(arena, (batch_take->ncols + 1) * sizeof(*columns));
         for (uint32_t i = 0; i < batch_take->ncols; i++) {
             columns[i] = weir_column_gather(&batch_take->cols[i], rows, count, step->mem);
         }
         struct weir_buffer *kinds = weir_buffer_create(count, step->mem);
-        memset(kinds->data, WEIR_DELETE, count);
-        deletes = weir_batch_make_take(batch_take->schema, columns, count, NULL, 0, kinds, step->mem);
+        memset(kinds->data, are_deletes ? WEIR_DELETE : WEIR_INSERT, count);
+        changes = weir_batch_make_take(batch_take->schema, columns, count, NULL, 0, kinds, step->mem);
     }
     weir_batch_unref(batch_take);
     weir_arena_destroy(arena);
-    return deletes;
+    return changes;
 }
 
-/* Opens the share's first piece that is not before the position, and moves the position there. END. */
+/* Moves the position to the share's first piece that is not before it, and opens that piece unless it
+ * has nothing to give. END. */
 static enum weir_rc seek(struct ice_step *step, uint32_t share, struct ice_position *position, struct weir_error *err)
 {
     size_t first = 0;
@@ -346,16 +454,15 @@ static enum weir_rc seek(struct ice_step *step, uint32_t share, struct ice_posit
         return WEIR_END;
     }
     const struct piece *piece = &step->pieces[first];
-    const struct weir_table_spec *options = step->setup.options;
     if (weir__ice_piece_compare(piece->id, position->piece) != 0) {
         position->piece = piece->id;
         position->row = 0;
     }
-    bool joins_updates = piece->id.phase == ICE_DELETING && options->nprimary_key > 0 && weir_iceberg_gives_changes(options);
-    if (joins_updates && step->inserted == NULL && find_inserted(step, err) != WEIR_OK) {
-        return err->rc;
+    enum weir_rc rc = prepare_keys(step, piece, err);
+    if (rc != WEIR_OK) {
+        return rc == WEIR_END ? WEIR_OK : rc;
     }
-    return open_piece(step, piece, position->row, &step->reader, err);
+    return open_piece(step, piece, step->setup.reading.binding, position->row, &step->reader, err);
 }
 
 enum weir_rc weir__ice_step_read(struct ice_step *step, uint32_t share, struct ice_position *position, struct weir_batch **out_batch,
@@ -373,7 +480,8 @@ enum weir_rc weir__ice_step_read(struct ice_step *step, uint32_t share, struct i
     if (rc != WEIR_OK) {
         return rc;
     }
-    rc = weir__ice_piece_next(step->reader, &batch, &position->row, err);
+    rc = step->reader != NULL ? weir__ice_piece_next(step->reader, &batch, &position->row, err) : WEIR_END;
+    rc = rc == WEIR_DATA && position->piece.phase == ICE_RESTORING ? WEIR_OK : rc; /* it was reported when it came */
     step->at = *position;
     if (rc == WEIR_END) {
         position->piece.part++;
@@ -387,8 +495,8 @@ enum weir_rc weir__ice_step_read(struct ice_step *step, uint32_t share, struct i
                               "PRIMARY KEY or set 'scan.changes' to 'true', and start the job anew",
                               position->to_id);
     }
-    if (batch != NULL && position->piece.phase == ICE_DELETING) {
-        *out_batch = make_deletes(step, batch);
+    if (batch != NULL && position->piece.phase != ICE_ADDING) {
+        *out_batch = make_changes(step, position->piece.phase == ICE_DELETING, batch);
     } else {
         *out_batch = batch != NULL && batch->sel != NULL ? weir_batch_compact(batch) : batch != NULL ? weir_batch_ref(batch) : NULL;
         weir_batch_unref(batch);

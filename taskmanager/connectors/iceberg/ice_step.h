@@ -7,7 +7,10 @@
  *     own files. So these two need nothing of their parent, which may have expired.
  * [ICESTEP-3] With a primary key, a delete is left out if the step inserts that key. An update thus
  *     stays one change. That is only an aim: beyond a limit of keys, both changes are given.
- * [ICESTEP-4] The id of a piece depends only on the two snapshots, and not on what is pruned.
+ * [ICESTEP-4] Iceberg does not enforce a key, so a deleted row may leave another of its key behind. The
+ *     step ends by giving such rows again, since the delete has removed their key from the job. So
+ *     the job has one of the table's rows for each key. Weir's own sink leaves no such rows.
+ * [ICESTEP-5] The id of a piece depends only on the two snapshots, and not on what is pruned.
  */
 #ifndef WEIR_TASKMANAGER_CONNECTORS_ICEBERG_ICE_STEP_H
 #define WEIR_TASKMANAGER_CONNECTORS_ICEBERG_ICE_STEP_H

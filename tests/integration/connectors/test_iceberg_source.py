@@ -103,7 +103,7 @@ class Reading(kit.Jobs):
 
     def refused(self, pattern: str, more: Mapping[str, object] | None = None, columns: str = "k BIGINT, v BIGINT") -> None:
         self.fails([self.declared(more, columns), "CREATE TABLE nowhere (k BIGINT, v BIGINT) WITH ('connector' = 'blackhole');",
-                    "INSERT INTO nowhere SELECT k, v FROM t;"], pattern)
+                    "INSERT INTO nowhere SELECT k, CAST(v AS BIGINT) FROM t;"], pattern)
 
 
 @soak_only
@@ -159,7 +159,7 @@ class Snapshots(Reading, unittest.TestCase):
         self.assertEqual(self.everything({"as-of-timestamp": first_ms}), pairs([1]))
         self.refused("had no snapshot at that time", {"as-of-timestamp": first_ms - 1})
         self.refused('column "v": the Iceberg table lacks it, and has: k, w')
-        self.refused('column "v": it is declared as DECIMAL.9, 0., but the Iceberg table has long', {"tag": "first"}, "k BIGINT, v DECIMAL(9, 0)")
+        self.refused('column "v": it is declared as STRING, but the Iceberg table has long', {"tag": "first"}, "k BIGINT, v STRING")
 
     def test_columns_go_by_their_ids(self) -> None:
         self.table.create({"k": "int", "a": "string", "b": "string", "f": "float", "r": {"old": ["int"]}}, None, ["bucket[2] k"], {"format-version": 3})
@@ -268,6 +268,27 @@ class OwnTables(Following, unittest.TestCase):
         self.assertEqual(self.everything(), rows)
         self.assertEqual(self.select("SELECT v FROM t WHERE k = 74"), [{"v": 76}])
 
+    @soak_only
+    def test_a_large_file_is_shared_and_read_once_through_kills_and_rescaling(self) -> None:
+        count, columns = 700000, "k BIGINT, s STRING, PRIMARY KEY (k) NOT ENFORCED"
+        made = self.declared({"write.parquet.compression-codec": "uncompressed", "write.target-file-size-bytes": 1 << 30, "sink.maintenance": "off"}, columns)
+        numbers = kit.create_table("numbers", {"n": "BIGINT"}, {"connector": "datagen", "rows-per-second": 10**9, "fields.n.kind": "sequence",
+                                                                "fields.n.start": 0, "fields.n.end": count - 1})
+        for query in ("SELECT n, REPEAT(MD5(CAST(n AS STRING)), 7) FROM numbers", "SELECT n, 'new' FROM numbers WHERE n % 1000 = 0"):
+            self.finish(["SET 'execution.runtime-mode' = 'batch'; SET 'execution.checkpointing.interval' = '0 s';", made, numbers, f"INSERT INTO t {query};"])
+        self.assertGreater(max(path.stat().st_size for path in self.table.folder.glob("data/*.parquet")), 128 << 20)
+
+        taskmanager = self.start(kit.ADAPTIVE, failpoint="task.before_barrier:4", slots=1)
+        self.submit([self.declared(None, columns), self.files("taken", {"k": "BIGINT", "n": "INT"}),
+                     "INSERT INTO taken SELECT k, CHAR_LENGTH(s) + CHAR_LENGTH(SHA256(REPEAT(s, 4))) FROM t;"],
+                    {"execution.checkpointing.interval": "20 ms", "parallelism.default": 3})
+        taskmanager.killed = True
+        self.until(lambda: not taskmanager.alive(), "the TaskManager dies at its failpoint")
+        self.add_taskmanager(slots=3)
+        self.assertEqual(self.cluster.wait_state(self.job, "FINISHED", "FAILED", deadline_s=kit.PATIENCE_S), "FINISHED")
+        taken = f"SELECT count(*), count(DISTINCT k), count(*) FILTER (n = 64 + if(k % 1000 = 0, 3, 224)) FROM read_json('{self.cluster.folder}/taken/part-*')"
+        self.assertEqual(duck.ask(taken), [(count, count, count)])
+
 
 @soak_only
 class Streams(Following, unittest.TestCase):
@@ -314,6 +335,15 @@ class Streams(Following, unittest.TestCase):
         self.table.change(pairs([1], 10), [1, 2])
         self.until(lambda: len(changes()) >= 5, "the changes are read")
         self.assertEqual(changes(), [(1, "+I"), (2, "+I"), (2, "-D"), (1, "-U"), (1, "+U")])
+
+    def test_a_key_keeps_the_row_that_a_delete_leaves(self) -> None:
+        # ICESTEP-4. Deletes go by the first column, which is not the key here.
+        self.table.create({"v": "long", "k": "long"}).change([{"k": 1, "v": 1}, {"k": 2, "v": 2}, {"k": 3, "v": 3}, {"k": 4, "v": 4}])
+        self.follow(KEYED)
+        self.await_checkpoint()
+        self.table.change([{"k": 1, "v": 11}, {"k": 2, "v": 12}])
+        self.table.change(keys=[1, 12, 3])
+        self.await_rows([{"k": 1, "v": 11}, {"k": 2, "v": 2}, {"k": 4, "v": 4}])
 
     def test_where_a_stream_begins(self) -> None:
         self.table.create(PAIRS)

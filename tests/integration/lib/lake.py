@@ -163,7 +163,7 @@ class Table:
                 raise FileNotFoundError(self.folder)
             return f"{self.folder}/metadata/v{max(versions)}.metadata.json"
         *levels, name = map(urllib.parse.quote, self.name.split("."))
-        status, body = request(str(self.catalog).removeprefix("http://"), "GET", f"/v1/namespaces/{'%1F'.join(levels)}/tables/{name}")[:2]
+        status, body = request(str(self.catalog).removeprefix("http://"), "GET", f"/v1/namespaces/{'%2E'.join(levels)}/tables/{name}")[:2]
         if status != 200:
             raise FileNotFoundError(body)
         return str(pathlib.Path(json.loads(body)["metadata-location"].removeprefix("file:")))

@@ -137,10 +137,10 @@ static enum weir_rc check_stream(const struct weir_table_spec *table, struct wei
                               "option \"starting-strategy\": INCREMENTAL_FROM_SNAPSHOT_ID goes with \"start-snapshot-id\", and "
                               "INCREMENTAL_FROM_SNAPSHOT_TIMESTAMP with \"start-snapshot-timestamp\"");
     }
-    if (weir_iceberg_gives_changes(table) && table->nprimary_key == 0 && start != ICE_START_WITH_ALL_ROWS) {
+    if (weir_iceberg_gives_changes(table) && start != ICE_START_WITH_ALL_ROWS) {
         return weir_error_set(err, WEIR_INVALID,
                               "a stream of changes that begins in the middle would delete rows that it never gave; "
-                              "declare a PRIMARY KEY, or begin with all rows");
+                              "begin with all rows, or set \"scan.changes\" to false for a table that only gets inserts");
     }
     return refuse_unused(FIRST_GIVEN(table, "snapshot-id", "as-of-timestamp", "tag"), "\"streaming\" to be false", err);
 }

@@ -198,7 +198,8 @@ static void put_pair(struct ice_pair pair, struct weir_buf *out)
 
 struct ice_avro_writer weir__ice_avro_begin(const char *schema, struct ice_pairs metadata, const char *name, struct weir_buf *out)
 {
-    struct ice_avro_writer writer = {.out = out, .marker = {weir_hash_bytes(name, strlen(name), 1), weir_hash_bytes(name, strlen(name), 2)}};
+    struct ice_avro_writer writer = {.out = out,
+                                     .marker = {weir_hash_bytes(name, strlen(name), 1), weir_hash_bytes(name, strlen(name), 2)}};
     _Static_assert(sizeof(writer.marker) == AVRO_MARKER_BYTES, "the marker is two words");
     weir_assert(out->len == 0);
     weir_buf_put_str(out, AVRO_MAGIC);

@@ -36,8 +36,8 @@ const struct ice_datum *weir__ice_datum_field(const struct ice_datum *record, in
 /* Calls `each` for the file's records, which are borrowed for the call. An error of `each` ends it.
  * CORRUPT, LIMIT, UNSUPPORTED. */
 typedef enum weir_rc ice_record_fn(void *ctx, const struct ice_datum *record, struct weir_error *err);
-enum weir_rc weir__ice_avro_walk(struct weir_slice bytes, struct weir_mem *mem, ice_record_fn *each, void *ctx,
-                                 struct weir_error *err) WEIR_CHECKED;
+enum weir_rc weir__ice_avro_walk(struct weir_slice bytes, struct weir_mem *mem, ice_record_fn *each, void *ctx, struct weir_error *err)
+    WEIR_CHECKED;
 
 /* The caller appends a record's bytes to `block`, and then calls `end_record`. */
 struct ice_avro_writer {

@@ -44,7 +44,8 @@ static enum weir_rc bind_members(const struct binder *binder, const struct ice_s
     struct ice_bound *bound = weir_arena_zalloc(binder->arena, (count + 1) * sizeof(*bound));
     for (uint32_t i = 0; i < count; i++) {
         bound[i] = (struct ice_bound){.field = weir__ice_schema_column(members, wanted[i].name), .type = wanted[i].type};
-        if ((bound[i].field == NULL ? no_such_field(members->fields, members->count, err) : bind_field(binder, &bound[i], err)) != WEIR_OK) {
+        if ((bound[i].field == NULL ? no_such_field(members->fields, members->count, err) : bind_field(binder, &bound[i], err)) !=
+            WEIR_OK) {
             return weir_error_prefix(err, "%s \"%s\"", noun, wanted[i].name);
         }
     }

@@ -24,11 +24,11 @@ enum ice_use {
 };
 
 /* The binding lies in the arena. INVALID: it says which column does not fit, and why. */
-enum weir_rc weir__ice_bind(const struct ice_schema *schema, const struct weir_schema *columns, enum ice_use use,
-                            struct weir_arena *arena, struct ice_binding *out_binding, struct weir_error *err) WEIR_CHECKED;
+enum weir_rc weir__ice_bind(const struct ice_schema *schema, const struct weir_schema *columns, enum ice_use use, struct weir_arena *arena,
+                            struct ice_binding *out_binding, struct weir_error *err) WEIR_CHECKED;
 
 /* DATA: the table cannot hold one of the logical rows, as with a NULL in a required field. */
-enum weir_rc weir__ice_binding_check_rows(const struct ice_binding *binding, const struct weir_batch *batch,
-                                          struct weir_error *err) WEIR_CHECKED;
+enum weir_rc weir__ice_binding_check_rows(const struct ice_binding *binding, const struct weir_batch *batch, struct weir_error *err)
+    WEIR_CHECKED;
 
 #endif

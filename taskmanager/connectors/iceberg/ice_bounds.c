@@ -195,7 +195,9 @@ static struct weir_slice bound_of(const struct column *column, enum ice_kind kin
     } else if (has_bound) {
         weir_buf_put_slice(&bytes, weir__ice_cell_to_bound(kind, cell, &room));
     }
-    struct weir_slice bound = !has_bound ? weir_slice(NULL, 0) : bytes.len == 0 ? weir_slice_str("") : weir_arena_slice(arena, weir_buf_slice(&bytes));
+    struct weir_slice bound = !has_bound       ? weir_slice(NULL, 0)
+                              : bytes.len == 0 ? weir_slice_str("")
+                                               : weir_arena_slice(arena, weir_buf_slice(&bytes));
     weir_buf_fini(&bytes);
     return bound;
 }

@@ -108,8 +108,9 @@ static bool is_daemons(const char *endpoint)
 
 static struct weir_aws_identity identity_of(const struct ice_buckets *buckets, const char *endpoint)
 {
-    struct weir_aws_keys keys = {
-        .id = given(buckets, "s3.access-key-id"), .secret = given(buckets, "s3.secret-access-key"), .token = given(buckets, "s3.session-token")};
+    struct weir_aws_keys keys = {.id = given(buckets, "s3.access-key-id"),
+                                 .secret = given(buckets, "s3.secret-access-key"),
+                                 .token = given(buckets, "s3.session-token")};
     struct weir_aws_identity identity = buckets->own;
     if (identity.source == WEIR_AWS_ANONYMOUS && keys.id != NULL && keys.secret != NULL) {
         return (struct weir_aws_identity){.source = WEIR_AWS_KEYS, .keys = keys};
@@ -166,7 +167,8 @@ static bool follow_region(struct bucket *bucket)
 static bool turn_to_machine(struct ice_buckets *buckets)
 {
     const char *endpoint = server_of(buckets).endpoint;
-    if (!weir_aws_login_is_refused(buckets->answer.status, buckets->answer.body) || identity_of(buckets, endpoint).source != WEIR_AWS_ANONYMOUS) {
+    if (!weir_aws_login_is_refused(buckets->answer.status, buckets->answer.body) ||
+        identity_of(buckets, endpoint).source != WEIR_AWS_ANONYMOUS) {
         return false;
     }
     buckets->uses_machine = true;
@@ -174,7 +176,8 @@ static bool turn_to_machine(struct ice_buckets *buckets)
 }
 
 /* A failure that may pass is repeated a few times, since the caller may otherwise lose much work. */
-static enum weir_rc send_request(void *ctx, const struct weir_s3_request *request, struct weir_s3_answer *out_answer, struct weir_error *err)
+static enum weir_rc send_request(void *ctx, const struct weir_s3_request *request, struct weir_s3_answer *out_answer,
+                                 struct weir_error *err)
 {
     struct bucket *bucket = ctx;
     struct ice_buckets *buckets = bucket->all;

@@ -57,10 +57,10 @@ static enum weir_rc check_name(struct ice_name name, struct weir_error *err)
 {
     const char *database = name.database, *table = name.table != NULL ? name.table : "t";
     size_t len = strlen(database);
-    if (len == 0 || database[0] == '.' || database[len - 1] == '.' || strstr(database, "..") != NULL || strpbrk(database, "/\x1f") != NULL ||
-        !weir_utf8_valid(weir_slice_str(database))) {
-        return weir_error_set(err, WEIR_INVALID, "\"%.200s\" cannot name a namespace: expected names without a slash, with dots between them",
-                              database);
+    if (len == 0 || database[0] == '.' || database[len - 1] == '.' || strstr(database, "..") != NULL ||
+        strpbrk(database, "/\x1f") != NULL || !weir_utf8_valid(weir_slice_str(database))) {
+        return weir_error_set(err, WEIR_INVALID,
+                              "\"%.200s\" cannot name a namespace: expected names without a slash, with dots between them", database);
     }
     if (table[strspn(table, ".")] == '\0' || strchr(table, '/') != NULL || !weir_utf8_valid(weir_slice_str(table))) {
         return weir_error_set(err, WEIR_INVALID, "\"%.200s\" cannot name a table: expected no slash, and not only dots", table);
@@ -87,7 +87,8 @@ enum weir_rc weir__ice_commit(struct ice_link *link, struct ice_name name, const
     }
     const struct ice_ref *branch = weir__ice_table_ref(base, change->branch != NULL ? change->branch : ICE_MAIN_BRANCH);
     if (change->snapshot != NULL && branch != NULL && branch->is_tag) {
-        return name_table(weir_error_set(err, WEIR_INVALID, "\"%.100s\" is a tag, and only a branch can be written", branch->name), name, err);
+        return name_table(weir_error_set(err, WEIR_INVALID, "\"%.100s\" is a tag, and only a branch can be written", branch->name), name,
+                          err);
     }
     json_t *request = weir__ice_change_request(base, change);
     *out_is_conflict = false;
@@ -160,5 +161,6 @@ enum weir_rc weir__ice_names(struct ice_link *link, const char *database, ice_na
     if (database == NULL) {
         return list_namespaces(link, (struct search){.parent = "", .each = each, .ctx = ctx}, err);
     }
-    return check_name((struct ice_name){.database = database}, err) == WEIR_OK ? link->ops->tables(link, database, each, ctx, err) : err->rc;
+    return check_name((struct ice_name){.database = database}, err) == WEIR_OK ? link->ops->tables(link, database, each, ctx, err)
+                                                                               : err->rc;
 }

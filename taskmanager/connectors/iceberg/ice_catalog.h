@@ -22,8 +22,8 @@ struct ice_link {
 };
 
 /* The functions of a struct weir_client_vtable. Opening logs in, and loads no table. */
-enum weir_rc weir__ice_link_configure(const struct weir_table_spec *table, struct weir_client_settings *settings,
-                                      struct weir_error *err) WEIR_CHECKED;
+enum weir_rc weir__ice_link_configure(const struct weir_table_spec *table, struct weir_client_settings *settings, struct weir_error *err)
+    WEIR_CHECKED;
 enum weir_rc weir__ice_link_open(void *state, struct weir_client *client, struct weir_error *err) WEIR_CHECKED;
 void weir__ice_link_close(void *state);
 
@@ -31,28 +31,27 @@ void weir__ice_link_close(void *state);
 extern const struct weir_client_vtable weir__ice_link_client;
 
 /* Gives the newest version, which the caller destroys; it may outlive the link. NOT_FOUND. */
-enum weir_rc weir__ice_load(struct ice_link *link, struct ice_name name, struct ice_table **out_table,
-                            struct weir_error *err) WEIR_CHECKED;
+enum weir_rc weir__ice_load(struct ice_link *link, struct ice_name name, struct ice_table **out_table, struct weir_error *err) WEIR_CHECKED;
 
 /* Tries once to make the change (ice_change.h). *out_is_conflict: a condition did not hold. After an
  * error the outcome is unknown, and the change may even be made later. A conflict may also be with
  * this very change, which a proxy or libcurl has sent twice, so only a load shows which files are in
  * use. */
-enum weir_rc weir__ice_commit(struct ice_link *link, struct ice_name name, const struct ice_table *base,
-                              const struct ice_change *change, bool *out_is_conflict, struct weir_error *err) WEIR_CHECKED;
+enum weir_rc weir__ice_commit(struct ice_link *link, struct ice_name name, const struct ice_table *base, const struct ice_change *change,
+                              bool *out_is_conflict, struct weir_error *err) WEIR_CHECKED;
 
 /* Both succeed without a change if the name exists. A new table has format 2, and its namespace is
  * created with it. */
-enum weir_rc weir__ice_create_table(struct ice_link *link, struct ice_name name, const struct ice_new_table *table,
-                                    struct weir_error *err) WEIR_CHECKED;
+enum weir_rc weir__ice_create_table(struct ice_link *link, struct ice_name name, const struct ice_new_table *table, struct weir_error *err)
+    WEIR_CHECKED;
 enum weir_rc weir__ice_create_namespace(struct ice_link *link, const char *database, struct weir_error *err) WEIR_CHECKED;
 
 /* Calls `each` for the tables of a namespace, or with `database` NULL for the namespaces. Those within
  * others are looked for only in the first ICE_PARENTS_MAX, since each takes a request. NOT_FOUND. */
 enum { ICE_PARENTS_MAX = 50 };
 typedef void ice_name_fn(void *ctx, const char *name);
-enum weir_rc weir__ice_names(struct ice_link *link, const char *database, ice_name_fn *each, void *ctx,
-                             struct weir_error *err) WEIR_CHECKED;
+enum weir_rc weir__ice_names(struct ice_link *link, const char *database, ice_name_fn *each, void *ctx, struct weir_error *err)
+    WEIR_CHECKED;
 
 /* What each type of catalog implements. `close` follows every `open`. */
 struct ice_catalog_ops {

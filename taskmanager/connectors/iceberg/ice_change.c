@@ -102,11 +102,11 @@ static void put_ref(const struct ice_ref *ref, json_t *updates)
 
 static void put_snapshot(const struct ice_table *base, const struct ice_snapshot *snapshot, const char *branch, json_t *updates)
 {
-    json_t *json = json_pack("{sI so* sI sI so ss so*}", "snapshot-id", NUMBER(snapshot->id), "parent-snapshot-id",
-                             number_or_none(snapshot->parent_id != ICE_NO_SNAPSHOT, snapshot->parent_id), "sequence-number",
-                             NUMBER(snapshot->sequence), "timestamp-ms", NUMBER(snapshot->timestamp_ms), "summary",
-                             pairs_json(snapshot->summary), "manifest-list", snapshot->manifest_list, "schema-id",
-                             number_or_none(snapshot->schema_id >= 0, snapshot->schema_id));
+    json_t *json =
+        json_pack("{sI so* sI sI so ss so*}", "snapshot-id", NUMBER(snapshot->id), "parent-snapshot-id",
+                  number_or_none(snapshot->parent_id != ICE_NO_SNAPSHOT, snapshot->parent_id), "sequence-number",
+                  NUMBER(snapshot->sequence), "timestamp-ms", NUMBER(snapshot->timestamp_ms), "summary", pairs_json(snapshot->summary),
+                  "manifest-list", snapshot->manifest_list, "schema-id", number_or_none(snapshot->schema_id >= 0, snapshot->schema_id));
     append(updates, json_pack("{ss so}", "action", "add-snapshot", "snapshot", json));
     const struct ice_ref *old = weir__ice_table_ref(base, branch);
     struct ice_ref moved = old != NULL ? *old : (struct ice_ref){.name = branch};
@@ -259,7 +259,8 @@ static void apply_ref(const json_t *update, int64_t now_ms, json_t *metadata)
     set(member_of(metadata, "refs", JSON_OBJECT), name, ref);
     if (strcmp(name, ICE_MAIN_BRANCH) == 0) {
         set(metadata, "current-snapshot-id", json_integer(id));
-        append(member_of(metadata, "snapshot-log", JSON_ARRAY), json_pack("{sI sI}", "timestamp-ms", NUMBER(now_ms), "snapshot-id", NUMBER(id)));
+        append(member_of(metadata, "snapshot-log", JSON_ARRAY),
+               json_pack("{sI sI}", "timestamp-ms", NUMBER(now_ms), "snapshot-id", NUMBER(id)));
     }
 }
 

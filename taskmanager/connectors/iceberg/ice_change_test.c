@@ -143,11 +143,13 @@ START_TEST(a_schema_only_grows_and_keeps_its_ids)
     ck_assert(widen(first, "d DECIMAL(2, 1), k TINYINT", &wide, &is_changed) == WEIR_OK && !is_changed);
     ck_assert_int_eq(widen(first, "d DECIMAL(9, 2)", &wide, &is_changed), WEIR_INVALID);
     ck_assert_int_eq(widen(first, "m ARRAY<INT>", &wide, &is_changed), WEIR_INVALID);
-    ck_assert(widen(first, "n TIME, m MAP<STRING, ROW<g BYTES, f DOUBLE>>, d DECIMAL(9, 1), k BIGINT", &wide, &is_changed) == WEIR_OK && is_changed);
+    ck_assert(widen(first, "n TIME, m MAP<STRING, ROW<g BYTES, f DOUBLE>>, d DECIMAL(9, 1), k BIGINT", &wide, &is_changed) == WEIR_OK &&
+              is_changed);
     ck_assert(commit(&history, first, (struct ice_change){.schema = &wide}));
     ck_assert(!commit(&history, first, (struct ice_change){.schema = &wide}));
 
-    struct weir_schema *found = NULL, *expected = ice_kit_columns("k BIGINT, d DECIMAL(9, 1), m MAP<STRING, ROW<f DOUBLE, g BYTES>>, old DATE, n TIME(6)");
+    struct weir_schema *found = NULL,
+                       *expected = ice_kit_columns("k BIGINT, d DECIMAL(9, 1), m MAP<STRING, ROW<f DOUBLE, g BYTES>>, old DATE, n TIME(6)");
     struct weir_error err;
     ck_assert(weir__ice_schema_columns(history.now->schema, &found, &err) == WEIR_OK && weir_schema_same(found, expected));
     ck_assert(history.now->schema->fields[0].is_required && history.now->schema->nkeys == 1);

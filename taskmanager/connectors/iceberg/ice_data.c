@@ -26,13 +26,16 @@ static void add_option(struct parquet *parquet, const char *key, const char *val
     parquet->options[parquet->part.table.noptions++] = (struct weir_option){.key = key, .value = value};
 }
 
-static enum weir_rc parquet_init(struct parquet *parquet, struct ice_files *files, const struct weir_schema *columns, struct weir_arena *arena,
-                                 struct weir_error *err)
+static enum weir_rc parquet_init(struct parquet *parquet, struct ice_files *files, const struct weir_schema *columns,
+                                 struct weir_arena *arena, struct weir_error *err)
 {
     const struct weir_conn_ctx *ctx = weir_client_ctx(weir__ice_files_client(files));
-    parquet->part = (struct weir_record_part){
-        .table = {.name = ctx->table->name, .schema = columns, .connector = ctx->table->connector, .format = "parquet", .options = parquet->options},
-        .columns = weir_arena_alloc(arena, (weir_schema_count(columns) + 1) * sizeof(uint32_t))};
+    parquet->part = (struct weir_record_part){.table = {.name = ctx->table->name,
+                                                        .schema = columns,
+                                                        .connector = ctx->table->connector,
+                                                        .format = "parquet",
+                                                        .options = parquet->options},
+                                              .columns = weir_arena_alloc(arena, (weir_schema_count(columns) + 1) * sizeof(uint32_t))};
     for (; parquet->part.ncolumns < weir_schema_count(columns); parquet->part.ncolumns++) {
         parquet->part.columns[parquet->part.ncolumns] = parquet->part.ncolumns;
     }
@@ -108,8 +111,8 @@ static const char *codec_of(const struct ice_table *table)
 }
 
 /* Destroys the writer after an error. */
-static enum weir_rc begin_file(struct ice_files *files, const struct ice_table *table, struct ice_writer *writer, struct ice_writer **out_writer,
-                               struct weir_error *err)
+static enum weir_rc begin_file(struct ice_files *files, const struct ice_table *table, struct ice_writer *writer,
+                               struct ice_writer **out_writer, struct weir_error *err)
 {
     struct parquet *parquet = &writer->parquet;
     int64_t group_bytes = weir__ice_table_number(table, "write.parquet.row-group-size-bytes", GROUP_BYTES);
@@ -148,8 +151,11 @@ enum weir_rc weir__ice_writer_create(struct ice_files *files, const struct ice_t
 enum weir_rc weir__ice_delete_writer_create(struct ice_files *files, const struct ice_table *table, const struct ice_file *data,
                                             const char *url, struct ice_writer **out_writer, struct weir_error *err)
 {
-    struct ice_writer *writer = make_writer((struct ice_file){
-        .content = ICE_POSITION_DELETES, .path = url, .spec_id = data->spec_id, .partition = data->partition, .referenced_path = data->path});
+    struct ice_writer *writer = make_writer((struct ice_file){.content = ICE_POSITION_DELETES,
+                                                              .path = url,
+                                                              .spec_id = data->spec_id,
+                                                              .partition = data->partition,
+                                                              .referenced_path = data->path});
     writer->binding = bind_positions(writer->arena);
     return begin_file(files, table, writer, out_writer, err);
 }
@@ -320,7 +326,8 @@ static enum weir_rc fields_to_read(const struct ice_reader *reader, const struct
     for (uint32_t i = 0; i < count; i++) {
         fields[i] = (struct weir_bulk_field){.id = bound[i].field->id, .names = names_of(reader, bound[i].field->id)};
         if (find_absent(reader, &bound[i], &fields[i].absent, err) != WEIR_OK ||
-            (bound[i].parts != NULL && fields_to_read(reader, bound[i].parts, bound[i].type.parts->count, &fields[i].parts, err) != WEIR_OK)) {
+            (bound[i].parts != NULL &&
+             fields_to_read(reader, bound[i].parts, bound[i].type.parts->count, &fields[i].parts, err) != WEIR_OK)) {
             return err->rc;
         }
     }
@@ -334,8 +341,8 @@ static enum weir_rc check_readable(const struct ice_file *file, const char *form
         return weir_error_set(err, WEIR_UNSUPPORTED, "the file is encrypted, which is not supported");
     }
     if (strcmp(file->format, format) != 0) {
-        return weir_error_set(err, WEIR_UNSUPPORTED, "the file has the format %.20s, and Weir reads only Parquet; rewrite the table's files",
-                              file->format);
+        return weir_error_set(err, WEIR_UNSUPPORTED,
+                              "the file has the format %.20s, and Weir reads only Parquet; rewrite the table's files", file->format);
     }
     return WEIR_OK;
 }
@@ -351,7 +358,8 @@ static enum weir_rc open_reader(struct ice_files *files, const struct ice_bindin
                                 struct ice_reader *reader, struct weir_error *err)
 {
     struct parquet *parquet = &reader->parquet;
-    if (check_readable(&reader->file, "PARQUET", err) != WEIR_OK || parquet_init(parquet, files, binding->columns, reader->arena, err) != WEIR_OK ||
+    if (check_readable(&reader->file, "PARQUET", err) != WEIR_OK ||
+        parquet_init(parquet, files, binding->columns, reader->arena, err) != WEIR_OK ||
         fields_to_read(reader, binding->bound, parquet->part.ncolumns, &parquet->file.fields, err) != WEIR_OK ||
         weir__ice_open(files, reader->file.path, (uint64_t)reader->file.bytes, &parquet->file.file, err) != WEIR_OK) {
         return err->rc;
@@ -407,8 +415,8 @@ static struct weir_batch *read_some(struct ice_reader *reader)
 {
     struct weir_batch_builder builder;
     int64_t rows = reader->file.rows;
-    weir_batch_builder_init(&builder, reader->parquet.part.table.schema, rows > 0 && rows < WEIR_BATCH_ROWS_MAX ? (uint32_t)rows : WEIR_BATCH_ROWS_MAX,
-                            reader->parquet.file.mem);
+    weir_batch_builder_init(&builder, reader->parquet.part.table.schema,
+                            rows > 0 && rows < WEIR_BATCH_ROWS_MAX ? (uint32_t)rows : WEIR_BATCH_ROWS_MAX, reader->parquet.file.mem);
     enum weir_rc rc = reader->parquet.format->read(reader->bulk, &builder, &reader->next_row, &reader->next);
     if (rc == WEIR_END && reader->next_row != (uint64_t)rows) {
         rc = weir_error_set(&reader->next, WEIR_CORRUPT, "the file has %" PRIu64 " rows, but its manifest announces %" PRId64,

@@ -35,16 +35,16 @@ void weir__ice_writer_destroy(struct ice_writer *writer); /* accepts NULL; remov
 enum weir_rc weir__ice_write(struct ice_writer *writer, struct weir_batch *batch, struct weir_error *err) WEIR_CHECKED;
 
 /* Adds positions to a file of deletes. All positions of the file ascend. */
-enum weir_rc weir__ice_write_positions(struct ice_writer *writer, const int64_t *positions, size_t count,
-                                       struct weir_error *err) WEIR_CHECKED;
+enum weir_rc weir__ice_write_positions(struct ice_writer *writer, const int64_t *positions, size_t count, struct weir_error *err)
+    WEIR_CHECKED;
 
 /* The rows so far, and the bytes of the row groups that have ended. */
 int64_t weir__ice_writer_rows(const struct ice_writer *writer);
 uint64_t weir__ice_writer_bytes(const struct ice_writer *writer);
 
 /* Makes a file that has rows durable, and describes it in the arena. */
-enum weir_rc weir__ice_writer_finish(struct ice_writer *writer, struct weir_arena *arena, struct ice_file *out_file,
-                                     struct weir_error *err) WEIR_CHECKED;
+enum weir_rc weir__ice_writer_finish(struct ice_writer *writer, struct weir_arena *arena, struct ice_file *out_file, struct weir_error *err)
+    WEIR_CHECKED;
 
 /* --- reading --- */
 
@@ -52,9 +52,9 @@ struct ice_reader;
 
 /* With {0}, all rows of a file are read. */
 struct ice_read_range {
-    uint64_t start, end; /* the row groups that begin within these bytes; an end of 0 is none */
-    int64_t first_row;   /* the rows before this position are left out */
-    const char *ranges;  /* a mark of column_ranges.h, outside which row groups may be left out; may be NULL */
+    uint64_t start, end;        /* the row groups that begin within these bytes; an end of 0 is none */
+    int64_t first_row;          /* the rows before this position are left out */
+    const char *ranges;         /* a mark of column_ranges.h, outside which row groups may be left out; may be NULL */
     size_t row_bytes_max;       /* 0: WEIR_RECORD_BYTES_MAX */
     struct weir_losses *losses; /* may be NULL */
 };
@@ -69,8 +69,8 @@ void weir__ice_reader_destroy(struct ice_reader *reader); /* accepts NULL */
 
 /* Gives the caller the next rows, which follow each other in the file from *out_position on. END:
  * there are no more. DATA: the row at *out_position does not fit the columns; reading may go on. */
-enum weir_rc weir__ice_read(struct ice_reader *reader, struct weir_batch **out_batch, int64_t *out_position,
-                            struct weir_error *err) WEIR_CHECKED;
+enum weir_rc weir__ice_read(struct ice_reader *reader, struct weir_batch **out_batch, int64_t *out_position, struct weir_error *err)
+    WEIR_CHECKED;
 
 /* Calls `each` for the positions in a file of position deletes, or in a deletion vector. The path is
  * borrowed for the call. */

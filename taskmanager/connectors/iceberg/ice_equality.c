@@ -52,7 +52,8 @@ enum weir_rc weir__ice_bind_keys(const struct ice_table *table, const struct ice
                                   "compact the table with another engine",
                                   ids[i]);
         }
-        columns[count] = (struct weir_field){weir_arena_fmt(arena, "field %" PRId64 " (key %" PRIu32 ")", ids[i], i + 1), bound[count].type};
+        columns[count] =
+            (struct weir_field){weir_arena_fmt(arena, "field %" PRId64 " (key %" PRIu32 ")", ids[i], i + 1), bound[count].type};
     }
     struct weir_schema *schema = NULL;
     if (weir_schema_create(columns, count, WEIR_NO_COLUMN, &schema, err) != WEIR_OK) {
@@ -74,15 +75,16 @@ static struct ice_key_set *set_for(struct ice_equalities *all, const struct ice_
     struct ice_key_set *set = weir_hmap_get(all->sets, weir_buf_slice(&key));
     if (set == NULL) {
         set = weir_malloc(sizeof(*set));
-        *set = (struct ice_key_set){.ids = file->equality_ids, .nids = file->nequality_ids, .newest = weir_hmap_create((uint64_t)weir__ice_random_id())};
+        *set = (struct ice_key_set){
+            .ids = file->equality_ids, .nids = file->nequality_ids, .newest = weir_hmap_create((uint64_t)weir__ice_random_id())};
         (void)weir_hmap_put(all->sets, weir_buf_slice(&key), set);
     }
     weir_buf_fini(&key);
     return set;
 }
 
-static enum weir_rc add_keys(struct ice_equalities *all, struct ice_key_set *set, const struct ice_listed *deletes, const struct weir_batch *batch,
-                             struct weir_error *err)
+static enum weir_rc add_keys(struct ice_equalities *all, struct ice_key_set *set, const struct ice_listed *deletes,
+                             const struct weir_batch *batch, struct weir_error *err)
 {
     struct weir_arena *arena = weir_arena_create(0);
     uint32_t *columns = weir_arena_alloc(arena, set->nids * sizeof(*columns));
@@ -100,8 +102,9 @@ static enum weir_rc add_keys(struct ice_equalities *all, struct ice_key_set *set
     }
     weir_arena_destroy(arena);
     if (!weir_mem_try_charge(all->mem, bytes)) {
-        return weir_error_set(err, WEIR_LIMIT, "the table's equality deletes need more memory than the job gets; raise "
-                                               "taskmanager.memory.size, or compact the table");
+        return weir_error_set(err, WEIR_LIMIT,
+                              "the table's equality deletes need more memory than the job gets; raise "
+                              "taskmanager.memory.size, or compact the table");
     }
     all->charged_bytes += bytes;
     return WEIR_OK;

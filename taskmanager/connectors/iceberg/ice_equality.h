@@ -27,7 +27,8 @@ void weir__ice_equalities_fini(struct ice_equalities *all); /* leaves {0} */
 /* Reads a file of deletes unless that was done, and gives the set that has its keys. It blocks.
  * LIMIT: the job has no memory for them. UNSUPPORTED. */
 enum weir_rc weir__ice_equalities_load(struct ice_equalities *all, struct ice_files *files, const struct ice_table *table,
-                                       const struct ice_listed *deletes, const struct ice_key_set **out_set, struct weir_error *err) WEIR_CHECKED;
+                                       const struct ice_listed *deletes, const struct ice_key_set **out_set, struct weir_error *err)
+    WEIR_CHECKED;
 
 /* Binds the columns of `front`, which may be NULL, and behind them those with these ids, in their own
  * types. The caller unrefs the new binding's columns; the rest lies in the arena. UNSUPPORTED. */

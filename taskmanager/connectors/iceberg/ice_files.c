@@ -196,7 +196,8 @@ enum weir_rc weir__ice_open(struct ice_files *files, const char *url, uint64_t b
         return err->rc;
     }
     file->bytes = bytes;
-    return hand_out(file, file->store == NULL ? weir_fs_open(files->fs, file->name, WEIR_FS_READ, &file->local, err) : WEIR_OK, out_file, err);
+    return hand_out(file, file->store == NULL ? weir_fs_open(files->fs, file->name, WEIR_FS_READ, &file->local, err) : WEIR_OK, out_file,
+                    err);
 }
 
 enum weir_rc weir__ice_create(struct ice_files *files, const char *url, struct weir_fs_file **out_file, struct weir_error *err)
@@ -208,8 +209,8 @@ enum weir_rc weir__ice_create(struct ice_files *files, const char *url, struct w
     weir_assert(file->store == NULL || !weir_client_is_visit(files->client));
     char *folder = file->store != NULL ? weir_conn_log_dir_copy(weir_client_ctx(files->client)) : weir_fs_dirname_copy(file->name);
     char *path = file->store != NULL ? weir_strfmt("%s/upload-%" PRIx64, folder, weir__ice_random_id()) : weir_strdup(file->name);
-    enum weir_rc rc = weir_fs_mkdirs(files->fs, folder, err) == WEIR_OK ? weir_fs_open(files->fs, path, WEIR_FS_CREATE_NEW, &file->local, err)
-                                                                        : err->rc;
+    enum weir_rc rc =
+        weir_fs_mkdirs(files->fs, folder, err) == WEIR_OK ? weir_fs_open(files->fs, path, WEIR_FS_CREATE_NEW, &file->local, err) : err->rc;
     if (rc == WEIR_OK && file->store != NULL) { /* the open file needs no name, and a crash then leaves nothing */
         weir_fs_discard(files->fs, path);
     }

@@ -34,8 +34,8 @@ const char *weir__ice_local_path(const char *url);
 enum weir_rc weir__ice_local_outcome(enum weir_rc rc, struct weir_error *err) WEIR_CHECKED;
 
 /* Appends the whole file. NOT_FOUND. */
-enum weir_rc weir__ice_get(struct ice_files *files, const char *url, uint64_t bytes_max, struct weir_buf *out,
-                           struct weir_error *err) WEIR_CHECKED;
+enum weir_rc weir__ice_get(struct ice_files *files, const char *url, uint64_t bytes_max, struct weir_buf *out, struct weir_error *err)
+    WEIR_CHECKED;
 
 /* Makes a durable file, and its folders. The name must be new; a local file that exists is EXISTS.
  * After an error a part of the file may be there. */
@@ -46,8 +46,8 @@ enum weir_rc weir__ice_remove(struct ice_files *files, const char *url, struct w
 
 /* Calls `each` for all files in the folder and below it. An object's name is `folder`, a slash and
  * the rest. `each` may remove the file. A missing folder is empty. */
-enum weir_rc weir__ice_list(struct ice_files *files, const char *folder, weir_store_list_fn *each, void *ctx,
-                            struct weir_error *err) WEIR_CHECKED;
+enum weir_rc weir__ice_list(struct ice_files *files, const char *folder, weir_store_list_fn *each, void *ctx, struct weir_error *err)
+    WEIR_CHECKED;
 
 /* Opens a file of that size for weir_fs_pread, weir_fs_size and weir_fs_close. It must be closed
  * before `files` is. */
@@ -57,8 +57,8 @@ enum weir_rc weir__ice_open(struct ice_files *files, const char *url, uint64_t b
 /* Begins a new file for weir_fs_append, weir_fs_size and weir_fs_close. One for S3 grows in the job's
  * working folder. weir_fs_fsync, once, completes it as weir__ice_put does; closing it before that
  * removes it. */
-enum weir_rc weir__ice_create(struct ice_files *files, const char *url, struct weir_fs_file **out_file,
-                              struct weir_error *err) WEIR_CHECKED;
+enum weir_rc weir__ice_create(struct ice_files *files, const char *url, struct weir_fs_file **out_file, struct weir_error *err)
+    WEIR_CHECKED;
 
 /* These get a file and decode it, as the functions of ice_manifest.h do. */
 enum weir_rc weir__ice_list_read(struct ice_files *files, const struct ice_snapshot *snapshot, struct weir_arena *arena,

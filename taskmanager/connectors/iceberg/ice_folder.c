@@ -116,10 +116,12 @@ static enum weir_rc survey(struct folder *folder, struct weir_error *err)
         return weir__ice_local_outcome(rc, err);
     }
     if (folder->newest_packed > 0 && folder->newest_packed >= folder->newest) {
-        return weir_error_set(err, WEIR_UNSUPPORTED, "its metadata is compressed; set its property write.metadata.compression-codec to none");
+        return weir_error_set(err, WEIR_UNSUPPORTED,
+                              "its metadata is compressed; set its property write.metadata.compression-codec to none");
     }
-    return folder->newest > 0 ? WEIR_OK
-                              : weir_error_set(err, WEIR_NOT_FOUND, "there is no such table: %.300s has no file vN" VERSION_ENDING, folder->path);
+    return folder->newest > 0
+               ? WEIR_OK
+               : weir_error_set(err, WEIR_NOT_FOUND, "there is no such table: %.300s has no file vN" VERSION_ENDING, folder->path);
 }
 
 /* The caller owns both results, also after an error. */
@@ -222,8 +224,8 @@ static void remove_old(const struct folder *folder, const struct ice_table *tabl
     int64_t last = removes != NULL && strcasecmp(removes, "true") == 0 ? folder->newest - (kept < 1 ? 1 : kept) : 0;
     enum weir_rc rc = WEIR_OK;
     struct weir_error ignored;
-    for (int64_t version = folder->oldest; version <= last && version - folder->oldest < REMOVALS_MAX && (rc == WEIR_OK || rc == WEIR_NOT_FOUND);
-         version++) {
+    for (int64_t version = folder->oldest;
+         version <= last && version - folder->oldest < REMOVALS_MAX && (rc == WEIR_OK || rc == WEIR_NOT_FOUND); version++) {
         rc = weir_fs_unlink(folder->fs, version_path(folder, version), &ignored);
     }
     if (folder->old_draft != NULL && folder->old_draft_version <= folder->newest) {
@@ -257,7 +259,8 @@ out:
 
 /* --- creating and listing --- */
 
-static enum weir_rc folder_create_table(struct ice_link *link, struct ice_name name, const struct ice_new_table *table, struct weir_error *err)
+static enum weir_rc folder_create_table(struct ice_link *link, struct ice_name name, const struct ice_new_table *table,
+                                        struct weir_error *err)
 {
     struct folder folder = folder_of(link, name);
     enum weir_rc rc = survey(&folder, err);
@@ -272,7 +275,8 @@ static enum weir_rc folder_create_table(struct ice_link *link, struct ice_name n
         json_t *metadata = weir__ice_new_table_metadata(table, uuid, weir_arena_fmt(folder.arena, "file://%s", folder.location),
                                                         weir_clock_wall_ms(weir_clock_real()));
         bool is_conflict = false;
-        rc = metadata != NULL ? link_version(&folder, metadata, &is_conflict, err) : weir_error_set(err, WEIR_INVALID, "its path is not UTF-8");
+        rc = metadata != NULL ? link_version(&folder, metadata, &is_conflict, err)
+                              : weir_error_set(err, WEIR_INVALID, "its path is not UTF-8");
         rc = rc == WEIR_OK && !is_conflict ? write_hint(&folder, err) : rc;
         json_decref(metadata);
     }
@@ -301,7 +305,8 @@ static enum weir_rc list_folders(struct ice_link *link, const char *database, bo
         const char *name = names.items[i].name;
         struct weir_fs_stat stat;
         struct weir_error absent;
-        bool is_table = database[0] != '\0' && weir_fs_stat(fs, weir_arena_fmt(arena, "%s/%s/metadata", path, name), &stat, &absent) == WEIR_OK;
+        bool is_table =
+            database[0] != '\0' && weir_fs_stat(fs, weir_arena_fmt(arena, "%s/%s/metadata", path, name), &stat, &absent) == WEIR_OK;
         if (names.items[i].is_dir && is_table == wants_tables && (is_table || strchr(name, '.') == NULL)) {
             each(ctx, is_table || database[0] == '\0' ? name : weir_arena_fmt(arena, "%s.%s", database, name));
         }

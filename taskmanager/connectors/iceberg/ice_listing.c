@@ -80,12 +80,15 @@ static enum weir_rc load_on_entry(void *ctx, const struct ice_entry *entry, stru
     file = weir__ice_file_copy(&file, held->arena);
     file.referenced_path = target.len > 0 ? weir_arena_strndup(held->arena, target.data, target.len) : NULL;
     held->items = weir_vec_grow(held->items, &held->cap, sizeof(*held->items), held->count + 1);
-    held->items[held->count++] = (struct ice_listed){
-        .file = file, .sequence = entry->sequence, .entry = number, .is_global = file.content == ICE_EQUALITY_DELETES && is_unpartitioned(spec)};
+    held->items[held->count++] = (struct ice_listed){.file = file,
+                                                     .sequence = entry->sequence,
+                                                     .entry = number,
+                                                     .is_global = file.content == ICE_EQUALITY_DELETES && is_unpartitioned(spec)};
     uint64_t bytes = ARENA_BLOCK_BYTES + weir_arena_used_bytes(held->arena) + held->cap * sizeof(*held->items) + held->count * INDEX_BYTES;
     if (!weir_mem_try_charge(held->mem, bytes - held->charged_bytes)) {
-        return weir_error_set(err, WEIR_LIMIT, "the list of the table's files needs more memory than the job gets; raise "
-                                               "taskmanager.memory.size, or compact the table");
+        return weir_error_set(err, WEIR_LIMIT,
+                              "the list of the table's files needs more memory than the job gets; raise "
+                              "taskmanager.memory.size, or compact the table");
     }
     held->charged_bytes = bytes;
     return WEIR_OK;
@@ -187,7 +190,8 @@ static enum weir_rc add_manifest(struct ice_files *files, struct loading loading
     bool is_new = loading.held == NULL;
     if (is_new) {
         loading.held = weir_malloc(sizeof(*loading.held));
-        *loading.held = (struct held){.arena = weir_arena_create(ARENA_BLOCK_BYTES), .mem = weir_client_ctx(weir__ice_files_client(files))->mem};
+        *loading.held =
+            (struct held){.arena = weir_arena_create(ARENA_BLOCK_BYTES), .mem = weir_client_ctx(weir__ice_files_client(files))->mem};
     }
     loading.held->refs++;
     (void)weir_hmap_put(listing->held, path, loading.held);
@@ -199,8 +203,8 @@ static enum weir_rc add_manifest(struct ice_files *files, struct loading loading
 }
 
 enum weir_rc weir__ice_listing_create(struct ice_files *files, const struct ice_table *table, const struct ice_snapshot *snapshot,
-                                   const struct ice_filter *filter, const struct ice_listing *earlier, struct ice_listing **out_listing,
-                                   struct weir_error *err)
+                                      const struct ice_filter *filter, const struct ice_listing *earlier, struct ice_listing **out_listing,
+                                      struct weir_error *err)
 {
     uint64_t seed = (uint64_t)weir__ice_random_id();
     struct ice_listing *listing = weir_malloc(sizeof(*listing));

@@ -37,8 +37,8 @@ struct ice_listing;
 /* The listing borrows nothing. Without a filter it shares the manifests of `earlier`, which may be NULL
  * and was made without one too. LIMIT: the job has no memory for it. */
 enum weir_rc weir__ice_listing_create(struct ice_files *files, const struct ice_table *table, const struct ice_snapshot *snapshot,
-                                   const struct ice_filter *filter, const struct ice_listing *earlier, struct ice_listing **out_listing,
-                                   struct weir_error *err) WEIR_CHECKED;
+                                      const struct ice_filter *filter, const struct ice_listing *earlier, struct ice_listing **out_listing,
+                                      struct weir_error *err) WEIR_CHECKED;
 void weir__ice_listing_destroy(struct ice_listing *listing); /* accepts NULL */
 
 /* The data files, in the order of their manifests and entries. */

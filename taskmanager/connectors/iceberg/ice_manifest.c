@@ -68,7 +68,8 @@ struct decoding {
 static const struct ice_datum *of_kind(struct decoding *decoding, const struct ice_datum *datum, enum weir_avro_kind kind)
 {
     enum weir_avro_kind found = datum == NULL ? kind : datum->schema->kind;
-    bool fits = found == kind || (kind == WEIR_AVRO_LONG && found == WEIR_AVRO_INT) || (kind == WEIR_AVRO_BYTES && found == WEIR_AVRO_STRING);
+    bool fits =
+        found == kind || (kind == WEIR_AVRO_LONG && found == WEIR_AVRO_INT) || (kind == WEIR_AVRO_BYTES && found == WEIR_AVRO_STRING);
     decoding->is_damaged = decoding->is_damaged || !fits;
     return fits ? datum : NULL;
 }

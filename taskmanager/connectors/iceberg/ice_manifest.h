@@ -11,7 +11,7 @@
 
 enum {
     ICE_UNKNOWN = -1,
-    ICE_INHERITED = -1, /* in a new entry: the snapshot id or sequence that the list gives its manifest */
+    ICE_INHERITED = -1,             /* in a new entry: the snapshot id or sequence that the list gives its manifest */
     ICE_PATH_FIELD_ID = 2147483546, /* the columns of a file of position deletes */
     ICE_POSITION_FIELD_ID = 2147483545,
     ICE_MANIFEST_BYTES_MAX = 256 << 20,
@@ -64,7 +64,7 @@ struct ice_manifest {
     int32_t spec_id;
     bool has_deletes;
     int64_t snapshot_id, sequence, min_sequence;
-    int64_t files[3], rows[3]; /* by enum ice_status; ICE_UNKNOWN in some lists of format 1 */
+    int64_t files[3], rows[3];                /* by enum ice_status; ICE_UNKNOWN in some lists of format 1 */
     const struct ice_part_summary *summaries; /* NULL: not known */
     uint32_t nsummaries;
     struct weir_slice key_metadata;
@@ -89,8 +89,8 @@ enum weir_rc weir__ice_manifest_decode(struct weir_slice bytes, const struct ice
 
 /* The same for one entry after the other, which is borrowed for the call. An error of `each` ends it. */
 typedef enum weir_rc ice_entry_fn(void *ctx, const struct ice_entry *entry, struct weir_error *err);
-enum weir_rc weir__ice_manifest_walk(struct weir_slice bytes, const struct ice_manifest *manifest, struct weir_mem *mem,
-                                     ice_entry_fn *each, void *ctx, struct weir_error *err) WEIR_CHECKED;
+enum weir_rc weir__ice_manifest_walk(struct weir_slice bytes, const struct ice_manifest *manifest, struct weir_mem *mem, ice_entry_fn *each,
+                                     void *ctx, struct weir_error *err) WEIR_CHECKED;
 
 /* Writes a manifest into the empty buffer. The caller sets the path, spec_id, has_deletes,
  * snapshot_id and sequence of *manifest, and this fills the rest, in the arena. Only ADDED entries

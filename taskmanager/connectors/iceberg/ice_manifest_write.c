@@ -111,7 +111,9 @@ static void put_avro_name(const char *name, struct weir_buf *out)
 
 static uint32_t fixed_bytes_of(const struct ice_field *field)
 {
-    return field->kind == ICE_UUID ? ICE_UUID_BYTES : field->kind == ICE_DECIMAL ? weir__ice_decimal_bytes(field->precision) : field->length;
+    return field->kind == ICE_UUID      ? ICE_UUID_BYTES
+           : field->kind == ICE_DECIMAL ? weir__ice_decimal_bytes(field->precision)
+                                        : field->length;
 }
 
 static void put_avro_type(const struct ice_part *part, struct weir_buf *out)
@@ -303,8 +305,8 @@ static const struct ice_schema *schema_for(const struct ice_table *table, const 
     return table->schema;
 }
 
-static struct ice_avro_writer begin_manifest(const struct ice_table *table, const struct ice_spec *spec, const struct ice_manifest *manifest,
-                                             struct weir_buf *out)
+static struct ice_avro_writer begin_manifest(const struct ice_table *table, const struct ice_spec *spec,
+                                             const struct ice_manifest *manifest, struct weir_buf *out)
 {
     struct weir_arena *arena = weir_arena_create(0);
     const struct ice_schema *schema = schema_for(table, spec);
@@ -316,8 +318,8 @@ static struct ice_avro_writer begin_manifest(const struct ice_table *table, cons
         {"format-version", "2"},
         {"content", manifest->has_deletes ? "deletes" : "data"},
     };
-    struct ice_avro_writer writer =
-        weir__ice_avro_begin(entry_schema_of(spec, arena), (struct ice_pairs){header, sizeof(header) / sizeof(header[0])}, manifest->path, out);
+    struct ice_avro_writer writer = weir__ice_avro_begin(
+        entry_schema_of(spec, arena), (struct ice_pairs){header, sizeof(header) / sizeof(header[0])}, manifest->path, out);
     weir_arena_destroy(arena);
     return writer;
 }
@@ -342,8 +344,10 @@ enum weir_rc weir__ice_manifest_encode(const struct ice_table *table, struct ice
         spec = weir__ice_part_is_known(&spec->parts[i]) ? spec : NULL;
     }
     if (spec == NULL) {
-        return weir_error_set(err, WEIR_UNSUPPORTED, "the table's partition spec %" PRId32 " has a transform or a column that Weir does not "
-                              "know; rewrite the files of that spec with another engine", manifest->spec_id);
+        return weir_error_set(err, WEIR_UNSUPPORTED,
+                              "the table's partition spec %" PRId32 " has a transform or a column that Weir does not "
+                              "know; rewrite the files of that spec with another engine",
+                              manifest->spec_id);
     }
     struct ice_part_summary *summaries = weir_arena_zalloc(arena, (spec->count + 1) * sizeof(*summaries));
     struct ice_manifest made = {.path = manifest->path,
@@ -414,8 +418,10 @@ enum weir_rc weir__ice_list_encode(const struct ice_snapshot *snapshot, struct i
     for (size_t i = 0; i < manifests.count; i++) {
         for (int status = ICE_EXISTING; status <= ICE_DELETED; status++) {
             if (manifests.items[i].files[status] < 0 || manifests.items[i].rows[status] < 0) {
-                return weir_error_set(err, WEIR_UNSUPPORTED, "the list lacks the counts of the manifest %.300s; rewrite the table's "
-                                      "manifests with another engine", manifests.items[i].path);
+                return weir_error_set(err, WEIR_UNSUPPORTED,
+                                      "the list lacks the counts of the manifest %.300s; rewrite the table's "
+                                      "manifests with another engine",
+                                      manifests.items[i].path);
             }
         }
     }

@@ -259,7 +259,8 @@ enum weir_rc weir__ice_table_parse(const struct json_t *metadata, const char *me
     int32_t format = ice_json_id(metadata, "format-version");
     const char *location = ice_json_text(metadata, "location", NULL);
     if (format > NEWEST_FORMAT) {
-        return weir_error_set(err, WEIR_UNSUPPORTED, "the table has Iceberg's format %" PRId32 ", and Weir reads the formats 1 to 3", format);
+        return weir_error_set(err, WEIR_UNSUPPORTED, "the table has Iceberg's format %" PRId32 ", and Weir reads the formats 1 to 3",
+                              format);
     }
     if (format < 1 || location == NULL) {
         return damaged("expected JSON with a format-version and a location", err);

@@ -132,7 +132,8 @@ static enum weir_rc check_key(const struct ice_schema *schema, const struct weir
         }
     }
     return is_same ? WEIR_OK
-                   : weir_error_set(err, WEIR_INVALID, "the Iceberg table exists with another primary key; declare its key, or choose another name");
+                   : weir_error_set(err, WEIR_INVALID,
+                                    "the Iceberg table exists with another primary key; declare its key, or choose another name");
 }
 
 /* *out_is_done: the table was wide enough already. Only a further load shows that a commit has widened it. */
@@ -142,11 +143,13 @@ static enum weir_rc widen(struct weir_catalog_call *call, const struct ice_table
     struct ice_schema widened;
     bool is_changed = false, is_conflict = false;
     if (check_key(table->schema, spec, err) != WEIR_OK ||
-        weir__ice_schema_widen(table->schema, table->last_column_id, weir_table_physical(spec), table->arena, &widened, &is_changed, err) != WEIR_OK) {
+        weir__ice_schema_widen(table->schema, table->last_column_id, weir_table_physical(spec), table->arena, &widened, &is_changed, err) !=
+            WEIR_OK) {
         return err->rc;
     }
     *out_is_done = !is_changed;
-    return is_changed ? weir__ice_commit(call->state, name_of(call), table, &(struct ice_change){.schema = &widened}, &is_conflict, err) : WEIR_OK;
+    return is_changed ? weir__ice_commit(call->state, name_of(call), table, &(struct ice_change){.schema = &widened}, &is_conflict, err)
+                      : WEIR_OK;
 }
 
 static enum weir_rc make_table(struct weir_catalog_call *call, struct weir_error *err)
@@ -163,7 +166,8 @@ static enum weir_rc make_table(struct weir_catalog_call *call, struct weir_error
         }
         weir__ice_table_destroy(table);
     }
-    return rc != WEIR_OK || is_done ? rc : weir_error_set(err, WEIR_EXTERNAL, "other commits keep overtaking the change of the table's columns");
+    return rc != WEIR_OK || is_done ? rc
+                                    : weir_error_set(err, WEIR_EXTERNAL, "other commits keep overtaking the change of the table's columns");
 }
 
 const struct weir_catalog_vtable weir__ice_outside_catalog = {

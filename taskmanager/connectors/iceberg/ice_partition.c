@@ -14,8 +14,8 @@ static const int64_t HOUR_US = 3600000000, DAY_US = 86400000000;
 static const struct {
     const char *name, *suffix; /* the second follows the column's name in the name of a new part */
 } transforms[] = {
-    [ICE_IDENTITY] = {"identity", ""}, [ICE_YEAR] = {"year", "_year"},       [ICE_MONTH] = {"month", "_month"},
-    [ICE_DAY] = {"day", "_day"},       [ICE_HOUR] = {"hour", "_hour"},       [ICE_VOID] = {"void", "_null"},
+    [ICE_IDENTITY] = {"identity", ""},    [ICE_YEAR] = {"year", "_year"},          [ICE_MONTH] = {"month", "_month"},
+    [ICE_DAY] = {"day", "_day"},          [ICE_HOUR] = {"hour", "_hour"},          [ICE_VOID] = {"void", "_null"},
     [ICE_BUCKET] = {"bucket", "_bucket"}, [ICE_TRUNCATE] = {"truncate", "_trunc"},
 };
 
@@ -27,8 +27,8 @@ static bool has_width(enum ice_transform transform)
 static enum ice_transform transform_named(struct weir_slice name)
 {
     enum ice_transform transform = ICE_IDENTITY;
-    while (transform < ICE_UNKNOWN_TRANSFORM &&
-           (name.len != strlen(transforms[transform].name) || strncasecmp((const char *)name.data, transforms[transform].name, name.len) != 0)) {
+    while (transform < ICE_UNKNOWN_TRANSFORM && (name.len != strlen(transforms[transform].name) ||
+                                                 strncasecmp((const char *)name.data, transforms[transform].name, name.len) != 0)) {
         transform++;
     }
     return transform;
@@ -185,7 +185,9 @@ enum weir_rc weir__ice_spec_make(const struct ice_schema *schema, const uint32_t
 enum ice_kind weir__ice_part_kind(const struct ice_part *part)
 {
     weir_assert(part->source != NULL);
-    return part->transform == ICE_DAY ? ICE_DATE : is_by_time(part->transform) || part->transform == ICE_BUCKET ? ICE_INT : part->source->kind;
+    return part->transform == ICE_DAY                                     ? ICE_DATE
+           : is_by_time(part->transform) || part->transform == ICE_BUCKET ? ICE_INT
+                                                                          : part->source->kind;
 }
 
 bool weir__ice_part_is_disputed(const struct ice_part *part)
@@ -206,7 +208,8 @@ bool weir__ice_part_is_known(const struct ice_part *part)
     if (part->transform == ICE_TRUNCATE) {
         return kind == ICE_INT || kind == ICE_LONG || kind == ICE_DECIMAL || kind == ICE_STRING || kind == ICE_BINARY;
     }
-    return part->transform == ICE_BUCKET ? kind != ICE_BOOLEAN && kind != ICE_FLOAT && kind != ICE_DOUBLE : !weir__ice_part_is_disputed(part);
+    return part->transform == ICE_BUCKET ? kind != ICE_BOOLEAN && kind != ICE_FLOAT && kind != ICE_DOUBLE
+                                         : !weir__ice_part_is_disputed(part);
 }
 
 static uint32_t rotate(uint32_t word, int bits)
@@ -307,7 +310,8 @@ static enum weir_rc find_source(const struct ice_part *part, const struct ice_bi
 {
     *out_column = WEIR_NO_COLUMN;
     if (!weir__ice_part_is_known(part)) {
-        return weir_error_set(err, WEIR_UNSUPPORTED, "the partitions by \"%s\" (%.40s) are not supported", part->name, part->transform_name);
+        return weir_error_set(err, WEIR_UNSUPPORTED, "the partitions by \"%s\" (%.40s) are not supported", part->name,
+                              part->transform_name);
     }
     for (uint32_t i = 0; part->transform != ICE_VOID && i < weir_schema_count(binding->columns); i++) {
         if (binding->bound[i].field->id == part->source_id) {
@@ -404,7 +408,8 @@ static void put_value(const struct ice_part *part, struct weir_slice cell, struc
         weir_buf_put_fmt(out, "%04" PRId64 "-%02" PRId64, 1970 + floor_by(number, 12), (number % 12 + 12) % 12 + 1);
     } else if (is_number) {
         weir_buf_put_fmt(out, "%" PRId64, part->transform == ICE_YEAR ? 1970 + number : number);
-    } else if (weir__ice_field_type(part->source, &value.type, &err) == WEIR_OK && weir__ice_cell_value(part->source, cell, &room, &value)) {
+    } else if (weir__ice_field_type(part->source, &value.type, &err) == WEIR_OK &&
+               weir__ice_cell_value(part->source, cell, &room, &value)) {
         weir_value_format(&value, out);
     }
 }

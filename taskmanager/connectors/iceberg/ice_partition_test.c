@@ -79,9 +79,9 @@ END_TEST
 START_TEST(a_wrong_text_of_partitions_is_explained)
 {
     static const char *const cases[][2] = {
-        {"bucket(k)", "expected columns"},      {"bucket(0, k)", "expected columns"},   {"day(ts", "expected columns"},
-        {"week(ts)", "expected columns"},       {"day(ts) k", "expected columns"},      {"k,,ts", "expected columns"},
-        {"day(2, ts)", "expected columns"},     {"other", "no column \"other\""},       {"day(k)", "no partitions by day"},
+        {"bucket(k)", "expected columns"},      {"bucket(0, k)", "expected columns"},     {"day(ts", "expected columns"},
+        {"week(ts)", "expected columns"},       {"day(ts) k", "expected columns"},        {"k,,ts", "expected columns"},
+        {"day(2, ts)", "expected columns"},     {"other", "no column \"other\""},         {"day(k)", "no partitions by day"},
         {"day(ts), hour(ts)", "repeat others"}, {"bucket(2, k)", "the name of a column"},
     };
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {

@@ -43,13 +43,15 @@ static void mark_on_position(void *ctx, struct weir_slice path, int64_t position
     }
 }
 
-static enum weir_rc add_positions(struct ice_piece_reader *reader, struct side *side, const struct ice_listed *deletes, struct weir_error *err)
+static enum weir_rc add_positions(struct ice_piece_reader *reader, struct side *side, const struct ice_listed *deletes,
+                                  struct weir_error *err)
 {
     enum { BITMAP_BYTES_MAX = 1 << 30 };
     uint64_t bytes = (uint64_t)side->listed->file.rows / 8 + 1;
     if (side->deleted == NULL) {
         if (bytes > BITMAP_BYTES_MAX || !weir_mem_try_charge(reader->mem, bytes)) {
-            return weir_error_set(err, WEIR_LIMIT, "the deletes of %.300s need more memory than the job gets; raise taskmanager.memory.size",
+            return weir_error_set(err, WEIR_LIMIT,
+                                  "the deletes of %.300s need more memory than the job gets; raise taskmanager.memory.size",
                                   side->listed->file.path);
         }
         reader->charged_bytes += bytes;
@@ -92,8 +94,8 @@ static enum weir_rc load_side(struct ice_piece_reader *reader, struct ice_side g
         const struct ice_key_set *set = NULL;
         if (deletes.items[i]->file.content == ICE_POSITION_DELETES) {
             rc = add_positions(reader, side, deletes.items[i], err);
-        } else if ((rc = weir__ice_equalities_load(given.equalities, reader->reading.files, reader->reading.table, deletes.items[i], &set, err)) ==
-                   WEIR_OK) {
+        } else if ((rc = weir__ice_equalities_load(given.equalities, reader->reading.files, reader->reading.table, deletes.items[i], &set,
+                                                   err)) == WEIR_OK) {
             add_check(reader, side, set);
         }
     }
@@ -104,12 +106,14 @@ static enum weir_rc load_side(struct ice_piece_reader *reader, struct ice_side g
 /* Whether the side has the row, as far as its positions tell. */
 static bool has_position(const struct side *side, int64_t position)
 {
-    return side->listed != NULL && (side->deleted == NULL || position >= side->listed->file.rows || (side->deleted[position / 8] >> position % 8 & 1) == 0);
+    return side->listed != NULL &&
+           (side->deleted == NULL || position >= side->listed->file.rows || (side->deleted[position / 8] >> position % 8 & 1) == 0);
 }
 
 static bool may_be_wanted(const struct ice_piece_reader *reader, int64_t position)
 {
-    return has_position(&reader->sides[HAVING], position) && (reader->sides[LACKING].nchecks > 0 || !has_position(&reader->sides[LACKING], position));
+    return has_position(&reader->sides[HAVING], position) &&
+           (reader->sides[LACKING].nchecks > 0 || !has_position(&reader->sides[LACKING], position));
 }
 
 /* Sets for each row of the batch whether the side has it. */
@@ -138,7 +142,8 @@ static enum weir_rc open_file(struct ice_piece_reader *reader, struct ice_read_r
     }
     reader->end_row = INT64_MAX;
     if (having->deleted != NULL || lacking->deleted != NULL) {
-        for (reader->end_row = having->listed->file.rows; reader->end_row > range.first_row && !may_be_wanted(reader, reader->end_row - 1);) {
+        for (reader->end_row = having->listed->file.rows;
+             reader->end_row > range.first_row && !may_be_wanted(reader, reader->end_row - 1);) {
             reader->end_row--;
         }
         while (range.first_row < reader->end_row && !may_be_wanted(reader, range.first_row)) {
@@ -149,8 +154,8 @@ static enum weir_rc open_file(struct ice_piece_reader *reader, struct ice_read_r
         return WEIR_OK;
     }
     const struct ice_reading *reading = &reader->reading;
-    if (weir__ice_bind_keys(reading->table, reading->binding, reader->key_ids, (uint32_t)reader->nkey_ids, reader->arena, &reader->binding, err) !=
-        WEIR_OK) {
+    if (weir__ice_bind_keys(reading->table, reading->binding, reader->key_ids, (uint32_t)reader->nkey_ids, reader->arena, &reader->binding,
+                            err) != WEIR_OK) {
         return err->rc;
     }
     return weir__ice_reader_create(reading->files, reading->table, &reader->binding, &having->listed->file, range, &reader->file, err);
@@ -165,8 +170,8 @@ enum weir_rc weir__ice_piece_open(struct ice_reading reading, struct ice_side ha
                                         .arena = weir_arena_create(0),
                                         .scratch = weir_arena_create(0),
                                         .mem = weir_client_ctx(weir__ice_files_client(reading.files))->mem};
-    if (load_side(reader, having, &reader->sides[HAVING], err) != WEIR_OK || load_side(reader, lacking, &reader->sides[LACKING], err) != WEIR_OK ||
-        open_file(reader, range, err) != WEIR_OK) {
+    if (load_side(reader, having, &reader->sides[HAVING], err) != WEIR_OK ||
+        load_side(reader, lacking, &reader->sides[LACKING], err) != WEIR_OK || open_file(reader, range, err) != WEIR_OK) {
         weir__ice_piece_close(reader);
         return err->rc;
     }
@@ -220,11 +225,13 @@ static struct weir_batch *choose_rows(struct ice_piece_reader *reader, const str
     return weir_batch_make_take(schema, columns, batch->nrows, sel, sel != NULL ? count : 0, NULL, reader->mem);
 }
 
-enum weir_rc weir__ice_piece_next(struct ice_piece_reader *reader, struct weir_batch **out_batch, int64_t *out_next_row, struct weir_error *err)
+enum weir_rc weir__ice_piece_next(struct ice_piece_reader *reader, struct weir_batch **out_batch, int64_t *out_next_row,
+                                  struct weir_error *err)
 {
     struct weir_batch *batch = NULL;
     int64_t position = 0;
-    enum weir_rc rc = reader->file == NULL || reader->next_row >= reader->end_row ? WEIR_END : weir__ice_read(reader->file, &batch, &position, err);
+    enum weir_rc rc =
+        reader->file == NULL || reader->next_row >= reader->end_row ? WEIR_END : weir__ice_read(reader->file, &batch, &position, err);
     if (rc != WEIR_OK && rc != WEIR_DATA) {
         return rc;
     }

@@ -88,7 +88,8 @@ const char *weir__ice_branch_of(const struct weir_table_spec *options)
 
 /* Walks back from `head`, which may be NULL. It ends at the child of stop_id, at the last snapshot that
  * is not older than since_ms, or at the oldest one that the table still has. */
-static const struct ice_snapshot *ancestor_of(const struct ice_table *table, const struct ice_snapshot *head, int64_t stop_id, int64_t since_ms)
+static const struct ice_snapshot *ancestor_of(const struct ice_table *table, const struct ice_snapshot *head, int64_t stop_id,
+                                              int64_t since_ms)
 {
     const struct ice_snapshot *found = NULL;
     for (uint32_t left = table->nsnapshots; head != NULL && left > 0 && head->id != stop_id && head->timestamp_ms >= since_ms; left--) {
@@ -105,10 +106,11 @@ enum weir_rc weir__ice_next_snapshot(const struct ice_table *table, const char *
     const struct ice_snapshot *next = ancestor_of(table, head, from_id, INT64_MIN);
     bool is_at_head = from_id == (head != NULL ? head->id : ICE_NO_SNAPSHOT);
     if (!is_at_head && from_id != ICE_NO_SNAPSHOT && (next == NULL || next->parent_id != from_id)) {
-        return weir_error_set(err, WEIR_INVALID,
-                              "the job has read snapshot %" PRId64 ", but the next one has expired, or the branch %.60s was rolled "
-                              "back or replaced; start the job anew without its state, and keep snapshots for longer than it may stand still",
-                              from_id, branch);
+        return weir_error_set(
+            err, WEIR_INVALID,
+            "the job has read snapshot %" PRId64 ", but the next one has expired, or the branch %.60s was rolled "
+            "back or replaced; start the job anew without its state, and keep snapshots for longer than it may stand still",
+            from_id, branch);
     }
     *out_id = next != NULL ? next->id : ICE_NO_SNAPSHOT;
     return WEIR_OK;
@@ -122,8 +124,9 @@ static enum weir_rc snapshot_by_id(const struct weir_table_spec *options, const 
         return err->rc;
     }
     *out_snapshot = weir__ice_table_snapshot(table, id);
-    return *out_snapshot != NULL ? WEIR_OK
-                                 : weir_error_set(err, WEIR_INVALID, "option \"%s\": the table has no snapshot %" PRId64 "; it may have expired", key, id);
+    return *out_snapshot != NULL
+               ? WEIR_OK
+               : weir_error_set(err, WEIR_INVALID, "option \"%s\": the table has no snapshot %" PRId64 "; it may have expired", key, id);
 }
 
 static enum weir_rc time_of(const struct weir_table_spec *options, const char *key, int64_t *out_ms, struct weir_error *err)
@@ -143,10 +146,12 @@ static enum weir_rc snapshot_as_of(const struct weir_table_spec *options, const 
     }
     *out_snapshot = NULL;
     for (uint32_t i = 0; i < table->nhistory; i++) {
-        *out_snapshot = table->history[i].timestamp_ms <= time_ms ? weir__ice_table_snapshot(table, table->history[i].snapshot_id) : *out_snapshot;
+        *out_snapshot =
+            table->history[i].timestamp_ms <= time_ms ? weir__ice_table_snapshot(table, table->history[i].snapshot_id) : *out_snapshot;
     }
-    return *out_snapshot != NULL ? WEIR_OK
-                                 : weir_error_set(err, WEIR_INVALID, "option \"as-of-timestamp\": the table had no snapshot at that time, or it has expired");
+    return *out_snapshot != NULL
+               ? WEIR_OK
+               : weir_error_set(err, WEIR_INVALID, "option \"as-of-timestamp\": the table had no snapshot at that time, or it has expired");
 }
 
 /* A stream that begins with a snapshot gives that one's changes, and not all its rows. */
@@ -162,7 +167,8 @@ static enum weir_rc choose_start(const struct weir_table_spec *options, const st
     enum ice_start how = weir_iceberg_start(options);
     const struct ice_snapshot *named = NULL;
     int64_t since_ms = INT64_MIN;
-    if (((how == ICE_START_WITH_ID || how == ICE_START_BEHIND_ID) && snapshot_by_id(options, "start-snapshot-id", table, &named, err) != WEIR_OK) ||
+    if (((how == ICE_START_WITH_ID || how == ICE_START_BEHIND_ID) &&
+         snapshot_by_id(options, "start-snapshot-id", table, &named, err) != WEIR_OK) ||
         (how == ICE_START_AT_TIME && time_of(options, "start-snapshot-timestamp", &since_ms, err) != WEIR_OK)) {
         return err->rc;
     }

@@ -20,8 +20,8 @@ struct ice_piece_id {
 };
 
 struct ice_position {
-    int64_t from_id; /* the snapshot whose rows have been given; may be ICE_NO_SNAPSHOT */
-    int64_t to_id;   /* ICE_NO_SNAPSHOT: no step is under way */
+    int64_t from_id;           /* the snapshot whose rows have been given; may be ICE_NO_SNAPSHOT */
+    int64_t to_id;             /* ICE_NO_SNAPSHOT: no step is under way */
     struct ice_piece_id piece; /* the step goes on with the first piece that is not before this one */
     int64_t row;               /* the position in that very piece's file */
 };

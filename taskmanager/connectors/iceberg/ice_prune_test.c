@@ -56,7 +56,8 @@ static void make_rows(struct round *round)
     }
     round->batch = weir_batch_builder_finish(&builder);
     weir_batch_builder_fini(&builder);
-    ck_assert_int_eq(weir__ice_partitions_of(round->table->spec, &round->binding, round->batch, round->table->arena, &round->tuples, &err), WEIR_OK);
+    ck_assert_int_eq(weir__ice_partitions_of(round->table->spec, &round->binding, round->batch, round->table->arena, &round->tuples, &err),
+                     WEIR_OK);
 }
 
 /* Entry i has all rows of the partition of row i. */
@@ -70,7 +71,8 @@ static struct ice_entry entry_for(struct round *round, uint32_t row, const char 
     }
     struct ice_entry entry = {ICE_ADDED, ICE_INHERITED, ICE_INHERITED, ICE_INHERITED,
                               .file = {.path = "f", .format = "PARQUET", .partition = round->tuples[row], .rows = count}};
-    struct ice_bounds *bounds = weir__ice_bounds_create(&round->binding, (struct ice_pairs){&(struct ice_pair){"write.metadata.metrics.default", metrics}, 1});
+    struct ice_bounds *bounds =
+        weir__ice_bounds_create(&round->binding, (struct ice_pairs){&(struct ice_pair){"write.metadata.metrics.default", metrics}, 1});
     for (uint32_t i = 0; i < count; i++) {
         struct weir_batch *one = weir_batch_gather(round->batch, rows + i, count - i > 2 ? 3 : 1);
         i += one->nrows - 1;
@@ -92,7 +94,9 @@ static void write_and_read(struct round *round, const char *metrics)
     for (uint32_t row = 0; row < round->batch->nrows; row++) {
         written[row] = entry_for(round, row, metrics);
     }
-    ck_assert_int_eq(weir__ice_manifest_encode(round->table, (struct ice_entries){written, round->batch->nrows}, arena, &manifest, &bytes, &err), WEIR_OK);
+    ck_assert_int_eq(
+        weir__ice_manifest_encode(round->table, (struct ice_entries){written, round->batch->nrows}, arena, &manifest, &bytes, &err),
+        WEIR_OK);
     ck_assert_int_eq(weir__ice_list_encode(&(struct ice_snapshot){.id = 77}, (struct ice_manifests){&manifest, 1}, &list, &err), WEIR_OK);
     ck_assert_int_eq(weir__ice_list_decode(weir_buf_slice(&list), NULL, arena, &round->list, &err), WEIR_OK);
     struct weir_slice cut = weir_slice(bytes.data, weir_rand_below(&round->rand, bytes.len));
@@ -110,7 +114,7 @@ static void write_and_read(struct round *round, const char *metrics)
 
 static bool is_at_most(const struct weir_value *a, const struct weir_value *b)
 {
-    return weir_type_is_string(a->type.id) ? weir_slice_cmp(a->u.str, b->u.str) <= 0
+    return weir_type_is_string(a->type.id)   ? weir_slice_cmp(a->u.str, b->u.str) <= 0
            : a->type.id == WEIR_TYPE_DECIMAL ? a->u.decimal <= b->u.decimal
                                              : a->u.i64 <= b->u.i64;
 }
@@ -122,13 +126,16 @@ static void prune(struct round *round)
     struct weir_value greatest = weir_rand_below(&round->rand, 2) == 0 ? least : random_value(round, least.type);
     bool wants_null = least.is_null && greatest.is_null;
     const struct ice_pruner pruner = {
-        round->table, {{&round->binding.bound[1], {wants_null, !wants_null, weir_range_bound_of(&least), weir_range_bound_of(&greatest)}}}, 1};
+        round->table,
+        {{&round->binding.bound[1], {wants_null, !wants_null, weir_range_bound_of(&least), weir_range_bound_of(&greatest)}}},
+        1};
     bool keeps_manifest = weir__ice_may_need_manifest(&pruner, round->list.items);
     round->pruned_manifests += !keeps_manifest;
     for (uint32_t row = 0; row < round->batch->nrows; row++) {
         struct weir_value value = weir_value_get(&round->batch->cols[1], row);
-        bool is_needed = value.is_null || wants_null ? value.is_null && wants_null
-                                                     : (least.is_null || is_at_most(&least, &value)) && (greatest.is_null || is_at_most(&value, &greatest));
+        bool is_needed = value.is_null || wants_null
+                             ? value.is_null && wants_null
+                             : (least.is_null || is_at_most(&least, &value)) && (greatest.is_null || is_at_most(&value, &greatest));
         bool keeps_file = weir__ice_may_need_file(&pruner, &round->entries.items[row].file);
         ck_assert(!is_needed || (keeps_manifest && keeps_file));
         round->pruned_files += !keeps_file;
@@ -169,8 +176,8 @@ START_TEST(pruning_keeps_every_needed_row_and_leaves_out_others)
             }
             weir_batch_unref(round.batch);
         }
-        ck_assert_msg(round.pruned_files > 2 * ROUNDS * RANGES && round.pruned_manifests > 0, "%s by %s: %u files", cases[i][0], cases[i][1],
-                      round.pruned_files);
+        ck_assert_msg(round.pruned_files > 2 * ROUNDS * RANGES && round.pruned_manifests > 0, "%s by %s: %u files", cases[i][0],
+                      cases[i][1], round.pruned_files);
         weir__ice_table_destroy(round.table);
         weir_schema_unref(columns);
         weir_free(text);

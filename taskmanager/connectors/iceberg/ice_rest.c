@@ -67,7 +67,8 @@ static const char *token_form(struct rest *rest)
     weir_client_hide(rest->link->client, plain);
     weir_client_hide(rest->link->client, secret);
     if (colon != NULL) {
-        form = weir_arena_fmt(rest->scratch, "%s&client_id=%s", form, encode(rest, weir_slice(rest->credential, (size_t)(colon - rest->credential))));
+        form = weir_arena_fmt(rest->scratch, "%s&client_id=%s", form,
+                              encode(rest, weir_slice(rest->credential, (size_t)(colon - rest->credential))));
     }
     for (size_t i = 0; i < sizeof(options) / sizeof(options[0]); i++) {
         const char *value = weir_connector_option(weir_client_table(rest->link->client), options[i]);
@@ -85,7 +86,8 @@ static enum weir_rc fetch_token(struct rest *rest, struct weir_error *err)
         return err->rc;
     }
     const struct weir_http_calls_request request = {.method = "POST",
-                                                    .url = url != NULL ? url : weir_arena_fmt(rest->scratch, "%s/v1/oauth/tokens", rest->uri),
+                                                    .url =
+                                                        url != NULL ? url : weir_arena_fmt(rest->scratch, "%s/v1/oauth/tokens", rest->uri),
                                                     .headers = headers,
                                                     .body = weir_slice_str(token_form(rest))};
     struct weir_http_calls_answer answer;
@@ -244,7 +246,8 @@ static enum weir_rc read_config(struct rest *rest, struct weir_error *err)
     json_decref(config);
     const char *prefix = setting_of(rest, "prefix", weir_table_option(table, "prefix"));
     const char *separator = setting_of(rest, "namespace-separator", NULL);
-    rest->base = weir_arena_fmt(rest->arena, "%s/v1%s%s", rest->uri, prefix != NULL && prefix[0] != '\0' ? "/" : "", prefix != NULL ? prefix : "");
+    rest->base =
+        weir_arena_fmt(rest->arena, "%s/v1%s%s", rest->uri, prefix != NULL && prefix[0] != '\0' ? "/" : "", prefix != NULL ? prefix : "");
     rest->separator = separator != NULL ? separator : "%1F";
     return WEIR_OK;
 }
@@ -257,7 +260,8 @@ static enum weir_rc rest_open(struct ice_link *link, struct weir_error *err)
     link->catalog = rest;
     struct weir_http_calls_setup setup = {.header_prefix = "header.", .answer_bytes_max = ICE_METADATA_BYTES_MAX};
     const char *uri = NULL, *token = NULL;
-    if (weir_client_option(link->client, "uri", &uri, err) != WEIR_OK || weir_client_option(link->client, "token", &token, err) != WEIR_OK ||
+    if (weir_client_option(link->client, "uri", &uri, err) != WEIR_OK ||
+        weir_client_option(link->client, "token", &token, err) != WEIR_OK ||
         weir_client_option(link->client, "credential", &rest->credential, err) != WEIR_OK ||
         (token != NULL && use_token(rest, token, err) != WEIR_OK)) {
         return err->rc;
@@ -345,7 +349,8 @@ static enum weir_rc rest_load(struct ice_link *link, struct ice_name name, struc
     weir_free(rest->loaded_url);
     rest->loaded_url = weir_strdup(url);
     configure_files(rest, loaded);
-    enum weir_rc rc = weir__ice_table_parse(json_object_get(loaded, "metadata"), ice_json_text(loaded, "metadata-location", ""), out_table, err);
+    enum weir_rc rc =
+        weir__ice_table_parse(json_object_get(loaded, "metadata"), ice_json_text(loaded, "metadata-location", ""), out_table, err);
     json_decref(loaded);
     return rc;
 }
@@ -369,7 +374,8 @@ static enum weir_rc create_take(struct rest *rest, const char *url, json_t *requ
     return rest->status == CONFLICT ? WEIR_OK : rc;
 }
 
-static enum weir_rc rest_create_table(struct ice_link *link, struct ice_name name, const struct ice_new_table *table, struct weir_error *err)
+static enum weir_rc rest_create_table(struct ice_link *link, struct ice_name name, const struct ice_new_table *table,
+                                      struct weir_error *err)
 {
     struct rest *rest = rest_of(link);
     const char *url = weir_arena_fmt(rest->scratch, "%s/tables", namespace_url(rest, "/", weir_slice_str(name.database)));
@@ -420,7 +426,8 @@ static void give_name(const json_t *item, ice_name_fn *each, void *ctx)
     weir_buf_fini(&name);
 }
 
-static enum weir_rc list_pages(struct rest *rest, const char *first, const char *member, ice_name_fn *each, void *ctx, struct weir_error *err)
+static enum weir_rc list_pages(struct rest *rest, const char *first, const char *member, ice_name_fn *each, void *ctx,
+                               struct weir_error *err)
 {
     const char *url = first;
     for (int pages = 0; url != NULL && pages < PAGES_MAX; pages++) {
@@ -432,7 +439,8 @@ static enum weir_rc list_pages(struct rest *rest, const char *first, const char 
             give_name(json_array_get(json_object_get(page, member), i), each, ctx);
         }
         const char *token = encode(rest, weir_slice_str(ice_json_text(page, "next-page-token", "")));
-        url = token[0] == '\0' ? NULL : weir_arena_fmt(rest->scratch, "%s%cpageToken=%s", first, strchr(first, '?') != NULL ? '&' : '?', token);
+        url = token[0] == '\0' ? NULL
+                               : weir_arena_fmt(rest->scratch, "%s%cpageToken=%s", first, strchr(first, '?') != NULL ? '&' : '?', token);
         json_decref(page);
     }
     return url == NULL ? WEIR_OK : weir_error_set(err, WEIR_UNSUPPORTED, "the list has more than %d pages", PAGES_MAX);

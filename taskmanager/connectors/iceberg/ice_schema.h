@@ -83,8 +83,8 @@ enum ice_kind weir__ice_kind_for(enum weir_type_id id);
 enum weir_rc weir__ice_field_type(const struct ice_field *field, struct weir_type *out_type, struct weir_error *err) WEIR_CHECKED;
 
 /* All columns with those types. It needs no scope, and the caller unrefs the result. */
-enum weir_rc weir__ice_schema_columns(const struct ice_schema *schema, struct weir_schema **out_columns,
-                                      struct weir_error *err) WEIR_CHECKED;
+enum weir_rc weir__ice_schema_columns(const struct ice_schema *schema, struct weir_schema **out_columns, struct weir_error *err)
+    WEIR_CHECKED;
 
 /* The schema of a new table. A column is required if it is NOT NULL or in the key, which lists
  * indices of columns. UNSUPPORTED: a type. */
@@ -96,7 +96,7 @@ enum weir_rc weir__ice_schema_make(const struct weir_schema *columns, const uint
  * missing or nullable becomes optional unless it is in the key. The copy keeps the schema's id.
  * INVALID: a type cannot grow so. UNSUPPORTED. */
 enum weir_rc weir__ice_schema_widen(const struct ice_schema *schema, int32_t last_id, const struct weir_schema *columns,
-                                    struct weir_arena *arena, struct ice_schema *out_schema, bool *out_is_changed,
-                                    struct weir_error *err) WEIR_CHECKED;
+                                    struct weir_arena *arena, struct ice_schema *out_schema, bool *out_is_changed, struct weir_error *err)
+    WEIR_CHECKED;
 
 #endif

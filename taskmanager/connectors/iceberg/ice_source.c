@@ -23,7 +23,7 @@
 enum { BATCH_SHARES = 128, SUBMISSION_MS = 20000, SPLIT_ID_BYTES = 32 };
 
 struct source {
-    struct ice_link link; /* first member */
+    struct ice_link link;    /* first member */
     struct ice_table *table; /* NULL until the first fetch */
     uint64_t table_bytes;    /* that are charged for it */
     struct ice_binding binding;
@@ -49,8 +49,8 @@ static struct weir_slice split_id_of(uint32_t share, uint32_t shares, char text[
 
 /* ICESOURCE-2. A job may have columns that only the current schema has, if it starts from a savepoint
  * or takes them from the catalog. */
-static enum weir_rc bind_columns(const struct weir_schema *columns, struct ice_table *table, int32_t schema_id, struct ice_binding *out_binding,
-                                 struct weir_error *err)
+static enum weir_rc bind_columns(const struct weir_schema *columns, struct ice_table *table, int32_t schema_id,
+                                 struct ice_binding *out_binding, struct weir_error *err)
 {
     const struct ice_schema *schema = weir__ice_table_schema(table, schema_id);
     struct weir_error of_current;
@@ -102,8 +102,10 @@ static enum weir_rc load_table(struct source *source, const struct weir_fetch *f
     source->table_bytes = weir_arena_used_bytes(table->arena);
     weir_mem_charge(fetch->ctx->mem, source->table_bytes);
     if (split->uuid.len > 0 && !weir_slice_eq_str(split->uuid, table->uuid)) {
-        return weir_error_set(err, WEIR_INVALID, "%.100s.%.100s is another table than the one that the job began to read; start the job anew "
-                              "without its state", source->link.name.database, source->link.name.table);
+        return weir_error_set(err, WEIR_INVALID,
+                              "%.100s.%.100s is another table than the one that the job began to read; start the job anew "
+                              "without its state",
+                              source->link.name.database, source->link.name.table);
     }
     if (bind_columns(options->schema, table, split->schema_id, &source->binding, err) != WEIR_OK) {
         return err->rc;
@@ -154,7 +156,8 @@ static enum weir_rc begin_step(struct source *source, const struct weir_fetch *f
 static enum weir_rc read_step(struct source *source, struct weir_fetch *fetch, const struct ice_split *split, struct ice_position *position,
                               struct weir_error *err)
 {
-    if ((source->step == NULL || source->step_to_id != position->to_id) && begin_step(source, fetch, split->shares, position, err) != WEIR_OK) {
+    if ((source->step == NULL || source->step_to_id != position->to_id) &&
+        begin_step(source, fetch, split->shares, position, err) != WEIR_OK) {
         return err->rc;
     }
     weir_assert(source->is_own[split->share]);
@@ -178,7 +181,8 @@ static enum weir_rc fetch_rows(void *state, struct weir_fetch *fetch, struct wei
     bool is_valid = weir__ice_split_decode(fetch->split.data, &split);
     struct ice_position position = split.start;
     if (!is_valid || (fetch->position->len > 0 && !weir__ice_position_decode(weir_buf_slice(fetch->position), &position))) {
-        return weir_error_set(err, WEIR_CORRUPT, "split %.*s or its position is damaged, or of a newer version", WEIR_SLICE_ARG(fetch->split.id));
+        return weir_error_set(err, WEIR_CORRUPT, "split %.*s or its position is damaged, or of a newer version",
+                              WEIR_SLICE_ARG(fetch->split.id));
     }
     bool follows = is_stream(fetch->ctx->table), is_fresh = source->table == NULL;
     enum weir_rc rc = is_fresh ? load_table(source, fetch, &split, err) : WEIR_OK;
@@ -191,7 +195,8 @@ static enum weir_rc fetch_rows(void *state, struct weir_fetch *fetch, struct wei
     }
     if (rc != WEIR_OK) {
         drop_table(source);
-        return rc == WEIR_NOT_FOUND ? weir_error_prefix(err, "the table was dropped, or has lost a file because its snapshot has expired") : rc;
+        return rc == WEIR_NOT_FOUND ? weir_error_prefix(err, "the table was dropped, or has lost a file because its snapshot has expired")
+                                    : rc;
     }
     fetch->finished = !follows && position.to_id == ICE_NO_SNAPSHOT;
     fetch->has_backlog = fetch->pause_ms == 0;

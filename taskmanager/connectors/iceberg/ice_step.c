@@ -105,7 +105,7 @@ static bool append_takes_entry(void *ctx, uint32_t manifest, uint32_t number, co
 }
 
 static enum weir_rc make_listing(struct ice_step *step, int side, const struct ice_filter *filter, const struct ice_listing *earlier,
-                              struct weir_error *err)
+                                 struct weir_error *err)
 {
     const struct ice_reading *reading = &step->setup.reading;
     int64_t id = side == OLDER ? step->setup.from_id : step->setup.to_id;
@@ -162,7 +162,8 @@ static enum weir_rc add_differing_files(struct ice_step *step, enum ice_phase ph
     const struct ice_data_file *files = weir__ice_listing_data(other, &count);
     for (size_t i = 0; rc == WEIR_OK && i < count; i++) {
         if (weir_hmap_put(by_path, weir_slice_str(files[i].listed->file.path), (void *)(uintptr_t)files[i].listed) != NULL) {
-            rc = weir_error_set(err, WEIR_UNSUPPORTED, "the table lists %.300s twice, so its changes cannot be told", files[i].listed->file.path);
+            rc = weir_error_set(err, WEIR_UNSUPPORTED, "the table lists %.300s twice, so its changes cannot be told",
+                                files[i].listed->file.path);
         }
     }
     files = weir__ice_listing_data(own, &count);
@@ -191,12 +192,14 @@ static enum weir_rc add_differing_files(struct ice_step *step, enum ice_phase ph
 /* ICESTEP-4 */
 static bool deletes_whole_keys(const struct ice_snapshot *snapshot)
 {
-    return weir__ice_pairs_get(snapshot->summary, "weir.action") != NULL && weir__ice_pairs_get(snapshot->summary, "replace-partitions") == NULL;
+    return weir__ice_pairs_get(snapshot->summary, "weir.action") != NULL &&
+           weir__ice_pairs_get(snapshot->summary, "replace-partitions") == NULL;
 }
 
 static enum weir_rc plan(struct ice_step *step, struct ice_listing **kept, struct weir_error *err)
 {
-    const struct ice_filter whole = {whole_takes_manifest, whole_takes_entry, step}, append = {append_takes_manifest, append_takes_entry, step};
+    const struct ice_filter whole = {whole_takes_manifest, whole_takes_entry, step},
+                            append = {append_takes_manifest, append_takes_entry, step};
     const struct ice_snapshot *newer = weir__ice_table_snapshot(step->setup.reading.table, step->setup.to_id);
     const char *operation = newer != NULL ? weir__ice_pairs_get(newer->summary, "operation") : NULL;
     bool is_whole = step->setup.from_id == ICE_NO_SNAPSHOT;
@@ -229,7 +232,8 @@ static enum weir_rc plan(struct ice_step *step, struct ice_listing **kept, struc
     return may_restore ? add_differing_files(step, ICE_RESTORING, err) : WEIR_OK;
 }
 
-enum weir_rc weir__ice_step_create(const struct ice_step_setup *setup, struct ice_listing **kept, struct ice_step **out_step, struct weir_error *err)
+enum weir_rc weir__ice_step_create(const struct ice_step_setup *setup, struct ice_listing **kept, struct ice_step **out_step,
+                                   struct weir_error *err)
 {
     weir_assert(setup->shares == 1 || setup->from_id == ICE_NO_SNAPSHOT);
     struct ice_step *step = weir_calloc(1, sizeof(*step));
@@ -275,7 +279,8 @@ static enum weir_rc open_piece(struct ice_step *step, const struct piece *piece,
     const struct weir_conn_ctx *ctx = weir_client_ctx(weir__ice_files_client(step->setup.reading.files));
     struct ice_side sides[SIDES];
     for (int side = 0; side < SIDES; side++) {
-        if (step->equalities[side].charged_bytes > KEPT_EQUALITIES_BYTES && step->equalities[side].charged_bytes > weir_mem_room(step->mem)) {
+        if (step->equalities[side].charged_bytes > KEPT_EQUALITIES_BYTES &&
+            step->equalities[side].charged_bytes > weir_mem_room(step->mem)) {
             weir__ice_equalities_fini(&step->equalities[side]);
         }
         sides[side] = (struct ice_side){piece->listed[side], step->listings[side], &step->equalities[side]};
@@ -413,7 +418,8 @@ static struct weir_batch *make_changes(const struct ice_step *step, bool are_del
 {
     const struct weir_table_spec *options = step->setup.options;
     struct weir_arena *arena = weir_arena_create(0);
-    const struct weir_slice *keys = is_keyed(step) ? weir_rowkeys_encode(batch_take, options->primary_key, options->nprimary_key, arena) : NULL;
+    const struct weir_slice *keys =
+        is_keyed(step) ? weir_rowkeys_encode(batch_take, options->primary_key, options->nprimary_key, arena) : NULL;
     const uint16_t *sel = weir_batch_sel(batch_take);
     uint16_t *rows = weir_arena_alloc(arena, weir_batch_rows(batch_take) * sizeof(*rows));
     uint32_t count = 0;

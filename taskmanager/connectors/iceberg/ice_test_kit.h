@@ -29,7 +29,8 @@ static inline json_t *ice_kit_metadata(const char *text, const char *partitionin
     struct ice_spec spec;
     bool is_valid = weir__ice_schema_make(columns, (const uint32_t[]){0}, 1, arena, &schema, err) == WEIR_OK &&
                     weir__ice_spec_make(&schema, NULL, 0, partitioning, arena, &spec, err) == WEIR_OK;
-    json_t *metadata = is_valid ? weir__ice_new_table_metadata(&(struct ice_new_table){.schema = &schema, .spec = &spec}, "u", "/t", 1) : NULL;
+    json_t *metadata =
+        is_valid ? weir__ice_new_table_metadata(&(struct ice_new_table){.schema = &schema, .spec = &spec}, "u", "/t", 1) : NULL;
     weir_schema_unref(columns);
     weir_arena_destroy(arena);
     return metadata;

@@ -182,7 +182,10 @@ struct weir_slice weir__ice_cell_of(enum ice_kind kind, const struct weir_value 
     if (is_real(kind)) {
         return cell_of_real(value->u.f64, room);
     }
-    return weir__ice_cell_of_number(kind, kind == ICE_BOOLEAN ? value->u.boolean : kind == ICE_DECIMAL ? value->u.decimal : value->u.i64,
+    return weir__ice_cell_of_number(kind,
+                                    kind == ICE_BOOLEAN   ? value->u.boolean
+                                    : kind == ICE_DECIMAL ? value->u.decimal
+                                                          : value->u.i64,
                                     room);
 }
 
@@ -335,8 +338,8 @@ static struct weir_slice cell_of_json(const struct ice_field *field, const json_
     if (is_bytes(kind)) {
         return cell_of_hex(text, arena);
     }
-    bool is_valid = kind == ICE_DECIMAL ? weir_decimal_read(text, field->precision, field->scale, &number) == WEIR_OK
-                                        : read_time(kind, text, &number);
+    bool is_valid =
+        kind == ICE_DECIMAL ? weir_decimal_read(text, field->precision, field->scale, &number) == WEIR_OK : read_time(kind, text, &number);
     return is_valid ? weir__ice_cell_of_number(kind, number, room) : null_cell;
 }
 

@@ -7,7 +7,7 @@
 enum {
     COOKIE_WITHOUT_RUNS = 12346,
     COOKIE_WITH_RUNS = 12347,
-    OFFSETS_FROM = 4,      /* containers; a bitmap with runs and fewer has no offsets */
+    OFFSETS_FROM = 4,        /* containers; a bitmap with runs and fewer has no offsets */
     ARRAY_VALUES_MAX = 4096, /* a container with more has a bit for each value */
     CONTAINER_VALUES = 1 << 16,
 };

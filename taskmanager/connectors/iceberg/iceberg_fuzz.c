@@ -54,7 +54,8 @@ static void use_table(const struct state *state, struct ice_table *table, json_t
     if (weir__ice_table_check_writable(table, &err) == WEIR_OK &&
         weir__ice_schema_widen(table->schema, table->last_column_id, state->columns, state->arena, &wide, &is_changed, &err) == WEIR_OK) {
         struct ice_manifest manifest = {.path = "m", .spec_id = table->spec->id};
-        json_t *request = weir__ice_change_request(table, &(struct ice_change){.schema = &wide, .removed_snapshots = &next, .nremoved_snapshots = next > 0});
+        json_t *request = weir__ice_change_request(
+            table, &(struct ice_change){.schema = &wide, .removed_snapshots = &next, .nremoved_snapshots = next > 0});
         (void)weir__ice_change_apply(request, table, 0, metadata);
         json_decref(request);
         weir_assert(weir__ice_manifest_encode(table, (struct ice_entries){0}, state->arena, &manifest, &bytes, &err) == WEIR_OK);
@@ -127,7 +128,10 @@ static void run(void *arg, struct weir_slice input)
 /* Adds a file of one block, changed to the codec "null", so that mutations reach its records. */
 static void add_unpacked(struct weir_buf *file, weir_fuzz_seed_fn *add, void *ctx)
 {
-    static const char packed[] = "\x0e" "deflate", plain[] = "\x08" "null";
+    static const char packed[] = "\x0e"
+                                 "deflate",
+                      plain[] = "\x08"
+                                "null";
     struct weir_slice marker = weir_slice(file->data + file->len - AVRO_MARKER_BYTES, AVRO_MARKER_BYTES);
     const uint8_t *codec = memmem(file->data, file->len, packed, strlen(packed));
     const uint8_t *block = (const uint8_t *)memmem(file->data, file->len, marker.data, marker.len) + marker.len;
@@ -169,7 +173,8 @@ static void seed(void *arg, weir_fuzz_seed_fn *add, void *ctx)
         weir__ice_tuple_put(&tuple, weir__ice_cell_of_number(weir__ice_part_kind(&state->table->spec->parts[i]), 1, &room));
     }
     const struct ice_statistics known = {1, 1, 2, 0, 0, weir_slice_str("1234"), weir_slice_str("2345")};
-    struct ice_entry entry = {.file = {.path = "f", .format = "PARQUET", .partition = weir_buf_slice(&tuple), .statistics = &known, .nstatistics = 1}};
+    struct ice_entry entry = {
+        .file = {.path = "f", .format = "PARQUET", .partition = weir_buf_slice(&tuple), .statistics = &known, .nstatistics = 1}};
     struct ice_manifest manifest = {.path = "m"};
     weir_assert(weir__ice_manifest_encode(state->table, (struct ice_entries){&entry, 1}, state->arena, &manifest, &bytes, &err) == WEIR_OK);
     add_unpacked(&bytes, add, ctx);
@@ -185,7 +190,8 @@ static void *create(void)
 {
     struct state *state = weir_malloc(sizeof(*state));
     struct weir_error err;
-    *state = (struct state){.table = ice_kit_table(COLUMNS, PARTITIONS), .columns = ice_kit_columns(COLUMNS), .arena = weir_arena_create(0)};
+    *state =
+        (struct state){.table = ice_kit_table(COLUMNS, PARTITIONS), .columns = ice_kit_columns(COLUMNS), .arena = weir_arena_create(0)};
     weir_assert(weir__ice_bind(state->table->schema, state->columns, ICE_READING, state->table->arena, &state->binding, &err) == WEIR_OK);
     state->pruner.table = state->table;
     for (; state->pruner.count < state->table->spec->count; state->pruner.count++) {

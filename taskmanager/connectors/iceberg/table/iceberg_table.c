@@ -51,12 +51,9 @@ bool weir_iceberg_gives_changes(const struct weir_table_spec *table)
 
 enum ice_start weir_iceberg_start(const struct weir_table_spec *table)
 {
-    static const char *const names[] = {"TABLE_SCAN_THEN_INCREMENTAL",
-                                        "INCREMENTAL_FROM_LATEST_SNAPSHOT",
-                                        "INCREMENTAL_FROM_LATEST_SNAPSHOT_EXCLUSIVE",
-                                        "INCREMENTAL_FROM_EARLIEST_SNAPSHOT",
-                                        "INCREMENTAL_FROM_SNAPSHOT_ID",
-                                        "INCREMENTAL_FROM_SNAPSHOT_TIMESTAMP"};
+    static const char *const names[] = {
+        "TABLE_SCAN_THEN_INCREMENTAL",        "INCREMENTAL_FROM_LATEST_SNAPSHOT", "INCREMENTAL_FROM_LATEST_SNAPSHOT_EXCLUSIVE",
+        "INCREMENTAL_FROM_EARLIEST_SNAPSHOT", "INCREMENTAL_FROM_SNAPSHOT_ID",     "INCREMENTAL_FROM_SNAPSHOT_TIMESTAMP"};
     for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
         if (weir_connector_option_is(table, "starting-strategy", names[i])) {
             return (enum ice_start)i;
@@ -81,7 +78,8 @@ static enum weir_rc check_folder(const struct weir_table_spec *table, struct wei
                               "use a REST catalog, or a folder");
     }
     if (warehouse == NULL || (warehouse[0] != '/' && strncmp(warehouse, "file:/", strlen("file:/")) != 0)) {
-        return weir_error_set(err, WEIR_INVALID, "the catalog-type hadoop needs the option \"warehouse\" with the absolute path of a folder");
+        return weir_error_set(err, WEIR_INVALID,
+                              "the catalog-type hadoop needs the option \"warehouse\" with the absolute path of a folder");
     }
     return refuse_unused(FIRST_GIVEN(table, "uri", "token", "credential", "rest.*", "prefix", "header.*"), "the catalog-type rest", err);
 }
@@ -92,7 +90,8 @@ static enum weir_rc check_rest(const struct weir_table_spec *table, struct weir_
     const char *login = FIRST_GIVEN(table, "token", "credential");
     bool signs = weir_iceberg_signs_catalog_requests(table);
     if (uri == NULL || strpbrk(uri, "?#") != NULL) {
-        return weir_error_set(err, WEIR_INVALID, "the catalog-type rest needs the option \"uri\", such as http://lake1:8181, without a query");
+        return weir_error_set(err, WEIR_INVALID,
+                              "the catalog-type rest needs the option \"uri\", such as http://lake1:8181, without a query");
     }
     if (weir_http_url_check("uri", uri, err) != WEIR_OK || weir_http_headers_check(table, "header.", err) != WEIR_OK ||
         (token_uri != NULL && weir_http_url_check("oauth2-server-uri", token_uri, err) != WEIR_OK)) {
@@ -148,7 +147,8 @@ static enum weir_rc check_stream(const struct weir_table_spec *table, struct wei
 static enum weir_rc check_source(const struct weir_table_spec *table, struct weir_error *err)
 {
     if (has(table, "snapshot-id") + has(table, "as-of-timestamp") + has(table, "tag") + has(table, "branch") > 1) {
-        return weir_error_set(err, WEIR_INVALID, "only one of the options snapshot-id, as-of-timestamp, tag and branch can choose what is read");
+        return weir_error_set(err, WEIR_INVALID,
+                              "only one of the options snapshot-id, as-of-timestamp, tag and branch can choose what is read");
     }
     if (weir_connector_flag(table, "streaming")) {
         return check_stream(table, err);

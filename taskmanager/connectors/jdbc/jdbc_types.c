@@ -208,3 +208,13 @@ bool weir__jdbc_type_holds(struct weir_type wide, struct weir_type narrow)
     return weir_type_is_string(wide.id) ? narrow.length <= wide.length
                                         : !is_timestamp_or_time(wide.id) || narrow.precision <= wide.precision;
 }
+
+struct weir_type weir__jdbc_type_join(struct weir_type wanted, struct weir_type other)
+{
+    if (wanted.id != WEIR_TYPE_DECIMAL || other.id != WEIR_TYPE_DECIMAL) {
+        return wanted;
+    }
+    int whole = whole_digits(wanted) > whole_digits(other) ? whole_digits(wanted) : whole_digits(other);
+    int scale = wanted.scale > other.scale ? wanted.scale : other.scale;
+    return whole + scale <= WEIR_DECIMAL_PRECISION_MAX ? decimal(whole + scale, scale) : wanted;
+}

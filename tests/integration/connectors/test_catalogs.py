@@ -78,11 +78,11 @@ class Catalogs(kit.Stand):
     def test_a_table_that_exists_is_widened_and_never_replaced(self) -> None:
         self.start()
         self.post(f"{self.catalog()} USE CATALOG db; CREATE TABLE grows (k INT, d DECIMAL(4, 1), old INT, PRIMARY KEY (k) NOT ENFORCED)")
-        self.sql("INSERT INTO grows VALUES (1, 1.5, 7)")
-        query = "grows (PRIMARY KEY (k) NOT ENFORCED) AS SELECT 5000000000 AS k, 123456.789 AS d, 'x' AS more"
+        self.sql("INSERT INTO grows VALUES (1, 111.5, 7)")
+        query = "grows (PRIMARY KEY (k) NOT ENFORCED) AS SELECT 5000000000 AS k, 6.789 AS d, 'x' AS more"
         self.fails([self.catalog(), f"USE CATALOG db; CREATE TABLE {query}"], "`grows` exists already")
         self.run_script(f"CREATE TABLE IF NOT EXISTS {query};", f"CREATE TABLE IF NOT EXISTS {query};")
-        self.assertEqual(self.sql("SELECT * FROM grows ORDER BY k"), [["1", "1.500", "7", "NULL"], ["5000000000", "123456.789", "NULL", "x"]])
+        self.assertEqual(self.sql("SELECT * FROM grows ORDER BY k"), [["1", "111.500", "7", "NULL"], ["5000000000", "6.789", "NULL", "x"]])
         for key, columns, why in (("k", "1 AS k, 'x' AS d", '"d" of .*grows is .* cannot be widened'), ("d", "1.5 AS d", "another primary key")):
             self.fails([self.catalog(), f"USE CATALOG db; CREATE TABLE IF NOT EXISTS grows (PRIMARY KEY ({key}) NOT ENFORCED) AS SELECT {columns}"], why)
 

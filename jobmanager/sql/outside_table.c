@@ -191,6 +191,17 @@ static struct weir_sql_object *find_known(const struct weir_sql_session *session
     return NULL;
 }
 
+static void forget(struct weir_sql_session *session, const struct weir_sql_object *object)
+{
+    uint32_t kept = 0;
+    for (uint32_t i = 0; i < session->outside_tables.count; i++) {
+        if (session->outside_tables.items[i] != object) {
+            session->outside_tables.items[kept++] = session->outside_tables.items[i];
+        }
+    }
+    session->outside_tables.count = kept;
+}
+
 static struct weir_sql_object *add_blank(struct weir_sql_session *session, struct weir_sql_database database, const char *name)
 {
     struct weir_sql_object *object = find_known(session, database, name);
@@ -286,7 +297,7 @@ static struct weir_slice order_table(struct weir_sql_session *session, const str
     return order;
 }
 
-/* IF NOT EXISTS has found the table. The statement's options still hold for the script. */
+/* The script goes on with the table that exists. The statement's options still hold for the script. */
 static void adopt(struct weir_sql_session *session, struct weir_sql_database database, struct weir_sql_name name,
                   const struct weir_catalog_entry *entry, struct weir_sql_options options)
 {
@@ -335,4 +346,18 @@ struct weir_sql_result weir_outside_table_create(struct weir_sql_session *sessio
         result.order = order_table(session, object, name.pos);
     }
     return result;
+}
+
+void weir_outside_table_settle(struct weir_sql_session *session, const struct weir_sql_statement *statement)
+{
+    const struct weir_sql_name name = {statement->path.name, statement->path.pos};
+    struct weir_sql_database database = weir__session_database_of(session, &statement->path);
+    struct weir_catalog_answer answer = {0};
+    (void)weir_outside_table_ask(session, WEIR_QUESTION_SHAPE, database, name, &answer);
+    const struct weir_catalog_entry *entry = weir_catalog_answer_find(&answer, name.text);
+    if (entry != NULL && entry->is_unreadable) {
+        forget(session, find_known(session, database, name.text));
+    } else if (entry != NULL) {
+        adopt(session, database, name, entry, statement->table.options);
+    }
 }

@@ -4,7 +4,7 @@
  *
  * Planning creates nothing. CREATE DATABASE and CREATE TABLE give an order, which the caller has a
  * TaskManager carry out. The table of CREATE TABLE AS is made when its job starts (WEIR_MARK_MAKE).
- * Either way, the rest of the script sees the table as it was declared.
+ * Either way, the rest of the script sees a new table as it was declared.
  */
 #ifndef WEIR_JOBMANAGER_SQL_OUTSIDE_TABLE_H
 #define WEIR_JOBMANAGER_SQL_OUTSIDE_TABLE_H
@@ -49,5 +49,9 @@ struct weir_sql_result weir_outside_table_create_database(struct weir_sql_sessio
 /* `declared` has the columns of the statement's query or LIKE. It is NULL if these have had a problem. The result is DONE. */
 struct weir_sql_result weir_outside_table_create(struct weir_sql_session *session, const struct weir_sql_statement *statement,
                                                  const struct weir_sql_table *declared);
+
+/* Follows the planning of the job of CREATE TABLE AS. A table that existed may hold more than the query
+ * gives, so the rest of the script sees it as the catalog describes it. */
+void weir_outside_table_settle(struct weir_sql_session *session, const struct weir_sql_statement *statement);
 
 #endif

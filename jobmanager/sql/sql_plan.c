@@ -23,7 +23,8 @@ static struct weir_sql_result create_table(struct weir_sql_session *session, con
     uint32_t reported = session->problems->reported;
     struct weir_sql_insert insert = {.pos = statement->pos, .table = statement->path, .query = statement->query};
     struct weir_sql_result created = {.kind = WEIR_SQL_RESULT_DONE};
-    if (statement->temporary || weir__session_database_of(session, &statement->path).outside == NULL) {
+    bool is_outside = !statement->temporary && weir__session_database_of(session, &statement->path).outside != NULL;
+    if (!is_outside) {
         insert.columns = weir_ddl_create(session, statement);
     } else if (weir__session_check_name(session, &statement->path)) {
         struct weir_sql_table declared;
@@ -35,6 +36,9 @@ static struct weir_sql_result create_table(struct weir_sql_session *session, con
     struct weir_sql_statement job = {.kind = WEIR_SQL_INSERT, .pos = statement->pos, .inserts = {&insert, 1}};
     struct weir_sql_result result = weir_sql_job_plan(session, &job);
     result.clash = created.clash;
+    if (is_outside) {
+        weir_outside_table_settle(session, statement);
+    }
     return result;
 }
 

@@ -24,8 +24,8 @@
 #define WEIR_MARK_MAKE "$make"
 
 /* A mark of a source in a job that copies a database. When a table changes its shape, the leader
- * replaces the job by one with the new shape. Until then the source must go on: a column that the
- * table lacks is NULL, and a table that is gone has no further changes. */
+ * replaces the job by one with the new shape. Until then the source must go on: a table that
+ * lacks a column, or is gone, stands still, and the next job loads it again. */
 #define WEIR_MARK_FOLLOWS "$follows"
 
 enum { WEIR_CATALOG_PLACE_OPTIONS_MAX = 3 };

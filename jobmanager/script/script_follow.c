@@ -40,13 +40,16 @@ static enum weir_rc check_state(const struct weir_jobgraph *old, const struct we
         }
     }
     struct weir_state_match match = weir_state_match(old, graph, arena);
+    enum weir_rc rc = WEIR_OK;
     for (const struct weir_state_fate *fate = match.items; fate < match.items + match.count; fate++) {
         const char *table = fate->fate == WEIR_FATE_LOST ? needed_by[fate->saved->before] : NULL;
-        if (table != NULL) {
-            return weir_error_set(err, WEIR_STATE, "the state of table `%s` would be lost: %s", table, fate->why);
+        bool is_cause = table != NULL && !fate->follows && fate->saved->op->tag != WEIR_OP_SOURCE; /* all tables share the source */
+        if (is_cause || (table != NULL && rc == WEIR_OK)) {
+            rc = weir_error_set(err, WEIR_STATE, "the state of table `%s` would be lost: %s. Undo that change, or copy the database anew",
+                                table, fate->why);
         }
     }
-    return WEIR_OK;
+    return rc;
 }
 
 /* (COPY-5) */

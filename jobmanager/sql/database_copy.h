@@ -7,7 +7,7 @@
  * releases it when the shape differs (jobmanager/script/script_follow.h).
  *
  * [COPY-1] Outside the key, every column of a followed table may be NULL and has no limit of length. So
- *     the running job still reads a table that has just lost a column, or got a longer one.
+ *     the job need not change when a column gets longer, or loses its NOT NULL.
  * [COPY-2] A column that only the target has is written as NULL, so a dropped column keeps no old values.
  * [COPY-3] The job's text is written anew, with the settings and both catalogs. So planning it again
  *     does not depend on the stored catalog, nor on the rest of the script.

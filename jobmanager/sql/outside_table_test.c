@@ -12,6 +12,10 @@
 #define CATALOG(name, more) \
     "CREATE CATALOG " name " WITH ('type' = 'jdbc', 'base-url' = 'jdbc:postgresql://" name ":5432', 'default-database' = 'main'" more ");"
 #define BOTH CATALOG("shop", "") CATALOG("mart", "")
+#define CHANGES \
+    "CREATE CATALOG log WITH ('type' = 'postgres-cdc', 'hostname' = 'shop', 'username' = 'u', 'database-name' = 'd', 'password' = 'tiger');"
+#define FOLLOW "CREATE DATABASE mart.main WITH ('sink.max-retries' = '3') AS DATABASE log.main INCLUDING ALL TABLES EXCLUDING TABLE 'maps'"
+#define CHECKPOINTS "SET 'execution.checkpointing.interval' = '1 s'; SET 'state.checkpoints.dir' = '/saved';"
 #define COPY "CREATE DATABASE mart.main AS DATABASE shop.main "
 #define ORDERS "CREATE TABLE found (id BIGINT NOT NULL, note VARCHAR(9) NOT NULL, PRIMARY KEY (id) NOT ENFORCED)"
 #define ASSERT_HAS(text, part) ck_assert_msg(strstr(text, part) != NULL, "\"%s\" lacks \"%s\"", text, part)
@@ -26,11 +30,13 @@ static struct weir_config *defaults;
 static struct weir_sql_plan *plan;
 static struct weir_sql_request request;
 static struct weir_stored_catalog stored;
+static struct weir_arena *kept; /* what outlives a plan */
 static uint32_t asked;
 
 static void setup(void)
 {
     defaults = weir_config_create();
+    kept = weir_arena_create(0);
     plan = NULL;
     stored = (struct weir_stored_catalog){0};
     request = (struct weir_sql_request){.file_name = "sql", .defaults = defaults, .catalog = &stored};
@@ -44,6 +50,7 @@ static void teardown(void)
 {
     weir_sql_plan_destroy(plan);
     weir_stored_catalog_fini(&stored);
+    weir_arena_destroy(kept);
     weir_config_destroy(defaults);
 }
 
@@ -62,7 +69,8 @@ static void answer(struct weir_slice bytes, struct weir_answers *answers)
     ck_assert_int_le(question.kind, WEIR_QUESTION_SHAPES); /* (QUESTION-1) */
     for (const struct table *table = tables; question.kind != WEIR_QUESTION_DATABASES && !found.is_absent && table->name != NULL; table++) {
         bool is_meant = question.kind != WEIR_QUESTION_SHAPE || strcmp(table->name, question.table.name) == 0;
-        if (is_meant && strstr(weir_table_option(&question.table, "url"), table->server) != NULL) {
+        const char *url = weir_table_option(&question.table, "url");
+        if (is_meant && strstr(url != NULL ? url : weir_table_option(&question.table, "hostname"), table->server) != NULL) {
             WEIR_SQL_ADD(plan->owner->arena, found.entries, ((struct weir_catalog_entry){table->name, table->text, table->is_unreadable}));
         }
     }
@@ -188,6 +196,7 @@ START_TEST(a_job_makes_its_table_and_the_script_sees_it)
     }
     ASSERT_HAS(result_of("CREATE TABLE shop.main.orders AS SELECT 1 AS id")->clash, "`shop`.`main`.`orders` exists already");
     ck_assert_ptr_null(result_of("CREATE TABLE IF NOT EXISTS shop.main.orders AS SELECT 1 AS id")->clash);
+    ck_assert_str_eq(first_column("CREATE TABLE IF NOT EXISTS shop.main.orders AS SELECT 1 AS id; DESCRIBE shop.main.orders"), "id|note");
     const struct weir_table_spec *plain =
         find_table(result_of("INSERT INTO shop.main.orders VALUES (1, 'a')")->graph, WEIR_OP_SINK, "orders");
     ck_assert_ptr_null(weir_table_option(plain, WEIR_MARK_MAKE));
@@ -242,6 +251,34 @@ START_TEST(a_copy_is_one_job)
 }
 END_TEST
 
+static const char *shape_of(const char *text)
+{
+    return weir_arena_strdup(kept, weir_database_copy_shape(result_of(text)->graph));
+}
+
+/* (COPY-1, COPY-3) */
+START_TEST(the_text_of_a_followed_copy_stands_alone_and_tells_a_new_shape)
+{
+    request.known_shape = shape_of("USE CATALOG cluster;" CHECKPOINTS BOTH CHANGES FOLLOW);
+    const char *text = weir_arena_strdup(kept, plan->results[plan->nresults - 1].own_text);
+    ck_assert_ptr_null(strstr(text, "tiger"));
+    request.session = (struct weir_slice){0};
+    tables[0].text = "CREATE TABLE found (id BIGINT NOT NULL, note VARCHAR(99), PRIMARY KEY (id) NOT ENFORCED)";
+    tables[2].text = "another excuse";
+    ck_assert_ptr_null(result_of(text)->graph);
+    ck_assert_uint_eq(asked, 1);
+    request.session = (struct weir_slice){0};
+    tables[0].text = "CREATE TABLE found (id BIGINT NOT NULL, note STRING, more INT, PRIMARY KEY (id) NOT ENFORCED)";
+    ck_assert_str_ne(shape_of(text), request.known_shape);
+    const struct weir_sql_result *result = &plan->results[plan->nresults - 1];
+    ck_assert_str_eq(result->own_text, text);
+    ck_assert_str_eq(weir_table_option(find_table(result->graph, WEIR_OP_SINK, "orders"), "sink.max-retries"), "3");
+    tables[0].text = "CREATE TABLE found (id BIGINT)";
+    ck_assert_str_eq(run(FOLLOW),
+                     "table `orders` has no primary key, so its changes cannot be copied; give it one, or add EXCLUDING TABLE 'orders'");
+}
+END_TEST
+
 /* In a problem, * stands for any text. */
 static const struct {
     const char *script, *problem;
@@ -289,6 +326,12 @@ static const struct {
     {"CREATE TABLE mart.main.t (a INT); CREATE TABLE mart.main.t (a INT)", "`mart`.`main`.`t` exists already*"},
     {"CREATE TABLE shop.main.t (a INT);" COPY "INCLUDING TABLE 't'",
      "this script has yet to create `t`, so the copy would lack it; copy in a later script"},
+    {"CREATE CATALOG c WITH ('type' = 'postgres-cdc', 'hostname' = 'h', 'username' = 'u')",
+     "catalog `c`: it needs the option 'database-name'"},
+    {CHANGES "CREATE TABLE log.main.t (a INT)",
+     "the catalog `log` has the type \"postgres-cdc\", which can only be read; name another catalog, or write CREATE TEMPORARY TABLE"},
+    {"SET 'execution.checkpointing.interval' = '0 s';" CHANGES FOLLOW,
+     "a copy follows new tables and columns by savepoints; SET 'execution.checkpointing.interval' = '1 s' in streaming mode"},
     {COPY, "expected INCLUDING ALL TABLES or INCLUDING TABLE 'pattern', and then perhaps EXCLUDING TABLE 'pattern'"},
     {COPY "INCLUDING ALL TABLES", "table `maps`: column \"area\" is geometry. To copy the others, add EXCLUDING TABLE 'maps'"},
     {COPY "INCLUDING TABLE '('", "'(' is not a regular expression"},
@@ -354,6 +397,7 @@ Suite *outside_table_suite(void)
     tcase_add_test(tcase, a_definition_without_a_job_is_an_order);
     tcase_add_test(tcase, what_follows_an_awaited_job_is_left_to_a_later_request);
     tcase_add_test(tcase, a_copy_is_one_job);
+    tcase_add_test(tcase, the_text_of_a_followed_copy_stands_alone_and_tells_a_new_shape);
     tcase_add_loop_test(tcase, each_refusal_says_why, 0, sizeof(refused) / sizeof(refused[0]));
     tcase_add_test(tcase, an_older_cluster_has_no_catalogs);
     tcase_add_test(tcase, a_damaged_stored_catalog_can_be_dropped);

@@ -35,10 +35,6 @@ EXEMPT = (
     "expected an aggregate:",
     "expected %s, found %s; CAST it",
     "%s exists only in SQL",
-    # No type of catalog gives these yet.
-    "table `%s` has no primary key, so its changes",
-    "a copy follows new tables",
-    "the catalog `%s` has the type",
     # A test would have to allocate 512 MiB.
     "planning the script up to here took more than %d MiB",
     "the statement uses too many tables",

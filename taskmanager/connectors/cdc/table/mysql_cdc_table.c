@@ -3,6 +3,7 @@
 #include "common/catalog/secret.h"
 #include "common/expr/scan.h"
 #include "common/expr/zone.h"
+#include "taskmanager/connectors/cdc/table/cdc_catalog_hooks.h"
 #include "taskmanager/connectors/cdc/table/cdc_table.h"
 
 uint32_t weir_mysql_cdc_server_id(const struct weir_table_spec *table)
@@ -87,4 +88,5 @@ static struct weir_table_facts mysql_cdc_facts(const struct weir_table_spec *tab
                                                           .member_options = WEIR_CDC_MEMBER_OPTIONS ";scan.on-cascade"});
 }
 
-WEIR_TABLE_HOOKS(MYSQL_CDC) = {.check = mysql_cdc_check, .facts = mysql_cdc_facts, .metadata = weir_cdc_metadata_keys};
+WEIR_TABLE_HOOKS(MYSQL_CDC) = {
+    .check = mysql_cdc_check, .facts = mysql_cdc_facts, .metadata = weir_cdc_metadata_keys, .catalog = &weir_cdc_mysql_catalog};

@@ -1,6 +1,7 @@
 #include "taskmanager/connectors/cdc/table/postgres_cdc_table.h"
 
 #include "common/base/hash.h"
+#include "taskmanager/connectors/cdc/table/cdc_catalog_hooks.h"
 #include "taskmanager/connectors/cdc/table/cdc_table.h"
 
 #include <ctype.h>
@@ -41,7 +42,8 @@ static enum weir_rc postgres_cdc_check(const struct weir_table_spec *table, uint
     (void)roles;
     const char *slot = weir_table_option(table, "slot.name"), *publication = weir_table_option(table, "debezium.publication.name");
     if (slot != NULL && !is_slot_name(slot)) {
-        return weir_error_set(err, WEIR_INVALID, "option \"slot.name\": expected at most %d small letters, digits and underscores", WEIR_PG_NAME_BYTES_MAX);
+        return weir_error_set(err, WEIR_INVALID, "option \"slot.name\": expected at most %d small letters, digits and underscores",
+                              WEIR_PG_NAME_BYTES_MAX);
     }
     if (publication != NULL && strlen(publication) > WEIR_PG_NAME_BYTES_MAX) {
         return weir_error_set(err, WEIR_INVALID, "option \"debezium.publication.name\": expected at most %d bytes", WEIR_PG_NAME_BYTES_MAX);
@@ -60,9 +62,11 @@ static void put_leftovers(const struct weir_table_spec *table, const char *job_n
 
 static struct weir_table_facts postgres_cdc_facts(const struct weir_table_spec *table)
 {
-    return weir_cdc_table_facts(table, (struct weir_table_facts){.log_options = WEIR_CDC_LOG_OPTIONS ";database-name;debezium.publication.name",
-                                                                 .member_options = WEIR_CDC_MEMBER_OPTIONS ";schema-name;slot.name",
-                                                                 .put_leftovers = put_leftovers});
+    return weir_cdc_table_facts(table,
+                                (struct weir_table_facts){.log_options = WEIR_CDC_LOG_OPTIONS ";database-name;debezium.publication.name",
+                                                          .member_options = WEIR_CDC_MEMBER_OPTIONS ";schema-name;slot.name",
+                                                          .put_leftovers = put_leftovers});
 }
 
-WEIR_TABLE_HOOKS(POSTGRES_CDC) = {.check = postgres_cdc_check, .facts = postgres_cdc_facts, .metadata = weir_cdc_metadata_keys};
+WEIR_TABLE_HOOKS(POSTGRES_CDC) = {
+    .check = postgres_cdc_check, .facts = postgres_cdc_facts, .metadata = weir_cdc_metadata_keys, .catalog = &weir_cdc_postgres_catalog};

@@ -219,6 +219,24 @@ static bool has_no_text(const char *type)
            strstr(type, "polygon") != NULL || strcmp(type, "vector") == 0;
 }
 
+/* These character sets have two codes for some characters. A load would go on behind another key than its last. */
+static enum weir_rc check_key(const struct weir_cdc_member *member, struct weir_error *err)
+{
+    static const char *const ambiguous[] = {"armscii8_", "big5_", "cp932_", "eucjpms_", "sjis_", "tis620_", "ujis_"};
+    for (uint32_t i = 0; i < member->key->count; i++) {
+        const struct weir_jdbc_column *column = member->key->columns[i];
+        for (size_t k = 0; k < sizeof(ambiguous) / sizeof(ambiguous[0]); k++) {
+            if (strncmp(column->collation, ambiguous[k], strlen(ambiguous[k])) == 0) {
+                return weir_error_set(err, WEIR_UNSUPPORTED,
+                                      "the key's column \"%s\" has the collation %s, in which two keys can be the same text in Unicode; "
+                                      "declare another key, or convert the column to utf8mb4",
+                                      column->name, column->collation);
+            }
+        }
+    }
+    return WEIR_OK;
+}
+
 enum weir_rc weir__my_check_table(struct weir_cdc_link *link, struct weir_cdc_member *member, struct weir_error *err)
 {
     struct weir_jdbc_table *table = &member->mapping.table;
@@ -241,5 +259,8 @@ enum weir_rc weir__my_check_table(struct weir_cdc_link *link, struct weir_cdc_me
                              column->name, table->schema, table->name, link->session.zone_doubt);
         }
     }
-    return check_definition(&link->session, member, err) == WEIR_OK ? check_filters(&link->session, table->schema, err) : err->rc;
+    if (check_key(member, err) != WEIR_OK || check_definition(&link->session, member, err) != WEIR_OK) {
+        return err->rc;
+    }
+    return check_filters(&link->session, table->schema, err);
 }

@@ -138,11 +138,10 @@ static enum weir_rc introduce(struct stream *stream, bool is_temporary, struct w
         weir__my_gtids_put_text(&stream->log.position.gtids, &session->statement.sql);
         weir__jdbc_put(session, "'");
     } else {
-        weir_buf_put_fmt(&session->statement.sql,
-                         "@source_binlog_checksum = @master_binlog_checksum, @source_heartbeat_period = "
-                         "@master_heartbeat_period, @replica_uuid = '77656972-0000-4000-%04" PRIx64 "-%012" PRIx64
-                         "', @slave_uuid = @replica_uuid",
-                         hash >> 48, hash & UINT64_C(0xffffffffffff));
+        /* MySQL has renamed its variables, and a SET does not see its own assignments. */
+        const char *uuid = weir_arena_fmt(session->arena, "77656972-0000-4000-%04" PRIx64 "-%012" PRIx64, hash >> 48, hash << 16 >> 16);
+        weir__jdbc_put(session, "@source_binlog_checksum = @@global.binlog_checksum, @source_heartbeat_period = 1000000000, ");
+        weir__jdbc_put(session, "@replica_uuid = ?, @slave_uuid = ?", uuid, uuid);
     }
     return weir__jdbc_run(session, NULL, err);
 }

@@ -274,8 +274,7 @@ class Outages(Changes):
         self.await_equal()
         self.cancel()
         self.purge()
-        self.resume_job(old, 1)
-        self.await_end("purged.*'scan.on-gap' = 'reload'")
+        self.fails([f"SET 'execution.state-recovery.path' = '{old}';", *self.submitted], "purged.*'scan.on-gap' = 'reload'")
 
     def test_two_jobs_do_not_disturb_each_other(self) -> None:
         self.open_bank()
@@ -390,6 +389,8 @@ class Checks(Changes):
             with self.subTest(table=table, more=more):
                 self.fails(self.reading(table, more), pattern)
         self.fails(self.reading("places", columns={"id": "INT", "v": "STRING"}), "is point, which Weir cannot read")
+        self.sql("CREATE TABLE kanji (id VARCHAR(9) CHARACTER SET cp932 PRIMARY KEY)")
+        self.fails(self.reading("kanji", columns={"id": "STRING"}), "two keys can be the same text")
         self.submit(self.reading("child", {"scan.on-cascade": "ignore", "jdbc.properties.useSSL": "false"}))
         self.await_loads()
 
@@ -409,8 +410,8 @@ class MariaDbTroubles(Values, Traps, Outages, Checks, unittest.TestCase):
     def test_a_clash_of_server_ids_is_named(self) -> None:
         self.open_bank()
         self.start()
-        for _ in range(2):
-            self.copy({"server-id": 5400})
+        for name in ("first", "second"):
+            self.copy({"server-id": 5400}, {"pipeline.name": name})
         self.until(lambda: self.logged("another reader has taken the server id 5400"), "the clash is logged")
 
 

@@ -17,6 +17,8 @@
 #endif
 
 #include <dlfcn.h>
+#include <errno.h>
+#include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -394,6 +396,11 @@ static enum weir_rc connect_link(struct weir_jdbc_link *link, const struct weir_
     }
     if (connected == NULL) {
         return fail(my, err);
+    }
+    /* After a handshake of TLS the library leaves the socket blocking, and would then suspend no call. */
+    int fd = mysql_get_socket(my->mysql);
+    if (fcntl(fd, F_SETFL, fcntl(fd, F_GETFL) | O_NONBLOCK) != 0) {
+        return weir_error_errno(err, WEIR_EXTERNAL, errno, "cannot set up the connection");
     }
     /* Unless it checks the host, the library goes on without TLS when the server has none. */
     if (url->tls >= WEIR_JDBC_TLS_REQUIRE && mysql_get_ssl_cipher(my->mysql) == NULL) {

@@ -25,6 +25,7 @@ import alignment_bench  # noqa: E402
 import code_bench  # noqa: E402
 import growth_bench  # noqa: E402
 import ha_bench  # noqa: E402
+import iceberg_sink_bench  # noqa: E402
 import idle_bench  # noqa: E402
 import kafka_bench  # noqa: E402
 import parquet_bench  # noqa: E402
@@ -324,6 +325,7 @@ def main():
     code_bench.measure(report, arguments.messages, arguments.runs, arguments.before)
     alignment_bench.measure(report, arguments.runs)
     parquet_bench.measure(report, arguments.messages, arguments.runs)
+    iceberg_sink_bench.measure(report, arguments.messages, arguments.runs)
     if not report.figures:
         parser.error("no figure has such a name")
     report.print()

@@ -3,6 +3,7 @@
 #include "common/data/rowbytes.h"
 #include "common/data/sortkey.h"
 #include "taskmanager/connectors/iceberg/ice_sorter.h"
+#include "taskmanager/io/client/client_warning.h"
 #include "taskmanager/io/client/log_sink.h"
 
 enum { PILE_BYTES_MAX = 1 << 20 };
@@ -223,6 +224,57 @@ static enum weir_rc run_stages(struct flow *flow, struct weir_cut_reader *reader
     return weir__ice_output_end_file(&flow->output, err);
 }
 
+/* True if files of the older schema have all values that the current fields require. */
+static bool has_required(const struct ice_schema *older, const struct ice_field *fields, uint32_t count)
+{
+    bool has = true;
+    for (uint32_t i = 0; has && i < count; i++) {
+        const struct ice_field *field = weir__ice_schema_field(older, fields[i].id);
+        has = field != NULL ? (field->is_required || !fields[i].is_required) && has_required(older, fields[i].parts, fields[i].nparts)
+                            : !fields[i].is_required;
+    }
+    return has;
+}
+
+/* The old rows of a key are found by the names of the current schema. */
+static bool has_same_key(const struct ice_schema *older, const struct ice_schema *current, const struct weir_table_spec *spec)
+{
+    bool has = true;
+    for (uint32_t i = 0; has && i < spec->nprimary_key; i++) {
+        const char *name = weir_schema_field(spec->schema, spec->primary_key[i])->name;
+        const struct ice_field *before = weir__ice_schema_column(older, name), *now = weir__ice_schema_column(current, name);
+        has = before != NULL && now != NULL && before->id == now->id;
+    }
+    return has;
+}
+
+/* Somebody may have renamed or dropped a column since the rows entered their checkpoint, and they must
+ * still be published. Files know fields by their ids, so the newest schema that fits serves as well. */
+static enum weir_rc bind_columns(const struct ice_author *author, const struct ice_table *table, struct ice_binding *out_binding,
+                                 struct weir_error *err)
+{
+    const struct weir_schema *columns = author->ctx->table->schema;
+    if (weir__ice_bind(table->schema, columns, ICE_WRITING, table->arena, out_binding, err) == WEIR_OK) {
+        return WEIR_OK;
+    }
+    int32_t newest = -1;
+    for (const struct ice_schema *older = table->schemas; older < table->schemas + table->nschemas; older++) {
+        struct weir_error ignored;
+        if (older->id > newest && has_same_key(older, table->schema, author->ctx->table) &&
+            has_required(older, table->schema->fields, table->schema->count) &&
+            weir__ice_bind(older, columns, ICE_WRITING, table->arena, out_binding, &ignored) == WEIR_OK) {
+            newest = older->id;
+        }
+    }
+    if (newest < 0) {
+        return weir_error_prefix(
+            err, "the rows that wait no longer fit the Iceberg table, so change it back and start the job from its checkpoint");
+    }
+    weir_client_warn(author->client, "a column of the Iceberg table was renamed or dropped. The job still writes it under its old id, but "
+                                     "cannot start again until its declaration fits");
+    return WEIR_OK;
+}
+
 enum weir_rc weir__ice_rows_write(const struct ice_author *author, const struct ice_table *table, struct weir_cut_reader *reader,
                                   struct ice_edit *edit, ice_key_fn *each_key, void *ctx, struct weir_error *err)
 {
@@ -237,7 +289,7 @@ enum weir_rc weir__ice_rows_write(const struct ice_author *author, const struct 
     for (uint32_t i = 0; i < spec->nprimary_key; i++) {
         flow->is_key[spec->primary_key[i]] = true;
     }
-    enum weir_rc rc = weir__ice_bind(table->schema, spec->schema, ICE_WRITING, table->arena, &flow->binding, err);
+    enum weir_rc rc = bind_columns(author, table, &flow->binding, err);
     if (rc == WEIR_OK) {
         rc = run_stages(flow, reader, each_key, ctx, err);
     }

@@ -34,7 +34,7 @@ const struct weir_slice *weir__ice_keys_of(const struct weir_batch *batch, const
 typedef enum weir_rc ice_key_fn(void *ctx, struct weir_slice key, struct weir_error *err);
 
 /* Writes the cut that is open, and adds the files to the edit. `each_key` gets each key that was
- * written or deleted, once and in order. INVALID: the table's columns do not fit the job's. */
+ * written or deleted, once and in order. INVALID: no schema of the table fits the job's columns. */
 enum weir_rc weir__ice_rows_write(const struct ice_author *author, const struct ice_table *table, struct weir_cut_reader *reader,
                                   struct ice_edit *edit, ice_key_fn *each_key, void *ctx, struct weir_error *err) WEIR_CHECKED;
 

@@ -280,6 +280,23 @@ class Snapshots(Writing):
         draft = self.cluster.write("draft", json.dumps(version.metadata))
         (self.folder() / "metadata" / f"v{number + 1}.metadata.json").hardlink_to(draft)
 
+    def test_rows_that_wait_are_published_after_their_columns_were_renamed_and_dropped(self) -> None:
+        def alter(version: Version) -> None:
+            old = version.metadata["schemas"][0]
+            version.metadata["schemas"].append({**old, "schema-id": 1, "fields": [old["fields"][0], {**old["fields"][2], "name": "w"}]})
+            version.metadata["current-schema-id"] = 1
+
+        self.start()
+        self.follow({"sink.commit-interval": "1 h", "sink.maintenance": "off"})
+        self.until(lambda: self.version().of_action("rows"), "the first checkpoint is published")
+        self.edit_metadata(alter)
+        self.truth = {k: (k, "north", 3 * k) for k in range(100)}
+        self.log.insert(*(dict(zip(COLUMNS, row, strict=True)) for row in self.truth.values()))
+        self.until(lambda: self.cluster.get(f"/jobs/{self.job}")["vertices"][0]["metrics"]["read-records"] >= 100, "the rows are read")
+        savepoint = self.stop_job()
+        self.assertEqual(self.rows(), sorted(self.truth.values()))
+        self.fails([f"SET 'execution.state-recovery.path' = '{savepoint}';", *self.submitted], 'column "region": the Iceberg table lacks it')
+
     def test_a_table_that_loses_rows_or_the_cursor_ends_the_job(self) -> None:
         def roll_back(version: Version) -> None:
             version.metadata["current-snapshot-id"] = version.metadata["refs"]["main"]["snapshot-id"] = version.snapshots[0]["snapshot-id"]

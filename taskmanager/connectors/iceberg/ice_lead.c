@@ -277,6 +277,7 @@ static enum weir_rc replace_partitions(const struct round *round, struct ice_edi
         }
     }
     weir_hmap_destroy(partitions);
+    weir__ice_edit_note(edit, "replace-partitions", "true"); /* ICESTEP-4 */
     return has_other_spec ? weir_error_set(err, WEIR_UNSUPPORTED,
                                            "INSERT OVERWRITE cannot tell which rows to replace, since some files "
                                            "have an older partitioning; rewrite them with another engine first")

@@ -89,8 +89,8 @@ class Catalogs(Following, unittest.TestCase):
             table = lake.Table(place, "made.deep.it's ö")
             name = "lake.`made.deep`.`it's ö`"
             self.finish([self.catalog(place), f"CREATE TABLE {name} (PRIMARY KEY (k) NOT ENFORCED) PARTITIONED BY (k) AS SELECT 1 AS k, 1.5 AS d, 'x' AS old;"])
-            self.finish([self.catalog(place), f"CREATE TABLE IF NOT EXISTS {name} (PRIMARY KEY (k) NOT ENFORCED) AS "
-                                              "SELECT 5000000000 AS k, 123456.7 AS d, ARRAY[1] AS more;"])
+            wider = "SELECT 5000000000 AS k, 123456.7 AS d, ARRAY[1] AS more"
+            self.finish([self.catalog(place), f"CREATE TABLE IF NOT EXISTS {name} (PRIMARY KEY (k) NOT ENFORCED) AS {wider};"])
             self.assertEqual([[str(value) for value in row.values()] for row in table.rows(readers=("java",))],
                              [["1", "1.5", "x", "None"], ["5000000000", "123456.7", "None", "[1]"]])
             self.assertEqual(self.ask(place, f"SELECT k, `old` FROM {name} WHERE k = 1"), [[1, "x"]])

@@ -102,7 +102,10 @@ static void decode(struct decoder *decoder, const struct weir_avro_schema *schem
     struct weir_reader *in = &decoder->in;
     *datum = (struct ice_datum){.schema = schema, .items = NULL, .count = 0};
     in->failed = in->failed || depth > WEIR_AVRO_DEPTH_MAX;
-    switch (in->failed ? WEIR_AVRO_NULL : schema->kind) {
+    if (in->failed) {
+        return;
+    }
+    switch (schema->kind) {
     case WEIR_AVRO_NULL:
         break;
     case WEIR_AVRO_BOOLEAN:

@@ -65,8 +65,8 @@ static struct ice_entry entry_for(struct round *round, uint32_t row, const char 
 {
     uint16_t rows[ROWS];
     uint32_t count = 0;
-    for (uint16_t i = 0; i < round->batch->nrows; i++) {
-        rows[count] = i;
+    for (uint32_t i = 0; i < round->batch->nrows; i++) {
+        rows[count] = (uint16_t)i;
         count += weir_slice_eq(round->tuples[i], round->tuples[row]);
     }
     struct ice_entry entry = {ICE_ADDED, ICE_INHERITED, ICE_INHERITED, ICE_INHERITED,

@@ -3,6 +3,7 @@
 import datetime
 import decimal
 import json
+import pathlib
 import random
 import shutil
 import unittest
@@ -85,7 +86,8 @@ class Reading(kit.Jobs):
         text = f"SET 'table.local-time-zone' = 'UTC'; SET 'parallelism.default' = '2'; {self.declared(more, columns, table)} {query}"
         status, answer = self.cluster.http("POST", "/sql", json.dumps({"text": text}).encode(), "application/json")
         self.assertEqual(status, 200, answer)
-        result, rows = json.loads(answer)["results"][-1], []
+        result = json.loads(answer)["results"][-1]
+        rows: list[Row] = []
 
         def has_ended() -> bool:
             page = kit_values.json_row(self.cluster.http("GET", f"/sql/results/{result['resultId']}?from={len(rows)}")[1])
@@ -111,10 +113,12 @@ class Snapshots(Reading, unittest.TestCase):
     def test_nested_values_and_types_that_sql_lacks(self) -> None:
         columns = {"k": "long", "id": "uuid", "code": "fixed[3]", "price": "decimal(20, 2)", "lists": [["int"]],
                    "tags": ("string", {"x": "long", "y": ["string"]}), "r": {"a": "boolean", "b": {"c": "string"}}}
-        rows = [{"k": 1, "id": "f79c3e09-677c-4bbd-a479-3f349cb785e7", "code": b"abc", "price": decimal.Decimal("-123456789012345678.91"),
-                 "lists": [[1, None], None, []], "tags": {"a": {"x": 1, "y": ["p", ""]}, "b": None}, "r": {"a": True, "b": {"c": None}}},
-                {"k": 2, "id": None, "code": None, "price": None, "lists": [], "tags": {}, "r": {"a": None, "b": None}},
-                {**dict.fromkeys(columns), "k": 3}]
+        rows: list[Row] = [
+            {"k": 1, "id": "f79c3e09-677c-4bbd-a479-3f349cb785e7", "code": b"abc", "price": decimal.Decimal("-123456789012345678.91"),
+             "lists": [[1, None], None, []], "tags": {"a": {"x": 1, "y": ["p", ""]}, "b": None}, "r": {"a": True, "b": {"c": None}}},
+            {"k": 2, "id": None, "code": None, "price": None, "lists": [], "tags": {}, "r": {"a": None, "b": None}},
+            {**dict.fromkeys(columns), "k": 3},
+        ]
         self.table.create(columns, "k", ["identity id", "identity price"]).change(rows)
         self.assertEqual(self.everything(), [{**rows[0], "code": "YWJj"}, *rows[1:]])
         self.assertEqual(self.select("SELECT k, r.b.c AS c FROM t WHERE k < 3"), [{"k": 1, "c": None}, {"k": 2, "c": None}])
@@ -125,7 +129,8 @@ class Snapshots(Reading, unittest.TestCase):
         # The first deletes are many, so that a vector has runs, bits and arrays.
         for version, how in ((2, "merged"), (2, "added"), (2, "equality"), (3, "merged")):
             with self.subTest(version=version, how=how):
-                chance, model, states = random.Random(version), {}, {}
+                chance, states = random.Random(version), {}
+                model: dict[int, int] = {}
                 self.table = lake.Table(self.table.catalog, f"shop.{how}{version}")
                 self.table.create(PAIRS, properties={"format-version": version, "write.parquet.row-group-size-bytes": 200000})
                 changes: list[tuple[Any, Any]] = [(range(140000), ()), ((), [*range(100, 30000), *range(66000, 90000, 2), 135000])]
@@ -234,7 +239,7 @@ class Following(Reading):
 
     def await_rows(self, rows: Sequence[Row]) -> None:
         expected = lake.in_order({**row, "n": 1} for row in rows)
-        looked_at = set()
+        looked_at: set[pathlib.Path] = set()
 
         def is_there() -> bool:
             versions = set(self.seen.folder.glob("metadata/v*.json")) - looked_at
@@ -371,6 +376,7 @@ class Streams(Following, unittest.TestCase):
             shutil.rmtree(self.table.folder)
             self.table.create(PAIRS)
 
+        first = 0
         troubles = {"deletes or updates rows": lambda: self.table.change(keys=[1]), "next one has expired": expire, "is another table": replace,
                     "rolled back": lambda: self.table.java("rollback", to=first), 'has dropped "v"': lambda: self.table.java("drop", name="v")}
         for number, (pattern, trouble) in enumerate(troubles.items()):

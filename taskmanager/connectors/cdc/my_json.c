@@ -118,7 +118,7 @@ static void put_base64(struct weir_buf *out, struct weir_slice bytes)
     for (size_t done = 0; bytes.len > 0; done += 3) {
         struct weir_slice three = weir__scan_bytes(&bytes, 3);
         uint64_t bits = weir__my_big(three) << (8 * (3 - three.len));
-        weir_buf_put_str(out, done > 0 && done % BASE64_LINE_BYTES == 0 ? "\n" : "");
+        weir_buf_put_str(out, done > 0 && done % BASE64_LINE_BYTES == 0 ? "\\n" : "");
         for (size_t i = 0; i < 4; i++) {
             weir_buf_put_u8(out, i <= three.len ? (uint8_t)alphabet[bits >> (18 - 6 * i) & 63] : '=');
         }

@@ -154,3 +154,12 @@ void weir_remote_job_tell_waiting(struct weir_gateway *gateway, const char *job_
     }
     json_decref(job);
 }
+
+void weir_remote_job_tell_leftovers(const json_t *job)
+{
+    const json_t *leftovers = json_object_get(job, "leftovers");
+    for (size_t i = 0; i < json_array_size(leftovers); i++) {
+        const char *text = json_string_value(json_array_get(leftovers, i));
+        weir_printf(stderr, "%s\n", text != NULL ? text : "");
+    }
+}

@@ -32,6 +32,9 @@ char *weir_job_path(const char *id, const char *rest);
 /* True if the job is FINISHED, FAILED or CANCELED; false for NULL. */
 bool weir_remote_job_ended(const struct json_t *job);
 
+/* Prints to standard error what the job has left on servers, and how to remove it. Accepts NULL. */
+void weir_remote_job_tell_leftovers(const struct json_t *job);
+
 /* The newest failed checkpoint in the document of /checkpoints, borrowed from it. NULL if none has
  * failed, a rescaling has only called it off, or a later one has completed. */
 const struct json_t *weir_remote_job_failing_checkpoint(const struct json_t *checkpoints);

@@ -427,6 +427,7 @@ static enum weir_rc cancel_command(const struct weir_options *options, struct we
     }
     if (rc == WEIR_OK && !detached && !as_json) {
         print_inboxes(gateway, id);
+        weir_remote_job_tell_leftovers(over);
     }
     if (rc == WEIR_OK) {
         bool canceled = over == NULL || strcmp(weir_json_text(over, "state"), "CANCELED") == 0;

@@ -63,6 +63,7 @@ static bool check_finished(struct weir_gateway *gateway, const char *job_id, boo
     } else if (!finished) {
         weir_printf(stderr, "the job is %s; see `weir status %s`\n", state, job_id);
     }
+    weir_remote_job_tell_leftovers(job);
     json_decref(job);
     return finished;
 }

@@ -5,6 +5,8 @@
 #include "common/base/mem.h"
 #include "common/base/vec.h"
 
+#include <string.h>
+
 enum { ARENA_BLOCK_BYTES = 512 };
 
 void weir_news_fini(struct weir_news *news)
@@ -63,6 +65,26 @@ void weir_news_add_part(struct weir_news *sum, const struct weir_news *part)
     }
 }
 
+static bool ask_for_same_table(const struct weir_source_note *a, const struct weir_source_note *b)
+{
+    const size_t at = sizeof(uint64_t);
+    return a->vertex == b->vertex && a->subtask == b->subtask && a->data.len == b->data.len && a->data.len > at &&
+           memcmp(a->data.data + at, b->data.data + at, a->data.len - at) == 0;
+}
+
+void weir_news_keep_reloads(struct weir_news *news, const struct weir_news *older)
+{
+    for (size_t i = 0; i < older->nnotes; i++) {
+        bool is_kept = older->notes[i].subtask == WEIR_NOTE_OF_RELOAD;
+        for (size_t k = 0; is_kept && k < news->nnotes; k++) {
+            is_kept = !ask_for_same_table(&news->notes[k], &older->notes[i]);
+        }
+        if (is_kept) {
+            weir_news_add_note(news, older->notes[i]);
+        }
+    }
+}
+
 /* NEWS-3 and NEWS-4. `old` is NULL if the sink has no mark yet. */
 static bool moves(const struct weir_sink_mark *mark, const struct weir_sink_mark *old, enum weir_wholeness wholeness,
                   struct weir_news_occasion occasion)
@@ -83,6 +105,7 @@ static bool moves(const struct weir_sink_mark *mark, const struct weir_sink_mark
 void weir_news_close(struct weir_news *sum, const struct weir_news *before, struct weir_news_occasion occasion)
 {
     sum->checkpoint = occasion.checkpoint;
+    weir_news_keep_reloads(sum, before);
     struct weir_slice position = sum->nmarks > 0 ? weir_news_position(sum, arena_of(sum)) : weir_slice(NULL, 0);
     for (size_t i = 0; i < sum->nmarks; i++) {
         struct weir_sink_mark *mark = &sum->marks[i];

@@ -74,6 +74,9 @@ void weir_news_add_mark(struct weir_news *news, struct weir_sink_mark mark);
 
 void weir_news_add_part(struct weir_news *sum, const struct weir_news *part);
 
+/* Adds the notes of WEIR_NOTE_OF_RELOAD that `older` has, unless `news` have one about the same table. */
+void weir_news_keep_reloads(struct weir_news *news, const struct weir_news *older);
+
 /* What the leader knows of the checkpoint whose parts it has joined. */
 struct weir_news_occasion {
     uint64_t checkpoint;

@@ -133,16 +133,44 @@ static void look_checkpoint(const struct look *look)
     }
 }
 
+/* Reports a source that is behind in a database's log, or makes the database keep much of it. */
+static bool report_log_behind(const struct look *look)
+{
+    const struct weir_job_view *job = &look->job->view;
+    for (uint32_t i = 0; i < job->nhealth; i++) {
+        const struct weir_table_health *health = &job->health[i];
+        if (health->log_lag_ms > look->limits[WEIR_LIMIT_BEHIND_MS] || health->log_bytes >= (uint64_t)WEIR_ALERT_HELD_LOG_GB << 30) {
+            const char *text = weir_arena_fmt(look->arena, "is behind in the log of %s at %s (%s)", health->system, health->server, health->remark);
+            report_job(look, (struct weir_alert_finding){.text = text, .for_ms = look->limits[WEIR_LIMIT_BEHIND_FOR_MS]}, NULL);
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool reads_a_log(const struct weir_job_view *job)
+{
+    bool reads = false;
+    for (uint32_t v = 0; v < job->graph->nvertices; v++) {
+        const struct weir_opspec *op = job->graph->vertices[v].ops[0];
+        reads |= op->tag == WEIR_OP_SOURCE && op->u.io.table->nmembers > 0;
+    }
+    return reads;
+}
+
 /* A job that restarts has no watermark, and one that is a day behind looks like a backfill. Neither
  * has caught up, so their alert goes on. */
 static void look_behind(const struct look *look)
 {
     const struct weir_job_view *job = &look->job->view;
-    if (!is_meant_to_run(job) || job->graph->bounded) {
+    if (!is_meant_to_run(job) || job->graph->bounded || report_log_behind(look)) {
         return;
     }
     uint32_t busiest;
     float behind_ms = weir_job_figures(job, look->world->now.wall_ms, &busiest).of[WEIR_FIGURE_BEHIND];
+    if (isnan(behind_ms) && job->state == WEIR_JOB_RUNNING && job->nhealth > 0 && reads_a_log(job)) {
+        return; /* it needs no watermark to be in time */
+    }
     if (isnan(behind_ms)) {
         report_job(look, (struct weir_alert_finding){.is_unknown = true}, NULL);
     } else if ((int64_t)behind_ms > look->limits[WEIR_LIMIT_BEHIND_MS]) {

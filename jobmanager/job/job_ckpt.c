@@ -16,6 +16,7 @@ struct weir_job_ckpt {
     const struct weir_execgraph *exec;
     struct weir_ckpt_coordinator *coord;
     struct weir_buf saved_job; /* for manifests, as of the present attempt */
+    struct weir_news reloads;  /* that this leader was asked for */
     struct {
         uint64_t count; /* of the checkpoints that this leader has begun */
         uint64_t ids[WEIR_CKPT_HISTORY_MAX];
@@ -42,6 +43,7 @@ static bool sum_up_books(const struct weir_job_ckpt *ckpt, const struct weir_ckp
     }
     if (is_whole) {
         weir_books_close(&sum, &before);
+        weir_news_keep_reloads(&sum.news, &ckpt->reloads);
         weir_news_close(&sum.news, &before.news,
                         (struct weir_news_occasion){effect->id, effect->began_ms, effect->last || effect->saves, *ckpt->env.newest_id});
         weir_books_encode(&sum, out);
@@ -285,6 +287,7 @@ void weir_job_ckpt_destroy(struct weir_job_ckpt *ckpt)
     if (ckpt != NULL) {
         weir_ckpt_coordinator_destroy(ckpt->coord);
         weir_buf_fini(&ckpt->saved_job);
+        weir_news_fini(&ckpt->reloads);
         weir_free(ckpt->layouts.subtasks);
         weir_free(ckpt->job_id);
         weir_free(ckpt);
@@ -423,4 +426,35 @@ enum weir_rc weir_job_ckpt_check(const struct weir_jobgraph *graph, const char *
                : weir_error_set(err, WEIR_CORRUPT, "the manifest is of checkpoint %llu of job %s with %u tasks, not of checkpoint %llu of job %s with %u",
                                 (unsigned long long)manifest->checkpoint_id, manifest->job_id, manifest->nhandles, (unsigned long long)checkpoint_id,
                                 job_id, at);
+}
+
+static bool has_reload(const struct weir_news *news, struct weir_source_note note)
+{
+    bool has = false;
+    for (size_t i = 0; i < news->nnotes; i++) {
+        has |= news->notes[i].vertex == note.vertex && news->notes[i].subtask == note.subtask && weir_slice_eq(news->notes[i].data, note.data);
+    }
+    return has;
+}
+
+bool weir_job_ckpt_ask_reload(struct weir_job_ckpt *ckpt, uint32_t vertex, const char *table, uint64_t request)
+{
+    struct weir_buf data = {0};
+    weir_buf_put_u64(&data, request);
+    weir_buf_put_str(&data, table);
+    struct weir_source_note note = {.vertex = vertex, .subtask = WEIR_NOTE_OF_RELOAD, .data = weir_buf_slice(&data)};
+    struct weir_books books;
+    struct weir_error err;
+    bool is_committed = weir_books_decode(weir_buf_slice(&ckpt->env.past->books), &books, &err) == WEIR_OK && has_reload(&books.news, note);
+    if (!is_committed && !has_reload(&ckpt->reloads, note)) {
+        struct weir_news reloads = {0};
+        weir_news_add_note(&reloads, note);
+        weir_news_keep_reloads(&reloads, &ckpt->reloads);
+        weir_news_fini(&ckpt->reloads);
+        ckpt->reloads = reloads;
+        weir_ckpt_coordinator_hurry(ckpt->coord);
+    }
+    weir_books_fini(&books);
+    weir_buf_fini(&data);
+    return is_committed;
 }

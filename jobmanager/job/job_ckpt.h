@@ -40,6 +40,10 @@ void weir_job_ckpt_resize(struct weir_job_ckpt *ckpt, const struct weir_execgrap
  * this leader has begun the checkpoint, and still lists it. */
 const uint32_t *weir_job_ckpt_subtasks(const struct weir_job_ckpt *ckpt, uint64_t id);
 
+/* Asks the source in that vertex to load one of its tables again, with the news of the next checkpoint. True if this request is
+ * committed. Until then only this leader knows of it, so the caller repeats it. */
+bool weir_job_ckpt_ask_reload(struct weir_job_ckpt *ckpt, uint32_t vertex, const char *table, uint64_t request);
+
 /* For events that are the coordinator's own. */
 struct weir_ckpt_coordinator *weir_job_ckpt_coordinator(const struct weir_job_ckpt *ckpt);
 

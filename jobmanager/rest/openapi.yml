@@ -599,6 +599,16 @@ paths:
       x-weir: served
       summary: One checkpoint of a vertex, by subtask.
       responses: {'200': {description: OK, content: {application/json: {schema: {$ref: 'schemas.yml#/VertexCheckpoint'}}}}}
+  /jobs/{jobid}/reload:
+    parameters: [{$ref: '#/components/parameters/jobid'}]
+    post:
+      x-weir: own
+      summary: Asks the job to load a table from its database again. Repeat it with the same triggerId until it is committed.
+      requestBody:
+        content:
+          application/json:
+            schema: {type: object, required: [table, triggerId], properties: {table: {type: string}, triggerId: {type: string}}}
+      responses: {'200': {description: OK, content: {application/json: {schema: {$ref: 'schemas.yml#/Reload'}}}}}
   /jobs/{jobid}/gc:
     parameters: [{$ref: '#/components/parameters/jobid'}]
     post:

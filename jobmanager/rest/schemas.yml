@@ -285,6 +285,7 @@ Job:
                waiting-for: {type: [string, 'null'], x-weir: own, description: 'Why the job does not run, or not with all its tasks.'},
                undrained: {type: [string, 'null'], x-weir: own, description: What the sinks of a cancelled job have not delivered.},
                waiting-windows: {type: array, items: {$ref: '#/WaitingWindow'}, x-weir: own}, servers: {type: array, items: {$ref: '#/Server'}, x-weir: own},
+               leftovers: {type: array, items: {type: string}, x-weir: own, description: What an ended job has left on servers. Missing if nothing.},
                warnings: {type: array, items: {type: string}, x-weir: own, description: Why the job's result may be wrong. Missing if there are none.},
                weir: {$ref: '#/JobWeir', x-weir: own}}
 JobVertex:
@@ -330,7 +331,13 @@ Server:
                reason: {type: string}, remark: {type: string}, waiting-since: {type: integer}, waiting-ms: {type: integer}, retry-in-ms: {type: integer},
                clients: {type: integer}, connected: {type: integer}, rows-held: {type: integer}, bytes-held: {type: integer},
                requests-under-way: {type: integer}, requests: {type: integer}, failures: {type: integer}, p99-ms: {type: integer},
+               log-bytes: {type: integer, description: What a database keeps of its log only for this job.},
+               log-lag-ms: {type: integer}, loading-tables: {type: integer},
                refuses: {type: boolean, description: "It waits for a server that answers, but keeps refusing."}}
+Reload:
+  type: object
+  required: [committed]
+  properties: {committed: {type: boolean, description: A checkpoint has the request.}}
 ServerCheck:
   type: object
   required: [warnings, failed, pending]

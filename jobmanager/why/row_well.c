@@ -65,6 +65,12 @@ void weir__why_well(struct weir_why_hearing *hearing)
         detail = WEIR_WHY_TEXT(hearing, "%s The state of %s has outgrown memory, and %s of it lie on disk. A larger taskmanager.memory.size "
                                "would make it faster.", detail, weir__why_task(hearing, head), weir__why_bytes(hearing, head->counters.disk_bytes));
     }
+    for (uint32_t i = 0; i < hearing->job->nhealth; i++) {
+        const struct weir_table_health *health = &hearing->job->health[i];
+        if (health->loading_tables > 0) {
+            detail = WEIR_WHY_TEXT(hearing, "%s It does not have all rows of %s at %s yet: %s.", detail, health->system, health->server, health->remark);
+        }
+    }
     const struct weir_table_health *slow = find_slow_table(hearing->job);
     if (slow != NULL) {
         detail = WEIR_WHY_TEXT(hearing, "%s The table %s holds %s for its server, which needs up to %s for a request.", detail, slow->table,

@@ -35,6 +35,11 @@ static json_t *health_document(const struct weir_table_health *health, int64_t n
     for (size_t i = 0; i < sizeof(numbers) / sizeof(numbers[0]); i++) {
         (void)json_object_set_new(document, numbers[i].key, json_integer(numbers[i].value));
     }
+    if (health->log_bytes > 0 || health->log_lag_ms > 0 || health->loading_tables > 0) {
+        (void)json_object_set_new(document, "log-bytes", json_integer((int64_t)health->log_bytes));
+        (void)json_object_set_new(document, "log-lag-ms", json_integer(health->log_lag_ms));
+        (void)json_object_set_new(document, "loading-tables", json_integer(health->loading_tables));
+    }
     return document;
 }
 
@@ -72,6 +77,24 @@ json_t *weir_rest_warnings(const struct weir_job_view *job)
         return NULL;
     }
     return warnings;
+}
+
+json_t *weir_rest_leftovers(const struct weir_job_view *job)
+{
+    json_t *leftovers = NULL;
+    bool may_leave = job->graph != NULL && job->checkpoints != NULL && weir_job_state_terminal(job->state);
+    for (uint32_t v = 0; may_leave && v < job->graph->nvertices; v++) {
+        const struct weir_opspec *op = job->graph->vertices[v].ops[0];
+        struct weir_table_facts facts = op->tag == WEIR_OP_SOURCE ? weir_table_facts(op->u.io.table) : (struct weir_table_facts){0};
+        if (facts.put_leftovers != NULL) {
+            struct weir_buf text = {0};
+            facts.put_leftovers(op->u.io.table, job->name, op->uid, &text);
+            leftovers = leftovers != NULL ? leftovers : json_array();
+            (void)json_array_append_new(leftovers, json_stringn((const char *)text.data, text.len));
+            weir_buf_fini(&text);
+        }
+    }
+    return leftovers;
 }
 
 /* Warns once for each table that exposes a secret. Returns whether the job has a server at all. */

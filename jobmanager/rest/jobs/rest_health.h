@@ -14,6 +14,9 @@ json_t *weir_rest_health(const struct weir_job_view *job, int64_t now_ms);
 /* "warnings" of /jobs/ID: an array of texts, or NULL if the job has none. */
 json_t *weir_rest_warnings(const struct weir_job_view *job);
 
+/* What the sources of an ended job have left on their servers, as texts; NULL if nothing. */
+json_t *weir_rest_leftovers(const struct weir_job_view *job);
+
 /* /jobs/ID/server-check, for whoever has just submitted the job: "warnings", whether the job has
  * "failed", and whether more may be known soon ("pending"). It needs the job's whole graph. */
 json_t *weir_rest_server_check(const struct weir_job_view *job);

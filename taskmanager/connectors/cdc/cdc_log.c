@@ -284,9 +284,6 @@ static enum weir_rc run_round(struct weir_cdc_log *log, bool has_room, struct we
     if (!has_room) {
         return WEIR_OK;
     }
-#ifdef WEIR_FAILPOINTS
-    log->is_readable &= !weir_failpoint_is("cdc.holds_log") || log->state.tables[0].phase != WEIR_CDC_LOADING || weir_failpoint_may_go_on("cdc.holds_log");
-#endif
     if (log->is_readable && read_some(log, err) != WEIR_OK) {
         return err->rc;
     }

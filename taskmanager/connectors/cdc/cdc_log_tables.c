@@ -271,14 +271,8 @@ static enum weir_rc tend_table(struct weir_cdc_log *log, uint32_t idx, int64_t n
     return is_read || work->due_ms <= now_ms ? weir__cdc_tables_check(log, idx, err) : WEIR_OK;
 }
 
-static bool has_passed(const struct weir_cdc_log *log, const struct weir_buf *goal, bool ends_load)
+static bool has_passed(const struct weir_cdc_log *log, const struct weir_buf *goal)
 {
-#ifdef WEIR_FAILPOINTS
-    if (ends_load && weir_failpoint_is("cdc.no_catch_up")) {
-        return true;
-    }
-#endif
-    (void)ends_load;
     return log->link->database->has_passed(log->reader, weir_buf_slice(goal));
 }
 
@@ -294,7 +288,7 @@ static enum weir_rc pass_goals(struct weir_cdc_log *log, struct weir_error *err)
             weir_buf_put_slice(&work->goal, weir_buf_slice(&end));
             work->stage = WEIR_CDC_STAGE_GOAL;
         }
-        if (work->stage == WEIR_CDC_STAGE_GOAL && has_passed(log, &work->goal, log->state.tables[i].phase == WEIR_CDC_LOADING)) {
+        if (work->stage == WEIR_CDC_STAGE_GOAL && has_passed(log, &work->goal)) {
             rc = pass_goal(log, i, err);
         }
     }
@@ -311,7 +305,7 @@ static enum weir_rc catch_up(struct weir_cdc_log *log, struct weir_error *err)
     if (log->ahead_until.len == 0 && log->link->database->find_end(log->link, &log->ahead_until, err) != WEIR_OK) {
         return err->rc;
     }
-    if (has_passed(log, &log->ahead_until, false)) {
+    if (has_passed(log, &log->ahead_until)) {
         log->state.place.is_ahead = false;
         log->has_moved = true;
     }

@@ -51,15 +51,17 @@ class Troubles(Changes, unittest.TestCase):
 
     def test_types_that_are_read_as_text_and_arrays_give_no_difference_at_a_reload(self) -> None:
         values = {"char(5)": "'a'", "uuid": "gen_random_uuid()", "json": "'{\"a\":  1}'", "jsonb": "'{\"a\":  1}'", "interval": "'1 year 2 days 3 s'",
-                  "money": "12.5", "inet": "'10.0.0.1'", "mood": "'glad'", "numeric": "'NaN'", "timetz": "'10:00+03'", "bit(3)": "B'101'", "point": "'(0.1,2)'",
+                  "money": "12.5", "inet": "'10.0.0.1'", "mood": "'glad'", "numeric": "'NaN'", "timetz": "'10:00+03'", "bit(3)": "B'101'",
                   "int4range": "'[1,5)'", "timestamptz": "'infinity'", "date": "'0044-03-15 BC'", "float8": "0.1::float8 + 0.2", "small": "3", "oid": "7",
-                  "xml": "'<a/>'", "char(2)[]": "'{a,NULL}'"}
-        arrays = {"int[]": ("ARRAY<INT>", "'[0:1]={1,NULL}'"), "text[]": ("ARRAY<STRING>", """'{"a,b","",NULL,"NULL"}'"""), "bytea[]": ("ARRAY<BYTES>", "ARRAY['\\x00ff'::bytea]")}
+                  "point": "'(0.1,2)'", "xml": "'<a/>'", "char(2)[]": "'{a,NULL}'"}
+        arrays = {"int[]": ("ARRAY<INT>", "'[0:1]={1,NULL}'"), "text[]": ("ARRAY<STRING>", """'{"a,b","",NULL,"NULL"}'"""),
+                  "bytea[]": ("ARRAY<BYTES>", "ARRAY['\\x00ff'::bytea]")}
         kinds = [*values, *arrays]
         columns = {"id": "INT", **{f"c{i}": arrays[kind][0] if kind in arrays else "STRING" for i, kind in enumerate(kinds)}}
         row = ", ".join([*values.values(), *(value for _, value in arrays.values())])
         self.sql(f"CREATE TYPE mood AS ENUM ('glad'); CREATE DOMAIN small AS int; CREATE TABLE odd (id int PRIMARY KEY, "
-                 f"{', '.join(f'c{i} {kind}' for i, kind in enumerate(kinds))}); INSERT INTO odd VALUES (1, {row}); CREATE TABLE copied (id int PRIMARY KEY, n bigint)")
+                 f"{', '.join(f'c{i} {kind}' for i, kind in enumerate(kinds))}); INSERT INTO odd VALUES (1, {row});"
+                 "CREATE TABLE copied (id int PRIMARY KEY, n bigint)")
         self.start()
         self.submit([self.source("odd", columns), self.sink(columns={"id": "INT", "n": "BIGINT"}),
                      f"INSERT INTO copied SELECT MAX(id), COUNT(*) FROM odd GROUP BY {', '.join(list(columns)[1:])};"])
@@ -95,7 +97,9 @@ class Troubles(Changes, unittest.TestCase):
         self.start(slots=3)
         self.copy(settings={"parallelism.default": 2})
         self.work()
+        self.await_equal()
         old = self.stop_job()
+        self.sql("CREATE TABLE saved AS TABLE copied")
         self.work()
         self.resume_job(old, 3)
         self.await_equal()
@@ -103,8 +107,37 @@ class Troubles(Changes, unittest.TestCase):
         self.cancel()
         self.fails([f"SET 'execution.state-recovery.path' = '{old}';", *self.submitted], "the slot weir_.* has moved on")
         self.work()
+        self.sql("TRUNCATE copied; INSERT INTO copied TABLE saved")  # a reload gives only what differs from the savepoint
         self.copy({"scan.on-gap": "reload"}, {"execution.state-recovery.path": old})
-        self.await_equal("TABLE accounts", "SELECT * FROM copied WHERE id IN (SELECT id FROM accounts)")
+        self.await_equal()
+
+    def test_weir_reload_finds_what_the_log_did_not_show(self) -> None:
+        self.open_bank()
+        self.start(slots=2)
+        self.copy({"scan.catalog.check-interval": "1 h", "slot.name": "bank"}, {"parallelism.default": 2})
+        self.await_equal()
+        for loads in (2, 3):
+            self.sql(f"ALTER PUBLICATION weir SET (publish = 'insert'); UPDATE accounts SET balance = {loads}; DELETE FROM accounts WHERE id % 7 = {loads};"
+                     "ALTER PUBLICATION weir SET (publish = 'insert, update, delete, truncate')")
+            self.await_slot_at_end()
+            self.assertTrue(self.differences())
+            self.assertRegex(self.cluster.weir("reload", self.job, "accounts").stdout, "loads the table accounts again")
+            self.await_equal()
+        self.assertRegex(self.cluster.weir("reload", self.job, "copied").stderr, "loads no table copied; .* such as accounts")
+        self.await_checkpoint()
+        self.await_checkpoint()
+        self.assertEqual(self.logged("event=table_reload"), 2)
+        self.assertIn("SELECT pg_drop_replication_slot('bank');", self.cluster.weir("cancel", self.job).stderr)
+        self.assertRegex(self.cluster.weir("reload", self.job, "accounts").stderr, "is CANCELED")
+
+    def test_weir_stop_names_the_slot(self) -> None:
+        self.open_bank()
+        self.start()
+        self.copy()
+        self.await_loads()
+        said = self.cluster.weir("stop", self.job).stderr
+        self.sql(said[said.index("SELECT pg_drop"):])
+        self.assertEqual(self.sql("SELECT 1 FROM pg_replication_slots"), [])
 
     def test_a_quiet_table_holds_no_log_back(self) -> None:
         self.open_bank()
@@ -207,11 +240,15 @@ class Troubles(Changes, unittest.TestCase):
         self.await_equal()
         self.assertEqual(self.restarts(), 0)
 
-    def test_a_select_leaves_no_slot(self) -> None:
+    def test_a_job_without_checkpoints_leaves_no_slot(self) -> None:
         self.open_bank()
         self.start()
-        result = self.weir_run([self.source(), "SELECT id, table_name, op_ts FROM accounts WHERE id = 5 LIMIT 1;"])
-        self.assertRegex(result.stdout + result.stderr, "table_name")
+        columns = {"id": "INT", "t": "STRING METADATA FROM 'table_name' VIRTUAL"}
+        self.submit([self.source(columns=columns), kit.create_table("shown", {"id": "INT", "t": "STRING"}, {"connector": "print"}),
+                     "INSERT INTO shown SELECT * FROM accounts WHERE id = 5;"], {"execution.checkpointing.interval": "0 ms"})
+        self.await_loads()
+        self.assertEqual(self.sql("SELECT temporary FROM pg_replication_slots"), [["t"]])
+        self.assertNotIn("slot", self.cluster.weir("cancel", self.job).stderr)
         self.until(lambda: not self.sql("SELECT 1 FROM pg_replication_slots"), "the slot is gone")
 
     def test_what_cannot_be_read_exactly_is_refused_with_its_remedy(self) -> None:
@@ -251,7 +288,8 @@ class Troubles(Changes, unittest.TestCase):
     def test_the_password_is_shown_nowhere(self) -> None:
         self.start()
         options = {**self.reading_options("accounts"), "username": kit.SECRET, "password": kit.SECRET}
-        self.assert_password_hidden([kit.create_table("outside", {"id": "INT"}, options, "id"), kit.create_table("nowhere", {"id": "INT"}, {"connector": "blackhole"}),
+        self.assert_password_hidden([kit.create_table("outside", {"id": "INT"}, options, "id"),
+                                     kit.create_table("nowhere", {"id": "INT"}, {"connector": "blackhole"}),
                                      "INSERT INTO nowhere SELECT * FROM outside;"])
 
     def test_cancelling_beside_a_frozen_server_leaves_nothing_behind(self) -> None:

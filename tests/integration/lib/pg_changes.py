@@ -103,7 +103,8 @@ class Changes(Postgres, kit.Stand):
         self.submit([self.source(more=more), self.sink(), "INSERT INTO copied SELECT * FROM accounts;"], settings)
 
     def differences(self, query: str = "TABLE accounts", copy: str = "TABLE copied") -> list[list[str]]:
-        rows: list[list[str]] = self.sql(f"WITH q AS ({query}), c AS ({copy}) SELECT left(d::text, 100) FROM (SELECT 'lacks', * FROM (TABLE q EXCEPT TABLE c) l "
+        rows: list[list[str]] = self.sql(f"WITH q AS ({query}), c AS ({copy}) SELECT left(d::text, 100) "
+                                         "FROM (SELECT 'lacks', * FROM (TABLE q EXCEPT TABLE c) l "
                                          "UNION ALL SELECT 'has', * FROM (TABLE c EXCEPT TABLE q) h) d LIMIT 10")
         return rows
 

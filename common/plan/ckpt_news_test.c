@@ -82,6 +82,25 @@ START_TEST(each_subtask_has_its_own_note)
 }
 END_TEST
 
+START_TEST(the_newest_reload_of_each_table_is_repeated)
+{
+    static const char *const requests[] = {"request1a", "request2b", "request3a"};
+    struct weir_news before = {0};
+    for (size_t i = 0; i < 4; i++) {
+        struct weir_news sum = {0};
+        if (i < 3) {
+            weir_news_add_note(&sum, (struct weir_source_note){.subtask = WEIR_NOTE_OF_RELOAD, .data = weir_slice_str(requests[i])});
+        }
+        weir_news_close(&sum, &before, (struct weir_news_occasion){.checkpoint = i + 1});
+        weir_news_fini(&before);
+        before = sum;
+    }
+    ck_assert_uint_eq(before.nnotes, 2);
+    ck_assert(weir_slice_eq_str(before.notes[0].data, requests[2]) && weir_slice_eq_str(before.notes[1].data, requests[1]));
+    weir_news_fini(&before);
+}
+END_TEST
+
 Suite *ckpt_news_suite(void);
 Suite *ckpt_news_suite(void)
 {
@@ -89,6 +108,7 @@ Suite *ckpt_news_suite(void)
     TCase *tc = tcase_create("all");
     tcase_add_test(tc, marks_move_by_the_rules);
     tcase_add_test(tc, each_subtask_has_its_own_note);
+    tcase_add_test(tc, the_newest_reload_of_each_table_is_repeated);
     suite_add_tcase(suite, tc);
     return suite;
 }

@@ -82,6 +82,10 @@ void weir__cdc_log_advance(struct weir_cdc_log *log);
  * the log has caught up with the present. Then the table is loaded again. At any time. */
 void weir__cdc_log_reload(struct weir_cdc_log *log, const char *schema, const char *name, const char *why);
 
+/* The table's next change is in this part of it. If that lies beyond the fingerprint's mark, it may be gone again
+ * before the catalog is read, so the table is loaded again. */
+void weir__cdc_log_part(struct weir_cdc_log *log, const char *schema, const char *name, uint64_t part);
+
 /* For `start`: the server has our position, but is another one, so it may lack later transactions that
  * SELECTs have seen. The tables that such rows were read from are loaded again. */
 void weir__cdc_log_failover(struct weir_cdc_log *log);

@@ -54,6 +54,16 @@ void weir__cdc_log_reload(struct weir_cdc_log *log, const char *schema, const ch
     }
 }
 
+void weir__cdc_log_part(struct weir_cdc_log *log, const char *schema, const char *name, uint64_t part)
+{
+    for (uint32_t i = 0; i < log->state.ntables; i++) {
+        const struct weir_cdc_table *table = &log->state.tables[i];
+        if (table->phase >= WEIR_CDC_LOADING && part > table->fingerprint.mark && weir__cdc_member_is(&log->link->members[i], schema, name)) {
+            weir__cdc_log_reload(log, schema, name, "a new partition has rows");
+        }
+    }
+}
+
 void weir__cdc_log_failover(struct weir_cdc_log *log)
 {
     for (uint32_t i = 0; i < log->state.ntables; i++) {

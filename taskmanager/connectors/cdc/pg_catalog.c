@@ -137,7 +137,8 @@ static enum weir_rc judge_table(const struct weir_pg_answer *table, const struct
                               table->cells[TABLE_USER]);
     }
     if (weir__pg_is_true(table, HAS_POLICIES)) {
-        return weir_error_set(err, WEIR_INVALID, "row security hides rows of %s from a load, but not from the log. As a superuser, run: ALTER ROLE %s BYPASSRLS;",
+        return weir_error_set(err, WEIR_INVALID,
+                              "row security hides rows of %s from a load, but not from the log. As a superuser, run: ALTER ROLE %s BYPASSRLS;",
                               name, table->cells[TABLE_USER]);
     }
     if (table->cells[GENERATED][0] != '\0') {
@@ -267,7 +268,8 @@ static void put_fingerprint_question(struct weir_cdc_link *link, const struct we
                    ")), (SELECT concat_ws(':', p.oid, p.xmin, coalesce((SELECT r.oid::text FROM pg_publication_rel r WHERE prpubid = p.oid AND "
                    "prrelid = t.oid), (puballtables OR EXISTS (SELECT FROM pg_publication_tables v WHERE v.pubname = p.pubname AND schemaname = ? AND "
                    "tablename = ?))::text)) FROM pg_publication p WHERE pubname = ?)), false FROM t "
-                   "UNION ALL SELECT oid::bigint, concat_ws(':', relfilenode, relreplident, relpersistence, relhassubclass AND relkind = 'r'), "
+                   "UNION ALL SELECT oid::bigint, concat_ws(':', relfilenode, relreplident, relpersistence, relhassubclass AND relkind = 'r', "
+                   "(SELECT min(i.xmin::text) FROM pg_inherits i WHERE inhrelid = pg_class.oid)), "
                    "CASE WHEN NOT relispartition THEN false WHEN relkind = 'p' THEN true "
                    "ELSE relfilenode = oid AND relpersistence = 'p' AND relreplident = 'd' AND pg_relation_size(oid) = 0 END "
                    "FROM pg_class JOIN tree USING (oid) ORDER BY 1",
@@ -355,7 +357,8 @@ enum weir_rc weir__pg_find_end(struct weir_cdc_link *link, struct weir_buf *out,
 {
     struct weir_pg_answer end;
     uint64_t lsn = 0;
-    weir__jdbc_put(&link->session, "WITH w AS MATERIALIZED (SELECT pg_current_wal_insert_lsn() AS written) SELECT CASE WHEN pg_current_wal_flush_lsn() >= written "
+    weir__jdbc_put(&link->session, "WITH w AS MATERIALIZED (SELECT pg_current_wal_insert_lsn() AS written) "
+                                   "SELECT CASE WHEN pg_current_wal_flush_lsn() >= written "
                                    "THEN written ELSE pg_logical_emit_message(true, 'weir', '') END, set_config('synchronous_commit', 'local', true) FROM w");
     if (weir__pg_ask(&link->session, &end, err) != WEIR_OK) {
         return err->rc;

@@ -9,6 +9,7 @@
 #include "taskmanager/connectors/cdc/pg_messages.h"
 #include "taskmanager/connectors/cdc/table/postgres_cdc_table.h"
 #include "taskmanager/connectors/jdbc/driver_pg.h"
+#include "taskmanager/io/client/client_warning.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -51,6 +52,7 @@ struct stream {
     uint64_t committed_lsn;
     bool is_in_transaction, has_heard;
     int64_t heard_ms, measure_ms;
+    uint32_t described; /* the relation of the previous message, if that described one. A partition follows its root */
     struct weir_hmap *by_oid;
     struct relation *relations;
     struct weir_pg_message message;
@@ -240,6 +242,9 @@ static enum weir_rc begin_at_slot(struct stream *stream, bool follows_gap, struc
     if (check_lease(stream, err) != WEIR_OK) {
         return err->rc;
     }
+    if (slot.has_row && !follows_gap && ctx->attempt == 1 && weir_connector_option(ctx->table, "slot.name") != NULL) {
+        weir_client_warn(stream->link->client, "the slot %s was there already and is made anew; whoever read it before cannot go on", stream->at.slot.text);
+    }
     if (slot.has_row) {
         weir_buf_put_fmt(&stream->link->session.statement.sql, "DROP_REPLICATION_SLOT \"%s\"", stream->at.slot.text);
         if (command(stream, COMMAND_MS, 0, err) != WEIR_OK) {
@@ -265,7 +270,8 @@ static enum weir_rc check_history(struct stream *stream, const struct position *
         weir__cdc_log_failover(stream->log);
     }
     return has_ours ? WEIR_OK
-                    : weir__cdc_log_gap(stream->log, err, "the job has read up to " LSN_FORMAT ", which the server's history does not contain", LSN_ARG(ours->lsn));
+                    : weir__cdc_log_gap(stream->log, err, "the job has read up to " LSN_FORMAT ", which the server's history does not contain",
+                                        LSN_ARG(ours->lsn));
 }
 
 /* CDC-7 */
@@ -398,6 +404,9 @@ static enum weir_rc take_change(struct stream *stream, const struct weir_pg_mess
         if (message->kind == WEIR_PG_TRUNCATE) {
             weir__cdc_log_truncate(stream->log, relation->schema, relation->name);
         } else if (relation->shape != NULL) {
+            if (stream->described != 0 && stream->described != message->relation) {
+                weir__cdc_log_part(stream->log, relation->schema, relation->name, stream->described);
+            }
             return weir__cdc_log_change(stream->log, relation->shape, message->has_before ? message->before : NULL, message->has_after ? message->after : NULL,
                                         err);
         }
@@ -454,7 +463,14 @@ static enum weir_rc read_message(void *reader, struct weir_error *err)
         return rc == WEIR_DATA || rc == WEIR_LIMIT || rc == WEIR_INVALID ? (err->rc = WEIR_UNKNOWN) : rc;
     }
     stream->has_heard = true;
-    return weir__pg_message_read(bytes, &stream->message) ? take_message(stream, &stream->message, err) : out_of_turn(err);
+    if (!weir__pg_message_read(bytes, &stream->message)) {
+        return out_of_turn(err);
+    }
+    rc = take_message(stream, &stream->message, err);
+    if (stream->message.kind != WEIR_PG_KEEPALIVE && stream->message.kind != WEIR_PG_OTHER) {
+        stream->described = stream->message.kind == WEIR_PG_RELATION ? stream->message.relation : 0;
+    }
+    return rc;
 }
 
 static int socket_of(const void *reader)

@@ -177,7 +177,11 @@ class Troubles(Changes, unittest.TestCase):
         self.sql("INSERT INTO next VALUES (250, 1)")
         self.await_equal("TABLE parts")
         self.assertEqual(self.logged("event=table_reload"), 0, "an empty partition needs no reload")
-        for change in ("TRUNCATE low", "ALTER TABLE parts DETACH PARTITION high", "ALTER TABLE parts ATTACH PARTITION high FOR VALUES FROM (100) TO (200)"):
+        for change in ("TRUNCATE low", "ALTER TABLE parts DETACH PARTITION high", "ALTER TABLE parts ATTACH PARTITION high FOR VALUES FROM (100) TO (200)",
+                       "BEGIN; ALTER TABLE parts DETACH PARTITION high; UPDATE high SET v = -v;"
+                       "ALTER TABLE parts ATTACH PARTITION high FOR VALUES FROM (100) TO (200); COMMIT",
+                       "BEGIN; CREATE TABLE brief PARTITION OF parts FOR VALUES FROM (300) TO (400); INSERT INTO parts VALUES (300, 1), (1, 1);"
+                       "DROP TABLE brief; COMMIT"):
             with self.subTest(change=change):
                 self.sql(change)
                 self.await_equal("TABLE parts")
@@ -239,6 +243,9 @@ class Troubles(Changes, unittest.TestCase):
         self.work()
         self.await_equal()
         self.assertEqual(self.restarts(), 0)
+        self.cancel()
+        self.copy({"slot.name": "bank"})
+        self.until(lambda: "the slot bank was there already" in self.status(), "the job warns")
 
     def test_a_job_without_checkpoints_leaves_no_slot(self) -> None:
         self.open_bank()

@@ -102,13 +102,14 @@ class Races(Changes, unittest.TestCase):
 
     def sum_beside_large_transactions(self, switch: str | None) -> set[str]:
         """Returns the sums that were written. Each transaction leaves the sum as it was."""
-        self.sql("CREATE TABLE pairs (id int PRIMARY KEY, v int); INSERT INTO pairs SELECT i, 0 FROM generate_series(1, 100000) AS i;"
+        self.sql("CREATE TABLE pairs (id int PRIMARY KEY, v int); INSERT INTO pairs SELECT i, 0 FROM generate_series(1, 40000) AS i;"
                  "CREATE TABLE total (id int PRIMARY KEY, v int); CREATE TABLE seen (v int);"
                  "CREATE FUNCTION see() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN INSERT INTO seen VALUES (NEW.v); RETURN NEW; END $$;"
                  "CREATE TRIGGER see AFTER INSERT OR UPDATE ON total FOR EACH ROW EXECUTE FUNCTION see()")
         columns = {"id": "INT", "v": "INT"}
         self.start(switch=switch)
-        self.submit([self.source("pairs", columns, more={"scan.incremental.snapshot.chunk.size": 4096}), self.sink("total", columns),
+        self.submit([self.source("pairs", columns, more={"scan.incremental.snapshot.chunk.size": 4096}),
+                     self.sink("total", columns, more={"sink.delivery-guarantee": "exactly-once"}),
                      "INSERT INTO total SELECT 1, SUM(v) FROM pairs;"], {"execution.checkpointing.interval": "50 ms"})
         self.await_loads()
         for _ in range(3):

@@ -269,7 +269,9 @@ static void put_fingerprint_question(struct weir_cdc_link *link, const struct we
                    "prrelid = t.oid), (puballtables OR EXISTS (SELECT FROM pg_publication_tables v WHERE v.pubname = p.pubname AND schemaname = ? AND "
                    "tablename = ?))::text)) FROM pg_publication p WHERE pubname = ?)), false FROM t "
                    "UNION ALL SELECT oid::bigint, concat_ws(':', relfilenode, relreplident, relpersistence, relhassubclass AND relkind = 'r', "
-                   "(SELECT min(i.xmin::text) FROM pg_inherits i WHERE inhrelid = pg_class.oid)), "
+                   "(SELECT min(i.xmin::text) FROM pg_inherits i WHERE inhrelid = pg_class.oid), "
+                   "(SELECT y.xmin::text FROM pg_type y WHERE y.oid = reltype), " /* a rename changes it, also one that is taken back */
+                   "(SELECT min(k.oid::text) FROM pg_constraint k WHERE conrelid = pg_class.oid AND contype = 'p')), "
                    "CASE WHEN NOT relispartition THEN false WHEN relkind = 'p' THEN true "
                    "ELSE relfilenode = oid AND relpersistence = 'p' AND relreplident = 'd' AND pg_relation_size(oid) = 0 END "
                    "FROM pg_class JOIN tree USING (oid) ORDER BY 1",

@@ -156,8 +156,9 @@ class Troubles(Changes, unittest.TestCase):
         self.await_loads()
         for change in ("ALTER TABLE accounts ALTER seed TYPE int USING seed / 2",
                        "ALTER TABLE accounts DROP seed, ADD seed int DEFAULT 5",
-                       "CREATE TABLE swapped (LIKE accounts INCLUDING ALL); INSERT INTO swapped SELECT * FROM accounts WHERE id % 3 = 0; "
-                       "ALTER TABLE accounts RENAME TO old; ALTER TABLE swapped RENAME TO accounts",
+                       ("CREATE TABLE swapped (LIKE accounts INCLUDING ALL); INSERT INTO swapped SELECT * FROM accounts WHERE id % 3 = 0; "
+                        "ALTER TABLE accounts RENAME TO old; ALTER TABLE swapped RENAME TO accounts"),
+                       "ALTER TABLE accounts RENAME TO away; UPDATE away SET seed = -id; ALTER TABLE away RENAME TO accounts",
                        "ALTER PUBLICATION weir DROP TABLE accounts; DELETE FROM accounts WHERE id < 50"):
             with self.subTest(change=change):
                 self.sql(f"BEGIN; UPDATE accounts SET seed = seed + 1000; {change}; COMMIT; UPDATE accounts SET balance = id WHERE id % 5 = 0")
@@ -178,10 +179,10 @@ class Troubles(Changes, unittest.TestCase):
         self.await_equal("TABLE parts")
         self.assertEqual(self.logged("event=table_reload"), 0, "an empty partition needs no reload")
         for change in ("TRUNCATE low", "ALTER TABLE parts DETACH PARTITION high", "ALTER TABLE parts ATTACH PARTITION high FOR VALUES FROM (100) TO (200)",
-                       "BEGIN; ALTER TABLE parts DETACH PARTITION high; UPDATE high SET v = -v;"
-                       "ALTER TABLE parts ATTACH PARTITION high FOR VALUES FROM (100) TO (200); COMMIT",
-                       "BEGIN; CREATE TABLE brief PARTITION OF parts FOR VALUES FROM (300) TO (400); INSERT INTO parts VALUES (300, 1), (1, 1);"
-                       "DROP TABLE brief; COMMIT"):
+                       ("BEGIN; ALTER TABLE parts DETACH PARTITION high; UPDATE high SET v = -v;"
+                        "ALTER TABLE parts ATTACH PARTITION high FOR VALUES FROM (100) TO (200); COMMIT"),
+                       ("BEGIN; CREATE TABLE brief PARTITION OF parts FOR VALUES FROM (300) TO (400); INSERT INTO parts VALUES (300, 1), (1, 1);"
+                        "DROP TABLE brief; COMMIT")):
             with self.subTest(change=change):
                 self.sql(change)
                 self.await_equal("TABLE parts")

@@ -56,6 +56,7 @@ PARTS = [
     Part("install", f"WEIR_TEST_BUILDS_CLONE=1 {RUN} --patience 3600 test_install", 1),
     Part("archive", f"make librdkafka && WEIR_SOAK=1 {RUN} --patience 3600 test_archive", 1),
     *(Part(f"system-{name}", f"tests/systems/run.sh {name}", 1) for name in ("debian13", "clang", "clang13", "aarch64", "moves")),
+    *(Part(f"demo-shop-{db}", f"make demo-shop DB={db} SEED=$now", 3) for db in ("postgres", "mysql")),
     *parts_with_kafka("weir"),
     *parts_with_kafka("librdkafka"),
     Part("kafka-ledger", f"{PROGRAMS} && WEIR_SOAK=1 WEIR_KAFKA_SEED=$now {RUN} --lanes 1 --patience 3600 test_kafka_readers.Long", 3, "weir"),

@@ -344,7 +344,7 @@ chaos: all failpoints $(BUILD)/kafka-tool chaos-tools ## random faults on a whol
 ##@ Demonstrations with real servers
 # The scenarios of examples/api-logs and examples/engines, on real servers, under faults, against
 # an oracle: `make demo-logs SEED=7 KEEP=1`. RATE=1000 LENGTH=20 is a smaller one.
-.PHONY: demo-logs demo-engines demo-code demo-tools
+.PHONY: demo-logs demo-engines demo-code demo-shop demo-tools
 RUN_DEMO = PYTHONPATH=tests/integration/lib:tests/integration/functions WEIR_TEST_DEADLINE_S=300 WEIR_BIN_DIR=$(or $(WEIR_BIN_DIR),$(CURDIR)/$(BUILD)) exec
 DEMO_FLAGS = --seed $(SEED) $(RATE:%=--rate %) $(LENGTH:%=--length %) $(KEEP:%=--keep %)
 demo-logs: demo-tools ## API logs into PostgreSQL and onto a dashboard, under faults
@@ -355,6 +355,11 @@ demo-engines: demo-tools build-demo/installed ## engines' sensors through a mode
 
 demo-code: demo-tools ## the vehicle programs in C and Python, under faults and a rescaling
 	@$(RUN_DEMO) python3 tests/demo/own_code.py $(DEMO_FLAGS)
+
+# DB=mysql runs it on MySQL, and ORDERS=2000 RATE=50 LENGTH=20 is a small one. It runs in the Python that has Iceberg's readers.
+demo-shop: demo-tools ## a shop's database into Iceberg and ClickHouse, under faults
+	@python=$$(PYTHONPATH=tests/integration/lib python3 -c 'import lake; print(lake.python_process().args[0])') && \
+	    $(RUN_DEMO) "$$python" tests/demo/shop.py $(DEMO_FLAGS) $(DB:%=--db %) $(ORDERS:%=--orders %)
 
 demo-tools:
 	deploy/deps.sh --tests

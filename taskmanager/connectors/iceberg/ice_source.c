@@ -205,6 +205,12 @@ static enum weir_rc fetch_rows(void *state, struct weir_fetch *fetch, struct wei
     return WEIR_OK;
 }
 
+static bool is_partial(struct weir_slice bytes)
+{
+    struct ice_position position;
+    return !weir__ice_position_decode(bytes, &position) || position.to_id != ICE_NO_SNAPSHOT;
+}
+
 /* --- submission --- */
 
 struct listing {
@@ -265,4 +271,5 @@ const struct weir_fetcher_vtable weir__ice_fetcher = {
                .missing_is_final = true},
     .enumerate = enumerate,
     .fetch = fetch_rows,
+    .is_partial = is_partial,
 };

@@ -61,6 +61,10 @@ struct weir_fetcher_vtable {
 
     /* Blocks on the client's thread; it may give no rows. DATA and LIMIT fail the task. */
     enum weir_rc (*fetch)(void *state, struct weir_fetch *fetch, struct weir_error *err);
+
+    /* True if the rows up to this position of an unfinished split are no state that the table ever had, so
+     * that a checkpoint there is not whole (common/plan/ckpt_news.h). Pure; any thread. May be NULL. */
+    bool (*is_partial)(struct weir_slice position);
 };
 
 #endif

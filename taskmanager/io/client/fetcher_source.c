@@ -338,6 +338,18 @@ static void split_position(const struct weir_source *base, uint32_t split, struc
     weir_buf_put_slice(out, weir_buf_slice(&taken->position));
 }
 
+static void tell_news(struct weir_source *base)
+{
+    const struct fetcher_source *source = (const struct fetcher_source *)base;
+    bool (*is_partial)(struct weir_slice) = source->shared->fetcher->is_partial;
+    for (size_t i = 0; is_partial != NULL && i < source->ntaken; i++) {
+        const struct place *place = &source->taken[i].place;
+        if (!place->finished && is_partial(weir_buf_slice(&place->position))) {
+            weir_news_limit_wholeness(source->ctx->told_news, WEIR_WHOLE_NOT);
+        }
+    }
+}
+
 static enum weir_rc add_split(struct weir_source *base, struct weir_split given, struct weir_slice position,
                               uint32_t *out_split, struct weir_error *err)
 {
@@ -463,7 +475,7 @@ static int64_t split_confirmed_ms(const struct weir_source *base, uint32_t split
 #define SOURCE_MEMBERS \
     .connector = "fetcher", .bounded = weir_connector_bounded, .enumerate = enumerate, .create = create, .destroy = destroy, \
     .add_split = add_split, .poll = poll_rows, .split_position = split_position, .split_finished = split_finished, \
-    .split_confirmed_ms = split_confirmed_ms, .describe_split = describe_split
+    .split_confirmed_ms = split_confirmed_ms, .describe_split = describe_split, .tell_news = tell_news
 
 const struct weir_source_vtable weir__fetcher_source = {SOURCE_MEMBERS, .split_has_backlog = split_has_backlog};
 

@@ -11,6 +11,7 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
 import duck
+import iceberg_files
 import kit
 import kit_source
 import kit_values
@@ -419,3 +420,27 @@ class OfPyIceberg(Reading, unittest.TestCase):
         self.finish([kit.create_table("t", columns, self.table.options()), self.files("taken", columns), "INSERT INTO taken SELECT * FROM t;"])
         self.assert_same_rows(self.in_files("taken", columns), rows)
         self.assertEqual(self.table.rows(), rows)
+
+
+@soak_only
+class WholeSnapshots(Reading, unittest.TestCase):
+    ROWS = 1_000_000
+
+    def test_a_commit_inside_a_snapshot_of_the_source_is_not_whole(self) -> None:
+        catalog = f"CREATE CATALOG lake WITH ('type' = 'iceberg', 'catalog-type' = 'hadoop', 'warehouse' = '{self.cluster.folder / 'lake'}');"
+        fill = (f"{catalog} CREATE TABLE numbers (k BIGINT) WITH ('connector' = 'datagen', 'fields.k.kind' = 'sequence', 'fields.k.start' = '1',"
+                f"'fields.k.end' = '{self.ROWS}', 'rows-per-second' = '{self.ROWS}');"
+                "CREATE TABLE lake.shop.t (PRIMARY KEY (k) NOT ENFORCED) AS SELECT k FROM numbers;")
+        follow = (f"{catalog} SET 'execution.checkpointing.interval' = '20 ms'; CREATE TABLE lake.shop.copy (PRIMARY KEY (k) NOT ENFORCED) "
+                  "WITH ('sink.commit-interval' = '0 s') AS SELECT k FROM lake.shop.t /*+ OPTIONS('streaming' = 'true') */;")
+        for text, flags in (fill, []), (follow, ["-d"]):
+            result = self.cluster.weir("run", *flags, str(self.cluster.write("job.sql", text)))
+            self.assertEqual(result.returncode, 0, result.stderr)
+
+        def copy() -> iceberg_files.Version:
+            return iceberg_files.Version(iceberg_files.newest_in(self.cluster.folder / "lake" / "shop" / "copy") or {})
+
+        self.until(lambda: copy().at("whole"), "a whole snapshot")
+        version = copy()
+        whole = [snapshot for snapshot in version.of_action("rows") if snapshot["summary"]["weir.whole"] == "true"]
+        self.assertEqual([version.select("COUNT(*)", snapshot) for snapshot in whole], [[(self.ROWS,)]])

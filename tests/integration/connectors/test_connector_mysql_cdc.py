@@ -125,14 +125,15 @@ class Traps(Changes):
 
     def test_what_changes_a_table_without_its_rows_starts_a_reload(self) -> None:
         self.follow()
-        self.sql(f"CREATE TABLE other {BANK}; CREATE TABLE plain (n INT) ENGINE = MyISAM")
+        self.sql("CREATE TABLE plain (n INT) ENGINE = MyISAM")
+        lasting = "INSERT INTO plain VALUES (1);" if self.is_mariadb else ""  # MySQL forbids it with GTIDs
         for change in ("ALTER TABLE accounts DROP doc, ADD doc VARCHAR(999) DEFAULT 'new' FIRST",
                        "CREATE TABLE _new LIKE accounts; INSERT INTO _new SELECT * FROM accounts WHERE id % 3 > 0; RENAME TABLE accounts TO _old, _new TO accounts",
                        "ALTER TABLE accounts PARTITION BY HASH (id) PARTITIONS 2; ALTER TABLE accounts TRUNCATE PARTITION p0",
                        "SET binlog_row_image = MINIMAL; UPDATE accounts SET balance = 5 WHERE id < 99",
                        "SET binlog_format = STATEMENT; UPDATE accounts SET balance = id",
                        "XA START 'a'; DELETE FROM accounts WHERE id < 200; XA END 'a'; XA PREPARE 'a'; XA ROLLBACK 'a'",
-                       "BEGIN; DELETE FROM accounts WHERE id < 9; SAVEPOINT s; DELETE FROM accounts; INSERT INTO plain VALUES (1); ROLLBACK TO s; COMMIT",
+                       f"BEGIN; DELETE FROM accounts WHERE id < 9; SAVEPOINT s; DELETE FROM accounts; {lasting} ROLLBACK TO s; COMMIT",
                        "SET GLOBAL binlog_row_metadata = MINIMAL; UPDATE accounts SET balance = 6; SET GLOBAL binlog_row_metadata = FULL",
                        "DROP TABLE accounts; CREATE TABLE accounts (PRIMARY KEY (id)) AS SELECT * FROM _old"):
             with self.subTest(change=change):
@@ -193,6 +194,24 @@ class Traps(Changes):
     def test_without_that_wait_rows_are_wrong(self) -> None:
         self.load_beside_a_prepared_transaction("cdc.no_wait")
         self.assertNotEqual(self.differences(), [])
+
+    def test_a_load_waits_for_a_commit_that_is_logged_but_not_visible(self) -> None:
+        """The commit waits for a replica that does not exist."""
+        self.open_bank()
+        prefix = "rpl_semi_sync_master" if self.is_mariadb else "rpl_semi_sync_source"
+        if not self.is_mariadb:
+            self.sql(f"INSTALL PLUGIN {prefix} SONAME 'semisync_source.so'")
+            self.addCleanup(self.sql, f"UNINSTALL PLUGIN {prefix}")
+        self.addCleanup(self.sql, f"SET GLOBAL {prefix}_enabled = 0")
+        self.sql(f"SET GLOBAL {prefix}_wait_point = AFTER_SYNC, GLOBAL {prefix}_timeout = 3600000; SET GLOBAL {prefix}_enabled = 1")
+        self.session("DELETE FROM accounts WHERE id < 99;")
+        self.until(lambda: self.sql("SELECT 1 FROM information_schema.processlist WHERE state LIKE '%semi-sync ACK%'"), "the commit waits")
+        self.start()
+        self.copy()
+        self.await_that(lambda: "once older transactions end" in self.status())
+        self.sql(f"SET GLOBAL {prefix}_enabled = 0")
+        self.await_loads()
+        self.await_equal()
 
     def test_a_large_transaction_is_read_once_through_a_kill(self) -> None:
         self.open_bank()

@@ -63,10 +63,13 @@ void weir__my_charset_put_question(const struct weir_my_charset *charset, struct
 
 bool weir__my_charset_learn(struct weir_my_charset *charset, struct weir_slice bytes, struct weir_slice utf8)
 {
+    if (utf8.len == 0) { /* MySQL also lists bytes that are no character, or only the beginning of one */
+        return true;
+    }
     if (bytes.len == 0 || bytes.len > 4 || charset->count == WEIR_MY_CHARACTERS_MAX) {
         return false;
     }
-    const struct weir_my_character character = {(uint32_t)weir__my_big(bytes), utf8.len > 0 ? weir__scan_char(&utf8) : UNKNOWN};
+    const struct weir_my_character character = {(uint32_t)weir__my_big(bytes), weir__scan_char(&utf8)};
     if (charset->count > 0 && charset->characters[charset->count - 1].bytes >= character.bytes) {
         return false;
     }

@@ -34,8 +34,7 @@ void weir__my_charset_fini(struct weir_my_charset *charset);
 /* Appends a SELECT that lists the characters of a LISTED set in their order: each one's bytes, and its UTF-8. */
 void weir__my_charset_put_question(const struct weir_my_charset *charset, struct weir_buf *sql);
 
-/* Takes one row of the answer, in which MySQL has no text for the upper half of ascii.
- * False if it is no such row. */
+/* Takes one row of the answer. False if it is none. */
 bool weir__my_charset_learn(struct weir_my_charset *charset, struct weir_slice bytes, struct weir_slice utf8);
 
 /* Returns the text as UTF-8, which is either the text itself or all of `scratch`. */

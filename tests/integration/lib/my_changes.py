@@ -69,7 +69,8 @@ class Changes(kit.Stand):
 
     def purge(self) -> None:
         """MariaDB keeps a file until its engine has flushed, and both keep one that a reader has open."""
-        self.until(lambda: len(self.sql("FLUSH BINARY LOGS; DO SLEEP(0.2); PURGE BINARY LOGS BEFORE NOW() + INTERVAL 1 DAY; SHOW BINARY LOGS")) == 1,
+        self.sql("FLUSH BINARY LOGS")
+        self.until(lambda: len(self.sql("PURGE BINARY LOGS BEFORE NOW() + INTERVAL 1 DAY; SHOW BINARY LOGS")) == 1,
                    "only the newest file of the log is left")
 
     def open_bank(self) -> None:

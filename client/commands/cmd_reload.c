@@ -54,7 +54,8 @@ static enum weir_rc reload_command(const struct weir_options *options, struct we
     if (rc == WEIR_OK && weir_options_has(options, &weir_flag_json)) {
         weir_print_json_take(json_pack("{s:s, s:O}", "jobid", job_id, "table", json_object_get(body, "table")));
     } else if (rc == WEIR_OK) {
-        weir_printf(stdout, "%s loads the table %s again; `weir status %s` shows how far it is\n", weir_json_text(job, "name"), table, job_id);
+        weir_printf(stdout, "%s loads the table %s again; `weir status %s` shows how far it is\n", weir_json_text(job, "name"), table,
+                    job_id);
     }
     *out_exit = rc == WEIR_OK ? WEIR_EXIT_OK : WEIR_EXIT_FAILED;
     weir_buf_fini(&text);
@@ -67,13 +68,11 @@ const struct weir_command weir_cmd_reload = {
     .name = "reload",
     .operands = "JOB TABLE",
     .help = "read a database's table again",
-    .details =
-        "Makes a job that follows a database's changes load one table again, while it\n"
-        "goes on with the others. Rows that have gone meanwhile are deleted. TABLE is\n"
-        "the name in the job's script. The command ends when a checkpoint has the\n"
-        "request, which is before the table is loaded.\n",
-    .examples =
-        "  weir reload copy orders\n",
+    .details = "Makes a job that follows a database's changes load one table again, while it\n"
+               "goes on with the others. Rows that have gone meanwhile are deleted. TABLE is\n"
+               "the name in the job's script. The command ends when a checkpoint has the\n"
+               "request, which is before the table is loaded.\n",
+    .examples = "  weir reload copy orders\n",
     .operand = WEIR_OPERAND_JOB,
     .operands_min = 2,
     .operands_max = 2,

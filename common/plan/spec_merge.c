@@ -4,12 +4,9 @@
 #include "common/plan/op_class.h"
 
 static const struct weir_field entry_fields[] = {
-    {"table", {.id = WEIR_TYPE_INT, .not_null = true}},
-    {"kind", {.id = WEIR_TYPE_TINYINT, .not_null = true}},
-    {"generation", {.id = WEIR_TYPE_INT, .not_null = true}},
-    {"key", {.id = WEIR_TYPE_VARBINARY, .not_null = true}},
-    {"row", {.id = WEIR_TYPE_VARBINARY, .not_null = true}},
-    {"left_out", {.id = WEIR_TYPE_VARBINARY, .not_null = true}},
+    {"table", {.id = WEIR_TYPE_INT, .not_null = true}},      {"kind", {.id = WEIR_TYPE_TINYINT, .not_null = true}},
+    {"generation", {.id = WEIR_TYPE_INT, .not_null = true}}, {"key", {.id = WEIR_TYPE_VARBINARY, .not_null = true}},
+    {"row", {.id = WEIR_TYPE_VARBINARY, .not_null = true}},  {"left_out", {.id = WEIR_TYPE_VARBINARY, .not_null = true}},
     {"time", {.id = WEIR_TYPE_TIMESTAMP, .precision = 3}},
 };
 
@@ -22,7 +19,8 @@ const struct weir_schema *weir_merge_entry_schema(bool has_time)
         fields[i] = entry_fields[i];
         fields[i].type.length = weir_type_of(fields[i].type.id).length;
     }
-    enum weir_rc rc = weir_schema_create(fields, WEIR_MERGE_COLUMNS + (uint32_t)has_time, has_time ? WEIR_MERGE_COLUMNS : WEIR_NO_COLUMN, &schema, &err);
+    enum weir_rc rc =
+        weir_schema_create(fields, WEIR_MERGE_COLUMNS + (uint32_t)has_time, has_time ? WEIR_MERGE_COLUMNS : WEIR_NO_COLUMN, &schema, &err);
     weir_assert(rc == WEIR_OK);
     return schema;
 }
@@ -51,7 +49,8 @@ bool weir_merge_fits_edge(const struct weir_vertex *from, const struct weir_edge
     if (table == NULL || table->nmembers == 0 || edge->side != WEIR_SIDE_NONE) {
         return edge->branch == 0 && to->tag != WEIR_OP_MERGE;
     }
-    if (from->nops > 1 || to->tag != WEIR_OP_MERGE || edge->exchange != WEIR_EXCHANGE_HASH || edge->branch == 0 || edge->branch > table->nmembers) {
+    if (from->nops > 1 || to->tag != WEIR_OP_MERGE || edge->exchange != WEIR_EXCHANGE_HASH || edge->branch == 0 ||
+        edge->branch > table->nmembers) {
         return false;
     }
     const struct weir_table_spec *member = table->members[edge->branch - 1];
@@ -83,10 +82,12 @@ static void merge_members(struct weir_spec_members *members, struct weir_opspec 
 static enum weir_rc check_merge(const struct weir_opspec *op, struct weir_error *err)
 {
     const struct weir_merge_spec *spec = weir_merge_of(op);
-    if (!has_entries(op->input) || spec->keys.count == 0 || spec->keys.nspread != spec->keys.count || !weir_spec_has_keys(op->output, spec->keys)) {
+    if (!has_entries(op->input) || spec->keys.count == 0 || spec->keys.nspread != spec->keys.count ||
+        !weir_spec_has_keys(op->output, spec->keys)) {
         return weir_opspec_invalid(op, "its input is no log, or its output lacks the key", err);
     }
-    return spec->has_bare_deletes && !spec->upserts ? weir_opspec_invalid(op, "it cannot retract rows that it does not keep", err) : WEIR_OK;
+    return spec->has_bare_deletes && !spec->upserts ? weir_opspec_invalid(op, "it cannot retract rows that it does not keep", err)
+                                                    : WEIR_OK;
 }
 
 static void format_merge(const struct weir_opspec *op, struct weir_buf *out)

@@ -370,6 +370,18 @@ START_TEST(a_server_that_refuses_is_told_with_its_words_until_it_takes_rows)
 }
 END_TEST
 
+START_TEST(a_slot_that_holds_much_of_the_log_is_behind)
+{
+    struct bench *b = bench_create();
+    struct weir_table_health health = {.table = "in", .system = "postgresql", .server = "db", .remark = "5 GB held", .log_bytes = 5ULL << 30};
+    b->job.view.health = &health;
+    b->job.view.nhealth = 1;
+    ck_assert_str_eq(look_after(b, 1), "");
+    ck_assert_ptr_nonnull(strstr(look_after(b, 61000), "+vehicles is behind in the log of postgresql at db (5 GB held)"));
+    bench_destroy(b);
+}
+END_TEST
+
 START_TEST(rules_say_their_limits)
 {
     static const char *const limits[] = {"at once",   "3 within 10 min",     "older than 1 min and than 5 intervals", "more than 30 s for 1 min",
@@ -401,6 +413,7 @@ Suite *alert_judge_suite(void)
     tcase_add_test(tc, many_jobs_are_bounded_and_leave_room_for_machines);
     tcase_add_test(tc, a_watermark_ahead_of_the_clock_is_told_until_it_is_set_back);
     tcase_add_test(tc, a_server_that_refuses_is_told_with_its_words_until_it_takes_rows);
+    tcase_add_test(tc, a_slot_that_holds_much_of_the_log_is_behind);
     tcase_add_test(tc, rules_say_their_limits);
     suite_add_tcase(suite, tc);
     return suite;

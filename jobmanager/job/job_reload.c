@@ -9,7 +9,8 @@
 static bool is_called(const struct weir_table_spec *table, const char *name)
 {
     size_t len = strlen(table->name), name_len = strlen(name);
-    return len >= name_len && strcmp(table->name + len - name_len, name) == 0 && (len == name_len || table->name[len - name_len - 1] == '.');
+    return len >= name_len && strcmp(table->name + len - name_len, name) == 0 &&
+           (len == name_len || table->name[len - name_len - 1] == '.');
 }
 
 enum weir_rc weir_job_ask_reload(struct weir_job *job, const char *table, uint64_t request, bool *out_is_committed, struct weir_error *err)
@@ -38,8 +39,8 @@ enum weir_rc weir_job_ask_reload(struct weir_job *job, const char *table, uint64
         return weir_error_set(err, WEIR_NOT_FOUND, "job %s loads no table from a database whose changes it reads", job->id);
     }
     if (!is_found) {
-        return weir_error_set(err, WEIR_NOT_FOUND, "job %s loads no table %s; expected a name as the script has it, such as %s", job->id, table,
-                              example);
+        return weir_error_set(err, WEIR_NOT_FOUND, "job %s loads no table %s; expected a name as the script has it, such as %s", job->id,
+                              table, example);
     }
     return WEIR_OK;
 }

@@ -58,13 +58,16 @@ static const struct weir_table_spec *make_member(struct weir_physical *physical,
     struct weir_planner *planner = physical->planner;
     int32_t time_column = narrow->has_watermark ? stored_time_column(narrow) : WEIR_NO_COLUMN;
     if (narrow->has_watermark && time_column == WEIR_NO_COLUMN) {
-        (void)weir__physical_refuse(physical, "table `%s` has its WATERMARK on a computed time, which connector '%s' does not support; declare it on "
-                                    "a timestamp of the database, or on TIMESTAMP_LTZ(3) METADATA FROM 'op_ts'", narrow->name, narrow->connector);
+        (void)weir__physical_refuse(physical,
+                                    "table `%s` has its WATERMARK on a computed time, which connector '%s' does not support; declare it on "
+                                    "a timestamp of the database, or on TIMESTAMP_LTZ(3) METADATA FROM 'op_ts'",
+                                    narrow->name, narrow->connector);
         return NULL;
     }
     struct weir_schema *schema = NULL;
     struct weir_error err;
-    if (weir_schema_create(weir_schema_field(narrow->stored, 0), weir_schema_count(narrow->stored), time_column, &schema, &err) != WEIR_OK) {
+    if (weir_schema_create(weir_schema_field(narrow->stored, 0), weir_schema_count(narrow->stored), time_column, &schema, &err) !=
+        WEIR_OK) {
         (void)weir__physical_refuse(physical, "%s", err.text);
         return NULL;
     }
@@ -114,7 +117,8 @@ static const struct weir_table_spec *narrow_with_key(struct weir_physical *physi
 static bool share_log(struct weir_planner *planner, const struct weir_table_spec *a, const struct weir_table_spec *b)
 {
     bool shares = strcmp(a->connector, b->connector) == 0 && a->on_error == b->on_error && a->error_table == b->error_table;
-    for (struct weir_slice rest = weir_slice_str(weir_table_facts(b).log_options), name; shares && rest.len > 0 && weir_option_next_column(&rest, &name);) {
+    for (struct weir_slice rest = weir_slice_str(weir_table_facts(b).log_options), name;
+         shares && rest.len > 0 && weir_option_next_column(&rest, &name);) {
         const char *key = weir_arena_strndup(planner->arena, name.data, name.len);
         const char *of_a = weir_connector_option(a, key), *of_b = weir_connector_option(b, key);
         shares = of_a == NULL || of_b == NULL ? of_a == of_b : strcmp(of_a, of_b) == 0;
@@ -140,8 +144,9 @@ static const struct weir_table_spec *make_log_table(struct weir_physical *physic
         }
     }
     if (count > WEIR_MERGE_MEMBERS_MAX) {
-        (void)weir__physical_refuse(physical, "the job reads %u tables of one database, and at most %d are possible; split it into several jobs", count,
-                                    WEIR_MERGE_MEMBERS_MAX);
+        (void)weir__physical_refuse(physical,
+                                    "the job reads %u tables of one database, and at most %d are possible; split it into several jobs",
+                                    count, WEIR_MERGE_MEMBERS_MAX);
         return NULL;
     }
     const char *database = weir_table_option(lead, "database-name");
@@ -176,9 +181,11 @@ static struct weir_node *find_or_add_source(struct weir_physical *physical, cons
     if (log == NULL) {
         return NULL;
     }
-    const char *database = is_listed(weir_table_facts(table).log_options, "database-name") ? weir_table_option(table, "database-name") : NULL;
+    const char *database =
+        is_listed(weir_table_facts(table).log_options, "database-name") ? weir_table_option(table, "database-name") : NULL;
     uint64_t meaning = weir__meaning_of_text(weir__meaning_of_text(0, table->connector), database != NULL ? database : "");
-    struct weir_node *node = weir__node_add(physical, WEIR_OP_SOURCE, weir__physical_uid(physical, "source", meaning), planner->options.settings.parallelism);
+    struct weir_node *node =
+        weir__node_add(physical, WEIR_OP_SOURCE, weir__physical_uid(physical, "source", meaning), planner->options.settings.parallelism);
     node->op.output = log->schema;
     node->op.u.io.table = log;
     node->label = weir_arena_fmt(planner->arena, "Source: %s", log->name);

@@ -3,8 +3,8 @@
 #include "jobmanager/daemon/jm_internal.h"
 #include "jobmanager/job/job_reload.h"
 
-enum weir_rc weir_jm_ask_reload(struct weir_jm *jm, const struct weir_job_view *job, const char *table, uint64_t request, bool *out_is_committed,
-                                struct weir_error *err)
+enum weir_rc weir_jm_ask_reload(struct weir_jm *jm, const struct weir_job_view *job, const char *table, uint64_t request,
+                                bool *out_is_committed, struct weir_error *err)
 {
     weir_owner_assert(&jm->owner);
     struct weir_job *running = weir_dispatcher_job(jm->dispatcher, weir_slice_str(job->id));

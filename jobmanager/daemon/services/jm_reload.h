@@ -5,7 +5,7 @@
 #include "jobmanager/api/jm_api.h"
 
 /* As weir_job_ask_reload. STATE also if the job has ended or is ending. */
-enum weir_rc weir_jm_ask_reload(struct weir_jm *jm, const struct weir_job_view *job, const char *table, uint64_t request, bool *out_is_committed,
-                                struct weir_error *err) WEIR_CHECKED;
+enum weir_rc weir_jm_ask_reload(struct weir_jm *jm, const struct weir_job_view *job, const char *table, uint64_t request,
+                                bool *out_is_committed, struct weir_error *err) WEIR_CHECKED;
 
 #endif

@@ -113,7 +113,8 @@ static enum weir_rc wait_for_plan(struct weir_cdc_link *link, struct range *rang
     return weir_error_prefix(err, "the load waits in case the table's columns have changed");
 }
 
-static enum weir_rc take_row(struct weir_cdc_chunks *chunks, const struct range *range, const struct weir_cdc_binding *binding, struct weir_error *err)
+static enum weir_rc take_row(struct weir_cdc_chunks *chunks, const struct range *range, const struct weir_cdc_binding *binding,
+                             struct weir_error *err)
 {
     struct weir_cdc_maker *maker = &chunks->maker;
     if (weir__cdc_row_read_key(&maker->row, binding, chunks->cells, err) != WEIR_OK ||
@@ -292,8 +293,10 @@ static void destroy_shared(void *shared)
 
 enum weir_rc weir__cdc_chunks_create(const struct weir_conn_ctx *ctx, struct weir_cdc_chunks **out_chunks, struct weir_error *err)
 {
-    static const struct weir_client_vtable vtable = {
-        .state_bytes = sizeof(struct weir_cdc_link), .configure = weir__cdc_configure, .open = weir__cdc_link_open, .close = weir__cdc_link_close};
+    static const struct weir_client_vtable vtable = {.state_bytes = sizeof(struct weir_cdc_link),
+                                                     .configure = weir__cdc_configure,
+                                                     .open = weir__cdc_link_open,
+                                                     .close = weir__cdc_link_close};
     static const struct weir_adapter_vtable adapter = {.step = step, .destroy = destroy_shared};
     struct weir_client *client = NULL;
     if (weir_client_create(ctx, &vtable, &client, err) != WEIR_OK) {

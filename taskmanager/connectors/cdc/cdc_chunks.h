@@ -18,7 +18,8 @@ struct weir_cdc_range {
 };
 
 /* It connects only while it has ranges. INVALID, RESOURCE. */
-enum weir_rc weir__cdc_chunks_create(const struct weir_conn_ctx *ctx, struct weir_cdc_chunks **out_chunks, struct weir_error *err) WEIR_CHECKED;
+enum weir_rc weir__cdc_chunks_create(const struct weir_conn_ctx *ctx, struct weir_cdc_chunks **out_chunks, struct weir_error *err)
+    WEIR_CHECKED;
 void weir__cdc_chunks_destroy(struct weir_cdc_chunks *chunks); /* accepts NULL */
 
 /* Replaces the ranges to read. Those that it has already keep their place. Pieces of others may still come. */

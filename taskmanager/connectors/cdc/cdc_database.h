@@ -26,9 +26,9 @@ struct weir_cdc_member {
 
     /* What the catalog said last. `arena` has it, and is NULL while the table is not mapped. */
     struct weir_arena *arena;
-    struct weir_jdbc_mapping mapping; /* `columns` has NULL for metadata */
-    const struct weir_jdbc_key *key;  /* the unique index that has the columns of the declared PRIMARY KEY */
-    bool may_leave_out;               /* set by check_table: the log's updates may lack values */
+    struct weir_jdbc_mapping mapping;      /* `columns` has NULL for metadata */
+    const struct weir_jdbc_key *key;       /* the unique index that has the columns of the declared PRIMARY KEY */
+    bool may_leave_out;                    /* set by check_table: the log's updates may lack values */
     const struct weir_cdc_origin *origins; /* of its columns in the answer to a SELECT */
     const uint8_t *widths;
     uint32_t mappings; /* how often it was mapped */
@@ -92,7 +92,8 @@ void weir__cdc_log_failover(struct weir_cdc_log *log);
 
 /* [CDC-7] For `start` and `read`: the log no longer has all changes behind our position. Returns the
  * error that they return. By scan.on-gap the job ends, or the source connects again without a position. */
-enum weir_rc weir__cdc_log_gap(struct weir_cdc_log *log, struct weir_error *err, const char *format, ...) __attribute__((format(printf, 3, 4)));
+enum weir_rc weir__cdc_log_gap(struct weir_cdc_log *log, struct weir_error *err, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
 
 /* --- the database --------------------------------------------------------------------------------- */
 
@@ -131,12 +132,13 @@ struct weir_cdc_database {
 
     /* Replaces `print` by what the catalog says now, and tells whether rows may have changed since in a way that
      * the log does not show. The source asks again and again, and then reloads the table. NULL: the log shows all. */
-    enum weir_rc (*fingerprint)(struct weir_cdc_link *link, const struct weir_cdc_member *member, struct weir_cdc_fingerprint *print, bool *out_has_changed,
-                                struct weir_error *err);
+    enum weir_rc (*fingerprint)(struct weir_cdc_link *link, const struct weir_cdc_member *member, struct weir_cdc_fingerprint *print,
+                                bool *out_has_changed, struct weir_error *err);
 
     /* [CDC-1] OK once all transactions that may have written the table before the first call have
      * ended and are visible. AGAIN: call again later. `memo` is the hook's, and empty at the first call. */
-    enum weir_rc (*await_writers)(struct weir_cdc_link *link, const struct weir_cdc_member *member, struct weir_buf *memo, struct weir_error *err);
+    enum weir_rc (*await_writers)(struct weir_cdc_link *link, const struct weir_cdc_member *member, struct weir_buf *memo,
+                                  struct weir_error *err);
 
     /* [CDC-5] Appends a place in the log behind all transactions that SELECTs have seen so far. No crash
      * of the server takes these back afterwards. The source also calls it behind each chunk for that reason. */
@@ -149,7 +151,8 @@ struct weir_cdc_database {
     size_t reader_bytes;
 
     /* Opens the log. `close` follows, also after an error. Link and log outlive the reader. */
-    enum weir_rc (*start)(void *reader, struct weir_cdc_link *link, struct weir_cdc_log *log, struct weir_cdc_start start, struct weir_error *err);
+    enum weir_rc (*start)(void *reader, struct weir_cdc_link *link, struct weir_cdc_log *log, struct weir_cdc_start start,
+                          struct weir_error *err);
     void (*close)(void *reader);
 
     /* Handles one message or event without waiting for it. AGAIN: none has come; wait for `fd`. The
@@ -169,7 +172,8 @@ struct weir_cdc_database {
     /* Called about once a second, also while the job takes no rows. is_reading says that `read` has been
      * called until AGAIN since the last call, so that a silent server is a lost one. [CDC-6] `committed` is the
      * newest position that the server may forget, or empty. `measures` keeps what the hook does not set. */
-    enum weir_rc (*tend)(void *reader, struct weir_slice committed, bool is_reading, struct weir_cdc_measures *measures, struct weir_error *err);
+    enum weir_rc (*tend)(void *reader, struct weir_slice committed, bool is_reading, struct weir_cdc_measures *measures,
+                         struct weir_error *err);
 };
 
 /* Opens a session by the client's options. Close it with weir__jdbc_close, also after an error. */
@@ -177,6 +181,7 @@ enum weir_rc weir__cdc_session_open(struct weir_jdbc_session *session, struct we
                                     struct weir_error *err) WEIR_CHECKED;
 
 /* The `configure` of a client with such a session. */
-enum weir_rc weir__cdc_configure(const struct weir_table_spec *table, struct weir_client_settings *settings, struct weir_error *err) WEIR_CHECKED;
+enum weir_rc weir__cdc_configure(const struct weir_table_spec *table, struct weir_client_settings *settings, struct weir_error *err)
+    WEIR_CHECKED;
 
 #endif

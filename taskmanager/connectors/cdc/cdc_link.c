@@ -31,10 +31,12 @@ enum weir_rc weir__cdc_session_open(struct weir_jdbc_session *session, struct we
     *session = (struct weir_jdbc_session){.client = client, .arena = weir_arena_create(0)};
     struct weir_jdbc_url *url = &session->url;
     int64_t port = 0;
-    *url = (struct weir_jdbc_url){.system = database->system, .nhosts = 1, .server = weir_client_settings(client)->server, .tls = WEIR_JDBC_TLS_PREFER};
+    *url = (struct weir_jdbc_url){
+        .system = database->system, .nhosts = 1, .server = weir_client_settings(client)->server, .tls = WEIR_JDBC_TLS_PREFER};
     if (weir_client_option(client, "hostname", &url->hosts[0].name, err) != WEIR_OK ||
         weir_connector_number(weir_client_table(client), "port", &port, err) != WEIR_OK ||
-        weir_client_option(client, "database-name", &url->database, err) != WEIR_OK || weir_client_option(client, "username", &url->user, err) != WEIR_OK ||
+        weir_client_option(client, "database-name", &url->database, err) != WEIR_OK ||
+        weir_client_option(client, "username", &url->user, err) != WEIR_OK ||
         weir_client_option(client, "password", &url->password, err) != WEIR_OK) {
         return err->rc;
     }
@@ -58,7 +60,8 @@ enum weir_rc weir__cdc_link_open(void *state, struct weir_client *client, struct
                                                     .name = weir_table_option(spec, "table-name"),
                                                     .follows = weir_table_option(spec, WEIR_MARK_FOLLOWS) != NULL};
         if (link->members[i].schema == NULL || link->members[i].name == NULL) {
-            return weir_error_set(err, WEIR_INVALID, "table %s lacks the option \"%s\" or \"table-name\"", spec->name, link->database->schema_option);
+            return weir_error_set(err, WEIR_INVALID, "table %s lacks the option \"%s\" or \"table-name\"", spec->name,
+                                  link->database->schema_option);
         }
     }
     return weir__cdc_session_open(&link->session, client, link->database, err);
@@ -98,7 +101,8 @@ static enum weir_rc map_column(struct weir_cdc_member *member, uint32_t idx, str
     const char *metadata = weir_table_origin(member->spec, idx).metadata;
     if (metadata != NULL) {
         *out_origin = (struct weir_cdc_origin){.metadata = weir_metadata_find(member->spec->connector, metadata)};
-        return out_origin->metadata != WEIR_METADATA_NONE ? WEIR_OK : weir_error_set(err, WEIR_INVALID, "there is no metadata '%s'", metadata);
+        return out_origin->metadata != WEIR_METADATA_NONE ? WEIR_OK
+                                                          : weir_error_set(err, WEIR_INVALID, "there is no metadata '%s'", metadata);
     }
     const struct weir_jdbc_column *column = weir__jdbc_find_column(&member->mapping.table, field->name, err);
     if (column == NULL) {
@@ -106,8 +110,8 @@ static enum weir_rc map_column(struct weir_cdc_member *member, uint32_t idx, str
     }
     if (!weir__jdbc_type_fits(field->type, column, false)) {
         return weir_error_set(err, WEIR_INVALID, "column \"%s\" is declared as %s, but is %s in %s.%s; declare it as %s%s%s", field->name,
-                              weir_type_text(field->type).text, column->type, member->schema, member->name, column->is_array ? "ARRAY<" : "",
-                              weir__jdbc_type_advice(column), column->is_array ? ">" : "");
+                              weir_type_text(field->type).text, column->type, member->schema, member->name,
+                              column->is_array ? "ARRAY<" : "", weir__jdbc_type_advice(column), column->is_array ? ">" : "");
     }
     member->mapping.columns[idx] = column;
     *out_origin = (struct weir_cdc_origin){.column = column, .cell = idx, .metadata = WEIR_METADATA_NONE};
@@ -118,7 +122,8 @@ static bool is_declared_key(const struct weir_cdc_member *member, const struct w
 {
     bool fits = !key->is_odd && key->count == member->spec->nprimary_key;
     for (uint32_t i = 0; fits && i < key->count; i++) {
-        fits = weir__cdc_link_key_column(&(struct weir_cdc_member){.spec = member->spec, .mapping = member->mapping, .key = key}, i) != UINT32_MAX &&
+        fits = weir__cdc_link_key_column(&(struct weir_cdc_member){.spec = member->spec, .mapping = member->mapping, .key = key}, i) !=
+                   UINT32_MAX &&
                !key->columns[i]->is_nullable;
     }
     return fits;
@@ -150,7 +155,8 @@ static bool keeps_apart(struct weir_type type, const struct weir_jdbc_column *co
     if (weir_type_is_numeric(type.id)) {
         return is_whole || (column->kind == WEIR_JDBC_DECIMAL && column->scale <= type.scale);
     }
-    bool changes_zone = column->times != NULL && column->kind == WEIR_JDBC_TIMESTAMP && (type.id == WEIR_TYPE_TIMESTAMP_LTZ) != column->is_instant;
+    bool changes_zone =
+        column->times != NULL && column->kind == WEIR_JDBC_TIMESTAMP && (type.id == WEIR_TYPE_TIMESTAMP_LTZ) != column->is_instant;
     return !weir_type_is_time(type.id) || type.id == WEIR_TYPE_DATE || (column->scale <= type.precision && !changes_zone);
 }
 
@@ -161,22 +167,25 @@ static enum weir_rc find_key(struct weir_cdc_member *member, struct weir_error *
         member->key = member->key->next;
     }
     if (member->key == NULL) {
-        return weir_error_set(err, WEIR_INVALID,
-                              "%s.%s has no primary key, and no unique index on NOT NULL columns, with exactly the columns of the declared PRIMARY "
-                              "KEY; declare the key that it has, or give it one",
-                              member->schema, member->name);
+        return weir_error_set(
+            err, WEIR_INVALID,
+            "%s.%s has no primary key, and no unique index on NOT NULL columns, with exactly the columns of the declared PRIMARY "
+            "KEY; declare the key that it has, or give it one",
+            member->schema, member->name);
     }
     for (uint32_t i = 0; i < member->key->count; i++) {
         const struct weir_jdbc_column *column = member->key->columns[i];
         struct weir_type type = weir_schema_field(member->spec->schema, weir__cdc_link_key_column(member, i))->type;
         if (column->is_unordered) {
-            return weir_error_set(err, WEIR_INVALID, "the key of %s.%s has \"%s\", and a load cannot go on behind a value of the type %s; declare another key",
+            return weir_error_set(err, WEIR_INVALID,
+                                  "the key of %s.%s has \"%s\", and a load cannot go on behind a value of the type %s; declare another key",
                                   member->schema, member->name, column->name, column->type);
         }
         if (!keeps_apart(type, column)) {
-            return weir_error_set(err, WEIR_INVALID,
-                                  "column \"%s\" is %s in %s.%s, so the declared %s could make two keys equal; declare it with all its digits, or as STRING",
-                                  column->name, column->full_type, member->schema, member->name, weir_type_text(type).text);
+            return weir_error_set(
+                err, WEIR_INVALID,
+                "column \"%s\" is %s in %s.%s, so the declared %s could make two keys equal; declare it with all its digits, or as STRING",
+                column->name, column->full_type, member->schema, member->name, weir_type_text(type).text);
         }
     }
     return WEIR_OK;
@@ -189,13 +198,15 @@ static enum weir_rc map_member(struct weir_cdc_link *link, struct weir_cdc_membe
         return err->rc;
     }
     if (mapping->table.name == NULL) {
-        return weir_error_set(err, WEIR_NOT_FOUND,
-                              "the database has no table %s.%s that this user can see; the options \"%s\" and \"table-name\" take one exact name each",
-                              member->schema, member->name, link->database->schema_option);
+        return weir_error_set(
+            err, WEIR_NOT_FOUND,
+            "the database has no table %s.%s that this user can see; the options \"%s\" and \"table-name\" take one exact name each",
+            member->schema, member->name, link->database->schema_option);
     }
     if (mapping->table.is_view || mapping->table.has_heirs) {
-        return weir_error_set(err, WEIR_INVALID, "%s.%s %s, so the log does not have its changes; read the tables that have its rows", member->schema,
-                              member->name, mapping->table.is_view ? "is a view" : "shows the rows of tables that inherit from it");
+        return weir_error_set(err, WEIR_INVALID, "%s.%s %s, so the log does not have its changes; read the tables that have its rows",
+                              member->schema, member->name,
+                              mapping->table.is_view ? "is a view" : "shows the rows of tables that inherit from it");
     }
     mapping->schema = member->spec->schema;
     mapping->count = weir_schema_count(mapping->schema);
@@ -232,7 +243,8 @@ enum weir_rc weir__cdc_link_map(struct weir_cdc_link *link, struct weir_cdc_memb
 
 /* --- reading rows ------------------------------------------------------------------------------- */
 
-struct weir_cdc_binding weir__cdc_link_bind(const struct weir_cdc_link *link, const struct weir_cdc_member *member, const struct weir_cdc_origin *origins)
+struct weir_cdc_binding weir__cdc_link_bind(const struct weir_cdc_link *link, const struct weir_cdc_member *member,
+                                            const struct weir_cdc_origin *origins)
 {
     const char *database = weir_table_option(member->spec, "database-name");
     return (struct weir_cdc_binding){.spec = member->spec,
@@ -269,7 +281,8 @@ void weir__cdc_link_put_select(struct weir_cdc_link *link, const struct weir_cdc
     weir_buf_put_fmt(sql, " FROM %s", member->mapping.table.quoted);
 }
 
-enum weir_rc weir__cdc_link_next(struct weir_cdc_link *link, const struct weir_cdc_member *member, struct weir_cdc_cell *cells, struct weir_error *err)
+enum weir_rc weir__cdc_link_next(struct weir_cdc_link *link, const struct weir_cdc_member *member, struct weir_cdc_cell *cells,
+                                 struct weir_error *err)
 {
     uint32_t count = count_physical(member);
     enum weir_rc rc = weir__jdbc_next(&link->session, count, err);

@@ -13,11 +13,12 @@ struct weir_cdc_connector {
     const struct weir_cdc_database *database;
 };
 
-#define WEIR_CDC_CONNECTOR(of_database)                                                                                                          \
-    {                                                                                                                                            \
-        {.state_bytes = sizeof(struct weir_cdc_link), .configure = weir__cdc_configure, .open = weir__cdc_link_look, .close = weir__cdc_link_close}, \
-            (of_database)                                                                                                                        \
-    }
+#define WEIR_CDC_CONNECTOR(of_database) \
+    {{.state_bytes = sizeof(struct weir_cdc_link), \
+      .configure = weir__cdc_configure, \
+      .open = weir__cdc_link_look, \
+      .close = weir__cdc_link_close}, \
+     (of_database)}
 
 /* The hooks of a client whose state begins with a link. `open` maps no member, and `look` checks the server and all members. */
 enum weir_rc weir__cdc_link_open(void *state, struct weir_client *client, struct weir_error *err) WEIR_CHECKED;
@@ -29,7 +30,8 @@ void weir__cdc_link_close(void *state);
 enum weir_rc weir__cdc_link_map(struct weir_cdc_link *link, struct weir_cdc_member *member, struct weir_error *err) WEIR_CHECKED;
 
 /* A binding of a member that is mapped; the origins have an item for each of its columns. */
-struct weir_cdc_binding weir__cdc_link_bind(const struct weir_cdc_link *link, const struct weir_cdc_member *member, const struct weir_cdc_origin *origins);
+struct weir_cdc_binding weir__cdc_link_bind(const struct weir_cdc_link *link, const struct weir_cdc_member *member,
+                                            const struct weir_cdc_origin *origins);
 
 /* Appends "SELECT ... FROM table". Cell i of its answer is the member's physical column i, as in member->origins. */
 void weir__cdc_link_put_select(struct weir_cdc_link *link, const struct weir_cdc_member *member);
@@ -39,7 +41,7 @@ uint32_t weir__cdc_link_key_column(const struct weir_cdc_member *member, uint32_
 
 /* Reads the next row of such a SELECT into `cells`, which borrow it until the session's next call. END: there is none.
  * No error blames a row, since the statement may only have failed because the table has changed. */
-enum weir_rc weir__cdc_link_next(struct weir_cdc_link *link, const struct weir_cdc_member *member, struct weir_cdc_cell *cells, struct weir_error *err)
-    WEIR_CHECKED;
+enum weir_rc weir__cdc_link_next(struct weir_cdc_link *link, const struct weir_cdc_member *member, struct weir_cdc_cell *cells,
+                                 struct weir_error *err) WEIR_CHECKED;
 
 #endif

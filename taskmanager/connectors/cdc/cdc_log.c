@@ -130,17 +130,19 @@ enum weir_rc weir__cdc_log_gap(struct weir_cdc_log *log, struct weir_error *err,
     (void)vsnprintf(why, sizeof(why), format, args);
     va_end(args);
     if (!log->is_temporary && !weir_connector_option_is(log->maker.ctx.table, "scan.on-gap", "reload")) {
-        return weir_error_set(err, WEIR_INVALID,
-                              "the log lacks changes that the job has not read: %s. Start the job with 'scan.on-gap' = 'reload', which loads its "
-                              "tables again and keeps its state",
-                              why);
+        return weir_error_set(
+            err, WEIR_INVALID,
+            "the log lacks changes that the job has not read: %s. Start the job with 'scan.on-gap' = 'reload', which loads its "
+            "tables again and keeps its state",
+            why);
     }
     weir_log(log->maker.ctx.log, WEIR_LOG_WARN, "log_gap", "why", why, NULL);
     take_back(log);
     struct weir_cdc_place *place = &log->state.place;
     weir_buf_clear(&place->position);
     weir_buf_clear(&place->text);
-    *place = (struct weir_cdc_place){.position = place->position, .text = place->text, .gaps = place->gaps + 1, .generations = place->generations};
+    *place = (struct weir_cdc_place){
+        .position = place->position, .text = place->text, .gaps = place->gaps + 1, .generations = place->generations};
     for (uint32_t i = 0; i < log->state.ntables; i++) {
         weir__cdc_tables_reload(log, i, "the log has a gap");
     }
@@ -180,8 +182,9 @@ static enum weir_rc open_log(struct weir_cdc_log *log, struct connection *connec
     if (weir__cdc_tables_prepare(log, err) != WEIR_OK) {
         return err->rc;
     }
-    struct weir_cdc_start start = {
-        .position = weir_buf_slice(&log->state.place.position), .follows_gap = log->state.place.gaps > 0, .is_temporary = log->is_temporary};
+    struct weir_cdc_start start = {.position = weir_buf_slice(&log->state.place.position),
+                                   .follows_gap = log->state.place.gaps > 0,
+                                   .is_temporary = log->is_temporary};
     log->reader = weir_calloc(1, log->link->database->reader_bytes);
     if (log->link->database->start(log->reader, log->link, log, start, err) != WEIR_OK) {
         return err->rc;
@@ -246,8 +249,8 @@ static enum weir_rc tend(struct weir_cdc_log *log, int64_t now_ms, struct weir_e
         weir_buf_put_slice(&committed, weir_buf_slice(&log->handed.place.position));
     }
 #endif
-    enum weir_rc rc = log->link->database->tend(log->reader, weir_buf_slice(log->is_temporary ? &log->handed.place.position : &committed), log->was_drained,
-                                                &log->measures, err);
+    enum weir_rc rc = log->link->database->tend(log->reader, weir_buf_slice(log->is_temporary ? &log->handed.place.position : &committed),
+                                                log->was_drained, &log->measures, err);
     weir_buf_fini(&committed);
     report(log, now_ms);
     log->was_drained = false;

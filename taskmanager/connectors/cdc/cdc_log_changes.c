@@ -43,7 +43,8 @@ static void add_reading(struct weir_cdc_shape *shape, const struct weir_cdc_memb
 {
     const struct weir_schema *schema = member->spec->schema;
     struct reading *reading = &shape->readings[shape->nreadings++];
-    *reading = (struct reading){.member = idx, .origins = weir_arena_zalloc(shape->arena, weir_schema_count(schema) * sizeof(*reading->origins))};
+    *reading =
+        (struct reading){.member = idx, .origins = weir_arena_zalloc(shape->arena, weir_schema_count(schema) * sizeof(*reading->origins))};
     for (uint32_t i = 0; i < weir_schema_count(schema) && weir_table_origin(member->spec, i).metadata == NULL; i++) {
         const char *name = weir_schema_field(schema, i)->name;
         reading->origins[i].cell = find_cell(shape, name);
@@ -57,8 +58,8 @@ static const char *copy_text(struct weir_arena *arena, const char *text)
     return text != NULL ? weir_arena_strdup(arena, text) : NULL;
 }
 
-struct weir_cdc_shape *weir__cdc_shape_create(struct weir_cdc_log *log, const char *schema, const char *name, const struct weir_jdbc_column *columns,
-                                              uint32_t ncolumns)
+struct weir_cdc_shape *weir__cdc_shape_create(struct weir_cdc_log *log, const char *schema, const char *name,
+                                              const struct weir_jdbc_column *columns, uint32_t ncolumns)
 {
     uint32_t count = 0;
     for (uint32_t i = 0; i < log->link->nmembers; i++) {
@@ -77,7 +78,8 @@ struct weir_cdc_shape *weir__cdc_shape_create(struct weir_cdc_log *log, const ch
     for (uint32_t i = 0; i < ncolumns; i++) {
         shape->columns[i] = columns[i];
         shape->columns[i].name = copy_text(arena, columns[i].name);
-        shape->columns[i].quoted = shape->columns[i].type = shape->columns[i].full_type = shape->columns[i].members = shape->columns[i].collation = NULL;
+        shape->columns[i].quoted = shape->columns[i].type = shape->columns[i].full_type = shape->columns[i].members =
+            shape->columns[i].collation = NULL;
     }
     for (uint32_t i = 0; i < log->link->nmembers; i++) {
         if (weir__cdc_member_is(&log->link->members[i], schema, name)) {
@@ -201,8 +203,8 @@ static void put_has_key(struct weir_jdbc_session *session, const struct weir_cdc
 
 /* (CDC-4) Replaces *cells by a copy that has the present values in the place of those that were left out.
  * If the row is gone, the log will delete it. */
-static enum weir_rc read_again(struct weir_cdc_log *log, const struct weir_cdc_shape *shape, const struct reading *reading, const struct weir_cdc_cell **cells,
-                               struct weir_error *err)
+static enum weir_rc read_again(struct weir_cdc_log *log, const struct weir_cdc_shape *shape, const struct reading *reading,
+                               const struct weir_cdc_cell **cells, struct weir_error *err)
 {
     struct weir_cdc_link *link = log->link;
     const struct weir_cdc_member *member = &link->members[reading->member];
@@ -211,7 +213,8 @@ static enum weir_rc read_again(struct weir_cdc_log *log, const struct weir_cdc_s
     }
     log->is_visible = log->has_read_again = log->state.place.is_ahead = true;
     weir_arena_reset(log->arena);
-    struct weir_cdc_cell *filled = memcpy(weir_arena_alloc(log->arena, shape->ncolumns * sizeof(*filled)), *cells, shape->ncolumns * sizeof(*filled));
+    struct weir_cdc_cell *filled =
+        memcpy(weir_arena_alloc(log->arena, shape->ncolumns * sizeof(*filled)), *cells, shape->ncolumns * sizeof(*filled));
     struct weir_cdc_cell *found = weir_arena_alloc(log->arena, member->mapping.count * sizeof(*found));
     weir__cdc_link_put_select(link, member);
     put_has_key(&link->session, member, reading, *cells);
@@ -245,11 +248,13 @@ static enum weir_rc refuse(struct weir_cdc_log *log, struct reading *reading, co
         *err = other;
         return err->rc;
     }
-    return is_read(log, reading->member) ? weir__cdc_maker_refuse(&log->maker, &reading->binding, cells, "a change in its log", err) : WEIR_OK;
+    return is_read(log, reading->member) ? weir__cdc_maker_refuse(&log->maker, &reading->binding, cells, "a change in its log", err)
+                                         : WEIR_OK;
 }
 
 /* The maker's row has the key of these cells. */
-static enum weir_rc add_delete(struct weir_cdc_log *log, const struct reading *reading, const struct weir_cdc_cell *cells, struct weir_error *err)
+static enum weir_rc add_delete(struct weir_cdc_log *log, const struct reading *reading, const struct weir_cdc_cell *cells,
+                               struct weir_error *err)
 {
     if (weir__cdc_row_read(&log->maker.row, &reading->binding, cells, true, log->time_us, err) != WEIR_OK) {
         return err->rc;
@@ -266,12 +271,13 @@ static bool must_read_again(const struct weir_cdc_log *log, const struct reading
         return false;
     }
 #endif
-    return has_moved || !log->state.tables[reading->member].keeps_rows || !log->loads_rows || log->maker.ctx.table->on_error != WEIR_ON_ERROR_FAIL;
+    return has_moved || !log->state.tables[reading->member].keeps_rows || !log->loads_rows ||
+           log->maker.ctx.table->on_error != WEIR_ON_ERROR_FAIL;
 }
 
 /* The maker's row has the key of these cells. A bad row leaves the result, so that no outdated one stays there. */
-static enum weir_rc add_put(struct weir_cdc_log *log, const struct weir_cdc_shape *shape, struct reading *reading, const struct weir_cdc_cell *cells,
-                            bool has_moved, struct weir_error *err)
+static enum weir_rc add_put(struct weir_cdc_log *log, const struct weir_cdc_shape *shape, struct reading *reading,
+                            const struct weir_cdc_cell *cells, bool has_moved, struct weir_error *err)
 {
     struct weir_cdc_row *row = &log->maker.row;
     struct weir_cdc_work *work = &log->works[reading->member];
@@ -292,8 +298,8 @@ static enum weir_rc add_put(struct weir_cdc_log *log, const struct weir_cdc_shap
 }
 
 /* CDC-2. A row whose key is bad has never been passed on. */
-static enum weir_rc add_change(struct weir_cdc_log *log, const struct weir_cdc_shape *shape, struct reading *reading, const struct weir_cdc_cell *before,
-                               const struct weir_cdc_cell *after, struct weir_error *err)
+static enum weir_rc add_change(struct weir_cdc_log *log, const struct weir_cdc_shape *shape, struct reading *reading,
+                               const struct weir_cdc_cell *before, const struct weir_cdc_cell *after, struct weir_error *err)
 {
     struct weir_cdc_row *row = &log->maker.row;
     struct weir_error ignored;
@@ -320,21 +326,23 @@ static enum weir_rc lack_column(struct weir_cdc_log *log, const struct reading *
 {
     const struct weir_cdc_member *member = &log->link->members[reading->member];
     if (!log->loads_rows) {
-        return weir_error_set(err, WEIR_INVALID, "a change of %s.%s in the log has no column \"%s\"; do not declare it, or start later in the log",
+        return weir_error_set(err, WEIR_INVALID,
+                              "a change of %s.%s in the log has no column \"%s\"; do not declare it, or start later in the log",
                               member->schema, member->name, reading->lacked);
     }
     weir__cdc_tables_reload(log, reading->member, "a change lacks a column"); /* which ends the job if the catalog lacks it too */
     return WEIR_OK;
 }
 
-enum weir_rc weir__cdc_log_change(struct weir_cdc_log *log, struct weir_cdc_shape *shape, const struct weir_cdc_cell *before, const struct weir_cdc_cell *after,
-                                  struct weir_error *err)
+enum weir_rc weir__cdc_log_change(struct weir_cdc_log *log, struct weir_cdc_shape *shape, const struct weir_cdc_cell *before,
+                                  const struct weir_cdc_cell *after, struct weir_error *err)
 {
     if (!count_change(log, 2 * shape->nreadings)) {
         return WEIR_OK;
     }
     for (struct reading *reading = shape->readings; reading < shape->readings + shape->nreadings; reading++) {
-        if (is_read(log, reading->member) && log->works[reading->member].is_suspect && weir__cdc_tables_check(log, reading->member, err) != WEIR_OK) {
+        if (is_read(log, reading->member) && log->works[reading->member].is_suspect &&
+            weir__cdc_tables_check(log, reading->member, err) != WEIR_OK) {
             return err->rc;
         }
         if (!is_read(log, reading->member)) {

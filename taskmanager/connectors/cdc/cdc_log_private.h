@@ -22,8 +22,8 @@ enum weir_cdc_stage {
 struct weir_cdc_work {
     enum weir_cdc_stage stage;
     struct weir_buf memo, goal;
-    int64_t due_ms;  /* of the next look at the catalog */
-    bool is_suspect; /* the log has described the table anew, so that look comes before its next change */
+    int64_t due_ms;                    /* of the next look at the catalog */
+    bool is_suspect;                   /* the log has described the table anew, so that look comes before its next change */
     int64_t misfit_since_ms;           /* of a table that the job follows; 0: it fits */
     int64_t event_time_us, changed_ms; /* the greatest time in its changes, and when the last one was read */
 };

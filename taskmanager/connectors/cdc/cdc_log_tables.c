@@ -8,10 +8,10 @@
 #include "taskmanager/io/client/client_warning.h"
 
 enum {
-    WAIT_MS = 50,          /* between two looks at what a load waits for */
+    WAIT_MS = 50,           /* between two looks at what a load waits for */
     MISSING_WAIT_MS = 1000, /* between two looks for a table that the job follows */
-    TURN_MS = 200,         /* the log is read again after so much work on the catalog */
-    RANGE_CHUNKS_MIN = 4,  /* a range has the keys of at least so many chunks */
+    TURN_MS = 200,          /* the log is read again after so much work on the catalog */
+    RANGE_CHUNKS_MIN = 4,   /* a range has the keys of at least so many chunks */
 };
 
 bool weir__cdc_member_is(const struct weir_cdc_member *member, const char *schema, const char *name)
@@ -32,7 +32,8 @@ static void set_phase(struct weir_cdc_log *log, uint32_t member, enum weir_cdc_p
 void weir__cdc_tables_reload(struct weir_cdc_log *log, uint32_t member, const char *why)
 {
     if (log->state.tables[member].phase >= WEIR_CDC_LOADING) {
-        weir_log(log->maker.ctx.log, WEIR_LOG_INFO, "table_reload", "member", log->maker.ctx.table->members[member]->name, "why", why, NULL);
+        weir_log(log->maker.ctx.log, WEIR_LOG_INFO, "table_reload", "member", log->maker.ctx.table->members[member]->name, "why", why,
+                 NULL);
     }
     set_phase(log, member, WEIR_CDC_WAITING);
     log->works[member].due_ms = 0;
@@ -48,7 +49,8 @@ void weir__cdc_log_reload(struct weir_cdc_log *log, const char *schema, const ch
         if (log->loads_rows || log->state.tables[i].phase != WEIR_CDC_COMPLETE) {
             weir__cdc_tables_reload(log, i, why);
         } else {
-            weir_client_warn(log->client, "the rows of %s.%s may have changed in a way that the log does not show (%s); `weir reload` reads them all",
+            weir_client_warn(log->client,
+                             "the rows of %s.%s may have changed in a way that the log does not show (%s); `weir reload` reads them all",
                              member->schema, member->name, why);
         }
     }
@@ -58,7 +60,8 @@ void weir__cdc_log_part(struct weir_cdc_log *log, const char *schema, const char
 {
     for (uint32_t i = 0; i < log->state.ntables; i++) {
         const struct weir_cdc_table *table = &log->state.tables[i];
-        if (table->phase >= WEIR_CDC_LOADING && part > table->fingerprint.mark && weir__cdc_member_is(&log->link->members[i], schema, name)) {
+        if (table->phase >= WEIR_CDC_LOADING && part > table->fingerprint.mark &&
+            weir__cdc_member_is(&log->link->members[i], schema, name)) {
             weir__cdc_log_reload(log, schema, name, "a new partition has rows");
         }
     }
@@ -112,11 +115,13 @@ static enum weir_rc divide(struct weir_cdc_log *log, uint32_t idx, struct weir_c
         *out_load = load;
         return WEIR_OK;
     }
-    weir_buf_put_fmt(&session->statement.sql, "SELECT MIN(%s), MAX(%s) FROM %s", first->quoted, first->quoted, member->mapping.table.quoted);
+    weir_buf_put_fmt(&session->statement.sql, "SELECT MIN(%s), MAX(%s) FROM %s", first->quoted, first->quoted,
+                     member->mapping.table.quoted);
     enum weir_rc rc = weir__jdbc_send(session, err);
     while (rc == WEIR_OK && (rc = weir__jdbc_next(session, 2, err)) == WEIR_OK) {
         const struct weir_slice *cells = session->link->cells;
-        if (cells[0].data == NULL || weir_i64_read(cells[0], &load.low) != WEIR_OK || weir_i64_read(cells[1], &load.high) != WEIR_OK || load.low > load.high) {
+        if (cells[0].data == NULL || weir_i64_read(cells[0], &load.low) != WEIR_OK || weir_i64_read(cells[1], &load.high) != WEIR_OK ||
+            load.low > load.high) {
             load.low = load.high = 0;
         }
     }
@@ -274,7 +279,8 @@ static enum weir_rc tend_table(struct weir_cdc_log *log, uint32_t idx, int64_t n
     if (table->phase == WEIR_CDC_WAITING) {
         return work->stage <= WEIR_CDC_STAGE_WRITERS && work->due_ms <= now_ms ? tend_waiting(log, idx, err) : WEIR_OK;
     }
-    bool is_read = table->phase == WEIR_CDC_LOADING && work->stage == WEIR_CDC_STAGE_FIRST && log->wishes[idx].read_generation == table->load.generation;
+    bool is_read = table->phase == WEIR_CDC_LOADING && work->stage == WEIR_CDC_STAGE_FIRST &&
+                   log->wishes[idx].read_generation == table->load.generation;
     if (is_read) { /* CDC-5 */
         work->stage = WEIR_CDC_STAGE_READY;
     }

@@ -64,7 +64,8 @@ void weir__cdc_maker_fini(struct weir_cdc_maker *maker)
     weir__cdc_row_fini(&maker->row);
 }
 
-void weir__cdc_maker_add(struct weir_cdc_maker *maker, enum weir_entry_kind kind, const struct weir_cdc_load *load, const struct weir_cdc_row *row)
+void weir__cdc_maker_add(struct weir_cdc_maker *maker, enum weir_entry_kind kind, const struct weir_cdc_load *load,
+                         const struct weir_cdc_row *row)
 {
     struct weir_batch_builder *builder = &maker->builder;
     if (builder->cols == NULL) {

@@ -56,7 +56,8 @@ enum weir_rc weir__cdc_maker_init(struct weir_cdc_maker *maker, const struct wei
 void weir__cdc_maker_fini(struct weir_cdc_maker *maker); /* accepts zeroed */
 
 /* Adds an entry, for which the batch must have room. `row` is NULL for one without a key. */
-void weir__cdc_maker_add(struct weir_cdc_maker *maker, enum weir_entry_kind kind, const struct weir_cdc_load *load, const struct weir_cdc_row *row);
+void weir__cdc_maker_add(struct weir_cdc_maker *maker, enum weir_entry_kind kind, const struct weir_cdc_load *load,
+                         const struct weir_cdc_row *row);
 
 /* Treats a row as the table's on-error says, for the reason in err. `where` names its place for people. DATA: the job must fail. */
 enum weir_rc weir__cdc_maker_refuse(struct weir_cdc_maker *maker, const struct weir_cdc_binding *binding, const struct weir_cdc_cell *cells,

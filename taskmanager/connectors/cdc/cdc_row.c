@@ -24,7 +24,8 @@ struct weir_slice weir__cdc_cell_text(const struct weir_cdc_cell *cell, char roo
     return cell->form == WEIR_CDC_TEXT ? cell->text : weir_slice_str(cell->form == WEIR_CDC_NULL ? "NULL" : "?");
 }
 
-static enum weir_rc refuse_cell(const struct weir_field *field, const struct weir_cdc_cell *cell, const char *expected, struct weir_error *err)
+static enum weir_rc refuse_cell(const struct weir_field *field, const struct weir_cdc_cell *cell, const char *expected,
+                                struct weir_error *err)
 {
     if (cell->form == WEIR_CDC_BAD) {
         return weir_error_set(err, WEIR_DATA, "column \"%s\": %.*s", field->name, WEIR_SLICE_ARG(cell->text));
@@ -35,19 +36,20 @@ static enum weir_rc refuse_cell(const struct weir_field *field, const struct wei
     while (shown < text.len && shown < SHOWN_BYTES_MAX && isprint(text.data[shown])) {
         shown++;
     }
-    return weir_error_set(err, WEIR_DATA, "column \"%s\" is %s: expected %s, found %.*s%s", field->name, weir_type_text(field->type).text, expected,
-                          (int)shown, text.data, shown < text.len ? "..." : "");
+    return weir_error_set(err, WEIR_DATA, "column \"%s\" is %s: expected %s, found %.*s%s", field->name, weir_type_text(field->type).text,
+                          expected, (int)shown, text.data, shown < text.len ? "..." : "");
 }
 
 static bool fits_integer(int64_t number, enum weir_type_id id)
 {
-    return id == WEIR_TYPE_BIGINT || (id == WEIR_TYPE_INT && number == (int32_t)number) || (id == WEIR_TYPE_SMALLINT && number == (int16_t)number) ||
-           (id == WEIR_TYPE_TINYINT && number == (int8_t)number);
+    return id == WEIR_TYPE_BIGINT || (id == WEIR_TYPE_INT && number == (int32_t)number) ||
+           (id == WEIR_TYPE_SMALLINT && number == (int16_t)number) || (id == WEIR_TYPE_TINYINT && number == (int8_t)number);
 }
 
 /* Reads a value of value->type, which borrows the cell, `digits` or `scratch`. Returns NULL, or what was expected. */
-static const char *read_value(const struct weir_cdc_binding *binding, const struct weir_jdbc_column *column, const struct weir_cdc_cell *cell,
-                              char digits[WEIR_NUMBER_TEXT_MAX], struct weir_buf *scratch, struct weir_value *value)
+static const char *read_value(const struct weir_cdc_binding *binding, const struct weir_jdbc_column *column,
+                              const struct weir_cdc_cell *cell, char digits[WEIR_NUMBER_TEXT_MAX], struct weir_buf *scratch,
+                              struct weir_value *value)
 {
     if (cell->form == WEIR_CDC_INTEGER && fits_integer(cell->number, value->type.id)) {
         value->u.i64 = cell->number;
@@ -58,7 +60,8 @@ static const char *read_value(const struct weir_cdc_binding *binding, const stru
     }
     struct weir_slice text = weir__cdc_cell_text(cell, digits);
     bool is_date = column->kind == WEIR_JDBC_DATE || column->kind == WEIR_JDBC_TIMESTAMP;
-    if (cell->form == WEIR_CDC_NULL || (is_date && binding->zero_dates_are_null && text.len >= 10 && memcmp(text.data, "0000-00-00", 10) == 0)) {
+    if (cell->form == WEIR_CDC_NULL ||
+        (is_date && binding->zero_dates_are_null && text.len >= 10 && memcmp(text.data, "0000-00-00", 10) == 0)) {
         value->is_null = true;
         return value->type.not_null ? "a value" : NULL;
     }
@@ -69,7 +72,8 @@ static const char *read_value(const struct weir_cdc_binding *binding, const stru
     return weir__jdbc_value_read(text, column, scratch, value);
 }
 
-enum weir_rc weir__cdc_row_read_key(struct weir_cdc_row *row, const struct weir_cdc_binding *binding, const struct weir_cdc_cell *cells, struct weir_error *err)
+enum weir_rc weir__cdc_row_read_key(struct weir_cdc_row *row, const struct weir_cdc_binding *binding, const struct weir_cdc_cell *cells,
+                                    struct weir_error *err)
 {
     weir_buf_clear(&row->key);
     for (uint32_t i = 0; i < binding->spec->nprimary_key; i++) {
@@ -94,7 +98,9 @@ static void read_metadata(const struct weir_cdc_binding *binding, uint32_t metad
         value->u.i64 = time_us / MS_US * MS_US;
         return;
     }
-    const char *text = metadata == WEIR_METADATA_CDC_DATABASE ? binding->database : metadata == WEIR_METADATA_CDC_SCHEMA ? binding->schema : binding->name;
+    const char *text = metadata == WEIR_METADATA_CDC_DATABASE ? binding->database
+                       : metadata == WEIR_METADATA_CDC_SCHEMA ? binding->schema
+                                                              : binding->name;
     value->u.str = weir_slice_str(text);
 }
 
@@ -128,8 +134,8 @@ static void note_left_out(struct weir_cdc_row *row, uint32_t column, uint32_t co
     weir_bitmap_set(row->left_out.data, column);
 }
 
-enum weir_rc weir__cdc_row_read(struct weir_cdc_row *row, const struct weir_cdc_binding *binding, const struct weir_cdc_cell *cells, bool only_key,
-                                int64_t time_us, struct weir_error *err)
+enum weir_rc weir__cdc_row_read(struct weir_cdc_row *row, const struct weir_cdc_binding *binding, const struct weir_cdc_cell *cells,
+                                bool only_key, int64_t time_us, struct weir_error *err)
 {
     const struct weir_schema *schema = binding->spec->schema;
     uint32_t count = weir_schema_count(schema);

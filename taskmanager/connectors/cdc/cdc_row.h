@@ -59,8 +59,8 @@ enum weir_rc weir__cdc_row_read_key(struct weir_cdc_row *row, const struct weir_
                                     struct weir_error *err) WEIR_CHECKED;
 
 /* Sets `row` and `left_out`. With only_key the other physical columns are blank, as in a delete. DATA. */
-enum weir_rc weir__cdc_row_read(struct weir_cdc_row *row, const struct weir_cdc_binding *binding, const struct weir_cdc_cell *cells, bool only_key,
-                                int64_t time_us, struct weir_error *err) WEIR_CHECKED;
+enum weir_rc weir__cdc_row_read(struct weir_cdc_row *row, const struct weir_cdc_binding *binding, const struct weir_cdc_cell *cells,
+                                bool only_key, int64_t time_us, struct weir_error *err) WEIR_CHECKED;
 
 /* Appends the member's cells as text, for the table of bad records. */
 void weir__cdc_row_describe(const struct weir_cdc_binding *binding, const struct weir_cdc_cell *cells, struct weir_buf *out);

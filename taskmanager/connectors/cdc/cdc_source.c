@@ -63,7 +63,8 @@ static enum weir_rc enumerate(const struct weir_table_spec *table, uint32_t para
     return WEIR_OK;
 }
 
-static enum weir_rc add_split(struct weir_source *base, struct weir_split given, struct weir_slice position, uint32_t *out_split, struct weir_error *err)
+static enum weir_rc add_split(struct weir_source *base, struct weir_split given, struct weir_slice position, uint32_t *out_split,
+                              struct weir_error *err)
 {
     struct cdc_source *source = (struct cdc_source *)base;
     struct split split = {.lane = weir_cdc_lane_of_split(given.id)};
@@ -223,7 +224,8 @@ static enum weir_rc hear_loads(struct cdc_source *source, struct weir_error *err
     uint32_t nmembers = source->ctx->table->nmembers;
     struct weir_arena *arena = weir_arena_create(0);
     struct weir_cdc_note note = {0};
-    bool is_valid = told != NULL && weir__cdc_note_decode(told->data, arena, &note) && note.nloads <= nmembers, is_same = note.nloads == source->nloads;
+    bool is_valid = told != NULL && weir__cdc_note_decode(told->data, arena, &note) && note.nloads <= nmembers,
+         is_same = note.nloads == source->nloads;
     for (uint32_t i = 0; is_valid && i < note.nloads; i++) {
         is_valid = note.loads[i].member < nmembers;
         is_same = is_same && note.loads[i].generation == source->loads[i].generation;
@@ -324,7 +326,8 @@ static void give_piece(struct cdc_source *source, struct weir_cdc_piece *piece, 
     }
     out_poll->batch = piece->batch;
     out_poll->nruns = piece->batch != NULL;
-    out_poll->runs[0] = (struct weir_split_run){.split = number, .rows = piece->batch != NULL ? piece->batch->nrows : 0, .holds_time = true};
+    out_poll->runs[0] =
+        (struct weir_split_run){.split = number, .rows = piece->batch != NULL ? piece->batch->nrows : 0, .holds_time = true};
     out_poll->has_time = piece->watermark_ms != INT64_MIN;
     out_poll->time_ms = piece->watermark_ms;
     piece->batch = NULL;
@@ -461,7 +464,8 @@ static enum weir_rc create(const struct weir_conn_ctx *ctx, struct weir_source *
         return weir_error_set(err, WEIR_UNSUPPORTED, "table %s: only a job of SQL can read a database's changes", ctx->table->name);
     }
     struct cdc_source *source = weir_malloc(sizeof(*source));
-    *source = (struct cdc_source){.base.vtable = &weir__cdc_source, .ctx = ctx, .loads = weir_calloc(ctx->table->nmembers, sizeof(*source->loads))};
+    *source = (struct cdc_source){
+        .base.vtable = &weir__cdc_source, .ctx = ctx, .loads = weir_calloc(ctx->table->nmembers, sizeof(*source->loads))};
     source->inside_since_ms = now_ms(source);
     if (ctx->subtask == 0 && (weir_connector_number(ctx->table, "scan.transaction.max-wait", &source->max_wait_ms, err) != WEIR_OK ||
                               list_tables(source, err) != WEIR_OK || weir__cdc_log_create(ctx, &source->log, err) != WEIR_OK)) {

@@ -150,7 +150,8 @@ enum weir_rc weir__cdc_state_decode(struct weir_cdc_state *state, struct weir_sl
     if (unchanged != count || unchanged != state->ntables) {
         state->place.changes = 0;
     }
-    return reader.failed ? weir_error_set(err, WEIR_CORRUPT, "the position in the log is damaged, or not of version %d", STATE_VERSION) : WEIR_OK;
+    return reader.failed ? weir_error_set(err, WEIR_CORRUPT, "the position in the log is damaged, or not of version %d", STATE_VERSION)
+                         : WEIR_OK;
 }
 
 enum weir_wholeness weir__cdc_state_wholeness(const struct weir_cdc_state *state)
@@ -202,7 +203,8 @@ enum weir_rc weir__cdc_lane_decode(struct weir_cdc_lane *lane, struct weir_slice
         progress->is_finished = weir_read_u8(&reader) != 0;
         copy_bytes(&progress->after, weir_read_bytes(&reader));
     }
-    return reader.failed ? weir_error_set(err, WEIR_CORRUPT, "the position of a load is damaged, or not of version %d", LANE_VERSION) : WEIR_OK;
+    return reader.failed ? weir_error_set(err, WEIR_CORRUPT, "the position of a load is damaged, or not of version %d", LANE_VERSION)
+                         : WEIR_OK;
 }
 
 struct weir_cdc_progress *weir__cdc_lane_find(const struct weir_cdc_lane *lane, uint32_t generation)

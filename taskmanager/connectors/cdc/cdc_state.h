@@ -71,7 +71,8 @@ void weir__cdc_state_encode(const struct weir_cdc_state *state, struct weir_buf 
 
 /* Restores a state whose tables are NEW and have their `id` and `shape`. Tables that it lacks are
  * forgotten. With `reloads`, one whose shape has changed is WAITING. Without tables, only the place is read. CORRUPT. */
-enum weir_rc weir__cdc_state_decode(struct weir_cdc_state *state, struct weir_slice bytes, bool reloads, struct weir_error *err) WEIR_CHECKED;
+enum weir_rc weir__cdc_state_decode(struct weir_cdc_state *state, struct weir_slice bytes, bool reloads, struct weir_error *err)
+    WEIR_CHECKED;
 
 enum weir_wholeness weir__cdc_state_wholeness(const struct weir_cdc_state *state);
 

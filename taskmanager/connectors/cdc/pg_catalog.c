@@ -11,11 +11,12 @@
 enum { VISIBLE_WAIT_MS = 20000, VISIBLE_PAUSE_MS = 2 };
 
 /* Statements that begin with this take the table's quoted name. They know it as t.oid, and it with all its partitions as `tree`. */
-#define WITH_TABLE                                                                                                                           \
+#define WITH_TABLE \
     "WITH t AS (SELECT to_regclass(?)::oid AS oid), tree AS (SELECT oid FROM t UNION SELECT relid::oid FROM t, pg_partition_tree(t.oid::regclass)) "
 
 /* The names of the key columns of the index i. */
-#define INDEX_COLUMNS "ARRAY(SELECT attname::text FROM pg_attribute WHERE attrelid = i.indrelid AND attnum = ANY ((i.indkey::int2[])[0:i.indnkeyatts - 1]))"
+#define INDEX_COLUMNS \
+    "ARRAY(SELECT attname::text FROM pg_attribute WHERE attrelid = i.indrelid AND attnum = ANY ((i.indkey::int2[])[0:i.indnkeyatts - 1]))"
 
 enum weir_rc weir__pg_ask(struct weir_jdbc_session *session, struct weir_pg_answer *out_answer, struct weir_error *err)
 {
@@ -45,7 +46,8 @@ enum weir_rc weir__pg_complete_url(struct weir_client *client, struct weir_arena
     static const char *const modes[] = {"disable", "prefer", "require", "verify-ca", "verify-full"};
     (void)arena;
     for (size_t i = 0; i < sizeof(modes) / sizeof(modes[0]); i++) {
-        url->tls = weir_connector_option_is(weir_client_table(client), "debezium.database.sslmode", modes[i]) ? (enum weir_jdbc_tls)i : url->tls;
+        url->tls =
+            weir_connector_option_is(weir_client_table(client), "debezium.database.sslmode", modes[i]) ? (enum weir_jdbc_tls)i : url->tls;
     }
     if (weir_client_option(client, "debezium.database.sslrootcert", &url->ca_file, err) != WEIR_OK ||
         weir_client_option(client, "debezium.database.sslcert", &url->cert_file, err) != WEIR_OK) {
@@ -61,10 +63,12 @@ enum weir_rc weir__pg_check_server(struct weir_cdc_link *link, struct weir_error
 {
     enum { IS_NEW, IS_STANDBY, IS_LOGICAL, HAS_SLOTS, HAS_SENDERS, MAY_REPLICATE, USER };
     struct weir_pg_answer server;
-    weir__jdbc_put(&link->session, "SELECT current_setting('server_version_num')::int >= 130000, pg_is_in_recovery(), "
-                                   "current_setting('wal_level') = 'logical', current_setting('max_replication_slots') <> '0', "
-                                   "current_setting('max_wal_senders') <> '0', EXISTS (SELECT FROM pg_roles WHERE rolname = current_user AND "
-                                   "(rolsuper OR rolreplication) OR rolname = 'rds_replication' AND pg_has_role(oid, 'MEMBER')), quote_ident(current_user)");
+    weir__jdbc_put(
+        &link->session,
+        "SELECT current_setting('server_version_num')::int >= 130000, pg_is_in_recovery(), "
+        "current_setting('wal_level') = 'logical', current_setting('max_replication_slots') <> '0', "
+        "current_setting('max_wal_senders') <> '0', EXISTS (SELECT FROM pg_roles WHERE rolname = current_user AND "
+        "(rolsuper OR rolreplication) OR rolname = 'rds_replication' AND pg_has_role(oid, 'MEMBER')), quote_ident(current_user)");
     if (weir__pg_ask(&link->session, &server, err) != WEIR_OK) {
         return err->rc;
     }
@@ -74,13 +78,15 @@ enum weir_rc weir__pg_check_server(struct weir_cdc_link *link, struct weir_error
     if (weir__pg_is_true(&server, IS_STANDBY)) {
         return weir_error_set(err, WEIR_EXTERNAL, "the server is a standby, and changes are read from the primary");
     }
-    bool is_set_up = weir__pg_is_true(&server, IS_LOGICAL) && weir__pg_is_true(&server, HAS_SLOTS) && weir__pg_is_true(&server, HAS_SENDERS);
+    bool is_set_up =
+        weir__pg_is_true(&server, IS_LOGICAL) && weir__pg_is_true(&server, HAS_SLOTS) && weir__pg_is_true(&server, HAS_SENDERS);
     bool may_replicate = weir__pg_is_true(&server, MAY_REPLICATE);
     if (is_set_up && may_replicate) {
         return WEIR_OK;
     }
     return weir_error_set(err, WEIR_INVALID, "the server does not let this user read its changes. As a superuser, run:%s%s%s%s%s%s%s",
-                          may_replicate ? "" : " ALTER ROLE ", may_replicate ? "" : server.cells[USER], may_replicate ? "" : " REPLICATION;",
+                          may_replicate ? "" : " ALTER ROLE ", may_replicate ? "" : server.cells[USER],
+                          may_replicate ? "" : " REPLICATION;",
                           weir__pg_is_true(&server, IS_LOGICAL) ? "" : " ALTER SYSTEM SET wal_level = logical;",
                           weir__pg_is_true(&server, HAS_SLOTS) ? "" : " ALTER SYSTEM SET max_replication_slots = 10;",
                           weir__pg_is_true(&server, HAS_SENDERS) ? "" : " ALTER SYSTEM SET max_wal_senders = 10;",
@@ -103,21 +109,23 @@ static void put_table_question(struct weir_jdbc_session *session, const struct w
 {
     weir__jdbc_put(session, WITH_TABLE ", k AS (SELECT ", member->mapping.table.quoted);
     put_names(session, member, true);
-    weir__jdbc_put(session, " AS names), a AS (SELECT pg_attribute.* FROM pg_attribute, t WHERE attrelid = t.oid AND attname::text = ANY (");
-    put_names(session, member, false);
     weir__jdbc_put(session,
-                   ")), leaves AS (SELECT c.* FROM pg_class c JOIN tree USING (oid) WHERE relkind <> 'p') "
-                   "SELECT c.relkind, EXISTS (SELECT FROM leaves WHERE relpersistence <> 'p' OR relkind <> 'r'), "
-                   "CASE WHEN c.relispartition THEN pg_partition_root(c.oid)::text END, row_security_active(c.oid), "
-                   "has_schema_privilege(c.relnamespace, 'USAGE') AND (SELECT bool_and(has_column_privilege(attrelid, attnum, 'SELECT')) FROM a), "
-                   "(SELECT min(attname::text) FROM a WHERE attgenerated <> ''), "
-                   "EXISTS (SELECT FROM a WHERE attlen = -1) AND EXISTS (SELECT FROM leaves WHERE reltoastrelid <> 0), "
-                   "EXISTS (SELECT FROM pg_index i WHERE indrelid = c.oid AND indisunique AND indimmediate AND indpred IS NULL AND indexprs IS NULL "
-                   "AND " INDEX_COLUMNS " <@ k.names), "
-                   "(SELECT min(l.oid::regclass::text) FROM leaves l WHERE relreplident <> 'f' AND NOT EXISTS (SELECT FROM pg_index i WHERE "
-                   "indrelid = l.oid AND indimmediate AND CASE l.relreplident WHEN 'd' THEN indisprimary WHEN 'i' THEN indisreplident END "
-                   "AND " INDEX_COLUMNS " @> k.names)), "
-                   "NOT EXISTS (SELECT FROM leaves WHERE relreplident <> 'f'), quote_ident(current_user) FROM pg_class c JOIN t USING (oid), k");
+                   " AS names), a AS (SELECT pg_attribute.* FROM pg_attribute, t WHERE attrelid = t.oid AND attname::text = ANY (");
+    put_names(session, member, false);
+    weir__jdbc_put(
+        session,
+        ")), leaves AS (SELECT c.* FROM pg_class c JOIN tree USING (oid) WHERE relkind <> 'p') "
+        "SELECT c.relkind, EXISTS (SELECT FROM leaves WHERE relpersistence <> 'p' OR relkind <> 'r'), "
+        "CASE WHEN c.relispartition THEN pg_partition_root(c.oid)::text END, row_security_active(c.oid), "
+        "has_schema_privilege(c.relnamespace, 'USAGE') AND (SELECT bool_and(has_column_privilege(attrelid, attnum, 'SELECT')) FROM a), "
+        "(SELECT min(attname::text) FROM a WHERE attgenerated <> ''), "
+        "EXISTS (SELECT FROM a WHERE attlen = -1) AND EXISTS (SELECT FROM leaves WHERE reltoastrelid <> 0), "
+        "EXISTS (SELECT FROM pg_index i WHERE indrelid = c.oid AND indisunique AND indimmediate AND indpred IS NULL AND indexprs IS NULL "
+        "AND " INDEX_COLUMNS " <@ k.names), "
+        "(SELECT min(l.oid::regclass::text) FROM leaves l WHERE relreplident <> 'f' AND NOT EXISTS (SELECT FROM pg_index i WHERE "
+        "indrelid = l.oid AND indimmediate AND CASE l.relreplident WHEN 'd' THEN indisprimary WHEN 'i' THEN indisreplident END "
+        "AND " INDEX_COLUMNS " @> k.names)), "
+        "NOT EXISTS (SELECT FROM leaves WHERE relreplident <> 'f'), quote_ident(current_user) FROM pg_class c JOIN t USING (oid), k");
 }
 
 static enum weir_rc judge_table(const struct weir_pg_answer *table, const struct weir_cdc_member *member, struct weir_error *err)
@@ -127,7 +135,8 @@ static enum weir_rc judge_table(const struct weir_pg_answer *table, const struct
         return weir_error_set(err, WEIR_NOT_FOUND, "the table %s is gone", name);
     }
     if (strchr("rp", table->cells[KIND][0]) == NULL || weir__pg_is_true(table, IS_UNLOGGED)) {
-        return weir_error_set(err, WEIR_INVALID, "the log does not have the changes of %s, since it or a partition is unlogged or no ordinary table", name);
+        return weir_error_set(err, WEIR_INVALID,
+                              "the log does not have the changes of %s, since it or a partition is unlogged or no ordinary table", name);
     }
     if (table->cells[ROOT][0] != '\0') {
         return weir_error_set(err, WEIR_INVALID, "%s is a partition; read %s, and choose its rows with WHERE", name, table->cells[ROOT]);
@@ -137,22 +146,25 @@ static enum weir_rc judge_table(const struct weir_pg_answer *table, const struct
                               table->cells[TABLE_USER]);
     }
     if (weir__pg_is_true(table, HAS_POLICIES)) {
-        return weir_error_set(err, WEIR_INVALID,
-                              "row security hides rows of %s from a load, but not from the log. As a superuser, run: ALTER ROLE %s BYPASSRLS;",
-                              name, table->cells[TABLE_USER]);
+        return weir_error_set(
+            err, WEIR_INVALID,
+            "row security hides rows of %s from a load, but not from the log. As a superuser, run: ALTER ROLE %s BYPASSRLS;", name,
+            table->cells[TABLE_USER]);
     }
     if (table->cells[GENERATED][0] != '\0') {
         return weir_error_set(err, WEIR_INVALID, "the log does not have the generated column \"%s\" of %s; declare it as a computed column",
                               table->cells[GENERATED], name);
     }
     if (!weir__pg_is_true(table, IS_IMMEDIATE)) {
-        return weir_error_set(err, WEIR_INVALID, "the key of %s is DEFERRABLE, so it is not unique inside a transaction; declare another key", name);
+        return weir_error_set(err, WEIR_INVALID,
+                              "the key of %s is DEFERRABLE, so it is not unique inside a transaction; declare another key", name);
     }
     if (table->cells[WITHOUT_IDENTITY][0] != '\0') {
-        return weir_error_set(err, WEIR_INVALID,
-                              "the log would not say which row of %s was deleted, since its replica identity lacks the declared key. As its owner, "
-                              "run: ALTER TABLE %s REPLICA IDENTITY FULL;",
-                              name, table->cells[WITHOUT_IDENTITY]);
+        return weir_error_set(
+            err, WEIR_INVALID,
+            "the log would not say which row of %s was deleted, since its replica identity lacks the declared key. As its owner, "
+            "run: ALTER TABLE %s REPLICA IDENTITY FULL;",
+            name, table->cells[WITHOUT_IDENTITY]);
     }
     return WEIR_OK;
 }
@@ -162,15 +174,17 @@ static enum weir_rc judge_table(const struct weir_pg_answer *table, const struct
 enum { EXISTS, HAS_ALL_CHANGES, HAS_TABLE, IS_FILTERED, LACKS_ROOT, MAY_ADD, QUOTED };
 
 /* Row filters and lists of columns are new in PostgreSQL 15, so the statement finds them in JSON. */
-static enum weir_rc ask_publication(struct weir_cdc_link *link, const struct weir_cdc_member *member, struct weir_pg_answer *out_answer, struct weir_error *err)
+static enum weir_rc ask_publication(struct weir_cdc_link *link, const struct weir_cdc_member *member, struct weir_pg_answer *out_answer,
+                                    struct weir_error *err)
 {
     const char *name = weir_connector_option(weir_client_table(link->client), "debezium.publication.name");
     const struct weir_jdbc_table *table = &member->mapping.table;
-    weir__jdbc_put(&link->session,
-                   "WITH v AS (SELECT to_jsonb(v) AS v FROM pg_publication_tables v WHERE pubname = ? AND schemaname = ? AND tablename = ?) "
-                   "SELECT p.oid IS NOT NULL, pubinsert AND pubupdate AND pubdelete AND pubtruncate, EXISTS (SELECT FROM v), "
-                   "EXISTS (SELECT FROM v WHERE v ->> 'rowfilter' IS NOT NULL OR NOT v -> 'attnames' @> to_jsonb(",
-                   name, table->schema, table->name);
+    weir__jdbc_put(
+        &link->session,
+        "WITH v AS (SELECT to_jsonb(v) AS v FROM pg_publication_tables v WHERE pubname = ? AND schemaname = ? AND tablename = ?) "
+        "SELECT p.oid IS NOT NULL, pubinsert AND pubupdate AND pubdelete AND pubtruncate, EXISTS (SELECT FROM v), "
+        "EXISTS (SELECT FROM v WHERE v ->> 'rowfilter' IS NOT NULL OR NOT v -> 'attnames' @> to_jsonb(",
+        name, table->schema, table->name);
     put_names(&link->session, member, false);
     weir__jdbc_put(&link->session,
                    ")), c.relkind = 'p' AND NOT pubviaroot, pg_has_role(c.relowner, 'USAGE') AND "
@@ -197,14 +211,17 @@ static enum weir_rc check_publication(struct weir_cdc_link *link, const struct w
         return err->rc;
     }
     const char *name = publication.cells[QUOTED], *table = member->mapping.table.quoted;
-    if (weir__pg_is_true(&publication, EXISTS) && (!weir__pg_is_true(&publication, HAS_ALL_CHANGES) || weir__pg_is_true(&publication, LACKS_ROOT))) {
-        return weir_error_set(err, WEIR_INVALID,
-                              "the publication %s leaves out changes of %s. Name another in \"debezium.publication.name\", or run as its owner: "
-                              "ALTER PUBLICATION %s SET (publish = 'insert, update, delete, truncate', publish_via_partition_root);",
-                              name, table, name);
+    if (weir__pg_is_true(&publication, EXISTS) &&
+        (!weir__pg_is_true(&publication, HAS_ALL_CHANGES) || weir__pg_is_true(&publication, LACKS_ROOT))) {
+        return weir_error_set(
+            err, WEIR_INVALID,
+            "the publication %s leaves out changes of %s. Name another in \"debezium.publication.name\", or run as its owner: "
+            "ALTER PUBLICATION %s SET (publish = 'insert, update, delete, truncate', publish_via_partition_root);",
+            name, table, name);
     }
     if (weir__pg_is_true(&publication, IS_FILTERED)) {
-        return weir_error_set(err, WEIR_INVALID, "the publication %s has only some rows or columns of %s; name another in \"debezium.publication.name\"", name,
+        return weir_error_set(err, WEIR_INVALID,
+                              "the publication %s has only some rows or columns of %s; name another in \"debezium.publication.name\"", name,
                               table);
     }
     bool is_disabled = weir_connector_option_is(weir_client_table(link->client), "debezium.publication.autocreate.mode", "disabled");
@@ -253,35 +270,38 @@ static void put_fingerprint_question(struct weir_cdc_link *link, const struct we
 {
     const char *publication = weir_connector_option(weir_client_table(link->client), "debezium.publication.name");
     weir__jdbc_put(&link->session,
-                   WITH_TABLE "SELECT 0::bigint, concat_ws(';', t.oid, row_security_active(t.oid), "
-                              "(SELECT string_agg(concat_ws(':', attnum, attname, atttypid, atttypmod, attgenerated, "
-                              "(SELECT md5(string_agg(enumlabel::text, ',' ORDER BY e.oid)) FROM pg_enum e, pg_type y WHERE y.oid = atttypid AND "
-                              "enumtypid IN (y.oid, y.typelem, y.typbasetype))), ',' ORDER BY attnum) "
-                              "FROM pg_attribute WHERE attrelid = t.oid AND attname::text = ANY (",
+                   WITH_TABLE
+                   "SELECT 0::bigint, concat_ws(';', t.oid, row_security_active(t.oid), "
+                   "(SELECT string_agg(concat_ws(':', attnum, attname, atttypid, atttypmod, attgenerated, "
+                   "(SELECT md5(string_agg(enumlabel::text, ',' ORDER BY e.oid)) FROM pg_enum e, pg_type y WHERE y.oid = atttypid AND "
+                   "enumtypid IN (y.oid, y.typelem, y.typbasetype))), ',' ORDER BY attnum) "
+                   "FROM pg_attribute WHERE attrelid = t.oid AND attname::text = ANY (",
                    member->mapping.table.quoted);
     put_names(&link->session, member, false);
-    weir__jdbc_put(&link->session,
-                   ")), (SELECT string_agg(DISTINCT concat_ws(':', indkey, indimmediate, indisprimary, indisreplident), ',') FROM pg_index i "
-                   "WHERE indrelid = t.oid AND indisunique AND indisvalid AND (indisprimary OR indisreplident OR " INDEX_COLUMNS " <@ ");
+    weir__jdbc_put(
+        &link->session,
+        ")), (SELECT string_agg(DISTINCT concat_ws(':', indkey, indimmediate, indisprimary, indisreplident), ',') FROM pg_index i "
+        "WHERE indrelid = t.oid AND indisunique AND indisvalid AND (indisprimary OR indisreplident OR " INDEX_COLUMNS " <@ ");
     put_names(&link->session, member, true);
-    weir__jdbc_put(&link->session,
-                   ")), (SELECT concat_ws(':', p.oid, p.xmin, coalesce((SELECT r.oid::text FROM pg_publication_rel r WHERE prpubid = p.oid AND "
-                   "prrelid = t.oid), (puballtables OR EXISTS (SELECT FROM pg_publication_tables v WHERE v.pubname = p.pubname AND schemaname = ? AND "
-                   "tablename = ?))::text)) FROM pg_publication p WHERE pubname = ?)), false FROM t "
-                   "UNION ALL SELECT oid::bigint, concat_ws(':', relfilenode, relreplident, relpersistence, relhassubclass AND relkind = 'r', "
-                   "(SELECT min(i.xmin::text) FROM pg_inherits i WHERE inhrelid = pg_class.oid), "
-                   "(SELECT y.xmin::text FROM pg_type y WHERE y.oid = reltype), " /* a rename changes it, also one that is taken back */
-                   "(SELECT min(k.oid::text) FROM pg_constraint k WHERE conrelid = pg_class.oid AND contype = 'p')), "
-                   "CASE WHEN NOT relispartition THEN false WHEN relkind = 'p' THEN true "
-                   "ELSE relfilenode = oid AND relpersistence = 'p' AND relreplident = 'd' AND pg_relation_size(oid) = 0 END "
-                   "FROM pg_class JOIN tree USING (oid) ORDER BY 1",
-                   member->mapping.table.schema, member->mapping.table.name, publication);
+    weir__jdbc_put(
+        &link->session,
+        ")), (SELECT concat_ws(':', p.oid, p.xmin, coalesce((SELECT r.oid::text FROM pg_publication_rel r WHERE prpubid = p.oid AND "
+        "prrelid = t.oid), (puballtables OR EXISTS (SELECT FROM pg_publication_tables v WHERE v.pubname = p.pubname AND schemaname = ? AND "
+        "tablename = ?))::text)) FROM pg_publication p WHERE pubname = ?)), false FROM t "
+        "UNION ALL SELECT oid::bigint, concat_ws(':', relfilenode, relreplident, relpersistence, relhassubclass AND relkind = 'r', "
+        "(SELECT min(i.xmin::text) FROM pg_inherits i WHERE inhrelid = pg_class.oid), "
+        "(SELECT y.xmin::text FROM pg_type y WHERE y.oid = reltype), " /* a rename changes it, also one that is taken back */
+        "(SELECT min(k.oid::text) FROM pg_constraint k WHERE conrelid = pg_class.oid AND contype = 'p')), "
+        "CASE WHEN NOT relispartition THEN false WHEN relkind = 'p' THEN true "
+        "ELSE relfilenode = oid AND relpersistence = 'p' AND relreplident = 'd' AND pg_relation_size(oid) = 0 END "
+        "FROM pg_class JOIN tree USING (oid) ORDER BY 1",
+        member->mapping.table.schema, member->mapping.table.name, publication);
 }
 
 /* The mark is the greatest oid among the table's parts. A new partition that has never had a row changes
  * nothing, which spares a reload to tables that get one every day. */
-enum weir_rc weir__pg_fingerprint(struct weir_cdc_link *link, const struct weir_cdc_member *member, struct weir_cdc_fingerprint *print, bool *out_has_changed,
-                                  struct weir_error *err)
+enum weir_rc weir__pg_fingerprint(struct weir_cdc_link *link, const struct weir_cdc_member *member, struct weir_cdc_fingerprint *print,
+                                  bool *out_has_changed, struct weir_error *err)
 {
     struct weir_jdbc_session *session = &link->session;
     struct weir_cdc_fingerprint now = {0};
@@ -308,16 +328,19 @@ enum weir_rc weir__pg_fingerprint(struct weir_cdc_link *link, const struct weir_
 /* --- waits -------------------------------------------------------------------------------------- */
 
 /* A writer keeps its lock on the table until other sessions see its commit. The memo lists the writers of the first call, and ends with a NUL. */
-enum weir_rc weir__pg_await_writers(struct weir_cdc_link *link, const struct weir_cdc_member *member, struct weir_buf *memo, struct weir_error *err)
+enum weir_rc weir__pg_await_writers(struct weir_cdc_link *link, const struct weir_cdc_member *member, struct weir_buf *memo,
+                                    struct weir_error *err)
 {
     struct weir_jdbc_session *session = &link->session;
-    weir__jdbc_put(session,
-                   WITH_TABLE "SELECT string_agg(DISTINCT virtualtransaction, ',') FROM pg_locks WHERE relation IN (SELECT oid FROM tree) AND granted AND "
-                              "database = (SELECT oid FROM pg_database WHERE datname = current_database()) AND "
-                              "mode IN ('RowExclusiveLock', 'ShareRowExclusiveLock', 'ExclusiveLock', 'AccessExclusiveLock') AND "
-                              "coalesce(virtualtransaction = ANY (string_to_array(?, ',')), true) AND "
-                              "NOT EXISTS (SELECT FROM pg_stat_progress_vacuum v WHERE v.pid = pg_locks.pid)",
-                   member->mapping.table.quoted, memo->len > 0 ? (const char *)memo->data : NULL);
+    weir__jdbc_put(
+        session,
+        WITH_TABLE
+        "SELECT string_agg(DISTINCT virtualtransaction, ',') FROM pg_locks WHERE relation IN (SELECT oid FROM tree) AND granted AND "
+        "database = (SELECT oid FROM pg_database WHERE datname = current_database()) AND "
+        "mode IN ('RowExclusiveLock', 'ShareRowExclusiveLock', 'ExclusiveLock', 'AccessExclusiveLock') AND "
+        "coalesce(virtualtransaction = ANY (string_to_array(?, ',')), true) AND "
+        "NOT EXISTS (SELECT FROM pg_stat_progress_vacuum v WHERE v.pid = pg_locks.pid)",
+        member->mapping.table.quoted, memo->len > 0 ? (const char *)memo->data : NULL);
     bool has_writers = false;
     enum weir_rc rc = weir__jdbc_send(session, err);
     while (rc == WEIR_OK && (rc = weir__jdbc_next(session, 1, err)) == WEIR_OK) {
@@ -336,7 +359,8 @@ enum weir_rc weir__pg_await_visible(struct weir_cdc_link *link, uint64_t id, str
     int64_t deadline_ms = weir_client_now_ms(link->client) + VISIBLE_WAIT_MS;
     for (;;) {
         struct weir_pg_answer lock;
-        weir_buf_put_fmt(&link->session.statement.sql, "SELECT FROM pg_locks WHERE transactionid = '%" PRIu64 "' AND mode = 'ExclusiveLock' AND granted", id);
+        weir_buf_put_fmt(&link->session.statement.sql,
+                         "SELECT FROM pg_locks WHERE transactionid = '%" PRIu64 "' AND mode = 'ExclusiveLock' AND granted", id);
         if (weir__pg_ask(&link->session, &lock, err) != WEIR_OK) {
             return err->rc;
         }
@@ -345,7 +369,8 @@ enum weir_rc weir__pg_await_visible(struct weir_cdc_link *link, uint64_t id, str
         }
         int64_t now_ms = weir_client_now_ms(link->client);
         if (now_ms >= deadline_ms) {
-            return weir_error_set(err, WEIR_TIMEOUT, "transaction %" PRIu64 " is in the log but not visible; it may wait for a synchronous standby", id);
+            return weir_error_set(err, WEIR_TIMEOUT,
+                                  "transaction %" PRIu64 " is in the log but not visible; it may wait for a synchronous standby", id);
         }
         if (weir_client_wait(link->client, -1, 0, now_ms + VISIBLE_PAUSE_MS, NULL, err) == WEIR_CANCELED) {
             return err->rc;
@@ -359,9 +384,11 @@ enum weir_rc weir__pg_find_end(struct weir_cdc_link *link, struct weir_buf *out,
 {
     struct weir_pg_answer end;
     uint64_t lsn = 0;
-    weir__jdbc_put(&link->session, "WITH w AS MATERIALIZED (SELECT pg_current_wal_insert_lsn() AS written) "
-                                   "SELECT CASE WHEN pg_current_wal_flush_lsn() >= written "
-                                   "THEN written ELSE pg_logical_emit_message(true, 'weir', '') END, set_config('synchronous_commit', 'local', true) FROM w");
+    weir__jdbc_put(
+        &link->session,
+        "WITH w AS MATERIALIZED (SELECT pg_current_wal_insert_lsn() AS written) "
+        "SELECT CASE WHEN pg_current_wal_flush_lsn() >= written "
+        "THEN written ELSE pg_logical_emit_message(true, 'weir', '') END, set_config('synchronous_commit', 'local', true) FROM w");
     if (weir__pg_ask(&link->session, &end, err) != WEIR_OK) {
         return err->rc;
     }

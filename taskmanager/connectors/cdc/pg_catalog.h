@@ -27,9 +27,10 @@ enum weir_rc weir__pg_complete_url(struct weir_client *client, struct weir_arena
 enum weir_rc weir__pg_check_server(struct weir_cdc_link *link, struct weir_error *err);
 enum weir_rc weir__pg_check_table(struct weir_cdc_link *link, struct weir_cdc_member *member, struct weir_error *err);
 enum weir_rc weir__pg_publish_table(struct weir_cdc_link *link, const struct weir_cdc_member *member, struct weir_error *err);
-enum weir_rc weir__pg_fingerprint(struct weir_cdc_link *link, const struct weir_cdc_member *member, struct weir_cdc_fingerprint *print, bool *out_has_changed,
-                                  struct weir_error *err);
-enum weir_rc weir__pg_await_writers(struct weir_cdc_link *link, const struct weir_cdc_member *member, struct weir_buf *memo, struct weir_error *err);
+enum weir_rc weir__pg_fingerprint(struct weir_cdc_link *link, const struct weir_cdc_member *member, struct weir_cdc_fingerprint *print,
+                                  bool *out_has_changed, struct weir_error *err);
+enum weir_rc weir__pg_await_writers(struct weir_cdc_link *link, const struct weir_cdc_member *member, struct weir_buf *memo,
+                                    struct weir_error *err);
 enum weir_rc weir__pg_await_visible(struct weir_cdc_link *link, uint64_t id, struct weir_error *err);
 
 /* The place is a u64. */

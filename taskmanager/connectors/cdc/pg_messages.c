@@ -188,7 +188,8 @@ bool weir__pg_history_has(struct weir_slice history, uint32_t timeline, uint64_t
         struct weir_slice line = take_field(&history, '\n'), number = take_field(&line, '\t');
         int64_t earlier = 0;
         uint64_t left_at = 0;
-        if (number.len > 0 && weir_i64_read(number, &earlier) == WEIR_OK && earlier == timeline && weir__pg_lsn_read(take_field(&line, '\t'), &left_at)) {
+        if (number.len > 0 && weir_i64_read(number, &earlier) == WEIR_OK && earlier == timeline &&
+            weir__pg_lsn_read(take_field(&line, '\t'), &left_at)) {
             return lsn <= left_at;
         }
     }

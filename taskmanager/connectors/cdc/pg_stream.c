@@ -27,7 +27,7 @@ enum {
 };
 
 #define LSN_FORMAT "%" PRIX64 "/%" PRIX64
-#define LSN_ARG(lsn) (lsn) >> 32, (lsn)&UINT32_MAX
+#define LSN_ARG(lsn) (lsn) >> 32, (lsn) & UINT32_MAX
 
 struct position {
     uint64_t system, lsn;
@@ -104,7 +104,9 @@ static enum weir_rc command(struct stream *stream, int64_t timeout_ms, uint32_t 
     if (rc == WEIR_DATA || rc == WEIR_LIMIT) {
         return err->rc = WEIR_EXTERNAL;
     }
-    return rc == WEIR_OK && stream->sender->ncolumns < width ? weir_error_set(err, WEIR_EXTERNAL, "the server has answered with too few columns") : rc;
+    return rc == WEIR_OK && stream->sender->ncolumns < width
+               ? weir_error_set(err, WEIR_EXTERNAL, "the server has answered with too few columns")
+               : rc;
 }
 
 static int64_t number_at(const struct stream *stream, uint32_t cell)
@@ -115,7 +117,9 @@ static int64_t number_at(const struct stream *stream, uint32_t cell)
 
 static enum weir_rc lsn_at(const struct stream *stream, uint32_t cell, uint64_t *out_lsn, struct weir_error *err)
 {
-    return weir__pg_lsn_read(stream->sender->cells[cell], out_lsn) ? WEIR_OK : weir_error_set(err, WEIR_EXTERNAL, "the server has answered without a place");
+    return weir__pg_lsn_read(stream->sender->cells[cell], out_lsn)
+               ? WEIR_OK
+               : weir_error_set(err, WEIR_EXTERNAL, "the server has answered without a place");
 }
 
 /* The settings make the log's texts those of a SELECT. Sets stream->at to the end of the log. */
@@ -123,15 +127,18 @@ static enum weir_rc connect_sender(struct stream *stream, bool is_temporary, str
 {
     struct weir_jdbc_session *session = &stream->link->session;
     const struct weir_conn_ctx *ctx = weir_client_ctx(stream->link->client);
-    (void)snprintf(stream->application, sizeof(stream->application), "weir %.32s %08x", ctx->job_id, (uint32_t)weir_hash_slice(weir_slice_str(ctx->uid), 0));
+    (void)snprintf(stream->application, sizeof(stream->application), "weir %.32s %08x", ctx->job_id,
+                   (uint32_t)weir_hash_slice(weir_slice_str(ctx->uid), 0));
     struct weir_jdbc_url url = session->url;
     url.application = stream->application;
     if (weir__jdbc_pg_replicate(stream->link->client, &url, &stream->sender, err) != WEIR_OK) {
         return err->rc;
     }
-    weir__jdbc_put(session, "SELECT current_setting('server_version_num'), pg_backend_pid(), set_config('TimeZone', 'UTC', false), "
-                            "set_config('DateStyle', 'ISO', false), set_config('extra_float_digits', '3', false), set_config('bytea_output', 'hex', false), "
-                            "set_config('statement_timeout', '0', false), set_config('lock_timeout', '0', false)");
+    weir__jdbc_put(
+        session,
+        "SELECT current_setting('server_version_num'), pg_backend_pid(), set_config('TimeZone', 'UTC', false), "
+        "set_config('DateStyle', 'ISO', false), set_config('extra_float_digits', '3', false), set_config('bytea_output', 'hex', false), "
+        "set_config('statement_timeout', '0', false), set_config('lock_timeout', '0', false)");
     if (command(stream, COMMAND_MS, 2, err) != WEIR_OK) {
         return err->rc;
     }
@@ -176,7 +183,8 @@ static enum weir_rc end_old_sender(struct stream *stream, const struct weir_pg_a
     if (check_lease(stream, err) != WEIR_OK) {
         return err->rc;
     }
-    weir__jdbc_put(&stream->link->session, "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE pid = ?::int AND application_name = ?",
+    weir__jdbc_put(&stream->link->session,
+                   "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE pid = ?::int AND application_name = ?",
                    slot->cells[USER_PID], stream->application);
     return weir__pg_ask(&stream->link->session, &ignored, err);
 }
@@ -188,7 +196,8 @@ static enum weir_rc await_slot(struct stream *stream, bool is_ours, struct weir_
     int64_t deadline_ms = weir_client_now_ms(client) + RELEASE_MS;
     while (ask_slot(stream, out_slot, err) == WEIR_OK) {
         if (out_slot->has_row && !weir__pg_is_true(out_slot, IS_USABLE)) {
-            return weir_error_set(err, WEIR_INVALID, "the slot %s belongs to another database or plugin; choose another \"slot.name\"", stream->at.slot.text);
+            return weir_error_set(err, WEIR_INVALID, "the slot %s belongs to another database or plugin; choose another \"slot.name\"",
+                                  stream->at.slot.text);
         }
         if (!weir__pg_is_true(out_slot, IS_ACTIVE)) {
             return WEIR_OK;
@@ -196,8 +205,8 @@ static enum weir_rc await_slot(struct stream *stream, bool is_ours, struct weir_
         bool is_old_attempt = strcmp(out_slot->cells[USER_NAME], stream->application) == 0;
         if (weir_client_now_ms(client) >= deadline_ms) {
             return weir_error_set(err, is_ours || is_old_attempt ? WEIR_EXTERNAL : WEIR_INVALID,
-                                  "the slot %s is in use by \"%s\" (process %s); give each job a \"slot.name\" of its own", stream->at.slot.text,
-                                  out_slot->cells[USER_NAME], out_slot->cells[USER_PID]);
+                                  "the slot %s is in use by \"%s\" (process %s); give each job a \"slot.name\" of its own",
+                                  stream->at.slot.text, out_slot->cells[USER_NAME], out_slot->cells[USER_PID]);
         }
         if ((is_old_attempt && end_old_sender(stream, out_slot, err) != WEIR_OK) ||
             weir_client_wait(client, -1, 0, weir_client_now_ms(client) + RELEASE_PAUSE_MS, NULL, err) == WEIR_CANCELED) {
@@ -217,8 +226,9 @@ static enum weir_rc create_slot(struct stream *stream, bool is_temporary, struct
         return lsn_at(stream, 1, &stream->at.lsn, err);
     }
     if (weir__pg_has_state(err, "53400")) {
-        return weir_error_set(err, WEIR_EXTERNAL, "all replication slots are taken; drop one that pg_replication_slots shows as inactive, or raise "
-                                                  "max_replication_slots");
+        return weir_error_set(err, WEIR_EXTERNAL,
+                              "all replication slots are taken; drop one that pg_replication_slots shows as inactive, or raise "
+                              "max_replication_slots");
     }
     return err->rc;
 }
@@ -243,7 +253,8 @@ static enum weir_rc begin_at_slot(struct stream *stream, bool follows_gap, struc
         return err->rc;
     }
     if (slot.has_row && !follows_gap && ctx->attempt == 1 && weir_connector_option(ctx->table, "slot.name") != NULL) {
-        weir_client_warn(stream->link->client, "the slot %s was there already and is made anew; whoever read it before cannot go on", stream->at.slot.text);
+        weir_client_warn(stream->link->client, "the slot %s was there already and is made anew; whoever read it before cannot go on",
+                         stream->at.slot.text);
     }
     if (slot.has_row) {
         weir_buf_put_fmt(&stream->link->session.statement.sql, "DROP_REPLICATION_SLOT \"%s\"", stream->at.slot.text);
@@ -269,9 +280,10 @@ static enum weir_rc check_history(struct stream *stream, const struct position *
         has_ours = weir__pg_history_has(stream->sender->cells[1], ours->timeline, ours->lsn);
         weir__cdc_log_failover(stream->log);
     }
-    return has_ours ? WEIR_OK
-                    : weir__cdc_log_gap(stream->log, err, "the job has read up to " LSN_FORMAT ", which the server's history does not contain",
-                                        LSN_ARG(ours->lsn));
+    return has_ours
+               ? WEIR_OK
+               : weir__cdc_log_gap(stream->log, err, "the job has read up to " LSN_FORMAT ", which the server's history does not contain",
+                                   LSN_ARG(ours->lsn));
 }
 
 /* CDC-7 */
@@ -281,28 +293,31 @@ static enum weir_rc resume(struct stream *stream, const struct position *ours, s
     struct weir_pg_answer slot;
     uint64_t confirmed = 0;
     if (strcmp(ours->slot.text, name) != 0) {
-        return weir_error_set(err, WEIR_INVALID, "the job's state was read from the slot %s, and this job would use %s; give its tables 'slot.name' = '%s'",
+        return weir_error_set(err, WEIR_INVALID,
+                              "the job's state was read from the slot %s, and this job would use %s; give its tables 'slot.name' = '%s'",
                               ours->slot.text, name, ours->slot.text);
     }
     if (check_history(stream, ours, err) != WEIR_OK || await_slot(stream, true, &slot, err) != WEIR_OK) {
         return err->rc;
     }
     if (!slot.has_row || weir__pg_is_true(&slot, IS_LOST)) {
-        return weir__cdc_log_gap(stream->log, err, slot.has_row ? "the server has removed the log of the slot %s" : "the slot %s is gone", name);
+        return weir__cdc_log_gap(stream->log, err, slot.has_row ? "the server has removed the log of the slot %s" : "the slot %s is gone",
+                                 name);
     }
     bool has_moved_on = !weir__pg_lsn_read(weir_slice_str(slot.cells[CONFIRMED]), &confirmed) || confirmed > ours->lsn;
 #ifdef WEIR_FAILPOINTS
     has_moved_on = has_moved_on && !weir_failpoint_is("cdc.no_gap_check");
 #endif
     if (has_moved_on) {
-        return weir__cdc_log_gap(stream->log, err, "the slot %s has moved on to " LSN_FORMAT ", and the job's state is at " LSN_FORMAT, name,
-                                 LSN_ARG(confirmed), LSN_ARG(ours->lsn));
+        return weir__cdc_log_gap(stream->log, err, "the slot %s has moved on to " LSN_FORMAT ", and the job's state is at " LSN_FORMAT,
+                                 name, LSN_ARG(confirmed), LSN_ARG(ours->lsn));
     }
     stream->at.lsn = ours->lsn;
     return WEIR_OK;
 }
 
-static enum weir_rc start(void *reader, struct weir_cdc_link *link, struct weir_cdc_log *log, struct weir_cdc_start start, struct weir_error *err)
+static enum weir_rc start(void *reader, struct weir_cdc_link *link, struct weir_cdc_log *log, struct weir_cdc_start start,
+                          struct weir_error *err)
 {
     struct stream *stream = reader;
     struct position ours;
@@ -312,7 +327,8 @@ static enum weir_rc start(void *reader, struct weir_cdc_link *link, struct weir_
     if (start.is_temporary && start.position.len > 0) {
         return weir__cdc_log_gap(log, err, "the temporary slot has gone with its connection");
     }
-    if ((start.position.len > 0 && read_position(start.position, &ours, err) != WEIR_OK) || connect_sender(stream, start.is_temporary, err) != WEIR_OK) {
+    if ((start.position.len > 0 && read_position(start.position, &ours, err) != WEIR_OK) ||
+        connect_sender(stream, start.is_temporary, err) != WEIR_OK) {
         return err->rc;
     }
     enum weir_rc rc = start.is_temporary        ? create_slot(stream, true, err)
@@ -323,8 +339,8 @@ static enum weir_rc start(void *reader, struct weir_cdc_link *link, struct weir_
     }
     /* The publication's name is an identifier within a text, and a command knows no backslashes. */
     struct weir_buf *sql = &link->session.statement.sql;
-    weir_buf_put_fmt(sql, "START_REPLICATION SLOT \"%s\" LOGICAL " LSN_FORMAT " (proto_version '1', publication_names '\"", stream->at.slot.text,
-                     LSN_ARG(stream->at.lsn));
+    weir_buf_put_fmt(sql, "START_REPLICATION SLOT \"%s\" LOGICAL " LSN_FORMAT " (proto_version '1', publication_names '\"",
+                     stream->at.slot.text, LSN_ARG(stream->at.lsn));
     for (const char *at = weir_connector_option(weir_client_table(link->client), "debezium.publication.name"); *at != '\0'; at++) {
         weir_buf_put(sql, at, 1);
         weir_buf_put(sql, at, *at == '"' || *at == '\'');
@@ -397,7 +413,8 @@ static enum weir_rc out_of_turn(struct weir_error *err)
 static enum weir_rc take_change(struct stream *stream, const struct weir_pg_message *message, struct weir_error *err)
 {
     for (uint32_t i = 0; i < (message->kind == WEIR_PG_TRUNCATE ? message->count : 1); i++) {
-        const struct relation *relation = find_relation(stream, message->kind == WEIR_PG_TRUNCATE ? weir__pg_truncated(message, i) : message->relation);
+        const struct relation *relation =
+            find_relation(stream, message->kind == WEIR_PG_TRUNCATE ? weir__pg_truncated(message, i) : message->relation);
         if (relation == NULL || !stream->is_in_transaction || (message->kind == WEIR_PG_CHANGE && message->count != relation->ncolumns)) {
             return out_of_turn(err);
         }
@@ -407,8 +424,8 @@ static enum weir_rc take_change(struct stream *stream, const struct weir_pg_mess
             if (stream->described != 0 && stream->described != message->relation) {
                 weir__cdc_log_part(stream->log, relation->schema, relation->name, stream->described);
             }
-            return weir__cdc_log_change(stream->log, relation->shape, message->has_before ? message->before : NULL, message->has_after ? message->after : NULL,
-                                        err);
+            return weir__cdc_log_change(stream->log, relation->shape, message->has_before ? message->before : NULL,
+                                        message->has_after ? message->after : NULL, err);
         }
     }
     return WEIR_OK;
@@ -481,7 +498,8 @@ static int socket_of(const void *reader)
 static enum weir_rc measure(struct stream *stream, struct weir_cdc_measures *measures, struct weir_error *err)
 {
     int64_t bytes = 0;
-    weir__jdbc_put(&stream->link->session, "SELECT (pg_current_wal_lsn() - restart_lsn)::bigint FROM pg_replication_slots WHERE slot_name = ?",
+    weir__jdbc_put(&stream->link->session,
+                   "SELECT (pg_current_wal_lsn() - restart_lsn)::bigint FROM pg_replication_slots WHERE slot_name = ?",
                    stream->at.slot.text);
     if (weir__jdbc_run(&stream->link->session, &bytes, err) != WEIR_OK) {
         return err->rc;
@@ -491,7 +509,8 @@ static enum weir_rc measure(struct stream *stream, struct weir_cdc_measures *mea
     return WEIR_OK;
 }
 
-static enum weir_rc tend(void *reader, struct weir_slice committed, bool is_reading, struct weir_cdc_measures *measures, struct weir_error *err)
+static enum weir_rc tend(void *reader, struct weir_slice committed, bool is_reading, struct weir_cdc_measures *measures,
+                         struct weir_error *err)
 {
     struct stream *stream = reader;
     struct position position = {0};

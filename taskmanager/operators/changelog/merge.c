@@ -26,8 +26,8 @@ enum {
 /* What is known of a key while a run of entries is applied. */
 struct key {
     uint8_t *payload;
-    bool is_stale;      /* its row is of an earlier load */
-    bool is_deleted;    /* by the log, in this load */
+    bool is_stale;   /* its row is of an earlier load */
+    bool is_deleted; /* by the log, in this load */
     bool has_tombstone;
 };
 
@@ -99,7 +99,8 @@ static enum weir_rc merge_open(struct weir_op *op, const struct weir_opspec *ops
     self->items = weir_calloc(self->ncolumns, sizeof(*self->items));
     self->other_items = weir_calloc(self->ncolumns, sizeof(*self->other_items));
     weir__merge_layouts_init(&self->layouts, opspec->output);
-    weir_op_keyed_init_two(&self->keyed, (struct weir_spec_keys[2]){{0}}, (struct weir_row_layout){.output = opspec->output, .parts = {opspec->output}});
+    weir_op_keyed_init_two(&self->keyed, (struct weir_spec_keys[2]){{0}},
+                           (struct weir_row_layout){.output = opspec->output, .parts = {opspec->output}});
     struct weir_state_desc desc = {.name = "tombstones", .key_bytes = KEY_BYTES_GUESS, .is_partition_key = true};
     self->tombstones = weir_states_add(op->ctx->states, &desc);
     desc.name = "rows";
@@ -167,10 +168,12 @@ static enum weir_rc write_row(struct merge *self, uint8_t *payload, struct row r
 }
 
 /* Builds `row` with the values of `other` in its gaps. Those of other_gaps stay gaps; NULL: none do. */
-static enum weir_rc fill_gaps(struct merge *self, struct row *row, struct weir_slice other, const uint8_t *other_gaps, struct weir_error *err)
+static enum weir_rc fill_gaps(struct merge *self, struct row *row, struct weir_slice other, const uint8_t *other_gaps,
+                              struct weir_error *err)
 {
     const uint8_t *widths = self->layouts.widths;
-    if (!weir_rowitems_split(widths, self->ncolumns, row->bytes, self->items) || !weir_rowitems_split(widths, self->ncolumns, other, self->other_items)) {
+    if (!weir_rowitems_split(widths, self->ncolumns, row->bytes, self->items) ||
+        !weir_rowitems_split(widths, self->ncolumns, other, self->other_items)) {
         return damaged(err);
     }
     uint8_t left[WEIR_COLUMNS_MAX / 8] = {0};
@@ -296,7 +299,8 @@ static enum weir_rc apply_entry(struct merge *self, uint32_t idx, struct weir_er
     uint32_t entry = self->run[idx];
     struct weir_slice left_out = bytes_of(self, WEIR_MERGE_LEFT_OUT, entry);
     struct row before = {0}, given = {bytes_of(self, WEIR_MERGE_ROW, entry), left_out.len > 0 ? left_out.data : NULL};
-    if (given.bytes.len == 0 || (left_out.len > 0 && (left_out.len != weir_bitmap_bytes(self->ncolumns) || kind_of(self, entry) != WEIR_ENTRY_PUT))) {
+    if (given.bytes.len == 0 ||
+        (left_out.len > 0 && (left_out.len != weir_bitmap_bytes(self->ncolumns) || kind_of(self, entry) != WEIR_ENTRY_PUT))) {
         return damaged(err);
     }
     if (read_row(self, key->payload, &before, err) != WEIR_OK) {
@@ -393,12 +397,14 @@ static enum weir_rc look_up(struct merge *self, struct weir_error *err)
     }
     self->keys = weir_op_keyed_array(keyed, sizeof(*self->keys));
     for (uint32_t i = 0; i < keys.count; i++) {
-        self->keys[i] = (struct key){.payload = payloads[i], .is_stale = stale[i].len > 0, .has_tombstone = has_tombstones && found[i] != NULL};
+        self->keys[i] =
+            (struct key){.payload = payloads[i], .is_stale = stale[i].len > 0, .has_tombstone = has_tombstones && found[i] != NULL};
         if (stale[i].len == 0) {
             continue;
         }
         memcpy(payloads[i], stale[i].data, sizeof(uint64_t));
-        if (weir_state_set_bytes(self->rows, payloads[i], weir_slice(stale[i].data + sizeof(uint64_t), stale[i].len - sizeof(uint64_t)), err) != WEIR_OK) {
+        if (weir_state_set_bytes(self->rows, payloads[i], weir_slice(stale[i].data + sizeof(uint64_t), stale[i].len - sizeof(uint64_t)),
+                                 err) != WEIR_OK) {
             return err->rc;
         }
     }
@@ -418,7 +424,8 @@ static enum weir_rc gather_run(struct merge *self, uint32_t end, struct weir_err
         uint32_t entry = weir_op_keyed_physical(keyed, self->run_end);
         bool is_present = generation_of(self, entry) == self->generation && self->space > 0;
         if (kind_of(self, entry) != WEIR_ENTRY_CHUNK && !is_present) {
-            return weir_error_set(err, WEIR_INVALID, "its state is not the one that the source has loaded; start the job without a savepoint");
+            return weir_error_set(err, WEIR_INVALID,
+                                  "its state is not the one that the source has loaded; start the job without a savepoint");
         }
         if (kind_of(self, entry) != WEIR_ENTRY_CHUNK || (is_present && self->is_loading)) {
             self->run[count] = (uint16_t)entry;

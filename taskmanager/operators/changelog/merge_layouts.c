@@ -48,7 +48,8 @@ static bool add_layout(struct weir_merge_layouts *layouts, struct weir_slice byt
     }
     struct weir_reader reader = weir_reader(bytes);
     struct weir_merge_layout *layout = weir_arena_alloc(layouts->arena, sizeof(*layout));
-    *layout = (struct weir_merge_layout){.next = layouts->first, .id = (uint32_t)weir_hash_slice(bytes, 0), .count = weir_read_u32(&reader)};
+    *layout =
+        (struct weir_merge_layout){.next = layouts->first, .id = (uint32_t)weir_hash_slice(bytes, 0), .count = weir_read_u32(&reader)};
     if (layout->count > WEIR_COLUMNS_MAX) {
         return false;
     }

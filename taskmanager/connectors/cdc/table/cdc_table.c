@@ -51,9 +51,10 @@ enum weir_rc weir_cdc_table_check(const struct weir_table_spec *table, bool has_
             type = type.parts->fields[0].type;
         }
         if (weir_type_is_nested(type.id) || type.id == WEIR_TYPE_INTERVAL_YEAR || type.id == WEIR_TYPE_INTERVAL_DAY) {
-            return weir_error_set(err, WEIR_INVALID,
-                                  "column \"%s\" is %s, which connector \"%s\" does not support; declare it as STRING, and convert it in the query",
-                                  field->name, weir_type_text(field->type).text, table->connector);
+            return weir_error_set(
+                err, WEIR_INVALID,
+                "column \"%s\" is %s, which connector \"%s\" does not support; declare it as STRING, and convert it in the query",
+                field->name, weir_type_text(field->type).text, table->connector);
         }
     }
     return WEIR_OK;

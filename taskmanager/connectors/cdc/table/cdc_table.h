@@ -4,7 +4,12 @@
 
 #include "common/catalog/table_hooks.h"
 
-enum weir_cdc_metadata { WEIR_METADATA_CDC_DATABASE = WEIR_METADATA_FIRST_OWN, WEIR_METADATA_CDC_SCHEMA, WEIR_METADATA_CDC_TABLE, WEIR_METADATA_CDC_TIME };
+enum weir_cdc_metadata {
+    WEIR_METADATA_CDC_DATABASE = WEIR_METADATA_FIRST_OWN,
+    WEIR_METADATA_CDC_SCHEMA,
+    WEIR_METADATA_CDC_TABLE,
+    WEIR_METADATA_CDC_TIME
+};
 
 /* For the hook `metadata`. */
 extern const struct weir_metadata_desc weir_cdc_metadata_keys[];

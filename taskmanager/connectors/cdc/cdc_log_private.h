@@ -91,7 +91,7 @@ enum weir_rc weir__cdc_tables_begin(struct weir_cdc_log *log, struct weir_error 
 enum weir_rc weir__cdc_tables_tend(struct weir_cdc_log *log, struct weir_error *err) WEIR_CHECKED;
 
 /* Looks at the catalog now, and reloads the table if it has changed. */
-enum weir_rc weir__cdc_tables_check(struct weir_cdc_log *log, uint32_t member, struct weir_error *err) WEIR_CHECKED;
+enum weir_rc weir__cdc_tables_check(struct weir_cdc_log *log, uint32_t idx, struct weir_error *err) WEIR_CHECKED;
 
 /* Makes the table WAITING. */
 void weir__cdc_tables_reload(struct weir_cdc_log *log, uint32_t member, const char *why);

@@ -125,7 +125,7 @@ static enum weir_rc divide(struct weir_cdc_log *log, uint32_t idx, struct weir_c
             load.low = load.high = 0;
         }
     }
-    __int128 ranges = 1 + ((__int128)load.high - load.low) / (RANGE_CHUNKS_MIN * chunk_rows);
+    __int128 ranges = 1 + ((__int128)load.high - load.low) / ((__int128)RANGE_CHUNKS_MIN * chunk_rows);
     load.nranges = (uint16_t)(ranges < log->nlanes ? ranges : log->nlanes);
     load.first_lane = load.nranges == 1 ? 0 : load.first_lane;
     *out_load = load;

@@ -464,8 +464,9 @@ static enum weir_rc create(const struct weir_conn_ctx *ctx, struct weir_source *
         return weir_error_set(err, WEIR_UNSUPPORTED, "table %s: only a job of SQL can read a database's changes", ctx->table->name);
     }
     struct cdc_source *source = weir_malloc(sizeof(*source));
-    *source = (struct cdc_source){
-        .base.vtable = &weir__cdc_source, .ctx = ctx, .loads = weir_calloc(ctx->table->nmembers, sizeof(*source->loads))};
+    *source = (struct cdc_source){.base.vtable = weir_conn_find(ctx->table->connector)->source,
+                                  .ctx = ctx,
+                                  .loads = weir_calloc(ctx->table->nmembers, sizeof(*source->loads))};
     source->inside_since_ms = now_ms(source);
     if (ctx->subtask == 0 && (weir_connector_number(ctx->table, "scan.transaction.max-wait", &source->max_wait_ms, err) != WEIR_OK ||
                               list_tables(source, err) != WEIR_OK || weir__cdc_log_create(ctx, &source->log, err) != WEIR_OK)) {
@@ -476,20 +477,24 @@ static enum weir_rc create(const struct weir_conn_ctx *ctx, struct weir_source *
     return WEIR_OK;
 }
 
-const struct weir_source_vtable weir__cdc_source = {
-    .connector = "cdc",
-    .bounded = weir_connector_bounded,
-    .enumerate = enumerate,
-    .create = create,
-    .destroy = destroy,
-    .add_split = add_split,
-    .poll = poll_rows,
-    .split_position = split_position,
-    .tell_news = tell_news,
-    .split_finished = split_finished,
-    .committed = committed,
-    .split_has_backlog = split_has_backlog,
-    .split_confirmed_ms = split_confirmed_ms,
-    .knows_positions = knows_positions,
-    .describe_split = describe_split,
-};
+#define SOURCE_OF(name) \
+    { \
+        .connector = (name), \
+        .bounded = weir_connector_bounded, \
+        .enumerate = enumerate, \
+        .create = create, \
+        .destroy = destroy, \
+        .add_split = add_split, \
+        .poll = poll_rows, \
+        .split_position = split_position, \
+        .tell_news = tell_news, \
+        .split_finished = split_finished, \
+        .committed = committed, \
+        .split_has_backlog = split_has_backlog, \
+        .split_confirmed_ms = split_confirmed_ms, \
+        .knows_positions = knows_positions, \
+        .describe_split = describe_split, \
+    }
+
+const struct weir_source_vtable weir__cdc_postgres_source = SOURCE_OF("postgres-cdc");
+const struct weir_source_vtable weir__cdc_mysql_source = SOURCE_OF("mysql-cdc");

@@ -12,6 +12,6 @@
 #include "taskmanager/connectors/cdc/cdc_link.h"
 #include "taskmanager/io/conn_registry.h"
 
-extern const struct weir_source_vtable weir__cdc_source;
+extern const struct weir_source_vtable weir__cdc_postgres_source, weir__cdc_mysql_source; /* they differ only in their names */
 
 #endif

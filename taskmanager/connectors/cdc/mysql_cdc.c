@@ -4,4 +4,5 @@
 
 static const struct weir_cdc_connector mysql = WEIR_CDC_CONNECTOR(&weir__cdc_mysql);
 
-WEIR_CONNECTOR(MYSQL_CDC) = {.source = &weir__cdc_source, .client = &mysql.look, .makes_clients = true, .catalog = &weir__cdc_catalog};
+WEIR_CONNECTOR(MYSQL_CDC) = {
+    .source = &weir__cdc_mysql_source, .client = &mysql.look, .makes_clients = true, .catalog = &weir__cdc_catalog};

@@ -44,7 +44,7 @@ static void read_relation(struct weir_reader *reader, struct weir_pg_message *me
     (void)weir_read_u8(reader); /* the replica identity */
     message->count = read_width(reader);
     for (uint32_t i = 0; i < message->count; i++) {
-        (void)weir_read_u8(reader); /* whether it is part of that */
+        message->identifies[i] = (weir_read_u8(reader) & 1) != 0;
         message->names[i] = read_text(reader);
         (void)weir_read_raw(reader, 8); /* its type */
     }

@@ -31,6 +31,7 @@ struct weir_pg_message {
 
     bool has_before, has_after; /* CHANGE */
     const char *names[WEIR_PG_COLUMNS_MAX];
+    bool identifies[WEIR_PG_COLUMNS_MAX]; /* the column is part of the replica identity */
     struct weir_cdc_cell before[WEIR_PG_COLUMNS_MAX], after[WEIR_PG_COLUMNS_MAX];
 };
 

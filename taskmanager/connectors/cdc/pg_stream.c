@@ -381,6 +381,25 @@ static struct relation *find_relation(const struct stream *stream, uint32_t oid)
     return weir_hmap_get(stream->by_oid, weir_slice(&oid, sizeof(oid)));
 }
 
+/* True if the table has a replica identity that lacks a column of a member's key. The log then hides changes of that key. */
+static bool hides_a_key(const struct weir_cdc_link *link, const struct weir_pg_message *message)
+{
+    bool has_identity = false, lacks_key = false;
+    for (uint32_t c = 0; c < message->count; c++) {
+        has_identity |= message->identifies[c];
+    }
+    for (const struct weir_cdc_member *member = link->members; member != link->members + link->nmembers; member++) {
+        bool is_it = member->arena != NULL && member->key != NULL && strcmp(member->mapping.table.name, message->name) == 0 &&
+                     strcmp(member->mapping.table.schema, message->schema) == 0;
+        for (uint32_t k = 0; is_it && k < member->spec->nprimary_key; k++) {
+            for (uint32_t c = 0; c < message->count; c++) {
+                lacks_key |= !message->identifies[c] && strcmp(message->names[c], member->key->columns[k]->name) == 0;
+            }
+        }
+    }
+    return has_identity && lacks_key;
+}
+
 static void take_relation(struct stream *stream, const struct weir_pg_message *message)
 {
     struct relation *relation = find_relation(stream, message->relation);
@@ -403,6 +422,9 @@ static void take_relation(struct stream *stream, const struct weir_pg_message *m
                                   .ncolumns = message->count,
                                   .shape = weir__cdc_shape_create(stream->log, message->schema, message->name, columns, message->count)};
     weir_free(columns);
+    if (hides_a_key(stream->link, message)) {
+        weir__cdc_log_reload(stream->log, message->schema, message->name, "its replica identity has lacked the key");
+    }
 }
 
 static enum weir_rc out_of_turn(struct weir_error *err)

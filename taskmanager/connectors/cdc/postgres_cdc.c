@@ -5,4 +5,4 @@
 static const struct weir_cdc_connector postgres = WEIR_CDC_CONNECTOR(&weir__cdc_postgres);
 
 WEIR_CONNECTOR(POSTGRES_CDC) = {
-    .source = &weir__cdc_source, .client = &postgres.look, .makes_clients = true, .catalog = &weir__cdc_catalog};
+    .source = &weir__cdc_postgres_source, .client = &postgres.look, .makes_clients = true, .catalog = &weir__cdc_catalog};

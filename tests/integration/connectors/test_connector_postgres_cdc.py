@@ -159,6 +159,9 @@ class Troubles(Changes, unittest.TestCase):
                        ("CREATE TABLE swapped (LIKE accounts INCLUDING ALL); INSERT INTO swapped SELECT * FROM accounts WHERE id % 3 = 0; "
                         "ALTER TABLE accounts RENAME TO old; ALTER TABLE swapped RENAME TO accounts"),
                        "ALTER TABLE accounts RENAME TO away; UPDATE away SET seed = -id; ALTER TABLE away RENAME TO accounts",
+                       ("ALTER TABLE accounts ADD other serial UNIQUE; COMMIT; SELECT pg_sleep(2); BEGIN;"
+                        "ALTER TABLE accounts REPLICA IDENTITY USING INDEX accounts_other_key; UPDATE accounts SET id = id + 1000 WHERE id > 300;"
+                        "ALTER TABLE accounts REPLICA IDENTITY DEFAULT"),
                        "ALTER PUBLICATION weir DROP TABLE accounts; DELETE FROM accounts WHERE id < 50"):
             with self.subTest(change=change):
                 self.sql(f"BEGIN; UPDATE accounts SET seed = seed + 1000; {change}; COMMIT; UPDATE accounts SET balance = id WHERE id % 5 = 0")

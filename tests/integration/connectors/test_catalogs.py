@@ -75,6 +75,7 @@ class Catalogs(kit.Stand):
         self.assertEqual(sorted(self.rows(f"SELECT k, {differences} FROM made.`edge's`")), [["A", False], ["a", False], ["a ", False]])
         self.assertEqual(self.rows(f"SELECT * FROM twin.{name}"), expected)
 
+    @soak_only
     def test_a_table_that_exists_is_widened_and_never_replaced(self) -> None:
         self.start()
         self.post(f"{self.catalog()} USE CATALOG db; CREATE TABLE grows (k INT, d DECIMAL(4, 1), old INT, PRIMARY KEY (k) NOT ENFORCED)")
@@ -115,6 +116,18 @@ class PostgresCatalogs(Postgres, Catalogs, unittest.TestCase):
         "int2[]": ("'{1,NULL}'", "ARRAY<SMALLINT>", [1, None]), "text[]": ("'{\"a,b\"}'", "ARRAY<STRING>", ["a,b"]),
         "interval": ("'1 day'", "STRING", "1 day"), "boolean": ("NULL", "BOOLEAN", None),
     }
+
+    @soak_only
+    def test_the_sql_gateway_keeps_a_catalog_in_its_session(self) -> None:
+        def ask(path: str, body: object) -> Any:
+            return json.loads(self.cluster.http("POST", path, json.dumps(body).encode(), "application/json")[1])
+
+        self.start()
+        session = f"/v2/sessions/{ask('/v2/sessions', {})['sessionHandle']}"
+        for statement in (self.catalog(), "USE CATALOG db", "CREATE TABLE by_gateway (a INT)", "SHOW TABLES LIKE 'by%'"):
+            operation = f"{session}/operations/{ask(f'{session}/statements', {'statement': statement})['operationHandle']}"
+            self.until(lambda path=operation: self.cluster.get(f"{path}/status")["status"] == "FINISHED", statement)
+        self.assertEqual([row["fields"] for row in self.cluster.get(f"{operation}/result/0")["results"]["data"]], [["by_gateway"]])
 
     def test_a_stored_catalog_shows_no_password(self) -> None:
         self.start()

@@ -27,7 +27,8 @@ static bool is_password(const char *key)
     static const char *const options[] = {"password", "passwd", "secret",    "secret-key",   "secret.key",      "secretkey", "token",
                                           "api-key",  "apikey", "user-info", "keystore.key", "credentials.key", "user.info",
                                           "credential", NULL};
-    return ends_with_any(key, strstr(key, ".header.") != NULL ? headers : options);
+    bool is_header = strstr(key, ".header.") != NULL || strncmp(key, "header.", strlen("header.")) == 0;
+    return ends_with_any(key, is_header ? headers : options);
 }
 
 static bool is_url(const char *key)

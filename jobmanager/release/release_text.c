@@ -33,10 +33,12 @@ static bool ends_with_any(struct weir_slice name, const char *const *endings)
 bool weir_release_text_is_secret(struct weir_slice option)
 {
     static const char *const secret[] = {"password", "passwd", "secret", "secret-key", "secret.key", "secretkey", "token", "api-key", "api_key", "apikey",
-                                         "user-info", "credentials.key", "key.pem", "keystore.key", "jaas.config", "authorization", NULL};
+                                         "user-info", "credentials.key", "key.pem", "keystore.key", "jaas.config", "authorization",
+                                         "credential", NULL};
     static const char *const harmless[] = {".content-type", ".content-encoding", ".accept", ".user-agent", ".schema-id",
                                            ".message-indexes", NULL};
     bool is_header = option.len > 0 && memmem(option.data, option.len, ".header.", strlen(".header.")) != NULL;
+    is_header |= option.len > strlen("header.") && memcmp(option.data, "header.", strlen("header.")) == 0;
     return is_header ? !ends_with_any(option, harmless) : ends_with_any(option, secret);
 }
 

@@ -113,14 +113,15 @@ static enum weir_rc wait_for_plan(struct weir_cdc_link *link, struct range *rang
     return weir_error_prefix(err, "the load waits in case the table's columns have changed");
 }
 
-static enum weir_rc take_row(struct weir_cdc_chunks *chunks, const struct range *range, const struct weir_cdc_binding *binding,
-                             struct weir_error *err)
+static enum weir_rc take_row(struct weir_cdc_chunks *chunks, const struct weir_cdc_link *link, const struct range *range,
+                             const struct weir_cdc_binding *binding, struct weir_error *err)
 {
     struct weir_cdc_maker *maker = &chunks->maker;
     if (weir__cdc_row_read_key(&maker->row, binding, chunks->cells, err) != WEIR_OK ||
         weir__cdc_row_read(&maker->row, binding, chunks->cells, false, 0, err) != WEIR_OK) {
         return weir__cdc_maker_refuse(maker, binding, chunks->cells, "a row of its load", err);
     }
+    weir__cdc_link_warn_of_row(link, &link->members[range->load.member], binding, chunks->cells);
     weir__cdc_maker_add(maker, WEIR_ENTRY_CHUNK, &range->load, &maker->row);
     return WEIR_OK;
 }
@@ -144,7 +145,7 @@ static enum weir_rc read_rows(struct weir_cdc_chunks *chunks, struct weir_cdc_li
         if (is_full) {
             continue;
         }
-        if (take_row(chunks, range, &binding, err) != WEIR_OK) {
+        if (take_row(chunks, link, range, &binding, err) != WEIR_OK) {
             return wait_for_plan(link, range, err);
         }
         is_full = ++taken == range->rows_max || maker->bytes >= WEIR_BATCH_BYTES_MAX;

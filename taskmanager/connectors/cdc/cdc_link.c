@@ -2,6 +2,8 @@
 
 #include "common/catalog/catalog_hooks.h"
 #include "taskmanager/connectors/cdc/table/cdc_table.h"
+#include "taskmanager/connectors/jdbc/jdbc_rounding.h"
+#include "taskmanager/connectors/jdbc/jdbc_warnings.h"
 #include "taskmanager/io/conn_registry.h"
 
 #include <stdio.h>
@@ -211,6 +213,7 @@ static enum weir_rc map_member(struct weir_cdc_link *link, struct weir_cdc_membe
     mapping->schema = member->spec->schema;
     mapping->count = weir_schema_count(mapping->schema);
     mapping->columns = weir_arena_zalloc(member->arena, mapping->count * sizeof(struct weir_jdbc_column *));
+    mapping->watches = weir_arena_zalloc(member->arena, mapping->count * sizeof(*mapping->watches));
     struct weir_cdc_origin *origins = weir_arena_alloc(member->arena, mapping->count * sizeof(*origins));
     uint8_t *widths = weir_arena_alloc(member->arena, mapping->count);
     for (uint32_t i = 0; i < mapping->count; i++) {
@@ -218,6 +221,9 @@ static enum weir_rc map_member(struct weir_cdc_link *link, struct weir_cdc_membe
         if (map_column(member, i, &origins[i], err) != WEIR_OK) {
             return err->rc;
         }
+        struct weir_jdbc_watch *watch = &mapping->watches[i];
+        watch->declared = weir__jdbc_column_of(weir_schema_field(mapping->schema, i)->type);
+        watch->rounding = mapping->columns[i] != NULL && weir__jdbc_may_round(mapping->columns[i], &watch->declared);
     }
     member->origins = origins;
     member->widths = widths;
@@ -255,6 +261,18 @@ struct weir_cdc_binding weir__cdc_link_bind(const struct weir_cdc_link *link, co
                                      .name = member->name,
                                      .zero_dates_are_null = link->database->zero_dates_are_null,
                                      .row_bytes_max = (size_t)weir_client_ctx(link->client)->settings->record_bytes_max};
+}
+
+void weir__cdc_link_warn_of_row(const struct weir_cdc_link *link, const struct weir_cdc_member *member,
+                                const struct weir_cdc_binding *binding, const struct weir_cdc_cell *cells)
+{
+    for (uint32_t i = 0; i < member->mapping.count; i++) {
+        const struct weir_cdc_cell *cell = member->mapping.watches[i].rounding ? &cells[binding->origins[i].cell] : NULL;
+        char room[WEIR_NUMBER_TEXT_MAX];
+        if (cell != NULL && (cell->form == WEIR_CDC_TEXT || cell->form == WEIR_CDC_INTEGER)) {
+            weir__jdbc_warn_of_cell(link->client, &member->mapping, i, weir__cdc_cell_text(cell, room));
+        }
+    }
 }
 
 /* The metadata are the last columns (TABLE-3). */

@@ -33,6 +33,10 @@ enum weir_rc weir__cdc_link_map(struct weir_cdc_link *link, struct weir_cdc_memb
 struct weir_cdc_binding weir__cdc_link_bind(const struct weir_cdc_link *link, const struct weir_cdc_member *member,
                                             const struct weir_cdc_origin *origins);
 
+/* Warns if a declared type has rounded one of the cells, which were read by that binding. */
+void weir__cdc_link_warn_of_row(const struct weir_cdc_link *link, const struct weir_cdc_member *member,
+                                const struct weir_cdc_binding *binding, const struct weir_cdc_cell *cells);
+
 /* Appends "SELECT ... FROM table". Cell i of its answer is the member's physical column i, as in member->origins. */
 void weir__cdc_link_put_select(struct weir_cdc_link *link, const struct weir_cdc_member *member);
 

@@ -135,17 +135,24 @@ enum weir_rc weir__jdbc_warn_of_written(struct weir_jdbc_session *session, struc
     return WEIR_OK;
 }
 
+void weir__jdbc_warn_of_cell(struct weir_client *client, const struct weir_jdbc_mapping *mapping, uint32_t idx, struct weir_slice text)
+{
+    struct weir_jdbc_watch *watch = &mapping->watches[idx];
+    if (weir__jdbc_rounds(text, &watch->declared)) {
+        watch->rounding = false;
+        weir_client_warn(client,
+                         "column \"%s\" is %.60s in %s.%s, but is declared as %s, which rounds or cuts some "
+                         "values; declare it with more digits",
+                         mapping->columns[idx]->name, mapping->columns[idx]->full_type, mapping->table.schema, mapping->table.name,
+                         weir_type_text(weir_schema_field(mapping->schema, idx)->type).text);
+    }
+}
+
 void weir__jdbc_warn_of_read(const struct weir_jdbc_session *session, const struct weir_jdbc_mapping *mapping)
 {
     for (uint32_t i = 0; i < mapping->count; i++) {
-        struct weir_jdbc_watch *watch = &mapping->watches[i];
-        if (watch->rounding && session->link->cells[i].data != NULL && weir__jdbc_rounds(session->link->cells[i], &watch->declared)) {
-            watch->rounding = false;
-            weir_client_warn(session->client,
-                             "column \"%s\" is %.60s in %s.%s, but is declared as %s, which rounds or cuts some "
-                             "values; declare it with more digits",
-                             mapping->columns[i]->name, mapping->columns[i]->full_type, mapping->table.schema, mapping->table.name,
-                             weir_type_text(weir_schema_field(mapping->schema, i)->type).text);
+        if (mapping->watches[i].rounding && session->link->cells[i].data != NULL) {
+            weir__jdbc_warn_of_cell(session->client, mapping, i, session->link->cells[i]);
         }
     }
 }

@@ -20,4 +20,7 @@ enum weir_rc weir__jdbc_warn_of_written(struct weir_jdbc_session *session, struc
 /* Warns of values in the session's present row that their declared types do not keep. */
 void weir__jdbc_warn_of_read(const struct weir_jdbc_session *session, const struct weir_jdbc_mapping *mapping);
 
+/* The same for one value that is not NULL, of a column whose watch has `rounding` set. */
+void weir__jdbc_warn_of_cell(struct weir_client *client, const struct weir_jdbc_mapping *mapping, uint32_t idx, struct weir_slice text);
+
 #endif

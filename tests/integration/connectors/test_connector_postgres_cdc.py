@@ -228,6 +228,18 @@ class Troubles(Changes, unittest.TestCase):
         self.sql("UPDATE accounts SET seed = CASE id WHEN 1 THEN 1 ELSE 40000 END WHERE id <= 2")
         self.await_equal("SELECT * FROM accounts WHERE id <> 2")
 
+    def test_a_type_that_rounds_a_value_is_warned_of(self) -> None:
+        self.sql("CREATE TABLE prices (id int PRIMARY KEY, loaded numeric(9, 4), changed numeric(9, 4), fits numeric(9, 4));"
+                 "INSERT INTO prices VALUES (1, 1.2345, 1, 1.5); CREATE TABLE copied (LIKE prices INCLUDING ALL)")
+        columns = {"id": "INT", **dict.fromkeys(("loaded", "changed", "fits"), "DECIMAL(9, 1)")}
+        self.start()
+        self.submit([self.source("prices", columns), self.sink(columns=columns), "INSERT INTO copied SELECT * FROM prices;"])
+        self.until(lambda: 'column "loaded" is numeric(9,4)' in self.status(), "a warning of the load")
+        self.assertNotIn('column "changed"', self.status())
+        self.sql("UPDATE prices SET changed = 2.25")
+        self.until(lambda: 'column "changed" is numeric(9,4)' in self.status(), "a warning of the log")
+        self.assertNotIn('column "fits"', self.status())
+
     def test_from_the_latest_offset_an_existing_copy_is_kept_up(self) -> None:
         self.open_bank()
         self.sql("INSERT INTO copied TABLE accounts")

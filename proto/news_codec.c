@@ -82,13 +82,17 @@ enum weir_rc weir_news_decode(struct weir_slice bytes, struct weir_news *out_new
     out_news->wholeness = (enum weir_wholeness)message->wholeness;
     for (size_t i = 0; i < message->n_notes; i++) {
         const Weir__Books__Note *from = message->notes[i];
-        weir_news_add_note(out_news, (struct weir_source_note){from->vertex, from->subtask, slice_of(from->data), slice_of(from->position)});
+        weir_news_add_note(out_news,
+                           (struct weir_source_note){from->vertex, from->subtask, slice_of(from->data), slice_of(from->position)});
     }
     for (size_t i = 0; i < message->n_marks; i++) {
         const Weir__Books__Mark *from = message->marks[i];
-        weir_news_add_mark(out_news, (struct weir_sink_mark){.vertex = from->vertex, .interval_ms = from->interval_ms,
-                                                             .is_short_of_room = from->is_short_of_room, .checkpoint = from->checkpoint,
-                                                             .began_ms = from->began_ms, .is_whole = from->is_whole,
+        weir_news_add_mark(out_news, (struct weir_sink_mark){.vertex = from->vertex,
+                                                             .interval_ms = from->interval_ms,
+                                                             .is_short_of_room = from->is_short_of_room,
+                                                             .checkpoint = from->checkpoint,
+                                                             .began_ms = from->began_ms,
+                                                             .is_whole = from->is_whole,
                                                              .position = slice_of(from->position)});
     }
     weir_pb_free(message);

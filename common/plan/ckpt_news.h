@@ -42,9 +42,9 @@ struct weir_source_note {
 
 struct weir_sink_mark {
     uint32_t vertex;
-    int64_t interval_ms;    /* that the sink has asked for */
-    bool is_short_of_room;  /* NEWS-4 */
-    uint64_t checkpoint;    /* 0: none is marked yet, and the members below mean nothing */
+    int64_t interval_ms;   /* that the sink has asked for */
+    bool is_short_of_room; /* NEWS-4 */
+    uint64_t checkpoint;   /* 0: none is marked yet, and the members below mean nothing */
     int64_t began_ms;
     bool is_whole;
     struct weir_slice position; /* of that checkpoint, as weir_news_position gives it */

@@ -24,13 +24,15 @@ static void commit(struct weir_news *news, const struct step *step)
         struct weir_news part = {.wholeness = subtask == 0 ? step->wholeness : WEIR_WHOLE};
         weir_news_add_note(&part, (struct weir_source_note){SOURCE, subtask, weir_slice_str(subtask == 0 ? "log" : "ranges"),
                                                             weir_slice_str(subtask == 0 ? position : "")});
-        weir_news_add_mark(&part, (struct weir_sink_mark){.vertex = SINK, .interval_ms = INTERVAL_MS,
+        weir_news_add_mark(&part, (struct weir_sink_mark){.vertex = SINK,
+                                                          .interval_ms = INTERVAL_MS,
                                                           .is_short_of_room = subtask == 1 && step->is_short_of_room});
         weir_news_add_part(&sum, &part);
         weir_news_fini(&part);
     }
-    weir_news_close(&sum, news, (struct weir_news_occasion){checkpoint, step->began_ms, step->must_publish,
-                                                            news->checkpoint - (step->follows_discard ? 1 : 0)});
+    weir_news_close(
+        &sum, news,
+        (struct weir_news_occasion){checkpoint, step->began_ms, step->must_publish, news->checkpoint - (step->follows_discard ? 1 : 0)});
     weir_news_fini(news);
     *news = sum;
 }

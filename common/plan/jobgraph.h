@@ -31,7 +31,7 @@ struct weir_edge {
     uint32_t nkeys;
     const struct weir_schema *schema;
     enum weir_side side; /* a side edge carries what `from` has dropped, instead of its output */
-    uint32_t branch;     /* unless it is 0, a HASH edge carries only the changes of that member of a source (MERGE-1) */
+    uint32_t branch;     /* unless it is 0, a HASH edge carries only the changes of that member of a source (ENTRY-1) */
 };
 
 struct weir_vertex {

@@ -3,10 +3,10 @@
  * the table's changes. docs/internals/changes.md has the rules that it follows. One source serves all
  * tables of a database, its *members*, so the source's rows wrap theirs: each is one *entry* below.
  *
- * [MERGE-1] An edge with a `branch` takes the entries of that branch, which is the number of a member
+ * [ENTRY-1] An edge with a `branch` takes the entries of that branch, which is the number of a member
  *     from 1 on. It hashes them by their key, as an edge would hash the table's rows by its primary key.
  *     An entry without a key goes to every subtask.
- * [MERGE-2] The entries of the log come from one subtask, in their order. A chunk's entries may come
+ * [ENTRY-2] The entries of the log come from one subtask, in their order. A chunk's entries may come
  *     from any, but only behind the WEIR_ENTRY_BEGIN of their generation.
  */
 #ifndef WEIR_COMMON_PLAN_SPEC_MERGE_H

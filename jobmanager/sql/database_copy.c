@@ -128,8 +128,8 @@ static bool choose_tables(struct copy *copy)
         const struct weir_sql_object *object = session->outside_tables.items[i];
         if (object->is_made && weir_sql_database_equals(object->database, copy->from) &&
             weir_catalog_answer_find(&answer, object->name) == NULL) {
-            weir_sql_problem(session->problems, pos, "this script has yet to create `%s`, so the copy would lack it; copy in a later script",
-                             object->name);
+            weir_sql_problem(session->problems, pos,
+                             "this script has yet to create `%s`, so the copy would lack it; copy in a later script", object->name);
         }
     }
     for (uint32_t i = 0; i < answer.entries.count && weir_sql_problems_in_time(session->problems); i++) {

@@ -221,7 +221,7 @@ void weir_writer_emit_side_take(struct weir_writer *writer, enum weir_side side,
     weir_batch_unref(batch);
 }
 
-/* (MERGE-1) `rows` are those of the edge's branch. */
+/* (ENTRY-1) `rows` are those of the edge's branch. */
 static void emit_branch(struct weir_writer *writer, struct out_edge *out, const struct weir_batch *batch, const uint16_t *rows, uint32_t count)
 {
     enum { EVERY = UINT16_MAX };

@@ -34,16 +34,16 @@ struct weir_conn_ctx {
     const struct weir_jobgraph *graph;
     const char *job_id;
     const char *job_name;
-    const char *checkpoints_dir;     /* state.checkpoints.dir; the job's files are below <dir>/<job-id>/ */
-    const char *work_dir;            /* sinks keep working files in <work_dir>/<job-id>/log; NULL: checkpoints_dir */
-    const char *restore_dir;         /* holds the state to restore; NULL: the job's own chk-<n> does */
+    const char *checkpoints_dir;      /* state.checkpoints.dir; the job's files are below <dir>/<job-id>/ */
+    const char *work_dir;             /* sinks keep working files in <work_dir>/<job-id>/log; NULL: checkpoints_dir */
+    const char *restore_dir;          /* holds the state to restore; NULL: the job's own chk-<n> does */
     struct weir_shared_files *shared; /* whoever writes a state lists here the shared files that it refers to */
     /* Both are NULL in a job without checkpoints, and below WEIR_LEVEL_0_8. `news` are those of the newest
      * committed checkpoint that the task has restored or heard of; they change between two calls. A sink
      * adds to `told_news` in `prepare`, and a source in `tell_news`. */
     const struct weir_news *news;
     struct weir_news *told_news;
-    const char *uid;                 /* of the operator: stable across attempts, unique in the job */
+    const char *uid; /* of the operator: stable across attempts, unique in the job */
     uint32_t attempt;
     /* When the attempt began, in microseconds since 1970. It is above that of every earlier attempt
      * of the task, whichever JobManager led and whatever its clock said. 0 below WEIR_LEVEL_0_3. */
@@ -56,12 +56,12 @@ struct weir_conn_ctx {
     uint32_t vertex;
     uint32_t subtask;
     uint32_t parallelism;
-    struct weir_mem *mem;            /* batches are charged here */
+    struct weir_mem *mem; /* batches are charged here */
     struct weir_executor *executor;
     struct weir_fs *fs;
-    const struct weir_clock *clock;  /* for pacing and time-outs only: results must not depend on it */
-    const struct weir_log *log;      /* bound to job and task */
-    uint64_t *errors_skipped;        /* counter of bad records left out, or given to bad_records */
+    const struct weir_clock *clock;       /* for pacing and time-outs only: results must not depend on it */
+    const struct weir_log *log;           /* bound to job and task */
+    uint64_t *errors_skipped;             /* counter of bad records left out, or given to bad_records */
     struct weir_bad_records *bad_records; /* of a table whose on_error is TABLE */
     struct weir_rejected *rejected;       /* where the newest bad records are noted for people; may be NULL */
     struct weir_health_board *health;     /* where clients show their health; may be NULL */
@@ -73,17 +73,17 @@ struct weir_conn_ctx {
     void *wake_ctx;
     /* While it is closed nothing may be begun outside; the operator SINK sees to it for all that the task's thread calls. NULL: never closed. */
     struct weir_fence *fence;
-    struct weir_lease *lease; /* NULL in tests without a JobManager: the attempt is always the present one */
+    struct weir_lease *lease;           /* NULL in tests without a JobManager: the attempt is always the present one */
     struct weir_collectors *collectors; /* where the rows of a SELECT are fetched (collect.h); may be NULL */
-    const struct weir_config *config; /* the TaskManager's settings, which never change; may be NULL */
-    int64_t debloat_ms;  /* the target of common/runtime/debloat.h; 0: queues are bounded by size only */
-    uint32_t batch_rows; /* how many rows the source's next batch should have at most; 0: any number */
+    const struct weir_config *config;   /* the TaskManager's settings, which never change; may be NULL */
+    int64_t debloat_ms;                 /* the target of common/runtime/debloat.h; 0: queues are bounded by size only */
+    uint32_t batch_rows;                /* how many rows the source's next batch should have at most; 0: any number */
     /* For sink logs after a rescaling (exactly_once/sink_heir.h). A log that an earlier run has left has
      * that run's `run` and `subtask`, and a number from 1 on among those that heir_subtask drains. */
     uint32_t inherited_number, heir_subtask;
-    bool hands_logs_on; /* no attempt drains the logs before the parallelism changes */
-    bool holds_drain; /* the log may send no records yet; it may turn false between two calls */
-    bool drain_only; /* the attempt only publishes what a committed checkpoint owes: a source is not polled */
+    bool hands_logs_on;               /* no attempt drains the logs before the parallelism changes */
+    bool holds_drain;                 /* the log may send no records yet; it may turn false between two calls */
+    bool drain_only;                  /* the attempt only publishes what a committed checkpoint owes: a source is not polled */
     bool skip_groups, skip_owed_rows; /* with drain_only: a source is not told of the commit; the owed rows are written already */
 };
 

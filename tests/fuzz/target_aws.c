@@ -62,8 +62,9 @@ static void run(void *state, struct weir_slice input)
     }
 }
 
-#define STS "<AccessKeyId>i</AccessKeyId><SecretAccessKey>s</SecretAccessKey><SessionToken>t</SessionToken>" \
-            "<Expiration>2030-01-01T00:00:07.5Z</Expiration>"
+#define STS \
+    "<AccessKeyId>i</AccessKeyId><SecretAccessKey>s</SecretAccessKey><SessionToken>t</SessionToken>" \
+    "<Expiration>2030-01-01T00:00:07.5Z</Expiration>"
 #define JSON "{\"AccessKeyId\":\"i\",\"SecretAccessKey\":\"s\",\"Token\":\"t\",\"Expiration\":\"2030-01-01T00:00:07+00:00\"}"
 #define ADD(text) add(ctx, weir_slice(text, sizeof(text) - 1))
 

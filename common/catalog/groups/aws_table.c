@@ -16,7 +16,8 @@ static bool has(const struct weir_table_spec *table, const char *name)
 
 struct weir_aws_key_options weir_aws_table_key_options(const struct weir_table_spec *table)
 {
-    const struct weir_connector_desc *connector = table->connector != NULL ? weir_connector_desc_find(weir_slice_str(table->connector)) : NULL;
+    const struct weir_connector_desc *connector =
+        table->connector != NULL ? weir_connector_desc_find(weir_slice_str(table->connector)) : NULL;
     if (weir_s3_holds_table(table) || (connector != NULL && weir_connector_find_option(connector, NULL, "s3.access-key") != NULL)) {
         return (struct weir_aws_key_options){"s3.access-key", "s3.secret-key", "s3.session-token"};
     }

@@ -90,7 +90,7 @@ void weir__cdc_log_part(struct weir_cdc_log *log, const char *schema, const char
  * SELECTs have seen. The tables that such rows were read from are loaded again. */
 void weir__cdc_log_failover(struct weir_cdc_log *log);
 
-/* [CDC-7] For `start` and `read`: the log no longer has all changes behind our position. Returns the
+/* (CDC-7) For `start` and `read`: the log no longer has all changes behind our position. Returns the
  * error that they return. By scan.on-gap the job ends, or the source connects again without a position. */
 enum weir_rc weir__cdc_log_gap(struct weir_cdc_log *log, struct weir_error *err, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
@@ -135,16 +135,16 @@ struct weir_cdc_database {
     enum weir_rc (*fingerprint)(struct weir_cdc_link *link, const struct weir_cdc_member *member, struct weir_cdc_fingerprint *print,
                                 bool *out_has_changed, struct weir_error *err);
 
-    /* [CDC-1] OK once all transactions that may have written the table before the first call have
+    /* (CDC-1) OK once all transactions that may have written the table before the first call have
      * ended and are visible. AGAIN: call again later. `memo` is the hook's, and empty at the first call. */
     enum weir_rc (*await_writers)(struct weir_cdc_link *link, const struct weir_cdc_member *member, struct weir_buf *memo,
                                   struct weir_error *err);
 
-    /* [CDC-5] Appends a place in the log behind all transactions that SELECTs have seen so far. No crash
+    /* (CDC-5) Appends a place in the log behind all transactions that SELECTs have seen so far. No crash
      * of the server takes these back afterwards. The source also calls it behind each chunk for that reason. */
     enum weir_rc (*find_end)(struct weir_cdc_link *link, struct weir_buf *out, struct weir_error *err);
 
-    /* [CDC-4] Blocks until other sessions see the transaction with this id. NULL if the log leaves no value out. */
+    /* (CDC-4) Blocks until other sessions see the transaction with this id. NULL if the log leaves no value out. */
     enum weir_rc (*await_visible)(struct weir_cdc_link *link, uint64_t id, struct weir_error *err);
 
     /* --- the reader of the log. Its state is zeroed before each `start`. --- */
@@ -170,7 +170,7 @@ struct weir_cdc_database {
     bool (*is_whole)(const void *reader);
 
     /* Called about once a second, also while the job takes no rows. is_reading says that `read` has been
-     * called until AGAIN since the last call, so that a silent server is a lost one. [CDC-6] `committed` is the
+     * called until AGAIN since the last call, so that a silent server is a lost one. (CDC-6) `committed` is the
      * newest position that the server may forget, or empty. `measures` keeps what the hook does not set. */
     enum weir_rc (*tend)(void *reader, struct weir_slice committed, bool is_reading, struct weir_cdc_measures *measures,
                          struct weir_error *err);

@@ -27,7 +27,7 @@ struct cdc_source {
     bool is_started, prefers_chunks;
     uint64_t news_heard; /* their checkpoint */
 
-    /* The loads under way, as far as this subtask may know of them (MERGE-2). */
+    /* The loads under way, as far as this subtask may know of them (ENTRY-2). */
     struct weir_cdc_load *loads;
     uint32_t nloads;
     struct weir_cdc_chunks *chunks; /* NULL until there is a range */

@@ -59,7 +59,7 @@ static void reload_tables(struct weir_my_log *log, uint64_t tables, const char *
     }
 }
 
-/* (BINLOG-1) */
+/* (MYLOG-1) */
 static void commit(struct weir_my_log *log)
 {
     if (log->is_open) {
@@ -98,7 +98,7 @@ static enum weir_rc prepare(struct weir_my_log *log, uint64_t xid, struct weir_e
     return WEIR_OK;
 }
 
-/* (BINLOG-2) A transaction that is not in the list was prepared before the job began, and its rows never came. */
+/* (MYLOG-2) A transaction that is not in the list was prepared before the job began, and its rows never came. */
 static void decide(struct weir_my_log *log, const struct weir_my_statement *statement)
 {
     struct weir_my_position *position = &log->position;

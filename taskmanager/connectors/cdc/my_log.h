@@ -2,8 +2,8 @@
  * Follows the transactions in the events of the binary log, and tells the source of changes what they
  * do to its tables. Whatever changes a table without logging its rows leads to a reload. The client's thread.
  *
- * [BINLOG-1] The position has exactly the transactions whose last event has been taken.
- * [BINLOG-2] An XA transaction's rows are logged when it is prepared, and are passed on at once. The
+ * [MYLOG-1] The position has exactly the transactions whose last event has been taken.
+ * [MYLOG-2] An XA transaction's rows are logged when it is prepared, and are passed on at once. The
  *     position keeps its id until its outcome, and is not whole meanwhile. A rollback reloads its tables.
  */
 #ifndef WEIR_TASKMANAGER_CONNECTORS_CDC_MY_LOG_H
@@ -31,7 +31,7 @@ void weir__my_log_fini(struct weir_my_log *log);
 
 enum weir_rc weir__my_log_take(struct weir_my_log *log, struct weir_my_event *event, struct weir_error *err) WEIR_CHECKED;
 
-/* (BINLOG-2) */
+/* (MYLOG-2) */
 bool weir__my_log_is_whole(const struct weir_my_log *log);
 
 #endif

@@ -5,8 +5,8 @@
 #include "taskmanager/connectors/jdbc/driver.h"
 
 /* Logs in at the URL's first host. The caller destroys the link, also after an error. */
-enum weir_rc weir__jdbc_pg_replicate(struct weir_client *client, const struct weir_jdbc_url *url, struct weir_jdbc_link **out_link, struct weir_error *err)
-    WEIR_CHECKED;
+enum weir_rc weir__jdbc_pg_replicate(struct weir_client *client, const struct weir_jdbc_url *url, struct weir_jdbc_link **out_link,
+                                     struct weir_error *err) WEIR_CHECKED;
 void weir__jdbc_pg_destroy(struct weir_jdbc_link *link); /* accepts NULL */
 
 /* Runs one command or statement. link->cells then has the first row of its answer, or no columns.

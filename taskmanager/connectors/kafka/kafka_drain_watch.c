@@ -67,7 +67,8 @@ static enum weir_rc recover(struct weir_drain_target *target, bool *out_found, u
     return end_call(watch, false, watch->watched->vtable->recover(watch->watched, out_found, out_cursor, err), err);
 }
 
-static enum weir_rc drain(struct weir_drain_target *target, const struct weir_drain_chunk *chunk, bool *out_in_doubt, struct weir_error *err)
+static enum weir_rc drain(struct weir_drain_target *target, const struct weir_drain_chunk *chunk, bool *out_in_doubt,
+                          struct weir_error *err)
 {
     struct weir_kafka_drain_watch *watch = (struct weir_kafka_drain_watch *)target;
     begin_call(watch);
@@ -130,8 +131,8 @@ struct weir_kafka_drain_watch *weir__kafka_drain_watch_create(const struct weir_
 {
     static const struct weir_drain_vtable vtable = {.recover = recover, .drain = drain, .destroy = destroy_target};
     struct weir_kafka_drain_watch *watch = weir_malloc(sizeof(*watch));
-    *watch = (struct weir_kafka_drain_watch){.target = **inout_target, .watched = *inout_target, .clock = ctx->clock, .ctx = ctx,
-                                             .trying_since_ms = NOT_TRYING, .users = 2};
+    *watch = (struct weir_kafka_drain_watch){
+        .target = **inout_target, .watched = *inout_target, .clock = ctx->clock, .ctx = ctx, .trying_since_ms = NOT_TRYING, .users = 2};
     watch->target.vtable = &vtable;
     weir_mutex_init(&watch->mutex);
     WEIR_HEALTH_SET(watch->record.job_id, ctx->job_id);

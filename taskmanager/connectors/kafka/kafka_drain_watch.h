@@ -24,7 +24,7 @@ struct weir_kafka_drain_watch *weir__kafka_drain_watch_create(const struct weir_
 void weir__kafka_drain_watch_destroy(struct weir_kafka_drain_watch *watch);
 
 /* Brings the record of health up to date. REFUSED: DRAINWATCH-2. */
-enum weir_rc weir__kafka_drain_watch_check(struct weir_kafka_drain_watch *watch, struct weir_kafka_survey *survey,
-                                           struct weir_error *err) WEIR_CHECKED;
+enum weir_rc weir__kafka_drain_watch_check(struct weir_kafka_drain_watch *watch, struct weir_kafka_survey *survey, struct weir_error *err)
+    WEIR_CHECKED;
 
 #endif

@@ -19,7 +19,7 @@ struct log_sink {
     bool is_restoring;               /* the log has said AGAIN to restore */
     bool awaits_encoder;             /* a batch waits until the encoder is ready */
     int64_t awaited_since_ms;
-    size_t loaded_bytes;             /* the length of the encoder's part of the state being restored */
+    size_t loaded_bytes; /* the length of the encoder's part of the state being restored */
 };
 
 uint32_t *weir_log_records_add(struct weir_log_records *records, uint32_t count)

@@ -95,7 +95,7 @@ static void read_signs(struct weir_my_table *table, struct weir_reader *field)
     uint8_t bits = 0;
     for (uint32_t i = 0, count = 0; i < table->ncolumns; i++) {
         if (has_sign(table->columns[i].type)) {
-            bits = count++ % 8 == 0 ? weir_read_u8(field) : (uint8_t)(bits << 1);
+            bits = (uint8_t)(count++ % 8 == 0 ? weir_read_u8(field) : bits << 1);
             table->columns[i].is_unsigned = (bits & 0x80) != 0;
         }
     }

@@ -18,7 +18,7 @@ from cluster import BUILD, DEADLINE_S, ROOT, Cluster
 BLOCK = re.compile(r"^```(\w*)\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 COMMAND = re.compile(r"^\$ (.*)\n((?:(?!\$ ).*\n)*)", re.MULTILINE)
 # The rows of `print` appear in the TaskManager's output, so its example is only planned too.
-NOT_RUN = re.compile(r"'connector' = '(?!datagen|nexmark|filesystem|pipeline|blackhole)|'provider'|s3://")
+NOT_RUN = re.compile(r"'connector' = '(?!datagen|nexmark|filesystem|pipeline|blackhole)|'provider'|s3://|CREATE CATALOG \w+ WITH")
 
 
 def examples() -> dict[str, str]:

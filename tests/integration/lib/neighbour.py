@@ -60,9 +60,9 @@ def job_text(name, step, source=GENERATED, sink=None, parallelism=1, checkpoints
 class Beside:
     """For a TestCase: a cluster of one TaskManager, and the neighbour on it."""
 
-    def start(self, memory_mb, slots=16, spills=False):
+    def start(self, memory_mb, slots=16, spills=False, options=()):
         self.cluster = Cluster(taskmanagers=0, slots=slots, checkpoints=True,
-                               options=[f"taskmanager.memory.size={memory_mb} mb", f"taskmanager.state.spill={str(spills).lower()}"])
+                               options=[f"taskmanager.memory.size={memory_mb} mb", f"taskmanager.state.spill={str(spills).lower()}", *options])
         self.addCleanup(self.cluster.close)
         self.silent = self.cluster.folder / "silent"
         self.addCleanup(self.silent.unlink, missing_ok=True)

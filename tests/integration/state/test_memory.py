@@ -58,8 +58,10 @@ class Shares(Beside, unittest.TestCase):
         wait_for(lambda: self.rows_read(large) > before, "the large job goes on")
 
     def test_rows_behind_a_silent_sink_hold_up_their_own_job_only(self):
-        """144 channels have credit for 144 MB. The source is not paced, so that its batches are large."""
-        self.start(memory_mb=128)
+        """144 channels have credit for 144 MB. The source is not paced, so that its batches are large.
+
+        On a busy machine debloating would keep the channels nearly empty."""
+        self.start(memory_mb=128, options=["taskmanager.network.memory.buffer-debloat.enabled=false"])
         with self.neighbour():
             sink = self.silent_sink()
             self.silent.unlink()

@@ -90,10 +90,12 @@ class LargeState(LargeStateJob, unittest.TestCase):
             (shared / "1-orphan.sst").write_text("left by a crash")
             report, problems = self.gc(cluster, job)
             self.assertEqual(problems, [])
-            files = [*folder.iterdir(), *shared.iterdir()]
+            newest = self.completed(cluster, job)["id"]  # the files of a later one that the kill has aborted stay, too (SWEEP-3)
+            runs = [path for path in shared.iterdir() if int(path.name.partition("-")[0]) <= newest]
+            files = [*folder.iterdir(), *runs]
             self.assertEqual(report["verified"], {"files": len(files), "bytes": sum(path.stat().st_size for path in files),
                                                   "replaced": 0, "unchecked": 0})
-            run = min(shared.iterdir())
+            run = min(runs)
             for victim in (run, min(folder.iterdir()), folder / "_metadata"):
                 flip(victim)
                 self.assertEqual(self.gc(cluster, job)[1][0], ("damaged", victim))

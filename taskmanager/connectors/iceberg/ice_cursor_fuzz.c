@@ -27,13 +27,16 @@ static void run(void *arena, struct weir_slice input)
     }
 }
 
-static void seed(void *arena, weir_fuzz_seed_fn *add, void *ctx)
+static void seed(void *state, weir_fuzz_seed_fn *add, void *ctx)
 {
+    (void)state; /* add() runs the target, which resets that arena */
+    struct weir_arena *arena = weir_arena_create(0);
     for (uint32_t attempt = 2; attempt <= 3; attempt++) {
         const struct ice_cursor cursor = {
             .run = 2, .attempt = attempt, .began_us = 4, .snapshot_id = 6, .sequence = 7, .positions = (uint64_t[]){0, 12}, .count = 2};
         add(ctx, weir_slice_str(weir__ice_cursor_format(&cursor, arena)));
     }
+    weir_arena_destroy(arena);
 }
 
 static void *create(void)

@@ -161,10 +161,11 @@ static void seed(void *arg, weir_fuzz_seed_fn *add, void *ctx)
         "{\"id\":2,\"name\":\"b\",\"type\":\"timestamptz_ns\",\"initial-default\":\"2017-11-16T22:31:08+00:00\"}]}}";
     static const char vector[] = "\xd1\xd3\x39\x64\1\0\0\0\0\0\0\0\0\0\0\0\x3b\x30\1\0\1\0\0\2\0\1\0\0\0\1\0\5\0\2\0\7\0";
     struct state *state = arg;
+    struct weir_arena *arena = state->table->arena; /* add() runs the target, which resets the state's own */
     struct weir_buf bytes = {0}, tuple = {0};
     struct weir_error err;
     json_t *metadata = ice_kit_metadata(COLUMNS, PARTITIONS, &err);
-    add(ctx, weir_slice_str(ice_json_print(metadata, state->arena)));
+    add(ctx, weir_slice_str(ice_json_print(metadata, arena)));
     json_decref(metadata);
     add(ctx, weir_slice_str(old));
     add(ctx, weir_slice(vector, sizeof(vector) - 1));
@@ -176,7 +177,7 @@ static void seed(void *arg, weir_fuzz_seed_fn *add, void *ctx)
     struct ice_entry entry = {
         .file = {.path = "f", .format = "PARQUET", .partition = weir_buf_slice(&tuple), .statistics = &known, .nstatistics = 1}};
     struct ice_manifest manifest = {.path = "m"};
-    weir_assert(weir__ice_manifest_encode(state->table, (struct ice_entries){&entry, 1}, state->arena, &manifest, &bytes, &err) == WEIR_OK);
+    weir_assert(weir__ice_manifest_encode(state->table, (struct ice_entries){&entry, 1}, arena, &manifest, &bytes, &err) == WEIR_OK);
     add_unpacked(&bytes, add, ctx);
     weir_assert(weir__ice_list_encode(&(struct ice_snapshot){0}, (struct ice_manifests){&manifest, 1}, &bytes, &err) == WEIR_OK);
     add_unpacked(&bytes, add, ctx);

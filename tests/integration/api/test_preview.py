@@ -2,6 +2,7 @@
 
 import json
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 
 import kafka
 from cluster import Cluster, wait_for
@@ -82,9 +83,11 @@ class FullCluster(unittest.TestCase):
         self.assertEqual([(result["line"], result["sink"], result["wait"]) for result in results],
                          [(6, "kept", False), (7, "kept", False), (9, None, False)])
         self.assertEqual((answer["next"], [notice["line"] for notice in answer["notices"]]), (None, [5, 8]))
-        self.assertEqual(rows_of(cluster, results[0]), [{"op": "+I", "total": total, "note": None} for total in (10, 20)])
-        self.assertEqual(rows_of(cluster, results[1]), [{"op": "+I", "total": 2, "note": "x"}])
-        self.assertEqual(rows_of(cluster, results[2])[-1]["n"], 3)
+        with ThreadPoolExecutor(len(results)) as readers:  # any two may get the two slots, and keep them until they are read
+            rows = list(readers.map(lambda result: rows_of(cluster, result), results))
+        self.assertEqual(rows[0], [{"op": "+I", "total": total, "note": None} for total in (10, 20)])
+        self.assertEqual(rows[1], [{"op": "+I", "total": 2, "note": "x"}])
+        self.assertEqual(rows[2][-1]["n"], 3)
         self.assertEqual([name for name in ("bad", "kept") if (cluster.folder / name).exists()], [])
         self.assertEqual(cluster.get("/catalog")["objects"], [])
 

@@ -218,11 +218,6 @@ enum weir_rc weir__ice_write_positions(struct ice_writer *writer, const int64_t 
     return rc;
 }
 
-int64_t weir__ice_writer_rows(const struct ice_writer *writer)
-{
-    return writer->file.rows;
-}
-
 uint64_t weir__ice_writer_bytes(const struct ice_writer *writer)
 {
     uint64_t bytes = 0;

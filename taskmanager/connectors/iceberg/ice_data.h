@@ -38,8 +38,7 @@ enum weir_rc weir__ice_write(struct ice_writer *writer, struct weir_batch *batch
 enum weir_rc weir__ice_write_positions(struct ice_writer *writer, const int64_t *positions, size_t count, struct weir_error *err)
     WEIR_CHECKED;
 
-/* The rows so far, and the bytes of the row groups that have ended. */
-int64_t weir__ice_writer_rows(const struct ice_writer *writer);
+/* The bytes of the row groups that have ended. */
 uint64_t weir__ice_writer_bytes(const struct ice_writer *writer);
 
 /* Makes a file that has rows durable, and describes it in the arena. */

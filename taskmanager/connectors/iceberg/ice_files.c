@@ -353,17 +353,6 @@ enum weir_rc weir__ice_list_read(struct ice_files *files, const struct ice_snaps
     return release(files, snapshot->manifest_list, &bytes, rc, err);
 }
 
-enum weir_rc weir__ice_manifest_read(struct ice_files *files, const struct ice_manifest *manifest, struct weir_arena *arena,
-                                     struct ice_entries *out_entries, struct weir_error *err)
-{
-    struct weir_buf bytes = {0};
-    enum weir_rc rc = hold(files, manifest->path, &bytes, err);
-    if (rc == WEIR_OK) {
-        rc = weir__ice_manifest_decode(weir_buf_slice(&bytes), manifest, mem_of(files), arena, out_entries, err);
-    }
-    return release(files, manifest->path, &bytes, rc, err);
-}
-
 enum weir_rc weir__ice_manifest_each(struct ice_files *files, const struct ice_manifest *manifest, ice_entry_fn *each, void *ctx,
                                      struct weir_error *err)
 {

@@ -63,8 +63,6 @@ enum weir_rc weir__ice_create(struct ice_files *files, const char *url, struct w
 /* These get a file and decode it, as the functions of ice_manifest.h do. */
 enum weir_rc weir__ice_list_read(struct ice_files *files, const struct ice_snapshot *snapshot, struct weir_arena *arena,
                                  struct ice_manifests *out_manifests, struct weir_error *err) WEIR_CHECKED;
-enum weir_rc weir__ice_manifest_read(struct ice_files *files, const struct ice_manifest *manifest, struct weir_arena *arena,
-                                     struct ice_entries *out_entries, struct weir_error *err) WEIR_CHECKED;
 enum weir_rc weir__ice_manifest_each(struct ice_files *files, const struct ice_manifest *manifest, ice_entry_fn *each, void *ctx,
                                      struct weir_error *err) WEIR_CHECKED;
 

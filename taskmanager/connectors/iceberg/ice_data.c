@@ -228,12 +228,14 @@ uint64_t weir__ice_writer_bytes(const struct ice_writer *writer)
 enum weir_rc weir__ice_writer_finish(struct ice_writer *writer, struct weir_arena *arena, struct ice_file *out_file, struct weir_error *err)
 {
     weir_assert(writer->file.rows > 0);
-    if (writer->parquet.format->finish(writer->bulk, err) != WEIR_OK || weir_fs_fsync(writer->parquet.file.file, err) != WEIR_OK) {
+    uint64_t bytes = 0;
+    if (writer->parquet.format->finish(writer->bulk, err) != WEIR_OK || weir_fs_fsync(writer->parquet.file.file, err) != WEIR_OK ||
+        weir_fs_size(writer->parquet.file.file, &bytes, err) != WEIR_OK) {
         return err->rc;
     }
     struct ice_file file = writer->file;
     struct ice_statistics of_deletes[2];
-    file.bytes = (int64_t)weir__ice_writer_bytes(writer);
+    file.bytes = (int64_t)bytes;
     if (writer->bounds != NULL) {
         weir__ice_bounds_finish(writer->bounds, writer->arena, &file);
     } else { /* older readers know the data file only by these bounds */

@@ -301,23 +301,6 @@ static bool prepare(struct capture *capture, struct weir_sql_options options)
     return capture->connection != NULL && (capture->hooks->check == NULL || capture->hooks->check(capture->connection, &err) == WEIR_OK);
 }
 
-bool weir_captured_table_has_pattern(const struct weir_table_def *def, struct weir_arena *arena)
-{
-    const struct weir_sql_option *connector = weir_table_edit_option(def->declared.options, "connector");
-    const struct weir_catalog_hooks *hooks = weir_table_hooks_of(connector != NULL ? connector->value.text : NULL)->catalog;
-    struct weir_option keys[WEIR_CATALOG_PLACE_OPTIONS_MAX];
-    uint32_t count =
-        hooks != NULL && hooks->table_metadata != NULL ? hooks->put_place((struct weir_catalog_place){"any", "any"}, arena, keys) : 0;
-    bool has_pattern = false;
-    for (uint32_t i = 0; i < count; i++) {
-        const struct weir_sql_option *part = weir_table_edit_option(def->declared.options, keys[i].key);
-        struct weir_name_pattern pattern = weir_name_pattern_of(part != NULL ? part->value.text : "");
-        has_pattern |= pattern.regex != NULL;
-        weir_name_pattern_fini(&pattern);
-    }
-    return has_pattern;
-}
-
 struct weir_table_spec *weir_captured_table_spec(struct weir_sql_session *session, const struct weir_table_def *def,
                                                  struct weir_sql_options overrides, struct weir_expr_pos pos)
 {

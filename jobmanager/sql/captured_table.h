@@ -19,7 +19,4 @@
 struct weir_table_spec *weir_captured_table_spec(struct weir_sql_session *session, const struct weir_table_def *def,
                                                  struct weir_sql_options overrides, struct weir_expr_pos pos);
 
-/* True if a table that is declared by hand may have shards (CAPTURE-2). It asks nobody. */
-bool weir_captured_table_has_pattern(const struct weir_table_def *def, struct weir_arena *arena);
-
 #endif

@@ -4,10 +4,8 @@
 #include "common/base/clock.h"
 #include "common/base/text.h"
 #include "common/catalog/changelog_table.h"
-#include "common/catalog/table_edit.h"
 #include "common/data/type_parts.h"
 #include "common/sql/sql_script.h"
-#include "jobmanager/sql/captured_table.h"
 #include "jobmanager/sql/database_copy.h"
 #include "jobmanager/sql/ddl.h"
 #include "jobmanager/sql/function_files.h"
@@ -17,17 +15,9 @@
 #include "jobmanager/sql/sql_races.h"
 #include "jobmanager/sql/sql_show.h"
 
-#include <strings.h>
-
 _Static_assert(2 * WEIR_SQL_OBJECTS_MAX + (int)WEIR_CFG_COUNT_ < WEIR_SQL_STATEMENTS_MAX, "a saved session is a script");
 
 static const struct weir_expr_pos nowhere = {0};
-
-static bool is_history(struct weir_sql_options options)
-{
-    const struct weir_sql_option *option = weir_table_edit_option(options, WEIR_OPTION_HISTORY);
-    return option != NULL && strcasecmp(option->value.text, "true") == 0;
-}
 
 /* CREATE TABLE ... AS TABLE t gives an outside table the key of t, unless it declares one. A history has many rows of each key. */
 static void take_key(struct weir_sql_session *session, const struct weir_sql_query *query, struct weir_sql_table *declared)
@@ -35,11 +25,15 @@ static void take_key(struct weir_sql_session *session, const struct weir_sql_que
     const struct weir_sql_from *from = query != NULL && query->kind == WEIR_SQL_QUERY_SELECT ? query->from : NULL;
     bool is_plain = from != NULL && from->kind == WEIR_SQL_FROM_TABLE && query->ctes.count == 0 && memcmp(&from->pos, &query->pos, sizeof(query->pos)) == 0;
     const struct weir_sql_object *base = is_plain && declared->key.columns.count == 0 ? weir_sql_session_find(session, &from->path, NULL) : NULL;
-    if (base == NULL || base->table == NULL || is_history(base->table->declared.options)) {
+    if (base == NULL || base->table == NULL) {
+        return;
+    }
+    const struct weir_table_spec *source = weir_sql_session_table_spec(session, base, WEIR_ROLE_SOURCE, from->hints, from->path.pos);
+    if (source == NULL || weir_changelog_is_history(source)) {
         return;
     }
     declared->key.columns = base->table->declared.key.columns;
-    if ((base->database.outside == NULL || base->temporary) && weir_captured_table_has_pattern(base->table, session->arena)) { /* CAPTURE-3 */
+    if (source->nmembers > 0) { /* CAPTURE-3 */
         weir_sql_problem(session->problems, query->pos, "the key of `%s` may repeat across its shards, so declare the new table's "
                          "PRIMARY KEY: the same one if it is unique, or else one with the metadata that name the shard", base->name);
     }

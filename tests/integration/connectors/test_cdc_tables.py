@@ -162,7 +162,10 @@ class Others(Tables):
         lake = f"CREATE CATALOG lake WITH ('type' = 'iceberg', 'catalog-type' = 'hadoop', 'warehouse' = '{self.cluster.folder}/lake');"
         self.assertIn("may repeat across", self.cluster.weir("sql", "-e", f"{lake} {tables} CREATE TABLE lake.db.t AS TABLE users").stderr)
         self.sql(f"CREATE TABLE pairs {SHARD}")
-        self.submit([lake, self.source("pairs", PAIR, "id", HISTORY), "CREATE TABLE lake.db.t AS TABLE pairs;"])
+        pairs = self.source("pairs", PAIR)
+        hinted = f"{lake} {pairs} CREATE TABLE lake.db.t AS TABLE pairs /*+ OPTIONS('table-name' = 'pair.*') */"
+        self.assertIn("may repeat across", self.cluster.weir("sql", "-e", hinted).stderr)
+        self.submit([lake, pairs, "CREATE TABLE lake.db.t AS TABLE pairs /*+ OPTIONS('scan.read-changelog-as-append-only.enabled' = 'true') */;"])
         self.await_checkpoint()
         shown = self.cluster.weir("sql", "-e", f"{lake} SHOW CREATE TABLE lake.db.t").stdout
         self.assertIn("`v`", shown)

@@ -1,7 +1,7 @@
 /*
  * A table that is not loaded has *older rows*, which the job has never given. Its targets may have them all the same,
  * from a bulk load or from another job. This module says what a MERGE (common/plan/spec_merge.h) does when the log
- * updates or deletes one. It follows from the graph, so the source and the MERGE agree. Pure; any thread.
+ * updates or deletes one. The source asks, and sends the entries that MERGE needs for it. Pure; any thread.
  */
 #ifndef WEIR_COMMON_CATALOG_MERGE_REACH_H
 #define WEIR_COMMON_CATALOG_MERGE_REACH_H

@@ -229,6 +229,9 @@ static void report(struct weir_cdc_log *log, int64_t now_ms)
         waiting += log->works[i].stage == WEIR_CDC_STAGE_WRITERS;
         misfits += log->works[i].misfit_since_ms != 0;
     }
+    if (log->is_in_transaction) {
+        weir__cdc_log_measure_lag(log, now_ms);
+    }
     /* While the job takes no rows, the last transaction that it has read only gets older. */
     int64_t since_ms = now_ms - log->lag_seen_ms;
     int64_t lag_ms = !log->was_drained && log->lag_seen_ms > 0 ? log->lag_ms + since_ms : since_ms < LAG_KNOWN_MS ? log->lag_ms : 0;

@@ -135,6 +135,13 @@ void weir__cdc_log_begin(struct weir_cdc_log *log, uint64_t id, int64_t time_us)
     log->time_us = time_us;
 }
 
+void weir__cdc_log_measure_lag(struct weir_cdc_log *log, int64_t now_ms)
+{
+    int64_t lag_ms = weir_clock_wall_ms(log->maker.ctx.clock) - log->time_us / US_PER_MS;
+    log->lag_ms = lag_ms > 0 && log->time_us > 0 ? lag_ms : 0;
+    log->lag_seen_ms = now_ms;
+}
+
 void weir__cdc_log_commit(struct weir_cdc_log *log)
 {
     int64_t now_ms = weir_client_now_ms(log->client);
@@ -143,9 +150,7 @@ void weir__cdc_log_commit(struct weir_cdc_log *log)
     log->has_moved = true;
     bool is_half_full = log->maker.builder.nrows >= WEIR_BATCH_ROWS_MAX / 2 || log->maker.bytes >= WEIR_BATCH_BYTES_MAX / 2;
     if (is_half_full || log->handed.place.is_inside || now_ms - log->handed_ms >= PIECE_AGE_MAX_MS) {
-        int64_t lag_ms = weir_clock_wall_ms(log->maker.ctx.clock) - log->time_us / US_PER_MS;
-        log->lag_ms = lag_ms > 0 && log->time_us > 0 ? lag_ms : 0;
-        log->lag_seen_ms = now_ms;
+        weir__cdc_log_measure_lag(log, now_ms);
         weir__cdc_log_hand_over(log);
     }
 }

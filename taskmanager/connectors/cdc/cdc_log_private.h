@@ -103,6 +103,9 @@ static inline bool weir__cdc_log_has_passed(const struct weir_cdc_log *log, cons
     return log->link->database->has_passed(log->reader, weir_buf_slice(end));
 }
 
+/* Sets log->lag_ms to the age of the transaction that began last. */
+void weir__cdc_log_measure_lag(struct weir_cdc_log *log, int64_t now_ms);
+
 /* --- cdc_log_looks.c --- */
 
 /* Looks at the catalog now, for all tables or for one, and reloads those that have changed. */

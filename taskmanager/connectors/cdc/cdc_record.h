@@ -21,7 +21,8 @@ enum weir_rc weir__cdc_record_read(const struct weir_conn_ctx *ctx, struct weir_
 enum weir_rc weir__cdc_record_write(const struct weir_conn_ctx *ctx, const struct weir_cdc_record *record, struct weir_error *err)
     WEIR_CHECKED;
 
-/* The source's first call in a job stores this position in the log. Each later one replaces `position` by the stored one. */
+/* Keeps the place in the database's log at which the job has begun. The source's first call in a job writes `position`
+ * into a file. Each later call replaces `position` by the one in that file. */
 enum weir_rc weir__cdc_record_keep_start(const struct weir_conn_ctx *ctx, struct weir_buf *position, struct weir_error *err) WEIR_CHECKED;
 
 /* The number by which records name the job. It is not 0. */

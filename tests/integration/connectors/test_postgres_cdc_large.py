@@ -52,6 +52,7 @@ class Large(Changes, unittest.TestCase):
         taskmanager = self.sum_up("INT", "v")
         self.await_loads()
         self.sql(f"INSERT INTO big SELECT i, i % 1000 FROM generate_series(1, {TRANSACTION_ROWS}) AS i")
+        self.until(lambda: re.search(r"log [1-9]\d*\.\d s behind", self.status()), "the job says how old the transaction is")
         self.judge(taskmanager, "v", f"one transaction of {TRANSACTION_ROWS:,} rows")
 
     def test_a_table_of_ten_times_the_budget(self) -> None:

@@ -65,7 +65,7 @@ static const struct verdict {
     {MYSQL_NEEDS_TLS, WEIR_REFUSED, WEIR_JDBC_CHECK_TLS},
     {CR_AUTH_PLUGIN_CANNOT_LOAD, WEIR_INVALID, ""},
     {ER_BAD_DB_ERROR, WEIR_NOT_FOUND, WEIR_JDBC_CHECK_DATABASE},
-    {ER_DBACCESS_DENIED_ERROR, WEIR_NOT_FOUND, "; check the options \"url\" and \"username\""},
+    {ER_DBACCESS_DENIED_ERROR, WEIR_NOT_FOUND, "; check the option \"username\", and the database in \"url\" or \"database-name\""},
     {ER_TABLEACCESS_DENIED_ERROR, WEIR_NOT_FOUND, WEIR_JDBC_CHECK_RIGHTS},
     {ER_COLUMNACCESS_DENIED_ERROR, WEIR_NOT_FOUND, WEIR_JDBC_CHECK_RIGHTS},
     {ER_NO_SUCH_TABLE, WEIR_NOT_FOUND, ""},

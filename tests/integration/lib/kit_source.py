@@ -58,7 +58,7 @@ class Stream(Scan):
         self.until(lambda: len(self.in_files("taken", target.columns)) >= len(rows), "the rows are read")
 
     def stream(self, settings=None):
-        self.streamed = self.target(COLUMNS)
+        self.streamed = self.target(COLUMNS, self.key)
         self.submit(self.reading(self.streamed), settings)
         self.await_listening()
 

@@ -65,6 +65,7 @@ struct weir_conn_ctx {
     struct weir_bad_records *bad_records; /* of a table whose on_error is TABLE */
     struct weir_rejected *rejected;       /* where the newest bad records are noted for people; may be NULL */
     struct weir_health_board *health;     /* where clients show their health; may be NULL */
+    struct weir_target_watch *target;     /* of a sink's table (target_watch.h); may be NULL */
     struct weir_models *models;           /* the stored models as they are now; may be NULL */
     struct weir_hosts *hosts;             /* where the task calls users' code (common/expr/callee.h); may be NULL */
     _Atomic uint32_t *unopened;           /* the task's count of connectors that are not open yet (opening.h); may be NULL */

@@ -4,6 +4,7 @@
 #include "common/catalog/log_handover.h"
 #include "common/plan/table_facts.h"
 #include "common/plan/table_server.h"
+#include "taskmanager/io/client/client_warning.h"
 #include "taskmanager/io/client/owing_sink.h"
 #include "taskmanager/io/exactly_once/sink_heir.h"
 #include "taskmanager/operators/newest_rows.h"
@@ -21,6 +22,7 @@ struct sink {
     struct weir_sink *sink;
     bool is_owing; /* `sink` is that of owing_sink.h */
     struct weir_bad_records *refused_rows; /* NULL without an error table */
+    struct weir_target_watch *target;
     size_t names_bytes;       /* of all columns; a format may repeat them in each row */
     struct weir_batch *large; /* the batch that is written in pieces, until its last one is cut */
     uint32_t rows_cut;
@@ -54,6 +56,7 @@ static enum weir_rc sink_open(struct weir_op *op, const struct weir_opspec *spec
         return err->rc;
     }
     op->ctx->conn.bad_records = sink->refused_rows;
+    op->ctx->conn.target = sink->target = weir_target_watch_create();
     if (op->ctx->conn.hands_logs_on && op->ctx->conn.run != 0 && weir_sink_logs_for_server(table)) {
         return weir_sink_heir_create(&op->ctx->conn, vtable, &sink->sink, err);
     }
@@ -77,6 +80,7 @@ static void sink_close(struct weir_op *op)
         sink->sink->vtable->destroy(sink->sink);
     }
     weir_bad_records_destroy(sink->refused_rows);
+    weir_target_watch_unref(sink->target);
 }
 
 static void emit_refused_rows(struct sink *sink)
@@ -121,6 +125,18 @@ struct weir_owed weir_sink_op_owed_at_barrier(const struct weir_op *op)
 {
     const struct sink *sink = (const struct sink *)op;
     return sink->is_owing ? weir_owing_sink_owed_at_barrier(sink->sink) : (struct weir_owed){0};
+}
+
+uint64_t weir_sink_op_target(const struct weir_op *op)
+{
+    return weir_target_watch_identity(((const struct sink *)op)->target);
+}
+
+void weir_sink_op_restore_target(const struct weir_op *op, uint64_t identity)
+{
+    if (weir_target_watch_restore(((const struct sink *)op)->target, identity)) {
+        weir_conn_warn(&op->ctx->conn, WEIR_TARGET_WARNING);
+    }
 }
 
 /* A checkpoint that the connector refuses is no failure of the task: background says it. */

@@ -82,7 +82,7 @@ static void restore_splits(struct weir_task_books *books, const struct weir_book
 }
 
 enum weir_rc weir_task_books_restore(struct weir_task_books *books, const struct weir_snap *snap, const struct weir_source_op *source,
-                                     struct weir_error *err)
+                                     const struct weir_op *sink, struct weir_error *err)
 {
     if (books == NULL) {
         return WEIR_OK;
@@ -100,6 +100,9 @@ enum weir_rc weir_task_books_restore(struct weir_task_books *books, const struct
     }
     if (source != NULL) {
         restore_splits(books, &part, source);
+    }
+    if (sink != NULL) {
+        weir_sink_op_restore_target(sink, part.target);
     }
     weir_books_fini(&part);
     return WEIR_OK;
@@ -196,6 +199,9 @@ struct weir_slice weir_task_books_enter_output(struct weir_task_books *books, co
     enter_step(books, (struct weir_step_books){.vertex = books->conn->vertex, .late = snap->late_dropped, .skipped = snap->errors_skipped,
                                                .written = sink != NULL ? weir_sink_op_written_before_barrier(sink) : (struct weir_tally){0},
                                                .owed = sink != NULL ? weir_sink_op_owed_at_barrier(sink) : (struct weir_owed){0}});
+    if (sink != NULL && books->conn->level >= WEIR_LEVEL_0_9) {
+        books->stored.target = weir_sink_op_target(sink);
+    }
     weir_books_trim(&books->reported, WEIR_BOOKS_SPLITS_MAX / books->conn->parallelism + UNEVEN_SPLITS);
     weir_buf_clear(&books->stored_bytes);
     weir_buf_clear(&books->reported_bytes);

@@ -22,7 +22,7 @@ void weir_task_books_destroy(struct weir_task_books *books);
 
 /* Takes over what is this task's in one part of the checkpoint, after the source has. CORRUPT. */
 enum weir_rc weir_task_books_restore(struct weir_task_books *books, const struct weir_snap *snap, const struct weir_source_op *source,
-                                     struct weir_error *err) WEIR_CHECKED;
+                                     const struct weir_op *sink, struct weir_error *err) WEIR_CHECKED;
 
 /* The source was filled from a savepoint: the ranges of its splits begin where they stand now. */
 void weir_task_books_begin_here(struct weir_task_books *books, const struct weir_source_op *source);

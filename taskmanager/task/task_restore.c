@@ -83,7 +83,7 @@ static enum weir_rc take_part(struct weir_task *task, const struct weir_snap *sn
         rc = weir_source_op_restore(task->source, task->splits, task->spec.nsplits, is_own_part(task, snap), snap->source, err);
     }
     if (rc == WEIR_OK) {
-        rc = weir_task_books_restore(task->books, snap, task->source, err);
+        rc = weir_task_books_restore(task->books, snap, task->source, weir_chain_sink(task->chain), err);
     }
     if (snap->subtask % task->vertex->parallelism == task->spec.subtask) {
         task->late_dropped += snap->late_dropped;

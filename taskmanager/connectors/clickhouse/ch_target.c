@@ -115,7 +115,9 @@ struct weir_ch_target weir__ch_target_read(const char *name, const struct weir_c
     read_engine(&target, first, arena);
     /* Each replica behind one address may have a UUID of its own, and so may a Distributed table on each server. */
     bool has_one_uuid = !target.is_replicated && strstr(target.engine, "MergeTree") != NULL;
-    target.identity = has_one_uuid ? weir_hash_slice(weir_slice_str(first[WEIR_CH_CELL_UUID]), 0) | 1 : 1;
+    const char *uuid = first[WEIR_CH_CELL_UUID];
+    bool is_nil = uuid[strspn(uuid, "0-")] == '\0'; /* as in a database of the engine Ordinary */
+    target.identity = has_one_uuid && !is_nil ? weir_hash_slice(weir_slice_str(uuid), 0) | 1 : WEIR_TARGET_WITHOUT_ID;
     return target;
 }
 

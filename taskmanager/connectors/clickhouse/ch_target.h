@@ -13,6 +13,7 @@
 
 #include "taskmanager/connectors/clickhouse/ch_type.h"
 #include "taskmanager/io/client/table_writer.h"
+#include "taskmanager/io/target_watch.h"
 
 enum {
     WEIR_CH_WINDOW_MIN = 1000,      /* inserts that a table without a key must remember */
@@ -59,7 +60,7 @@ struct weir_ch_target {
     const char *name;   /* database.table, for messages */
     const char *engine; /* without Replicated or Shared in front */
     bool is_replicated;
-    uint64_t identity; /* changes when the table is made anew, and is 0 only if there is none */
+    uint64_t identity; /* as in target_watch.h */
     const char *sorting_key;
     bool has_plain_key; /* the sorting key has only plain columns */
     int64_t window;     /* inserts whose tokens it remembers */

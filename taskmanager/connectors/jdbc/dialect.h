@@ -45,13 +45,14 @@ struct weir_jdbc_dialect {
     bool folds_names; /* a name without quotes stands for its lower case */
 
     /*
-     * Statements in which ? stands for a text. Flags in their answers are 0 or 1. The first three
+     * Statements in which ? stands for a text. Flags in their answers are 0 or 1. The first four
      * take a schema and a table's name.
      */
     const char *find_table;   /* schema, name, is a view, has transactions, has heirs; it takes NULL as schema */
     const char *list_columns; /* name, type, is nullable, is required, full type, scale, length, collation */
     /* index, column, is only its beginning: of unique indexes in their order, the primary key first */
     const char *list_keys;
+    const char *identify;     /* a positive number that is another for a table that is made anew; 1 for a view */
     const char *is_read_only; /* a flag */
     const char *begin_read_only;
     const char *exact_collation; /* advice on a key whose collation merges texts */

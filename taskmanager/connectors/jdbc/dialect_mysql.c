@@ -243,6 +243,9 @@ const struct weir_jdbc_dialect weir__jdbc_mysql_dialect = {
     .list_keys = "SELECT index_name, column_name, sub_part IS NOT NULL FROM information_schema.statistics "
                  "WHERE table_schema = ? AND table_name = ? AND non_unique = 0 "
                  "ORDER BY index_name <> 'PRIMARY', index_name, seq_in_index",
+    /* InnoDB's ids need the right PROCESS. The time of creation also moves with ALTER TABLE, and may differ on a replica. */
+    .identify = "SELECT IF(table_type <> 'VIEW' AND UNIX_TIMESTAMP(create_time) > 0, FLOOR(UNIX_TIMESTAMP(create_time)), 1) "
+                "FROM information_schema.tables WHERE table_schema = ? AND table_name = ?",
     .is_read_only = "SELECT CONCAT(@@read_only) NOT IN ('0', 'OFF')",
     .begin_read_only = "START TRANSACTION READ ONLY",
     .exact_collation = "give the column the collation utf8mb4_0900_bin in MySQL, or utf8mb4_nopad_bin in MariaDB",

@@ -79,6 +79,29 @@ static const char *fold(struct weir_jdbc_session *session, struct weir_jdbc_iden
     return folded;
 }
 
+/* No row is to blame if the server refuses a question about its catalog. */
+static enum weir_rc blame_server(enum weir_rc rc, struct weir_error *err)
+{
+    if (rc == WEIR_DATA || rc == WEIR_LIMIT || rc == WEIR_UNKNOWN) {
+        err->rc = rc = WEIR_EXTERNAL;
+    }
+    return rc;
+}
+
+/* The table's name is NULL if it is missing. */
+static enum weir_rc note_target(struct weir_jdbc_session *session, const struct weir_jdbc_table *table, struct weir_error *err)
+{
+    int64_t identity = WEIR_TARGET_NONE;
+    if (table->name != NULL) {
+        weir__jdbc_put(session, session->dialect->identify, table->schema, table->name);
+        if (weir__jdbc_run(session, &identity, err) != WEIR_OK) {
+            return blame_server(err->rc, err);
+        }
+    }
+    weir_client_note_target(session->client, (uint64_t)identity);
+    return WEIR_OK;
+}
+
 /* The name means what it would in the database's SQL. If that finds nothing, it is taken as written. */
 static enum weir_rc find_named_table(struct weir_jdbc_session *session, enum weir_jdbc_use use, struct weir_jdbc_table *table, struct weir_error *err)
 {
@@ -90,8 +113,8 @@ static enum weir_rc find_named_table(struct weir_jdbc_session *session, enum wei
         (table->name == NULL && weir__jdbc_find_table(session, name.schema.text, name.table.text, table, err) != WEIR_OK)) {
         return err->rc;
     }
-    if (use == WEIR_JDBC_WRITES) {
-        weir_client_note_target(session->client, table->name != NULL);
+    if (use == WEIR_JDBC_WRITES && note_target(session, table, err) != WEIR_OK) {
+        return err->rc;
     }
     if (table->name == NULL) {
         return weir_error_set(err, WEIR_NOT_FOUND, "the database has no table %s that this user can see; create it, or "
@@ -215,7 +238,7 @@ static enum weir_rc map_columns(struct weir_jdbc_mapping *mapping, bool writing,
 enum weir_rc weir__jdbc_open_mapped(struct weir_jdbc_session *session, struct weir_client *client, enum weir_jdbc_use use,
                                     struct weir_jdbc_mapping *out_mapping, struct weir_error *err)
 {
-    struct weir_jdbc_mapping mapping = {.schema = weir_table_stored(weir_client_table(client))};
+    struct weir_jdbc_mapping mapping = {.schema = weir_table_stored(weir_client_table(client)), .is_written = use == WEIR_JDBC_WRITES};
     if (weir__jdbc_open(session, client, use, err) != WEIR_OK) {
         return err->rc;
     }
@@ -239,10 +262,7 @@ static enum weir_rc hash_answer(struct weir_jdbc_session *session, const char *q
     while (rc == WEIR_OK && (rc = weir__jdbc_next(session, 0, err)) == WEIR_OK) {
         *hash = hash_row(session, *hash);
     }
-    if (rc == WEIR_DATA || rc == WEIR_LIMIT || rc == WEIR_UNKNOWN) { /* no row is to blame */
-        err->rc = rc = WEIR_EXTERNAL;
-    }
-    return rc == WEIR_END ? WEIR_OK : rc;
+    return rc == WEIR_END ? WEIR_OK : blame_server(rc, err);
 }
 
 enum weir_rc weir__jdbc_check_mapping(struct weir_jdbc_session *session, struct weir_jdbc_mapping *mapping, bool at_once,
@@ -254,7 +274,8 @@ enum weir_rc weir__jdbc_check_mapping(struct weir_jdbc_session *session, struct 
         return WEIR_OK;
     }
     if (hash_answer(session, session->dialect->list_columns, &mapping->table, &hash, err) != WEIR_OK ||
-        hash_answer(session, session->dialect->list_keys, &mapping->table, &hash, err) != WEIR_OK) {
+        hash_answer(session, session->dialect->list_keys, &mapping->table, &hash, err) != WEIR_OK ||
+        (mapping->is_written && note_target(session, &mapping->table, err) != WEIR_OK)) {
         return err->rc;
     }
     if (hash != mapping->catalog_hash) {

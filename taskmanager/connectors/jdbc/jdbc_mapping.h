@@ -38,6 +38,7 @@ struct weir_jdbc_mapping {
     uint32_t count;
     uint64_t catalog_hash; /* of the answers that the columns and keys came from */
     int64_t check_at_ms;   /* JDBC-7 */
+    bool is_written;
 };
 
 /* Opens the session, and maps the client's table. NOT_FOUND: the table or a column. INVALID: a type. */

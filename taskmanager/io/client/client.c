@@ -4,6 +4,7 @@
 #include "common/runtime/thread.h"
 #include "common/runtime/waker.h"
 #include "taskmanager/io/client/health_board.h"
+#include "taskmanager/io/target_watch.h"
 
 #include <inttypes.h>
 
@@ -200,6 +201,7 @@ static void copy_context(struct weir_client *client, const struct weir_conn_ctx 
     own->uid = copy_text(client, ctx->uid);
     own->mem = weir_mem_ref(ctx->mem);
     own->fence = weir_fence_ref(ctx->fence);
+    own->target = weir_target_watch_ref(ctx->target);
     own->lease = ctx->lease != NULL ? ctx->lease->ref(ctx->lease) : NULL;
     own->log = client->log;
     own->wake = on_wake;
@@ -301,6 +303,7 @@ static void free_client(struct weir_client *client)
         client->ctx.lease->unref(client->ctx.lease);
     }
     weir_fence_unref(client->ctx.fence);
+    weir_target_watch_unref(client->ctx.target);
     weir_mem_unref(client->ctx.mem);
     weir_log_destroy(client->log);
     weir_jobgraph_destroy(client->graph);

@@ -79,8 +79,6 @@ struct weir_client {
 
     /* The client's thread. */
     void *state;
-    uint64_t target; /* these two belong to weir_client_note_target */
-    bool was_target_missing;
     struct weir_client_settings settings;
     struct weir__client_loop loop;
     struct weir__client_texts resolved, secrets;

@@ -22,18 +22,9 @@ void weir_client_warn(struct weir_client *client, const char *format, ...)
 
 void weir_client_note_target(struct weir_client *client, uint64_t identity)
 {
-    if (weir_client_is_visit(client)) {
-        return;
+    if (client->ctx.target != NULL && weir_target_watch_note(client->ctx.target, identity)) {
+        weir_client_warn(client, WEIR_TARGET_WARNING);
     }
-    bool has_past = client->target != 0 || client->ctx.attempt > 1 || client->ctx.settings->start.dir != NULL;
-    bool is_other = client->was_target_missing || (client->target != 0 && client->target != identity);
-    if (identity != 0 && has_past && is_other) {
-        weir_client_warn(client,
-                         "its table on the server was away or was replaced. If that was made anew, it gets only the rows that come or "
-                         "change from now on; to fill it, start the job without a savepoint");
-    }
-    client->was_target_missing = identity == 0;
-    client->target = identity != 0 ? identity : client->target;
 }
 
 void weir_conn_warn(const struct weir_conn_ctx *ctx, const char *text)

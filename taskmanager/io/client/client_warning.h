@@ -6,13 +6,14 @@
 
 #include "common/data/losses.h"
 #include "taskmanager/io/client/client.h"
+#include "taskmanager/io/target_watch.h"
 
 /* `weir run` and `weir status` show the text behind the table's name, once however often it is
  * given. It must therefore hold no value of a row. A visit shows nothing. The client's thread. */
 void weir_client_warn(struct weir_client *client, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
-/* A sink tells which table it has found on the server: a hash of the table's id, any constant if there are no ids, or
- * 0 if the table is missing. The job warns when the table that it has written may have been made anew. The client's thread. */
+/* A sink tells which table it has found on the server (target_watch.h). The job warns if it has written another one
+ * before. The client's thread. */
 void weir_client_note_target(struct weir_client *client, uint64_t identity);
 
 /* weir_client_warn for code that has only a context, which may be a task's or a client's. That one's thread. */

@@ -1,5 +1,6 @@
 #include "taskmanager/task/savepoint/op_import.h"
 
+#include "proto/books.h"
 #include "taskmanager/operators/aggregate/agg_convert.h"
 #include "taskmanager/operators/op_host.h"
 #include "taskmanager/operators/sink.h"
@@ -51,6 +52,19 @@ static enum weir_rc open_saved(struct weir_op_import *import, struct weir_error 
                                    import->fate->swaps_sides, err);
 }
 
+static enum weir_rc inherit_sink_part(struct weir_op_import *import, struct weir_error *err)
+{
+    if (weir_table_keeps_identity(import->fate->saved->op->u.io.table, import->op->spec->u.io.table)) {
+        struct weir_books books;
+        if (weir_books_decode(import->parts.books, &books, err) != WEIR_OK) {
+            return err->rc;
+        }
+        weir_sink_op_restore_target(import->op, books.target);
+        weir_books_fini(&books);
+    }
+    return weir_sink_op_inherit(import->op, import->parts.state, err);
+}
+
 static enum weir_rc take_next_part(struct weir_op_import *import, struct weir_error *err)
 {
     struct weir_op *op = import->op;
@@ -63,7 +77,7 @@ static enum weir_rc take_next_part(struct weir_op_import *import, struct weir_er
     if (import->ended) {
         rc = weir_op_restored(op, err);
     } else if (op->spec->tag == WEIR_OP_SINK) {
-        rc = weir_sink_op_inherit(op, import->parts.state, err);
+        rc = inherit_sink_part(import, err);
     } else {
         rc = weir_op_restore(op, import->savepoint->checkpoint_id, import->parts.state, err);
     }

@@ -45,6 +45,7 @@ static enum weir_rc find_state(struct weir_saved_parts *parts, struct weir_error
     if (rc == WEIR_OK && (snap.vertex != parts->priv.vertex || snap.subtask != parts->priv.subtask)) {
         rc = weir_error_set(err, WEIR_CORRUPT, "it is the state of task (%u, %u)", snap.vertex, snap.subtask);
     }
+    parts->books = snap.books;
     parts->state = parts->priv.op->tag == WEIR_OP_SOURCE ? snap.source : weir_slice(NULL, 0);
     for (uint32_t i = 0; rc == WEIR_OK && i < snap.nops; i++) {
         if (weir_slice_eq_str(snap.ops[i].uid, parts->priv.op->uid)) {

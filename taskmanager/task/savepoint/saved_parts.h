@@ -14,6 +14,7 @@ struct weir_saved_parts {
     /* The part that `next` gave last. */
     struct weir_op_part part;
     struct weir_slice state;
+    struct weir_slice books; /* of the part's whole task; may be empty */
     struct {
         const struct weir_savepoint *savepoint;
         const struct weir_opspec *op;

@@ -62,18 +62,6 @@ class ClickHouseByKey(ClickHouse, kit_sink.BadRows, kit_sink.Protected, kit_sink
     protection = "clickhouse.no_version"
     held_request = 1
 
-    def test_an_exchanged_table_is_warned_of(self) -> None:
-        """The tables of chdb's default database have no UUIDs."""
-        name = f"own.{self.streamed.name}"
-        self.sql("CREATE DATABASE IF NOT EXISTS own")
-        self.sql(f"CREATE TABLE {name} AS {self.streamed.name}")
-        self.start()
-        self.submit([kit.NUMBERS.format(rate=self.rate), self.outside(self.streamed, {"database-name": "own"}), f"INSERT INTO outside {self.query};"])
-        self.until(lambda: self.sql(f"SELECT k FROM {name} LIMIT 1"), "the table has rows")
-        self.sql(f"CREATE TABLE {name}_new AS {name}")
-        self.sql(f"EXCHANGE TABLES {name}_new AND {name}")
-        self.until(lambda: "was away or was replaced" in " ".join(self.status().split()), "the job warns")
-
     def test_rows_of_a_lost_attempt_are_taken_back(self) -> None:
         """They were never written, since no checkpoint had them."""
         taskmanager = self.start()

@@ -196,7 +196,7 @@ class Copying(kit.Stand):
         self.sql("UPDATE items SET n = 11 WHERE id = 1")
         self.await_warning("has no table items")
         self.in_target("CREATE TABLE items (id int PRIMARY KEY, n int, word text)")
-        self.await_warning("was away or was replaced")
+        self.await_warning("seems to have been replaced")
 
     @soak_only
     def test_each_table_that_is_left_out_is_named(self) -> None:

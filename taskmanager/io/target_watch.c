@@ -1,0 +1,75 @@
+#include "taskmanager/io/target_watch.h"
+
+#include "common/base/mem.h"
+#include "common/runtime/sync.h"
+
+#include <stdatomic.h>
+
+struct weir_target_watch {
+    _Atomic uint32_t refs;
+    struct weir_mutex mutex; /* guards the rest */
+    uint64_t identity;
+    bool is_missing, was_ever_missing;
+    bool is_restored;
+};
+
+struct weir_target_watch *weir_target_watch_create(void)
+{
+    struct weir_target_watch *watch = weir_calloc(1, sizeof(*watch));
+    atomic_init(&watch->refs, 1);
+    weir_mutex_init(&watch->mutex);
+    return watch;
+}
+
+struct weir_target_watch *weir_target_watch_ref(struct weir_target_watch *watch)
+{
+    if (watch != NULL) {
+        atomic_fetch_add(&watch->refs, 1);
+    }
+    return watch;
+}
+
+void weir_target_watch_unref(struct weir_target_watch *watch)
+{
+    if (watch != NULL && atomic_fetch_sub(&watch->refs, 1) == 1) {
+        weir_mutex_fini(&watch->mutex);
+        weir_free(watch);
+    }
+}
+
+static bool are_two_tables(uint64_t older, uint64_t newer, bool was_missing_between)
+{
+    if (older == WEIR_TARGET_NONE || newer == WEIR_TARGET_NONE) {
+        return false;
+    }
+    return older != newer || (newer == WEIR_TARGET_WITHOUT_ID && was_missing_between);
+}
+
+bool weir_target_watch_note(struct weir_target_watch *watch, uint64_t identity)
+{
+    weir_mutex_lock(&watch->mutex);
+    bool is_replaced = are_two_tables(watch->identity, identity, watch->is_missing);
+    watch->is_missing = identity == WEIR_TARGET_NONE;
+    watch->was_ever_missing |= watch->is_missing;
+    watch->identity = watch->is_missing ? watch->identity : identity;
+    weir_mutex_unlock(&watch->mutex);
+    return is_replaced;
+}
+
+bool weir_target_watch_restore(struct weir_target_watch *watch, uint64_t identity)
+{
+    weir_mutex_lock(&watch->mutex);
+    bool is_replaced = !watch->is_restored && are_two_tables(identity, watch->identity, watch->was_ever_missing);
+    watch->is_restored |= identity != WEIR_TARGET_NONE;
+    watch->identity = watch->identity != WEIR_TARGET_NONE ? watch->identity : identity;
+    weir_mutex_unlock(&watch->mutex);
+    return is_replaced;
+}
+
+uint64_t weir_target_watch_identity(struct weir_target_watch *watch)
+{
+    weir_mutex_lock(&watch->mutex);
+    uint64_t identity = watch->identity;
+    weir_mutex_unlock(&watch->mutex);
+    return identity;
+}

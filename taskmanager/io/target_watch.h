@@ -1,0 +1,41 @@
+/*
+ * Notices that a sink's table on the server is no longer the one that the job has written. A table
+ * that was made anew lacks the earlier rows, and no later write would fail because of that.
+ *
+ * A table's *identity* is a number that the connector gets from the server, such as PostgreSQL's oid.
+ * Each sink has a watch, which knows the newest identity. Checkpoints and savepoints keep that in the
+ * task's books. A client may find the table before the state is restored, so the two come in any order.
+ *
+ * Any thread. Reference counted, since a client may outlive its task.
+ */
+#ifndef WEIR_TASKMANAGER_IO_TARGET_WATCH_H
+#define WEIR_TASKMANAGER_IO_TARGET_WATCH_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+/* Identities with a meaning of their own. The numbers are stored. */
+enum {
+    WEIR_TARGET_NONE = 0,
+    WEIR_TARGET_WITHOUT_ID = 1, /* such a table counts as replaced if it was missing in between */
+};
+
+#define WEIR_TARGET_WARNING \
+    "its table on the server seems to have been replaced. A new table gets only the rows that come or change from now on; if it " \
+    "lacks the others, start the job without a savepoint"
+
+struct weir_target_watch;
+
+struct weir_target_watch *weir_target_watch_create(void);
+struct weir_target_watch *weir_target_watch_ref(struct weir_target_watch *watch); /* these two accept NULL */
+void weir_target_watch_unref(struct weir_target_watch *watch);
+
+/* Both return true if they show that the table was replaced. `note` takes what a client has just found on
+ * the server. `restore` takes what a subtask has stored, and heeds only the first one that knew its table. */
+bool weir_target_watch_note(struct weir_target_watch *watch, uint64_t identity);
+bool weir_target_watch_restore(struct weir_target_watch *watch, uint64_t identity);
+
+/* WEIR_TARGET_NONE if no table is known yet. */
+uint64_t weir_target_watch_identity(struct weir_target_watch *watch);
+
+#endif

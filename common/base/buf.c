@@ -65,39 +65,6 @@ void weir_buf_put_fmt(struct weir_buf *buf, const char *format, ...)
     buf->len += (size_t)len;
 }
 
-void weir_le_put_u16(uint8_t *to, uint16_t value)
-{
-    to[0] = (uint8_t)value;
-    to[1] = (uint8_t)(value >> 8);
-}
-
-void weir_le_put_u32(uint8_t *to, uint32_t value)
-{
-    weir_le_put_u16(to, (uint16_t)value);
-    weir_le_put_u16(to + 2, (uint16_t)(value >> 16));
-}
-
-void weir_le_put_u64(uint8_t *to, uint64_t value)
-{
-    weir_le_put_u32(to, (uint32_t)value);
-    weir_le_put_u32(to + 4, (uint32_t)(value >> 32));
-}
-
-uint16_t weir_le_get_u16(const uint8_t *from)
-{
-    return (uint16_t)(from[0] | (uint32_t)from[1] << 8);
-}
-
-uint32_t weir_le_get_u32(const uint8_t *from)
-{
-    return weir_le_get_u16(from) | (uint32_t)weir_le_get_u16(from + 2) << 16;
-}
-
-uint64_t weir_le_get_u64(const uint8_t *from)
-{
-    return weir_le_get_u32(from) | (uint64_t)weir_le_get_u32(from + 4) << 32;
-}
-
 void weir_buf_put_u8(struct weir_buf *buf, uint8_t value)
 {
     *(buf->len < buf->cap ? buf->data + buf->len : weir_buf_reserve(buf, 1)) = value;

@@ -68,11 +68,37 @@ struct weir_slice weir_read_raw(struct weir_reader *reader, size_t len);   /* bo
 struct weir_slice weir_read_bytes(struct weir_reader *reader);             /* u32 length, then the bytes */
 
 /* Fixed-width access where the caller has checked the length. */
-void weir_le_put_u16(uint8_t *to, uint16_t value);
-void weir_le_put_u32(uint8_t *to, uint32_t value);
-void weir_le_put_u64(uint8_t *to, uint64_t value);
-uint16_t weir_le_get_u16(const uint8_t *from);
-uint32_t weir_le_get_u32(const uint8_t *from);
-uint64_t weir_le_get_u64(const uint8_t *from);
+static inline void weir_le_put_u16(uint8_t *to, uint16_t value)
+{
+    to[0] = (uint8_t)value;
+    to[1] = (uint8_t)(value >> 8);
+}
+
+static inline void weir_le_put_u32(uint8_t *to, uint32_t value)
+{
+    weir_le_put_u16(to, (uint16_t)value);
+    weir_le_put_u16(to + 2, (uint16_t)(value >> 16));
+}
+
+static inline void weir_le_put_u64(uint8_t *to, uint64_t value)
+{
+    weir_le_put_u32(to, (uint32_t)value);
+    weir_le_put_u32(to + 4, (uint32_t)(value >> 32));
+}
+
+static inline uint16_t weir_le_get_u16(const uint8_t *from)
+{
+    return (uint16_t)(from[0] | (uint32_t)from[1] << 8);
+}
+
+static inline uint32_t weir_le_get_u32(const uint8_t *from)
+{
+    return weir_le_get_u16(from) | (uint32_t)weir_le_get_u16(from + 2) << 16;
+}
+
+static inline uint64_t weir_le_get_u64(const uint8_t *from)
+{
+    return weir_le_get_u32(from) | (uint64_t)weir_le_get_u32(from + 4) << 32;
+}
 
 #endif

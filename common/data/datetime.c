@@ -166,7 +166,7 @@ static bool take_char(struct weir_slice *rest, char c)
 }
 
 /* Exactly `digits` digits. */
-static bool take_digits(struct weir_slice *rest, uint32_t digits, int32_t *out_value)
+static inline bool take_digits(struct weir_slice *rest, uint32_t digits, int32_t *out_value)
 {
     if (rest->len < digits) {
         return false;
@@ -193,7 +193,7 @@ static int32_t month_days(int32_t year, int32_t month)
 }
 
 /* Two digits, or if `loose` also one. */
-static bool take_part(struct weir_slice *rest, bool loose, int32_t *out_value)
+static inline bool take_part(struct weir_slice *rest, bool loose, int32_t *out_value)
 {
     return take_digits(rest, 2, out_value) || (loose && take_digits(rest, 1, out_value));
 }

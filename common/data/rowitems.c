@@ -39,22 +39,6 @@ struct weir_rowitems_writer weir_rowitems_begin(const uint8_t *widths, uint32_t 
     return (struct weir_rowitems_writer){.out = out, .widths = widths, .offset = weir_bitmap_bytes(count)};
 }
 
-void weir_rowitems_add(struct weir_rowitems_writer *writer, struct weir_item item)
-{
-    uint8_t width = writer->widths[writer->column];
-    if (item.is_null) {
-        weir_bitmap_set(writer->out->data, writer->column);
-    } else if (width == 0) {
-        weir_buf_set_u32(writer->out, writer->offset, (uint32_t)item.bytes.len);
-        weir_buf_put_slice(writer->out, item.bytes);
-    } else {
-        weir_assert(item.bytes.len == width);
-        memcpy(writer->out->data + writer->offset, item.bytes.data, width);
-    }
-    writer->column++;
-    writer->offset += cell_bytes(width);
-}
-
 bool weir_rowitems_split(const uint8_t *widths, uint32_t count, struct weir_slice row, struct weir_item *out_items)
 {
     size_t offset = weir_bitmap_bytes(count), end = fixed_bytes(widths, count);

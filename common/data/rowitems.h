@@ -7,6 +7,8 @@
 #ifndef WEIR_COMMON_DATA_ROWITEMS_H
 #define WEIR_COMMON_DATA_ROWITEMS_H
 
+#include "common/base/assert.h"
+#include "common/base/bitmap.h"
 #include "common/data/nested.h"
 
 /* The bytes of a value of this type; 0 for strings and nested values. */
@@ -24,7 +26,26 @@ struct weir_rowitems_writer {
 
 /* Empties `out`, and begins a row in it. The row is complete when each column has been added, in order. */
 struct weir_rowitems_writer weir_rowitems_begin(const uint8_t *widths, uint32_t count, struct weir_buf *out);
-void weir_rowitems_add(struct weir_rowitems_writer *writer, struct weir_item item);
+
+/* Inline, since an item that is passed on the stack stalls the processor. */
+static inline void weir_rowitems_add(struct weir_rowitems_writer *writer, struct weir_item item)
+{
+    uint8_t width = writer->widths[writer->column];
+    uint8_t *cell = writer->out->data + writer->offset;
+    if (item.is_null) {
+        weir_bitmap_set(writer->out->data, writer->column);
+    } else if (width == 0) {
+        weir_le_put_u32(cell, (uint32_t)item.bytes.len);
+        weir_buf_put_slice(writer->out, item.bytes);
+    } else if (width == sizeof(uint64_t) && item.bytes.len == width) {
+        memcpy(cell, item.bytes.data, sizeof(uint64_t));
+    } else {
+        weir_assert(item.bytes.len == width);
+        memcpy(cell, item.bytes.data, item.bytes.len);
+    }
+    writer->column++;
+    writer->offset += width == 0 ? sizeof(uint32_t) : width;
+}
 
 /* Gives the `count` values of a row, which borrow its bytes. False: the row has other columns. */
 bool weir_rowitems_split(const uint8_t *widths, uint32_t count, struct weir_slice row, struct weir_item *out_items) WEIR_CHECKED;

@@ -67,9 +67,22 @@ static const uint8_t *utf8_first_bad(const uint8_t *at, const uint8_t *end)
     return end;
 }
 
+/* Its loads overlap, so that the end of a text needs no loop over bytes. False also for fewer than four bytes. */
+static bool is_short_ascii(struct weir_slice text)
+{
+    if (text.len < sizeof(uint32_t) || text.len > 64) {
+        return false;
+    }
+    uint32_t bits = weir_le_get_u32(text.data + text.len - sizeof(uint32_t));
+    for (size_t at = 0; at + sizeof(uint32_t) < text.len; at += sizeof(uint32_t)) {
+        bits |= weir_le_get_u32(text.data + at);
+    }
+    return (bits & 0x80808080U) == 0;
+}
+
 bool weir_utf8_valid(struct weir_slice text)
 {
-    return text.len == 0 || utf8_first_bad(text.data, text.data + text.len) == text.data + text.len;
+    return text.len == 0 || is_short_ascii(text) || utf8_first_bad(text.data, text.data + text.len) == text.data + text.len;
 }
 
 /* --- strings --------------------------------------------------------------------------------------------------------- */

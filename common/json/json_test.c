@@ -282,6 +282,14 @@ START_TEST(utf8_is_judged_strictly)
 {
     ck_assert(weir_utf8_valid(weir_slice_str("plain text longer than a register \xf4\x8f\xbf\xbf")));
     ck_assert(weir_utf8_valid(weir_slice(NULL, 0)));
+    uint8_t letters[70];
+    for (size_t at = 0; at < sizeof(letters); at++) {
+        memset(letters, 'a', sizeof(letters));
+        letters[at] = 0x80;
+        for (size_t len = 1; len <= sizeof(letters); len++) {
+            ck_assert(weir_utf8_valid(weir_slice(letters, len)) == (len <= at));
+        }
+    }
     static const char *const bad[] = {"\x80", "\xc1\xbf", "\xe0\x9f\xbf", "\xed\xa0\x80", "\xf0\x8f\xbf\xbf", "\xf4\x90\x80\x80", "\xc3", "\xff"};
     for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++) {
         ck_assert(!weir_utf8_valid(weir_slice_str(bad[i])));

@@ -56,6 +56,10 @@ static const char *read_value(const struct weir_cdc_binding *binding, const stru
         value->u.i64 = cell->number;
         return NULL;
     }
+    if (cell->form == WEIR_CDC_TEXT && column->kind == WEIR_JDBC_INTEGER && weir_type_is_integer(value->type.id) &&
+        weir_i64_read(cell->text, &value->u.i64) == WEIR_OK && fits_integer(value->u.i64, value->type.id)) {
+        return NULL;
+    }
     if (cell->form == WEIR_CDC_BAD || cell->form == WEIR_CDC_LEFT_OUT) {
         return "a value";
     }
@@ -123,17 +127,20 @@ static void read_metadata(const struct weir_cdc_binding *binding, uint32_t metad
     value->u.str = weir_slice_str(text);
 }
 
-/* Unlike a key, a row keeps the sign of a zero. */
-static struct weir_item item_of(const struct weir_value *value, struct weir_item_room *room)
+/* Borrows the value or the room. Unlike a key, a row keeps the sign of a zero. */
+static struct weir_slice bytes_of(const struct weir_value *value, uint8_t width, struct weir_item_room *room)
 {
-    struct weir_item item = weir_item_of(value, room);
-    if (!value->is_null && value->type.id == WEIR_TYPE_DOUBLE && value->u.f64 == 0) {
-        memcpy(room->bytes, &value->u.f64, sizeof(double));
-    } else if (!value->is_null && value->type.id == WEIR_TYPE_FLOAT && value->u.f64 == 0) {
-        float zero = (float)value->u.f64;
-        memcpy(room->bytes, &zero, sizeof(zero));
+    if (value->is_null) {
+        return weir_slice(NULL, 0);
     }
-    return item;
+    if (value->type.id == WEIR_TYPE_FLOAT && value->u.f64 == 0) {
+        float zero = (float)value->u.f64;
+        return weir_slice(memcpy(room->bytes, &zero, sizeof(zero)), sizeof(zero));
+    }
+    if (value->type.id == WEIR_TYPE_FLOAT || (value->type.id == WEIR_TYPE_DOUBLE && value->u.f64 != 0)) {
+        return weir_item_of(value, room).bytes;
+    }
+    return width == 0 ? value->u.str : weir_slice(&value->u, width);
 }
 
 static bool is_key(const struct weir_table_spec *spec, uint32_t column)
@@ -189,7 +196,7 @@ enum weir_rc weir__cdc_row_read(struct weir_cdc_row *row, const struct weir_cdc_
                 value.is_null = true;
             }
         }
-        struct weir_item item = item_of(&value, &room);
+        struct weir_item item = {.bytes = bytes_of(&value, binding->widths[i], &room), .is_null = value.is_null};
         if (binding->widths[i] == 0 && (row->row.len - fixed_bytes + item.bytes.len > binding->row_bytes_max ||
                                         row->row.len + item.bytes.len > WEIR_RECORD_BYTES_MAX)) {
             row->is_hopeless = true;

@@ -54,6 +54,7 @@ bool weir__my_put_decimal(struct weir_buf *out, struct weir_slice bytes, uint32_
     }
     bool is_negative = (bytes.data[0] & 0x80) == 0;
     uint8_t digits[DECIMAL_DIGITS_MAX];
+    memset(digits, '0', sizeof(digits));
     uint32_t whole = precision - scale, zeros = 0;
     for (uint32_t at = 0; at < precision;) {
         uint32_t count = at < whole ? (whole - at - 1) % GROUP_DIGITS + 1 : precision - at < GROUP_DIGITS ? precision - at : GROUP_DIGITS;
@@ -64,8 +65,8 @@ bool weir__my_put_decimal(struct weir_buf *out, struct weir_slice bytes, uint32_
             return false;
         }
         at += count;
-        for (uint32_t i = 1; i <= count; i++, group /= 10) {
-            digits[at - i] = (uint8_t)('0' + group % 10);
+        for (uint32_t i = at, rest = (uint32_t)group; rest > 0; rest /= 10) {
+            digits[--i] = (uint8_t)('0' + rest % 10);
         }
     }
     while (zeros < precision && digits[zeros] == '0') {

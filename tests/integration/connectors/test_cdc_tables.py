@@ -1,6 +1,7 @@
 """Tables of postgres-cdc and mysql-cdc without a declared key, with shards, for one load, and as a history. The oracle is the database."""
 
 import collections
+import json
 import unittest
 from typing import Any
 
@@ -119,6 +120,24 @@ class Others(Tables):
                  "UPDATE users SET id = 7 WHERE id = 5; UPDATE users SET v = 30 WHERE id = 3")
         self.await_equal("SELECT * FROM users WHERE v < 10", "SELECT * FROM copied")
         self.assertNotIn(OLDER, " ".join(self.status().split()))
+
+    def test_without_a_load_a_changelog_takes_older_rows_back(self) -> None:
+        def replayed() -> dict[tuple[int, int], int]:
+            counts = collections.Counter([(1, 1), (2, 2), (3, 3)])
+            for change in (json.loads(line) for path in folder.glob("part-*") for line in path.read_text().splitlines()):
+                counts.subtract((row["id"], row["v"]) for row in [change["before"]] if row)
+                counts.update((row["id"], row["v"]) for row in [change["after"]] if row)
+            return {row: count for row, count in counts.items() if count != 0}
+
+        self.sql(f"CREATE TABLE users {SHARD}; INSERT INTO users VALUES (1, 1), (2, 2), (3, 3); {self.log_old_rows}")
+        self.start()
+        folder = self.cluster.folder / "changed"
+        self.submit([self.source("users", PAIR, "id", {"scan.startup.mode": "latest-offset"}),
+                     kit.create_table("changed", PAIR, {"connector": "filesystem", "path": folder, "format": "debezium-json"}),
+                     "INSERT INTO changed SELECT * FROM users;"])
+        self.until(lambda: "s behind" in self.status(), "the job reads the log")
+        self.sql("DELETE FROM users WHERE id = 1; UPDATE users SET id = 4 WHERE id = 3; UPDATE users SET v = 10 * v; UPDATE users SET v = v + 1")
+        self.until(lambda: replayed() == {(2, 21): 1, (4, 31): 1}, "the changelog leads from the older rows to the present ones")
 
     def test_without_a_load_a_kill_before_the_first_checkpoint_loses_no_change(self) -> None:
         self.sql(f"CREATE TABLE users {SHARD}; INSERT INTO users VALUES (1, 1), (2, 2)")

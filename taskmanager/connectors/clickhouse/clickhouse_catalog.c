@@ -99,11 +99,10 @@ static bool is_key(const struct weir_table_spec *table, uint32_t column)
 }
 
 /* Only the key is not nullable, so that a column which a later job no longer writes is NULL and not 0. */
-static void put_column(struct weir_ch_link *link, const struct weir_table_spec *table, uint32_t column)
+static void put_column(struct weir_ch_link *link, const struct weir_table_spec *table, uint32_t column, struct weir_type type)
 {
-    const struct weir_field *field = weir_schema_field(table->schema, column);
-    weir__ch_link_put(link, "# ", field->name);
-    weir__ch_type_put(&link->sql, field->type, !is_key(table, column), &link->server);
+    weir__ch_link_put(link, "# ", weir_schema_field(table->schema, column)->name);
+    weir__ch_type_put(&link->sql, type, !is_key(table, column), &link->server);
 }
 
 static const char *unused_name(const struct weir_schema *schema, const char *name, struct weir_arena *arena)
@@ -124,7 +123,7 @@ static enum weir_rc create_table(struct weir_catalog_call *call, struct weir_err
     weir__ch_link_put(link, "CREATE TABLE IF NOT EXISTS #.# (", call->place.database, call->place.table);
     for (uint32_t i = 0; i < weir_schema_count(table->schema); i++) {
         weir__ch_link_put(link, i == 0 ? "" : ", ");
-        put_column(link, table, i);
+        put_column(link, table, i, weir_schema_field(table->schema, i)->type);
     }
     if (table->nprimary_key == 0) {
         weir_buf_put_fmt(&link->sql, ") ENGINE = MergeTree ORDER BY tuple() SETTINGS non_replicated_deduplication_window = %d",
@@ -141,6 +140,21 @@ static enum weir_rc create_table(struct weir_catalog_call *call, struct weir_err
     return weir__ch_link_run(link, err);
 }
 
+/* A decimal that needs more digits on one side of the point keeps those that the column has on the other. */
+static struct weir_type keep_digits(struct weir_type wanted, const struct weir_ch_type *has)
+{
+    if (wanted.id != WEIR_TYPE_DECIMAL || has->kind != WEIR_CH_DECIMAL) {
+        return wanted;
+    }
+    uint32_t whole = (uint32_t)(wanted.precision - wanted.scale), scale = wanted.scale > has->scale ? wanted.scale : has->scale;
+    whole = whole > has->precision - has->scale ? whole : has->precision - has->scale;
+    if (whole + scale <= WEIR_DECIMAL_PRECISION_MAX) {
+        wanted.precision = (uint8_t)(whole + scale);
+        wanted.scale = (uint8_t)scale;
+    }
+    return wanted;
+}
+
 /* A column of another family, such as UUID for a STRING, is its owner's choice, and stays. */
 static enum weir_rc fit_column(struct weir_catalog_call *call, const struct weir_ch_target *target, uint32_t i, struct weir_error *err)
 {
@@ -148,8 +162,13 @@ static enum weir_rc fit_column(struct weir_catalog_call *call, const struct weir
     const struct weir_table_spec *table = call->inference.table;
     const struct weir_field *field = weir_schema_field(table->schema, i);
     const struct weir_ch_column *column = weir__ch_target_column(target, field->name);
+    struct weir_type type = column != NULL ? keep_digits(field->type, &column->type) : field->type;
+    if (column != NULL && (column->is_computed || (table->nprimary_key > 0 && (column == target->version || column == target->deleted)))) {
+        return weir_error_set(err, WEIR_INVALID, "%s uses the name \"%s\" for a column of its own; drop or rename the table", target->name,
+                              field->name);
+    }
     if (column != NULL) {
-        weir__ch_type_put(&link->sql, field->type, false, &link->server);
+        weir__ch_type_put(&link->sql, type, false, &link->server);
         struct weir_ch_type wanted = weir__ch_type_parse(weir_buf_slice(&link->sql), &link->server, call->inference.arena);
         weir_buf_clear(&link->sql);
         bool must_widen = !weir__ch_type_covers(&column->type, &wanted) && weir__ch_type_covers(&wanted, &column->type);
@@ -167,7 +186,7 @@ static enum weir_rc fit_column(struct weir_catalog_call *call, const struct weir
     }
     weir__ch_link_put(link, column == NULL ? "ALTER TABLE #.# ADD COLUMN IF NOT EXISTS " : "ALTER TABLE #.# MODIFY COLUMN ",
                       call->place.database, call->place.table);
-    put_column(link, table, i);
+    put_column(link, table, i, type);
     return weir__ch_link_run(link, err);
 }
 

@@ -339,6 +339,9 @@ class ClickHouseTables(ClickHouse, unittest.TestCase):
         self.assertEqual(self.sql("SELECT k, d, _version, t, more FROM `new'db`.`a?#\\\\` FINAL ORDER BY k FORMAT CSV").split(),
                          ['1,1.5,"[1]","01:02:03",\\N', '2,123456.789,"[]",\\N,"x"', '3,\\N,"[]",\\N,"z"'])
         self.fails([catalog, f"{making} SELECT 5000000000 AS k;"], "cannot be widened to BIGINT.* within a key")
+        self.fails([catalog, f"{making} SELECT 1 AS k, TRUE AS _deleted;"], '"_deleted" for a column of its own')
+        self.finish([catalog, f"{making} SELECT 1 AS k, 12345678.5 AS d;"])
+        self.assertEqual(self.sql("SELECT d FROM `new'db`.`a?#\\\\` FINAL WHERE k < 3 ORDER BY k").split(), ["12345678.5", "123456.789"])
         self.fails([catalog, f"{making} SELECT 1 AS k, 'x' AS d;"], '"d" of .* cannot be widened')
         self.finish([catalog, "CREATE TABLE olap.`default`.appended AS SELECT * FROM (VALUES (7), (7)) AS t (n);"])
         self.assertEqual(self.sql("SELECT * FROM appended").split(), ["7", "7"])

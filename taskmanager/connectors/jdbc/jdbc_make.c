@@ -7,6 +7,8 @@
 enum {
     STEPS_MAX = 8,
     PG_NAME_BYTES_MAX = 63, /* PostgreSQL cuts a longer name without an error */
+    MYSQL_KEY_BYTES_MAX = 3072,
+    MYSQL_CHARACTER_BYTES = 4,
 };
 
 struct making {
@@ -130,11 +132,27 @@ static enum weir_rc put_collation(struct making *making, struct weir_error *err)
     return WEIR_OK;
 }
 
+/* It counts only strings, so the server may still refuse a key at the very limit. */
+static enum weir_rc check_key_length(const struct making *making, struct weir_error *err)
+{
+    uint64_t bytes = 0;
+    for (uint32_t i = 0; making->is_mysql && i < making->table->nprimary_key; i++) {
+        struct weir_type type = weir__jdbc_type_in_mysql_key(weir_schema_field(making->table->schema, making->table->primary_key[i])->type);
+        bytes += weir_type_is_string(type.id) ? (uint64_t)type.length * (type.id == WEIR_TYPE_VARCHAR ? MYSQL_CHARACTER_BYTES : 1) : 0;
+    }
+    return bytes <= MYSQL_KEY_BYTES_MAX
+               ? WEIR_OK
+               : weir_error_set(err, WEIR_INVALID,
+                                "the key of %s.%s would exceed the %d bytes that InnoDB allows; give its texts shorter lengths",
+                                making->schema, making->name, MYSQL_KEY_BYTES_MAX);
+}
+
 static enum weir_rc plan_creation(struct making *making, struct weir_error *err)
 {
     struct weir_jdbc_session *session = making->session;
     int64_t schemas = 1;
     if (check_name(making, making->schema, err) != WEIR_OK || check_name(making, making->name, err) != WEIR_OK ||
+        check_key_length(making, err) != WEIR_OK ||
         (!making->is_mysql &&
          count_rows(making, "SELECT count(*) FROM pg_namespace WHERE nspname = ?", making->schema, &schemas, err) != WEIR_OK)) {
         return err->rc;

@@ -35,9 +35,10 @@ bool weir__jdbc_may_round(const struct weir_jdbc_column *from, const struct weir
 {
     switch (to->kind) {
     case WEIR_JDBC_OTHER:
-    case WEIR_JDBC_BOOLEAN:
     case WEIR_JDBC_BYTEA:
         return false;
+    case WEIR_JDBC_BOOLEAN:
+        return weir__jdbc_kind_is_number(from->kind);
     case WEIR_JDBC_TEXT:
         return from->kind == WEIR_JDBC_TEXT && !to->is_array && (to->length > 0 || to->is_padded);
     case WEIR_JDBC_BYTES:
@@ -120,6 +121,12 @@ static bool rounds_number(struct weir_slice text, const struct weir_jdbc_column 
     return !has_figures(kept, weir_f64_write(is_float ? (double)(float)number : number, kept), &figures);
 }
 
+static bool is_zero_or_one(struct weir_slice text)
+{
+    struct figures figures = figures_of(text);
+    return figures.count == 0 || (figures.count == 1 && figures.digits[0] == '1' && figures.scale == 0 && !weir__scan_sees(text, "-"));
+}
+
 static bool rounds_time(struct weir_slice text, const struct weir_jdbc_column *to)
 {
     bool is_date = to->kind == WEIR_JDBC_DATE;
@@ -152,6 +159,9 @@ static bool rounds_scalar(struct weir_slice text, const struct weir_jdbc_column 
 {
     if (to->kind == WEIR_JDBC_TEXT) {
         return drops_blanks(text, to);
+    }
+    if (to->kind == WEIR_JDBC_BOOLEAN) {
+        return !is_zero_or_one(text);
     }
     if (to->kind == WEIR_JDBC_BYTES) {
         return to->is_padded && text.len < to->length;

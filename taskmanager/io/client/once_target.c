@@ -7,6 +7,7 @@
 #include "taskmanager/io/client/client_trial.h"
 #include "taskmanager/io/client/once_rows.h"
 #include "taskmanager/io/client/parcel.h"
+#include "taskmanager/io/target_watch.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -402,6 +403,15 @@ static enum weir_rc write_cut(struct weir_drain_target *base, const struct weir_
     return conclude(rc == WEIR_OK ? write_parcel(target, err) : rc, err);
 }
 
+/* A sink that remembers its table connects even without rows, since the table may have been replaced meanwhile. */
+static enum weir_rc look(struct weir_drain_target *base, struct weir_error *err)
+{
+    struct weir_client *client = ((struct target *)base)->client;
+    struct weir_target_watch *watch = weir_client_ctx(client)->target;
+    bool remembers = watch != NULL && weir_target_watch_identity(watch) != WEIR_TARGET_NONE;
+    return remembers ? weir_client_try(client, NULL, NULL, err) : WEIR_OK;
+}
+
 /* --- life --- */
 
 static void destroy(struct weir_drain_target *base)
@@ -426,7 +436,7 @@ enum weir_rc weir__once_target_create(const struct weir_writer_vtable *writer, s
                                       struct weir_error *err)
 {
     static const struct weir_drain_vtable by_cursor = {.recover = recover, .drain = drain_chunk, .destroy = destroy};
-    static const struct weir_drain_vtable by_name = {.write_cut = write_cut, .destroy = destroy};
+    static const struct weir_drain_vtable by_name = {.write_cut = write_cut, .look = look, .destroy = destroy};
     static const struct weir_writer_limits undivided = {.rows_max = WEIR_BATCH_ROWS_MAX, .bytes_max = UINT32_MAX};
     const struct weir_conn_ctx *ctx = weir_client_ctx(client_take);
     struct target *target = weir_calloc(1, sizeof(*target));

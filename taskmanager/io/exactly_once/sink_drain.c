@@ -65,6 +65,7 @@ struct weir__drain {
     bool fenced;      /* recovered, and need not again */
     bool in_doubt;    /* nobody knows whether the chunk was committed */
     bool judged;
+    bool owes_look;
     struct weir__cursor_seen seen;
     uint64_t cursor;
     bool cursor_exists;  /* this attempt has found the cursor outside, or written it */
@@ -96,6 +97,7 @@ struct weir__drain *weir__drain_create(const struct weir_conn_ctx *ctx, struct w
     drain->by_name = target_take->vtable->write_cut != NULL;
     drain->by_marks = target_take->vtable->publish != NULL;
     drain->fenced = drain->by_name;
+    drain->owes_look = target_take->vtable->look != NULL && !ctx->drain_only;
     drain->fs = ctx->fs;
     drain->clock = ctx->clock;
     drain->lease = ctx->lease == NULL ? NULL : ctx->lease->ref(ctx->lease);
@@ -833,10 +835,12 @@ enum weir__drain_next weir__drain_step(struct weir__drain *drain)
         rc = judge(drain, &inbox, &err);
     } else if (drain->by_name) {
         struct weir_cut cut = {0};
-        if (inbox.is_held || !find_cut(drain, inbox.committed, &cut)) {
+        bool has_cut = !inbox.is_held && find_cut(drain, inbox.committed, &cut);
+        if (!has_cut && !drain->owes_look) {
             return WEIR__DRAIN_IDLE;
         }
-        rc = write_cut(drain, cut, &err);
+        rc = has_cut ? write_cut(drain, cut, &err) : drain->target->vtable->look(drain->target, &err);
+        drain->owes_look &= rc != WEIR_OK;
     } else if (drain->by_marks) {
         struct weir_log_mark mark = {0};
         char *position = NULL;

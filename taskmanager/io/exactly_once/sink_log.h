@@ -149,6 +149,8 @@ struct weir_drain_vtable {
      * AGAIN: the call is repeated after a pause. Anything else ends the task. */
     enum weir_rc (*write_cut)(struct weir_drain_target *target, const struct weir_cut *cut,
                               struct weir_cut_reader *reader, struct weir_error *err);
+    /* For a target by name; may be NULL. It is called when the log has begun and no cut waits, until it says OK. Codes as above. */
+    enum weir_rc (*look)(struct weir_drain_target *target, struct weir_error *err);
     /* A target by marks has this instead of drain. OK: the cursor outside stands at the end of
      * *out_checkpoint. That is the mark's, or a committed one which another subtask has chosen; the
      * call is repeated until it has reached the mark. It waits out what may pass: any error ends the task. */

@@ -53,6 +53,14 @@ class Replaced(kit.Stand):
         self.assertFalse(self.warns(), "the next job has only written the new table")
 
     @soak_only
+    def test_though_the_next_job_has_no_rows(self) -> None:
+        savepoint = self.stop_job()
+        self.swap(self.table.name)
+        self.submitted[-1] = self.submitted[-1].replace(";", " WHERE n < 0;")
+        self.resume_job(savepoint, 1)
+        self.until(self.warns, "the job warns")
+
+    @soak_only
     def test_while_the_job_writes(self) -> None:
         self.swap(self.table.name)
         self.until(self.warns, "the job warns")

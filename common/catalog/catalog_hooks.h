@@ -26,10 +26,16 @@
 /* A further mark of such a sink: its table did not exist when the job was planned. */
 #define WEIR_MARK_ABSENT "$absent"
 
+/* Another one, of a table that existed but lacked some of the sink's columns. It has a 1 for each of those, and a 0 for the others. */
+#define WEIR_MARK_LACKS "$lacks"
+
 /* A mark of a source in a job that copies a database. When a table changes its shape, the leader
  * replaces the job by one with the new shape. Until then the source must go on: a table that
  * lacks a column, or is gone, stands still, and the next job loads it again. */
 #define WEIR_MARK_FOLLOWS "$follows"
+
+/* These words are in the source's warning of such a table. It is the only warning of a task that the next job does not take over. */
+#define WEIR_FOLLOWS_STANDSTILL " stands still: "
 
 enum { WEIR_CATALOG_PLACE_OPTIONS_MAX = 3 };
 

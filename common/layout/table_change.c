@@ -35,8 +35,8 @@ static bool is_listed(const char *names, const char *key)
 static bool shapes_values(const char *key, const struct weir_option_desc *option)
 {
     static const char *const others[] = {
-        "ignore-parse-errors", "url",         "auth", "ssl", "properties", "compression", "watermark.alignment", WEIR_MARK_RANGES,
-        WEIR_MARK_ABSENT,      WEIR_MARK_MAKE};
+        "ignore-parse-errors", "url",          "auth",         "ssl", "properties", "compression", "watermark.alignment", WEIR_MARK_RANGES,
+        WEIR_MARK_ABSENT,      WEIR_MARK_MAKE, WEIR_MARK_LACKS};
     for (size_t i = 0; i < sizeof(others) / sizeof(others[0]); i++) {
         if (strstr(key, others[i]) != NULL) {
             return false;
@@ -299,6 +299,19 @@ static struct weir_row_past past_of(struct weir_table_versions versions, const s
     return past;
 }
 
+/* A column that the saved job has written, and that the new one has to add to the table; or NULL. */
+static const char *find_lost_column(const struct weir_table_spec *saved, const struct weir_table_spec *table)
+{
+    const char *lacks = weir_table_option(table, WEIR_MARK_LACKS);
+    for (uint32_t i = 0; lacks != NULL && lacks[i] != '\0' && i < weir_schema_count(table->schema); i++) {
+        const char *name = weir_schema_field(table->schema, i)->name;
+        if (lacks[i] == '1' && weir_schema_find(saved->schema, weir_slice_str(name)) != WEIR_NO_COLUMN) {
+            return name;
+        }
+    }
+    return NULL;
+}
+
 /* The result has no `why` if the table does not change. */
 static struct weir_table_change compare_sinks(struct weir_table_versions versions, const struct weir_table_spec *table,
                                               struct weir_arena *arena)
@@ -326,6 +339,12 @@ static struct weir_table_change compare_sinks(struct weir_table_versions version
                                           "It gets only the rows that come or change from now on."};
     }
     const struct weir_table_spec *saved = saved_sink->op->u.io.table;
+    const char *lost = find_lost_column(saved, table);
+    if (lost != NULL && past.is_resumed) {
+        return (struct weir_table_change){
+            table->name, weir_arena_fmt(arena, "it has lost the column `%s`, which is added anew", lost),
+            "That column is NULL in the rows that the job does not write again. Drop the table, and fill it anew."};
+    }
     const char *why = compare_keys(saved, table, arena);
     if (why != NULL) {
         return (struct weir_table_change){table->name, why,

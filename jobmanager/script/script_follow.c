@@ -4,17 +4,6 @@
 #include "jobmanager/script/script_release.h"
 #include "jobmanager/sql/database_copy.h"
 
-static bool writes(const struct weir_jobgraph *graph, const char *table)
-{
-    for (const struct weir_vertex *vertex = graph->vertices; vertex < graph->vertices + graph->nvertices; vertex++) {
-        const struct weir_opspec *op = vertex->ops[vertex->nops - 1];
-        if (op->tag == WEIR_OP_SINK && strcmp(op->u.io.table->name, table) == 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* Notes the table for a node of the flow, and for all that feed it. */
 static void note_feeders(struct weir_flow flow, uint32_t idx, const char *table, const char **tables)
 {
@@ -34,7 +23,7 @@ static enum weir_rc check_state(struct weir_running_copy *copy, const struct wei
     const char **needed_by = (const char **)weir_arena_zalloc(copy->arena, flow.count * sizeof(*needed_by));
     for (uint32_t i = 0; i < flow.count; i++) {
         const struct weir_opspec *op = flow.nodes[i].op;
-        if (op->tag == WEIR_OP_SINK && writes(graph, op->u.io.table->name)) {
+        if (op->tag == WEIR_OP_SINK && weir_database_copy_writes(graph, op->u.io.table->name)) {
             note_feeders(flow, i, op->u.io.table->name, needed_by);
         }
     }

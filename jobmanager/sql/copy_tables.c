@@ -311,6 +311,18 @@ static bool is_unfit(const struct weir_running_copy *running, const char *name)
     return false;
 }
 
+/* A column that the running copy has filled, and that the target no longer has; or NULL. */
+static const char *find_lost_column(const struct weir_copied_table *table, const struct weir_table_spec *running)
+{
+    for (uint32_t i = 0; running != NULL && table->lacks != NULL && i < table->source.columns.count; i++) {
+        const char *name = table->source.columns.items[i].name.text;
+        if (table->lacks[i] == '1' && weir_schema_find(running->schema, weir_slice_str(name)) != WEIR_NO_COLUMN) {
+            return name;
+        }
+    }
+    return NULL;
+}
+
 /* (COPY-5, COPY-6) */
 static bool can_follow(struct weir_copy *copy, const struct weir_copied_table *table)
 {
@@ -321,12 +333,18 @@ static bool can_follow(struct weir_copy *copy, const struct weir_copied_table *t
         add_trouble(copy, table->name, "is copied anew", "the target has lost it");
         return false;
     }
+    const char *lost = find_lost_column(table, running);
+    if (lost != NULL) {
+        add_trouble(copy, table->name, "is not copied until you drop or rename it in the target",
+                    weir_arena_fmt(session->arena, "it has lost the column `%s` there", lost));
+        return false;
+    }
     if (running != NULL && is_as_running(copy, &table->source, running)) {
         return true;
     }
     const char *why = weir_outside_table_find_obstacle(session, weir_outside_table_add(session, copy->to, name, table->target), name.pos);
     if (why == NULL && table->exists && (running == NULL || is_unfit(session->running_copy, table->name))) {
-        why = "the target has it from before it was dropped or its key or types changed, and old rows would stay";
+        why = "the target has it from before it was dropped or its key, types or columns changed, and old rows would stay";
     }
     if (why != NULL) {
         add_trouble(copy, table->name, table->exists ? "is not copied until you drop or rename it in the target" : "is not copied", why);
@@ -356,6 +374,7 @@ bool weir_copy_tables_fit(struct weir_copy *copy)
         }
         table.exists = entry != NULL;
         table.target = declare_target(copy, &table.source, &found);
+        table.lacks = table.exists ? weir_outside_table_find_lacks(session, &table.target, &found) : NULL;
         if (session->running_copy == NULL || can_follow(copy, &table)) {
             copy->tables.items[kept++] = table;
         }

@@ -5,8 +5,8 @@
  *
  * [COPY-5] A table that is new to a running copy must be new to the target, also with IF NOT EXISTS.
  *     Otherwise rows that the source does not have would stay there. It is left out until then.
- * [COPY-6] A table whose state or target cannot take its new shape is left out. By COPY-5 it is
- *     copied anew once a person has removed it from the target.
+ * [COPY-6] A table whose state or target cannot take its new shape is left out, and so is one whose target
+ *     has lost a column. By COPY-5 it is copied anew once a person has removed it from the target.
  * [COPY-7] A table keeps its old shape and its state while it lacks a key or cannot be described,
  *     and for a while after it has gone. Migrations pass through such states.
  * [COPY-8] A column keeps its old type if that holds the new one.
@@ -20,6 +20,7 @@
 struct weir_running_copy {
     /* The caller sets these. */
     const struct weir_jobgraph *graph;
+    bool is_replaced;            /* it gets a new plan even if its shape is the same */
     bool forgets_gone_tables;    /* (COPY-7) */
     struct weir_sql_texts unfit; /* the tables whose state would be lost */
     struct weir_arena *arena;    /* for the troubles */
@@ -34,6 +35,7 @@ struct weir_copied_table {
     struct weir_sql_table source;
     struct weir_sql_table target; /* the source's columns in their order, and then those that only it has */
     bool exists;                  /* in the target */
+    const char *lacks;            /* as WEIR_MARK_LACKS, for the columns of `target`; may be NULL */
 };
 WEIR_SQL_LIST(weir_copied_tables, struct weir_copied_table);
 

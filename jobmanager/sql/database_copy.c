@@ -31,6 +31,7 @@ static void put_insert(struct weir_copy *copy, const struct weir_copied_table *t
         weir_outside_table_add(session, copy->to, (struct weir_sql_name){table->name, copy->statement->path.pos}, table->target);
     made->is_made = true;
     made->is_absent = !table->exists;
+    made->lacks = table->lacks;
     if (made->table != NULL) {
         copy->target_options = made->table->declared.options;
     }
@@ -185,7 +186,7 @@ static bool find_catalogs(struct weir_copy *copy)
 static bool has_running_shape(const struct weir_copy *copy)
 {
     const struct weir_running_copy *running = copy->session->running_copy;
-    return running != NULL && strcmp(weir_copy_tables_shape(copy), weir_database_copy_shape(running->graph)) == 0;
+    return running != NULL && !running->is_replaced && strcmp(weir_copy_tables_shape(copy), weir_database_copy_shape(running->graph)) == 0;
 }
 
 struct weir_sql_result weir_database_copy_plan(struct weir_sql_session *session, const struct weir_sql_statement *statement)
@@ -217,4 +218,15 @@ const char *weir_database_copy_shape(const struct weir_jobgraph *graph)
         }
     }
     return NULL;
+}
+
+bool weir_database_copy_writes(const struct weir_jobgraph *graph, const char *table)
+{
+    for (const struct weir_vertex *vertex = graph->vertices; vertex < graph->vertices + graph->nvertices; vertex++) {
+        const struct weir_opspec *op = vertex->ops[vertex->nops - 1];
+        if (op->tag == WEIR_OP_SINK && strcmp(op->u.io.table->name, table) == 0) {
+            return true;
+        }
+    }
+    return false;
 }

@@ -24,4 +24,6 @@ struct weir_sql_result weir_database_copy_plan(struct weir_sql_session *session,
 /* The shape of a job that is to be followed, else NULL. Borrowed from the graph. */
 const char *weir_database_copy_shape(const struct weir_jobgraph *graph);
 
+bool weir_database_copy_writes(const struct weir_jobgraph *graph, const char *table);
+
 #endif

@@ -7,6 +7,8 @@
 #include "jobmanager/sql/session_private.h"
 #include "proto/question_codec.h"
 
+#include <strings.h>
+
 /* --- questions --- */
 
 static const char *path_of(struct weir_sql_session *session, struct weir_sql_database database, const char *name)
@@ -321,6 +323,20 @@ const char *weir_outside_table_find_obstacle(struct weir_sql_session *session, c
                : NULL;
 }
 
+const char *weir_outside_table_find_lacks(struct weir_sql_session *session, const struct weir_sql_table *wanted,
+                                          const struct weir_sql_table *found)
+{
+    char *lacks = weir_arena_zalloc(session->arena, wanted->columns.count + 1);
+    for (uint32_t i = 0; i < wanted->columns.count; i++) {
+        bool is_found = false;
+        for (uint32_t k = 0; !is_found && k < found->columns.count; k++) {
+            is_found = strcasecmp(wanted->columns.items[i].name.text, found->columns.items[k].name.text) == 0;
+        }
+        lacks[i] = is_found ? '0' : '1';
+    }
+    return strchr(lacks, '1') != NULL ? lacks : NULL;
+}
+
 /* The script goes on with the table that exists. The statement's options still hold for the script. */
 static void adopt(struct weir_sql_session *session, struct weir_sql_database database, struct weir_sql_name name,
                   const struct weir_catalog_entry *entry, struct weir_sql_options options)
@@ -365,6 +381,10 @@ struct weir_sql_result weir_outside_table_create(struct weir_sql_session *sessio
     struct weir_sql_object *object = weir_outside_table_add(session, database, name, table);
     object->is_made = true;
     object->is_absent = entry == NULL;
+    struct weir_sql_table found;
+    if (entry != NULL && !entry->is_unreadable && weir_outside_table_read(session, entry, name.pos, &found)) {
+        object->lacks = weir_outside_table_find_lacks(session, &table, &found);
+    }
     WEIR_SQL_ADD(session->arena, session->outside_databases, database);
     if (entry != NULL) {
         result.accepts_clash = statement->conditional;

@@ -433,6 +433,9 @@ static struct weir_table_spec *make_spec(struct weir_sql_session *session, const
     if (spec != NULL && role == WEIR_ROLE_SINK && object->is_absent) {
         weir_table_set_option(spec, WEIR_MARK_ABSENT, "true", session->arena);
     }
+    if (spec != NULL && role == WEIR_ROLE_SINK && object->lacks != NULL) {
+        weir_table_set_option(spec, WEIR_MARK_LACKS, object->lacks, session->arena);
+    }
     if (spec != NULL && role == WEIR_ROLE_SOURCE && session->follows_sources) {
         weir_table_set_option(spec, WEIR_MARK_FOLLOWS, "true", session->arena);
     }

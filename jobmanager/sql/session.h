@@ -67,6 +67,7 @@ struct weir_sql_object {
     bool temporary; /* a temporary object hides another one of the same name */
     bool is_made;   /* it lies in an outside catalog, where the script creates it */
     bool is_absent; /* with is_made: the catalog does not have it yet */
+    const char *lacks; /* with is_made: the value of WEIR_MARK_LACKS, or NULL */
     const struct weir_table_def *table;
     const struct weir_sql_view *view;
     const struct weir_stored_entry *unparsed; /* stands for table or view until the object is used */

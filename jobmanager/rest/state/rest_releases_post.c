@@ -28,6 +28,8 @@
 #include "jobmanager/rest/sql/rest_script_json.h"
 #include "jobmanager/rest/state/rest_state.h"
 #include "jobmanager/script/script_release.h"
+#include "jobmanager/sql/copy_tables.h"
+#include "jobmanager/sql/database_copy.h"
 #include "proto/books.h"
 
 #include <inttypes.h>
@@ -55,6 +57,7 @@ struct asking {
     uint32_t level;
     struct weir_job_start start; /* as asked for; its savepoint is chosen last */
     struct weir_jobgraph *graph, *old_graph;
+    struct weir_jobgraph *copy;  /* of the old job, if that copies a database and gets its own text again, as in a rescaling */
     struct weir_jobgraph *saved; /* of the start that is being compared; NULL if it has no state */
     uint64_t *vertex_bytes;      /* of the old job's tasks; NULL if it has ended */
     struct weir_release_starts starts;
@@ -83,6 +86,7 @@ static void asking_destroy(void *ctx)
     weir_inquiry_fini(&asking->inquiry);
     weir_jobgraph_destroy(asking->graph);
     weir_jobgraph_destroy(asking->old_graph);
+    weir_jobgraph_destroy(asking->copy);
     weir_jobgraph_destroy(asking->saved);
     weir_arena_destroy(asking->arena);
     weir_free(asking);
@@ -590,9 +594,11 @@ static uint32_t check_statements(const struct asking *asking, struct weir_sql_pl
 
 static void plan_script(struct asking *asking)
 {
+    struct weir_running_copy copy = {.graph = asking->copy, .is_replaced = true, .arena = asking->arena};
     const struct weir_script_options options = {.defaults = weir_jm_config(asking->request->jm), .clock = weir_jm_clock(asking->request->jm),
                                                 .catalog = &asking->catalog, .level = asking->level,
-                                                .request_id = asking->release.job_id, .only_checks = true, .inquiry = &asking->inquiry};
+                                                .request_id = asking->release.job_id, .only_checks = true, .inquiry = &asking->inquiry,
+                                                .running_copy = asking->copy != NULL ? &copy : NULL};
     const struct weir_script_question question = {.text = weir_slice_str(text_of(asking, "text", "")),
                                                   .session = weir_slice_str(text_of(asking, "session", "")),
                                                   .files = asking->files,
@@ -806,6 +812,10 @@ static enum weir_rc draft_release(struct asking *asking, const struct weir_job_v
         asking->rescaling = weir_jm_releases_rescaling(asking->request->jm, line, draft.back_to);
     } else if (language != NULL) {
         draft.language = strcmp(language, "yaml") == 0 ? WEIR_RELEASE_YAML : WEIR_RELEASE_SQL;
+    }
+    if (current != NULL && strcmp(current->text, text_of(asking, "text", "")) == 0 && !wants_scratch(asking) && job->graph != NULL &&
+        weir_database_copy_shape(job->graph) != NULL) {
+        asking->copy = weir_jobgraph_ref(job->graph);
     }
     asking->release = weir_release_record_copy(&draft, asking->arena);
     return WEIR_OK;

@@ -278,7 +278,7 @@ static void warn_of_older_row(struct merge *self)
         weir_health_board_warn(
             conn->health, conn->job_id, table->name,
             "a row that is older than the job was updated or deleted, and its old values are not taken back, so a target "
-            "that has them may keep them. Set 'scan.startup.mode' = 'initial'. If the query only filters a table of "
+            "that has them may keep them. Start with empty targets and 'scan.startup.mode' = 'initial'. If the query only filters a table of "
             "PostgreSQL, REPLICA IDENTITY FULL is enough");
     }
     self->has_warned = true;

@@ -1,6 +1,8 @@
 #include "taskmanager/task/savepoint/task_start.h"
 
+#include "common/catalog/catalog_hooks.h"
 #include "common/plan/spec_merge.h"
+#include "taskmanager/io/client/client_warning.h"
 #include "taskmanager/operators/op_host.h"
 #include "taskmanager/operators/repair/repair.h"
 #include "taskmanager/operators/sink.h"
@@ -196,14 +198,29 @@ static enum weir_rc fill_repair(struct weir_task_start *start, struct weir_op *o
     return rc == WEIR_END ? WEIR_OK : rc;
 }
 
+/* (MATCH-7) People take a table that the job has made for the query's result, and not every start has someone who reads its notices. */
+static enum weir_rc note_change(const struct weir_task_start *start, struct weir_op *sink, struct weir_error *err)
+{
+    const struct weir_table_spec *table = sink->spec->u.io.table;
+    const struct weir_table_change *change = weir_state_match_find_change(start->match, table->name);
+    if (change == NULL) {
+        return WEIR_OK;
+    }
+    if (weir_table_option(table, WEIR_MARK_MAKE) != NULL) {
+        char *text = weir_strfmt("it may not end up with the job's result, since %s. %s", change->why, change->stays);
+        weir_conn_warn(&sink->ctx->conn, text);
+        weir_free(text);
+    }
+    return weir_sink_op_note_change(sink, err);
+}
+
 static enum weir_rc fill_operator(struct weir_task_start *start, struct weir_error *err)
 {
     struct weir_op *op = weir_chain_op(start->task.chain, start->op - (start->task.source != NULL));
     if (op->spec->tag == WEIR_OP_REPAIR) {
         return weir_state_match_refills(start->match, op->spec) ? WEIR_OK : fill_repair(start, op, err);
     }
-    bool is_changed = op->spec->tag == WEIR_OP_SINK && weir_state_match_find_change(start->match, op->spec->u.io.table->name) != NULL;
-    if (is_changed && start->import == NULL && weir_sink_op_note_change(op, err) != WEIR_OK) {
+    if (op->spec->tag == WEIR_OP_SINK && start->import == NULL && note_change(start, op, err) != WEIR_OK) {
         return err->rc;
     }
     if (next_fate(start) == NULL) {

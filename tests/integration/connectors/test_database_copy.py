@@ -188,15 +188,55 @@ class Copying(kit.Stand):
         self.await_copy("items")
 
     @soak_only
-    def test_a_target_that_is_made_anew_by_hand_is_warned_of(self) -> None:
+    def test_a_target_that_is_made_anew_by_hand_is_warned_of_until_it_is_copied_anew(self) -> None:
         self.start()
         self.copy()
         self.await_copy("items")
+        for _ in range(12):  # MySQL knows a table by the second of its creation
+            self.await_checkpoint()
         self.in_target("DROP TABLE items")
         self.sql("UPDATE items SET n = 11 WHERE id = 1")
         self.await_warning("has no table items")
         self.in_target("CREATE TABLE items (id int PRIMARY KEY, n int, word text)")
         self.await_warning("seems to have been replaced")
+        self.sql("CREATE TABLE notes (id int PRIMARY KEY); INSERT INTO notes VALUES (1)")
+        self.await_copy("notes")
+        self.await_warning("seems to have been replaced")
+        self.in_target("DROP TABLE items")
+        self.sql("ALTER TABLE notes ADD COLUMN more int")
+        self.await_copy("items")
+        self.assertNotIn("seems to have been replaced", " ".join(self.status().split()))
+
+    @soak_only
+    def test_a_column_that_the_target_has_lost_is_not_added_again_in_silence(self) -> None:
+        self.start()
+        self.copy()
+        self.await_copy("items")
+        savepoint = self.cluster.weir("stop", self.job).stdout.strip().splitlines()[0]
+        self.in_target("ALTER TABLE items DROP COLUMN word")
+        self.assertIn("it has lost the column `word`", self.resume(savepoint))
+        self.await_warning("it has lost the column `word`")
+        self.in_target("ALTER TABLE items DROP COLUMN n")
+        self.sql("CREATE TABLE notes (id int PRIMARY KEY); INSERT INTO notes VALUES (1)")
+        self.await_copy("notes")
+        self.await_warning("the table `items` is not copied until you drop")
+        self.in_target("DROP TABLE items")
+        self.await_copy("items")
+
+    @soak_only
+    def test_a_rescaling_keeps_wider_types_and_takes_up_no_table_that_was_left_out(self) -> None:
+        self.start()
+        self.copy()
+        self.await_copy("items")
+        self.in_target("CREATE TABLE notes (id int PRIMARY KEY); INSERT INTO notes VALUES (9)")
+        self.sql(f"{self.retype.format('n', 'smallint')}; CREATE TABLE notes (id int PRIMARY KEY); INSERT INTO notes VALUES (1)")
+        self.await_warning("the table `notes` is not copied")
+        result = self.cluster.weir("rescale", self.job, "-p", "2", timeout_s=kit.PATIENCE_S)
+        self.assertEqual(result.returncode, 0, result.stderr)
+        self.sql("UPDATE items SET n = n + 1")
+        self.await_copy("items")
+        self.await_warning("the table `notes` is not copied")
+        self.assertEqual(self.in_target("SELECT * FROM notes"), [["9"]])
 
     @soak_only
     def test_each_table_that_is_left_out_is_named(self) -> None:
@@ -240,6 +280,15 @@ class FromMariaDb(MariaDb, Copying, unittest.TestCase):
 
     def in_target(self, text: str) -> Any:
         return self.sql(f"USE {self.target_name}; {text}")
+
+    def test_a_key_that_is_too_long_for_the_target_stops_no_other_table(self) -> None:
+        self.start()
+        self.copy()
+        self.await_copy("items")
+        self.sql("CREATE TABLE notes (a char(200), b char(200), c char(200), d char(200), PRIMARY KEY (a, b, c, d)) CHARACTER SET latin1;"
+                 "ALTER TABLE items ADD COLUMN more int DEFAULT 7")
+        self.await_copy("items")
+        self.await_warning("bytes that InnoDB allows")
 
     def test_a_table_that_gets_a_cascade_stands_still_aloud(self) -> None:
         self.sql("CREATE TABLE notes (id int PRIMARY KEY, item int); INSERT INTO notes VALUES (1, 1)")

@@ -155,6 +155,31 @@ static enum weir_rc snapshot_as_of(const struct weir_table_spec *options, const 
                : weir_error_set(err, WEIR_INVALID, "option \"as-of-timestamp\": the table had no snapshot at that time, or it has expired");
 }
 
+static bool has_operation(const struct ice_snapshot *snapshot, const char *wanted)
+{
+    const char *operation = weir__ice_pairs_get(snapshot->summary, "operation");
+    return operation != NULL && strcmp(operation, wanted) == 0;
+}
+
+static bool is_foreign_change(const struct ice_snapshot *snapshot)
+{
+    return weir__ice_pairs_get(snapshot->summary, "weir.action") == NULL && !has_operation(snapshot, "replace");
+}
+
+int64_t weir__ice_end_of_update(const struct ice_table *table, const char *branch, int64_t first_id)
+{
+    const struct ice_snapshot *first = weir__ice_table_snapshot(table, first_id), *at = weir__ice_table_head(table, branch);
+    if (first == NULL || at == NULL || !is_foreign_change(first) || has_operation(first, "append")) {
+        return first_id;
+    }
+    int64_t last_id = at->id;
+    for (uint32_t left = table->nsnapshots; at != NULL && at != first && left > 0; left--) {
+        last_id = is_foreign_change(at) ? last_id : at->parent_id;
+        at = weir__ice_table_snapshot(table, at->parent_id);
+    }
+    return at == first ? last_id : first_id;
+}
+
 /* Some catalogs erase the id of a parent that has expired. The snapshot then has files that it has not added. */
 static int64_t parent_of(const struct ice_snapshot *snapshot)
 {

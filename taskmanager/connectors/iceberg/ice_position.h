@@ -2,7 +2,7 @@
  * Where a source stands in a table. Pure.
  *
  * A source reads in *steps*. A step gives what has changed from one snapshot to another; one from no
- * snapshot gives all rows. A batch read is one such step, and a stream has one for each snapshot of its
+ * snapshot gives all rows. A batch read is one such step, and a stream mostly has one for each snapshot of its
  * branch. A step consists of *pieces* of data files, in an order that follows from its two snapshots.
  */
 #ifndef WEIR_TASKMANAGER_CONNECTORS_ICEBERG_ICE_POSITION_H
@@ -55,5 +55,9 @@ enum weir_rc weir__ice_split_choose(const struct weir_table_spec *options, const
  * INVALID: it has expired, or the branch no longer descends from from_id. */
 enum weir_rc weir__ice_next_snapshot(const struct ice_table *table, const char *branch, int64_t from_id, int64_t *out_id,
                                      struct weir_error *err) WEIR_CHECKED;
+
+/* Other engines may commit an update as a snapshot that deletes and others that add, and nothing marks them as one
+ * commit. If first_id is such a deleting snapshot, this returns the last of those that may belong to it; else first_id. */
+int64_t weir__ice_end_of_update(const struct ice_table *table, const char *branch, int64_t first_id);
 
 #endif

@@ -162,6 +162,9 @@ static enum weir_rc find_step(struct source *source, struct weir_fetch *fetch, c
     if (weir__ice_next_snapshot(source->table, branch, position->from_id, &position->to_id, err) != WEIR_OK) {
         return err->rc;
     }
+    if (weir__ice_step_goes_by_key(fetch->ctx->table) && fetch->ctx->level >= WEIR_LEVEL_0_9) { /* ICESTEP-3 */
+        position->to_id = weir__ice_end_of_update(source->table, branch, position->to_id);
+    }
     if (position->to_id != ICE_NO_SNAPSHOT) {
         return WEIR_OK;
     }

@@ -46,9 +46,14 @@ static int side_of(uint32_t phase)
     return phase == ICE_DELETING ? OLDER : NEWER;
 }
 
+bool weir__ice_step_goes_by_key(const struct weir_table_spec *options)
+{
+    return options->nprimary_key > 0 && weir_iceberg_gives_changes(options);
+}
+
 static bool is_keyed(const struct ice_step *step)
 {
-    return step->setup.options->nprimary_key > 0 && weir_iceberg_gives_changes(step->setup.options);
+    return weir__ice_step_goes_by_key(step->setup.options);
 }
 
 /* --- planning --- */
@@ -204,7 +209,8 @@ static enum weir_rc plan(struct ice_step *step, struct ice_listing **kept, struc
     const struct ice_filter whole = {whole_takes_manifest, whole_takes_entry, step},
                             append = {append_takes_manifest, append_takes_entry, step};
     const struct ice_snapshot *newer = weir__ice_table_snapshot(step->setup.reading.table, step->setup.to_id);
-    const char *operation = newer != NULL ? weir__ice_pairs_get(newer->summary, "operation") : NULL;
+    bool is_one_snapshot = newer != NULL && (!is_keyed(step) || newer->parent_id == step->setup.from_id);
+    const char *operation = is_one_snapshot ? weir__ice_pairs_get(newer->summary, "operation") : NULL;
     bool is_whole = step->setup.from_id == ICE_NO_SNAPSHOT;
     if (!is_whole && operation != NULL && strcmp(operation, "replace") == 0) { /* ICESTEP-2 */
         return WEIR_OK;

@@ -6,7 +6,7 @@
  * [ICESTEP-2] A snapshot of the operation "replace" changes no row, and one of "append" only adds its
  *     own files. So these two need nothing of their parent, which may have expired.
  * [ICESTEP-3] With a primary key, a delete is left out if the step inserts that key. An update thus
- *     stays one change.
+ *     stays one change. For that, such a step may span several snapshots, and ICESTEP-2 then does not apply.
  * [ICESTEP-4] Iceberg does not enforce a key, so a deleted row may leave another of its key behind. The
  *     step ends by giving such rows again, since the delete has removed their key from the job. So
  *     the job has one of the table's rows for each key. Weir's own sink leaves no such rows. If the deleted
@@ -31,6 +31,9 @@ struct ice_step_setup {
 };
 
 struct ice_step;
+
+/* True if ICESTEP-3 and ICESTEP-4 hold for the table. */
+bool weir__ice_step_goes_by_key(const struct weir_table_spec *options);
 
 /* The step borrows what the setup points to. It may take the listing out of *kept, which is NULL or what
  * weir__ice_step_destroy has left there. INVALID: a snapshot has expired. */

@@ -353,6 +353,14 @@ class Streams(Following, unittest.TestCase):
         self.table.change(pairs([1], 10), [1, 2])
         self.until(lambda: len(changes()) >= 5, "the changes are read")
         self.assertEqual(changes(), [(1, "+I"), (2, "+I"), (2, "-D"), (1, "-U"), (1, "+U")])
+        self.taskmanager.freeze()  # so that it finds these together, as it finds the snapshots of PyIceberg's upsert
+        self.table.change(keys=[1])
+        self.table.change(pairs([1], 20))
+        self.table.change(pairs([3]))
+        self.table.java("rewrite", rows=pairs([1], 20) + pairs([3]), compacts=True)
+        self.taskmanager.thaw()
+        self.until(lambda: len(changes()) >= 8, "the update is read")
+        self.assertCountEqual(changes()[5:], [(1, "-U"), (1, "+U"), (3, "+I")])
 
     def test_an_update_of_more_keys_than_memory_holds_is_no_delete(self) -> None:
         rows = 1_000_000

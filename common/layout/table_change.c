@@ -244,8 +244,7 @@ bool weir_table_is_same_behind(const struct weir_flow_node *saved, const struct 
 
 bool weir_table_keeps_identity(const struct weir_table_spec *saved, const struct weir_table_spec *table)
 {
-    bool is_widened = weir_table_option(table, WEIR_MARK_MAKE) != NULL && !weir_schema_same(saved->schema, table->schema);
-    return !is_widened && weir_table_option(table, WEIR_MARK_ABSENT) == NULL && find_changed_option(saved, table, PLACE) == NULL;
+    return weir_table_option(table, WEIR_MARK_ABSENT) == NULL && find_changed_option(saved, table, PLACE) == NULL;
 }
 
 /* The copy of a database loads each table that is new or has other columns. */

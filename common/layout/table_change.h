@@ -47,8 +47,7 @@ struct weir_row_paths weir_table_paths(struct weir_flow flow, const struct weir_
 /* True if both operators lead to one sink, and its table still exists, with the same place, columns and key. */
 bool weir_table_is_same_behind(const struct weir_flow_node *saved, const struct weir_flow_node *node, struct weir_arena *arena);
 
-/* True if a sink should find the very table on the server that the saved sink has written. That does not hold if the
- * new job makes or widens the table, since some servers then give it another identity. */
+/* True if a sink should find the very table on the server that the saved sink has written. */
 bool weir_table_keeps_identity(const struct weir_table_spec *saved, const struct weir_table_spec *table);
 
 /* The readers of a changelog without a key find a row by all its values. Returns why the sink would

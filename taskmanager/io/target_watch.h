@@ -20,6 +20,9 @@ enum {
     WEIR_TARGET_WITHOUT_ID = 1, /* such a table counts as replaced if it was missing in between */
 };
 
+/* This bit marks an identity that an ALTER TABLE may change too. */
+#define WEIR_TARGET_ALTERABLE (UINT64_C(1) << 63)
+
 #define WEIR_TARGET_WARNING \
     "its table on the server seems to have been replaced. A new table gets only the rows that come or change from now on; if it " \
     "lacks the others, start the job without a savepoint"

@@ -174,7 +174,9 @@ static void round_on_planned(void *ctx)
     if (round->err.rc != WEIR_OK && (watch->silent_since_ms == 0 || now_ms - watch->silent_since_ms >= OUTAGE_MS)) {
         weir__jm_health_add_warning(
             jm, round->release.old_job_id,
-            weir_arena_fmt(round->arena, "the copy follows no new tables and columns until this is mended: %s", round->err.text));
+            weir_arena_fmt(round->arena,
+                           "the copy has failed to look for new tables and columns, and follows none for as long as this lasts: %s",
+                           round->err.text));
     }
     round_destroy(round);
 }

@@ -117,7 +117,7 @@ struct weir_ch_target weir__ch_target_read(const char *name, const struct weir_c
     bool has_one_uuid = !target.is_replicated && strstr(target.engine, "MergeTree") != NULL;
     const char *uuid = first[WEIR_CH_CELL_UUID];
     bool is_nil = uuid[strspn(uuid, "0-")] == '\0'; /* as in a database of the engine Ordinary */
-    target.identity = has_one_uuid && !is_nil ? weir_hash_slice(weir_slice_str(uuid), 0) | 1 : WEIR_TARGET_WITHOUT_ID;
+    target.identity = has_one_uuid && !is_nil ? weir_hash_slice(weir_slice_str(uuid), 0) & ~WEIR_TARGET_ALTERABLE : WEIR_TARGET_WITHOUT_ID;
     return target;
 }
 

@@ -98,7 +98,8 @@ static enum weir_rc note_target(struct weir_jdbc_session *session, const struct 
             return blame_server(err->rc, err);
         }
     }
-    weir_client_note_target(session->client, (uint64_t)identity);
+    bool is_time = identity > WEIR_TARGET_WITHOUT_ID && session->url.system != WEIR_JDBC_POSTGRESQL;
+    weir_client_note_target(session->client, (uint64_t)identity | (is_time ? WEIR_TARGET_ALTERABLE : 0));
     return WEIR_OK;
 }
 

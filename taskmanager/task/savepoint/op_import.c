@@ -1,6 +1,8 @@
 #include "taskmanager/task/savepoint/op_import.h"
 
+#include "common/catalog/catalog_hooks.h"
 #include "proto/books.h"
+#include "taskmanager/io/target_watch.h"
 #include "taskmanager/operators/aggregate/agg_convert.h"
 #include "taskmanager/operators/op_host.h"
 #include "taskmanager/operators/sink.h"
@@ -54,14 +56,16 @@ static enum weir_rc open_saved(struct weir_op_import *import, struct weir_error 
 
 static enum weir_rc inherit_sink_part(struct weir_op_import *import, struct weir_error *err)
 {
-    if (weir_table_keeps_identity(import->fate->saved->op->u.io.table, import->op->spec->u.io.table)) {
-        struct weir_books books;
-        if (weir_books_decode(import->parts.books, &books, err) != WEIR_OK) {
-            return err->rc;
-        }
-        weir_sink_op_restore_target(import->op, books.target);
-        weir_books_fini(&books);
+    const struct weir_table_spec *saved = import->fate->saved->op->u.io.table, *table = import->op->spec->u.io.table;
+    struct weir_books books;
+    if (weir_books_decode(import->parts.books, &books, err) != WEIR_OK) {
+        return err->rc;
     }
+    bool is_widened = weir_table_option(table, WEIR_MARK_MAKE) != NULL && !weir_schema_same(saved->schema, table->schema);
+    if (weir_table_keeps_identity(saved, table) && !(is_widened && (books.target & WEIR_TARGET_ALTERABLE) != 0)) {
+        weir_sink_op_restore_target(import->op, books.target);
+    }
+    weir_books_fini(&books);
     return weir_sink_op_inherit(import->op, import->parts.state, err);
 }
 

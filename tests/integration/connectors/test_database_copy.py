@@ -260,6 +260,17 @@ class FromPostgres(Postgres, Copying, unittest.TestCase):
         return self.sql(f"\\connect {self.target_name}\n{text}")
 
     @soak_only
+    def test_a_target_that_was_replaced_is_warned_of_though_it_is_widened(self) -> None:
+        self.start()
+        self.copy()
+        self.await_copy("items")
+        savepoint = self.cluster.weir("stop", self.job).stdout.strip().splitlines()[0]
+        self.sql("ALTER TABLE items ADD COLUMN more int")
+        self.in_target("DROP TABLE items; CREATE TABLE items (id int PRIMARY KEY, n int, word text); INSERT INTO items VALUES (77)")
+        self.resume(savepoint)
+        self.await_warning("seems to have been replaced")
+
+    @soak_only
     def test_what_the_log_lacks_is_left_out(self) -> None:
         self.start()
         self.sql("ALTER TABLE items ADD COLUMN twice int GENERATED ALWAYS AS (n * 2) STORED")

@@ -5,6 +5,7 @@
 #include "common/catalog/password.h"
 #include "common/plan/column_ranges.h"
 #include "common/plan/spec_call.h"
+#include "common/plan/spec_merge.h"
 
 /* --- options ----------------------------------------------------------------------------------- */
 
@@ -207,14 +208,16 @@ static const char *compare_keys(const struct weir_table_spec *saved, const struc
     return strcmp(was, is) == 0 ? NULL : weir_arena_fmt(arena, "the primary key was %.140s and is now %.140s", was, is);
 }
 
-static const char *compare_columns(const struct weir_schema *saved, const struct weir_schema *schema, struct weir_arena *arena)
+/* Compares the first `count` columns of `schema`. */
+static const char *compare_columns(const struct weir_schema *saved, const struct weir_schema *schema, uint32_t count,
+                                   struct weir_arena *arena)
 {
     const char *was = names_text(saved, NULL, weir_schema_count(saved), arena);
-    const char *is = names_text(schema, NULL, weir_schema_count(schema), arena);
-    if (weir_schema_count(saved) != weir_schema_count(schema) || strcmp(was, is) != 0) {
+    const char *is = names_text(schema, NULL, count, arena);
+    if (weir_schema_count(saved) != count || strcmp(was, is) != 0) {
         return weir_arena_fmt(arena, "the columns were %.140s and are now %.140s", was, is);
     }
-    for (uint32_t i = 0; i < weir_schema_count(schema); i++) {
+    for (uint32_t i = 0; i < count; i++) {
         const struct weir_field *before = weir_schema_field(saved, i), *field = weir_schema_field(schema, i);
         if (!weir_flow_widens(before->type, field->type)) {
             return weir_arena_fmt(arena, "`%s` was %s and is now %s", field->name, weir_type_text(before->type).text,
@@ -239,7 +242,7 @@ bool weir_table_is_same_behind(const struct weir_flow_node *saved, const struct 
     const struct weir_table_spec *was = table_behind(saved), *table = table_behind(node);
     return was != NULL && table != NULL && weir_table_option(table, WEIR_MARK_ABSENT) == NULL &&
            compare_options(was, table, PLACE, arena) == NULL && compare_keys(was, table, arena) == NULL &&
-           compare_columns(was->schema, table->schema, arena) == NULL;
+           compare_columns(was->schema, table->schema, weir_schema_count(table->schema), arena) == NULL;
 }
 
 bool weir_table_keeps_identity(const struct weir_table_spec *saved, const struct weir_table_spec *table)
@@ -311,6 +314,28 @@ static const char *find_lost_column(const struct weir_table_spec *saved, const s
     return NULL;
 }
 
+static bool gives(const struct weir_flow_node *node, uint64_t meaning)
+{
+    for (uint32_t i = 0; i < weir_schema_count(node->op->output); i++) {
+        if (node->outputs[i] == meaning) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* True if the table's column only copies a new column of a MERGE, which then loads and gives all its rows again (LAYOUT-5). */
+static bool is_filled_by_load(struct weir_flow saved, const struct weir_table_spec *table, struct weir_row_paths paths, uint32_t column)
+{
+    const struct weir_row_path *path = paths.count == 1 && column < paths.width ? paths.items : NULL;
+    if (path == NULL || path->origin == NULL || path->origin->op->tag != WEIR_OP_MERGE || path->state >= saved.count) {
+        return false;
+    }
+    const struct weir_merge_spec *merge = weir_merge_of(path->origin->op);
+    bool replaces_rows = table->nprimary_key > 0 && !weir_changelog_in_format(table) && merge->is_loaded && !merge->gives_history;
+    return replaces_rows && gives(path->origin, path->columns[column]) && !gives(&saved.nodes[path->state], path->columns[column]);
+}
+
 /* The result has no `why` if the table does not change. */
 static struct weir_table_change compare_sinks(struct weir_table_versions versions, const struct weir_table_spec *table,
                                               struct weir_arena *arena)
@@ -355,7 +380,11 @@ static struct weir_table_change compare_sinks(struct weir_table_versions version
     }
     struct weir_row_paths was = weir_table_paths(versions.saved, versions.saved_inputs, table, arena);
     struct weir_row_paths is = weir_table_paths(versions.flow, versions.inputs, table, arena);
-    why = past.change != NULL ? past.change : compare_columns(saved->schema, table->schema, arena);
+    uint32_t count = weir_schema_count(table->schema);
+    while (count > weir_schema_count(saved->schema) && is_filled_by_load(versions.saved, table, is, count - 1)) {
+        count--;
+    }
+    why = past.change != NULL ? past.change : compare_columns(saved->schema, table->schema, count, arena);
     why = why != NULL ? why : weir_row_paths_differ(was, is, table->schema, arena);
     why = why != NULL ? why : compare_options(saved, table, FORM, arena);
     return (struct weir_table_change){table->name, why, what_stays(table, weir_row_paths_updated(is, arena).count > 0)};

@@ -104,6 +104,20 @@ class Others(Tables):
         self.sql(f"UPDATE {self.shard(1, 1)} SET v = 11 WHERE id = 1")
         self.await_equal(f"SELECT 0, SUM(v) FROM ({kept}) AS u", "SELECT * FROM copied")
 
+    def test_a_new_column_counts_from_now_on_unless_a_load_fills_it(self) -> None:
+        self.sql("CREATE TABLE users (id INT PRIMARY KEY, v INT, w INT); INSERT INTO users VALUES (1, 1, 10), (2, 2, 20);"
+                 "CREATE TABLE copied (id INT PRIMARY KEY, v INT, w INT, again INT)")
+        self.start()
+        wider = {**PAIR, "w": "INT"}
+        self.submit([self.source("users", wider), self.sink("copied", PAIR), "INSERT INTO copied SELECT id, v FROM users;"], NAMED)
+        self.await_equal("SELECT id, v FROM users", "SELECT id, v FROM copied")
+        for columns, selected, is_partial in ((wider, "*", False), ({**wider, "again": "INT"}, "*, v", True)):
+            result = self.weir_run([self.source("users", wider), self.sink("copied", columns), f"INSERT INTO copied SELECT {selected} FROM users;"],
+                                   NAMED, ["-d", "-s", self.stop_job().splitlines()[0]])
+            self.assertEqual((result.returncode, "may not end up" in " ".join(result.stderr.split())), (0, is_partial), result.stderr)
+            self.job = result.stdout.strip()
+            self.await_equal("SELECT * FROM users", "SELECT id, v, w FROM copied")
+
     def take_over(self, source: str, table: str, condition: str, settings: dict[str, str] | None = None) -> None:
         """Starts a job without a load, whose target has the rows of `table` already."""
         self.sql(f"DROP TABLE IF EXISTS copied; CREATE TABLE copied {SHARD}; INSERT INTO copied SELECT * FROM {table} WHERE {condition}")

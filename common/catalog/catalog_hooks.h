@@ -34,8 +34,8 @@
  * lacks a column, or is gone, stands still, and the next job loads it again. */
 #define WEIR_MARK_FOLLOWS "$follows"
 
-/* These words are in the source's warning of such a table. It is the only warning of a task that the next job does not take over. */
-#define WEIR_FOLLOWS_STANDSTILL " stands still: "
+/* A warning of such a source begins with these words if the next job mends its cause. That job takes over the other warnings. */
+#define WEIR_FOLLOWS_FOR_NOW "for now the copy of "
 
 enum { WEIR_CATALOG_PLACE_OPTIONS_MAX = 3 };
 

@@ -8,8 +8,6 @@
 #include "common/base/hash.h"
 #include "common/base/hmap.h"
 #include "common/base/mem.h"
-#include "common/catalog/catalog_hooks.h"
-#include "common/plan/job_warnings.h"
 #include "jobmanager/daemon/jm_internal.h"
 #include "jobmanager/daemon/services/jm_releases.h"
 #include "jobmanager/daemon/services/jm_rescale.h"
@@ -232,43 +230,6 @@ static void begin_round(struct weir_jm *jm, const struct weir_job_view *job, uin
     }
 }
 
-/* --- the warnings of earlier releases --- */
-
-/* What a task has warned of stays in the target, unless the copy has left that table since. Each round finds its own troubles anew. */
-static bool still_holds(const char *warning, const struct weir_jobgraph *old, const struct weir_jobgraph *graph, struct weir_arena *arena)
-{
-    static const char prefix[] = "table ";
-    const char *colon = strstr(warning, ": ");
-    if (strncmp(warning, prefix, strlen(prefix)) != 0 || colon == NULL || strstr(warning, WEIR_FOLLOWS_STANDSTILL) != NULL) {
-        return false;
-    }
-    const char *table = weir_arena_strndup(arena, warning + strlen(prefix), (size_t)(colon - warning) - strlen(prefix));
-    return !weir_database_copy_writes(old, table) || weir_database_copy_writes(graph, table);
-}
-
-/* A copy replaces its job by itself, perhaps before anybody has read that job's warnings. */
-static void inherit_warnings(struct weir_jm *jm, struct weir_slice id)
-{
-    struct weir_job_view job, old;
-    const struct weir_meta_line *line = weir_jm_job_find(jm, id, &job) ? weir_jm_releases_line(jm, job.id) : NULL;
-    const struct weir_ha_release *current = line != NULL ? weir_meta_line_current(line) : NULL;
-    if (current == NULL || current->old_job_id[0] == '\0' || job.graph->settings.start.dir == NULL ||
-        !weir_jm_job_find(jm, weir_slice_str(current->old_job_id), &old) || old.graph == NULL) {
-        return;
-    }
-    struct weir_arena *arena = weir_arena_create(0);
-    struct weir_sql_texts kept = {0}; /* copies, since adding a warning moves the others */
-    for (uint32_t i = 0; i < old.nwarnings; i++) {
-        if (still_holds(old.warnings[i].text, old.graph, job.graph, arena)) {
-            WEIR_SQL_ADD(arena, kept, weir_arena_strdup(arena, old.warnings[i].text));
-        }
-    }
-    for (uint32_t i = 0; i < kept.count; i++) {
-        weir__jm_health_add_warning(jm, current->job_id, kept.items[i]);
-    }
-    weir_arena_destroy(arena);
-}
-
 /* --- the service --- */
 
 static void look_at_job(struct weir_jm *jm, uint32_t idx, int64_t now_ms)
@@ -287,9 +248,7 @@ static void look_at_job(struct weir_jm *jm, uint32_t idx, int64_t now_ms)
     } else if (next_number(jm, &job) != 0) {
         begin_round(jm, &job, next_number(jm, &job), watch);
     }
-    if (watch->due_ms != INT64_MAX) { /* each time, since the old job's last warnings may come late */
-        inherit_warnings(jm, id);
-    }
+    weir__jm_old_warnings_inherit(jm, id); /* once for any job, and in each round of a copy */
 }
 
 static void forget_watches(struct weir_jm *jm, bool all)

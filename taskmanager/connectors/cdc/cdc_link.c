@@ -292,12 +292,26 @@ static void warn_of_alien(const struct weir_cdc_link *link, const struct weir_cd
 {
     const struct weir_field *field = weir_schema_field(member->spec->schema, column);
     if (!member->had_aliens[column]) {
-        weir_client_warn(link->client,
-                         "column \"%s\" of %s.%s has values that %s cannot hold, such as infinity, NaN or a time beyond one day, and the "
-                         "copy has NULL for them. To keep them, exclude the table, and copy it by a job that declares the column as STRING",
-                         field->name, member->schema, member->name, weir_type_text(field->type).text);
+        weir_client_warn_of(
+            link->client, member->spec->name,
+            "column \"%s\" of %s.%s has values that %s cannot hold, such as infinity, NaN or a time beyond one day, and the "
+            "copy has NULL for them. To keep them, exclude the table, and copy it by a job that declares the column as STRING",
+            field->name, member->schema, member->name, weir_type_text(field->type).text);
     }
     member->had_aliens[column] = true;
+}
+
+static void warn_of_rounding(const struct weir_cdc_link *link, const struct weir_cdc_member *member, uint32_t column,
+                             struct weir_slice text)
+{
+    struct weir_jdbc_watch *watch = &member->mapping.watches[column];
+    if (!member->follows) {
+        weir__jdbc_warn_of_cell(link->client, &member->mapping, column, text);
+    } else if (weir__jdbc_rounds(text, &watch->declared)) {
+        watch->rounding = false;
+        weir_client_warn(link->client, WEIR_FOLLOWS_FOR_NOW "%s.%s rounds or cuts some values of column \"%s\", whose type has changed",
+                         member->schema, member->name, member->mapping.columns[column]->name);
+    }
 }
 
 void weir__cdc_link_warn_of_row(const struct weir_cdc_link *link, const struct weir_cdc_member *member,
@@ -311,7 +325,7 @@ void weir__cdc_link_warn_of_row(const struct weir_cdc_link *link, const struct w
         const struct weir_cdc_cell *cell = member->mapping.watches[i].rounding ? &cells[binding->origins[i].cell] : NULL;
         char room[WEIR_NUMBER_TEXT_MAX];
         if (cell != NULL && (cell->form == WEIR_CDC_TEXT || cell->form == WEIR_CDC_INTEGER)) {
-            weir__jdbc_warn_of_cell(link->client, &member->mapping, i, weir__cdc_cell_text(cell, room));
+            warn_of_rounding(link, member, i, weir__cdc_cell_text(cell, room));
         }
     }
 }

@@ -6,18 +6,31 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-void weir_client_warn(struct weir_client *client, const char *format, ...)
+__attribute__((format(printf, 3, 0))) static void warn(struct weir_client *client, const char *table, const char *format, va_list arguments)
 {
     struct weir_error warning = {.rc = WEIR_INVALID};
-    va_list arguments;
-    va_start(arguments, format);
     (void)vsnprintf(warning.text, sizeof(warning.text), format, arguments);
-    va_end(arguments);
     weir_client_clean(client, &warning);
     weir_log(client->log, WEIR_LOG_WARN, "table_warning", "text", warning.text, NULL);
     weir_mutex_lock(&client->owner_mutex);
-    weir_health_board_warn(client->board, client->ctx.job_id, client->ctx.table->name, warning.text);
+    weir_health_board_warn(client->board, client->ctx.job_id, table, warning.text);
     weir_mutex_unlock(&client->owner_mutex);
+}
+
+void weir_client_warn(struct weir_client *client, const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    warn(client, client->ctx.table->name, format, arguments);
+    va_end(arguments);
+}
+
+void weir_client_warn_of(struct weir_client *client, const char *table, const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    warn(client, table, format, arguments);
+    va_end(arguments);
 }
 
 void weir_client_note_target(struct weir_client *client, uint64_t identity)

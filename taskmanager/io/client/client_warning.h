@@ -12,6 +12,9 @@
  * given. It must therefore hold no value of a row. A visit shows nothing. The client's thread. */
 void weir_client_warn(struct weir_client *client, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
+/* The same behind another name, for a client that serves several tables. */
+void weir_client_warn_of(struct weir_client *client, const char *table, const char *format, ...) __attribute__((format(printf, 3, 4)));
+
 /* A sink tells which table it has found on the server (target_watch.h). The job warns if it has written another one
  * before. The client's thread. */
 void weir_client_note_target(struct weir_client *client, uint64_t identity);

@@ -271,6 +271,17 @@ class FromPostgres(Postgres, Copying, unittest.TestCase):
         self.await_warning("seems to have been replaced")
 
     @soak_only
+    def test_a_release_keeps_only_the_warnings_that_still_hold(self) -> None:
+        self.start()
+        self.sql("ALTER TABLE items ADD COLUMN x real; CREATE TABLE notes (id int PRIMARY KEY, day date); INSERT INTO notes VALUES (1, 'infinity')")
+        self.copy()
+        self.await_copy("notes", "id, NULL")
+        self.sql("ALTER TABLE items ALTER x TYPE float8; UPDATE items SET x = 1.123456789012")
+        self.await_copy("items")
+        self.await_warning('table notes: column "day"')
+        self.assertNotIn("rounds", self.status())
+
+    @soak_only
     def test_what_the_log_lacks_is_left_out(self) -> None:
         self.start()
         self.sql("ALTER TABLE items ADD COLUMN twice int GENERATED ALWAYS AS (n * 2) STORED")

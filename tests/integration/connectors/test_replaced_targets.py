@@ -28,7 +28,8 @@ class Replaced(kit.Stand):
         super().setUp()
         self.table = self.make_table()
         self.taskmanager = self.start()
-        self.submit([kit.NUMBERS.format(rate=200), self.outside(self.table, self.where()), "INSERT INTO outside SELECT n, n FROM numbers;"])
+        self.submit([kit.NUMBERS.format(rate=200), self.outside(self.table, self.where()),
+                     "INSERT INTO outside SELECT n, MAX(n) FROM numbers GROUP BY n;"])
         self.advance()
 
     def advance(self) -> None:
@@ -56,7 +57,7 @@ class Replaced(kit.Stand):
     def test_though_the_next_job_has_no_rows(self) -> None:
         savepoint = self.stop_job()
         self.swap(self.table.name)
-        self.submitted[-1] = self.submitted[-1].replace(";", " WHERE n < 0;")
+        self.submitted[-1] = self.submitted[-1].replace("GROUP", "WHERE n < 0 GROUP")
         self.resume_job(savepoint, 1)
         self.until(self.warns, "the job warns")
 
@@ -64,6 +65,9 @@ class Replaced(kit.Stand):
     def test_while_the_job_writes(self) -> None:
         self.swap(self.table.name)
         self.until(self.warns, "the job warns")
+        self.job = self.cluster.get(f"/jobs/{self.job}")["name"]
+        self.assertIn("needs a new plan", self.cluster.weir("rescale", self.job, "-p", "2", timeout_s=kit.PATIENCE_S).stdout)
+        self.until(self.warns, "the next job has taken the warning over")
 
     @soak_only
     def test_between_two_attempts(self) -> None:

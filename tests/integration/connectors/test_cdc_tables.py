@@ -7,6 +7,7 @@ from typing import Any
 
 import duck
 import iceberg_files
+import kafka
 import kit
 import my_changes
 import pg_changes
@@ -138,16 +139,20 @@ class Others(Tables):
     def test_without_a_load_a_changelog_takes_older_rows_back(self) -> None:
         def replayed() -> dict[tuple[int, int], int]:
             counts = collections.Counter([(1, 1), (2, 2), (3, 3)])
-            for change in (json.loads(line) for path in folder.glob("part-*") for line in path.read_text().splitlines()):
+            for change in (json.loads(record[-1]) for record in reader.records()):
                 counts.subtract((row["id"], row["v"]) for row in [change["before"]] if row)
                 counts.update((row["id"], row["v"]) for row in [change["after"]] if row)
             return {row: count for row, count in counts.items() if count != 0}
 
         self.sql(f"CREATE TABLE users {SHARD}; INSERT INTO users VALUES (1, 1), (2, 2), (3, 3); {self.log_old_rows}")
         self.start()
-        folder = self.cluster.folder / "changed"
+        broker = kafka.broker()
+        topic = broker.topic("changed")
+        reader = kafka.Reader(broker, topic, self.cluster.folder)
+        self.addCleanup(reader.close)
         self.submit([self.source("users", PAIR, "id", {"scan.startup.mode": "latest-offset"}),
-                     kit.create_table("changed", PAIR, {"connector": "filesystem", "path": folder, "format": "debezium-json"}),
+                     kit.create_table("changed", PAIR, {"connector": "kafka", "topic": topic, "properties.bootstrap.servers": broker.servers,
+                                                        "format": "debezium-json"}),
                      "INSERT INTO changed SELECT * FROM users;"])
         self.until(lambda: "s behind" in self.status(), "the job reads the log")
         self.sql("DELETE FROM users WHERE id = 1; UPDATE users SET id = 4 WHERE id = 3; UPDATE users SET v = 10 * v; UPDATE users SET v = v + 1")

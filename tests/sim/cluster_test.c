@@ -153,7 +153,7 @@ static const struct canary {
     {WEIR_SIM_SABOTAGE_SUBMIT_TWICE, 80, "", {"409 {\"errors\":[\"a job named", "nobody has submitted it"}},
     {WEIR_SIM_SABOTAGE_NO_DRAIN, 300, "", {"it came before", "expected window", "rows are missing"}},
     {WEIR_SIM_SABOTAGE_NO_GROWTH, 1201, "--step 4", {"does not grow into"}}, /* the seeds that are adaptive */
-    {WEIR_SIM_SABOTAGE_DROP_EARLY, 10, "", {"ms after its end, and should be known for"}},
+    {WEIR_SIM_SABOTAGE_DROP_EARLY, 80, "", {"ms after its end, and should be known for"}},
     {WEIR_SIM_SABOTAGE_NO_DROP, 10, "", {"over and not forgotten"}},
     {WEIR_SIM_SABOTAGE_LEAD_UNCONFIRMED, 400, "", {"an answer from the past", "is forgotten, and the answer is", "not found"}},
     {WEIR_SIM_SABOTAGE_SWEEP_RETAINED, 60, "", {"of a job that goes on needs"}},

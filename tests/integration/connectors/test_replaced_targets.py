@@ -13,6 +13,7 @@ WARNING = "seems to have been replaced"
 
 class Replaced(kit.Stand):
     sql: Any
+    job: str
 
     def swap(self, name: str) -> None:
         """Puts an empty table of the same shape in its place, so that the name is never missing."""

@@ -26,7 +26,7 @@
 /* A further mark of such a sink: its table did not exist when the job was planned. */
 #define WEIR_MARK_ABSENT "$absent"
 
-/* Another one, of a table that existed but lacked some of the sink's columns. It has a 1 for each of those, and a 0 for the others. */
+/* A mark of a sink whose table lacked columns when the job was planned. It has a digit for each column: 1 if that was missing. */
 #define WEIR_MARK_LACKS "$lacks"
 
 /* A mark of a source in a job that copies a database. When a table changes its shape, the leader
@@ -34,8 +34,8 @@
  * lacks a column, or is gone, stands still, and the next job loads it again. */
 #define WEIR_MARK_FOLLOWS "$follows"
 
-/* A warning of such a source begins with these words if the next job mends its cause. That job takes over the other warnings. */
-#define WEIR_FOLLOWS_FOR_NOW "for now the copy of "
+/* A copy's source begins a warning with these words if the copy's next release must not inherit it (jm_old_warnings.c). */
+#define WEIR_FOLLOWS_PASSING "in this release the copy of "
 
 enum { WEIR_CATALOG_PLACE_OPTIONS_MAX = 3 };
 

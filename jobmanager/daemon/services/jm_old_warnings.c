@@ -24,7 +24,7 @@ static bool holds_in_copy(const char *warning, const struct weir_jobgraph *old, 
 {
     static const char prefix[] = "table ";
     const char *colon = strstr(warning, ": ");
-    if (strncmp(warning, prefix, strlen(prefix)) != 0 || colon == NULL || strstr(warning, WEIR_FOLLOWS_FOR_NOW) != NULL) {
+    if (strncmp(warning, prefix, strlen(prefix)) != 0 || colon == NULL || strstr(warning, WEIR_FOLLOWS_PASSING) != NULL) {
         return false;
     }
     const char *table = weir_arena_strndup(arena, warning + strlen(prefix), (size_t)(colon - warning) - strlen(prefix));

@@ -309,7 +309,7 @@ static void warn_of_rounding(const struct weir_cdc_link *link, const struct weir
         weir__jdbc_warn_of_cell(link->client, &member->mapping, column, text);
     } else if (weir__jdbc_rounds(text, &watch->declared)) {
         watch->rounding = false;
-        weir_client_warn(link->client, WEIR_FOLLOWS_FOR_NOW "%s.%s rounds or cuts some values of column \"%s\", whose type has changed",
+        weir_client_warn(link->client, WEIR_FOLLOWS_PASSING "%s.%s rounds or cuts some values of column \"%s\", whose type has changed",
                          member->schema, member->name, member->mapping.columns[column]->name);
     }
 }

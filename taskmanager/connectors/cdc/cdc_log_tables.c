@@ -170,7 +170,7 @@ enum weir_rc weir__cdc_tables_map(struct weir_cdc_log *log, uint32_t idx, struct
             log->works[idx].misfit_since_ms = weir_client_now_ms(log->client);
             weir_log(log->maker.ctx.log, WEIR_LOG_INFO, "table_misfit", "member", member->spec->name, "why", err->text, NULL);
         } else if (weir_client_now_ms(log->client) - log->works[idx].misfit_since_ms >= MISFIT_WARN_MS) {
-            weir_client_warn(log->client, WEIR_FOLLOWS_FOR_NOW "%s.%s stands still: %s", member->schema, member->name, err->text);
+            weir_client_warn(log->client, WEIR_FOLLOWS_PASSING "%s.%s stands still: %s", member->schema, member->name, err->text);
         }
         weir__cdc_tables_reload(log, idx, err->text);
         log->works[idx].due_ms = weir_client_now_ms(log->client) + MISSING_WAIT_MS;

@@ -198,7 +198,7 @@ static enum weir_rc fill_repair(struct weir_task_start *start, struct weir_op *o
     return rc == WEIR_END ? WEIR_OK : rc;
 }
 
-/* (MATCH-7) People take a table that the job has made for the query's result, and not every start has someone who reads its notices. */
+/* (MATCH-7) If the job makes the table itself, the change also becomes a warning, since nobody reads an automatic release's notices. */
 static enum weir_rc note_change(const struct weir_task_start *start, struct weir_op *sink, struct weir_error *err)
 {
     const struct weir_table_spec *table = sink->spec->u.io.table;

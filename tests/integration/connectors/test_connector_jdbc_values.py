@@ -49,7 +49,9 @@ class Values(kit.Stand):
         self.until(lambda: "no table prices" in self.status(), "the job waits for the table")
         self.sql(f"ALTER TABLE away {self.change_type.format('price', 'decimal(10, 1)')}; ALTER TABLE away RENAME TO prices")
         self.assertEqual(store(4, "1.5,1"), ["1.5", "1"])
-        self.assertNotIn("warning" if self.server_name == "postgres" else 'column "', self.status())  # in MySQL, ALTER looks like a new table
+        status = " ".join(self.status().split())
+        excused = 0 if self.server_name == "postgres" else status.count("seems to have been replaced")  # in MySQL, ALTER looks like a new table
+        self.assertEqual(status.count("warning"), excused, status)
         store(5, "1.25,1")
         self.until(lambda: 'warning   table outside: column "price"' in self.status(), "`weir status` warns")
         self.assertEqual((self.sql("SELECT count(*) FROM prices"), self.restarts()), ([["5"]], 0))

@@ -192,8 +192,9 @@ class Copying(kit.Stand):
         self.start()
         self.copy()
         self.await_copy("items")
-        for _ in range(12):  # MySQL knows a table by the second of its creation
-            self.await_checkpoint()
+        for _ in range(2):  # MySQL knows a table by the second of its creation, and a file's time may lag behind the clock
+            second = self.sql("SELECT CURRENT_TIMESTAMP(0)")
+            self.until(lambda second=second: self.sql("SELECT CURRENT_TIMESTAMP(0)") != second, "the server's clock has moved")
         self.in_target("DROP TABLE items")
         self.sql("UPDATE items SET n = 11 WHERE id = 1")
         self.await_warning("has no table items")

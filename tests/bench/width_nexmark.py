@@ -86,6 +86,14 @@ class CountingTable(sql_peers.Table):
         return run
 
 
+def selected(queries: list[Query], shape: Shape, source: str, arguments: argparse.Namespace) -> list[Query]:
+    """Without --all, only the baseline has all queries. The other shapes and Kafka have q4, which shuffles three times."""
+    differences = (shape != width_rig.BASELINE) + (source != "files")
+    if arguments.all or differences == 0:
+        return queries
+    return [query for query in queries if query.name == "q4" and differences == 1]
+
+
 def measure(report: Report, arguments: argparse.Namespace) -> None:
     queries = describe(arguments.queries)
     with contextlib.ExitStack() as inputs:
@@ -94,8 +102,10 @@ def measure(report: Report, arguments: argparse.Namespace) -> None:
             with contextlib.ExitStack() as stack:
                 engines = width_rig.start_engines(stack, arguments, shape, FLINK_SETTINGS)
                 for source in arguments.source:
+                    if not (chosen := selected(queries, shape, source, arguments)):
+                        continue
                     table = CountingTable(report, shape, source, engines)
-                    for query in queries:
+                    for query in chosen:
                         table.measure(query.name, scripts.measured(query, source), scripts.checks(query, source))
                     print(table, flush=True)
                     report.problems += [f"{table.title}: {problem}" for problem in table.problems]

@@ -35,9 +35,13 @@ class Shape(NamedTuple):
         return f"parallelism {self.parallelism} on {self.taskmanagers} TaskManager{'s' * (self.taskmanagers > 1)}"
 
 
+BASELINE = Shape(taskmanagers=1, parallelism=32)
+
+
 def shapes(arguments: argparse.Namespace) -> list[Shape]:
-    """All combinations in which every TaskManager has work."""
-    return [Shape(count, parallelism) for count in arguments.taskmanagers for parallelism in arguments.parallelism if count <= parallelism]
+    """The shapes in which every TaskManager has work. Without --all, they differ from the baseline in one dimension at most."""
+    return [Shape(count, parallelism) for count in arguments.taskmanagers for parallelism in arguments.parallelism
+            if count <= parallelism and (arguments.all or count == BASELINE.taskmanagers or parallelism == BASELINE.parallelism)]
 
 
 def start_weirs(stack: contextlib.ExitStack, arguments: argparse.Namespace, shape: Shape) -> list[Engine]:

@@ -16,6 +16,7 @@ const char *weir_level_release(uint32_t level)
     case WEIR_LEVEL_0_9: return "0.9.0";
     case WEIR_LEVEL_0_10: return "0.10.0";
     case WEIR_LEVEL_0_11: return "0.11.0";
+    case WEIR_LEVEL_0_12: return "0.12.0";
     default: return "a newer release";
     }
 }

@@ -21,7 +21,8 @@ SIXTH = "4881f552"  # 0.6.0; only the soak builds it
 SEVENTH = "9e95dfa0"  # 0.7.0; only the soak builds it
 EIGHTH = "d3997a15"  # 0.8.0; only the soak builds it
 NINTH = "5fb4bf0d"  # 0.9.0; only the soak builds it
-PREVIOUS = "d9aec08f"  # 0.10.0
+TENTH = "d9aec08f"  # 0.10.0; only the soak builds it
+PREVIOUS = "95241533"  # 0.11.0
 
 
 def git(*words):

@@ -28,6 +28,19 @@ static Weir__Books__Mark *encode_mark(const struct weir_sink_mark *mark, struct 
     return to;
 }
 
+static Weir__Books__Report *encode_report(const struct weir_sink_report *report, struct weir_arena *arena)
+{
+    Weir__Books__Report *to = weir_arena_alloc(arena, sizeof(*to));
+    weir__books__report__init(to);
+    to->vertex = report->vertex;
+    to->published = report->published;
+    to->server = report->server;
+    to->table = report->table;
+    to->holds_rows = report->holds_rows;
+    to->seen_ms = report->seen_ms;
+    return to;
+}
+
 void weir_news_encode(const struct weir_news *news, struct weir_buf *out)
 {
     if (news->wholeness == WEIR_WHOLE && !weir_news_has_readers(news)) {
@@ -44,6 +57,10 @@ void weir_news_encode(const struct weir_news *news, struct weir_buf *out)
     message.marks = weir_arena_alloc(arena, news->nmarks * sizeof(*message.marks));
     for (; message.n_marks < news->nmarks; message.n_marks++) {
         message.marks[message.n_marks] = encode_mark(&news->marks[message.n_marks], arena);
+    }
+    message.reports = weir_arena_alloc(arena, news->nreports * sizeof(*message.reports));
+    for (; message.n_reports < news->nreports; message.n_reports++) {
+        message.reports[message.n_reports] = encode_report(&news->reports[message.n_reports], arena);
     }
     weir_pb_encode(&message.base, out);
     weir_arena_destroy(arena);
@@ -94,6 +111,11 @@ enum weir_rc weir_news_decode(struct weir_slice bytes, struct weir_news *out_new
                                                              .began_ms = from->began_ms,
                                                              .is_whole = from->is_whole,
                                                              .position = slice_of(from->position)});
+    }
+    for (size_t i = 0; i < message->n_reports; i++) {
+        const Weir__Books__Report *from = message->reports[i];
+        weir_news_add_report(
+            out_news, (struct weir_sink_report){from->vertex, from->published, from->server, from->table, from->holds_rows, from->seen_ms});
     }
     weir_pb_free(message);
     return WEIR_OK;

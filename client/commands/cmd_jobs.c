@@ -2,6 +2,7 @@
  * weir list, status, cancel.
  */
 #include "client/commands.h"
+#include "client/commands/table_lines.h"
 #include "client/commands/disk_words.h"
 #include "client/interrupt.h"
 #include "client/remote_job.h"
@@ -211,6 +212,7 @@ static void print_status(const json_t *job, const json_t *exceptions, const json
     if (weir_json_text(exceptions, "root-exception")[0] != '\0') {
         weir_buf_put_fmt(&out, "failure   %s\n", weir_json_text(exceptions, "root-exception"));
     }
+    weir_table_lines_put(json_object_get(job, "tables"), with_details, &out);
     weir_warning_lines_put(job, with_details, &out);
     const json_t *leftovers = json_object_get(job, "leftovers");
     for (size_t i = 0; i < json_array_size(leftovers); i++) {

@@ -23,6 +23,7 @@ enum weir_alert_rule {
     WEIR_ALERT_AHEAD,
     WEIR_ALERT_REFUSED,
     WEIR_ALERT_SNAPSHOTS,
+    WEIR_ALERT_TABLES,
     WEIR_ALERT_RULE_COUNT_,
 };
 

@@ -13,13 +13,14 @@ void weir_news_fini(struct weir_news *news)
 {
     weir_free(news->notes);
     weir_free(news->marks);
+    weir_free(news->reports);
     weir_arena_destroy(news->arena);
     *news = (struct weir_news){0};
 }
 
 bool weir_news_has_readers(const struct weir_news *news)
 {
-    return news->nnotes > 0 || news->nmarks > 0;
+    return news->nnotes > 0 || news->nmarks > 0 || news->nreports > 0;
 }
 
 void weir_news_limit_wholeness(struct weir_news *news, enum weir_wholeness wholeness)
@@ -54,6 +55,20 @@ void weir_news_add_mark(struct weir_news *news, struct weir_sink_mark mark)
     news->marks[news->nmarks++] = mark;
 }
 
+void weir_news_add_report(struct weir_news *news, struct weir_sink_report report)
+{
+    const struct weir_sink_report *known = weir_news_report(news, report.vertex);
+    if (known == NULL) {
+        news->reports = weir_vec_grow(news->reports, &news->reports_cap, sizeof(*news->reports), news->nreports + 1);
+        news->reports[news->nreports++] = report;
+        return;
+    }
+    struct weir_sink_report combined = report.seen_ms > known->seen_ms ? report : *known;
+    combined.published = report.published < known->published ? report.published : known->published;
+    combined.holds_rows = report.holds_rows || known->holds_rows;
+    news->reports[known - news->reports] = combined;
+}
+
 void weir_news_add_part(struct weir_news *sum, const struct weir_news *part)
 {
     weir_news_limit_wholeness(sum, part->wholeness);
@@ -63,21 +78,28 @@ void weir_news_add_part(struct weir_news *sum, const struct weir_news *part)
     for (size_t i = 0; i < part->nmarks; i++) {
         weir_news_add_mark(sum, part->marks[i]);
     }
+    for (size_t i = 0; i < part->nreports; i++) {
+        weir_news_add_report(sum, part->reports[i]);
+    }
 }
 
-static bool ask_for_same_table(const struct weir_source_note *a, const struct weir_source_note *b)
+/* A source has one request to reload each table, and one to verify. */
+static bool replaces(const struct weir_source_note *a, const struct weir_source_note *b)
 {
     const size_t at = sizeof(uint64_t);
-    return a->vertex == b->vertex && a->subtask == b->subtask && a->data.len == b->data.len && a->data.len > at &&
-           memcmp(a->data.data + at, b->data.data + at, a->data.len - at) == 0;
+    if (a->vertex != b->vertex || a->subtask != b->subtask) {
+        return false;
+    }
+    return a->subtask == WEIR_NOTE_OF_VERIFY ||
+           (a->data.len == b->data.len && a->data.len > at && memcmp(a->data.data + at, b->data.data + at, a->data.len - at) == 0);
 }
 
-void weir_news_keep_reloads(struct weir_news *news, const struct weir_news *older)
+void weir_news_keep_requests(struct weir_news *news, const struct weir_news *older)
 {
     for (size_t i = 0; i < older->nnotes; i++) {
-        bool is_kept = older->notes[i].subtask == WEIR_NOTE_OF_RELOAD;
+        bool is_kept = older->notes[i].subtask == WEIR_NOTE_OF_RELOAD || older->notes[i].subtask == WEIR_NOTE_OF_VERIFY;
         for (size_t k = 0; is_kept && k < news->nnotes; k++) {
-            is_kept = !ask_for_same_table(&news->notes[k], &older->notes[i]);
+            is_kept = !replaces(&news->notes[k], &older->notes[i]);
         }
         if (is_kept) {
             weir_news_add_note(news, older->notes[i]);
@@ -105,7 +127,7 @@ static bool moves(const struct weir_sink_mark *mark, const struct weir_sink_mark
 void weir_news_close(struct weir_news *sum, const struct weir_news *before, struct weir_news_occasion occasion)
 {
     sum->checkpoint = occasion.checkpoint;
-    weir_news_keep_reloads(sum, before);
+    weir_news_keep_requests(sum, before);
     struct weir_slice position = sum->nmarks > 0 ? weir_news_position(sum, arena_of(sum)) : weir_slice(NULL, 0);
     for (size_t i = 0; i < sum->nmarks; i++) {
         struct weir_sink_mark *mark = &sum->marks[i];
@@ -140,6 +162,16 @@ const struct weir_sink_mark *weir_news_mark(const struct weir_news *news, uint32
     for (size_t i = 0; i < news->nmarks; i++) {
         if (news->marks[i].vertex == vertex) {
             return &news->marks[i];
+        }
+    }
+    return NULL;
+}
+
+const struct weir_sink_report *weir_news_report(const struct weir_news *news, uint32_t vertex)
+{
+    for (size_t i = 0; i < news->nreports; i++) {
+        if (news->reports[i].vertex == vertex) {
+            return &news->reports[i];
         }
     }
     return NULL;

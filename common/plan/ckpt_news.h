@@ -27,6 +27,10 @@ enum { WEIR_NOTE_BYTES_MAX = 32 * 1024 };
  * differs from request to request, and then the table's name. All later news repeat it. */
 #define WEIR_NOTE_OF_RELOAD UINT32_MAX
 
+/* Likewise for the leader's newest request to verify tables, and for the source's status of its tables (table_status.h). */
+#define WEIR_NOTE_OF_VERIFY (UINT32_MAX - 1)
+#define WEIR_NOTE_OF_TABLES (UINT32_MAX - 2)
+
 /* The numbers are stored. */
 enum weir_wholeness {
     WEIR_WHOLE = 0,
@@ -50,19 +54,30 @@ struct weir_sink_mark {
     struct weir_slice position; /* of that checkpoint, as weir_news_position gives it */
 };
 
+/* What a sink tells the source that verifies its table. It needs WEIR_LEVEL_0_12. */
+struct weir_sink_report {
+    uint32_t vertex;
+    uint64_t published; /* the rows before this checkpoint's barrier are visible in the table; the least of all subtasks */
+    uint64_t server;    /* changes when the server restarts or is replaced; 0: unknown */
+    uint64_t table;     /* as in target_watch.h */
+    bool holds_rows;    /* an operator of the vertex keeps rows from before this barrier; a vertex without a sink reports only this */
+    int64_t seen_ms;    /* wall clock; the subtask that has seen the server last gives both numbers */
+};
+
 /* {0} is empty. It owns all that its members point to. */
 struct weir_news {
     uint64_t checkpoint; /* 0 in a task's part, and if there are no news */
     enum weir_wholeness wholeness;
     struct weir_source_note *notes;
     struct weir_sink_mark *marks;
-    size_t nnotes, notes_cap, nmarks, marks_cap;
+    struct weir_sink_report *reports;
+    size_t nnotes, notes_cap, nmarks, marks_cap, nreports, reports_cap;
     struct weir_arena *arena;
 };
 
 void weir_news_fini(struct weir_news *news);
 
-/* True if there is a note or a mark. No task asks for the news otherwise. */
+/* True if there is a note, a mark or a report. No task asks for the news otherwise. */
 bool weir_news_has_readers(const struct weir_news *news);
 
 /* Makes the checkpoint no more whole than `wholeness` (NEWS-1). */
@@ -72,10 +87,13 @@ void weir_news_limit_wholeness(struct weir_news *news, enum weir_wholeness whole
 void weir_news_add_note(struct weir_news *news, struct weir_source_note note);
 void weir_news_add_mark(struct weir_news *news, struct weir_sink_mark mark);
 
+/* A second report of a vertex is combined with the first. */
+void weir_news_add_report(struct weir_news *news, struct weir_sink_report report);
+
 void weir_news_add_part(struct weir_news *sum, const struct weir_news *part);
 
-/* Adds the notes of WEIR_NOTE_OF_RELOAD that `older` has, unless `news` have one about the same table. */
-void weir_news_keep_reloads(struct weir_news *news, const struct weir_news *older);
+/* Adds the leader's requests that `older` has, unless `news` have a newer one in their place. */
+void weir_news_keep_requests(struct weir_news *news, const struct weir_news *older);
 
 /* What the leader knows of the checkpoint whose parts it has joined. */
 struct weir_news_occasion {
@@ -91,6 +109,7 @@ void weir_news_close(struct weir_news *sum, const struct weir_news *before, stru
 /* Borrowed; NULL if there is none. */
 const struct weir_source_note *weir_news_note(const struct weir_news *news, uint32_t vertex, uint32_t subtask);
 const struct weir_sink_mark *weir_news_mark(const struct weir_news *news, uint32_t vertex);
+const struct weir_sink_report *weir_news_report(const struct weir_news *news, uint32_t vertex);
 
 /* The positions of all notes, separated by "; ". The text lies in `arena`. */
 struct weir_slice weir_news_position(const struct weir_news *news, struct weir_arena *arena);

@@ -59,15 +59,110 @@ bool weir_merge_fits_edge(const struct weir_vertex *from, const struct weir_edge
            memcmp(keys.columns, member->primary_key, keys.count * sizeof(*keys.columns)) == 0;
 }
 
-const struct weir_opspec *weir_merge_find(const struct weir_jobgraph *graph, uint32_t vertex, uint32_t member)
+static const struct weir_edge *find_branch(const struct weir_jobgraph *graph, uint32_t vertex, uint32_t member)
 {
     for (uint32_t i = 0; i < graph->vertices[vertex].noutputs; i++) {
         const struct weir_edge *edge = &graph->edges[graph->vertices[vertex].outputs[i]];
         if (edge->branch == member + 1) {
-            return graph->vertices[edge->to].ops[0];
+            return edge;
         }
     }
     return NULL;
+}
+
+const struct weir_opspec *weir_merge_find(const struct weir_jobgraph *graph, uint32_t vertex, uint32_t member)
+{
+    const struct weir_edge *edge = find_branch(graph, vertex, member);
+    return edge != NULL ? graph->vertices[edge->to].ops[0] : NULL;
+}
+
+bool weir_merge_may_verify(const struct weir_jobgraph *graph)
+{
+    if (graph == NULL || graph->settings.level < WEIR_LEVEL_0_12 || graph->settings.checkpoint_interval_ms == 0) {
+        return false;
+    }
+    for (uint32_t v = 0; v < graph->nvertices; v++) {
+        const struct weir_opspec *op = graph->vertices[v].ops[0];
+        if (op->tag == WEIR_OP_SOURCE && op->u.io.table->nmembers > 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Replaces the columns of the operator's input by those of its output. False: it drops or changes a row or one of them. */
+static bool pass_columns(const struct weir_opspec *op, uint32_t *columns, uint32_t count)
+{
+    if (op->tag != WEIR_OP_CALC || op->u.calc.filter != NULL) {
+        return op->tag == WEIR_OP_REPAIR;
+    }
+    for (uint32_t i = 0; op->u.calc.exprs != NULL && i < count; i++) {
+        uint32_t out = 0;
+        while (out < op->u.calc.nexprs &&
+               (op->u.calc.exprs[out]->kind != WEIR_EXPR_COLUMN || op->u.calc.exprs[out]->column != columns[i])) {
+            out++;
+        }
+        if (out == op->u.calc.nexprs) {
+            return false;
+        }
+        columns[i] = out;
+    }
+    return true;
+}
+
+/* The vertex that is the only reader of this one, and reads no other; or NULL. */
+static const struct weir_vertex *only_reader(const struct weir_jobgraph *graph, const struct weir_vertex *vertex)
+{
+    const struct weir_edge *edge = vertex->noutputs == 1 ? &graph->edges[vertex->outputs[0]] : NULL;
+    return edge != NULL && edge->side == WEIR_SIDE_NONE && graph->vertices[edge->to].ninputs == 1 ? &graph->vertices[edge->to] : NULL;
+}
+
+static bool stores_unchanged(const struct weir_table_spec *table, const struct weir_opspec *merge, const uint32_t *columns)
+{
+    struct weir_spec_keys keys = weir_merge_of(merge)->keys;
+    bool fits = table->stored == NULL && table->physical == NULL && table->nprimary_key == keys.count;
+    for (uint32_t i = 0; fits && i < weir_schema_count(merge->output); i++) {
+        struct weir_type from = weir_schema_field(merge->output, i)->type, to = weir_schema_field(table->schema, columns[i])->type;
+        fits = weir_type_same(from, to) || (weir_type_is_string(from.id) && from.id == to.id);
+    }
+    for (uint32_t i = 0; fits && i < keys.count; i++) {
+        fits = false;
+        for (uint32_t k = 0; k < table->nprimary_key; k++) {
+            fits |= table->primary_key[k] == columns[keys.columns[i]];
+        }
+    }
+    return fits;
+}
+
+struct weir_merge_target weir_merge_find_target(const struct weir_jobgraph *graph, uint32_t vertex, uint32_t member,
+                                                struct weir_arena *arena)
+{
+    const struct weir_edge *branch = find_branch(graph, vertex, member);
+    weir_assert(branch != NULL);
+    struct weir_merge_target target = {.merge_vertex = branch->to};
+    const struct weir_vertex *at = &graph->vertices[branch->to];
+    const struct weir_opspec *merge = at->ops[0];
+    uint32_t count = weir_schema_count(merge->output), idx = 1;
+    uint32_t *columns = weir_arena_alloc(arena, count * sizeof(*columns));
+    for (uint32_t i = 0; i < count; i++) {
+        columns[i] = i;
+    }
+    while (at != NULL) {
+        if (idx == at->nops) {
+            at = only_reader(graph, at);
+            idx = 0;
+        } else if (pass_columns(at->ops[idx], columns, count)) {
+            idx++;
+        } else {
+            break;
+        }
+    }
+    if (at != NULL && at->ops[idx]->tag == WEIR_OP_SINK && stores_unchanged(at->ops[idx]->u.io.table, merge, columns)) {
+        target.sink = at->ops[idx];
+        target.sink_vertex = (uint32_t)(at - graph->vertices);
+        target.columns = columns;
+    }
+    return target;
 }
 
 static void merge_members(struct weir_spec_members *members, struct weir_opspec *op)

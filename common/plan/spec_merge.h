@@ -43,11 +43,24 @@ enum weir_entry_kind {
     /* These need WEIR_LEVEL_0_9. One comes before each update and delete if older rows matter (common/catalog/merge_reach.h). */
     WEIR_ENTRY_OLD_ROW = 6, /* the key has had this row, which MERGE may take back even if it has never given it */
     WEIR_ENTRY_OLD_KEY = 7, /* the key has had some row; the entry's row is as that of a delete */
+
+    /* These verify a table (docs/internals/verification.md), and need WEIR_LEVEL_0_12. The row of one without a key is a u64. */
+    WEIR_ENTRY_SOURCE_ROW = 8,
+    WEIR_ENTRY_TARGET_ROW = 9,
+    WEIR_ENTRY_VERIFY_BEGIN = 10,  /* the number is 1 if rows of the target follow, else 0 */
+    WEIR_ENTRY_VERIFY_COUNT = 11,  /* all rows were sent; MERGE reports its findings under this number */
+    WEIR_ENTRY_VERIFY_REPAIR = 12, /* ends the verification; the number has the flags of table_status.h */
+    WEIR_ENTRY_VERIFY_END = 13,    /* ends it without a repair */
 };
+
+static inline bool weir_entry_is_compared(enum weir_entry_kind kind)
+{
+    return kind == WEIR_ENTRY_SOURCE_ROW || kind == WEIR_ENTRY_TARGET_ROW;
+}
 
 static inline bool weir_entry_has_key(enum weir_entry_kind kind)
 {
-    return kind <= WEIR_ENTRY_CHUNK || kind == WEIR_ENTRY_OLD_ROW || kind == WEIR_ENTRY_OLD_KEY;
+    return kind <= WEIR_ENTRY_CHUNK || kind == WEIR_ENTRY_OLD_ROW || kind == WEIR_ENTRY_OLD_KEY || weir_entry_is_compared(kind);
 }
 
 struct weir_merge_spec {
@@ -100,5 +113,19 @@ bool weir_merge_fits_edge(const struct weir_vertex *from, const struct weir_edge
 
 /* The MERGE of a member of the vertex's source, or NULL. */
 const struct weir_opspec *weir_merge_find(const struct weir_jobgraph *graph, uint32_t vertex, uint32_t member);
+
+/* True if the job has a source with members, and checkpoints whose news can verify them. Accepts NULL. */
+bool weir_merge_may_verify(const struct weir_jobgraph *graph);
+
+/* The sink that gets all rows of a member unchanged, by the same key, and is their only reader. */
+struct weir_merge_target {
+    uint32_t merge_vertex;
+    const struct weir_opspec *sink; /* NULL: there is none */
+    uint32_t sink_vertex;
+    const uint32_t *columns; /* for each column of the member, the sink's; in the arena */
+};
+
+struct weir_merge_target weir_merge_find_target(const struct weir_jobgraph *graph, uint32_t vertex, uint32_t member,
+                                                struct weir_arena *arena);
 
 #endif

@@ -68,6 +68,8 @@ struct weir_table_facts {
     bool discards_rows;
     /* The sink keeps the rows of a SELECT for its client (result_table.h). */
     bool is_result;
+    /* Its server cannot store a NUL character in a string; or NaN and the infinities. */
+    bool refuses_nul, refuses_nan;
     /* The sink must have exactly one subtask. */
     bool needs_one_writer;
 

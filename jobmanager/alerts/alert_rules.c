@@ -3,6 +3,8 @@
 #include "common/base/arena.h"
 #include "common/plan/result_table.h"
 #include "common/plan/table_health.h"
+#include "common/plan/spec_merge.h"
+#include "common/plan/table_status.h"
 #include "common/plan/watermark_reset.h"
 #include "jobmanager/steps/step_figures.h"
 #include "jobmanager/steps/time_ahead.h"
@@ -235,6 +237,27 @@ static void look_refused(const struct look *look)
     }
 }
 
+/* The delay leaves time for a release after a schema change, and for a quick repair. */
+static void look_tables(const struct look *look)
+{
+    const struct weir_job_view *job = &look->job->view;
+    if (!is_meant_to_run(job) || !weir_merge_may_verify(job->graph)) {
+        return;
+    }
+    struct weir_buf trouble = {0};
+    for (uint32_t i = 0; i < job->ntables && trouble.len == 0; i++) {
+        if (weir_table_status_describe_trouble(&job->tables[i], &trouble)) {
+            const char *text = weir_arena_fmt(look->arena, "has a problem with the table %s: %.*s", job->tables[i].name, WEIR_SLICE_ARG(trouble));
+            report(look, (struct weir_alert_finding){.key = job->id, .job_id = job->id, .subject = job->name, .text = text,
+                                                     .for_ms = WEIR_ALERT_TABLES_MS});
+        }
+    }
+    weir_buf_fini(&trouble);
+    if (job->ntables == 0) { /* it has no checkpoint yet */
+        report_job(look, (struct weir_alert_finding){.is_unknown = true}, NULL);
+    }
+}
+
 static void look_snapshots(const struct look *look)
 {
     const struct weir_job_view *job = &look->job->view;
@@ -359,6 +382,7 @@ static const struct rule {
                             "for 15 s", {0}},
     [WEIR_ALERT_SNAPSHOTS] = {look_snapshots, "An Iceberg table has too many snapshots", "Commits get slower, and the job fails at about 60,000.",
                               "more than 10,000", {0}},
+    [WEIR_ALERT_TABLES] = {look_tables, "A copied table is paused or differs", "Its target does not have the rows of its source.", "for 1 min", {0}},
 };
 
 static void run_rules(struct look *look, bool about_jobs)

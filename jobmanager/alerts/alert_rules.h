@@ -8,7 +8,7 @@
 #include "jobmanager/api/jm_api.h"
 
 enum { WEIR_ALERT_TEXT_MAX = 768, WEIR_ALERT_RULE_SETTINGS_MAX = 2 };
-enum { WEIR_ALERT_HELD_LOG_GB = 4 };
+enum { WEIR_ALERT_HELD_LOG_GB = 4, WEIR_ALERT_TABLES_MS = 60000 };
 enum { WEIR_ALERT_SNAPSHOTS_MAX = 10000 }; /* about a sixth of what fits into an Iceberg table's metadata */
 enum { WEIR_ALERT_REFUSED_MS = 15000 }; /* a sink that can find the row to blame has found it by then */
 enum { WEIR_ALERT_RESTARTS_WITHIN_MS = 10 * 60 * 1000, WEIR_ALERT_CHECKPOINT_INTERVALS = 5 };

@@ -148,6 +148,8 @@ struct weir_job_view {
     const struct weir_job_warning *warnings; /* common/plan/job_warnings.h */
     uint32_t nwarnings;
     uint32_t warnings_omitted; /* how many more it has than fit the list */
+    const struct weir_table_status *tables; /* of its CDC sources, as of the newest checkpoint (common/plan/table_status.h) */
+    uint32_t ntables;
     const char *verdict, *headline; /* what `why` says of the job */
     enum weir_relocation_step relocation;
     const char *relocation_text; /* NULL with WEIR_RELOCATION_NONE */

@@ -14,6 +14,7 @@
 #include "jobmanager/api/jm_teams.h"
 #include "jobmanager/daemon/jm_internal.h"
 #include "jobmanager/daemon/services/jm_history.h"
+#include "jobmanager/daemon/services/jm_tables.h"
 #include "jobmanager/daemon/services/jm_warnings.h"
 #include "jobmanager/job/dispatcher_maintenance.h"
 #include "jobmanager/jobfile/jobfile.h"
@@ -30,6 +31,7 @@ static void complete_view(struct weir_jm *jm, struct weir_job_view *view)
 {
     weir__jm_health_show(jm, view);
     weir_jm_warnings_show(jm, view);
+    weir_jm_tables_show(jm, view);
     weir__jm_samples_show_job(jm, view);
     weir__jm_why_show(jm, view);
     weir__jm_autoscaler_show(jm, view);

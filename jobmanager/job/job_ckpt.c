@@ -2,6 +2,7 @@
 
 #include "common/base/level.h"
 #include "common/base/mem.h"
+#include "common/plan/table_status.h"
 #include "jobmanager/job/rewind.h"
 #include "proto/books.h"
 #include "proto/plan_codec.h"
@@ -16,7 +17,7 @@ struct weir_job_ckpt {
     const struct weir_execgraph *exec;
     struct weir_ckpt_coordinator *coord;
     struct weir_buf saved_job; /* for manifests, as of the present attempt */
-    struct weir_news reloads;  /* that this leader was asked for */
+    struct weir_news requests; /* that this leader was asked for */
     struct {
         uint64_t count; /* of the checkpoints that this leader has begun */
         uint64_t ids[WEIR_CKPT_HISTORY_MAX];
@@ -43,7 +44,7 @@ static bool sum_up_books(const struct weir_job_ckpt *ckpt, const struct weir_ckp
     }
     if (is_whole) {
         weir_books_close(&sum, &before);
-        weir_news_keep_reloads(&sum.news, &ckpt->reloads);
+        weir_news_keep_requests(&sum.news, &ckpt->requests);
         weir_news_close(&sum.news, &before.news,
                         (struct weir_news_occasion){effect->id, effect->began_ms, effect->last || effect->saves, *ckpt->env.newest_id});
         weir_books_encode(&sum, out);
@@ -292,7 +293,7 @@ void weir_job_ckpt_destroy(struct weir_job_ckpt *ckpt)
     if (ckpt != NULL) {
         weir_ckpt_coordinator_destroy(ckpt->coord);
         weir_buf_fini(&ckpt->saved_job);
-        weir_news_fini(&ckpt->reloads);
+        weir_news_fini(&ckpt->requests);
         weir_free(ckpt->layouts.subtasks);
         weir_free(ckpt->job_id);
         weir_free(ckpt);
@@ -456,6 +457,33 @@ static bool has_reload(const struct weir_news *news, struct weir_source_note not
     return has;
 }
 
+static void add_request(struct weir_job_ckpt *ckpt, struct weir_source_note note)
+{
+    struct weir_news requests = {0};
+    weir_news_add_note(&requests, note);
+    weir_news_keep_requests(&requests, &ckpt->requests);
+    weir_news_fini(&ckpt->requests);
+    ckpt->requests = requests;
+    weir_ckpt_coordinator_hurry(ckpt->coord);
+}
+
+bool weir_job_ckpt_ask_verify(struct weir_job_ckpt *ckpt, uint32_t vertex, const struct weir_verify_request *request)
+{
+    struct weir_books books;
+    struct weir_error err;
+    bool is_known = weir_books_decode(weir_buf_slice(&ckpt->env.past->books), &books, &err) == WEIR_OK;
+    uint64_t accepted = weir_table_status_accepted(&books.news, vertex), pending = weir_verify_request_find(&ckpt->requests, vertex).id;
+    pending = pending != 0 ? pending : weir_verify_request_find(&books.news, vertex).id;
+    if (is_known && accepted != request->id && (pending == 0 || pending == accepted)) {
+        struct weir_buf data = {0};
+        weir_verify_request_encode(request, &data);
+        add_request(ckpt, (struct weir_source_note){.vertex = vertex, .subtask = WEIR_NOTE_OF_VERIFY, .data = weir_buf_slice(&data)});
+        weir_buf_fini(&data);
+    }
+    weir_books_fini(&books);
+    return accepted == request->id;
+}
+
 bool weir_job_ckpt_ask_reload(struct weir_job_ckpt *ckpt, uint32_t vertex, const char *table, uint64_t request)
 {
     struct weir_buf data = {0};
@@ -465,13 +493,8 @@ bool weir_job_ckpt_ask_reload(struct weir_job_ckpt *ckpt, uint32_t vertex, const
     struct weir_books books;
     struct weir_error err;
     bool is_committed = weir_books_decode(weir_buf_slice(&ckpt->env.past->books), &books, &err) == WEIR_OK && has_reload(&books.news, note);
-    if (!is_committed && !has_reload(&ckpt->reloads, note)) {
-        struct weir_news reloads = {0};
-        weir_news_add_note(&reloads, note);
-        weir_news_keep_reloads(&reloads, &ckpt->reloads);
-        weir_news_fini(&ckpt->reloads);
-        ckpt->reloads = reloads;
-        weir_ckpt_coordinator_hurry(ckpt->coord);
+    if (!is_committed && !has_reload(&ckpt->requests, note)) {
+        add_request(ckpt, note);
     }
     weir_books_fini(&books);
     weir_buf_fini(&data);

@@ -44,6 +44,10 @@ const uint32_t *weir_job_ckpt_subtasks(const struct weir_job_ckpt *ckpt, uint64_
  * committed. Until then only this leader knows of it, so the caller repeats it. */
 bool weir_job_ckpt_ask_reload(struct weir_job_ckpt *ckpt, uint32_t vertex, const char *table, uint64_t request);
 
+/* Likewise asks that source to verify tables. True once it has accepted this request. It has one at a time, so another must wait. */
+struct weir_verify_request;
+bool weir_job_ckpt_ask_verify(struct weir_job_ckpt *ckpt, uint32_t vertex, const struct weir_verify_request *request);
+
 /* For events that are the coordinator's own. */
 struct weir_ckpt_coordinator *weir_job_ckpt_coordinator(const struct weir_job_ckpt *ckpt);
 

@@ -1,17 +1,8 @@
 #include "jobmanager/job/job_reload.h"
 
+#include "common/base/level.h"
 #include "common/plan/table_facts.h"
 #include "jobmanager/job/job_internal.h"
-
-#include <string.h>
-
-/* A table of a catalog may be named without its catalog and database. */
-static bool is_called(const struct weir_table_spec *table, const char *name)
-{
-    size_t len = strlen(table->name), name_len = strlen(name);
-    return len >= name_len && strcmp(table->name + len - name_len, name) == 0 &&
-           (len == name_len || table->name[len - name_len - 1] == '.');
-}
 
 enum weir_rc weir_job_ask_reload(struct weir_job *job, const char *table, uint64_t request, bool *out_is_committed, struct weir_error *err)
 {
@@ -29,7 +20,7 @@ enum weir_rc weir_job_ask_reload(struct weir_job *job, const char *table, uint64
                 continue;
             }
             example = member->name;
-            if (is_called(member, table)) {
+            if (weir_table_is_called(member->name, weir_slice_str(table))) {
                 is_found = true;
                 *out_is_committed &= weir_job_ckpt_ask_reload(job->ckpt, v, member->name, request);
             }
@@ -43,4 +34,38 @@ enum weir_rc weir_job_ask_reload(struct weir_job *job, const char *table, uint64
                               table, example);
     }
     return WEIR_OK;
+}
+
+enum weir_rc weir_job_ask_verify(struct weir_job *job, const struct weir_verify_request *request, bool *out_is_accepted,
+                                 struct weir_error *err)
+{
+    const char *example = NULL;
+    bool is_found = false, is_possible = job->ckpt != NULL && job->graph->settings.level >= WEIR_LEVEL_0_12;
+    *out_is_accepted = true;
+    for (uint32_t v = 0; v < job->graph->nvertices; v++) {
+        const struct weir_opspec *op = job->graph->vertices[v].ops[0];
+        bool has_table = false;
+        for (uint32_t i = 0; op->tag == WEIR_OP_SOURCE && i < op->u.io.table->nmembers && !weir_table_facts(op->u.io.table).has_end; i++) {
+            example = op->u.io.table->members[i]->name;
+            has_table |= request->table.len == 0 || weir_table_is_called(example, request->table);
+        }
+        is_found |= has_table;
+        *out_is_accepted &= !has_table || (is_possible && weir_job_ckpt_ask_verify(job->ckpt, v, request));
+    }
+    if (example == NULL) {
+        return weir_error_set(err, WEIR_NOT_FOUND, "job %s does not read a database's changes, so it has no table to verify", job->id);
+    }
+    if (!is_found) {
+        return weir_error_set(err, WEIR_NOT_FOUND, "job %s reads no table %.*s; expected a name as the script has it, such as %s", job->id,
+                              WEIR_SLICE_ARG(request->table), example);
+    }
+    if (job->ckpt == NULL) {
+        return weir_error_set(err, WEIR_STATE,
+                              "job %s takes no checkpoints, which a verification needs; set execution.checkpointing.interval", job->id);
+    }
+    return is_possible ? WEIR_OK
+                       : weir_error_set(err, WEIR_STATE,
+                                        "job %s was submitted before the cluster was upgraded to %s; release it again, and then "
+                                        "verify it",
+                                        job->id, weir_level_release(WEIR_LEVEL_0_12));
 }

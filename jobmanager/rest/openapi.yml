@@ -673,6 +673,23 @@ paths:
           application/json:
             schema: {type: object, required: [table, triggerId], properties: {table: {type: string}, triggerId: {type: string}}}
       responses: {'200': {description: OK, content: {application/json: {schema: {$ref: 'schemas.yml#/Reload'}}}}}
+  /jobs/{jobid}/verify:
+    parameters: [{$ref: '#/components/parameters/jobid'}]
+    get:
+      x-weir: own
+      summary: The state and the last verification of each CDC table, with example keys.
+      responses: {'200': {description: OK, content: {application/json: {schema: {$ref: 'schemas.yml#/Verifications'}}}}}
+    post:
+      x-weir: own
+      summary: Asks the job to verify one table or all. Repeat it with the same triggerId until it is accepted; the tables are then done when their stage is idle.
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [triggerId]
+              properties: {triggerId: {type: string}, table: {type: string}, repair: {type: boolean}, force: {type: boolean}}
+      responses: {'200': {description: OK, content: {application/json: {schema: {$ref: 'schemas.yml#/VerifyRequest'}}}}}
   /jobs/{jobid}/gc:
     parameters: [{$ref: '#/components/parameters/jobid'}]
     post:

@@ -4,6 +4,7 @@
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 #include "common/plan/job_warnings.h"
+#include "common/plan/table_status.h"
 #include "common/plan/table_health.h"
 
 enum { BLOCK_BYTES = 256 << 10 };
@@ -207,6 +208,7 @@ static struct weir_job_view copy_job(struct weir_rest_copy *whole, const struct 
     copy.undrained = copy_text(arena, job->undrained);
     copy.health = copy_array(arena, job->health, job->nhealth * sizeof(*job->health));
     copy.warnings = copy_array(arena, job->warnings, job->nwarnings * sizeof(*job->warnings));
+    copy.tables = copy_array(arena, job->tables, job->ntables * sizeof(*job->tables));
     copy.nfailures = job->graph != NULL && job->graph->nuser_calls > 0 ? job->nfailures : 0; /* only the metrics of functions read them */
     struct weir_failure_view *failures = weir_arena_alloc(arena, copy.nfailures * sizeof(*failures));
     for (uint32_t i = 0; i < copy.nfailures; i++) {

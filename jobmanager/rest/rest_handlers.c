@@ -13,6 +13,7 @@
 #include "jobmanager/rest/jobs/rest_newest_rows.h"
 #include "jobmanager/rest/jobs/rest_rejected.h"
 #include "jobmanager/rest/jobs/rest_reload.h"
+#include "jobmanager/rest/jobs/rest_verify.h"
 #include "jobmanager/rest/jobs/rest_rescale.h"
 #include "jobmanager/rest/jobs/rest_settings.h"
 #include "jobmanager/rest/jobs/rest_submit.h"
@@ -76,6 +77,8 @@ const struct weir_rest_route weir_rest_routes[] = {
     {"GET", "/jobs/:jobid/checkpoints/dir-check", weir_rest_checkpoints_ask_dir_check, WEIR_REST_LEADER, WEIR_REST_VIEWER},
     {"POST", "/jobs/:jobid/checkpoints/dir-check", weir_rest_checkpoints_ask_dir_check, WEIR_REST_LEADER, WEIR_REST_OPERATOR},
     {"POST", "/jobs/:jobid/checkpoints", weir_rest_checkpoints_post, WEIR_REST_LEADER, WEIR_REST_OPERATOR},
+    {"GET", "/jobs/:jobid/verify", weir_rest_verify_get, WEIR_REST_LEADER, WEIR_REST_OPERATOR},
+    {"POST", "/jobs/:jobid/verify", weir_rest_verify_post, WEIR_REST_LEADER, WEIR_REST_OPERATOR},
     {"POST", "/jobs/:jobid/reload", weir_rest_reload_post, WEIR_REST_LEADER, WEIR_REST_OPERATOR},
     {"GET", "/jobs/:jobid/checkpoints/:triggerid", weir_rest_checkpoints_get_trigger, WEIR_REST_LEADER, WEIR_REST_VIEWER},
     {"GET", "/jobs/:jobid/checkpoints/details/:checkpointid", weir_rest_checkpoints_get_details,

@@ -327,6 +327,7 @@ Job:
                leftovers: {type: array, items: {type: string}, x-weir: own, description: What an ended job has left on servers. Missing if nothing.},
                warnings: {type: array, items: {type: string}, x-weir: own, description: Why the job's result may be wrong. Missing if there are none.},
                warning-records: {type: array, items: {$ref: '#/JobWarning'}, x-weir: own, description: The same warnings as records.},
+               tables: {type: array, items: {$ref: '#/TableStatus'}, x-weir: own, description: The tables of its CDC sources. Missing if there are none.},
                warnings-omitted: {type: integer, x-weir: own, description: How many further warnings did not fit the list. Missing if none.},
                weir: {$ref: '#/JobWeir', x-weir: own}}
 JobWarning:
@@ -386,6 +387,34 @@ Reload:
   type: object
   required: [committed]
   properties: {committed: {type: boolean, description: A checkpoint has the request.}}
+VerifyRequest:
+  type: object
+  required: [accepted]
+  properties: {accepted: {type: boolean, description: A checkpoint shows that the job has queued the verifications.}}
+Verifications:
+  type: object
+  required: [tables]
+  properties: {tables: {type: array, items: {$ref: '#/TableStatus'}}}
+TableStatus:
+  type: object
+  required: [name, state, stage, verdict]
+  properties:
+    name: {type: string}
+    state: {enum: [snapshotting, streaming, paused]}
+    stage: {enum: [idle, queued, publishing, ready, reading-target, reading-source, catching-up, counting, repairing], description: Of its verification.}
+    verdict: {enum: [unverified, equal, different, repaired], description: Of the last complete verification. With repaired, the counts are those before the repair.}
+    trouble: {type: string, description: Why the table is paused, or how it differs.}
+    error: {type: string, description: Why the last verification failed.}
+    verified: {type: integer, description: When the verdict was reached. It and the members below are missing for an unverified table.}
+    comparedWith: {enum: [target, state], description: What the source was compared with.}
+    rows: {type: integer, description: Compared rows of the source.}
+    skipped: {type: integer, description: Keys that changed during the verification.}
+    missing: {type: integer}
+    extra: {type: integer}
+    different: {type: integer}
+    foreign: {type: integer, description: Extra rows whose keys the job does not know.}
+    stale: {type: integer, description: Keys for which the job's state differs from the source.}
+    examples: {type: array, items: {type: object, required: [kind, key], properties: {kind: {enum: [missing, extra, different]}, key: {type: string}}}}
 ServerCheck:
   type: object
   required: [warnings, failed, pending]
@@ -932,7 +961,7 @@ Alerts:
                    owed: {type: integer, description: Messages that wait to be delivered.}}
     rules: {type: array, items: {$ref: '#/AlertRule'}}
     warning: {type: [string, 'null'], description: Why the list of alerts is not complete.}
-RuleName: {enum: [failed, restarts, checkpoint, behind, lost, memory, certificate, ahead, refused, snapshots]}
+RuleName: {enum: [failed, restarts, checkpoint, behind, lost, memory, certificate, ahead, refused, snapshots, tables]}
 Alert:
   type: object
   required: [id, rule, subject, job, since, text]

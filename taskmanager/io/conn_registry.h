@@ -18,6 +18,7 @@ struct weir_connector {
     const struct weir_sink_vtable *sink;
     const struct weir_writer_vtable *writer;
     const struct weir_fetcher_vtable *fetcher;
+    const struct weir_fetcher_vtable *read_back; /* reads a sink's table with the sink's options, to verify it; may be NULL */
     const struct weir_receiver_vtable *receiver;
     const struct weir_lookup_vtable *lookup;
     const struct weir_predict_vtable *predict;

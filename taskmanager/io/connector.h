@@ -154,6 +154,11 @@ struct weir_source_vtable {
     void (*describe_split)(const struct weir_source *source, uint32_t split, struct weir_split_sample *sample);
 };
 
+/* Two positions in a sink's output: after all that it has taken, and after all that readers can see. */
+struct weir_sink_positions {
+    uint64_t taken, published;
+};
+
 struct weir_sink {
     const struct weir_sink_vtable *vtable;
 };
@@ -212,6 +217,10 @@ struct weir_sink_vtable {
     /* For sinks that work in the background. It is called after a wake while no other call is under
      * way, so that a failure or a bad row need not wait for the next batch. Never AGAIN. May be NULL. */
     enum weir_rc (*attend)(struct weir_sink *sink, struct weir_error *err);
+
+    /* After prepare, for a sink that publishes rows later. False: it also has older rows that are not counted.
+     * NULL: all rows are visible once prepare has returned. */
+    bool (*progress)(const struct weir_sink *sink, struct weir_sink_positions *out_progress);
 
     /* While prepare says AGAIN, `stalled` is asked too. A checkpoint that it declines is no failure of the job. */
     bool outlasts_outages;

@@ -9,6 +9,7 @@ struct weir_target_watch {
     _Atomic uint32_t refs;
     struct weir_mutex mutex; /* guards the rest */
     uint64_t identity;
+    struct weir_target_server server;
     bool is_missing, was_ever_missing;
     bool is_restored, is_doubted;
     uint64_t unwarned; /* the identity before a replacement whose warning is not raised yet, or WEIR_TARGET_NONE */
@@ -91,6 +92,21 @@ bool weir_target_watch_take_doubt(struct weir_target_watch *watch)
     watch->is_doubted &= !is_due;
     weir_mutex_unlock(&watch->mutex);
     return is_due;
+}
+
+void weir_target_watch_note_server(struct weir_target_watch *watch, struct weir_target_server server)
+{
+    weir_mutex_lock(&watch->mutex);
+    watch->server = server;
+    weir_mutex_unlock(&watch->mutex);
+}
+
+struct weir_target_server weir_target_watch_server(struct weir_target_watch *watch)
+{
+    weir_mutex_lock(&watch->mutex);
+    struct weir_target_server server = watch->server;
+    weir_mutex_unlock(&watch->mutex);
+    return server;
 }
 
 uint64_t weir_target_watch_identity(struct weir_target_watch *watch)

@@ -50,6 +50,15 @@ void weir_target_watch_warned(struct weir_target_watch *watch);
 void weir_target_watch_doubt(struct weir_target_watch *watch);
 bool weir_target_watch_take_doubt(struct weir_target_watch *watch);
 
+/* A number that changes when the server restarts or is replaced, and when a client has found it (wall clock). 0: unknown. */
+struct weir_target_server {
+    uint64_t identity;
+    int64_t seen_ms;
+};
+
+void weir_target_watch_note_server(struct weir_target_watch *watch, struct weir_target_server server);
+struct weir_target_server weir_target_watch_server(struct weir_target_watch *watch);
+
 /* WEIR_TARGET_NONE if no table is known yet. */
 uint64_t weir_target_watch_identity(struct weir_target_watch *watch);
 

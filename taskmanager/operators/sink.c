@@ -127,6 +127,20 @@ struct weir_owed weir_sink_op_owed_at_barrier(const struct weir_op *op)
     return sink->is_owing ? weir_owing_sink_owed_at_barrier(sink->sink) : (struct weir_owed){0};
 }
 
+bool weir_sink_op_progress(const struct weir_op *op, struct weir_sink_positions *out_progress)
+{
+    const struct weir_sink *conn = ((const struct sink *)op)->sink;
+    *out_progress = (struct weir_sink_positions){0};
+    return conn->vtable->progress != NULL ? conn->vtable->progress(conn, out_progress) : weir_sink_op_owed_at_barrier(op).rows == 0;
+}
+
+struct weir_sink_report weir_sink_op_report(const struct weir_op *op)
+{
+    struct weir_target_server server = weir_target_watch_server(((const struct sink *)op)->target);
+    return (struct weir_sink_report){.vertex = op->ctx->conn.vertex, .server = server.identity, .table = weir_sink_op_target(op),
+                                     .seen_ms = server.seen_ms};
+}
+
 uint64_t weir_sink_op_target(const struct weir_op *op)
 {
     return weir_target_watch_identity(((const struct sink *)op)->target);

@@ -29,6 +29,12 @@ struct weir_tally weir_sink_op_written_before_barrier(const struct weir_op *op);
 /* Those of them that the checkpoint of that barrier holds as owed rows (io/client/owing_sink.h). */
 struct weir_owed weir_sink_op_owed_at_barrier(const struct weir_op *op);
 
+/* At a barrier. False: the sink has rows that these positions do not count, such as pending ones. */
+bool weir_sink_op_progress(const struct weir_op *op, struct weir_sink_positions *out_progress);
+
+/* The sink's table and server as last seen; `published` is 0. */
+struct weir_sink_report weir_sink_op_report(const struct weir_op *op);
+
 /* The identity of the table on the server (io/target_watch.h). The job warns if it differs from the restored one. */
 uint64_t weir_sink_op_target(const struct weir_op *op);
 void weir_sink_op_restore_target(const struct weir_op *op, uint64_t identity);

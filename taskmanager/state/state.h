@@ -70,6 +70,7 @@ struct weir_state_desc {
     /* Expiry of a VALUE's payloads or a MAP's entries: at most one of the two. */
     int64_t ttl_ms; /* if not 0, they expire so long after they were last written */
     bool has_floor; /* they expire when the floor rises above the greatest `until` they were written with */
+    bool is_transient; /* it spills like any other, but is in no checkpoint, and starts empty; declared after all others */
     /* VALUE only. */
     uint32_t payload_bytes; /* may be 0; payloads are aligned to 8 bytes */
     bool has_bytes;         /* each payload also owns bytes of any length (weir_state_set_bytes) */

@@ -34,6 +34,7 @@ struct weir_states {
     struct weir_states_env env;
     struct member *members;
     size_t nmembers, members_cap;
+    size_t nstored; /* the first members; the others are transient */
     struct number *numbers;
     size_t nnumbers, numbers_cap;
     struct weir_watermark *watermark; /* may be NULL */
@@ -131,6 +132,12 @@ struct weir_state *weir_states_add(struct weir_states *states, const struct weir
     member.keyed = member.state->keyed = weir_keyed_create(member.state->delta, &codec, &env);
     states->members = weir_vec_grow(states->members, &states->members_cap, sizeof(*states->members), states->nmembers + 1);
     states->members[states->nmembers++] = member;
+    if (desc->is_transient) {
+        weir_assert(!member.state->expires);
+        return member.state;
+    }
+    weir_assert(states->nstored + 1 == states->nmembers);
+    states->nstored++;
     describe(&states->description, desc);
     if (member.state->expires) {
         add_number(states, (struct number){.value = &member.state->floor, .takes_least = desc->has_floor,
@@ -299,7 +306,7 @@ void weir_states_snapshot(struct weir_states *states, uint64_t checkpoint, struc
     for (size_t i = 0; i < states->nnumbers; i++) {
         weir_buf_put_i64(out, *states->numbers[i].value);
     }
-    for (size_t i = 0; i < states->nmembers; i++) {
+    for (size_t i = 0; i < states->nstored; i++) {
         weir_buf_clear(&states->members[i].bytes);
         weir_keyed_snapshot(states->members[i].keyed, checkpoint, &states->members[i].bytes);
     }
@@ -309,7 +316,7 @@ void weir_states_snapshot(struct weir_states *states, uint64_t checkpoint, struc
 enum weir_rc weir_states_background(struct weir_states *states, struct weir_buf *out, bool *out_any, struct weir_error *err)
 {
     bool complete = true;
-    for (size_t i = 0; i < states->nmembers; i++) {
+    for (size_t i = 0; i < states->nstored; i++) {
         struct member *member = &states->members[i];
         enum weir_rc rc = weir_keyed_background(member->keyed, &member->bytes, out_any, err);
         weir__state_account(member->state); /* dropped spaces go when they have been captured */
@@ -322,9 +329,9 @@ enum weir_rc weir_states_background(struct weir_states *states, struct weir_buf 
     if (!complete) { /* also after a failure: KEYED-3 */
         return WEIR_AGAIN;
     }
-    for (size_t i = 0; i < states->nmembers; i++) {
+    for (size_t i = 0; i < states->nstored; i++) {
         struct weir_buf *bytes = &states->members[i].bytes;
-        if (i + 1 < states->nmembers) {
+        if (i + 1 < states->nstored) {
             weir_buf_put_u64(out, bytes->len);
         }
         weir_buf_put_slice(out, weir_buf_slice(bytes));
@@ -339,7 +346,7 @@ enum weir_rc weir_states_background(struct weir_states *states, struct weir_buf 
 static uint64_t sum(const struct weir_states *states, uint64_t (*bytes_of)(const struct weir_keyed *keyed))
 {
     uint64_t bytes = 0;
-    for (size_t i = 0; i < states->nmembers; i++) {
+    for (size_t i = 0; i < states->nstored; i++) {
         bytes += bytes_of(states->members[i].keyed);
     }
     return bytes;
@@ -357,7 +364,7 @@ uint64_t weir_states_new_bytes(const struct weir_states *states)
 
 void weir_states_notify(struct weir_states *states, uint64_t checkpoint)
 {
-    for (size_t i = 0; i < states->nmembers; i++) {
+    for (size_t i = 0; i < states->nstored; i++) {
         weir_keyed_notify(states->members[i].keyed, checkpoint);
     }
 }
@@ -436,7 +443,7 @@ static enum weir_rc begin_member(const struct weir_states *states, const struct 
     struct weir_reader reader = states->reader;
     struct weir_slice bytes = {0};
     for (size_t i = 0; i <= member->place; i++) {
-        bytes = weir_read_raw(&reader, i + 1 < states->writer->nmembers ? weir_read_u64(&reader) : reader.rest.len);
+        bytes = weir_read_raw(&reader, i + 1 < states->writer->nstored ? weir_read_u64(&reader) : reader.rest.len);
     }
     if (reader.failed) {
         return cut_short(err);
@@ -450,13 +457,13 @@ static enum weir_rc begin_member(const struct weir_states *states, const struct 
 
 static const struct member *member_to_restore(const struct weir_states *states, size_t turn)
 {
-    return &states->members[(turn + (states->split_factor > 1 ? states->first_restored : 0)) % states->nmembers];
+    return &states->members[(turn + (states->split_factor > 1 ? states->first_restored : 0)) % states->nstored];
 }
 
 enum weir_rc weir_states_resume(struct weir_states *states, struct weir_error *err)
 {
     enum weir_rc rc = states->restoring ? weir_keyed_resume(member_to_restore(states, states->begun - 1)->keyed, err) : WEIR_OK;
-    while (rc == WEIR_OK && states->begun < states->nmembers) {
+    while (rc == WEIR_OK && states->begun < states->nstored) {
         const struct member *member = member_to_restore(states, states->begun++);
         rc = member->place == NOT_STORED ? WEIR_OK : begin_member(states, member, err);
     }
@@ -476,7 +483,7 @@ enum weir_rc weir_states_resume(struct weir_states *states, struct weir_error *e
 enum weir_rc weir_states_restored(const struct weir_states *states, struct weir_error *err)
 {
     enum weir_rc rc = states->watermark == NULL ? WEIR_OK : weir__watermark_restored(states->watermark, err);
-    for (size_t i = 0; i < states->nmembers && rc == WEIR_OK; i++) {
+    for (size_t i = 0; i < states->nstored && rc == WEIR_OK; i++) {
         rc = states->members[i].place == NOT_STORED ? WEIR_OK : weir_keyed_restored(states->members[i].keyed, err);
     }
     return rc;
@@ -487,7 +494,7 @@ void weir_states_reset_watermark(struct weir_states *states, struct weir_waterma
     if (states->watermark != NULL) {
         weir__watermark_reset(states->watermark, reset);
     }
-    for (size_t i = 0; i < states->nmembers; i++) {
+    for (size_t i = 0; i < states->nstored; i++) {
         struct weir_state *state = states->members[i].state;
         if (state->desc.has_floor) {
             state->floor = weir_watermark_reset_apply(reset, state->floor);
@@ -533,11 +540,11 @@ enum weir_rc weir_states_import_from(struct weir_states *states, const struct we
     struct weir_arena *arena = weir_arena_create(0);
     enum weir_rc rc = WEIR_OK;
     states->writer = saved;
-    for (size_t i = 0; i < states->nmembers; i++) {
+    for (size_t i = 0; i < states->nstored; i++) {
         struct member *member = &states->members[i];
         const char *name = swaps_sides ? other_side(member->name, arena) : saved_name(member->name, calls, arena);
         member->place = NOT_STORED;
-        for (size_t k = 0; name != NULL && k < saved->nmembers; k++) {
+        for (size_t k = 0; name != NULL && k < saved->nstored; k++) {
             if (strcmp(saved->members[k].name, name) == 0 && same_form(saved->members[k].state, member->state)) {
                 member->place = k;
             }
@@ -566,14 +573,14 @@ void weir_states_set_origin(struct weir_states *states, const struct weir_keyed_
     if (states->env.max_parallelism % groups == 0) {
         states->split_factor = states->env.max_parallelism / groups;
     }
-    for (size_t i = 0; i < states->nmembers; i++) {
+    for (size_t i = 0; i < states->nstored; i++) {
         weir_keyed_set_origin(states->members[i].keyed, origin);
     }
 }
 
 struct weir_state *weir_states_at(const struct weir_states *states, size_t idx, struct weir_state_desc *out_desc)
 {
-    if (idx >= states->nmembers) {
+    if (idx >= states->nstored) {
         return NULL;
     }
     *out_desc = states->members[idx].state->desc;
@@ -583,7 +590,7 @@ struct weir_state *weir_states_at(const struct weir_states *states, size_t idx, 
 
 size_t weir_states_count(const struct weir_states *states)
 {
-    return states->nmembers;
+    return states->nstored;
 }
 
 enum weir_rc weir_states_split(struct weir_states *states, struct weir_slice bytes, struct weir_slice *out_bytes, struct weir_error *err)
@@ -592,8 +599,8 @@ enum weir_rc weir_states_split(struct weir_states *states, struct weir_slice byt
     struct weir_reader *reader = &states->reader;
     *reader = weir_reader(bytes);
     enum weir_rc rc = read_unkeyed(states, err);
-    for (size_t i = 0; rc == WEIR_OK && i < states->nmembers; i++) {
-        out_bytes[i] = weir_read_raw(reader, i + 1 < states->nmembers ? weir_read_u64(reader) : reader->rest.len);
+    for (size_t i = 0; rc == WEIR_OK && i < states->nstored; i++) {
+        out_bytes[i] = weir_read_raw(reader, i + 1 < states->nstored ? weir_read_u64(reader) : reader->rest.len);
         rc = reader->failed ? cut_short(err) : WEIR_OK;
     }
     return rc;

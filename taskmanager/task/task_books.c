@@ -4,6 +4,7 @@
 #include "common/base/hmap.h"
 #include "common/base/mem.h"
 #include "common/plan/samples.h"
+#include "common/plan/spec_merge.h"
 #include "proto/books.h"
 #include "proto/news_codec.h"
 #include "taskmanager/operators/sink.h"
@@ -19,6 +20,10 @@ struct weir_task_books {
     struct weir_books stored, reported; /* of the barrier in the chain; they differ only in their splits */
     struct weir_buf stored_bytes, reported_bytes;
     struct weir_news heard;
+
+    /* For the sink's report. The rows before the barrier `awaited` are published once the sink passes `awaited_position`. */
+    bool reports;
+    uint64_t published, awaited, awaited_position;
 };
 
 struct weir_task_books *weir_task_books_create(struct weir_conn_ctx *conn, uint64_t restored)
@@ -32,6 +37,7 @@ struct weir_task_books *weir_task_books_create(struct weir_conn_ctx *conn, uint6
     if (conn->level >= WEIR_LEVEL_0_8) {
         conn->news = &books->heard;
         conn->told_news = &books->reported.news;
+        books->reports = weir_merge_may_verify(conn->graph);
     }
     return books;
 }
@@ -186,6 +192,22 @@ void weir_task_books_enter_input(struct weir_task_books *books, uint64_t checkpo
     }
 }
 
+static void report_sink(struct weir_task_books *books, const struct weir_op *sink)
+{
+    struct weir_sink_positions progress;
+    if (weir_sink_op_progress(sink, &progress)) {
+        if (progress.published >= books->awaited_position) {
+            books->published = books->awaited;
+            books->awaited = books->reported.checkpoint;
+            books->awaited_position = progress.taken;
+        }
+        books->published = progress.published >= progress.taken ? books->reported.checkpoint : books->published;
+    }
+    struct weir_sink_report report = weir_sink_op_report(sink);
+    report.published = books->published;
+    weir_news_add_report(&books->reported.news, report);
+}
+
 struct weir_slice weir_task_books_enter_output(struct weir_task_books *books, const struct weir_writer *writer, const struct weir_op *sink,
                                                struct weir_stored_input input, struct weir_snap *snap)
 {
@@ -201,6 +223,12 @@ struct weir_slice weir_task_books_enter_output(struct weir_task_books *books, co
                                                .owed = sink != NULL ? weir_sink_op_owed_at_barrier(sink) : (struct weir_owed){0}});
     if (sink != NULL && books->conn->level >= WEIR_LEVEL_0_9) {
         books->stored.target = weir_sink_op_target(sink);
+    }
+    if (sink != NULL && books->reports) {
+        report_sink(books, sink);
+    }
+    if (input.rows > 0 && books->reports) {
+        weir_news_add_report(&books->reported.news, (struct weir_sink_report){.vertex = books->conn->vertex, .holds_rows = true});
     }
     weir_books_trim(&books->reported, WEIR_BOOKS_SPLITS_MAX / books->conn->parallelism + UNEVEN_SPLITS);
     weir_buf_clear(&books->stored_bytes);

@@ -20,6 +20,18 @@ export const JOB = {
   allJobs: "See all jobs",
 };
 
+export const TABLES = {
+  title: "Source tables",
+  name: "Table",
+  state: "State",
+  verdict: "Verification",
+  verified: "Verified",
+  rows: "Rows",
+  verdicts: { unverified: "not verified", equal: "equal", different: "differs", repaired: "repaired" },
+  verifying: "verifying",
+  repairing: "repairing",
+};
+
 export const WHY = {
   title: "What holds it back",
   why: "Why",

@@ -4,6 +4,7 @@
 #include "common/plan/table_facts.h"
 #include "common/plan/table_health.h"
 #include "common/plan/table_server.h"
+#include "common/plan/table_status.h"
 #include "common/plan/warning_codes.h"
 #include "jobmanager/why/hidden_output.h"
 #include "jobmanager/release/release_leftovers.h"
@@ -69,6 +70,26 @@ static void add_planned(json_t *records, enum weir_warning_code code, const char
     (void)json_array_append_new(records, warning_record(&warning));
 }
 
+/* These follow from the tables' status, and so end with their cause. Returns how many did not fit. */
+static uint32_t add_table_troubles(json_t *records, const struct weir_job_view *job)
+{
+    uint32_t count = 0;
+    for (const struct weir_table_status *table = job->tables; table != job->tables + job->ntables; table++) {
+        struct weir_buf text = {0};
+        enum weir_warning_code code = table->state == WEIR_TABLE_PAUSED ? WEIR_WARN_COPY_TABLE_PAUSED : WEIR_WARN_ROWS_DIFFER;
+        if (!weir_table_status_describe_trouble(table, &text) && table->verification.error[0] != '\0') {
+            code = WEIR_WARN_VERIFICATION_FAILED;
+            weir_buf_put_fmt(&text, "its last verification failed: %s", table->verification.error);
+        }
+        if (text.len > 0 && count++ < WEIR_WARNINGS_OF_JOB_MAX) {
+            weir_buf_put_u8(&text, 0);
+            add_planned(records, code, table->name, (const char *)text.data);
+        }
+        weir_buf_fini(&text);
+    }
+    return count > WEIR_WARNINGS_OF_JOB_MAX ? count - WEIR_WARNINGS_OF_JOB_MAX : 0;
+}
+
 void weir_rest_put_warnings(const struct weir_job_view *job, json_t *document)
 {
     json_t *records = json_array(), *texts = json_array();
@@ -87,17 +108,17 @@ void weir_rest_put_warnings(const struct weir_job_view *job, json_t *document)
                     "nothing will appear in it, since the job takes no checkpoints and its input is unbounded: "
                     "set execution.checkpointing.interval, for example to '10 s', and submit the job again");
     }
+    uint32_t omitted = job->warnings_omitted + add_table_troubles(records, job);
     for (uint32_t i = 0; i < job->nwarnings; i++) {
         (void)json_array_append_new(records, warning_record(&job->warnings[i]));
     }
     for (size_t i = 0; i < json_array_size(records); i++) {
         (void)json_array_append(texts, json_object_get(json_array_get(records, i), "text"));
     }
-    if (job->warnings_omitted > 0) {
-        (void)json_object_set_new(document, "warnings-omitted", json_integer(job->warnings_omitted));
+    if (omitted > 0) {
+        (void)json_object_set_new(document, "warnings-omitted", json_integer(omitted));
         (void)json_array_append_new(texts, json_sprintf("further warnings that are not shown: %s%u",
-                                                        job->warnings_omitted == WEIR_WARNINGS_OMITTED_MAX ? "at least " : "",
-                                                        job->warnings_omitted));
+                                                        job->warnings_omitted == WEIR_WARNINGS_OMITTED_MAX ? "at least " : "", omitted));
     }
     if (json_array_size(texts) > 0) {
         (void)json_object_set(document, "warnings", texts);

@@ -5,6 +5,7 @@
 #include "common/base/mem.h"
 #include "jobmanager/rest/jobs/rest_health.h"
 #include "jobmanager/rest/jobs/rest_waits.h"
+#include "jobmanager/rest/jobs/rest_verify.h"
 
 #include <ctype.h>
 #include <jansson.h>
@@ -309,6 +310,9 @@ json_t *weir_rest_job_detail(const struct weir_job_view *job, int64_t now_ms)
         "waiting-windows", weir_rest_waits(job), "servers", weir_rest_health(job, now_ms), "weir", weir_rest_steps_job(&gist),
         "pending-operators", 0, "leftovers", weir_rest_leftovers(job));
     weir_rest_put_warnings(job, document);
+    if (job->ntables > 0) {
+        (void)json_object_set_new(document, "tables", weir_rest_tables(job, false));
+    }
     return document;
 }
 

@@ -5,6 +5,7 @@
 #include "common/plan/result_table.h"
 #include "common/plan/table_facts.h"
 #include "common/plan/table_health.h"
+#include "common/plan/table_status.h"
 #include "jobmanager/steps/step_figures.h"
 #include "jobmanager/steps/time_ahead.h"
 
@@ -29,6 +30,25 @@ static int64_t refused_ms(const struct weir_job_view *job)
 {
     const struct weir_table_health *health = weir_table_health_find_refused(job->health, job->nhealth);
     return health != NULL ? health->waiting_ms : 0;
+}
+
+static long double count_tables(const struct weir_job_view *job, bool paused)
+{
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < job->ntables; i++) {
+        count += paused ? job->tables[i].state == WEIR_TABLE_PAUSED : job->tables[i].verification.verdict == WEIR_VERDICT_DIFFERENT;
+    }
+    return job->ntables > 0 ? (long double)count : NAN;
+}
+
+static long double verified_ms(const struct weir_metric_subject *of)
+{
+    for (const struct weir_table_status *table = of->job->tables; table != of->job->tables + of->job->ntables; table++) {
+        if (table->verification.verdict != WEIR_VERDICT_UNVERIFIED && strcmp(table->target, of->table->table) == 0) {
+            return (long double)table->verification.time_ms;
+        }
+    }
+    return NAN;
 }
 
 /* --- users' functions --- */

@@ -2,6 +2,7 @@
 
 #include "common/base/failpoint.h"
 #include "common/catalog/connector_desc.h"
+#include "common/plan/table_health.h"
 #include "taskmanager/connectors/cdc/cdc_link.h"
 #include "taskmanager/io/client/client_adapter.h"
 
@@ -34,6 +35,7 @@ struct range {
 /* The client owns it, and may outlive the task (CLIENT-2). */
 struct weir_cdc_chunks {
     struct weir_client *client;
+    enum weir_entry_kind kind;
 
     /* Under the client's lock. */
     struct weir_cdc_queue pieces;
@@ -136,12 +138,25 @@ static enum weir_rc take_row(struct weir_cdc_chunks *chunks, const struct weir_c
 {
     struct weir_cdc_maker *maker = &chunks->maker;
     if (weir__cdc_row_read_key(&maker->row, binding, chunks->cells, err) != WEIR_OK ||
-        weir__cdc_row_read(&maker->row, binding, chunks->cells, false, 0, err) != WEIR_OK) {
+        weir__cdc_row_read(&maker->row, binding, chunks->cells, false, 0, err) != WEIR_OK ||
+        weir__cdc_link_check_row(&link->members[range->load.member], binding, chunks->cells, err) != WEIR_OK) {
+        if (link->members[range->load.member].may_pause) {
+            weir__cdc_link_name_row(binding, chunks->cells, err);
+            return err->rc;
+        }
         return weir__cdc_maker_refuse(maker, binding, chunks->cells, "a row of its snapshot", err);
     }
     weir__cdc_link_warn_of_row(link, &link->members[range->load.member], binding, chunks->cells, &maker->row);
-    weir__cdc_maker_add(maker, WEIR_ENTRY_CHUNK, &range->load, &maker->row);
+    weir__cdc_maker_add(maker, chunks->kind, &range->load, &maker->row);
     return WEIR_OK;
+}
+
+/* (CDC-13) Replaces the maker's piece by one that has only the failure. */
+static void fail_range(struct weir_cdc_maker *maker, const struct range *range, const struct weir_error *why)
+{
+    weir__cdc_piece_destroy(weir__cdc_maker_finish(maker));
+    maker->piece->failure.generation = range->load.generation;
+    weir_table_health_set_text(maker->piece->failure.reason, sizeof(maker->piece->failure.reason), why->text);
 }
 
 /* Fills the maker's piece. Rows beyond its bytes are dropped, and come again in the next chunk. */
@@ -164,7 +179,12 @@ static enum weir_rc read_rows(struct weir_cdc_chunks *chunks, struct weir_cdc_li
             continue;
         }
         if (is_of_load(link, range) && take_row(chunks, link, range, &binding, err) != WEIR_OK) {
-            return maker->row.is_hopeless ? err->rc : wait_for_plan(link, range, err);
+            if (err->rc != WEIR_DATA || !member->may_pause) {
+                return maker->row.is_hopeless ? err->rc : wait_for_plan(link, range, err);
+            }
+            fail_range(maker, range, err);
+            is_full = true;
+            continue;
         }
         is_full = ++taken == range->rows_max || maker->bytes >= WEIR_BATCH_BYTES_MAX;
         if (is_full) {
@@ -250,7 +270,7 @@ static enum weir_rc read_chunk(struct weir_cdc_chunks *chunks, struct weir_cdc_l
     WEIR_FAILPOINT("cdc.chunk_read");
     piece->lane = range->lane;
     piece->progress.generation = range->load.generation;
-    range->is_finished = piece->progress.is_finished;
+    range->is_finished = piece->progress.is_finished || piece->failure.generation != 0;
     weir_buf_clear(&range->after);
     weir_buf_put_slice(&range->after, weir_buf_slice(&piece->progress.after));
     weir_client_lock(chunks->client);
@@ -336,7 +356,8 @@ static void destroy_shared(void *shared)
 
 /* --- the task's thread -------------------------------------------------------------------------- */
 
-enum weir_rc weir__cdc_chunks_create(const struct weir_conn_ctx *ctx, struct weir_cdc_chunks **out_chunks, struct weir_error *err)
+enum weir_rc weir__cdc_chunks_create(const struct weir_conn_ctx *ctx, enum weir_entry_kind kind, struct weir_cdc_chunks **out_chunks,
+                                     struct weir_error *err)
 {
     static const struct weir_client_vtable vtable = {.state_bytes = sizeof(struct weir_cdc_link),
                                                      .configure = weir__cdc_configure,
@@ -349,6 +370,7 @@ enum weir_rc weir__cdc_chunks_create(const struct weir_conn_ctx *ctx, struct wei
     }
     struct weir_cdc_chunks *chunks = weir_calloc(1, sizeof(*chunks));
     chunks->client = client;
+    chunks->kind = kind;
     weir_client_edit_settings(client)->idle_ms = IDLE_MS;
     enum weir_rc rc = weir__cdc_maker_init(&chunks->maker, weir_client_ctx(client), err);
     if (rc != WEIR_OK) {

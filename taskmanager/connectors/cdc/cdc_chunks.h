@@ -17,9 +17,9 @@ struct weir_cdc_range {
     struct weir_slice after; /* as in weir_cdc_progress */
 };
 
-/* It connects only while it has ranges. INVALID, RESOURCE. */
-enum weir_rc weir__cdc_chunks_create(const struct weir_conn_ctx *ctx, struct weir_cdc_chunks **out_chunks, struct weir_error *err)
-    WEIR_CHECKED;
+/* It connects only while it has ranges. Its rows become entries of that kind. INVALID, RESOURCE. */
+enum weir_rc weir__cdc_chunks_create(const struct weir_conn_ctx *ctx, enum weir_entry_kind kind, struct weir_cdc_chunks **out_chunks,
+                                     struct weir_error *err) WEIR_CHECKED;
 void weir__cdc_chunks_destroy(struct weir_cdc_chunks *chunks); /* accepts NULL */
 
 /* Replaces the ranges to read. Those that it has already keep their place. Pieces of others may still come. */

@@ -24,6 +24,8 @@ struct weir_cdc_member {
     const struct weir_table_spec *spec; /* its schema has the columns that are read; it has only the fact's member_options */
     const char *schema, *name;          /* as the options spell them */
     bool follows;                       /* it has WEIR_MARK_FOLLOWS */
+    bool may_pause;                     /* (CDC-13) a row that cannot be copied pauses it, and does not fail the job */
+    bool refuses_nul, refuses_nan;      /* with may_pause: the facts of its target */
 
     /* What the catalog said last. `arena` has it, and is NULL while the table is not mapped. */
     struct weir_arena *arena;

@@ -3,15 +3,17 @@
 #include "common/base/bitmap.h"
 #include "common/catalog/catalog_hooks.h"
 #include "common/plan/spec_merge.h"
+#include "common/plan/table_facts.h"
 #include "taskmanager/connectors/cdc/table/cdc_table.h"
 #include "taskmanager/connectors/jdbc/jdbc_rounding.h"
 #include "taskmanager/connectors/jdbc/jdbc_warnings.h"
 #include "taskmanager/io/client/client_warning.h"
 #include "taskmanager/io/conn_registry.h"
 
+#include <ctype.h>
 #include <stdio.h>
 
-enum { STATEMENT_TIMEOUT_MS = 60000, MEMBER_BLOCK_BYTES = 2048 };
+enum { STATEMENT_TIMEOUT_MS = 60000, MEMBER_BLOCK_BYTES = 2048, KEY_BYTES_SHOWN = 40 };
 
 const struct weir_cdc_database *weir__cdc_database_of(const struct weir_table_spec *table)
 {
@@ -52,6 +54,22 @@ enum weir_rc weir__cdc_session_open(struct weir_jdbc_session *session, struct we
     return weir__jdbc_open_at(session, err);
 }
 
+static void allow_pauses(struct weir_cdc_link *link)
+{
+    const struct weir_conn_ctx *ctx = weir_client_ctx(link->client);
+    if (ctx->table->on_error != WEIR_ON_ERROR_FAIL || !weir_merge_may_verify(ctx->graph)) {
+        return;
+    }
+    struct weir_arena *arena = weir_arena_create(0);
+    for (uint32_t i = 0; i < link->nmembers && link->members[i].follows; i++) {
+        const struct weir_opspec *sink = weir_merge_find_target(ctx->graph, ctx->vertex, i, arena).sink;
+        link->members[i].may_pause = true;
+        link->members[i].refuses_nul = sink != NULL && weir_table_facts(sink->u.io.table).refuses_nul;
+        link->members[i].refuses_nan = sink != NULL && weir_table_facts(sink->u.io.table).refuses_nan;
+    }
+    weir_arena_destroy(arena);
+}
+
 enum weir_rc weir__cdc_link_open(void *state, struct weir_client *client, struct weir_error *err)
 {
     struct weir_cdc_link *link = state;
@@ -69,6 +87,7 @@ enum weir_rc weir__cdc_link_open(void *state, struct weir_client *client, struct
                                   link->database->schema_option);
         }
     }
+    allow_pauses(link);
     if (weir__cdc_session_open(&link->session, client, link->database, err) != WEIR_OK) {
         return err->rc;
     }
@@ -317,6 +336,60 @@ static void warn_of_rounding(const struct weir_cdc_link *link, const struct weir
                             "in this release the copy of %s.%s rounds or truncates some values of column \"%s\", whose type has changed",
                             member->schema, member->name, member->mapping.columns[column]->name);
     }
+}
+
+/* NULL if the cell arrives unchanged. */
+static const char *find_misfit(const struct weir_cdc_member *member, uint32_t column, const struct weir_cdc_cell *cell)
+{
+    const struct weir_jdbc_watch *watch = &member->mapping.watches[column];
+    char room[WEIR_NUMBER_TEXT_MAX];
+    if (watch->rounding && (cell->form == WEIR_CDC_TEXT || cell->form == WEIR_CDC_INTEGER) &&
+        weir__jdbc_rounds(weir__cdc_cell_text(cell, room), &watch->declared)) {
+        return "its type has changed, and a value would be rounded";
+    }
+    if (cell->form != WEIR_CDC_TEXT || cell->text.len == 0 || !(member->refuses_nul || member->refuses_nan)) {
+        return NULL;
+    }
+    enum weir_type_id id = weir_schema_field(member->spec->schema, column)->type.id;
+    if (member->refuses_nul && id == WEIR_TYPE_VARCHAR && memchr(cell->text.data, 0, cell->text.len) != NULL) {
+        return "a value has a NUL character, which the target cannot store";
+    }
+    bool is_real = id == WEIR_TYPE_FLOAT || id == WEIR_TYPE_DOUBLE;
+    return member->refuses_nan && is_real && isalpha(cell->text.data[cell->text.len - 1])
+               ? "a value is NaN or infinite, which the target cannot store"
+               : NULL;
+}
+
+static void put_key(const struct weir_cdc_binding *binding, const struct weir_cdc_cell *cells, struct weir_buf *out)
+{
+    for (uint32_t i = 0; i < binding->spec->nprimary_key; i++) {
+        uint32_t column = binding->spec->primary_key[i];
+        char room[WEIR_NUMBER_TEXT_MAX];
+        struct weir_slice text = weir__cdc_cell_text(&cells[binding->origins[column].cell], room);
+        text.len = text.len < KEY_BYTES_SHOWN ? text.len : KEY_BYTES_SHOWN;
+        weir_buf_put_fmt(out, "%s%s=%.*s", i == 0 ? "" : ", ", weir_schema_field(binding->spec->schema, column)->name,
+                         WEIR_SLICE_ARG(text));
+    }
+}
+
+enum weir_rc weir__cdc_link_check_row(const struct weir_cdc_member *member, const struct weir_cdc_binding *binding,
+                                      const struct weir_cdc_cell *cells, struct weir_error *err)
+{
+    for (uint32_t i = 0; member->may_pause && i < member->mapping.count && binding->origins[i].column != NULL; i++) {
+        const char *misfit = find_misfit(member, i, &cells[binding->origins[i].cell]);
+        if (misfit != NULL) {
+            return weir_error_set(err, WEIR_DATA, "column \"%s\": %s", weir_schema_field(member->spec->schema, i)->name, misfit);
+        }
+    }
+    return WEIR_OK;
+}
+
+void weir__cdc_link_name_row(const struct weir_cdc_binding *binding, const struct weir_cdc_cell *cells, struct weir_error *err)
+{
+    struct weir_buf key = {0};
+    put_key(binding, cells, &key);
+    (void)weir_error_prefix(err, "the row with %.*s", WEIR_SLICE_ARG(key));
+    weir_buf_fini(&key);
 }
 
 void weir__cdc_link_warn_of_row(const struct weir_cdc_link *link, const struct weir_cdc_member *member,

@@ -35,6 +35,13 @@ enum weir_rc weir__cdc_link_map(struct weir_cdc_link *link, struct weir_cdc_memb
 struct weir_cdc_binding weir__cdc_link_bind(const struct weir_cdc_link *link, const struct weir_cdc_member *member,
                                             const struct weir_cdc_origin *origins);
 
+/* (CDC-13) DATA if the member may pause, and one of the cells would be rounded, or refused by the target. */
+enum weir_rc weir__cdc_link_check_row(const struct weir_cdc_member *member, const struct weir_cdc_binding *binding,
+                                      const struct weir_cdc_cell *cells, struct weir_error *err) WEIR_CHECKED;
+
+/* Puts the row's key in front of the error's text. */
+void weir__cdc_link_name_row(const struct weir_cdc_binding *binding, const struct weir_cdc_cell *cells, struct weir_error *err);
+
 /* Warns if a declared type has rounded one of the cells, or made it NULL. The binding has made `row` of them. */
 void weir__cdc_link_warn_of_row(const struct weir_cdc_link *link, const struct weir_cdc_member *member,
                                 const struct weir_cdc_binding *binding, const struct weir_cdc_cell *cells, const struct weir_cdc_row *row);

@@ -61,6 +61,8 @@ static void take_back(struct weir_cdc_log *log)
     weir__cdc_state_copy(&log->state, &log->handed);
     weir_buf_clear(&log->ahead_until);
     weir_buf_clear(&log->past_until);
+    weir_buf_clear(&log->catch_up_goal);
+    log->caught_up = log->caught_up_handed;
     log->has_moved = log->has_changed_tables = log->has_read_again = log->is_in_transaction = false;
     for (uint32_t i = 0; i < log->state.ntables; i++) {
         log->works[i].event_time_us = INT64_MIN;
@@ -104,6 +106,8 @@ void weir__cdc_log_hand_over(struct weir_cdc_log *log)
     log->gather_ms = entries > now_ms - log->handed_ms ? BUSY_GATHER_MS : GATHER_MS;
     log->handed_ms = now_ms;
     piece->serial = ++log->serial;
+    piece->caught_up = log->caught_up_handed = log->caught_up;
+    piece->server = log->server;
     piece->lacks_shards = log->is_reader_ready && log->link->lacks_shards;
     piece->watermark_ms = log->maker.ctx.table->has_watermark ? watermark_ms(log, log->handed_ms) : INT64_MIN;
     log->has_moved = log->has_changed_tables = false;
@@ -227,6 +231,9 @@ static enum weir_rc open_log(struct weir_cdc_log *log, struct connection *connec
         weir__cdc_tables_prepare(log, err) != WEIR_OK) {
         return err->rc;
     }
+    if (!log->is_temporary && weir__jdbc_identify_server(&log->link->session, &log->server, err) != WEIR_OK) {
+        return err->rc;
+    }
     struct weir_cdc_start start = {.position = weir_buf_slice(&log->state.place.position),
                                    .follows_gap = log->state.place.gaps > 0,
                                    .is_temporary = log->is_temporary,
@@ -263,7 +270,7 @@ static void report(struct weir_cdc_log *log, int64_t now_ms)
     for (uint32_t i = 0; i < log->state.ntables; i++) {
         loading += log->state.tables[i].phase != WEIR_CDC_COMPLETE;
         waiting += log->works[i].stage == WEIR_CDC_STAGE_WRITERS;
-        misfits += log->works[i].misfit_since_ms != 0;
+        misfits += log->works[i].misfit_since_ms != 0 || log->state.tables[i].pause_reason[0] != '\0';
     }
     if (log->is_in_transaction) {
         weir__cdc_log_measure_lag(log, now_ms);
@@ -273,7 +280,7 @@ static void report(struct weir_cdc_log *log, int64_t now_ms)
     int64_t lag_ms = !log->was_drained && log->lag_seen_ms > 0 ? log->lag_ms + since_ms : since_ms < LAG_KNOWN_MS ? log->lag_ms : 0;
     struct weir_buf text = {0};
     if (misfits > 0) {
-        weir_buf_put_fmt(&text, "%u %s still; ", misfits, misfits == 1 ? "changed table stands" : "changed tables stand");
+        weir_buf_put_fmt(&text, "%u %s paused; ", misfits, misfits == 1 ? "table is" : "tables are");
     }
     if (loading > misfits) {
         weir_buf_put_fmt(&text, "loading %u of %u table%s%s; ", loading - misfits, log->state.ntables, log->state.ntables == 1 ? "" : "s",
@@ -410,6 +417,7 @@ static enum weir_rc step(void *shared, struct weir_client *client, struct weir_e
     log->look_wanted = log->looks_asked != log->looks_answered ? log->looks_asked : 0;
     if (log->has_wishes) {
         memcpy(log->wishes, log->shared_wishes, log->maker.ctx.table->nmembers * sizeof(*log->wishes));
+        log->catch_up_wanted = log->catch_ups_asked;
         log->has_wishes = false;
         log->tables_due_ms = 0;
     }
@@ -446,6 +454,7 @@ static void destroy_shared(void *shared)
     weir__cdc_maker_fini(&log->maker);
     weir_buf_fini(&log->ahead_until);
     weir_buf_fini(&log->past_until);
+    weir_buf_fini(&log->catch_up_goal);
     weir_buf_fini(&log->new_key);
     weir_arena_destroy(log->arena);
     weir_free(log->works);
@@ -570,20 +579,46 @@ void weir__cdc_log_confirm(struct weir_cdc_log *log, const struct weir_cdc_place
     weir_client_unlock(log->client);
 }
 
+/* Ends a change of the wishes, for which the caller has taken the client's lock. */
+static void send_wishes(struct weir_cdc_log *log)
+{
+    log->has_wishes = true;
+    weir_client_unlock(log->client);
+    weir_client_notify(log->client);
+}
+
 void weir__cdc_log_note_read(struct weir_cdc_log *log, const struct weir_cdc_load *load)
 {
     weir_client_lock(log->client);
     log->shared_wishes[load->member].read_generation = load->generation;
-    log->has_wishes = true;
-    weir_client_unlock(log->client);
-    weir_client_notify(log->client);
+    send_wishes(log);
 }
 
 void weir__cdc_log_ask_reload(struct weir_cdc_log *log, uint32_t member, uint64_t request)
 {
     weir_client_lock(log->client);
     log->shared_wishes[member].reload = request;
-    log->has_wishes = true;
-    weir_client_unlock(log->client);
-    weir_client_notify(log->client);
+    send_wishes(log);
+}
+
+void weir__cdc_log_ask_repair(struct weir_cdc_log *log, uint32_t member, uint32_t generation)
+{
+    weir_client_lock(log->client);
+    log->shared_wishes[member].repaired_generation = generation;
+    send_wishes(log);
+}
+
+void weir__cdc_log_ask_pause(struct weir_cdc_log *log, uint32_t member, const struct weir_cdc_failure *failure)
+{
+    weir_client_lock(log->client);
+    log->shared_wishes[member].failure = *failure;
+    send_wishes(log);
+}
+
+uint64_t weir__cdc_log_ask_catch_up(struct weir_cdc_log *log)
+{
+    weir_client_lock(log->client);
+    uint64_t ticket = ++log->catch_ups_asked;
+    send_wishes(log);
+    return ticket;
 }

@@ -280,7 +280,7 @@ static bool must_read_again(const struct weir_cdc_log *log, const struct reading
            log->maker.ctx.table->on_error != WEIR_ON_ERROR_FAIL;
 }
 
-/* The maker's row has the key of these cells. A bad row leaves the result, so that no outdated one stays there. */
+/* The maker's row has the key of these cells. A skipped row leaves the result, so that no outdated one stays there. */
 static enum weir_rc add_put(struct weir_cdc_log *log, const struct weir_cdc_shape *shape, struct reading *reading,
                             const struct weir_cdc_cell *cells, bool has_moved, struct weir_error *err)
 {
@@ -293,8 +293,11 @@ static enum weir_rc add_put(struct weir_cdc_log *log, const struct weir_cdc_shap
         }
         rc = weir__cdc_row_read(row, &reading->binding, cells, false, log->time_us, err);
     }
-    if (rc != WEIR_OK) {
-        return refuse(log, reading, cells, err) != WEIR_OK ? err->rc : add_delete(log, reading, cells, err);
+    if (rc != WEIR_OK || weir__cdc_link_check_row(&log->link->members[reading->member], &reading->binding, cells, err) != WEIR_OK) {
+        if (refuse(log, reading, cells, err) != WEIR_OK) {
+            return err->rc;
+        }
+        return is_read(log, reading->member) ? add_delete(log, reading, cells, err) : WEIR_OK;
     }
     weir__cdc_link_warn_of_row(log->link, &log->link->members[reading->member], &reading->binding, cells, row);
     weir__cdc_maker_add(&log->maker, WEIR_ENTRY_PUT, &log->state.tables[reading->member].load, row);

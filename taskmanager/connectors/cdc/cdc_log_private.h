@@ -11,6 +11,8 @@
 struct weir_cdc_wish {
     uint32_t read_generation;
     uint64_t reload;
+    uint32_t repaired_generation;
+    struct weir_cdc_failure failure;
 };
 
 enum weir_cdc_stage {
@@ -33,6 +35,7 @@ struct weir_cdc_work {
     struct weir_buf print_end;         /* the log's end behind that look, until the log has passed it; else empty */
     struct weir_buf parts;             /* of that look */
     int64_t misfit_since_ms;           /* of a table that the job follows; 0: it fits */
+    uint32_t pauses;                   /* since its last complete load */
     int64_t event_time_us, changed_ms; /* the greatest time in its changes, and when the last one was read */
 };
 
@@ -50,6 +53,7 @@ struct weir_cdc_log {
     struct weir_cdc_wish *shared_wishes;
     struct weir_cdc_place confirmed;
     uint64_t looks_asked, looks_answered;
+    uint64_t catch_ups_asked;
     uint64_t vouched_from, vouched_through; /* (CDC-8) serials */
 
     /* The rest is the client's alone, once it is started. */
@@ -70,6 +74,13 @@ struct weir_cdc_log {
     int64_t look_due_ms, shards_due_ms;
     bool is_in_doubt;           /* as the last look at all tables has found */
     struct weir_buf past_until; /* (CDC-10) the log's end when it was opened */
+
+    uint64_t server; /* as weir__jdbc_identify_server gives it */
+
+    /* (VERIFY-3) Tickets: the newest that the task has asked for, that of `catch_up_goal`, the newest that the log has passed,
+     * and the newest that a piece has named. */
+    uint64_t catch_up_wanted, catch_up_sought, caught_up, caught_up_handed;
+    struct weir_buf catch_up_goal;
 
     /* The transaction that is being read. */
     bool is_in_transaction, is_visible;

@@ -5,6 +5,7 @@
 #include "common/catalog/catalog_hooks.h"
 #include "common/catalog/changelog_table.h"
 #include "common/data/number.h"
+#include "common/plan/table_health.h"
 #include "taskmanager/io/client/client_adapter.h"
 #include "taskmanager/io/client/client_warning.h"
 
@@ -14,8 +15,10 @@ enum {
     WAIT_MS = 50,           /* between two looks at what a load waits for */
     MISSING_WAIT_MS = 1000, /* between two looks for a table that the job follows */
     MISFIT_WARN_MS = 30000, /* by then a new plan should have taken up a table that no longer fits */
-    TURN_MS = 200,          /* the log is read again after so much work on the catalog */
-    RANGE_CHUNKS_MIN = 4,   /* a range has the keys of at least so many chunks */
+    PAUSE_MS = 5000,        /* before the first load after a pause; it doubles with each further one */
+    PAUSE_DOUBLINGS_MAX = 9,
+    TURN_MS = 200,        /* the log is read again after so much work on the catalog */
+    RANGE_CHUNKS_MIN = 4, /* a range has the keys of at least so many chunks */
 };
 
 bool weir__cdc_member_is(const struct weir_cdc_member *member, const char *schema, const char *name)
@@ -48,6 +51,27 @@ void weir__cdc_tables_reload(struct weir_cdc_log *log, uint32_t member, const ch
     log->works[member].due_ms = 0;
     weir_buf_clear(&log->works[member].print_end);
     weir__cdc_look_distrust_pieces(log);
+}
+
+static void note_pause(struct weir_cdc_log *log, uint32_t member, const char *why)
+{
+    struct weir_cdc_table *table = &log->state.tables[member];
+    if (table->pause_reason[0] == '\0') {
+        weir_log(log->maker.ctx.log, WEIR_LOG_WARN, "table_paused", "member", log->maker.ctx.table->members[member]->name, "why", why,
+                 NULL);
+    }
+    weir_table_health_set_text(table->pause_reason, sizeof(table->pause_reason), why);
+    log->has_changed_tables = true;
+}
+
+/* (CDC-13) */
+static void pause_table(struct weir_cdc_log *log, uint32_t member, const char *why)
+{
+    struct weir_cdc_work *work = &log->works[member];
+    weir__cdc_tables_reload(log, member, why);
+    note_pause(log, member, why);
+    work->due_ms = weir_client_now_ms(log->client) + ((int64_t)PAUSE_MS << work->pauses);
+    work->pauses += work->pauses < PAUSE_DOUBLINGS_MAX;
 }
 
 void weir__cdc_tables_reload_or_warn(struct weir_cdc_log *log, uint32_t member, const char *why)
@@ -97,6 +121,8 @@ static void end_generation(struct weir_cdc_log *log, uint32_t member)
 {
     weir__cdc_maker_add(&log->maker, WEIR_ENTRY_END, &log->state.tables[member].load, NULL);
     set_phase(log, member, WEIR_CDC_COMPLETE);
+    log->state.tables[member].pause_reason[0] = '\0';
+    log->works[member].pauses = 0;
 }
 
 void weir__cdc_tables_empty(struct weir_cdc_log *log, uint32_t member)
@@ -170,7 +196,11 @@ enum weir_rc weir__cdc_tables_map(struct weir_cdc_log *log, uint32_t idx, struct
         if (log->works[idx].misfit_since_ms == 0) {
             log->works[idx].misfit_since_ms = weir_client_now_ms(log->client);
             weir_log(log->maker.ctx.log, WEIR_LOG_INFO, "table_misfit", "member", member->spec->name, "why", err->text, NULL);
-        } else if (weir_client_now_ms(log->client) - log->works[idx].misfit_since_ms >= MISFIT_WARN_MS) {
+        }
+        bool lasts = weir_client_now_ms(log->client) - log->works[idx].misfit_since_ms >= MISFIT_WARN_MS;
+        if (lasts && member->may_pause) {
+            note_pause(log, idx, err->text);
+        } else if (lasts) {
             weir_client_warn(log->client, WEIR_WARN_COPY_TABLE_PAUSED, "in this release the copy of %s.%s is paused: %s", member->schema,
                              member->name, err->text);
         }
@@ -343,6 +373,12 @@ static enum weir_rc tend_table(struct weir_cdc_log *log, uint32_t idx, int64_t n
         table->reload_heard = log->wishes[idx].reload;
         weir__cdc_tables_reload(log, idx, "it was asked for");
     }
+    if (table->phase == WEIR_CDC_COMPLETE && log->wishes[idx].repaired_generation == table->load.generation) {
+        weir__cdc_tables_reload(log, idx, "a verification has found differences");
+    }
+    if (table->phase == WEIR_CDC_LOADING && log->wishes[idx].failure.generation == table->load.generation) {
+        pause_table(log, idx, log->wishes[idx].failure.reason);
+    }
     if (table->phase == WEIR_CDC_WAITING) {
         return work->stage <= WEIR_CDC_STAGE_WRITERS && work->due_ms <= now_ms ? tend_waiting(log, idx, err) : WEIR_OK;
     }
@@ -408,6 +444,26 @@ static enum weir_rc catch_up(struct weir_cdc_log *log, struct weir_error *err)
     return WEIR_OK;
 }
 
+/* VERIFY-3 */
+static enum weir_rc pass_tickets(struct weir_cdc_log *log, struct weir_error *err)
+{
+    if (log->caught_up == log->catch_up_wanted) {
+        return WEIR_OK;
+    }
+    if (log->catch_up_goal.len == 0) {
+        log->catch_up_sought = log->catch_up_wanted;
+        if (log->link->database->find_end(log->link, &log->catch_up_goal, err) != WEIR_OK) {
+            return err->rc;
+        }
+    }
+    if (weir__cdc_log_has_passed(log, &log->catch_up_goal)) {
+        weir_buf_clear(&log->catch_up_goal);
+        log->caught_up = log->catch_up_sought;
+        log->has_moved = true;
+    }
+    return WEIR_OK;
+}
+
 enum weir_rc weir__cdc_tables_tend(struct weir_cdc_log *log, struct weir_error *err)
 {
     int64_t began_ms = weir_client_now_ms(log->client), now_ms = began_ms;
@@ -419,10 +475,11 @@ enum weir_rc weir__cdc_tables_tend(struct weir_cdc_log *log, struct weir_error *
         }
     }
     if ((now_ms >= log->look_due_ms ? weir__cdc_look_at_all : weir__cdc_look_for_loads)(log, err) != WEIR_OK ||
-        leave_past(log, err) != WEIR_OK || pass_goals(log, err) != WEIR_OK || catch_up(log, err) != WEIR_OK) {
+        leave_past(log, err) != WEIR_OK || pass_goals(log, err) != WEIR_OK || catch_up(log, err) != WEIR_OK ||
+        pass_tickets(log, err) != WEIR_OK) {
         return err->rc;
     }
-    log->has_goals = log->state.place.is_ahead || log->state.place.past != WEIR_CDC_PAST_OWN;
+    log->has_goals = log->state.place.is_ahead || log->state.place.past != WEIR_CDC_PAST_OWN || log->caught_up != log->catch_up_wanted;
     log->tables_due_ms = turns < log->state.ntables ? now_ms : log->look_due_ms;
     for (uint32_t i = 0; i < log->state.ntables; i++) {
         const struct weir_cdc_work *work = &log->works[i];

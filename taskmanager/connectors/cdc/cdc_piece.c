@@ -64,8 +64,8 @@ void weir__cdc_maker_fini(struct weir_cdc_maker *maker)
     weir__cdc_row_fini(&maker->row);
 }
 
-void weir__cdc_maker_add(struct weir_cdc_maker *maker, enum weir_entry_kind kind, const struct weir_cdc_load *load,
-                         const struct weir_cdc_row *row)
+void weir__cdc_maker_add_bytes(struct weir_cdc_maker *maker, enum weir_entry_kind kind, const struct weir_cdc_load *load,
+                               struct weir_slice key, struct weir_slice row)
 {
     struct weir_batch_builder *builder = &maker->builder;
     if (builder->cols == NULL) {
@@ -79,15 +79,24 @@ void weir__cdc_maker_add(struct weir_cdc_maker *maker, enum weir_entry_kind kind
     if (builder->ncols > WEIR_MERGE_COLUMNS) {
         weir_column_builder_put_null(&builder->cols[WEIR_MERGE_COLUMNS], entry);
     }
-    if (row == NULL) {
-        return;
+    if (key.len > 0) {
+        weir_column_builder_put_str(&builder->cols[WEIR_MERGE_KEY], entry, key);
     }
-    weir_column_builder_put_str(&builder->cols[WEIR_MERGE_KEY], entry, weir_buf_slice(&row->key));
-    weir_column_builder_put_str(&builder->cols[WEIR_MERGE_ROW], entry, weir_buf_slice(&row->row));
+    if (row.len > 0) {
+        weir_column_builder_put_str(&builder->cols[WEIR_MERGE_ROW], entry, row);
+    }
+    maker->bytes += key.len + row.len;
+}
+
+void weir__cdc_maker_add(struct weir_cdc_maker *maker, enum weir_entry_kind kind, const struct weir_cdc_load *load,
+                         const struct weir_cdc_row *row)
+{
+    static const struct weir_cdc_row no_row;
+    row = row != NULL ? row : &no_row;
+    weir__cdc_maker_add_bytes(maker, kind, load, weir_buf_slice(&row->key), weir_buf_slice(&row->row));
     if (row->left_out.len > 0) {
-        weir_column_builder_put_str(&builder->cols[WEIR_MERGE_LEFT_OUT], entry, weir_buf_slice(&row->left_out));
+        weir_column_builder_put_str(&maker->builder.cols[WEIR_MERGE_LEFT_OUT], maker->builder.nrows - 1, weir_buf_slice(&row->left_out));
     }
-    maker->bytes += row->key.len + row->row.len;
 }
 
 enum weir_rc weir__cdc_maker_refuse(struct weir_cdc_maker *maker, const struct weir_cdc_binding *binding, const struct weir_cdc_cell *cells,

@@ -27,10 +27,13 @@ struct weir_cdc_piece {
     int64_t watermark_ms; /* INT64_MIN: none */
     uint64_t serial;      /* counts the pieces of an attempt */
     bool lacks_shards;    /* a table that the job does not read matches a pattern (cdc_shards.h) */
+    uint64_t caught_up;   /* the newest ticket of weir__cdc_log_ask_catch_up that the log has passed */
+    uint64_t server;      /* as weir__jdbc_identify_server gives it */
 
     /* Of a chunk. */
     uint32_t lane;
     struct weir_cdc_progress progress;
+    struct weir_cdc_failure failure; /* the piece then has no entries, and no progress */
 };
 
 void weir__cdc_piece_destroy(struct weir_cdc_piece *piece); /* and all behind it; accepts NULL */
@@ -60,6 +63,8 @@ void weir__cdc_maker_fini(struct weir_cdc_maker *maker); /* accepts zeroed */
 /* Adds an entry, for which the batch must have room. `row` is NULL for one without a key. */
 void weir__cdc_maker_add(struct weir_cdc_maker *maker, enum weir_entry_kind kind, const struct weir_cdc_load *load,
                          const struct weir_cdc_row *row);
+void weir__cdc_maker_add_bytes(struct weir_cdc_maker *maker, enum weir_entry_kind kind, const struct weir_cdc_load *load,
+                               struct weir_slice key, struct weir_slice row);
 
 /* Treats a row as the table's on-error says, for the reason in err. `where` names its place for people. DATA: the job must fail. */
 enum weir_rc weir__cdc_maker_refuse(struct weir_cdc_maker *maker, const struct weir_cdc_binding *binding, const struct weir_cdc_cell *cells,

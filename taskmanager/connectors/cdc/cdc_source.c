@@ -7,6 +7,7 @@
 #include "taskmanager/connectors/cdc/cdc_chunks.h"
 #include "taskmanager/connectors/cdc/cdc_lineage.h"
 #include "taskmanager/connectors/cdc/cdc_log.h"
+#include "taskmanager/connectors/cdc/cdc_verifier.h"
 #include "taskmanager/connectors/cdc/table/cdc_table.h"
 
 #include <stdio.h>
@@ -30,14 +31,17 @@ struct cdc_source {
     struct split *splits;
     size_t nsplits, splits_cap;
     uint32_t nlanes;
-    bool is_started, prefers_chunks;
+    bool is_started;
+    uint32_t turn;        /* of the pollers */
     bool ends, has_ended; /* CDC-11 */
     uint64_t news_heard;  /* their checkpoint */
 
     /* The loads under way, as far as this subtask may know of them (ENTRY-2). */
     struct weir_cdc_load *loads;
     uint32_t nloads;
-    struct weir_cdc_chunks *chunks; /* NULL until there is a range */
+    struct weir_cdc_chunks *chunks;    /* NULL until there is a range */
+    struct weir_cdc_failure *failures; /* (CDC-13) of those loads, oldest first */
+    size_t nfailures, failures_cap;
 
     /* Subtask 0 only. */
     struct weir_cdc_log *log;
@@ -50,7 +54,9 @@ struct cdc_source {
     struct weir_cdc_piece *held;      /* the next piece of the log, which waits for the lineage */
     uint64_t looked_for;              /* the newest checkpoint for which a look was asked */
     int64_t look_until_ms;
-    uint64_t end_looked_at; /* the newest piece for which a look was asked in order to end */
+    uint64_t barrier;                   /* the checkpoint whose barrier is due, or has passed last */
+    struct weir_cdc_verifier *verifier; /* NULL unless the job can verify its tables */
+    uint64_t end_looked_at;             /* the newest piece for which a look was asked in order to end */
 };
 
 static int64_t now_ms(const struct cdc_source *source)
@@ -90,6 +96,9 @@ static enum weir_rc add_split(struct weir_source *base, struct weir_split given,
         rc = split.lane < 0 ? weir__cdc_state_decode(&source->state, position, weir_table_facts(source->ctx->table).loads_rows, err)
                             : weir__cdc_lane_decode(&split.ranges, position, err);
     }
+    if (rc == WEIR_OK && split.lane < 0 && source->verifier != NULL) {
+        rc = weir__cdc_verifier_restore(source->verifier, weir_buf_slice(&source->state.verifications), err);
+    }
     if (rc != WEIR_OK) {
         weir__cdc_lane_fini(&split.ranges);
         return weir_error_prefix(err, "table %s", source->ctx->table->name);
@@ -107,13 +116,22 @@ static void forget_member(struct weir_source *base, uint32_t member)
     if (source->log != NULL) {
         weir__cdc_state_forget(&source->state, member);
     }
+    if (source->verifier != NULL) {
+        weir__cdc_verifier_forget(source->verifier, member);
+    }
 }
 
 static void split_position(const struct weir_source *base, uint32_t number, struct weir_buf *out)
 {
     const struct cdc_source *source = (const struct cdc_source *)base;
     if (source->splits[number].lane < 0) {
-        weir__cdc_state_encode(&source->state, source->ctx->level, out);
+        struct weir_cdc_state state = source->state;
+        state.verifications = (struct weir_buf){0};
+        if (source->verifier != NULL) {
+            weir__cdc_verifier_encode(source->verifier, &state.verifications);
+        }
+        weir__cdc_state_encode(&state, source->ctx->level, out);
+        weir_buf_fini(&state.verifications);
     } else {
         weir__cdc_lane_encode(&source->splits[number].ranges, out);
     }
@@ -169,11 +187,45 @@ static void note_if_read_alone(struct cdc_source *source, const struct weir_cdc_
     }
 }
 
+/* NULL if no such load is under way. */
+static const struct weir_cdc_load *find_load(const struct cdc_source *source, uint32_t generation)
+{
+    for (uint32_t i = 0; i < source->nloads; i++) {
+        if (source->loads[i].generation == generation) {
+            return &source->loads[i];
+        }
+    }
+    return NULL;
+}
+
+/* (CDC-13) Other subtasks tell subtask 0 in their notes. */
+static void take_failure(struct cdc_source *source, const struct weir_cdc_failure *failure)
+{
+    const struct weir_cdc_load *load = find_load(source, failure->generation);
+    if (load != NULL && source->log != NULL) {
+        weir__cdc_log_ask_pause(source->log, load->member, failure);
+    } else if (load != NULL) {
+        source->failures = weir_vec_grow(source->failures, &source->failures_cap, sizeof(*failure), source->nfailures + 1);
+        source->failures[source->nfailures++] = *failure;
+    }
+}
+
+static void forget_old_failures(struct cdc_source *source)
+{
+    size_t kept = 0;
+    for (size_t i = 0; i < source->nfailures; i++) {
+        source->failures[kept] = source->failures[i];
+        kept += find_load(source, source->failures[i].generation) != NULL;
+    }
+    source->nfailures = kept;
+}
+
 /* Has the ranges of source->loads read, and forgets all others. */
 static enum weir_rc follow_loads(struct cdc_source *source, struct weir_error *err)
 {
     struct weir_cdc_range *ranges = NULL;
     size_t count = 0, cap = 0;
+    forget_old_failures(source);
     for (size_t i = 0; i < source->nsplits; i++) {
         weir__cdc_lane_keep(&source->splits[i].ranges, source->loads, source->nloads);
     }
@@ -188,7 +240,8 @@ static enum weir_rc follow_loads(struct cdc_source *source, struct weir_error *e
         }
         note_if_read_alone(source, load);
     }
-    enum weir_rc rc = source->chunks == NULL && count > 0 ? weir__cdc_chunks_create(source->ctx, &source->chunks, err) : WEIR_OK;
+    enum weir_rc rc =
+        source->chunks == NULL && count > 0 ? weir__cdc_chunks_create(source->ctx, WEIR_ENTRY_CHUNK, &source->chunks, err) : WEIR_OK;
     if (source->chunks != NULL) {
         weir__cdc_chunks_set_ranges(source->chunks, ranges, count);
     }
@@ -237,6 +290,7 @@ static int64_t await_look(struct cdc_source *source, uint64_t checkpoint)
 static int64_t delay_barrier(struct weir_source *base, uint64_t checkpoint)
 {
     struct cdc_source *source = (struct cdc_source *)base;
+    source->barrier = checkpoint;
     int64_t wait_ms = await_look(source, checkpoint);
     return source->lineage == NULL || weir__cdc_lineage_prepare(source->lineage) ? wait_ms : LOOK_POLL_MS;
 }
@@ -258,6 +312,9 @@ static void tell_news(struct weir_source *base)
         note.finished[note.nfinished] = source->loads[i].generation;
         note.nfinished += unread == 0;
     }
+    if (source->nfailures > 0) {
+        note.failure = source->failures[0];
+    }
     struct weir_buf data = {0};
     struct weir_slice text = weir_buf_slice(&source->state.place.text);
     text.len = text.len < POSITION_TEXT_MAX ? text.len : POSITION_TEXT_MAX;
@@ -267,6 +324,9 @@ static void tell_news(struct weir_source *base)
         enum weir_wholeness wholeness = weir__cdc_state_wholeness(&source->state);
         bool is_doubted = source->lacks_shards || (wholeness == WEIR_WHOLE && !is_vouched_for(source));
         weir_news_limit_wholeness(ctx->told_news, is_doubted ? WEIR_WHOLE_NOT : wholeness);
+    }
+    if (source->verifier != NULL) {
+        weir__cdc_verifier_tell_news(source->verifier, source->barrier);
     }
     weir_buf_fini(&data);
     weir_free(note.finished);
@@ -299,14 +359,25 @@ static void hear_finished(struct cdc_source *source)
     struct weir_buf finished = {0};
     weir__cdc_news_list_finished(source->ctx->news, source->ctx->vertex, &finished);
     for (struct weir_reader reader = weir_reader(weir_buf_slice(&finished)); reader.rest.len > 0;) {
-        uint32_t generation = weir_read_u32(&reader);
-        for (uint32_t i = 0; i < source->nloads; i++) {
-            if (source->loads[i].generation == generation) {
-                weir__cdc_log_note_read(source->log, &source->loads[i]);
-            }
+        const struct weir_cdc_load *load = find_load(source, weir_read_u32(&reader));
+        if (load != NULL) {
+            weir__cdc_log_note_read(source->log, load);
         }
     }
     weir_buf_fini(&finished);
+}
+
+static void hear_failures(struct cdc_source *source)
+{
+    struct weir_arena *arena = weir_arena_create(0);
+    for (uint32_t subtask = 1; source->nloads > 0 && subtask < source->ctx->parallelism; subtask++) {
+        const struct weir_source_note *told = weir_news_note(source->ctx->news, source->ctx->vertex, subtask);
+        struct weir_cdc_note note;
+        if (told != NULL && weir__cdc_note_decode(told->data, arena, &note)) {
+            take_failure(source, &note.failure);
+        }
+    }
+    weir_arena_destroy(arena);
 }
 
 static void hear_reloads(struct cdc_source *source)
@@ -334,7 +405,11 @@ static enum weir_rc hear_news(struct cdc_source *source, struct weir_error *err)
         return hear_loads(source, err);
     }
     hear_finished(source);
+    hear_failures(source);
     hear_reloads(source);
+    if (source->verifier != NULL) {
+        weir__cdc_verifier_hear_news(source->verifier);
+    }
     return WEIR_OK;
 }
 
@@ -428,6 +503,9 @@ static enum weir_rc poll_log(struct cdc_source *source, struct weir_source_poll 
     source->lacks_shards |= piece->lacks_shards && !source->ends;
     source->inside_since_ms = source->state.place.is_inside ? source->inside_since_ms : now_ms(source);
     weir__cdc_state_copy(&source->state, &piece->state);
+    if (source->verifier != NULL) {
+        weir__cdc_verifier_note_piece(source->verifier, piece);
+    }
     enum weir_rc rc = piece->state.ntables > 0 ? follow_state(source, err) : WEIR_OK;
     if (rc == WEIR_OK) {
         give_piece(source, piece, source->log_split, out_poll);
@@ -446,6 +524,11 @@ static enum weir_rc poll_chunks(struct cdc_source *source, struct weir_source_po
     if (piece == NULL) {
         return WEIR_AGAIN;
     }
+    if (piece->failure.generation != 0) {
+        take_failure(source, &piece->failure);
+        weir__cdc_piece_destroy(piece);
+        return WEIR_OK;
+    }
     uint32_t number = 0;
     while (source->splits[number].lane != (int32_t)piece->lane) {
         number++;
@@ -457,11 +540,23 @@ static enum weir_rc poll_chunks(struct cdc_source *source, struct weir_source_po
         piece->progress = before;
         give_piece(source, piece, number, out_poll);
     }
-    for (uint32_t i = 0; progress != NULL && progress->is_finished && i < source->nloads; i++) {
-        if (source->loads[i].generation == progress->generation) {
-            note_if_read_alone(source, &source->loads[i]);
-        }
+    const struct weir_cdc_load *load = progress != NULL && progress->is_finished ? find_load(source, progress->generation) : NULL;
+    if (load != NULL) {
+        note_if_read_alone(source, load);
     }
+    weir__cdc_piece_destroy(piece);
+    return WEIR_OK;
+}
+
+/* Its entries share their channels with the log's, and so keep their place among them. */
+static enum weir_rc poll_verifier(struct cdc_source *source, struct weir_source_poll *out_poll, struct weir_error *err)
+{
+    (void)err;
+    struct weir_cdc_piece *piece = source->verifier != NULL ? weir__cdc_verifier_take(source->verifier, &out_poll->wait_ms) : NULL;
+    if (piece == NULL) {
+        return WEIR_AGAIN;
+    }
+    give_piece(source, piece, source->log_split, out_poll);
     weir__cdc_piece_destroy(piece);
     return WEIR_OK;
 }
@@ -506,13 +601,16 @@ static enum weir_rc poll_rows(struct weir_source *base, struct weir_source_poll 
     if (rc != WEIR_OK || (rc = hear_news(source, err)) != WEIR_OK) {
         return rc;
     }
-    source->prefers_chunks = !source->prefers_chunks;
-    rc = (source->prefers_chunks ? poll_chunks : poll_log)(source, out_poll, err);
-    if (rc == WEIR_AGAIN) {
-        rc = (source->prefers_chunks ? poll_log : poll_chunks)(source, out_poll, err);
+    static enum weir_rc (*const pollers[])(struct cdc_source *, struct weir_source_poll *, struct weir_error *) = {poll_log, poll_chunks,
+                                                                                                                   poll_verifier};
+    const uint32_t count = sizeof(pollers) / sizeof(pollers[0]);
+    rc = WEIR_AGAIN;
+    for (uint32_t i = 0; i < count && rc == WEIR_AGAIN; i++) {
+        source->turn = (source->turn + 1) % count;
+        rc = pollers[source->turn](source, out_poll, err);
     }
     int64_t wait_ms = barrier_wait_ms(source);
-    out_poll->wait_ms = wait_ms > 0 ? wait_ms : out_poll->wait_ms;
+    out_poll->wait_ms = wait_ms > 0 && (out_poll->wait_ms < 0 || wait_ms < out_poll->wait_ms) ? wait_ms : out_poll->wait_ms;
     return rc;
 }
 
@@ -553,6 +651,7 @@ static enum weir_rc list_tables(struct cdc_source *source, struct weir_error *er
 static void destroy(struct weir_source *base)
 {
     struct cdc_source *source = (struct cdc_source *)base;
+    weir__cdc_verifier_destroy(source->verifier);
     weir__cdc_log_destroy(source->log);
     weir__cdc_chunks_destroy(source->chunks);
     weir__cdc_lineage_destroy(source->lineage);
@@ -563,6 +662,7 @@ static void destroy(struct weir_source *base)
     weir__cdc_state_fini(&source->state);
     weir_free(source->splits);
     weir_free(source->loads);
+    weir_free(source->failures);
     weir_free(source);
 }
 
@@ -580,6 +680,11 @@ static enum weir_rc create(const struct weir_conn_ctx *ctx, struct weir_source *
     source->inside_since_ms = now_ms(source);
     if (ctx->subtask == 0 && (weir_connector_number(ctx->table, "scan.transaction.max-wait", &source->max_wait_ms, err) != WEIR_OK ||
                               list_tables(source, err) != WEIR_OK || weir__cdc_log_create(ctx, &source->log, err) != WEIR_OK)) {
+        destroy(&source->base);
+        return err->rc;
+    }
+    if (source->log != NULL && !source->ends && weir_merge_may_verify(ctx->graph) &&
+        weir__cdc_verifier_create(ctx, source->log, &source->state, &source->verifier, err) != WEIR_OK) {
         destroy(&source->base);
         return err->rc;
     }

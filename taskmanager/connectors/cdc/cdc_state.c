@@ -4,20 +4,29 @@
 #include "common/base/mem.h"
 #include "common/base/vec.h"
 
-enum { STATE_VERSION = 2, LANE_VERSION = 1, NOTE_VERSION = 2 };
+#include <stdio.h>
 
-/* Writes the version that the level allows. True if that is the second, which came with WEIR_LEVEL_0_9. */
-static bool put_version(struct weir_buf *out, uint8_t newest, uint32_t level)
+enum { STATE_VERSION = 3, LANE_VERSION = 1, NOTE_VERSION = 3 };
+
+/* Writes and returns the version of the state or of a note that the level allows. */
+static uint8_t put_version(struct weir_buf *out, uint32_t level)
 {
-    weir_buf_put_u8(out, level >= WEIR_LEVEL_0_9 ? newest : 1);
-    return level >= WEIR_LEVEL_0_9;
+    uint8_t version = level >= WEIR_LEVEL_0_12 ? 3 : level >= WEIR_LEVEL_0_9 ? 2 : 1;
+    weir_buf_put_u8(out, version);
+    return version;
 }
 
-static bool read_version(struct weir_reader *reader, uint8_t newest)
+static uint8_t read_version(struct weir_reader *reader, uint8_t newest)
 {
     uint8_t version = weir_read_u8(reader);
     reader->failed |= version == 0 || version > newest;
-    return version > 1;
+    return version;
+}
+
+static void read_reason(struct weir_reader *reader, char out_reason[WEIR_TABLE_REASON_MAX])
+{
+    struct weir_slice text = weir_read_bytes(reader);
+    (void)snprintf(out_reason, WEIR_TABLE_REASON_MAX, "%.*s", (int)text.len, text.len > 0 ? (const char *)text.data : "");
 }
 
 static void copy_bytes(struct weir_buf *to, struct weir_slice from)
@@ -45,6 +54,7 @@ void weir__cdc_place_copy(struct weir_cdc_place *to, const struct weir_cdc_place
 void weir__cdc_state_fini(struct weir_cdc_state *state)
 {
     weir__cdc_place_fini(&state->place);
+    weir_buf_fini(&state->verifications);
     weir_free(state->tables);
     *state = (struct weir_cdc_state){0};
 }
@@ -95,11 +105,13 @@ static struct weir_cdc_load read_load(struct weir_reader *reader, bool is_second
 }
 
 /* Version 1: u8 version | the members of the place | u32 tables | the members of each table. The task's file has the checksum.
- * Version 2 adds the place's past and the descent, and for each table its load's parts and its stamp. */
+ * Version 2 adds the place's past and the descent, and for each table its load's parts and its stamp.
+ * Version 3 adds the verifications before the tables, and for each table the reason of its pause. */
 void weir__cdc_state_encode(const struct weir_cdc_state *state, uint32_t level, struct weir_buf *out)
 {
     const struct weir_cdc_place *place = &state->place;
-    bool is_second = put_version(out, STATE_VERSION, level);
+    uint8_t version = put_version(out, level);
+    bool is_second = version >= 2;
     weir_buf_put_bytes(out, weir_buf_slice(&place->position));
     weir_buf_put_bytes(out, weir_buf_slice(&place->text));
     weir_buf_put_u32(out, place->gaps);
@@ -115,6 +127,9 @@ void weir__cdc_state_encode(const struct weir_cdc_state *state, uint32_t level, 
         weir_buf_put_u64(out, state->descent.writer);
         weir_buf_put_u64(out, state->descent.pieces);
     }
+    if (version >= 3) {
+        weir_buf_put_bytes(out, weir_buf_slice(&state->verifications));
+    }
     weir_buf_put_u32(out, state->ntables);
     for (const struct weir_cdc_table *table = state->tables; table != state->tables + state->ntables; table++) {
         weir_buf_put_u64(out, table->id);
@@ -127,6 +142,9 @@ void weir__cdc_state_encode(const struct weir_cdc_state *state, uint32_t level, 
         weir_buf_put_u64(out, table->reload_heard);
         if (is_second) {
             weir_buf_put_u64(out, table->fingerprint.stamp);
+        }
+        if (version >= 3) {
+            weir_buf_put_bytes(out, weir_slice_str(table->pause_reason));
         }
     }
 }
@@ -154,8 +172,9 @@ static void read_descent(struct weir_reader *reader, struct weir_cdc_state *stat
     state->descent.pieces = weir_read_u64(reader);
 }
 
-static struct weir_cdc_table read_table(struct weir_reader *reader, bool is_second)
+static struct weir_cdc_table read_table(struct weir_reader *reader, uint8_t version)
 {
+    bool is_second = version >= 2;
     struct weir_cdc_table table = {.id = weir_read_u64(reader)};
     table.shape = weir_read_u64(reader);
     uint8_t phase = weir_read_u8(reader);
@@ -167,20 +186,27 @@ static struct weir_cdc_table read_table(struct weir_reader *reader, bool is_seco
     table.fingerprint.mark = weir_read_u64(reader);
     table.reload_heard = weir_read_u64(reader);
     table.fingerprint.stamp = is_second ? weir_read_u64(reader) : 0;
+    if (version >= 3) {
+        read_reason(reader, table.pause_reason);
+    }
     return table;
 }
 
 enum weir_rc weir__cdc_state_decode(struct weir_cdc_state *state, struct weir_slice bytes, bool reloads, struct weir_error *err)
 {
     struct weir_reader reader = weir_reader(bytes);
-    bool is_second = read_version(&reader, STATE_VERSION);
+    uint8_t version = read_version(&reader, STATE_VERSION);
+    bool is_second = version >= 2;
     read_place(&reader, &state->place);
     if (is_second) {
         read_descent(&reader, state);
     }
+    if (version >= 3) {
+        copy_bytes(&state->verifications, weir_read_bytes(&reader));
+    }
     uint32_t count = weir_read_u32(&reader), unchanged = 0;
     for (uint32_t i = 0; i < count && state->ntables > 0 && !reader.failed; i++) {
-        struct weir_cdc_table saved = read_table(&reader, is_second);
+        struct weir_cdc_table saved = read_table(&reader, version);
         uint32_t member = 0;
         while (member < state->ntables && state->tables[member].id != saved.id) {
             member++;
@@ -193,6 +219,9 @@ enum weir_rc weir__cdc_state_decode(struct weir_cdc_state *state, struct weir_sl
         saved.shape = state->tables[member].shape;
         saved.phase = !is_same && (reloads || saved.phase == WEIR_CDC_LOADING) ? WEIR_CDC_WAITING : saved.phase;
         saved.fingerprint = is_same ? saved.fingerprint : (struct weir_cdc_fingerprint){0};
+        if (!is_same) {
+            saved.pause_reason[0] = '\0';
+        }
         saved.load.member = (uint16_t)member;
         state->tables[member] = saved;
     }
@@ -306,10 +335,12 @@ void weir__cdc_lane_keep(struct weir_cdc_lane *lane, const struct weir_cdc_load 
 
 /* --- notes -------------------------------------------------------------------------------------- */
 
-/* Version 1: u8 version | u32 parallelism | u16 loads | each load | u16 finished | each u32 generation. Version 2 adds the loads' parts. */
+/* Version 1: u8 version | u32 parallelism | u16 loads | each load | u16 finished | each u32 generation. Version 2 adds the loads' parts.
+ * Version 3 adds the failure: u32 generation, and the reason (u32 length + bytes). */
 void weir__cdc_note_encode(const struct weir_cdc_note *note, uint32_t level, struct weir_buf *out)
 {
-    bool is_second = put_version(out, NOTE_VERSION, level);
+    uint8_t version = put_version(out, level);
+    bool is_second = version >= 2;
     weir_buf_put_u32(out, note->parallelism);
     weir_buf_put_u16(out, (uint16_t)note->nloads);
     for (uint32_t i = 0; i < note->nloads; i++) {
@@ -319,12 +350,17 @@ void weir__cdc_note_encode(const struct weir_cdc_note *note, uint32_t level, str
     for (uint32_t i = 0; i < note->nfinished; i++) {
         weir_buf_put_u32(out, note->finished[i]);
     }
+    if (version >= 3) {
+        weir_buf_put_u32(out, note->failure.generation);
+        weir_buf_put_bytes(out, weir_slice_str(note->failure.reason));
+    }
 }
 
 bool weir__cdc_note_decode(struct weir_slice bytes, struct weir_arena *arena, struct weir_cdc_note *out_note)
 {
     struct weir_reader reader = weir_reader(bytes);
-    bool is_second = read_version(&reader, NOTE_VERSION);
+    uint8_t version = read_version(&reader, NOTE_VERSION);
+    bool is_second = version >= 2;
     struct weir_cdc_note note = {.parallelism = weir_read_u32(&reader)};
     note.nloads = weir_read_u16(&reader);
     note.loads = weir_arena_alloc(arena, note.nloads * sizeof(*note.loads));
@@ -335,6 +371,10 @@ bool weir__cdc_note_decode(struct weir_slice bytes, struct weir_arena *arena, st
     note.finished = weir_arena_alloc(arena, note.nfinished * sizeof(*note.finished));
     for (uint32_t i = 0; i < note.nfinished; i++) {
         note.finished[i] = weir_read_u32(&reader);
+    }
+    if (version >= 3) {
+        note.failure.generation = weir_read_u32(&reader);
+        read_reason(&reader, note.failure.reason);
     }
     *out_note = note;
     return !reader.failed;

@@ -11,7 +11,7 @@
 
 #include "common/base/buf.h"
 #include "common/base/error.h"
-#include "common/plan/ckpt_news.h"
+#include "common/plan/table_status.h"
 
 /* The numbers are stored. */
 enum weir_cdc_phase {
@@ -47,7 +47,8 @@ struct weir_cdc_table {
     bool keeps_rows; /* its MERGE can fill in the values that the log leaves out */
     struct weir_cdc_load load;
     struct weir_cdc_fingerprint fingerprint;
-    uint64_t reload_heard; /* the last request of `weir reload` that was followed */
+    uint64_t reload_heard;                    /* the last request of `weir reload` that was followed */
+    char pause_reason[WEIR_TABLE_REASON_MAX]; /* (CDC-13) empty unless the table is paused; it stays until a load completes */
 };
 
 /* (CDC-10) Whether the job's targets have rows from beyond the savepoint that it started from. The numbers are stored. */
@@ -82,7 +83,9 @@ struct weir_cdc_state {
     struct weir_cdc_place place;
     struct weir_cdc_table *tables; /* one for each member */
     uint32_t ntables;
-    struct weir_cdc_descent descent; /* only the task knows it, and a copy of the state leaves it out */
+    /* Only the task knows these two, and a copy of the state leaves them out. */
+    struct weir_cdc_descent descent;
+    struct weir_buf verifications; /* the bytes of cdc_verify.h */
 };
 
 void weir__cdc_place_fini(struct weir_cdc_place *place);
@@ -136,12 +139,19 @@ void weir__cdc_lane_keep(struct weir_cdc_lane *lane, const struct weir_cdc_load 
 
 /* --- notes (ckpt_news.h) ------------------------------------------------------------------------ */
 
+/* (CDC-13) A chunk of the load has a row that cannot be copied. */
+struct weir_cdc_failure {
+    uint32_t generation; /* 0: there is none */
+    char reason[WEIR_TABLE_REASON_MAX];
+};
+
 /* What one subtask tells the others. Only subtask 0 names the loads that are under way. */
 struct weir_cdc_note {
     uint32_t parallelism;
     struct weir_cdc_load *loads;
     uint32_t *finished; /* the generations whose ranges in this subtask's lanes are all read */
     uint32_t nloads, nfinished;
+    struct weir_cdc_failure failure; /* the oldest that still matters */
 };
 
 void weir__cdc_note_encode(const struct weir_cdc_note *note, uint32_t level, struct weir_buf *out);

@@ -74,7 +74,7 @@ static enum weir_rc post(struct weir_ch_link *link, const char *url, struct weir
                               answer.err.text);
     }
     *err = answer.err;
-    if (rc == WEIR_LIMIT && answer.status != 413) { /* (CH-3) only a proxy's 413 shows that nothing was stored */
+    if (rc == WEIR_LIMIT && answer.status != 413 && out_body == NULL) { /* (CH-3) only a proxy's 413 shows that nothing was stored */
         err->rc = WEIR_UNKNOWN;
     }
     return err->rc;
@@ -85,12 +85,17 @@ enum weir_rc weir__ch_link_run(struct weir_ch_link *link, struct weir_error *err
     return post(link, link->url, &link->sql, NULL, err);
 }
 
+enum weir_rc weir__ch_link_select(struct weir_ch_link *link, struct weir_slice *out_body, struct weir_error *err)
+{
+    weir_buf_put_str(&link->sql, " FORMAT RowBinary");
+    return post(link, link->url, &link->sql, out_body, err);
+}
+
 enum weir_rc weir__ch_link_ask(struct weir_ch_link *link, uint32_t width, struct weir_arena *arena, struct weir_ch_answer *out_answer,
                                struct weir_error *err)
 {
     struct weir_slice body = {0};
-    weir_buf_put_str(&link->sql, " FORMAT RowBinary");
-    if (post(link, link->url, &link->sql, &body, err) != WEIR_OK) {
+    if (weir__ch_link_select(link, &body, err) != WEIR_OK) {
         err->rc = err->rc == WEIR_DATA || err->rc == WEIR_LIMIT ? WEIR_UNKNOWN : err->rc; /* no row is to blame */
         return err->rc;
     }

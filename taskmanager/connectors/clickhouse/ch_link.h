@@ -36,6 +36,9 @@ enum weir_rc weir__ch_link_run(struct weir_ch_link *link, struct weir_error *err
 enum weir_rc weir__ch_link_ask(struct weir_ch_link *link, uint32_t width, struct weir_arena *arena, struct weir_ch_answer *out_answer,
                                struct weir_error *err) WEIR_CHECKED;
 
+/* Sends a SELECT of any columns, and gives its answer in RowBinary, borrowed until the next statement. LIMIT: that is too long. */
+enum weir_rc weir__ch_link_select(struct weir_ch_link *link, struct weir_slice *out_body, struct weir_error *err) WEIR_CHECKED;
+
 /* Sends an INSERT with this body, which is left empty. The token may be NULL. */
 enum weir_rc weir__ch_link_insert(struct weir_ch_link *link, const char *token, struct weir_buf *body_take, struct weir_error *err)
     WEIR_CHECKED;

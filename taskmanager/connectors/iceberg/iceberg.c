@@ -6,6 +6,7 @@
 
 WEIR_CONNECTOR(ICEBERG) = {
     .fetcher = &weir__ice_fetcher,
+    .read_back = &weir__ice_fetcher,
     .sink = &weir__ice_sink,
     .client = &weir__ice_link_client,
     .describe = weir__ice_describe,

@@ -53,6 +53,7 @@ struct weir_jdbc_dialect {
     /* index, column, is only its beginning: of unique indexes in their order, the primary key first */
     const char *list_keys;
     const char *identify;     /* a positive number that is another for a table that is made anew; 1 for a view */
+    const char *identify_server; /* a positive number that is another after each start of the server */
     const char *is_read_only; /* a flag */
     const char *begin_read_only;
     const char *exact_collation; /* advice on a key whose collation merges texts */

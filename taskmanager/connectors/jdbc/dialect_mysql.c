@@ -246,6 +246,8 @@ const struct weir_jdbc_dialect weir__jdbc_mysql_dialect = {
     /* InnoDB's ids need the right PROCESS. The time of creation also moves with ALTER TABLE, and may differ on a replica. */
     .identify = "SELECT IF(table_type <> 'VIEW' AND UNIX_TIMESTAMP(create_time) > 0, FLOOR(UNIX_TIMESTAMP(create_time)), 1) "
                 "FROM information_schema.tables WHERE table_schema = ? AND table_name = ?",
+    /* These bits have the server's id and the second of its start. Unlike the uptime, they are exact. */
+    .identify_server = "SELECT UUID_SHORT() >> 24",
     .is_read_only = "SELECT CONCAT(@@read_only) NOT IN ('0', 'OFF')",
     .begin_read_only = "START TRANSACTION READ ONLY",
     .exact_collation = "give the column the collation utf8mb4_0900_bin in MySQL, or utf8mb4_nopad_bin in MariaDB",

@@ -210,6 +210,7 @@ const struct weir_jdbc_dialect weir__jdbc_pg_dialect = {
                  "AND place <= indnkeyatts AND attrelid = indrelid AND attnum = number "
                  "ORDER BY NOT indisprimary, indexrelid, place",
     .identify = "SELECT CASE relkind WHEN 'v' THEN 1 ELSE oid::bigint END FROM pg_class WHERE oid = " THE_TABLE,
+    .identify_server = "SELECT (extract(epoch FROM pg_postmaster_start_time()) * 1000000)::bigint",
     .is_read_only = "SELECT current_setting('transaction_read_only')::boolean::int",
     .begin_read_only = "BEGIN READ ONLY",
     .exact_collation = "make the column text, with a deterministic collation also in its index, or apply LOWER to the key in the query",

@@ -384,6 +384,8 @@ static void put_settings(struct pg_link *pg, const struct weir_jdbc_login *login
                      "set_config('extra_float_digits', '3', true), set_config('bytea_output', 'hex', true), "
                      "set_config('statement_timeout', '%lld', true), set_config('synchronize_seqscans', 'off', true), "
                      "set_config('max_parallel_workers_per_gather', '0', true)", (long long)login->statement_timeout_ms);
+    /* A checkpoint must not count a write that a crash of the server can take back. */
+    weir_buf_put_str(sql, ", CASE current_setting('synchronous_commit') WHEN 'off' THEN set_config('synchronous_commit', 'local', true) END");
     if (login->url->schemas != NULL) {
         weir_buf_put_str(sql, ", ");
         put_setting(sql, weir_slice_str("search_path"), weir_slice_str(login->url->schemas));

@@ -309,6 +309,15 @@ enum weir_rc weir__jdbc_run(struct weir_jdbc_session *session, int64_t *out_numb
     return rc == WEIR_END ? WEIR_OK : rc;
 }
 
+enum weir_rc weir__jdbc_identify_server(struct weir_jdbc_session *session, uint64_t *out_identity, struct weir_error *err)
+{
+    int64_t identity = 0;
+    weir__jdbc_put(session, session->dialect->identify_server);
+    enum weir_rc rc = weir__jdbc_run(session, &identity, err);
+    *out_identity = rc == WEIR_OK ? (uint64_t)identity : 0;
+    return rc == WEIR_EXTERNAL || rc == WEIR_TIMEOUT || rc == WEIR_CLOSED || rc == WEIR_CANCELED ? rc : WEIR_OK;
+}
+
 enum weir_rc weir__jdbc_delimit(struct weir_jdbc_session *session, const char *sql, struct weir_error *err)
 {
     weir_buf_put_str(&session->statement.sql, sql);

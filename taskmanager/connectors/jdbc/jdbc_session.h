@@ -62,6 +62,9 @@ void weir__jdbc_renew_deadline(struct weir_jdbc_session *session);
  * out_number, which may be NULL. */
 enum weir_rc weir__jdbc_run(struct weir_jdbc_session *session, int64_t *out_number, struct weir_error *err) WEIR_CHECKED;
 
+/* Gives the dialect's number for this run of the server, or 0 if a compatible server lacks the function. */
+enum weir_rc weir__jdbc_identify_server(struct weir_jdbc_session *session, uint64_t *out_identity, struct weir_error *err) WEIR_CHECKED;
+
 /* Runs a statement that begins, commits or rolls back a transaction. */
 enum weir_rc weir__jdbc_delimit(struct weir_jdbc_session *session, const char *sql, struct weir_error *err) WEIR_CHECKED;
 

@@ -132,12 +132,26 @@ static void warn_of_partial_upserts(const struct writer *writer)
     }
 }
 
+static enum weir_rc note_server(struct weir_jdbc_session *session, struct weir_error *err)
+{
+    uint64_t identity = 0;
+    if (!weir_client_watches_server(session->client)) {
+        return WEIR_OK;
+    }
+    if (weir__jdbc_identify_server(session, &identity, err) != WEIR_OK) {
+        return err->rc;
+    }
+    weir_client_note_server(session->client, identity);
+    return WEIR_OK;
+}
+
 static enum weir_rc open_writer(void *state, struct weir_client *client, struct weir_error *err)
 {
     struct writer *writer = state;
     writer->table = weir_client_table(client);
     if (weir__jdbc_open_mapped(&writer->session, client, WEIR_JDBC_WRITES, &writer->mapping, err) != WEIR_OK ||
-        check_key(writer, err) != WEIR_OK || check_required(&writer->mapping, err) != WEIR_OK) {
+        check_key(writer, err) != WEIR_OK || check_required(&writer->mapping, err) != WEIR_OK ||
+        note_server(&writer->session, err) != WEIR_OK) {
         return err->rc;
     }
     weir__jdbc_warn_of_table(&writer->session, &writer->mapping, true);

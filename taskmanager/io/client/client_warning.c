@@ -1,5 +1,6 @@
 #include "taskmanager/io/client/client_warning.h"
 
+#include "common/plan/spec_merge.h"
 #include "taskmanager/io/client/client_private.h"
 #include "taskmanager/io/client/health_board.h"
 
@@ -58,6 +59,16 @@ void weir_client_note_target(struct weir_client *client, uint64_t identity)
     if (watch != NULL && weir_target_watch_take_doubt(watch)) {
         weir_client_warn(client, WEIR_WARN_TARGET_UNVERIFIED, WEIR_TARGET_DOUBT);
     }
+}
+
+bool weir_client_watches_server(const struct weir_client *client)
+{
+    return client->ctx.target != NULL && weir_merge_may_verify(client->ctx.graph);
+}
+
+void weir_client_note_server(struct weir_client *client, uint64_t identity)
+{
+    weir_target_watch_note_server(client->ctx.target, (struct weir_target_server){identity, weir_clock_wall_ms(client->ctx.clock)});
 }
 
 void weir_conn_warn(const struct weir_conn_ctx *ctx, enum weir_warning_code code, const char *text)

@@ -22,6 +22,11 @@ void weir_client_warn_of(struct weir_client *client, enum weir_warning_code code
  * before. The client's thread. */
 void weir_client_note_target(struct weir_client *client, uint64_t identity);
 
+/* True if the job can verify the sink's table, and so wants to know of restarts of the server. The second
+ * call then gives a number that changes with each restart. The client's thread. */
+bool weir_client_watches_server(const struct weir_client *client);
+void weir_client_note_server(struct weir_client *client, uint64_t identity);
+
 /* weir_client_warn for code that has only a context, which may be a task's or a client's. That one's thread. */
 void weir_conn_warn(const struct weir_conn_ctx *ctx, enum weir_warning_code code, const char *text);
 

@@ -232,6 +232,13 @@ static bool sink_holds_input(struct weir_sink *base, int64_t *out_wait_ms)
     return weir_sink_log_holds_input(sink->log, out_wait_ms);
 }
 
+static bool sink_progress(const struct weir_sink *base, struct weir_sink_positions *out_progress)
+{
+    struct weir_sink_log_progress progress = weir_sink_log_progress(((const struct log_sink *)base)->log);
+    *out_progress = (struct weir_sink_positions){.taken = progress.appended, .published = progress.drained};
+    return true;
+}
+
 /* --- life --- */
 
 static void sink_destroy(struct weir_sink *base)
@@ -259,6 +266,7 @@ static const struct weir_sink_vtable sink_vtable = {
     .drain = sink_drain,
     .stalled = sink_stalled,
     .holds_input = sink_holds_input,
+    .progress = sink_progress,
     .outlasts_outages = true,
 };
 

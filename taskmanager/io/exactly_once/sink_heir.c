@@ -215,6 +215,13 @@ static enum weir_rc heir_prepare(struct weir_sink *base, uint64_t checkpoint, st
     return rc;
 }
 
+static bool heir_progress(const struct weir_sink *base, struct weir_sink_positions *out_progress)
+{
+    const struct heir *heir = (const struct heir *)base;
+    const struct weir_sink *own = heir->members[0]->sink;
+    return heir->nmembers == 1 && own->vtable->progress != NULL && own->vtable->progress(own, out_progress);
+}
+
 static enum weir_rc heir_commit(struct weir_sink *base, uint64_t checkpoint, struct weir_error *err)
 {
     struct heir *heir = (struct heir *)base;
@@ -313,6 +320,7 @@ enum weir_rc weir_sink_heir_create(const struct weir_conn_ctx *ctx, const struct
         .stalled = heir_stalled,
         .holds_input = heir_holds_input,
         .attend = heir_attend,
+        .progress = heir_progress,
         .outlasts_outages = own_sink(&heir->base)->vtable->outlasts_outages,
     };
     *out_sink = &heir->base;

@@ -13,6 +13,7 @@
 #include "taskmanager/io/client/client_warning.h"
 #include "taskmanager/operators/changelog/merge_history.h"
 #include "taskmanager/operators/changelog/merge_layouts.h"
+#include "taskmanager/operators/changelog/merge_verify.h"
 #include "taskmanager/operators/op_keyed.h"
 
 enum { HEAD_VERSION = 1, KEY_BYTES_GUESS = 16, FETCH_AHEAD = 8 };
@@ -31,6 +32,7 @@ struct key {
     bool is_stale;   /* its row is of an earlier load */
     bool is_deleted; /* by the log, in this load */
     bool has_tombstone;
+    bool has_changed; /* (VERIFY-1) */
 };
 
 /* A row in the present layout. */
@@ -45,6 +47,7 @@ struct merge {
     struct weir_state *rows, *tombstones;
     struct weir_merge_layouts layouts;
     struct weir_merge_history history;
+    struct weir_merge_verify verify;
     uint32_t ncolumns;
 
     /* All subtasks agree on these at a barrier. */
@@ -61,7 +64,7 @@ struct merge {
 
     struct weir_state_walk walk;
     uint32_t walked; /* the index of its space */
-    bool is_walking, has_warned;
+    bool is_walking, has_warned, deletes_foreign_rows;
     struct weir_item *items, *other_items;
     struct weir_buf converted, built;
 };
@@ -111,6 +114,7 @@ static enum weir_rc merge_open(struct weir_op *op, const struct weir_opspec *ops
     desc.payload_bytes = sizeof(uint64_t);
     desc.has_bytes = true;
     self->rows = weir_states_add(op->ctx->states, &desc);
+    weir__merge_verify_init(&self->verify, op->ctx->states, opspec, &self->layouts);
     weir_states_restore_all_subtasks(op->ctx->states);
     weir_states_set_head(op->ctx->states, &(struct weir_states_head){encode_head, decode_head, self});
     return WEIR_OK;
@@ -244,6 +248,7 @@ static enum weir_rc show(struct merge *self, struct key *key, struct row before,
     uint64_t word = weir_le_get_u64(key->payload);
     bool was_shown = (word & IS_SHOWN) != 0;
     bool differs = !was_shown || !is_unchanged(self, word, before, after);
+    key->has_changed |= differs;
     if (differs && was_shown && !self->spec->upserts && !emit(self, WEIR_UPDATE_BEFORE, before.bytes, false)) {
         return damaged(err);
     }
@@ -267,6 +272,7 @@ static enum weir_rc put(struct merge *self, struct key *key, struct row before, 
     if (after.gaps == NULL || (was_shown && has_values)) {
         return show(self, key, before, after, err);
     }
+    key->has_changed = true;
     return write_row(self, key->payload, after, false, err);
 }
 
@@ -313,7 +319,7 @@ static enum weir_rc delete_row(struct merge *self, struct key *key, struct row b
     } else if (!self->spec->is_loaded) {
         warn_of_older_row(self);
     }
-    key->is_deleted = true;
+    key->is_deleted = key->has_changed = true;
     weir_le_put_u64(key->payload, 0);
     return weir_state_set_bytes(self->rows, key->payload, weir_slice_str(""), err);
 }
@@ -377,10 +383,28 @@ static struct weir_state_rows in_space(const struct merge *self, struct weir_sta
     return rows;
 }
 
+/* (VERIFY-1) */
+static enum weir_rc mark_changed_keys(struct merge *self, struct weir_error *err)
+{
+    uint16_t *changed = weir_op_keyed_array(&self->keyed, sizeof(*changed));
+    bool *is_known = weir_op_keyed_array(&self->keyed, sizeof(*is_known));
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < self->groups.keys.count; i++) {
+        changed[count] = self->groups.members[self->groups.starts[i]];
+        is_known[count] = weir_le_get_u64(self->keys[i].payload) != 0;
+        count += self->keys[i].has_changed;
+    }
+    return weir__merge_verify_mark_changed(&self->verify, weir_op_keyed_pick(&self->keyed, changed, count), is_known, self->keyed.arena,
+                                           err);
+}
+
 /* Removes the keys without a row. During a load, those that the log has deleted leave a tombstone (CDC-2). */
 static enum weir_rc end_run(struct weir_op_keyed *keyed, struct weir_error *err)
 {
     struct merge *self = (struct merge *)keyed;
+    if (self->verify.is_open && mark_changed_keys(self, err) != WEIR_OK) {
+        return err->rc;
+    }
     uint16_t *buried = weir_op_keyed_array(keyed, sizeof(*buried));
     uint32_t count = 0;
     for (uint32_t i = 0; i < self->groups.keys.count; i++) {
@@ -465,8 +489,31 @@ static enum weir_rc look_up(struct merge *self, struct weir_error *err)
     return weir_op_keyed_then(keyed, apply_run);
 }
 
-/* Makes keyed.rows of the entries up to the next one without a key. Chunks of other loads are left out (CDC-3). */
-static enum weir_rc gather_run(struct merge *self, uint32_t end, struct weir_error *err)
+/* Compares the rows of a run with the state, and changes neither that nor the output. No load is under way. */
+static enum weir_rc compare_run(struct merge *self, struct weir_error *err)
+{
+    struct weir_op_keyed *keyed = &self->keyed;
+    struct weir_state_rows keys = in_space(self, keyed->rows, self->space);
+    const uint8_t **found = weir_op_keyed_array(keyed, sizeof(*found));
+    struct weir_merge_sighting *sightings = weir_op_keyed_array(keyed, sizeof(*sightings));
+    weir_state_find(self->rows, &keys, found);
+    for (uint32_t i = 0; i < keys.count; i++) {
+        struct row known = {0}, given = {.bytes = bytes_of(self, WEIR_MERGE_ROW, self->run[i])};
+        if (found[i] != NULL && read_row(self, found[i], &known, err) != WEIR_OK) {
+            return err->rc;
+        }
+        sightings[i] = (struct weir_merge_sighting){
+            .row = given.bytes,
+            .is_of_target = kind_of(self, self->run[i]) == WEIR_ENTRY_TARGET_ROW,
+            .is_known = found[i] != NULL,
+            .is_same = found[i] != NULL && is_unchanged(self, weir_le_get_u64(found[i]), known, given),
+        };
+    }
+    return weir__merge_verify_mark_seen(&self->verify, keyed->rows, sightings, keyed->arena, err);
+}
+
+/* Makes keyed.rows of the entries up to `end`, which are all compared or all applied. Chunks of other loads are left out (CDC-3). */
+static enum weir_rc gather_run(struct merge *self, uint32_t end, bool is_compared, struct weir_error *err)
 {
     struct weir_op_keyed *keyed = &self->keyed;
     uint32_t room = end - self->run_end, count = 0;
@@ -476,11 +523,12 @@ static enum weir_rc gather_run(struct merge *self, uint32_t end, struct weir_err
     for (; self->run_end < end; self->run_end++) {
         uint32_t entry = weir_op_keyed_physical(keyed, self->run_end);
         bool is_present = generation_of(self, entry) == self->generation && self->space > 0;
-        if (kind_of(self, entry) != WEIR_ENTRY_CHUNK && !is_present) {
+        bool is_of_log = !is_compared && kind_of(self, entry) != WEIR_ENTRY_CHUNK;
+        if (is_of_log && !is_present) {
             return weir_error_set(err, WEIR_INVALID,
                                   "its state is not the one that the source has loaded; start the job without a savepoint");
         }
-        if (kind_of(self, entry) != WEIR_ENTRY_CHUNK || (is_present && self->is_loading)) {
+        if (is_of_log || (is_compared ? self->verify.is_open : is_present && self->is_loading)) {
             self->run[count] = (uint16_t)entry;
             keys[count] = bytes_of(self, WEIR_MERGE_KEY, entry);
             hashes[count] = weir_hash_slice(keys[count], 0);
@@ -488,7 +536,7 @@ static enum weir_rc gather_run(struct merge *self, uint32_t end, struct weir_err
         }
     }
     keyed->rows = (struct weir_state_rows){.hashes = hashes, .keys = keys, .count = count};
-    return count == 0 ? WEIR_OK : look_up(self, err);
+    return count == 0 ? WEIR_OK : is_compared ? compare_run(self, err) : look_up(self, err);
 }
 
 /* --- the end of a load (CDC-5) ---------------------------------------------------------------- */
@@ -531,6 +579,20 @@ static enum weir_rc emit_delete(struct merge *self, const struct weir_state_entr
     return (weir_le_get_u64(entry->payload) & IS_SHOWN) == 0 || emit(self, WEIR_DELETE, row.bytes, false) ? WEIR_OK : damaged(err);
 }
 
+/* Gives the next key of a walk over one space. False at the end. */
+static bool walk_on(struct merge *self, struct weir_state *state, int64_t space, struct weir_state_entry *out_entry)
+{
+    if (!self->is_walking) {
+        weir_state_walk_init(&self->walk, state, space);
+    }
+    self->is_walking = weir_state_walk_next(&self->walk, out_entry);
+    if (!self->is_walking) {
+        weir_state_walk_fini(&self->walk);
+        self->walk = (struct weir_state_walk){0};
+    }
+    return self->is_walking;
+}
+
 static enum weir_rc sweep(struct weir_op_keyed *keyed, struct weir_error *err)
 {
     struct merge *self = (struct merge *)keyed;
@@ -539,19 +601,118 @@ static enum weir_rc sweep(struct weir_op_keyed *keyed, struct weir_error *err)
         if (self->walked == weir_state_spaces_before(self->rows, self->space)) {
             return weir_op_keyed_then(keyed, drop_spaces);
         }
-        if (!self->is_walking) {
-            weir_state_walk_init(&self->walk, self->rows, weir_state_space(self->rows, self->walked));
-        }
-        self->is_walking = weir_state_walk_next(&self->walk, &entry);
-        if (!self->is_walking) {
-            weir_state_walk_fini(&self->walk);
-            self->walk = (struct weir_state_walk){0};
+        if (!walk_on(self, self->rows, weir_state_space(self->rows, self->walked), &entry)) {
             self->walked++;
         } else if (emit_delete(self, &entry, err) != WEIR_OK) {
             return err->rc;
         }
     }
     return WEIR_OK;
+}
+
+/* --- the end of a verification ---------------------------------------------------------------- */
+
+static enum weir_rc drop_marks(struct weir_op_keyed *keyed, struct weir_error *err)
+{
+    (void)err;
+    return weir_op_keyed_then(keyed, weir__merge_verify_drop_marks(&((struct merge *)keyed)->verify) ? begin_run : drop_marks);
+}
+
+/* (VERIFY-4) Makes the next reload emit the key's row, even if that is unchanged. */
+static enum weir_rc distrust_row(struct merge *self, const struct weir_state_entry *entry, struct weir_error *err)
+{
+    const struct weir_state_rows key = {.hashes = &entry->hash, .keys = &entry->key, .spaces = &self->space, .count = 1};
+    uint8_t *payload = NULL;
+    if (weir_state_get(self->rows, &key, &payload, NULL, err) != WEIR_OK) {
+        return err->rc;
+    }
+    uint64_t word = weir_le_get_u64(payload);
+    if (word == 0) { /* STATE-6 */
+        return damaged(err);
+    }
+    weir_le_put_u64(payload, weir_state_bytes(self->rows, payload).len > 0 ? word | IS_OLDER : word & FLAGS);
+    return WEIR_OK;
+}
+
+static enum weir_rc delete_foreign_row(struct merge *self, const struct weir_state_entry *entry, struct weir_error *err)
+{
+    if (self->spec->has_bare_deletes) {
+        return emit_bare_delete(self, entry->key, err);
+    }
+    struct weir_slice row = weir__merge_verify_foreign_row(&self->verify, entry);
+    return row.len > 0 && emit(self, WEIR_DELETE, row, false) ? WEIR_OK : damaged(err);
+}
+
+static enum weir_rc repair(struct weir_op_keyed *keyed, struct weir_error *err)
+{
+    struct merge *self = (struct merge *)keyed;
+    while (!weir_op_keyed_rests(keyed) && weir_op_keyed_turn(keyed)) {
+        struct weir_state_entry entry;
+        if (!walk_on(self, self->verify.marks, self->verify.space, &entry)) {
+            weir__merge_verify_close(&self->verify);
+            return weir_op_keyed_then(keyed, drop_marks);
+        }
+        enum weir_merge_remedy remedy = weir__merge_verify_remedy(&self->verify, entry.payload);
+        if ((remedy == WEIR_MERGE_REWRITE && distrust_row(self, &entry, err) != WEIR_OK) ||
+            (remedy == WEIR_MERGE_DELETE && self->deletes_foreign_rows && delete_foreign_row(self, &entry, err) != WEIR_OK)) {
+            return err->rc;
+        }
+    }
+    return WEIR_OK;
+}
+
+/* Finds the keys that neither the source nor the target has. */
+static enum weir_rc count_unmarked(struct weir_op_keyed *keyed, struct weir_error *err)
+{
+    (void)err;
+    struct merge *self = (struct merge *)keyed;
+    while (!weir_op_keyed_rests(keyed) && weir_op_keyed_turn(keyed)) {
+        struct weir_state_entry entry;
+        if (!walk_on(self, self->rows, self->space, &entry)) {
+            return weir_op_keyed_then(keyed, begin_run);
+        }
+        weir__merge_verify_count_if_unmarked(&self->verify, &entry);
+    }
+    return WEIR_OK;
+}
+
+static enum weir_rc count_marked(struct weir_op_keyed *keyed, struct weir_error *err)
+{
+    (void)err;
+    struct merge *self = (struct merge *)keyed;
+    while (!weir_op_keyed_rests(keyed) && weir_op_keyed_turn(keyed)) {
+        struct weir_state_entry entry;
+        if (!walk_on(self, self->verify.marks, self->verify.space, &entry)) {
+            bool has_all = self->verify.findings.counts[WEIR_VERIFY_KNOWN] == weir_state_size(self->rows);
+            return weir_op_keyed_then(keyed, has_all ? begin_run : count_unmarked);
+        }
+        weir__merge_verify_count(&self->verify, &entry);
+    }
+    return WEIR_OK;
+}
+
+/* A load ends a verification, so the source's later entries for it are ignored. */
+static enum weir_rc take_verify_message(struct merge *self, uint32_t entry, struct weir_error *err)
+{
+    struct weir_slice row = bytes_of(self, WEIR_MERGE_ROW, entry);
+    enum weir_entry_kind kind = kind_of(self, entry);
+    if (row.len != sizeof(uint64_t)) {
+        return damaged(err);
+    }
+    uint64_t number = weir_le_get_u64(row.data);
+    if (self->verify.is_open && kind == WEIR_ENTRY_VERIFY_COUNT) {
+        weir__merge_verify_begin_count(&self->verify, number);
+        return weir_op_keyed_then(&self->keyed, count_marked);
+    }
+    if (self->verify.is_open && kind == WEIR_ENTRY_VERIFY_REPAIR) {
+        self->deletes_foreign_rows = (number & WEIR_VERIFY_FORCE) != 0;
+        return weir_op_keyed_then(&self->keyed, repair);
+    }
+    weir__merge_verify_close(&self->verify);
+    if (kind == WEIR_ENTRY_VERIFY_BEGIN && self->space > 0 && !self->is_loading) {
+        weir__merge_verify_open(&self->verify, number != 0);
+    }
+    return weir_op_keyed_then(&self->keyed, drop_marks);
 }
 
 /* --- a batch ---------------------------------------------------------------------------------- */
@@ -568,6 +729,9 @@ static void warn_of_reload(const struct merge *self)
 static enum weir_rc take_message(struct merge *self, uint32_t entry, struct weir_error *err)
 {
     enum weir_entry_kind kind = kind_of(self, entry);
+    if (kind >= WEIR_ENTRY_VERIFY_BEGIN && kind <= WEIR_ENTRY_VERIFY_END) {
+        return take_verify_message(self, entry, err);
+    }
     if (kind == WEIR_ENTRY_BEGIN || kind == WEIR_ENTRY_BEGIN_KEEPING) {
         if (self->spec->gives_history && self->space > 0 && !self->is_loading) {
             warn_of_reload(self);
@@ -576,7 +740,8 @@ static enum weir_rc take_message(struct merge *self, uint32_t entry, struct weir
         self->generation = generation_of(self, entry);
         self->is_loading = true;
         self->keeps_rows = kind == WEIR_ENTRY_BEGIN_KEEPING || !self->spec->has_bare_deletes;
-        return WEIR_OK;
+        weir__merge_verify_close(&self->verify);
+        return weir_op_keyed_then(&self->keyed, drop_marks);
     }
     if (kind != WEIR_ENTRY_END || generation_of(self, entry) != self->generation || !self->is_loading) {
         return weir_error_set(err, WEIR_INVALID, "its state is not the one that the source has loaded; start the job without a savepoint");
@@ -594,10 +759,15 @@ static enum weir_rc begin_run(struct weir_op_keyed *keyed, struct weir_error *er
     if (end == count) {
         return weir_op_keyed_then(keyed, NULL);
     }
-    while (end < count && weir_entry_has_key(kind_of(self, weir_op_keyed_physical(keyed, end)))) {
-        end++;
+    bool is_compared = weir_entry_is_compared(kind_of(self, weir_op_keyed_physical(keyed, end)));
+    for (; end < count; end++) {
+        enum weir_entry_kind kind = kind_of(self, weir_op_keyed_physical(keyed, end));
+        if (!weir_entry_has_key(kind) || weir_entry_is_compared(kind) != is_compared) {
+            break;
+        }
     }
-    return end > self->run_end ? gather_run(self, end, err) : take_message(self, weir_op_keyed_physical(keyed, self->run_end++), err);
+    return end > self->run_end ? gather_run(self, end, is_compared, err)
+                               : take_message(self, weir_op_keyed_physical(keyed, self->run_end++), err);
 }
 
 static enum weir_rc merge_process(struct weir_op *op, uint32_t input, struct weir_batch *batch, struct weir_error *err)
@@ -609,11 +779,21 @@ static enum weir_rc merge_process(struct weir_op *op, uint32_t input, struct wei
     return weir_op_keyed_run(&self->keyed, begin_run, err);
 }
 
+static enum weir_rc merge_flush(struct weir_op *op, struct weir_error *err)
+{
+    (void)err;
+    if (op->ctx->barrier_is_next) {
+        weir__merge_verify_report(&((struct merge *)op)->verify, &op->ctx->conn);
+    }
+    return WEIR_OK;
+}
+
 const struct weir_op_vtable weir_merge_op = {
     .name = "merge",
     .op_bytes = sizeof(struct merge),
     .open = merge_open,
     .close = merge_close,
     .process = merge_process,
+    .flush = merge_flush,
     .resume = weir_op_keyed_resume,
 };

@@ -6,6 +6,7 @@
 #include "common/data/rowitems.h"
 #include "common/plan/op_class.h"
 #include "common/plan/spec_merge.h"
+#include "common/plan/table_status.h"
 #include "taskmanager/operators/op_test_kit.h"
 
 enum { KEYS = 12, CHANGES_MAX = 400, ENTRIES_MAX = 64, STEPS = 250, SEEDS = 60, COLUMNS = 3, DOC = 2 };
@@ -26,6 +27,7 @@ struct entry {
     int key;
     struct row row;
     bool lacks_doc;
+    uint64_t number; /* of a verification's message */
 };
 
 /* All that goes back to a checkpoint. */
@@ -56,6 +58,7 @@ struct model {
     struct job job, saved;
     struct entry batch[ENTRIES_MAX];
     uint32_t nentries, compared, emitted;
+    bool was_emitted[KEYS];
 };
 
 static uint32_t below(struct model *model, uint32_t bound)
@@ -81,7 +84,8 @@ static void put_entry(const struct model *model, struct weir_batch_builder *buil
     ((uint32_t *)(void *)builder->cols[WEIR_MERGE_BRANCH].values)[at] = 1;
     builder->cols[WEIR_MERGE_KIND].values[at] = (uint8_t)entry->kind;
     ((uint32_t *)(void *)builder->cols[WEIR_MERGE_GENERATION].values)[at] = entry->generation;
-    if (entry->kind > WEIR_ENTRY_CHUNK) {
+    if (!weir_entry_has_key(entry->kind)) {
+        weir_column_builder_put_str(&builder->cols[WEIR_MERGE_ROW], at, weir_slice(&entry->number, sizeof(entry->number)));
         return;
     }
     const int64_t id = entry->key;
@@ -108,7 +112,7 @@ static void send_to_subtask(struct model *model, uint32_t subtask)
     for (const struct entry *entry = model->batch; entry < model->batch + model->nentries; entry++) {
         weir_buf_clear(&key);
         weir_rowitems_put_key(model->widths[0], number_item(&(int64_t){entry->key}), &key);
-        if (entry->kind > WEIR_ENTRY_CHUNK || op_kit_owner(&model->kit, weir_hash_slice(weir_buf_slice(&key), 0)) == subtask) {
+        if (!weir_entry_has_key(entry->kind) || op_kit_owner(&model->kit, weir_hash_slice(weir_buf_slice(&key), 0)) == subtask) {
             put_entry(model, &builder, entry, &key);
         }
     }
@@ -144,6 +148,7 @@ static void fold_change(struct model *model, const struct weir_batch *batch, uin
     }
     *shown = adds ? row : (struct row){0};
     model->emitted++;
+    model->was_emitted[shown - model->job.output.rows] = true;
 }
 
 static void flush(struct model *model)
@@ -340,6 +345,110 @@ START_TEST(a_reload_of_an_unchanged_table_emits_nothing)
 }
 END_TEST
 
+/* --- verification ------------------------------------------------------------------------------- */
+
+/* Sends each row of a table at another moment, while the database is written. With NULL it is the source's. */
+static void scan(struct model *model, const struct table *target)
+{
+    for (int key = 0; key < KEYS; key++) {
+        if (below(model, 4) == 0) {
+            write_row(model);
+        }
+        if (below(model, 4) == 0 && model->job.position < model->nchanges) {
+            read_log(model);
+        }
+        struct row row = (target != NULL ? target : &model->history[model->nchanges])->rows[key];
+        if (row.exists) {
+            add_entry(model,
+                      (struct entry){.kind = target != NULL ? WEIR_ENTRY_TARGET_ROW : WEIR_ENTRY_SOURCE_ROW, .key = key, .row = row});
+        }
+    }
+}
+
+static struct weir_verify_findings collect_findings(struct model *model)
+{
+    struct weir_verify_findings sum = {0}, part;
+    for (uint32_t subtask = 0; subtask < model->kit.parallelism; subtask++) {
+        struct weir_news news = {0};
+        struct weir_op *op = op_kit_begin_event(&model->kit, subtask);
+        op->ctx->conn.told_news = &news;
+        op->ctx->barrier_is_next = true;
+        op_kit_finish(&model->kit, op, op->vtable->flush(op, &model->kit.err));
+        op->ctx->conn.told_news = NULL;
+        ck_assert_uint_eq(news.nnotes, 1);
+        struct weir_reader reader = weir_reader(news.notes[0].data);
+        ck_assert_uint_eq(weir_read_u64(&reader), 7);
+        weir_verify_findings_decode(&reader, &part);
+        weir_verify_findings_add(&sum, &part);
+        weir_news_fini(&news);
+    }
+    return sum;
+}
+
+static struct table tamper(struct model *model)
+{
+    struct table target = model->job.output;
+    for (uint32_t count = below(model, 5); count > 0; count--) {
+        target.rows[below(model, KEYS)] = (struct row){.exists = below(model, 3) != 0, .count = 9, .doc = 1};
+    }
+    return target;
+}
+
+/* (VERIFY-1, VERIFY-4) The oracle compares the target with the database for the keys that the job has not written since. */
+static void verify_and_repair(struct model *model)
+{
+    struct table target = tamper(model), before = model->job.output;
+    uint64_t expected[WEIR_VERIFY_COUNTS_] = {0};
+    memset(model->was_emitted, 0, sizeof(model->was_emitted));
+    add_entry(model, (struct entry){.kind = WEIR_ENTRY_VERIFY_BEGIN, .number = 1});
+    scan(model, &target);
+    scan(model, NULL);
+    while (model->job.position < model->nchanges) {
+        read_log(model);
+    }
+    add_entry(model, (struct entry){.kind = WEIR_ENTRY_VERIFY_COUNT, .number = 7});
+    flush(model);
+    bool is_wrong[KEYS];
+    for (int key = 0; key < KEYS; key++) {
+        struct row right = before.rows[key], found = target.rows[key];
+        is_wrong[key] = !model->was_emitted[key] && !is_same(right, found);
+        expected[!found.exists ? WEIR_VERIFY_MISSING : !right.exists ? WEIR_VERIFY_EXTRA : WEIR_VERIFY_DIFFERENT] += is_wrong[key];
+        model->job.output.rows[key] = is_wrong[key] && !right.exists ? found : model->job.output.rows[key];
+    }
+    struct weir_verify_findings findings = collect_findings(model);
+    for (int kind = WEIR_VERIFY_MISSING; kind <= WEIR_VERIFY_DIFFERENT; kind++) {
+        ck_assert_msg(findings.counts[kind] == expected[kind], "seed %d: count %d is wrong", (int)model->seed, kind);
+    }
+    ck_assert(findings.counts[WEIR_VERIFY_FOREIGN] == expected[WEIR_VERIFY_EXTRA] && findings.counts[WEIR_VERIFY_STALE] == 0);
+    memset(model->was_emitted, 0, sizeof(model->was_emitted));
+    add_entry(model, (struct entry){.kind = WEIR_ENTRY_VERIFY_REPAIR, .number = WEIR_VERIFY_FORCE});
+    begin_load(model);
+    end_load(model);
+    flush(model);
+    ck_assert_msg(memcmp(is_wrong, model->was_emitted, sizeof(is_wrong)) == 0, "seed %d: the repair writes other keys", (int)model->seed);
+}
+
+START_TEST(a_verification_finds_and_repairs_exactly_the_wrong_rows)
+{
+    for (uint64_t seed = 0; seed < SEEDS; seed++) {
+        struct model *model = create_model(seed);
+        end_load(model);
+        flush(model);
+        for (int round = 0; round < 4; round++) {
+            verify_and_repair(model);
+            take_checkpoint(model);
+            add_entry(model, (struct entry){.kind = WEIR_ENTRY_VERIFY_BEGIN, .number = 1});
+            scan(model, NULL);
+            take_checkpoint(model); /* it has no marks, so the next verification begins with none */
+            if (below(model, 2) == 0) {
+                op_kit_restore(&model->kit, 1 + below(model, 3));
+            }
+        }
+        destroy_model(model);
+    }
+}
+END_TEST
+
 Suite *merge_suite(void);
 Suite *merge_suite(void)
 {
@@ -348,6 +457,7 @@ Suite *merge_suite(void)
     tcase_set_timeout(tc, 120);
     tcase_add_test(tc, behind_a_load_the_output_is_the_table_at_the_position_of_the_log);
     tcase_add_loop_test(tc, a_reload_of_an_unchanged_table_emits_nothing, 0, 4);
+    tcase_add_test(tc, a_verification_finds_and_repairs_exactly_the_wrong_rows);
     suite_add_tcase(suite, tc);
     return suite;
 }

@@ -3,6 +3,7 @@
 
 #include "common/base/vec.h"
 #include "common/data/rowbytes.h"
+#include "common/plan/spec_merge.h"
 #include "common/plan/spec_repair.h"
 #include "taskmanager/io/client/client_warning.h"
 #include "taskmanager/io/client/owing_sink.h"
@@ -277,6 +278,10 @@ static void emit_durable(struct repair *self)
 
 static void pass_barrier(struct repair *self)
 {
+    const struct weir_conn_ctx *conn = &self->op.ctx->conn;
+    if (weir_owed_rows_any(&self->owed) && conn->told_news != NULL && weir_merge_may_verify(conn->graph)) { /* VERIFY-2 */
+        weir_news_add_report(conn->told_news, (struct weir_sink_report){.vertex = conn->vertex, .holds_rows = true});
+    }
     weir_buf_put_u8(self->snapshot, STATE_VERSION);
     weir_buf_put_u64(self->snapshot, self->log_id);
     weir_owed_rows_save(&self->owed, self->snapshot);

@@ -385,6 +385,6 @@ class FromMariaDb(MariaDb, Copying, unittest.TestCase):
         self.copy()
         self.await_copy("notes")
         self.sql("ALTER TABLE notes ADD FOREIGN KEY (item) REFERENCES items (id) ON DELETE CASCADE; INSERT INTO items VALUES (4, 40, 'd')")
-        self.await_warning("1 changed table stands still")
+        self.await_warning("1 table is paused")
         self.await_copy("items")
         self.await_warning("'scan.on-cascade' = 'ignore'")

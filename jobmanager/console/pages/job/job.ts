@@ -7,6 +7,7 @@ import { feedStack, headline, linkButton, name, tabs, trouble } from "../../part
 import { command } from "../../parts/dialog";
 import { details, helpLink } from "../../parts/explained";
 import { hasEnded, jobState } from "../../parts/jobs";
+import { Pager } from "../../parts/table";
 import { href, jobHref, type Page, type Route } from "../../route";
 import { JOB as T } from "../../text/job";
 import type { Job, Why } from "../../types";
@@ -20,6 +21,7 @@ import { graphTab } from "./graph_tab";
 import { newestTab } from "./newest";
 import { rejectedTab } from "./rejected";
 import { releasesTab } from "./releases";
+import { tablesPanel } from "./tables";
 import { whyLine, whyPanels } from "./why";
 
 export interface Shown {
@@ -52,6 +54,7 @@ function warning(job: Job, text: string): Child {
 export function jobPage(opened: Route): Page {
   const id = opened.path[1] ?? "", path = `jobs/${encodeURIComponent(id)}`;
   const views = new Map(Object.entries(TABS).map(([key, make]) => [key, make()]));
+  const tablePager = new Pager();
   return {
     view(route) {
       const tab = views.has(route.path[2]) ? route.path[2] : "graph";
@@ -64,7 +67,7 @@ export function jobPage(opened: Route): Page {
       return h(".stack", { class: feed.error && "stale" }, trouble(feed), head(job), tab === "graph" ? whyPanels(shown) : whyLine(job, tab === "failures"),
         [...new Set(job.warnings)].map(text => warning(job, text)), examplePanel(id),
         tabs(T.job, Object.entries(T.tabs).map(([key, title]) => [title, jobHref(id, key), key === tab])),
-        h(".stack", { key: tab }, views.get(tab)!(shown)));
+        h(".stack", { key: tab }, views.get(tab)!(shown), tab === "graph" && tablesPanel(job, tablePager)));
     },
   };
 }

@@ -91,8 +91,12 @@ static enum weir_rc jdbc_table_check(const struct weir_table_spec *table, uint32
 
 static struct weir_table_facts jdbc_facts(const struct weir_table_spec *table)
 {
-    (void)table;
-    return (struct weir_table_facts){.has_end = true, .can_read_again = true, .answers_queries = true};
+    static const char postgres[] = "jdbc:postgresql:", mysql[] = "jdbc:mysql:", mariadb[] = "jdbc:mariadb:";
+    const char *url = weir_table_option(table, "url");
+    url = url != NULL ? url : "";
+    return (struct weir_table_facts){.has_end = true, .can_read_again = true, .answers_queries = true,
+                                     .refuses_nul = strncmp(url, postgres, strlen(postgres)) == 0,
+                                     .refuses_nan = strncmp(url, mysql, strlen(mysql)) == 0 || strncmp(url, mariadb, strlen(mariadb)) == 0};
 }
 
 static uint32_t put_place(struct weir_catalog_place place, struct weir_arena *arena, struct weir_option *out_options)

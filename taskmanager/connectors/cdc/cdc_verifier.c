@@ -1,0 +1,432 @@
+#include "taskmanager/connectors/cdc/cdc_verifier.h"
+
+#include "common/base/hash.h"
+#include "common/catalog/catalog_hooks.h"
+#include "common/catalog/connector_desc.h"
+#include "common/catalog/metadata.h"
+#include "common/plan/table_facts.h"
+#include "taskmanager/connectors/cdc/cdc_chunks.h"
+#include "taskmanager/connectors/cdc/cdc_read_back.h"
+#include "taskmanager/connectors/cdc/cdc_verify.h"
+
+enum {
+    COPY_INTERVAL_MS = 24 * 3600 * 1000,
+    PATIENCE_MS = 10 * 60 * 1000,
+    PATIENCE_CHECKPOINTS = 10,
+    NS_PER_S = 1000000000,
+    NS_PER_MS = 1000000,
+    BURST_NS = 100 * NS_PER_MS, /* after a delay, the reader may catch up by so much */
+};
+
+struct weir_cdc_verifier {
+    const struct weir_conn_ctx *ctx;
+    struct weir_cdc_log *log;
+    const struct weir_cdc_state *state;
+    struct weir_cdc_verify core;
+    bool has_events; /* the core may have actions */
+
+    struct weir_arena *arena;
+    struct weir_merge_target *targets; /* for each member */
+    uint64_t *tickets;                 /* likewise, of the log's catching up */
+    uint64_t caught_up;                /* the newest ticket that a piece has named */
+    struct weir_cdc_maker maker;
+
+    /* The table that is being read, by one of the two readers. */
+    uint32_t member;
+    struct weir_cdc_read_back *target_reader;
+    struct weir_cdc_chunks *source_reader;
+    struct weir_conn_ctx reader_ctx; /* their outages and bad rows are not the job's */
+    uint64_t rows_skipped;
+    int64_t rows_per_s, next_read_ns;
+};
+
+static int64_t wall_ms(const struct weir_cdc_verifier *verifier)
+{
+    return weir_clock_wall_ms(verifier->ctx->clock);
+}
+
+/* --- the plan --- */
+
+/* Passwords and the sink's tuning may change without moving the table. */
+static uint64_t hash_place(const struct weir_table_spec *table)
+{
+    uint64_t hash = weir_hash_slice(weir_slice_str(table->connector), 0);
+    static const char *const keys[] = {"url",           "uri",   "warehouse", "database-name", "table-name", "catalog-database",
+                                       "catalog-table", "branch"};
+    for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++) {
+        const char *value = weir_table_option(table, keys[i]);
+        hash = weir_hash_bytes(value != NULL ? value : "", value != NULL ? strcspn(value, "?") : 0, hash);
+    }
+    return hash | 1;
+}
+
+static const char *find_obstacle(const struct weir_conn_ctx *ctx, uint32_t member)
+{
+    const struct weir_table_spec *table = ctx->table->members[member];
+    const struct weir_merge_spec *merge = weir_merge_of(weir_merge_find(ctx->graph, ctx->vertex, member));
+    if (!merge->is_loaded) {
+        return "the job took no initial snapshot of the table";
+    }
+    if (merge->gives_history || weir_metadata_column(table, WEIR_MERGE_TIME_METADATA) != WEIR_NO_COLUMN) {
+        return "the job reads the table as append-only, or with the metadata '" WEIR_MERGE_TIME_METADATA "', which a SELECT cannot return";
+    }
+    return NULL;
+}
+
+static void init_core(struct weir_cdc_verifier *verifier, struct weir_cdc_verify_settings settings)
+{
+    const struct weir_conn_ctx *ctx = verifier->ctx;
+    uint32_t count = ctx->table->nmembers;
+    struct weir_cdc_verify_plan *plans = weir_arena_alloc(verifier->arena, count * sizeof(*plans));
+    verifier->targets = weir_arena_alloc(verifier->arena, count * sizeof(*verifier->targets));
+    verifier->tickets = weir_arena_zalloc(verifier->arena, count * sizeof(*verifier->tickets));
+    for (uint32_t i = 0; i < count; i++) {
+        verifier->targets[i] = weir_merge_find_target(ctx->graph, ctx->vertex, i, verifier->arena);
+        const struct weir_table_spec *target =
+            weir__cdc_read_back_is_possible(&verifier->targets[i]) ? verifier->targets[i].sink->u.io.table : NULL;
+        plans[i] = (struct weir_cdc_verify_plan){.id = verifier->state->tables[i].id,
+                                                 .obstacle = find_obstacle(ctx, i),
+                                                 .target = target != NULL ? hash_place(target) : 0,
+                                                 .creates_target = target != NULL && weir_table_option(target, WEIR_MARK_ABSENT) != NULL};
+    }
+    weir__cdc_verify_init(&verifier->core, settings, plans, count);
+}
+
+static enum weir_rc read_settings(const struct weir_conn_ctx *ctx, struct weir_cdc_verify_settings *out_settings, struct weir_error *err)
+{
+    const struct weir_table_spec *table = ctx->table;
+    int64_t checkpoints_ms = PATIENCE_CHECKPOINTS * (ctx->settings->checkpoint_interval_ms + ctx->settings->checkpoint_min_pause_ms);
+    *out_settings = (struct weir_cdc_verify_settings){
+        .interval_ms = weir_table_option(table->members[0], WEIR_MARK_FOLLOWS) != NULL ? COPY_INTERVAL_MS : 0,
+        .repairs = weir_connector_option_is(table, "scan.verify.repair", "off")     ? 0
+                   : weir_connector_option_is(table, "scan.verify.repair", "force") ? WEIR_VERIFY_REPAIR | WEIR_VERIFY_FORCE
+                                                                                    : WEIR_VERIFY_REPAIR,
+        .patience_ms = checkpoints_ms > PATIENCE_MS ? checkpoints_ms : PATIENCE_MS,
+        .attempt = ctx->attempt,
+    };
+    bool has_interval = weir_table_option(table, "scan.verify.interval") != NULL;
+    return has_interval ? weir_connector_number(table, "scan.verify.interval", &out_settings->interval_ms, err) : WEIR_OK;
+}
+
+enum weir_rc weir__cdc_verifier_create(const struct weir_conn_ctx *ctx, struct weir_cdc_log *log, const struct weir_cdc_state *state,
+                                       struct weir_cdc_verifier **out_verifier, struct weir_error *err)
+{
+    struct weir_cdc_verifier *verifier = weir_malloc(sizeof(*verifier));
+    *verifier = (struct weir_cdc_verifier){.ctx = ctx, .log = log, .state = state, .arena = weir_arena_create(0), .reader_ctx = *ctx};
+    verifier->reader_ctx.errors_skipped = &verifier->rows_skipped;
+    verifier->reader_ctx.bad_records = NULL;
+    verifier->reader_ctx.rejected = NULL;
+    verifier->reader_ctx.health = NULL;
+    verifier->reader_ctx.unopened = NULL;
+    verifier->reader_ctx.key_sets = NULL;
+    struct weir_cdc_verify_settings settings;
+    if (read_settings(ctx, &settings, err) != WEIR_OK ||
+        weir_connector_number(ctx->table, "scan.verify.rows-per-second", &verifier->rows_per_s, err) != WEIR_OK ||
+        weir__cdc_maker_init(&verifier->maker, &verifier->reader_ctx, err) != WEIR_OK) {
+        weir__cdc_verifier_destroy(verifier);
+        return err->rc;
+    }
+    init_core(verifier, settings);
+    *out_verifier = verifier;
+    return WEIR_OK;
+}
+
+static void stop_reading(struct weir_cdc_verifier *verifier)
+{
+    weir__cdc_read_back_destroy(verifier->target_reader);
+    weir__cdc_chunks_destroy(verifier->source_reader);
+    verifier->target_reader = NULL;
+    verifier->source_reader = NULL;
+}
+
+void weir__cdc_verifier_destroy(struct weir_cdc_verifier *verifier)
+{
+    if (verifier != NULL) {
+        stop_reading(verifier);
+        weir__cdc_maker_fini(&verifier->maker);
+        weir__cdc_verify_fini(&verifier->core);
+        weir_arena_destroy(verifier->arena);
+        weir_free(verifier);
+    }
+}
+
+/* --- checkpoints --- */
+
+void weir__cdc_verifier_encode(const struct weir_cdc_verifier *verifier, struct weir_buf *out)
+{
+    weir__cdc_verify_encode(&verifier->core, out);
+}
+
+enum weir_rc weir__cdc_verifier_restore(struct weir_cdc_verifier *verifier, struct weir_slice bytes, struct weir_error *err)
+{
+    return weir__cdc_verify_decode(&verifier->core, bytes)
+               ? WEIR_OK
+               : weir_error_set(err, WEIR_CORRUPT, "the results of its verifications are damaged, or of a newer version");
+}
+
+void weir__cdc_verifier_forget(struct weir_cdc_verifier *verifier, uint32_t member)
+{
+    weir__cdc_verify_forget(&verifier->core, member);
+}
+
+/* A sink that publishes at marks would otherwise wait for its interval. Inside a transaction, a later checkpoint is better. */
+static void hurry_sink(const struct weir_cdc_verifier *verifier, const struct weir_merge_target *target)
+{
+    if (weir_table_facts(target->sink->u.io.table).publishes_at_marks && !verifier->state->place.is_inside) {
+        weir_news_add_mark(verifier->ctx->told_news, (struct weir_sink_mark){.vertex = target->sink_vertex, .is_short_of_room = true});
+    }
+}
+
+void weir__cdc_verifier_tell_news(struct weir_cdc_verifier *verifier, uint64_t checkpoint)
+{
+    const struct weir_conn_ctx *ctx = verifier->ctx;
+    struct weir_table_status_writer writer = {.news = ctx->told_news, .vertex = ctx->vertex, .request = verifier->core.request};
+    weir__cdc_verify_note_barrier(&verifier->core, checkpoint);
+    for (uint32_t i = 0; i < verifier->core.ntables; i++) {
+        const struct weir_cdc_table *table = &verifier->state->tables[i];
+        struct weir_table_status status = {.member = i,
+                                           .state = table->pause_reason[0] != '\0'      ? WEIR_TABLE_PAUSED
+                                                    : table->phase == WEIR_CDC_COMPLETE ? WEIR_TABLE_STREAMING
+                                                                                        : WEIR_TABLE_SNAPSHOTTING,
+                                           .stage = weir__cdc_verify_stage(&verifier->core, i),
+                                           .verification = verifier->core.tables[i].last};
+        memcpy(status.pause_reason, table->pause_reason, sizeof(status.pause_reason));
+        weir_table_status_write(&writer, &status);
+        if (status.stage == WEIR_VERIFY_PUBLISHING) {
+            hurry_sink(verifier, &verifier->targets[i]);
+        }
+    }
+    weir_table_status_end(&writer);
+}
+
+/* --- events --- */
+
+void weir__cdc_verifier_note_piece(struct weir_cdc_verifier *verifier, const struct weir_cdc_piece *piece)
+{
+    verifier->has_events |= piece->state.ntables > 0 || piece->server != verifier->core.source_server;
+    weir__cdc_verify_note_source(&verifier->core, piece->server, wall_ms(verifier));
+    if (piece->caught_up == verifier->caught_up) {
+        return;
+    }
+    verifier->caught_up = piece->caught_up;
+    verifier->has_events = true;
+    for (uint32_t i = 0; i < verifier->core.ntables; i++) {
+        if (verifier->core.tables[i].stage == WEIR_VERIFY_CATCHING_UP && verifier->tickets[i] <= piece->caught_up) {
+            weir__cdc_verify_note_progress(&verifier->core, i, true, wall_ms(verifier));
+        }
+    }
+}
+
+static void hear_findings(struct weir_cdc_verifier *verifier, uint32_t member)
+{
+    const struct weir_news *news = verifier->ctx->news;
+    uint32_t vertex = verifier->targets[member].merge_vertex, parts = 0;
+    struct weir_verify_findings sum = {0}, part;
+    for (const struct weir_source_note *note = news->notes; note != news->notes + news->nnotes; note++) {
+        struct weir_reader reader = weir_reader(note->data);
+        if (note->vertex == vertex && weir_read_u64(&reader) == verifier->core.tables[member].number) {
+            weir_verify_findings_decode(&reader, &part);
+            weir_verify_findings_add(&sum, &part);
+            parts += !reader.failed;
+        }
+    }
+    if (parts == verifier->ctx->graph->vertices[vertex].parallelism) {
+        weir__cdc_verify_note_findings(&verifier->core, member, &sum);
+    }
+}
+
+static void hear_sink(struct weir_cdc_verifier *verifier, uint32_t member)
+{
+    const struct weir_conn_ctx *ctx = verifier->ctx;
+    const struct weir_merge_target *target = &verifier->targets[member];
+    const struct weir_sink_report *of_sink = weir_news_report(ctx->news, target->sink_vertex);
+    if (of_sink == NULL) {
+        return;
+    }
+    struct weir_sink_report report = *of_sink;
+    for (uint32_t v = target->merge_vertex; v != target->sink_vertex; v = ctx->graph->edges[ctx->graph->vertices[v].outputs[0]].to) {
+        const struct weir_sink_report *upstream = weir_news_report(ctx->news, v);
+        report.holds_rows |= upstream != NULL && upstream->holds_rows;
+    }
+    weir__cdc_verify_note_sink(&verifier->core, member, ctx->news->checkpoint, &report, wall_ms(verifier));
+}
+
+void weir__cdc_verifier_hear_news(struct weir_cdc_verifier *verifier)
+{
+    const struct weir_conn_ctx *ctx = verifier->ctx;
+    struct weir_verify_request request = weir_verify_request_find(ctx->news, ctx->vertex);
+    bool is_new = request.id != 0 && request.id != verifier->core.request;
+    verifier->core.request = is_new ? request.id : verifier->core.request;
+    verifier->has_events = true;
+    for (uint32_t i = 0; i < verifier->core.ntables; i++) {
+        const struct weir_cdc_verify_table *table = &verifier->core.tables[i];
+        if (is_new && (request.table.len == 0 || weir_table_is_called(ctx->table->members[i]->name, request.table))) {
+            weir__cdc_verify_note_request(&verifier->core, i, request.allows);
+        }
+        if (table->plan.target != 0) {
+            hear_sink(verifier, i);
+        }
+        if (table->stage == WEIR_VERIFY_COUNTING) {
+            hear_findings(verifier, i);
+        }
+    }
+}
+
+/* --- actions --- */
+
+static void send_message(struct weir_cdc_verifier *verifier, uint32_t member, enum weir_entry_kind kind, uint64_t number)
+{
+    uint8_t row[sizeof(number)];
+    weir_le_put_u64(row, number);
+    weir__cdc_maker_add_bytes(&verifier->maker, kind, &(struct weir_cdc_load){.member = (uint16_t)member}, weir_slice(NULL, 0),
+                              weir_slice(row, sizeof(row)));
+}
+
+static void fail(struct weir_cdc_verifier *verifier, const char *side, struct weir_error *err)
+{
+    (void)weir_error_prefix(err, "cannot read the %s", side);
+    weir__cdc_verify_note_failure(&verifier->core, verifier->member, err->text);
+    verifier->has_events = true;
+    stop_reading(verifier);
+}
+
+static void read_source(struct weir_cdc_verifier *verifier, uint32_t member)
+{
+    const struct weir_cdc_range range = {
+        .load = {.generation = verifier->core.tables[member].generation, .member = (uint16_t)member, .nranges = 1}};
+    struct weir_error err;
+    if (weir__cdc_chunks_create(&verifier->reader_ctx, WEIR_ENTRY_SOURCE_ROW, &verifier->source_reader, &err) != WEIR_OK) {
+        fail(verifier, "source", &err);
+        return;
+    }
+    weir__cdc_chunks_set_ranges(verifier->source_reader, &range, 1);
+}
+
+static void log_result(const struct weir_cdc_verifier *verifier, uint32_t member, const char *event)
+{
+    const struct weir_verification *last = &verifier->core.tables[member].last;
+    const uint64_t *counts = last->findings.counts;
+    weir_log(verifier->ctx->log, last->verdict == WEIR_VERDICT_DIFFERENT || last->error[0] != '\0' ? WEIR_LOG_WARN : WEIR_LOG_INFO, event,
+             "member", verifier->ctx->table->members[member]->name, "rows", WEIR_LOG_INT(counts[WEIR_VERIFY_COMPARED]), "missing",
+             WEIR_LOG_INT(counts[WEIR_VERIFY_MISSING]), "extra", WEIR_LOG_INT(counts[WEIR_VERIFY_EXTRA]), "different",
+             WEIR_LOG_INT(counts[WEIR_VERIFY_DIFFERENT]), "error", last->error, NULL);
+}
+
+static void perform(struct weir_cdc_verifier *verifier, enum weir_cdc_verify_action action, uint32_t member)
+{
+    const struct weir_cdc_verify_table *table = &verifier->core.tables[member];
+    switch (action) {
+    case WEIR_CDC_VERIFY_NOTHING:
+        verifier->has_events = false;
+        break;
+    case WEIR_CDC_VERIFY_BEGIN:
+        send_message(verifier, member, WEIR_ENTRY_VERIFY_BEGIN, table->plan.target != 0);
+        break;
+    case WEIR_CDC_VERIFY_READ_TARGET:
+        verifier->member = member;
+        verifier->target_reader = weir__cdc_read_back_create(&verifier->reader_ctx, member, &verifier->targets[member]);
+        break;
+    case WEIR_CDC_VERIFY_READ_SOURCE:
+        verifier->member = member;
+        read_source(verifier, member);
+        break;
+    case WEIR_CDC_VERIFY_CATCH_UP:
+        verifier->tickets[member] = weir__cdc_log_ask_catch_up(verifier->log);
+        break;
+    case WEIR_CDC_VERIFY_COUNT:
+        send_message(verifier, member, WEIR_ENTRY_VERIFY_COUNT, table->number);
+        break;
+    case WEIR_CDC_VERIFY_REPAIR:
+        log_result(verifier, member, "table_repair");
+        send_message(verifier, member, WEIR_ENTRY_VERIFY_REPAIR, table->allows);
+        weir__cdc_log_ask_repair(verifier->log, member, table->generation);
+        break;
+    case WEIR_CDC_VERIFY_END:
+        if (verifier->member == member) {
+            stop_reading(verifier);
+        }
+        if (table->wanted == 0) {
+            log_result(verifier, member, "table_verified");
+        }
+        send_message(verifier, member, WEIR_ENTRY_VERIFY_END, 0);
+        break;
+    }
+}
+
+/* --- rows --- */
+
+static struct weir_cdc_piece *note_read(struct weir_cdc_verifier *verifier, struct weir_cdc_piece *piece, bool is_done)
+{
+    weir__cdc_verify_note_progress(&verifier->core, verifier->member, is_done, wall_ms(verifier));
+    if (is_done) {
+        stop_reading(verifier);
+        verifier->has_events = true;
+    }
+    if (verifier->rows_per_s > 0 && piece->batch != NULL) {
+        int64_t earliest_ns = weir_clock_mono_ns(verifier->ctx->clock) - BURST_NS;
+        verifier->next_read_ns = verifier->next_read_ns > earliest_ns ? verifier->next_read_ns : earliest_ns;
+        verifier->next_read_ns += (int64_t)piece->batch->nrows * NS_PER_S / verifier->rows_per_s;
+    }
+    return piece;
+}
+
+/* After a failure the piece is empty, so that the task polls again. */
+static struct weir_cdc_piece *take_target_rows(struct weir_cdc_verifier *verifier)
+{
+    struct weir_error err;
+    enum weir_rc rc = weir__cdc_read_back_poll(verifier->target_reader, &verifier->maker, &err);
+    if (rc == WEIR_OK || rc == WEIR_END) {
+        return note_read(verifier, weir__cdc_maker_finish(&verifier->maker), rc == WEIR_END);
+    }
+    if (rc == WEIR_AGAIN) {
+        return NULL;
+    }
+    fail(verifier, "target", &err);
+    return weir__cdc_maker_finish(&verifier->maker);
+}
+
+static struct weir_cdc_piece *take_source_rows(struct weir_cdc_verifier *verifier)
+{
+    struct weir_cdc_piece *piece = NULL;
+    struct weir_error err;
+    enum weir_rc rc = weir__cdc_chunks_take(verifier->source_reader, &piece, &err);
+    if (rc == WEIR_OK && piece != NULL && piece->failure.generation != 0) {
+        rc = weir_error_set(&err, WEIR_DATA, "%s", piece->failure.reason);
+        weir__cdc_piece_destroy(piece);
+    }
+    if (rc != WEIR_OK) {
+        fail(verifier, "source", &err);
+        return weir__cdc_maker_finish(&verifier->maker);
+    }
+    if (piece == NULL) {
+        return NULL;
+    }
+    /* The job has counted its bad rows already. */
+    piece->skipped = 0;
+    weir_bad_records_destroy(piece->bad);
+    piece->bad = NULL;
+    weir_rejected_fini(&piece->rejected);
+    piece->rejected = (struct weir_rejected){0};
+    return note_read(verifier, piece, piece->progress.is_finished);
+}
+
+struct weir_cdc_piece *weir__cdc_verifier_take(struct weir_cdc_verifier *verifier, int64_t *wait_ms)
+{
+    while (verifier->has_events && verifier->maker.builder.nrows < WEIR_BATCH_ROWS_MAX) {
+        uint32_t member = 0;
+        enum weir_cdc_verify_action action = weir__cdc_verify_next(&verifier->core, verifier->state, wall_ms(verifier), &member);
+        perform(verifier, action, member);
+    }
+    if (verifier->maker.builder.nrows > 0) {
+        return weir__cdc_maker_finish(&verifier->maker);
+    }
+    if (verifier->target_reader == NULL && verifier->source_reader == NULL) {
+        return NULL;
+    }
+    int64_t early_ns = verifier->next_read_ns - weir_clock_mono_ns(verifier->ctx->clock);
+    if (early_ns > 0) {
+        *wait_ms = early_ns / NS_PER_MS + 1;
+        return NULL;
+    }
+    return verifier->target_reader != NULL ? take_target_rows(verifier) : take_source_rows(verifier);
+}

@@ -1,0 +1,352 @@
+#include "taskmanager/connectors/cdc/cdc_verify.h"
+
+#include "common/base/assert.h"
+#include "common/base/mem.h"
+#include "common/plan/table_health.h"
+
+enum {
+    VERIFY_VERSION = 1,
+    RETRY_MS = 10 * 60 * 1000,
+    DOUBT_DELAY_MS_MIN = 1000,
+    DOUBT_DELAY_MS_MAX = 3600 * 1000,
+    ALLOWS_ALL = WEIR_VERIFY_COMPARE | WEIR_VERIFY_REPAIR | WEIR_VERIFY_FORCE,
+};
+
+void weir__cdc_verify_init(struct weir_cdc_verify *verify, struct weir_cdc_verify_settings settings,
+                           const struct weir_cdc_verify_plan *plans, uint32_t count)
+{
+    *verify = (struct weir_cdc_verify){.settings = settings, .tables = weir_calloc(count, sizeof(*verify->tables)), .ntables = count};
+    for (uint32_t i = 0; i < count; i++) {
+        verify->tables[i].plan = plans[i];
+        verify->tables[i].owns_target = plans[i].creates_target;
+    }
+}
+
+void weir__cdc_verify_fini(struct weir_cdc_verify *verify)
+{
+    weir_free(verify->tables);
+    *verify = (struct weir_cdc_verify){0};
+}
+
+/* --- checkpoints --- */
+
+/* Version 1: u8 version | u64 request | u64 source_server | u64 doubted_target_server | for each table: u64 id, u64 target,
+ * u8 wanted, u8 owns_target, i64 due_ms, u64 target_server, u64 target_identity, the last verification. */
+void weir__cdc_verify_encode(const struct weir_cdc_verify *verify, struct weir_buf *out)
+{
+    weir_buf_put_u8(out, VERIFY_VERSION);
+    weir_buf_put_u64(out, verify->request);
+    weir_buf_put_u64(out, verify->source_server);
+    weir_buf_put_u64(out, verify->doubted_target_server);
+    for (const struct weir_cdc_verify_table *table = verify->tables; table < verify->tables + verify->ntables; table++) {
+        weir_buf_put_u64(out, table->plan.id);
+        weir_buf_put_u64(out, table->plan.target);
+        weir_buf_put_u8(out, table->wanted | table->allows);
+        weir_buf_put_u8(out, table->owns_target);
+        weir_buf_put_i64(out, table->due_ms);
+        weir_buf_put_u64(out, table->target_server);
+        weir_buf_put_u64(out, table->target_identity);
+        weir_verification_encode(&table->last, true, out);
+    }
+}
+
+static void read_table(struct weir_reader *reader, struct weir_cdc_verify_table *out_table)
+{
+    *out_table = (struct weir_cdc_verify_table){.plan.id = weir_read_u64(reader)};
+    out_table->plan.target = weir_read_u64(reader);
+    out_table->wanted = weir_read_u8(reader) & ALLOWS_ALL;
+    out_table->owns_target = weir_read_u8(reader) != 0;
+    out_table->due_ms = weir_read_i64(reader);
+    out_table->target_server = weir_read_u64(reader);
+    out_table->target_identity = weir_read_u64(reader);
+    weir_verification_decode(reader, &out_table->last);
+}
+
+bool weir__cdc_verify_decode(struct weir_cdc_verify *verify, struct weir_slice bytes)
+{
+    if (bytes.len == 0) {
+        return true;
+    }
+    struct weir_reader reader = weir_reader(bytes);
+    reader.failed = weir_read_u8(&reader) != VERIFY_VERSION;
+    verify->request = weir_read_u64(&reader);
+    verify->source_server = weir_read_u64(&reader);
+    verify->doubted_target_server = weir_read_u64(&reader);
+    while (!reader.failed && reader.rest.len > 0) {
+        struct weir_cdc_verify_table saved;
+        read_table(&reader, &saved);
+        for (struct weir_cdc_verify_table *table = verify->tables; table < verify->tables + verify->ntables; table++) {
+            /* Neither a result nor the right to repair applies to another target. */
+            if (table->plan.id == saved.plan.id && table->plan.target == saved.plan.target) {
+                saved.plan = table->plan;
+                saved.owns_target |= table->plan.creates_target;
+                *table = saved;
+            }
+        }
+    }
+    return !reader.failed;
+}
+
+void weir__cdc_verify_forget(struct weir_cdc_verify *verify, uint32_t member)
+{
+    struct weir_cdc_verify_table *table = &verify->tables[member];
+    *table = (struct weir_cdc_verify_table){.plan = table->plan, .owns_target = table->owns_target};
+}
+
+/* --- events --- */
+
+void weir__cdc_verify_note_request(struct weir_cdc_verify *verify, uint32_t member, uint8_t allows)
+{
+    verify->tables[member].wanted |= (allows & ALLOWS_ALL) | WEIR_VERIFY_COMPARE;
+}
+
+void weir__cdc_verify_note_barrier(struct weir_cdc_verify *verify, uint64_t checkpoint)
+{
+    for (struct weir_cdc_verify_table *table = verify->tables; table < verify->tables + verify->ntables; table++) {
+        table->barrier = table->barrier == 0 ? checkpoint : table->barrier;
+    }
+}
+
+/* Returns when a verification follows a doubt. Servers behind a load balancer seem to change all the time, so the delay grows. */
+static int64_t begin_doubt(struct weir_cdc_verify *verify, int64_t now_ms)
+{
+    bool is_repeated = verify->doubted_ms != 0 && now_ms - verify->doubted_ms < DOUBT_DELAY_MS_MAX;
+    int64_t longer_ms = verify->doubt_delay_ms == 0 ? DOUBT_DELAY_MS_MIN : 2 * verify->doubt_delay_ms;
+    verify->doubt_delay_ms = !is_repeated ? 0 : longer_ms < DOUBT_DELAY_MS_MAX ? longer_ms : DOUBT_DELAY_MS_MAX;
+    verify->doubted_ms = now_ms;
+    return now_ms + verify->doubt_delay_ms;
+}
+
+static void make_due(struct weir_cdc_verify_table *table, int64_t due_ms)
+{
+    table->due_ms = table->due_ms == 0 || due_ms < table->due_ms ? due_ms : table->due_ms;
+}
+
+static bool has_changed(uint64_t known, uint64_t seen)
+{
+    return known != 0 && seen != 0 && known != seen;
+}
+
+void weir__cdc_verify_note_source(struct weir_cdc_verify *verify, uint64_t server, int64_t now_ms)
+{
+    if (has_changed(verify->source_server, server)) {
+        int64_t due_ms = begin_doubt(verify, now_ms);
+        for (uint32_t i = 0; i < verify->ntables; i++) {
+            make_due(&verify->tables[i], due_ms);
+        }
+    }
+    verify->source_server = server != 0 ? server : verify->source_server;
+}
+
+/* An idle sink does not notice a restart, so the first one that does speaks for all tables of that server. */
+void weir__cdc_verify_note_sink(struct weir_cdc_verify *verify, uint32_t member, uint64_t checkpoint, const struct weir_sink_report *report,
+                                int64_t now_ms)
+{
+    struct weir_cdc_verify_table *table = &verify->tables[member];
+    if (has_changed(table->target_server, report->server) && report->server != verify->doubted_target_server) {
+        int64_t due_ms = begin_doubt(verify, now_ms);
+        verify->doubted_target_server = report->server;
+        for (uint32_t i = 0; i < verify->ntables; i++) {
+            if (verify->tables[i].plan.target != 0 && verify->tables[i].target_server != report->server) {
+                make_due(&verify->tables[i], due_ms);
+            }
+        }
+    }
+    if (has_changed(table->target_identity, report->table)) {
+        make_due(table, now_ms);
+    }
+    table->target_server = report->server != 0 ? report->server : table->target_server;
+    table->target_identity = report->table != 0 ? report->table : table->target_identity;
+    if (table->stage == WEIR_VERIFY_PUBLISHING && table->barrier != 0 && checkpoint >= table->barrier) { /* VERIFY-2 */
+        table->delivered = table->delivered == 0 && !report->holds_rows ? checkpoint : table->delivered;
+        table->is_stage_done |= table->delivered != 0 && report->published >= table->delivered;
+    }
+}
+
+void weir__cdc_verify_note_progress(struct weir_cdc_verify *verify, uint32_t member, bool is_done, int64_t now_ms)
+{
+    struct weir_cdc_verify_table *table = &verify->tables[member];
+    weir_assert(table->stage >= WEIR_VERIFY_READING_TARGET && table->stage <= WEIR_VERIFY_CATCHING_UP);
+    table->progress_ms = now_ms;
+    table->is_stage_done |= is_done;
+}
+
+void weir__cdc_verify_note_failure(struct weir_cdc_verify *verify, uint32_t member, const char *why)
+{
+    struct weir_cdc_verify_table *table = &verify->tables[member];
+    weir_table_health_set_text(table->last.error, sizeof(table->last.error), why);
+    table->has_failed = true;
+}
+
+void weir__cdc_verify_note_findings(struct weir_cdc_verify *verify, uint32_t member, const struct weir_verify_findings *findings)
+{
+    struct weir_cdc_verify_table *table = &verify->tables[member];
+    weir_assert(table->stage == WEIR_VERIFY_COUNTING);
+    table->findings = *findings;
+    table->is_stage_done = true;
+}
+
+/* --- actions --- */
+
+static void enter(struct weir_cdc_verify_table *table, enum weir_verify_stage stage, int64_t now_ms)
+{
+    table->stage = stage;
+    table->progress_ms = now_ms;
+    table->is_stage_done = false;
+}
+
+static void finish(struct weir_cdc_verify_table *table)
+{
+    table->stage = WEIR_VERIFY_IDLE;
+    table->allows = 0;
+    table->has_failed = table->confirms_repair = false;
+}
+
+static void queue_if_due(const struct weir_cdc_verify *verify, struct weir_cdc_verify_table *table, int64_t now_ms)
+{
+    if (verify->settings.interval_ms == 0 || table->plan.obstacle != NULL) {
+        table->due_ms = 0;
+        return;
+    }
+    make_due(table, now_ms + verify->settings.interval_ms); /* a release may have shortened the interval */
+    if (table->due_ms <= now_ms && table->stage == WEIR_VERIFY_IDLE) {
+        table->wanted |= WEIR_VERIFY_COMPARE | (table->owns_target && table->plan.target != 0 ? verify->settings.repairs : 0);
+        table->due_ms = now_ms + verify->settings.interval_ms;
+    }
+}
+
+static enum weir_cdc_verify_action begin(struct weir_cdc_verify *verify, struct weir_cdc_verify_table *table, uint32_t generation,
+                                         int64_t now_ms)
+{
+    table->generation = generation;
+    table->number = (uint64_t)verify->settings.attempt << 32 | ++verify->numbers;
+    table->barrier = table->delivered = 0;
+    enter(table, table->plan.target != 0 ? WEIR_VERIFY_PUBLISHING : WEIR_VERIFY_READY, now_ms);
+    return WEIR_CDC_VERIFY_BEGIN;
+}
+
+/* (VERIFY-4) A verification after a repair repairs nothing, so a target that cannot keep a row causes no loop. */
+static enum weir_cdc_verify_action conclude(struct weir_cdc_verify_table *table, int64_t now_ms)
+{
+    const struct weir_verify_findings *findings = &table->findings;
+    bool differs = weir_verify_findings_differ(findings);
+    bool is_repaired = table->confirms_repair && !differs;
+    table->last = (struct weir_verification){.verdict = is_repaired ? WEIR_VERDICT_REPAIRED
+                                                        : differs   ? WEIR_VERDICT_DIFFERENT
+                                                                    : WEIR_VERDICT_EQUAL,
+                                             .time_ms = now_ms,
+                                             .has_target = table->plan.target != 0,
+                                             .findings = is_repaired ? table->last.findings : *findings};
+    struct weir_verify_findings own = *findings;
+    own.counts[WEIR_VERIFY_EXTRA] -= own.counts[WEIR_VERIFY_FOREIGN];
+    bool has_work =
+        (table->allows & WEIR_VERIFY_FORCE) != 0 ? differs : weir_verify_findings_differ(&own) && !weir_verify_findings_delete_many(&own);
+    if (has_work && !table->confirms_repair && (table->allows & WEIR_VERIFY_REPAIR) != 0) {
+        enter(table, WEIR_VERIFY_REPAIRING, now_ms);
+        return WEIR_CDC_VERIFY_REPAIR;
+    }
+    finish(table);
+    return WEIR_CDC_VERIFY_END;
+}
+
+static const char *describe_standstill(enum weir_verify_stage stage)
+{
+    return stage == WEIR_VERIFY_PUBLISHING       ? "timed out while waiting for the sink to publish its rows"
+           : stage == WEIR_VERIFY_READING_TARGET ? "timed out while reading the target"
+           : stage == WEIR_VERIFY_READING_SOURCE ? "timed out while reading the source; a long transaction may delay that"
+           : stage == WEIR_VERIFY_CATCHING_UP    ? "timed out while waiting for the job to catch up with the WAL or binlog"
+                                                 : "timed out while waiting for a checkpoint";
+}
+
+/* What the other tables occupy. */
+struct usage {
+    uint32_t open;
+    bool is_reading;
+};
+
+static enum weir_cdc_verify_action advance(struct weir_cdc_verify_table *table, struct usage usage, int64_t now_ms)
+{
+    if (table->stage == WEIR_VERIFY_PUBLISHING && table->is_stage_done) {
+        enter(table, WEIR_VERIFY_READY, now_ms);
+    }
+    if (table->stage == WEIR_VERIFY_READY && !usage.is_reading) {
+        enter(table, table->plan.target != 0 ? WEIR_VERIFY_READING_TARGET : WEIR_VERIFY_READING_SOURCE, now_ms);
+        return table->plan.target != 0 ? WEIR_CDC_VERIFY_READ_TARGET : WEIR_CDC_VERIFY_READ_SOURCE;
+    }
+    if (!table->is_stage_done) {
+        return WEIR_CDC_VERIFY_NOTHING;
+    }
+    if (table->stage == WEIR_VERIFY_COUNTING) {
+        return conclude(table, now_ms);
+    }
+    enter(table, table->stage + 1, now_ms);
+    return table->stage == WEIR_VERIFY_READING_SOURCE ? WEIR_CDC_VERIFY_READ_SOURCE
+           : table->stage == WEIR_VERIFY_CATCHING_UP  ? WEIR_CDC_VERIFY_CATCH_UP
+                                                      : WEIR_CDC_VERIFY_COUNT;
+}
+
+static enum weir_cdc_verify_action step(struct weir_cdc_verify *verify, uint32_t member, const struct weir_cdc_table *load,
+                                        struct usage usage, int64_t now_ms)
+{
+    struct weir_cdc_verify_table *table = &verify->tables[member];
+    bool is_complete = load->phase == WEIR_CDC_COMPLETE, is_reloaded = load->load.generation != table->generation;
+    bool is_busy = table->stage != WEIR_VERIFY_IDLE,
+         has_limit = is_busy && table->stage != WEIR_VERIFY_READY && table->stage != WEIR_VERIFY_REPAIRING;
+    if ((is_busy || table->wanted != 0) && (table->plan.obstacle != NULL || load->pause_reason[0] != '\0')) {
+        weir__cdc_verify_note_failure(verify, member, table->plan.obstacle != NULL ? table->plan.obstacle : "the table is paused");
+        table->wanted = 0;
+    } else if (has_limit && !table->has_failed && !table->is_stage_done && now_ms - table->progress_ms > verify->settings.patience_ms) {
+        weir__cdc_verify_note_failure(verify, member, describe_standstill(table->stage));
+    }
+    if (table->has_failed) {
+        make_due(table, now_ms + RETRY_MS);
+        finish(table);
+        return is_busy ? WEIR_CDC_VERIFY_END : WEIR_CDC_VERIFY_NOTHING;
+    }
+    if (table->stage == WEIR_VERIFY_IDLE) {
+        if (table->wanted == 0 || !is_complete || usage.open >= WEIR_CDC_VERIFY_OPEN_MAX) {
+            return WEIR_CDC_VERIFY_NOTHING;
+        }
+        table->allows = table->wanted;
+        table->wanted = 0;
+        return begin(verify, table, load->load.generation, now_ms);
+    }
+    if (table->stage == WEIR_VERIFY_REPAIRING) {
+        table->confirms_repair = is_complete && is_reloaded;
+        return table->confirms_repair ? begin(verify, table, load->load.generation, now_ms) : WEIR_CDC_VERIFY_NOTHING;
+    }
+    if (!is_complete || is_reloaded) {
+        table->wanted |= table->allows;
+        finish(table);
+        return WEIR_CDC_VERIFY_END;
+    }
+    return advance(table, usage, now_ms);
+}
+
+enum weir_cdc_verify_action weir__cdc_verify_next(struct weir_cdc_verify *verify, const struct weir_cdc_state *state, int64_t now_ms,
+                                                  uint32_t *out_member)
+{
+    weir_assert(state->ntables == verify->ntables);
+    struct usage usage = {0};
+    for (struct weir_cdc_verify_table *table = verify->tables; table < verify->tables + verify->ntables; table++) {
+        queue_if_due(verify, table, now_ms);
+        usage.open += table->stage != WEIR_VERIFY_IDLE;
+        usage.is_reading |= table->stage == WEIR_VERIFY_READING_TARGET || table->stage == WEIR_VERIFY_READING_SOURCE;
+    }
+    for (uint32_t turn = 0; turn < verify->ntables; turn++) {
+        uint32_t member = (verify->first + turn) % verify->ntables;
+        enum weir_cdc_verify_action action = step(verify, member, &state->tables[member], usage, now_ms);
+        if (action != WEIR_CDC_VERIFY_NOTHING) {
+            verify->first = (member + 1) % verify->ntables;
+            *out_member = member;
+            return action;
+        }
+    }
+    return WEIR_CDC_VERIFY_NOTHING;
+}
+
+enum weir_verify_stage weir__cdc_verify_stage(const struct weir_cdc_verify *verify, uint32_t member)
+{
+    const struct weir_cdc_verify_table *table = &verify->tables[member];
+    return table->stage == WEIR_VERIFY_IDLE && table->wanted != 0 ? WEIR_VERIFY_QUEUED : table->stage;
+}

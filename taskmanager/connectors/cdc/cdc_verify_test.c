@@ -1,0 +1,191 @@
+#include "taskmanager/connectors/cdc/cdc_verify.h"
+
+#include <check.h>
+
+enum { TABLES = 2, START_MS = 1000000, DAY_MS = 86400000, PATIENCE_MS = 600000 };
+
+struct rig {
+    struct weir_cdc_verify verify;
+    struct weir_cdc_table loads[TABLES];
+    int64_t now_ms;
+    uint64_t checkpoint;
+    uint32_t member; /* of the last action */
+};
+
+/* The job has created the target of table 0, and not that of table 1. */
+static void open_rig(struct rig *rig, int64_t interval_ms)
+{
+    const struct weir_cdc_verify_plan plans[TABLES] = {{.id = 1, .target = 11, .creates_target = true}, {.id = 2, .target = 12}};
+    *rig = (struct rig){.now_ms = START_MS};
+    for (uint32_t i = 0; i < TABLES; i++) {
+        rig->loads[i] = (struct weir_cdc_table){.phase = WEIR_CDC_COMPLETE, .load.generation = i + 1};
+    }
+    weir__cdc_verify_init(&rig->verify, (struct weir_cdc_verify_settings){interval_ms, WEIR_VERIFY_REPAIR, PATIENCE_MS, 1}, plans, TABLES);
+}
+
+static enum weir_cdc_verify_action next(struct rig *rig)
+{
+    return weir__cdc_verify_next(&rig->verify, &(struct weir_cdc_state){.tables = rig->loads, .ntables = TABLES}, rig->now_ms,
+                                 &rig->member);
+}
+
+static void report(struct rig *rig, uint32_t member, struct weir_sink_report sink)
+{
+    weir__cdc_verify_note_barrier(&rig->verify, ++rig->checkpoint);
+    weir__cdc_verify_note_sink(&rig->verify, member, rig->checkpoint, &sink, rig->now_ms);
+}
+
+/* Leads a verification that has begun to its conclusion, and returns that. */
+static enum weir_cdc_verify_action complete(struct rig *rig, uint32_t member, struct weir_verify_findings findings)
+{
+    report(rig, member, (struct weir_sink_report){.published = rig->checkpoint + 1});
+    for (enum weir_cdc_verify_action action = WEIR_CDC_VERIFY_READ_TARGET; action <= WEIR_CDC_VERIFY_CATCH_UP; action++) {
+        ck_assert(next(rig) == action && rig->member == member);
+        ck_assert_int_eq(next(rig), WEIR_CDC_VERIFY_NOTHING);
+        weir__cdc_verify_note_progress(&rig->verify, member, true, rig->now_ms);
+    }
+    ck_assert_int_eq(next(rig), WEIR_CDC_VERIFY_COUNT);
+    weir__cdc_verify_note_findings(&rig->verify, member, &findings);
+    return next(rig);
+}
+
+static void ask(struct rig *rig, uint32_t member, uint8_t allows)
+{
+    weir__cdc_verify_note_request(&rig->verify, member, allows);
+    ck_assert(next(rig) == WEIR_CDC_VERIFY_BEGIN && rig->member == member);
+}
+
+static const struct weir_verify_findings one_missing = {.counts = {[WEIR_VERIFY_MISSING] = 1, [WEIR_VERIFY_KNOWN] = 100}};
+
+START_TEST(the_target_is_read_only_after_the_earlier_rows_are_published)
+{
+    struct rig rig;
+    open_rig(&rig, 0);
+    report(&rig, 0, (struct weir_sink_report){.published = 1});
+    ask(&rig, 0, 0);
+    weir__cdc_verify_note_sink(&rig.verify, 0, 1, &(struct weir_sink_report){.published = 1}, rig.now_ms); /* of an older barrier */
+    report(&rig, 0, (struct weir_sink_report){.published = 2, .holds_rows = true});
+    report(&rig, 0, (struct weir_sink_report){.published = 2});
+    ck_assert_int_eq(next(&rig), WEIR_CDC_VERIFY_NOTHING);
+    report(&rig, 0, (struct weir_sink_report){.published = 3, .holds_rows = true});
+    ck_assert_int_eq(next(&rig), WEIR_CDC_VERIFY_READ_TARGET);
+    weir__cdc_verify_fini(&rig.verify);
+}
+END_TEST
+
+START_TEST(a_repair_deletes_foreign_or_many_rows_only_by_force)
+{
+    static const struct {
+        uint64_t extra, foreign, vanished;
+        uint8_t allows;
+        bool repairs;
+    } cases[] = {
+        {10, 0, 10, WEIR_VERIFY_REPAIR, true},
+        {11, 0, 11, WEIR_VERIFY_REPAIR, false},
+        {1, 1, 0, WEIR_VERIFY_REPAIR, false},
+        {2, 1, 1, WEIR_VERIFY_REPAIR, true},
+        {11, 0, 11, WEIR_VERIFY_REPAIR | WEIR_VERIFY_FORCE, true},
+        {1, 1, 0, WEIR_VERIFY_REPAIR | WEIR_VERIFY_FORCE, true},
+        {1, 0, 1, 0, false},
+        {0, 0, 0, WEIR_VERIFY_REPAIR | WEIR_VERIFY_FORCE, false},
+    };
+    struct rig rig;
+    open_rig(&rig, 0);
+    ask(&rig, 1, cases[_i].allows);
+    const struct weir_verify_findings findings = {.counts = {[WEIR_VERIFY_EXTRA] = cases[_i].extra,
+                                                             [WEIR_VERIFY_FOREIGN] = cases[_i].foreign,
+                                                             [WEIR_VERIFY_VANISHED] = cases[_i].vanished,
+                                                             [WEIR_VERIFY_KNOWN] = 100}};
+    ck_assert_int_eq(complete(&rig, 1, findings), cases[_i].repairs ? WEIR_CDC_VERIFY_REPAIR : WEIR_CDC_VERIFY_END);
+    weir__cdc_verify_fini(&rig.verify);
+}
+END_TEST
+
+START_TEST(a_repair_is_confirmed_once_and_never_repeated)
+{
+    struct rig rig;
+    open_rig(&rig, 0);
+    ask(&rig, 0, WEIR_VERIFY_REPAIR);
+    ck_assert_int_eq(complete(&rig, 0, one_missing), WEIR_CDC_VERIFY_REPAIR);
+    ck_assert_int_eq(next(&rig), WEIR_CDC_VERIFY_NOTHING);
+    rig.loads[0].load.generation = 9;
+    ck_assert_int_eq(next(&rig), WEIR_CDC_VERIFY_BEGIN);
+    ck_assert_int_eq(complete(&rig, 0, _i == 0 ? (struct weir_verify_findings){0} : one_missing), WEIR_CDC_VERIFY_END);
+    ck_assert_int_eq(rig.verify.tables[0].last.verdict, _i == 0 ? WEIR_VERDICT_REPAIRED : WEIR_VERDICT_DIFFERENT);
+    ck_assert_uint_eq(rig.verify.tables[0].last.findings.counts[WEIR_VERIFY_MISSING], 1);
+    ck_assert_int_eq(next(&rig), WEIR_CDC_VERIFY_NOTHING);
+    weir__cdc_verify_fini(&rig.verify);
+}
+END_TEST
+
+START_TEST(schedules_and_doubts_repair_only_the_jobs_own_tables)
+{
+    struct rig rig;
+    open_rig(&rig, DAY_MS);
+    weir__cdc_verify_note_source(&rig.verify, 5, rig.now_ms);
+    report(&rig, 0, (struct weir_sink_report){.server = 7});
+    report(&rig, 1, (struct weir_sink_report){.server = 7});
+    ck_assert_int_eq(next(&rig), WEIR_CDC_VERIFY_NOTHING);
+    rig.now_ms += _i == 0 ? DAY_MS : 1;
+    weir__cdc_verify_note_source(&rig.verify, _i == 1 ? 6 : 5, rig.now_ms);
+    report(&rig, 0, (struct weir_sink_report){.server = _i == 2 ? 8 : 7});
+    ck_assert(next(&rig) == WEIR_CDC_VERIFY_BEGIN && next(&rig) == WEIR_CDC_VERIFY_BEGIN);
+    ck_assert_int_eq(complete(&rig, 0, one_missing), WEIR_CDC_VERIFY_REPAIR);
+    ck_assert_int_eq(complete(&rig, 1, one_missing), WEIR_CDC_VERIFY_END);
+    report(&rig, 1, (struct weir_sink_report){.server = _i == 2 ? 8 : 7}); /* the idle sink notices the same restart */
+    rig.now_ms += DAY_MS / 2;
+    ck_assert_int_eq(next(&rig), WEIR_CDC_VERIFY_NOTHING);
+    weir__cdc_verify_fini(&rig.verify);
+}
+END_TEST
+
+START_TEST(a_reload_begins_it_again_and_a_standstill_fails_it)
+{
+    struct rig rig;
+    open_rig(&rig, 0);
+    ask(&rig, 0, WEIR_VERIFY_REPAIR);
+    rig.loads[0].phase = WEIR_CDC_WAITING;
+    ck_assert(next(&rig) == WEIR_CDC_VERIFY_END && next(&rig) == WEIR_CDC_VERIFY_NOTHING);
+    ck_assert_int_eq(weir__cdc_verify_stage(&rig.verify, 0), WEIR_VERIFY_QUEUED);
+    rig.loads[0].phase = WEIR_CDC_COMPLETE;
+    ck_assert(next(&rig) == WEIR_CDC_VERIFY_BEGIN && (rig.verify.tables[0].allows & WEIR_VERIFY_REPAIR) != 0);
+    rig.now_ms += PATIENCE_MS + 1;
+    ck_assert(next(&rig) == WEIR_CDC_VERIFY_END && next(&rig) == WEIR_CDC_VERIFY_NOTHING);
+    ck_assert_str_eq(rig.verify.tables[0].last.error, "timed out while waiting for the sink to publish its rows");
+    weir__cdc_verify_fini(&rig.verify);
+}
+END_TEST
+
+START_TEST(a_restart_keeps_the_request_and_the_ownership_of_the_same_target)
+{
+    struct rig before, after;
+    struct weir_buf bytes = {0};
+    open_rig(&before, DAY_MS);
+    ask(&before, 0, WEIR_VERIFY_REPAIR | WEIR_VERIFY_FORCE);
+    weir__cdc_verify_encode(&before.verify, &bytes);
+    open_rig(&after, DAY_MS);
+    after.verify.tables[0] = (struct weir_cdc_verify_table){.plan = {.id = 1, .target = _i == 0 ? 11 : 99}};
+    ck_assert(weir__cdc_verify_decode(&after.verify, weir_buf_slice(&bytes)));
+    ck_assert_int_eq(after.verify.tables[0].owns_target, _i == 0);
+    ck_assert_int_eq(after.verify.tables[0].wanted, _i == 0 ? before.verify.tables[0].allows : 0);
+    ck_assert(!weir__cdc_verify_decode(&after.verify, weir_slice(bytes.data, bytes.len - 1)));
+    weir_buf_fini(&bytes);
+    weir__cdc_verify_fini(&before.verify);
+    weir__cdc_verify_fini(&after.verify);
+}
+END_TEST
+
+Suite *cdc_verify_suite(void);
+Suite *cdc_verify_suite(void)
+{
+    Suite *suite = suite_create("cdc_verify");
+    TCase *tc = tcase_create("all");
+    tcase_add_test(tc, the_target_is_read_only_after_the_earlier_rows_are_published);
+    tcase_add_loop_test(tc, a_repair_deletes_foreign_or_many_rows_only_by_force, 0, 8);
+    tcase_add_loop_test(tc, a_repair_is_confirmed_once_and_never_repeated, 0, 2);
+    tcase_add_loop_test(tc, schedules_and_doubts_repair_only_the_jobs_own_tables, 0, 3);
+    tcase_add_test(tc, a_reload_begins_it_again_and_a_standstill_fails_it);
+    tcase_add_loop_test(tc, a_restart_keeps_the_request_and_the_ownership_of_the_same_target, 0, 2);
+    suite_add_tcase(suite, tc);
+    return suite;
+}

@@ -1,0 +1,341 @@
+"""`weir verify`, automatic verifications, and paused tables of a copy (docs/internals/verification.md)."""
+
+import os
+import random
+import shutil
+import subprocess
+import unittest
+import urllib.request
+
+import duck
+import iceberg_files
+import kit
+from copies import Json, PostgresCopy, Verifying
+from databases import MariaDb
+from pg_changes import FLAGS
+from servers import Server, output_of, psql, soak_only
+
+ORDERS = "CREATE TABLE orders (id int PRIMARY KEY, note text); INSERT INTO orders SELECT i, 'old' FROM generate_series(1, 100) AS i;"
+ALL_TYPES = r"""
+CREATE TABLE kinds (word text, day date, at timestamptz, amount numeric(20, 4), yes bool, small smallint, large bigint, narrow real, wide float8,
+                    padded char(4), bytes bytea, clock time, local timestamp(3), doc jsonb, code uuid, numbers int[], words text[],
+                    PRIMARY KEY (word, day, at, amount));
+INSERT INTO kinds SELECT 'k''\' || i % 7, '2024-10-27'::date + i % 3, '2024-10-27 00:30:00.123456Z'::timestamptz + i * interval '1 min', i / 7.0 - 9,
+                         i % 2 = 0, -i, i * 1e15::bigint, 1.0 / i, CASE i WHEN 1 THEN 'NaN' WHEN 2 THEN '-0' ELSE 1e300::float8 / i END, 'é', '\x00ff',
+                         '23:59:59.999999', '1969-12-31 23:59:59.999', '{"a": [1.50]}', md5(i::text)::uuid, ARRAY[i, NULL], '{"a b", ""}'
+                  FROM generate_series(1, 200) AS i;
+INSERT INTO kinds (word, day, at, amount, numbers, words) VALUES ('', '1900-01-01', '1970-01-01Z', 0, '{}', '{}');
+"""
+
+
+class IntoPostgres(PostgresCopy, unittest.TestCase):
+    def test_damage_to_the_target_is_found_and_repaired(self) -> None:
+        """(VERIFY-4)"""
+        self.sql(ORDERS + ALL_TYPES)
+        self.start()
+        self.copy_all()
+        self.await_copied("orders")
+        self.assertEqual({name: (table["verdict"], table["rows"], table["comparedWith"]) for name, table in self.verify().items()},
+                         {"kinds": ("equal", 201, "target"), "orders": ("equal", 100, "target")})
+        self.in_target("DELETE FROM orders WHERE id IN (3, 4); UPDATE orders SET note = NULL WHERE id = 5; INSERT INTO orders VALUES (777, 'theirs')")
+        report = self.cluster.weir("verify", self.job, "orders", timeout_s=kit.PATIENCE_S)
+        self.assertEqual(report.returncode, 1)
+        self.assertRegex(report.stdout, r"orders +different +target +100 +2 +1 +1 +0\n")
+        self.assertRegex(report.stdout, r"(missing +id=[34]\s+){2}extra +id=777\s+different +id=5\n")
+        self.assertIn("table orders: the target differs from the source: 2 missing, 1 extra and 1 different rows", self.status())
+        metrics = self.cluster.http("GET", "/metrics")[1]
+        self.assertRegex(metrics, r"numDifferingTables\{.*\} 1\n")
+        self.assertRegex(metrics, r'lastVerifiedTime\{.*"orders".*\} \d')
+
+        self.assertEqual(self.differences_found("orders", "--repair"), (0, 1, 0))
+        self.assertEqual(self.in_target("SELECT note FROM orders WHERE id IN (3, 5, 777) ORDER BY id"), [["old"], ["old"], ["theirs"]])
+        self.assertEqual(self.differences_found("orders", "--repair", "--force", is_equal=True), (0, 1, 0))
+        self.assertTrue(self.is_copied("orders"))
+        self.assertNotIn("warning", self.status())
+        self.assertEqual(self.restarts(), 0)
+        self.assertRegex(self.cluster.weir("verify", self.job, "order").stderr, "reads no table order; expected a name")
+
+    def test_constant_writes_raise_no_false_alarm(self) -> None:
+        """(VERIFY-1, VERIFY-2, VERIFY-3) The exactly-once sink is always behind, and the kill leaves rows from a lost attempt."""
+        self.open_bank(2000)
+        self.sql("CREATE TABLE once (LIKE accounts INCLUDING ALL)")
+        taskmanager = self.start(slots=3)
+        slow = {"scan.verify.rows-per-second": 3000}
+        self.submit([self.source(more=slow), self.source(more=slow).replace("TABLE accounts", "TABLE again"), self.sink(),
+                     self.sink("once", more={"sink.delivery-guarantee": "exactly-once"}),
+                     "EXECUTE STATEMENT SET BEGIN INSERT INTO copied SELECT * FROM accounts; INSERT INTO once SELECT * FROM again; END;"],
+                    {"parallelism.default": 3})
+        self.session("CALL work(10000000, 0.9);")
+        for kills in (False, True):
+            if kills:
+                taskmanager.kill()
+                self.add_taskmanager(slots=3)
+            tables = self.verify().values()
+            self.assertEqual([(table["verdict"], table["comparedWith"], table["skipped"] > 0) for table in tables], [("equal", "target", True)] * 2)
+        self.sql("SELECT pg_terminate_backend(pid, 10000) FROM pg_stat_activity WHERE query LIKE 'CALL work%'")
+        self.assertEqual(self.logged("event=table_reload"), 0)
+
+    def test_a_job_without_such_a_target_is_compared_with_its_state(self) -> None:
+        self.open_bank()
+        self.start()
+        self.submit([self.source(), self.sink(), "INSERT INTO copied SELECT * FROM accounts WHERE id > 10;"])
+        self.assertEqual([(table["rows"], table["comparedWith"]) for table in self.verify().values()], [(300, "state")])
+
+    def test_a_target_that_cannot_be_read_fails_only_the_verification(self) -> None:
+        self.open_bank()
+        self.start()
+        self.copy()
+        self.await_equal()
+        self.sql("ALTER TABLE copied ALTER seed TYPE numeric; UPDATE copied SET seed = 'NaN' WHERE id = 1")
+        self.assertRegex(self.verify(is_equal=False)["accounts"]["error"], "cannot read the target.*seed")
+        self.assertIn("its last verification failed", self.status())
+        self.sql("UPDATE copied SET seed = 1 WHERE id = 1")
+        self.verify()
+        self.assertEqual(self.restarts(), 0)
+
+    def test_a_schedule_repairs_only_the_tables_that_the_job_created(self) -> None:
+        self.sql(ORDERS + f"CREATE TABLE theirs (LIKE orders INCLUDING ALL); INSERT INTO theirs TABLE orders; CREATE DATABASE {self.mirror}")
+        self.in_target("CREATE TABLE theirs (id int PRIMARY KEY, note text)")
+        self.start()
+        self.copy_all(more={"scan.verify.interval": "1 s"}, condition="IF NOT EXISTS")
+        self.sql("ALTER TABLE orders ADD more int")  # the release must remember who created the table
+        self.until(lambda: self.is_copied("orders") and self.is_copied("theirs"), "both tables are copied")
+        self.in_target("TRUNCATE orders, theirs")
+        self.await_copied("orders")
+        self.await_status("theirs", verdict="different", missing=100)
+        self.assertEqual(self.in_target("TABLE theirs"), [])
+
+    def test_a_bad_row_pauses_only_its_table(self) -> None:
+        """(CDC-13) The large table is read by several subtasks, and its last range has the bad row."""
+        self.sql(ORDERS + "CREATE TABLE prices (id int, until date, PRIMARY KEY (id, until));"
+                          "INSERT INTO prices SELECT i, '2024-01-01' FROM generate_series(1, 100) AS i")
+        taskmanager = self.start()
+        self.copy_all(more={"scan.incremental.snapshot.chunk.size": 2})
+        self.await_copied("prices")
+        self.sql("INSERT INTO prices VALUES (100, 'infinity'), (0, '2024-01-01')")
+        self.assertIn('the row with id=100, until=infinity: column "until"', self.await_status("prices", state="paused")["trouble"])
+        self.assertRegex(self.status(), "1 streaming, 1 paused(.|\n)*table prices: the copy of this table is paused")
+        self.assertEqual(self.verify("prices", is_equal=False)["prices"]["error"], "the table is paused")
+        taskmanager.kill()
+        self.add_taskmanager()
+        self.sql("DELETE FROM orders WHERE id = 1; DELETE FROM prices WHERE id = 7")
+        self.await_copied("orders")
+        self.await_slot_at_end()
+        self.assertEqual(self.table_status("prices")["state"], "paused")
+        self.sql("DELETE FROM prices WHERE until = 'infinity'")
+        self.await_copied("prices")
+        self.assertNotIn("paused: ", self.status())
+
+
+class Restores(PostgresCopy, unittest.TestCase):
+    """The target has a server of its own, so that either side can go back to a copy of its disk."""
+
+    def setUp(self) -> None:
+        super().setUp()
+        self.other = Server("postgres", flags=("-c", "fsync=off", "-c", "synchronous_commit=off"))
+        self.addCleanup(self.other.close)
+
+    def in_target(self, text: str) -> list[list[str]]:
+        rows = output_of(psql(), "-XqAt", "-F", "\t", "-P", "null=NULL", "-v", "ON_ERROR_STOP=1",
+                         f"host=127.0.0.1 port={self.other.port} user=postgres dbname={self.mirror}", stdin=text)
+        return [line.split("\t") for line in rows.splitlines()]
+
+    def back_up(self, server: Server) -> None:
+        server.stop()
+        shutil.rmtree(server.folder / "backup", ignore_errors=True)
+        subprocess.run(["cp", "-a", server.folder / "data", server.folder / "backup"], check=True)
+        server.start()
+
+    def restore(self, server: Server) -> None:
+        server.stop()
+        shutil.rmtree(server.folder / "data")
+        subprocess.run(["cp", "-a", server.folder / "backup", server.folder / "data"], check=True)
+        server.start()
+
+    def test_a_restored_target_is_noticed_and_repaired(self) -> None:
+        """(VERIFY-5)"""
+        self.sql(ORDERS + "CREATE TABLE idle (LIKE orders INCLUDING ALL)")
+        self.start()
+        self.copy_all(self.jdbc_catalog(self.other.address))
+        self.await_copied("orders")
+        self.back_up(self.other)
+        self.sql("UPDATE orders SET note = 'paid' WHERE id <= 30; INSERT INTO idle VALUES (1, 'lost')")
+        self.await_copied("orders")
+        self.await_copied("idle")
+        self.verify()
+        self.restore(self.other)
+        self.sql("INSERT INTO orders VALUES (500, 'later')")
+        self.await_copied("orders")
+        self.await_copied("idle")
+
+    def test_a_restored_source_deletes_many_rows_only_by_force(self) -> None:
+        self.sql(ORDERS)
+        self.start()
+        self.copy_all(self.jdbc_catalog(self.other.address), {"scan.on-gap": "fail"})
+        self.await_copied("orders")
+        self.await_slot_at_end()
+        self.back_up(self.server)
+        self.sql("INSERT INTO orders SELECT i, 'lost' FROM generate_series(101, 600) AS i")
+        self.await_copied("orders")
+        savepoint = self.stop_job().splitlines()[0]
+        self.restore(self.server)
+        self.sql("SELECT pg_logical_emit_message(true, 'test', repeat('x', 3000000))")  # the job's position lies within the new history
+        self.resume_job(savepoint, 2)
+        self.assertIn("would delete over 10%", self.await_status("orders", verdict="different", extra=500, stage="idle")["trouble"])
+        self.assertEqual(self.differences_found("orders", "--repair"), (0, 500, 0))
+        self.assertEqual(self.differences_found("orders", "--repair", "--force", is_equal=True), (0, 500, 0))
+        self.assertTrue(self.is_copied("orders"))
+
+
+@soak_only
+class Seeded(Restores):
+    """Random histories. WEIR_VERIFY_SEEDS=1..200 chooses them; even seeds neither tamper nor restore, and must find no difference."""
+
+    test_a_restored_target_is_noticed_and_repaired = test_a_restored_source_deletes_many_rows_only_by_force = None  # type: ignore[assignment]
+
+    def write(self, dice: random.Random) -> None:
+        keys = [dice.randrange(300) for _ in range(3)]
+        self.sql(f"DELETE FROM orders WHERE id % 37 = {keys[0] % 37}; UPDATE orders SET note = 'n{dice.random()}' WHERE id % 11 = {keys[1] % 11};"
+                 f"INSERT INTO orders (id, note) SELECT i, 'new' FROM generate_series({keys[2]}, {keys[2] + 20}) AS i ON CONFLICT DO NOTHING")
+
+    def play(self, seed: int) -> None:
+        dice, is_harmful = random.Random(seed), seed % 2 == 1
+        self.sql(ORDERS)
+        taskmanager = self.start(slots=4)
+        self.copy_all(self.jdbc_catalog(self.other.address), {"scan.on-gap": "reload", "scan.verify.interval": "500 ms", "scan.verify.repair": "off"},
+                      dice.randint(1, 4))
+        self.await_copied("orders")
+        for server in (self.server, self.other) if is_harmful else ():
+            self.back_up(server)
+        harms = ["DELETE FROM orders WHERE id % 9 = 0", "UPDATE orders SET note = 'x' WHERE id % 8 = 0", "TRUNCATE orders",
+                 "INSERT INTO orders (id) SELECT generate_series(290, 350) ON CONFLICT DO NOTHING", self.server, self.other]
+        has_migrated = False
+        for step in range(12):
+            self.write(dice)
+            event = dice.choice(["none", "checkpoint", "kill", "crash", "migrate", *["harm"] * 2 * is_harmful])
+            if event == "checkpoint":
+                self.verify() if not is_harmful else self.await_status("orders", state="streaming")
+            elif event == "kill":
+                taskmanager.kill()
+                taskmanager = self.add_taskmanager(slots=4)
+            elif event == "crash":
+                self.other.kill()
+                self.other.start()
+            elif event == "migrate":
+                self.sql(f"ALTER TABLE orders ADD c{step} int DEFAULT {step}")
+                self.until(lambda step=step: self.in_target(f"SELECT 1 FROM pg_attribute WHERE attname = 'c{step}'"), "the column arrives")  # type: ignore[misc]
+                has_migrated = True
+            elif event == "harm" and isinstance(harm := dice.choice(harms), str):
+                self.in_target(harm)
+            elif event == "harm" and not has_migrated:  # a restore that also loses columns needs a person
+                self.restore(harm)
+        self.verify(*["--repair", "--force"] * is_harmful)
+        self.await_copied("orders")
+        if not is_harmful:
+            self.assertNotRegex("".join(daemon.log_path.read_text() for daemon in self.cluster.taskmanagers), "(missing|extra|different)=[1-9]")
+
+
+FIRST_SEED, LAST_SEED = map(int, os.environ.get("WEIR_VERIFY_SEEDS", "1..200").split(".."))
+for number in range(FIRST_SEED, LAST_SEED + 1):
+    setattr(Seeded, f"test_seed_{number:03}", lambda self, seed=number: self.play(seed))
+
+
+class IntoIceberg(PostgresCopy, unittest.TestCase):
+    def lake(self) -> Json:
+        return {"type": "iceberg", "catalog-type": "hadoop", "warehouse": self.cluster.folder / "lake"}
+
+    def version(self, table: str) -> iceberg_files.Version:
+        return iceberg_files.Version(iceberg_files.newest_in(self.cluster.folder / "lake" / self.mirror / table) or {})
+
+    def test_another_writers_rows_are_found_and_the_tag_stays_whole(self) -> None:
+        """The commit interval is a minute, so only the verification makes the sink publish."""
+        duck.connection()
+        self.sql(ORDERS + ALL_TYPES)
+        self.start(slots=3)
+        self.copy_all(self.lake())
+        self.await_status("orders", state="streaming")
+        self.sql("UPDATE orders SET note = 'new' WHERE id = 1")
+        self.assertEqual([(table["rows"] + table["skipped"], table["comparedWith"]) for table in self.verify().values()], [(201, "target"), (100, "target")])
+        self.assertEqual(self.logged("event=table_reload"), 0)
+        savepoint = self.stop_job().splitlines()[0]
+        place = {"connector": "iceberg", "catalog-type": "hadoop", "warehouse": self.cluster.folder / "lake", "catalog-database": self.mirror}
+        self.finish([kit.create_table("orders", {"id": "INT", "note": "STRING"}, place, "id"), "INSERT INTO orders VALUES (2, 'theirs'), (777, 'theirs');"])
+        self.resume_job(savepoint, 2)
+        self.assertEqual(self.differences_found("orders"), (0, 1, 1))
+        self.differences_found("orders", "--repair", "--force", is_equal=True)
+        self.assertEqual(sorted(self.version("orders").select("id, note", self.version("orders").at())), [(1, "new"), *((i, "old") for i in range(2, 101))])
+
+    def test_no_snapshot_has_a_rounded_value(self) -> None:
+        duck.connection()
+        self.sql(ORDERS + "CREATE TABLE prices (id int PRIMARY KEY, price numeric(10, 2)); INSERT INTO prices VALUES (1, 1.25)")
+        self.start()
+        self.copy_all({**self.lake(), "sink.commit-interval": "0 s"})
+        self.verify()
+        self.sql("ALTER TABLE prices ALTER price TYPE numeric(14, 4); UPDATE prices SET price = 1.2345")
+        self.until(lambda: "is not copied until" in " ".join(self.status("--details").split()), "the copy leaves the table out")
+        version = self.version("prices")
+        self.assertEqual({str(price) for snapshot in version.of_action("rows") for price, in version.select("price", snapshot)}, {"1.25"})
+
+
+@soak_only
+class IntoClickHouse(PostgresCopy, unittest.TestCase):
+    def test_all_types_are_read_back_page_by_page_and_repaired(self) -> None:
+        clickhouse = Server("clickhouse")
+        self.addCleanup(clickhouse.close)
+
+        def there(statement: str) -> str:
+            request = urllib.request.Request(f"http://{clickhouse.address}/", statement.encode(), {"Authorization": "Basic d2Vpcjp3ZWly"})
+            with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request, timeout=kit.PATIENCE_S) as answer:
+                return str(answer.read().decode())
+
+        self.sql(ALL_TYPES + "CREATE TABLE pages AS SELECT word, day, at, amount + i AS amount, 0 AS n FROM kinds, generate_series(1, 700) AS i;"
+                             "ALTER TABLE pages ALTER amount TYPE numeric(20, 4), ADD PRIMARY KEY (word, day, at, amount)")
+        self.start()
+        self.copy_all({"type": "clickhouse", "url": f"http://{clickhouse.address}", "username": "weir", "password": "weir"})
+        self.assertEqual([(table["rows"], table["comparedWith"]) for table in self.verify().values()], [(201, "target"), (201 * 700, "target")])
+        there(f"ALTER TABLE {self.mirror}.kinds DELETE WHERE small = -1 SETTINGS mutations_sync = 2")
+        there(f"ALTER TABLE {self.mirror}.kinds UPDATE large = 0 WHERE small = -2 SETTINGS mutations_sync = 2")
+        self.assertEqual(self.differences_found("kinds", "--repair", is_equal=True), (1, 0, 1))
+        self.assertEqual(there(f"SELECT large FROM {self.mirror}.kinds FINAL WHERE small >= -2 ORDER BY large").split(), [str(10**15), str(2 * 10**15)])
+
+
+class FromMariaDb(MariaDb, Verifying, kit.Stand, unittest.TestCase):
+    @classmethod
+    def make_server(cls) -> Server:
+        return Server("mariadb", environment={"BINARY_LOG": "1"})
+
+    def copy_all(self, target: Json | None = None) -> None:
+        self.mirror = f"mirror{next(kit.SERIAL)}"
+        login = {"username": "weir", "password": "weir"}
+        source = {"type": "mysql-cdc", "hostname": "127.0.0.1", "port": self.server.port, "default-database": "weir", "scan.on-cascade": "ignore", **login}
+        self.submit_copy(source, target or {"type": "jdbc", "base-url": self.url(), "default-database": "weir", **login}, "weir", self.mirror)
+
+    def test_changes_that_the_binlog_lacks_are_found_and_repaired(self) -> None:
+        self.sql("DROP TABLE IF EXISTS items, orders; CREATE TABLE orders (id int PRIMARY KEY, note varchar(9), f float, d double, at timestamp(3) NULL, j json);"
+                 "CREATE TABLE items (id int PRIMARY KEY, parent int, FOREIGN KEY (parent) REFERENCES orders (id) ON DELETE CASCADE);"
+                 "INSERT INTO orders SELECT seq, 'é ', 1 / seq, 1e0 / seq, NOW(3), '[1]' FROM seq_1_to_50; INSERT INTO items SELECT id, id FROM orders")
+        self.start()
+        self.copy_all()
+        self.verify()
+        self.sql("UPDATE orders SET f = f / 3, d = d / 7; DELETE FROM orders WHERE id = 1; SET sql_log_bin = 0;"
+                 "UPDATE orders SET note = 'hidden' WHERE id = 2; INSERT INTO orders (id) VALUES (51)")
+        self.until(lambda: not self.sql(f"SELECT 1 FROM {self.mirror}.orders WHERE id = 1"), "the logged changes arrive")
+        self.assertEqual([(table["missing"], table["extra"], table["different"], table["stale"]) for table in self.verify(is_equal=False).values()],
+                         [(0, 1, 0, 1), (1, 0, 1, 2)])
+        self.verify("--repair")
+        for table in ("items", "orders"):
+            self.assertEqual(self.sql(f"SELECT * FROM {self.mirror}.{table} ORDER BY id"), self.sql(f"SELECT * FROM {table} ORDER BY id"))
+
+    def test_a_nul_that_postgresql_refuses_pauses_its_table(self) -> None:
+        postgres = Server("postgres", flags=FLAGS)
+        self.addCleanup(postgres.close)
+        self.sql("DROP TABLE IF EXISTS items, orders; CREATE TABLE orders (id int PRIMARY KEY, note text); CREATE TABLE items (id int PRIMARY KEY)")
+        self.start()
+        self.copy_all({"type": "jdbc", "base-url": f"jdbc:postgresql://{postgres.address}", "default-database": "postgres", "username": "postgres"})
+        self.await_status("orders", state="streaming")
+        self.sql("INSERT INTO orders VALUES (1, CONCAT('a', CHAR(0))); INSERT INTO items VALUES (1)")
+        self.assertIn('id=1: column "note": a value has a NUL', self.await_status("orders", state="paused")["trouble"])
+        self.assertEqual(self.verify("items")["items"]["rows"], 1)
+        self.sql("UPDATE orders SET note = 'a'")
+        self.await_status("orders", state="streaming")
+        self.assertEqual((self.verify("orders")["orders"]["rows"], self.restarts()), (1, 0))

@@ -2,8 +2,8 @@
 
 #include "common/base/arena.h"
 #include "common/plan/result_table.h"
-#include "common/plan/table_health.h"
 #include "common/plan/spec_merge.h"
+#include "common/plan/table_health.h"
 #include "common/plan/table_status.h"
 #include "common/plan/watermark_reset.h"
 #include "jobmanager/steps/step_figures.h"

@@ -4,8 +4,8 @@
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 #include "common/plan/job_warnings.h"
-#include "common/plan/table_status.h"
 #include "common/plan/table_health.h"
+#include "common/plan/table_status.h"
 
 enum { BLOCK_BYTES = 256 << 10 };
 

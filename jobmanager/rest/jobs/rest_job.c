@@ -4,8 +4,8 @@
 #include "common/base/buf.h"
 #include "common/base/mem.h"
 #include "jobmanager/rest/jobs/rest_health.h"
+#include "jobmanager/rest/jobs/rest_tables.h"
 #include "jobmanager/rest/jobs/rest_waits.h"
-#include "jobmanager/rest/jobs/rest_verify.h"
 
 #include <ctype.h>
 #include <jansson.h>

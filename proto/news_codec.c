@@ -21,6 +21,7 @@ static Weir__Books__Mark *encode_mark(const struct weir_sink_mark *mark, struct 
     to->vertex = mark->vertex;
     to->interval_ms = mark->interval_ms;
     to->is_short_of_room = mark->is_short_of_room;
+    to->is_paused = mark->is_paused;
     to->checkpoint = mark->checkpoint;
     to->began_ms = mark->began_ms;
     to->is_whole = mark->is_whole;
@@ -107,6 +108,7 @@ enum weir_rc weir_news_decode(struct weir_slice bytes, struct weir_news *out_new
         weir_news_add_mark(out_news, (struct weir_sink_mark){.vertex = from->vertex,
                                                              .interval_ms = from->interval_ms,
                                                              .is_short_of_room = from->is_short_of_room,
+                                                             .is_paused = from->is_paused,
                                                              .checkpoint = from->checkpoint,
                                                              .began_ms = from->began_ms,
                                                              .is_whole = from->is_whole,

@@ -34,6 +34,12 @@ static struct weir_arena *arena_of(struct weir_news *news)
     return news->arena;
 }
 
+enum weir_wholeness weir_news_wholeness_of(const struct weir_news *news, uint32_t vertex)
+{
+    const struct weir_sink_mark *mark = weir_news_mark(news, vertex);
+    return mark != NULL && mark->is_paused ? WEIR_WHOLE_NOT : news->wholeness;
+}
+
 void weir_news_add_note(struct weir_news *news, struct weir_source_note note)
 {
     weir_assert(note.data.len + note.position.len <= WEIR_NOTE_BYTES_MAX);
@@ -47,7 +53,10 @@ void weir_news_add_mark(struct weir_news *news, struct weir_sink_mark mark)
 {
     const struct weir_sink_mark *known = weir_news_mark(news, mark.vertex);
     if (known != NULL) {
-        news->marks[known - news->marks].is_short_of_room |= mark.is_short_of_room;
+        struct weir_sink_mark *first = &news->marks[known - news->marks];
+        first->interval_ms = mark.interval_ms > first->interval_ms ? mark.interval_ms : first->interval_ms;
+        first->is_short_of_room |= mark.is_short_of_room;
+        first->is_paused |= mark.is_paused;
         return;
     }
     mark.position = weir_arena_slice(arena_of(news), mark.position);
@@ -133,10 +142,11 @@ void weir_news_close(struct weir_news *sum, const struct weir_news *before, stru
         struct weir_sink_mark *mark = &sum->marks[i];
         const struct weir_sink_mark *old = weir_news_mark(before, mark->vertex);
         old = old != NULL && old->checkpoint != 0 && old->checkpoint <= occasion.newest_kept ? old : NULL;
-        if (moves(mark, old, sum->wholeness, occasion)) {
+        enum weir_wholeness wholeness = weir_news_wholeness_of(sum, mark->vertex);
+        if (moves(mark, old, wholeness, occasion)) {
             mark->checkpoint = occasion.checkpoint;
             mark->began_ms = occasion.began_ms;
-            mark->is_whole = sum->wholeness == WEIR_WHOLE;
+            mark->is_whole = wholeness == WEIR_WHOLE;
             mark->position = position;
         } else if (old != NULL) {
             mark->checkpoint = old->checkpoint;

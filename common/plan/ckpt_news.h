@@ -7,7 +7,7 @@
  * sources' databases really had. A *note* is what a source's subtask tells its siblings. A *mark*
  * is a checkpoint up to which all subtasks of a sink publish together.
  *
- * [NEWS-1] A checkpoint is as whole as the least whole of its parts.
+ * [NEWS-1] A checkpoint is as whole as the least whole of its parts. A paused table affects only its own sink.
  * [NEWS-2] A task may miss the news of some checkpoints. So a source says all that still holds in
  *     each note, and the news repeat a sink's newest mark.
  * [NEWS-3] A sink's mark moves to a checkpoint if the sink's interval has passed, or if that one is
@@ -48,6 +48,7 @@ struct weir_sink_mark {
     uint32_t vertex;
     int64_t interval_ms;   /* that the sink has asked for */
     bool is_short_of_room; /* NEWS-4 */
+    bool is_paused;        /* NEWS-1; it needs WEIR_LEVEL_0_12 */
     uint64_t checkpoint;   /* 0: none is marked yet, and the members below mean nothing */
     int64_t began_ms;
     bool is_whole;
@@ -83,7 +84,10 @@ bool weir_news_has_readers(const struct weir_news *news);
 /* Makes the checkpoint no more whole than `wholeness` (NEWS-1). */
 void weir_news_limit_wholeness(struct weir_news *news, enum weir_wholeness wholeness);
 
-/* Both add a copy. A second mark of a vertex only adds its is_short_of_room to the first. */
+/* How whole the checkpoint is for the sink at `vertex` (NEWS-1). */
+enum weir_wholeness weir_news_wholeness_of(const struct weir_news *news, uint32_t vertex);
+
+/* Both add a copy. A second mark of a vertex only adds its interval, is_short_of_room and is_paused to the first. */
 void weir_news_add_note(struct weir_news *news, struct weir_source_note note);
 void weir_news_add_mark(struct weir_news *news, struct weir_sink_mark mark);
 

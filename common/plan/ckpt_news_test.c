@@ -8,7 +8,7 @@ enum { SOURCE = 0, SINK = 2, INTERVAL_MS = 5000 };
 struct step {
     int64_t began_ms;
     enum weir_wholeness wholeness;
-    bool is_short_of_room, must_publish, follows_discard;
+    bool is_short_of_room, must_publish, follows_discard, is_paused;
     uint64_t marked; /* expected */
     bool is_whole;   /* expected */
 };
@@ -24,6 +24,9 @@ static void commit(struct weir_news *news, const struct step *step)
         struct weir_news part = {.wholeness = subtask == 0 ? step->wholeness : WEIR_WHOLE};
         weir_news_add_note(&part, (struct weir_source_note){SOURCE, subtask, weir_slice_str(subtask == 0 ? "log" : "ranges"),
                                                             weir_slice_str(subtask == 0 ? position : "")});
+        if (subtask == 0 && step->is_paused) {
+            weir_news_add_mark(&sum, (struct weir_sink_mark){.vertex = SINK, .is_paused = true});
+        }
         weir_news_add_mark(&part, (struct weir_sink_mark){.vertex = SINK,
                                                           .interval_ms = INTERVAL_MS,
                                                           .is_short_of_room = subtask == 1 && step->is_short_of_room});
@@ -53,6 +56,9 @@ START_TEST(marks_move_by_the_rules)
         {99400, WEIR_WHOLE, .marked = 11, .is_whole = true},
         {500, WEIR_WHOLE, .marked = 12, .is_whole = true},
         {600, WEIR_WHOLE_SOON, .must_publish = true, .marked = 13},
+        {700, WEIR_WHOLE, .is_paused = true, .marked = 13},
+        {5600, WEIR_WHOLE, .is_paused = true, .marked = 15},
+        {5700, WEIR_WHOLE, .marked = 16, .is_whole = true},
     };
     struct weir_news news = {0};
     for (size_t i = 0; i < sizeof(steps) / sizeof(steps[0]); i++) {

@@ -143,10 +143,16 @@ static bool split_finished(const struct weir_source *base, uint32_t number)
     return ((const struct cdc_source *)base)->splits[number].lane >= 0;
 }
 
+/* (CDC-13) The verifier reports a paused table to its own sink. */
+static enum weir_wholeness wholeness_of(const struct cdc_source *source)
+{
+    return weir__cdc_state_wholeness(&source->state, source->verifier != NULL);
+}
+
 static bool split_has_backlog(const struct weir_source *base, uint32_t number)
 {
     (void)number;
-    return weir__cdc_state_wholeness(&((const struct cdc_source *)base)->state) != WEIR_WHOLE;
+    return wholeness_of((const struct cdc_source *)base) != WEIR_WHOLE;
 }
 
 static int64_t split_confirmed_ms(const struct weir_source *base, uint32_t number)
@@ -275,7 +281,7 @@ static bool is_vouched_for(const struct cdc_source *source)
 
 static int64_t await_look(struct cdc_source *source, uint64_t checkpoint)
 {
-    if (source->log == NULL || weir__cdc_state_wholeness(&source->state) != WEIR_WHOLE || is_vouched_for(source)) {
+    if (source->log == NULL || wholeness_of(source) != WEIR_WHOLE || is_vouched_for(source)) {
         return 0;
     }
     if (source->looked_for != checkpoint) {
@@ -321,7 +327,7 @@ static void tell_news(struct weir_source *base)
     weir__cdc_note_encode(&note, ctx->level, &data);
     weir_news_add_note(ctx->told_news, (struct weir_source_note){ctx->vertex, ctx->subtask, weir_buf_slice(&data), text});
     if (source->log != NULL) {
-        enum weir_wholeness wholeness = weir__cdc_state_wholeness(&source->state);
+        enum weir_wholeness wholeness = wholeness_of(source);
         bool is_doubted = source->lacks_shards || (wholeness == WEIR_WHOLE && !is_vouched_for(source));
         weir_news_limit_wholeness(ctx->told_news, is_doubted ? WEIR_WHOLE_NOT : wholeness);
     }
@@ -444,7 +450,7 @@ static int64_t barrier_wait_ms(const struct cdc_source *source)
 
 static bool awaits_end(const struct cdc_source *source)
 {
-    return source->ends && !source->has_ended && weir__cdc_state_wholeness(&source->state) == WEIR_WHOLE;
+    return source->ends && !source->has_ended && wholeness_of(source) == WEIR_WHOLE;
 }
 
 /* (CDC-11) END: the source has ended. AGAIN: it waits for a look. OK: it reads on. */

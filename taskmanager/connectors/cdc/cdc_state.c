@@ -241,12 +241,12 @@ void weir__cdc_state_forget(struct weir_cdc_state *state, uint32_t member)
     state->place.changes = 0;
 }
 
-enum weir_wholeness weir__cdc_state_wholeness(const struct weir_cdc_state *state)
+enum weir_wholeness weir__cdc_state_wholeness(const struct weir_cdc_state *state, bool omits_paused)
 {
     bool is_complete =
         state->place.position.len > 0 && !state->place.is_ahead && !state->place.is_undecided && state->place.past != WEIR_CDC_PAST_REWOUND;
     for (uint32_t i = 0; i < state->ntables; i++) {
-        is_complete &= state->tables[i].phase == WEIR_CDC_COMPLETE;
+        is_complete &= state->tables[i].phase == WEIR_CDC_COMPLETE || (omits_paused && state->tables[i].pause_reason[0] != '\0');
     }
     return !is_complete ? WEIR_WHOLE_NOT : state->place.is_inside ? WEIR_WHOLE_SOON : WEIR_WHOLE;
 }

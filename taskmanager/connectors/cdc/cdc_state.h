@@ -103,7 +103,7 @@ enum weir_rc weir__cdc_state_decode(struct weir_cdc_state *state, struct weir_sl
 /* Makes a restored table NEW again. */
 void weir__cdc_state_forget(struct weir_cdc_state *state, uint32_t member);
 
-enum weir_wholeness weir__cdc_state_wholeness(const struct weir_cdc_state *state);
+enum weir_wholeness weir__cdc_state_wholeness(const struct weir_cdc_state *state, bool omits_paused);
 
 /* --- ranges ------------------------------------------------------------------------------------- */
 

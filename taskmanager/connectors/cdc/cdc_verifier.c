@@ -177,6 +177,16 @@ static void hurry_sink(const struct weir_cdc_verifier *verifier, const struct we
     }
 }
 
+/* (CDC-13) If the sink is unknown, the table's rows may reach any. */
+static void report_pause(const struct weir_cdc_verifier *verifier, const struct weir_merge_target *target)
+{
+    if (target->sink == NULL) {
+        weir_news_limit_wholeness(verifier->ctx->told_news, WEIR_WHOLE_NOT);
+    } else if (weir_table_facts(target->sink->u.io.table).publishes_at_marks) {
+        weir_news_add_mark(verifier->ctx->told_news, (struct weir_sink_mark){.vertex = target->sink_vertex, .is_paused = true});
+    }
+}
+
 void weir__cdc_verifier_tell_news(struct weir_cdc_verifier *verifier, uint64_t checkpoint)
 {
     const struct weir_conn_ctx *ctx = verifier->ctx;
@@ -192,6 +202,9 @@ void weir__cdc_verifier_tell_news(struct weir_cdc_verifier *verifier, uint64_t c
                                            .verification = verifier->core.tables[i].last};
         memcpy(status.pause_reason, table->pause_reason, sizeof(status.pause_reason));
         weir_table_status_write(&writer, &status);
+        if (status.state == WEIR_TABLE_PAUSED) {
+            report_pause(verifier, &verifier->targets[i]);
+        }
         if (status.stage == WEIR_VERIFY_PUBLISHING) {
             hurry_sink(verifier, &verifier->targets[i]);
         }

@@ -38,7 +38,7 @@ static void read_stored(struct weir_slice input)
     struct weir_error err;
     struct weir_cdc_state state = {.tables = weir_calloc(1, sizeof(*state.tables)), .ntables = 1};
     if (weir__cdc_state_decode(&state, input, true, &err) == WEIR_OK) {
-        (void)weir__cdc_state_wholeness(&state);
+        (void)weir__cdc_state_wholeness(&state, true);
     }
     weir__cdc_state_fini(&state);
     struct weir_cdc_lane lane = {0};

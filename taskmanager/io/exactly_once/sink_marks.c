@@ -41,11 +41,12 @@ static void move_mark(struct weir__marks *marks, uint64_t checkpoint, bool is_wh
     }
 }
 
-static void mark_committed(struct weir__marks *marks, const struct weir_news *news, bool only_if_whole)
+static void mark_committed(struct weir__marks *marks, struct weir__marks_notice notice)
 {
+    const struct weir_news *news = notice.news;
     bool has_news = news != NULL && news->checkpoint == marks->committed;
-    bool is_whole = news == NULL || (has_news && news->wholeness == WEIR_WHOLE);
-    if (is_whole || !only_if_whole) {
+    bool is_whole = news == NULL || (has_news && weir_news_wholeness_of(news, notice.vertex) == WEIR_WHOLE);
+    if (is_whole || notice.event != WEIR__MARKS_RESTORED) {
         struct weir_arena *arena = weir_arena_create(POSITION_ARENA_BYTES);
         move_mark(marks, marks->committed, is_whole, has_news ? weir_news_position(news, arena) : weir_slice(NULL, 0));
         weir_arena_destroy(arena);
@@ -63,7 +64,7 @@ bool weir__marks_hear(struct weir__marks *marks, struct weir__marks_notice notic
         move_mark(marks, mark->checkpoint, mark->is_whole, mark->position);
     }
     if (notice.event != WEIR__MARKS_COMMITTED && marks->committed > marks->marked.checkpoint) {
-        mark_committed(marks, notice.news, notice.event == WEIR__MARKS_RESTORED);
+        mark_committed(marks, notice);
     }
     return marks->committed != committed || marks->marked.checkpoint != marked;
 }

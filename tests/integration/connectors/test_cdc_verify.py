@@ -265,6 +265,26 @@ class IntoIceberg(PostgresCopy, unittest.TestCase):
         self.differences_found("orders", "--repair", "--force", is_equal=True)
         self.assertEqual(sorted(self.version("orders").select("id, note", self.version("orders").at())), [(1, "new"), *((i, "old") for i in range(2, 101))])
 
+    def test_a_paused_table_holds_back_only_its_own_tag(self) -> None:
+        def whole(table: str) -> list[tuple[str]]:
+            version = self.version(table)
+            return sorted(version.select("DISTINCT note", version.at("whole"))) if version.at("whole") else []
+
+        duck.connection()
+        self.sql(ORDERS + "CREATE TABLE days (day date PRIMARY KEY, note text); INSERT INTO days VALUES ('2026-01-01', 'old')")
+        self.start()
+        self.copy_all({**self.lake(), "sink.commit-interval": "0 s"})
+        self.until(lambda: whole("days") == whole("orders") == [("old",)], "both tables are whole")
+        self.sql("BEGIN; UPDATE days SET note = 'new'; INSERT INTO days VALUES ('infinity', 'new'); COMMIT")
+        self.await_status("days", state="paused")
+        for note in ("new", "newer"):
+            self.sql(f"UPDATE orders SET note = '{note}'")
+            self.until(lambda note=note: whole("orders") == [(note,)], "the other table's tag advances")  # type: ignore[misc]
+        self.assertEqual(whole("days"), [("old",)])
+        self.sql("DELETE FROM days WHERE day = 'infinity'")
+        self.assertEqual(self.cluster.weir("reload", self.job, "days").returncode, 0)
+        self.until(lambda: whole("days") == [("new",)], "the table is whole again")
+
     def test_no_snapshot_has_a_rounded_value(self) -> None:
         duck.connection()
         self.sql(ORDERS + "CREATE TABLE prices (id int PRIMARY KEY, price numeric(10, 2)); INSERT INTO prices VALUES (1, 1.25)")

@@ -103,6 +103,19 @@ tests:
           - exp_labels: {severity: critical, job_id: "1", job_name: cars}
             exp_annotations: {summary: A server has been refusing cars for 1m 3s. `weir why` has its words}
 
+  - name: a table is paused for a minute
+    interval: 1m
+    input_series:
+      - {series: 'weir_jobmanager_job_numPausedTables{job_id="1", job_name="cars"}', values: 0 1 1}
+      - {series: 'weir_jobmanager_job_numDifferingTables{job_id="1", job_name="cars"}', values: 0 0 0}
+    alert_rule_test:
+      - {eval_time: 1m, alertname: WeirTablePausedOrDiffers}
+      - eval_time: 2m
+        alertname: WeirTablePausedOrDiffers
+        exp_alerts:
+          - exp_labels: {severity: critical, job_id: "1", job_name: cars}
+            exp_annotations: {summary: A table of cars is paused or differs from its source. `weir status` names it}
+
   - name: the budget is full for five minutes
     interval: 1m
     input_series:

@@ -53,6 +53,14 @@ groups:
         annotations:
           summary: "A server has been refusing {{ $labels.job_name }} for {{ $value | humanizeDuration }}. `weir why` has its words"
 
+      - alert: WeirTablePausedOrDiffers
+        expr: |
+          max by (job_id, job_name) (weir_jobmanager_job_numPausedTables + weir_jobmanager_job_numDifferingTables) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "A table of {{ $labels.job_name }} is paused or differs from its source. `weir status` names it"
+
       # Unlike Weir's own alert, this one also fires when no JobManager leads.
       - alert: WeirMachineGone
         expr: |

@@ -32,13 +32,13 @@ static int64_t refused_ms(const struct weir_job_view *job)
     return health != NULL ? health->waiting_ms : 0;
 }
 
-static long double count_tables(const struct weir_job_view *job, bool paused)
+static uint32_t count_tables(const struct weir_job_view *job, bool paused)
 {
     uint32_t count = 0;
     for (uint32_t i = 0; i < job->ntables; i++) {
         count += paused ? job->tables[i].state == WEIR_TABLE_PAUSED : job->tables[i].verification.verdict == WEIR_VERDICT_DIFFERENT;
     }
-    return job->ntables > 0 ? (long double)count : NAN;
+    return count;
 }
 
 static long double verified_ms(const struct weir_metric_subject *of)

@@ -1,4 +1,4 @@
-"""Copies a shop's database into Iceberg, joins it into Iceberg and ClickHouse, causes eight faults, and compares all with the database.
+"""Copies a shop's database into Iceberg, joins it into Iceberg and ClickHouse, causes nine faults, and compares all with the database.
 
 A busy machine changes only the figures. A fault lasts until both jobs have published a whole snapshot with a later transaction."""
 
@@ -6,6 +6,7 @@ import argparse
 import concurrent.futures
 import contextlib
 import itertools
+import json
 import math
 import os
 import re
@@ -213,6 +214,25 @@ class ShopScenario(Scenario):
         self.watch(lambda: all(self.oracle.in_whole(name, f"MAX({column})") == LAST for name, column in columns.items()), "each table has the last transaction")
         self.tell("each table has the last transaction")
 
+    def verify_customers(self, *flags: str) -> dict[str, Any]:
+        say("$", " ".join(["weir verify lake.copy customers", *flags]))
+        done = self.cluster.weir("verify", "lake.copy", "customers", *flags, "--json", timeout_s=PATIENCE_S)
+        if not done.stdout:
+            raise AssertionError(done.stderr)
+        found: dict[str, Any] = json.loads(done.stdout)["tables"][0]
+        self.tell(f"  {found.get('error') or '{verdict}: {missing} missing, {extra} extra and {different} different rows'.format(**found)}")
+        return found
+
+    def damage_and_repair(self) -> None:
+        began = time.time()
+        self.tell("FAULT: another engine deletes a row of `customers`, changes one, and inserts one")
+        self.oracle.damage("copy.customers", lost=1, changed=LAST, foreign=-1)
+        found = self.verify_customers()
+        self.check("the verification finds the damage", [] if [found.get(kind) for kind in ("missing", "extra", "different")] == [1, 1, 1] else [found])
+        found = self.verify_customers("--repair", "--force")
+        self.check("the repair removes it", [] if found["verdict"] == "repaired" else [found])
+        self.faults.append((began, time.time()))
+
     def judge_snapshots(self) -> None:
         path = self.cluster.folder / "transactions.tsv"
         self.database.dump("SELECT * FROM transactions", path)
@@ -282,6 +302,7 @@ class ShopScenario(Scenario):
         self.disturb_data()
         self.await_end()
         cpu_s = self.cpu_s()
+        self.damage_and_repair()
         self.judge()
         self.report(cpu_s)
         say("verdict", f"{'EXACT' if self.is_exact else 'WRONG'} after {len(self.faults)} faults, with SEED={self.arguments.seed} DB={self.arguments.db}")

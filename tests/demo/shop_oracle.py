@@ -14,7 +14,9 @@ from typing import Any
 import lake
 from cluster import request
 from pyiceberg.catalog.rest import RestCatalog
+from pyiceberg.exceptions import CommitFailedException
 
+DAMAGE_TRIES = 5
 EQUALITY_DELETES = 2
 S3_LOGIN = {"s3.access-key-id": "weir", "s3.secret-access-key": "weirsecret", "s3.region": "us-east-1"}
 
@@ -192,6 +194,19 @@ class Oracle:
         before = len(table.snapshots())
         table.maintenance.expire_snapshots().older_than(datetime.datetime.now(datetime.UTC)).commit()
         return int(rows.num_rows), before - len(table.refresh().snapshots())
+
+    def damage(self, name: str, lost: int, changed: int, foreign: int) -> None:
+        """PyIceberg deletes, renames and inserts the rows with these ids. It tries again if the job's maintenance commits first."""
+        for tries_left in reversed(range(DAMAGE_TRIES)):
+            table = self.catalog.load_table(name)
+            rows = table.scan().to_arrow()
+            damaged = [{**row, "name": "nobody"} if row["id"] == changed else row for row in rows.to_pylist() if row["id"] != lost]
+            try:
+                table.overwrite(rows.from_pylist([*damaged, {**damaged[0], "id": foreign}], schema=rows.schema))
+                return
+            except CommitFailedException:
+                if not tries_left:
+                    raise
 
     # --- the last rows ---
 

@@ -1,4 +1,4 @@
-"""What it costs to read a database's table and its log, and how soon a checkpoint's rows are in Iceberg.
+"""What it costs to read a database's table and its log, how soon a checkpoint's rows are in Iceberg, and what it costs to verify them.
 
 The table for docs/reference/benchmarks.md, which describes the method, goes to standard output, and the figures to build/bench/cdc.json."""
 
@@ -11,14 +11,14 @@ import statistics
 import sys
 import time
 
-from cdc_orders import INTERVAL_S, Orders, Weir, say, wait, whole_hundreds
+from cdc_orders import DEADLINE_S, INTERVAL_S, Orders, Weir, say, wait, whole_hundreds
 
 # isort: split
 from cluster import BUILD
 from logging_databases import DATABASES
 
 TITLES = {"load": "load, rows a CPU-second", "backlog": "backlog, µs a change", "live": "live, µs a change", "rate": "live, changes a second",
-          "delay": "checkpoint to snapshot, s", "machine": "machine's load"}
+          "delay": "checkpoint to snapshot, s", "verify": "verification, rows a CPU-second", "machine": "machine's load"}
 
 
 def cpu_until(weir: Weir, before_s: float, rows: int) -> float:
@@ -56,7 +56,16 @@ def measure_source(orders: Orders, given: argparse.Namespace) -> dict[str, float
                 "live": cpu_until(weir, before_s, rows + live) / live * 1e6, "rate": rate}
 
 
-def measure_delay(orders: Orders, rate: int) -> float:
+def measure_verification(weir: Weir, rows: int) -> float:
+    """Rows of the table for each CPU-second. Each row is read from both the source and the target."""
+    before_s = weir.cpu_s()
+    result = weir.cluster.weir("verify", weir.job, "--json", timeout_s=DEADLINE_S)
+    if result.returncode != 0 or json.loads(result.stdout)["tables"][0]["rows"] != rows:
+        raise AssertionError(f"expected {rows:,} equal rows: {result.stdout}{result.stderr}")
+    return rows / (weir.cpu_s() - before_s)
+
+
+def measure_lake(orders: Orders, rate: int) -> dict[str, float]:
     with contextlib.ExitStack() as stack:
         weir = Weir(stack)
         weir.start(orders)
@@ -64,7 +73,7 @@ def measure_delay(orders: Orders, rate: int) -> float:
         began_s = time.time()
         orders.change(rate * 3 * INTERVAL_S, rate)
         wait(lambda: weir.table.has(orders), "the table has the last change", weir.check)
-        return float(weir.commit_delay_s(began_s))
+        return {"delay": weir.commit_delay_s(began_s), "verify": measure_verification(weir, orders.rows)}
 
 
 def main() -> None:
@@ -82,7 +91,7 @@ def main() -> None:
     for name in given.databases or DATABASES:
         with contextlib.ExitStack() as stack:
             orders = Orders(stack, name, given.rows)
-            figures[name] = {**measure_source(orders, given), "delay": measure_delay(orders, given.rate), "machine": os.getloadavg()[0]}
+            figures[name] = {**measure_source(orders, given), **measure_lake(orders, given.rate), "machine": os.getloadavg()[0]}
             say(f"{name}: {figures[name]}")
     (BUILD / "bench").mkdir(exist_ok=True)
     (BUILD / "bench" / "cdc.json").write_text(json.dumps(figures) + "\n")

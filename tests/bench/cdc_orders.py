@@ -123,7 +123,7 @@ class Weir:
         """Without a `sink` it writes `table`, and commits at each checkpoint."""
         script = [f"SET 'pipeline.name' = 'orders-{next(kit.SERIAL)}';",  # the name of its slot is made of this one
                   f"SET 'execution.checkpointing.interval' = '{INTERVAL_S} s';",
-                  kit.create_table("orders", COLUMNS, orders.database.table_options("orders"), "id"),
+                  kit.create_table("orders", COLUMNS, {**orders.database.table_options("orders"), "scan.verify.rows-per-second": 0}, "id"),
                   kit.create_table("copied", COLUMNS, sink or {**self.table.options(), **self.sink}, "id"),
                   "INSERT INTO copied SELECT * FROM orders;"]
         result = self.cluster.weir("run", "-d", "-p", "1", str(self.cluster.write("job.sql", "\n".join(script))))

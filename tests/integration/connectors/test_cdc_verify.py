@@ -65,7 +65,7 @@ class IntoPostgres(PostgresCopy, unittest.TestCase):
                      self.sink("once", more={"sink.delivery-guarantee": "exactly-once"}),
                      "EXECUTE STATEMENT SET BEGIN INSERT INTO copied SELECT * FROM accounts; INSERT INTO once SELECT * FROM again; END;"],
                     {"parallelism.default": 3})
-        self.session("CALL work(10000000, 0.9);")
+        self.session("CALL work(10000000, 0.9, 0.002);")
         for kills in (False, True):
             if kills:
                 taskmanager.kill()

@@ -145,12 +145,14 @@ START_TEST(a_reload_begins_it_again_and_a_standstill_fails_it)
     open_rig(&rig, 0);
     ask(&rig, 0, WEIR_VERIFY_REPAIR);
     rig.loads[0].phase = WEIR_CDC_WAITING;
-    ck_assert(next(&rig) == WEIR_CDC_VERIFY_END && next(&rig) == WEIR_CDC_VERIFY_NOTHING);
+    ck_assert_int_eq(next(&rig), WEIR_CDC_VERIFY_END);
+    ck_assert_int_eq(next(&rig), WEIR_CDC_VERIFY_NOTHING);
     ck_assert_int_eq(weir__cdc_verify_stage(&rig.verify, 0), WEIR_VERIFY_QUEUED);
     rig.loads[0].phase = WEIR_CDC_COMPLETE;
     ck_assert(next(&rig) == WEIR_CDC_VERIFY_BEGIN && (rig.verify.tables[0].allows & WEIR_VERIFY_REPAIR) != 0);
     rig.now_ms += PATIENCE_MS + 1;
-    ck_assert(next(&rig) == WEIR_CDC_VERIFY_END && next(&rig) == WEIR_CDC_VERIFY_NOTHING);
+    ck_assert_int_eq(next(&rig), WEIR_CDC_VERIFY_END);
+    ck_assert_int_eq(next(&rig), WEIR_CDC_VERIFY_NOTHING);
     ck_assert_str_eq(rig.verify.tables[0].last.error, "timed out while waiting for the sink to publish its rows");
     weir__cdc_verify_fini(&rig.verify);
 }

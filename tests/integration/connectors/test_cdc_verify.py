@@ -223,7 +223,7 @@ class Seeded(Restores):
                 self.other.start()
             elif event == "migrate":
                 self.sql(f"ALTER TABLE orders ADD c{step} int DEFAULT {step}")
-                self.until(lambda step=step: self.in_target(f"SELECT 1 FROM pg_attribute WHERE attname = 'c{step}'"), "the column arrives")  # type: ignore[misc]
+                self.until(lambda step=step: self.in_target(f"SELECT 1 FROM pg_attribute WHERE attname = 'c{step}'"), "the column arrives")
                 has_migrated = True
             elif event == "harm" and isinstance(harm := dice.choice(harms), str):
                 self.in_target(harm)
@@ -279,7 +279,7 @@ class IntoIceberg(PostgresCopy, unittest.TestCase):
         self.await_status("days", state="paused")
         for note in ("new", "newer"):
             self.sql(f"UPDATE orders SET note = '{note}'")
-            self.until(lambda note=note: whole("orders") == [(note,)], "the other table's tag advances")  # type: ignore[misc]
+            self.until(lambda note=note: whole("orders") == [(note,)], "the other table's tag advances")
         self.assertEqual(whole("days"), [("old",)])
         self.sql("DELETE FROM days WHERE day = 'infinity'")
         self.assertEqual(self.cluster.weir("reload", self.job, "days").returncode, 0)

@@ -14,7 +14,7 @@
 enum { POLL_MS = 200 };
 
 static const struct weir_flag flag_repair = {NULL, "--repair", .help = "fix the differences, and verify again"};
-static const struct weir_flag flag_force = {NULL, "--force", .help = "with --repair: also delete unknown rows, or over 10%"};
+static const struct weir_flag flag_force = {NULL, "--force", .help = "let --repair delete unknown rows, or over 10%"};
 
 struct verification {
     struct weir_gateway *gateway;

@@ -1,12 +1,14 @@
 """ClickHouse's HTTP interface in front of its real engine, which chdb-core has as a library.
 
 Tables, formats, settings and errors are the engine's. HTTP and the login are ours, and there are no
-rights and no replicas. A statement is the body, or the parameter `query` if the body has rows."""
+replicas. The only privileges are those of the user `narrow` on the database `system`.
+A statement is the body, or the parameter `query` if the body has rows."""
 
 import base64
 import http.server
 import importlib
 import pathlib
+import re
 import sys
 import threading
 import urllib.parse
@@ -14,6 +16,8 @@ import urllib.parse
 ENGINE = importlib.import_module("chdb.session").Session("data")
 LOCK = threading.Lock()
 LOGIN = "Basic " + base64.b64encode(b"weir:weir").decode()
+NARROW_LOGIN = "Basic " + base64.b64encode(b"narrow:weir").decode()
+OPEN_TO_ALL = {b"columns", b"databases", b"settings", b"tables"}
 
 
 def run(parameters: dict[str, str], body: bytes) -> bytes:
@@ -39,7 +43,9 @@ class Front(http.server.BaseHTTPRequestHandler):
         body = self.rfile.read(length)
         if len(body) < length:
             return
-        if self.headers.get("Authorization") != LOGIN:
+        if self.headers.get("Authorization") == NARROW_LOGIN and set(re.findall(rb"\bsystem\.(\w+)", body)) - OPEN_TO_ALL:
+            status, answer = 500, b"Code: 497. DB::Exception: Not enough privileges. (ACCESS_DENIED)"
+        elif self.headers.get("Authorization") not in (LOGIN, NARROW_LOGIN):
             status, answer = 403, b"Code: 516. DB::Exception: Authentication failed. (AUTHENTICATION_FAILED)"
         else:
             try:

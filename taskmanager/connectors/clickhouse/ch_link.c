@@ -123,8 +123,9 @@ enum weir_rc weir__ch_link_insert(struct weir_ch_link *link, const char *token, 
     return rc;
 }
 
-enum weir_rc weir__ch_link_describe(struct weir_ch_link *link, const char *database, const char *table, struct weir_arena *arena,
-                                    struct weir_ch_target *out_target, struct weir_error *err)
+/* The table system.merge_tree_settings needs a privilege, so it is read only `with_defaults`. */
+static enum weir_rc ask_description(struct weir_ch_link *link, const char *database, const char *table, bool with_defaults,
+                                    struct weir_arena *arena, struct weir_ch_target *out_target, struct weir_error *err)
 {
     struct weir_ch_answer answer = {0};
     weir__ch_link_put(
@@ -132,17 +133,34 @@ enum weir_rc weir__ch_link_describe(struct weir_ch_link *link, const char *datab
         "SELECT c.name, c.type, c.default_kind, toString(c.is_in_partition_key), t.engine_full, t.sorting_key, s.own, s.replicated, "
         "toString(t.uuid) "
         "FROM (SELECT * FROM system.columns WHERE database = ? AND table = ?) AS c "
-        "CROSS JOIN (SELECT engine_full, sorting_key, uuid FROM system.tables WHERE database = ? AND name = ?) AS t "
-        "CROSS JOIN (SELECT anyIf(value, name = 'non_replicated_deduplication_window') AS own, "
-        "anyIf(value, name = 'replicated_deduplication_window') AS replicated FROM system.merge_tree_settings) AS s "
-        "ORDER BY c.position",
+        "CROSS JOIN (SELECT engine_full, sorting_key, uuid FROM system.tables WHERE database = ? AND name = ?) AS t ",
         database, table, database, table);
+    weir__ch_link_put(
+        link, with_defaults ? "CROSS JOIN (SELECT anyIf(value, name = 'non_replicated_deduplication_window') AS own, "
+                              "anyIf(value, name = 'replicated_deduplication_window') AS replicated FROM system.merge_tree_settings) AS s "
+                            : "CROSS JOIN (SELECT '0' AS own, '0' AS replicated) AS s ");
+    weir__ch_link_put(link, "ORDER BY c.position");
     if (weir__ch_link_ask(link, WEIR_CH_CELLS, arena, &answer, err) != WEIR_OK) {
         return err->rc;
     }
     const char *name = weir_arena_fmt(arena, "%s.%s", database, table);
     *out_target = answer.nrows > 0 ? weir__ch_target_read(name, &answer, &link->server, arena) : (struct weir_ch_target){.name = name};
     return WEIR_OK;
+}
+
+/* Only a sink without a key depends on the window. If the user may not read the server's default, the table counts as having none. */
+enum weir_rc weir__ch_link_describe(struct weir_ch_link *link, const char *database, const char *table, struct weir_arena *arena,
+                                    struct weir_ch_target *out_target, struct weir_error *err)
+{
+    const struct weir_table_spec *sink = weir_client_table(link->client);
+    if (ask_description(link, database, table, false, arena, out_target, err) != WEIR_OK) {
+        return err->rc;
+    }
+    if (out_target->ncolumns == 0 || out_target->window > 0 || sink->schema == NULL || sink->nprimary_key > 0) {
+        return WEIR_OK;
+    }
+    enum weir_rc rc = ask_description(link, database, table, true, arena, out_target, err);
+    return rc == WEIR_NOT_FOUND ? WEIR_OK : rc;
 }
 
 static int64_t number_in(const char *cell)
@@ -158,12 +176,17 @@ enum weir_rc weir__ch_link_gauge(struct weir_ch_link *link, const char *database
 {
     struct weir_arena *arena = weir_arena_create(0);
     struct weir_ch_answer answer = {0};
-    weir__ch_link_put(
-        link, target->is_replicated
-                  ? "SELECT toString(log_max_index), toString(toUnixTimestamp(now())), "
-                    "(SELECT any(value) FROM system.merge_tree_settings WHERE name = 'replicated_deduplication_window_seconds')::String "
-                    "FROM system.replicas WHERE startsWith(engine, 'Replicated') AND NOT is_readonly AND zookeeper_exception = '' AND "
-                  : "SELECT toString(ifNull(max(max_block_number), 0)), toString(toUnixTimestamp(now())), '' FROM system.parts WHERE ");
+    if (target->is_replicated) {
+        weir__ch_link_put(link, "SELECT toString(log_max_index), toString(toUnixTimestamp(now())), ");
+        weir__ch_link_put(link, target->window_s >= 0 ? "''"
+                                                      : "(SELECT any(value) FROM system.merge_tree_settings WHERE name = "
+                                                        "'replicated_deduplication_window_seconds')::String");
+        weir__ch_link_put(
+            link, " FROM system.replicas WHERE startsWith(engine, 'Replicated') AND NOT is_readonly AND zookeeper_exception = '' AND ");
+    } else {
+        weir__ch_link_put(
+            link, "SELECT toString(ifNull(max(max_block_number), 0)), toString(toUnixTimestamp(now())), '' FROM system.parts WHERE ");
+    }
     weir__ch_link_put(link, "database = ? AND table = ?", database, table);
     enum weir_rc rc = weir__ch_link_ask(link, 3, arena, &answer, err);
     *out_gauge = (struct weir_ch_gauge){.inserts = -1};

@@ -2,6 +2,8 @@
 
 #include "common/base/crc32c.h"
 #include "common/base/hash.h"
+#include "common/base/level.h"
+#include "common/base/s3_place.h"
 #include "common/expr/scan.h"
 #include "common/fs/ckpt_layout.h"
 
@@ -65,18 +67,46 @@ static struct weir_ckpt_place place_of(const struct weir_conn_ctx *ctx)
     return (struct weir_ckpt_place){ctx->fs, ctx->checkpoints_dir, ctx->job_id, WEIR_FOLDER_SENT};
 }
 
-/* A file's name is this, and then the start of its attempt. */
+/* A file's name is this, then the start of its attempt, and on S3 a dash and its number. */
 static void write_prefix(const struct weir_conn_ctx *ctx, char prefix[PREFIX_BYTES])
 {
     (void)snprintf(prefix, PREFIX_BYTES, "%016" PRIx64 "-%u-%u-", weir_hash_slice(weir_slice_str(ctx->uid), 0), ctx->run, ctx->subtask);
 }
 
-/* -1 if the name is not that of a record of this log. */
-static int64_t attempt_of(const char *name, const char *prefix)
+struct file {
+    int64_t attempt; /* -1: it is not a record of this log */
+    int64_t number;
+};
+
+static struct file parse_name(const char *name, const char *prefix)
 {
     struct weir_slice rest = weir_slice_str(name);
-    int64_t attempt = weir__scan_word(&rest, prefix) ? weir__scan_number(&rest, 18) : -1;
-    return rest.len == 0 ? attempt : -1;
+    struct file file = {.attempt = weir__scan_word(&rest, prefix) ? weir__scan_number(&rest, 18) : -1};
+    file.number = weir__scan_word(&rest, "-") ? weir__scan_number(&rest, 18) : 0;
+    return rest.len == 0 && file.number >= 0 ? file : (struct file){.attempt = -1};
+}
+
+static bool numbers_files(const struct weir_conn_ctx *ctx)
+{
+    return ctx->level >= WEIR_LEVEL_0_12 && weir_s3_names_path(ctx->checkpoints_dir);
+}
+
+/* Numbers have a fixed width, so a listing that is read in pages finds the successor of a file that is removed meanwhile. */
+static char *name_copy(const struct weir_conn_ctx *ctx, const char *prefix, uint64_t number)
+{
+    return numbers_files(ctx) ? weir_strfmt("%s%" PRIu64 "-%012" PRIu64, prefix, ctx->attempt_start_us, number)
+                              : weir_strfmt("%s%" PRIu64, prefix, ctx->attempt_start_us);
+}
+
+/* After a refused insert, an attempt's later record is less advanced than its earlier one, and must still replace it. */
+static bool is_newest_of_attempt(const struct weir_fs_names *names, const char *prefix, struct file file)
+{
+    bool is_newest = file.attempt >= 0;
+    for (size_t i = 0; is_newest && i < names->len; i++) {
+        struct file other = parse_name(names->items[i].name, prefix);
+        is_newest = other.attempt != file.attempt || other.number <= file.number;
+    }
+    return is_newest;
 }
 
 static void put_gauge(const struct weir_ch_gauge *gauge, struct weir_buf *out)
@@ -158,7 +188,8 @@ enum weir_rc weir__ch_sent_load(const struct weir_conn_ctx *ctx, struct weir_ch_
     enum weir_rc rc = weir_ckpt_layout_list(place_of(ctx), &names, err);
     for (size_t i = 0; rc == WEIR_OK && i < names.len; i++) {
         struct weir_ch_sent sent = {0};
-        if (attempt_of(names.items[i].name, prefix) >= 0 && (rc = read_record(place_of(ctx), names.items[i].name, &sent, err)) == WEIR_OK) {
+        if (is_newest_of_attempt(&names, prefix, parse_name(names.items[i].name, prefix)) &&
+            (rc = read_record(place_of(ctx), names.items[i].name, &sent, err)) == WEIR_OK) {
             *out_sent = is_ahead(&sent, out_sent) ? sent : *out_sent;
             *out_is_found = true;
         }
@@ -173,7 +204,7 @@ static void remove_earlier(const struct weir_conn_ctx *ctx, const char *prefix)
     struct weir_error ignored;
     bool is_listed = weir_ckpt_layout_list(place_of(ctx), &names, &ignored) == WEIR_OK;
     for (size_t i = 0; is_listed && i < names.len; i++) {
-        int64_t attempt = attempt_of(names.items[i].name, prefix);
+        int64_t attempt = parse_name(names.items[i].name, prefix).attempt;
         if (attempt >= 0 && (uint64_t)attempt < ctx->attempt_start_us) {
             weir_ckpt_layout_discard(place_of(ctx), names.items[i].name);
         }
@@ -181,18 +212,25 @@ static void remove_earlier(const struct weir_conn_ctx *ctx, const char *prefix)
     weir_fs_names_fini(&names);
 }
 
-enum weir_rc weir__ch_sent_save(const struct weir_conn_ctx *ctx, const struct weir_ch_sent *sent, bool tidies, struct weir_error *err)
+enum weir_rc weir__ch_sent_save(const struct weir_conn_ctx *ctx, const struct weir_ch_sent *sent, struct weir_ch_files *files,
+                                struct weir_error *err)
 {
     struct weir_buf bytes = {0};
     char prefix[PREFIX_BYTES];
     write_prefix(ctx, prefix);
-    char *name = weir_strfmt("%s%" PRIu64, prefix, ctx->attempt_start_us);
+    char *name = name_copy(ctx, prefix, ++files->tries);
+    bool tidies = files->saved == 0;
     encode(sent, &bytes);
     enum weir_rc rc = weir_ckpt_layout_write(place_of(ctx), name, WEIR_FILE_UNSEALED | (tidies ? 0 : WEIR_FILE_EXISTING_FOLDER),
                                              weir_buf_slice(&bytes), err);
     if (rc == WEIR_OK && tidies) {
         remove_earlier(ctx, prefix);
+    } else if (rc == WEIR_OK && numbers_files(ctx)) {
+        char *previous = name_copy(ctx, prefix, files->saved);
+        weir_ckpt_layout_discard(place_of(ctx), previous);
+        weir_free(previous);
     }
+    files->saved = rc == WEIR_OK ? files->tries : files->saved;
     weir_buf_fini(&bytes);
     weir_free(name);
     return rc;

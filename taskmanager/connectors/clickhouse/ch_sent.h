@@ -5,6 +5,8 @@
  *
  * The record is a small file below `<checkpoints>/<job>/sent/`. It is newer than the checkpoint, and like
  * that it outlives a failed job. Each attempt has a file of its own, so an old one cannot undo a newer one's.
+ * Some object stores accept only one write a second to a name. So on S3 each save writes a new, numbered
+ * file, and then removes the previous one. That needs WEIR_LEVEL_0_12.
  *
  * [CH-4] The record is durable before an insert is sent. So no row behind its `sent_end` is in the table.
  * [CH-5] Rows below its `done_end` are never sent again.
@@ -61,11 +63,17 @@ enum weir_ch_memory {
 enum weir_ch_memory weir__ch_sent_judge(const struct weir_ch_sent *sent, const struct weir_ch_gauge *gauge,
                                         const struct weir_ch_survey *survey);
 
+/* The files that one attempt has written. It begins as {0}. */
+struct weir_ch_files {
+    uint64_t tries; /* of saving, since a failed write may have created its file */
+    uint64_t saved; /* the number of the last try that has succeeded; 0: none */
+};
+
 /* Both block, and have the errors of fs.h. `load` gives the most advanced record of the context's log, and
- * leaves *out_is_found false if there is none. `save` removes those of earlier attempts if `tidies` is set. */
+ * leaves *out_is_found false if there is none. The first `save` removes those of earlier attempts. */
 enum weir_rc weir__ch_sent_load(const struct weir_conn_ctx *ctx, struct weir_ch_sent *out_sent, bool *out_is_found, struct weir_error *err)
     WEIR_CHECKED;
-enum weir_rc weir__ch_sent_save(const struct weir_conn_ctx *ctx, const struct weir_ch_sent *sent, bool tidies, struct weir_error *err)
-    WEIR_CHECKED;
+enum weir_rc weir__ch_sent_save(const struct weir_conn_ctx *ctx, const struct weir_ch_sent *sent, struct weir_ch_files *files,
+                                struct weir_error *err) WEIR_CHECKED;
 
 #endif

@@ -1,5 +1,6 @@
 #include "taskmanager/connectors/clickhouse/ch_sent.h"
 
+#include "common/base/level.h"
 #include "common/fs/fs_sim.h"
 
 #include <check.h>
@@ -48,14 +49,15 @@ START_TEST(an_old_attempt_that_wakes_takes_nothing_back)
     bool is_found = true;
     ck_assert_int_eq(weir__ch_sent_load(&old, &sent, &is_found, &err), WEIR_OK);
     ck_assert(!is_found);
-    ck_assert_int_eq(weir__ch_sent_save(&other, &(struct weir_ch_sent){.version = 50}, true, &err), WEIR_OK);
-    ck_assert_int_eq(weir__ch_sent_save(&newer, &(struct weir_ch_sent){7, 20, 30, 4, {-1, 2, 3, 4}, {.started_s = 9}}, true, &err),
-                     WEIR_OK);
-    ck_assert_int_eq(weir__ch_sent_save(&old, &(struct weir_ch_sent){7, 10, 40, 0, {0}, {0}}, true, &err), WEIR_OK);
+    ck_assert_int_eq(weir__ch_sent_save(&other, &(struct weir_ch_sent){.version = 50}, &(struct weir_ch_files){0}, &err), WEIR_OK);
+    ck_assert_int_eq(
+        weir__ch_sent_save(&newer, &(struct weir_ch_sent){7, 20, 30, 4, {-1, 2, 3, 4}, {.started_s = 9}}, &(struct weir_ch_files){0}, &err),
+        WEIR_OK);
+    ck_assert_int_eq(weir__ch_sent_save(&old, &(struct weir_ch_sent){7, 10, 40, 0, {0}, {0}}, &(struct weir_ch_files){0}, &err), WEIR_OK);
     ck_assert_int_eq(weir__ch_sent_load(&newer, &sent, &is_found, &err), WEIR_OK);
     ck_assert(is_found && sent.version == 7 && sent.done_end == 20 && sent.sent_end == 30 && sent.token == 4 && sent.gauge.inserts == -1);
     ck_assert_int_eq(sent.survey.started_s, 9);
-    ck_assert_int_eq(weir__ch_sent_save(&newer, &sent, true, &err), WEIR_OK);
+    ck_assert_int_eq(weir__ch_sent_save(&newer, &sent, &(struct weir_ch_files){0}, &err), WEIR_OK);
     struct weir_fs_names names = {0};
     ck_assert_int_eq(weir_fs_names_read(fs, "/c/job/sent", &names, &err), WEIR_OK);
     ck_assert_uint_eq(names.len, 2);
@@ -63,6 +65,31 @@ START_TEST(an_old_attempt_that_wakes_takes_nothing_back)
     ck_assert_int_eq(weir_fs_write_atomic(fs, path, weir_slice_str("\1 damaged"), &err), WEIR_OK);
     ck_assert_int_eq(weir__ch_sent_load(&newer, &sent, &is_found, &err), WEIR_CORRUPT);
     weir_free(path);
+    weir_fs_names_fini(&names);
+    weir_fs_sim_destroy(fs);
+}
+END_TEST
+
+START_TEST(on_s3_no_name_is_written_twice)
+{
+    struct weir_fs *fs = weir_fs_sim_create();
+    const struct weir_conn_ctx ctx = {
+        .fs = fs, .checkpoints_dir = "s3://b/c", .job_id = "job", .uid = "sink", .attempt_start_us = 99, .level = WEIR_LEVEL_0_12};
+    struct weir_ch_files files = {0};
+    struct weir_ch_sent sent;
+    struct weir_fs_names names = {0};
+    struct weir_error err;
+    bool is_found = false;
+    for (uint64_t end = 10; end <= 30; end += 10) {
+        ck_assert_int_eq(weir__ch_sent_save(&ctx, &(struct weir_ch_sent){.version = 1, .sent_end = end}, &files, &err), WEIR_OK);
+    }
+    ck_assert_int_eq(weir_fs_names_read(fs, "s3://b/c/job/sent", &names, &err), WEIR_OK);
+    ck_assert_uint_eq(names.len, 1);
+    ck_assert_ptr_nonnull(strstr(names.items[0].name, "-99-000000000003"));
+    files.saved = 1; /* so the third file stays, as if its removal had failed */
+    ck_assert_int_eq(weir__ch_sent_save(&ctx, &(struct weir_ch_sent){.version = 1, .sent_end = 5}, &files, &err), WEIR_OK);
+    ck_assert_int_eq(weir__ch_sent_load(&ctx, &sent, &is_found, &err), WEIR_OK);
+    ck_assert_uint_eq(sent.sent_end, 5);
     weir_fs_names_fini(&names);
     weir_fs_sim_destroy(fs);
 }
@@ -77,6 +104,7 @@ Suite *ch_sent_suite(void)
     tcase_add_test(tcase, the_smaller_of_two_windows_counts);
     tcase_add_test(tcase, views_and_asynchronous_inserts_count_too);
     tcase_add_test(tcase, an_old_attempt_that_wakes_takes_nothing_back);
+    tcase_add_test(tcase, on_s3_no_name_is_written_twice);
     suite_add_tcase(suite, tcase);
     return suite;
 }

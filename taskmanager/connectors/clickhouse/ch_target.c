@@ -50,7 +50,8 @@ static void read_sorting_key(struct weir_ch_target *target, struct weir_arena *a
 {
     struct weir_slice rest = weir_slice_str(target->sorting_key), behind = rest;
     struct weir_slice inside = weir__ch_take_brackets(&behind);
-    rest = behind.len == 0 ? inside : rest;
+    rest = behind.len == 0 ? inside : rest; /* the server keeps the brackets of a key with one column */
+    target->sorting_key = weir_arena_strndup(arena, rest.data, rest.len);
     target->has_plain_key = true;
     while (rest.len > 0) {
         struct weir_ch_column *column = plain_column(target, weir__ch_take_until(&rest, ","), arena);

@@ -35,7 +35,8 @@ struct writer {
 
     /* Exactly once without a key. These last from one connection to the next. */
     struct weir_ch_sent sent;
-    bool has_loaded, has_saved;
+    struct weir_ch_files files;
+    bool has_loaded;
     bool has_lost_record; /* the rows are those of a savepoint, and nothing tells which of them the saved job has sent */
 };
 
@@ -90,8 +91,7 @@ static enum weir_rc wait_for_folder(struct weir_error *err)
 /* A full disk gets room only when the sink has sent its rows, so it must not wait for that. */
 static enum weir_rc save_record(struct writer *writer, struct weir_client *client, struct weir_error *err)
 {
-    enum weir_rc rc = weir__ch_sent_save(weir_client_ctx(client), &writer->sent, !writer->has_saved, err);
-    writer->has_saved |= rc == WEIR_OK;
+    enum weir_rc rc = weir__ch_sent_save(weir_client_ctx(client), &writer->sent, &writer->files, err);
     if (rc == WEIR_RESOURCE) {
         weir_client_warn(client, WEIR_WARN_WRITE_IN_DOUBT,
                          "the checkpoints' folder had no space for the record of sent inserts, so a restart at that time writes "

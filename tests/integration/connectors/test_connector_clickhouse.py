@@ -249,6 +249,13 @@ class ClickHouseTables(ClickHouse, unittest.TestCase):
         self.cluster.write(f"{target.name}/rows.json", "".join(json.dumps(row) + "\n" for row in rows))
         return [self.files(target.name, target.columns), self.outside(target, more), f"INSERT INTO outside SELECT * FROM {target.name};"]
 
+    def test_the_privileges_of_the_manual_are_enough(self) -> None:
+        for key, definition in (("k", f"k Int32, {KEYED} ORDER BY k"), (None, f"k Int32) ENGINE = MergeTree ORDER BY k {WINDOW}")):
+            target = self.table({"k": "INT"}, definition, key)
+            self.finish(self.copy(target, [{"k": 1}], {"username": "narrow"}))
+            self.assertEqual(self.read(target), [{"k": 1}])
+        self.fails(self.copy(self.table({"k": "INT"}, "k Int32) ENGINE = MergeTree ORDER BY k"), [{"k": 1}], {"username": "narrow"}), "MODIFY SETTING")
+
     def test_nested_and_special_types_arrive(self) -> None:
         cases: list[tuple[str, str, Any, str]] = [
             ("ARRAY<INT>", "Array(Nullable(Int16))", [1, None], "[1,NULL]"),

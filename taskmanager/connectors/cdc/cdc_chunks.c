@@ -235,6 +235,7 @@ static enum weir_rc list_parts(struct weir_cdc_chunks *chunks, struct weir_cdc_l
         }
     }
     weir_buf_fini(&sight.parts);
+    weir__cdc_details_fini(&sight.details);
     range->is_mapped = is_same;
     if (rc == WEIR_OK && !is_same) { /* the fingerprint covers the publication, and the log's reader may have chosen another */
         rc = link->database->choose_publication(link, err);

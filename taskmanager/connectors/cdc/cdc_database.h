@@ -12,6 +12,7 @@
 #define WEIR_TASKMANAGER_CONNECTORS_CDC_CDC_DATABASE_H
 
 #include "common/catalog/connector_desc.h"
+#include "taskmanager/connectors/cdc/cdc_details.h"
 #include "taskmanager/connectors/cdc/cdc_row.h"
 #include "taskmanager/connectors/cdc/cdc_state.h"
 #include "taskmanager/connectors/jdbc/jdbc_mapping.h"
@@ -72,6 +73,7 @@ struct weir_cdc_sight {
     bool has_filled_parts;             /* a new part may have rows, or cannot be read like the others */
     bool is_in_doubt;                  /* a change is under way, whose commit may be in the log already */
     struct weir_buf parts;             /* their numbers as u64, ascending; the caller frees it */
+    struct weir_cdc_details details;   /* (CDC-14) the caller frees them */
 };
 
 /* --- what a reader of the log calls --------------------------------------------------------------- */

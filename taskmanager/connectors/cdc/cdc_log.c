@@ -446,6 +446,7 @@ static void destroy_shared(void *shared)
         weir_buf_fini(&log->works[i].goal);
         weir_buf_fini(&log->works[i].print_end);
         weir_buf_fini(&log->works[i].parts);
+        weir__cdc_details_fini(&log->works[i].details);
     }
     weir__cdc_piece_destroy(log->pieces.first);
     weir__cdc_place_fini(&log->confirmed);

@@ -362,6 +362,69 @@ static enum weir_rc lack_column(struct weir_cdc_log *log, const struct reading *
     return WEIR_OK;
 }
 
+static bool knows_labels(const struct weir_cdc_log *log, const struct reading *reading, const struct weir_cdc_cell *cells)
+{
+    const struct weir_cdc_details *details = &log->works[reading->member].details;
+    for (size_t i = 0; i < details->ncolumns && details->count > details->ncolumns; i++) {
+        uint32_t column = details->items[i].id;
+        if (details->items[i].type == 0 || column >= log->link->members[reading->member].mapping.count) {
+            continue;
+        }
+        const struct weir_cdc_cell *cell = &cells[reading->origins[column].cell];
+        if (cell->form == WEIR_CDC_TEXT && !weir__cdc_details_allow(details, column, cell->text)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* (CDC-14) A label that was added, used and renamed between two looks seems to be merely new. */
+static enum weir_rc check_labels(struct weir_cdc_log *log, const struct reading *reading, const struct weir_cdc_cell *cells,
+                                 struct weir_error *err)
+{
+    if (cells == NULL || !log->loads_rows || reading->lacked != NULL || knows_labels(log, reading, cells)) {
+        return WEIR_OK;
+    }
+    if (weir__cdc_look_at(log, reading->member, err) != WEIR_OK) {
+        return err->rc;
+    }
+    if (is_read(log, reading->member) && !knows_labels(log, reading, cells)) {
+        weir__cdc_tables_reload(log, reading->member, "a change has a label that its enum no longer has");
+    }
+    return WEIR_OK;
+}
+
+/* (CDC-14) Columns that have swapped their names and swapped them back seem to have merely got defaults, if they got those too. */
+static bool has_order_of_catalog(const struct weir_cdc_shape *shape, const struct weir_jdbc_table *table)
+{
+    uint32_t previous = 0;
+    for (uint32_t i = 0; i < table->ncolumns; i++) {
+        uint32_t cell = find_cell(shape, table->columns[i].name);
+        if (cell < shape->ncolumns && strcmp(shape->columns[cell].name, table->columns[i].name) == 0) {
+            if (cell < previous) {
+                return false;
+            }
+            previous = cell;
+        }
+    }
+    return true;
+}
+
+/* Reloads the table if the change is not what the catalog would give now. */
+static enum weir_rc check_change(struct weir_cdc_log *log, const struct weir_cdc_shape *shape, struct reading *reading,
+                                 const struct weir_cdc_cell *after, struct weir_error *err)
+{
+    const struct weir_cdc_member *member = &log->link->members[reading->member];
+    if (log->works[reading->member].is_suspect && weir__cdc_look_at(log, reading->member, err) != WEIR_OK) {
+        return err->rc;
+    }
+    bool checks_order = log->link->database->look != NULL && log->loads_rows && reading->mappings != member->mappings;
+    if (is_read(log, reading->member) && checks_order && !has_order_of_catalog(shape, &member->mapping.table)) {
+        weir__cdc_tables_reload(log, reading->member, "a change has its columns in another order");
+    }
+    return is_read(log, reading->member) ? check_labels(log, reading, after, err) : WEIR_OK;
+}
+
 enum weir_rc weir__cdc_log_change(struct weir_cdc_log *log, struct weir_cdc_shape *shape, const struct weir_cdc_cell *before,
                                   const struct weir_cdc_cell *after, struct weir_error *err)
 {
@@ -369,8 +432,7 @@ enum weir_rc weir__cdc_log_change(struct weir_cdc_log *log, struct weir_cdc_shap
         return WEIR_OK;
     }
     for (struct reading *reading = shape->readings; reading < shape->readings + shape->nreadings; reading++) {
-        if (is_read(log, reading->member) && log->works[reading->member].is_suspect &&
-            weir__cdc_look_at(log, reading->member, err) != WEIR_OK) {
+        if (is_read(log, reading->member) && check_change(log, shape, reading, after, err) != WEIR_OK) {
             return err->rc;
         }
         if (!is_read(log, reading->member)) {

@@ -97,6 +97,14 @@ static enum weir_rc follow_change(struct weir_cdc_log *log, const struct weir_cd
     return weir__cdc_tables_map(log, sight->member, err);
 }
 
+/* (CDC-14) A load and a job without loads do not check the labels that they read. */
+static bool is_harmless(const struct weir_cdc_log *log, const struct weir_cdc_sight *sight)
+{
+    const struct weir_cdc_work *work = &log->works[sight->member];
+    return log->loads_rows && log->state.tables[sight->member].phase == WEIR_CDC_COMPLETE && work->print_end.len == 0 &&
+           weir__cdc_details_are_harmless(&work->details, &sight->details);
+}
+
 /* A new partition without rows changes nothing, which spares a reload to tables that get one every day. */
 static enum weir_rc take_sight(struct weir_cdc_log *log, const struct weir_cdc_sight *sight, struct weir_error *err)
 {
@@ -105,7 +113,8 @@ static enum weir_rc take_sight(struct weir_cdc_log *log, const struct weir_cdc_s
     work->is_suspect = false;
     weir_buf_clear(&work->parts);
     weir_buf_put_slice(&work->parts, weir_buf_slice(&sight->parts));
-    if (sight->is_found && needs_fingerprint(log, sight->member)) {
+    bool is_accepted = sight->print.hash != work->print.hash && is_harmless(log, sight);
+    if (sight->is_found && (needs_fingerprint(log, sight->member) || is_accepted)) {
         set_fingerprint(log, sight->member, sight->print);
         return WEIR_OK;
     }
@@ -145,6 +154,12 @@ static enum weir_rc look(struct weir_cdc_log *log, uint32_t first, uint32_t end,
         *out_is_in_doubt |= sights[i].is_in_doubt;
         if (rc == WEIR_OK) {
             rc = take_sight(log, &sights[i], err);
+        }
+        weir__cdc_details_fini(&log->works[sights[i].member].details);
+        if (rc == WEIR_OK) {
+            log->works[sights[i].member].details = sights[i].details;
+        } else {
+            weir__cdc_details_fini(&sights[i].details);
         }
         weir_buf_fini(&sights[i].parts);
     }

@@ -34,6 +34,7 @@ struct weir_cdc_work {
     struct weir_cdc_fingerprint print; /* of the last look. It is newer than the table's if empty partitions were added */
     struct weir_buf print_end;         /* the log's end behind that look, until the log has passed it; else empty */
     struct weir_buf parts;             /* of that look */
+    struct weir_cdc_details details;   /* likewise */
     int64_t misfit_since_ms;           /* of a table that the job follows; 0: it fits */
     uint32_t pauses;                   /* since its last complete load */
     int64_t event_time_us, changed_ms; /* the greatest time in its changes, and when the last one was read */

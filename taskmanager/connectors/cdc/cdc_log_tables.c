@@ -236,6 +236,7 @@ enum weir_rc weir__cdc_tables_prepare(struct weir_cdc_log *log, struct weir_erro
         work->due_ms = 0;
         work->changed_ms = weir_client_now_ms(log->client);
         work->print = log->state.tables[i].fingerprint;
+        weir__cdc_details_fini(&work->details);
         weir_buf_clear(&work->print_end);
         if (weir__cdc_tables_map(log, i, err) != WEIR_OK) {
             return err->rc;

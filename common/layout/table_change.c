@@ -2,6 +2,7 @@
 
 #include "common/catalog/catalog_hooks.h"
 #include "common/catalog/changelog_table.h"
+#include "common/catalog/copy_marks.h"
 #include "common/catalog/password.h"
 #include "common/plan/column_ranges.h"
 #include "common/plan/spec_call.h"
@@ -35,9 +36,19 @@ static bool is_listed(const char *names, const char *key)
  * and the ranges of columns (RANGES-2). */
 static bool shapes_values(const char *key, const struct weir_option_desc *option)
 {
-    static const char *const others[] = {
-        "ignore-parse-errors", "url",          "auth",         "ssl", "properties", "compression", "watermark.alignment", WEIR_MARK_RANGES,
-        WEIR_MARK_ABSENT,      WEIR_MARK_MAKE, WEIR_MARK_LACKS};
+    static const char *const others[] = {"ignore-parse-errors",
+                                         "url",
+                                         "auth",
+                                         "ssl",
+                                         "properties",
+                                         "compression",
+                                         "watermark.alignment",
+                                         WEIR_MARK_RANGES,
+                                         WEIR_MARK_ABSENT,
+                                         WEIR_MARK_MAKE,
+                                         WEIR_MARK_LACKS,
+                                         WEIR_MARK_CONVERTS,
+                                         WEIR_MARK_SWEEP};
     for (size_t i = 0; i < sizeof(others) / sizeof(others[0]); i++) {
         if (strstr(key, others[i]) != NULL) {
             return false;
@@ -344,6 +355,9 @@ static struct weir_table_change compare_sinks(struct weir_table_versions version
         return (struct weir_table_change){table->name, compare_options(moved, table, PLACE, arena),
                                           "Existing rows are not moved. If the table has a new location, that gets only the rows "
                                           "that arrive or change from now on."};
+    }
+    if (weir_table_option(table, WEIR_MARK_SWEEP) != NULL) { /* (COPY-10) a verification will tell */
+        return (struct weir_table_change){.table = table->name};
     }
     bool is_absent = weir_table_option(table, WEIR_MARK_ABSENT) != NULL;
     if (saved_sink == NULL && copies_database(versions.flow)) {

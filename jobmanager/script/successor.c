@@ -29,14 +29,26 @@ static bool is_left_out(const struct weir_successor *successor, const struct wei
     return has_reason && !weir_database_copy_writes(graph, table);
 }
 
-/* For each node of the earlier copy, a table that it feeds and that is not left out; or NULL. */
+/* (COPY-10) */
+static bool is_restarted(const struct weir_successor *successor, const char *table)
+{
+    for (uint32_t i = 0; i < successor->copy.restarted.count; i++) {
+        if (strcmp(successor->copy.restarted.items[i], table) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* For each node of the earlier copy, a table that it feeds and that needs its state; or NULL. */
 static const char **find_needs(const struct weir_successor *successor, const struct weir_jobgraph *graph)
 {
     struct weir_flow flow = weir_flow_trace(successor->earlier, successor->arena);
     const char **needed_by = (const char **)weir_arena_zalloc(successor->arena, flow.count * sizeof(*needed_by));
     for (uint32_t i = 0; i < flow.count; i++) {
         const struct weir_opspec *op = flow.nodes[i].op;
-        if (op->tag == WEIR_OP_SINK && !is_left_out(successor, graph, op->u.io.table->name)) {
+        if (op->tag == WEIR_OP_SINK && !is_left_out(successor, graph, op->u.io.table->name) &&
+            !is_restarted(successor, op->u.io.table->name)) {
             note_feeders(flow, i, op->u.io.table->name, needed_by);
         }
     }
@@ -152,6 +164,7 @@ enum weir_rc weir_successor_plan(struct weir_successor *successor, const struct 
     successor->copy = (struct weir_running_copy){.graph = is_copy ? successor->earlier : NULL,
                                                  .is_replaced = !successor->is_round,
                                                  .forgets_gone_tables = successor->forgets_gone_tables,
+                                                 .swept = successor->swept,
                                                  .arena = successor->arena};
     enum weir_rc rc = plan_once(successor, question, options, script, err);
     if (rc == WEIR_OK && successor->copy.unfit.count > 0) { /* (COPY-6) */

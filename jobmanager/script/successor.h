@@ -4,7 +4,7 @@
  * on the fate of each state and table, and on the inherited warnings. Pure; one thread at a time.
  *
  * [COPY-4] The successor of a copy must keep all state, apart from that of the tables that the copy's
- *     rules leave out (jobmanager/sql/copy_tables.h). Any other loss needs the user's consent.
+ *     rules leave out or restart (jobmanager/sql/copy_tables.h). Any other loss needs the user's consent.
  * [COPY-9] If those rules would leave out every table, a user's text is planned without them, as for
  *     any other job. The comparison then refuses it or reports the changes.
  */
@@ -23,6 +23,7 @@ struct weir_successor {
     const char *name;                         /* that a release's graph gets; NULL leaves it to the text */
     bool is_round;                            /* the leader asks whether a copy's source has changed */
     bool forgets_gone_tables;                 /* (COPY-7) */
+    struct weir_sql_texts swept;              /* (COPY-10) */
     struct weir_arena *arena;                 /* for the results */
 
     /* Planning sets these. */

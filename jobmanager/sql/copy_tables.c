@@ -1,6 +1,8 @@
 #include "jobmanager/sql/copy_tables.h"
 
 #include "common/base/hash.h"
+#include "common/base/level.h"
+#include "common/catalog/copy_marks.h"
 #include "common/data/type_widening.h"
 #include "common/layout/row_flow.h"
 #include "common/sql/sql_print.h"
@@ -10,7 +12,16 @@
 #include <stdlib.h>
 #include <strings.h>
 
+enum { TRIES_MAX = 200 }; /* of targets before a first start; each is one of a script's WEIR_QUESTIONS_MAX */
+
+#define UNTIL_DROPPED "is not copied until you drop or rename it in the target"
+
 /* --- the statement --- */
+
+bool weir_copy_tables_may_mark(const struct weir_copy *copy)
+{
+    return copy->session->questions.level == 0 || copy->session->questions.level >= WEIR_LEVEL_0_12;
+}
 
 bool weir_copy_tables_read_choice(struct weir_copy *copy)
 {
@@ -64,6 +75,48 @@ static const struct weir_table_spec *find_running(const struct weir_copy *copy, 
         }
     }
     return NULL;
+}
+
+/* The table as the running copy writes it, or NULL. */
+static const struct weir_table_spec *find_running_sink(const struct weir_copy *copy, const char *name)
+{
+    const struct weir_jobgraph *graph = copy->session->running_copy != NULL ? copy->session->running_copy->graph : NULL;
+    for (uint32_t i = 0; graph != NULL && i < graph->nvertices; i++) {
+        const struct weir_opspec *op = graph->vertices[i].ops[graph->vertices[i].nops - 1];
+        if (op->tag == WEIR_OP_SINK && strcmp(op->u.io.table->name, name) == 0) {
+            return op->u.io.table;
+        }
+    }
+    return NULL;
+}
+
+static bool is_among(struct weir_sql_texts texts, const char *text)
+{
+    for (uint32_t i = 0; i < texts.count; i++) {
+        if (strcmp(texts.items[i], text) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* (COPY-10) */
+static bool awaits_sweep(const struct weir_copy *copy, const char *name)
+{
+    const struct weir_table_spec *sink = find_running_sink(copy, name);
+    return sink != NULL && weir_table_option(sink, WEIR_MARK_SWEEP) != NULL && !is_among(copy->session->running_copy->swept, name);
+}
+
+/* (COPY-10) */
+static bool was_left_out(const struct weir_copy *copy, const char *name)
+{
+    const struct weir_job_settings *settings = &copy->session->running_copy->graph->settings;
+    for (uint32_t i = 0; i < settings->ngiven; i++) {
+        if (strcmp(settings->given[i].key, WEIR_SETTING_LEFT_OUT) == 0 && strcmp(settings->given[i].value, name) == 0) {
+            return true;
+        }
+    }
+    return false;
 }
 
 static struct weir_sql_table declare_running(const struct weir_copy *copy, const struct weir_table_spec *running)
@@ -149,7 +202,8 @@ static void keep_wider_types(struct weir_sql_table *table, const struct weir_tab
 static void keep_running(struct weir_copy *copy, const struct weir_table_spec *running)
 {
     struct weir_copied_table table = {.name = weir_arena_strdup(copy->session->arena, running->name),
-                                      .source = declare_running(copy, running)};
+                                      .source = declare_running(copy, running),
+                                      .needs_sweep = awaits_sweep(copy, running->name)};
     WEIR_SQL_ADD(copy->session->arena, copy->tables, table);
 }
 
@@ -157,8 +211,7 @@ static void refuse_table(struct weir_copy *copy, const char *name, const char *w
 {
     const struct weir_table_spec *running = find_running(copy, name);
     if (copy->session->running_copy == NULL) {
-        weir_sql_problem(copy->session->problems, copy->statement->other.pos,
-                         "table `%s`: %s. To copy the others, add EXCLUDING TABLE '%s'", name, why, name);
+        weir_copy_problems_refuse(&copy->problems, name, why, copy->session->arena);
         return;
     }
     add_trouble(copy, name, running != NULL ? "is not followed" : "is not copied", why);
@@ -175,7 +228,7 @@ static bool is_chosen(struct weir_copy *copy, const char *name)
 
 static void choose_table(struct weir_copy *copy, const struct weir_catalog_entry *entry)
 {
-    struct weir_copied_table table = {.name = entry->name};
+    struct weir_copied_table table = {.name = entry->name, .needs_sweep = awaits_sweep(copy, entry->name)};
     const struct weir_table_spec *running = find_running(copy, entry->name);
     if (!is_chosen(copy, entry->name)) {
         return;
@@ -185,6 +238,11 @@ static void choose_table(struct weir_copy *copy, const struct weir_catalog_entry
         return;
     }
     if (!weir_outside_table_read(copy->session, entry, copy->statement->other.pos, &table.source)) {
+        return;
+    }
+    const char *why = weir_copy_problems_take(&copy->problems, &table.source, copy->session->arena);
+    if (why != NULL) {
+        refuse_table(copy, entry->name, why);
         return;
     }
     if (copy->source->hooks->is_followed && table.source.key.columns.count == 0) {
@@ -242,9 +300,12 @@ bool weir_copy_tables_choose(struct weir_copy *copy)
     struct weir_catalog_answer answer;
     if (session->running_copy != NULL) {
         session->running_copy->troubles = session->running_copy->troubled_tables = (struct weir_sql_texts){0};
+        session->running_copy->restarted = (struct weir_sql_texts){0};
         session->running_copy->has_gone_tables = false;
     }
-    if (!weir_outside_table_ask(session, WEIR_QUESTION_SHAPES, copy->from, (struct weir_sql_name){.pos = pos}, &answer)) {
+    const char *role = session->running_copy != NULL ? WEIR_COPY_SOURCE : WEIR_COPY_NEW_SOURCE;
+    bool has_role = weir_copy_tables_may_mark(copy) && copy->source->hooks->is_followed;
+    if (!weir_outside_table_ask_for_copy(session, copy->from, has_role ? role : NULL, pos, &answer)) {
         return false;
     }
     check_unmade(copy, &answer);
@@ -254,7 +315,8 @@ bool weir_copy_tables_choose(struct weir_copy *copy)
     if (session->running_copy != NULL) {
         keep_gone_tables(copy, &answer);
     }
-    if (session->problems->reported == reported && copy->tables.count == 0 && weir_outside_table_check_database(session, copy->from, pos)) {
+    if (session->problems->reported == reported && copy->tables.count + copy->problems.tables.count == 0 &&
+        weir_outside_table_check_database(session, copy->from, pos)) {
         weir_sql_problem(session->problems, pos, "`%s`.`%s` has no table to copy", copy->from.outside, copy->from.name);
     }
     return session->problems->reported == reported;
@@ -272,11 +334,13 @@ static bool has_column(const struct weir_sql_table *table, const char *name)
     return false;
 }
 
-/* A column whose name has only changed its case stays the same column, since many readers cannot tell two such names apart. */
+/* A column whose name has only changed its case stays the same column, since many readers cannot tell two such names apart.
+ * `sink` is that of the running copy, or NULL. A target may also have stored a name in another case, which the sink then finds. */
 static struct weir_sql_name name_in_target(const struct weir_sql_table *source, const struct weir_sql_table *found,
-                                           struct weir_sql_name name)
+                                           const struct weir_table_spec *sink, struct weir_sql_name name)
 {
-    for (uint32_t i = 0; i < found->columns.count; i++) {
+    bool is_written = sink != NULL && weir_schema_find(sink->schema, weir_slice_str(name.text)) != WEIR_NO_COLUMN;
+    for (uint32_t i = 0; i < found->columns.count && !is_written; i++) {
         const char *old = found->columns.items[i].name.text;
         if (strcasecmp(old, name.text) == 0 && !has_column(source, old) && !has_column(found, name.text)) {
             name.text = old;
@@ -285,36 +349,65 @@ static struct weir_sql_name name_in_target(const struct weir_sql_table *source, 
     return name;
 }
 
-/* `found` has no columns if the target lacks the table. */
-static struct weir_sql_table declare_target(const struct weir_copy *copy, const struct weir_sql_table *source,
-                                            const struct weir_sql_table *found)
+/* True if one of the table's columns is written to this one of `found`. */
+static bool fills(const struct weir_sql_table *table, const struct weir_sql_table *found, const char *name)
 {
-    struct weir_arena *arena = copy->session->arena;
-    struct weir_sql_table target = {.partitioned_by = found->partitioned_by, .options = copy->statement->table.options};
-    for (uint32_t i = 0; i < source->key.columns.count; i++) {
-        WEIR_SQL_ADD(arena, target.key.columns, name_in_target(source, found, source->key.columns.items[i]));
-    }
-    for (uint32_t i = 0; i < source->columns.count; i++) {
-        struct weir_sql_column column = source->columns.items[i];
-        column.name = name_in_target(source, found, column.name);
-        WEIR_SQL_ADD(arena, target.columns, column);
-    }
-    for (uint32_t i = 0; i < found->columns.count; i++) {
-        if (!found->columns.items[i].type.not_null && !has_column(&target, found->columns.items[i].name.text)) { /* (COPY-2) */
-            WEIR_SQL_ADD(arena, target.columns, found->columns.items[i]);
-        }
-    }
-    return target;
-}
-
-static bool is_unfit(const struct weir_running_copy *running, const char *name)
-{
-    for (uint32_t i = 0; i < running->unfit.count; i++) {
-        if (strcmp(running->unfit.items[i], name) == 0) {
+    for (uint32_t i = 0; i < table->columns.count; i++) {
+        const char *own = table->columns.items[i].name.text;
+        if (strcmp(own, name) == 0 || (strcasecmp(own, name) == 0 && !has_column(found, own))) {
             return true;
         }
     }
     return false;
+}
+
+static bool is_generated(const struct weir_sql_table *found, const char *name)
+{
+    for (uint32_t i = 0; i < found->options.count; i++) {
+        const struct weir_sql_option *option = &found->options.items[i];
+        if (weir_copy_problems_is_finding(option, WEIR_FINDING_GENERATED) && strcmp(option->value.text, name) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The job does not read a column that the target computes itself. */
+static void leave_out_generated(struct weir_sql_table *source, const struct weir_sql_table *found)
+{
+    uint32_t kept = 0;
+    for (uint32_t i = 0; i < source->columns.count; i++) {
+        const char *name = source->columns.items[i].name.text;
+        if (!is_generated(found, name) || has_name(source->key.columns, name)) {
+            source->columns.items[kept++] = source->columns.items[i];
+        }
+    }
+    source->columns.count = kept;
+}
+
+/* `found` has no columns if the target lacks the table. */
+static struct weir_sql_table declare_target(const struct weir_copy *copy, const struct weir_copied_table *table,
+                                            const struct weir_sql_table *found)
+{
+    struct weir_arena *arena = copy->session->arena;
+    const struct weir_sql_table *source = &table->source;
+    const struct weir_table_spec *sink = find_running_sink(copy, table->name);
+    struct weir_sql_table target = {.partitioned_by = found->partitioned_by, .options = copy->statement->table.options};
+    for (uint32_t i = 0; i < source->key.columns.count; i++) {
+        WEIR_SQL_ADD(arena, target.key.columns, name_in_target(source, found, sink, source->key.columns.items[i]));
+    }
+    for (uint32_t i = 0; i < source->columns.count; i++) {
+        struct weir_sql_column column = source->columns.items[i];
+        column.name = name_in_target(source, found, sink, column.name);
+        WEIR_SQL_ADD(arena, target.columns, column);
+    }
+    for (uint32_t i = 0; i < found->columns.count; i++) {
+        const char *name = found->columns.items[i].name.text;
+        if (!found->columns.items[i].type.not_null && !fills(&target, found, name) && !is_generated(found, name)) { /* (COPY-2) */
+            WEIR_SQL_ADD(arena, target.columns, found->columns.items[i]);
+        }
+    }
+    return target;
 }
 
 /* A column that the running copy has filled, and that the target no longer has; or NULL. */
@@ -329,12 +422,37 @@ static const char *find_lost_column(const struct weir_copied_table *table, const
     return NULL;
 }
 
+static const char *find_obstacle(struct weir_copy *copy, const struct weir_copied_table *table)
+{
+    const struct weir_sql_name name = {table->name, copy->statement->path.pos};
+    const struct weir_sql_object *object = weir_outside_table_add(copy->session, copy->to, name, table->target);
+    return weir_outside_table_find_obstacle(copy->session, object, table->converts, name.pos);
+}
+
+/* (COPY-10) The table's target is the copy's own, and its shape has changed. */
+static bool can_migrate(struct weir_copy *copy, struct weir_copied_table *table, bool has_state)
+{
+    struct weir_running_copy *running = copy->session->running_copy;
+    table->converts = true;
+    const char *why = find_obstacle(copy, table);
+    if (why != NULL) {
+        add_trouble(copy, table->name, "is not copied until you alter, drop or rename it in the target", why);
+        WEIR_SQL_ADD(copy->session->arena, copy->left_out, table->name);
+        return false;
+    }
+    if (!has_state) {
+        table->needs_sweep = true;
+        WEIR_SQL_ADD(running->arena, running->restarted, weir_arena_strdup(running->arena, table->name));
+    }
+    return true;
+}
+
 /* (COPY-5, COPY-6) */
-static bool can_follow(struct weir_copy *copy, const struct weir_copied_table *table)
+static bool can_follow(struct weir_copy *copy, struct weir_copied_table *table)
 {
     struct weir_sql_session *session = copy->session;
-    const struct weir_sql_name name = {table->name, copy->statement->path.pos};
     const struct weir_table_spec *running = find_running(copy, table->name);
+    bool is_unfit = is_among(session->running_copy->unfit, table->name);
     if (running != NULL && !table->exists && session->running_copy->is_replaced) {
         return true; /* if the user allows the loss of its state, this start fills it again (MATCH-10) */
     }
@@ -344,21 +462,49 @@ static bool can_follow(struct weir_copy *copy, const struct weir_copied_table *t
     }
     const char *lost = find_lost_column(table, running);
     if (lost != NULL) {
-        add_trouble(copy, table->name, "is not copied until you drop or rename it in the target",
-                    weir_arena_fmt(session->arena, "it has lost the column `%s` there", lost));
+        add_trouble(copy, table->name, UNTIL_DROPPED, weir_arena_fmt(session->arena, "it has lost the column `%s` there", lost));
         return false;
     }
     if (running != NULL && is_as_running(copy, &table->source, running)) {
         return true;
     }
-    const char *why = weir_outside_table_find_obstacle(session, weir_outside_table_add(session, copy->to, name, table->target), name.pos);
-    if (why == NULL && table->exists && (running == NULL || is_unfit(session->running_copy, table->name))) {
+    if (table->exists && weir_copy_tables_may_mark(copy) && (running != NULL || was_left_out(copy, table->name))) {
+        return can_migrate(copy, table, running != NULL && !is_unfit);
+    }
+    const char *why = find_obstacle(copy, table);
+    if (why == NULL && table->exists && (running == NULL || is_unfit)) {
         why = "the target has it from before it was dropped or its key, types or columns changed, and old rows would stay";
     }
     if (why != NULL) {
-        add_trouble(copy, table->name, table->exists ? "is not copied until you drop or rename it in the target" : "is not copied", why);
+        add_trouble(copy, table->name, table->exists ? UNTIL_DROPPED : "is not copied", why);
     }
-    return why == NULL && !is_unfit(session->running_copy, table->name);
+    return why == NULL && !is_unfit;
+}
+
+/* Returns false if the table is left out. */
+static bool fit_table(struct weir_copy *copy, struct weir_copied_table *table, const struct weir_catalog_entry *entry, bool tries)
+{
+    struct weir_sql_session *session = copy->session;
+    struct weir_sql_table found = {0};
+    if (entry != NULL && entry->is_unreadable && session->running_copy != NULL && find_running(copy, table->name) == NULL) {
+        add_trouble(copy, table->name, UNTIL_DROPPED, entry->text);
+        return false;
+    }
+    if (entry != NULL && weir_outside_table_read(session, entry, copy->statement->path.pos, &found) && copy->existing == NULL) {
+        copy->existing = table->name;
+    }
+    table->exists = entry != NULL;
+    leave_out_generated(&table->source, &found);
+    table->target = declare_target(copy, table, &found);
+    table->lacks = table->exists ? weir_outside_table_find_lacks(session->arena, &table->target, &found) : NULL;
+    if (session->running_copy != NULL) {
+        return can_follow(copy, table);
+    }
+    const char *why = tries ? find_obstacle(copy, table) : NULL;
+    if (why != NULL) {
+        weir_copy_problems_refuse(&copy->problems, table->name, weir_arena_fmt(session->arena, "in the target: %s", why), session->arena);
+    }
+    return true;
 }
 
 bool weir_copy_tables_fit(struct weir_copy *copy)
@@ -367,26 +513,18 @@ bool weir_copy_tables_fit(struct weir_copy *copy)
     struct weir_expr_pos pos = copy->statement->path.pos;
     uint32_t reported = session->problems->reported, kept = 0;
     struct weir_catalog_answer targets;
-    if (!weir_outside_table_ask(session, WEIR_QUESTION_SHAPES, copy->to, (struct weir_sql_name){.pos = pos}, &targets)) {
-        return false;
-    }
-    for (uint32_t i = 0; i < copy->tables.count && weir_sql_problems_in_time(session->problems); i++) {
+    bool is_answered =
+        weir_outside_table_ask_for_copy(session, copy->to, weir_copy_tables_may_mark(copy) ? WEIR_COPY_TARGET : NULL, pos, &targets);
+    for (uint32_t i = 0; is_answered && i < copy->tables.count && weir_sql_problems_in_time(session->problems); i++) {
         struct weir_copied_table table = copy->tables.items[i];
-        const struct weir_catalog_entry *entry = weir_catalog_answer_find(&targets, table.name);
-        struct weir_sql_table found = {0};
-        if (entry != NULL && entry->is_unreadable && session->running_copy != NULL && find_running(copy, table.name) == NULL) {
-            add_trouble(copy, table.name, "is not copied until you drop or rename it in the target", entry->text);
-            continue;
-        }
-        if (entry != NULL && weir_outside_table_read(session, entry, pos, &found) && copy->existing == NULL) {
-            copy->existing = table.name;
-        }
-        table.exists = entry != NULL;
-        table.target = declare_target(copy, &table.source, &found);
-        table.lacks = table.exists ? weir_outside_table_find_lacks(session->arena, &table.target, &found) : NULL;
-        if (session->running_copy == NULL || can_follow(copy, &table)) {
+        bool tries = weir_copy_tables_may_mark(copy) && session->questions.all.count < TRIES_MAX;
+        if (fit_table(copy, &table, weir_catalog_answer_find(&targets, table.name), tries)) {
             copy->tables.items[kept++] = table;
         }
+    }
+    weir_copy_problems_report(&copy->problems, copy->excluded, session->problems, copy->statement->other.pos);
+    if (!is_answered) {
+        return false;
     }
     copy->tables.count = kept;
     if (session->running_copy != NULL) {
@@ -405,6 +543,7 @@ const char *weir_copy_tables_shape(const struct weir_copy *copy)
     for (uint32_t i = 0; i < copy->tables.count; i++) {
         weir_sql_print(&text, "%n", copy->tables.items[i].name);
         weir_sql_print_table(&text, &copy->tables.items[i].source);
+        weir_buf_put_str(&text, copy->tables.items[i].needs_sweep ? WEIR_MARK_SWEEP : "");
     }
     const char *shape = weir_arena_fmt(copy->session->arena, "%016" PRIx64, weir_hash_slice(weir_buf_slice(&text), 0));
     weir_buf_fini(&text);

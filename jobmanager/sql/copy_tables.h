@@ -5,16 +5,24 @@
  *
  * [COPY-5] A table that is new to a running copy must be new to the target, also with IF NOT EXISTS.
  *     Otherwise rows that the source does not have would stay there. It is left out until then.
- * [COPY-6] A table whose state or target cannot take its new shape is left out, and so is one whose target
- *     has lost a column. By COPY-5 it is copied anew once a person has removed it from the target.
+ * [COPY-6] A table whose target cannot take its new shape is left out, and so is one whose target has
+ *     lost a column. By COPY-5 it is copied anew once a person has removed it from the target.
  * [COPY-7] A table keeps its old shape and its state while it lacks a key or cannot be described,
  *     and for a while after it has gone. Migrations pass through such states.
  * [COPY-8] A column keeps its old type if that holds the new one.
+ * [COPY-10] A table keeps its target without its state if the state cannot take the new shape, or if it
+ *     was left out for its shape, and the target can take that now. Its snapshot removes no row that was
+ *     deleted meanwhile. So it has WEIR_MARK_SWEEP until a verification has dealt with those rows
+ *     (jobmanager/script/copy_sweep.h), and until then no checkpoint is transactionally consistent.
  */
 #ifndef WEIR_JOBMANAGER_SQL_COPY_TABLES_H
 #define WEIR_JOBMANAGER_SQL_COPY_TABLES_H
 
+#include "jobmanager/sql/copy_problems.h"
 #include "jobmanager/sql/outside_table.h"
+
+/* (COPY-10) A setting of the job, once for each table that is left out for its shape. */
+#define WEIR_SETTING_LEFT_OUT "$left-out"
 
 /* The copy whose state the planned one takes over. */
 struct weir_running_copy {
@@ -23,10 +31,12 @@ struct weir_running_copy {
     bool is_replaced;            /* by a user, so it gets a new plan even if its shape is the same */
     bool forgets_gone_tables;    /* (COPY-7) */
     struct weir_sql_texts unfit; /* the tables whose state would be lost */
+    struct weir_sql_texts swept; /* (COPY-10) the tables that need no further sweep */
     struct weir_arena *arena;    /* for the troubles */
 
     /* Each planning sets these anew. */
     struct weir_sql_texts troubles, troubled_tables; /* a sentence and a name for each */
+    struct weir_sql_texts restarted;                 /* (COPY-10) the unfit tables that continue without their state */
     bool has_gone_tables;
     bool has_no_table; /* every table was left out, which is a problem of the script */
 };
@@ -37,6 +47,7 @@ struct weir_copied_table {
     struct weir_sql_table target; /* the source's columns in their order, and then those that only it has */
     bool exists;                  /* in the target */
     const char *lacks;            /* as WEIR_MARK_LACKS, for the columns of `target`; may be NULL */
+    bool converts, needs_sweep;   /* as the marks of common/catalog/copy_marks.h */
 };
 WEIR_SQL_LIST(weir_copied_tables, struct weir_copied_table);
 
@@ -49,18 +60,24 @@ struct weir_copy {
     struct weir_copied_tables tables;       /* by name */
     const char *existing;                   /* a table that the target has already, or NULL */
     struct weir_sql_options target_options; /* of the statement, without their passwords */
+    struct weir_sql_texts left_out;         /* as WEIR_SETTING_LEFT_OUT */
+    struct weir_copy_problems problems;     /* of a first start */
 };
 
 /* These are called in this order, and return false after a problem. The first reads the statement's
- * patterns. The second asks the source. The third asks the target, and may leave tables out. */
+ * patterns. The second asks the source. The third asks the target, and may leave tables out. At a first
+ * start, the third reports what both have found. */
 bool weir_copy_tables_read_choice(struct weir_copy *copy);
 bool weir_copy_tables_choose(struct weir_copy *copy);
 bool weir_copy_tables_fit(struct weir_copy *copy);
 
+/* True if the cluster's level allows common/catalog/copy_marks.h. */
+bool weir_copy_tables_may_mark(const struct weir_copy *copy);
+
 /* (COPY-8) Whether a column of the type `wide` keeps that type when the source changes it to `narrow`. */
 bool weir_copy_tables_keeps_type(struct weir_type wide, struct weir_type narrow);
 
-/* A hash of the chosen tables, with their columns and keys. It lies in the session's arena. */
+/* A hash of the chosen tables, with their columns, keys and sweeps. It lies in the session's arena. */
 const char *weir_copy_tables_shape(const struct weir_copy *copy);
 
 #endif

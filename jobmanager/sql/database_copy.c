@@ -1,14 +1,20 @@
 #include "jobmanager/sql/database_copy.h"
 
+#include "common/catalog/copy_marks.h"
 #include "common/catalog/table_edit.h"
+#include "common/plan/table_marks.h"
 #include "common/sql/sql_print.h"
 #include "common/sql/sql_script.h"
 #include "jobmanager/sql/copy_tables.h"
 #include "jobmanager/sql/session_private.h"
 #include "jobmanager/sql/sql_job.h"
 
+#include <strings.h>
+
 /* It stands among the job's given settings, where no API shows it, since neither a job nor the cluster has set it. */
 #define SHAPE_SETTING "$shape"
+
+#define DEFAULT_CHECKPOINT_INTERVAL "1 s"
 
 enum { MANY_CONNECTIONS = 50 }; /* half of what PostgreSQL allows by default */
 
@@ -105,15 +111,51 @@ static const char *write_text(const struct weir_copy *copy)
     return kept;
 }
 
-static void note_shape(struct weir_jobgraph *graph, const char *shape)
+static void add_setting(struct weir_jobgraph *graph, const char *key, const char *value)
 {
     struct weir_job_settings *settings = &graph->settings;
     struct weir_given_setting *given = weir_arena_alloc(graph->arena, (settings->ngiven + 1) * sizeof(*given));
     for (uint32_t i = 0; i < settings->ngiven; i++) {
         given[i] = settings->given[i];
     }
-    given[settings->ngiven++] = (struct weir_given_setting){.key = SHAPE_SETTING, .value = weir_arena_strdup(graph->arena, shape)};
+    given[settings->ngiven++] = (struct weir_given_setting){.key = key, .value = weir_arena_strdup(graph->arena, value)};
     settings->given = given;
+}
+
+static void note_choice(const struct weir_copy *copy, struct weir_jobgraph *graph)
+{
+    struct weir_arena *arena = copy->session->arena;
+    add_setting(graph, WEIR_SETTING_INCLUDED, copy->included != NULL ? weir_arena_fmt(arena, "\\A(?:%s)\\z", copy->included) : "\\A");
+    if (copy->excluded != NULL) {
+        add_setting(graph, WEIR_SETTING_EXCLUDED, weir_arena_fmt(arena, "\\A(?:%s)\\z", copy->excluded));
+    }
+    for (uint32_t i = 0; i < copy->left_out.count; i++) {
+        add_setting(graph, WEIR_SETTING_LEFT_OUT, copy->left_out.items[i]);
+    }
+}
+
+/* With IF NOT EXISTS, a target may have rows that are not the copy's. */
+static const char *choose_sweep(const struct weir_copy *copy, const struct weir_jobgraph *graph)
+{
+    const char *repair = weir_table_option(graph->vertices[0].ops[0]->u.io.table, "scan.verify.repair");
+    bool deletes = repair != NULL && strcasecmp(repair, "force") == 0;
+    deletes |= !copy->statement->conditional && (repair == NULL || strcasecmp(repair, "off") != 0);
+    return deletes ? WEIR_SWEEP_DELETE : WEIR_SWEEP_REPORT;
+}
+
+static void mark_sinks(const struct weir_copy *copy, struct weir_jobgraph *graph)
+{
+    for (const struct weir_copied_table *table = copy->tables.items; table < copy->tables.items + copy->tables.count; table++) {
+        for (uint32_t i = 0; (table->converts || table->needs_sweep) && i < graph->nvertices; i++) {
+            const struct weir_vertex *vertex = &graph->vertices[i];
+            struct weir_opspec *op = (struct weir_opspec *)(uintptr_t)vertex->ops[vertex->nops - 1]; /* nobody else has the graph yet */
+            if (op->tag == WEIR_OP_SINK && strcmp(op->u.io.table->name, table->name) == 0) {
+                const char *sweep = table->needs_sweep ? choose_sweep(copy, graph) : NULL;
+                op->u.io.table = weir_table_with_option(op->u.io.table, WEIR_MARK_CONVERTS, table->converts ? "true" : NULL, graph->arena);
+                op->u.io.table = weir_table_with_option(op->u.io.table, WEIR_MARK_SWEEP, sweep, graph->arena);
+            }
+        }
+    }
 }
 
 static void notice_connections(const struct weir_copy *copy, const struct weir_jobgraph *graph)
@@ -153,7 +195,11 @@ static void complete(const struct weir_copy *copy, struct weir_sql_result *resul
             session->problems, copy->statement->pos,
             "a copy follows new tables and columns by savepoints; SET 'execution.checkpointing.interval' = '1 s' in streaming mode");
     }
-    note_shape(result->graph, weir_copy_tables_shape(copy));
+    add_setting(result->graph, SHAPE_SETTING, weir_copy_tables_shape(copy));
+    if (weir_copy_tables_may_mark(copy)) {
+        note_choice(copy, result->graph);
+        mark_sinks(copy, result->graph);
+    }
     result->own_text = write_text(copy);
 }
 
@@ -206,21 +252,24 @@ struct weir_sql_result weir_database_copy_plan(struct weir_sql_session *session,
     if (!weir_copy_tables_choose(&copy) || has_running_shape(&copy) || !weir_copy_tables_fit(&copy) || has_running_shape(&copy)) {
         return (struct weir_sql_result){.kind = WEIR_SQL_RESULT_DONE};
     }
+    const struct weir_sql_name interval = {.text = weir_config_name(WEIR_CFG_CHECKPOINT_INTERVAL)};
+    bool sets_interval = copy.source->hooks->is_followed && !weir_config_is_set(session->settings.config, WEIR_CFG_CHECKPOINT_INTERVAL);
+    if (sets_interval) {
+        weir_sql_settings_set(&session->settings, (struct weir_sql_option){.key = interval, .value.text = DEFAULT_CHECKPOINT_INTERVAL});
+    }
     struct weir_sql_result result = plan_job(&copy);
     if (result.graph != NULL) {
         complete(&copy, &result);
+    }
+    if (sets_interval) { /* it applies to no later statement */
+        weir_sql_settings_reset(&session->settings, interval);
     }
     return result;
 }
 
 const char *weir_database_copy_shape(const struct weir_jobgraph *graph)
 {
-    for (uint32_t i = 0; i < graph->settings.ngiven; i++) {
-        if (strcmp(graph->settings.given[i].key, SHAPE_SETTING) == 0) {
-            return graph->settings.given[i].value;
-        }
-    }
-    return NULL;
+    return weir_copy_setting(graph, SHAPE_SETTING);
 }
 
 bool weir_database_copy_writes(const struct weir_jobgraph *graph, const char *table)

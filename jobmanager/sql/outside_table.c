@@ -1,7 +1,9 @@
 #include "jobmanager/sql/outside_table.h"
 
 #include "common/base/level.h"
+#include "common/catalog/copy_marks.h"
 #include "common/catalog/table_edit.h"
+#include "common/plan/table_marks.h"
 #include "common/sql/sql_print.h"
 #include "jobmanager/sql/inferred_table.h"
 #include "jobmanager/sql/session_private.h"
@@ -34,13 +36,14 @@ static bool make_question(struct weir_sql_session *session, enum weir_question_k
     return spec != NULL;
 }
 
-bool weir_outside_table_ask(struct weir_sql_session *session, enum weir_question_kind kind, struct weir_sql_database database,
-                            struct weir_sql_name name, struct weir_catalog_answer *out_answer)
+static bool ask(struct weir_sql_session *session, enum weir_question_kind kind, struct weir_sql_database database,
+                struct weir_sql_name name, const char *role, struct weir_catalog_answer *out_answer)
 {
     struct weir_question question;
     if (!make_question(session, kind, database, name, &question)) {
         return false;
     }
+    question.table = *weir_table_with_option(&question.table, WEIR_MARK_COPY_ROLE, role, session->arena);
     const char *subject = kind == WEIR_QUESTION_DATABASES
                               ? weir_arena_fmt(session->arena, "the databases of `%s`", database.outside)
                               : weir_arena_fmt(session->arena, "the %s of %s", name.text != NULL ? "columns" : "tables",
@@ -51,6 +54,18 @@ bool weir_outside_table_ask(struct weir_sql_session *session, enum weir_question
         return false;
     }
     return text != NULL;
+}
+
+bool weir_outside_table_ask(struct weir_sql_session *session, enum weir_question_kind kind, struct weir_sql_database database,
+                            struct weir_sql_name name, struct weir_catalog_answer *out_answer)
+{
+    return ask(session, kind, database, name, NULL, out_answer);
+}
+
+bool weir_outside_table_ask_for_copy(struct weir_sql_session *session, struct weir_sql_database database, const char *role,
+                                     struct weir_expr_pos pos, struct weir_catalog_answer *out_answer)
+{
+    return ask(session, WEIR_QUESTION_SHAPES, database, (struct weir_sql_name){.pos = pos}, role, out_answer);
 }
 
 static struct weir_slice encode_order(struct weir_sql_session *session, struct weir_question order)
@@ -299,7 +314,7 @@ static bool define_table(struct weir_sql_session *session, const struct weir_sql
     return true;
 }
 
-const char *weir_outside_table_find_obstacle(struct weir_sql_session *session, const struct weir_sql_object *object,
+const char *weir_outside_table_find_obstacle(struct weir_sql_session *session, const struct weir_sql_object *object, bool converts,
                                              struct weir_expr_pos pos)
 {
     struct weir_question question = {.kind = WEIR_QUESTION_TRY_TABLE};
@@ -316,6 +331,7 @@ const char *weir_outside_table_find_obstacle(struct weir_sql_session *session, c
     if (!is_defined || !may_ask) {
         return own.count > 0 ? own.items[0].message : NULL;
     }
+    question.table = *weir_table_with_option(&question.table, WEIR_MARK_CONVERTS, converts ? "true" : NULL, session->arena);
     const char *subject = weir_arena_fmt(session->arena, "the columns of %s", path_of(session, object->database, object->name));
     const char *text = weir_sql_questions_ask(&session->questions, question, subject, pos);
     return text != NULL && weir_catalog_answer_decode(text, session->arena, &answer) && answer.entries.count > 0

@@ -18,6 +18,10 @@
 bool weir_outside_table_ask(struct weir_sql_session *session, enum weir_question_kind kind, struct weir_sql_database database,
                             struct weir_sql_name name, struct weir_catalog_answer *out_answer);
 
+/* Asks for the descriptions of all tables of a database that has this WEIR_MARK_COPY_ROLE, which may be NULL. */
+bool weir_outside_table_ask_for_copy(struct weir_sql_session *session, struct weir_sql_database database, const char *role,
+                                     struct weir_expr_pos pos, struct weir_catalog_answer *out_answer);
+
 /* Reads the description in an entry of an answer. False after a problem. */
 bool weir_outside_table_read(struct weir_sql_session *session, const struct weir_catalog_entry *entry, struct weir_expr_pos pos,
                              struct weir_sql_table *out_table);
@@ -58,8 +62,9 @@ void weir_outside_table_settle(struct weir_sql_session *session, const struct we
 const char *weir_outside_table_find_lacks(struct weir_arena *arena, const struct weir_sql_table *wanted,
                                           const struct weir_sql_table *found);
 
-/* Why the catalog's table cannot be made fit for the object, or NULL if nothing is known against it. It asks a question. */
-const char *weir_outside_table_find_obstacle(struct weir_sql_session *session, const struct weir_sql_object *object,
+/* Why the catalog's table cannot be made fit for the object, or NULL if nothing is known against it. It asks a question.
+ * `converts` stands for WEIR_MARK_CONVERTS. */
+const char *weir_outside_table_find_obstacle(struct weir_sql_session *session, const struct weir_sql_object *object, bool converts,
                                              struct weir_expr_pos pos);
 
 #endif

@@ -2,6 +2,7 @@
 #include "jobmanager/sql/outside_table.h"
 
 #include "common/base/level.h"
+#include "common/catalog/copy_marks.h"
 #include "jobmanager/sql/copy_tables.h"
 #include "jobmanager/sql/database_copy.h"
 #include "jobmanager/sql/sql_plan.h"
@@ -256,7 +257,7 @@ START_TEST(a_copy_is_one_job)
 {
     tables[3] = (struct table){"mart", "orders", "CREATE TABLE found (id BIGINT NOT NULL, dropped INT, own DATE NOT NULL)", false};
     const struct weir_sql_result *result = result_of(BOTH COPY "INCLUDING ALL TABLES EXCLUDING TABLE 'm.*|order'");
-    ck_assert_uint_eq(asked, 2);
+    ck_assert_uint_eq(asked, 4);
     ck_assert_str_eq(result->graph->name, "mart.main");
     ck_assert_ptr_null(weir_database_copy_shape(result->graph));
     ck_assert_uint_eq(weir_schema_count(find_table(result->graph, WEIR_OP_SINK, "it's `odd`")->schema), 2);
@@ -318,7 +319,7 @@ START_TEST(the_text_of_a_followed_copy_stands_alone_and_tells_a_new_shape)
     tables[0].text = "CREATE TABLE found (id BIGINT)";
     ck_assert_str_eq(
         run(FOLLOW),
-        "table `orders`: it has no primary key, which a copy of its changes needs. To copy the others, add EXCLUDING TABLE 'orders'");
+        "table `orders`: it has no primary key, which a copy of its changes needs. To copy the others, write EXCLUDING TABLE 'maps|orders'");
 }
 END_TEST
 
@@ -333,7 +334,8 @@ static const struct {
     {KEYED("N INT, p DECIMAL(8, 2)"), "id BIGINT NOT NULL|n INT|p DECIMAL(8, 2)", NULL},
     {KEYED("p DECIMAL(8, 2)"), "id BIGINT NOT NULL|p DECIMAL(8, 2)|n INT", NULL},
     {"CREATE TABLE found (id BIGINT NOT NULL, more INT)", NULL, "the table `orders` is not followed: it has no primary key*"},
-    {KEYED("n DATE, p DECIMAL(8, 2)"), "", "the table `orders` is not copied until you drop or rename it in the target: it has no dates"},
+    {KEYED("n DATE, p DECIMAL(8, 2)"), "",
+     "the table `orders` is not copied until you alter, drop or rename it in the target: it has no dates"},
 };
 
 /* (COPY-2, COPY-6, COPY-7, COPY-8) */
@@ -386,6 +388,56 @@ START_TEST(a_table_that_the_target_has_lost_is_not_made_anew_with_its_old_state)
     tables[0].server = "elsewhere";
     request.session = (struct weir_slice){0};
     ck_assert_str_eq(run(text), "none of its tables can continue; cancel the job, drop them in the target, and run it again");
+}
+END_TEST
+
+static const char *sweep_of(const struct weir_jobgraph *graph)
+{
+    return weir_table_option(find_table(graph, WEIR_OP_SINK, "orders"), WEIR_MARK_SWEEP);
+}
+
+/* (COPY-10) */
+START_TEST(a_table_that_was_left_out_continues_with_a_sweep_once_its_target_fits)
+{
+    const char *text = start_copy(KEYED("n INT")), *orders = "orders";
+    tables[0].text = KEYED("n DATE");
+    ck_assert_ptr_null(find_table(follow(text), WEIR_OP_SINK, orders));
+    (void)let_run();
+    tables[0].text = KEYED("n STRING");
+    ck_assert_pstr_eq(sweep_of(follow(text)), WEIR_SWEEP_DELETE);
+    (void)let_run();
+    ck_assert_ptr_null(follow(text));
+    tables[1].text = KEYED("note STRING, more INT");
+    ck_assert_pstr_eq(sweep_of(follow(text)), WEIR_SWEEP_DELETE);
+    (void)let_run();
+    running.swept = (struct weir_sql_texts){.items = &orders, .count = 1};
+    ck_assert_ptr_null(sweep_of(follow(text)));
+}
+END_TEST
+
+START_TEST(a_first_start_reports_all_problems_together)
+{
+    tables[0].text = KEYED("n INT") " WITH ('$server.0' = 'it is not set up', '$fix.1' = 'CREATE P;', '$fix.2' = 'ADD orders;')";
+    tables[1].text = KEYED("n DATE") " WITH ('$fix.0' = 'CREATE P;', '$fix.1' = 'ADD odd;')";
+    tables[3] = (struct table){"shop", "a.b", KEYED("n INT") " WITH ('$problem.0' = 'it is deferred')", false};
+    const char *const expected[] = {
+        "the source: it is not set up", "table `a.b`: it is deferred", "table `it's `odd``: in the target: it has no dates",
+        "2 tables cannot be copied. To copy the others, write EXCLUDING TABLE 'maps|a\\.b|it''s `odd`'",
+        "some tables cannot be read yet; in the source, have an administrator run: CREATE P; ADD odd; ADD orders;"};
+    (void)run(BOTH CHANGES FOLLOW);
+    ck_assert_uint_eq(plan->problems.count, sizeof(expected) / sizeof(expected[0]));
+    for (uint32_t i = 0; i < plan->problems.count; i++) {
+        ck_assert_str_eq(plan->problems.items[i].message, expected[i]);
+    }
+}
+END_TEST
+
+START_TEST(only_the_copy_gets_checkpoints_by_default)
+{
+    const struct weir_sql_result *result = result_of(BOTH CHANGES FOLLOW);
+    ck_assert_int_eq(result->graph->settings.checkpoint_interval_ms, 1000);
+    ASSERT_HAS(result->own_text, "SET 'execution.checkpointing.interval' = '1 s';");
+    ck_assert_int_eq(result_of(COPY "INCLUDING TABLE 'orders'")->graph->settings.checkpoint_interval_ms, 0);
 }
 END_TEST
 
@@ -457,7 +509,7 @@ static const struct {
     {"SET 'execution.checkpointing.interval' = '0 s';" CHANGES FOLLOW,
      "a copy follows new tables and columns by savepoints; SET 'execution.checkpointing.interval' = '1 s' in streaming mode"},
     {COPY, "expected INCLUDING ALL TABLES or INCLUDING TABLE 'pattern', and then perhaps EXCLUDING TABLE 'pattern'"},
-    {COPY "INCLUDING ALL TABLES", "table `maps`: column \"area\" is geometry. To copy the others, add EXCLUDING TABLE 'maps'"},
+    {COPY "INCLUDING ALL TABLES", "table `maps`: column \"area\" is geometry. To copy the others, write EXCLUDING TABLE 'maps'"},
     {COPY "INCLUDING TABLE '('", "'(' is not a regular expression"},
     {COPY "INCLUDING TABLE 'none'", "`shop`.`main` has no table to copy"},
     {"CREATE TEMPORARY VIEW shop.main.orders AS SELECT 1;" COPY "INCLUDING TABLE 'orders'",
@@ -525,6 +577,9 @@ Suite *outside_table_suite(void)
     tcase_add_loop_test(tcase, a_running_copy_follows_a_migration_or_says_why_not, 0, sizeof(migrations) / sizeof(migrations[0]));
     tcase_add_test(tcase, a_table_that_comes_back_goes_on_unless_it_was_forgotten);
     tcase_add_test(tcase, a_table_that_the_target_has_lost_is_not_made_anew_with_its_old_state);
+    tcase_add_test(tcase, a_table_that_was_left_out_continues_with_a_sweep_once_its_target_fits);
+    tcase_add_test(tcase, a_first_start_reports_all_problems_together);
+    tcase_add_test(tcase, only_the_copy_gets_checkpoints_by_default);
     tcase_add_test(tcase, a_large_copy_tells_how_many_connections_it_needs);
     tcase_add_loop_test(tcase, each_refusal_says_why, 0, sizeof(refused) / sizeof(refused[0]));
     tcase_add_test(tcase, an_older_cluster_has_no_catalogs);

@@ -12,7 +12,9 @@
 #include "common/plan/warning_codes.h"
 #include "jobmanager/daemon/jm_internal.h"
 #include "jobmanager/daemon/services/jm_releases.h"
+#include "jobmanager/daemon/services/jm_reload.h"
 #include "jobmanager/daemon/services/jm_warnings.h"
+#include "jobmanager/script/copy_sweep.h"
 #include "jobmanager/script/release_draft.h"
 #include "jobmanager/script/script_release.h"
 #include "jobmanager/script/successor.h"
@@ -41,6 +43,7 @@ struct watch {
     int64_t due_ms;          /* monotonic; INT64_MAX for a job that is no copy */
     int64_t silent_since_ms; /* 0 while the catalogs answer */
     uint32_t gone_rounds;    /* the rounds in a row that have missed a table */
+    struct weir_copy_sweep sweep;
 };
 
 /* One thread at a time has it. */
@@ -227,6 +230,11 @@ static void begin_round(struct weir_jm *jm, const struct weir_job_view *job, str
                                                .is_round = true,
                                                .forgets_gone_tables = watch->gone_rounds >= GONE_ROUNDS,
                                                .arena = round->arena};
+    for (uint32_t i = 0; i < watch->sweep.count; i++) {
+        if (watch->sweep.tables[i].is_done) {
+            WEIR_SQL_ADD(round->arena, round->successor.swept, weir_arena_strdup(round->arena, watch->sweep.tables[i].name));
+        }
+    }
     round->options = (struct weir_script_options){.defaults = weir_jm_config(jm),
                                                   .clock = weir_jm_clock(jm),
                                                   .inquiry = &round->inquiry,
@@ -242,11 +250,30 @@ static void begin_round(struct weir_jm *jm, const struct weir_job_view *job, str
 
 /* --- the service --- */
 
+/* (COPY-10) A request that the job refuses is made again later. */
+static void step_sweep(struct weir_jm *jm, uint32_t idx, struct weir_copy_sweep *sweep, int64_t now_ms)
+{
+    struct weir_job_view job;
+    struct weir_error ignored;
+    bool is_accepted = false;
+    weir_jm_job_view(jm, idx, &job);
+    if (job.state != WEIR_JOB_RUNNING) {
+        return;
+    }
+    weir_copy_sweep_step(sweep, job.tables, job.ntables, now_ms, (uint64_t)weir_clock_wall_ms(weir_jm_clock(jm)));
+    if (sweep->request.id != 0 && (weir_jm_ask_verify(jm, &job, &sweep->request, &is_accepted, &ignored) != WEIR_OK || is_accepted)) {
+        sweep->request = (struct weir_verify_request){0};
+    }
+}
+
 static void look_at_job(struct weir_jm *jm, uint32_t idx, int64_t now_ms)
 {
     struct weir_slice id = weir_slice_str(weir_jm_job_id(jm, idx));
     struct watch *watch = weir_hmap_get(jm->following->watches, id);
     struct weir_job_view job;
+    if (watch != NULL && watch->sweep.count > 0) {
+        step_sweep(jm, idx, &watch->sweep, now_ms);
+    }
     if (watch != NULL && watch->due_ms > now_ms) {
         return;
     }
@@ -254,6 +281,9 @@ static void look_at_job(struct weir_jm *jm, uint32_t idx, int64_t now_ms)
     if (watch == NULL) {
         watch = weir_calloc(1, sizeof(*watch));
         watch->due_ms = job.graph != NULL && weir_database_copy_shape(job.graph) != NULL ? now_ms + FOLLOW_PAUSE_MIN_MS : INT64_MAX;
+        if (watch->due_ms != INT64_MAX) {
+            weir_copy_sweep_init(&watch->sweep, job.graph);
+        }
         (void)weir_hmap_put(jm->following->watches, id, watch);
     } else if (next_number(jm, &job) != 0) {
         begin_round(jm, &job, watch);
@@ -265,6 +295,7 @@ static void forget_watches(struct weir_jm *jm, bool all)
     for (struct weir_hmap_iter it = {0}; weir_hmap_next(jm->following->watches, &it);) {
         const struct weir_meta_job *job = all ? NULL : weir_meta_job(weir_dispatcher_meta(jm->dispatcher), it.key);
         if (job == NULL || job->state != WEIR_META_LIVE) {
+            weir_copy_sweep_fini(&((struct watch *)it.value)->sweep);
             weir_free(weir_hmap_remove(jm->following->watches, it.key));
         }
     }

@@ -1,7 +1,9 @@
 #include "taskmanager/connectors/cdc/cdc_catalog.h"
 
 #include "taskmanager/connectors/cdc/cdc_link.h"
+#include "taskmanager/connectors/cdc/cdc_preflight.h"
 #include "taskmanager/connectors/jdbc/jdbc_catalog.h"
+#include "taskmanager/io/catalog_findings.h"
 
 static struct weir_jdbc_session *session_of(const struct weir_catalog_call *call)
 {
@@ -16,6 +18,22 @@ static enum weir_rc list_databases(struct weir_catalog_call *call, struct weir_e
     return weir__jdbc_catalog_list(session, call, err);
 }
 
+/* Without this privilege, PostgreSQL describes no table of the schema. */
+static enum weir_rc check_usage(struct weir_catalog_call *call, struct weir_error *err)
+{
+    struct weir_catalog_call fixes = {.inference.arena = call->inference.arena};
+    weir__jdbc_put(session_of(call),
+                   "SELECT format(f, nspname, current_user) FROM pg_namespace, unnest(ARRAY['GRANT USAGE ON SCHEMA %I TO %I;', "
+                   "'GRANT SELECT ON ALL TABLES IN SCHEMA %I TO %I;']) f WHERE nspname = ? AND NOT has_schema_privilege(oid, 'USAGE')",
+                   call->place.database);
+    if (weir__jdbc_catalog_list(session_of(call), &fixes, err) != WEIR_OK) {
+        return err->rc;
+    }
+    return fixes.names.count < 2 ? WEIR_OK
+                                 : weir_error_set(err, WEIR_INVALID, "this user may not use the schema; have an administrator run: %s %s",
+                                                  fixes.names.items[0], fixes.names.items[1]);
+}
+
 /* A view has no changes, and those of a partition are its table's. */
 static enum weir_rc list_tables(struct weir_catalog_call *call, struct weir_error *err)
 {
@@ -24,6 +42,10 @@ static enum weir_rc list_tables(struct weir_catalog_call *call, struct weir_erro
     static const char of_postgres[] = "SELECT relname FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace WHERE nspname = ? "
                                       "AND relkind IN ('r', 'p') AND NOT relispartition AND relname" WEIR_JDBC_NOT_CURSORS;
     struct weir_jdbc_session *session = session_of(call);
+    bool checks = call->inference.table != NULL && weir_catalog_has_role(call, WEIR_COPY_NEW_SOURCE) && !weir__jdbc_is_mysql(session);
+    if (checks && check_usage(call, err) != WEIR_OK) {
+        return err->rc;
+    }
     weir__jdbc_put(session, weir__jdbc_is_mysql(session) ? of_mysql : of_postgres, call->place.database);
     return weir__jdbc_catalog_list(session, call, err);
 }
@@ -56,6 +78,7 @@ static enum weir_rc keep_what_is_logged(struct weir_catalog_call *call, struct w
     enum { IS_UNLOGGED, HAS_HEIRS, GENERATED, WIDTH };
     struct weir_jdbc_session *session = session_of(call);
     struct weir_error refusal = {0};
+    bool has_heirs = false;
     weir__jdbc_put(session,
                    "SELECT relpersistence <> 'p', relkind = 'r' AND EXISTS (SELECT FROM pg_inherits WHERE inhparent = c.oid), attname "
                    "FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace LEFT JOIN pg_attribute ON attrelid = c.oid "
@@ -64,9 +87,10 @@ static enum weir_rc keep_what_is_logged(struct weir_catalog_call *call, struct w
     enum weir_rc rc = weir__jdbc_send(session, err);
     while (rc == WEIR_OK && (rc = weir__jdbc_next(session, WIDTH, err)) == WEIR_OK) {
         const struct weir_slice *cells = session->link->cells;
+        has_heirs = weir_slice_eq_str(cells[HAS_HEIRS], "t");
         if (weir_slice_eq_str(cells[IS_UNLOGGED], "t")) {
             (void)weir_error_set(&refusal, WEIR_UNSUPPORTED, "it is UNLOGGED, so the WAL or binlog does not have its changes");
-        } else if (weir_slice_eq_str(cells[HAS_HEIRS], "t")) {
+        } else if (has_heirs && weir_table_option(call->inference.table, WEIR_MARK_COPY_ROLE) == NULL) {
             (void)weir_error_set(&refusal, WEIR_UNSUPPORTED,
                                  "it shows the rows of tables that inherit from it, whose changes are not its own");
         } else if (cells[GENERATED].data != NULL && refusal.rc == WEIR_OK) {
@@ -76,6 +100,10 @@ static enum weir_rc keep_what_is_logged(struct weir_catalog_call *call, struct w
     if (rc != WEIR_END) {
         return rc;
     }
+    if (has_heirs) {
+        weir_inference_add_notice(&call->inference,
+                                  "the copy has only its own rows; each table that inherits from it is copied separately");
+    }
     *err = refusal;
     return refusal.rc;
 }
@@ -83,7 +111,13 @@ static enum weir_rc keep_what_is_logged(struct weir_catalog_call *call, struct w
 static enum weir_rc describe(struct weir_catalog_call *call, struct weir_error *err)
 {
     enum weir_rc rc = weir__jdbc_catalog_describe(session_of(call), call->place.database, call->place.table, call, err);
-    return rc != WEIR_OK || call->is_absent || weir__jdbc_is_mysql(session_of(call)) ? rc : keep_what_is_logged(call, err);
+    if (rc != WEIR_OK || call->is_absent) {
+        return rc;
+    }
+    if (!weir__jdbc_is_mysql(session_of(call)) && keep_what_is_logged(call, err) != WEIR_OK) {
+        return err->rc;
+    }
+    return weir_catalog_has_role(call, WEIR_COPY_NEW_SOURCE) ? weir__cdc_preflight(call, err) : WEIR_OK;
 }
 
 const struct weir_catalog_vtable weir__cdc_catalog = {

@@ -60,6 +60,12 @@ struct weir_cdc_link {
     uint32_t mappings; /* of all members together */
     bool lacks_shards; /* it has warned of a table that matches a pattern (cdc_shards.h) */
     struct weir_cdc_publication publication;
+
+    /* These serve the check before a copy's first start (cdc_preflight.h). With `fixes`, check_table does not fail
+     * for what a statement can mend, but appends that statement and a NUL. */
+    struct weir_buf *fixes;
+    int64_t checks_until_ms; /* 0 until the server was checked */
+    struct weir_error server_problem;
 };
 
 /* What a look at the catalog finds of one member, which is mapped. Its *parts* are the table and its partitions, and have numbers. */

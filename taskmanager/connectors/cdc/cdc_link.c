@@ -248,7 +248,7 @@ static enum weir_rc map_member(struct weir_cdc_link *link, struct weir_cdc_membe
             "database spells it, or a pattern such as orders_[0-9]+",
             member->schema, member->name, link->database->schema_option);
     }
-    if (mapping->table.is_view || mapping->table.has_heirs) {
+    if (mapping->table.is_view || (mapping->table.has_heirs && !member->follows)) { /* a copy reads each heir as a table of its own */
         return weir_error_set(
             err, WEIR_INVALID, "%s.%s %s, so the WAL or binlog does not have its changes; read the tables that have its rows",
             member->schema, member->name, mapping->table.is_view ? "is a view" : "shows the rows of tables that inherit from it");

@@ -3,6 +3,7 @@
 #include "common/base/failpoint.h"
 #include "common/base/hash.h"
 #include "common/base/vec.h"
+#include "common/catalog/copy_marks.h"
 #include "common/plan/samples.h"
 #include "taskmanager/connectors/cdc/cdc_chunks.h"
 #include "taskmanager/connectors/cdc/cdc_lineage.h"
@@ -49,6 +50,7 @@ struct cdc_source {
     struct weir_cdc_state state; /* behind the pieces that were taken */
     uint64_t serial;             /* of the last one */
     bool lacks_shards;           /* a matching table is not read, so no checkpoint is whole */
+    bool awaits_sweep;           /* (COPY-10) a target may have outdated rows, with the same effect */
     int64_t inside_since_ms, max_wait_ms;
     struct weir_cdc_lineage *lineage; /* NULL before the first poll, and in a job without checkpoints */
     struct weir_cdc_piece *held;      /* the next piece of the log, which waits for the lineage */
@@ -328,7 +330,7 @@ static void tell_news(struct weir_source *base)
     weir_news_add_note(ctx->told_news, (struct weir_source_note){ctx->vertex, ctx->subtask, weir_buf_slice(&data), text});
     if (source->log != NULL) {
         enum weir_wholeness wholeness = wholeness_of(source);
-        bool is_doubted = source->lacks_shards || (wholeness == WEIR_WHOLE && !is_vouched_for(source));
+        bool is_doubted = source->lacks_shards || source->awaits_sweep || (wholeness == WEIR_WHOLE && !is_vouched_for(source));
         weir_news_limit_wholeness(ctx->told_news, is_doubted ? WEIR_WHOLE_NOT : wholeness);
     }
     if (source->verifier != NULL) {
@@ -639,9 +641,21 @@ static uint64_t shape_of(const struct weir_table_spec *member)
     return weir_hash_bytes(member->primary_key, member->nprimary_key * sizeof(*member->primary_key), hash);
 }
 
+static bool has_sweep(const struct weir_jobgraph *graph)
+{
+    for (const struct weir_vertex *vertex = graph->vertices; vertex < graph->vertices + graph->nvertices; vertex++) {
+        const struct weir_opspec *op = vertex->ops[vertex->nops - 1];
+        if (op->tag == WEIR_OP_SINK && weir_table_option(op->u.io.table, WEIR_MARK_SWEEP) != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static enum weir_rc list_tables(struct cdc_source *source, struct weir_error *err)
 {
     const struct weir_conn_ctx *ctx = source->ctx;
+    source->awaits_sweep = has_sweep(ctx->graph);
     source->state.ntables = ctx->table->nmembers;
     source->state.tables = weir_calloc(ctx->table->nmembers, sizeof(*source->state.tables));
     for (uint32_t i = 0; i < ctx->table->nmembers; i++) {

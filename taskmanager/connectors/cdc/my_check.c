@@ -9,15 +9,21 @@
 #include "taskmanager/io/client/client_warning.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 
-enum setting { LOG_BIN, FORMAT, ROW_IMAGE, ROW_METADATA, REPLICA_UPDATES, SYNC_BINLOG, SETTINGS };
+enum setting { LOG_BIN, FORMAT, ROW_IMAGE, ROW_METADATA, REPLICA_UPDATES, SYNC_BINLOG, EXPIRY, BASEDIR, VERSION, SETTINGS };
 
-static const char *const setting_names[SETTINGS] = {"log_bin",           "binlog_format", "binlog_row_image", "binlog_row_metadata",
-                                                    "log_slave_updates", "sync_binlog"};
+enum service { SELF_HOSTED, RDS, CLOUD_SQL };
+
+enum { RETENTION_ADVISED_S = 24 * 3600 };
+
+static const char *const setting_names[SETTINGS] = {
+    "log_bin", "binlog_format", "binlog_row_image", "binlog_row_metadata", "log_slave_updates", "sync_binlog", "binlog_expire_logs_seconds",
+    "basedir", "version"};
 
 /* A value is empty if the server lacks the setting. */
 struct settings {
-    char values[SETTINGS][24];
+    char values[SETTINGS][48];
 };
 
 static enum weir_rc read_settings(struct weir_jdbc_session *session, struct settings *settings, struct weir_error *err)
@@ -49,14 +55,49 @@ static bool mentions(struct weir_slice text, const char *words)
     return text.len > 0 && memmem(text.data, text.len, words, strlen(words)) != NULL;
 }
 
-static void put_setting_statements(const struct settings *settings, bool is_mariadb, struct weir_buf *mends)
+static enum service find_service(const struct settings *settings)
 {
-    for (enum setting i = FORMAT; i <= ROW_METADATA; i++) {
+    return strstr(settings->values[BASEDIR], "/rdsdbbin") != NULL ? RDS
+           : strstr(settings->values[VERSION], "-google") != NULL ? CLOUD_SQL
+                                                                  : SELF_HOSTED;
+}
+
+/* Appends what to do about the settings that are wrong. Statements go to `mends`, but managed services accept none for settings. */
+static void put_setting_advice(const struct settings *settings, bool is_mariadb, struct weir_buf *advice, struct weir_buf *mends)
+{
+    static const char *const log_advice[] = {
+        [SELF_HOSTED] = "restart it with --log-bin --binlog-format=ROW --binlog-row-metadata=FULL",
+        [RDS] = "enable automated backups on RDS, or set binlog_format in the DB cluster parameter group of Aurora and reboot the writer",
+        [CLOUD_SQL] = "enable point-in-time recovery for the instance"};
+    enum service service = find_service(settings);
+    bool has_log = is_set(settings, LOG_BIN, "ON"), is_first = true;
+    if (!has_log) {
+        weir_buf_put_fmt(advice, "; the server keeps no binary log, so %s", log_advice[service]);
+    }
+    for (enum setting i = FORMAT; i <= ROW_METADATA && (has_log || service != SELF_HOSTED); i++) {
         const char *wanted = i == FORMAT ? "ROW" : "FULL";
-        if (!is_set(settings, i, wanted)) {
+        if (!is_set(settings, i, wanted) && service == SELF_HOSTED) {
             weir_buf_put_fmt(mends, " SET %s %s = '%s';", is_mariadb ? "GLOBAL" : "PERSIST", setting_names[i], wanted);
+        } else if (!is_set(settings, i, wanted)) {
+            weir_buf_put_fmt(advice, "%s%s = %s",
+                             !is_first        ? ", "
+                             : service == RDS ? "; in its parameter group, set "
+                                              : "; in its database flags, set ",
+                             setting_names[i], wanted);
+            is_first = false;
         }
     }
+    if (is_mariadb && mends->len > 0) {
+        weir_buf_put_str(advice, "; put these settings into the server's configuration");
+    }
+}
+
+/* Appends the session's account, and the semicolon that ends a GRANT. */
+static enum weir_rc put_grantee(struct weir_jdbc_session *session, struct weir_buf *mends, struct weir_error *err)
+{
+    weir__jdbc_put(session, "SELECT CONCAT(QUOTE(LEFT(u, CHAR_LENGTH(u) - CHAR_LENGTH(h) - 1)), '@', QUOTE(h), ';') "
+                            "FROM (SELECT CURRENT_USER() AS u, SUBSTRING_INDEX(CURRENT_USER(), '@', -1) AS h) AS account");
+    return weir__my_server_ask(session, 0, mends, err);
 }
 
 /* The server's list has the rights of the session's roles too. */
@@ -75,9 +116,7 @@ static enum weir_rc put_grant_statement(struct weir_jdbc_session *session, struc
         return rc == WEIR_END ? WEIR_OK : rc;
     }
     weir_buf_put_str(mends, " GRANT REPLICATION SLAVE, REPLICATION CLIENT ON *.* TO ");
-    weir__jdbc_put(session, "SELECT CONCAT(QUOTE(LEFT(u, CHAR_LENGTH(u) - CHAR_LENGTH(h) - 1)), '@', QUOTE(h), ';') "
-                            "FROM (SELECT CURRENT_USER() AS u, SUBSTRING_INDEX(CURRENT_USER(), '@', -1) AS h) AS account");
-    return weir__my_server_ask(session, 0, mends, err);
+    return put_grantee(session, mends, err);
 }
 
 /* MariaDB does not log its primary's changes by default, which matters only on a replica. */
@@ -97,6 +136,32 @@ static enum weir_rc check_replica(struct weir_jdbc_session *session, bool is_mar
                                 is_mariadb ? "--log-slave-updates" : "--log-replica-updates");
 }
 
+/* RDS ignores the server's own setting. Its own is NULL by default, which removes a binlog as soon as possible. */
+static enum weir_rc check_retention(struct weir_jdbc_session *session, const struct settings *settings, struct weir_error *err)
+{
+    int64_t seconds = strtoll(settings->values[EXPIRY], NULL, 10);
+    if (find_service(settings) != RDS) {
+        if (seconds > 0 && seconds < RETENTION_ADVISED_S) {
+            weir_client_warn(session->client, WEIR_WARN_SERVER_SETTING,
+                             "the server keeps its binlog for less than a day, and a job that is down for longer cannot resume; raise "
+                             "binlog_expire_logs_seconds");
+        }
+        return WEIR_OK;
+    }
+    weir__jdbc_put(
+        session,
+        "SELECT CAST(COALESCE(MAX(value), 0) * 3600 AS SIGNED) FROM mysql.rds_configuration WHERE name = 'binlog retention hours'");
+    enum weir_rc rc = weir__jdbc_run(session, &seconds, err);
+    if (rc == WEIR_NOT_FOUND || (rc == WEIR_OK && seconds < RETENTION_ADVISED_S)) {
+        weir_client_warn(session->client, WEIR_WARN_SERVER_SETTING,
+                         "RDS %s, and a job that is down for longer cannot resume. As the master user, run: "
+                         "CALL mysql.rds_set_configuration('binlog retention hours', 168);%s",
+                         rc == WEIR_OK ? "keeps this server's binlog for less than a day" : "keeps a binlog only for minutes by default",
+                         rc == WEIR_OK ? "" : " Weir can check that if the user has SELECT on mysql.rds_configuration");
+    }
+    return rc == WEIR_NOT_FOUND ? WEIR_OK : rc;
+}
+
 enum weir_rc weir__my_check_server(struct weir_cdc_link *link, struct weir_error *err)
 {
     struct weir_jdbc_session *session = &link->session;
@@ -109,21 +174,21 @@ enum weir_rc weir__my_check_server(struct weir_cdc_link *link, struct weir_error
         return weir_error_set(err, WEIR_UNSUPPORTED,
                               "the server cannot log the names of columns; Weir needs MySQL 8.0 or MariaDB 10.5 at least");
     }
-    if (!is_set(&settings, LOG_BIN, "ON")) {
-        return weir_error_set(err, WEIR_INVALID,
-                              "the server keeps no binary log; restart it with --log-bin --binlog-format=ROW "
-                              "--binlog-row-metadata=FULL");
-    }
-    struct weir_buf mends = {0};
-    put_setting_statements(&settings, is_mariadb, &mends);
-    bool needs_file = is_mariadb && mends.len > 0;
+    struct weir_buf advice = {0}, mends = {0};
+    put_setting_advice(&settings, is_mariadb, &advice, &mends);
     enum weir_rc rc = put_grant_statement(session, &mends, err);
-    if (rc == WEIR_OK && mends.len > 0) {
-        rc = weir_error_set(err, WEIR_INVALID, "its changes cannot be read yet; %shave an administrator run:%.*s",
-                            needs_file ? "put these settings into the server's configuration, and " : "",
-                            WEIR_SLICE_ARG(weir_buf_slice(&mends)));
+    if (rc == WEIR_OK && advice.len + mends.len > 0) {
+        weir_buf_put_str(&advice, mends.len == 0   ? ""
+                                  : advice.len > 0 ? ", and have an administrator run:"
+                                                   : "; have an administrator run:");
+        weir_buf_put_slice(&advice, weir_buf_slice(&mends));
+        rc = weir_error_set(err, WEIR_INVALID, "its changes cannot be read yet%.*s", WEIR_SLICE_ARG(weir_buf_slice(&advice)));
     }
     weir_buf_fini(&mends);
+    weir_buf_fini(&advice);
+    if (rc == WEIR_OK) {
+        rc = check_retention(session, &settings, err);
+    }
     if (rc == WEIR_OK && !is_set(&settings, SYNC_BINLOG, "1")) {
         weir_client_warn(link->client, WEIR_WARN_SERVER_SETTING,
                          "sync_binlog is not 1, so a crash of the server's machine can roll back changes that the job has read");
@@ -283,6 +348,30 @@ static enum weir_rc read_committed(struct weir_jdbc_session *session, struct wei
     return weir__jdbc_run(session, NULL, err);
 }
 
+/* The catalog shows a table on which the user has any privilege, and only those of its columns that the privileges cover. */
+static enum weir_rc list_grant(struct weir_cdc_link *link, const struct weir_cdc_member *member, struct weir_error *err)
+{
+    bool may_read = true;
+    if (weir__my_check_access(&link->session, member->mapping.table.quoted, &may_read, err) != WEIR_OK) {
+        return err->rc;
+    }
+    if (may_read) {
+        return WEIR_OK;
+    }
+    weir_buf_put_fmt(link->fixes, "GRANT SELECT ON %s TO ", member->mapping.table.quoted);
+    enum weir_rc rc = put_grantee(&link->session, link->fixes, err);
+    weir_buf_put_u8(link->fixes, '\0');
+    return rc;
+}
+
+enum weir_rc weir__my_check_access(struct weir_jdbc_session *session, const char *quoted, bool *out_may_read, struct weir_error *err)
+{
+    weir_buf_put_fmt(&session->statement.sql, "SELECT * FROM %s LIMIT 0", quoted);
+    enum weir_rc rc = weir__jdbc_run(session, NULL, err);
+    *out_may_read = rc != WEIR_NOT_FOUND || strstr(err->text, WEIR_JDBC_CHECK_RIGHTS) == NULL;
+    return rc == WEIR_NOT_FOUND ? WEIR_OK : rc;
+}
+
 enum weir_rc weir__my_check_table(struct weir_cdc_link *link, struct weir_cdc_member *member, struct weir_error *err)
 {
     struct weir_jdbc_table *table = &member->mapping.table;
@@ -310,8 +399,8 @@ enum weir_rc weir__my_check_table(struct weir_cdc_link *link, struct weir_cdc_me
                                 table->schema, table->name, link->session.zone_doubt);
         }
     }
-    if (check_key(member, err) != WEIR_OK || check_definition(&link->session, member, err) != WEIR_OK ||
-        read_committed(&link->session, err) != WEIR_OK) {
+    if (check_key(member, err) != WEIR_OK || (link->fixes != NULL && list_grant(link, member, err) != WEIR_OK) ||
+        check_definition(&link->session, member, err) != WEIR_OK || read_committed(&link->session, err) != WEIR_OK) {
         return err->rc;
     }
     if (!table->has_transactions) {
@@ -320,5 +409,5 @@ enum weir_rc weir__my_check_table(struct weir_cdc_link *link, struct weir_cdc_me
                          "binlog; run `weir reload` after one, or convert the table to InnoDB",
                          table->schema, table->name);
     }
-    return check_filters(&link->session, table->schema, err);
+    return link->server_problem.rc == WEIR_OK ? check_filters(&link->session, table->schema, err) : WEIR_OK;
 }

@@ -3,6 +3,7 @@
 #include "common/base/hash.h"
 #include "common/base/vec.h"
 #include "taskmanager/connectors/cdc/cdc_shards.h"
+#include "taskmanager/connectors/cdc/my_hidden.h"
 #include "taskmanager/connectors/cdc/my_scalar.h"
 #include "taskmanager/connectors/cdc/my_server.h"
 
@@ -139,11 +140,12 @@ enum weir_rc weir__my_shapes_describe(struct weir_my_shapes *shapes, uint64_t id
     }
     if (shape->member == NULL) {
         weir__cdc_shards_note(shapes->link, shape->table.schema, shape->table.name);
+        return weir__my_hidden_note(shapes->link, shape->table.schema, shape->table.name, err);
     }
-    if (shape->member != NULL && weir__my_table_read_columns(&shape->table, shapes->is_mariadb, shape->arena, err) != WEIR_OK) {
+    if (weir__my_table_read_columns(&shape->table, shapes->is_mariadb, shape->arena, err) != WEIR_OK) {
         return err->rc;
     }
-    return shape->member != NULL && shape->table.has_names ? bind_columns(shapes, shape, err) : WEIR_OK;
+    return shape->table.has_names ? bind_columns(shapes, shape, err) : WEIR_OK;
 }
 
 static void put_on_guises(struct weir_my_table *table, const struct weir_jdbc_table *catalog)

@@ -32,10 +32,43 @@ enum weir_rc weir__pg_complete_url(struct weir_client *client, struct weir_arena
 
 /* --- checks ------------------------------------------------------------------------------------- */
 
+enum { IS_NEW, IS_STANDBY, IS_LOGICAL, HAS_SLOTS, HAS_SENDERS, MAY_REPLICATE, USER, IS_RDS, IS_CLOUD_SQL };
+
+/* Managed services have no superuser, and no ALTER SYSTEM. */
+static void put_server_advice(const struct weir_pg_answer *server, struct weir_buf *out)
+{
+    bool is_rds = weir__pg_is_true(server, IS_RDS), is_managed = is_rds || weir__pg_is_true(server, IS_CLOUD_SQL);
+    const char *const settings[][2] = {
+        [IS_LOGICAL] = {"wal_level = logical", is_rds ? "rds.logical_replication = 1" : "cloudsql.logical_decoding = on"},
+        [HAS_SLOTS] = {"max_replication_slots = 10", "max_replication_slots = 10"},
+        [HAS_SENDERS] = {"max_wal_senders = 10", "max_wal_senders = 10"}};
+    bool needs_restart = false;
+    if (!is_managed || !weir__pg_is_true(server, MAY_REPLICATE)) {
+        weir_buf_put_fmt(out, " As %s, run:", is_rds ? "the master user" : is_managed ? "a member of cloudsqlsuperuser" : "a superuser");
+    }
+    if (!weir__pg_is_true(server, MAY_REPLICATE)) {
+        weir_buf_put_fmt(out, is_rds ? " GRANT rds_replication TO %s;" : " ALTER ROLE %s REPLICATION;", server->cells[USER]);
+    }
+    for (uint32_t cell = IS_LOGICAL; cell <= HAS_SENDERS; cell++) {
+        if (!weir__pg_is_true(server, cell)) {
+            weir_buf_put_fmt(out, "%s%s%s",
+                             !is_managed     ? " ALTER SYSTEM SET "
+                             : needs_restart ? ", "
+                                             : " Set ",
+                             settings[cell][is_managed], is_managed ? "" : ";");
+            needs_restart = true;
+        }
+    }
+    if (needs_restart) {
+        weir_buf_put_str(out, is_rds       ? " in the DB parameter group, or Aurora's DB cluster parameter group, and reboot the writer"
+                              : is_managed ? " in the instance's database flags, which restarts it"
+                                           : " and then restart the server");
+    }
+}
+
 /* Amazon's servers give the right to replicate by a role. The server would take longer to compile a look than to run it. */
 enum weir_rc weir__pg_check_server(struct weir_cdc_link *link, struct weir_error *err)
 {
-    enum { IS_NEW, IS_STANDBY, IS_LOGICAL, HAS_SLOTS, HAS_SENDERS, MAY_REPLICATE, USER };
     struct weir_pg_answer server;
     weir__jdbc_put(
         &link->session,
@@ -43,6 +76,7 @@ enum weir_rc weir__pg_check_server(struct weir_cdc_link *link, struct weir_error
         "current_setting('wal_level') = 'logical', current_setting('max_replication_slots') <> '0', "
         "current_setting('max_wal_senders') <> '0', EXISTS (SELECT FROM pg_roles WHERE rolname = current_user AND "
         "(rolsuper OR rolreplication) OR rolname = 'rds_replication' AND pg_has_role(oid, 'MEMBER')), quote_ident(current_user), "
+        "EXISTS (SELECT FROM pg_roles WHERE rolname = 'rds_superuser'), EXISTS (SELECT FROM pg_roles WHERE rolname = 'cloudsqlsuperuser'), "
         "set_config('jit', 'off', false)");
     if (weir__pg_ask(&link->session, &server, err) != WEIR_OK) {
         return err->rc;
@@ -53,19 +87,16 @@ enum weir_rc weir__pg_check_server(struct weir_cdc_link *link, struct weir_error
     if (weir__pg_is_true(&server, IS_STANDBY)) {
         return weir_error_set(err, WEIR_EXTERNAL, "the server is a standby, and changes are read from the primary");
     }
-    bool is_set_up =
-        weir__pg_is_true(&server, IS_LOGICAL) && weir__pg_is_true(&server, HAS_SLOTS) && weir__pg_is_true(&server, HAS_SENDERS);
-    bool may_replicate = weir__pg_is_true(&server, MAY_REPLICATE);
-    if (is_set_up && may_replicate) {
+    if (weir__pg_is_true(&server, IS_LOGICAL) && weir__pg_is_true(&server, HAS_SLOTS) && weir__pg_is_true(&server, HAS_SENDERS) &&
+        weir__pg_is_true(&server, MAY_REPLICATE)) {
         return WEIR_OK;
     }
-    return weir_error_set(err, WEIR_INVALID, "the server does not let this user read its changes. As a superuser, run:%s%s%s%s%s%s%s",
-                          may_replicate ? "" : " ALTER ROLE ", may_replicate ? "" : server.cells[USER],
-                          may_replicate ? "" : " REPLICATION;",
-                          weir__pg_is_true(&server, IS_LOGICAL) ? "" : " ALTER SYSTEM SET wal_level = logical;",
-                          weir__pg_is_true(&server, HAS_SLOTS) ? "" : " ALTER SYSTEM SET max_replication_slots = 10;",
-                          weir__pg_is_true(&server, HAS_SENDERS) ? "" : " ALTER SYSTEM SET max_wal_senders = 10;",
-                          is_set_up ? "" : " and then restart the server");
+    struct weir_buf advice = {0};
+    put_server_advice(&server, &advice);
+    (void)weir_error_set(err, WEIR_INVALID, "the server does not let this user read its changes.%.*s",
+                         WEIR_SLICE_ARG(weir_buf_slice(&advice)));
+    weir_buf_fini(&advice);
+    return err->rc;
 }
 
 enum {
@@ -87,6 +118,11 @@ enum {
     IS_VIRTUAL
 };
 
+/* The tables and partitions whose replica identity lacks the key k.names. */
+#define WITHOUT_KEY \
+    "FROM leaves l WHERE relreplident <> 'f' AND NOT EXISTS (SELECT FROM pg_index i WHERE indrelid = l.oid AND indimmediate AND " \
+    "CASE l.relreplident WHEN 'd' THEN indisprimary WHEN 'i' THEN indisreplident END AND " WEIR_PG_INDEX_COLUMNS " @> (TABLE k))"
+
 static void put_table_question(struct weir_jdbc_session *session, const struct weir_cdc_member *member)
 {
     weir__jdbc_put(session, WITH_TABLE ", k AS (SELECT ", member->mapping.table.quoted);
@@ -104,9 +140,7 @@ static void put_table_question(struct weir_jdbc_session *session, const struct w
         "EXISTS (SELECT FROM a WHERE attlen = -1) AND EXISTS (SELECT FROM leaves WHERE reltoastrelid <> 0), "
         "EXISTS (SELECT FROM pg_index i WHERE indrelid = c.oid AND indisunique AND indimmediate AND indpred IS NULL AND indexprs IS NULL "
         "AND " WEIR_PG_INDEX_COLUMNS " <@ k.names), "
-        "(SELECT min(l.oid::regclass::text) FROM leaves l WHERE relreplident <> 'f' AND NOT EXISTS (SELECT FROM pg_index i WHERE "
-        "indrelid = l.oid AND indimmediate AND CASE l.relreplident WHEN 'd' THEN indisprimary WHEN 'i' THEN indisreplident END "
-        "AND " WEIR_PG_INDEX_COLUMNS " @> k.names)), "
+        "(SELECT min(l.oid::regclass::text) " WITHOUT_KEY "), "
         "NOT EXISTS (SELECT FROM leaves WHERE relreplident <> 'f'), quote_ident(current_user), c.oid, "
         "EXISTS (SELECT FROM pg_attribute WHERE attrelid = c.oid AND attgenerated <> '' AND NOT attisdropped), "
         "EXISTS (SELECT FROM pg_index WHERE indrelid = c.oid AND indisprimary AND indimmediate), g.* "
@@ -114,6 +148,60 @@ static void put_table_question(struct weir_jdbc_session *session, const struct w
         "attrelid = l.oid AND attgenerated <> '' WHERE current_setting('server_version_num')::int >= 180000 AND (relreplident = 'f' OR "
         "EXISTS (SELECT FROM pg_index WHERE indrelid = l.oid AND attnum = ANY ((indkey::int2[])[0:indnkeyatts - 1]) AND "
         "CASE relreplident WHEN 'd' THEN indisprimary WHEN 'i' THEN indisreplident END)) ORDER BY 2 DESC, 1 LIMIT 1) g ON true");
+}
+
+/* Appends a statement for each table or partition that needs another replica identity. There are none if a publication has a
+ * row filter or a column list for the table, since the new identity could then block the application's writes (PUBLISH-1). */
+static enum weir_rc fix_identities(struct weir_cdc_link *link, const struct weir_cdc_member *member, bool *out_are_fixed,
+                                   struct weir_error *err)
+{
+    struct weir_jdbc_session *session = &link->session;
+    weir__jdbc_put(session, WITH_TABLE ", k AS (SELECT ", member->mapping.table.quoted);
+    weir__pg_put_names(session, member, true);
+    weir__jdbc_put(
+        session,
+        "), leaves AS (SELECT c.* FROM pg_class c JOIN tree USING (oid) WHERE relkind <> 'p') "
+        "SELECT format('ALTER TABLE %s.%I REPLICA IDENTITY ', relnamespace::regnamespace, relname) || CASE WHEN EXISTS ("
+        "SELECT FROM pg_attribute WHERE attrelid = l.oid AND attgenerated <> '' AND NOT attisdropped) THEN ("
+        "SELECT min(format('USING INDEX %I', x.relname)) FROM pg_index i JOIN pg_class x ON x.oid = indexrelid WHERE "
+        "indrelid = l.oid AND indisunique AND indisvalid AND indimmediate AND indpred IS NULL AND indexprs IS NULL AND " WEIR_PG_INDEX_COLUMNS
+        " <@ (TABLE k) AND " WEIR_PG_INDEX_COLUMNS " @> (TABLE k)) ELSE 'FULL' END || ';' " WITHOUT_KEY
+        " AND NOT EXISTS (SELECT FROM pg_publication_rel r JOIN tree ON tree.oid = prrelid WHERE "
+        "coalesce(to_jsonb(r) ->> 'prqual', to_jsonb(r) ->> 'prattrs') IS NOT NULL) ORDER BY 1");
+    uint32_t fixed = 0, unfixed = 0;
+    enum weir_rc rc = weir__jdbc_send(session, err);
+    while (rc == WEIR_OK && (rc = weir__jdbc_next(session, 1, err)) == WEIR_OK) {
+        struct weir_slice statement = session->link->cells[0];
+        fixed += statement.data != NULL;
+        unfixed += statement.data == NULL;
+        if (statement.data != NULL) {
+            weir_buf_put_fmt(link->fixes, "%.*s%c", WEIR_SLICE_ARG(statement), '\0');
+        }
+    }
+    *out_are_fixed = fixed > 0 && unfixed == 0;
+    return rc == WEIR_END ? WEIR_OK : rc;
+}
+
+/* Lists the statements that the table needs, and makes the answer what it would be after them. */
+static enum weir_rc list_fixes(struct weir_cdc_link *link, const struct weir_cdc_member *member, struct weir_pg_answer *table,
+                               struct weir_error *err)
+{
+    bool are_fixed = false;
+    if (!weir__pg_is_true(table, MAY_SELECT)) {
+        weir_buf_put_fmt(link->fixes, "GRANT SELECT ON %s TO %s;%c", member->mapping.table.quoted, table->cells[TABLE_USER], '\0');
+        table->cells[MAY_SELECT][0] = 't';
+    }
+    if (weir__pg_is_true(table, HAS_POLICIES)) {
+        weir_buf_put_fmt(link->fixes, "ALTER ROLE %s BYPASSRLS;%c", table->cells[TABLE_USER], '\0');
+        table->cells[HAS_POLICIES][0] = 'f';
+    }
+    if (table->cells[WITHOUT_IDENTITY][0] != '\0' && fix_identities(link, member, &are_fixed, err) != WEIR_OK) {
+        return err->rc;
+    }
+    if (are_fixed) {
+        table->cells[WITHOUT_IDENTITY][0] = '\0';
+    }
+    return WEIR_OK;
 }
 
 static enum weir_rc judge_table(const struct weir_pg_answer *table, const struct weir_cdc_member *member, struct weir_error *err)
@@ -164,7 +252,8 @@ enum weir_rc weir__pg_check_table(struct weir_cdc_link *link, struct weir_cdc_me
 {
     struct weir_pg_answer table;
     put_table_question(&link->session, member);
-    if (weir__pg_ask(&link->session, &table, err) != WEIR_OK || judge_table(&table, member, err) != WEIR_OK) {
+    if (weir__pg_ask(&link->session, &table, err) != WEIR_OK || (link->fixes != NULL && list_fixes(link, member, &table, err) != WEIR_OK) ||
+        judge_table(&table, member, err) != WEIR_OK) {
         return err->rc;
     }
     int64_t oid = 0;
@@ -246,16 +335,16 @@ enum weir_rc weir__pg_await_visible(struct weir_cdc_link *link, uint64_t id, str
 }
 
 /* Sessions see a commit before it is on disk if it was made with synchronous_commit = off. If any of the
- * log is not, an empty message is committed behind it. That touches no table, and every user may do it. */
+ * log is not, an empty message is committed behind it. That touches no table, and every user may do it.
+ * The position that the function returns is not used, since Aurora's is reported to differ from PostgreSQL's. */
 enum weir_rc weir__pg_find_end(struct weir_cdc_link *link, struct weir_buf *out, struct weir_error *err)
 {
     struct weir_pg_answer end;
     uint64_t lsn = 0;
-    weir__jdbc_put(
-        &link->session,
-        "WITH w AS MATERIALIZED (SELECT pg_current_wal_insert_lsn() AS written) "
-        "SELECT CASE WHEN pg_current_wal_flush_lsn() >= written "
-        "THEN written ELSE pg_logical_emit_message(true, 'weir', '') END, set_config('synchronous_commit', 'local', true) FROM w");
+    weir__jdbc_put(&link->session,
+                   "WITH w AS MATERIALIZED (SELECT pg_current_wal_insert_lsn() AS written) "
+                   "SELECT written, CASE WHEN pg_current_wal_flush_lsn() < written "
+                   "THEN pg_logical_emit_message(true, 'weir', '') END, set_config('synchronous_commit', 'local', true) FROM w");
     if (weir__pg_ask(&link->session, &end, err) != WEIR_OK) {
         return err->rc;
     }

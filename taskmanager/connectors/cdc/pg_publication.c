@@ -85,7 +85,7 @@ enum weir_rc weir__pg_drop_publications(struct weir_cdc_link *link, const char *
 
 /* --- publishing a table ------------------------------------------------------------------------- */
 
-enum { EXISTS, HAS_ALL_CHANGES, HAS_TABLE, IS_FILTERED, LACKS_ROOT, MAY_ADD, QUOTED, HAS_STORED };
+enum { EXISTS, HAS_ALL_CHANGES, HAS_TABLE, IS_FILTERED, LACKS_ROOT, MAY_ADD, QUOTED, HAS_STORED, USER };
 
 /* Row filters and lists of columns are new in PostgreSQL 15, so the statement finds them in JSON. The view opens all tables
  * of the publication, and is not asked for one that is listed without either. */
@@ -106,21 +106,47 @@ static enum weir_rc ask_publication(struct weir_cdc_link *link, const struct wei
     weir__jdbc_put(&link->session,
                    ")), c.relkind = 'p' AND NOT pubviaroot, pg_has_role(c.relowner, 'USAGE') AND "
                    "coalesce(pg_has_role(pubowner, 'USAGE'), has_database_privilege(current_database(), 'CREATE')), quote_ident(?), "
-                   "coalesce(to_jsonb(p) ->> 'pubgencols' = 's', current_setting('server_version_num')::int >= 180000) "
+                   "coalesce(to_jsonb(p) ->> 'pubgencols' = 's', current_setting('server_version_num')::int >= 180000), "
+                   "quote_ident(current_user) "
                    "FROM pg_class c LEFT JOIN pg_publication p ON pubname = ? WHERE c.oid = to_regclass(?)",
                    name, name, table->quoted);
     return weir__pg_ask(&link->session, out_answer, err);
 }
 
+/* (PUBLISH-1) Without ONLY, the statement would also publish the tables that inherit from this one. */
+static const char *only(const struct weir_cdc_member *member)
+{
+    return member->mapping.table.has_heirs ? "ONLY " : "";
+}
+
+static const char *generated_option(const struct weir_pg_answer *publication)
+{
+    return weir__pg_is_true(publication, HAS_STORED) ? ", publish_generated_columns = stored" : "";
+}
+
 static void put_publishing(const struct weir_pg_answer *publication, const struct weir_cdc_member *member, struct weir_buf *sql)
 {
     if (weir__pg_is_true(publication, EXISTS)) {
-        weir_buf_put_fmt(sql, "ALTER PUBLICATION %s ADD TABLE %s", publication->cells[QUOTED], member->mapping.table.quoted);
+        weir_buf_put_fmt(sql, "ALTER PUBLICATION %s ADD TABLE %s%s", publication->cells[QUOTED], only(member),
+                         member->mapping.table.quoted);
     } else {
-        weir_buf_put_fmt(sql, "CREATE PUBLICATION %s FOR TABLE %s WITH (publish_via_partition_root%s)", publication->cells[QUOTED],
-                         member->mapping.table.quoted,
-                         weir__pg_is_true(publication, HAS_STORED) ? ", publish_generated_columns = stored" : "");
+        weir_buf_put_fmt(sql, "CREATE PUBLICATION %s FOR TABLE %s%s WITH (publish_via_partition_root%s)", publication->cells[QUOTED],
+                         only(member), member->mapping.table.quoted, generated_option(publication));
     }
+}
+
+/* The statements that create the publication are the same for all tables. As its owner, the user can add its own tables later. */
+static void list_fixes(const struct weir_cdc_link *link, const struct weir_pg_answer *publication, const struct weir_cdc_member *member)
+{
+    const char *name = publication->cells[QUOTED];
+    if (!weir__pg_is_true(publication, EXISTS)) {
+        weir_buf_put_fmt(link->fixes, "CREATE PUBLICATION %s WITH (publish_via_partition_root%s);%c", name, generated_option(publication),
+                         '\0');
+    }
+    if (!weir__pg_is_true(publication, EXISTS) && may_autocreate(link)) {
+        weir_buf_put_fmt(link->fixes, "ALTER PUBLICATION %s OWNER TO %s;%c", name, publication->cells[USER], '\0');
+    }
+    weir_buf_put_fmt(link->fixes, "ALTER PUBLICATION %s ADD TABLE %s%s;%c", name, only(member), member->mapping.table.quoted, '\0');
 }
 
 static char *generated_fix_copy(const struct weir_cdc_member *member, const struct weir_pg_answer *publication,
@@ -184,6 +210,10 @@ enum weir_rc weir__pg_check_publication(struct weir_cdc_link *link, struct weir_
     }
     bool is_disabled = !may_autocreate(link);
     if (member->is_published || (weir__pg_is_true(&publication, MAY_ADD) && !is_disabled)) {
+        return WEIR_OK;
+    }
+    if (link->fixes != NULL) {
+        list_fixes(link, &publication, member);
         return WEIR_OK;
     }
     struct weir_buf sql = {0};

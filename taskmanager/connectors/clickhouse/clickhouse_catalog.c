@@ -1,4 +1,5 @@
 /* ClickHouse as an outside catalog: it lists, describes, creates and widens tables for the sink. */
+#include "common/catalog/copy_marks.h"
 #include "taskmanager/connectors/clickhouse/ch_link.h"
 #include "taskmanager/connectors/clickhouse/clickhouse.h"
 #include "taskmanager/io/outside_catalog.h"
@@ -140,6 +141,27 @@ static enum weir_rc create_table(struct weir_catalog_call *call, struct weir_err
     return weir__ch_link_run(link, err);
 }
 
+static bool converts(const struct weir_table_spec *table, const struct weir_ch_column *column, struct weir_type wanted)
+{
+    struct weir_type has = {0};
+    return weir_table_option(table, WEIR_MARK_CONVERTS) != NULL && !weir__ch_type_takes(&column->type, wanted) &&
+           weir__ch_type_as_ours(&column->type, &has) && weir_copy_converts(has, wanted);
+}
+
+static enum weir_rc refuse_column(struct weir_catalog_call *call, const struct weir_ch_target *target, const struct weir_ch_column *column,
+                                  struct weir_type wanted, bool is_for_key, struct weir_error *err)
+{
+    struct weir_ch_link *link = call->state;
+    const struct weir_catalog_place place = call->place;
+    weir__ch_link_put(link, "RENAME TABLE #.# TO #.#", place.database, place.table, place.database,
+                      weir_arena_fmt(call->inference.arena, "%s_old", place.table));
+    (void)weir_error_set(err, WEIR_INVALID, "column \"%s\" of %s is %.100s, which cannot be widened to %s%s; drop the table, or run: %.*s;",
+                         column->name, target->name, column->type_text, weir_type_text(wanted).text, is_for_key ? " within a key" : "",
+                         WEIR_SLICE_ARG(weir_buf_slice(&link->sql)));
+    weir_buf_clear(&link->sql);
+    return err->rc;
+}
+
 /* A column of another family, such as UUID for a STRING, is its owner's choice, and stays. */
 static enum weir_rc fit_column(struct weir_catalog_call *call, const struct weir_ch_target *target, uint32_t i, struct weir_error *err)
 {
@@ -156,14 +178,13 @@ static enum weir_rc fit_column(struct weir_catalog_call *call, const struct weir
         weir__ch_type_put(&link->sql, type, false, &link->server);
         struct weir_ch_type wanted = weir__ch_type_parse(weir_buf_slice(&link->sql), &link->server, call->inference.arena);
         weir_buf_clear(&link->sql);
-        bool must_widen = !weir__ch_type_covers(&column->type, &wanted) && weir__ch_type_covers(&wanted, &column->type);
+        bool must_widen = (!weir__ch_type_covers(&column->type, &wanted) && weir__ch_type_covers(&wanted, &column->type)) ||
+                          converts(table, column, field->type);
         if (!must_widen && weir__ch_type_takes(&column->type, field->type)) {
             return WEIR_OK;
         }
         if (!must_widen || column->is_in_key || column->is_in_partition) {
-            return weir_error_set(err, WEIR_INVALID,
-                                  "column \"%s\" of %s is %.200s, which cannot be widened to %s%s; drop or rename the table", field->name,
-                                  target->name, column->type_text, weir_type_text(field->type).text, must_widen ? " within a key" : "");
+            return refuse_column(call, target, column, field->type, must_widen, err);
         }
     }
     if (call->only_tries) {

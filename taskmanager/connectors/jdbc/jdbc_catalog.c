@@ -3,7 +3,9 @@
 
 #include "taskmanager/connectors/jdbc/jdbc.h"
 #include "taskmanager/connectors/jdbc/jdbc_make.h"
+#include "taskmanager/connectors/jdbc/jdbc_obstacles.h"
 #include "taskmanager/connectors/jdbc/jdbc_types.h"
+#include "taskmanager/io/catalog_findings.h"
 
 enum { NAMES_MAX = 100000 };
 
@@ -30,6 +32,17 @@ static bool identifies_rows(const struct weir_jdbc_key *key)
     return identifies;
 }
 
+static enum weir_rc find_generated(struct weir_jdbc_session *session, const struct weir_jdbc_table *table, struct weir_catalog_call *call,
+                                   struct weir_error *err)
+{
+    enum weir_rc rc = weir__jdbc_send_for_generated(session, table, false, err);
+    while (rc == WEIR_OK && (rc = weir__jdbc_next(session, 1, err)) == WEIR_OK) {
+        struct weir_slice name = session->link->cells[0];
+        weir_catalog_add_finding(call, WEIR_FINDING_GENERATED, weir_arena_fmt(call->inference.arena, "%.*s", WEIR_SLICE_ARG(name)));
+    }
+    return rc == WEIR_END ? WEIR_OK : rc;
+}
+
 enum weir_rc weir__jdbc_catalog_describe(struct weir_jdbc_session *session, const char *schema, const char *name,
                                          struct weir_catalog_call *call, struct weir_error *err)
 {
@@ -52,14 +65,16 @@ enum weir_rc weir__jdbc_catalog_describe(struct weir_jdbc_session *session, cons
                                                                        column->full_type, column->name));
         }
     }
-    const struct weir_jdbc_key *key = mapping.table.has_heirs ? NULL : mapping.keys;
+    /* A copy reads only a table's own rows, among which the key is unique. */
+    bool is_copied = weir_catalog_has_role(call, WEIR_COPY_SOURCE) || weir_catalog_has_role(call, WEIR_COPY_NEW_SOURCE);
+    const struct weir_jdbc_key *key = mapping.table.has_heirs && !is_copied ? NULL : mapping.keys;
     while (key != NULL && !identifies_rows(key)) {
         key = key->next;
     }
     for (uint32_t i = 0; key != NULL && i < key->count; i++) {
         weir_catalog_add_key(call, key->columns[i]->name);
     }
-    return WEIR_OK;
+    return !call->is_absent && weir_catalog_has_role(call, WEIR_COPY_TARGET) ? find_generated(session, &mapping.table, call, err) : WEIR_OK;
 }
 
 /* --- the connector's own --- */
@@ -170,7 +185,8 @@ static enum weir_rc make_table(struct weir_catalog_call *call, struct weir_error
     struct visitor *visitor = call->state;
     struct weir_jdbc_name name = name_of(call);
     if (call->only_tries) {
-        return weir__jdbc_make_try_table(&visitor->session, name.schema.text, name.table.text, call->inference.table, err);
+        return weir__jdbc_make_try_table(&visitor->session, name.schema.text, name.table.text, call->inference.table,
+                                         !visitor->is_elsewhere, err);
     }
     if (make_database(call, err) != WEIR_OK) {
         return err->rc;

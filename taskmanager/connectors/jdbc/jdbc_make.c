@@ -1,8 +1,10 @@
 #include "taskmanager/connectors/jdbc/jdbc_make.h"
 
+#include "common/catalog/copy_marks.h"
 #include "common/data/type_widening.h"
 #include "taskmanager/connectors/jdbc/jdbc_mapping.h"
 #include "taskmanager/connectors/jdbc/jdbc_mysql_text.h"
+#include "taskmanager/connectors/jdbc/jdbc_obstacles.h"
 #include "taskmanager/connectors/jdbc/jdbc_types.h"
 
 enum {
@@ -21,6 +23,8 @@ struct making {
     const struct weir_table_spec *table;
     struct weir_buf step; /* the next statement; empty if nothing is left to do */
     bool alters;          /* it is an ALTER TABLE */
+    bool only_tries;
+    const char *obstacle; /* with only_tries: why the server would not take that ALTER TABLE; or NULL */
 };
 
 /* Writes the next step. */
@@ -121,6 +125,19 @@ static const char *key_name(const struct weir_table_spec *table, uint32_t idx)
     return weir_schema_field(table->schema, table->primary_key[idx])->name;
 }
 
+/* PostgreSQL reserves the names of its system columns, but only in lower case. The sink finds a column in any case. */
+static const char *stored_name(const struct making *making, const char *name)
+{
+    static const char *const reserved[][2] = {{"xmin", "XMIN"}, {"xmax", "XMAX"}, {"cmin", "CMIN"},
+                                              {"cmax", "CMAX"}, {"ctid", "CTID"}, {"tableoid", "TABLEOID"}};
+    for (size_t i = 0; !making->is_mysql && i < sizeof(reserved) / sizeof(reserved[0]); i++) {
+        if (strcmp(name, reserved[i][0]) == 0) {
+            return reserved[i][1];
+        }
+    }
+    return name;
+}
+
 /* The column with the type that it is to have in the database. */
 static struct weir_field wanted_column(const struct making *making, uint32_t idx)
 {
@@ -134,7 +151,7 @@ static struct weir_field wanted_column(const struct making *making, uint32_t idx
 /* Appends the name, the words `between`, and the type. */
 static enum weir_rc put_column(struct making *making, struct weir_field field, const char *between, struct weir_error *err)
 {
-    weir_buf_put_fmt(&making->step, "%s %s", weir__jdbc_quote(making->session, field.name), between);
+    weir_buf_put_fmt(&making->step, "%s %s", weir__jdbc_quote(making->session, stored_name(making, field.name)), between);
     if (!weir__jdbc_type_put(field.type, making->is_mysql, &making->step)) {
         return weir_error_set(err, WEIR_INVALID,
                               "column \"%s\" is %s, for which the database has no type; convert it to STRING in the query", field.name,
@@ -203,7 +220,8 @@ static enum weir_rc plan_creation(struct making *making, struct weir_error *err)
         weir_buf_put_str(&making->step, null_words(!field.type.not_null));
     }
     for (uint32_t i = 0; i < making->table->nprimary_key; i++) {
-        weir_buf_put_fmt(&making->step, "%s%s", i == 0 ? ", PRIMARY KEY (" : ", ", weir__jdbc_quote(session, key_name(making->table, i)));
+        weir_buf_put_fmt(&making->step, "%s%s", i == 0 ? ", PRIMARY KEY (" : ", ",
+                         weir__jdbc_quote(session, stored_name(making, key_name(making->table, i))));
     }
     weir_buf_put_str(&making->step, making->table->nprimary_key > 0 ? "))" : ")");
     return making->is_mysql ? put_collation(making, err) : WEIR_OK;
@@ -273,9 +291,15 @@ static enum weir_rc plan_column(struct making *making, const struct weir_jdbc_ta
         return WEIR_OK;
     }
     wanted.type = weir_type_join_decimals(wanted.type, has);
-    if (column != NULL && (column->kind == WEIR_JDBC_OTHER || !weir__jdbc_type_holds(wanted.type, has))) {
+    bool converts = weir_table_option(making->table, WEIR_MARK_CONVERTS) != NULL && weir_copy_converts(has, wanted.type);
+    if (column != NULL && (column->kind == WEIR_JDBC_OTHER || !(converts || weir__jdbc_type_holds(wanted.type, has)))) {
         return weir_error_set(err, WEIR_INVALID, "column \"%s\" of %s.%s is %s, which cannot be widened to %s; change or drop it there",
                               column->name, found->schema, found->name, column->full_type, weir_type_text(wanted.type).text);
+    }
+    const struct weir_jdbc_retyping retyping = {column, has, wanted.type};
+    if (column != NULL && making->only_tries && making->obstacle == NULL &&
+        weir__jdbc_obstacle_to_retyping(making->session, found, retyping, &making->obstacle, err) != WEIR_OK) {
+        return err->rc;
     }
     if (making->step.len == 0) {
         weir_buf_put_fmt(&making->step, "ALTER TABLE %s", found->quoted);
@@ -292,6 +316,38 @@ static enum weir_rc plan_column(struct making *making, const struct weir_jdbc_ta
     }
     weir_buf_put_str(&making->step, making->is_mysql ? null_words(true) : "");
     return WEIR_OK;
+}
+
+static enum weir_rc check_generated(const struct making *making, const struct weir_jdbc_table *found, struct weir_error *err)
+{
+    const char *written = NULL;
+    const struct weir_schema *schema = weir_table_physical(making->table);
+    enum weir_rc rc = weir__jdbc_send_for_generated(making->session, found, true, err);
+    while (rc == WEIR_OK && (rc = weir__jdbc_next(making->session, 1, err)) == WEIR_OK) {
+        for (uint32_t i = 0; i < weir_schema_count(schema); i++) {
+            const struct weir_jdbc_column *column = find_column(making, found, weir_schema_field(schema, i)->name);
+            written = column != NULL && weir_slice_eq_str(making->session->link->cells[0], column->name) ? column->name : written;
+        }
+    }
+    if (rc == WEIR_END && written != NULL) {
+        return weir_error_set(err, WEIR_INVALID,
+                              "column \"%s\" of %s.%s is GENERATED ALWAYS, so it accepts no values; make it an ordinary column", written,
+                              found->schema, found->name);
+    }
+    return rc == WEIR_END ? WEIR_OK : rc;
+}
+
+/* The step is the ALTER TABLE that the table needs, if any. */
+static enum weir_rc check_obstacles(struct making *making, const struct weir_jdbc_table *found, struct weir_error *err)
+{
+    if (making->step.len > 0 && weir__jdbc_obstacle_to_altering(making->session, found, &making->obstacle, err) != WEIR_OK) {
+        return err->rc;
+    }
+    if (making->obstacle != NULL) {
+        return weir_error_set(err, WEIR_INVALID, "Weir does not alter it, since %.160s. It needs: %.*s;", making->obstacle,
+                              WEIR_SLICE_ARG(weir_buf_slice(&making->step)));
+    }
+    return check_generated(making, found, err);
 }
 
 static enum weir_rc plan_table(struct making *making, struct weir_error *err)
@@ -317,7 +373,7 @@ static enum weir_rc plan_table(struct making *making, struct weir_error *err)
             return err->rc;
         }
     }
-    return WEIR_OK;
+    return making->only_tries ? check_obstacles(making, &found.table, err) : WEIR_OK;
 }
 
 enum weir_rc weir__jdbc_make_table(struct weir_jdbc_session *session, const char *schema, const char *name,
@@ -329,11 +385,15 @@ enum weir_rc weir__jdbc_make_table(struct weir_jdbc_session *session, const char
 }
 
 enum weir_rc weir__jdbc_make_try_table(struct weir_jdbc_session *session, const char *schema, const char *name,
-                                       const struct weir_table_spec *table, struct weir_error *err)
+                                       const struct weir_table_spec *table, bool has_database, struct weir_error *err)
 {
-    struct making making = {
-        .session = session, .is_mysql = session->url.system != WEIR_JDBC_POSTGRESQL, .schema = schema, .name = name, .table = table};
-    enum weir_rc rc = plan_table(&making, err);
+    struct making making = {.session = session,
+                            .is_mysql = session->url.system != WEIR_JDBC_POSTGRESQL,
+                            .schema = schema,
+                            .name = name,
+                            .table = table,
+                            .only_tries = true};
+    enum weir_rc rc = has_database ? plan_table(&making, err) : plan_creation(&making, err);
     weir_buf_fini(&making.step);
     return rc;
 }

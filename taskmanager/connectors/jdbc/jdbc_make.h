@@ -15,8 +15,9 @@ enum weir_rc weir__jdbc_make_database(struct weir_jdbc_session *session, const c
 enum weir_rc weir__jdbc_make_table(struct weir_jdbc_session *session, const char *schema, const char *name,
                                    const struct weir_table_spec *table, struct weir_error *err) WEIR_CHECKED;
 
-/* Fails where weir__jdbc_make_table would before its first step, and changes nothing. */
+/* Changes nothing. It fails where weir__jdbc_make_table would before its first step, and if jdbc_obstacles.h predicts
+ * a failure. Without `has_database`, the session is in another database, whose tables do not count. */
 enum weir_rc weir__jdbc_make_try_table(struct weir_jdbc_session *session, const char *schema, const char *name,
-                                       const struct weir_table_spec *table, struct weir_error *err) WEIR_CHECKED;
+                                       const struct weir_table_spec *table, bool has_database, struct weir_error *err) WEIR_CHECKED;
 
 #endif

@@ -29,9 +29,9 @@ class Copying(kit.Stand):
         self.sql("DROP TABLE IF EXISTS items, notes, keyless; CREATE TABLE items (id int PRIMARY KEY, n int NOT NULL, word varchar(3));"
                  "INSERT INTO items VALUES (1, 10, 'a'), (2, 20, 'b'), (3, 30, NULL)")
 
-    def copy(self, condition: str = "") -> None:
+    def copy(self, condition: str = "", more: str = "") -> None:
         login = ", ".join(f"'{key}' = '{value}'" for key, value in {**self.login(), "password": self.password}.items())
-        self.submit(["USE CATALOG cluster;", f"CREATE CATALOG shop WITH ({self.source_catalog()}, 'hostname' = '127.0.0.1', 'port' = '{self.server.port}', {login});",
+        self.submit(["USE CATALOG cluster;", f"CREATE CATALOG shop WITH ({self.source_catalog()}, 'hostname' = '127.0.0.1', 'port' = '{self.server.port}', {login}{more});",
                      f"CREATE CATALOG db WITH ('type' = 'jdbc', 'base-url' = '{self.url()}', 'default-database' = '{self.database}', {login});",
                      f"CREATE DATABASE {condition} db.{self.target_name} AS DATABASE shop.{self.source} INCLUDING ALL TABLES;"],
                     {"execution.checkpointing.interval": "100 ms"})
@@ -121,9 +121,9 @@ class Copying(kit.Stand):
         self.await_copy("items")
         self.sql("ALTER TABLE keyless ADD PRIMARY KEY (id)")
         self.await_copy("keyless")
-        for number, change in enumerate(("ALTER TABLE items DROP COLUMN n, ADD COLUMN n date", self.retype.format("id", "bigint"))):  # (COPY-6)
-            self.sql(f"{change}; DELETE FROM items WHERE id = {number + 1}; INSERT INTO keyless VALUES ({number + 2})")
-            self.await_warning("the table `items` is not copied until you drop or rename it in the target")
+        for number, change in enumerate(("ALTER TABLE items DROP COLUMN n, ADD COLUMN n date", self.retype.format("id", "varchar(5)"))):  # (COPY-6)
+            self.sql(f"{change}; DELETE FROM items WHERE id = '{number + 1}'; INSERT INTO keyless VALUES ({number + 2})")
+            self.await_warning("the table `items` is not copied until you alter, drop or rename it in the target")
             self.await_copy("keyless")
             self.in_target("DROP TABLE items")
             self.await_copy("items")
@@ -190,7 +190,7 @@ class Copying(kit.Stand):
     @soak_only
     def test_a_target_that_is_made_anew_by_hand_is_warned_of_until_it_is_copied_anew(self) -> None:
         self.start()
-        self.copy()
+        self.copy(more=", 'scan.verify.interval' = '0 s'")  # a repair would write to the table while it is dropped
         self.await_copy("items")
         for _ in range(2):  # MySQL knows a table by the second of its creation, and a file's time may lag behind the clock
             second = self.sql("SELECT CURRENT_TIMESTAMP(0)")
@@ -283,7 +283,7 @@ class FromPostgres(Postgres, Copying, unittest.TestCase):
     def test_a_retyped_table_is_left_out_alike_by_a_round_a_release_and_a_start(self) -> None:
         """(COPY-4, COPY-6, COPY-8)"""
         def left_out(table: str) -> str:
-            return f"the table `{table}` is not copied until you drop or rename it in the target"
+            return f"the table `{table}` is not copied until you alter, drop or rename it in the target"
 
         ways = ("by_round", "by_release", "by_start")
         self.addCleanup(self.sql, f"DROP TABLE {', '.join(ways)}")
@@ -297,7 +297,7 @@ class FromPostgres(Postgres, Copying, unittest.TestCase):
         script = self.cluster.write("copy.sql", text)
         for table in ways:
             savepoint = "" if table == "by_round" else self.cluster.weir("stop", self.job).stdout.splitlines()[0]
-            self.sql(f"ALTER TABLE {table} ALTER id TYPE text; {self.retype.format('n', 'smallint')}")
+            self.sql(f"ALTER TABLE {table} ALTER id TYPE varchar(5); {self.retype.format('n', 'smallint')}")
             if table == "by_round":
                 self.until(self.count_releases, "the copy follows")
             else:
@@ -319,8 +319,8 @@ class FromPostgres(Postgres, Copying, unittest.TestCase):
         self.copy()
         self.await_copy("items")
         savepoint = self.cluster.weir("stop", self.job).stdout.splitlines()[0]
-        self.sql("ALTER TABLE items ALTER id TYPE text")
-        self.assertIn("--allow-non-restored-state", self.resume(savepoint, is_refused=True))
+        self.sql("ALTER TABLE items ALTER id TYPE varchar(5)")
+        self.assertIn("is integer, which cannot be widened", self.resume(savepoint, is_refused=True))
         self.in_target("DROP TABLE items")
         self.resume(savepoint, "-n")
         self.await_copy("items")

@@ -1,0 +1,68 @@
+/*
+ * What the planner of a database copy (jobmanager/sql/database_copy.h) and the connectors tell each
+ * other, beyond catalog_hooks.h. All of it needs WEIR_LEVEL_0_12. Pure.
+ */
+#ifndef WEIR_COMMON_CATALOG_COPY_MARKS_H
+#define WEIR_COMMON_CATALOG_COPY_MARKS_H
+
+#include "common/plan/jobgraph.h"
+
+/* --- marks of a sink --- */
+
+/* The job writes all rows of the table again, so `make_table` may convert columns as weir_copy_converts allows. */
+#define WEIR_MARK_CONVERTS "$converts"
+
+/* (COPY-10) The target may have rows that the job's state lacks. The value says what a verification does with them. */
+#define WEIR_MARK_SWEEP "$sweep"
+#define WEIR_SWEEP_DELETE "delete"
+#define WEIR_SWEEP_REPORT "report"
+
+/* --- questions --- */
+
+/* A mark of the question WEIR_QUESTION_SHAPES that a copy asks. The value names the database's role. */
+#define WEIR_MARK_COPY_ROLE "$copy-role"
+#define WEIR_COPY_SOURCE "source"
+#define WEIR_COPY_NEW_SOURCE "new source" /* at the first start: `describe` also checks that each table can be read */
+#define WEIR_COPY_TARGET "target"
+
+/* A table's description in the answer may have *findings*: options whose keys begin with one of these. */
+#define WEIR_FINDING_SERVER "$server"       /* why no table can be read */
+#define WEIR_FINDING_PROBLEM "$problem"     /* why this table cannot be read */
+#define WEIR_FINDING_FIX "$fix"             /* a statement that must be run before it can be read */
+#define WEIR_FINDING_GENERATED "$generated" /* the name of a column that the target computes itself */
+
+/* --- settings of the job that no user gives --- */
+
+/* The patterns of INCLUDING TABLE and EXCLUDING TABLE, as regular expressions for whole names. */
+#define WEIR_SETTING_INCLUDED "$included"
+#define WEIR_SETTING_EXCLUDED "$excluded"
+
+/* NULL if the job lacks it. */
+static inline const char *weir_copy_setting(const struct weir_jobgraph *graph, const char *key)
+{
+    for (uint32_t i = 0; i < graph->settings.ngiven; i++) {
+        if (strcmp(graph->settings.given[i].key, key) == 0) {
+            return graph->settings.given[i].value;
+        }
+    }
+    return NULL;
+}
+
+/* --- conversions --- */
+
+/* True if a database can convert each value of a column to the other type, and distinct values stay distinct. */
+static inline bool weir_copy_converts(struct weir_type from, struct weir_type to)
+{
+    enum { INT_CHARACTERS = 11, BIGINT_CHARACTERS = 20, SCALAR_CHARACTERS = 64 };
+    bool is_timestamp = from.id == WEIR_TYPE_TIMESTAMP || from.id == WEIR_TYPE_TIMESTAMP_LTZ;
+    if (to.id == WEIR_TYPE_TIMESTAMP || to.id == WEIR_TYPE_TIMESTAMP_LTZ) {
+        return from.id == WEIR_TYPE_DATE || (is_timestamp && from.precision <= to.precision);
+    }
+    bool is_scalar = from.id == WEIR_TYPE_BOOLEAN || weir_type_is_numeric(from.id) || weir_type_is_time(from.id);
+    uint32_t characters = !weir_type_is_integer(from.id) ? SCALAR_CHARACTERS
+                          : from.id == WEIR_TYPE_BIGINT  ? BIGINT_CHARACTERS
+                                                         : INT_CHARACTERS;
+    return to.id == WEIR_TYPE_VARCHAR && is_scalar && to.length >= characters;
+}
+
+#endif

@@ -1,0 +1,68 @@
+#include "jobmanager/script/copy_sweep.h"
+
+#include "common/base/hash.h"
+#include "common/base/mem.h"
+#include "common/catalog/copy_marks.h"
+#include "common/plan/table_health.h"
+
+enum { RETRY_MS = 10000, RETRY_DOUBLINGS_MAX = 9 };
+
+void weir_copy_sweep_init(struct weir_copy_sweep *sweep, const struct weir_jobgraph *graph)
+{
+    *sweep = (struct weir_copy_sweep){0};
+    for (const struct weir_vertex *vertex = graph->vertices; vertex < graph->vertices + graph->nvertices; vertex++) {
+        const struct weir_opspec *op = vertex->ops[vertex->nops - 1];
+        const char *mark = op->tag == WEIR_OP_SINK ? weir_table_option(op->u.io.table, WEIR_MARK_SWEEP) : NULL;
+        if (mark != NULL) {
+            sweep->tables = weir_realloc(sweep->tables, (sweep->count + 1) * sizeof(*sweep->tables));
+            struct weir_swept_table *table = &sweep->tables[sweep->count++];
+            *table = (struct weir_swept_table){.deletes = strcmp(mark, WEIR_SWEEP_DELETE) == 0};
+            weir_table_health_set_text(table->name, sizeof(table->name), op->u.io.table->name);
+        }
+    }
+}
+
+void weir_copy_sweep_fini(struct weir_copy_sweep *sweep)
+{
+    weir_free(sweep->tables);
+    *sweep = (struct weir_copy_sweep){0};
+}
+
+/* A verification without the target proves nothing about it. If the sweep only reports, the alert about differences takes over. */
+static bool is_swept(const struct weir_swept_table *table, const struct weir_verification *last)
+{
+    bool is_new = table->requests > 0 && last->time_ms != table->verdict_ms && last->verdict != WEIR_VERDICT_UNVERIFIED;
+    return is_new && last->has_target && (last->verdict != WEIR_VERDICT_DIFFERENT || !table->deletes);
+}
+
+/* `is_alone` is false if the name also means another table, whose rows must not be deleted. */
+static void ask(struct weir_copy_sweep *sweep, struct weir_swept_table *table, bool is_alone, int64_t now_ms, uint64_t seed)
+{
+    sweep->request = (struct weir_verify_request){.id = weir_hash_slice(weir_slice_str(table->name), seed) | 1,
+                                                  .allows = table->deletes && is_alone ? WEIR_VERIFY_REPAIR | WEIR_VERIFY_FORCE : 0,
+                                                  .table = weir_slice_str(table->name)};
+    table->due_ms = now_ms + ((int64_t)RETRY_MS << (table->requests < RETRY_DOUBLINGS_MAX ? table->requests : RETRY_DOUBLINGS_MAX));
+    table->requests++;
+}
+
+void weir_copy_sweep_step(struct weir_copy_sweep *sweep, const struct weir_table_status *statuses, uint32_t count, int64_t now_ms,
+                          uint64_t seed)
+{
+    for (uint32_t k = 0; k < sweep->count; k++) {
+        struct weir_swept_table *table = &sweep->tables[k];
+        const struct weir_table_status *status = NULL;
+        uint32_t namesakes = 0;
+        for (uint32_t i = 0; i < count && !table->is_done; i++) {
+            status = strcmp(statuses[i].name, table->name) == 0 ? &statuses[i] : status;
+            namesakes += weir_table_is_called(statuses[i].name, weir_slice_str(table->name));
+        }
+        if (status == NULL || status->state != WEIR_TABLE_STREAMING || status->stage != WEIR_VERIFY_IDLE) {
+            continue;
+        }
+        table->is_done = is_swept(table, &status->verification);
+        if (!table->is_done && sweep->request.id == 0 && (table->requests == 0 || now_ms >= table->due_ms)) {
+            table->verdict_ms = table->requests == 0 ? status->verification.time_ms : table->verdict_ms;
+            ask(sweep, table, namesakes == 1, now_ms, seed);
+        }
+    }
+}

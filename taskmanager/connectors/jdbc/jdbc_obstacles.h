@@ -1,0 +1,30 @@
+/*
+ * Predicts that a database will refuse a statement of a copy, or take too long for it. A refused
+ * ALTER TABLE would fail the whole job, whereas a predicted one leaves out only its table.
+ * The functions only read, and block on the session.
+ */
+#ifndef WEIR_TASKMANAGER_CONNECTORS_JDBC_JDBC_OBSTACLES_H
+#define WEIR_TASKMANAGER_CONNECTORS_JDBC_JDBC_OBSTACLES_H
+
+#include "taskmanager/connectors/jdbc/jdbc_session.h"
+
+/* The job stands still while a table is rewritten, and the statement has WEIR_INFERENCE_MS_MAX. This counts the indexes too. */
+enum { WEIR_JDBC_REWRITE_BYTES_MAX = 256 << 20 };
+
+struct weir_jdbc_retyping {
+    const struct weir_jdbc_column *column;
+    struct weir_type from, to;
+};
+
+/* Each sets *out_why to a clause for people in the session's arena, if it finds an obstacle and *out_why is NULL. */
+enum weir_rc weir__jdbc_obstacle_to_altering(struct weir_jdbc_session *session, const struct weir_jdbc_table *table, const char **out_why,
+                                             struct weir_error *err) WEIR_CHECKED;
+enum weir_rc weir__jdbc_obstacle_to_retyping(struct weir_jdbc_session *session, const struct weir_jdbc_table *table,
+                                             struct weir_jdbc_retyping retyping, const char **out_why, struct weir_error *err) WEIR_CHECKED;
+
+/* Sends a query for the names of the columns that accept no value from an INSERT. With `with_identities`, these include
+ * PostgreSQL's GENERATED ALWAYS AS IDENTITY. The caller reads the rows. */
+enum weir_rc weir__jdbc_send_for_generated(struct weir_jdbc_session *session, const struct weir_jdbc_table *table, bool with_identities,
+                                           struct weir_error *err) WEIR_CHECKED;
+
+#endif

@@ -1,0 +1,216 @@
+"""Migrations that a database copy follows without a person, and those that leave out one table until a statement is run."""
+
+import json
+import re
+import unittest
+import urllib.request
+
+import duck
+import iceberg_files
+import kit
+from copies import Json, PostgresCopy, Verifying
+from databases import MariaDb
+from pg_changes import FLAGS
+from servers import Server, output_of, psql, soak_only
+
+OTHER = "CREATE TABLE other (id int PRIMARY KEY);"
+ORDERS = """CREATE TABLE orders (id int PRIMARY KEY, price numeric(10, 2), at timestamp, code int);
+            INSERT INTO orders SELECT i, 1.25, '2024-01-01 10:00', i FROM generate_series(1, 5) AS i;"""
+RETYPE = """BEGIN; SET LOCAL TimeZone = 'Asia/Tokyo';
+            ALTER TABLE orders ALTER price TYPE numeric(14, 4), ALTER at TYPE timestamptz, ALTER code TYPE text;
+            UPDATE orders SET price = 1.2345, code = 'x' WHERE id = 1; DELETE FROM orders WHERE id = 2; COMMIT"""
+# No job reads these deletes from the log, since the table waits for its snapshot by then.
+WIDEN_KEY = "BEGIN; ALTER TABLE orders ALTER id TYPE bigint; DELETE FROM orders WHERE id IN (3, 4); INSERT INTO orders (id) VALUES (5000000000); COMMIT"
+
+
+class Migrating(Verifying):
+    def said(self) -> str:
+        return " ".join(self.status("--details").split())
+
+    def await_said(self, pattern: str) -> re.Match[str]:
+        found: re.Match[str] = self.until(lambda: re.search(pattern, self.said()), f"`weir status` says: {pattern}")
+        return found
+
+    def await_releases(self, count: int) -> None:
+        def has_begun() -> bool:
+            return bool(self.cluster.jobmanager.log_path.read_text().count("copy_follows") >= count)
+
+        self.until(has_begun, f"the copy has begun {count} releases")
+
+
+class IntoPostgres(Migrating, PostgresCopy, unittest.TestCase):
+    def test_types_and_the_key_are_altered_in_place(self) -> None:
+        """(COPY-10)"""
+        self.sql(ORDERS)
+        self.start()
+        self.copy_all()
+        self.await_copied("orders")
+        self.in_target("CREATE INDEX theirs ON orders (code); ALTER TABLE orders ADD twice numeric GENERATED ALWAYS AS (2) STORED")
+        self.sql(RETYPE)
+        query = "SELECT id, price, at, code FROM orders ORDER BY id"
+        self.until(lambda: self.in_target(query) == self.sql(query), "the other columns have their new types")
+        self.sql(WIDEN_KEY)
+        self.until(lambda: self.in_target(query) == self.sql(query), "the key has its new type")
+        self.assertEqual(self.in_target("SELECT 'theirs'::regclass, sum(twice) FROM orders"), [["theirs", "6"]])
+        self.assertNotRegex(self.said(), "may not end up|not copied")
+
+    @soak_only
+    def test_a_sweep_outlasts_kills_and_further_migrations(self) -> None:
+        self.sql(ORDERS + OTHER)
+        taskmanager = self.start()
+        self.copy_all()
+        self.await_copied("orders")
+        self.sql(WIDEN_KEY)
+        self.await_releases(1)
+        self.sql("ALTER TABLE other ADD more int")
+        self.until(lambda: self.in_target("SELECT 1 FROM orders WHERE id = 5000000000"), "the snapshot has arrived")
+        taskmanager.kill()
+        self.add_taskmanager()
+        self.until(lambda: self.is_copied("orders"), "the deleted rows are gone")
+
+    @soak_only
+    def test_a_view_leaves_the_table_out_until_the_printed_statement_is_run(self) -> None:
+        self.sql(ORDERS + OTHER)
+        self.start()
+        self.copy_all()
+        self.await_copied("orders")
+        self.in_target("CREATE VIEW theirs AS SELECT id FROM orders")
+        self.sql(WIDEN_KEY + "; INSERT INTO other VALUES (1)")
+        statement = self.await_said("view theirs depends on the column. It needs: (ALTER TABLE [^;]*;)")[1]
+        self.await_releases(1)
+        self.sql("INSERT INTO other VALUES (2)")
+        self.until(lambda: self.is_copied("other"), "the other table continues")
+        self.in_target(f"BEGIN; DROP VIEW theirs; {statement} CREATE VIEW theirs AS SELECT id FROM orders; COMMIT")
+        self.until(lambda: self.is_copied("orders"), "the table continues")
+
+    @soak_only
+    def test_if_not_exists_only_reports_the_rows_that_may_be_foreign(self) -> None:
+        self.sql(ORDERS)
+        self.start()
+        self.copy_all(condition="IF NOT EXISTS")
+        self.await_copied("orders")
+        self.sql(WIDEN_KEY)
+        self.await_status("orders", verdict="different", extra=2)
+        self.await_releases(2)
+        self.await_said("2 extra")
+        self.assertEqual(self.in_target("SELECT count(*) FROM orders"), [["6"]])
+
+    def test_defaults_and_new_labels_cost_no_reload(self) -> None:
+        """(CDC-14)"""
+        self.sql("""CREATE TYPE mood AS ENUM ('glad'); CREATE TABLE t (id int PRIMARY KEY, a int DEFAULT 1, b int, m mood);
+                    INSERT INTO t VALUES (1, 1, 2, 'glad')""")
+        self.start()
+        self.copy_all()
+        self.await_copied("t")
+        self.sql("ALTER TABLE t ALTER a SET DEFAULT 7, ALTER b SET DEFAULT 8;\nALTER TYPE mood ADD VALUE 'sad';\nINSERT INTO t (id, m) VALUES (2, 'sad')")
+        self.await_copied("t")
+        self.await_slot_at_end()
+        self.assertEqual(self.logged("event=table_reload"), 0)
+        swap = "ALTER TABLE t RENAME a TO x; ALTER TABLE t RENAME b TO a; ALTER TABLE t RENAME x TO b"
+        self.sql(f"BEGIN; {swap}; UPDATE t SET a = 3 WHERE id = 1; {swap}; ALTER TABLE t ALTER a SET DEFAULT 0, ALTER b SET DEFAULT 0; COMMIT")
+        self.await_loads(2)
+        self.await_copied("t")
+        # The transaction that uses the label also renames it, so only the log shows its first name.
+        self.await_slot_at_end()
+        self.cluster.taskmanagers[-1].freeze()
+        self.sql("ALTER TYPE mood ADD VALUE 'calm';\nBEGIN; UPDATE t SET m = 'calm'; ALTER TYPE mood RENAME VALUE 'calm' TO 'quiet'; COMMIT")
+        self.cluster.taskmanagers[-1].thaw()
+        self.await_copied("t")
+
+    @soak_only
+    def test_a_row_of_20_mb_pauses_only_its_table(self) -> None:
+        self.sql(OTHER + "CREATE TABLE docs (id int PRIMARY KEY, doc text)")
+        self.start()
+        self.copy_all()
+        self.await_copied("docs")
+        self.sql("INSERT INTO docs VALUES (1, repeat('x', 20 << 20)); INSERT INTO other VALUES (1)")
+        self.assertIn("record.bytes.max", self.await_status("docs", state="paused")["trouble"])
+        self.await_copied("other")
+        self.assertEqual(self.restarts(), 0)
+
+
+@soak_only
+class IntoOthers(Migrating, PostgresCopy, unittest.TestCase):
+    def test_iceberg_promotes_the_key_and_tags_no_outdated_row(self) -> None:
+        duck.connection()
+        self.sql(ORDERS)
+        self.start()
+        self.copy_all({"type": "iceberg", "catalog-type": "hadoop", "warehouse": self.cluster.folder / "lake", "sink.commit-interval": "0 s"})
+
+        def whole() -> list[int]:
+            version = iceberg_files.Version(iceberg_files.newest_in(self.cluster.folder / "lake" / self.mirror / "orders") or {})
+            ids = sorted(row[0] for row in version.select("id", version.at("whole"))) if version.at("whole") else []
+            self.assertIn(ids, ([], [1, 2, 3, 4, 5], [1, 2, 5, 5000000000]))
+            return ids
+
+        self.await_status("orders", state="streaming")
+        self.until(whole, "the snapshot is tagged")
+        self.sql(WIDEN_KEY)
+        self.until(lambda: whole() == [1, 2, 5, 5000000000], "the tag has moved on")
+
+    def test_clickhouse_converts_columns_and_prints_the_statement_for_a_key(self) -> None:
+        clickhouse = Server("clickhouse")
+        self.addCleanup(clickhouse.close)
+
+        def there(statement: str) -> str:
+            request = urllib.request.Request(f"http://{clickhouse.address}/", statement.encode(), {"Authorization": "Basic d2Vpcjp3ZWly"})
+            with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request, timeout=kit.PATIENCE_S) as answer:
+                return str(answer.read().decode())
+
+        def await_rows(columns: str, expected: list[list[str]]) -> None:
+            def has_them() -> bool:
+                if there(f"EXISTS {self.mirror}.orders").strip() != "1":
+                    return False
+                rows = there(f"SELECT {columns} FROM {self.mirror}.orders FINAL ORDER BY id FORMAT JSONCompactStringsEachRow")
+                return [json.loads(row) for row in rows.splitlines()] == expected
+
+            self.until(has_them, f"the target has {expected}")
+
+        self.sql(ORDERS + OTHER + "DELETE FROM orders WHERE id > 3")
+        self.start()
+        self.copy_all({"type": "clickhouse", "url": f"http://{clickhouse.address}", "username": "weir", "password": "weir"})
+        self.verify()
+        self.sql(RETYPE)
+        await_rows("price, toHour(at, 'UTC'), code", [["1.2345", "1", "x"], ["1.25", "1", "3"]])
+        self.sql(WIDEN_KEY)
+        statement = self.await_said("within a key; drop the table, or run: (RENAME TABLE [^;]*);")[1]
+        there(statement)
+        await_rows("id", [["1"], ["5000000000"]])
+
+
+@soak_only
+class FromMariaDb(Migrating, MariaDb, kit.Stand, unittest.TestCase):
+    @classmethod
+    def make_server(cls) -> Server:
+        return Server("mariadb", environment={"BINARY_LOG": "1"})
+
+    def copy_all(self, target: Json | None = None) -> None:
+        self.mirror = f"mirror{next(kit.SERIAL)}"
+        login = {"username": "weir", "password": "weir"}
+        source = {"type": "mysql-cdc", "hostname": "127.0.0.1", "port": self.server.port, "default-database": "weir", **login}
+        self.submit_copy(source, target or {"type": "jdbc", "base-url": self.url(), "default-database": "weir", **login}, "weir", self.mirror)
+
+    def test_types_and_the_key_are_altered_in_place(self) -> None:
+        self.sql("DROP TABLE IF EXISTS orders; CREATE TABLE orders (id int PRIMARY KEY, price decimal(10, 2), at datetime, code int);"
+                 "INSERT INTO orders SELECT seq, 1.25, '2024-01-01', seq FROM seq_1_to_5")
+        self.start()
+        self.copy_all()
+        self.verify()
+        self.sql(f"ALTER TABLE {self.mirror}.orders ADD two int AS (2) VIRTUAL;"
+                 "ALTER TABLE orders MODIFY id bigint, MODIFY price decimal(14, 4), MODIFY at timestamp NULL, MODIFY code text;"
+                 "DELETE FROM orders WHERE id = 2; INSERT INTO orders VALUES (5000000000, 1.2345, NULL, 'x')")
+        query = "SELECT id, price, at, code FROM {}.orders ORDER BY id"
+        self.until(lambda: self.sql(query.format(self.mirror)) == self.sql(query.format("weir")), "the target equals the source")
+
+    def test_postgresql_gets_the_names_of_its_system_columns_in_upper_case(self) -> None:
+        postgres = Server("postgres", flags=FLAGS)
+        self.addCleanup(postgres.close)
+        self.sql("DROP TABLE IF EXISTS orders; CREATE TABLE orders (xmin int PRIMARY KEY, xmax int); INSERT INTO orders VALUES (1, 2)")
+        self.start()
+        self.copy_all({"type": "jdbc", "base-url": f"jdbc:postgresql://{postgres.address}", "default-database": "postgres", "username": "postgres"})
+        self.verify()
+        self.sql("ALTER TABLE orders ADD cmin int DEFAULT 3")
+        client = (psql(), "-XAt", f"postgresql://postgres@{postgres.address}/{self.mirror}")
+        self.until(lambda: "1|2|3" in output_of(*client, stdin="TABLE orders"), "the new column arrives")
+        self.assertIn("1|2|3", output_of(*client, stdin='SELECT "XMIN", "XMAX", "CMIN" FROM orders'))
+        self.assertNotIn("warning", self.status())

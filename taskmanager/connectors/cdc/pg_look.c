@@ -45,7 +45,8 @@
     "UNION ALL SELECT types.n, concat('e', e.oid, ' ', e.xmin), e.xmax, CASE WHEN enums.oid IS NOT NULL THEN concat_ws(' ', 'l', e.oid, " \
     "enumtypid, e.xmin, 0, encode(textsend(enumlabel::text), 'hex')) END " \
     "FROM types JOIN pg_enum e ON enumtypid = types.oid LEFT JOIN enums ON enums.n = types.n AND enums.oid = types.oid), " \
-    "others (n, fact, ended) AS (SELECT n, concat('y', y.xmin, relrowsecurity AND row_security_active(t.oid)), y.xmax FROM t JOIN pg_type y ON y.oid = reltype " \
+    "others (n, fact, ended) AS (SELECT n, concat('y', y.xmin, relrowsecurity AND row_security_active(t.oid)), y.xmax " \
+    "FROM t JOIN pg_type y ON y.oid = reltype " \
     "UNION ALL SELECT n, concat('v', attnum), '0' FROM t JOIN pg_attribute ON attrelid = t.oid AND attgenerated = 'v' WHERE t.identity = 'f' " \
     "UNION ALL SELECT n, concat('f', attrelid, ' ', attnum, ' ', f.xmin), f.xmax FROM types JOIN pg_type USING (oid) " \
     "JOIN pg_attribute f ON attrelid = typrelid AND attnum > 0 " \

@@ -330,11 +330,14 @@ static void tell_news(struct weir_source *base)
     weir_news_add_note(ctx->told_news, (struct weir_source_note){ctx->vertex, ctx->subtask, weir_buf_slice(&data), text});
     if (source->log != NULL) {
         enum weir_wholeness wholeness = wholeness_of(source);
-        bool is_doubted = source->lacks_shards || source->awaits_sweep || (wholeness == WEIR_WHOLE && !is_vouched_for(source));
+        bool is_doubted = source->lacks_shards || (wholeness == WEIR_WHOLE && !is_vouched_for(source));
         weir_news_limit_wholeness(ctx->told_news, is_doubted ? WEIR_WHOLE_NOT : wholeness);
     }
     if (source->verifier != NULL) {
         weir__cdc_verifier_tell_news(source->verifier, source->barrier);
+    }
+    if (source->awaits_sweep) {
+        weir_news_limit_wholeness(ctx->told_news, WEIR_WHOLE_NOT);
     }
     weir_buf_fini(&data);
     weir_free(note.finished);

@@ -238,7 +238,7 @@ class Troubles(Changes, unittest.TestCase):
         self.until(lambda: " ".join(self.status().split()).count("the copy has NULL for them") == 5, "each column is warned of")
         self.sql("ALTER TABLE odd ADD b text; INSERT INTO odd (id, ts, b) VALUES (3, now(), repeat('x', 9000000))")
         self.job = f"db.{self.database}_copy"
-        self.until(lambda: "FAILED" in self.status() and "raise that setting" in " ".join(self.status().split()), "a row that is too long ends the job")
+        self.until(lambda: "1 paused" in self.status() and "record.bytes.max" in self.status("--details"), "a row that is too long pauses its table")
 
     def test_a_type_that_rounds_a_value_is_warned_of(self) -> None:
         self.sql("CREATE TABLE prices (id int PRIMARY KEY, loaded numeric(9, 4), changed numeric(9, 4), fits numeric(9, 4));"

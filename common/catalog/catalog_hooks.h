@@ -36,6 +36,8 @@
 
 enum { WEIR_CATALOG_PLACE_OPTIONS_MAX = 3 };
 
+struct weir_sql_options;
+
 /* Both are names as the catalog lists them, and may have any character. */
 struct weir_catalog_place {
     const char *database;
@@ -53,6 +55,13 @@ struct weir_catalog_hooks {
     /* An option that the catalog knows by another name than its tables do. Both may be NULL. */
     const char *catalog_key, *table_key;
 
+    /* Returns the key of an option that gets the catalog's name in SQL unless it is declared, or NULL. May be NULL. */
+    const char *(*name_key)(const struct weir_sql_options *declared);
+
+    /* CREATE TABLE may have options that are only properties for the other system to store. Returns the
+     * key under which the connector takes such a property, and NULL for any other option. May be NULL. */
+    const char *(*property_key)(const char *key, struct weir_arena *arena);
+
     /* INVALID if the options, which are each valid, lack one or do not fit together. The table has the
      * place of the default database, and no columns. May be NULL. */
     enum weir_rc (*check)(const struct weir_table_spec *catalog, struct weir_error *err);
@@ -63,6 +72,9 @@ struct weir_catalog_hooks {
 
     /* The connector has `make_table` and `make_database`. */
     bool makes_tables;
+
+    /* The connector has `identify_table` and `drop_table`. */
+    bool drops_tables;
 
     /* Its tables give their changes without end, and heed WEIR_MARK_FOLLOWS. */
     bool is_followed;

@@ -42,6 +42,10 @@ enum weir_question_kind {
     WEIR_QUESTION_MAKE_TABLE = 9,
     /* Whether MAKE_TABLE could make the table fit. If not, the answer has an unreadable entry. It needs WEIR_LEVEL_0_9. */
     WEIR_QUESTION_TRY_TABLE = 10,
+    /* These two need WEIR_LEVEL_0_12. The answer to the first has an entry if the table exists. Its text
+     * identifies the table among all that ever have that name. The second is an order (OUTSIDE-4). */
+    WEIR_QUESTION_IDENTITY = 11,
+    WEIR_QUESTION_DROP_TABLE = 12,
 };
 
 struct weir_question {
@@ -49,7 +53,7 @@ struct weir_question {
     struct weir_table_spec table; /* has only name, connector, format, options and level */
     struct weir_slice call;       /* DESCRIBE: for weir_user_call_decode. The table then has only the level */
     const char *database;         /* of an outside catalog; NULL in all other questions */
-    struct weir_slice definition; /* MAKE_TABLE and TRY_TABLE: a CREATE TABLE without options */
+    struct weir_slice definition; /* MAKE_TABLE and TRY_TABLE: a CREATE TABLE without options. DROP_TABLE: the table's identity */
 };
 
 enum weir_answer_kind {

@@ -113,6 +113,7 @@ static void prepare_jobs(struct weir_script *script, struct weir_slice request_i
     for (uint32_t i = 0; i < plan->nresults; i++) {
         const struct weir_sql_result *result = &plan->results[i];
         struct weir_script_job *job = &script->jobs[i];
+        make_id(request_id, i, job->reserved_id);
         if (result->skipped_job != NULL) {
             (void)unique_name(result->skipped_job, names, plan->problems.arena);
         }

@@ -39,6 +39,7 @@ struct weir_script_question {
 struct weir_script_job {
     char id[WEIR_JOB_ID_TEXT + 1]; /* "" if the statement has no job */
     char trigger_id[WEIR_JOB_ID_TEXT + 1]; /* of the savepoint of a STOP JOB, else "" */
+    char reserved_id[WEIR_JOB_ID_TEXT + 1]; /* that its job gets, also if another request plans that job */
     struct weir_buf graph;         /* encoded */
 };
 

@@ -213,6 +213,26 @@ static void list_jobs(struct execution *execution)
     give_way(execution, advance);
 }
 
+/* Whether an earlier try of this very script has submitted the job of this statement, or of a later one. */
+static bool has_come_so_far(const struct execution *execution, uint32_t statement)
+{
+    const struct weir_script *script = &execution->script;
+    struct weir_job_view job;
+    for (uint32_t i = statement; i < script->plan->nresults; i++) {
+        const char *id = script->plan->results[i].graph != NULL ? script->jobs[i].id : script->jobs[i].reserved_id;
+        if (weir_jm_job_find(execution->jm, weir_slice_str(id), &job)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* (DROP-2) */
+static bool is_order_due(const struct execution *execution, const struct weir_sql_result *result)
+{
+    return result->order.len > 0 && !(result->drops_table && (execution->script.resumes || has_come_so_far(execution, execution->at)));
+}
+
 /* Begins the next statement that needs the cluster, whose end calls this again. */
 static void run_statements(struct execution *execution)
 {
@@ -226,7 +246,7 @@ static void run_statements(struct execution *execution)
             execution_destroy(execution);
             return;
         }
-        bool looks = result->change.count > 0 || result->graph != NULL;
+        bool looks = result->change.count > 0 || result->graph != NULL || result->drops_table;
         if (looks && ++execution->turn_statements > TURN_STATEMENTS_MAX) {
             give_way(execution, advance);
             return;
@@ -235,7 +255,7 @@ static void run_statements(struct execution *execution)
             store(execution, result->change);
             return;
         }
-        if (result->order.len > 0) {
+        if (is_order_due(execution, result)) {
             weir_jm_question_ask(jm, result->order, order_on_answer, execution);
             return;
         }
@@ -264,19 +284,6 @@ static void advance(struct execution *execution)
     weir_jm_act_for(jm, execution->order.user);
     run_statements(execution);
     weir_jm_act_for(jm, "");
-}
-
-/* Whether an earlier try of this very request has submitted the job of this statement, or of a later one. */
-static bool has_come_so_far(const struct execution *execution, uint32_t statement)
-{
-    const struct weir_script *script = &execution->script;
-    struct weir_job_view job;
-    for (uint32_t i = statement; i < script->plan->nresults; i++) {
-        if (script->plan->results[i].graph != NULL && weir_jm_job_find(execution->jm, weir_slice_str(script->jobs[i].id), &job)) {
-            return true;
-        }
-    }
-    return false;
 }
 
 /* A request that is repeated, or whose job goes on from a savepoint, has made its tables itself. */

@@ -118,6 +118,10 @@ static bool read_options(struct weir_sql_session *session, struct weir_sql_catal
             WEIR_SQL_ADD(session->arena, catalog->options, option);
         }
     }
+    const char *name_key = catalog->hooks->name_key != NULL ? catalog->hooks->name_key(&catalog->declared) : NULL;
+    if (name_key != NULL && weir_table_edit_option(catalog->options, name_key) == NULL) {
+        WEIR_SQL_ADD(session->arena, catalog->options, option_of(name_key, catalog->name));
+    }
     struct weir_sql_options checked =
         weir_catalog_def_options_at(session, catalog, (struct weir_catalog_place){catalog->default_database, NULL});
     const struct weir_table_spec *spec =
@@ -213,17 +217,23 @@ static void note_stored(struct weir_sql_session *session, const struct weir_sql_
     weir_buf_fini(&text);
 }
 
+static void remove_tables_of(const char *catalog, struct weir_sql_objects *tables)
+{
+    uint32_t kept = 0;
+    for (uint32_t i = 0; i < tables->count; i++) {
+        if (strcmp(tables->items[i]->database.outside, catalog) != 0) {
+            tables->items[kept++] = tables->items[i];
+        }
+    }
+    tables->count = kept;
+}
+
 /* The script may go on with another catalog of that name. */
 static void forget_tables(struct weir_sql_session *session, const char *name)
 {
+    remove_tables_of(name, &session->outside_tables);
+    remove_tables_of(name, &session->dropped_tables);
     uint32_t kept = 0;
-    for (uint32_t i = 0; i < session->outside_tables.count; i++) {
-        if (strcmp(session->outside_tables.items[i]->database.outside, name) != 0) {
-            session->outside_tables.items[kept++] = session->outside_tables.items[i];
-        }
-    }
-    session->outside_tables.count = kept;
-    kept = 0;
     for (uint32_t i = 0; i < session->outside_databases.count; i++) {
         if (strcmp(session->outside_databases.items[i].outside, name) != 0) {
             session->outside_databases.items[kept++] = session->outside_databases.items[i];

@@ -36,6 +36,28 @@ static bool make_question(struct weir_sql_session *session, enum weir_question_k
     return spec != NULL;
 }
 
+static bool is_dropped(const struct weir_sql_session *session, struct weir_sql_database database, const char *name)
+{
+    for (uint32_t i = 0; i < session->dropped_tables.count; i++) {
+        const struct weir_sql_object *dropped = session->dropped_tables.items[i];
+        if (strcmp(dropped->name, name) == 0 && weir_sql_database_equals(dropped->database, database)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void omit_dropped(const struct weir_sql_session *session, struct weir_sql_database database, struct weir_catalog_entries *entries)
+{
+    uint32_t kept = 0;
+    for (uint32_t i = 0; i < entries->count; i++) {
+        if (!is_dropped(session, database, entries->items[i].name)) {
+            entries->items[kept++] = entries->items[i];
+        }
+    }
+    entries->count = kept;
+}
+
 static bool ask(struct weir_sql_session *session, enum weir_question_kind kind, struct weir_sql_database database,
                 struct weir_sql_name name, const char *role, struct weir_catalog_answer *out_answer)
 {
@@ -52,6 +74,9 @@ static bool ask(struct weir_sql_session *session, enum weir_question_kind kind, 
     if (text != NULL && !weir_catalog_answer_decode(text, session->arena, out_answer)) {
         weir_sql_problem(session->problems, name.pos, "%s were not found: the TaskManager's answer is damaged", subject);
         return false;
+    }
+    if (text != NULL && kind != WEIR_QUESTION_DATABASES) {
+        omit_dropped(session, database, &out_answer->entries);
     }
     return text != NULL;
 }
@@ -72,6 +97,17 @@ static struct weir_slice encode_order(struct weir_sql_session *session, struct w
 {
     order.table.level = session->questions.level != 0 ? session->questions.level : WEIR_LEVEL_NEWEST;
     return weir_question_encode(&order, session->arena);
+}
+
+struct weir_slice weir_outside_table_order_drop(struct weir_sql_session *session, struct weir_sql_database database,
+                                                struct weir_sql_name name, const char *identity)
+{
+    struct weir_question order;
+    if (!make_question(session, WEIR_QUESTION_DROP_TABLE, database, name, &order)) {
+        return (struct weir_slice){0};
+    }
+    order.definition = weir_slice_str(identity);
+    return encode_order(session, order);
 }
 
 /* --- databases --- */
@@ -219,6 +255,14 @@ static void forget(struct weir_sql_session *session, const struct weir_sql_objec
     session->outside_tables.count = kept;
 }
 
+bool weir_outside_table_forget(struct weir_sql_session *session, struct weir_sql_database database, const char *name)
+{
+    const struct weir_sql_object *known = find_known(session, database, name);
+    forget(session, known);
+    session->redefined = true;
+    return known != NULL && known->is_made;
+}
+
 static struct weir_sql_object *add_blank(struct weir_sql_session *session, struct weir_sql_database database, const char *name)
 {
     struct weir_sql_object *object = find_known(session, database, name);
@@ -281,7 +325,7 @@ static bool check_storable(struct weir_sql_session *session, const struct weir_s
     }
     if (statement->replace) {
         weir_sql_problem(session->problems, statement->pos,
-                         "Weir drops no table of an external catalog; drop it there, and leave out OR REPLACE");
+                         "a table of an external catalog cannot be replaced; drop it first, and leave out OR REPLACE");
     } else if (!is_plain) {
         weir_sql_problem(
             session->problems, statement->path.pos,
@@ -352,6 +396,28 @@ const char *weir_outside_table_find_lacks(struct weir_arena *arena, const struct
     return strchr(lacks, '1') != NULL ? lacks : NULL;
 }
 
+/* The statement's options, with those that are only properties under the keys that the connector has for them. */
+static struct weir_sql_options options_of(struct weir_sql_session *session, const struct weir_sql_statement *statement)
+{
+    const struct weir_sql_catalog *catalog =
+        weir_catalog_def_find(session, weir__session_database_of(session, &statement->path).outside, statement->path.pos);
+    if (catalog == NULL || catalog->hooks->property_key == NULL) {
+        return statement->table.options;
+    }
+    struct weir_sql_options options = {0};
+    for (uint32_t i = 0; i < statement->table.options.count; i++) {
+        struct weir_sql_option option = statement->table.options.items[i];
+        const char *key = catalog->hooks->property_key(option.key.text, session->arena);
+        if (key != NULL) {
+            weir_sql_problem(session->context.notices, option.key.pos,
+                             "\"%.200s\" is not an option of the connector, so it is only stored as a property of a new table", option.key.text);
+            option.key.text = key;
+        }
+        WEIR_SQL_ADD(session->arena, options, option);
+    }
+    return options;
+}
+
 /* The script goes on with the table that exists. The statement's options still hold for the script. */
 static void adopt(struct weir_sql_session *session, struct weir_sql_database database, struct weir_sql_name name,
                   const struct weir_catalog_entry *entry, struct weir_sql_options options)
@@ -370,7 +436,7 @@ struct weir_sql_result weir_outside_table_create(struct weir_sql_session *sessio
     const struct weir_sql_name name = {statement->path.name, statement->path.pos};
     struct weir_sql_database database = weir__session_database_of(session, &statement->path);
     const char *clash =
-        weir_arena_fmt(session->arena, "%s exists already; drop it there, or write IF NOT EXISTS", path_of(session, database, name.text));
+        weir_arena_fmt(session->arena, "%s exists already; drop it first, or write IF NOT EXISTS", path_of(session, database, name.text));
     const struct weir_sql_object *known = find_known(session, database, name.text);
     if (known != NULL && known->is_made && (!statement->conditional || statement->query == NULL)) {
         if (!statement->conditional) {
@@ -388,11 +454,11 @@ struct weir_sql_result weir_outside_table_create(struct weir_sql_session *sessio
     }
     const struct weir_catalog_entry *entry = weir_catalog_answer_find(&answer, name.text);
     if (entry != NULL && statement->conditional && statement->query == NULL) {
-        adopt(session, database, name, entry, statement->table.options);
+        adopt(session, database, name, entry, options_of(session, statement));
         return result;
     }
     struct weir_sql_table table = *declared;
-    table.options = statement->table.options; /* those of LIKE belong to another connector */
+    table.options = options_of(session, statement); /* those of LIKE belong to another connector */
     struct weir_sql_object *object = weir_outside_table_add(session, database, name, table);
     object->is_made = true;
     object->is_absent = entry == NULL;
@@ -425,6 +491,6 @@ void weir_outside_table_settle(struct weir_sql_session *session, const struct we
     if (entry != NULL && entry->is_unreadable) {
         forget(session, find_known(session, database, name.text));
     } else if (entry != NULL) {
-        adopt(session, database, name, entry, statement->table.options);
+        adopt(session, database, name, entry, options_of(session, statement));
     }
 }

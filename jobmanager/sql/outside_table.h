@@ -14,7 +14,8 @@
 #include "jobmanager/sql/catalog_def.h"
 #include "jobmanager/sql/sql_result.h"
 
-/* Asks about a database, or about its table `name` unless that is NULL. False after `reported` of the problems has grown. */
+/* Asks about a database, or about its table `name` unless that is NULL. The answer lacks the tables
+ * that earlier statements will drop. False after `reported` of the problems has grown. */
 bool weir_outside_table_ask(struct weir_sql_session *session, enum weir_question_kind kind, struct weir_sql_database database,
                             struct weir_sql_name name, struct weir_catalog_answer *out_answer);
 
@@ -30,6 +31,13 @@ bool weir_outside_table_read(struct weir_sql_session *session, const struct weir
  * lie over them. Its object has no table after a problem. */
 struct weir_sql_object *weir_outside_table_add(struct weir_sql_session *session, struct weir_sql_database database,
                                                struct weir_sql_name name, struct weir_sql_table declared);
+
+/* The script no longer sees the table as it did. Returns true if the script creates that table. */
+bool weir_outside_table_forget(struct weir_sql_session *session, struct weir_sql_database database, const char *name);
+
+/* The encoded order to drop the table with that identity (OUTSIDE-4). It is empty after a problem. */
+struct weir_slice weir_outside_table_order_drop(struct weir_sql_session *session, struct weir_sql_database database,
+                                                struct weir_sql_name name, const char *identity);
 
 /* NULL after `reported` of the problems has grown. */
 struct weir_sql_object *weir_outside_table_find(struct weir_sql_session *session, struct weir_sql_database database,

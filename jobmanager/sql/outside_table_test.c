@@ -16,6 +16,9 @@
 #define BOTH CATALOG("shop", "") CATALOG("mart", "")
 #define CHANGES \
     "CREATE CATALOG log WITH ('type' = 'postgres-cdc', 'hostname' = 'shop', 'username' = 'u', 'database-name' = 'd', 'password' = 'tiger');"
+#define LAKE "CREATE CATALOG lake WITH ('type' = 'iceberg', 'catalog-type' = 'rest', 'uri' = 'http://shop');"
+#define ICEBERG(options) "CREATE CATALOG c WITH ('type' = 'iceberg', " options ")"
+#define REPLACE "DROP TABLE IF EXISTS lake.main.orders; CREATE TABLE lake.main.orders AS SELECT 1 AS id;"
 #define FOLLOW "CREATE DATABASE mart.main WITH ('sink.max-retries' = '3') AS DATABASE log.main INCLUDING ALL TABLES EXCLUDING TABLE 'maps'"
 #define CHECKPOINTS "SET 'execution.checkpointing.interval' = '1 s'; SET 'state.checkpoints.dir' = '/saved';"
 #define COPY "CREATE DATABASE mart.main AS DATABASE shop.main "
@@ -73,14 +76,15 @@ static void answer(struct weir_slice bytes, struct weir_answers *answers)
     struct weir_question question = decode(bytes);
     struct weir_catalog_answer found = {.is_absent = strcmp(question.database, "main") != 0};
     bool tries = question.kind == WEIR_QUESTION_TRY_TABLE;
-    ck_assert(tries || question.kind <= WEIR_QUESTION_SHAPES); /* (QUESTION-1) */
+    bool identifies = question.kind == WEIR_QUESTION_IDENTITY;
+    ck_assert(tries || identifies || question.kind <= WEIR_QUESTION_SHAPES); /* (QUESTION-1) */
     if (tries && memmem(question.definition.data, question.definition.len, "DATE", 4) != NULL) {
         WEIR_SQL_ADD(plan->owner->arena, found.entries, ((struct weir_catalog_entry){question.table.name, "it has no dates", true}));
     }
     for (const struct table *table = tables; !tries && question.kind != WEIR_QUESTION_DATABASES && !found.is_absent && table->name != NULL;
          table++) {
-        bool is_meant = question.kind != WEIR_QUESTION_SHAPE || strcmp(table->name, question.table.name) == 0;
-        const char *url = weir_table_option(&question.table, "url");
+        bool is_meant = (question.kind != WEIR_QUESTION_SHAPE && !identifies) || strcmp(table->name, question.table.name) == 0;
+        const char *url = weir_table_option(&question.table, strcmp(question.table.connector, "iceberg") == 0 ? "uri" : "url");
         if (is_meant && strstr(url != NULL ? url : weir_table_option(&question.table, "hostname"), table->server) != NULL) {
             WEIR_SQL_ADD(plan->owner->arena, found.entries, ((struct weir_catalog_entry){table->name, table->text, table->is_unreadable}));
         }
@@ -250,6 +254,37 @@ START_TEST(what_follows_an_awaited_job_is_left_to_a_later_request)
         result_of(BOTH "SET 'table.dml-sync' = 'true'; CREATE TABLE shop.main.t AS SELECT 1 AS a;" COPY "INCLUDING TABLE 't'");
     ck_assert_int_eq(result[-1].kind, WEIR_SQL_RESULT_JOB);
     ck_assert_int_eq(result->kind, WEIR_SQL_RESULT_DONE);
+}
+END_TEST
+
+/* (OUTSIDE-4) The made-up server gives a table's text as its identity. */
+START_TEST(a_drop_is_an_order_and_the_script_sees_no_table)
+{
+    const struct weir_sql_result *made = result_of(LAKE CHECKPOINTS REPLACE);
+    ck_assert(made[-1].drops_table);
+    ck_assert_int_eq(decode(made[-1].order).kind, WEIR_QUESTION_DROP_TABLE);
+    ck_assert(weir_slice_eq_str(decode(made[-1].order).definition, ORDERS));
+    ck_assert_ptr_null(made->clash);
+    ck_assert_str_eq(first_column("DROP TABLE lake.main.orders; DROP TABLE lake.main.maps; SHOW TABLES FROM lake.main"), "it's `odd`");
+    ck_assert_uint_eq(result_of("DROP TABLE IF EXISTS lake.main.absent")->order.len, 0);
+    ASSERT_HAS(result_of("DROP TABLE lake.main.orders; DROP TABLE lake.main.orders")->clash, "write DROP TABLE IF EXISTS");
+    ck_assert_uint_eq(decode(result_of(REPLACE "DROP TABLE lake.main.orders")->order).definition.len, 0);
+    ASSERT_HAS(run("CREATE TEMPORARY TABLE lake.main.orders (a INT); DROP TABLE lake.main.orders"), "use DROP TEMPORARY");
+    request.level = WEIR_LEVEL_0_11;
+    ASSERT_HAS(run("DROP TABLE lake.main.orders"), "upgrade the cluster");
+}
+END_TEST
+
+/* (DROP-1) */
+START_TEST(a_script_that_takes_over_state_drops_nothing)
+{
+    request.gets_state = _i == 0;
+    const struct weir_sql_result *last = result_of(_i == 0   ? LAKE CHECKPOINTS REPLACE "RESET 'pipeline.name'"
+                                                   : _i == 1 ? LAKE CHECKPOINTS REPLACE "SET 'execution.savepoint.path' = '/saved/1'"
+                                                             : "SET 'execution.savepoint.path' = '/saved/1';" LAKE CHECKPOINTS REPLACE
+                                                               "RESET 'pipeline.name'");
+    ck_assert_uint_eq(last[-2].order.len, 0);
+    ck_assert_ptr_null(weir_table_option(find_table(last[-1].graph, WEIR_OP_SINK, "orders"), WEIR_MARK_ABSENT));
 }
 END_TEST
 
@@ -461,6 +496,15 @@ static const struct {
     {"CREATE CATALOG c WITH ('type' = 'jdbc', 'base-url' = 'jdbc:mysql://h')",
      "the catalog `c` needs a database's name as 'default-database'"},
     {"CREATE CATALOG c WITH ('type' = 'jdbc', 'default-database' = 'd')", "catalog `c`: it needs the option 'base-url', such as *"},
+    {ICEBERG("'catalog-type' = 'Hive', 'uri' = 'thrift://h:9083'"), "*Hive Metastore is not supported. Use the catalog-type rest *"},
+    {ICEBERG("'uri' = 'thrift://h:9083'"), "*Flink's default, Hive Metastore, is not supported; use *"},
+    {ICEBERG("'catalog-impl' = 'com.example.Own'"), "*expected rest, hadoop, jdbc, glue or nessie*"},
+    {ICEBERG("'catalog-type' = 'hadoop', 'catalog-impl' = 'org.apache.iceberg.rest.RESTCatalog'"), "*name different catalogs*"},
+    {ICEBERG("'catalog-type' = 'jdbc', 'uri' = 'jdbc:sqlite:/a'"), "*\"uri\" and \"jdbc.*\": expected jdbc:postgresql*"},
+    {ICEBERG("'catalog-type' = 'rest', 'uri' = 'http://h', 'ref' = 'main'"), "*needs the catalog-type nessie"},
+    {ICEBERG("'catalog-type' = 'glue', 'client.region' = 'other.example/'"), "*is not a region*"},
+    {LAKE "CREATE TABLE lake.main.t (a INT) WITH ('sink.unheard-of' = '1')", "*has no option \"sink.unheard-of\"*"},
+    {LAKE "CREATE TABLE lake.main.t (a INT) WITH ('property.weir.cursor.x' = '1')", "*sets the properties weir.* itself*"},
     {CATALOG("c", ", 'usrname' = 'u'"), "*usrname*username*"},
     {CATALOG("c", ", 'table-name' = 't'"), "option \"table-name\" follows from a table's name in the catalog `c`; leave it out"},
     {CATALOG("c", ", 'url' = 'jdbc:mysql://h'"), "option \"url\" is given under another name as well; leave one out"},
@@ -479,9 +523,9 @@ static const struct {
     {"SELECT * FROM shop.main.ordres", "`shop`.`main` has no table `ordres`; did you mean `orders`?"},
     {"SELECT * FROM shop.main.maps", "table `maps`: column \"area\" is geometry"},
     {"SELECT * FROM shop.main.orders /*+ OPTIONS('table-name' = 'other') */", "option \"table-name\" follows from *"},
-    {"DROP TABLE IF EXISTS shop.main.orders", "Weir alters and drops nothing in the external catalog `shop`; use that system's own tools"},
-    {"ALTER TABLE shop.main.orders ADD more INT", "Weir alters and drops nothing *"},
-    {"DROP DATABASE shop.main", "Weir alters and drops nothing *"},
+    {"DROP TABLE IF EXISTS shop.main.orders", "Weir cannot run this statement in the external catalog `shop`; use that system's own tools"},
+    {"ALTER TABLE shop.main.orders ADD more INT", "Weir cannot run this statement *"},
+    {"DROP DATABASE shop.main", "Weir cannot run this statement *"},
     {"DROP VIEW shop.main.orders", "there is no temporary `orders`"},
     {"CREATE VIEW shop.main.v AS SELECT 1",
      "the catalog `shop` keeps only tables; write CREATE TEMPORARY, or name a database of another catalog"},
@@ -494,7 +538,7 @@ static const struct {
      "an external catalog keeps no watermark, and no computed or METADATA column; add them by CREATE TEMPORARY TABLE ... LIKE"},
     {"CREATE TABLE mart.main.t (a ROW<b INT>)", "*does not support*"},
     {"CREATE OR REPLACE TABLE mart.main.t AS SELECT 1 AS a",
-     "Weir drops no table of an external catalog; drop it there, and leave out OR REPLACE"},
+     "a table of an external catalog cannot be replaced; drop it first, and leave out OR REPLACE"},
     {"CREATE TABLE mart.main.t (a INT); CREATE TABLE mart.main.t (a INT)", "`mart`.`main`.`t` exists already*"},
     {"CREATE TABLE shop.main.t (a INT);" COPY "INCLUDING TABLE 't'",
      "this script has yet to create `t`, so the copy would lack it; copy in a later script"},
@@ -572,6 +616,8 @@ Suite *outside_table_suite(void)
     tcase_add_test(tcase, a_job_makes_its_table_and_the_script_sees_it);
     tcase_add_test(tcase, a_definition_without_a_job_is_an_order);
     tcase_add_test(tcase, what_follows_an_awaited_job_is_left_to_a_later_request);
+    tcase_add_test(tcase, a_drop_is_an_order_and_the_script_sees_no_table);
+    tcase_add_loop_test(tcase, a_script_that_takes_over_state_drops_nothing, 0, 3);
     tcase_add_test(tcase, a_copy_is_one_job);
     tcase_add_test(tcase, the_text_of_a_followed_copy_stands_alone_and_tells_a_new_shape);
     tcase_add_loop_test(tcase, a_running_copy_follows_a_migration_or_says_why_not, 0, sizeof(migrations) / sizeof(migrations[0]));

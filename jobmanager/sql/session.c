@@ -132,7 +132,7 @@ bool weir__session_check_inside(struct weir_sql_session *session, struct weir_sq
     weir_sql_problem(session->problems, statement->path.pos,
                      kind == WEIR_SQL_CREATE_VIEW || kind == WEIR_SQL_CREATE_MODEL || kind == WEIR_SQL_CREATE_FUNCTION
                          ? "the catalog `%s` keeps only tables; write CREATE TEMPORARY, or name a database of another catalog"
-                         : "Weir alters and drops nothing in the external catalog `%s`; use that system's own tools",
+                         : "Weir cannot run this statement in the external catalog `%s`; use that system's own tools",
                      database.outside);
     return false;
 }

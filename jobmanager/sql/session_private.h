@@ -47,6 +47,8 @@ struct weir_sql_session {
     /* Of outside catalogs: the tables that the script has named, and the databases that it creates. */
     struct weir_sql_objects outside_tables;
     struct weir_sql_databases outside_databases;
+    struct weir_sql_objects dropped_tables; /* that this request will drop there; they have only a database and a name */
+    bool keeps_tables;                      /* the script drops none (DROP-1) */
     const struct weir_jobgraph *earlier;    /* the request's */
     struct weir_running_copy *running_copy; /* the request's */
     struct weir_sql_functions functions;
@@ -61,6 +63,7 @@ struct weir_sql_session {
     struct weir_sql_table_uses uses;
     struct weir_stored_origin origin;
     struct weir_stored_change change;
+    bool has_run;            /* an earlier request of the script has run it */
     bool precedes_overwrite; /* a later statement of the script has an INSERT OVERWRITE */
     bool previews;    /* its tables are about to be read by a preview */
     bool skips_bad;   /* with `previews`: its job would send bad records to job$errors */

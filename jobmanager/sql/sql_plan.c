@@ -9,6 +9,7 @@
 #include "jobmanager/sql/database_copy.h"
 #include "jobmanager/sql/ddl.h"
 #include "jobmanager/sql/function_files.h"
+#include "jobmanager/sql/outside_drop.h"
 #include "jobmanager/sql/outside_table.h"
 #include "jobmanager/sql/session_private.h"
 #include "jobmanager/sql/sql_job.h"
@@ -68,6 +69,15 @@ static struct weir_sql_result create_table(struct weir_sql_session *session, con
     return result;
 }
 
+static struct weir_sql_result drop(struct weir_sql_session *session, const struct weir_sql_statement *statement)
+{
+    if (weir_outside_drop_applies(session, statement)) {
+        return weir_outside_drop_plan(session, statement);
+    }
+    weir_ddl_drop(session, statement);
+    return (struct weir_sql_result){.kind = WEIR_SQL_RESULT_DONE};
+}
+
 static struct weir_sql_result set(struct weir_sql_session *session, struct weir_sql_option option)
 {
     if (option.key.text == NULL) {
@@ -116,8 +126,7 @@ static struct weir_sql_result plan_statement(struct weir_sql_session *session, c
     case WEIR_SQL_DROP_TABLE:
     case WEIR_SQL_DROP_VIEW:
     case WEIR_SQL_DROP_MODEL:
-        weir_ddl_drop(session, statement);
-        break;
+        return drop(session, statement);
     case WEIR_SQL_CREATE_DATABASE:
         return weir_ddl_create_database(session, statement);
     case WEIR_SQL_COPY_DATABASE:
@@ -188,6 +197,7 @@ static void plan_statements(struct weir_sql_plan *plan, struct weir_sql_session 
             break;
         }
         session->origin.statement = i;
+        session->has_run = i < from;
         session->precedes_overwrite = i < before_overwrite;
         plan->has_query |= is_query(statement) || (statement->kind == WEIR_SQL_CREATE_TABLE && statement->query != NULL) ||
                            statement->kind == WEIR_SQL_COPY_DATABASE;
@@ -286,6 +296,8 @@ static void plan_script(struct weir_sql_plan *plan, const struct weir_sql_reques
     if (restore_session(plan, &session) && open_catalog(&session, request)) {
         struct weir_sql_statements statements = weir_sql_script_parse(plan->problems.text, session.arena, &plan->problems);
         session.preview = request->preview;
+        session.keeps_tables = request->gets_state || request->earlier != NULL || request->preview != NULL ||
+                               weir_outside_drop_finds_savepoint(&session, statements);
         plan_statements(plan, &session, request->preview != NULL ? weir_sql_preview_split(statements, session.arena) : statements,
                         request->from, request->ends_part);
     }

@@ -50,8 +50,9 @@ struct weir_sql_result {
 
     /* For outside catalogs. */
     struct weir_slice order; /* DONE: an encoded question that makes a database or table; the caller sends it */
-    /* Why the statement must not run, since what it creates exists already; else NULL. It does not
-     * count for a job that was submitted before, or that starts from a savepoint. */
+    bool drops_table;        /* the order drops a table instead, so the caller must heed DROP-2 (outside_drop.h) */
+    /* Why the statement must not run, since what it creates exists already, or what it drops does not; else
+     * NULL. It does not count for a job that was submitted before, or that starts from a savepoint. */
     const char *clash;
     bool accepts_clash;             /* the statement has IF NOT EXISTS, so `clash` is only a notice */
     const char *own_text;           /* JOB: the cluster keeps this text in place of the script's (COPY-3); may be NULL */

@@ -81,6 +81,19 @@ static enum weir_rc try_table(struct visit *visit, struct weir_error *err)
     return WEIR_OK;
 }
 
+static enum weir_rc identify(struct visit *visit, struct weir_error *err)
+{
+    struct weir_catalog_call call = visit->blank;
+    if (visit->catalog->identify_table == NULL) {
+        return weir_error_set(err, WEIR_UNSUPPORTED, "this catalog drops no tables");
+    }
+    enum weir_rc rc = visit->catalog->identify_table(&call, err);
+    if (rc == WEIR_OK && !call.is_absent) {
+        WEIR_SQL_ADD(call.inference.arena, visit->answer.entries, ((struct weir_catalog_entry){.name = call.place.table, .text = call.identity}));
+    }
+    return rc;
+}
+
 static enum weir_rc visit_on_open(void *state, struct weir_client *client, void *arg, struct weir_error *err)
 {
     struct visit *visit = arg;
@@ -101,6 +114,10 @@ static enum weir_rc visit_on_open(void *state, struct weir_client *client, void 
         return make(visit, visit->catalog->make_table, err);
     case WEIR_QUESTION_TRY_TABLE:
         return try_table(visit, err);
+    case WEIR_QUESTION_IDENTITY:
+        return identify(visit, err);
+    case WEIR_QUESTION_DROP_TABLE:
+        return make(visit, visit->catalog->drop_table, err);
     case WEIR_QUESTION_COLUMNS:
     case WEIR_QUESTION_DESCRIBE:
     case WEIR_QUESTION_SIZE:
@@ -169,10 +186,12 @@ enum weir_rc weir_catalog_visit_answer(const struct weir_question *question, str
 {
     struct weir_table_spec table = question->table;
     bool has_definition = question->kind == WEIR_QUESTION_MAKE_TABLE || question->kind == WEIR_QUESTION_TRY_TABLE;
-    bool names_table = has_definition || question->kind == WEIR_QUESTION_SHAPE;
+    bool drops = question->kind == WEIR_QUESTION_DROP_TABLE;
+    bool names_table = has_definition || drops || question->kind == WEIR_QUESTION_SHAPE || question->kind == WEIR_QUESTION_IDENTITY;
     struct visit visit = {.kind = question->kind,
                           .blank = {.place = {question->database, names_table ? table.name : NULL},
                                     .inference = {.table = &table, .fs = fs, .mem = mem, .arena = arena}}};
+    visit.blank.identity = drops ? weir_arena_fmt(arena, "%.*s", WEIR_SLICE_ARG(question->definition)) : NULL;
     struct weir_schema *schema = NULL;
     struct weir_type_scope *types = weir_type_scope_begin();
     enum weir_rc rc = has_definition ? declare(&table, question->definition, arena, &schema, err) : WEIR_OK;

@@ -11,6 +11,8 @@
  *     functions take their names from the call.
  * [OUTSIDE-3] Making can be repeated, also by two processes at once, and after a death at any step.
  *     It removes and narrows nothing.
+ * [OUTSIDE-4] An order to drop a table names the table's identity. So an order that is repeated or
+ *     late leaves a newer table of that name alone.
  */
 #ifndef WEIR_TASKMANAGER_IO_OUTSIDE_CATALOG_H
 #define WEIR_TASKMANAGER_IO_OUTSIDE_CATALOG_H
@@ -26,6 +28,8 @@ struct weir_catalog_call {
     struct weir_catalog_place place;
     struct weir_inference inference; /* has `table`, `fs` and `arena`; `describe` fills it */
     bool only_tries;                 /* `make_table` changes nothing, and fails if it knows that it would */
+
+    const char *identity;            /* `identify_table` sets it, in the arena, and `drop_table` gets it */
 
     /* The functions set these. */
     struct weir_sql_texts names;
@@ -54,6 +58,11 @@ struct weir_catalog_vtable {
      * then be NULL, and widens types. Other columns stay. INVALID: the table has another key or a type
      * that cannot be widened, or the system has no type for a column. */
     weir_catalog_fn *make_table;
+
+    /* Both are NULL in a catalog that drops nothing. The second succeeds without a change if the table
+     * is absent, or has another identity. An empty identity fits any table. */
+    weir_catalog_fn *identify_table;
+    weir_catalog_fn *drop_table;
 };
 
 /* Both copy the name. The second adds a column of the inference to its primary key. */

@@ -91,9 +91,9 @@ static struct weir_s3_server server_of(const struct ice_buckets *buckets)
         .has_path_style = style != NULL,
         .path_style = style != NULL && strcasecmp(style, "true") == 0,
     };
-    if (server.endpoint == NULL && server.region == NULL) {
+    if (server.endpoint == NULL) { /* catalogs name a region also for a store that is not Amazon's */
         server.endpoint = daemon_setting(WEIR_CFG_S3_ENDPOINT);
-        server.region = daemon_setting(WEIR_CFG_S3_REGION);
+        server.region = first_of(server.region, daemon_setting(WEIR_CFG_S3_REGION));
     }
     return server;
 }

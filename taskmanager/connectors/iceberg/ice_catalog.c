@@ -2,15 +2,36 @@
 
 #include "common/base/assert.h"
 #include "common/json/json.h"
+#include "taskmanager/connectors/iceberg/ice_inspect.h"
 #include "taskmanager/connectors/iceberg/ice_json.h"
 #include "taskmanager/io/client/http_calls.h"
 
 #include <stdio.h>
 
+static enum weir_rc name_database(const struct weir_table_spec *table, struct weir_client_settings *settings, struct weir_error *err)
+{
+    struct weir_arena *arena = weir_arena_create(0);
+    struct weir_jdbc_url url;
+    enum weir_rc rc = weir_iceberg_jdbc_url(table, NULL, arena, &url, err);
+    if (rc == WEIR_OK) {
+        (void)snprintf(settings->server, sizeof(settings->server), "%.*s", WEIR_CLIENT_SERVER_MAX - 1, url.server != NULL ? url.server : "jdbc");
+    }
+    weir_arena_destroy(arena);
+    return rc;
+}
+
 enum weir_rc weir__ice_link_configure(const struct weir_table_spec *table, struct weir_client_settings *settings, struct weir_error *err)
 {
-    bool is_folder = weir_iceberg_has_folder_catalog(table);
-    const char *address = weir_table_option(table, is_folder ? "warehouse" : "uri");
+    enum ice_catalog_type type = weir_iceberg_catalog_type(table);
+    if (type == ICE_CATALOG_JDBC) {
+        return name_database(table, settings, err);
+    }
+    bool is_folder = type == ICE_CATALOG_FOLDER;
+    const char *address = weir_table_option(table, is_folder ? "warehouse" : type == ICE_CATALOG_GLUE ? "glue.endpoint" : "uri");
+    if (address == NULL && type == ICE_CATALOG_GLUE) {
+        (void)snprintf(settings->server, sizeof(settings->server), "AWS Glue");
+        return WEIR_OK;
+    }
     if (address == NULL) {
         return weir_error_set(err, WEIR_INVALID, "the option \"%s\" is missing", is_folder ? "warehouse" : "uri");
     }
@@ -30,7 +51,8 @@ enum weir_rc weir__ice_link_open(void *state, struct weir_client *client, struct
     if (weir__ice_files_open(client, &link->files, err) != WEIR_OK) {
         return err->rc;
     }
-    link->ops = weir_iceberg_has_folder_catalog(table) ? &weir__ice_folder_catalog : &weir__ice_rest_catalog;
+    enum ice_catalog_type type = weir_iceberg_catalog_type(table);
+    link->ops = type == ICE_CATALOG_FOLDER ? &weir__ice_folder_catalog : type == ICE_CATALOG_JDBC ? &weir__ice_jdbc_catalog : &weir__ice_rest_catalog;
     return link->ops->open(link, err);
 }
 
@@ -79,6 +101,16 @@ enum weir_rc weir__ice_load(struct ice_link *link, struct ice_name name, struct 
     return check_name(name, err) == WEIR_OK ? name_table(link->ops->load(link, name, out_table, err), name, err) : err->rc;
 }
 
+enum weir_rc weir__ice_load_subject(struct ice_link *link, struct ice_name name, const char *kind, struct ice_table **out_table,
+                                    struct weir_error *err)
+{
+    struct weir_arena *arena = weir_arena_create(0);
+    name.table = weir__ice_inspect_subject(name.table, kind, arena);
+    enum weir_rc rc = weir__ice_load(link, name, out_table, err);
+    weir_arena_destroy(arena);
+    return rc;
+}
+
 enum weir_rc weir__ice_commit(struct ice_link *link, struct ice_name name, const struct ice_table *base, const struct ice_change *change,
                               bool *out_is_conflict, struct weir_error *err)
 {
@@ -90,7 +122,12 @@ enum weir_rc weir__ice_commit(struct ice_link *link, struct ice_name name, const
         return name_table(weir_error_set(err, WEIR_INVALID, "\"%.100s\" is a tag, and only a branch can be written", branch->name), name,
                           err);
     }
+    if (link->vendor == ICE_VENDOR_NESSIE && change->branch != NULL && strcmp(change->branch, ICE_MAIN_BRANCH) != 0) {
+        return weir_error_set(err, WEIR_INVALID,
+                              "a table in Nessie has only the branch main; remove the option \"branch\", and name a Nessie branch in \"ref\" or \"uri\"");
+    }
     json_t *request = weir__ice_change_request(base, change);
+    link->conflict.text[0] = '\0';
     *out_is_conflict = false;
     enum weir_rc rc = link->ops->commit(link, name, request, out_is_conflict, err);
     json_decref(request);
@@ -105,10 +142,26 @@ enum weir_rc weir__ice_create_table(struct ice_link *link, struct ice_name name,
             return weir_error_set(err, WEIR_INVALID, "a property of the new table is not UTF-8");
         }
     }
+    if (table->location != NULL && !weir_utf8_valid(weir_slice_str(table->location))) {
+        return weir_error_set(err, WEIR_INVALID, "the location of the new table is not UTF-8");
+    }
     if (check_name(name, err) != WEIR_OK || weir__ice_create_namespace(link, name.database, err) != WEIR_OK) {
         return err->rc;
     }
     return name_table(link->ops->create_table(link, name, table, err), name, err);
+}
+
+enum weir_rc weir__ice_drop_table(struct ice_link *link, struct ice_name name, const char *uuid, struct weir_error *err)
+{
+    struct ice_table *table = NULL;
+    enum weir_rc rc = weir__ice_load(link, name, &table, err);
+    if (rc == WEIR_OK && (uuid[0] == '\0' || strcmp(uuid, table->uuid) == 0)) {
+        rc = name_table(link->ops->drop_table(link, name, table, err), name, err);
+    } else if (rc == WEIR_NOT_FOUND) {
+        rc = WEIR_OK;
+    }
+    weir__ice_table_destroy(table);
+    return rc;
 }
 
 enum weir_rc weir__ice_create_namespace(struct ice_link *link, const char *database, struct weir_error *err)

@@ -1,6 +1,6 @@
 /*
  * A link is a client's connection to an Iceberg catalog and to the files of its tables. The options
- * of the client's table say which catalog it is: a REST server, or a folder.
+ * of the client's table say which catalog it is: a REST server, a folder, or a database.
  *
  * Every call blocks on the client's thread, and has the codes of client.h. None repeats a request,
  * except after it has renewed a token.
@@ -12,6 +12,16 @@
 #include "taskmanager/connectors/iceberg/ice_files.h"
 #include "taskmanager/connectors/iceberg/table/iceberg_table.h"
 
+/* The REST catalogs that differ from the others in what a table may have. */
+enum ice_vendor {
+    ICE_VENDOR_OTHER,
+    /* It has no ref but main, and shows only the current snapshot. It versions a table's snapshot and
+     * properties together, so a rollback takes the sink's cursor back too. */
+    ICE_VENDOR_NESSIE,
+    /* It maintains its tables itself, but expires no snapshot of a table that has a tag. */
+    ICE_VENDOR_S3_TABLES,
+};
+
 /* A client's state, or the first member of one. */
 struct ice_link {
     struct weir_client *client;
@@ -19,6 +29,8 @@ struct ice_link {
     struct ice_name name;    /* of the client's table */
     const struct ice_catalog_ops *ops;
     void *catalog;
+    enum ice_vendor vendor;
+    struct weir_error conflict; /* what the catalog said about the last commit, if that had a conflict; may be empty */
 };
 
 /* The functions of a struct weir_client_vtable. Opening logs in, and loads no table. */
@@ -33,6 +45,10 @@ extern const struct weir_client_vtable weir__ice_link_client;
 /* Gives the newest version, which the caller destroys; it may outlive the link. NOT_FOUND. */
 enum weir_rc weir__ice_load(struct ice_link *link, struct ice_name name, struct ice_table **out_table, struct weir_error *err) WEIR_CHECKED;
 
+/* The same for the table that the metadata table `kind` of that name describes (ice_inspect.h). */
+enum weir_rc weir__ice_load_subject(struct ice_link *link, struct ice_name name, const char *kind, struct ice_table **out_table,
+                                    struct weir_error *err) WEIR_CHECKED;
+
 /* Tries once to make the change (ice_change.h). *out_is_conflict: a condition did not hold. After an
  * error the outcome is unknown, and the change may even be made later. A conflict may also be with
  * this very change, which a proxy or libcurl has sent twice, so only a load shows which files are in
@@ -45,6 +61,11 @@ enum weir_rc weir__ice_commit(struct ice_link *link, struct ice_name name, const
 enum weir_rc weir__ice_create_table(struct ice_link *link, struct ice_name name, const struct ice_new_table *table, struct weir_error *err)
     WEIR_CHECKED;
 enum weir_rc weir__ice_create_namespace(struct ice_link *link, const char *database, struct weir_error *err) WEIR_CHECKED;
+
+/* Drops the table if it has this UUID, or any table of the name if `uuid` is empty (OUTSIDE-4). A REST
+ * catalog decides itself what becomes of the files; for the others see ice_purge.h. It succeeds if
+ * the table is absent. */
+enum weir_rc weir__ice_drop_table(struct ice_link *link, struct ice_name name, const char *uuid, struct weir_error *err) WEIR_CHECKED;
 
 /* Calls `each` for the tables of a namespace, or with `database` NULL for the namespaces. Those within
  * others are looked for only in the first ICE_PARENTS_MAX, since each takes a request. NOT_FOUND. */
@@ -61,12 +82,14 @@ struct ice_catalog_ops {
     enum weir_rc (*commit)(struct ice_link *link, struct ice_name name, const struct json_t *request, bool *out_is_conflict,
                            struct weir_error *err);
     enum weir_rc (*create_table)(struct ice_link *link, struct ice_name name, const struct ice_new_table *table, struct weir_error *err);
+    /* `table` has just been loaded. */
+    enum weir_rc (*drop_table)(struct ice_link *link, struct ice_name name, const struct ice_table *table, struct weir_error *err);
     enum weir_rc (*create_namespace)(struct ice_link *link, const char *database, struct weir_error *err);
     enum weir_rc (*tables)(struct ice_link *link, const char *database, ice_name_fn *each, void *ctx, struct weir_error *err);
     /* Gives the whole names of those directly within `parent`, which is "" for the top. */
     enum weir_rc (*namespaces)(struct ice_link *link, const char *parent, ice_name_fn *each, void *ctx, struct weir_error *err);
 };
 
-extern const struct ice_catalog_ops weir__ice_rest_catalog, weir__ice_folder_catalog;
+extern const struct ice_catalog_ops weir__ice_rest_catalog, weir__ice_folder_catalog, weir__ice_jdbc_catalog;
 
 #endif

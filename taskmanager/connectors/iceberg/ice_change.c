@@ -175,7 +175,7 @@ struct json_t *weir__ice_new_table_request(const char *name, const struct ice_ne
 {
     json_t *properties = properties_of(table);
     set(properties, "format-version", json_string("2"));
-    return json_pack("{ss so so so}", "name", name, "schema", weir__ice_schema_json(table->schema), "partition-spec", spec_of(table),
+    return json_pack("{ss ss* so so so}", "name", name, "location", table->location, "schema", weir__ice_schema_json(table->schema), "partition-spec", spec_of(table),
                      "properties", properties);
 }
 

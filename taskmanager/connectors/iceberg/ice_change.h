@@ -1,7 +1,7 @@
 /*
  * A change to a table, which a catalog makes as a whole or not at all. It becomes a request in the
- * JSON of Iceberg's REST protocol. A REST catalog gets that request, and for a table in a folder
- * Weir applies it itself, so both catalogs have the same rules. Pure.
+ * JSON of Iceberg's REST protocol. A REST catalog gets that request, and for the other catalogs
+ * Weir applies it itself, so all catalogs have the same rules. Pure.
  *
  * [ICECHANGE-1] A change is made only if the table still has the UUID of the version that it is based
  *     on, and if its branch, and each ref that it sets, stand where they stood in that version.
@@ -32,6 +32,7 @@ struct ice_new_table {
     const struct ice_schema *schema;
     const struct ice_spec *spec;
     struct ice_pairs properties;
+    const char *location; /* NULL: the catalog chooses it */
 };
 
 /* The caller owns the results of these three. The first two are bodies of REST requests. */

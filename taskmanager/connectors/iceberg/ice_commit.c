@@ -3,6 +3,7 @@
 #include "common/base/failpoint.h"
 #include "common/base/vec.h"
 #include "common/base/version.h"
+#include "common/catalog/connector_desc.h"
 #include "taskmanager/connectors/iceberg/ice_upkeep.h"
 #include "taskmanager/io/client/client_warning.h"
 
@@ -76,7 +77,7 @@ static enum weir_rc rule_out_rollback(struct ice_committer *committer, struct we
     struct ice_verdict *verdict = &committer->verdict;
     struct ice_verdict traced = *verdict;
     const struct ice_trace *last = &committer->priv.traced;
-    if (verdict->trace.descent != ICE_UNTOLD ||
+    if (verdict->trace.descent != ICE_UNTOLD || committer->author->link->vendor == ICE_VENDOR_NESSIE ||
         (last->wanted_id == verdict->trace.wanted_id && last->oldest_id == verdict->trace.oldest_id)) {
         return WEIR_OK;
     }
@@ -183,6 +184,26 @@ static struct ice_pairs properties_of(const struct ice_committer *committer, con
     return (struct ice_pairs){pairs, count};
 }
 
+/* A tag that exists is moved in any case, since its readers would otherwise get old rows without notice. */
+static bool wants_tag(const struct ice_committer *committer, bool exists)
+{
+    const struct ice_author *author = committer->author;
+    enum ice_vendor vendor = author->link->vendor;
+    bool is_chosen = weir_table_option(author->ctx->table, "sink.create-tag") != NULL;
+    bool creates = is_chosen ? weir_connector_flag(author->ctx->table, "sink.create-tag") : vendor == ICE_VENDOR_OTHER;
+    if (vendor == ICE_VENDOR_S3_TABLES && (exists || creates)) {
+        weir_client_warn(author->client, WEIR_WARN_TABLE_DEFINITION,
+                         "S3 Tables expires no snapshot of a table with a tag; drop the tag %s, and do not set 'sink.create-tag' = 'true'", committer->tag);
+    } else if (vendor != ICE_VENDOR_OTHER && (!is_chosen || creates)) {
+        weir_client_warn(author->client, WEIR_WARN_TABLE_DEFINITION,
+                         "%s, so the sink creates no tag %s; weir.whole in a snapshot's summary says whether it is consistent. Set "
+                         "'sink.create-tag' = 'false' to accept this",
+                         vendor == ICE_VENDOR_NESSIE ? "a table in Nessie cannot have tags" : "S3 Tables expires no snapshot of a table with a tag",
+                         committer->tag);
+    }
+    return vendor != ICE_VENDOR_NESSIE && (exists || creates);
+}
+
 /* The tag keeps the limits that somebody has given it. A branch of its name is left alone, and so is a tag on another
  * engine's snapshot, unless the table is Weir's: there a user has moved Weir's tag, so that its snapshot can expire. */
 static void move_tag(const struct ice_committer *committer, const struct ice_sent *sent, struct ice_ref *tag, struct ice_change *change)
@@ -191,6 +212,9 @@ static void move_tag(const struct ice_committer *committer, const struct ice_sen
         return;
     }
     const struct ice_ref *present = weir__ice_table_ref(committer->table, committer->tag);
+    if (!wants_tag(committer, present != NULL)) {
+        return;
+    }
     const struct ice_snapshot *tagged = weir__ice_table_head(committer->table, committer->tag);
     bool is_own_table = weir__ice_pairs_get(committer->table->properties, ICE_MAINTENANCE) != NULL;
     if (!is_own_table && tagged != NULL && present->is_tag && weir__ice_pairs_get(tagged->summary, ICE_SUMMARY_SINK) == NULL) {
@@ -247,11 +271,12 @@ static enum weir_rc send_last(struct ice_committer *committer, struct weir_error
     if (rc != WEIR_OK) {
         return rc;
     }
+    const char *said = committer->author->link->conflict.text;
     if (++committer->priv.misses > MISSES_MAX) {
-        return weir_error_set(err, WEIR_EXTERNAL, "the last %u commits were not made: other writers keep changing the branch %s",
-                              committer->priv.misses - 1, committer->claim.branch);
+        return weir_error_set(err, WEIR_EXTERNAL, "the last %u commits were not made: other writers keep changing the branch %s%s%s",
+                              committer->priv.misses - 1, committer->claim.branch, said[0] != '\0' ? ", or the catalog rejects them: " : "", said);
     }
-    return is_conflict ? weir_error_set(err, WEIR_AGAIN, "another writer has changed the table") : WEIR_OK;
+    return is_conflict ? weir_error_set(err, WEIR_AGAIN, "another writer has changed the table%s%s", said[0] != '\0' ? ": " : "", said) : WEIR_OK;
 }
 
 enum weir_rc weir__ice_committer_send(struct ice_committer *committer, enum ice_action action, struct ice_edit *edit_take,
@@ -307,7 +332,7 @@ static enum weir_rc join_family(struct ice_committer *committer, struct ice_curs
             return err->rc;
         }
         joining.saved = &saved;
-        joining.descent = trace.descent;
+        joining.descent = trace.descent == ICE_UNTOLD && committer->author->link->vendor == ICE_VENDOR_NESSIE ? ICE_DESCENDS : trace.descent;
     }
     return weir__ice_family_join(table, &committer->claim, joining, cursor, err);
 }
@@ -342,7 +367,7 @@ enum weir_rc weir__ice_committer_fence(struct ice_committer *committer, struct w
 
 enum weir_rc weir__ice_committer_renew(struct ice_committer *committer, struct weir_error *err)
 {
-    if (committer->verdict.trace.descent != ICE_UNTOLD) {
+    if (committer->verdict.trace.descent != ICE_UNTOLD || committer->author->link->vendor == ICE_VENDOR_NESSIE) {
         return WEIR_OK;
     }
     if (weir__ice_committer_send(committer, ICE_FENCING, weir__ice_edit_create(), &committer->verdict.cursor, err) != WEIR_OK) {

@@ -34,11 +34,12 @@ enum weir_rc weir__ice_create_for(struct ice_link *link, struct ice_name name, c
     struct ice_pair *properties = weir_arena_alloc(arena, (spec->noptions + 1) * sizeof(*properties));
     struct ice_schema schema = {0};
     struct ice_spec partitions = {0};
-    struct ice_new_table table = {.schema = &schema, .spec = &partitions, .properties.items = properties};
-    properties[table.properties.count++] = (struct ice_pair){ICE_MAINTENANCE, "on"};
+    struct ice_new_table table = {.schema = &schema, .spec = &partitions, .properties.items = properties, .location = weir_table_option(spec, "location")};
+    properties[table.properties.count++] = (struct ice_pair){ICE_MAINTENANCE, link->vendor == ICE_VENDOR_S3_TABLES ? "off" : "on"};
     for (uint32_t i = 0; i < spec->noptions; i++) {
-        if (weir_iceberg_is_property(spec->options[i].key)) {
-            properties[table.properties.count++] = (struct ice_pair){spec->options[i].key, spec->options[i].value};
+        const char *property = weir_iceberg_property_of(spec->options[i].key);
+        if (property != NULL) {
+            properties[table.properties.count++] = (struct ice_pair){property, weir_iceberg_property_value(spec, property)};
         }
     }
     enum weir_rc rc = weir__ice_schema_make(spec->schema, spec->primary_key, spec->nprimary_key, arena, &schema, err);
@@ -116,7 +117,7 @@ static void warn_of_unsupported_values(struct ice_link *link, const struct ice_t
 {
     for (size_t i = 0; i < KNOWN_PROPERTIES; i++) {
         const struct known_property *property = &known_properties[i];
-        const char *value = weir_table_option(spec, property->pattern);
+        const char *value = weir_iceberg_property_value(spec, property->pattern);
         if (value == NULL) {
             value = weir__ice_pairs_get(table->properties, property->pattern);
         }
@@ -127,21 +128,47 @@ static void warn_of_unsupported_values(struct ice_link *link, const struct ice_t
     }
 }
 
-void weir__ice_warn_of_differences(struct ice_link *link, const struct ice_table *table, const struct weir_table_spec *spec)
+static void warn_of_options(struct ice_link *link, const struct ice_table *table, const struct weir_table_spec *spec)
 {
     for (uint32_t i = 0; i < spec->noptions; i++) {
         struct weir_option option = spec->options[i];
-        const char *value = weir__ice_pairs_get(table->properties, option.key);
-        if (weir_iceberg_is_property(option.key) && strcmp(option.key, WEIR_ICEBERG_UPSERTS) != 0 &&
-            (value == NULL || strcmp(value, option.value) != 0)) {
+        const char *property = weir_iceberg_property_of(option.key);
+        if (property == NULL || strcmp(property, WEIR_ICEBERG_UPSERTS) == 0 || strcmp(property, "format-version") == 0) {
+            continue;
+        }
+        const char *value = weir__ice_pairs_get(table->properties, property);
+        bool is_meant_for_others = property != option.key; /* property.NAME asks for no more than to be stored */
+        if (value == NULL || strcmp(value, weir_iceberg_property_value(spec, property)) != 0) {
             weir_client_warn(link->client, WEIR_WARN_OPTION_IGNORED,
                              "the option %s applies only to a new table; this one exists, and keeps its own properties", option.key);
-        } else if (weir_iceberg_is_property(option.key) && !is_known_property(option.key)) {
+        } else if (!is_meant_for_others && !is_known_property(property)) {
             weir_client_warn(link->client, WEIR_WARN_OPTION_IGNORED,
                              "%s has no effect on this sink; it is only stored as a table property for other engines", option.key);
         }
     }
+    const char *location = weir_table_option(spec, "location");
+    const char *wanted = location != NULL ? weir__ice_place_of(location) : NULL, *place = weir__ice_place_of(table->location);
+    if (wanted != NULL && (strncmp(wanted, place, strlen(place)) != 0 || wanted[strlen(place) + strspn(wanted + strlen(place), "/")] != '\0')) {
+        weir_client_warn(link->client, WEIR_WARN_OPTION_IGNORED, "the option location applies only to a new table; this one is in %.200s", table->location);
+    }
+}
+
+static void warn_of_retention(struct ice_link *link, const struct ice_table *table)
+{
+    static const char *const keys[] = {"history.expire.max-snapshot-age-ms", "history.expire.min-snapshots-to-keep"};
+    for (size_t i = 0; link->vendor == ICE_VENDOR_S3_TABLES && i < sizeof(keys) / sizeof(keys[0]); i++) {
+        if (weir__ice_pairs_get(table->properties, keys[i]) != NULL) {
+            weir_client_warn(link->client, WEIR_WARN_TABLE_DEFINITION,
+                             "S3 Tables expires no snapshot of a table with the property %s; remove it, and set the retention in S3 Tables", keys[i]);
+        }
+    }
+}
+
+void weir__ice_warn_of_differences(struct ice_link *link, const struct ice_table *table, const struct weir_table_spec *spec)
+{
+    warn_of_options(link, table, spec);
     warn_of_unsupported_values(link, table, spec);
+    warn_of_retention(link, table);
     struct ice_spec wanted = {0};
     struct weir_error err;
     bool is_same = make_partitions(table->schema, spec, table->arena, &wanted, &err) == WEIR_OK;

@@ -12,14 +12,6 @@ struct search {
     const char *folders[3];      /* the places of the table's own */
 };
 
-/* One file has several URLs, as with file:/a, file:///a and /a, or with s3a for s3. */
-static const char *place_of(const char *url)
-{
-    size_t scheme = strcspn(url, ":/");
-    const char *rest = url[scheme] == ':' ? url + scheme + 1 : url;
-    return rest + strspn(rest, "/");
-}
-
 static struct search begin_search(struct ice_committer *committer)
 {
     struct search search = {committer, weir_arena_create(0), weir_hmap_create(0), weir_hmap_create(0), {0}};
@@ -44,20 +36,17 @@ static enum weir_rc end_search(struct search *search, enum weir_rc rc)
 /* A table may list files that somebody has imported from elsewhere, and still needs there. */
 static bool is_in_own_folder(const struct search *search, const char *url)
 {
-    const char *place = place_of(url);
     bool is_inside = false;
     for (size_t i = 0; i < sizeof(search->folders) / sizeof(search->folders[0]); i++) {
-        const char *folder = place_of(search->folders[i]);
-        bool is_same_store = (weir__ice_local_path(url) == NULL) == (weir__ice_local_path(search->folders[i]) == NULL);
-        is_inside |= is_same_store && strncmp(place, folder, strlen(folder)) == 0 && place[strlen(folder)] == '/';
+        is_inside |= weir__ice_lies_below(url, search->folders[i]);
     }
-    return is_inside && strstr(place, "/../") == NULL;
+    return is_inside;
 }
 
 /* False if it is suspected already. */
 static bool suspect(struct search *search, const char *url)
 {
-    struct weir_slice place = weir_slice_str(place_of(url));
+    struct weir_slice place = weir_slice_str(weir__ice_place_of(url));
     bool is_new = weir_hmap_get(search->suspects, place) == NULL;
     if (is_new && is_in_own_folder(search, url)) {
         weir_hmap_put(search->suspects, place, weir_arena_strdup(search->arena, url));
@@ -67,7 +56,7 @@ static bool suspect(struct search *search, const char *url)
 
 static void spare(struct search *search, const char *url)
 {
-    weir_hmap_remove(search->suspects, weir_slice_str(place_of(url)));
+    weir_hmap_remove(search->suspects, weir_slice_str(weir__ice_place_of(url)));
 }
 
 static enum weir_rc suspect_entry(void *search, const struct ice_entry *entry, struct weir_error *err)
@@ -95,7 +84,7 @@ static enum weir_rc note_manifests(struct search *search, const struct ice_snaps
     struct ice_manifests list = {0};
     enum weir_rc rc = weir__ice_list_read(search->committer->author->link->files, snapshot, arena, &list, err);
     for (size_t i = 0; rc == WEIR_OK && i < list.count; i++) {
-        struct weir_slice place = weir_slice_str(place_of(list.items[i].path));
+        struct weir_slice place = weir_slice_str(weir__ice_place_of(list.items[i].path));
         if (list.items[i].sequence > sequence && weir_hmap_get(search->manifests, place) == NULL) {
             struct ice_manifest *manifest = weir_arena_alloc(search->arena, sizeof(*manifest));
             *manifest = list.items[i];
@@ -136,7 +125,7 @@ static enum weir_rc suspect_snapshot(struct search *search, const struct ice_sna
     enum weir_rc rc = weir__ice_list_read(files, snapshot, arena, &list, err);
     for (size_t i = 0; (rc == WEIR_OK || rc == WEIR_NOT_FOUND) && i < list.count; i++) {
         const struct ice_manifest *manifest = &list.items[i];
-        if (weir_hmap_get(search->manifests, weir_slice_str(place_of(manifest->path))) == NULL && suspect(search, manifest->path)) {
+        if (weir_hmap_get(search->manifests, weir_slice_str(weir__ice_place_of(manifest->path))) == NULL && suspect(search, manifest->path)) {
             rc = weir__ice_manifest_each(files, manifest, suspect_entry, search, err);
         }
     }

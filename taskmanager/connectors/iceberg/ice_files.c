@@ -27,6 +27,16 @@ int64_t weir__ice_random_id(void)
     return (int64_t)(bits >> 1 | 1);
 }
 
+void weir__ice_random_uuid(char out_text[ICE_UUID_TEXT_BYTES + 1])
+{
+    uint8_t bytes[ICE_UUID_BYTES];
+    weir_le_put_u64(bytes, (uint64_t)weir__ice_random_id());
+    weir_le_put_u64(bytes + 8, (uint64_t)weir__ice_random_id());
+    bytes[6] = (uint8_t)(0x40 | (bytes[6] & 0x0f)); /* the version and the variant of a random UUID */
+    bytes[8] = (uint8_t)(0x80 | (bytes[8] & 0x3f));
+    weir__ice_uuid_write(bytes, out_text);
+}
+
 enum weir_rc weir__ice_files_open(struct weir_client *client, struct ice_files **out_files, struct weir_error *err)
 {
     struct ice_files *files = weir_malloc(sizeof(*files));
@@ -74,6 +84,20 @@ const char *weir__ice_local_path(const char *url)
     const char *path = url + strlen("file:");
     path += strncmp(path, "///", 3) == 0 ? 2 : 0;
     return path[0] == '/' && path[1] != '/' ? path : NULL;
+}
+
+const char *weir__ice_place_of(const char *url)
+{
+    size_t scheme = strcspn(url, ":/");
+    const char *rest = url[scheme] == ':' ? url + scheme + 1 : url;
+    return rest + strspn(rest, "/");
+}
+
+bool weir__ice_lies_below(const char *url, const char *folder)
+{
+    const char *place = weir__ice_place_of(url), *top = weir__ice_place_of(folder);
+    bool is_same_store = (weir__ice_local_path(url) == NULL) == (weir__ice_local_path(folder) == NULL);
+    return is_same_store && strncmp(place, top, strlen(top)) == 0 && place[strlen(top)] == '/' && strstr(place, "/../") == NULL;
 }
 
 /* A client would take a missing permission for a password that is being changed. */

@@ -10,6 +10,7 @@
 #include "taskmanager/connectors/iceberg/ice_bucket.h"
 #include "taskmanager/connectors/iceberg/ice_descent.h"
 #include "taskmanager/connectors/iceberg/ice_manifest.h"
+#include "taskmanager/connectors/iceberg/ice_value.h"
 
 struct ice_files;
 
@@ -27,6 +28,15 @@ void weir__ice_files_configure(struct ice_files *files, struct ice_pairs propert
 
 /* A random number above 0, for the id of a snapshot or the name of a file. */
 int64_t weir__ice_random_id(void);
+
+/* Writes the text of a random UUID. */
+void weir__ice_random_uuid(char out_text[ICE_UUID_TEXT_BYTES + 1]);
+
+/* One file has several URLs, as with file:/a, file:///a and /a, or with s3a for s3. Returns the end of the URL that they share. */
+const char *weir__ice_place_of(const char *url);
+
+/* True if the file lies in the folder, whose URL has no slash at its end, or below it. */
+bool weir__ice_lies_below(const char *url, const char *folder);
 
 /* The path of a local file's URL, which it borrows. NULL for any other URL. */
 const char *weir__ice_local_path(const char *url);

@@ -7,6 +7,8 @@
  * [ICEFOLDER-2] A commit links a finished file to the next name, which only one writer can do.
  * [ICEFOLDER-3] Old versions are removed oldest first. A writer that was frozen may then win a name that
  *     was used before. It notices that, since the version which it has read is gone.
+ * [ICEFOLDER-4] A drop removes the versions, then the drafts, and then looks for versions again. A writer
+ *     checks its base after it has written its draft. So no commit brings a dropped table back.
  */
 #include "taskmanager/connectors/iceberg/ice_catalog.h"
 
@@ -14,6 +16,7 @@
 #include "common/base/failpoint.h"
 #include "common/data/number.h"
 #include "taskmanager/connectors/iceberg/ice_json.h"
+#include "taskmanager/connectors/iceberg/ice_purge.h"
 
 #include <inttypes.h>
 #include <strings.h>
@@ -21,7 +24,7 @@
 #define VERSION_ENDING ".metadata.json"
 #define DRAFT_FRONT ".weir-" /* then the version that the draft is for */
 
-enum { LOAD_TRIES = 3, VERSIONS_KEPT = 100, REMOVALS_MAX = 1000 };
+enum { LOAD_TRIES = 3, VERSIONS_KEPT = 100, REMOVALS_MAX = 1000, DROP_TRIES = 20 };
 
 /* A table's folder of metadata, as one call sees it. */
 struct folder {
@@ -168,6 +171,15 @@ static const char *draft_path(const struct folder *folder, int64_t version)
     return weir_arena_fmt(folder->arena, "%s/" DRAFT_FRONT "%" PRId64 "-%" PRIx64, folder->path, version, weir__ice_random_id());
 }
 
+/* True if the version that was read is still there. */
+static bool has_base(const struct folder *folder)
+{
+    struct weir_fs_stat now;
+    struct weir_error ignored;
+    return weir_fs_stat(folder->fs, version_path(folder, folder->newest), &now, &ignored) == WEIR_OK && now.id == folder->read.id &&
+           now.bytes == folder->read.bytes && now.modified_ms == folder->read.modified_ms;
+}
+
 /* ICEFOLDER-2. A later commit may have removed the draft, which is a conflict too. */
 static enum weir_rc link_version(struct folder *folder, const json_t *metadata, bool *out_is_conflict, struct weir_error *err)
 {
@@ -181,6 +193,11 @@ static enum weir_rc link_version(struct folder *folder, const json_t *metadata, 
     weir_buf_fini(&text);
     if (rc != WEIR_OK) {
         return rc;
+    }
+    if (folder->newest > 0 && !has_base(folder)) { /* ICEFOLDER-4 */
+        weir_fs_discard(folder->fs, draft);
+        *out_is_conflict = true;
+        return WEIR_OK;
     }
     WEIR_FAILPOINT("iceberg.folder_before_link");
     rc = weir_fs_hard_link(folder->fs, draft, version_path(folder, folder->newest + 1), err);
@@ -208,12 +225,7 @@ static enum weir_rc write_hint(struct folder *folder, struct weir_error *err)
 /* ICEFOLDER-3 */
 static enum weir_rc check_base(const struct folder *folder, struct weir_error *err)
 {
-    struct weir_fs_stat now;
-    if (weir_fs_stat(folder->fs, version_path(folder, folder->newest), &now, err) != WEIR_OK || now.id != folder->read.id ||
-        now.bytes != folder->read.bytes || now.modified_ms != folder->read.modified_ms) {
-        return weir_error_set(err, WEIR_EXTERNAL, "other commits have overtaken this one, so its outcome is unknown");
-    }
-    return WEIR_OK;
+    return has_base(folder) ? WEIR_OK : weir_error_set(err, WEIR_EXTERNAL, "other commits have overtaken this one, so its outcome is unknown");
 }
 
 /* ICEFOLDER-3. What is left stays for the next commit. */
@@ -257,6 +269,70 @@ out:
     return rc;
 }
 
+/* --- dropping --- */
+
+/* Hadoop keeps the checksum of the file NAME in .NAME.crc. */
+static enum weir_rc remove_name(const struct folder *folder, const char *name, struct weir_error *err)
+{
+    weir_fs_discard(folder->fs, weir_arena_fmt(folder->arena, "%s/.%s.crc", folder->path, name));
+    return weir__ice_remove(folder->link->files, weir_arena_fmt(folder->arena, "%s/%s", folder->path, name), err);
+}
+
+/* Removes the versions below `end`, or with `end` 0 the drafts and the hint. */
+static enum weir_rc remove_names(const struct folder *folder, int64_t end, struct weir_error *err)
+{
+    struct weir_fs_names names = {0};
+    enum weir_rc rc = weir__ice_local_outcome(weir_fs_names_read(folder->fs, folder->path, &names, err), err);
+    for (size_t i = 0; rc == WEIR_OK && i < names.len; i++) {
+        const char *name = names.items[i].name, *rest = "";
+        int64_t version = number_in(name, "v", &rest);
+        bool is_meant = end > 0 ? version > 0 && version < end && strstr(rest, VERSION_ENDING) != NULL
+                                : number_in(name, DRAFT_FRONT, &rest) > 0 || strcmp(name, "version-hint.text") == 0;
+        rc = is_meant && !names.items[i].is_dir ? remove_name(folder, name, err) : WEIR_OK;
+    }
+    weir_fs_names_fini(&names);
+    return rc == WEIR_NOT_FOUND ? WEIR_OK : rc;
+}
+
+/* The newest version goes last, so a crash leaves either the whole table or none. */
+static enum weir_rc remove_versions(const struct folder *folder, struct weir_error *err)
+{
+    if (remove_names(folder, folder->newest, err) != WEIR_OK || remove_names(folder, folder->newest + 1, err) != WEIR_OK ||
+        remove_names(folder, 0, err) != WEIR_OK) {
+        return err->rc;
+    }
+    enum weir_rc rc = weir__ice_local_outcome(weir_fs_fsync_dir(folder->fs, folder->path, err), err);
+    return rc == WEIR_NOT_FOUND ? WEIR_OK : rc;
+}
+
+/* ICEFOLDER-4. The folder of a table that was copied is not the location in its metadata, whose files belong to the original. */
+static enum weir_rc folder_drop_table(struct ice_link *link, struct ice_name name, const struct ice_table *table, struct weir_error *err)
+{
+    struct folder folder = folder_of(link, name);
+    struct ice_table *last = NULL;
+    enum weir_rc rc = WEIR_OK;
+    for (int tries = 0; rc == WEIR_OK; tries++) {
+        json_t *metadata = NULL;
+        struct ice_table *newest = NULL;
+        rc = tries < DROP_TRIES ? read_newest(&folder, &metadata, &newest, err)
+                                : weir_error_set(err, WEIR_EXTERNAL, "commits keep overtaking the drop; stop the table's writers first");
+        json_decref(metadata);
+        if (rc != WEIR_OK || strcmp(newest->uuid, table->uuid) != 0) {
+            weir__ice_table_destroy(newest);
+            break;
+        }
+        weir__ice_table_destroy(last);
+        last = newest;
+        rc = remove_versions(&folder, err);
+    }
+    if (rc == WEIR_OK || rc == WEIR_NOT_FOUND) {
+        rc = last != NULL ? weir__ice_purge(link->files, last, folder.location, err) : WEIR_OK;
+    }
+    weir__ice_table_destroy(last);
+    weir_arena_destroy(folder.arena);
+    return rc;
+}
+
 /* --- creating and listing --- */
 
 static enum weir_rc folder_create_table(struct ice_link *link, struct ice_name name, const struct ice_new_table *table,
@@ -265,13 +341,8 @@ static enum weir_rc folder_create_table(struct ice_link *link, struct ice_name n
     struct folder folder = folder_of(link, name);
     enum weir_rc rc = survey(&folder, err);
     if (rc == WEIR_NOT_FOUND) {
-        uint8_t bytes[ICE_UUID_BYTES];
         char uuid[ICE_UUID_TEXT_BYTES + 1];
-        weir_le_put_u64(bytes, (uint64_t)weir__ice_random_id());
-        weir_le_put_u64(bytes + 8, (uint64_t)weir__ice_random_id());
-        bytes[6] = (uint8_t)(0x40 | (bytes[6] & 0x0f)); /* the version and the variant of a random UUID */
-        bytes[8] = (uint8_t)(0x80 | (bytes[8] & 0x3f));
-        weir__ice_uuid_write(bytes, uuid);
+        weir__ice_random_uuid(uuid);
         json_t *metadata = weir__ice_new_table_metadata(table, uuid, weir_arena_fmt(folder.arena, "file://%s", folder.location),
                                                         weir_clock_wall_ms(weir_clock_real()));
         bool is_conflict = false;
@@ -292,7 +363,16 @@ static enum weir_rc folder_create_namespace(struct ice_link *link, const char *d
     return weir__ice_local_outcome(rc, err);
 }
 
-/* A folder is a table if it has a folder of metadata, and otherwise a namespace. */
+static bool has_versions(struct ice_link *link, struct ice_name name)
+{
+    struct folder folder = folder_of(link, name);
+    struct weir_error ignored;
+    bool has_any = survey(&folder, &ignored) != WEIR_NOT_FOUND;
+    weir_arena_destroy(folder.arena);
+    return has_any;
+}
+
+/* A folder without a folder of metadata is a namespace. One with no version there is what a dropped table has left. */
 static enum weir_rc list_folders(struct ice_link *link, const char *database, bool wants_tables, ice_name_fn *each, void *ctx,
                                  struct weir_error *err)
 {
@@ -307,7 +387,7 @@ static enum weir_rc list_folders(struct ice_link *link, const char *database, bo
         struct weir_error absent;
         bool is_table =
             database[0] != '\0' && weir_fs_stat(fs, weir_arena_fmt(arena, "%s/%s/metadata", path, name), &stat, &absent) == WEIR_OK;
-        if (names.items[i].is_dir && is_table == wants_tables && (is_table || strchr(name, '.') == NULL)) {
+        if (names.items[i].is_dir && is_table == wants_tables && (is_table ? has_versions(link, (struct ice_name){database, name}) : strchr(name, '.') == NULL)) {
             each(ctx, is_table || database[0] == '\0' ? name : weir_arena_fmt(arena, "%s.%s", database, name));
         }
     }
@@ -332,6 +412,7 @@ const struct ice_catalog_ops weir__ice_folder_catalog = {
     .load = folder_load,
     .commit = folder_commit,
     .create_table = folder_create_table,
+    .drop_table = folder_drop_table,
     .create_namespace = folder_create_namespace,
     .tables = folder_tables,
     .namespaces = folder_namespaces,

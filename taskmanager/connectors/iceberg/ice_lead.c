@@ -133,7 +133,8 @@ static void warn_if_not_maintained(const struct ice_lead *lead)
     const struct ice_table *table = lead->committer.table;
     const char *property = weir__ice_pairs_get(table->properties, ICE_MAINTENANCE);
     bool is_decided =
-        weir_table_option(lead->author->ctx->table, "sink.maintenance") != NULL || (property != NULL && strcmp(property, "off") == 0);
+        weir_table_option(lead->author->ctx->table, "sink.maintenance") != NULL || (property != NULL && strcmp(property, "off") == 0) ||
+        lead->author->link->vendor == ICE_VENDOR_S3_TABLES;
     if (!is_decided && !weir__ice_is_maintained(table, NULL)) {
         weir_client_warn(lead->author->client, WEIR_WARN_ICEBERG_NOT_MAINTAINED,
                          "Weir did not create this Iceberg table, so it expires none of its snapshots and compacts none of its files. Set "
@@ -179,7 +180,8 @@ enum weir_rc weir__ice_lead_recover(struct ice_lead *lead, const struct ice_fore
         note_figures(lead);
         warn_if_not_maintained(lead);
     }
-    lead->may_have_orphans = lead->committer.inherited_sequence > 0;
+    /* In Nessie, other branches and older commits may name files that the current snapshot does not. */
+    lead->may_have_orphans = lead->committer.inherited_sequence > 0 && lead->author->link->vendor != ICE_VENDOR_NESSIE;
     if (ctx->attempt > 1 && !lead->settings.is_alone && !lead->commits_once) {
         weir__ice_bulletins_remove_old(ctx);
     }

@@ -1,7 +1,8 @@
-/* Answers the planner's questions about a catalog and its tables, and makes tables for it (outside_catalog.h). */
+/* Answers the planner's questions about a catalog and its tables, and makes and drops tables for it (outside_catalog.h). */
 #include "taskmanager/connectors/iceberg/iceberg.h"
 
 #include "taskmanager/connectors/iceberg/ice_create.h"
+#include "taskmanager/connectors/iceberg/ice_inspect.h"
 #include "taskmanager/connectors/iceberg/ice_position.h"
 #include "taskmanager/io/client/client_adapter.h"
 
@@ -55,6 +56,22 @@ static enum weir_rc describe_table(const struct ice_table *table, const struct i
     return WEIR_OK;
 }
 
+/* Loads the table of that name, or else the one that a name such as t$snapshots is about. *out_kind
+ * is then the metadata table, and otherwise NULL. Some catalogs reject a name with a dollar sign. */
+static enum weir_rc load_named(struct ice_link *link, struct ice_name name, struct ice_table **out_table, const char **out_kind,
+                               struct weir_error *err)
+{
+    *out_kind = weir_table_option(weir_client_table(link->client), "metadata-table");
+    if (*out_kind == NULL) {
+        enum weir_rc rc = weir__ice_load(link, name, out_table, err);
+        *out_kind = rc == WEIR_NOT_FOUND || rc == WEIR_INVALID || rc == WEIR_REFUSED ? weir__ice_inspect_kind(name.table) : NULL;
+        if (*out_kind == NULL) {
+            return rc;
+        }
+    }
+    return weir__ice_load_subject(link, name, *out_kind, out_table, err);
+}
+
 /* A branch that a sink is about to make has the current schema too, so a wrong choice is left to the source. */
 static enum weir_rc describe_chosen(void *state, struct weir_client *client, void *inference, struct weir_error *err)
 {
@@ -62,8 +79,13 @@ static enum weir_rc describe_chosen(void *state, struct weir_client *client, voi
     struct ice_table *table = NULL;
     struct ice_split split;
     struct weir_error ignored;
-    if (weir__ice_load(link, link->name, &table, err) != WEIR_OK) {
+    const char *kind = NULL;
+    if (load_named(link, link->name, &table, &kind, err) != WEIR_OK) {
         return err->rc;
+    }
+    if (kind != NULL) {
+        weir__ice_table_destroy(table);
+        return weir__ice_inspect_describe(kind, inference, err);
     }
     bool is_chosen = weir__ice_split_choose(weir_client_table(client), table, &split, &ignored) == WEIR_OK;
     enum weir_rc rc = describe_table(table, is_chosen ? weir__ice_table_schema(table, split.schema_id) : table->schema, inference, err);
@@ -107,13 +129,32 @@ static enum weir_rc list_tables(struct weir_catalog_call *call, struct weir_erro
 static enum weir_rc describe(struct weir_catalog_call *call, struct weir_error *err)
 {
     struct ice_table *table = NULL;
-    enum weir_rc rc = weir__ice_load(call->state, name_of(call), &table, err);
+    const char *kind = NULL;
+    enum weir_rc rc = load_named(call->state, name_of(call), &table, &kind, err);
     if (rc != WEIR_OK) {
         return note_absence(call, rc);
     }
-    rc = describe_table(table, table->schema, &call->inference, err);
+    rc = kind != NULL ? weir__ice_inspect_describe(kind, &call->inference, err) : describe_table(table, table->schema, &call->inference, err);
     weir__ice_table_destroy(table);
     return rc;
+}
+
+static enum weir_rc identify_table(struct weir_catalog_call *call, struct weir_error *err)
+{
+    struct ice_table *table = NULL;
+    const char *kind = NULL;
+    enum weir_rc rc = load_named(call->state, name_of(call), &table, &kind, err);
+    if (rc != WEIR_OK) {
+        return note_absence(call, rc);
+    }
+    call->identity = weir_arena_strdup(call->inference.arena, table->uuid);
+    weir__ice_table_destroy(table);
+    return kind == NULL ? WEIR_OK : weir_error_set(err, WEIR_INVALID, "a metadata table cannot be dropped; drop the table that it describes");
+}
+
+static enum weir_rc drop_table(struct weir_catalog_call *call, struct weir_error *err)
+{
+    return weir__ice_drop_table(call->state, name_of(call), call->identity, err);
 }
 
 static enum weir_rc make_database(struct weir_catalog_call *call, struct weir_error *err)
@@ -183,4 +224,6 @@ const struct weir_catalog_vtable weir__ice_outside_catalog = {
     .describe = describe,
     .make_database = make_database,
     .make_table = make_table,
+    .identify_table = identify_table,
+    .drop_table = drop_table,
 };

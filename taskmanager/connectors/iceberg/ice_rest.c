@@ -6,10 +6,13 @@
 #include "taskmanager/connectors/iceberg/ice_catalog.h"
 
 #include "common/base/assert.h"
-#include "common/base/visible.h"
+#include "common/base/config.h"
 #include "common/catalog/connector_desc.h"
 #include "common/catalog/groups/aws_table.h"
+#include "common/json/json.h"
+#include "common/runtime/process_config.h"
 #include "taskmanager/connectors/iceberg/ice_json.h"
+#include "taskmanager/connectors/iceberg/ice_refusal.h"
 #include "taskmanager/io/client/client_aws.h"
 #include "taskmanager/io/client/http_calls.h"
 
@@ -17,7 +20,7 @@
 
 #define DELEGATION_HEADER "X-Iceberg-Access-Delegation"
 
-enum { UNAUTHORIZED = 401, NOT_FOUND = 404, CONFLICT = 409, TOKEN_EXPIRED = 419, PAGES_MAX = 1000, MESSAGE_BYTES_MAX = 250 };
+enum { BAD_REQUEST = 400, UNAUTHORIZED = 401, NOT_FOUND = 404, CONFLICT = 409, TOKEN_EXPIRED = 419, PAGES_MAX = 1000 };
 enum { TOKEN_S_USUAL = 3600, TOKEN_S_MAX = 86400 };
 
 struct rest {
@@ -33,6 +36,7 @@ struct rest {
     json_t *defaults, *overrides;
     char *loaded_url; /* of the table whose login the files have */
     unsigned status;  /* of the last answer; 0: none came */
+    bool cannot_vend; /* the server has rejected a request for vended credentials */
 };
 
 static const char *encode(struct rest *rest, struct weir_slice text)
@@ -77,7 +81,14 @@ static const char *token_form(struct rest *rest)
     return form;
 }
 
-/* No part of a refusal is shown, since it may repeat the secret. */
+/* Adds the server's own words to an error. */
+static enum weir_rc quote_server(const char *text, struct weir_error *err)
+{
+    const struct weir_error own = *err;
+    return text[0] == '\0' ? own.rc : weir_error_set(err, own.rc, "%s; the server says: %s", own.text, text);
+}
+
+/* Only OAuth's own fields of a refusal are shown, since any other body may repeat the secret. */
 static enum weir_rc fetch_token(struct rest *rest, struct weir_error *err)
 {
     static const char *const headers[] = {"Content-Type: application/x-www-form-urlencoded", NULL};
@@ -98,8 +109,9 @@ static enum weir_rc fetch_token(struct rest *rest, struct weir_error *err)
     }
     if (rc != WEIR_OK) {
         bool may_pass = rc == WEIR_EXTERNAL || rc == WEIR_TIMEOUT || rc == WEIR_UNKNOWN;
-        return weir_error_set(err, may_pass ? WEIR_EXTERNAL : WEIR_REFUSED, "asking for a token: HTTP status %u%s", answer.status,
+        (void)weir_error_set(err, may_pass ? WEIR_EXTERNAL : WEIR_REFUSED, "asking for a token: HTTP status %u%s", answer.status,
                               may_pass ? "" : "; check the options credential, scope and oauth2-server-uri");
+        return quote_server(weir__ice_refusal_text(answer.body, true, rest->scratch), err);
     }
     json_t *body = ice_json_parse(answer.body);
     int64_t life_s = ice_json_number(body, "expires_in", TOKEN_S_USUAL);
@@ -123,21 +135,27 @@ static bool asks_for_login(const struct weir_table_spec *table)
     return weir_aws_table_provider(table) == NULL;
 }
 
-static enum weir_rc send_once(struct rest *rest, const char *url, const json_t *body, struct weir_http_calls_answer *answer)
+struct call {
+    const char *method, *url;
+    const json_t *body; /* may be NULL */
+    bool wants_login;   /* for S3 */
+};
+
+static enum weir_rc send_once(struct rest *rest, struct call call, struct weir_http_calls_answer *answer)
 {
     const char *headers[4] = {0};
     size_t count = 0;
     struct weir_buf text = {0};
-    if (body != NULL) {
-        ice_json_put(body, &text);
+    if (call.body != NULL) {
+        ice_json_put(call.body, &text);
         headers[count++] = "Content-Type: application/json";
     }
-    if (asks_for_login(weir_client_table(rest->link->client)) && body == NULL) {
+    if (call.wants_login) {
         headers[count++] = DELEGATION_HEADER ": vended-credentials";
     }
     headers[count] = rest->authorization;
     const struct weir_http_calls_request request = {
-        .method = body != NULL ? "POST" : "GET", .url = url, .headers = headers, .body = weir_buf_slice(&text)};
+        .method = call.method, .url = call.url, .headers = headers, .body = weir_buf_slice(&text)};
     enum weir_rc rc = weir_http_calls_ask(rest->calls, &request, answer);
     weir_buf_fini(&text);
     rest->status = answer->status;
@@ -145,30 +163,22 @@ static enum weir_rc send_once(struct rest *rest, const char *url, const json_t *
 }
 
 /* The codes DATA and LIMIT would make the client look for a bad row. */
-static enum weir_rc explain(const struct weir_http_calls_answer *answer, struct weir_error *err)
+static enum weir_rc explain(struct rest *rest, const struct weir_http_calls_answer *answer, struct weir_error *err)
 {
-    enum weir_rc rc = answer->status == TOKEN_EXPIRED ? WEIR_REFUSED : answer->err.rc;
-    rc = rc == WEIR_DATA || rc == WEIR_LIMIT ? WEIR_INVALID : rc;
-    json_t *body = rc == WEIR_REFUSED ? NULL : ice_json_parse(answer->body);
-    const char *message = ice_json_text(json_object_get(body, "error"), "message", NULL);
+    const char *text = answer->status != 0 ? weir__ice_refusal_text(answer->body, false, rest->scratch) : "";
     *err = answer->err;
+    err->rc = err->rc == WEIR_DATA || err->rc == WEIR_LIMIT ? WEIR_INVALID : err->rc;
     if (answer->status == TOKEN_EXPIRED) {
-        (void)weir_error_set(err, rc, "HTTP status %u; the token has expired", answer->status);
-    } else if (message != NULL) {
-        struct weir_buf text = {0};
-        weir_visible_put(&text, weir_slice(message, strnlen(message, MESSAGE_BYTES_MAX)), false);
-        weir_buf_put(&text, "...", strlen(message) > MESSAGE_BYTES_MAX ? strlen("...") : 0);
-        weir_buf_put_u8(&text, 0);
-        (void)weir_error_set(err, rc, "HTTP status %u: %s", answer->status, (const char *)text.data);
-        weir_buf_fini(&text);
+        (void)weir_error_set(err, WEIR_REFUSED, "HTTP status %u; the token has expired", answer->status);
     }
-    json_decref(body);
-    err->rc = rc;
-    return rc;
+    if (err->rc == WEIR_REFUSED || text[0] == '\0') {
+        return quote_server(text, err);
+    }
+    return weir_error_set(err, err->rc, "HTTP status %u: %s", answer->status, text);
 }
 
-/* Gets a URL, or posts a body to it. The caller owns *out_answer, if it asks for one. */
-static enum weir_rc ask(struct rest *rest, const char *url, const json_t *body, json_t **out_answer, struct weir_error *err)
+/* The caller owns *out_answer, if it asks for one. */
+static enum weir_rc make_call(struct rest *rest, struct call call, json_t **out_answer, struct weir_error *err)
 {
     struct weir_http_calls_answer answer;
     bool is_fresh = rest->credential != NULL && weir_client_now_ms(rest->link->client) >= rest->renew_at_ms;
@@ -176,21 +186,42 @@ static enum weir_rc ask(struct rest *rest, const char *url, const json_t *body, 
     if (is_fresh && fetch_token(rest, err) != WEIR_OK) {
         return err->rc;
     }
-    enum weir_rc rc = send_once(rest, url, body, &answer);
+    enum weir_rc rc = send_once(rest, call, &answer);
     if ((answer.status == UNAUTHORIZED || answer.status == TOKEN_EXPIRED) && rest->credential != NULL && !is_fresh) {
         if (fetch_token(rest, err) != WEIR_OK) {
             return err->rc;
         }
-        rc = send_once(rest, url, body, &answer);
+        rc = send_once(rest, call, &answer);
     }
     if (rc != WEIR_OK) {
-        return explain(&answer, err);
+        return explain(rest, &answer, err);
     }
     if (out_answer != NULL && (*out_answer = ice_json_parse(answer.body)) == NULL) {
         return weir_error_set(err, weir_client_doubt_setting(rest->link->client),
                               "the answer is no JSON; check that the option \"uri\" names an Iceberg REST catalog");
     }
     return WEIR_OK;
+}
+
+/* Gets a URL, or posts a body to it. */
+static enum weir_rc ask(struct rest *rest, const char *url, const json_t *body, json_t **out_answer, struct weir_error *err)
+{
+    return make_call(rest, (struct call){.method = body != NULL ? "POST" : "GET", .url = url, .body = body}, out_answer, err);
+}
+
+/* Polaris without STS, and Gravitino without a credential provider, reject a request that asks for
+ * credentials. The files then need those of the TaskManager. */
+static enum weir_rc get_table(struct rest *rest, const char *url, json_t **out_loaded, struct weir_error *err)
+{
+    struct call call = {.method = "GET", .url = url, .wants_login = !rest->cannot_vend && asks_for_login(weir_client_table(rest->link->client))};
+    enum weir_rc rc = make_call(rest, call, out_loaded, err);
+    if (rest->status != BAD_REQUEST || !call.wants_login) {
+        return rc;
+    }
+    call.wants_login = false;
+    rc = make_call(rest, call, out_loaded, err);
+    rest->cannot_vend = rc == WEIR_OK;
+    return rc;
 }
 
 /* Begins a call of the catalog. */
@@ -227,17 +258,31 @@ static const char *setting_of(const struct rest *rest, const char *key, const ch
     return ice_json_text(rest->overrides, key, own != NULL ? own : ice_json_text(rest->defaults, key, NULL));
 }
 
+/* S3 Tables has an endpoint of its own, and is also a catalog within Glue. */
+static enum ice_vendor find_vendor(const struct rest *rest, const char *warehouse)
+{
+    const struct weir_table_spec *table = weir_client_table(rest->link->client);
+    const char *mark = setting_of(rest, "nessie.is-nessie-catalog", NULL);
+    if (weir_iceberg_catalog_type(table) == ICE_CATALOG_NESSIE || (mark != NULL && strcasecmp(mark, "true") == 0)) {
+        return ICE_VENDOR_NESSIE;
+    }
+    bool is_table_bucket = warehouse != NULL && (strstr(warehouse, ":s3tables:") != NULL || strstr(warehouse, ":s3tablescatalog/") != NULL);
+    return is_table_bucket || weir_connector_option_is(table, "rest.signing-name", "s3tables") ? ICE_VENDOR_S3_TABLES : ICE_VENDOR_OTHER;
+}
+
 static enum weir_rc read_config(struct rest *rest, struct weir_error *err)
 {
     const struct weir_table_spec *table = weir_client_table(rest->link->client);
-    const char *warehouse = weir_table_option(table, "warehouse");
+    const char *warehouse = weir_table_option(table, weir_iceberg_catalog_type(table) == ICE_CATALOG_GLUE ? "glue.id" : "warehouse");
     const char *url = weir_arena_fmt(rest->scratch, "%s/v1/config%s%s", rest->uri, warehouse != NULL ? "?warehouse=" : "",
                                      warehouse != NULL ? encode(rest, weir_slice_str(warehouse)) : "");
     json_t *config = NULL;
     if (ask(rest, url, NULL, &config, err) != WEIR_OK) {
         if (rest->status == NOT_FOUND) { /* a caller would take NOT_FOUND for a missing table */
             err->rc = weir_client_doubt_setting(rest->link->client);
-            return weir_error_prefix(err, "check the options \"uri\", which ends before /v1, and \"warehouse\"");
+            return weir_error_prefix(err, weir_iceberg_catalog_type(table) == ICE_CATALOG_NESSIE
+                                              ? "check the options \"uri\" and \"warehouse\", and that Nessie's Iceberg REST endpoint is configured"
+                                              : "check the options \"uri\", which ends before /v1, and \"warehouse\"");
         }
         return err->rc;
     }
@@ -249,31 +294,46 @@ static enum weir_rc read_config(struct rest *rest, struct weir_error *err)
     rest->base =
         weir_arena_fmt(rest->arena, "%s/v1%s%s", rest->uri, prefix != NULL && prefix[0] != '\0' ? "/" : "", prefix != NULL ? prefix : "");
     rest->separator = separator != NULL ? separator : "%1F";
+    rest->link->vendor = find_vendor(rest, warehouse);
     return WEIR_OK;
+}
+
+/* Finds the endpoint, and the region and service for which requests are signed. */
+static enum weir_rc find_endpoint(struct rest *rest, struct weir_http_calls_signer *signer, struct weir_error *err)
+{
+    const struct weir_table_spec *table = weir_client_table(rest->link->client);
+    enum ice_catalog_type type = weir_iceberg_catalog_type(table);
+    const char *address = NULL, *region = weir_iceberg_signing_region(table), *ref = weir_table_option(table, "ref");
+    if (weir_client_option(rest->link->client, type == ICE_CATALOG_GLUE ? "glue.endpoint" : "uri", &address, err) != WEIR_OK) {
+        return err->rc;
+    }
+    if (type == ICE_CATALOG_GLUE && region == NULL && weir_process_config() != NULL) {
+        region = weir_config_string(weir_process_config(), WEIR_CFG_S3_REGION);
+    }
+    if (type == ICE_CATALOG_GLUE && (region == NULL || region[0] == '\0')) {
+        return weir_error_set(err, WEIR_INVALID, "Glue needs a region; set the option \"client.region\", or the cluster's s3.region");
+    }
+    rest->uri = weir_iceberg_rest_uri(type, address, region, ref != NULL ? encode(rest, weir_slice_str(ref)) : NULL, rest->arena);
+    if (!weir_iceberg_signs_catalog_requests(table)) {
+        return WEIR_OK;
+    }
+    signer->region = region;
+    signer->service = type == ICE_CATALOG_GLUE ? "glue" : weir_connector_option(table, "rest.signing-name");
+    return weir_client_aws_identity(rest->link->client, WEIR_AWS_AUTO, &signer->identity, err);
 }
 
 static enum weir_rc rest_open(struct ice_link *link, struct weir_error *err)
 {
-    const struct weir_table_spec *table = weir_client_table(link->client);
     struct rest *rest = weir_malloc(sizeof(*rest));
     *rest = (struct rest){.link = link, .arena = weir_arena_create(0), .scratch = weir_arena_create(0), .renew_at_ms = INT64_MIN};
     link->catalog = rest;
     struct weir_http_calls_setup setup = {.header_prefix = "header.", .answer_bytes_max = ICE_METADATA_BYTES_MAX};
-    const char *uri = NULL, *token = NULL;
-    if (weir_client_option(link->client, "uri", &uri, err) != WEIR_OK ||
+    const char *token = NULL;
+    if (find_endpoint(rest, &setup.aws, err) != WEIR_OK ||
         weir_client_option(link->client, "token", &token, err) != WEIR_OK ||
         weir_client_option(link->client, "credential", &rest->credential, err) != WEIR_OK ||
         (token != NULL && use_token(rest, token, err) != WEIR_OK)) {
         return err->rc;
-    }
-    size_t len = strlen(uri);
-    rest->uri = weir_arena_strndup(rest->arena, uri, len - (len > 0 && uri[len - 1] == '/'));
-    if (weir_iceberg_signs_catalog_requests(table)) {
-        setup.aws.region = weir_table_option(table, "rest.signing-region");
-        setup.aws.service = weir_connector_option(table, "rest.signing-name");
-        if (weir_client_aws_identity(link->client, WEIR_AWS_AUTO, &setup.aws.identity, err) != WEIR_OK) {
-            return err->rc;
-        }
     }
     return weir_http_calls_open(link->client, &setup, &rest->calls, err) == WEIR_OK ? read_config(rest, err) : err->rc;
 }
@@ -329,7 +389,7 @@ static enum weir_rc renew_login(void *ctx, struct weir_error *err)
 {
     struct rest *rest = rest_of(ctx);
     json_t *loaded = NULL;
-    if (ask(rest, rest->loaded_url, NULL, &loaded, err) != WEIR_OK) {
+    if (get_table(rest, rest->loaded_url, &loaded, err) != WEIR_OK) {
         err->rc = err->rc == WEIR_NOT_FOUND ? WEIR_EXTERNAL : err->rc; /* it is not the file that is missing */
         return weir_error_prefix(err, "asking the catalog for new S3 credentials");
     }
@@ -343,7 +403,7 @@ static enum weir_rc rest_load(struct ice_link *link, struct ice_name name, struc
     struct rest *rest = rest_of(link);
     const char *url = table_url(rest, name);
     json_t *loaded = NULL;
-    if (ask(rest, url, NULL, &loaded, err) != WEIR_OK) {
+    if (get_table(rest, url, &loaded, err) != WEIR_OK) {
         return err->rc;
     }
     weir_free(rest->loaded_url);
@@ -363,6 +423,9 @@ static enum weir_rc rest_commit(struct ice_link *link, struct ice_name name, con
     struct rest *rest = rest_of(link);
     enum weir_rc rc = ask(rest, table_url(rest, name), request, NULL, err);
     *out_is_conflict = rest->status == CONFLICT || (rc == WEIR_INVALID && strstr(err->text, "older than last sequence number") != NULL);
+    if (*out_is_conflict) {
+        link->conflict = *err;
+    }
     return *out_is_conflict ? WEIR_OK : rc;
 }
 
@@ -374,12 +437,64 @@ static enum weir_rc create_take(struct rest *rest, const char *url, json_t *requ
     return rest->status == CONFLICT ? WEIR_OK : rc;
 }
 
+static const char *join(struct rest *rest, const char *folder, const char *name)
+{
+    size_t len = strlen(folder);
+    bool is_hadoops = strncmp(folder, "s3a://", strlen("s3a://")) == 0; /* Glue takes only s3:// */
+    size_t skipped = is_hadoops ? strlen("s3a") : 0;
+    return weir_arena_fmt(rest->scratch, "%s%.*s/%s", is_hadoops ? "s3" : "", (int)(len - skipped - (folder[len - 1] == '/')), folder + skipped, name);
+}
+
+/* The table goes below its namespace's location, or else where Iceberg's own GlueCatalog puts it. Gives NULL if neither is known. */
+static enum weir_rc choose_location(struct rest *rest, struct ice_name name, const char **out_location, struct weir_error *err)
+{
+    const char *warehouse = weir_table_option(weir_client_table(rest->link->client), "warehouse");
+    json_t *space = NULL;
+    if (ask(rest, namespace_url(rest, "/", weir_slice_str(name.database)), NULL, &space, err) != WEIR_OK) {
+        return err->rc;
+    }
+    const char *folder = ice_json_text(json_object_get(space, "properties"), "location", "");
+    *out_location = NULL;
+    if (folder[0] != '\0') {
+        *out_location = join(rest, folder, name.table);
+    } else if (warehouse != NULL && (weir__ice_local_path(warehouse) != NULL || strstr(warehouse, "://") != NULL)) {
+        *out_location = join(rest, warehouse, weir_arena_fmt(rest->scratch, "%s.db/%s", name.database, name.table));
+    }
+    json_decref(space);
+    return WEIR_OK;
+}
+
+/* Most catalogs choose a location, and some allow no other. So Weir chooses one only after the catalog has asked for it, as Glue does. */
 static enum weir_rc rest_create_table(struct ice_link *link, struct ice_name name, const struct ice_new_table *table,
                                       struct weir_error *err)
 {
     struct rest *rest = rest_of(link);
     const char *url = weir_arena_fmt(rest->scratch, "%s/tables", namespace_url(rest, "/", weir_slice_str(name.database)));
-    return create_take(rest, url, weir__ice_new_table_request(name.table, table), err);
+    enum weir_rc rc = create_take(rest, url, weir__ice_new_table_request(name.table, table), err);
+    if (rest->status != BAD_REQUEST || table->location != NULL || strcasestr(err->text, "location") == NULL) {
+        return rc;
+    }
+    const struct weir_error refusal = *err;
+    struct ice_new_table placed = *table;
+    if (choose_location(rest, name, &placed.location, err) != WEIR_OK) {
+        return err->rc;
+    }
+    if (placed.location == NULL || !weir_utf8_valid(weir_slice_str(placed.location))) {
+        return weir_error_set(err, rc, "%s; give the table the option \"location\", or its namespace a location", refusal.text);
+    }
+    return create_take(rest, url, weir__ice_new_table_request(name.table, &placed), err);
+}
+
+/* A purge would also delete the files that the table has only imported, and Glue and Polaris refuse
+ * it. S3 Tables owns all files of a table, and drops it only with them. */
+static enum weir_rc rest_drop_table(struct ice_link *link, struct ice_name name, const struct ice_table *table, struct weir_error *err)
+{
+    (void)table;
+    struct rest *rest = rest_of(link);
+    const char *url =
+        weir_arena_fmt(rest->scratch, "%s?purgeRequested=%s", table_url(rest, name), link->vendor == ICE_VENDOR_S3_TABLES ? "true" : "false");
+    enum weir_rc rc = make_call(rest, (struct call){.method = "DELETE", .url = url}, NULL, err);
+    return rest->status == NOT_FOUND ? WEIR_OK : rc;
 }
 
 /* --- namespaces --- */
@@ -465,6 +580,7 @@ const struct ice_catalog_ops weir__ice_rest_catalog = {
     .load = rest_load,
     .commit = rest_commit,
     .create_table = rest_create_table,
+    .drop_table = rest_drop_table,
     .create_namespace = rest_create_namespace,
     .tables = rest_tables,
     .namespaces = rest_namespaces,

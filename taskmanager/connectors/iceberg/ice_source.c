@@ -13,6 +13,7 @@
 #include "common/base/assert.h"
 #include "common/catalog/connector_desc.h"
 #include "taskmanager/connectors/iceberg/ice_catalog.h"
+#include "taskmanager/connectors/iceberg/ice_inspect.h"
 #include "taskmanager/connectors/iceberg/ice_step.h"
 #include "taskmanager/io/client/client_adapter.h"
 #include "taskmanager/io/client/client_warning.h"
@@ -154,13 +155,20 @@ static enum weir_rc load_table(struct source *source, const struct weir_fetch *f
 
 /* --- fetching --- */
 
+static enum weir_rc refuse_stream(struct weir_error *err)
+{
+    return weir_error_set(err, WEIR_INVALID,
+                          "Nessie shows only a table's current snapshot, so a stream cannot tell what has changed; read the table without "
+                          "the option \"streaming\"");
+}
+
 /* Begins the next step of a stream if there is one. It asks the catalog only when it has read all that it knows of. */
 static enum weir_rc find_step(struct source *source, struct weir_fetch *fetch, const struct ice_split *split, bool is_fresh,
                               struct ice_position *position, struct weir_error *err)
 {
     const char *branch = weir__ice_branch_of(fetch->ctx->table);
     if (weir__ice_next_snapshot(source->table, branch, position->from_id, &position->to_id, err) != WEIR_OK) {
-        return err->rc;
+        return source->link.vendor == ICE_VENDOR_NESSIE ? refuse_stream(err) : err->rc;
     }
     if (weir__ice_step_goes_by_key(fetch->ctx->table) && fetch->ctx->level >= WEIR_LEVEL_0_9) { /* ICESTEP-3 */
         position->to_id = weir__ice_end_of_update(source->table, branch, position->to_id);
@@ -218,9 +226,27 @@ static enum weir_rc read_step(struct source *source, struct weir_fetch *fetch, c
     return rc == WEIR_END ? WEIR_OK : rc;
 }
 
+static enum weir_rc fetch_metadata(struct source *source, struct weir_fetch *fetch, const char *kind, struct weir_error *err)
+{
+    if (source->table == NULL) {
+        if (weir__ice_load_subject(&source->link, source->link.name, kind, &source->table, err) != WEIR_OK) {
+            return err->rc;
+        }
+        source->table_bytes = weir_arena_used_bytes(source->table->arena);
+        weir_mem_charge(fetch->ctx->mem, source->table_bytes);
+    }
+    enum weir_rc rc = weir__ice_inspect_read(kind, source->table, fetch->position, fetch->builder, err);
+    fetch->finished = rc == WEIR_END;
+    return rc == WEIR_END ? WEIR_OK : rc;
+}
+
 static enum weir_rc fetch_rows(void *state, struct weir_fetch *fetch, struct weir_error *err)
 {
     struct source *source = state;
+    const char *kind = weir_table_option(fetch->ctx->table, "metadata-table");
+    if (kind != NULL) {
+        return fetch_metadata(source, fetch, kind, err);
+    }
     struct ice_split split;
     bool is_valid = weir__ice_split_decode(fetch->split.data, &split);
     struct ice_position position = split.start;
@@ -274,6 +300,9 @@ static enum weir_rc list_splits(void *state, struct weir_client *client, void *a
         return err->rc;
     }
     enum weir_rc rc = weir__ice_split_choose(options, table, &split, err);
+    if (is_stream(options) && link->vendor == ICE_VENDOR_NESSIE && table->nsnapshots == 1 && table->snapshots[0].sequence > 1) {
+        rc = refuse_stream(err);
+    }
     if (rc == WEIR_OK) {
         rc = bind_columns(weir_table_stored(options), table, split.schema_id, &binding, err);
     }
@@ -292,6 +321,11 @@ static enum weir_rc list_splits(void *state, struct weir_client *client, void *a
 static enum weir_rc enumerate(const struct weir_table_spec *table, void (*add)(void *add_ctx, struct weir_split split), void *add_ctx,
                               struct weir_error *err)
 {
+    const char *kind = weir_table_option(table, "metadata-table");
+    if (kind != NULL) {
+        add(add_ctx, (struct weir_split){weir_slice_str("metadata"), weir_slice_str(kind)});
+        return weir__ice_inspect_check(kind, weir_table_stored(table), err);
+    }
     struct listing listing = {add, add_ctx};
     return weir_client_visit(table, &weir__ice_link_client, SUBMISSION_MS, list_splits, &listing, err);
 }

@@ -109,6 +109,8 @@ class Catalogs(Following, unittest.TestCase):
             for key, columns, why in (("k", "1 AS k, 'x' AS d", "cannot widen its type decimal"), ("d", "1.5 AS d", "another primary key")):
                 self.fails([self.catalog(place), f"CREATE TABLE IF NOT EXISTS {name} (PRIMARY KEY ({key}) NOT ENFORCED) AS SELECT {columns};"], why)
             self.fails([self.catalog(place), "SELECT * FROM lake.made.absent;"], "absent")
+            self.finish([self.catalog(place), f"DROP TABLE {name}; CREATE TABLE {name} AS SELECT 'new' AS k;"])
+            self.assertEqual(table.rows(readers=("java",)), [{"k": "new"}])
             self.fails([self.catalog(place), "CREATE TABLE lake.`..`.t (a INT);"], "cannot name a namespace")
 
     def test_three_readers_agree_on_every_type_in_every_kind_of_partition(self) -> None:

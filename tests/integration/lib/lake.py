@@ -28,6 +28,7 @@ from servers import output_of
 
 PACKAGES = ["pyiceberg[pyarrow,pyiceberg-core]==0.12.0", "duckdb==1.5.5", "pytz",
             *(f"duckdb-extension-{name}==1.5.5" for name in ("iceberg", "avro", "httpfs"))]
+SQL_PACKAGES = ["sqlalchemy==2.0.43", "psycopg2-binary==2.9.10"]
 CACHE = pathlib.Path(os.environ.get("RECIPES_CACHE", "/var/tmp/weir-recipes"))
 HELPERS = pathlib.Path(__file__).resolve().parent / "iceberg"
 READERS = ("java", "pyiceberg", "duckdb")
@@ -64,6 +65,16 @@ def python_process() -> subprocess.Popen[bytes]:
             output_of(folder / "bin/python3", "-m", "pip", "install", "--quiet", "--no-compile", *PACKAGES)
             stamp.write_text(" ".join(PACKAGES))
     return started(folder / "bin/python3", HELPERS / "lake_worker.py")
+
+
+def append_by_sql_catalog(uri: str, name: str, rows: Sequence[Row]) -> None:
+    """By PyIceberg, to a table of the JDBC catalog `lake`. Few tests need its database packages, so these have a folder of their own."""
+    folder = CACHE / "iceberg-sql-catalog"
+    python_process()
+    if not (folder / "installed").exists():
+        output_of(CACHE / "iceberg-readers/bin/python3", "-m", "pip", "install", "--quiet", "--target", folder, *SQL_PACKAGES)
+        (folder / "installed").touch()
+    ask_python("pyiceberg_append_by_sql", str(folder), uri, name, rows)
 
 
 def own_duckdb(*extensions: str) -> Any:

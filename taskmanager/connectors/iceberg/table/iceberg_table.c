@@ -1,9 +1,11 @@
 #include "taskmanager/connectors/iceberg/table/iceberg_table.h"
 
+#include "common/base/level.h"
 #include "common/catalog/catalog_hooks.h"
 #include "common/catalog/groups/aws_table.h"
 #include "common/catalog/groups/http_table.h"
 #include "common/catalog/groups/s3_table.h"
+#include "common/catalog/table_edit.h"
 #include "common/catalog/table_hooks.h"
 #include "taskmanager/connectors/iceberg/table/iceberg_sink_table.h"
 
@@ -33,14 +35,10 @@ struct ice_name weir_iceberg_table_name(const struct weir_table_spec *table)
     return (struct ice_name){.database = weir_connector_option(table, "catalog-database"), .table = name != NULL ? name : table->name};
 }
 
-bool weir_iceberg_has_folder_catalog(const struct weir_table_spec *table)
-{
-    return weir_connector_option_is(table, "catalog-type", "hadoop");
-}
-
 bool weir_iceberg_signs_catalog_requests(const struct weir_table_spec *table)
 {
-    return weir_connector_option_is(table, "rest.auth.type", "sigv4") || weir_connector_flag(table, "rest.sigv4-enabled");
+    return weir_connector_option_is(table, "rest.auth.type", "sigv4") || weir_connector_flag(table, "rest.sigv4-enabled") ||
+           weir_iceberg_catalog_type(table) == ICE_CATALOG_GLUE;
 }
 
 bool weir_iceberg_gives_changes(const struct weir_table_spec *table)
@@ -69,31 +67,79 @@ static enum weir_rc refuse_unused(const char *key, const char *needs, struct wei
     return key == NULL ? WEIR_OK : weir_error_set(err, WEIR_INVALID, "option \"%.100s\" needs %s", key, needs);
 }
 
+static bool is_folder(const char *url)
+{
+    return url[0] == '/' || strncmp(url, "file:/", strlen("file:/")) == 0;
+}
+
+static enum weir_rc check_storage(const struct weir_table_spec *table, const char *key, struct weir_error *err)
+{
+    const char *url = weir_table_option(table, key);
+    if (url == NULL || is_folder(url) || strncmp(url, "s3://", 5) == 0 || strncmp(url, "s3a://", 6) == 0 || strncmp(url, "s3n://", 6) == 0) {
+        return WEIR_OK;
+    }
+    return weir_error_set(err, WEIR_INVALID, "option \"%s\": expected the absolute path of a folder, or s3://BUCKET/PREFIX", key);
+}
+
 static enum weir_rc check_folder(const struct weir_table_spec *table, struct weir_error *err)
 {
     const char *warehouse = weir_table_option(table, "warehouse");
     if (warehouse != NULL && strncmp(warehouse, "s3", 2) == 0) {
         return weir_error_set(err, WEIR_INVALID,
                               "the catalog-type hadoop is not safe on S3, where two commits could overwrite each other; "
-                              "use a REST catalog, or a folder");
+                              "use a REST or JDBC catalog, or a folder");
     }
-    if (warehouse == NULL || (warehouse[0] != '/' && strncmp(warehouse, "file:/", strlen("file:/")) != 0)) {
+    if (warehouse == NULL || !is_folder(warehouse)) {
         return weir_error_set(err, WEIR_INVALID,
                               "the catalog-type hadoop needs the option \"warehouse\" with the absolute path of a folder");
+    }
+    if (has(table, "location")) {
+        return weir_error_set(err, WEIR_INVALID, "option \"location\": in the catalog-type hadoop, a table's folder follows from its name; remove it");
     }
     return refuse_unused(FIRST_GIVEN(table, "uri", "token", "credential", "rest.*", "prefix", "header.*"), "the catalog-type rest", err);
 }
 
+static enum weir_rc check_jdbc(const struct weir_table_spec *table, struct weir_error *err)
+{
+    struct weir_arena *arena = weir_arena_create(0);
+    struct weir_jdbc_url url;
+    enum weir_rc rc = weir_iceberg_jdbc_url(table, NULL, arena, &url, err);
+    weir_arena_destroy(arena);
+    if (rc != WEIR_OK || check_storage(table, "warehouse", err) != WEIR_OK) {
+        return err->rc;
+    }
+    if (!has(table, "catalog-name")) {
+        return weir_error_set(err, WEIR_INVALID,
+                              "the catalog-type jdbc needs the option \"catalog-name\", with the name that other engines give the catalog");
+    }
+    return refuse_unused(FIRST_GIVEN(table, "token", "credential", "rest.*", "prefix", "header.*"), "the catalog-type rest", err);
+}
+
+static enum weir_rc check_address(const struct weir_table_spec *table, struct weir_error *err)
+{
+    bool is_glue = weir_iceberg_catalog_type(table) == ICE_CATALOG_GLUE;
+    const char *key = is_glue ? "glue.endpoint" : "uri", *uri = weir_table_option(table, key), *region = weir_iceberg_signing_region(table);
+    if (!is_glue && (uri == NULL || strpbrk(uri, "?#") != NULL)) {
+        return weir_error_set(err, WEIR_INVALID, "the catalog needs the option \"uri\", such as http://lake1:8181, without a query");
+    }
+    if (is_glue && has(table, "uri")) {
+        return weir_error_set(err, WEIR_INVALID, "option \"uri\": Glue's address follows from its region; remove it, or set \"glue.endpoint\"");
+    }
+    if (is_glue && region != NULL && region[strspn(region, "abcdefghijklmnopqrstuvwxyz0123456789-")] != '\0') {
+        return weir_error_set(err, WEIR_INVALID, "\"%.40s\" is not a region; expected a name such as eu-west-1", region);
+    }
+    if (is_glue && check_storage(table, "warehouse", err) != WEIR_OK) {
+        return err->rc;
+    }
+    return uri != NULL ? weir_http_url_check(key, uri, err) : WEIR_OK;
+}
+
 static enum weir_rc check_rest(const struct weir_table_spec *table, struct weir_error *err)
 {
-    const char *uri = weir_table_option(table, "uri"), *token_uri = weir_table_option(table, "oauth2-server-uri");
+    const char *token_uri = weir_table_option(table, "oauth2-server-uri");
     const char *login = FIRST_GIVEN(table, "token", "credential");
     bool signs = weir_iceberg_signs_catalog_requests(table);
-    if (uri == NULL || strpbrk(uri, "?#") != NULL) {
-        return weir_error_set(err, WEIR_INVALID,
-                              "the catalog-type rest needs the option \"uri\", such as http://lake1:8181, without a query");
-    }
-    if (weir_http_url_check("uri", uri, err) != WEIR_OK || weir_http_headers_check(table, "header.", err) != WEIR_OK ||
+    if (check_address(table, err) != WEIR_OK || weir_http_headers_check(table, "header.", err) != WEIR_OK ||
         (token_uri != NULL && weir_http_url_check("oauth2-server-uri", token_uri, err) != WEIR_OK)) {
         return err->rc;
     }
@@ -104,24 +150,41 @@ static enum weir_rc check_rest(const struct weir_table_spec *table, struct weir_
     if (weir_connector_option_is(table, "rest.auth.type", login != NULL ? "none" : "oauth2")) {
         return weir_error_set(err, WEIR_INVALID, "option \"rest.auth.type\": oauth2 needs a token or a credential, and none takes neither");
     }
-    if (signs && !has(table, "rest.signing-region")) {
+    if (signs && !has(table, "rest.signing-region") && weir_iceberg_catalog_type(table) != ICE_CATALOG_GLUE) {
         return weir_error_set(err, WEIR_INVALID, "sigv4 needs the option \"rest.signing-region\", such as eu-west-1");
     }
     return refuse_unused(signs ? NULL : FIRST_GIVEN(table, "rest.signing-*"), "\"rest.auth.type\" to be sigv4", err);
+}
+
+static enum weir_rc check_type(const struct weir_table_spec *table, struct weir_error *err)
+{
+    enum ice_catalog_type type = weir_iceberg_catalog_type(table);
+    if (type == ICE_CATALOG_NONE) {
+        return weir_error_set(err, WEIR_INVALID,
+                              "connector \"iceberg\" needs the option \"catalog-type\", which is rest, hadoop, jdbc, glue or nessie. "
+                              "Flink's default, Hive Metastore, is not supported; use an Iceberg REST server in front of it");
+    }
+    if (has(table, "catalog-impl") && weir_iceberg_catalog_type_named(weir_table_option(table, "catalog-impl")) != type) {
+        return weir_error_set(err, WEIR_INVALID, "the options \"catalog-type\" and \"catalog-impl\" name different catalogs; remove one");
+    }
+    if (refuse_unused(type == ICE_CATALOG_JDBC ? NULL : FIRST_GIVEN(table, "jdbc.*"), "the catalog-type jdbc", err) != WEIR_OK ||
+        refuse_unused(type == ICE_CATALOG_GLUE ? NULL : FIRST_GIVEN(table, "glue.*"), "the catalog-type glue", err) != WEIR_OK ||
+        refuse_unused(type == ICE_CATALOG_NESSIE ? NULL : FIRST_GIVEN(table, "ref"), "the catalog-type nessie", err) != WEIR_OK ||
+        check_storage(table, "location", err) != WEIR_OK) {
+        return err->rc;
+    }
+    return type == ICE_CATALOG_FOLDER ? check_folder(table, err) : type == ICE_CATALOG_JDBC ? check_jdbc(table, err) : check_rest(table, err);
 }
 
 static enum weir_rc check_catalog(const struct weir_table_spec *table, struct weir_error *err)
 {
     struct weir_s3_place place = {.bucket = "bucket"};
     struct weir_error why;
-    if (!has(table, "catalog-type")) {
-        return weir_error_set(err, WEIR_INVALID, "connector \"iceberg\" needs the option \"catalog-type\", which is rest or hadoop");
-    }
     if (weir_s3_encryption_check(weir_s3_table_encryption(table), &why) != WEIR_OK) {
         return weir_error_set(err, why.rc, "option %s", why.text);
     }
     const char *of_oauth = has(table, "credential") ? NULL : FIRST_GIVEN(table, "oauth2-server-uri", "scope", "audience", "resource");
-    if ((weir_iceberg_has_folder_catalog(table) ? check_folder(table, err) : check_rest(table, err)) != WEIR_OK ||
+    if (check_type(table, err) != WEIR_OK ||
         refuse_unused(of_oauth, "the option \"credential\"", err) != WEIR_OK || weir_aws_table_check(table, err) != WEIR_OK) {
         return err->rc;
     }
@@ -151,6 +214,10 @@ static enum weir_rc check_source(const struct weir_table_spec *table, struct wei
         return weir_error_set(err, WEIR_INVALID,
                               "only one of the options snapshot-id, as-of-timestamp, tag and branch can choose what is read");
     }
+    if (has(table, "metadata-table") && (weir_connector_flag(table, "streaming") || FIRST_GIVEN(table, "snapshot-id", "as-of-timestamp", "tag", "branch") != NULL)) {
+        return weir_error_set(err, WEIR_INVALID,
+                              "a metadata table is read once, as it is now; remove the options streaming, snapshot-id, as-of-timestamp, tag and branch");
+    }
     if (weir_connector_flag(table, "streaming")) {
         return check_stream(table, err);
     }
@@ -174,11 +241,13 @@ static enum weir_rc check_columnless(const struct weir_table_spec *table, struct
 
 static struct weir_table_facts iceberg_facts(const struct weir_table_spec *table)
 {
+    enum ice_catalog_type type = weir_iceberg_catalog_type(table);
     return (struct weir_table_facts){
+        .level = type == ICE_CATALOG_REST || type == ICE_CATALOG_FOLDER || type == ICE_CATALOG_NONE ? 0 : WEIR_LEVEL_0_12,
         .has_end = !weir_connector_flag(table, "streaming"),
         .can_read_again = true,
         .gives_changes = weir_iceberg_gives_changes(table),
-        .skips_by_ranges = true,
+        .skips_by_ranges = !has(table, "metadata-table"),
         .publishes_at_commit = true,
         .publishes_at_marks = true,
         .replaces_partitions = true,
@@ -195,8 +264,42 @@ static uint32_t put_place(struct weir_catalog_place place, struct weir_arena *ar
     return place.table != NULL ? 2 : 1;
 }
 
-static const struct weir_catalog_hooks catalog_hooks = {
-    .put_place = put_place, .default_database = "default", .check = check_catalog, .makes_tables = true};
+static bool names_jdbc(const struct weir_sql_options *given)
+{
+    const struct weir_sql_option *type = weir_table_edit_option(*given, "catalog-type");
+    type = type != NULL ? type : weir_table_edit_option(*given, "catalog-impl");
+    return type != NULL && weir_iceberg_catalog_type_named(type->value.text) == ICE_CATALOG_JDBC;
+}
 
-WEIR_TABLE_HOOKS(ICEBERG) = {
-    .check = iceberg_table_check, .facts = iceberg_facts, .check_columnless = check_columnless, .catalog = &catalog_hooks};
+static const char *name_key(const struct weir_sql_options *declared)
+{
+    return names_jdbc(declared) ? "catalog-name" : NULL;
+}
+
+static const char *why_unused(const struct weir_sql_options *given, const char *key, struct weir_arena *arena)
+{
+    (void)arena;
+    return strcmp(key, "catalog-name") == 0 && !names_jdbc(given) ? "a table finds its catalog by uri or warehouse" : NULL;
+}
+
+static uint32_t roles_of_option(const char *key)
+{
+    (void)key;
+    return WEIR_ROLE_BOTH;
+}
+
+static const struct weir_catalog_hooks catalog_hooks = {.put_place = put_place,
+                                                        .default_database = "default",
+                                                        .name_key = name_key,
+                                                        .property_key = weir_iceberg_property_key,
+                                                        .check = check_catalog,
+                                                        .makes_tables = true,
+                                                        .drops_tables = true};
+
+WEIR_TABLE_HOOKS(ICEBERG) = {.check = iceberg_table_check,
+                             .facts = iceberg_facts,
+                             .check_option = weir_iceberg_catalog_type_check,
+                             .roles_of_option = roles_of_option,
+                             .why_unused = why_unused,
+                             .check_columnless = check_columnless,
+                             .catalog = &catalog_hooks};

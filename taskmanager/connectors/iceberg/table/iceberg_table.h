@@ -2,7 +2,7 @@
 #ifndef WEIR_TASKMANAGER_CONNECTORS_ICEBERG_TABLE_ICEBERG_TABLE_H
 #define WEIR_TASKMANAGER_CONNECTORS_ICEBERG_TABLE_ICEBERG_TABLE_H
 
-#include "common/plan/table_spec.h"
+#include "taskmanager/connectors/iceberg/table/iceberg_catalog_type.h"
 
 /* A table in its catalog. Dots part the levels of a namespace. */
 struct ice_name {
@@ -23,8 +23,6 @@ enum ice_start {
 /* Borrows from the table. */
 struct ice_name weir_iceberg_table_name(const struct weir_table_spec *table);
 
-/* True for the catalog in a folder, and false for a REST server. */
-bool weir_iceberg_has_folder_catalog(const struct weir_table_spec *table);
 bool weir_iceberg_signs_catalog_requests(const struct weir_table_spec *table);
 
 /* True for a stream that gives deletes too. */

@@ -1,7 +1,9 @@
 """PyIceberg and DuckDB for lake.py, in a Python of their own. Each request is the pickled name of a function here, and its arguments."""
 
+import contextlib
 import datetime
 import functools
+import importlib
 import pathlib
 import pickle
 import sys
@@ -13,6 +15,7 @@ import pyarrow
 import pyarrow.compute
 from fsspec.implementations.local import LocalFileSystem
 from pyiceberg.catalog.rest import RestCatalog
+from pyiceberg.exceptions import CommitFailedException
 from pyiceberg.io.pyarrow import PyArrowFileIO
 from pyiceberg.schema import Schema
 from pyiceberg.table import StaticTable
@@ -88,6 +91,21 @@ def pyiceberg_write(uri: str, name: str, schema: str, rows: list[dict[str, Any]]
         table.delete(deleted)
     if rows:
         table.append(pyarrow.Table.from_pylist(rows, table.schema().as_arrow()))
+
+
+@functools.cache
+def sql_catalog(packages: str, uri: str) -> Any:
+    sys.path.append(packages)
+    return importlib.import_module("pyiceberg.catalog.sql").SqlCatalog("lake", uri=uri)
+
+
+def pyiceberg_append_by_sql(packages: str, uri: str, name: str, rows: list[dict[str, Any]]) -> None:
+    for _ in range(100):
+        table = sql_catalog(packages, uri).load_table(name)
+        with contextlib.suppress(CommitFailedException):
+            table.append(pyarrow.Table.from_pylist(rows, table.schema().as_arrow()))
+            return
+    raise TimeoutError("other writers keep changing the table")
 
 
 class Pickler(pickle.Pickler):

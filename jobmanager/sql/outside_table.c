@@ -410,7 +410,8 @@ static struct weir_sql_options options_of(struct weir_sql_session *session, cons
         const char *key = catalog->hooks->property_key(option.key.text, session->arena);
         if (key != NULL) {
             weir_sql_problem(session->context.notices, option.key.pos,
-                             "\"%.200s\" is not an option of the connector, so it is only stored as a property of a new table", option.key.text);
+                             "\"%.200s\" is not an option of the connector, so it is only stored as a property of a new table",
+                             option.key.text);
             option.key.text = key;
         }
         WEIR_SQL_ADD(session->arena, options, option);

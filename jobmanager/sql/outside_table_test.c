@@ -279,10 +279,10 @@ END_TEST
 START_TEST(a_script_that_takes_over_state_drops_nothing)
 {
     request.gets_state = _i == 0;
-    const struct weir_sql_result *last = result_of(_i == 0   ? LAKE CHECKPOINTS REPLACE "RESET 'pipeline.name'"
-                                                   : _i == 1 ? LAKE CHECKPOINTS REPLACE "SET 'execution.savepoint.path' = '/saved/1'"
-                                                             : "SET 'execution.savepoint.path' = '/saved/1';" LAKE CHECKPOINTS REPLACE
-                                                               "RESET 'pipeline.name'");
+    const struct weir_sql_result *last =
+        result_of(_i == 0   ? LAKE CHECKPOINTS REPLACE "RESET 'pipeline.name'"
+                  : _i == 1 ? LAKE CHECKPOINTS REPLACE "SET 'execution.savepoint.path' = '/saved/1'"
+                            : "SET 'execution.savepoint.path' = '/saved/1';" LAKE CHECKPOINTS REPLACE "RESET 'pipeline.name'");
     ck_assert_uint_eq(last[-2].order.len, 0);
     ck_assert_ptr_null(weir_table_option(find_table(last[-1].graph, WEIR_OP_SINK, "orders"), WEIR_MARK_ABSENT));
 }

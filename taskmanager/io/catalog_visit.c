@@ -89,7 +89,8 @@ static enum weir_rc identify(struct visit *visit, struct weir_error *err)
     }
     enum weir_rc rc = visit->catalog->identify_table(&call, err);
     if (rc == WEIR_OK && !call.is_absent) {
-        WEIR_SQL_ADD(call.inference.arena, visit->answer.entries, ((struct weir_catalog_entry){.name = call.place.table, .text = call.identity}));
+        WEIR_SQL_ADD(call.inference.arena, visit->answer.entries,
+                     ((struct weir_catalog_entry){.name = call.place.table, .text = call.identity}));
     }
     return rc;
 }

@@ -29,7 +29,7 @@ struct weir_catalog_call {
     struct weir_inference inference; /* has `table`, `fs` and `arena`; `describe` fills it */
     bool only_tries;                 /* `make_table` changes nothing, and fails if it knows that it would */
 
-    const char *identity;            /* `identify_table` sets it, in the arena, and `drop_table` gets it */
+    const char *identity; /* `identify_table` sets it, in the arena, and `drop_table` gets it */
 
     /* The functions set these. */
     struct weir_sql_texts names;

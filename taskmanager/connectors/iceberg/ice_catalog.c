@@ -14,7 +14,8 @@ static enum weir_rc name_database(const struct weir_table_spec *table, struct we
     struct weir_jdbc_url url;
     enum weir_rc rc = weir_iceberg_jdbc_url(table, NULL, arena, &url, err);
     if (rc == WEIR_OK) {
-        (void)snprintf(settings->server, sizeof(settings->server), "%.*s", WEIR_CLIENT_SERVER_MAX - 1, url.server != NULL ? url.server : "jdbc");
+        (void)snprintf(settings->server, sizeof(settings->server), "%.*s", WEIR_CLIENT_SERVER_MAX - 1,
+                       url.server != NULL ? url.server : "jdbc");
     }
     weir_arena_destroy(arena);
     return rc;
@@ -52,7 +53,9 @@ enum weir_rc weir__ice_link_open(void *state, struct weir_client *client, struct
         return err->rc;
     }
     enum ice_catalog_type type = weir_iceberg_catalog_type(table);
-    link->ops = type == ICE_CATALOG_FOLDER ? &weir__ice_folder_catalog : type == ICE_CATALOG_JDBC ? &weir__ice_jdbc_catalog : &weir__ice_rest_catalog;
+    link->ops = type == ICE_CATALOG_FOLDER ? &weir__ice_folder_catalog
+                : type == ICE_CATALOG_JDBC ? &weir__ice_jdbc_catalog
+                                           : &weir__ice_rest_catalog;
     return link->ops->open(link, err);
 }
 
@@ -123,8 +126,9 @@ enum weir_rc weir__ice_commit(struct ice_link *link, struct ice_name name, const
                           err);
     }
     if (link->vendor == ICE_VENDOR_NESSIE && change->branch != NULL && strcmp(change->branch, ICE_MAIN_BRANCH) != 0) {
-        return weir_error_set(err, WEIR_INVALID,
-                              "a table in Nessie has only the branch main; remove the option \"branch\", and name a Nessie branch in \"ref\" or \"uri\"");
+        return weir_error_set(
+            err, WEIR_INVALID,
+            "a table in Nessie has only the branch main; remove the option \"branch\", and name a Nessie branch in \"ref\" or \"uri\"");
     }
     json_t *request = weir__ice_change_request(base, change);
     link->conflict.text[0] = '\0';

@@ -175,8 +175,8 @@ struct json_t *weir__ice_new_table_request(const char *name, const struct ice_ne
 {
     json_t *properties = properties_of(table);
     set(properties, "format-version", json_string("2"));
-    return json_pack("{ss ss* so so so}", "name", name, "location", table->location, "schema", weir__ice_schema_json(table->schema), "partition-spec", spec_of(table),
-                     "properties", properties);
+    return json_pack("{ss ss* so so so}", "name", name, "location", table->location, "schema", weir__ice_schema_json(table->schema),
+                     "partition-spec", spec_of(table), "properties", properties);
 }
 
 struct json_t *weir__ice_new_table_metadata(const struct ice_new_table *table, const char *uuid, const char *location, int64_t now_ms)

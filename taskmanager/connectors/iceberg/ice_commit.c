@@ -193,12 +193,14 @@ static bool wants_tag(const struct ice_committer *committer, bool exists)
     bool creates = is_chosen ? weir_connector_flag(author->ctx->table, "sink.create-tag") : vendor == ICE_VENDOR_OTHER;
     if (vendor == ICE_VENDOR_S3_TABLES && (exists || creates)) {
         weir_client_warn(author->client, WEIR_WARN_TABLE_DEFINITION,
-                         "S3 Tables expires no snapshot of a table with a tag; drop the tag %s, and do not set 'sink.create-tag' = 'true'", committer->tag);
+                         "S3 Tables expires no snapshot of a table with a tag; drop the tag %s, and do not set 'sink.create-tag' = 'true'",
+                         committer->tag);
     } else if (vendor != ICE_VENDOR_OTHER && (!is_chosen || creates)) {
         weir_client_warn(author->client, WEIR_WARN_TABLE_DEFINITION,
                          "%s, so the sink creates no tag %s; weir.whole in a snapshot's summary says whether it is consistent. Set "
                          "'sink.create-tag' = 'false' to accept this",
-                         vendor == ICE_VENDOR_NESSIE ? "a table in Nessie cannot have tags" : "S3 Tables expires no snapshot of a table with a tag",
+                         vendor == ICE_VENDOR_NESSIE ? "a table in Nessie cannot have tags"
+                                                     : "S3 Tables expires no snapshot of a table with a tag",
                          committer->tag);
     }
     return vendor != ICE_VENDOR_NESSIE && (exists || creates);
@@ -274,9 +276,11 @@ static enum weir_rc send_last(struct ice_committer *committer, struct weir_error
     const char *said = committer->author->link->conflict.text;
     if (++committer->priv.misses > MISSES_MAX) {
         return weir_error_set(err, WEIR_EXTERNAL, "the last %u commits were not made: other writers keep changing the branch %s%s%s",
-                              committer->priv.misses - 1, committer->claim.branch, said[0] != '\0' ? ", or the catalog rejects them: " : "", said);
+                              committer->priv.misses - 1, committer->claim.branch, said[0] != '\0' ? ", or the catalog rejects them: " : "",
+                              said);
     }
-    return is_conflict ? weir_error_set(err, WEIR_AGAIN, "another writer has changed the table%s%s", said[0] != '\0' ? ": " : "", said) : WEIR_OK;
+    return is_conflict ? weir_error_set(err, WEIR_AGAIN, "another writer has changed the table%s%s", said[0] != '\0' ? ": " : "", said)
+                       : WEIR_OK;
 }
 
 enum weir_rc weir__ice_committer_send(struct ice_committer *committer, enum ice_action action, struct ice_edit *edit_take,
@@ -332,7 +336,8 @@ static enum weir_rc join_family(struct ice_committer *committer, struct ice_curs
             return err->rc;
         }
         joining.saved = &saved;
-        joining.descent = trace.descent == ICE_UNTOLD && committer->author->link->vendor == ICE_VENDOR_NESSIE ? ICE_DESCENDS : trace.descent;
+        joining.descent =
+            trace.descent == ICE_UNTOLD && committer->author->link->vendor == ICE_VENDOR_NESSIE ? ICE_DESCENDS : trace.descent;
     }
     return weir__ice_family_join(table, &committer->claim, joining, cursor, err);
 }

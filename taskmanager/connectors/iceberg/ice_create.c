@@ -34,7 +34,8 @@ enum weir_rc weir__ice_create_for(struct ice_link *link, struct ice_name name, c
     struct ice_pair *properties = weir_arena_alloc(arena, (spec->noptions + 1) * sizeof(*properties));
     struct ice_schema schema = {0};
     struct ice_spec partitions = {0};
-    struct ice_new_table table = {.schema = &schema, .spec = &partitions, .properties.items = properties, .location = weir_table_option(spec, "location")};
+    struct ice_new_table table = {
+        .schema = &schema, .spec = &partitions, .properties.items = properties, .location = weir_table_option(spec, "location")};
     properties[table.properties.count++] = (struct ice_pair){ICE_MAINTENANCE, link->vendor == ICE_VENDOR_S3_TABLES ? "off" : "on"};
     for (uint32_t i = 0; i < spec->noptions; i++) {
         const char *property = weir_iceberg_property_of(spec->options[i].key);
@@ -148,8 +149,10 @@ static void warn_of_options(struct ice_link *link, const struct ice_table *table
     }
     const char *location = weir_table_option(spec, "location");
     const char *wanted = location != NULL ? weir__ice_place_of(location) : NULL, *place = weir__ice_place_of(table->location);
-    if (wanted != NULL && (strncmp(wanted, place, strlen(place)) != 0 || wanted[strlen(place) + strspn(wanted + strlen(place), "/")] != '\0')) {
-        weir_client_warn(link->client, WEIR_WARN_OPTION_IGNORED, "the option location applies only to a new table; this one is in %.200s", table->location);
+    if (wanted != NULL &&
+        (strncmp(wanted, place, strlen(place)) != 0 || wanted[strlen(place) + strspn(wanted + strlen(place), "/")] != '\0')) {
+        weir_client_warn(link->client, WEIR_WARN_OPTION_IGNORED, "the option location applies only to a new table; this one is in %.200s",
+                         table->location);
     }
 }
 
@@ -159,7 +162,8 @@ static void warn_of_retention(struct ice_link *link, const struct ice_table *tab
     for (size_t i = 0; link->vendor == ICE_VENDOR_S3_TABLES && i < sizeof(keys) / sizeof(keys[0]); i++) {
         if (weir__ice_pairs_get(table->properties, keys[i]) != NULL) {
             weir_client_warn(link->client, WEIR_WARN_TABLE_DEFINITION,
-                             "S3 Tables expires no snapshot of a table with the property %s; remove it, and set the retention in S3 Tables", keys[i]);
+                             "S3 Tables expires no snapshot of a table with the property %s; remove it, and set the retention in S3 Tables",
+                             keys[i]);
         }
     }
 }

@@ -125,7 +125,8 @@ static enum weir_rc suspect_snapshot(struct search *search, const struct ice_sna
     enum weir_rc rc = weir__ice_list_read(files, snapshot, arena, &list, err);
     for (size_t i = 0; (rc == WEIR_OK || rc == WEIR_NOT_FOUND) && i < list.count; i++) {
         const struct ice_manifest *manifest = &list.items[i];
-        if (weir_hmap_get(search->manifests, weir_slice_str(weir__ice_place_of(manifest->path))) == NULL && suspect(search, manifest->path)) {
+        if (weir_hmap_get(search->manifests, weir_slice_str(weir__ice_place_of(manifest->path))) == NULL &&
+            suspect(search, manifest->path)) {
             rc = weir__ice_manifest_each(files, manifest, suspect_entry, search, err);
         }
     }

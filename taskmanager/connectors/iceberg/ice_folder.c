@@ -225,7 +225,8 @@ static enum weir_rc write_hint(struct folder *folder, struct weir_error *err)
 /* ICEFOLDER-3 */
 static enum weir_rc check_base(const struct folder *folder, struct weir_error *err)
 {
-    return has_base(folder) ? WEIR_OK : weir_error_set(err, WEIR_EXTERNAL, "other commits have overtaken this one, so its outcome is unknown");
+    return has_base(folder) ? WEIR_OK
+                            : weir_error_set(err, WEIR_EXTERNAL, "other commits have overtaken this one, so its outcome is unknown");
 }
 
 /* ICEFOLDER-3. What is left stays for the next commit. */
@@ -387,7 +388,8 @@ static enum weir_rc list_folders(struct ice_link *link, const char *database, bo
         struct weir_error absent;
         bool is_table =
             database[0] != '\0' && weir_fs_stat(fs, weir_arena_fmt(arena, "%s/%s/metadata", path, name), &stat, &absent) == WEIR_OK;
-        if (names.items[i].is_dir && is_table == wants_tables && (is_table ? has_versions(link, (struct ice_name){database, name}) : strchr(name, '.') == NULL)) {
+        if (names.items[i].is_dir && is_table == wants_tables &&
+            (is_table ? has_versions(link, (struct ice_name){database, name}) : strchr(name, '.') == NULL)) {
             each(ctx, is_table || database[0] == '\0' ? name : weir_arena_fmt(arena, "%s.%s", database, name));
         }
     }

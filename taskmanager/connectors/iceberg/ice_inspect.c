@@ -74,7 +74,8 @@ static bool fits(const struct column *column, struct weir_type type)
     if (type.id != column->type_id || (type.not_null && !column->not_null)) {
         return false;
     }
-    return type.id != WEIR_TYPE_MAP || (type.parts->fields[0].type.id == WEIR_TYPE_VARCHAR && type.parts->fields[1].type.id == WEIR_TYPE_VARCHAR);
+    return type.id != WEIR_TYPE_MAP ||
+           (type.parts->fields[0].type.id == WEIR_TYPE_VARCHAR && type.parts->fields[1].type.id == WEIR_TYPE_VARCHAR);
 }
 
 enum weir_rc weir__ice_inspect_check(const char *kind, const struct weir_schema *columns, struct weir_error *err)
@@ -83,7 +84,8 @@ enum weir_rc weir__ice_inspect_check(const char *kind, const struct weir_schema 
         const struct weir_field *field = weir_schema_field(columns, i);
         const struct column *column = find_column(kind, field->name);
         if (column == NULL) {
-            return weir_error_set(err, WEIR_INVALID, "the metadata table %s has no column \"%s\"; declare the table without columns", kind, field->name);
+            return weir_error_set(err, WEIR_INVALID, "the metadata table %s has no column \"%s\"; declare the table without columns", kind,
+                                  field->name);
         }
         if (!fits(column, field->type)) {
             return weir_error_set(err, WEIR_INVALID, "column \"%s\" is declared as %s; expected %s", field->name,
@@ -214,7 +216,8 @@ enum weir_rc weir__ice_inspect_read(const char *kind, const struct ice_table *ta
     while (has_begun && at < count && compare_rows(&rows[at], &last) <= 0) {
         at++;
     }
-    for (; rc == WEIR_OK && at < count && builder->nrows < builder->nrows_max && weir_batch_builder_bytes(builder) < WEIR_BATCH_BYTES_MAX; at++) {
+    for (; rc == WEIR_OK && at < count && builder->nrows < builder->nrows_max && weir_batch_builder_bytes(builder) < WEIR_BATCH_BYTES_MAX;
+         at++) {
         rc = put_row(kind, &rows[at], builder, err);
         weir_buf_clear(position);
         weir_buf_put_u8(position, POSITION_VERSION);

@@ -6,7 +6,8 @@
 
 START_TEST(a_read_continues_in_a_newer_version)
 {
-    static const struct ice_snapshot snapshots[] = {{.id = 1, .timestamp_ms = 30}, {.id = 2, .timestamp_ms = 20}, {.id = 3, .timestamp_ms = 20}, {.id = 4, .timestamp_ms = 10}};
+    static const struct ice_snapshot snapshots[] = {
+        {.id = 1, .timestamp_ms = 30}, {.id = 2, .timestamp_ms = 20}, {.id = 3, .timestamp_ms = 20}, {.id = 4, .timestamp_ms = 10}};
     struct ice_table table = {.snapshots = snapshots, .nsnapshots = 4};
     struct weir_schema *columns = ice_kit_columns("snapshot_id BIGINT");
     struct weir_buf position = {0};

@@ -83,7 +83,8 @@ static enum weir_rc query(struct database *db, struct texts *out_texts, struct w
             weir_buf_put(&items, (const void *)&text, sizeof(text));
         }
     }
-    *out_texts = (struct texts){.items = (const char **)weir_arena_alloc(db->scratch, items.len + 1), .count = items.len / sizeof(const char *)};
+    *out_texts =
+        (struct texts){.items = (const char **)weir_arena_alloc(db->scratch, items.len + 1), .count = items.len / sizeof(const char *)};
     if (items.len > 0) {
         memcpy((void *)out_texts->items, items.data, items.len);
     }
@@ -94,10 +95,11 @@ static enum weir_rc query(struct database *db, struct texts *out_texts, struct w
 static enum weir_rc find_layout(struct database *db, struct weir_error *err)
 {
     struct texts columns;
-    weir__jdbc_put(&db->session,
-                   weir__jdbc_is_mysql(&db->session)
-                       ? "SELECT column_name FROM information_schema.columns WHERE table_schema = DATABASE() AND table_name = 'iceberg_tables'"
-                       : "SELECT attname FROM pg_attribute WHERE attrelid = to_regclass('iceberg_tables') AND attnum > 0 AND NOT attisdropped");
+    weir__jdbc_put(
+        &db->session,
+        weir__jdbc_is_mysql(&db->session)
+            ? "SELECT column_name FROM information_schema.columns WHERE table_schema = DATABASE() AND table_name = 'iceberg_tables'"
+            : "SELECT attname FROM pg_attribute WHERE attrelid = to_regclass('iceberg_tables') AND attnum > 0 AND NOT attisdropped");
     if (query(db, &columns, err) != WEIR_OK) {
         return err->rc;
     }
@@ -183,7 +185,8 @@ static enum weir_rc find_row(struct database *db, struct ice_name name, const ch
         }
     }
     *out_path = paths.count > 0 ? paths.items[0] : "";
-    return paths.count > 0 ? WEIR_OK : weir_error_set(err, WEIR_NOT_FOUND, "there is no such table under the catalog-name \"%.100s\"", db->catalog);
+    return paths.count > 0 ? WEIR_OK
+                           : weir_error_set(err, WEIR_NOT_FOUND, "there is no such table under the catalog-name \"%.100s\"", db->catalog);
 }
 
 /* The caller owns both results, also after an error. */
@@ -232,7 +235,8 @@ static enum weir_rc write_version(struct database *db, const char *folder, const
     int64_t base = slash != NULL ? strtoll(slash + 1, NULL, 10) : -1;
     char uuid[ICE_UUID_TEXT_BYTES + 1];
     weir__ice_random_uuid(uuid);
-    *out_path = weir_arena_fmt(db->scratch, "%s/%05" PRId64 "-%s.metadata.json", folder, base >= 0 && base < INT32_MAX ? base + 1 : 0, uuid);
+    *out_path =
+        weir_arena_fmt(db->scratch, "%s/%05" PRId64 "-%s.metadata.json", folder, base >= 0 && base < INT32_MAX ? base + 1 : 0, uuid);
     struct weir_buf text = {0};
     ice_json_put(metadata, &text);
     enum weir_rc rc = text.len > ICE_METADATA_BYTES_MAX
@@ -271,7 +275,8 @@ static enum weir_rc swap_version(struct database *db, struct ice_name name, cons
     if (write_version(db, weir__ice_table_metadata_folder(base, db->scratch), base->metadata_path, metadata, &path, err) != WEIR_OK) {
         return err->rc;
     }
-    weir__jdbc_put(&db->session, "UPDATE iceberg_tables SET metadata_location = ?, previous_metadata_location = ?" OF_TABLE " AND metadata_location = ?",
+    weir__jdbc_put(&db->session,
+                   "UPDATE iceberg_tables SET metadata_location = ?, previous_metadata_location = ?" OF_TABLE " AND metadata_location = ?",
                    path, base->metadata_path, db->catalog, name.database, name.table, base->metadata_path);
     if (run(db, NULL, err) != WEIR_OK) {
         return err->rc;
@@ -336,13 +341,16 @@ static enum weir_rc create_own_tables(struct database *db, struct weir_error *er
 /* Runs an INSERT, unless its key is taken. */
 static enum weir_rc insert(struct database *db, struct weir_error *err)
 {
-    weir__jdbc_put(&db->session, weir__jdbc_is_mysql(&db->session) ? " ON DUPLICATE KEY UPDATE catalog_name = catalog_name" : " ON CONFLICT DO NOTHING");
+    weir__jdbc_put(&db->session,
+                   weir__jdbc_is_mysql(&db->session) ? " ON DUPLICATE KEY UPDATE catalog_name = catalog_name" : " ON CONFLICT DO NOTHING");
     return run(db, NULL, err);
 }
 
 static enum weir_rc check_length(const char *name, struct weir_error *err)
 {
-    return strlen(name) <= NAME_BYTES_MAX ? WEIR_OK : weir_error_set(err, WEIR_INVALID, "a name in a JDBC catalog has at most %d bytes", NAME_BYTES_MAX);
+    return strlen(name) <= NAME_BYTES_MAX
+               ? WEIR_OK
+               : weir_error_set(err, WEIR_INVALID, "a name in a JDBC catalog has at most %d bytes", NAME_BYTES_MAX);
 }
 
 /* A namespace exists if it has a table or a property. */
@@ -386,9 +394,10 @@ static enum weir_rc jdbc_create_namespace(struct ice_link *link, const char *dat
     if (exists) {
         return WEIR_OK;
     }
-    weir__jdbc_put(&db->session,
-                   "INSERT INTO iceberg_namespace_properties (catalog_name, namespace, property_key, property_value) VALUES (?, ?, 'exists', 'true')",
-                   db->catalog, database);
+    weir__jdbc_put(
+        &db->session,
+        "INSERT INTO iceberg_namespace_properties (catalog_name, namespace, property_key, property_value) VALUES (?, ?, 'exists', 'true')",
+        db->catalog, database);
     return insert(db, err);
 }
 
@@ -406,9 +415,10 @@ static enum weir_rc choose_location(struct database *db, struct ice_name name, c
 {
     const char *warehouse = weir_table_option(weir_client_table(db->link->client), "warehouse");
     struct texts given;
-    weir__jdbc_put(&db->session,
-                   "SELECT property_value FROM iceberg_namespace_properties WHERE catalog_name = ? AND namespace = ? AND property_key = 'location'",
-                   db->catalog, name.database);
+    weir__jdbc_put(
+        &db->session,
+        "SELECT property_value FROM iceberg_namespace_properties WHERE catalog_name = ? AND namespace = ? AND property_key = 'location'",
+        db->catalog, name.database);
     if (query(db, &given, err) != WEIR_OK) {
         return err->rc;
     }
@@ -441,7 +451,8 @@ static enum weir_rc write_first_version(struct database *db, const struct ice_ne
     return rc;
 }
 
-static enum weir_rc jdbc_create_table(struct ice_link *link, struct ice_name name, const struct ice_new_table *table, struct weir_error *err)
+static enum weir_rc jdbc_create_table(struct ice_link *link, struct ice_name name, const struct ice_new_table *table,
+                                      struct weir_error *err)
 {
     struct database *db = link->catalog;
     const char *location = table->location, *path = "", *current = "";
@@ -450,11 +461,12 @@ static enum weir_rc jdbc_create_table(struct ice_link *link, struct ice_name nam
         write_first_version(db, table, url_of(db, location), &path, err) != WEIR_OK) {
         return err->rc;
     }
-    weir__jdbc_put(&db->session,
-                   db->layout == LAYOUT_V1
-                       ? "INSERT INTO iceberg_tables (catalog_name, table_namespace, table_name, metadata_location, iceberg_type) VALUES (?, ?, ?, ?, 'TABLE')"
-                       : "INSERT INTO iceberg_tables (catalog_name, table_namespace, table_name, metadata_location) VALUES (?, ?, ?, ?)",
-                   db->catalog, name.database, name.table, path);
+    weir__jdbc_put(
+        &db->session,
+        db->layout == LAYOUT_V1
+            ? "INSERT INTO iceberg_tables (catalog_name, table_namespace, table_name, metadata_location, iceberg_type) VALUES (?, ?, ?, ?, 'TABLE')"
+            : "INSERT INTO iceberg_tables (catalog_name, table_namespace, table_name, metadata_location) VALUES (?, ?, ?, ?)",
+        db->catalog, name.database, name.table, path);
     if (insert(db, err) != WEIR_OK) {
         return err->rc;
     }
@@ -473,7 +485,8 @@ static enum weir_rc shares_folder(struct database *db, const struct ice_table *t
 {
     const char *folder = weir__ice_table_metadata_folder(table, db->scratch);
     struct texts paths;
-    weir__jdbc_put(&db->session, "SELECT metadata_location FROM iceberg_tables WHERE POSITION(? IN metadata_location) > 0", weir__ice_place_of(folder));
+    weir__jdbc_put(&db->session, "SELECT metadata_location FROM iceberg_tables WHERE POSITION(? IN metadata_location) > 0",
+                   weir__ice_place_of(folder));
     enum weir_rc rc = query(db, &paths, err);
     *out_shares = false;
     for (size_t i = 0; rc == WEIR_OK && i < paths.count; i++) {
@@ -527,7 +540,8 @@ static enum weir_rc jdbc_tables(struct ice_link *link, const char *database, ice
     if (!exists) {
         return weir_error_set(err, WEIR_NOT_FOUND, "there is no such namespace");
     }
-    weir__jdbc_put(&db->session, "SELECT table_name FROM iceberg_tables WHERE catalog_name = ? AND table_namespace = ?", db->catalog, database);
+    weir__jdbc_put(&db->session, "SELECT table_name FROM iceberg_tables WHERE catalog_name = ? AND table_namespace = ?", db->catalog,
+                   database);
     put_only_tables(db);
     enum weir_rc rc = query(db, &names, err);
     for (size_t i = 0; rc == WEIR_OK && i < names.count; i++) {

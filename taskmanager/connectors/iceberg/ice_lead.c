@@ -132,9 +132,8 @@ static void warn_if_not_maintained(const struct ice_lead *lead)
 {
     const struct ice_table *table = lead->committer.table;
     const char *property = weir__ice_pairs_get(table->properties, ICE_MAINTENANCE);
-    bool is_decided =
-        weir_table_option(lead->author->ctx->table, "sink.maintenance") != NULL || (property != NULL && strcmp(property, "off") == 0) ||
-        lead->author->link->vendor == ICE_VENDOR_S3_TABLES;
+    bool is_decided = weir_table_option(lead->author->ctx->table, "sink.maintenance") != NULL ||
+                      (property != NULL && strcmp(property, "off") == 0) || lead->author->link->vendor == ICE_VENDOR_S3_TABLES;
     if (!is_decided && !weir__ice_is_maintained(table, NULL)) {
         weir_client_warn(lead->author->client, WEIR_WARN_ICEBERG_NOT_MAINTAINED,
                          "Weir did not create this Iceberg table, so it expires none of its snapshots and compacts none of its files. Set "

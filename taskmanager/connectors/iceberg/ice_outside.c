@@ -134,7 +134,8 @@ static enum weir_rc describe(struct weir_catalog_call *call, struct weir_error *
     if (rc != WEIR_OK) {
         return note_absence(call, rc);
     }
-    rc = kind != NULL ? weir__ice_inspect_describe(kind, &call->inference, err) : describe_table(table, table->schema, &call->inference, err);
+    rc = kind != NULL ? weir__ice_inspect_describe(kind, &call->inference, err)
+                      : describe_table(table, table->schema, &call->inference, err);
     weir__ice_table_destroy(table);
     return rc;
 }
@@ -149,7 +150,8 @@ static enum weir_rc identify_table(struct weir_catalog_call *call, struct weir_e
     }
     call->identity = weir_arena_strdup(call->inference.arena, table->uuid);
     weir__ice_table_destroy(table);
-    return kind == NULL ? WEIR_OK : weir_error_set(err, WEIR_INVALID, "a metadata table cannot be dropped; drop the table that it describes");
+    return kind == NULL ? WEIR_OK
+                        : weir_error_set(err, WEIR_INVALID, "a metadata table cannot be dropped; drop the table that it describes");
 }
 
 static enum weir_rc drop_table(struct weir_catalog_call *call, struct weir_error *err)

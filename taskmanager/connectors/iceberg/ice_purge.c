@@ -82,5 +82,6 @@ enum weir_rc weir__ice_purge(struct ice_files *files, const struct ice_table *ta
         rc = remove_file(&purge, i < table->nolder ? table->older_paths[i] : table->metadata_path, err);
     }
     weir_hmap_destroy(purge.manifests);
-    return rc == WEIR_OK ? WEIR_OK : weir_error_prefix(err, "the table is dropped, but you must delete its remaining files in %.200s", folder);
+    return rc == WEIR_OK ? WEIR_OK
+                         : weir_error_prefix(err, "the table is dropped, but you must delete its remaining files in %.200s", folder);
 }

@@ -14,6 +14,7 @@ enum { ICE_PURGE_MS_MAX = 15000 };
 
 /* `folder` is the table's own, without a slash at its end. Local folders that become empty are removed
  * too, up to that one. An error says that the table is dropped, and that files remain. */
-enum weir_rc weir__ice_purge(struct ice_files *files, const struct ice_table *table, const char *folder, struct weir_error *err) WEIR_CHECKED;
+enum weir_rc weir__ice_purge(struct ice_files *files, const struct ice_table *table, const char *folder, struct weir_error *err)
+    WEIR_CHECKED;
 
 #endif

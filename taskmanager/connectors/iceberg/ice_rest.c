@@ -110,7 +110,7 @@ static enum weir_rc fetch_token(struct rest *rest, struct weir_error *err)
     if (rc != WEIR_OK) {
         bool may_pass = rc == WEIR_EXTERNAL || rc == WEIR_TIMEOUT || rc == WEIR_UNKNOWN;
         (void)weir_error_set(err, may_pass ? WEIR_EXTERNAL : WEIR_REFUSED, "asking for a token: HTTP status %u%s", answer.status,
-                              may_pass ? "" : "; check the options credential, scope and oauth2-server-uri");
+                             may_pass ? "" : "; check the options credential, scope and oauth2-server-uri");
         return quote_server(weir__ice_refusal_text(answer.body, true, rest->scratch), err);
     }
     json_t *body = ice_json_parse(answer.body);
@@ -213,7 +213,8 @@ static enum weir_rc ask(struct rest *rest, const char *url, const json_t *body, 
  * credentials. The files then need those of the TaskManager. */
 static enum weir_rc get_table(struct rest *rest, const char *url, json_t **out_loaded, struct weir_error *err)
 {
-    struct call call = {.method = "GET", .url = url, .wants_login = !rest->cannot_vend && asks_for_login(weir_client_table(rest->link->client))};
+    struct call call = {
+        .method = "GET", .url = url, .wants_login = !rest->cannot_vend && asks_for_login(weir_client_table(rest->link->client))};
     enum weir_rc rc = make_call(rest, call, out_loaded, err);
     if (rest->status != BAD_REQUEST || !call.wants_login) {
         return rc;
@@ -280,9 +281,10 @@ static enum weir_rc read_config(struct rest *rest, struct weir_error *err)
     if (ask(rest, url, NULL, &config, err) != WEIR_OK) {
         if (rest->status == NOT_FOUND) { /* a caller would take NOT_FOUND for a missing table */
             err->rc = weir_client_doubt_setting(rest->link->client);
-            return weir_error_prefix(err, weir_iceberg_catalog_type(table) == ICE_CATALOG_NESSIE
-                                              ? "check the options \"uri\" and \"warehouse\", and that Nessie's Iceberg REST endpoint is configured"
-                                              : "check the options \"uri\", which ends before /v1, and \"warehouse\"");
+            return weir_error_prefix(
+                err, weir_iceberg_catalog_type(table) == ICE_CATALOG_NESSIE
+                         ? "check the options \"uri\" and \"warehouse\", and that Nessie's Iceberg REST endpoint is configured"
+                         : "check the options \"uri\", which ends before /v1, and \"warehouse\"");
         }
         return err->rc;
     }
@@ -329,8 +331,7 @@ static enum weir_rc rest_open(struct ice_link *link, struct weir_error *err)
     link->catalog = rest;
     struct weir_http_calls_setup setup = {.header_prefix = "header.", .answer_bytes_max = ICE_METADATA_BYTES_MAX};
     const char *token = NULL;
-    if (find_endpoint(rest, &setup.aws, err) != WEIR_OK ||
-        weir_client_option(link->client, "token", &token, err) != WEIR_OK ||
+    if (find_endpoint(rest, &setup.aws, err) != WEIR_OK || weir_client_option(link->client, "token", &token, err) != WEIR_OK ||
         weir_client_option(link->client, "credential", &rest->credential, err) != WEIR_OK ||
         (token != NULL && use_token(rest, token, err) != WEIR_OK)) {
         return err->rc;
@@ -442,7 +443,8 @@ static const char *join(struct rest *rest, const char *folder, const char *name)
     size_t len = strlen(folder);
     bool is_hadoops = strncmp(folder, "s3a://", strlen("s3a://")) == 0; /* Glue takes only s3:// */
     size_t skipped = is_hadoops ? strlen("s3a") : 0;
-    return weir_arena_fmt(rest->scratch, "%s%.*s/%s", is_hadoops ? "s3" : "", (int)(len - skipped - (folder[len - 1] == '/')), folder + skipped, name);
+    return weir_arena_fmt(rest->scratch, "%s%.*s/%s", is_hadoops ? "s3" : "", (int)(len - skipped - (folder[len - 1] == '/')),
+                          folder + skipped, name);
 }
 
 /* The table goes below its namespace's location, or else where Iceberg's own GlueCatalog puts it. Gives NULL if neither is known. */
@@ -491,8 +493,8 @@ static enum weir_rc rest_drop_table(struct ice_link *link, struct ice_name name,
 {
     (void)table;
     struct rest *rest = rest_of(link);
-    const char *url =
-        weir_arena_fmt(rest->scratch, "%s?purgeRequested=%s", table_url(rest, name), link->vendor == ICE_VENDOR_S3_TABLES ? "true" : "false");
+    const char *url = weir_arena_fmt(rest->scratch, "%s?purgeRequested=%s", table_url(rest, name),
+                                     link->vendor == ICE_VENDOR_S3_TABLES ? "true" : "false");
     enum weir_rc rc = make_call(rest, (struct call){.method = "DELETE", .url = url}, NULL, err);
     return rest->status == NOT_FOUND ? WEIR_OK : rc;
 }

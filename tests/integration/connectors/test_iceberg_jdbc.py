@@ -110,8 +110,7 @@ class InMySql(MySql, Alone):
 class WithOthers(Postgres, InDatabase):
     def test_three_libraries_write_one_table_at_once(self) -> None:
         """The Java library creates the catalog with the layout V0, and the table. Its JdbcCatalog runs behind the REST server."""
-        java = Server("iceberg-rest", flags=[f"uri={self.url()}", "jdbc.user=postgres", "jdbc.schema-version=V0",
-                                             f"warehouse=file://{self.cluster.folder}/house"])
+        java = Server("iceberg-rest", flags=[f"uri={self.url()}", "jdbc.user=postgres", "jdbc.schema-version=V0"])
         self.addCleanup(java.close)
         table = lake.Table(f"http://{java.address}", f"db.{self.name}").create({"k": "long", "region": "string", "v": "long"}, "k")
         self.follow()
@@ -138,7 +137,9 @@ class WithOthers(Postgres, InDatabase):
         self.assertEqual(table.rows(), [dict(zip(COLUMNS, row, strict=True)) for row in sorted(self.truth.values())])
 
     def test_the_other_libraries_write_a_catalog_that_weir_has_created(self) -> None:
+        self.more = {"warehouse": self.server.folder / "house"}  # under root, servers run as another user
         self.do(f"CREATE TABLE lake.db.{self.name} AS SELECT CAST(1 AS BIGINT) AS k;")
+        pathlib.Path(self.metadata_path()).parent.chmod(0o777)
         lake.append_by_sql_catalog(f"postgresql+psycopg2://postgres@{self.server.address}/postgres", f"db.{self.name}", [{"k": 2}])
         java = Server("iceberg-rest", flags=[f"uri={self.url()}", "jdbc.user=postgres"])
         self.addCleanup(java.close)

@@ -47,14 +47,16 @@ enum weir_rc weir_iceberg_catalog_type_check(struct weir_option *option, struct 
                               option->key);
     }
     if (strcasestr(option->value, "s3tables") != NULL) {
-        return weir_error_set(err, WEIR_INVALID,
-                              "option \"%s\": for S3 Tables, set catalog-type to rest, uri to https://s3tables.REGION.amazonaws.com/iceberg, "
-                              "rest.auth.type to sigv4, rest.signing-name to s3tables, and rest.signing-region",
-                              option->key);
+        return weir_error_set(
+            err, WEIR_INVALID,
+            "option \"%s\": for S3 Tables, set catalog-type to rest, uri to https://s3tables.REGION.amazonaws.com/iceberg, "
+            "rest.auth.type to sigv4, rest.signing-name to s3tables, and rest.signing-region",
+            option->key);
     }
-    return weir_error_set(err, WEIR_INVALID,
-                          "option \"%s\": \"%.100s\" is not supported; expected rest, hadoop, jdbc, glue or nessie, or Iceberg's class for one of them",
-                          option->key, option->value);
+    return weir_error_set(
+        err, WEIR_INVALID,
+        "option \"%s\": \"%.100s\" is not supported; expected rest, hadoop, jdbc, glue or nessie, or Iceberg's class for one of them",
+        option->key, option->value);
 }
 
 /* --- addresses --- */
@@ -75,7 +77,8 @@ const char *weir_iceberg_rest_uri(enum ice_catalog_type type, const char *addres
                                   struct weir_arena *arena)
 {
     if (type == ICE_CATALOG_GLUE && address == NULL) {
-        return weir_arena_fmt(arena, "https://glue.%s.amazonaws.com%s/iceberg", region, strncmp(region, "cn-", strlen("cn-")) == 0 ? ".cn" : "");
+        return weir_arena_fmt(arena, "https://glue.%s.amazonaws.com%s/iceberg", region,
+                              strncmp(region, "cn-", strlen("cn-")) == 0 ? ".cn" : "");
     }
     struct weir_slice uri = without_ending(weir_slice_str(address), "/");
     if (type == ICE_CATALOG_REST) {
@@ -121,5 +124,6 @@ enum weir_rc weir_iceberg_jdbc_url(const struct weir_table_spec *table, const st
     if (rc == WEIR_OK) {
         return WEIR_OK;
     }
-    return weir_error_set(err, rc, "options \"uri\" and \"jdbc.*\": %s", why.text + (strncmp(why.text, named, strlen(named)) == 0 ? strlen(named) : 0));
+    return weir_error_set(err, rc, "options \"uri\" and \"jdbc.*\": %s",
+                          why.text + (strncmp(why.text, named, strlen(named)) == 0 ? strlen(named) : 0));
 }

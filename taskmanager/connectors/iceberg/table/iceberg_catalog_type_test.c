@@ -5,7 +5,8 @@
 START_TEST(glue_and_nessie_have_rest_endpoints)
 {
     struct weir_arena *arena = weir_arena_create(0);
-    ck_assert_str_eq(weir_iceberg_rest_uri(ICE_CATALOG_GLUE, NULL, "eu-west-1", NULL, arena), "https://glue.eu-west-1.amazonaws.com/iceberg");
+    ck_assert_str_eq(weir_iceberg_rest_uri(ICE_CATALOG_GLUE, NULL, "eu-west-1", NULL, arena),
+                     "https://glue.eu-west-1.amazonaws.com/iceberg");
     ck_assert_str_eq(weir_iceberg_rest_uri(ICE_CATALOG_NESSIE, "http://n/api/v2/", NULL, "dev", arena), "http://n/iceberg/dev");
     ck_assert_str_eq(weir_iceberg_rest_uri(ICE_CATALOG_NESSIE, "http://n/iceberg", NULL, NULL, arena), "http://n/iceberg");
     ck_assert_str_eq(weir_iceberg_rest_uri(ICE_CATALOG_REST, "http://n/api/v2/", NULL, NULL, arena), "http://n/api/v2");

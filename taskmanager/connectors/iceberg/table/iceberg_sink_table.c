@@ -18,7 +18,8 @@ const char *weir_iceberg_property_of(const char *key)
     if (begins_with(key, PROPERTY_PREFIX)) {
         return key + strlen(PROPERTY_PREFIX);
     }
-    bool is_property = begins_with(key, "write.") || begins_with(key, "read.") || begins_with(key, "history.") || begins_with(key, "commit.");
+    bool is_property =
+        begins_with(key, "write.") || begins_with(key, "read.") || begins_with(key, "history.") || begins_with(key, "commit.");
     return is_property || strcmp(key, "gc.enabled") == 0 ? key : NULL;
 }
 
@@ -34,10 +35,11 @@ const char *weir_iceberg_property_value(const struct weir_table_spec *table, con
 
 const char *weir_iceberg_property_key(const char *key, struct weir_arena *arena)
 {
-    static const char *const families[] = {"sink.", "scan.", "lookup.", "s3.",      "aws.",     "rest.",    "http.",  "client.",
+    static const char *const families[] = {"sink.", "scan.", "lookup.", "s3.",    "aws.",     "rest.",     "http.",  "client.",
                                            "glue.", "weir.", "key.",    "value.", "on-error", "connector", "format", "catalog-"};
     const struct weir_connector_desc *connector = weir_connector_desc_find(weir_slice_str("iceberg"));
-    bool is_free = key[0] != '\0' && weir_connector_find_option(connector, NULL, key) == NULL && weir_connector_lacking_option(connector, key) == NULL;
+    bool is_free =
+        key[0] != '\0' && weir_connector_find_option(connector, NULL, key) == NULL && weir_connector_lacking_option(connector, key) == NULL;
     for (size_t i = 0; is_free && i < sizeof(families) / sizeof(families[0]); i++) {
         is_free = !begins_with(key, families[i]);
     }

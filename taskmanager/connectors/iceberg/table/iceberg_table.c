@@ -75,7 +75,8 @@ static bool is_folder(const char *url)
 static enum weir_rc check_storage(const struct weir_table_spec *table, const char *key, struct weir_error *err)
 {
     const char *url = weir_table_option(table, key);
-    if (url == NULL || is_folder(url) || strncmp(url, "s3://", 5) == 0 || strncmp(url, "s3a://", 6) == 0 || strncmp(url, "s3n://", 6) == 0) {
+    if (url == NULL || is_folder(url) || strncmp(url, "s3://", 5) == 0 || strncmp(url, "s3a://", 6) == 0 ||
+        strncmp(url, "s3n://", 6) == 0) {
         return WEIR_OK;
     }
     return weir_error_set(err, WEIR_INVALID, "option \"%s\": expected the absolute path of a folder, or s3://BUCKET/PREFIX", key);
@@ -94,7 +95,8 @@ static enum weir_rc check_folder(const struct weir_table_spec *table, struct wei
                               "the catalog-type hadoop needs the option \"warehouse\" with the absolute path of a folder");
     }
     if (has(table, "location")) {
-        return weir_error_set(err, WEIR_INVALID, "option \"location\": in the catalog-type hadoop, a table's folder follows from its name; remove it");
+        return weir_error_set(err, WEIR_INVALID,
+                              "option \"location\": in the catalog-type hadoop, a table's folder follows from its name; remove it");
     }
     return refuse_unused(FIRST_GIVEN(table, "uri", "token", "credential", "rest.*", "prefix", "header.*"), "the catalog-type rest", err);
 }
@@ -123,7 +125,8 @@ static enum weir_rc check_address(const struct weir_table_spec *table, struct we
         return weir_error_set(err, WEIR_INVALID, "the catalog needs the option \"uri\", such as http://lake1:8181, without a query");
     }
     if (is_glue && has(table, "uri")) {
-        return weir_error_set(err, WEIR_INVALID, "option \"uri\": Glue's address follows from its region; remove it, or set \"glue.endpoint\"");
+        return weir_error_set(err, WEIR_INVALID,
+                              "option \"uri\": Glue's address follows from its region; remove it, or set \"glue.endpoint\"");
     }
     if (is_glue && region != NULL && region[strspn(region, "abcdefghijklmnopqrstuvwxyz0123456789-")] != '\0') {
         return weir_error_set(err, WEIR_INVALID, "\"%.40s\" is not a region; expected a name such as eu-west-1", region);
@@ -173,7 +176,9 @@ static enum weir_rc check_type(const struct weir_table_spec *table, struct weir_
         check_storage(table, "location", err) != WEIR_OK) {
         return err->rc;
     }
-    return type == ICE_CATALOG_FOLDER ? check_folder(table, err) : type == ICE_CATALOG_JDBC ? check_jdbc(table, err) : check_rest(table, err);
+    return type == ICE_CATALOG_FOLDER ? check_folder(table, err)
+           : type == ICE_CATALOG_JDBC ? check_jdbc(table, err)
+                                      : check_rest(table, err);
 }
 
 static enum weir_rc check_catalog(const struct weir_table_spec *table, struct weir_error *err)
@@ -184,8 +189,8 @@ static enum weir_rc check_catalog(const struct weir_table_spec *table, struct we
         return weir_error_set(err, why.rc, "option %s", why.text);
     }
     const char *of_oauth = has(table, "credential") ? NULL : FIRST_GIVEN(table, "oauth2-server-uri", "scope", "audience", "resource");
-    if (check_type(table, err) != WEIR_OK ||
-        refuse_unused(of_oauth, "the option \"credential\"", err) != WEIR_OK || weir_aws_table_check(table, err) != WEIR_OK) {
+    if (check_type(table, err) != WEIR_OK || refuse_unused(of_oauth, "the option \"credential\"", err) != WEIR_OK ||
+        weir_aws_table_check(table, err) != WEIR_OK) {
         return err->rc;
     }
     return weir_s3_place_move(table, weir_table_option(table, "s3.region"), &place, err);
@@ -214,9 +219,11 @@ static enum weir_rc check_source(const struct weir_table_spec *table, struct wei
         return weir_error_set(err, WEIR_INVALID,
                               "only one of the options snapshot-id, as-of-timestamp, tag and branch can choose what is read");
     }
-    if (has(table, "metadata-table") && (weir_connector_flag(table, "streaming") || FIRST_GIVEN(table, "snapshot-id", "as-of-timestamp", "tag", "branch") != NULL)) {
-        return weir_error_set(err, WEIR_INVALID,
-                              "a metadata table is read once, as it is now; remove the options streaming, snapshot-id, as-of-timestamp, tag and branch");
+    if (has(table, "metadata-table") &&
+        (weir_connector_flag(table, "streaming") || FIRST_GIVEN(table, "snapshot-id", "as-of-timestamp", "tag", "branch") != NULL)) {
+        return weir_error_set(
+            err, WEIR_INVALID,
+            "a metadata table is read once, as it is now; remove the options streaming, snapshot-id, as-of-timestamp, tag and branch");
     }
     if (weir_connector_flag(table, "streaming")) {
         return check_stream(table, err);

@@ -36,6 +36,7 @@
 
 enum { WEIR_CATALOG_PLACE_OPTIONS_MAX = 3 };
 
+struct weir_connector_desc;
 struct weir_sql_options;
 
 /* Both are names as the catalog lists them, and may have any character. */
@@ -60,7 +61,7 @@ struct weir_catalog_hooks {
 
     /* CREATE TABLE may have options that are only properties for the other system to store. Returns the
      * key under which the connector takes such a property, and NULL for any other option. May be NULL. */
-    const char *(*property_key)(const char *key, struct weir_arena *arena);
+    const char *(*property_key)(const struct weir_connector_desc *connector, const char *key, struct weir_arena *arena);
 
     /* INVALID if the options, which are each valid, lack one or do not fit together. The table has the
      * place of the default database, and no columns. May be NULL. */

@@ -404,10 +404,11 @@ static struct weir_sql_options options_of(struct weir_sql_session *session, cons
     if (catalog == NULL || catalog->hooks->property_key == NULL) {
         return statement->table.options;
     }
+    const struct weir_connector_desc *connector = weir_connector_desc_find(weir_slice_str(catalog->type));
     struct weir_sql_options options = {0};
     for (uint32_t i = 0; i < statement->table.options.count; i++) {
         struct weir_sql_option option = statement->table.options.items[i];
-        const char *key = catalog->hooks->property_key(option.key.text, session->arena);
+        const char *key = catalog->hooks->property_key(connector, option.key.text, session->arena);
         if (key != NULL) {
             weir_sql_problem(session->context.notices, option.key.pos,
                              "\"%.200s\" is not an option of the connector, so it is only stored as a property of a new table",

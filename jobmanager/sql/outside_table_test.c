@@ -271,7 +271,8 @@ START_TEST(a_drop_is_an_order_and_the_script_sees_no_table)
     ck_assert_uint_eq(decode(result_of(REPLACE "DROP TABLE lake.main.orders")->order).definition.len, 0);
     ASSERT_HAS(run("CREATE TEMPORARY TABLE lake.main.orders (a INT); DROP TABLE lake.main.orders"), "use DROP TEMPORARY");
     request.level = WEIR_LEVEL_0_11;
-    ASSERT_HAS(run("DROP TABLE lake.main.orders"), "upgrade the cluster");
+    ck_assert_str_eq(run("DROP TABLE lake.main.orders"),
+                     "tables of an external catalog can be dropped only when all daemons have release 0.12.0; upgrade the cluster");
 }
 END_TEST
 
@@ -284,7 +285,24 @@ START_TEST(a_script_that_takes_over_state_drops_nothing)
                   : _i == 1 ? LAKE CHECKPOINTS REPLACE "SET 'execution.savepoint.path' = '/saved/1'"
                             : "SET 'execution.savepoint.path' = '/saved/1';" LAKE CHECKPOINTS REPLACE "RESET 'pipeline.name'");
     ck_assert_uint_eq(last[-2].order.len, 0);
+    bool is_told = false;
+    for (uint32_t i = 0; i < plan->notices.count; i++) {
+        is_told |= strcmp(plan->notices.items[i].message,
+                          "a release or a start from a savepoint skips this DROP TABLE, so `orders` keeps its rows") == 0;
+    }
+    ck_assert(is_told);
     ck_assert_ptr_null(weir_table_option(find_table(last[-1].graph, WEIR_OP_SINK, "orders"), WEIR_MARK_ABSENT));
+}
+END_TEST
+
+START_TEST(an_unknown_option_of_a_new_table_is_a_property)
+{
+    const struct weir_sql_result *made =
+        result_of(LAKE "CREATE TABLE IF NOT EXISTS lake.main.orders WITH ('owner' = 'ann') AS SELECT 1 AS id");
+    ck_assert_str_eq(weir_table_option(find_table(made->graph, WEIR_OP_SINK, "orders"), "property.owner"), "ann");
+    ck_assert_uint_eq(plan->notices.count, 1);
+    ck_assert_str_eq(plan->notices.items[0].message,
+                     "\"owner\" is not an option of the connector, so it is only stored as a property of a new table");
 }
 END_TEST
 
@@ -618,6 +636,7 @@ Suite *outside_table_suite(void)
     tcase_add_test(tcase, what_follows_an_awaited_job_is_left_to_a_later_request);
     tcase_add_test(tcase, a_drop_is_an_order_and_the_script_sees_no_table);
     tcase_add_loop_test(tcase, a_script_that_takes_over_state_drops_nothing, 0, 3);
+    tcase_add_test(tcase, an_unknown_option_of_a_new_table_is_a_property);
     tcase_add_test(tcase, a_copy_is_one_job);
     tcase_add_test(tcase, the_text_of_a_followed_copy_stands_alone_and_tells_a_new_shape);
     tcase_add_loop_test(tcase, a_running_copy_follows_a_migration_or_says_why_not, 0, sizeof(migrations) / sizeof(migrations[0]));

@@ -7,6 +7,7 @@ from typing import Any
 
 import kit
 import lake
+from aws_stand_ins import Buckets, Issuer, Stored
 from databases import MariaDb, MySql, Postgres
 from iceberg_files import Version
 from iceberg_scripts import Scripts
@@ -84,6 +85,13 @@ class Alone(InDatabase):
         self.assertEqual(self.restarts(), 0)
         self.assertLessEqual(len(self.version().metadata["metadata-log"]), 2)
         self.until(lambda: not list(self.folder().glob("metadata/00000-*")), "old versions are removed")
+
+    def test_a_table_on_s3_is_written_and_dropped(self) -> None:
+        buckets = self.enterContext(Buckets(self.enterContext(Issuer())))
+        buckets.put({"public/house/db/t/data/other.parquet": Stored(b"")})
+        self.more = {"warehouse": "s3://public/house", "s3.endpoint": buckets.url}
+        self.assertEqual(self.selected("CREATE TABLE lake.db.t AS SELECT 1 AS v; SELECT * FROM lake.db.t; DROP TABLE lake.db.t;"), ["1"])
+        self.assertEqual(list(buckets.objects), ["public/house/db/t/data/other.parquet"])
 
     def test_a_missing_metadata_file_is_not_a_missing_table(self) -> None:
         # ICEJDBC-3

@@ -3,7 +3,6 @@
 import json
 from typing import Any
 
-import kit
 from aws_stand_ins import REGION, Buckets, Issuer
 from iceberg_catalog_mock import Catalog, refusal
 from iceberg_files import Version

@@ -1,7 +1,6 @@
 #include "taskmanager/connectors/iceberg/table/iceberg_sink_table.h"
 
 #include "common/base/config.h"
-#include "common/catalog/connector_desc.h"
 #include "common/data/number.h"
 
 #include <strings.h>
@@ -33,11 +32,10 @@ const char *weir_iceberg_property_value(const struct weir_table_spec *table, con
     return value;
 }
 
-const char *weir_iceberg_property_key(const char *key, struct weir_arena *arena)
+const char *weir_iceberg_property_key(const struct weir_connector_desc *connector, const char *key, struct weir_arena *arena)
 {
     static const char *const families[] = {"sink.", "scan.", "lookup.", "s3.",    "aws.",     "rest.",     "http.",  "client.",
                                            "glue.", "weir.", "key.",    "value.", "on-error", "connector", "format", "catalog-"};
-    const struct weir_connector_desc *connector = weir_connector_desc_find(weir_slice_str("iceberg"));
     bool is_free =
         key[0] != '\0' && weir_connector_find_option(connector, NULL, key) == NULL && weir_connector_lacking_option(connector, key) == NULL;
     for (size_t i = 0; is_free && i < sizeof(families) / sizeof(families[0]); i++) {

@@ -3,7 +3,7 @@
 #define WEIR_TASKMANAGER_CONNECTORS_ICEBERG_TABLE_ICEBERG_SINK_TABLE_H
 
 #include "common/base/arena.h"
-#include "common/plan/table_spec.h"
+#include "common/catalog/connector_desc.h"
 
 /* Iceberg's name for upserts. Weir needs no such property: a PRIMARY KEY asks for them. */
 #define WEIR_ICEBERG_UPSERTS "write.upsert.enabled"
@@ -19,6 +19,6 @@ const char *weir_iceberg_property_value(const struct weir_table_spec *table, con
 
 /* The hook `property_key` (catalog_hooks.h). A key that resembles one of the connector's options is
  * no property, so that a misspelled option is still rejected. */
-const char *weir_iceberg_property_key(const char *key, struct weir_arena *arena);
+const char *weir_iceberg_property_key(const struct weir_connector_desc *connector, const char *key, struct weir_arena *arena);
 
 #endif

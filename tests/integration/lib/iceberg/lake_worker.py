@@ -93,18 +93,15 @@ def pyiceberg_write(uri: str, name: str, schema: str, rows: list[dict[str, Any]]
         table.append(pyarrow.Table.from_pylist(rows, table.schema().as_arrow()))
 
 
-@functools.cache
-def sql_catalog(packages: str, uri: str) -> Any:
-    sys.path.append(packages)
-    return importlib.import_module("pyiceberg.catalog.sql").SqlCatalog("lake", uri=uri)
-
-
 def pyiceberg_append_by_sql(packages: str, uri: str, name: str, rows: list[dict[str, Any]]) -> None:
-    for _ in range(100):
-        table = sql_catalog(packages, uri).load_table(name)
-        with contextlib.suppress(CommitFailedException):
-            table.append(pyarrow.Table.from_pylist(rows, table.schema().as_arrow()))
-            return
+    if packages not in sys.path:
+        sys.path.append(packages)
+    with importlib.import_module("pyiceberg.catalog.sql").SqlCatalog("lake", uri=uri) as catalog:
+        for _ in range(100):
+            table = catalog.load_table(name)
+            with contextlib.suppress(CommitFailedException):
+                table.append(pyarrow.Table.from_pylist(rows, table.schema().as_arrow()))
+                return
     raise TimeoutError("other writers keep changing the table")
 
 

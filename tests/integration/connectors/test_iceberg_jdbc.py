@@ -120,7 +120,8 @@ class WithOthers(Postgres, InDatabase):
         """The Java library creates the catalog with the layout V0, and the table. Its JdbcCatalog runs behind the REST server."""
         java = Server("iceberg-rest", flags=[f"uri={self.url()}", "jdbc.user=postgres", "jdbc.schema-version=V0"])
         self.addCleanup(java.close)
-        table = lake.Table(f"http://{java.address}", f"db.{self.name}").create({"k": "long", "region": "string", "v": "long"}, "k")
+        table = lake.Table(f"http://{java.address}", f"db.{self.name}").create({"k": "long", "region": "string", "v": "long"}, "k",
+                                                                               properties={"commit.retry.num-retries": 100})
         self.follow()
         self.change()
         self.await_truth()
@@ -133,11 +134,9 @@ class WithOthers(Postgres, InDatabase):
 
         with concurrent.futures.ThreadPoolExecutor(1) as one, concurrent.futures.ThreadPoolExecutor(1) as other:
             writes = [pool.submit(write, k) for pool, write, keys in ((one, by_java, range(-20, 0)), (other, by_pyiceberg, range(-40, -20))) for k in keys]
-            while not all(write.done() for write in writes):
+            for write in concurrent.futures.as_completed(writes):  # a job that commits without a pause would starve PyIceberg
+                write.result()
                 self.change(20)
-                self.await_checkpoint()
-        for write in writes:
-            write.result()
         self.truth.update({k: (k, "theirs", k) for k in range(-40, 0)})
         self.await_truth()
         self.assertEqual(self.restarts(), 0)

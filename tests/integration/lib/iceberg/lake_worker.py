@@ -4,6 +4,7 @@ import contextlib
 import datetime
 import functools
 import importlib
+import logging
 import pathlib
 import pickle
 import sys
@@ -96,6 +97,7 @@ def pyiceberg_write(uri: str, name: str, schema: str, rows: list[dict[str, Any]]
 def pyiceberg_append_by_sql(packages: str, uri: str, name: str, rows: list[dict[str, Any]]) -> None:
     if packages not in sys.path:
         sys.path.append(packages)
+    logging.getLogger("pyiceberg").setLevel(logging.ERROR)  # it logs each conflict
     with importlib.import_module("pyiceberg.catalog.sql").SqlCatalog("lake", uri=uri) as catalog:
         for _ in range(100):
             table = catalog.load_table(name)

@@ -134,13 +134,11 @@ static void note_choice(const struct weir_copy *copy, struct weir_jobgraph *grap
     }
 }
 
-/* With IF NOT EXISTS, a target may have rows that are not the copy's. */
-static const char *choose_sweep(const struct weir_copy *copy, const struct weir_jobgraph *graph)
+/* Without the old state, a row that the source has deleted cannot be told from another writer's. */
+static const char *choose_sweep(const struct weir_jobgraph *graph)
 {
     const char *repair = weir_table_option(graph->vertices[0].ops[0]->u.io.table, "scan.verify.repair");
-    bool deletes = repair != NULL && strcasecmp(repair, "force") == 0;
-    deletes |= !copy->statement->conditional && (repair == NULL || strcasecmp(repair, "off") != 0);
-    return deletes ? WEIR_SWEEP_DELETE : WEIR_SWEEP_REPORT;
+    return repair != NULL && strcasecmp(repair, "force") == 0 ? WEIR_SWEEP_DELETE : WEIR_SWEEP_REPORT;
 }
 
 static void mark_sinks(const struct weir_copy *copy, struct weir_jobgraph *graph)
@@ -150,7 +148,7 @@ static void mark_sinks(const struct weir_copy *copy, struct weir_jobgraph *graph
             const struct weir_vertex *vertex = &graph->vertices[i];
             struct weir_opspec *op = (struct weir_opspec *)(uintptr_t)vertex->ops[vertex->nops - 1]; /* nobody else has the graph yet */
             if (op->tag == WEIR_OP_SINK && strcmp(op->u.io.table->name, table->name) == 0) {
-                const char *sweep = table->needs_sweep ? choose_sweep(copy, graph) : NULL;
+                const char *sweep = table->needs_sweep ? choose_sweep(graph) : NULL;
                 op->u.io.table = weir_table_with_option(op->u.io.table, WEIR_MARK_CONVERTS, table->converts ? "true" : NULL, graph->arena);
                 op->u.io.table = weir_table_with_option(op->u.io.table, WEIR_MARK_SWEEP, sweep, graph->arena);
             }

@@ -457,11 +457,11 @@ START_TEST(a_table_that_was_left_out_continues_with_a_sweep_once_its_target_fits
     ck_assert_ptr_null(find_table(follow(text), WEIR_OP_SINK, orders));
     (void)let_run();
     tables[0].text = KEYED("n STRING");
-    ck_assert_pstr_eq(sweep_of(follow(text)), WEIR_SWEEP_DELETE);
+    ck_assert_pstr_eq(sweep_of(follow(text)), WEIR_SWEEP_REPORT);
     (void)let_run();
     ck_assert_ptr_null(follow(text));
     tables[1].text = KEYED("note STRING, more INT");
-    ck_assert_pstr_eq(sweep_of(follow(text)), WEIR_SWEEP_DELETE);
+    ck_assert_pstr_eq(sweep_of(follow(text)), WEIR_SWEEP_REPORT);
     (void)let_run();
     running.swept = (struct weir_sql_texts){.items = &orders, .count = 1};
     ck_assert_ptr_null(sweep_of(follow(text)));

@@ -21,6 +21,7 @@ RETYPE = """BEGIN; SET LOCAL TimeZone = 'Asia/Tokyo';
             UPDATE orders SET price = 1.2345, code = 'x' WHERE id = 1; DELETE FROM orders WHERE id = 2; COMMIT"""
 # No job reads these deletes from the log, since the table waits for its snapshot by then.
 WIDEN_KEY = "BEGIN; ALTER TABLE orders ALTER id TYPE bigint; DELETE FROM orders WHERE id IN (3, 4); INSERT INTO orders (id) VALUES (5000000000); COMMIT"
+FORCE: Json = {"scan.verify.repair": "force"}
 
 
 class Migrating(Verifying):
@@ -43,7 +44,7 @@ class IntoPostgres(Migrating, PostgresCopy, unittest.TestCase):
         """(COPY-10)"""
         self.sql(ORDERS)
         self.start()
-        self.copy_all()
+        self.copy_all(more=FORCE)
         self.await_copied("orders")
         self.in_target("CREATE INDEX theirs ON orders (code); ALTER TABLE orders ADD twice numeric GENERATED ALWAYS AS (2) STORED")
         self.sql(RETYPE)
@@ -58,7 +59,7 @@ class IntoPostgres(Migrating, PostgresCopy, unittest.TestCase):
     def test_a_sweep_outlasts_kills_and_further_migrations(self) -> None:
         self.sql(ORDERS + OTHER)
         taskmanager = self.start()
-        self.copy_all()
+        self.copy_all(more=FORCE)
         self.await_copied("orders")
         self.sql(WIDEN_KEY)
         self.await_releases(1)
@@ -72,7 +73,7 @@ class IntoPostgres(Migrating, PostgresCopy, unittest.TestCase):
     def test_a_view_leaves_the_table_out_until_the_printed_statement_is_run(self) -> None:
         self.sql(ORDERS + OTHER)
         self.start()
-        self.copy_all()
+        self.copy_all(more=FORCE)
         self.await_copied("orders")
         self.in_target("CREATE VIEW theirs AS SELECT id FROM orders")
         self.sql(WIDEN_KEY + "; INSERT INTO other VALUES (1)")
@@ -83,17 +84,18 @@ class IntoPostgres(Migrating, PostgresCopy, unittest.TestCase):
         self.in_target(f"BEGIN; DROP VIEW theirs; {statement} CREATE VIEW theirs AS SELECT id FROM orders; COMMIT")
         self.until(lambda: self.is_copied("orders"), "the table continues")
 
-    @soak_only
-    def test_if_not_exists_only_reports_the_rows_that_may_be_foreign(self) -> None:
+    def test_by_default_a_sweep_only_reports_the_rows_that_may_be_foreign(self) -> None:
         self.sql(ORDERS)
         self.start()
-        self.copy_all(condition="IF NOT EXISTS")
+        self.copy_all()
         self.await_copied("orders")
         self.sql(WIDEN_KEY)
         self.await_status("orders", verdict="different", extra=2)
         self.await_releases(2)
         self.await_said("2 extra")
         self.assertEqual(self.in_target("SELECT count(*) FROM orders"), [["6"]])
+        self.verify("--repair", "--force")
+        self.assertTrue(self.is_copied("orders"))
 
     def test_defaults_and_new_labels_cost_no_reload(self) -> None:
         """(CDC-14)"""
@@ -135,7 +137,7 @@ class IntoOthers(Migrating, PostgresCopy, unittest.TestCase):
         duck.connection()
         self.sql(ORDERS)
         self.start()
-        self.copy_all({"type": "iceberg", "catalog-type": "hadoop", "warehouse": self.cluster.folder / "lake", "sink.commit-interval": "0 s"})
+        self.copy_all({"type": "iceberg", "catalog-type": "hadoop", "warehouse": self.cluster.folder / "lake", "sink.commit-interval": "0 s"}, FORCE)
 
         def whole() -> list[int]:
             version = iceberg_files.Version(iceberg_files.newest_in(self.cluster.folder / "lake" / self.mirror / "orders") or {})
@@ -187,7 +189,7 @@ class FromMariaDb(Migrating, MariaDb, kit.Stand, unittest.TestCase):
     def copy_all(self, target: Json | None = None) -> None:
         self.mirror = f"mirror{next(kit.SERIAL)}"
         login = {"username": "weir", "password": "weir"}
-        source = {"type": "mysql-cdc", "hostname": "127.0.0.1", "port": self.server.port, "default-database": "weir", **login}
+        source = {"type": "mysql-cdc", "hostname": "127.0.0.1", "port": self.server.port, "default-database": "weir", **login, **FORCE}
         self.submit_copy(source, target or {"type": "jdbc", "base-url": self.url(), "default-database": "weir", **login}, "weir", self.mirror)
 
     def test_types_and_the_key_are_altered_in_place(self) -> None:

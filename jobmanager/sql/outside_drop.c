@@ -1,6 +1,7 @@
 #include "jobmanager/sql/outside_drop.h"
 
 #include "common/base/level.h"
+#include "common/plan/spec_call.h"
 #include "jobmanager/sql/outside_table.h"
 #include "jobmanager/sql/session_private.h"
 
@@ -31,6 +32,61 @@ bool weir_outside_drop_applies(struct weir_sql_session *session, const struct we
     }
     const struct weir_sql_catalog *catalog = weir_catalog_def_find(session, outside, path->pos);
     return catalog != NULL && catalog->hooks->drops_tables;
+}
+
+/* Two catalogs may be one, and a declared table may leave its place to defaults, so only a different option tells tables apart. */
+static bool may_be_at(const struct weir_table_spec *table, const char *type, const struct weir_option *place, uint32_t count)
+{
+    bool may_be = table != NULL && strcmp(table->connector, type) == 0;
+    for (uint32_t i = 0; may_be && i < count; i++) {
+        const char *value = weir_table_option(table, place[i].key);
+        may_be = value == NULL || strcmp(value, place[i].value) == 0;
+    }
+    return may_be;
+}
+
+static bool uses(const struct weir_jobgraph *graph, const char *type, const struct weir_option *place, uint32_t count)
+{
+    for (const struct weir_vertex *vertex = graph->vertices; vertex < graph->vertices + graph->nvertices; vertex++) {
+        for (uint32_t i = 0; i < vertex->nops; i++) {
+            const struct weir_opspec *op = vertex->ops[i];
+            const struct weir_table_spec *table = op->tag == WEIR_OP_SOURCE || op->tag == WEIR_OP_SINK ? op->u.io.table
+                                                  : op->tag == WEIR_OP_LOOKUP                          ? weir_call_table(op)
+                                                                                                       : NULL;
+            if (may_be_at(table, type, place, count)) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+void weir_outside_drop_check_users(struct weir_sql_session *session, const struct weir_sql_statement *statement,
+                                   const struct weir_sql_result *earlier, uint32_t count)
+{
+    const struct weir_sql_path *path = &statement->path;
+    if (statement->kind != WEIR_SQL_DROP_TABLE || session->has_run || session->keeps_tables) {
+        return;
+    }
+    for (const struct weir_sql_result *job = earlier; job < earlier + count; job++) {
+        if (job->kind != WEIR_SQL_RESULT_JOB || job->graph == NULL || job->wait) {
+            continue;
+        }
+        if (!weir_outside_drop_applies(session, statement)) {
+            return;
+        }
+        struct weir_sql_database database = weir__session_database_of(session, path);
+        const struct weir_sql_catalog *catalog = weir_catalog_def_find(session, database.outside, path->pos);
+        struct weir_option place[WEIR_CATALOG_PLACE_OPTIONS_MAX];
+        uint32_t nplace = catalog->hooks->put_place((struct weir_catalog_place){database.name, path->name}, session->arena, place);
+        if (uses(job->graph, catalog->type, place, nplace)) {
+            weir_sql_problem(session->problems, path->pos,
+                             "an earlier job of this script uses `%s`, and may still be running when the table is dropped; put "
+                             "SET 'table.dml-sync' = 'true' before that job, or drop the table in a later script",
+                             path->name);
+            return;
+        }
+    }
 }
 
 struct weir_sql_result weir_outside_drop_plan(struct weir_sql_session *session, const struct weir_sql_statement *statement)

@@ -9,6 +9,7 @@
  *     This covers releases and starts from a savepoint.
  * [DROP-2] The caller skips the order if an earlier try of the script has submitted the job of any
  *     later statement. This covers repeated requests, and restarts of a local run with --state.
+ * [DROP-3] A script must not drop a table that one of its earlier jobs uses, unless it awaits that job.
  */
 #ifndef WEIR_JOBMANAGER_SQL_OUTSIDE_DROP_H
 #define WEIR_JOBMANAGER_SQL_OUTSIDE_DROP_H
@@ -18,6 +19,10 @@
 
 /* True if the statement drops a table of an outside catalog that allows this. */
 bool weir_outside_drop_applies(struct weir_sql_session *session, const struct weir_sql_statement *statement);
+
+/* (DROP-3) Takes any statement, and the results of those before it. */
+void weir_outside_drop_check_users(struct weir_sql_session *session, const struct weir_sql_statement *statement,
+                                   const struct weir_sql_result *earlier, uint32_t count);
 
 struct weir_sql_result weir_outside_drop_plan(struct weir_sql_session *session, const struct weir_sql_statement *statement);
 

@@ -268,7 +268,12 @@ START_TEST(a_drop_is_an_order_and_the_script_sees_no_table)
     ck_assert_str_eq(first_column("DROP TABLE lake.main.orders; DROP TABLE lake.main.maps; SHOW TABLES FROM lake.main"), "it's `odd`");
     ck_assert_uint_eq(result_of("DROP TABLE IF EXISTS lake.main.absent")->order.len, 0);
     ASSERT_HAS(result_of("DROP TABLE lake.main.orders; DROP TABLE lake.main.orders")->clash, "write DROP TABLE IF EXISTS");
-    ck_assert_uint_eq(decode(result_of(REPLACE "DROP TABLE lake.main.orders")->order).definition.len, 0);
+    ck_assert_uint_eq(
+        decode(result_of("DROP TABLE lake.main.orders; CREATE TABLE lake.main.orders (a INT); DROP TABLE lake.main.orders")->order)
+            .definition.len,
+        0);
+    ASSERT_HAS(run(REPLACE "DROP TABLE lake.main.orders"), "an earlier job of this script uses `orders`"); /* DROP-3 */
+    ck_assert(result_of(REPLACE "DROP TABLE lake.main.maps")->drops_table);
     ASSERT_HAS(run("CREATE TEMPORARY TABLE lake.main.orders (a INT); DROP TABLE lake.main.orders"), "use DROP TEMPORARY");
     request.level = WEIR_LEVEL_0_11;
     ck_assert_str_eq(run("DROP TABLE lake.main.orders"),

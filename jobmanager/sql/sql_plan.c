@@ -202,6 +202,7 @@ static void plan_statements(struct weir_sql_plan *plan, struct weir_sql_session 
         plan->has_query |= is_query(statement) || (statement->kind == WEIR_SQL_CREATE_TABLE && statement->query != NULL) ||
                            statement->kind == WEIR_SQL_COPY_DATABASE;
         bool skips = (i < from || part_has_ended) && is_query(statement);
+        weir_outside_drop_check_users(session, statement, plan->results, plan->nresults);
         uint32_t reported = plan->problems.reported;
         struct weir_sql_result result = skips ? weir_sql_job_skip(session, statement) : plan_statement(session, statement);
         if (session->questions.lacks_answers && plan->problems.reported != reported) {

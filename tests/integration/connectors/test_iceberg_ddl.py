@@ -28,6 +28,14 @@ class Statements(Scripts):
         self.assertFalse(self.folder().exists())
         self.fails(self.script(f"DROP TABLE {self.table};"), "write DROP TABLE IF EXISTS")
 
+    def test_a_table_is_not_dropped_under_a_job_of_the_script(self) -> None:
+        # DROP-3
+        self.do(f"CREATE TABLE {self.table} AS SELECT 1 AS v;")
+        moving = f"CREATE TABLE lake.db.moved AS SELECT * FROM {self.table}; SELECT 0; DROP TABLE {self.table};"
+        self.fails(self.script(f"SET 'table.dml-sync' = 'false'; {moving}"), "an earlier job of this script uses")
+        self.assertEqual(self.selected(f"SET 'table.dml-sync' = 'true'; {moving} SELECT * FROM lake.db.moved;"), ["0", "1"])
+        self.assertFalse(self.folder().exists())
+
     def test_a_drop_deletes_only_files_of_the_table(self) -> None:
         # PURGE-1, PURGE-2
         elsewhere = self.cluster.folder / "elsewhere"

@@ -25,6 +25,8 @@ START_TEST(a_read_continues_in_a_newer_version)
         weir_batch_builder_fini(&builder);
     }
     ck_assert_int_eq(digits, 4231);
+    static const uint8_t stored[17] = {[0] = 1, [1] = 30, [9] = 1}; /* as 0.12.0 writes it */
+    ck_assert(weir_slice_eq(weir_buf_slice(&position), weir_slice(stored, sizeof(stored))));
     weir_buf_fini(&position);
     weir_schema_unref(columns);
 }

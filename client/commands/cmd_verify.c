@@ -57,6 +57,15 @@ static enum weir_rc follow_release(struct verification *run, struct weir_error *
     return rc;
 }
 
+/* The job may end between the two requests. */
+static enum weir_rc ask_newest(struct verification *run, struct weir_error *err)
+{
+    if (ask(run, err) == WEIR_OK) {
+        return WEIR_OK;
+    }
+    return follow_release(run, err) == WEIR_OK ? ask(run, err) : err->rc;
+}
+
 static enum weir_rc collect(struct verification *run, struct weir_error *err)
 {
     json_t *answer = NULL;
@@ -85,7 +94,7 @@ static enum weir_rc await_tables(struct verification *run, struct weir_error *er
     enum weir_rc rc = WEIR_OK;
     while (run->tables == NULL) {
         rc = run->is_accepted ? collect(run, err) : follow_release(run, err);
-        rc = rc == WEIR_OK && !run->is_accepted ? ask(run, err) : rc;
+        rc = rc == WEIR_OK && !run->is_accepted ? ask_newest(run, err) : rc;
         if (run->tables != NULL || weir_remote_gives_up(rc, &heard_ms)) {
             break;
         }

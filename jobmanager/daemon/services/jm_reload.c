@@ -25,6 +25,10 @@ enum weir_rc weir_jm_ask_reload(struct weir_jm *jm, const struct weir_job_view *
 enum weir_rc weir_jm_ask_verify(struct weir_jm *jm, const struct weir_job_view *job, const struct weir_verify_request *request,
                                 bool *out_is_accepted, struct weir_error *err)
 {
+    if (job->state == WEIR_JOB_CANCELLING) { /* a release may be replacing it, and the client then asks its successor */
+        *out_is_accepted = false;
+        return WEIR_OK;
+    }
     struct weir_job *running = find_running(jm, job, err);
     return running != NULL ? weir_job_ask_verify(running, request, out_is_accepted, err) : err->rc;
 }

@@ -1,7 +1,9 @@
 #include "jobmanager/rest/jobs/rest_tables.h"
 
 #include "common/base/buf.h"
+#include "common/plan/job_warnings.h"
 #include "common/plan/table_status.h"
+#include "common/plan/warning_codes.h"
 #include "jobmanager/rest/rest_text.h"
 
 static const char *const count_names[WEIR_VERIFY_COUNTS_] = {
@@ -58,4 +60,28 @@ json_t *weir_rest_tables(const struct weir_job_view *job, bool with_examples)
         (void)json_array_append_new(tables, table_document(&job->tables[i], with_examples));
     }
     return tables;
+}
+
+static bool is_listed(const json_t *tables, const char *name)
+{
+    for (size_t i = 0; i < json_array_size(tables); i++) {
+        if (strcmp(json_string_value(json_object_get(json_array_get(tables, i), "name")), name) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void weir_rest_tables_add_skipped(const struct weir_job_view *job, json_t *tables)
+{
+    const struct weir_job_warning skipped = weir_warning_make(WEIR_WARN_COPY_TABLE_SKIPPED, NULL, NULL, "");
+    for (uint32_t i = 0; job->ntables > 0 && i < job->nwarnings; i++) {
+        const struct weir_job_warning *warning = &job->warnings[i];
+        const char *name = warning->table[0] != '\0' ? warning->table : "(others)";
+        if (strcmp(warning->code, skipped.code) == 0 && !is_listed(tables, name)) {
+            (void)json_array_append_new(tables, json_pack("{s:s, s:s, s:s, s:s, s:s, s:o}", "name", name, "state", "paused", "stage",
+                                                          "idle", "verdict", "unverified", "error", "the table is not copied", "trouble",
+                                                          weir_rest_text(weir_slice_str(warning->text))));
+        }
+    }
 }

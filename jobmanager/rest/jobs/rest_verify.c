@@ -11,7 +11,9 @@ void weir_rest_verify_get(struct weir_rest_request *request)
 {
     struct weir_job_view job;
     if (weir_rest_find_job(request, &job)) {
-        weir_rest_reply_json_take(request, 200, json_pack("{s:o}", "tables", weir_rest_tables(&job, true)));
+        json_t *tables = weir_rest_tables(&job, true);
+        weir_rest_tables_add_skipped(&job, tables);
+        weir_rest_reply_json_take(request, 200, json_pack("{s:o}", "tables", tables));
     }
 }
 

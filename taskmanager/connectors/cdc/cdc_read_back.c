@@ -63,7 +63,7 @@ struct weir_cdc_read_back *weir__cdc_read_back_create(const struct weir_conn_ctx
                                           .load.member = (uint16_t)member,
                                           .columns = target->columns,
                                           .arena = weir_arena_create(0)};
-    reader->table.on_error = WEIR_ON_ERROR_FAIL;
+    reader->table.on_error = WEIR_ON_ERROR_SKIP; /* an unreadable row counts as missing, so that a repair overwrites it */
     reader->table.error_table = NULL;
     reader->ctx.table = &reader->table;
     weir_executor_submit(ctx->executor, &reader->listing);

@@ -28,6 +28,7 @@ struct weir_cdc_verifier {
     struct weir_arena *arena;
     struct weir_merge_target *targets; /* for each member */
     uint64_t *tickets;                 /* likewise, of the log's catching up */
+    uint64_t *unreadable;              /* likewise, the target's rows that the last scan has skipped */
     uint64_t caught_up;                /* the newest ticket that a piece has named */
     struct weir_cdc_maker maker;
 
@@ -80,6 +81,7 @@ static void init_core(struct weir_cdc_verifier *verifier, struct weir_cdc_verify
     struct weir_cdc_verify_plan *plans = weir_arena_alloc(verifier->arena, count * sizeof(*plans));
     verifier->targets = weir_arena_alloc(verifier->arena, count * sizeof(*verifier->targets));
     verifier->tickets = weir_arena_zalloc(verifier->arena, count * sizeof(*verifier->tickets));
+    verifier->unreadable = weir_arena_zalloc(verifier->arena, count * sizeof(*verifier->unreadable));
     for (uint32_t i = 0; i < count; i++) {
         verifier->targets[i] = weir_merge_find_target(ctx->graph, ctx->vertex, i, verifier->arena);
         const struct weir_table_spec *target =
@@ -243,7 +245,13 @@ static void hear_findings(struct weir_cdc_verifier *verifier, uint32_t member)
             parts += !reader.failed;
         }
     }
-    if (parts == verifier->ctx->graph->vertices[vertex].parallelism) {
+    if (parts != verifier->ctx->graph->vertices[vertex].parallelism) {
+        return;
+    }
+    if (verifier->unreadable[member] > sum.counts[WEIR_VERIFY_MISSING] + sum.counts[WEIR_VERIFY_SKIPPED]) {
+        weir__cdc_verify_note_failure(&verifier->core, member,
+                                      "the target has extra rows with values that Weir cannot read, such as infinity; delete them");
+    } else {
         weir__cdc_verify_note_findings(&verifier->core, member, &sum);
     }
 }
@@ -337,6 +345,7 @@ static void perform(struct weir_cdc_verifier *verifier, enum weir_cdc_verify_act
         break;
     case WEIR_CDC_VERIFY_READ_TARGET:
         verifier->member = member;
+        verifier->rows_skipped = 0;
         verifier->target_reader = weir__cdc_read_back_create(&verifier->reader_ctx, member, &verifier->targets[member]);
         break;
     case WEIR_CDC_VERIFY_READ_SOURCE:
@@ -389,6 +398,7 @@ static struct weir_cdc_piece *take_target_rows(struct weir_cdc_verifier *verifie
     struct weir_error err;
     enum weir_rc rc = weir__cdc_read_back_poll(verifier->target_reader, &verifier->maker, &err);
     if (rc == WEIR_OK || rc == WEIR_END) {
+        verifier->unreadable[verifier->member] = verifier->rows_skipped;
         return note_read(verifier, weir__cdc_maker_finish(&verifier->maker), rc == WEIR_END);
     }
     if (rc == WEIR_AGAIN) {

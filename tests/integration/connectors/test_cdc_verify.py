@@ -86,12 +86,28 @@ class IntoPostgres(PostgresCopy, unittest.TestCase):
         self.start()
         self.copy()
         self.await_equal()
-        self.sql("ALTER TABLE copied ALTER seed TYPE numeric; UPDATE copied SET seed = 'NaN' WHERE id = 1")
+        self.sql("ALTER TABLE copied RENAME seed TO sown")
         self.assertRegex(self.verify(is_equal=False)["accounts"]["error"], "cannot read the target.*seed")
         self.assertIn("its last verification failed", self.status())
-        self.sql("UPDATE copied SET seed = 1 WHERE id = 1")
+        self.sql("ALTER TABLE copied RENAME sown TO seed")
         self.verify()
         self.assertEqual(self.restarts(), 0)
+
+    def test_an_unreadable_value_is_repaired_and_a_skipped_table_fails(self) -> None:
+        self.sql("CREATE TABLE days (id int PRIMARY KEY, day date); INSERT INTO days VALUES (1, '2026-01-01')")
+        self.start()
+        self.copy_all()
+        self.await_copied("days")
+        self.in_target("UPDATE days SET day = 'infinity'")
+        self.assertEqual(self.differences_found("days", "--repair", is_equal=True), (1, 0, 0))
+        self.assertTrue(self.is_copied("days"))
+        self.in_target("INSERT INTO days VALUES (2, 'infinity')")
+        self.assertIn("extra rows with values that Weir cannot read", self.verify(is_equal=False)["days"]["error"])
+        self.in_target("DELETE FROM days WHERE id = 2")
+        self.sql("CREATE TABLE keyless (id int)")
+        self.until(lambda: "keyless" in self.status(), "the copy warns of the table")
+        self.assertEqual({name: table.get("error") for name, table in self.verify(is_equal=False).items()},
+                         {"days": None, "keyless": "the table is not copied"})
 
     def test_a_schedule_repairs_only_the_tables_that_the_job_created(self) -> None:
         self.sql(ORDERS + f"CREATE TABLE theirs (LIKE orders INCLUDING ALL); INSERT INTO theirs TABLE orders; CREATE DATABASE {self.mirror}")

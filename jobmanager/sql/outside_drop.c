@@ -1,6 +1,7 @@
 #include "jobmanager/sql/outside_drop.h"
 
 #include "common/base/level.h"
+#include "common/catalog/connector_desc.h"
 #include "common/plan/spec_call.h"
 #include "jobmanager/sql/outside_table.h"
 #include "jobmanager/sql/session_private.h"
@@ -35,9 +36,10 @@ bool weir_outside_drop_applies(struct weir_sql_session *session, const struct we
 }
 
 /* Two catalogs may be one, and a declared table may leave its place to defaults, so only a different option tells tables apart. */
-static bool may_be_at(const struct weir_table_spec *table, const char *type, const struct weir_option *place, uint32_t count)
+static bool may_be_at(const struct weir_table_spec *table, const struct weir_connector_desc *connector, const struct weir_option *place,
+                      uint32_t count)
 {
-    bool may_be = table != NULL && strcmp(table->connector, type) == 0;
+    bool may_be = table != NULL && weir_connector_desc_find(weir_slice_str(table->connector)) == connector;
     for (uint32_t i = 0; may_be && i < count; i++) {
         const char *value = weir_table_option(table, place[i].key);
         may_be = value == NULL || strcmp(value, place[i].value) == 0;
@@ -45,7 +47,8 @@ static bool may_be_at(const struct weir_table_spec *table, const char *type, con
     return may_be;
 }
 
-static bool uses(const struct weir_jobgraph *graph, const char *type, const struct weir_option *place, uint32_t count)
+static bool uses(const struct weir_jobgraph *graph, const struct weir_connector_desc *connector, const struct weir_option *place,
+                 uint32_t count)
 {
     for (const struct weir_vertex *vertex = graph->vertices; vertex < graph->vertices + graph->nvertices; vertex++) {
         for (uint32_t i = 0; i < vertex->nops; i++) {
@@ -53,7 +56,7 @@ static bool uses(const struct weir_jobgraph *graph, const char *type, const stru
             const struct weir_table_spec *table = op->tag == WEIR_OP_SOURCE || op->tag == WEIR_OP_SINK ? op->u.io.table
                                                   : op->tag == WEIR_OP_LOOKUP                          ? weir_call_table(op)
                                                                                                        : NULL;
-            if (may_be_at(table, type, place, count)) {
+            if (may_be_at(table, connector, place, count)) {
                 return true;
             }
         }
@@ -79,7 +82,7 @@ void weir_outside_drop_check_users(struct weir_sql_session *session, const struc
         const struct weir_sql_catalog *catalog = weir_catalog_def_find(session, database.outside, path->pos);
         struct weir_option place[WEIR_CATALOG_PLACE_OPTIONS_MAX];
         uint32_t nplace = catalog->hooks->put_place((struct weir_catalog_place){database.name, path->name}, session->arena, place);
-        if (uses(job->graph, catalog->type, place, nplace)) {
+        if (uses(job->graph, weir_connector_desc_find(weir_slice_str(catalog->type)), place, nplace)) {
             weir_sql_problem(session->problems, path->pos,
                              "an earlier job of this script uses `%s`, and may still be running when the table is dropped; put "
                              "SET 'table.dml-sync' = 'true' before that job, or drop the table in a later script",

@@ -272,7 +272,9 @@ START_TEST(a_drop_is_an_order_and_the_script_sees_no_table)
         decode(result_of("DROP TABLE lake.main.orders; CREATE TABLE lake.main.orders (a INT); DROP TABLE lake.main.orders")->order)
             .definition.len,
         0);
-    ASSERT_HAS(run(REPLACE "DROP TABLE lake.main.orders"), "an earlier job of this script uses `orders`"); /* DROP-3 */
+    ck_assert_str_eq(run(REPLACE "DROP TABLE lake.main.orders"), /* DROP-3 */
+                     "an earlier job of this script uses `orders`, and may still be running when the table is dropped; put "
+                     "SET 'table.dml-sync' = 'true' before that job, or drop the table in a later script");
     ck_assert(result_of(REPLACE "DROP TABLE lake.main.maps")->drops_table);
     ASSERT_HAS(run("CREATE TEMPORARY TABLE lake.main.orders (a INT); DROP TABLE lake.main.orders"), "use DROP TEMPORARY");
     request.level = WEIR_LEVEL_0_11;

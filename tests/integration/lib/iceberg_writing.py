@@ -1,5 +1,6 @@
 """What the tests of the sink "iceberg" share: a job that follows a log of changes, and a look at its table."""
 
+import functools
 import pathlib
 import random
 import unittest
@@ -43,9 +44,16 @@ class Writing(Audited, unittest.TestCase):
         return Version(iceberg_files.newest_in(self.folder()) or {})
 
     def edit_metadata(self, *edits: Callable[[Version], None]) -> None:
-        """Commits each edit as another engine would. The sink must be idle."""
+        """Commits each edit as another engine would, and repeats it if the sink has committed first."""
+        def commit(edit: Callable[[Version], None]) -> bool:
+            try:
+                iceberg_files.commit_in(self.folder(), edit)
+            except FileExistsError:
+                return False
+            return True
+
         for edit in edits:
-            iceberg_files.commit_in(self.folder(), edit)
+            self.until(functools.partial(commit, edit), "the edit is committed")
 
     def declare(self, columns: dict[str, str], key: str | None = None, more: dict[str, Any] | None = None) -> str:
         options = {"connector": "iceberg", "catalog-database": "db", "catalog-table": self.name, "sink.commit-interval": "0 s"}

@@ -58,7 +58,10 @@ static enum weir_rc alter_table(struct making *making, const char *sql, struct w
         enum weir_rc rc = weir__jdbc_delimit(session, "SET SESSION lock_wait_timeout = " LOCK_WAIT_S, err);
         return is_outage(rc) ? rc : weir__jdbc_delimit(session, sql, err);
     }
-    if (weir__jdbc_delimit(session, "BEGIN", err) == WEIR_OK &&
+    /* The change is made only once, so a crash of the server must not undo it. */
+    static const char durable[] =
+        "DO $$ BEGIN IF current_setting('synchronous_commit') = 'off' THEN SET LOCAL synchronous_commit = local; END IF; END $$";
+    if (weir__jdbc_delimit(session, "BEGIN", err) == WEIR_OK && weir__jdbc_delimit(session, durable, err) == WEIR_OK &&
         weir__jdbc_delimit(session, "SET LOCAL lock_timeout = '" LOCK_WAIT_S "s'", err) == WEIR_OK &&
         weir__jdbc_delimit(session, sql, err) == WEIR_OK) {
         return weir__jdbc_delimit(session, "COMMIT", err);

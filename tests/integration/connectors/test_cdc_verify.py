@@ -168,6 +168,20 @@ class Restores(PostgresCopy, unittest.TestCase):
         subprocess.run(["cp", "-a", server.folder / "backup", server.folder / "data"], check=True)
         server.start()
 
+    def test_an_added_column_survives_a_crash_of_the_target(self) -> None:
+        """The table is empty, so no later write flushes the log."""
+        self.sql("CREATE TABLE orders (id int PRIMARY KEY)")
+        self.start()
+        self.copy_all(self.jdbc_catalog(self.other.address))
+        self.await_copied("orders")
+        self.in_target("ALTER SYSTEM SET wal_writer_delay = '10s'; SELECT pg_reload_conf(); CHECKPOINT")
+        self.sql("ALTER TABLE orders ADD more int")
+        query = "SELECT 1 FROM pg_attribute WHERE attrelid = 'orders'::regclass AND attname = 'more'"
+        self.until(lambda: self.in_target(query), "the column arrives")
+        self.other.kill()
+        self.other.start()
+        self.assertEqual(self.in_target(query), [["1"]])
+
     def test_a_restored_target_is_noticed_and_repaired(self) -> None:
         """(VERIFY-5)"""
         self.sql(ORDERS + "CREATE TABLE idle (LIKE orders INCLUDING ALL)")
@@ -208,6 +222,7 @@ class Seeded(Restores):
     """Random histories. WEIR_VERIFY_SEEDS=1..200 chooses them; even seeds neither tamper nor restore, and must find no difference."""
 
     test_a_restored_target_is_noticed_and_repaired = test_a_restored_source_deletes_many_rows_only_by_force = None  # type: ignore[assignment]
+    test_an_added_column_survives_a_crash_of_the_target = None  # type: ignore[assignment]
 
     def write(self, dice: random.Random) -> None:
         keys = [dice.randrange(300) for _ in range(3)]

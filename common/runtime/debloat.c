@@ -13,17 +13,24 @@ enum {
     SLOW_ANSWERS_MAX = 8, /* DEBLOAT-5 */
 };
 
+static const double KEPT_SHARE = 0.75; /* DEBLOAT-7 */
+
 static struct weir_flow moved_to(const struct weir_flow *flow, int64_t now_ms, int64_t target_ms)
 {
     weir_assert(target_ms > 0);
     int64_t age_ms = now_ms - flow->period_began_ms;
-    if (age_ms < 0 || age_ms / 2 >= target_ms) {
+    if (age_ms < 0) {
         return (struct weir_flow){.period_began_ms = now_ms};
     }
-    if (age_ms >= target_ms) {
-        return (struct weir_flow){.period_began_ms = flow->period_began_ms + target_ms, .rows_before = flow->rows};
+    if (age_ms < target_ms) {
+        return *flow;
     }
-    return *flow;
+    int64_t periods = age_ms / target_ms;
+    uint32_t rows_kept = (uint32_t)(fmax(flow->rows, flow->rows_kept) * pow(KEPT_SHARE, (double)periods));
+    if (periods > 1) {
+        return (struct weir_flow){.period_began_ms = now_ms, .rows_kept = rows_kept};
+    }
+    return (struct weir_flow){.period_began_ms = flow->period_began_ms + target_ms, .rows_before = flow->rows, .rows_kept = rows_kept};
 }
 
 void weir_flow_add(struct weir_flow *flow, uint32_t rows, int64_t now_ms, int64_t target_ms)
@@ -37,7 +44,7 @@ static double recent_rows(const struct weir_flow *flow, int64_t now_ms, int64_t 
 {
     struct weir_flow present = moved_to(flow, now_ms, target_ms);
     double passed = (double)(now_ms - present.period_began_ms) / (double)target_ms;
-    return present.rows + (present.rows_before * (1 - passed));
+    return fmax(present.rows + (present.rows_before * (1 - passed)), present.rows_kept);
 }
 
 uint32_t weir_flow_channel_rows(const struct weir_flow *flow, int64_t now_ms, int64_t target_ms)

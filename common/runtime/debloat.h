@@ -5,9 +5,9 @@
  * The *target* is taskmanager.network.memory.buffer-debloat.target. The sizes of queues in bytes
  * still hold; these bounds only lower them.
  *
- * [DEBLOAT-1] Bounds follow from the rows that have really passed within the last target time, and
- *     never from an estimate of what could pass. So a job begins with small bounds, and so does a
- *     burst after a quiet time. Each round trip raises them, which takes a fast job milliseconds.
+ * [DEBLOAT-1] Bounds follow from the rows that have really passed within a target time, and never
+ *     from an estimate of what could pass. So a job begins with small bounds, and so does a burst
+ *     after a long quiet time. Each round trip raises them, which takes a fast job milliseconds.
  * [DEBLOAT-2] A channel holds a quarter of those rows.
  * [DEBLOAT-3] A source's batch grows more slowly than its rate. A gate takes one batch from each
  *     channel in turn, so with batches in proportion to rates, a source that is ahead would stay so.
@@ -17,6 +17,9 @@
  *     also wait behind the requests of other subtasks, which would else raise each other's bounds.
  * [DEBLOAT-6] A source's batch may have WEIR_DEBLOAT_ROWS_MIN rows, unless the source has been behind
  *     for half of the target. Then single rows may be costly, as in front of a join with many matches.
+ * [DEBLOAT-7] That number of rows falls by at most a quarter in each target time. Barrier alignment
+ *     stalls a channel, and on overloaded cores the round trips are too slow to regain lost bounds
+ *     before the next checkpoint.
  *
  * Pure. Each struct belongs to one thread at a time.
  */
@@ -33,6 +36,7 @@ struct weir_flow {
     int64_t period_began_ms;
     uint32_t rows;        /* in the present period */
     uint32_t rows_before; /* in the period before it */
+    uint32_t rows_kept;   /* DEBLOAT-7 */
 };
 
 /* now_ms is monotonic, and target_ms is above 0. */

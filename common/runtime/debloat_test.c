@@ -29,17 +29,32 @@ START_TEST(bounds_follow_the_rate)
 }
 END_TEST
 
-START_TEST(a_start_and_a_burst_after_silence_begin_small)
+START_TEST(a_start_and_a_burst_after_a_long_silence_begin_small)
 {
     struct weir_flow flows[] = {{0}, steady_flow(10000000, 3000)};
     for (int i = 0; i < 2; i++) {
-        ck_assert_uint_eq(weir_flow_channel_rows(&flows[i], 5000, TARGET_MS), 2);
-        ck_assert_uint_eq(weir_flow_batch_rows(&flows[i], 5000, 0, TARGET_MS), WEIR_DEBLOAT_ROWS_MIN);
+        ck_assert_uint_eq(weir_flow_channel_rows(&flows[i], 65000, TARGET_MS), 2);
+        ck_assert_uint_eq(weir_flow_batch_rows(&flows[i], 65000, 0, TARGET_MS), WEIR_DEBLOAT_ROWS_MIN);
         for (int batches = 0; batches < 160; batches++) {
-            weir_flow_add(&flows[i], weir_flow_batch_rows(&flows[i], 5000, 0, TARGET_MS), 5000, TARGET_MS);
+            weir_flow_add(&flows[i], weir_flow_batch_rows(&flows[i], 65000, 0, TARGET_MS), 65000, TARGET_MS);
         }
-        ck_assert_uint_eq(weir_flow_batch_rows(&flows[i], 5000, 0, TARGET_MS), WEIR_BATCH_ROWS_MAX);
+        ck_assert_uint_eq(weir_flow_batch_rows(&flows[i], 65000, 0, TARGET_MS), WEIR_BATCH_ROWS_MAX);
     }
+}
+END_TEST
+
+START_TEST(a_stall_of_a_few_seconds_lowers_the_bounds_gradually)
+{
+    struct weir_flow flow = steady_flow(100000, 3000);
+    uint32_t before = weir_flow_channel_rows(&flow, 3000, TARGET_MS);
+    for (int64_t now_ms = 4000; now_ms <= 20000; now_ms += TARGET_MS) {
+        uint32_t rows = weir_flow_channel_rows(&flow, now_ms, TARGET_MS);
+        ck_assert_uint_lt(rows, before);
+        ck_assert_uint_ge(rows, before / 2);
+        before = rows;
+        weir_flow_add(&flow, 1, now_ms, TARGET_MS);
+    }
+    ck_assert_uint_lt(before, 250);
 }
 END_TEST
 
@@ -168,7 +183,8 @@ Suite *debloat_suite(void)
     Suite *suite = suite_create("debloat");
     TCase *tc = tcase_create("all");
     tcase_add_test(tc, bounds_follow_the_rate);
-    tcase_add_test(tc, a_start_and_a_burst_after_silence_begin_small);
+    tcase_add_test(tc, a_start_and_a_burst_after_a_long_silence_begin_small);
+    tcase_add_test(tc, a_stall_of_a_few_seconds_lowers_the_bounds_gradually);
     tcase_add_test(tc, a_source_that_stays_behind_gives_single_rows_until_the_job_is_fast);
     tcase_add_test(tc, a_count_does_not_wrap_around);
     tcase_add_test(tc, a_source_that_began_later_gets_its_share);

@@ -39,6 +39,8 @@ static Weir__Books__Report *encode_report(const struct weir_sink_report *report,
     to->table = report->table;
     to->holds_rows = report->holds_rows;
     to->seen_ms = report->seen_ms;
+    to->rejections = report->rejections;
+    to->rejection = weir_pb_bytes(report->rejection);
     return to;
 }
 
@@ -117,7 +119,7 @@ enum weir_rc weir_news_decode(struct weir_slice bytes, struct weir_news *out_new
     for (size_t i = 0; i < message->n_reports; i++) {
         const Weir__Books__Report *from = message->reports[i];
         weir_news_add_report(
-            out_news, (struct weir_sink_report){from->vertex, from->published, from->server, from->table, from->holds_rows, from->seen_ms});
+            out_news, (struct weir_sink_report){from->vertex, from->published, from->server, from->table, from->holds_rows, from->seen_ms, from->rejections, slice_of(from->rejection)});
     }
     weir_pb_free(message);
     return WEIR_OK;

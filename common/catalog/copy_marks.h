@@ -17,6 +17,9 @@
 #define WEIR_SWEEP_DELETE "delete"
 #define WEIR_SWEEP_REPORT "report"
 
+/* (CDC-15) A row that the server rejects does not fail the job. The sink drops and reports it, and the source pauses the table. */
+#define WEIR_MARK_PAUSES "$pauses"
+
 /* --- questions --- */
 
 /* A mark of the question WEIR_QUESTION_SHAPES that a copy asks. The value names the database's role. */

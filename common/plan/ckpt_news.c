@@ -67,6 +67,9 @@ void weir_news_add_mark(struct weir_news *news, struct weir_sink_mark mark)
 void weir_news_add_report(struct weir_news *news, struct weir_sink_report report)
 {
     const struct weir_sink_report *known = weir_news_report(news, report.vertex);
+    if (report.rejection.len > 0) {
+        report.rejection = weir_arena_slice(arena_of(news), report.rejection);
+    }
     if (known == NULL) {
         news->reports = weir_vec_grow(news->reports, &news->reports_cap, sizeof(*news->reports), news->nreports + 1);
         news->reports[news->nreports++] = report;
@@ -75,6 +78,8 @@ void weir_news_add_report(struct weir_news *news, struct weir_sink_report report
     struct weir_sink_report combined = report.seen_ms > known->seen_ms ? report : *known;
     combined.published = report.published < known->published ? report.published : known->published;
     combined.holds_rows = report.holds_rows || known->holds_rows;
+    combined.rejections = report.rejections + known->rejections;
+    combined.rejection = known->rejection.len > 0 ? known->rejection : report.rejection;
     news->reports[known - news->reports] = combined;
 }
 

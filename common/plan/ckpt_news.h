@@ -63,6 +63,8 @@ struct weir_sink_report {
     uint64_t table;     /* as in target_watch.h */
     bool holds_rows;    /* an operator of the vertex keeps rows from before this barrier; a vertex without a sink reports only this */
     int64_t seen_ms;    /* wall clock; the subtask that has seen the server last gives both numbers */
+    uint64_t rejections; /* (CDC-15) the rows that the server has rejected so far; the sum of all subtasks */
+    struct weir_slice rejection; /* describes a recent one; may be empty */
 };
 
 /* {0} is empty. It owns all that its members point to. */

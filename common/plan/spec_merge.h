@@ -51,6 +51,9 @@ enum weir_entry_kind {
     WEIR_ENTRY_VERIFY_COUNT = 11,  /* all rows were sent; MERGE reports its findings under this number */
     WEIR_ENTRY_VERIFY_REPAIR = 12, /* ends the verification; the number has the flags of table_status.h */
     WEIR_ENTRY_VERIFY_END = 13,    /* ends it without a repair */
+
+    /* (CDC-15) Follows a BEGIN: this load emits unchanged rows too. It needs WEIR_LEVEL_0_12. */
+    WEIR_ENTRY_REWRITE = 14,
 };
 
 static inline bool weir_entry_is_compared(enum weir_entry_kind kind)

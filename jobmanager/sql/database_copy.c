@@ -1,7 +1,10 @@
 #include "jobmanager/sql/database_copy.h"
 
 #include "common/catalog/copy_marks.h"
+#include "common/catalog/log_handover.h"
 #include "common/catalog/table_edit.h"
+#include "common/plan/spec_merge.h"
+#include "common/plan/table_facts.h"
 #include "common/plan/table_marks.h"
 #include "common/sql/sql_print.h"
 #include "common/sql/sql_script.h"
@@ -156,6 +159,17 @@ static void mark_sinks(const struct weir_copy *copy, struct weir_jobgraph *graph
     }
 }
 
+/* An exactly-once sink writes after the checkpoint, so a crash could lose its report of a rejected row. */
+static void allow_pauses(const struct weir_copy *copy, struct weir_jobgraph *graph)
+{
+    for (uint32_t i = 0; weir_merge_may_verify(graph) && i < graph->vertices[0].ops[0]->u.io.table->nmembers; i++) {
+        struct weir_opspec *sink = (struct weir_opspec *)(uintptr_t)weir_merge_find_target(graph, 0, i, copy->session->arena).sink;
+        if (sink != NULL && !weir_table_facts(sink->u.io.table).publishes_at_marks && !weir_sink_logs_for_server(sink->u.io.table)) {
+            sink->u.io.table = weir_table_with_option(sink->u.io.table, WEIR_MARK_PAUSES, "true", graph->arena);
+        }
+    }
+}
+
 static void notice_connections(const struct weir_copy *copy, const struct weir_jobgraph *graph)
 {
     uint32_t count = 0;
@@ -197,6 +211,7 @@ static void complete(const struct weir_copy *copy, struct weir_sql_result *resul
     if (weir_copy_tables_may_mark(copy)) {
         note_choice(copy, result->graph);
         mark_sinks(copy, result->graph);
+        allow_pauses(copy, result->graph);
     }
     result->own_text = write_text(copy);
 }

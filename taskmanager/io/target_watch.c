@@ -1,6 +1,7 @@
 #include "taskmanager/io/target_watch.h"
 
 #include "common/base/mem.h"
+#include "common/plan/table_health.h"
 #include "common/runtime/sync.h"
 
 #include <stdatomic.h>
@@ -10,6 +11,7 @@ struct weir_target_watch {
     struct weir_mutex mutex; /* guards the rest */
     uint64_t identity;
     struct weir_target_server server;
+    struct weir_target_rejections rejections;
     bool is_missing, was_ever_missing;
     bool is_restored, is_doubted;
     uint64_t unwarned; /* the identity before a replacement whose warning is not raised yet, or WEIR_TARGET_NONE */
@@ -107,6 +109,24 @@ struct weir_target_server weir_target_watch_server(struct weir_target_watch *wat
     struct weir_target_server server = watch->server;
     weir_mutex_unlock(&watch->mutex);
     return server;
+}
+
+void weir_target_watch_add_rejections(struct weir_target_watch *watch, uint64_t count, const char *newest)
+{
+    weir_mutex_lock(&watch->mutex);
+    watch->rejections.count += count;
+    if (newest != NULL) {
+        weir_table_health_set_text(watch->rejections.newest, sizeof(watch->rejections.newest), newest);
+    }
+    weir_mutex_unlock(&watch->mutex);
+}
+
+struct weir_target_rejections weir_target_watch_rejections(struct weir_target_watch *watch)
+{
+    weir_mutex_lock(&watch->mutex);
+    struct weir_target_rejections rejections = watch->rejections;
+    weir_mutex_unlock(&watch->mutex);
+    return rejections;
 }
 
 uint64_t weir_target_watch_identity(struct weir_target_watch *watch)

@@ -11,6 +11,8 @@
 #ifndef WEIR_TASKMANAGER_IO_TARGET_WATCH_H
 #define WEIR_TASKMANAGER_IO_TARGET_WATCH_H
 
+#include "common/plan/table_status.h"
+
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -58,6 +60,16 @@ struct weir_target_server {
 
 void weir_target_watch_note_server(struct weir_target_watch *watch, struct weir_target_server server);
 struct weir_target_server weir_target_watch_server(struct weir_target_watch *watch);
+
+/* (CDC-15) The rows that the server has rejected, in a sink with WEIR_MARK_PAUSES. The task's books keep the count. */
+struct weir_target_rejections {
+    uint64_t count;
+    char newest[WEIR_TABLE_REASON_MAX]; /* empty if there was none since the task started */
+};
+
+/* Adds to the count. `newest` may be NULL. */
+void weir_target_watch_add_rejections(struct weir_target_watch *watch, uint64_t count, const char *newest);
+struct weir_target_rejections weir_target_watch_rejections(struct weir_target_watch *watch);
 
 /* WEIR_TARGET_NONE if no table is known yet. */
 uint64_t weir_target_watch_identity(struct weir_target_watch *watch);

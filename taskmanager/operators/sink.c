@@ -153,6 +153,19 @@ void weir_sink_op_restore_target(const struct weir_op *op, uint64_t identity)
     }
 }
 
+struct weir_target_rejections weir_sink_op_rejections(const struct weir_op *op)
+{
+    return weir_target_watch_rejections(((const struct sink *)op)->target);
+}
+
+/* Each saved count goes to one subtask, so that their sum survives a rescaling. */
+void weir_sink_op_inherit_rejections(const struct weir_op *op, uint32_t subtask, uint64_t count)
+{
+    if (subtask % op->ctx->conn.parallelism == op->ctx->conn.subtask) {
+        weir_target_watch_add_rejections(((const struct sink *)op)->target, count, NULL);
+    }
+}
+
 void weir_sink_op_doubt_target(const struct weir_op *op)
 {
     struct weir_target_watch *watch = ((const struct sink *)op)->target;

@@ -10,6 +10,7 @@
 #define WEIR_TASKMANAGER_OPERATORS_SINK_H
 
 #include "common/data/tally.h"
+#include "taskmanager/io/target_watch.h"
 #include "taskmanager/operators/op.h"
 
 extern const struct weir_op_vtable weir_sink_op;
@@ -39,6 +40,10 @@ struct weir_sink_report weir_sink_op_report(const struct weir_op *op);
 uint64_t weir_sink_op_target(const struct weir_op *op);
 void weir_sink_op_restore_target(const struct weir_op *op, uint64_t identity);
 void weir_sink_op_doubt_target(const struct weir_op *op); /* as weir_target_watch_doubt */
+
+/* (CDC-15) `inherit` takes the count of a saved subtask. */
+struct weir_target_rejections weir_sink_op_rejections(const struct weir_op *op);
+void weir_sink_op_inherit_rejections(const struct weir_op *op, uint32_t subtask, uint64_t count);
 
 /* Between events: takes up what the connector has met in the background. Never AGAIN. */
 enum weir_rc weir_sink_op_attend(struct weir_op *op, struct weir_error *err) WEIR_CHECKED;

@@ -109,6 +109,7 @@ enum weir_rc weir_task_books_restore(struct weir_task_books *books, const struct
     }
     if (sink != NULL) {
         weir_sink_op_restore_target(sink, part.target);
+        weir_sink_op_inherit_rejections(sink, snap->subtask, part.rejections);
     }
     weir_books_fini(&part);
     return WEIR_OK;
@@ -204,7 +205,10 @@ static void report_sink(struct weir_task_books *books, const struct weir_op *sin
         books->published = progress.published >= progress.taken ? books->reported.checkpoint : books->published;
     }
     struct weir_sink_report report = weir_sink_op_report(sink);
+    struct weir_target_rejections rejections = weir_sink_op_rejections(sink);
     report.published = books->published;
+    report.rejections = books->stored.rejections = rejections.count;
+    report.rejection = weir_slice_str(rejections.newest);
     weir_news_add_report(&books->reported.news, report);
 }
 

@@ -616,6 +616,21 @@ void weir__cdc_log_ask_pause(struct weir_cdc_log *log, uint32_t member, const st
     send_wishes(log);
 }
 
+void weir__cdc_log_note_rejections(struct weir_cdc_log *log, uint32_t member, const struct weir_target_rejections *rejections)
+{
+    weir_client_lock(log->client);
+    log->shared_wishes[member].has_rejections = true;
+    log->shared_wishes[member].rejections = *rejections;
+    send_wishes(log);
+}
+
+void weir__cdc_log_note_accepted(struct weir_cdc_log *log, uint32_t member, uint32_t generation)
+{
+    weir_client_lock(log->client);
+    log->shared_wishes[member].accepted_generation = generation;
+    send_wishes(log);
+}
+
 uint64_t weir__cdc_log_ask_catch_up(struct weir_cdc_log *log)
 {
     weir_client_lock(log->client);

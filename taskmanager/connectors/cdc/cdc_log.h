@@ -10,6 +10,7 @@
 #define WEIR_TASKMANAGER_CONNECTORS_CDC_CDC_LOG_H
 
 #include "taskmanager/connectors/cdc/cdc_piece.h"
+#include "taskmanager/io/target_watch.h"
 
 struct weir_cdc_log;
 
@@ -52,6 +53,10 @@ void weir__cdc_log_ask_repair(struct weir_cdc_log *log, uint32_t member, uint32_
 
 /* (CDC-13) Pauses the member, if the failed load is still under way. */
 void weir__cdc_log_ask_pause(struct weir_cdc_log *log, uint32_t member, const struct weir_cdc_failure *failure);
+
+/* (CDC-15) The first pauses the member if the count has changed. The second ends that pause, if this is still the newest generation. */
+void weir__cdc_log_note_rejections(struct weir_cdc_log *log, uint32_t member, const struct weir_target_rejections *rejections);
+void weir__cdc_log_note_accepted(struct weir_cdc_log *log, uint32_t member, uint32_t generation);
 
 /* (VERIFY-3) Returns a ticket, which a piece names once the log has passed all that SELECTs have seen so far. */
 uint64_t weir__cdc_log_ask_catch_up(struct weir_cdc_log *log);

@@ -13,6 +13,9 @@ struct weir_cdc_wish {
     uint64_t reload;
     uint32_t repaired_generation;
     struct weir_cdc_failure failure;
+    bool has_rejections; /* (CDC-15) the sink has reported the next member */
+    struct weir_target_rejections rejections;
+    uint32_t accepted_generation;
 };
 
 enum weir_cdc_stage {

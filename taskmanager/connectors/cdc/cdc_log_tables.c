@@ -74,6 +74,27 @@ static void pause_table(struct weir_cdc_log *log, uint32_t member, const char *w
     work->pauses += work->pauses < PAUSE_DOUBLINGS_MAX;
 }
 
+static void end_pause(struct weir_cdc_log *log, uint32_t member)
+{
+    log->state.tables[member].pause_reason[0] = '\0';
+    log->state.tables[member].rewrites = false;
+    log->works[member].pauses = 0;
+    log->has_changed_tables = true;
+}
+
+/* (CDC-15) The count returns to 0 if the sink starts without its state. */
+static void take_rejections(struct weir_cdc_log *log, uint32_t member, const struct weir_target_rejections *rejections)
+{
+    struct weir_cdc_table *table = &log->state.tables[member];
+    table->rejections = rejections->count;
+    log->has_changed_tables = true;
+    if (rejections->count > 0) {
+        table->rewrites = true;
+        (table->phase >= WEIR_CDC_LOADING ? pause_table : note_pause)(
+            log, member, rejections->newest[0] != '\0' ? rejections->newest : "the target has rejected a row");
+    }
+}
+
 void weir__cdc_tables_reload_or_warn(struct weir_cdc_log *log, uint32_t member, const char *why)
 {
     if (log->loads_rows || log->state.tables[member].phase != WEIR_CDC_COMPLETE) {
@@ -121,8 +142,9 @@ static void end_generation(struct weir_cdc_log *log, uint32_t member)
 {
     weir__cdc_maker_add(&log->maker, WEIR_ENTRY_END, &log->state.tables[member].load, NULL);
     set_phase(log, member, WEIR_CDC_COMPLETE);
-    log->state.tables[member].pause_reason[0] = '\0';
-    log->works[member].pauses = 0;
+    if (!log->state.tables[member].rewrites) {
+        end_pause(log, member);
+    }
 }
 
 void weir__cdc_tables_empty(struct weir_cdc_log *log, uint32_t member)
@@ -166,7 +188,7 @@ static enum weir_rc pass_goal(struct weir_cdc_log *log, uint32_t member, struct 
 {
     struct weir_cdc_table *table = &log->state.tables[member];
     struct weir_cdc_load load;
-    weir__cdc_log_make_room(log, 1);
+    weir__cdc_log_make_room(log, 2);
     if (table->phase == WEIR_CDC_LOADING) {
         end_generation(log, member);
         weir_log(log->maker.ctx.log, WEIR_LOG_INFO, "table_loaded", "member", log->link->members[member].spec->name, NULL);
@@ -181,6 +203,9 @@ static enum weir_rc pass_goal(struct weir_cdc_log *log, uint32_t member, struct 
     }
     table->keeps_rows = log->link->members[member].may_leave_out;
     begin_generation(log, member, load);
+    if (table->rewrites) {
+        weir__cdc_maker_add(&log->maker, WEIR_ENTRY_REWRITE, &table->load, NULL);
+    }
     return WEIR_OK;
 }
 
@@ -379,6 +404,12 @@ static enum weir_rc tend_table(struct weir_cdc_log *log, uint32_t idx, int64_t n
     }
     if (table->phase == WEIR_CDC_LOADING && log->wishes[idx].failure.generation == table->load.generation) {
         pause_table(log, idx, log->wishes[idx].failure.reason);
+    }
+    if (log->wishes[idx].has_rejections && log->wishes[idx].rejections.count != table->rejections) {
+        take_rejections(log, idx, &log->wishes[idx].rejections);
+    }
+    if (table->phase == WEIR_CDC_COMPLETE && table->rewrites && log->wishes[idx].accepted_generation == table->load.generation) {
+        end_pause(log, idx);
     }
     if (table->phase == WEIR_CDC_WAITING) {
         return work->stage <= WEIR_CDC_STAGE_WRITERS && work->due_ms <= now_ms ? tend_waiting(log, idx, err) : WEIR_OK;

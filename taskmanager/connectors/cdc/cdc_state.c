@@ -106,7 +106,7 @@ static struct weir_cdc_load read_load(struct weir_reader *reader, bool is_second
 
 /* Version 1: u8 version | the members of the place | u32 tables | the members of each table. The task's file has the checksum.
  * Version 2 adds the place's past and the descent, and for each table its load's parts and its stamp.
- * Version 3 adds the verifications before the tables, and for each table the reason of its pause. */
+ * Version 3 adds the verifications before the tables, and for each table the reason of its pause, its rejections and `rewrites`. */
 void weir__cdc_state_encode(const struct weir_cdc_state *state, uint32_t level, struct weir_buf *out)
 {
     const struct weir_cdc_place *place = &state->place;
@@ -145,6 +145,8 @@ void weir__cdc_state_encode(const struct weir_cdc_state *state, uint32_t level, 
         }
         if (version >= 3) {
             weir_buf_put_bytes(out, weir_slice_str(table->pause_reason));
+            weir_buf_put_u64(out, table->rejections);
+            weir_buf_put_u8(out, table->rewrites);
         }
     }
 }
@@ -188,6 +190,8 @@ static struct weir_cdc_table read_table(struct weir_reader *reader, uint8_t vers
     table.fingerprint.stamp = is_second ? weir_read_u64(reader) : 0;
     if (version >= 3) {
         read_reason(reader, table.pause_reason);
+        table.rejections = weir_read_u64(reader);
+        table.rewrites = weir_read_u8(reader) != 0;
     }
     return table;
 }

@@ -49,6 +49,8 @@ struct weir_cdc_table {
     struct weir_cdc_fingerprint fingerprint;
     uint64_t reload_heard;                    /* the last request of `weir reload` that was followed */
     char pause_reason[WEIR_TABLE_REASON_MAX]; /* (CDC-13) empty unless the table is paused; it stays until a load completes */
+    uint64_t rejections;                      /* (CDC-15) the sink's count, as last heard */
+    bool rewrites;                            /* (CDC-15) the target may lack rows; the pause lasts until it has accepted a load */
 };
 
 /* (CDC-10) Whether the job's targets have rows from beyond the savepoint that it started from. The numbers are stored. */

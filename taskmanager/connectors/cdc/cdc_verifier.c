@@ -9,6 +9,8 @@
 #include "taskmanager/connectors/cdc/cdc_read_back.h"
 #include "taskmanager/connectors/cdc/cdc_verify.h"
 
+#include <stdio.h>
+
 enum {
     COPY_INTERVAL_MS = 24 * 3600 * 1000,
     PATIENCE_MS = 10 * 60 * 1000,
@@ -256,6 +258,21 @@ static void hear_findings(struct weir_cdc_verifier *verifier, uint32_t member)
     }
 }
 
+/* (CDC-15) */
+static void hear_rejections(struct weir_cdc_verifier *verifier, uint32_t member, const struct weir_sink_report *report)
+{
+    const struct weir_cdc_table *table = &verifier->state->tables[member];
+    if (report->rejections != table->rejections) {
+        struct weir_target_rejections rejections = {.count = report->rejections};
+        (void)snprintf(rejections.newest, sizeof(rejections.newest), "%.*s", (int)report->rejection.len,
+                       report->rejection.len > 0 ? (const char *)report->rejection.data : "");
+        weir__cdc_log_note_rejections(verifier->log, member, &rejections);
+    }
+    if (weir__cdc_verify_note_rewriting(&verifier->core, member, table, verifier->ctx->news->checkpoint, report)) {
+        weir__cdc_log_note_accepted(verifier->log, member, table->load.generation);
+    }
+}
+
 static void hear_sink(struct weir_cdc_verifier *verifier, uint32_t member)
 {
     const struct weir_conn_ctx *ctx = verifier->ctx;
@@ -269,7 +286,10 @@ static void hear_sink(struct weir_cdc_verifier *verifier, uint32_t member)
         const struct weir_sink_report *upstream = weir_news_report(ctx->news, v);
         report.holds_rows |= upstream != NULL && upstream->holds_rows;
     }
-    weir__cdc_verify_note_sink(&verifier->core, member, ctx->news->checkpoint, &report, wall_ms(verifier));
+    if (verifier->core.tables[member].plan.target != 0) {
+        weir__cdc_verify_note_sink(&verifier->core, member, ctx->news->checkpoint, &report, wall_ms(verifier));
+    }
+    hear_rejections(verifier, member, &report);
 }
 
 void weir__cdc_verifier_hear_news(struct weir_cdc_verifier *verifier)
@@ -284,7 +304,7 @@ void weir__cdc_verifier_hear_news(struct weir_cdc_verifier *verifier)
         if (is_new && (request.table.len == 0 || weir_table_is_called(ctx->table->members[i]->name, request.table))) {
             weir__cdc_verify_note_request(&verifier->core, i, request.allows);
         }
-        if (table->plan.target != 0) {
+        if (verifier->targets[i].sink != NULL) {
             hear_sink(verifier, i);
         }
         if (table->stage == WEIR_VERIFY_COUNTING) {

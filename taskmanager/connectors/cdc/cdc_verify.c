@@ -6,6 +6,7 @@
 
 enum {
     VERIFY_VERSION = 1,
+    AT_ONCE_MS = 1, /* as a due time, where 0 means none */
     RETRY_MS = 10 * 60 * 1000,
     DOUBT_DELAY_MS_MIN = 1000,
     DOUBT_DELAY_MS_MAX = 3600 * 1000,
@@ -103,8 +104,17 @@ void weir__cdc_verify_note_request(struct weir_cdc_verify *verify, uint32_t memb
 void weir__cdc_verify_note_barrier(struct weir_cdc_verify *verify, uint64_t checkpoint)
 {
     for (struct weir_cdc_verify_table *table = verify->tables; table < verify->tables + verify->ntables; table++) {
-        table->barrier = table->barrier == 0 ? checkpoint : table->barrier;
+        table->publishing.barrier = table->publishing.barrier == 0 ? checkpoint : table->publishing.barrier;
+        table->rewriting.barrier = table->rewriting.barrier == 0 ? checkpoint : table->rewriting.barrier;
     }
+}
+
+static bool has_published(struct weir_cdc_publishing *publishing, uint64_t checkpoint, const struct weir_sink_report *report)
+{
+    if (publishing->barrier != 0 && checkpoint >= publishing->barrier && publishing->delivered == 0 && !report->holds_rows) {
+        publishing->delivered = checkpoint;
+    }
+    return publishing->delivered != 0 && report->published >= publishing->delivered;
 }
 
 /* Returns when a verification follows a doubt. Servers behind a load balancer seem to change all the time, so the delay grows. */
@@ -157,10 +167,25 @@ void weir__cdc_verify_note_sink(struct weir_cdc_verify *verify, uint32_t member,
     }
     table->target_server = report->server != 0 ? report->server : table->target_server;
     table->target_identity = report->table != 0 ? report->table : table->target_identity;
-    if (table->stage == WEIR_VERIFY_PUBLISHING && table->barrier != 0 && checkpoint >= table->barrier) { /* VERIFY-2 */
-        table->delivered = table->delivered == 0 && !report->holds_rows ? checkpoint : table->delivered;
-        table->is_stage_done |= table->delivered != 0 && report->published >= table->delivered;
+    table->is_stage_done |= table->stage == WEIR_VERIFY_PUBLISHING && has_published(&table->publishing, checkpoint, report);
+}
+
+bool weir__cdc_verify_note_rewriting(struct weir_cdc_verify *verify, uint32_t member, const struct weir_cdc_table *load,
+                                     uint64_t checkpoint, const struct weir_sink_report *report)
+{
+    struct weir_cdc_verify_table *table = &verify->tables[member];
+    if (!load->rewrites || load->phase != WEIR_CDC_COMPLETE || report->rejections != load->rejections) {
+        return false;
     }
+    if (table->rewritten_generation != load->load.generation) {
+        table->rewritten_generation = load->load.generation;
+        table->rewriting = (struct weir_cdc_publishing){0};
+    }
+    bool is_accepted = has_published(&table->rewriting, checkpoint, report);
+    if (is_accepted) {
+        make_due(table, AT_ONCE_MS);
+    }
+    return is_accepted;
 }
 
 void weir__cdc_verify_note_progress(struct weir_cdc_verify *verify, uint32_t member, bool is_done, int64_t now_ms)
@@ -220,7 +245,7 @@ static enum weir_cdc_verify_action begin(struct weir_cdc_verify *verify, struct 
 {
     table->generation = generation;
     table->number = (uint64_t)verify->settings.attempt << 32 | ++verify->numbers;
-    table->barrier = table->delivered = 0;
+    table->publishing = (struct weir_cdc_publishing){0};
     enter(table, table->plan.target != 0 ? WEIR_VERIFY_PUBLISHING : WEIR_VERIFY_READY, now_ms);
     return WEIR_CDC_VERIFY_BEGIN;
 }
@@ -329,7 +354,9 @@ enum weir_cdc_verify_action weir__cdc_verify_next(struct weir_cdc_verify *verify
     weir_assert(state->ntables == verify->ntables);
     struct usage usage = {0};
     for (struct weir_cdc_verify_table *table = verify->tables; table < verify->tables + verify->ntables; table++) {
-        queue_if_due(verify, table, now_ms);
+        if (state->tables[table - verify->tables].pause_reason[0] == '\0') {
+            queue_if_due(verify, table, now_ms);
+        }
         usage.open += table->stage != WEIR_VERIFY_IDLE;
         usage.is_reading |= table->stage == WEIR_VERIFY_READING_TARGET || table->stage == WEIR_VERIFY_READING_SOURCE;
     }

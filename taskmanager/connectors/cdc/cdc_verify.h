@@ -27,6 +27,12 @@ struct weir_cdc_verify_plan {
     bool creates_target;
 };
 
+/* (VERIFY-2) Waits until a sink has published all rows that were sent before this was zeroed. */
+struct weir_cdc_publishing {
+    uint64_t barrier;   /* the first checkpoint since then; 0: there was none yet */
+    uint64_t delivered; /* one from that on at whose barrier the sink had all earlier rows; 0: none is known yet */
+};
+
 struct weir_cdc_verify_table {
     struct weir_cdc_verify_plan plan;
 
@@ -42,12 +48,15 @@ struct weir_cdc_verify_table {
     uint8_t allows;
     uint32_t generation;
     uint64_t number;
-    uint64_t barrier;    /* the first checkpoint after it began; 0: there was none yet */
-    uint64_t delivered;  /* one from that on at whose barrier the sink had all earlier rows; 0: none is known yet */
+    struct weir_cdc_publishing publishing;
     int64_t progress_ms; /* of the stage */
     bool is_stage_done, has_failed;
     bool confirms_repair; /* `last` has the findings before that repair */
     struct weir_verify_findings findings;
+
+    /* (CDC-15) The complete load that the target has yet to accept. */
+    uint32_t rewritten_generation;
+    struct weir_cdc_publishing rewriting;
 };
 
 struct weir_cdc_verify {
@@ -88,6 +97,11 @@ void weir__cdc_verify_note_source(struct weir_cdc_verify *verify, uint64_t serve
 /* The report is that of a committed checkpoint. Its `holds_rows` covers all vertices from the MERGE to the sink. */
 void weir__cdc_verify_note_sink(struct weir_cdc_verify *verify, uint32_t member, uint64_t checkpoint, const struct weir_sink_report *report,
                                 int64_t now_ms);
+
+/* (CDC-15) After note_sink, with the same report. True if the target has accepted the load that rewrote it, so that the pause
+ * may end. A verification then becomes due, since no load repeats a rejected delete. */
+bool weir__cdc_verify_note_rewriting(struct weir_cdc_verify *verify, uint32_t member, const struct weir_cdc_table *load,
+                                     uint64_t checkpoint, const struct weir_sink_report *report);
 
 /* Rows were read. With is_done, the action of the table's stage is complete. */
 void weir__cdc_verify_note_progress(struct weir_cdc_verify *verify, uint32_t member, bool is_done, int64_t now_ms);

@@ -1,10 +1,12 @@
 #include "taskmanager/io/client/bad_rows.h"
 
 #include "common/catalog/connector_desc.h"
+#include "common/catalog/copy_marks.h"
 #include "common/data/value.h"
 #include "common/plan/rejected.h"
 #include "common/runtime/sync.h"
 #include "taskmanager/formats/format.h"
+#include "taskmanager/io/target_watch.h"
 
 enum { SHOWN_KEY_BYTES = 60, SHOWN_ROW_BYTES = 100, SHOWN_REASON_BYTES = 240 };
 
@@ -108,7 +110,11 @@ enum weir_rc weir_bad_rows_add(struct weir_bad_rows *bad, const struct weir_batc
     struct weir_buf record = {0}, key = {0};
     enum weir_rc rc = WEIR_OK;
     describe(table, batch, (uint16_t)row, &record, &key);
-    if (table->on_error == WEIR_ON_ERROR_FAIL) {
+    if (table->on_error == WEIR_ON_ERROR_FAIL && weir_table_option(table, WEIR_MARK_PAUSES) != NULL) {
+        char *text = weir_strfmt("the target has rejected the change %.*s: %s", SHOWN_KEY_BYTES, (const char *)key.data, reason);
+        weir_target_watch_add_rejections(bad->ctx->target, 1, text);
+        weir_free(text);
+    } else if (table->on_error == WEIR_ON_ERROR_FAIL) {
         bool is_long = record.len > SHOWN_ROW_BYTES;
         (void)weir_error_set(err, WEIR_DATA, "table %s: a row was refused: ", table->name);
         rc = weir_error_quote(err,

@@ -13,7 +13,8 @@ struct weir_bad_rows;
 struct weir_bad_rows *weir_bad_rows_create(const struct weir_conn_ctx *ctx);
 void weir_bad_rows_destroy(struct weir_bad_rows *bad); /* accepts NULL */
 
-/* Takes a physical row of the batch. DATA if on-error is `fail`; err then shows the row. */
+/* Takes a physical row of the batch. DATA if on-error is `fail`, unless the table has WEIR_MARK_PAUSES.
+ * err then shows the row. */
 enum weir_rc weir_bad_rows_add(struct weir_bad_rows *bad, const struct weir_batch *batch, uint32_t row, const char *reason,
                                struct weir_error *err) WEIR_CHECKED;
 

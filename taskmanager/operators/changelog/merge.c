@@ -2,7 +2,7 @@
  * MERGE (common/plan/spec_merge.h). Each load has a space of its own in the state, and a key moves
  * there when the log or a chunk names it. What is left in older spaces at the load's end was deleted.
  *
- * Encoding version 1. The head has the version, the load, and the layouts. A key's payload is a u64
+ * The head has the version, the load, and the layouts. Its version is 2 during a load that rewrites, and else 1. A key's payload is a u64
  * with the flags below. Its upper half names the layout of the key's bytes, which are its row, and
  * behind that a bit for each column if it HAS_GAPS. Without bytes, the payload has a hash of the row.
  */
@@ -16,7 +16,7 @@
 #include "taskmanager/operators/changelog/merge_verify.h"
 #include "taskmanager/operators/op_keyed.h"
 
-enum { HEAD_VERSION = 1, KEY_BYTES_GUESS = 16, FETCH_AHEAD = 8 };
+enum { HEAD_VERSION = 2, KEY_BYTES_GUESS = 16, FETCH_AHEAD = 8 };
 
 /* A payload without flags stands for a key without a row. It lasts only while a batch is applied. */
 enum {
@@ -53,7 +53,7 @@ struct merge {
     /* All subtasks agree on these at a barrier. */
     int64_t space;       /* counts the loads that this operator has seen */
     uint32_t generation; /* the source's name for the newest one */
-    bool is_loading, keeps_rows;
+    bool is_loading, keeps_rows, rewrites;
 
     /* The present batch. A run is the entries with keys between two without one. */
     uint32_t run_end;
@@ -74,7 +74,7 @@ struct merge {
 static void encode_head(void *ctx, struct weir_buf *out)
 {
     const struct merge *self = ctx;
-    weir_buf_put_u8(out, HEAD_VERSION);
+    weir_buf_put_u8(out, self->rewrites ? HEAD_VERSION : 1);
     weir_buf_put_i64(out, self->space);
     weir_buf_put_u32(out, self->generation);
     weir_buf_put_u8(out, self->is_loading);
@@ -85,13 +85,15 @@ static void encode_head(void *ctx, struct weir_buf *out)
 static enum weir_rc decode_head(void *ctx, struct weir_reader *reader, struct weir_error *err)
 {
     struct merge *self = ctx;
-    bool is_known = weir_read_u8(reader) == HEAD_VERSION;
+    uint8_t version = weir_read_u8(reader);
+    bool is_known = version >= 1 && version <= HEAD_VERSION;
+    self->rewrites = version == 2;
     self->space = weir_read_i64(reader);
     self->generation = weir_read_u32(reader);
     self->is_loading = weir_read_u8(reader) != 0;
     self->keeps_rows = weir_read_u8(reader) != 0 || !self->spec->has_bare_deletes;
     if (!is_known || self->space < 0 || self->space > UINT32_MAX || !weir__merge_layouts_decode(&self->layouts, reader)) {
-        return weir_error_set(err, WEIR_CORRUPT, "the state of MERGE is damaged, or not of version %d", HEAD_VERSION);
+        return weir_error_set(err, WEIR_CORRUPT, "the state of MERGE is damaged, or newer than version %d", HEAD_VERSION);
     }
     return WEIR_OK;
 }
@@ -202,6 +204,13 @@ static enum weir_rc fill_gaps(struct merge *self, struct row *row, struct weir_s
     }
     *row = (struct row){weir_slice(self->built.data, len), has_gaps ? self->built.data + len : NULL};
     return WEIR_OK;
+}
+
+/* Makes the key's next row be emitted, even if that is unchanged. */
+static void distrust(const struct merge *self, uint8_t *payload)
+{
+    uint64_t word = weir_le_get_u64(payload);
+    weir_le_put_u64(payload, weir_state_bytes(self->rows, payload).len > 0 ? word | IS_OLDER : word & FLAGS);
 }
 
 /* --- entries with a key ----------------------------------------------------------------------- */
@@ -484,6 +493,9 @@ static enum weir_rc look_up(struct merge *self, struct weir_error *err)
                                  err) != WEIR_OK) {
             return err->rc;
         }
+        if (self->rewrites) {
+            distrust(self, payloads[i]);
+        }
     }
     self->next = 0;
     return weir_op_keyed_then(keyed, apply_run);
@@ -618,7 +630,7 @@ static enum weir_rc drop_marks(struct weir_op_keyed *keyed, struct weir_error *e
     return weir_op_keyed_then(keyed, weir__merge_verify_drop_marks(&((struct merge *)keyed)->verify) ? begin_run : drop_marks);
 }
 
-/* (VERIFY-4) Makes the next reload emit the key's row, even if that is unchanged. */
+/* (VERIFY-4) */
 static enum weir_rc distrust_row(struct merge *self, const struct weir_state_entry *entry, struct weir_error *err)
 {
     const struct weir_state_rows key = {.hashes = &entry->hash, .keys = &entry->key, .spaces = &self->space, .count = 1};
@@ -626,11 +638,10 @@ static enum weir_rc distrust_row(struct merge *self, const struct weir_state_ent
     if (weir_state_get(self->rows, &key, &payload, NULL, err) != WEIR_OK) {
         return err->rc;
     }
-    uint64_t word = weir_le_get_u64(payload);
-    if (word == 0) { /* STATE-6 */
+    if (weir_le_get_u64(payload) == 0) { /* STATE-6 */
         return damaged(err);
     }
-    weir_le_put_u64(payload, weir_state_bytes(self->rows, payload).len > 0 ? word | IS_OLDER : word & FLAGS);
+    distrust(self, payload);
     return WEIR_OK;
 }
 
@@ -731,6 +742,10 @@ static enum weir_rc take_message(struct merge *self, uint32_t entry, struct weir
     enum weir_entry_kind kind = kind_of(self, entry);
     if (kind >= WEIR_ENTRY_VERIFY_BEGIN && kind <= WEIR_ENTRY_VERIFY_END) {
         return take_verify_message(self, entry, err);
+    }
+    self->rewrites = kind == WEIR_ENTRY_REWRITE;
+    if (self->rewrites) {
+        return WEIR_OK;
     }
     if (kind == WEIR_ENTRY_BEGIN || kind == WEIR_ENTRY_BEGIN_KEEPING) {
         if (self->spec->gives_history && self->space > 0 && !self->is_loading) {

@@ -72,6 +72,7 @@ static enum weir_rc inherit_sink_part(struct weir_op_import *import, struct weir
     if (weir_table_keeps_identity(saved, table) && !(is_widened && (books.target & WEIR_TARGET_ALTERABLE) != 0)) {
         weir_sink_op_restore_target(import->op, books.target);
     }
+    weir_sink_op_inherit_rejections(import->op, import->parts.part.subtask, books.rejections);
     weir_books_fini(&books);
     return weir_sink_op_inherit(import->op, import->parts.state, err);
 }

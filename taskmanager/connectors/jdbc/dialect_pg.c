@@ -218,9 +218,7 @@ const struct weir_jdbc_dialect weir__jdbc_pg_dialect = {
     .cursor_table = "(sink text PRIMARY KEY, attempt bigint NOT NULL, position bigint NOT NULL)",
     .raise_attempt = "ON CONFLICT (sink) DO UPDATE SET attempt = GREATEST(weir_commits.attempt, EXCLUDED.attempt)",
     .begin = "BEGIN ISOLATION LEVEL READ COMMITTED",
-    /* A commit that a crash can take back would lose rows, so this also makes the commit wait for the disk. */
-    .lock = "SELECT 1, pg_advisory_xact_lock(?::bigint), CASE current_setting('synchronous_commit') WHEN 'off' "
-            "THEN set_config('synchronous_commit', 'local', true) END",
+    .lock = "SELECT 1, pg_advisory_xact_lock(?::bigint)",
     /* Until a second statement arrived, a pooler could have given that connection to a stranger. */
     .find_locker = "SELECT pg_terminate_backend(pid)::int FROM pg_locks WHERE locktype = 'advisory' AND objsubid = 1 "
                    "AND granted AND ((classid::bigint << 32) | objid::bigint) = ?::bigint",

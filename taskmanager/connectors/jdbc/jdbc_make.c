@@ -49,21 +49,15 @@ static bool is_outage(enum weir_rc rc)
     return rc == WEIR_EXTERNAL || rc == WEIR_TIMEOUT || rc == WEIR_CLOSED || rc == WEIR_CANCELED;
 }
 
-/* While an ALTER TABLE waits for a long transaction, all other statements on the table wait behind it. So it gives up soon,
- * which counts as an outage. A server that lacks MySQL's variable has no such locks either. */
-static enum weir_rc alter_table(struct making *making, const char *sql, struct weir_error *err)
+/* PostgreSQL's session settings are local to a transaction, and come with any statement but a delimiter. They make the commit durable. */
+static enum weir_rc run_in_transaction(struct weir_jdbc_session *session, const char *sql, struct weir_error *err)
 {
-    struct weir_jdbc_session *session = making->session;
-    if (making->is_mysql) {
-        enum weir_rc rc = weir__jdbc_delimit(session, "SET SESSION lock_wait_timeout = " LOCK_WAIT_S, err);
-        return is_outage(rc) ? rc : weir__jdbc_delimit(session, sql, err);
+    enum weir_rc rc = weir__jdbc_delimit(session, "BEGIN", err);
+    if (rc == WEIR_OK) {
+        weir__jdbc_put(session, "SET LOCAL lock_timeout = '" LOCK_WAIT_S "s'");
+        rc = weir__jdbc_run(session, NULL, err);
     }
-    /* The change is made only once, so a crash of the server must not undo it. */
-    static const char durable[] =
-        "DO $$ BEGIN IF current_setting('synchronous_commit') = 'off' THEN SET LOCAL synchronous_commit = local; END IF; END $$";
-    if (weir__jdbc_delimit(session, "BEGIN", err) == WEIR_OK && weir__jdbc_delimit(session, durable, err) == WEIR_OK &&
-        weir__jdbc_delimit(session, "SET LOCAL lock_timeout = '" LOCK_WAIT_S "s'", err) == WEIR_OK &&
-        weir__jdbc_delimit(session, sql, err) == WEIR_OK) {
+    if (rc == WEIR_OK && weir__jdbc_delimit(session, sql, err) == WEIR_OK) {
         return weir__jdbc_delimit(session, "COMMIT", err);
     }
     struct weir_error of_rollback;
@@ -71,6 +65,17 @@ static enum weir_rc alter_table(struct making *making, const char *sql, struct w
         *err = of_rollback;
     }
     return err->rc;
+}
+
+/* While an ALTER TABLE waits for a long transaction, all other statements on the table wait behind it. So it gives up soon,
+ * which counts as an outage. A server that lacks MySQL's variable has no such locks either. */
+static enum weir_rc run_step(struct making *making, const char *sql, struct weir_error *err)
+{
+    if (!making->is_mysql && making->table != NULL) { /* CREATE DATABASE allows no transaction, and is always durable */
+        return run_in_transaction(making->session, sql, err);
+    }
+    enum weir_rc rc = making->alters ? weir__jdbc_delimit(making->session, "SET SESSION lock_wait_timeout = " LOCK_WAIT_S, err) : WEIR_OK;
+    return is_outage(rc) ? rc : weir__jdbc_delimit(making->session, sql, err);
 }
 
 /* A step that is still needed after it was tried has failed for good. */
@@ -87,8 +92,7 @@ static enum weir_rc take_steps(struct making *making, plan_fn *plan, struct weir
         }
         last = weir_arena_strndup(making->session->arena, making->step.data, making->step.len);
         weir_buf_clear(&making->step);
-        /* CREATE DATABASE must stand outside a transaction. */
-        refusal.rc = making->alters ? alter_table(making, last, &refusal) : weir__jdbc_delimit(making->session, last, &refusal);
+        refusal.rc = run_step(making, last, &refusal);
         if (is_outage(refusal.rc)) {
             *err = refusal;
             rc = err->rc;

@@ -66,6 +66,16 @@ static enum weir_rc ask_newest(struct verification *run, struct weir_error *err)
     return follow_release(run, err) == WEIR_OK ? ask(run, err) : err->rc;
 }
 
+/* As the job decides it: a suffix counts only if no table has that very name. */
+static bool is_meant(const json_t *tables, const char *name, const char *given)
+{
+    bool is_called = weir_table_is_called(name, weir_slice_str(given));
+    for (size_t i = 0; is_called && strcmp(name, given) != 0 && i < json_array_size(tables); i++) {
+        is_called = strcmp(weir_json_text(json_array_get(tables, i), "name"), given) != 0;
+    }
+    return is_called;
+}
+
 static enum weir_rc collect(struct verification *run, struct weir_error *err)
 {
     json_t *answer = NULL;
@@ -76,7 +86,7 @@ static enum weir_rc collect(struct verification *run, struct weir_error *err)
     bool has_tables = json_array_size(all) > 0, is_done = has_tables;
     for (size_t i = 0; i < json_array_size(all); i++) {
         json_t *table = json_array_get(all, i);
-        if (run->table == NULL || weir_table_is_called(weir_json_text(table, "name"), weir_slice_str(run->table))) {
+        if (run->table == NULL || is_meant(all, weir_json_text(table, "name"), run->table)) {
             is_done &= strcmp(weir_json_text(table, "stage"), "idle") == 0;
             (void)json_array_append(chosen, table);
         }

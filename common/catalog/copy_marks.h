@@ -7,6 +7,9 @@
 
 #include "common/plan/jobgraph.h"
 
+/* In a catalog of PostgreSQL's changes, this database has the tables of all schemas, named as in the catalog "jdbc". */
+#define WEIR_ALL_SCHEMAS "*"
+
 /* --- marks of a sink --- */
 
 /* The job writes all rows of the table again, so `make_table` may convert columns as weir_copy_converts allows. */
@@ -33,6 +36,7 @@
 #define WEIR_FINDING_PROBLEM "$problem"     /* why this table cannot be read */
 #define WEIR_FINDING_FIX "$fix"             /* a statement that must be run before it can be read */
 #define WEIR_FINDING_GENERATED "$generated" /* the name of a column that the target computes itself */
+#define WEIR_FINDING_OLD_ROWS "$old-rows"   /* the log has each old row whole, so the table can be read without its key */
 
 /* --- settings of the job that no user gives --- */
 

@@ -2,6 +2,7 @@
 
 #include "common/base/assert.h"
 #include "common/plan/op_class.h"
+#include "common/plan/table_status.h"
 
 static const struct weir_field entry_fields[] = {
     {"table", {.id = WEIR_TYPE_INT, .not_null = true}},      {"kind", {.id = WEIR_TYPE_TINYINT, .not_null = true}},
@@ -74,6 +75,21 @@ const struct weir_opspec *weir_merge_find(const struct weir_jobgraph *graph, uin
 {
     const struct weir_edge *edge = find_branch(graph, vertex, member);
     return edge != NULL ? graph->vertices[edge->to].ops[0] : NULL;
+}
+
+bool weir_merge_has_row_key(const struct weir_table_spec *table)
+{
+    return table->nprimary_key == 1 && table->primary_key[0] > 0 && table->primary_key[0] + 1 == weir_schema_count(table->schema) &&
+           strcmp(weir_schema_field(table->schema, table->primary_key[0])->name, WEIR_MERGE_ROW_KEY) == 0;
+}
+
+bool weir_merge_member_is_called(const struct weir_table_spec *source, uint32_t member, struct weir_slice name)
+{
+    bool is_called = weir_table_is_called(source->members[member]->name, name);
+    for (uint32_t i = 0; is_called && !weir_slice_eq_str(name, source->members[member]->name) && i < source->nmembers; i++) {
+        is_called = !weir_slice_eq_str(name, source->members[i]->name);
+    }
+    return is_called;
 }
 
 bool weir_merge_may_verify(const struct weir_jobgraph *graph)
@@ -175,6 +191,7 @@ static void merge_members(struct weir_spec_members *members, struct weir_opspec 
     spec->gives_history = weir_members_bool(members, spec->gives_history);
     spec->kind_column = weir_members_u32(members, spec->kind_column, WEIR_COLUMNS_MAX);
     spec->time_column = weir_members_u32(members, spec->time_column, WEIR_COLUMNS_MAX);
+    spec->is_keyless = weir_members_bool(members, spec->is_keyless);
 }
 
 /* `number` counts from 1, and 0 fits. */
@@ -193,6 +210,10 @@ static enum weir_rc check_merge(const struct weir_opspec *op, struct weir_error 
     if (!has_column(op->output, spec->kind_column, WEIR_TYPE_VARCHAR) ||
         !has_column(op->output, spec->time_column, WEIR_TYPE_TIMESTAMP_LTZ) || (spec->gives_history && spec->upserts)) {
         return weir_opspec_invalid(op, "its history lacks a column, or the old rows", err);
+    }
+    uint32_t count = weir_schema_count(op->output);
+    if (spec->is_keyless && (spec->keys.count > 1 || spec->keys.columns[0] + 1 != count || !has_column(op->output, count, WEIR_TYPE_VARCHAR))) {
+        return weir_opspec_invalid(op, "its output lacks the column for a generated key", err);
     }
     return spec->has_bare_deletes && !spec->upserts ? weir_opspec_invalid(op, "it cannot retract rows that it does not keep", err)
                                                     : WEIR_OK;

@@ -77,7 +77,19 @@ struct weir_merge_spec {
      * the kind and the time of the change into these columns, which count from 1; 0: there is none. */
     bool gives_history;
     uint32_t kind_column, time_column;
+
+    /* (CDC-16) It needs WEIR_LEVEL_0_12, and one subtask. Entries of the source's rows have no key, and their last column is
+     * blank. A PUT adds one such row, and a DELETE removes one. MERGE fills in the key. */
+    bool is_keyless;
 };
+
+/* The planner of a copy gives a keyless table a last column of this name, as its key. The target has it under the second name. */
+#define WEIR_MERGE_ROW_KEY "$row_key"
+#define WEIR_MERGE_ROW_KEY_IN_TARGET "_weir_key"
+enum { WEIR_MERGE_ROW_KEY_BYTES_MAX = 64 };
+
+/* True if the table's key is that column. */
+bool weir_merge_has_row_key(const struct weir_table_spec *table);
 
 /* The metadata of those two columns. */
 #define WEIR_MERGE_KIND_METADATA "row_kind"
@@ -116,6 +128,9 @@ bool weir_merge_fits_edge(const struct weir_vertex *from, const struct weir_edge
 
 /* The MERGE of a member of the vertex's source, or NULL. */
 const struct weir_opspec *weir_merge_find(const struct weir_jobgraph *graph, uint32_t vertex, uint32_t member);
+
+/* True if a user's name for a table means this member of the source. A suffix does so only if no member has that very name. */
+bool weir_merge_member_is_called(const struct weir_table_spec *source, uint32_t member, struct weir_slice name);
 
 /* True if the job has a source with members, and checkpoints whose news can verify them. Accepts NULL. */
 bool weir_merge_may_verify(const struct weir_jobgraph *graph);

@@ -1,6 +1,7 @@
 #include "jobmanager/job/job_reload.h"
 
 #include "common/base/level.h"
+#include "common/plan/spec_merge.h"
 #include "common/plan/table_facts.h"
 #include "jobmanager/job/job_internal.h"
 
@@ -20,7 +21,7 @@ enum weir_rc weir_job_ask_reload(struct weir_job *job, const char *table, uint64
                 continue;
             }
             example = member->name;
-            if (weir_table_is_called(member->name, weir_slice_str(table))) {
+            if (weir_merge_member_is_called(op->u.io.table, i, weir_slice_str(table))) {
                 is_found = true;
                 *out_is_committed &= weir_job_ckpt_ask_reload(job->ckpt, v, member->name, request);
             }

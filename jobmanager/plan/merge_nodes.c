@@ -276,6 +276,7 @@ static const struct weir_merge_spec *make_spec(struct weir_physical *physical, c
                                  .has_bare_deletes = !is_history,
                                  .is_loaded = weir_table_facts(table).loads_rows,
                                  .gives_history = is_history,
+                                 .is_keyless = weir_table_option(member, WEIR_MARK_FOLLOWS) != NULL && weir_merge_has_row_key(member),
                                  .kind_column = (uint32_t)(kind_column + 1),
                                  .time_column = is_history ? (uint32_t)(weir_metadata_column(member, WEIR_MERGE_TIME_METADATA) + 1) : 0};
     return spec;
@@ -285,7 +286,7 @@ static struct weir_node *add_merge(struct weir_physical *physical, struct weir_n
                                    const struct weir_merge_spec *spec, const char *uid)
 {
     static const uint32_t key_column = WEIR_MERGE_KEY;
-    struct weir_node *merge = weir__node_add(physical, WEIR_OP_MERGE, uid, source->parallelism);
+    struct weir_node *merge = weir__node_add(physical, WEIR_OP_MERGE, uid, spec->is_keyless ? 1 : source->parallelism);
     weir__node_shuffle(physical, merge, source, (struct weir_columns){&key_column, 1});
     merge->links[0].branch = add_member(source, member);
     merge->op.output = member->schema;

@@ -35,11 +35,10 @@ static bool is_swept(const struct weir_swept_table *table, const struct weir_ver
     return is_new && last->has_target && (last->verdict != WEIR_VERDICT_DIFFERENT || !table->deletes);
 }
 
-/* `is_alone` is false if the name also means another table, whose rows must not be deleted. */
-static void ask(struct weir_copy_sweep *sweep, struct weir_swept_table *table, bool is_alone, int64_t now_ms, uint64_t seed)
+static void ask(struct weir_copy_sweep *sweep, struct weir_swept_table *table, int64_t now_ms, uint64_t seed)
 {
     sweep->request = (struct weir_verify_request){.id = weir_hash_slice(weir_slice_str(table->name), seed) | 1,
-                                                  .allows = table->deletes && is_alone ? WEIR_VERIFY_REPAIR | WEIR_VERIFY_FORCE : 0,
+                                                  .allows = table->deletes ? WEIR_VERIFY_REPAIR | WEIR_VERIFY_FORCE : 0,
                                                   .table = weir_slice_str(table->name)};
     table->due_ms = now_ms + ((int64_t)RETRY_MS << (table->requests < RETRY_DOUBLINGS_MAX ? table->requests : RETRY_DOUBLINGS_MAX));
     table->requests++;
@@ -51,10 +50,8 @@ void weir_copy_sweep_step(struct weir_copy_sweep *sweep, const struct weir_table
     for (uint32_t k = 0; k < sweep->count; k++) {
         struct weir_swept_table *table = &sweep->tables[k];
         const struct weir_table_status *status = NULL;
-        uint32_t namesakes = 0;
         for (uint32_t i = 0; i < count && !table->is_done; i++) {
             status = strcmp(statuses[i].name, table->name) == 0 ? &statuses[i] : status;
-            namesakes += weir_table_is_called(statuses[i].name, weir_slice_str(table->name));
         }
         if (status == NULL || status->state != WEIR_TABLE_STREAMING || status->stage != WEIR_VERIFY_IDLE) {
             continue;
@@ -62,7 +59,7 @@ void weir_copy_sweep_step(struct weir_copy_sweep *sweep, const struct weir_table
         table->is_done = is_swept(table, &status->verification);
         if (!table->is_done && sweep->request.id == 0 && (table->requests == 0 || now_ms >= table->due_ms)) {
             table->verdict_ms = table->requests == 0 ? status->verification.time_ms : table->verdict_ms;
-            ask(sweep, table, namesakes == 1, now_ms, seed);
+            ask(sweep, table, now_ms, seed);
         }
     }
 }

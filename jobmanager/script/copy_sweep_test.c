@@ -40,7 +40,7 @@ START_TEST(rows_that_may_be_foreign_are_only_reported)
         {.name = "theirs", .state = WEIR_TABLE_STREAMING}, {.name = "t", .state = WEIR_TABLE_STREAMING}, {.name = "other.t"}};
     ck_assert_int_eq(step(&sweep, statuses, 3, 100), 0);
     statuses[0].verification = (struct weir_verification){.verdict = WEIR_VERDICT_DIFFERENT, .time_ms = 6, .has_target = true};
-    ck_assert_int_eq(step(&sweep, statuses, 3, 200), 0);
+    ck_assert_int_eq(step(&sweep, statuses, 3, 200), DELETES);
     ck_assert(tables[0].is_done && !tables[1].is_done);
 }
 END_TEST

@@ -41,7 +41,7 @@ const char *weir_copy_problems_take(struct weir_copy_problems *problems, struct 
             why = option->value.text;
         } else if (weir_copy_problems_is_finding(option, WEIR_FINDING_FIX)) {
             add_fix(problems, option->value.text, arena);
-        } else {
+        } else if (!weir_copy_problems_is_finding(option, WEIR_FINDING_OLD_ROWS)) {
             WEIR_SQL_ADD(arena, others, *option);
         }
     }

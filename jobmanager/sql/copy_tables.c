@@ -5,6 +5,7 @@
 #include "common/catalog/copy_marks.h"
 #include "common/data/type_widening.h"
 #include "common/layout/row_flow.h"
+#include "common/plan/spec_merge.h"
 #include "common/sql/sql_print.h"
 #include "jobmanager/sql/session_private.h"
 
@@ -198,6 +199,20 @@ static void keep_wider_types(struct weir_sql_table *table, const struct weir_tab
     }
 }
 
+/* (COPY-11) */
+static void keep_row_key(struct weir_copy *copy, struct weir_sql_table *table, const struct weir_table_spec *running)
+{
+    bool has_old_rows = false;
+    for (uint32_t i = 0; i < table->options.count; i++) {
+        has_old_rows |= weir_copy_problems_is_finding(&table->options.items[i], WEIR_FINDING_OLD_ROWS);
+    }
+    if (has_old_rows && weir_merge_has_row_key(running) && !has_name(table->key.columns, WEIR_MERGE_ROW_KEY)) {
+        struct weir_sql_table old = declare_running(copy, running);
+        WEIR_SQL_ADD(copy->session->arena, table->columns, old.columns.items[old.columns.count - 1]);
+        table->key = old.key;
+    }
+}
+
 /* (COPY-7) */
 static void keep_running(struct weir_copy *copy, const struct weir_table_spec *running)
 {
@@ -240,12 +255,16 @@ static void choose_table(struct weir_copy *copy, const struct weir_catalog_entry
     if (!weir_outside_table_read(copy->session, entry, copy->statement->other.pos, &table.source)) {
         return;
     }
+    if (running != NULL) {
+        keep_row_key(copy, &table.source, running);
+    }
     const char *why = weir_copy_problems_take(&copy->problems, &table.source, copy->session->arena);
     if (why != NULL) {
         refuse_table(copy, entry->name, why);
         return;
     }
-    if (copy->source->hooks->is_followed && table.source.key.columns.count == 0) {
+    bool has_lost_key = running != NULL && !weir_merge_has_row_key(running) && has_name(table.source.key.columns, WEIR_MERGE_ROW_KEY);
+    if (copy->source->hooks->is_followed && (table.source.key.columns.count == 0 || has_lost_key)) {
         refuse_table(copy, entry->name, "it has no primary key, which a copy of its changes needs");
         return;
     }
@@ -316,7 +335,7 @@ bool weir_copy_tables_choose(struct weir_copy *copy)
         keep_gone_tables(copy, &answer);
     }
     if (session->problems->reported == reported && copy->tables.count + copy->problems.tables.count == 0 &&
-        weir_outside_table_check_database(session, copy->from, pos)) {
+        (strcmp(copy->from.name, WEIR_ALL_SCHEMAS) == 0 || weir_outside_table_check_database(session, copy->from, pos))) {
         weir_sql_problem(session->problems, pos, "`%s`.`%s` has no table to copy", copy->from.outside, copy->from.name);
     }
     return session->problems->reported == reported;
@@ -339,6 +358,10 @@ static bool has_column(const struct weir_sql_table *table, const char *name)
 static struct weir_sql_name name_in_target(const struct weir_sql_table *source, const struct weir_sql_table *found,
                                            const struct weir_table_spec *sink, struct weir_sql_name name)
 {
+    if (strcmp(name.text, WEIR_MERGE_ROW_KEY) == 0 && has_name(source->key.columns, name.text)) {
+        name.text = WEIR_MERGE_ROW_KEY_IN_TARGET;
+        return name;
+    }
     bool is_written = sink != NULL && weir_schema_find(sink->schema, weir_slice_str(name.text)) != WEIR_NO_COLUMN;
     for (uint32_t i = 0; i < found->columns.count && !is_written; i++) {
         const char *old = found->columns.items[i].name.text;

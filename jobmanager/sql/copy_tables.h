@@ -14,6 +14,7 @@
  *     was left out for its shape, and the target can take that now. Its snapshot removes no row that was
  *     deleted meanwhile. So it has WEIR_MARK_SWEEP until a verification has dealt with those rows
  *     (jobmanager/script/copy_sweep.h), and until then no checkpoint is transactionally consistent.
+ * [COPY-11] A table that is copied as keyless (CDC-16) stays so when it gets a key, for as long as the log allows that.
  */
 #ifndef WEIR_JOBMANAGER_SQL_COPY_TABLES_H
 #define WEIR_JOBMANAGER_SQL_COPY_TABLES_H

@@ -1,9 +1,13 @@
 #include "taskmanager/connectors/cdc/cdc_catalog.h"
 
+#include "common/plan/spec_merge.h"
 #include "taskmanager/connectors/cdc/cdc_link.h"
 #include "taskmanager/connectors/cdc/cdc_preflight.h"
+#include "taskmanager/connectors/cdc/table/cdc_catalog_hooks.h"
 #include "taskmanager/connectors/jdbc/jdbc_catalog.h"
 #include "taskmanager/io/catalog_findings.h"
+
+#include <strings.h>
 
 static struct weir_jdbc_session *session_of(const struct weir_catalog_call *call)
 {
@@ -34,6 +38,11 @@ static enum weir_rc check_usage(struct weir_catalog_call *call, struct weir_erro
                                                   fixes.names.items[0], fixes.names.items[1]);
 }
 
+static bool spans_schemas(const struct weir_catalog_call *call)
+{
+    return !weir__jdbc_is_mysql(session_of(call)) && strcmp(call->place.database, WEIR_ALL_SCHEMAS) == 0;
+}
+
 /* A view has no changes, and those of a partition are its table's. */
 static enum weir_rc list_tables(struct weir_catalog_call *call, struct weir_error *err)
 {
@@ -42,6 +51,10 @@ static enum weir_rc list_tables(struct weir_catalog_call *call, struct weir_erro
     static const char of_postgres[] = "SELECT relname FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace WHERE nspname = ? "
                                       "AND relkind IN ('r', 'p') AND NOT relispartition AND relname" WEIR_JDBC_NOT_CURSORS;
     struct weir_jdbc_session *session = session_of(call);
+    if (spans_schemas(call)) {
+        weir__jdbc_put(session, WEIR_JDBC_PG_ALL_TABLES " AND relkind IN ('r', 'p')");
+        return weir__jdbc_catalog_list(session, call, err);
+    }
     bool checks = call->inference.table != NULL && weir_catalog_has_role(call, WEIR_COPY_NEW_SOURCE) && !weir__jdbc_is_mysql(session);
     if (checks && check_usage(call, err) != WEIR_OK) {
         return err->rc;
@@ -75,19 +88,20 @@ static enum weir_rc leave_out_generated(struct weir_inference *inference, struct
 /* Narrows a description to what PostgreSQL's log has. */
 static enum weir_rc keep_what_is_logged(struct weir_catalog_call *call, struct weir_error *err)
 {
-    enum { IS_UNLOGGED, HAS_HEIRS, GENERATED, WIDTH };
+    enum { IS_UNLOGGED, HAS_HEIRS, GENERATED, IS_FULL, WIDTH };
     struct weir_jdbc_session *session = session_of(call);
     struct weir_error refusal = {0};
-    bool has_heirs = false;
+    bool has_heirs = false, is_full = false;
     weir__jdbc_put(session,
-                   "SELECT relpersistence <> 'p', relkind = 'r' AND EXISTS (SELECT FROM pg_inherits WHERE inhparent = c.oid), attname "
-                   "FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace LEFT JOIN pg_attribute ON attrelid = c.oid "
+                   "SELECT relpersistence <> 'p', relkind = 'r' AND EXISTS (SELECT FROM pg_inherits WHERE inhparent = c.oid), attname, "
+                   "relreplident = 'f' FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace LEFT JOIN pg_attribute ON attrelid = c.oid "
                    "AND attgenerated <> '' AND NOT attisdropped WHERE nspname = ? AND relname = ? ORDER BY attnum",
                    call->place.database, call->place.table);
     enum weir_rc rc = weir__jdbc_send(session, err);
     while (rc == WEIR_OK && (rc = weir__jdbc_next(session, WIDTH, err)) == WEIR_OK) {
         const struct weir_slice *cells = session->link->cells;
         has_heirs = weir_slice_eq_str(cells[HAS_HEIRS], "t");
+        is_full = weir_slice_eq_str(cells[IS_FULL], "t");
         if (weir_slice_eq_str(cells[IS_UNLOGGED], "t")) {
             (void)weir_error_set(&refusal, WEIR_UNSUPPORTED, "it is UNLOGGED, so the WAL or binlog does not have its changes");
         } else if (has_heirs && weir_table_option(call->inference.table, WEIR_MARK_COPY_ROLE) == NULL) {
@@ -100,6 +114,9 @@ static enum weir_rc keep_what_is_logged(struct weir_catalog_call *call, struct w
     if (rc != WEIR_END) {
         return rc;
     }
+    if (is_full && weir_catalog_has_role(call, WEIR_COPY_SOURCE)) {
+        weir_catalog_add_finding(call, WEIR_FINDING_OLD_ROWS, "true");
+    }
     if (has_heirs) {
         weir_inference_add_notice(&call->inference,
                                   "the copy has only its own rows; each table that inherits from it is copied separately");
@@ -108,13 +125,66 @@ static enum weir_rc keep_what_is_logged(struct weir_catalog_call *call, struct w
     return refusal.rc;
 }
 
+/* (CDC-16) Before a copy's first start, the statements that set the replica identity are among the fixes. */
+static enum weir_rc add_row_key(struct weir_catalog_call *call, struct weir_error *err)
+{
+    const struct weir_sql_table *table = &call->inference.found;
+    struct weir_catalog_call fixes = {.inference.arena = call->inference.arena};
+    bool is_running = weir_catalog_has_role(call, WEIR_COPY_SOURCE);
+    if (table->key.columns.count > 0 || table->columns.count == 0 || !(is_running || weir_catalog_has_role(call, WEIR_COPY_NEW_SOURCE))) {
+        return WEIR_OK;
+    }
+    for (uint32_t i = 0; i < table->columns.count; i++) {
+        if (strcasecmp(table->columns.items[i].name.text, WEIR_MERGE_ROW_KEY_IN_TARGET) == 0) {
+            return WEIR_OK;
+        }
+    }
+    if (is_running) {
+        weir__jdbc_put(session_of(call),
+                       "WITH t AS (SELECT to_regclass(format('%I.%I', ?::text, ?::text))::oid AS oid) SELECT oid::regclass FROM pg_class "
+                       "WHERE relreplident <> 'f' AND oid IN (TABLE t UNION SELECT relid::oid FROM t JOIN pg_partitioned_table ON partrelid = "
+                       "t.oid, pg_partition_tree(partrelid::regclass) WHERE isleaf) LIMIT 1",
+                       call->place.database, call->place.table);
+    }
+    if (is_running && weir__jdbc_catalog_list(session_of(call), &fixes, err) != WEIR_OK) {
+        return err->rc;
+    }
+    if (fixes.names.count > 0) {
+        weir_catalog_add_finding(call, WEIR_FINDING_PROBLEM,
+                                 weir_arena_fmt(call->inference.arena, "it has no primary key. Add one, or run: ALTER TABLE %s REPLICA IDENTITY FULL;",
+                                                fixes.names.items[0]));
+        return WEIR_OK;
+    }
+    struct weir_field key = {.name = WEIR_MERGE_ROW_KEY, .type = weir_type_of(WEIR_TYPE_VARCHAR)};
+    key.type.not_null = true;
+    weir_inference_add_column(&call->inference, key);
+    weir_catalog_add_key(call, key.name);
+    return WEIR_OK;
+}
+
+/* Among the tables of all schemas, one that this user may not use must not hide the others. Nor may one whose schema has a dot. */
+static enum weir_rc enter_schema(struct weir_catalog_call *call, struct weir_error *err)
+{
+    int64_t is_ambiguous = 0;
+    weir__jdbc_put(session_of(call), "SELECT count(*) FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace WHERE nspname ~ '[.]' AND "
+                                     "nspname || '.' || relname = ?", call->place.table);
+    call->place = weir_cdc_postgres_place(call->place, call->inference.arena);
+    if (weir__jdbc_run(session_of(call), &is_ambiguous, err) != WEIR_OK || check_usage(call, err) != WEIR_OK) {
+        return err->rc = err->rc == WEIR_INVALID ? WEIR_UNSUPPORTED : err->rc;
+    }
+    return is_ambiguous == 0 ? WEIR_OK : weir_error_set(err, WEIR_UNSUPPORTED, "its schema's name has a dot; copy that schema in a separate job");
+}
+
 static enum weir_rc describe(struct weir_catalog_call *call, struct weir_error *err)
 {
+    if (spans_schemas(call) && enter_schema(call, err) != WEIR_OK) {
+        return err->rc;
+    }
     enum weir_rc rc = weir__jdbc_catalog_describe(session_of(call), call->place.database, call->place.table, call, err);
     if (rc != WEIR_OK || call->is_absent) {
         return rc;
     }
-    if (!weir__jdbc_is_mysql(session_of(call)) && keep_what_is_logged(call, err) != WEIR_OK) {
+    if (!weir__jdbc_is_mysql(session_of(call)) && (keep_what_is_logged(call, err) != WEIR_OK || add_row_key(call, err) != WEIR_OK)) {
         return err->rc;
     }
     return weir_catalog_has_role(call, WEIR_COPY_NEW_SOURCE) ? weir__cdc_preflight(call, err) : WEIR_OK;

@@ -4,6 +4,7 @@
 #include "common/catalog/connector_desc.h"
 #include "common/plan/table_health.h"
 #include "taskmanager/connectors/cdc/cdc_link.h"
+#include "taskmanager/connectors/cdc/cdc_scan.h"
 #include "taskmanager/io/client/client_adapter.h"
 
 #include <inttypes.h>
@@ -28,6 +29,7 @@ struct range {
     int64_t not_before_ms;
     bool is_mapped;        /* the catalog was read since the load began */
     struct weir_buf parts; /* (CDC-9) of a table with partitions, as in a sight; empty until they are known */
+    bool has_scanned;      /* of a keyless table: its scan was opened */
     int64_t rows_max;
     int64_t misfit_since_ms; /* 0: its rows fit */
 };
@@ -90,7 +92,7 @@ static void put_chunk(struct weir_cdc_link *link, const struct weir_cdc_member *
     const char *first = member->key->columns[0]->quoted;
     struct weir_slice after[WEIR_JDBC_KEY_COLUMNS_MAX];
     bool continues = decode_key(member, weir_buf_slice(&range->after), after);
-    weir__cdc_link_put_select(link, member, range->load.mark != 0 ? link->database->part_column : NULL);
+    weir__cdc_link_put_select(link, member, range->load.mark != 0 ? link->database->part_column : NULL, sql);
     weir_buf_put_str(sql, " WHERE TRUE");
     if (continues) {
         weir_buf_put_str(sql, " AND ");
@@ -133,21 +135,21 @@ static bool is_of_load(const struct weir_cdc_link *link, const struct range *ran
                                      (uint64_t)part <= range->load.mark && weir__cdc_parts_have(&range->parts, (uint64_t)part));
 }
 
-static enum weir_rc take_row(struct weir_cdc_chunks *chunks, const struct weir_cdc_link *link, const struct range *range,
-                             const struct weir_cdc_binding *binding, struct weir_error *err)
+enum weir_rc weir__cdc_chunks_add_row(const struct weir_cdc_link *link, struct weir_cdc_maker *maker, struct weir_cdc_selected row,
+                                      struct weir_error *err)
 {
-    struct weir_cdc_maker *maker = &chunks->maker;
-    if (weir__cdc_row_read_key(&maker->row, binding, chunks->cells, err) != WEIR_OK ||
-        weir__cdc_row_read(&maker->row, binding, chunks->cells, false, 0, err) != WEIR_OK ||
-        weir__cdc_link_check_row(&link->members[range->load.member], binding, chunks->cells, err) != WEIR_OK) {
-        if (link->members[range->load.member].may_pause) {
-            weir__cdc_link_name_row(binding, chunks->cells, err);
+    const struct weir_cdc_member *member = &link->members[row.load->member];
+    if (weir__cdc_row_read_key(&maker->row, row.binding, row.cells, err) != WEIR_OK ||
+        weir__cdc_row_read(&maker->row, row.binding, row.cells, false, 0, err) != WEIR_OK ||
+        weir__cdc_link_check_row(member, row.binding, row.cells, err) != WEIR_OK) {
+        if (member->may_pause) {
+            weir__cdc_link_name_row(row.binding, row.cells, err);
             return err->rc;
         }
-        return weir__cdc_maker_refuse(maker, binding, chunks->cells, "a row of its snapshot", err);
+        return weir__cdc_maker_refuse(maker, row.binding, row.cells, "a row of its snapshot", err);
     }
-    weir__cdc_link_warn_of_row(link, &link->members[range->load.member], binding, chunks->cells, &maker->row);
-    weir__cdc_maker_add(maker, chunks->kind, &range->load, &maker->row);
+    weir__cdc_link_warn_of_row(link, member, row.binding, row.cells, &maker->row);
+    weir__cdc_maker_add(maker, row.kind, row.load, &maker->row);
     return WEIR_OK;
 }
 
@@ -165,6 +167,7 @@ static enum weir_rc read_rows(struct weir_cdc_chunks *chunks, struct weir_cdc_li
     const struct weir_cdc_member *member = &link->members[range->load.member];
     struct weir_cdc_binding binding = weir__cdc_link_bind(link, member, member->origins);
     struct weir_cdc_maker *maker = &chunks->maker;
+    const struct weir_cdc_selected row = {chunks->kind, &range->load, &binding, chunks->cells};
     int64_t most = WEIR_BATCH_ROWS_MAX, taken = 0;
     if (weir_connector_number(member->spec, "scan.incremental.snapshot.chunk.size", &most, err) != WEIR_OK) {
         return err->rc;
@@ -174,11 +177,11 @@ static enum weir_rc read_rows(struct weir_cdc_chunks *chunks, struct weir_cdc_li
     put_chunk(link, member, range);
     bool is_full = false;
     enum weir_rc rc = weir__jdbc_send(&link->session, err);
-    while (rc == WEIR_OK && (rc = weir__cdc_link_next(link, member, chunks->cells, err)) == WEIR_OK) {
+    while (rc == WEIR_OK && (rc = weir__cdc_link_next(&link->session, member, chunks->cells, err)) == WEIR_OK) {
         if (is_full) {
             continue;
         }
-        if (is_of_load(link, range) && take_row(chunks, link, range, &binding, err) != WEIR_OK) {
+        if (is_of_load(link, range) && weir__cdc_chunks_add_row(link, maker, row, err) != WEIR_OK) {
             if (err->rc != WEIR_DATA || !member->may_pause) {
                 return maker->row.is_hopeless ? err->rc : wait_for_plan(link, range, err);
             }
@@ -198,6 +201,39 @@ static enum weir_rc read_rows(struct weir_cdc_chunks *chunks, struct weir_cdc_li
     range->rows_max = 1 + taken * (WEIR_BATCH_BYTES_MAX / 8 * 7) / (int64_t)(maker->bytes + 1);
     range->misfit_since_ms = 0;
     return WEIR_OK;
+}
+
+/* Fills the maker's piece from the scan of a keyless table. END: the table has no further row. */
+static enum weir_rc scan_rows(struct weir_cdc_chunks *chunks, struct weir_cdc_link *link, struct range *range, struct weir_error *err)
+{
+    const struct weir_cdc_member *member = &link->members[range->load.member];
+    const struct weir_cdc_binding binding = weir__cdc_link_bind(link, member, member->origins);
+    struct weir_pg_snapshot unused = {0};
+    enum weir_rc rc = range->has_scanned ? WEIR_OK : weir__cdc_scan_open(link, range->load.member, &unused, err);
+    weir__pg_snapshot_fini(&unused);
+    range->has_scanned = true;
+    if (rc != WEIR_OK || link->scan == NULL) {
+        return rc != WEIR_OK ? rc : weir_error_set(err, WEIR_EXTERNAL, "the scan was interrupted by an exclusive lock or a lost connection");
+    }
+    weir__jdbc_renew_deadline(&link->scan->session);
+    while (rc == WEIR_OK && chunks->maker.builder.nrows < WEIR_BATCH_ROWS_MAX && chunks->maker.bytes < WEIR_BATCH_BYTES_MAX &&
+           (rc = weir__cdc_scan_next(link, err)) == WEIR_OK) {
+        rc = weir__cdc_chunks_add_row(link, &chunks->maker, (struct weir_cdc_selected){chunks->kind, &range->load, &binding, link->scan->cells}, err);
+    }
+    return rc;
+}
+
+/* Only a verification reads a keyless table here. Rows that it read twice would count twice, so it cannot try again. */
+static enum weir_rc read_keyless(struct weir_cdc_chunks *chunks, struct weir_cdc_link *link, struct range *range, struct weir_error *err)
+{
+    enum weir_rc rc = scan_rows(chunks, link, range, err);
+    chunks->maker.piece->progress.is_finished = rc == WEIR_END;
+    if (rc != WEIR_OK && rc != WEIR_END) {
+        weir__cdc_scan_close(link);
+        weir_client_clean(link->client, err);
+        fail_range(&chunks->maker, range, err);
+    }
+    return rc == WEIR_CANCELED ? rc : WEIR_OK;
 }
 
 /* CDC-1. A range that has a last key has waited in an earlier attempt. */
@@ -258,13 +294,14 @@ static enum weir_rc read_chunk(struct weir_cdc_chunks *chunks, struct weir_cdc_l
         return rc == WEIR_AGAIN ? WEIR_OK : rc;
     }
     struct weir_buf end = {0};
-    rc = read_rows(chunks, link, range, err);
+    rc = (member->is_keyless ? read_keyless : read_rows)(chunks, link, range, err);
     if (rc == WEIR_OK) { /* a crash of the server could still take back what the chunk has seen */
         rc = link->database->find_end(link, &end, err);
     }
     weir_buf_fini(&end);
     struct weir_cdc_piece *piece = weir__cdc_maker_finish(&chunks->maker);
     if (rc != WEIR_OK) {
+        weir__cdc_scan_close(link);
         weir__cdc_piece_destroy(piece);
         return rc;
     }
@@ -316,6 +353,19 @@ static struct range *find_due_range(struct weir_cdc_chunks *chunks)
     return NULL;
 }
 
+/* (SCAN-1) This also keeps the connection from being closed as idle. */
+static enum weir_rc yield_scan(struct weir_client *client, struct weir_error *err)
+{
+    struct weir_cdc_link *link = weir_client_state(client);
+    if (link->scan == NULL) {
+        return WEIR_OK;
+    }
+    struct weir_request request;
+    weir_client_step_after(client, WEIR_CDC_SCAN_YIELD_MS);
+    weir_client_begin(client, &request);
+    return weir_client_end(client, &request, weir__cdc_scan_yield(link, err), err);
+}
+
 static enum weir_rc step(void *shared, struct weir_client *client, struct weir_error *err)
 {
     struct weir_cdc_chunks *chunks = shared;
@@ -328,6 +378,10 @@ static enum weir_rc step(void *shared, struct weir_client *client, struct weir_e
     if (has_wanted) {
         replace_ranges_take(chunks, wanted);
     }
+    enum weir_rc rc = yield_scan(client, err);
+    if (rc != WEIR_OK) {
+        return rc;
+    }
     struct range *range = has_room ? find_due_range(chunks) : NULL;
     if (range == NULL) {
         return WEIR_OK;
@@ -336,7 +390,7 @@ static enum weir_rc step(void *shared, struct weir_client *client, struct weir_e
         weir_client_step_after(client, MEMORY_WAIT_MS);
         return WEIR_OK;
     }
-    enum weir_rc rc = weir_client_ready(client, err);
+    rc = weir_client_ready(client, err);
     if (rc != WEIR_OK) {
         return rc;
     }

@@ -6,6 +6,7 @@
 #ifndef WEIR_TASKMANAGER_CONNECTORS_CDC_CDC_CHUNKS_H
 #define WEIR_TASKMANAGER_CONNECTORS_CDC_CDC_CHUNKS_H
 
+#include "taskmanager/connectors/cdc/cdc_database.h"
 #include "taskmanager/connectors/cdc/cdc_piece.h"
 
 struct weir_cdc_chunks;
@@ -27,5 +28,17 @@ void weir__cdc_chunks_set_ranges(struct weir_cdc_chunks *chunks, const struct we
 
 /* Gives the caller the next piece, or NULL; a wake follows when there is one. Any error ends the task. */
 enum weir_rc weir__cdc_chunks_take(struct weir_cdc_chunks *chunks, struct weir_cdc_piece **out_piece, struct weir_error *err) WEIR_CHECKED;
+
+/* A row that a SELECT has found, and the entry that it is to become. */
+struct weir_cdc_selected {
+    enum weir_entry_kind kind;
+    const struct weir_cdc_load *load;
+    const struct weir_cdc_binding *binding;
+    const struct weir_cdc_cell *cells;
+};
+
+/* On any client's thread. The maker has room for an entry. DATA: the row must pause its table, or fail the job. */
+enum weir_rc weir__cdc_chunks_add_row(const struct weir_cdc_link *link, struct weir_cdc_maker *maker, struct weir_cdc_selected row,
+                                      struct weir_error *err) WEIR_CHECKED;
 
 #endif

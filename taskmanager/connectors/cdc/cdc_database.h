@@ -25,6 +25,7 @@ struct weir_cdc_member {
     const struct weir_table_spec *spec; /* its schema has the columns that are read; it has only the fact's member_options */
     const char *schema, *name;          /* as the options spell them */
     bool follows;                       /* it has WEIR_MARK_FOLLOWS */
+    bool is_keyless;                    /* (CDC-16) its key is WEIR_MERGE_ROW_KEY */
     bool may_pause;                     /* (CDC-13) a row that cannot be copied pauses it, and does not fail the job */
     bool refuses_nul, refuses_nan;      /* with may_pause: the facts of its target */
 
@@ -60,6 +61,7 @@ struct weir_cdc_link {
     uint32_t mappings; /* of all members together */
     bool lacks_shards; /* it has warned of a table that matches a pattern (cdc_shards.h) */
     struct weir_cdc_publication publication;
+    struct weir_cdc_scan *scan; /* NULL unless a keyless table is being read (cdc_scan.h) */
 
     /* These serve the check before a copy's first start (cdc_preflight.h). With `fixes`, check_table does not fail
      * for what a statement can mend, but appends that statement and a NUL. */

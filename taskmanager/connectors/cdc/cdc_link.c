@@ -4,6 +4,7 @@
 #include "common/catalog/catalog_hooks.h"
 #include "common/plan/spec_merge.h"
 #include "common/plan/table_facts.h"
+#include "taskmanager/connectors/cdc/cdc_scan.h"
 #include "taskmanager/connectors/cdc/table/cdc_table.h"
 #include "taskmanager/connectors/jdbc/jdbc_rounding.h"
 #include "taskmanager/connectors/jdbc/jdbc_warnings.h"
@@ -82,6 +83,7 @@ enum weir_rc weir__cdc_link_open(void *state, struct weir_client *client, struct
                                                     .schema = weir_connector_option(spec, link->database->schema_option),
                                                     .name = weir_table_option(spec, "table-name"),
                                                     .follows = weir_table_option(spec, WEIR_MARK_FOLLOWS) != NULL};
+        link->members[i].is_keyless = link->members[i].follows && weir_merge_has_row_key(spec);
         if (link->members[i].schema == NULL || link->members[i].name == NULL) {
             return weir_error_set(err, WEIR_INVALID, "table %s lacks the option \"%s\" or \"table-name\"", spec->name,
                                   link->database->schema_option);
@@ -97,6 +99,7 @@ enum weir_rc weir__cdc_link_open(void *state, struct weir_client *client, struct
 void weir__cdc_link_close(void *state)
 {
     struct weir_cdc_link *link = state;
+    weir__cdc_scan_close(link);
     weir__jdbc_close(&link->session);
     for (uint32_t i = 0; i < link->nmembers; i++) {
         weir_arena_destroy(link->members[i].arena);
@@ -135,6 +138,10 @@ static enum weir_rc map_column(struct weir_cdc_member *member, uint32_t idx, str
         *out_origin = (struct weir_cdc_origin){.metadata = weir_metadata_find(member->spec->connector, metadata)};
         return out_origin->metadata != WEIR_METADATA_NONE ? WEIR_OK
                                                           : weir_error_set(err, WEIR_INVALID, "there is no metadata '%s'", metadata);
+    }
+    if (member->is_keyless && idx == member->spec->primary_key[0]) {
+        *out_origin = (struct weir_cdc_origin){.metadata = WEIR_METADATA_NONE};
+        return WEIR_OK;
     }
     const struct weir_jdbc_column *column = weir__jdbc_find_column(&member->mapping.table, field->name, err);
     if (column == NULL) {
@@ -197,6 +204,13 @@ static bool keeps_apart(struct weir_type type, const struct weir_jdbc_column *co
 
 static enum weir_rc find_key(struct weir_cdc_member *member, struct weir_error *err)
 {
+    /* No index has this column, so only REPLICA IDENTITY FULL covers it. */
+    static const struct weir_jdbc_column row_key_column = {.name = WEIR_MERGE_ROW_KEY};
+    static const struct weir_jdbc_key row_key = {.columns = {&row_key_column}, .count = 1};
+    if (member->is_keyless) {
+        member->key = &row_key;
+        return WEIR_OK;
+    }
     member->key = member->mapping.keys;
     while (member->key != NULL && !is_declared_key(member, member->key)) {
         member->key = member->key->next;
@@ -305,6 +319,7 @@ struct weir_cdc_binding weir__cdc_link_bind(const struct weir_cdc_link *link, co
                                      .database = database != NULL ? database : "",
                                      .schema = member->schema,
                                      .name = member->name,
+                                     .is_keyless = member->is_keyless,
                                      .zero_dates_are_null = link->database->zero_dates_are_null,
                                      .alien_values_are_null =
                                          member->follows && weir_client_table(link->client)->on_error == WEIR_ON_ERROR_FAIL,
@@ -363,7 +378,7 @@ static const char *find_misfit(const struct weir_cdc_member *member, uint32_t co
 static void put_key(const struct weir_cdc_binding *binding, const struct weir_cdc_cell *cells, struct weir_buf *out)
 {
     for (uint32_t i = 0; i < binding->spec->nprimary_key; i++) {
-        uint32_t column = binding->spec->primary_key[i];
+        uint32_t column = binding->is_keyless ? 0 : binding->spec->primary_key[i];
         char room[WEIR_NUMBER_TEXT_MAX];
         struct weir_slice text = weir__cdc_cell_text(&cells[binding->origins[column].cell], room);
         text.len = text.len < KEY_BYTES_SHOWN ? text.len : KEY_BYTES_SHOWN;
@@ -411,7 +426,7 @@ void weir__cdc_link_warn_of_row(const struct weir_cdc_link *link, const struct w
     }
 }
 
-/* The metadata are the last columns (TABLE-3). */
+/* The metadata are the last columns (TABLE-3), as is a generated key. */
 static uint32_t count_physical(const struct weir_cdc_member *member)
 {
     uint32_t count = member->mapping.count;
@@ -421,9 +436,8 @@ static uint32_t count_physical(const struct weir_cdc_member *member)
     return count;
 }
 
-void weir__cdc_link_put_select(struct weir_cdc_link *link, const struct weir_cdc_member *member, const char *last)
+void weir__cdc_link_put_select(const struct weir_cdc_link *link, const struct weir_cdc_member *member, const char *last, struct weir_buf *sql)
 {
-    struct weir_buf *sql = &link->session.statement.sql;
     for (uint32_t i = 0, count = count_physical(member); i < count; i++) {
         weir_buf_put_str(sql, i == 0 ? "SELECT " : ", ");
         if (link->database->put_selected != NULL) {
@@ -450,13 +464,13 @@ bool weir__cdc_parts_have(const struct weir_buf *parts, uint64_t part)
     return false;
 }
 
-enum weir_rc weir__cdc_link_next(struct weir_cdc_link *link, const struct weir_cdc_member *member, struct weir_cdc_cell *cells,
+enum weir_rc weir__cdc_link_next(struct weir_jdbc_session *session, const struct weir_cdc_member *member, struct weir_cdc_cell *cells,
                                  struct weir_error *err)
 {
     uint32_t count = count_physical(member);
-    enum weir_rc rc = weir__jdbc_next(&link->session, count, err);
+    enum weir_rc rc = weir__jdbc_next(session, count, err);
     for (uint32_t i = 0; rc == WEIR_OK && i < count; i++) {
-        struct weir_slice text = link->session.link->cells[i];
+        struct weir_slice text = session->link->cells[i];
         cells[i] = (struct weir_cdc_cell){.form = text.data != NULL ? WEIR_CDC_TEXT : WEIR_CDC_NULL, .text = text};
     }
     return rc == WEIR_DATA || rc == WEIR_LIMIT ? (err->rc = WEIR_EXTERNAL) : rc;

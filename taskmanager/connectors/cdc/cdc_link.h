@@ -39,7 +39,7 @@ struct weir_cdc_binding weir__cdc_link_bind(const struct weir_cdc_link *link, co
 enum weir_rc weir__cdc_link_check_row(const struct weir_cdc_member *member, const struct weir_cdc_binding *binding,
                                       const struct weir_cdc_cell *cells, struct weir_error *err) WEIR_CHECKED;
 
-/* Puts the row's key in front of the error's text. */
+/* Prefixes the error's text with the row's key, or with its first column if the table is keyless. */
 void weir__cdc_link_name_row(const struct weir_cdc_binding *binding, const struct weir_cdc_cell *cells, struct weir_error *err);
 
 /* Warns if a declared type has rounded one of the cells, or made it NULL. The binding has made `row` of them. */
@@ -48,7 +48,7 @@ void weir__cdc_link_warn_of_row(const struct weir_cdc_link *link, const struct w
 
 /* Appends "SELECT ... FROM table". Cell i of its answer is the member's physical column i, as in member->origins.
  * Unless `last` is NULL, that expression is selected behind them. */
-void weir__cdc_link_put_select(struct weir_cdc_link *link, const struct weir_cdc_member *member, const char *last);
+void weir__cdc_link_put_select(const struct weir_cdc_link *link, const struct weir_cdc_member *member, const char *last, struct weir_buf *sql);
 
 /* True if the member has matched a pattern (cdc_shards.h). */
 bool weir__cdc_member_is_shard(const struct weir_cdc_member *member);
@@ -61,7 +61,7 @@ uint32_t weir__cdc_link_key_column(const struct weir_cdc_member *member, uint32_
 
 /* Reads the next row of such a SELECT into `cells`, which borrow it until the session's next call. END: there is none.
  * No error blames a row, since the statement may only have failed because the table has changed. */
-enum weir_rc weir__cdc_link_next(struct weir_cdc_link *link, const struct weir_cdc_member *member, struct weir_cdc_cell *cells,
+enum weir_rc weir__cdc_link_next(struct weir_jdbc_session *session, const struct weir_cdc_member *member, struct weir_cdc_cell *cells,
                                  struct weir_error *err) WEIR_CHECKED;
 
 #endif

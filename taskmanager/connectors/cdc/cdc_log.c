@@ -323,6 +323,9 @@ static enum weir_rc tend(struct weir_cdc_log *log, int64_t now_ms, struct weir_e
         rc = weir__cdc_shards_look(log->link, err);
         log->shards_due_ms = weir_client_now_ms(log->client) + log->check_interval_ms;
     }
+    if (rc == WEIR_OK && log->link->scan != NULL) {
+        rc = weir__cdc_keyless_yield(log, err);
+    }
     report(log, now_ms);
     log->was_drained = false;
     log->is_readable = true; /* a library may have read bytes while it sent some */
@@ -447,6 +450,8 @@ static void destroy_shared(void *shared)
         weir_buf_fini(&log->works[i].print_end);
         weir_buf_fini(&log->works[i].parts);
         weir__cdc_details_fini(&log->works[i].details);
+        weir_buf_fini(&log->works[i].dropped);
+        weir__pg_snapshot_fini(&log->works[i].snapshot);
     }
     weir__cdc_piece_destroy(log->pieces.first);
     weir__cdc_place_fini(&log->confirmed);

@@ -45,7 +45,7 @@ static void add_reading(struct weir_cdc_shape *shape, const struct weir_cdc_memb
     struct reading *reading = &shape->readings[shape->nreadings++];
     *reading =
         (struct reading){.member = idx, .origins = weir_arena_zalloc(shape->arena, weir_schema_count(schema) * sizeof(*reading->origins))};
-    for (uint32_t i = 0; i < weir_schema_count(schema) && weir_table_origin(member->spec, i).metadata == NULL; i++) {
+    for (uint32_t i = 0; i + member->is_keyless < weir_schema_count(schema) && weir_table_origin(member->spec, i).metadata == NULL; i++) {
         const char *name = weir_schema_field(schema, i)->name;
         reading->origins[i].cell = find_cell(shape, name);
         shape->is_read[reading->origins[i].cell] = true;
@@ -221,10 +221,10 @@ static enum weir_rc read_again(struct weir_cdc_log *log, const struct weir_cdc_s
     struct weir_cdc_cell *filled =
         memcpy(weir_arena_alloc(log->arena, shape->ncolumns * sizeof(*filled)), *cells, shape->ncolumns * sizeof(*filled));
     struct weir_cdc_cell *found = weir_arena_alloc(log->arena, member->mapping.count * sizeof(*found));
-    weir__cdc_link_put_select(link, member, NULL);
+    weir__cdc_link_put_select(link, member, NULL, &link->session.statement.sql);
     put_has_key(&link->session, member, reading, *cells);
     enum weir_rc rc = weir__jdbc_send(&link->session, err);
-    while (rc == WEIR_OK && (rc = weir__cdc_link_next(link, member, found, err)) == WEIR_OK) {
+    while (rc == WEIR_OK && (rc = weir__cdc_link_next(&link->session, member, found, err)) == WEIR_OK) {
         for (uint32_t i = 0; i < member->mapping.count && reading->origins[i].column != NULL; i++) {
             struct weir_cdc_cell *cell = &filled[reading->origins[i].cell];
             if (cell->form == WEIR_CDC_LEFT_OUT) {
@@ -349,6 +349,46 @@ static enum weir_rc add_change(struct weir_cdc_log *log, const struct weir_cdc_s
     return add_put(log, shape, reading, after, has_moved, err);
 }
 
+/* Accepts NULL for `cells`. */
+static enum weir_rc add_keyless_row(struct weir_cdc_log *log, struct reading *reading, enum weir_entry_kind kind,
+                                    const struct weir_cdc_cell *cells, struct weir_error *err)
+{
+    struct weir_cdc_row *row = &log->maker.row;
+    const struct weir_cdc_member *member = &log->link->members[reading->member];
+    if (cells == NULL || !is_read(log, reading->member)) {
+        return WEIR_OK;
+    }
+    if (weir__cdc_row_read(row, &reading->binding, cells, false, log->time_us, err) != WEIR_OK ||
+        weir__cdc_link_check_row(member, &reading->binding, cells, err) != WEIR_OK) {
+        return refuse(log, reading, cells, err);
+    }
+    if (row->left_out.len > 0) {
+        weir__cdc_tables_reload(log, reading->member, "a change lacks some of the old values");
+        return WEIR_OK;
+    }
+    weir__cdc_link_warn_of_row(log->link, member, &reading->binding, cells, row);
+    weir__cdc_maker_add_bytes(&log->maker, kind, &log->state.tables[reading->member].load, weir_slice(NULL, 0), weir_buf_slice(&row->row));
+    return WEIR_OK;
+}
+
+/* CDC-16 */
+static enum weir_rc add_keyless_change(struct weir_cdc_log *log, const struct weir_cdc_shape *shape, struct reading *reading,
+                                       const struct weir_cdc_cell *before, const struct weir_cdc_cell *after, struct weir_error *err)
+{
+    (void)shape;
+    bool is_scanned = log->state.tables[reading->member].phase == WEIR_CDC_LOADING &&
+                      weir__pg_snapshot_sees(&log->works[reading->member].snapshot, (uint32_t)log->transaction);
+    if (is_scanned) {
+        return WEIR_OK;
+    }
+    if (before == after) {
+        weir__cdc_tables_reload(log, reading->member, "an update lacks the old row");
+    }
+    return add_keyless_row(log, reading, WEIR_ENTRY_DELETE, before, err) != WEIR_OK
+               ? err->rc
+               : add_keyless_row(log, reading, WEIR_ENTRY_PUT, after, err);
+}
+
 static enum weir_rc lack_column(struct weir_cdc_log *log, const struct reading *reading, struct weir_error *err)
 {
     const struct weir_cdc_member *member = &log->link->members[reading->member];
@@ -435,13 +475,17 @@ enum weir_rc weir__cdc_log_change(struct weir_cdc_log *log, struct weir_cdc_shap
         if (is_read(log, reading->member) && check_change(log, shape, reading, after, err) != WEIR_OK) {
             return err->rc;
         }
+        bool is_keyless = log->link->members[reading->member].is_keyless;
         if (!is_read(log, reading->member)) {
+            if (is_keyless && weir__cdc_keyless_note_dropped(log, reading->member, err) != WEIR_OK) {
+                return err->rc;
+            }
             continue;
         }
         if (reading->lacked == NULL && reading->mappings != log->link->members[reading->member].mappings) {
             bind_reading(log, shape, reading);
         }
-        if ((reading->lacked != NULL ? lack_column(log, reading, err) : add_change(log, shape, reading, before, after, err)) != WEIR_OK) {
+        if ((reading->lacked != NULL ? lack_column(log, reading, err) : (is_keyless ? add_keyless_change : add_change)(log, shape, reading, before, after, err)) != WEIR_OK) {
             return err->rc;
         }
     }

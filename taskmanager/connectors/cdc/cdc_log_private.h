@@ -1,11 +1,12 @@
 /* The inside of the client that reads the log: cdc_log.c has its loop, cdc_log_changes.c the rows, cdc_log_tables.c the loads,
- * and cdc_log_looks.c the looks at the catalog. */
+ * cdc_log_keyless.c those of keyless tables, and cdc_log_looks.c the looks at the catalog. */
 #ifndef WEIR_TASKMANAGER_CONNECTORS_CDC_CDC_LOG_PRIVATE_H
 #define WEIR_TASKMANAGER_CONNECTORS_CDC_CDC_LOG_PRIVATE_H
 
 #include "common/catalog/merge_reach.h"
 #include "taskmanager/connectors/cdc/cdc_link.h"
 #include "taskmanager/connectors/cdc/cdc_log.h"
+#include "taskmanager/connectors/cdc/cdc_scan.h"
 
 /* What the task has said of a member. */
 struct weir_cdc_wish {
@@ -41,6 +42,10 @@ struct weir_cdc_work {
     int64_t misfit_since_ms;           /* of a table that the job follows; 0: it fits */
     uint32_t pauses;                   /* since its last complete load */
     int64_t event_time_us, changed_ms; /* the greatest time in its changes, and when the last one was read */
+
+    /* (CDC-16) Of a keyless table. */
+    struct weir_buf dropped;          /* while WAITING: the transactions whose changes were dropped, and that may be invisible, as u32 */
+    struct weir_pg_snapshot snapshot; /* while LOADING: that of its scan */
 };
 
 /* The client owns it, and may outlive the task (CLIENT-2). */
@@ -137,6 +142,21 @@ bool weir__cdc_look_admit_parts(struct weir_cdc_log *log, uint32_t member);
 /* (CDC-8) No look vouches for the pieces so far. */
 void weir__cdc_look_distrust_pieces(struct weir_cdc_log *log);
 
+/* --- cdc_log_keyless.c --- */
+
+/* A change of the present transaction is dropped, since the member is WAITING. */
+enum weir_rc weir__cdc_keyless_note_dropped(struct weir_cdc_log *log, uint32_t member, struct weir_error *err) WEIR_CHECKED;
+
+/* Opens the link's scan, whose snapshot sees all dropped changes. The load must begin next. AGAIN: not now. */
+enum weir_rc weir__cdc_keyless_open(struct weir_cdc_log *log, uint32_t member, struct weir_error *err) WEIR_CHECKED;
+
+/* Both need a scan, and may end it. The first reads one piece, and the second is for SCAN-1. */
+enum weir_rc weir__cdc_keyless_read(struct weir_cdc_log *log, struct weir_error *err) WEIR_CHECKED;
+enum weir_rc weir__cdc_keyless_yield(struct weir_cdc_log *log, struct weir_error *err) WEIR_CHECKED;
+
+/* Before the log is opened: reloads the keyless tables that cannot continue. */
+void weir__cdc_keyless_reconnect(struct weir_cdc_log *log);
+
 /* --- cdc_log_tables.c --- */
 
 /* Before the log is opened, and behind that. */
@@ -155,7 +175,10 @@ enum weir_rc weir__cdc_tables_check_past(struct weir_cdc_log *log, const char *w
 /* Makes the table WAITING. */
 void weir__cdc_tables_reload(struct weir_cdc_log *log, uint32_t member, const char *why);
 
-/* The same, but a job that reads only the log warns instead. */
+/* (CDC-13) The same, but only after a delay, and with an alert. */
+void weir__cdc_tables_pause(struct weir_cdc_log *log, uint32_t member, const char *why);
+
+/* As a reload, but a job that reads only the log warns instead. */
 void weir__cdc_tables_reload_or_warn(struct weir_cdc_log *log, uint32_t member, const char *why);
 
 /* Begins a generation that needs no chunk, since the log has all its rows. The piece must have room for two entries. */

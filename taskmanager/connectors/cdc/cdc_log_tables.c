@@ -28,8 +28,16 @@ bool weir__cdc_member_is(const struct weir_cdc_member *member, const char *schem
            strcmp(is_mapped ? member->mapping.table.name : member->name, name) == 0;
 }
 
+static bool is_scanned(const struct weir_cdc_log *log, uint32_t member)
+{
+    return log->link->scan != NULL && log->link->scan->member == member;
+}
+
 static void set_phase(struct weir_cdc_log *log, uint32_t member, enum weir_cdc_phase phase)
 {
+    if (phase != WEIR_CDC_LOADING && is_scanned(log, member)) {
+        weir__cdc_scan_close(log->link);
+    }
     log->state.tables[member].phase = phase;
     log->works[member].stage = WEIR_CDC_STAGE_FIRST;
     log->has_changed_tables = true;
@@ -64,8 +72,7 @@ static void note_pause(struct weir_cdc_log *log, uint32_t member, const char *wh
     log->has_changed_tables = true;
 }
 
-/* (CDC-13) */
-static void pause_table(struct weir_cdc_log *log, uint32_t member, const char *why)
+void weir__cdc_tables_pause(struct weir_cdc_log *log, uint32_t member, const char *why)
 {
     struct weir_cdc_work *work = &log->works[member];
     weir__cdc_tables_reload(log, member, why);
@@ -90,7 +97,7 @@ static void take_rejections(struct weir_cdc_log *log, uint32_t member, const str
     log->has_changed_tables = true;
     if (rejections->count > 0) {
         table->rewrites = true;
-        (table->phase >= WEIR_CDC_LOADING ? pause_table : note_pause)(
+        (table->phase >= WEIR_CDC_LOADING ? weir__cdc_tables_pause : note_pause)(
             log, member, rejections->newest[0] != '\0' ? rejections->newest : "the target has rejected a row");
     }
 }
@@ -187,15 +194,16 @@ static enum weir_rc divide(struct weir_cdc_log *log, uint32_t idx, struct weir_c
 static enum weir_rc pass_goal(struct weir_cdc_log *log, uint32_t member, struct weir_error *err)
 {
     struct weir_cdc_table *table = &log->state.tables[member];
-    struct weir_cdc_load load;
+    struct weir_cdc_load load = {0};
     weir__cdc_log_make_room(log, 2);
     if (table->phase == WEIR_CDC_LOADING) {
         end_generation(log, member);
         weir_log(log->maker.ctx.log, WEIR_LOG_INFO, "table_loaded", "member", log->link->members[member].spec->name, NULL);
         return WEIR_OK;
     }
-    if (divide(log, member, &load, err) != WEIR_OK) {
-        return err->rc;
+    enum weir_rc rc = log->link->members[member].is_keyless ? weir__cdc_keyless_open(log, member, err) : divide(log, member, &load, err);
+    if (rc != WEIR_OK) {
+        return rc == WEIR_AGAIN ? WEIR_OK : rc;
     }
     if (log->link->members[member].has_parts) {
         load.hash = table->fingerprint.hash;
@@ -276,6 +284,7 @@ enum weir_rc weir__cdc_tables_prepare(struct weir_cdc_log *log, struct weir_erro
             repeat_transaction(log);
         }
     }
+    weir__cdc_keyless_reconnect(log);
     return WEIR_OK;
 }
 
@@ -284,6 +293,7 @@ static void await_fingerprint(struct weir_cdc_log *log, uint32_t idx)
 {
     if (log->link->members[idx].arena != NULL) {
         weir_buf_clear(&log->works[idx].memo);
+        weir_buf_clear(&log->works[idx].dropped); /* CDC-1 waits for those */
         log->works[idx].stage = log->link->database->look != NULL ? WEIR_CDC_STAGE_MAPPED : WEIR_CDC_STAGE_WRITERS;
     }
 }
@@ -403,7 +413,7 @@ static enum weir_rc tend_table(struct weir_cdc_log *log, uint32_t idx, int64_t n
         weir__cdc_tables_reload(log, idx, "a verification has found differences");
     }
     if (table->phase == WEIR_CDC_LOADING && log->wishes[idx].failure.generation == table->load.generation) {
-        pause_table(log, idx, log->wishes[idx].failure.reason);
+        weir__cdc_tables_pause(log, idx, log->wishes[idx].failure.reason);
     }
     if (log->wishes[idx].has_rejections && log->wishes[idx].rejections.count != table->rejections) {
         take_rejections(log, idx, &log->wishes[idx].rejections);
@@ -415,7 +425,7 @@ static enum weir_rc tend_table(struct weir_cdc_log *log, uint32_t idx, int64_t n
         return work->stage <= WEIR_CDC_STAGE_WRITERS && work->due_ms <= now_ms ? tend_waiting(log, idx, err) : WEIR_OK;
     }
     bool is_read = table->phase == WEIR_CDC_LOADING && work->stage == WEIR_CDC_STAGE_FIRST &&
-                   log->wishes[idx].read_generation == table->load.generation;
+                   log->wishes[idx].read_generation == table->load.generation && !is_scanned(log, idx);
     if (is_read) { /* CDC-5 */
         work->stage = WEIR_CDC_STAGE_READY;
     }
@@ -500,6 +510,9 @@ enum weir_rc weir__cdc_tables_tend(struct weir_cdc_log *log, struct weir_error *
 {
     int64_t began_ms = weir_client_now_ms(log->client), now_ms = began_ms;
     uint32_t turns = 0;
+    if (log->link->scan != NULL && weir__cdc_keyless_read(log, err) != WEIR_OK) {
+        return err->rc;
+    }
     for (; turns < log->state.ntables && now_ms - began_ms < TURN_MS; turns++, now_ms = weir_client_now_ms(log->client)) {
         log->turn = (log->turn + 1) % log->state.ntables;
         if (tend_table(log, log->turn, now_ms, err) != WEIR_OK) {
@@ -512,7 +525,7 @@ enum weir_rc weir__cdc_tables_tend(struct weir_cdc_log *log, struct weir_error *
         return err->rc;
     }
     log->has_goals = log->state.place.is_ahead || log->state.place.past != WEIR_CDC_PAST_OWN || log->caught_up != log->catch_up_wanted;
-    log->tables_due_ms = turns < log->state.ntables ? now_ms : log->look_due_ms;
+    log->tables_due_ms = turns < log->state.ntables || log->link->scan != NULL ? now_ms : log->look_due_ms;
     for (uint32_t i = 0; i < log->state.ntables; i++) {
         const struct weir_cdc_work *work = &log->works[i];
         bool has_step = log->state.tables[i].phase == WEIR_CDC_WAITING && work->stage != WEIR_CDC_STAGE_GOAL;

@@ -1,5 +1,6 @@
 #include "taskmanager/connectors/cdc/cdc_preflight.h"
 
+#include "common/plan/spec_merge.h"
 #include "taskmanager/connectors/cdc/cdc_link.h"
 #include "taskmanager/io/catalog_findings.h"
 #include "taskmanager/io/client/client_adapter.h"
@@ -54,6 +55,7 @@ static enum weir_rc check_table(struct weir_catalog_call *call, struct weir_buf 
     spec.name = call->place.table;
     enum weir_rc rc = declare(&call->inference, &spec, &schema, err);
     if (rc == WEIR_OK) {
+        member.is_keyless = weir_merge_has_row_key(&spec);
         link->fixes = fixes;
         rc = weir__cdc_link_map(link, &member, err);
         link->fixes = NULL;

@@ -2,6 +2,7 @@
 
 #include "common/base/bitmap.h"
 #include "common/data/number.h"
+#include "common/plan/spec_merge.h"
 #include "taskmanager/connectors/cdc/table/cdc_table.h"
 
 #include <ctype.h>
@@ -97,7 +98,7 @@ enum weir_rc weir__cdc_row_read_key(struct weir_cdc_row *row, const struct weir_
                                     struct weir_error *err)
 {
     weir_buf_clear(&row->key);
-    for (uint32_t i = 0; i < binding->spec->nprimary_key; i++) {
+    for (uint32_t i = 0; !binding->is_keyless && i < binding->spec->nprimary_key; i++) {
         uint32_t column = binding->spec->primary_key[i];
         const struct weir_field *field = weir_schema_field(binding->spec->schema, column);
         const struct weir_cdc_cell *cell = &cells[binding->origins[column].cell];
@@ -167,7 +168,7 @@ enum weir_rc weir__cdc_row_read(struct weir_cdc_row *row, const struct weir_cdc_
     uint32_t count = weir_schema_count(schema);
     int32_t time_column = weir_schema_time_column(schema);
     struct weir_rowitems_writer writer = weir_rowitems_begin(binding->widths, count, &row->row);
-    size_t fixed_bytes = row->row.len;
+    size_t fixed_bytes = row->row.len, key_bytes = binding->is_keyless ? WEIR_MERGE_ROW_KEY_BYTES_MAX : 0;
     weir_buf_clear(&row->left_out);
     weir_buf_clear(&row->aliens);
     row->event_time_us = INT64_MIN;
@@ -198,7 +199,7 @@ enum weir_rc weir__cdc_row_read(struct weir_cdc_row *row, const struct weir_cdc_
         }
         struct weir_item item = {.bytes = bytes_of(&value, binding->widths[i], &room), .is_null = value.is_null};
         if (binding->widths[i] == 0 && (row->row.len - fixed_bytes + item.bytes.len > binding->row_bytes_max ||
-                                        row->row.len + item.bytes.len > WEIR_RECORD_BYTES_MAX)) {
+                                        row->row.len + item.bytes.len + key_bytes > WEIR_RECORD_BYTES_MAX)) {
             row->is_hopeless = true;
             return weir_error_set(err, WEIR_DATA,
                                   "the row is longer than record.bytes.max, which is %zu; raise that setting, to at most 64 mb",

@@ -40,6 +40,7 @@ struct weir_cdc_binding {
     const struct weir_cdc_origin *origins; /* one for each column of spec->schema */
     const uint8_t *widths;                 /* likewise (rowitems.h) */
     const char *database, *schema, *name;  /* for the metadata */
+    bool is_keyless;                       /* (CDC-16) `key` and the row's last column stay empty */
     bool zero_dates_are_null;
     bool alien_values_are_null; /* see `aliens` below */
     size_t row_bytes_max;

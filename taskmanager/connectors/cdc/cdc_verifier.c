@@ -301,7 +301,7 @@ void weir__cdc_verifier_hear_news(struct weir_cdc_verifier *verifier)
     verifier->has_events = true;
     for (uint32_t i = 0; i < verifier->core.ntables; i++) {
         const struct weir_cdc_verify_table *table = &verifier->core.tables[i];
-        if (is_new && (request.table.len == 0 || weir_table_is_called(ctx->table->members[i]->name, request.table))) {
+        if (is_new && (request.table.len == 0 || weir_merge_member_is_called(ctx->table, i, request.table))) {
             weir__cdc_verify_note_request(&verifier->core, i, request.allows);
         }
         if (verifier->targets[i].sink != NULL) {

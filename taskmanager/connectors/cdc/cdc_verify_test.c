@@ -73,6 +73,35 @@ START_TEST(the_target_is_read_only_after_the_earlier_rows_are_published)
 }
 END_TEST
 
+static bool is_accepted(struct rig *rig, struct weir_sink_report sink)
+{
+    weir__cdc_verify_note_barrier(&rig->verify, ++rig->checkpoint);
+    sink.published = sink.holds_rows ? 0 : rig->checkpoint;
+    return weir__cdc_verify_note_rewriting(&rig->verify, 0, &rig->loads[0], rig->checkpoint, &sink);
+}
+
+START_TEST(a_rewritten_table_resumes_once_its_rows_are_published_without_a_rejection) /* CDC-15 */
+{
+    struct rig rig;
+    open_rig(&rig, DAY_MS);
+    rig.loads[0] = (struct weir_cdc_table){
+        .phase = WEIR_CDC_LOADING, .load.generation = 3, .rejections = 2, .rewrites = true, .pause_reason = "rejected"};
+    ck_assert(!is_accepted(&rig, (struct weir_sink_report){.rejections = 2}));
+    rig.loads[0].phase = WEIR_CDC_COMPLETE;
+    ck_assert(!is_accepted(&rig, (struct weir_sink_report){.rejections = 2})); /* that barrier may precede the load's end */
+    ck_assert(!is_accepted(&rig, (struct weir_sink_report){.rejections = 2, .holds_rows = true}));
+    ck_assert(!is_accepted(&rig, (struct weir_sink_report){.rejections = 3}));
+    rig.loads[0].rejections = 3;
+    rig.loads[0].load.generation++;
+    ck_assert(!is_accepted(&rig, (struct weir_sink_report){.rejections = 3}));
+    ck_assert(is_accepted(&rig, (struct weir_sink_report){.rejections = 3}));
+    ck_assert_int_eq(next(&rig), WEIR_CDC_VERIFY_NOTHING);
+    rig.loads[0].pause_reason[0] = '\0';
+    ck_assert(next(&rig) == WEIR_CDC_VERIFY_BEGIN && rig.member == 0);
+    weir__cdc_verify_fini(&rig.verify);
+}
+END_TEST
+
 START_TEST(a_repair_deletes_foreign_or_many_rows_only_by_force)
 {
     static const struct {
@@ -183,6 +212,7 @@ Suite *cdc_verify_suite(void)
     Suite *suite = suite_create("cdc_verify");
     TCase *tc = tcase_create("all");
     tcase_add_test(tc, the_target_is_read_only_after_the_earlier_rows_are_published);
+    tcase_add_test(tc, a_rewritten_table_resumes_once_its_rows_are_published_without_a_rejection);
     tcase_add_loop_test(tc, a_repair_deletes_foreign_or_many_rows_only_by_force, 0, 8);
     tcase_add_loop_test(tc, a_repair_is_confirmed_once_and_never_repeated, 0, 2);
     tcase_add_loop_test(tc, schedules_and_doubts_repair_only_the_jobs_own_tables, 0, 3);

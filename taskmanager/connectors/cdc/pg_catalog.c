@@ -2,6 +2,7 @@
 
 #include "common/catalog/connector_desc.h"
 #include "common/data/number.h"
+#include "common/plan/spec_merge.h"
 #include "taskmanager/connectors/cdc/pg_messages.h"
 #include "taskmanager/connectors/cdc/pg_publication.h"
 #include "taskmanager/connectors/cdc/pg_query.h"
@@ -118,9 +119,11 @@ enum {
     IS_VIRTUAL
 };
 
-/* The tables and partitions whose replica identity lacks the key k.names. */
+/* The tables and partitions whose replica identity lacks the key k.names. The log marks an old row as complete by the
+ * identity of the root, so that counts for a keyless table. */
 #define WITHOUT_KEY \
-    "FROM leaves l WHERE relreplident <> 'f' AND NOT EXISTS (SELECT FROM pg_index i WHERE indrelid = l.oid AND indimmediate AND " \
+    "FROM pg_class l WHERE l.oid IN (TABLE tree) AND (relkind <> 'p' OR NOT relispartition AND (TABLE k) = '{" WEIR_MERGE_ROW_KEY "}') " \
+    "AND relreplident <> 'f' AND NOT EXISTS (SELECT FROM pg_index i WHERE indrelid = l.oid AND indimmediate AND " \
     "CASE l.relreplident WHEN 'd' THEN indisprimary WHEN 'i' THEN indisreplident END AND " WEIR_PG_INDEX_COLUMNS " @> (TABLE k))"
 
 static void put_table_question(struct weir_jdbc_session *session, const struct weir_cdc_member *member)
@@ -160,8 +163,7 @@ static enum weir_rc fix_identities(struct weir_cdc_link *link, const struct weir
     weir__pg_put_names(session, member, true);
     weir__jdbc_put(
         session,
-        "), leaves AS (SELECT c.* FROM pg_class c JOIN tree USING (oid) WHERE relkind <> 'p') "
-        "SELECT format('ALTER TABLE %s.%I REPLICA IDENTITY ', relnamespace::regnamespace, relname) || CASE WHEN EXISTS ("
+        ") SELECT format('ALTER TABLE %s.%I REPLICA IDENTITY ', relnamespace::regnamespace, relname) || CASE WHEN EXISTS ("
         "SELECT FROM pg_attribute WHERE attrelid = l.oid AND attgenerated <> '' AND NOT attisdropped) THEN ("
         "SELECT min(format('USING INDEX %I', x.relname)) FROM pg_index i JOIN pg_class x ON x.oid = indexrelid WHERE "
         "indrelid = l.oid AND indisunique AND indisvalid AND indimmediate AND indpred IS NULL AND indexprs IS NULL AND " WEIR_PG_INDEX_COLUMNS
@@ -231,7 +233,12 @@ static enum weir_rc judge_table(const struct weir_pg_answer *table, const struct
         return weir_error_set(err, WEIR_INVALID, "the WAL does not have the generated column \"%s\" of %s; declare it as a computed column",
                               table->cells[GENERATED], name);
     }
-    if (!weir__pg_is_true(table, IS_IMMEDIATE)) {
+    if (member->is_keyless && table->cells[WITHOUT_IDENTITY][0] != '\0') {
+        return weir_error_set(err, WEIR_INVALID, "%s has no primary key. Add one%s", name,
+                              weir__pg_is_true(table, HAS_GENERATED) ? "; its generated columns make REPLICA IDENTITY FULL unsafe"
+                                                                     : ", or set REPLICA IDENTITY FULL on it and on its partitions");
+    }
+    if (!member->is_keyless && !weir__pg_is_true(table, IS_IMMEDIATE)) {
         return weir_error_set(err, WEIR_INVALID,
                               "the key of %s is DEFERRABLE, so it is not unique inside a transaction; declare another key", name);
     }

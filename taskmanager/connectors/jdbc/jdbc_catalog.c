@@ -147,10 +147,7 @@ static enum weir_rc list_tables(struct weir_catalog_call *call, struct weir_erro
                        "AND table_name" WEIR_JDBC_NOT_CURSORS,
                        call->place.database);
     } else {
-        weir__jdbc_put(session,
-                       "SELECT CASE WHEN nspname = 'public' AND relname !~ '[.]' THEN relname::text ELSE nspname || '.' || relname END "
-                       "FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace WHERE relkind IN ('r', 'p', 'v', 'm', 'f') "
-                       "AND NOT relispartition AND nspname !~ '[.]' AND " WEIR_JDBC_PG_USERS_SCHEMA " AND relname" WEIR_JDBC_NOT_CURSORS);
+        weir__jdbc_put(session, WEIR_JDBC_PG_ALL_TABLES " AND relkind IN ('r', 'p', 'v', 'm', 'f') AND nspname !~ '[.]'");
     }
     return weir__jdbc_catalog_list(session, call, err);
 }

@@ -16,10 +16,11 @@
 #define WEIR_JDBC_PG_USERS_SCHEMA "nspname !~ '^pg_' AND nspname <> 'information_schema'"
 #define WEIR_JDBC_NOT_CURSORS " <> 'weir_commits'"
 
-static inline bool weir__jdbc_is_mysql(const struct weir_jdbc_session *session)
-{
-    return session->url.system != WEIR_JDBC_POSTGRESQL;
-}
+/* Lists the relations of all schemas, as weir_jdbc_name_in_catalog reads their names. Further conditions may follow. */
+#define WEIR_JDBC_PG_ALL_TABLES \
+    "SELECT CASE WHEN nspname = 'public' AND relname !~ '[.]' THEN relname::text ELSE nspname || '.' || relname END " \
+    "FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace WHERE NOT relispartition AND " WEIR_JDBC_PG_USERS_SCHEMA \
+    " AND relname" WEIR_JDBC_NOT_CURSORS
 
 /* Sends the session's statement, and adds the first cell of each row to the call's names. */
 enum weir_rc weir__jdbc_catalog_list(struct weir_jdbc_session *session, struct weir_catalog_call *call, struct weir_error *err)

@@ -2,11 +2,6 @@
 
 #include "taskmanager/connectors/jdbc/jdbc_types.h"
 
-static bool is_mysql(const struct weir_jdbc_session *session)
-{
-    return session->url.system != WEIR_JDBC_POSTGRESQL;
-}
-
 /* Sends the session's statement, whose first row, if it has one, names an obstacle. */
 static enum weir_rc ask(struct weir_jdbc_session *session, const char **out_why, struct weir_error *err)
 {
@@ -23,7 +18,7 @@ static enum weir_rc ask(struct weir_jdbc_session *session, const char **out_why,
 enum weir_rc weir__jdbc_obstacle_to_altering(struct weir_jdbc_session *session, const struct weir_jdbc_table *table, const char **out_why,
                                              struct weir_error *err)
 {
-    if (is_mysql(session)) {
+    if (weir__jdbc_is_mysql(session)) {
         return WEIR_OK;
     }
     weir__jdbc_put(session,
@@ -97,11 +92,11 @@ static void put_mysql_question(struct weir_jdbc_session *session, const struct w
 enum weir_rc weir__jdbc_obstacle_to_retyping(struct weir_jdbc_session *session, const struct weir_jdbc_table *table,
                                              struct weir_jdbc_retyping retyping, const char **out_why, struct weir_error *err)
 {
-    (is_mysql(session) ? put_mysql_question : put_postgres_question)(session, table, retyping);
+    (weir__jdbc_is_mysql(session) ? put_mysql_question : put_postgres_question)(session, table, retyping);
     if (ask(session, out_why, err) != WEIR_OK) {
         return err->rc;
     }
-    if (*out_why != NULL || !is_mysql(session) || retyping.to.id != WEIR_TYPE_TIMESTAMP_LTZ || retyping.column->is_instant) {
+    if (*out_why != NULL || !weir__jdbc_is_mysql(session) || retyping.to.id != WEIR_TYPE_TIMESTAMP_LTZ || retyping.column->is_instant) {
         return WEIR_OK;
     }
     weir_buf_put_fmt(
@@ -114,7 +109,7 @@ enum weir_rc weir__jdbc_obstacle_to_retyping(struct weir_jdbc_session *session, 
 enum weir_rc weir__jdbc_send_for_generated(struct weir_jdbc_session *session, const struct weir_jdbc_table *table, bool with_identities,
                                            struct weir_error *err)
 {
-    if (is_mysql(session)) {
+    if (weir__jdbc_is_mysql(session)) {
         weir__jdbc_put(session,
                        "SELECT column_name FROM information_schema.columns WHERE table_schema = ? AND table_name = ? AND "
                        "generation_expression <> ''",

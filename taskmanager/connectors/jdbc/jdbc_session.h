@@ -27,6 +27,11 @@ struct weir_jdbc_session {
     uint64_t charged_bytes;               /* to the job, for the library's buffers */
 };
 
+static inline bool weir__jdbc_is_mysql(const struct weir_jdbc_session *session)
+{
+    return session->url.system != WEIR_JDBC_POSTGRESQL;
+}
+
 /* The `configure` of all our clients. */
 enum weir_rc weir__jdbc_configure(const struct weir_table_spec *table, struct weir_client_settings *settings,
                                   struct weir_error *err) WEIR_CHECKED;

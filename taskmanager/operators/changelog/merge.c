@@ -12,6 +12,7 @@
 #include "common/plan/spec_merge.h"
 #include "taskmanager/io/client/client_warning.h"
 #include "taskmanager/operators/changelog/merge_history.h"
+#include "taskmanager/operators/changelog/merge_keyless.h"
 #include "taskmanager/operators/changelog/merge_layouts.h"
 #include "taskmanager/operators/changelog/merge_verify.h"
 #include "taskmanager/operators/op_keyed.h"
@@ -47,6 +48,7 @@ struct merge {
     struct weir_state *rows, *tombstones;
     struct weir_merge_layouts layouts;
     struct weir_merge_history history;
+    struct weir_merge_keyless keyless;
     struct weir_merge_verify verify;
     uint32_t ncolumns;
 
@@ -100,9 +102,11 @@ static enum weir_rc decode_head(void *ctx, struct weir_reader *reader, struct we
 
 static enum weir_rc merge_open(struct weir_op *op, const struct weir_opspec *opspec, struct weir_error *err)
 {
-    (void)err;
     struct merge *self = (struct merge *)op;
     self->spec = weir_merge_of(opspec);
+    if (self->spec->is_keyless && op->ctx->conn.parallelism > 1) {
+        return weir_error_set(err, WEIR_INVALID, "the plan is damaged: a keyless table needs all its rows in one subtask");
+    }
     self->ncolumns = weir_schema_count(opspec->output);
     self->items = weir_calloc(self->ncolumns, sizeof(*self->items));
     self->other_items = weir_calloc(self->ncolumns, sizeof(*self->other_items));
@@ -116,6 +120,9 @@ static enum weir_rc merge_open(struct weir_op *op, const struct weir_opspec *ops
     desc.payload_bytes = sizeof(uint64_t);
     desc.has_bytes = true;
     self->rows = weir_states_add(op->ctx->states, &desc);
+    if (self->spec->is_keyless) {
+        weir__merge_keyless_init(&self->keyless, op->ctx->states, &self->layouts);
+    }
     weir__merge_verify_init(&self->verify, op->ctx->states, opspec, &self->layouts);
     weir_states_restore_all_subtasks(op->ctx->states);
     weir_states_set_head(op->ctx->states, &(struct weir_states_head){encode_head, decode_head, self});
@@ -627,7 +634,10 @@ static enum weir_rc sweep(struct weir_op_keyed *keyed, struct weir_error *err)
 static enum weir_rc drop_marks(struct weir_op_keyed *keyed, struct weir_error *err)
 {
     (void)err;
-    return weir_op_keyed_then(keyed, weir__merge_verify_drop_marks(&((struct merge *)keyed)->verify) ? begin_run : drop_marks);
+    struct merge *self = (struct merge *)keyed;
+    bool is_done =
+        weir__merge_verify_drop_marks(&self->verify) && (!self->spec->is_keyless || weir__merge_keyless_drop(&self->keyless, self->space));
+    return weir_op_keyed_then(keyed, is_done ? begin_run : drop_marks);
 }
 
 /* (VERIFY-4) */
@@ -785,13 +795,22 @@ static enum weir_rc begin_run(struct weir_op_keyed *keyed, struct weir_error *er
                                : take_message(self, weir_op_keyed_physical(keyed, self->run_end++), err);
 }
 
+static enum weir_rc number_rows(struct weir_op_keyed *keyed, struct weir_error *err)
+{
+    struct merge *self = (struct merge *)keyed;
+    if (weir__merge_keyless_number(&self->keyless, self->space, &keyed->batch, keyed->arena, err) != WEIR_OK) {
+        return err->rc;
+    }
+    return weir_op_keyed_then(keyed, keyed->batch != NULL ? begin_run : NULL);
+}
+
 static enum weir_rc merge_process(struct weir_op *op, uint32_t input, struct weir_batch *batch, struct weir_error *err)
 {
     (void)input;
     struct merge *self = (struct merge *)op;
     self->keyed.batch = weir_batch_ref(batch);
     self->run_end = 0;
-    return weir_op_keyed_run(&self->keyed, begin_run, err);
+    return weir_op_keyed_run(&self->keyed, self->spec->is_keyless ? number_rows : begin_run, err);
 }
 
 static enum weir_rc merge_flush(struct weir_op *op, struct weir_error *err)

@@ -43,14 +43,9 @@ void weir__merge_verify_close(struct weir_merge_verify *verify)
     verify->number = 0;
 }
 
-static bool drop_before(struct weir_state *state, int64_t space)
-{
-    return weir_state_spaces_before(state, space) == 0 || weir_state_drop(state, space - 1);
-}
-
 bool weir__merge_verify_drop_marks(struct weir_merge_verify *verify)
 {
-    return drop_before(verify->marks, verify->space) && drop_before(verify->foreign_rows, verify->space);
+    return weir__merge_drop_before(verify->marks, verify->space) && weir__merge_drop_before(verify->foreign_rows, verify->space);
 }
 
 /* --- marking --- */

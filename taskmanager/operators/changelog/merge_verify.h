@@ -29,6 +29,12 @@ void weir__merge_verify_init(struct weir_merge_verify *verify, struct weir_state
 void weir__merge_verify_open(struct weir_merge_verify *verify, bool has_target);
 void weir__merge_verify_close(struct weir_merge_verify *verify); /* also if none is open */
 
+/* Drops the spaces below `space`. False: as for weir_state_drop. */
+static inline bool weir__merge_drop_before(struct weir_state *state, int64_t space)
+{
+    return weir_state_spaces_before(state, space) == 0 || weir_state_drop(state, space - 1);
+}
+
 /* Frees the marks of closed verifications. False: as for weir_state_drop. */
 bool weir__merge_verify_drop_marks(struct weir_merge_verify *verify) WEIR_CHECKED;
 

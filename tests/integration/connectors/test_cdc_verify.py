@@ -142,6 +142,37 @@ class IntoPostgres(PostgresCopy, unittest.TestCase):
         self.await_copied("prices")
         self.assertNotIn("paused: ", self.status())
 
+    def test_a_row_that_the_target_rejects_pauses_only_its_table(self) -> None:
+        """(CDC-15) The source's row never changes, so only a snapshot that writes all rows again can deliver it."""
+        self.sql(ORDERS + "CREATE TABLE other (id int PRIMARY KEY)")
+        taskmanager = self.start(slots=3)
+        self.copy_all(more={"scan.verify.interval": "0 s"})
+        self.await_copied("orders")
+        self.in_target("ALTER TABLE orders ADD CONSTRAINT brief CHECK (length(note) < 5)")
+        self.sql("UPDATE orders SET note = 'lengthy' WHERE id % 10 = 7")
+        self.assertRegex(self.await_status("orders", state="paused")["trouble"], r'target has rejected the change \+U id=\d*7: .*"brief"')
+        self.sql("INSERT INTO other VALUES (1); DELETE FROM orders WHERE id = 1")
+        self.await_copied("other")
+        self.assertEqual(self.restarts(), 0)
+        taskmanager.kill()
+        self.add_taskmanager(slots=3)
+        self.until(lambda: not self.in_target("SELECT 1 FROM orders WHERE id = 1"), "a snapshot has been tried")
+        savepoint = self.stop_job().splitlines()[0]
+        self.assertEqual(self.logged("event=table_paused"), 1)
+        self.in_target("ALTER TABLE orders DROP CONSTRAINT brief")
+        self.resume_job(savepoint, 3)
+        self.await_copied("orders")
+
+    def test_a_rejected_delete_is_reported_after_the_pause(self) -> None:
+        self.sql(ORDERS)
+        self.start()
+        self.copy_all()
+        self.await_copied("orders")
+        self.in_target("CREATE TABLE theirs (id int REFERENCES orders); INSERT INTO theirs VALUES (1)")
+        self.sql("DELETE FROM orders WHERE id = 1")
+        self.await_status("orders", state="streaming", verdict="different", extra=1)
+        self.assertEqual((self.logged("event=table_paused"), self.restarts()), (1, 0))
+
 
 class Restores(PostgresCopy, unittest.TestCase):
     """The target has a server of its own, so that either side can go back to a copy of its disk."""
@@ -168,7 +199,7 @@ class Restores(PostgresCopy, unittest.TestCase):
         subprocess.run(["cp", "-a", server.folder / "backup", server.folder / "data"], check=True)
         server.start()
 
-    def test_an_added_column_survives_a_crash_of_the_target(self) -> None:
+    def test_a_new_column_and_table_survive_a_crash_of_the_target(self) -> None:
         """The table is empty, so no later write flushes the log."""
         self.sql("CREATE TABLE orders (id int PRIMARY KEY)")
         self.start()
@@ -178,6 +209,12 @@ class Restores(PostgresCopy, unittest.TestCase):
         self.sql("ALTER TABLE orders ADD more int")
         query = "SELECT 1 FROM pg_attribute WHERE attrelid = 'orders'::regclass AND attname = 'more'"
         self.until(lambda: self.in_target(query), "the column arrives")
+        self.other.kill()
+        self.other.start()
+        self.assertEqual(self.in_target(query), [["1"]])
+        self.sql("CREATE TABLE later (id int PRIMARY KEY)")
+        query = "SELECT 1 FROM pg_class WHERE relname = 'later'"
+        self.until(lambda: self.in_target(query), "the table arrives")
         self.other.kill()
         self.other.start()
         self.assertEqual(self.in_target(query), [["1"]])
@@ -222,7 +259,7 @@ class Seeded(Restores):
     """Random histories. WEIR_VERIFY_SEEDS=1..200 chooses them; even seeds neither tamper nor restore, and must find no difference."""
 
     test_a_restored_target_is_noticed_and_repaired = test_a_restored_source_deletes_many_rows_only_by_force = None  # type: ignore[assignment]
-    test_an_added_column_survives_a_crash_of_the_target = None  # type: ignore[assignment]
+    test_a_new_column_and_table_survive_a_crash_of_the_target = None  # type: ignore[assignment]
 
     def write(self, dice: random.Random) -> None:
         keys = [dice.randrange(300) for _ in range(3)]

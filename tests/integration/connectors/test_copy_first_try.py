@@ -33,7 +33,7 @@ class FromPostgres(Trying, PostgresCopy, unittest.TestCase):
             CREATE TABLE low PARTITION OF parted FOR VALUES FROM (0) TO (2); CREATE TABLE high PARTITION OF parted DEFAULT;
             CREATE TABLE guarded (id int PRIMARY KEY); ALTER TABLE guarded ENABLE ROW LEVEL SECURITY;
             CREATE TABLE parent (id int PRIMARY KEY); CREATE TABLE "keyless (heir)" () INHERITS (parent); INSERT INTO "keyless (heir)" VALUES (1), (7);
-            CREATE TABLE late (id int PRIMARY KEY DEFERRABLE)""")
+            CREATE TABLE "late (key)" (id int PRIMARY KEY DEFERRABLE)""")
         tables = ("own", "coded", "made", "parted", "guarded", "parent")
         self.sql("".join(f"INSERT INTO {table} VALUES (1), (2);" for table in tables))
         self.start()
@@ -49,17 +49,37 @@ class FromPostgres(Trying, PostgresCopy, unittest.TestCase):
         self.sql("".join(f"UPDATE {'ONLY' if table == 'parent' else ''} {table} SET id = 3 WHERE id = 1;" for table in tables) + "UPDATE parent SET id = 8 WHERE id = 7")
         for table in tables:
             self.until(lambda table=table: self.in_target(f"SELECT id FROM {table} ORDER BY id") == [["2"], ["3"]], f"{table} is copied")
+        self.until(lambda: self.in_target('SELECT id FROM "keyless (heir)" ORDER BY id') == [["1"], ["8"]], "the keyless table is copied")
+
+    def test_one_job_copies_all_schemas(self) -> None:
+        tables = ("orders", "sales.orders", '"Odd name"."a.b"', 'public."c.d"')
+        self.sql('CREATE SCHEMA sales; CREATE SCHEMA "Odd name"; CREATE SCHEMA "x.y"; CREATE TABLE "x.y".t (id int PRIMARY KEY);' +
+                 "".join(f"CREATE TABLE {table} (id int PRIMARY KEY); INSERT INTO {table} VALUES ({i});" for i, table in enumerate(tables)))
+        self.start()
+        has_started, said = self.attempt_as("postgres", schema="`*`")
+        self.assertFalse(has_started)
+        self.assertIn(r"its schema's name has a dot; copy that schema in a separate job. To copy the others, write EXCLUDING TABLE 'x\.y\.t'", said)
+        has_started, said = self.attempt_as("postgres", r"EXCLUDING TABLE 'x\.y\..*'", "`*`")
+        self.assertTrue(has_started, said)
+        self.await_copied("sales.orders")
+        self.sql("CREATE SCHEMA later; CREATE TABLE later.orders (id int PRIMARY KEY); ALTER TABLE sales.orders ADD more int DEFAULT 5;" +
+                 "".join(f"INSERT INTO {table} VALUES (9);" for table in (*tables, "later.orders")))
+        self.until(lambda: all(map(self.is_copied, (*tables, "later.orders"))), "each table is copied into its schema")
+        self.in_target("DELETE FROM sales.orders WHERE id = 9")
+        self.assertEqual(list(self.verify("orders", "--repair")), ["orders"])
+        self.assertEqual(self.differences_found("sales.orders"), (1, 0, 0))
 
     @soak_only
     def test_problems_of_the_target_and_the_schema_are_found_first(self) -> None:
         user = f"{self.database}_reader"
         self.sql(f"""CREATE ROLE {user} LOGIN REPLICATION; CREATE SCHEMA closed; CREATE TABLE closed.t (id int PRIMARY KEY);
-                     CREATE TABLE fine (id int PRIMARY KEY); CREATE TABLE odd (id int PRIMARY KEY, v date); CREATE TABLE keyless (id int);
+                     CREATE TABLE fine (id int PRIMARY KEY); CREATE TABLE odd (id int PRIMARY KEY, v date);
+                     CREATE TABLE keyless (id int, twice int GENERATED ALWAYS AS (2 * id) STORED);
                      CREATE DATABASE {self.mirror}""")
         self.in_target("CREATE TABLE odd (id int PRIMARY KEY, v int)")
         self.start()
         self.assertIn(f"GRANT USAGE ON SCHEMA closed TO {user}; GRANT SELECT ON ALL TABLES", self.attempt_as(user, schema="closed")[1])
-        self.assertRegex(self.attempt_as("postgres")[1], "(?s)`keyless`: it has no primary key.*`odd`: in the target: .*cannot be widened.*'keyless.odd'")
+        self.assertRegex(self.attempt_as("postgres")[1], "(?s)`keyless`: .* has no primary key.*`odd`: in the target: .*cannot be widened.*'keyless.odd'")
         self.assertEqual(self.in_target("SELECT to_regclass('fine') IS NULL"), [["t"]])
 
     @soak_only

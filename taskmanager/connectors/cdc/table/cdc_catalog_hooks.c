@@ -1,5 +1,8 @@
 #include "taskmanager/connectors/cdc/table/cdc_catalog_hooks.h"
 
+#include "common/catalog/copy_marks.h"
+#include "taskmanager/connectors/jdbc/table/jdbc_url.h"
+
 static uint32_t put_place(const char *database_key, struct weir_catalog_place place, struct weir_option *out_options)
 {
     out_options[0] = (struct weir_option){.key = database_key, .value = place.database};
@@ -7,10 +10,18 @@ static uint32_t put_place(const char *database_key, struct weir_catalog_place pl
     return place.table != NULL ? 2 : 1;
 }
 
+struct weir_catalog_place weir_cdc_postgres_place(struct weir_catalog_place place, struct weir_arena *arena)
+{
+    if (place.table == NULL || strcmp(place.database, WEIR_ALL_SCHEMAS) != 0) {
+        return place;
+    }
+    struct weir_jdbc_name name = weir_jdbc_name_in_catalog(WEIR_JDBC_POSTGRESQL, NULL, place.table, arena);
+    return (struct weir_catalog_place){name.schema.text, name.table.text};
+}
+
 static uint32_t put_postgres_place(struct weir_catalog_place place, struct weir_arena *arena, struct weir_option *out_options)
 {
-    (void)arena;
-    return put_place("schema-name", place, out_options);
+    return put_place("schema-name", weir_cdc_postgres_place(place, arena), out_options);
 }
 
 static uint32_t put_mysql_place(struct weir_catalog_place place, struct weir_arena *arena, struct weir_option *out_options)

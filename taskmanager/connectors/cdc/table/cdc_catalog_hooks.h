@@ -6,4 +6,7 @@
 
 extern const struct weir_catalog_hooks weir_cdc_postgres_catalog, weir_cdc_mysql_catalog;
 
+/* The schema and the name of a table. They differ from the place in the database WEIR_ALL_SCHEMAS. */
+struct weir_catalog_place weir_cdc_postgres_place(struct weir_catalog_place place, struct weir_arena *arena);
+
 #endif

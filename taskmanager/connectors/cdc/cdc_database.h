@@ -183,6 +183,11 @@ struct weir_cdc_database {
     enum weir_rc (*look)(struct weir_cdc_link *link, struct weir_cdc_sight *sights, uint32_t count, struct weir_error *err);
     const char *part_column; /* gives the number of a row's part */
 
+    /* (CDC-17) Whether the member's columns from `first` on were added without a value for the existing rows, and replace
+     * no dropped column. It needs `look`. NULL: an added column always causes a reload. */
+    enum weir_rc (*were_added_empty)(struct weir_cdc_link *link, const struct weir_cdc_member *member, uint32_t first, bool *out_are_empty,
+                                     struct weir_error *err);
+
     /* (CDC-1) OK once all transactions that may have written the table before the first call have
      * ended and are visible. AGAIN: call again later. `memo` is the hook's, and empty at the first call. */
     enum weir_rc (*await_writers)(struct weir_cdc_link *link, const struct weir_cdc_member *member, struct weir_buf *memo,

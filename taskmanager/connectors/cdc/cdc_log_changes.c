@@ -20,6 +20,7 @@ struct weir_cdc_shape {
     struct weir_arena *arena;
     struct weir_jdbc_column *columns;
     bool *is_read;
+    bool has_unread_columns;
     uint32_t ncolumns, nreadings;
     struct reading *readings;
 };
@@ -87,6 +88,7 @@ struct weir_cdc_shape *weir__cdc_shape_create(struct weir_cdc_log *log, const ch
             log->works[i].is_suspect = log->link->database->look != NULL;
         }
     }
+    shape->has_unread_columns = memchr(shape->is_read, false, ncolumns) != NULL;
     return shape;
 }
 
@@ -389,6 +391,17 @@ static enum weir_rc add_keyless_change(struct weir_cdc_log *log, const struct we
                : add_keyless_row(log, reading, WEIR_ENTRY_PUT, after, err);
 }
 
+/* CDC-17 */
+static void note_unread_values(struct weir_cdc_log *log, const struct weir_cdc_shape *shape, uint32_t member, const struct weir_cdc_cell *after)
+{
+    struct weir_cdc_table *table = &log->state.tables[member];
+    bool is_watched = after != NULL && log->link->members[member].follows && log->link->database->were_added_empty != NULL;
+    for (uint32_t i = 0; is_watched && shape->has_unread_columns && !table->misses_values && i < shape->ncolumns; i++) {
+        table->misses_values = !shape->is_read[i] && after[i].form != WEIR_CDC_NULL;
+        log->has_changed_tables |= table->misses_values;
+    }
+}
+
 static enum weir_rc lack_column(struct weir_cdc_log *log, const struct reading *reading, struct weir_error *err)
 {
     const struct weir_cdc_member *member = &log->link->members[reading->member];
@@ -472,6 +485,7 @@ enum weir_rc weir__cdc_log_change(struct weir_cdc_log *log, struct weir_cdc_shap
         return WEIR_OK;
     }
     for (struct reading *reading = shape->readings; reading < shape->readings + shape->nreadings; reading++) {
+        note_unread_values(log, shape, reading->member, after);
         if (is_read(log, reading->member) && check_change(log, shape, reading, after, err) != WEIR_OK) {
             return err->rc;
         }

@@ -179,6 +179,71 @@ enum weir_rc weir__cdc_look_for_loads(struct weir_cdc_log *log, struct weir_erro
     return log->link->database->look != NULL ? look(log, 0, log->state.ntables, true, &ignored, err) : WEIR_OK;
 }
 
+/* --- added columns (CDC-17) --------------------------------------------------------------------- */
+
+/* How many columns the member had before the release, if it has only got more. Else 0. */
+static uint32_t count_former_columns(const struct weir_cdc_log *log, uint32_t member)
+{
+    const struct weir_table_spec *spec = log->link->members[member].spec;
+    uint64_t shape = log->state.tables[member].former.shape;
+    uint32_t count = shape != 0 && log->link->members[member].follows ? weir_schema_count(spec->schema) - 1 : 0;
+    while (count > 0 && weir__cdc_table_shape(spec, count) != shape) {
+        count--;
+    }
+    return count;
+}
+
+void weir__cdc_look_assume_empty_columns(struct weir_cdc_log *log)
+{
+    for (uint32_t i = 0; i < log->state.ntables; i++) {
+        struct weir_cdc_table *table = &log->state.tables[i];
+        log->has_changed_tables |= table->former.shape != 0;
+        if (log->link->database->were_added_empty != NULL && count_former_columns(log, i) > 0) {
+            table->phase = WEIR_CDC_COMPLETE;
+        } else {
+            table->former.shape = 0;
+        }
+    }
+}
+
+/* A fingerprint never returns to an earlier value. So if that of the former columns is still the same, it also was when the
+ * table got its new one. */
+static enum weir_rc check_former_columns(struct weir_cdc_log *log, uint32_t idx, bool *out_are_empty, struct weir_error *err)
+{
+    struct weir_cdc_member *member = &log->link->members[idx];
+    const struct weir_cdc_fingerprint former = log->state.tables[idx].former.fingerprint;
+    struct weir_cdc_sight sight = {.member = idx, .known_mark = former.mark};
+    uint32_t count = member->mapping.count, former_count = count_former_columns(log, idx);
+    enum weir_rc rc = log->link->database->were_added_empty(log->link, member, former_count, out_are_empty, err);
+    if (rc == WEIR_OK) {
+        member->mapping.count = former_count;
+        rc = log->link->database->look(log->link, &sight, 1, err);
+        member->mapping.count = count;
+    }
+    *out_are_empty &= sight.is_found && sight.print.hash == former.hash;
+    weir_buf_fini(&sight.parts);
+    weir__cdc_details_fini(&sight.details);
+    return rc;
+}
+
+enum weir_rc weir__cdc_look_check_empty_columns(struct weir_cdc_log *log, struct weir_error *err)
+{
+    for (uint32_t i = 0; i < log->state.ntables; i++) {
+        struct weir_cdc_table *table = &log->state.tables[i];
+        bool are_empty = true;
+        if (table->former.shape != 0 && table->phase == WEIR_CDC_COMPLETE && check_former_columns(log, i, &are_empty, err) != WEIR_OK) {
+            return err->rc;
+        }
+        table->former.shape = 0;
+        if (!are_empty) {
+            weir__cdc_tables_reload(log, i, "a new column may have values");
+        }
+    }
+    return WEIR_OK;
+}
+
+/* --- vouching (CDC-8) --------------------------------------------------------------------------- */
+
 static bool may_vouch(const struct weir_cdc_log *log)
 {
     bool may = !log->is_in_doubt;

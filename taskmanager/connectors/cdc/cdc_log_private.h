@@ -136,6 +136,11 @@ enum weir_rc weir__cdc_look_at(struct weir_cdc_log *log, uint32_t member, struct
 /* The same for the tables whose load is about to begin or to end. */
 enum weir_rc weir__cdc_look_for_loads(struct weir_cdc_log *log, struct weir_error *err) WEIR_CHECKED;
 
+/* (CDC-17) Before the log is opened. The first lets the tables continue whose release has only added columns. After a look at
+ * all tables, the second reloads those of them whose new columns may have values. */
+void weir__cdc_look_assume_empty_columns(struct weir_cdc_log *log);
+enum weir_rc weir__cdc_look_check_empty_columns(struct weir_cdc_log *log, struct weir_error *err) WEIR_CHECKED;
+
 /* Makes the table's new partitions known, if the log has passed the look that found them empty. False: it has not. */
 bool weir__cdc_look_admit_parts(struct weir_cdc_log *log, uint32_t member);
 

@@ -242,6 +242,9 @@ enum weir_rc weir__cdc_tables_map(struct weir_cdc_log *log, uint32_t idx, struct
         return WEIR_OK;
     }
     log->works[idx].misfit_since_ms = 0;
+    if (rc == WEIR_OK && log->state.tables[idx].phase != WEIR_CDC_COMPLETE && member->mapping.table.ncolumns > member->mapping.count) {
+        log->state.tables[idx].misses_values = log->has_changed_tables = true; /* CDC-17 */
+    }
     return rc == WEIR_OK && link->database->publish_table != NULL && !member->is_published
                ? link->database->publish_table(link, member, err)
                : rc;
@@ -263,6 +266,7 @@ static void repeat_transaction(struct weir_cdc_log *log)
 
 enum weir_rc weir__cdc_tables_prepare(struct weir_cdc_log *log, struct weir_error *err)
 {
+    weir__cdc_look_assume_empty_columns(log);
     for (uint32_t i = 0; i < log->state.ntables; i++) {
         struct weir_cdc_work *work = &log->works[i];
         work->stage = WEIR_CDC_STAGE_FIRST;
@@ -275,7 +279,7 @@ enum weir_rc weir__cdc_tables_prepare(struct weir_cdc_log *log, struct weir_erro
             return err->rc;
         }
     }
-    if (weir__cdc_look_at_all(log, err) != WEIR_OK) {
+    if (weir__cdc_look_at_all(log, err) != WEIR_OK || weir__cdc_look_check_empty_columns(log, err) != WEIR_OK) {
         return err->rc;
     }
     /* A name may belong to another table now, whose changes were not counted. MERGE comes to the same rows if some are repeated. */

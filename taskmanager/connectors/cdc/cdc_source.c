@@ -627,23 +627,6 @@ static enum weir_rc poll_rows(struct weir_source *base, struct weir_source_poll 
 
 /* --- life --------------------------------------------------------------------------------------- */
 
-static uint64_t hash_text(const char *text, uint64_t seed)
-{
-    return weir_hash_slice(weir_slice_str(text != NULL ? text : ""), seed);
-}
-
-/* All that decides which bytes a row of the database becomes. */
-static uint64_t shape_of(const struct weir_table_spec *member)
-{
-    uint64_t hash = hash_text(weir_connector_option(member, "schema-name"), hash_text(weir_table_option(member, "database-name"), 0));
-    hash = hash_text(weir_table_option(member, "table-name"), hash);
-    for (uint32_t i = 0; i < weir_schema_count(member->schema); i++) {
-        const struct weir_field *field = weir_schema_field(member->schema, i);
-        hash = hash_text(weir_type_text(field->type).text, hash_text(field->name, hash));
-    }
-    return weir_hash_bytes(member->primary_key, member->nprimary_key * sizeof(*member->primary_key), hash);
-}
-
 static bool has_sweep(const struct weir_jobgraph *graph)
 {
     for (const struct weir_vertex *vertex = graph->vertices; vertex < graph->vertices + graph->nvertices; vertex++) {
@@ -666,7 +649,7 @@ static enum weir_rc list_tables(struct cdc_source *source, struct weir_error *er
         if (merge == NULL) {
             return weir_error_set(err, WEIR_INVALID, "table %s has no MERGE in the job's graph", ctx->table->members[i]->name);
         }
-        source->state.tables[i] = (struct weir_cdc_table){.id = hash_text(merge->uid, 0), .shape = shape_of(ctx->table->members[i])};
+        source->state.tables[i] = weir__cdc_table_make(merge->uid, ctx->table->members[i]);
     }
     return WEIR_OK;
 }

@@ -1,8 +1,10 @@
 #include "taskmanager/connectors/cdc/cdc_state.h"
 
+#include "common/base/hash.h"
 #include "common/base/level.h"
 #include "common/base/mem.h"
 #include "common/base/vec.h"
+#include "common/catalog/connector_desc.h"
 
 #include <stdio.h>
 
@@ -69,6 +71,27 @@ void weir__cdc_state_copy(struct weir_cdc_state *to, const struct weir_cdc_state
     }
 }
 
+static uint64_t hash_text(const char *text, uint64_t seed)
+{
+    return weir_hash_slice(weir_slice_str(text != NULL ? text : ""), seed);
+}
+
+uint64_t weir__cdc_table_shape(const struct weir_table_spec *member, uint32_t ncolumns)
+{
+    uint64_t hash = hash_text(weir_connector_option(member, "schema-name"), hash_text(weir_table_option(member, "database-name"), 0));
+    hash = hash_text(weir_table_option(member, "table-name"), hash);
+    for (uint32_t i = 0; i < ncolumns; i++) {
+        const struct weir_field *field = weir_schema_field(member->schema, i);
+        hash = hash_text(weir_type_text(field->type).text, hash_text(field->name, hash));
+    }
+    return weir_hash_bytes(member->primary_key, member->nprimary_key * sizeof(*member->primary_key), hash);
+}
+
+struct weir_cdc_table weir__cdc_table_make(const char *merge_uid, const struct weir_table_spec *member)
+{
+    return (struct weir_cdc_table){.id = hash_text(merge_uid, 0), .shape = weir__cdc_table_shape(member, weir_schema_count(member->schema))};
+}
+
 /* --- the log's position ------------------------------------------------------------------------- */
 
 static void put_load(struct weir_buf *out, const struct weir_cdc_load *load, bool is_second)
@@ -106,7 +129,8 @@ static struct weir_cdc_load read_load(struct weir_reader *reader, bool is_second
 
 /* Version 1: u8 version | the members of the place | u32 tables | the members of each table. The task's file has the checksum.
  * Version 2 adds the place's past and the descent, and for each table its load's parts and its stamp.
- * Version 3 adds the verifications before the tables, and for each table the reason of its pause, its rejections and `rewrites`. */
+ * Version 3 adds the verifications before the tables, and for each table the reason of its pause, its rejections, `rewrites` and
+ * `misses_values`. */
 void weir__cdc_state_encode(const struct weir_cdc_state *state, uint32_t level, struct weir_buf *out)
 {
     const struct weir_cdc_place *place = &state->place;
@@ -147,6 +171,7 @@ void weir__cdc_state_encode(const struct weir_cdc_state *state, uint32_t level, 
             weir_buf_put_bytes(out, weir_slice_str(table->pause_reason));
             weir_buf_put_u64(out, table->rejections);
             weir_buf_put_u8(out, table->rewrites);
+            weir_buf_put_u8(out, table->misses_values);
         }
     }
 }
@@ -193,6 +218,7 @@ static struct weir_cdc_table read_table(struct weir_reader *reader, uint8_t vers
         table.rejections = weir_read_u64(reader);
         table.rewrites = weir_read_u8(reader) != 0;
     }
+    table.misses_values = version < 3 || weir_read_u8(reader) != 0;
     return table;
 }
 
@@ -220,6 +246,10 @@ enum weir_rc weir__cdc_state_decode(struct weir_cdc_state *state, struct weir_sl
         }
         bool is_same = saved.shape == state->tables[member].shape;
         unchanged += is_same;
+        if (!is_same && reloads && saved.phase == WEIR_CDC_COMPLETE && !saved.misses_values && !saved.rewrites) {
+            saved.former = (struct weir_cdc_former){saved.shape, saved.fingerprint};
+        }
+        saved.misses_values &= is_same;
         saved.shape = state->tables[member].shape;
         saved.phase = !is_same && (reloads || saved.phase == WEIR_CDC_LOADING) ? WEIR_CDC_WAITING : saved.phase;
         saved.fingerprint = is_same ? saved.fingerprint : (struct weir_cdc_fingerprint){0};

@@ -11,6 +11,7 @@
 
 #include "common/base/buf.h"
 #include "common/base/error.h"
+#include "common/plan/table_spec.h"
 #include "common/plan/table_status.h"
 
 /* The numbers are stored. */
@@ -40,6 +41,12 @@ struct weir_cdc_load {
     uint64_t hash, mark; /* (CDC-9) of the table's fingerprint at the load's beginning; 0 unless it has partitions */
 };
 
+/* (CDC-17) What a complete table was before a release changed its shape. */
+struct weir_cdc_former {
+    uint64_t shape; /* 0: it must be reloaded, or was not changed */
+    struct weir_cdc_fingerprint fingerprint;
+};
+
 struct weir_cdc_table {
     uint64_t id;    /* of its MERGE */
     uint64_t shape; /* a hash of its name in the database, and of the columns that the job reads */
@@ -51,7 +58,15 @@ struct weir_cdc_table {
     char pause_reason[WEIR_TABLE_REASON_MAX]; /* (CDC-13) empty unless the table is paused; it stays until a load completes */
     uint64_t rejections;                      /* (CDC-15) the sink's count, as last heard */
     bool rewrites;                            /* (CDC-15) the target may lack rows; the pause lasts until it has accepted a load */
+    bool misses_values;                       /* (CDC-17) a column that this shape lacks may have values */
+    struct weir_cdc_former former;            /* set by a restore until the log is opened, and not stored */
 };
+
+/* A table that is NEW. */
+struct weir_cdc_table weir__cdc_table_make(const char *merge_uid, const struct weir_table_spec *member);
+
+/* The `shape` that the member would have with only so many of its columns: all that decides which bytes a row becomes. */
+uint64_t weir__cdc_table_shape(const struct weir_table_spec *member, uint32_t ncolumns);
 
 /* (CDC-10) Whether the job's targets have rows from beyond the savepoint that it started from. The numbers are stored. */
 enum weir_cdc_past {

@@ -288,6 +288,23 @@ enum weir_rc weir__pg_check_table(struct weir_cdc_link *link, struct weir_cdc_me
     return weir__pg_check_publication(link, member, generated, err);
 }
 
+/* A default that is not stored as a missing value has rewritten the table, which its fingerprint shows. */
+enum weir_rc weir__pg_were_added_empty(struct weir_cdc_link *link, const struct weir_cdc_member *member, uint32_t first,
+                                       bool *out_are_empty, struct weir_error *err)
+{
+    struct weir_pg_answer obstacle;
+    weir__jdbc_put(&link->session, WITH_TABLE ", m AS (SELECT ", member->mapping.table.quoted);
+    weir__pg_put_names(&link->session, member, false);
+    weir_buf_put_fmt(&link->session.statement.sql,
+                     " AS names) SELECT FROM m, t, pg_attribute WHERE attrelid IN (TABLE tree) AND (atthasmissing AND attname::text = ANY "
+                     "(names[%u:]) OR attisdropped AND attrelid = t.oid AND attnum > (SELECT max(attnum) FROM pg_attribute WHERE attrelid = "
+                     "t.oid AND attname::text = ANY (names[:%u]))) LIMIT 1",
+                     first + 1, first);
+    enum weir_rc rc = weir__pg_ask(&link->session, &obstacle, err);
+    *out_are_empty = rc == WEIR_OK && !obstacle.has_row;
+    return rc;
+}
+
 /* --- waits -------------------------------------------------------------------------------------- */
 
 /* A writer keeps its lock on the table until other sessions see its commit. The memo lists the writers of the first call, and ends with a NUL. */

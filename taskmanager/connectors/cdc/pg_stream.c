@@ -719,6 +719,7 @@ const struct weir_cdc_database weir__cdc_postgres = {
     .publish_table = weir__pg_publish_table,
     .look = weir__pg_look,
     .part_column = "tableoid",
+    .were_added_empty = weir__pg_were_added_empty,
     .await_writers = weir__pg_await_writers,
     .find_end = weir__pg_find_end,
     .await_visible = weir__pg_await_visible,

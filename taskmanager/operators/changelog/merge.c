@@ -179,7 +179,7 @@ static enum weir_rc write_row(struct merge *self, uint8_t *payload, struct row r
     if (row.gaps != NULL) {
         row.bytes = weir_buf_slice(&self->built);
     } else if (!self->keeps_rows) {
-        word = weir_hash_slice(row.bytes, self->layouts.id) & ~(uint64_t)FLAGS;
+        word = weir__merge_layouts_hash(self->layouts.id, row.bytes) & ~(uint64_t)FLAGS;
         row.bytes = weir_slice_str("");
     }
     weir_le_put_u64(payload, word | (is_shown ? IS_SHOWN : 0) | (row.gaps != NULL ? HAS_GAPS : 0));
@@ -240,7 +240,7 @@ static uint32_t generation_of(const struct merge *self, uint32_t entry)
 static bool is_unchanged(const struct merge *self, uint64_t word, struct row before, struct row after)
 {
     return before.bytes.len > 0 ? weir_slice_eq(before.bytes, after.bytes) && word >> 32 == self->layouts.id && (word & IS_OLDER) == 0
-                                : (word | FLAGS) == (weir_hash_slice(after.bytes, self->layouts.id) | FLAGS);
+                                : (word | FLAGS) == (weir__merge_layouts_hash(self->layouts.id, after.bytes) | FLAGS);
 }
 
 /* Queues a change. Unless its row lasts as long as the batch, the queue keeps a copy. False: the row is damaged. */
@@ -508,6 +508,15 @@ static enum weir_rc look_up(struct merge *self, struct weir_error *err)
     return weir_op_keyed_then(keyed, apply_run);
 }
 
+/* (CDC-17) Unlike is_unchanged, it accepts a row that was stored before columns were added. */
+static bool is_same(struct merge *self, uint64_t word, struct row known, struct row given)
+{
+    if (known.bytes.len > 0) {
+        return weir_slice_eq(known.bytes, given.bytes) && (word & IS_OLDER) == 0;
+    }
+    return is_unchanged(self, word, known, given) || weir__merge_layouts_had_hash(&self->layouts, given.bytes, word, FLAGS, &self->built);
+}
+
 /* Compares the rows of a run with the state, and changes neither that nor the output. No load is under way. */
 static enum weir_rc compare_run(struct merge *self, struct weir_error *err)
 {
@@ -525,7 +534,7 @@ static enum weir_rc compare_run(struct merge *self, struct weir_error *err)
             .row = given.bytes,
             .is_of_target = kind_of(self, self->run[i]) == WEIR_ENTRY_TARGET_ROW,
             .is_known = found[i] != NULL,
-            .is_same = found[i] != NULL && is_unchanged(self, weir_le_get_u64(found[i]), known, given),
+            .is_same = found[i] != NULL && is_same(self, weir_le_get_u64(found[i]), known, given),
         };
     }
     return weir__merge_verify_mark_seen(&self->verify, keyed->rows, sightings, keyed->arena, err);

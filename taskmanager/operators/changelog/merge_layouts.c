@@ -112,16 +112,55 @@ bool weir__merge_layouts_decode(struct weir_merge_layouts *layouts, struct weir_
     return !reader->failed;
 }
 
+static struct weir_item *items_of(struct weir_merge_layouts *layouts)
+{
+    if (layouts->items == NULL) {
+        layouts->items = weir_arena_alloc(layouts->arena, WEIR_COLUMNS_MAX * sizeof(*layouts->items));
+    }
+    return layouts->items;
+}
+
+/* The layouts' items have the row. True if it consists of the layout's columns and NULLs. */
+static bool extends(const struct weir_merge_layouts *layouts, const struct weir_merge_layout *layout)
+{
+    uint32_t count = weir_schema_count(layouts->schema);
+    bool is_so = layout->count < count;
+    for (uint32_t i = 0; is_so && i < count; i++) {
+        const struct origin origin = layout->origins[i];
+        is_so = i < layout->count ? origin.column == (int32_t)i && origin.id == weir_schema_field(layouts->schema, i)->type.id
+                                  : layouts->items[i].is_null;
+    }
+    return is_so;
+}
+
+bool weir__merge_layouts_had_hash(struct weir_merge_layouts *layouts, struct weir_slice row, uint64_t hash, uint64_t ignored_bits,
+                                  struct weir_buf *scratch)
+{
+    if (!weir_rowitems_split(layouts->widths, weir_schema_count(layouts->schema), row, items_of(layouts))) {
+        return false;
+    }
+    for (const struct weir_merge_layout *layout = layouts->first; layout != NULL; layout = layout->next) {
+        if (!extends(layouts, layout)) {
+            continue;
+        }
+        struct weir_rowitems_writer writer = weir_rowitems_begin(layout->widths, layout->count, scratch);
+        for (uint32_t i = 0; i < layout->count; i++) {
+            weir_rowitems_add(&writer, layouts->items[i]);
+        }
+        if (((weir__merge_layouts_hash(layout->id, weir_buf_slice(scratch)) ^ hash) & ~ignored_bits) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 bool weir__merge_layouts_convert(struct weir_merge_layouts *layouts, uint32_t id, struct weir_slice row, struct weir_buf *out)
 {
     const struct weir_merge_layout *layout = layouts->first;
     while (layout != NULL && layout->id != id) {
         layout = layout->next;
     }
-    if (layouts->items == NULL) {
-        layouts->items = weir_arena_alloc(layouts->arena, WEIR_COLUMNS_MAX * sizeof(*layouts->items));
-    }
-    if (layout == NULL || !weir_rowitems_split(layout->widths, layout->count, row, layouts->items)) {
+    if (layout == NULL || !weir_rowitems_split(layout->widths, layout->count, row, items_of(layouts))) {
         return false;
     }
     struct weir_rowitems_writer writer = weir_rowitems_begin(layouts->widths, weir_schema_count(layouts->schema), out);

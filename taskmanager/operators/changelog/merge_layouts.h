@@ -6,6 +6,7 @@
 #define WEIR_TASKMANAGER_OPERATORS_CHANGELOG_MERGE_LAYOUTS_H
 
 #include "common/base/arena.h"
+#include "common/base/hash.h"
 #include "common/data/rowitems.h"
 
 struct weir_merge_layout;
@@ -29,6 +30,16 @@ bool weir__merge_layouts_decode(struct weir_merge_layouts *layouts, struct weir_
 /* Replaces `out` by the row with the present columns. A column that is new, or whose old values its
  * type cannot hold, is blank. False: the layout is unknown, or the row is not of it. */
 bool weir__merge_layouts_convert(struct weir_merge_layouts *layouts, uint32_t id, struct weir_slice row, struct weir_buf *out) WEIR_CHECKED;
+
+/* The hash that stands for a row of the layout with this id. */
+static inline uint64_t weir__merge_layouts_hash(uint32_t id, struct weir_slice row)
+{
+    return weir_hash_slice(row, id);
+}
+
+/* (CDC-17) True if the row had this hash, but for `ignored_bits`, before some of its last columns were added as NULL. */
+bool weir__merge_layouts_had_hash(struct weir_merge_layouts *layouts, struct weir_slice row, uint64_t hash, uint64_t ignored_bits,
+                                  struct weir_buf *scratch);
 
 /* A layout stores only the id of a column's type and this number. `holds` says whether `now` can take such a column's values. */
 uint64_t weir__merge_layouts_encoding(struct weir_type type);

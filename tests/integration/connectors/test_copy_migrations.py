@@ -119,6 +119,29 @@ class IntoPostgres(Migrating, PostgresCopy, unittest.TestCase):
         self.cluster.taskmanagers[-1].thaw()
         self.await_copied("t")
 
+    def test_an_empty_column_costs_no_reload(self) -> None:
+        """(CDC-17) MERGE keeps only the hashes of `small`, but the rows of `large`. Each of the other tables hides values from the old plan."""
+        changes = {"small": "", "large": "", "written": "UPDATE written SET a = 5 WHERE id = 1",
+                   "defaulted": "ALTER TABLE defaulted ADD b int DEFAULT 5; ALTER TABLE defaulted ALTER b DROP DEFAULT",
+                   "numbered": "ALTER TABLE numbered ADD b serial", "unmasked": "ALTER TABLE unmasked ALTER twice DROP EXPRESSION"}
+        more = {"large": ", doc text", "unmasked": ", twice int GENERATED ALWAYS AS (2 * id) STORED"}
+        self.sql("".join(f"CREATE TABLE {table} (id int PRIMARY KEY{more.get(table, '')}); INSERT INTO {table} VALUES (1), (2);" for table in changes))
+        self.start()
+        self.copy_all()
+        self.verify()
+        self.sql("BEGIN;" + "".join(f"ALTER TABLE {table} ADD a int; INSERT INTO {table} VALUES (3); {change};" for table, change in changes.items()) + "COMMIT")
+        self.await_slot_at_end()
+        for table in changes:
+            self.await_copied(table)
+        self.sql("ALTER TABLE small ADD b int")
+        self.await_copied("small")
+        self.sql("UPDATE small SET b = 1 WHERE id = 1")
+        self.verify()
+        self.in_target("UPDATE small SET a = 1 WHERE id = 2")
+        self.assertEqual(self.differences_found("small"), (0, 0, 1))
+        log = self.cluster.taskmanagers[0].log_path.read_text()
+        self.assertEqual([len(re.findall(f"event=table_loaded.* member={table}\\b", log)) for table in ("small", "large")], [1, 1])
+
     @soak_only
     def test_a_row_of_20_mb_pauses_only_its_table(self) -> None:
         self.sql(OTHER + "CREATE TABLE docs (id int PRIMARY KEY, doc text)")

@@ -520,7 +520,7 @@ class LeaderDiesAt(Ha, unittest.TestCase):
         leader = cluster.leader()
         if not died and leader in self.harmless:
             cluster.jobmanagers[leader].kill()
-            cluster.wait_leader()
+            wait_for(lambda: cluster.leader() is not None or sum(not other.alive() for other in cluster.jobmanagers) > 1, "another one has led")
             cluster.start_jobmanager(number=leader)
         return died
 
@@ -532,13 +532,12 @@ class LeaderDiesAt(Ha, unittest.TestCase):
         died = 0
         while died < deaths:
             died += wait_for(lambda: self.next_death(cluster), f"a leader reaches {point}", 60)
-        job = job or cluster.get("/jobs/overview")["jobs"][0]["jid"]
 
-        def over():  # the others may come to the point too
-            self.revive(cluster)
-            return cluster.get(f"/jobs/{job}/status")["status"] in ("FINISHED", "FAILED")
+        def get(path):  # the others may reach the point too, and leave no quorum to answer
+            return cluster.get(path, before_each_try=lambda: self.revive(cluster))
 
-        wait_for(over, "the job ends", 90)
+        job = job or get("/jobs/overview")["jobs"][0]["jid"]
+        wait_for(lambda: get(f"/jobs/{job}/status")["status"] in ("FINISHED", "FAILED"), "the job ends", 90)
         if deployed:
             self.assertEqual(self.deployments(cluster), len(cluster.taskmanagers), "a task was restarted")
         self.finishes(cluster, job)

@@ -522,7 +522,7 @@ static const struct {
      "the catalog `c` needs a database's name as 'default-database'"},
     {"CREATE CATALOG c WITH ('type' = 'jdbc', 'default-database' = 'd')", "catalog `c`: it needs the option 'base-url', such as *"},
     {ICEBERG("'catalog-type' = 'Hive', 'uri' = 'thrift://h:9083'"), "*Hive Metastore is not supported. Use the catalog-type rest *"},
-    {ICEBERG("'uri' = 'thrift://h:9083'"), "*Flink's default, Hive Metastore, is not supported; use *"},
+    {ICEBERG("'uri' = 'thrift://h:9083'"), "*Flink's default, Hive Metastore, is not supported; reach it through *"},
     {ICEBERG("'catalog-impl' = 'com.example.Own'"), "*expected rest, hadoop, jdbc, glue or nessie*"},
     {ICEBERG("'catalog-type' = 'hadoop', 'catalog-impl' = 'org.apache.iceberg.rest.RESTCatalog'"), "*name different catalogs*"},
     {ICEBERG("'catalog-type' = 'jdbc', 'uri' = 'jdbc:sqlite:/a'"), "*\"uri\" and \"jdbc.*\": expected jdbc:postgresql*"},

@@ -127,6 +127,19 @@ static enum weir_rc survey(struct folder *folder, struct weir_error *err)
                : weir_error_set(err, WEIR_NOT_FOUND, "there is no such table: %.300s has no file vN" VERSION_ENDING, folder->path);
 }
 
+/* A directory can have several paths, by symbolic links or mounts. */
+static bool is_elsewhere(const struct folder *folder, const char *location)
+{
+    const char *path = weir__ice_local_path(location);
+    struct weir_fs_stat own, named;
+    struct weir_error ignored;
+    if (path == NULL || strcmp(path, folder->location) == 0) {
+        return path == NULL;
+    }
+    return weir_fs_stat(folder->fs, folder->location, &own, &ignored) != WEIR_OK ||
+           weir_fs_stat(folder->fs, path, &named, &ignored) != WEIR_OK || own.id != named.id;
+}
+
 /* The caller owns both results, also after an error. */
 static enum weir_rc read_newest(struct folder *folder, json_t **out_metadata, struct ice_table **out_table, struct weir_error *err)
 {
@@ -148,6 +161,8 @@ static enum weir_rc read_newest(struct folder *folder, json_t **out_metadata, st
         *out_metadata = ice_json_parse(weir_buf_slice(&text));
         if (weir__ice_table_parse(*out_metadata, weir_arena_fmt(folder->arena, "file://%s", path), out_table, err) != WEIR_OK) {
             rc = weir_error_prefix(err, "%.300s", path);
+        } else {
+            (*out_table)->is_copy = is_elsewhere(folder, (*out_table)->location);
         }
     }
     weir_buf_fini(&text);

@@ -117,6 +117,12 @@ enum weir_rc weir__ice_table_check_writable(const struct ice_table *table, struc
                               table->format,
                               table->format < WRITTEN_FORMAT ? "set its property format-version to 2" : "write to a new table");
     }
+    if (table->is_copy) {
+        return weir_error_set(err, WEIR_INVALID,
+                              "the Iceberg table was copied or moved from %.200s, where a write would add and delete files; move it "
+                              "back, or copy its rows with CREATE TABLE AS",
+                              table->location);
+    }
     if (table->is_encrypted || table->uuid[0] == '\0') {
         return weir_error_set(err, WEIR_UNSUPPORTED, "the Iceberg table is encrypted or has no UUID, and Weir cannot write such a table");
     }

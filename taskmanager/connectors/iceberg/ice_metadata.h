@@ -59,6 +59,7 @@ struct ice_table {
     uint32_t nschemas, nspecs, nsnapshots, nrefs, nhistory, nolder;
     struct ice_pairs properties;
     bool is_encrypted;
+    bool is_copy; /* its catalog has found it in another directory than `location` */
 };
 
 /* The caller destroys the table. CORRUPT, UNSUPPORTED. */

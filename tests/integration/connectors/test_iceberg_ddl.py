@@ -51,6 +51,18 @@ class Statements(Scripts):
         self.assertEqual(self.files_left(), ["notes-on-data", "notes-on-metadata"])
         self.assertEqual(self.shown("SHOW TABLES FROM lake.db"), [])
 
+    def test_a_copied_directory_is_not_written_but_a_linked_one_is(self) -> None:
+        self.do(f"CREATE TABLE {self.table} AS SELECT 1 AS v;")
+        shutil.copytree(self.folder(), self.folder().with_name("copied"))
+        self.folder().with_name("linked").symlink_to(self.folder())
+        before = self.files_left()
+        for write in ("INSERT INTO", "INSERT OVERWRITE"):
+            self.fails(self.script(f"SET 'execution.runtime-mode' = 'batch'; {write} lake.db.copied VALUES (2);"), "was copied or moved from")
+        self.assertEqual(self.files_left(), before)
+        self.assertEqual(self.selected("SELECT * FROM lake.db.copied;"), ["1"])
+        self.do("INSERT INTO lake.db.linked VALUES (3);")
+        self.assertEqual(self.rows("v"), [(1,), (3,)])
+
     def test_a_drop_does_not_run_again_for_a_job_that_continues(self) -> None:
         # DROP-1, DROP-2
         text = (f"SET 'pipeline.name' = 'counter'; SET 'execution.checkpointing.interval' = '200 ms'; {kit.NUMBERS.format(rate=2000)}"

@@ -165,7 +165,7 @@ static enum weir_rc check_type(const struct weir_table_spec *table, struct weir_
     if (type == ICE_CATALOG_NONE) {
         return weir_error_set(err, WEIR_INVALID,
                               "connector \"iceberg\" needs the option \"catalog-type\", which is rest, hadoop, jdbc, glue or nessie. "
-                              "Flink's default, Hive Metastore, is not supported; use an Iceberg REST server in front of it");
+                              "Flink's default, Hive Metastore, is not supported; reach it through an Iceberg REST server");
     }
     if (has(table, "catalog-impl") && weir_iceberg_catalog_type_named(weir_table_option(table, "catalog-impl")) != type) {
         return weir_error_set(err, WEIR_INVALID, "the options \"catalog-type\" and \"catalog-impl\" name different catalogs; remove one");

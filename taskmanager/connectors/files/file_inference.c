@@ -192,12 +192,14 @@ static enum weir_rc describe_objects(void *state, struct weir_client *client, vo
 static enum weir_type_id type_of_folder(struct weir_slice value)
 {
     enum { DIGITS_MAX = 18, DATE_BYTES = 10 };
-    if (value.len == 0 || weir_slice_eq_str(value, "__DEFAULT_PARTITION__") || weir_slice_eq_str(value, "__HIVE_DEFAULT_PARTITION__")) {
+    if (value.len == 0 || weir_slice_eq_str(value, "NULL") || weir_slice_eq_str(value, "__DEFAULT_PARTITION__") ||
+        weir_slice_eq_str(value, "__HIVE_DEFAULT_PARTITION__")) {
         return WEIR_TYPE_NULL;
     }
     int32_t days = 0;
-    if (strspn((const char *)value.data, "0123456789") == value.len && value.len <= DIGITS_MAX &&
-        (value.len == 1 || value.data[0] != '0')) {
+    size_t sign = value.len > 1 && value.data[0] == '-';
+    if (strspn((const char *)value.data + sign, "0123456789") == value.len - sign && value.len - sign <= DIGITS_MAX &&
+        (value.len == 1 || value.data[sign] != '0')) {
         return WEIR_TYPE_BIGINT;
     }
     return value.len == DATE_BYTES && value.data[4] == '-' && value.data[7] == '-' && weir_date_read(value, &days) == WEIR_OK
@@ -209,6 +211,8 @@ static enum weir_rc add_partition(struct weir_file_sampler *sampler, const char 
 {
     const char *prefix = weir_arena_fmt(sampler->inference->arena, "/%s=", name);
     enum weir_type_id id = WEIR_TYPE_NULL;
+    bool are_numbers = true, sort_as_text = true;
+    size_t width = 0;
     for (uint32_t i = 0; i < sampler->nfiles; i++) {
         const char *at = strstr(weir_filesystem_below_path(&sampler->table, sampler->files[i].path), prefix);
         const char *end = at != NULL ? strchr(at + 1, '/') : NULL;
@@ -218,10 +222,22 @@ static enum weir_rc add_partition(struct weir_file_sampler *sampler, const char 
                                   "declare the columns",
                                   sampler->files[0].path, name, sampler->files[i].path);
         }
-        enum weir_type_id own = type_of_folder(weir_slice(at + strlen(prefix), (size_t)(end - at) - strlen(prefix)));
+        const char *text = at + strlen(prefix);
+        size_t len = (size_t)(end - text);
+        enum weir_type_id own = type_of_folder(weir_slice(text, len));
         if (own != WEIR_TYPE_NULL) {
             id = id == WEIR_TYPE_NULL || id == own ? own : WEIR_TYPE_VARCHAR;
+            are_numbers &= 1 + strspn(text + 1, "0123456789.") == len && strchr("-0123456789", text[0]) != NULL;
+            sort_as_text &= strspn(text, "0123456789") == len && (width == 0 || width == len);
+            width = len;
         }
+    }
+    if (id == WEIR_TYPE_VARCHAR && are_numbers && !sort_as_text) {
+        weir_inference_add_notice(sampler->inference,
+                                  weir_arena_fmt(sampler->inference->arena,
+                                                 "the partition column \"%.60s\" is a STRING, since its values are not all plain "
+                                                 "integers; CAST it before you compare or sort it as a number",
+                                                 name));
     }
     weir_inference_add_partition(sampler->inference,
                                  (struct weir_field){name, weir_type_of(id != WEIR_TYPE_NULL ? id : WEIR_TYPE_VARCHAR)});

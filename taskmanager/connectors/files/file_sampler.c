@@ -62,8 +62,10 @@ enum weir_rc weir__file_sampler_list(struct weir_file_sampler *sampler, struct w
         return rc;
     }
     const char *glob = weir_table_option(table, WEIR_OPTION_PATH_GLOB);
-    return weir_error_set(err, WEIR_INVALID, "%s%s%s has no data to take them from; check the path, or declare the columns",
-                          weir_table_option(table, "path"), glob != NULL ? "/" : "", glob != NULL ? glob : "");
+    return weir_error_set(
+        err, WEIR_INVALID,
+        "%s%s%s has no data to take them from; check the path, or declare the columns. Names that begin with _ or . are skipped",
+        weir_table_option(table, "path"), glob != NULL ? "/" : "", glob != NULL ? glob : "");
 }
 
 /* --- reading --- */

@@ -3,6 +3,7 @@
 import gzip
 import json
 import pathlib
+import re
 import tempfile
 import unittest
 from concurrent.futures import ThreadPoolExecutor
@@ -85,6 +86,13 @@ class Parquet(Inferring):
         self.assertIn("notes.txt are files of different kinds", self.error(f"SELECT * FROM '{self.folder}/sales'"))
         self.assertIn("sales/*.csv has no data", self.error(f"SELECT * FROM '{self.folder}/sales/*.csv'"))
         self.assertRegex(self.error(f"SELECT *\nFROM '{self.folder}/none.parquet'"), r":2:6: the columns of `none` were not found: .*No such file")
+
+    def test_partition_values_are_numbers_or_a_notice_says_so(self) -> None:
+        for name in ("n=-5/m=01/x=9.5", "n=10/m=12/x=10", "n=9/m=02/x=10", "n=NULL/m=02/x=10"):
+            duck.write(self.folder / f"t/{name}/a.parquet", "SELECT 1 AS v")
+        self.assertEqual(self.rows(f"SELECT MIN(n), MAX(n), COUNT(n), MIN(m) FROM '{self.folder}/t'"), [(-5, 10, 3, "01")])
+        said = self.cluster.weir("sql", "-e", f"SELECT MAX(x) FROM '{self.folder}/t'")
+        self.assertEqual(re.findall(r'partition column "(.)" is a STRING', said.stderr), ["x"])
 
     def test_a_later_file_that_does_not_fit_is_named(self) -> None:
         duck.write(self.folder / "a.parquet", "SELECT 1 AS n, {'x': 1} AS r")

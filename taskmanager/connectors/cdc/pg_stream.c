@@ -11,6 +11,7 @@
 #include "taskmanager/connectors/cdc/pg_messages.h"
 #include "taskmanager/connectors/cdc/pg_publication.h"
 #include "taskmanager/connectors/cdc/pg_query.h"
+#include "taskmanager/connectors/cdc/pg_standby.h"
 #include "taskmanager/connectors/cdc/table/postgres_cdc_table.h"
 #include "taskmanager/connectors/jdbc/driver_pg.h"
 #include "taskmanager/io/client/client_adapter.h"
@@ -63,6 +64,7 @@ struct stream {
     uint64_t founder;
     struct position at; /* behind the last whole transaction */
     uint64_t committed_lsn;
+    struct weir_pg_standby standby;
     bool is_in_transaction, has_heard;
     int64_t heard_ms, measure_ms;
     uint32_t described; /* the relation of the previous message, if that described one. A partition follows its root */
@@ -455,13 +457,18 @@ static void close_stream(void *reader)
 
 /* --- the stream --------------------------------------------------------------------------------- */
 
-static enum weir_rc send_status(struct stream *stream, bool wants_reply, struct weir_error *err)
+static enum weir_rc send_positions(struct stream *stream, uint64_t read_lsn, uint64_t flushed_lsn, bool wants_reply, struct weir_error *err)
 {
     uint8_t status[WEIR_PG_STATUS_BYTES];
     int64_t now_us = weir_clock_wall_ms(weir_client_ctx(stream->link->client)->clock) * 1000;
-    weir__pg_status_write(stream->at.lsn, stream->committed_lsn, now_us, wants_reply, status);
+    weir__pg_status_write(read_lsn, flushed_lsn, now_us, wants_reply, status);
     stream->sender->deadline_ms = weir_client_now_ms(stream->link->client) + COMMAND_MS;
     return weir__jdbc_pg_copy_send(stream->sender, weir_slice(status, sizeof(status)), err);
+}
+
+static enum weir_rc send_status(struct stream *stream, bool wants_reply, struct weir_error *err)
+{
+    return send_positions(stream, stream->at.lsn, stream->standby.is_matched ? 0 : stream->committed_lsn, wants_reply, err);
 }
 
 static struct relation *find_relation(const struct stream *stream, uint32_t oid)
@@ -697,10 +704,14 @@ static enum weir_rc tend(void *reader, struct weir_slice committed, bool is_read
         return err->rc;
     }
     stream->committed_lsn = position.lsn;
-    if (send_status(stream, is_reading, err) != WEIR_OK) {
+    bool is_due = now_ms >= stream->measure_ms;
+    uint64_t safe_lsn = 0;
+    if ((is_due && weir__pg_standby_check(&stream->standby, &stream->link->session, position.lsn, &safe_lsn, err) != WEIR_OK) ||
+        (safe_lsn != 0 && send_positions(stream, safe_lsn, safe_lsn, false, err) != WEIR_OK) ||
+        send_status(stream, is_reading, err) != WEIR_OK) {
         return err->rc;
     }
-    if (now_ms < stream->measure_ms) {
+    if (!is_due) {
         return WEIR_OK;
     }
     stream->measure_ms = now_ms + MEASURE_MS;

@@ -143,6 +143,30 @@ class Values(Safety, unittest.TestCase):
         self.await_warning("first index is not 1")
 
 
+class SynchronousReplication(Safety, unittest.TestCase):
+    def test_a_wildcard_does_not_make_the_job_a_standby(self) -> None:
+        # CDC-18
+        self.sql(TABLES)
+        self.hide_commits()
+        self.sql("ALTER SYSTEM SET synchronous_standby_names = '*';\nSELECT pg_reload_conf()")
+        self.start()
+        self.submit(self.copying())
+        self.await_equal("TABLE t")
+        waiting = "SELECT 1 FROM pg_stat_activity WHERE wait_event = 'SyncRep'"
+        self.addCleanup(self.show_commits)
+        self.session("SET synchronous_commit = on; UPDATE t SET v = 7;")
+        self.until(lambda: self.sql(waiting), "the commit waits for a standby")
+        end = self.value("SELECT pg_current_wal_lsn()")
+        self.until(lambda: self.sql("SELECT 1 FROM copied WHERE v = 7"), "the job has read the commit")
+        for _ in range(3):  # each check of the setting is a chance to confirm too much
+            now = self.value("SELECT now()")
+            checked = f"SELECT 1 FROM pg_stat_activity WHERE query LIKE 'SELECT (pg_current_wal_lsn() - restart_lsn)%' AND query_start > '{now}'"
+            self.until(lambda checked=checked: self.sql(checked), "the job has reported its position again")
+        self.assertTrue(self.sql(waiting), "the job has acknowledged the commit")
+        self.show_commits()
+        self.until(lambda: self.sql(f"SELECT 1 FROM pg_replication_slots WHERE confirmed_flush_lsn >= '{end}'"), "the slot advances")
+
+
 class Maintenance(Safety, unittest.TestCase):
     def allow_connections(self, allows: bool) -> None:
         name: str = self.database

@@ -182,7 +182,7 @@ const struct weir_jdbc_dialect weir__jdbc_pg_dialect = {
     .name_quote = '"',
     .folds_names = true,
     .find_table = "SELECT nspname, relname, (relkind = 'v')::int, (relpersistence = 'p' AND relkind <> 'f')::int, "
-                  "(relhassubclass AND relkind = 'r')::int "
+                  "(relkind = 'r' AND EXISTS (SELECT FROM pg_inherits WHERE inhparent = c.oid))::int "
                   "FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace WHERE c.oid = " THE_TABLE,
     /* A domain counts as the type that it is made of. A trigger may fill any column. A unique index
      * may have another collation than its column. */

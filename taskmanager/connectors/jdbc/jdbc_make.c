@@ -132,6 +132,16 @@ static const char *key_name(const struct weir_table_spec *table, uint32_t idx)
     return weir_schema_field(table->schema, table->primary_key[idx])->name;
 }
 
+static bool is_key(const struct weir_table_spec *table, const char *name)
+{
+    for (uint32_t i = 0; i < table->nprimary_key; i++) {
+        if (strcmp(key_name(table, i), name) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* PostgreSQL reserves the names of its system columns, but only in lower case. The sink finds a column in any case. */
 static const char *stored_name(const struct making *making, const char *name)
 {
@@ -149,8 +159,8 @@ static const char *stored_name(const struct making *making, const char *name)
 static struct weir_field wanted_column(const struct making *making, uint32_t idx)
 {
     struct weir_field field = *weir_schema_field(weir_table_physical(making->table), idx);
-    for (uint32_t i = 0; making->is_mysql && i < making->table->nprimary_key; i++) {
-        field.type = strcmp(key_name(making->table, i), field.name) == 0 ? weir__jdbc_type_in_mysql_key(field.type) : field.type;
+    if (making->is_mysql && is_key(making->table, field.name)) {
+        field.type = weir__jdbc_type_in_mysql_key(field.type);
     }
     return field;
 }
@@ -303,7 +313,8 @@ static enum weir_rc plan_column(struct making *making, const struct weir_jdbc_ta
         return weir_error_set(err, WEIR_INVALID, "column \"%s\" of %s.%s is %s, which cannot be widened to %s; change or drop it there",
                               column->name, found->schema, found->name, column->full_type, weir_type_text(wanted.type).text);
     }
-    const struct weir_jdbc_retyping retyping = {column, has, wanted.type};
+    const struct weir_jdbc_retyping retyping = {column, has, wanted.type,
+                                                weir__jdbc_type_holds(wanted.type, has) && !is_key(making->table, wanted.name)};
     if (column != NULL && making->only_tries && making->obstacle == NULL &&
         weir__jdbc_obstacle_to_retyping(making->session, found, retyping, &making->obstacle, err) != WEIR_OK) {
         return err->rc;

@@ -2,6 +2,8 @@
 
 #include "taskmanager/connectors/jdbc/jdbc_types.h"
 
+#include <inttypes.h>
+
 /* Sends the session's statement, whose first row, if it has one, names an obstacle. */
 static enum weir_rc ask(struct weir_jdbc_session *session, const char **out_why, struct weir_error *err)
 {
@@ -64,7 +66,8 @@ static void put_postgres_question(struct weir_jdbc_session *session, const struc
         weir__jdbc_put(session,
                        " UNION ALL SELECT 'rewriting it would hold up the other tables' FROM (SELECT attrelid AS relid FROM a UNION "
                        "SELECT relid::oid FROM a, pg_partition_tree(attrelid::regclass)) t HAVING sum(pg_total_relation_size(relid))");
-        weir_buf_put_fmt(&session->statement.sql, " > %d", WEIR_JDBC_REWRITE_BYTES_MAX);
+        weir_buf_put_fmt(&session->statement.sql, " > %" PRId64,
+                         retyping.only_widens ? (int64_t)WEIR_JDBC_WIDENING_GIB_MAX << 30 : WEIR_JDBC_REWRITE_BYTES_MAX);
     }
 }
 
@@ -75,7 +78,7 @@ static void put_mysql_question(struct weir_jdbc_session *session, const struct w
                    "SELECT 'rewriting it would hold up the other tables' FROM information_schema.tables WHERE table_schema = ? AND "
                    "table_name = ? AND data_length + index_length",
                    table->schema, table->name);
-    weir_buf_put_fmt(&session->statement.sql, " > %d", WEIR_JDBC_REWRITE_BYTES_MAX);
+    weir_buf_put_fmt(&session->statement.sql, " > %" PRId64, retyping.only_widens ? INT64_MAX : WEIR_JDBC_REWRITE_BYTES_MAX);
     weir__jdbc_put(session,
                    " UNION ALL SELECT 'a foreign key has the column' FROM information_schema.key_column_usage WHERE table_schema = ? AND "
                    "referenced_table_name IS NOT NULL AND (table_name = ? AND column_name = ? OR referenced_table_name = ? AND "

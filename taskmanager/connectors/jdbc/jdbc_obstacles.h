@@ -8,12 +8,15 @@
 
 #include "taskmanager/connectors/jdbc/jdbc_session.h"
 
-/* The job stands still while a table is rewritten, and the statement has WEIR_INFERENCE_MS_MAX. This counts the indexes too. */
-enum { WEIR_JDBC_REWRITE_BYTES_MAX = 256 << 20 };
+/* The job stands still while a table is rewritten, and the statement has WEIR_INFERENCE_MS_MAX. These count the indexes too.
+ * The second is for widening a column outside the key, which release 0.11.0 does at any size that the database manages:
+ * MySQL finishes a statement whose client has gone, so it has no limit. */
+enum { WEIR_JDBC_REWRITE_BYTES_MAX = 256 << 20, WEIR_JDBC_WIDENING_GIB_MAX = 2 };
 
 struct weir_jdbc_retyping {
     const struct weir_jdbc_column *column;
     struct weir_type from, to;
+    bool only_widens; /* a column outside the key */
 };
 
 /* Each sets *out_why to a clause for people in the session's arena, if it finds an obstacle and *out_why is NULL. */

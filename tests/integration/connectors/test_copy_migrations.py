@@ -143,6 +143,18 @@ class IntoPostgres(Migrating, PostgresCopy, unittest.TestCase):
         self.assertEqual([len(re.findall(f"event=table_loaded.* member={table}\\b", log)) for table in ("small", "large")], [1, 1])
 
     @soak_only
+    def test_a_large_target_is_widened_but_not_converted(self) -> None:
+        self.sql(ORDERS + OTHER)
+        self.start()
+        self.copy_all()
+        self.await_copied("orders")
+        self.in_target("ALTER TABLE orders ADD pad text NOT NULL DEFAULT '', ALTER pad SET STORAGE EXTERNAL; UPDATE orders SET pad = repeat('x', 52 << 20)")
+        self.sql("ALTER TABLE orders ALTER code TYPE bigint; UPDATE orders SET code = 5000000000 WHERE id = 1")
+        self.until(lambda: self.in_target("SELECT 1 FROM orders WHERE code = 5000000000"), "the column is widened")
+        self.sql("ALTER TABLE orders ALTER code TYPE text")
+        self.await_said("rewriting it would hold up the other tables")
+
+    @soak_only
     def test_a_row_of_20_mb_pauses_only_its_table(self) -> None:
         self.sql(OTHER + "CREATE TABLE docs (id int PRIMARY KEY, doc text)")
         self.start()

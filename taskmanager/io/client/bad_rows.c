@@ -102,6 +102,17 @@ static void keep(struct weir_bad_rows *bad, struct weir_slice record, struct wei
     weir_mutex_unlock(&bad->mutex);
 }
 
+static bool pauses(const struct weir_table_spec *table)
+{
+    return table->on_error == WEIR_ON_ERROR_FAIL && weir_table_option(table, WEIR_MARK_PAUSES) != NULL;
+}
+
+bool weir_bad_rows_drops(const struct weir_table_spec *table, uint32_t nbad, bool is_delete)
+{
+    enum { BAD_BEFORE_UPSERTS = 4, BAD_BEFORE_DELETES = 64 };
+    return nbad >= (is_delete ? BAD_BEFORE_DELETES : BAD_BEFORE_UPSERTS) && pauses(table);
+}
+
 enum weir_rc weir_bad_rows_add(struct weir_bad_rows *bad, const struct weir_batch *batch, uint32_t row, const char *reason,
                                struct weir_error *err)
 {
@@ -110,7 +121,7 @@ enum weir_rc weir_bad_rows_add(struct weir_bad_rows *bad, const struct weir_batc
     struct weir_buf record = {0}, key = {0};
     enum weir_rc rc = WEIR_OK;
     describe(table, batch, (uint16_t)row, &record, &key);
-    if (table->on_error == WEIR_ON_ERROR_FAIL && weir_table_option(table, WEIR_MARK_PAUSES) != NULL) {
+    if (pauses(table)) {
         char *text = weir_strfmt("the target has rejected the change %.*s: %s", SHOWN_KEY_BYTES, (const char *)key.data, reason);
         weir_target_watch_add_rejections(bad->ctx->target, 1, text);
         weir_free(text);

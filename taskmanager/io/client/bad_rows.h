@@ -1,6 +1,10 @@
 /*
  * What becomes of rows that a server refuses, according to the sink's on-error. The client's thread
  * adds them, and the task's thread counts them and passes them on to the error table.
+ *
+ * [BADROWS-1] Finding a bad row takes requests, for which all tables of a copy wait. A table that bad
+ *     rows pause (CDC-15) is written again, so after a few of them the batch's other upserts are dropped.
+ *     Its deletes are dropped only after many, since nothing repeats them.
  */
 #ifndef WEIR_TASKMANAGER_IO_CLIENT_BAD_ROWS_H
 #define WEIR_TASKMANAGER_IO_CLIENT_BAD_ROWS_H
@@ -13,7 +17,10 @@ struct weir_bad_rows;
 struct weir_bad_rows *weir_bad_rows_create(const struct weir_conn_ctx *ctx);
 void weir_bad_rows_destroy(struct weir_bad_rows *bad); /* accepts NULL */
 
-/* Takes a physical row of the batch. DATA if on-error is `fail`, unless the table has WEIR_MARK_PAUSES.
+/* (BADROWS-1) True if a row is dropped without a request, after its batch has had `nbad` bad rows. */
+bool weir_bad_rows_drops(const struct weir_table_spec *table, uint32_t nbad, bool is_delete);
+
+/* Takes a physical row of the batch. DATA if on-error is `fail`, unless it pauses the table.
  * err then shows the row. */
 enum weir_rc weir_bad_rows_add(struct weir_bad_rows *bad, const struct weir_batch *batch, uint32_t row, const char *reason,
                                struct weir_error *err) WEIR_CHECKED;

@@ -29,6 +29,7 @@ struct weir_parcel {
     uint32_t npending;
     uint32_t window;   /* how many of them the next request may take */
     uint32_t suspects; /* so many at the front were refused together */
+    uint32_t nbad;
 
     /* PARCEL-4 */
     struct weir_trial trial;
@@ -123,7 +124,7 @@ void weir_parcel_empty(struct weir_parcel *parcel)
     weir_buf_fini(&parcel->encoded);
     weir_arena_reset(parcel->arena);
     parcel->batch = parcel->sent = NULL;
-    parcel->npending = parcel->nsent = parcel->suspects = parcel->witness_from = 0;
+    parcel->npending = parcel->nsent = parcel->suspects = parcel->nbad = parcel->witness_from = 0;
     weir_trial_end(&parcel->trial);
 }
 
@@ -366,6 +367,7 @@ enum weir_rc weir_parcel_refuse(struct weir_parcel *parcel, uint32_t row, const 
         return err->rc;
     }
     parcel->fates[row] = FATE_SETTLED;
+    parcel->nbad++;
     return WEIR_OK;
 }
 
@@ -417,6 +419,23 @@ static enum weir_trial_step tell_trial(struct weir_parcel *parcel, enum weir_rc 
     return WEIR_TRIAL_WAIT;
 }
 
+/* BADROWS-1 */
+static void drop_rest(struct weir_parcel *parcel)
+{
+    const uint8_t *kinds = weir_batch_kinds(parcel->batch);
+    uint32_t kept = 0;
+    for (uint32_t i = 0; i < parcel->npending; i++) {
+        uint16_t row = parcel->pending[i];
+        parcel->pending[kept] = row;
+        kept += !weir_bad_rows_drops(parcel->table, parcel->nbad, kinds != NULL && kinds[row] == WEIR_DELETE);
+    }
+    if (kept < parcel->npending) {
+        parcel->npending = kept;
+        parcel->suspects = 0;
+        weir_trial_end(&parcel->trial);
+    }
+}
+
 enum weir_rc weir_parcel_answer(struct weir_parcel *parcel, enum weir_rc rc, int32_t bad_row, const struct weir_error *why,
                                 struct weir_error *err)
 {
@@ -445,6 +464,9 @@ enum weir_rc weir_parcel_answer(struct weir_parcel *parcel, enum weir_rc rc, int
         parcel->suspects = parcel->nsent;
     }
     end_request(parcel);
+    if (weir_bad_rows_drops(parcel->table, parcel->nbad, false)) {
+        drop_rest(parcel);
+    }
     if (parcel->npending == 0) {
         weir_parcel_empty(parcel);
     }

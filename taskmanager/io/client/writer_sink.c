@@ -36,6 +36,7 @@ struct lane {
     struct weir_batch *changes; /* the rows that were taken, in their order; NULL if all are done */
     uint64_t position;          /* of the first of them */
     uint32_t first, count;      /* the run of them that the parcel has */
+    uint32_t nbad;              /* of the changes, if they are halved in order */
     struct weir_trial trial;    /* of the changes, if they are halved in order; else the parcel has one */
 };
 
@@ -239,6 +240,27 @@ static enum weir_rc try_in_order(struct lane *lane, struct weir_error *err)
     return WEIR_OK;
 }
 
+/* (BADROWS-1) Leaves those of the remaining changes that are still worth a request. False: there are none. */
+static bool drop_changes(struct lane *lane)
+{
+    const struct weir_table_spec *table = weir_client_table(lane->sender->client);
+    const uint8_t *kinds = weir_batch_kinds(lane->changes);
+    uint16_t rows[WEIR_BATCH_ROWS_MAX];
+    uint32_t count = 0;
+    for (uint32_t i = lane->first; i < lane->changes->nrows; i++) {
+        rows[count] = (uint16_t)i;
+        count += !weir_bad_rows_drops(table, lane->nbad, kinds != NULL && (kinds[i] == WEIR_DELETE || kinds[i] == WEIR_UPDATE_BEFORE));
+    }
+    if (count > 0) {
+        struct weir_batch *kept = weir_batch_gather(lane->changes, rows, count);
+        weir_batch_unref(lane->changes);
+        lane->changes = kept;
+        lane->position += lane->first;
+        lane->first = 0;
+    }
+    return count > 0;
+}
+
 static enum weir_rc take_answer(struct lane *lane, enum weir_rc rc, int32_t bad_row, const struct weir_error *why,
                                 struct weir_error *err)
 {
@@ -268,6 +290,10 @@ static enum weir_rc take_answer(struct lane *lane, enum weir_rc rc, int32_t bad_
         return WEIR_OK;
     }
     lane->first += lane->count;
+    lane->nbad += rc != WEIR_OK;
+    if (rc != WEIR_OK && weir_bad_rows_drops(weir_client_table(sender->client), lane->nbad, false) && !drop_changes(lane)) {
+        return WEIR_OK;
+    }
     return fill_parcel(lane, rc == WEIR_OK ? 2 * lane->count : 1, err);
 }
 
@@ -364,7 +390,7 @@ static enum weir_rc fill_lane(struct sender *sender, struct lane *lane, struct w
 
     struct weir_batch *fewer = sender->halves_in_order ? weir_parcel_drop_replaced(weir_client_table(sender->client), batch) : NULL;
     lane->changes = fewer != NULL ? fewer : weir_batch_ref(batch);
-    lane->first = 0;
+    lane->first = lane->nbad = 0;
     lane->position = lane->taken_position;
     weir_batch_unref(batch);
     return fill_parcel(lane, lane->changes->nrows, err);

@@ -142,6 +142,19 @@ class IntoPostgres(PostgresCopy, unittest.TestCase):
         self.await_copied("prices")
         self.assertNotIn("paused: ", self.status())
 
+    def test_many_rejected_rows_are_not_tried_one_by_one(self) -> None:
+        """(BADROWS-1) The target counts the rows that it rejects."""
+        self.sql("CREATE TABLE many (id int PRIMARY KEY, v int); INSERT INTO many SELECT i, 0 FROM generate_series(1, 20000) AS i")
+        self.start()
+        self.copy_all(more={"scan.verify.interval": "0 s"})
+        self.await_copied("many")
+        self.in_target("CREATE SEQUENCE tries; ALTER TABLE many ADD CONSTRAINT zero CHECK (CASE v WHEN 0 THEN true ELSE nextval('tries') < 0 END)")
+        self.sql("UPDATE many SET v = 1; DELETE FROM many WHERE id % 2000 = 0")
+        self.await_status("many", state="paused")
+        self.assertLess(int(self.in_target("SELECT last_value FROM tries")[0][0]), 4000)
+        self.in_target("ALTER TABLE many DROP CONSTRAINT zero")
+        self.await_copied("many")
+
     def test_a_row_that_the_target_rejects_pauses_only_its_table(self) -> None:
         """(CDC-15) The source's row never changes, so only a snapshot that writes all rows again can deliver it."""
         self.sql(ORDERS + "CREATE TABLE other (id int PRIMARY KEY)")

@@ -118,8 +118,8 @@ enum weir_rc weir_news_decode(struct weir_slice bytes, struct weir_news *out_new
     }
     for (size_t i = 0; i < message->n_reports; i++) {
         const Weir__Books__Report *from = message->reports[i];
-        weir_news_add_report(
-            out_news, (struct weir_sink_report){from->vertex, from->published, from->server, from->table, from->holds_rows, from->seen_ms, from->rejections, slice_of(from->rejection)});
+        weir_news_add_report(out_news, (struct weir_sink_report){from->vertex, from->published, from->server, from->table, from->holds_rows,
+                                                                 from->seen_ms, from->rejections, slice_of(from->rejection)});
     }
     weir_pb_free(message);
     return WEIR_OK;

@@ -58,11 +58,11 @@ struct weir_sink_mark {
 /* What a sink tells the source that verifies its table. It needs WEIR_LEVEL_0_12. */
 struct weir_sink_report {
     uint32_t vertex;
-    uint64_t published; /* the rows before this checkpoint's barrier are visible in the table; the least of all subtasks */
-    uint64_t server;    /* changes when the server restarts or is replaced; 0: unknown */
-    uint64_t table;     /* as in target_watch.h */
-    bool holds_rows;    /* an operator of the vertex keeps rows from before this barrier; a vertex without a sink reports only this */
-    int64_t seen_ms;    /* wall clock; the subtask that has seen the server last gives both numbers */
+    uint64_t published;  /* the rows before this checkpoint's barrier are visible in the table; the least of all subtasks */
+    uint64_t server;     /* changes when the server restarts or is replaced; 0: unknown */
+    uint64_t table;      /* as in target_watch.h */
+    bool holds_rows;     /* an operator of the vertex keeps rows from before this barrier; a vertex without a sink reports only this */
+    int64_t seen_ms;     /* wall clock; the subtask that has seen the server last gives both numbers */
     uint64_t rejections; /* (CDC-15) the rows that the server has rejected so far; the sum of all subtasks */
     struct weir_slice rejection; /* describes a recent one; may be empty */
 };

@@ -212,7 +212,8 @@ static enum weir_rc check_merge(const struct weir_opspec *op, struct weir_error 
         return weir_opspec_invalid(op, "its history lacks a column, or the old rows", err);
     }
     uint32_t count = weir_schema_count(op->output);
-    if (spec->is_keyless && (spec->keys.count > 1 || spec->keys.columns[0] + 1 != count || !has_column(op->output, count, WEIR_TYPE_VARCHAR))) {
+    if (spec->is_keyless &&
+        (spec->keys.count > 1 || spec->keys.columns[0] + 1 != count || !has_column(op->output, count, WEIR_TYPE_VARCHAR))) {
         return weir_opspec_invalid(op, "its output lacks the column for a generated key", err);
     }
     return spec->has_bare_deletes && !spec->upserts ? weir_opspec_invalid(op, "it cannot retract rows that it does not keep", err)

@@ -1,6 +1,7 @@
 #include "taskmanager/connectors/cdc/cdc_catalog.h"
 
 #include "common/plan/spec_merge.h"
+#include "common/plan/table_facts.h"
 #include "taskmanager/connectors/cdc/cdc_link.h"
 #include "taskmanager/connectors/cdc/cdc_preflight.h"
 #include "taskmanager/connectors/cdc/table/cdc_catalog_hooks.h"
@@ -92,11 +93,12 @@ static enum weir_rc keep_what_is_logged(struct weir_catalog_call *call, struct w
     struct weir_jdbc_session *session = session_of(call);
     struct weir_error refusal = {0};
     bool has_heirs = false, is_full = false;
-    weir__jdbc_put(session,
-                   "SELECT relpersistence <> 'p', relkind = 'r' AND EXISTS (SELECT FROM pg_inherits WHERE inhparent = c.oid), attname, "
-                   "relreplident = 'f' FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace LEFT JOIN pg_attribute ON attrelid = c.oid "
-                   "AND attgenerated <> '' AND NOT attisdropped WHERE nspname = ? AND relname = ? ORDER BY attnum",
-                   call->place.database, call->place.table);
+    weir__jdbc_put(
+        session,
+        "SELECT relpersistence <> 'p', relkind = 'r' AND EXISTS (SELECT FROM pg_inherits WHERE inhparent = c.oid), attname, "
+        "relreplident = 'f' FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace LEFT JOIN pg_attribute ON attrelid = c.oid "
+        "AND attgenerated <> '' AND NOT attisdropped WHERE nspname = ? AND relname = ? ORDER BY attnum",
+        call->place.database, call->place.table);
     enum weir_rc rc = weir__jdbc_send(session, err);
     while (rc == WEIR_OK && (rc = weir__jdbc_next(session, WIDTH, err)) == WEIR_OK) {
         const struct weir_slice *cells = session->link->cells;
@@ -125,34 +127,64 @@ static enum weir_rc keep_what_is_logged(struct weir_catalog_call *call, struct w
     return refusal.rc;
 }
 
-/* (CDC-16) Before a copy's first start, the statements that set the replica identity are among the fixes. */
+/* The rows of a keyless table are known by their text. That of a `regclass` or its like changes when another object is renamed. */
+#define NAMING_COLUMN \
+    "WITH RECURSIVE y (name, oid) AS (SELECT attname, atttypid FROM pg_attribute " \
+    "WHERE attrelid = to_regclass(format('%I.%I', ?::text, ?::text)) AND attnum > 0 UNION SELECT name, sub FROM y JOIN pg_type USING (oid), " \
+    "LATERAL (VALUES (typelem), (typbasetype) UNION ALL SELECT atttypid FROM pg_attribute WHERE attrelid = typrelid AND attnum > 0) s (sub)) " \
+    "SELECT name FROM y JOIN pg_type USING (oid) WHERE oid < 16384 AND (typname LIKE 'reg%' OR typname = 'aclitem') LIMIT 1"
+
+#define PART_WITHOUT_OLD_ROWS \
+    "WITH t AS (SELECT to_regclass(format('%I.%I', ?::text, ?::text))::oid AS oid) SELECT oid::regclass FROM pg_class " \
+    "WHERE relreplident <> 'f' AND oid IN (TABLE t UNION SELECT relid::oid FROM t JOIN pg_partitioned_table ON partrelid = " \
+    "t.oid, pg_partition_tree(partrelid::regclass) WHERE isleaf) LIMIT 1"
+
+/* The query takes the table's schema and name. `out_name` is NULL if it finds nothing. */
+static enum weir_rc find_name(struct weir_catalog_call *call, const char *query, const char **out_name, struct weir_error *err)
+{
+    struct weir_catalog_call found = {.inference.arena = call->inference.arena};
+    weir__jdbc_put(session_of(call), query, call->place.database, call->place.table);
+    enum weir_rc rc = weir__jdbc_catalog_list(session_of(call), &found, err);
+    *out_name = found.names.count > 0 ? found.names.items[0] : NULL;
+    return rc;
+}
+
+static const char *find_reserved_column(const struct weir_sql_table *table)
+{
+    for (uint32_t i = 0; i < table->columns.count; i++) {
+        const char *name = table->columns.items[i].name.text;
+        if (strcasecmp(name, WEIR_MERGE_ROW_KEY_IN_TARGET) == 0 || strcasecmp(name, WEIR_MERGE_ROW_KEY) == 0) {
+            return name;
+        }
+    }
+    return NULL;
+}
+
+/* (CDC-16) Rows can be counted only from an initial snapshot on. Before a copy's first start, the fixes include the replica identity. */
 static enum weir_rc add_row_key(struct weir_catalog_call *call, struct weir_error *err)
 {
     const struct weir_sql_table *table = &call->inference.found;
-    struct weir_catalog_call fixes = {.inference.arena = call->inference.arena};
+    struct weir_arena *arena = call->inference.arena;
     bool is_running = weir_catalog_has_role(call, WEIR_COPY_SOURCE);
-    if (table->key.columns.count > 0 || table->columns.count == 0 || !(is_running || weir_catalog_has_role(call, WEIR_COPY_NEW_SOURCE))) {
+    bool is_counted =
+        (is_running || weir_catalog_has_role(call, WEIR_COPY_NEW_SOURCE)) && weir_table_facts(call->inference.table).loads_rows;
+    if (!is_counted || table->key.columns.count > 0 || table->columns.count == 0) {
         return WEIR_OK;
     }
-    for (uint32_t i = 0; i < table->columns.count; i++) {
-        if (strcasecmp(table->columns.items[i].name.text, WEIR_MERGE_ROW_KEY_IN_TARGET) == 0) {
-            return WEIR_OK;
-        }
-    }
-    if (is_running) {
-        weir__jdbc_put(session_of(call),
-                       "WITH t AS (SELECT to_regclass(format('%I.%I', ?::text, ?::text))::oid AS oid) SELECT oid::regclass FROM pg_class "
-                       "WHERE relreplident <> 'f' AND oid IN (TABLE t UNION SELECT relid::oid FROM t JOIN pg_partitioned_table ON partrelid = "
-                       "t.oid, pg_partition_tree(partrelid::regclass) WHERE isleaf) LIMIT 1",
-                       call->place.database, call->place.table);
-    }
-    if (is_running && weir__jdbc_catalog_list(session_of(call), &fixes, err) != WEIR_OK) {
+    const char *reserved = find_reserved_column(table), *naming = NULL, *part = NULL, *fix = NULL;
+    if (find_name(call, NAMING_COLUMN, &naming, err) != WEIR_OK ||
+        (is_running && find_name(call, PART_WITHOUT_OLD_ROWS, &part, err) != WEIR_OK)) {
         return err->rc;
     }
-    if (fixes.names.count > 0) {
-        weir_catalog_add_finding(call, WEIR_FINDING_PROBLEM,
-                                 weir_arena_fmt(call->inference.arena, "it has no primary key. Add one, or run: ALTER TABLE %s REPLICA IDENTITY FULL;",
-                                                fixes.names.items[0]));
+    if (reserved != NULL) {
+        fix = weir_arena_fmt(arena, "Weir reserves the name of its column \"%s\"; add a key, or rename the column", reserved);
+    } else if (naming != NULL) {
+        fix = weir_arena_fmt(arena, "the text of its column \"%s\" changes when other objects are renamed; add a key", naming);
+    } else if (part != NULL) {
+        fix = weir_arena_fmt(arena, "needs one or this: ALTER TABLE %s REPLICA IDENTITY FULL;", part);
+    }
+    if (fix != NULL) {
+        weir_catalog_add_finding(call, WEIR_FINDING_PROBLEM, weir_arena_fmt(arena, "it has no primary key, and %s", fix));
         return WEIR_OK;
     }
     struct weir_field key = {.name = WEIR_MERGE_ROW_KEY, .type = weir_type_of(WEIR_TYPE_VARCHAR)};
@@ -166,13 +198,16 @@ static enum weir_rc add_row_key(struct weir_catalog_call *call, struct weir_erro
 static enum weir_rc enter_schema(struct weir_catalog_call *call, struct weir_error *err)
 {
     int64_t is_ambiguous = 0;
-    weir__jdbc_put(session_of(call), "SELECT count(*) FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace WHERE nspname ~ '[.]' AND "
-                                     "nspname || '.' || relname = ?", call->place.table);
+    weir__jdbc_put(session_of(call),
+                   "SELECT count(*) FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace WHERE nspname ~ '[.]' AND "
+                   "nspname || '.' || relname = ?",
+                   call->place.table);
     call->place = weir_cdc_postgres_place(call->place, call->inference.arena);
     if (weir__jdbc_run(session_of(call), &is_ambiguous, err) != WEIR_OK || check_usage(call, err) != WEIR_OK) {
         return err->rc = err->rc == WEIR_INVALID ? WEIR_UNSUPPORTED : err->rc;
     }
-    return is_ambiguous == 0 ? WEIR_OK : weir_error_set(err, WEIR_UNSUPPORTED, "its schema's name has a dot; copy that schema in a separate job");
+    return is_ambiguous == 0 ? WEIR_OK
+                             : weir_error_set(err, WEIR_UNSUPPORTED, "its schema's name has a dot; copy that schema in a separate job");
 }
 
 static enum weir_rc describe(struct weir_catalog_call *call, struct weir_error *err)

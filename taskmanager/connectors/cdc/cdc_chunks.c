@@ -213,12 +213,14 @@ static enum weir_rc scan_rows(struct weir_cdc_chunks *chunks, struct weir_cdc_li
     weir__pg_snapshot_fini(&unused);
     range->has_scanned = true;
     if (rc != WEIR_OK || link->scan == NULL) {
-        return rc != WEIR_OK ? rc : weir_error_set(err, WEIR_EXTERNAL, "the scan was interrupted by an exclusive lock or a lost connection");
+        return rc != WEIR_OK ? rc
+                             : weir_error_set(err, WEIR_EXTERNAL, "the scan was interrupted by an exclusive lock or a lost connection");
     }
     weir__jdbc_renew_deadline(&link->scan->session);
     while (rc == WEIR_OK && chunks->maker.builder.nrows < WEIR_BATCH_ROWS_MAX && chunks->maker.bytes < WEIR_BATCH_BYTES_MAX &&
            (rc = weir__cdc_scan_next(link, err)) == WEIR_OK) {
-        rc = weir__cdc_chunks_add_row(link, &chunks->maker, (struct weir_cdc_selected){chunks->kind, &range->load, &binding, link->scan->cells}, err);
+        rc = weir__cdc_chunks_add_row(link, &chunks->maker,
+                                      (struct weir_cdc_selected){chunks->kind, &range->load, &binding, link->scan->cells}, err);
     }
     return rc;
 }

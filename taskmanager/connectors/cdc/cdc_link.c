@@ -436,7 +436,8 @@ static uint32_t count_physical(const struct weir_cdc_member *member)
     return count;
 }
 
-void weir__cdc_link_put_select(const struct weir_cdc_link *link, const struct weir_cdc_member *member, const char *last, struct weir_buf *sql)
+void weir__cdc_link_put_select(const struct weir_cdc_link *link, const struct weir_cdc_member *member, const char *last,
+                               struct weir_buf *sql)
 {
     for (uint32_t i = 0, count = count_physical(member); i < count; i++) {
         weir_buf_put_str(sql, i == 0 ? "SELECT " : ", ");

@@ -48,7 +48,8 @@ void weir__cdc_link_warn_of_row(const struct weir_cdc_link *link, const struct w
 
 /* Appends "SELECT ... FROM table". Cell i of its answer is the member's physical column i, as in member->origins.
  * Unless `last` is NULL, that expression is selected behind them. */
-void weir__cdc_link_put_select(const struct weir_cdc_link *link, const struct weir_cdc_member *member, const char *last, struct weir_buf *sql);
+void weir__cdc_link_put_select(const struct weir_cdc_link *link, const struct weir_cdc_member *member, const char *last,
+                               struct weir_buf *sql);
 
 /* True if the member has matched a pattern (cdc_shards.h). */
 bool weir__cdc_member_is_shard(const struct weir_cdc_member *member);

@@ -392,7 +392,8 @@ static enum weir_rc add_keyless_change(struct weir_cdc_log *log, const struct we
 }
 
 /* CDC-17 */
-static void note_unread_values(struct weir_cdc_log *log, const struct weir_cdc_shape *shape, uint32_t member, const struct weir_cdc_cell *after)
+static void note_unread_values(struct weir_cdc_log *log, const struct weir_cdc_shape *shape, uint32_t member,
+                               const struct weir_cdc_cell *after)
 {
     struct weir_cdc_table *table = &log->state.tables[member];
     bool is_watched = after != NULL && log->link->members[member].follows && log->link->database->were_added_empty != NULL;
@@ -499,7 +500,9 @@ enum weir_rc weir__cdc_log_change(struct weir_cdc_log *log, struct weir_cdc_shap
         if (reading->lacked == NULL && reading->mappings != log->link->members[reading->member].mappings) {
             bind_reading(log, shape, reading);
         }
-        if ((reading->lacked != NULL ? lack_column(log, reading, err) : (is_keyless ? add_keyless_change : add_change)(log, shape, reading, before, after, err)) != WEIR_OK) {
+        if ((reading->lacked != NULL
+                 ? lack_column(log, reading, err)
+                 : (is_keyless ? add_keyless_change : add_change)(log, shape, reading, before, after, err)) != WEIR_OK) {
             return err->rc;
         }
     }

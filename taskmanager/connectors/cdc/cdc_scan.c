@@ -1,6 +1,7 @@
 #include "taskmanager/connectors/cdc/cdc_scan.h"
 
 #include "taskmanager/connectors/cdc/cdc_link.h"
+#include "taskmanager/connectors/cdc/pg_query.h"
 
 #include <inttypes.h>
 
@@ -23,12 +24,19 @@ enum weir_rc weir__cdc_scan_take_snapshot(struct weir_jdbc_session *session, str
 static enum weir_rc declare_cursor(struct weir_cdc_link *link, struct weir_pg_snapshot *snapshot, struct weir_error *err)
 {
     struct weir_jdbc_session *session = &link->scan->session;
-    if (weir__cdc_session_open(session, link->client, link->database, err) != WEIR_OK ||
+    /* The defaults may have changed since the link connected, and the rows must have the same text as in its log. */
+    struct weir_pg_answer styles;
+    weir__jdbc_put(&link->session, "SELECT current_setting('IntervalStyle'), current_setting('lc_monetary')");
+    if (weir__pg_ask(&link->session, &styles, err) != WEIR_OK ||
+        weir__cdc_session_open(session, link->client, link->database, err) != WEIR_OK ||
         weir__jdbc_delimit(session, "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY", err) != WEIR_OK) {
         return err->rc;
     }
-    weir__jdbc_put(session, "SELECT pg_backend_pid(), set_config('lock_timeout', '1s', true), "
-                            "set_config('idle_in_transaction_session_timeout', current_setting('statement_timeout'), true)");
+    weir__jdbc_put(session,
+                   "SELECT pg_backend_pid(), set_config('lock_timeout', '1s', true), "
+                   "set_config('idle_in_transaction_session_timeout', current_setting('statement_timeout'), true), "
+                   "set_config('IntervalStyle', ?, true), set_config('lc_monetary', ?, true)",
+                   styles.cells[0], styles.cells[1]);
     if (weir__jdbc_run(session, &link->scan->pid, err) != WEIR_OK || weir__cdc_scan_take_snapshot(session, snapshot, err) != WEIR_OK) {
         return err->rc;
     }
@@ -96,7 +104,8 @@ enum weir_rc weir__cdc_scan_yield(struct weir_cdc_link *link, struct weir_error 
     }
     link->scan->yield_at_ms = now_ms + WEIR_CDC_SCAN_YIELD_MS;
     weir_buf_put_fmt(&link->session.statement.sql,
-                     "SELECT count(*) FROM pg_locks WHERE NOT granted AND locktype = 'relation' AND %" PRId64 " = ANY (pg_blocking_pids(pid))",
+                     "SELECT count(*) FROM pg_locks WHERE NOT granted AND locktype = 'relation' AND %" PRId64
+                     " = ANY (pg_blocking_pids(pid))",
                      link->scan->pid);
     enum weir_rc rc = weir__jdbc_run(&link->session, &waiting, err);
     if (waiting > 0) {

@@ -89,7 +89,8 @@ uint64_t weir__cdc_table_shape(const struct weir_table_spec *member, uint32_t nc
 
 struct weir_cdc_table weir__cdc_table_make(const char *merge_uid, const struct weir_table_spec *member)
 {
-    return (struct weir_cdc_table){.id = hash_text(merge_uid, 0), .shape = weir__cdc_table_shape(member, weir_schema_count(member->schema))};
+    return (struct weir_cdc_table){.id = hash_text(merge_uid, 0),
+                                   .shape = weir__cdc_table_shape(member, weir_schema_count(member->schema))};
 }
 
 /* --- the log's position ------------------------------------------------------------------------- */

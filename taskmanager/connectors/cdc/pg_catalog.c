@@ -295,11 +295,12 @@ enum weir_rc weir__pg_were_added_empty(struct weir_cdc_link *link, const struct 
     struct weir_pg_answer obstacle;
     weir__jdbc_put(&link->session, WITH_TABLE ", m AS (SELECT ", member->mapping.table.quoted);
     weir__pg_put_names(&link->session, member, false);
-    weir_buf_put_fmt(&link->session.statement.sql,
-                     " AS names) SELECT FROM m, t, pg_attribute WHERE attrelid IN (TABLE tree) AND (atthasmissing AND attname::text = ANY "
-                     "(names[%u:]) OR attisdropped AND attrelid = t.oid AND attnum > (SELECT max(attnum) FROM pg_attribute WHERE attrelid = "
-                     "t.oid AND attname::text = ANY (names[:%u]))) LIMIT 1",
-                     first + 1, first);
+    weir_buf_put_fmt(
+        &link->session.statement.sql,
+        " AS names) SELECT FROM m, t, pg_attribute WHERE attrelid IN (TABLE tree) AND (atthasmissing AND attname::text = ANY "
+        "(names[%u:]) OR attisdropped AND attrelid = t.oid AND attnum > (SELECT max(attnum) FROM pg_attribute WHERE attrelid = "
+        "t.oid AND attname::text = ANY (names[:%u]))) LIMIT 1",
+        first + 1, first);
     enum weir_rc rc = weir__pg_ask(&link->session, &obstacle, err);
     *out_are_empty = rc == WEIR_OK && !obstacle.has_row;
     return rc;

@@ -2,6 +2,7 @@
 
 #include "common/base/hash.h"
 #include "common/data/number.h"
+#include "common/plan/spec_merge.h"
 #include "taskmanager/connectors/cdc/pg_query.h"
 
 /* The statement calls no function that locks a table, such as pg_partition_tree. Each piece below builds on those before it. */
@@ -37,7 +38,8 @@
     "JOIN pg_depend d ON d.classid = e.classid AND d.objid = e.objid AND d.refclassid = 'pg_namespace'::regclass), "
 
 /* What must stay as it is. A rename, or another schema or owner, writes the table's row type. REINDEX keeps a constraint's oid.
- * A virtual column under REPLICA IDENTITY FULL counts although it is not read, so that the job checks the table again (PUBLISH-1). */
+ * A virtual column under REPLICA IDENTITY FULL counts although it is not read, so that the job checks the table again (PUBLISH-1).
+ * A keyless table's rows are known by their text, so the settings count that change it (CDC-16). */
 #define FACTS \
     "detailed (n, fact, ended, detail) AS (SELECT a.n, concat('a', attnum, ' ', began), ended, concat_ws(' ', 'c', place, " \
     "coalesce(enums.oid, 0::oid), began, is_of_default::int, encode(textsend(definition), 'hex')) " \
@@ -48,6 +50,8 @@
     "others (n, fact, ended) AS (SELECT n, concat('y', y.xmin, relrowsecurity AND row_security_active(t.oid)), y.xmax " \
     "FROM t JOIN pg_type y ON y.oid = reltype " \
     "UNION ALL SELECT n, concat('v', attnum), '0' FROM t JOIN pg_attribute ON attrelid = t.oid AND attgenerated = 'v' WHERE t.identity = 'f' " \
+    "UNION ALL SELECT n, concat('o', current_setting('IntervalStyle'), current_setting('lc_monetary')), '0' FROM t " \
+    "WHERE t.key = '{" WEIR_MERGE_ROW_KEY "}' " \
     "UNION ALL SELECT n, concat('f', attrelid, ' ', attnum, ' ', f.xmin), f.xmax FROM types JOIN pg_type USING (oid) " \
     "JOIN pg_attribute f ON attrelid = typrelid AND attnum > 0 " \
     "UNION ALL SELECT n, concat('i', indkey, indimmediate, indisprimary, indisreplident, coalesce((SELECT min(k.oid) FROM pg_constraint k " \

@@ -103,7 +103,8 @@ static void gather_keys(struct numbering *numbering, int64_t space)
         numbering->keyless->verification += kind >= WEIR_ENTRY_VERIFY_BEGIN && kind <= WEIR_ENTRY_VERIFY_END;
         if (lookup != NULL) {
             hash_row(weir_column_slice(&numbering->batch->cols[WEIR_MERGE_ROW], entry), numbering->digits[i]);
-            lookup->keys[lookup->count] = weir_arena_slice(numbering->arena, encode_key(numbering, weir_slice(numbering->digits[i], HASH_DIGITS)));
+            lookup->keys[lookup->count] =
+                weir_arena_slice(numbering->arena, encode_key(numbering, weir_slice(numbering->digits[i], HASH_DIGITS)));
             lookup->hashes[lookup->count] = weir_hash_slice(lookup->keys[lookup->count], 0);
             lookup->spaces[lookup->count++] = lookup == &numbering->counts ? space : numbering->keyless->verification;
         }

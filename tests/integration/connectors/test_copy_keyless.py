@@ -60,6 +60,29 @@ class Keyless(PostgresCopy, unittest.TestCase):
         self.sql("SELECT pg_terminate_backend(pid, 10000) FROM pg_stat_activity WHERE query LIKE 'CALL churn%'")
         self.await_events()
 
+    def test_rows_are_found_again_after_their_text_has_changed(self) -> None:
+        self.sql("""CREATE TABLE events (n int, span interval); ALTER TABLE events REPLICA IDENTITY FULL;
+                    INSERT INTO events SELECT n, '26 hours' FROM generate_series(1, 4) AS n""")
+        self.start()
+        self.copy_all()
+        self.await_events("SELECT n FROM events ORDER BY n")
+        self.sql(f"ALTER DATABASE {self.database} SET IntervalStyle = iso_8601")
+        self.reload()  # on a new connection, while the log keeps the former style
+        self.await_events("SELECT n FROM events ORDER BY n")
+        self.sql("DELETE FROM events WHERE n = 1")
+        self.await_events("SELECT n FROM events ORDER BY n")
+        self.sql("SELECT pg_terminate_backend(active_pid, 10000) FROM pg_replication_slots; DELETE FROM events WHERE n = 2; UPDATE events SET n = n + 10")
+        self.await_events("SELECT n, span::text FROM events ORDER BY n")
+
+    def test_a_table_whose_rows_cannot_be_identified_is_named(self) -> None:
+        self.sql("CREATE TABLE events (n int PRIMARY KEY)")
+        self.start()
+        self.copy_all()
+        self.sql('CREATE TABLE named (r regclass[]); CREATE TABLE clashing ("$row_key" int, _weir_key int);'
+                 "ALTER TABLE named REPLICA IDENTITY FULL; ALTER TABLE clashing REPLICA IDENTITY FULL")
+        for words in ('its column "r" changes when other objects are renamed', 'reserves the name of its column "$row_key"'):
+            self.until(lambda words=words: words in " ".join(self.status("--details").split()), words)
+
     def test_damage_is_repaired_and_migrations_are_followed(self) -> None:
         """(COPY-11)"""
         self.sql(EVENTS.format(rows=3000))

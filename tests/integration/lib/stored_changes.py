@@ -1,4 +1,6 @@
-"""A story (stored_stories.py) of PostgreSQL's changes: the source's position and records, and the keys and rows of MERGE."""
+"""Stories (stored_stories.py) of PostgreSQL's changes: the source's position and records, and the keys and rows of MERGE."""
+
+import json
 
 import databases
 import kit
@@ -9,6 +11,7 @@ from stored_stories import (
     FIXED_PORT,
     KILLED,
     ROW,
+    SETTINGS,
     FixedServer,
     Story,
     copies,
@@ -74,4 +77,65 @@ class PostgresChanges(Story, databases.Postgres):
         self.commit_until(lambda: self.cluster.taskmanagers[-1].log_path.read_text().count("event=table_loaded") >= 2, "both tables are loaded")
 
 
-STORIES = (PostgresChanges,)
+class DatabaseCopy(PostgresChanges):
+    """`twice` is keyless, and has each row twice. The target of `events` rejects a row, so MERGE is in a load that rewrites."""
+
+    name = "database_copy"
+
+    def in_target(self, text: str) -> list[list[str]]:
+        rows: list[list[str]] = self.sql(f"\\connect mirror\n{text}")
+        return rows
+
+    def serve(self, is_new: bool) -> dict[str, str]:
+        self.enter_context(addresses_to_oneself())
+        self.server = self.server_of(FixedServer("postgres", flags=FLAGS))
+        self.sql("""CREATE TABLE events (k bigint PRIMARY KEY, s text); CREATE TABLE twice (k bigint, s text); ALTER TABLE twice REPLICA IDENTITY FULL;
+                    CREATE DATABASE mirror""")
+        self.in_target(f"CREATE TABLE events (k bigint PRIMARY KEY {'CHECK (k <> -1)' * is_new}, s text);"
+                       "CREATE TABLE twice (k bigint, s text, _weir_key text PRIMARY KEY)")
+        self.sql(INSERT.format(-100, 0))
+        if not is_new:
+            self.feed(0, KILLED)
+            self.sql("DELETE FROM twice WHERE k % 10 = 3")
+            stored = json.loads((self.folder / "servers" / "twice.json").read_text())
+            self.in_target(f"INSERT INTO twice VALUES {', '.join(str(tuple(each)) for each in stored)}")
+        return {}
+
+    def save(self) -> None:
+        (self.folder / "servers" / "twice.json").write_text(json.dumps(self.in_target("TABLE twice")))
+
+    def scripts(self) -> dict[str, str]:
+        settings = [f"SET '{key}' = '{value}';" for key, value in {**SETTINGS, "pipeline.name": self.name}.items()]
+        return {self.name: "\n".join([*settings, f"""
+            CREATE CATALOG shop WITH ('type' = 'postgres-cdc', 'hostname' = '127.0.0.1', 'port' = '{FIXED_PORT}', 'username' = 'postgres',
+                'database-name' = 'postgres', 'scan.on-gap' = 'reload', 'scan.incremental.snapshot.chunk.size' = '2');
+            CREATE CATALOG there WITH ('type' = 'jdbc', 'base-url' = 'jdbc:postgresql://127.0.0.1:{FIXED_PORT}', 'default-database' = 'postgres',
+                'username' = 'postgres');
+            CREATE DATABASE IF NOT EXISTS there.mirror AS DATABASE shop.`*` INCLUDING ALL TABLES;"""])}
+
+    def feed(self, first: int, end: int) -> None:
+        self.sql(INSERT.format(first, end) + 2 * INSERT.format(first, end).replace("events", "twice"))
+
+    def read(self, output: str) -> list[tuple[int, str]]:
+        return sorted((int(k), s) for k, s in self.in_target(f"SELECT k, s FROM {output} WHERE k >= 0"))
+
+    def logged(self, event: str) -> int:
+        return int(self.cluster.taskmanagers[-1].log_path.read_text().count(f"event={event} "))
+
+    def is_ready(self, end: int) -> bool:
+        return self.read("twice") == sorted(2 * copies(end)) and self.logged("table_reload") >= 2
+
+    def is_stored(self) -> bool:
+        return self.read("twice") == sorted(2 * copies(KILLED))
+
+    def expected(self) -> dict[str, list[tuple[int, str]]]:
+        """The new target of `events` is empty, so it gets the old rows only if the load still rewrites."""
+        return {"events": copies(END), "twice": sorted(2 * [(k, s) for k, s in copies(END) if k >= KILLED or k % 10 != 3])}
+
+    def await_running(self) -> None:
+        Story.await_running(self)
+        loads = 2 if (self.folder / "servers").exists() else 1
+        self.commit_until(lambda: self.logged("table_loaded") >= loads, "the tables that the target accepts are loaded")
+
+
+STORIES = (PostgresChanges, DatabaseCopy)

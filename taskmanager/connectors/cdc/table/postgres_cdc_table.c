@@ -86,7 +86,7 @@ static void put_leftovers(const struct weir_table_spec *table, const char *job_n
     struct weir_pg_slot_name slot = weir_pg_slot_name(table, job_name, uid);
     weir_buf_put_fmt(
         out,
-        "PostgreSQL at %s retains WAL for the slot %s, which can fill its disk. If no job uses the slot or will resume from it, run: "
+        "PostgreSQL at %s may retain WAL for the slot %s and fill its disk. If nothing uses the slot and no job will resume from it, run: "
         "SELECT pg_drop_replication_slot('%s');",
         weir_connector_option(table, "hostname"), slot.text, slot.text);
     if (!weir_connector_option_is(table, "debezium.publication.autocreate.mode", "disabled")) {

@@ -532,12 +532,9 @@ class LeaderDiesAt(Ha, unittest.TestCase):
         died = 0
         while died < deaths:
             died += wait_for(lambda: self.next_death(cluster), f"a leader reaches {point}", 60)
-
-        def get(path):  # the others may reach the point too, and leave no quorum to answer
-            return cluster.get(path, before_each_try=lambda: self.revive(cluster))
-
-        job = job or get("/jobs/overview")["jobs"][0]["jid"]
-        wait_for(lambda: get(f"/jobs/{job}/status")["status"] in ("FINISHED", "FAILED"), "the job ends", 90)
+        cluster.before_asking = lambda: self.revive(cluster)  # the others may reach the point too, and leave no quorum to answer
+        job = job or cluster.get("/jobs/overview")["jobs"][0]["jid"]
+        wait_for(lambda: cluster.get(f"/jobs/{job}/status")["status"] in ("FINISHED", "FAILED"), "the job ends", 90)
         if deployed:
             self.assertEqual(self.deployments(cluster), len(cluster.taskmanagers), "a task was restarted")
         self.finishes(cluster, job)

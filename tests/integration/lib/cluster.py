@@ -354,14 +354,17 @@ class Cluster:
     def address(self):
         return self.jobmanager.ready["rest"]
 
-    def http(self, method, path, body=None, content_type=None, before_each_try=lambda: None):
+    def before_asking(self):
+        """Runs before each try of http() where there are several JobManagers. A test may replace it."""
+
+    def http(self, method, path, body=None, content_type=None):
         """(status, text) of a request, to the leader where there are several: asked again until one has answered."""
         if not self.several:
             return request(self.address, method, path, body, content_type)[:2]
         answers = []
 
         def ask():
-            before_each_try()
+            self.before_asking()
             for number, address in enumerate(self.rest_addresses[:len(self.jobmanagers)]):
                 try:
                     if self.jobmanagers[number].answers():
@@ -376,8 +379,8 @@ class Cluster:
         wait_for(ask, f"a JobManager answers {method} {path}")
         return answers[0]
 
-    def get(self, path, before_each_try=lambda: None):
-        status, text = self.http("GET", path, before_each_try=before_each_try)
+    def get(self, path):
+        status, text = self.http("GET", path)
         if status != 200:
             raise AssertionError(f"GET {path}: {status} {text}")
         return json.loads(text)

@@ -213,7 +213,7 @@ static void post_restore(uint32_t command, struct weir_sim_http_answer *out_answ
  * the restore until it has upgraded itself. */
 static bool is_temporary(const struct weir_sim_http_answer *answer)
 {
-    return answer->status == 0 || answer->status >= 500 || (answer->status == 409 && strstr(answer->text, "at a higher level") != NULL);
+    return answer->status == 0 || answer->status >= 500 || (answer->status == 409 && strstr(answer->text, "weir cluster upgrade") != NULL);
 }
 
 /* The client repeats its request. Sometimes it is interrupted, and the operator runs a new command,

@@ -7,7 +7,6 @@ import duck
 import iceberg_files
 import kit
 from copies import PostgresCopy
-from servers import soak_only
 
 # Few distinct rows, so that most changes meet duplicates. `doc` is stored out of line, and no update changes it.
 EVENTS = """
@@ -136,7 +135,6 @@ class Keyless(PostgresCopy, unittest.TestCase):
         self.await_events()
         self.assertIn("another session needed an exclusive lock", self.cluster.taskmanagers[0].log_path.read_text())
 
-    @soak_only
     def test_partitions_go_into_iceberg(self) -> None:
         duck.connection()
         self.sql("""CREATE TABLE events (kind int, note text) PARTITION BY LIST (kind); CREATE TABLE rest PARTITION OF events DEFAULT;

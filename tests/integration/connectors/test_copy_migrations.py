@@ -142,7 +142,6 @@ class IntoPostgres(Migrating, PostgresCopy, unittest.TestCase):
         log = self.cluster.taskmanagers[0].log_path.read_text()
         self.assertEqual([len(re.findall(f"event=table_loaded.* member={table}\\b", log)) for table in ("small", "large")], [1, 1])
 
-    @soak_only
     def test_a_large_target_is_widened_but_not_converted(self) -> None:
         self.sql(ORDERS + OTHER)
         self.start()

@@ -181,7 +181,7 @@ static enum weir_rc add_row_key(struct weir_catalog_call *call, struct weir_erro
     } else if (naming != NULL) {
         fix = weir_arena_fmt(arena, "the text of its column \"%s\" changes when other objects are renamed; add a key", naming);
     } else if (part != NULL) {
-        fix = weir_arena_fmt(arena, "needs one or this: ALTER TABLE %s REPLICA IDENTITY FULL;", part);
+        fix = weir_arena_fmt(arena, "no full replica identity; add a key, or run: ALTER TABLE %s REPLICA IDENTITY FULL;", part);
     }
     if (fix != NULL) {
         weir_catalog_add_finding(call, WEIR_FINDING_PROBLEM, weir_arena_fmt(arena, "it has no primary key, and %s", fix));

@@ -22,7 +22,8 @@ SEVENTH = "9e95dfa0"  # 0.7.0; only the soak builds it
 EIGHTH = "d3997a15"  # 0.8.0; only the soak builds it
 NINTH = "5fb4bf0d"  # 0.9.0; only the soak builds it
 TENTH = "d9aec08f"  # 0.10.0; only the soak builds it
-PREVIOUS = "95241533"  # 0.11.0
+ELEVENTH = "95241533"  # 0.11.0; only the soak builds it
+PREVIOUS = "bd1507d6"  # 0.12.0
 
 
 def git(*words):

@@ -158,8 +158,8 @@ class FullDisk(unittest.TestCase):
                  f"a checkpoint is declined because of a file in {blamed_path}", 60)
         completed = self.checkpoints()["counts"]["completed"]
         self.wait_failed(3)
-        status = self.cluster.weir("status", self.job)
-        self.assertIn("No space left on device", status.stdout)
+        # The status has the newest failure, and a subtask that is still aborting one checkpoint declines the next for that reason.
+        wait_for(lambda: "No space left on device" in self.cluster.weir("status", self.job).stdout, "`weir status` names the cause")
         task, began = self.cluster.taskmanagers[0], time.monotonic()
         before = task.cpu_s()
         self.wait_failed(10)

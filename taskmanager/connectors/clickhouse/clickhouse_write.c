@@ -50,7 +50,8 @@ struct insert {
     int32_t bad_row;
 };
 
-/* The identity is the server's start time in seconds, which varies by one from query to query. */
+/* The identity is the server's start time in seconds, which varies by one from query to query. It stays unknown if the server
+ * refuses the query. */
 static enum weir_rc note_server(struct writer *writer, struct weir_error *err)
 {
     struct weir_ch_answer answer = {0};
@@ -59,10 +60,11 @@ static enum weir_rc note_server(struct writer *writer, struct weir_error *err)
         return WEIR_OK;
     }
     weir__ch_link_put(&writer->link, "SELECT toString(toUnixTimestamp(now()) - uptime())");
-    if (weir__ch_link_ask(&writer->link, 1, writer->arena, &answer, err) != WEIR_OK) {
-        return err->rc;
+    enum weir_rc rc = weir__ch_link_ask(&writer->link, 1, writer->arena, &answer, err);
+    if (rc == WEIR_EXTERNAL || rc == WEIR_TIMEOUT || rc == WEIR_CLOSED || rc == WEIR_CANCELED) {
+        return rc;
     }
-    if (answer.nrows == 1 && weir_i64_read(weir_slice_str(answer.cells[0]), &start_s) == WEIR_OK) {
+    if (rc == WEIR_OK && answer.nrows == 1 && weir_i64_read(weir_slice_str(answer.cells[0]), &start_s) == WEIR_OK) {
         weir_client_note_server(writer->link.client, (uint64_t)start_s);
     }
     return WEIR_OK;

@@ -20,6 +20,28 @@
 #define WEIR_SWEEP_DELETE "delete"
 #define WEIR_SWEEP_REPORT "report"
 
+/* (COPY-13) The table is being rebuilt. It needs WEIR_LEVEL_0_13, and only the connector "jdbc" heeds it. */
+#define WEIR_MARK_REBUILD "$rebuild"
+enum weir_copy_rebuild {
+    WEIR_REBUILD_NONE,
+    WEIR_REBUILD_FILL, /* `make_table` creates a shadow table unless the table fits, and the sink writes to that */
+    WEIR_REBUILD_SWAP, /* `make_table` puts the shadow table, if there is one, in the table's place */
+};
+
+/* The mark's value, which is NULL for NONE. */
+static inline const char *weir_copy_rebuild_text(enum weir_copy_rebuild rebuild)
+{
+    return rebuild == WEIR_REBUILD_NONE ? NULL : rebuild == WEIR_REBUILD_FILL ? "fill" : "swap";
+}
+
+static inline enum weir_copy_rebuild weir_copy_rebuild_of(const struct weir_table_spec *table)
+{
+    const char *mark = weir_table_option(table, WEIR_MARK_REBUILD);
+    return mark == NULL                                                   ? WEIR_REBUILD_NONE
+           : strcmp(mark, weir_copy_rebuild_text(WEIR_REBUILD_FILL)) == 0 ? WEIR_REBUILD_FILL
+                                                                          : WEIR_REBUILD_SWAP;
+}
+
 /* (CDC-15) A row that the server rejects does not fail the job. The sink drops and reports it, and the source pauses the table. */
 #define WEIR_MARK_PAUSES "$pauses"
 

@@ -9,6 +9,7 @@
 
 enum {
     NOTE_VERSION = 1,
+    STATE_HELD = WEIR_TABLE_PAUSED + 1,
     NOTE_BYTES_FULL = WEIR_NOTE_BYTES_MAX - 4096, /* one more table always fits */
     DETAIL_BYTES_MAX = 32 * 1024,                 /* every checkpoint repeats the notes, so later tables get shorter texts */
     SHORT_TEXT_BYTES = 80,
@@ -138,7 +139,14 @@ bool weir_table_status_describe_trouble(const struct weir_table_status *status, 
 {
     const struct weir_verification *last = &status->verification;
     const uint64_t *counts = last->findings.counts;
-    if (status->state == WEIR_TABLE_PAUSED) {
+    if (status->is_held) {
+        weir_buf_put_fmt(out, "the copy of this table is paused after a gap in the WAL or binlog: %s. ", status->pause_reason);
+        if (status->stage != WEIR_VERIFY_IDLE || last->verdict != WEIR_VERDICT_DIFFERENT) {
+            weir_buf_put_str(out, status->stage != WEIR_VERIFY_IDLE ? "It is being verified" : "To resume it, run `weir verify --repair`");
+            return true;
+        }
+        weir_buf_put_str(out, "A verification found that ");
+    } else if (status->state == WEIR_TABLE_PAUSED) {
         weir_buf_put_fmt(
             out, "the copy of this table is paused: %s. It resumes by itself once the cause is fixed; `weir reload` retries at once",
             status->pause_reason);
@@ -184,7 +192,8 @@ void weir_table_status_end(struct weir_table_status_writer *writer)
     weir_buf_fini(&writer->note);
 }
 
-/* Version 1: u8 version | u64 request | for each table: varint member, u8 state, the reason of a pause, u8 stage, the verification. */
+/* Version 1: u8 version | u64 request | for each table: varint member, u8 state, the reason of a pause, u8 stage, the verification.
+ * From level 13 on, the state may be STATE_HELD. */
 void weir_table_status_write(struct weir_table_status_writer *writer, const struct weir_table_status *status)
 {
     struct weir_buf *out = &writer->note;
@@ -194,7 +203,7 @@ void weir_table_status_write(struct weir_table_status_writer *writer, const stru
     }
     bool in_full = writer->total_bytes + out->len < DETAIL_BYTES_MAX;
     weir_buf_put_varint(out, status->member);
-    weir_buf_put_u8(out, (uint8_t)status->state);
+    weir_buf_put_u8(out, status->is_held ? STATE_HELD : (uint8_t)status->state);
     put_text(out, status->pause_reason, in_full);
     weir_buf_put_u8(out, (uint8_t)status->stage);
     weir_verification_encode(&status->verification, in_full, out);
@@ -223,7 +232,9 @@ struct weir_table_status *weir_table_status_list_copy(const struct weir_news *ne
             struct weir_table_status *status = &tables[count];
             *status = (struct weir_table_status){.vertex = news->notes[i].vertex};
             status->member = (uint32_t)weir_read_varint(&reader);
-            status->state = (enum weir_table_state)read_at_most(&reader, WEIR_TABLE_PAUSED);
+            uint8_t state = read_at_most(&reader, STATE_HELD);
+            status->is_held = state == STATE_HELD;
+            status->state = status->is_held ? WEIR_TABLE_PAUSED : (enum weir_table_state)state;
             read_text(&reader, status->pause_reason, sizeof(status->pause_reason));
             status->stage = (enum weir_verify_stage)read_at_most(&reader, WEIR_VERIFY_REPAIRING);
             weir_verification_decode(&reader, &status->verification);

@@ -110,9 +110,11 @@ void weir_verification_decode(struct weir_reader *reader, struct weir_verificati
 
 struct weir_table_status {
     uint32_t vertex, member;        /* of the source */
-    char name[WEIR_NAME_MAX + 1];   /* the leader adds these two from the graph */
+    char name[WEIR_NAME_MAX + 1];   /* the leader adds these three from the graph */
     char target[WEIR_NAME_MAX + 1]; /* the sink's name, or empty */
+    bool is_rebuilding;             /* (COPY-13) the sink writes a shadow table */
     enum weir_table_state state;
+    bool is_held; /* (CDC-20) it is PAUSED after a gap in the log; this needs WEIR_LEVEL_0_13 */
     char pause_reason[WEIR_TABLE_REASON_MAX];
     enum weir_verify_stage stage;
     struct weir_verification verification;

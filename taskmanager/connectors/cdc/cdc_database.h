@@ -28,6 +28,7 @@ struct weir_cdc_member {
     bool is_keyless;                    /* (CDC-16) its key is WEIR_MERGE_ROW_KEY */
     bool may_pause;                     /* (CDC-13) a row that cannot be copied pauses it, and does not fail the job */
     bool refuses_nul, refuses_nan;      /* with may_pause: the facts of its target */
+    bool is_rebuilt;                    /* (COPY-13) its target is a shadow table, so each load writes all rows */
 
     /* What the catalog said last. `arena` has it, and is NULL while the table is not mapped. */
     struct weir_arena *arena;
@@ -132,8 +133,12 @@ void weir__cdc_log_part(struct weir_cdc_log *log, const char *schema, const char
 void weir__cdc_log_failover(struct weir_cdc_log *log);
 
 /* (CDC-7) For `start` and `read`: the log no longer has all changes behind our position. Returns the
- * error that they return. By scan.on-gap the job ends, or the source connects again without a position. */
+ * error that they return. By scan.on-gap and CDC-20 the job ends, or the source connects again without a position. */
 enum weir_rc weir__cdc_log_gap(struct weir_cdc_log *log, struct weir_error *err, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+
+/* The same, but connecting again would replace a slot that may be another reader's. Only scan.on-gap allows that. */
+enum weir_rc weir__cdc_log_foreign_gap(struct weir_cdc_log *log, struct weir_error *err, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 
 /* --- the database --------------------------------------------------------------------------------- */

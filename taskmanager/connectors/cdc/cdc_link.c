@@ -2,6 +2,7 @@
 
 #include "common/base/bitmap.h"
 #include "common/catalog/catalog_hooks.h"
+#include "common/catalog/copy_marks.h"
 #include "common/plan/spec_merge.h"
 #include "common/plan/table_facts.h"
 #include "taskmanager/connectors/cdc/cdc_scan.h"
@@ -55,16 +56,17 @@ enum weir_rc weir__cdc_session_open(struct weir_jdbc_session *session, struct we
     return weir__jdbc_open_at(session, err);
 }
 
-static void allow_pauses(struct weir_cdc_link *link)
+static void note_targets(struct weir_cdc_link *link)
 {
     const struct weir_conn_ctx *ctx = weir_client_ctx(link->client);
-    if (ctx->table->on_error != WEIR_ON_ERROR_FAIL || !weir_merge_may_verify(ctx->graph)) {
+    if (!weir_merge_may_verify(ctx->graph)) {
         return;
     }
     struct weir_arena *arena = weir_arena_create(0);
     for (uint32_t i = 0; i < link->nmembers && link->members[i].follows; i++) {
         const struct weir_opspec *sink = weir_merge_find_target(ctx->graph, ctx->vertex, i, arena).sink;
-        link->members[i].may_pause = true;
+        link->members[i].may_pause = ctx->table->on_error == WEIR_ON_ERROR_FAIL;
+        link->members[i].is_rebuilt = sink != NULL && weir_copy_rebuild_of(sink->u.io.table) == WEIR_REBUILD_FILL;
         link->members[i].refuses_nul = sink != NULL && weir_table_facts(sink->u.io.table).refuses_nul;
         link->members[i].refuses_nan = sink != NULL && weir_table_facts(sink->u.io.table).refuses_nan;
     }
@@ -89,7 +91,7 @@ enum weir_rc weir__cdc_link_open(void *state, struct weir_client *client, struct
                                   link->database->schema_option);
         }
     }
-    allow_pauses(link);
+    note_targets(link);
     if (weir__cdc_session_open(&link->session, client, link->database, err) != WEIR_OK) {
         return err->rc;
     }

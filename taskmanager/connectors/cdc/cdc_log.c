@@ -1,7 +1,9 @@
 #include "taskmanager/connectors/cdc/cdc_log_private.h"
 
 #include "common/base/failpoint.h"
+#include "common/base/level.h"
 #include "common/catalog/connector_desc.h"
+#include "common/plan/spec_merge.h"
 #include "common/plan/table_facts.h"
 #include "common/plan/table_health.h"
 #include "taskmanager/connectors/cdc/cdc_shards.h"
@@ -137,14 +139,17 @@ static int64_t piece_due_ms(const struct weir_cdc_log *log)
 
 /* --- the connection ----------------------------------------------------------------------------- */
 
-enum weir_rc weir__cdc_log_gap(struct weir_cdc_log *log, struct weir_error *err, const char *format, ...)
+/* (CDC-20) */
+static bool holds_after_gap(const struct weir_cdc_log *log)
 {
-    char why[WEIR_ERROR_TEXT_MAX];
-    va_list args;
-    va_start(args, format);
-    (void)vsnprintf(why, sizeof(why), format, args);
-    va_end(args);
-    if (!log->is_temporary && !weir_connector_option_is(log->maker.ctx.table, "scan.on-gap", "reload")) {
+    const struct weir_conn_ctx *ctx = &log->maker.ctx;
+    return ctx->level >= WEIR_LEVEL_0_13 && weir_table_option(ctx->table, "scan.on-gap") == NULL && log->link->members[0].follows &&
+           log->loads_rows && !log->is_temporary && weir_merge_may_verify(ctx->graph);
+}
+
+static enum weir_rc pass_gap(struct weir_cdc_log *log, bool holds, const char *why, struct weir_error *err)
+{
+    if (!holds && !log->is_temporary && !weir_connector_option_is(log->maker.ctx.table, "scan.on-gap", "reload")) {
         return weir_error_set(
             err, WEIR_INVALID,
             "the WAL or binlog lacks changes that the job has not read: %s. Start the job with 'scan.on-gap' = 'reload', which "
@@ -162,11 +167,31 @@ enum weir_rc weir__cdc_log_gap(struct weir_cdc_log *log, struct weir_error *err,
     *place = (struct weir_cdc_place){
         .position = place->position, .text = place->text, .gaps = place->gaps + 1, .generations = place->generations};
     for (uint32_t i = 0; i < log->state.ntables; i++) {
-        weir__cdc_tables_reload(log, i, "the WAL or binlog has a gap");
+        weir__cdc_tables_follow_gap(log, i, holds, why);
     }
     log->is_reader_ready = false;
     weir__cdc_log_hand_over(log);
-    return weir_error_set(err, WEIR_EXTERNAL, "%s, so the tables are reloaded", why);
+    return weir_error_set(err, WEIR_EXTERNAL, "%s, so the tables are %s", why, holds ? "paused and verified" : "reloaded");
+}
+
+enum weir_rc weir__cdc_log_gap(struct weir_cdc_log *log, struct weir_error *err, const char *format, ...)
+{
+    char why[WEIR_ERROR_TEXT_MAX];
+    va_list args;
+    va_start(args, format);
+    (void)vsnprintf(why, sizeof(why), format, args);
+    va_end(args);
+    return pass_gap(log, holds_after_gap(log), why, err);
+}
+
+enum weir_rc weir__cdc_log_foreign_gap(struct weir_cdc_log *log, struct weir_error *err, const char *format, ...)
+{
+    char why[WEIR_ERROR_TEXT_MAX];
+    va_list args;
+    va_start(args, format);
+    (void)vsnprintf(why, sizeof(why), format, args);
+    va_end(args);
+    return pass_gap(log, false, why, err);
 }
 
 static enum weir_rc open_connection(void *state, struct weir_client *client, struct weir_error *err)
@@ -613,6 +638,13 @@ void weir__cdc_log_ask_repair(struct weir_cdc_log *log, uint32_t member, uint32_
     weir_client_lock(log->client);
     uint32_t *wished = &log->shared_wishes[member].repaired_generation;
     *wished = generation > *wished ? generation : *wished;
+    send_wishes(log);
+}
+
+void weir__cdc_log_ask_resume(struct weir_cdc_log *log, uint32_t member, uint32_t gap)
+{
+    weir_client_lock(log->client);
+    log->shared_wishes[member].resumed_gap = gap;
     send_wishes(log);
 }
 

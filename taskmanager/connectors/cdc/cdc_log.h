@@ -51,6 +51,9 @@ void weir__cdc_log_ask_reload(struct weir_cdc_log *log, uint32_t member, uint64_
 /* (VERIFY-4, CDC-16) Has the member loaded again, if this is still its newest generation. */
 void weir__cdc_log_ask_repair(struct weir_cdc_log *log, uint32_t member, uint32_t generation);
 
+/* (CDC-20) Has the held member loaded, unless the log has had another gap since the one with this number. */
+void weir__cdc_log_ask_resume(struct weir_cdc_log *log, uint32_t member, uint32_t gap);
+
 /* (CDC-13) Pauses the member, if the failed load is still under way. */
 void weir__cdc_log_ask_pause(struct weir_cdc_log *log, uint32_t member, const struct weir_cdc_failure *failure);
 

@@ -13,6 +13,7 @@ struct weir_cdc_wish {
     uint32_t read_generation;
     uint64_t reload;
     uint32_t repaired_generation;
+    uint32_t resumed_gap; /* (CDC-20) */
     struct weir_cdc_failure failure;
     bool has_rejections; /* (CDC-15) the sink has reported the next member */
     struct weir_target_rejections rejections;
@@ -182,6 +183,9 @@ void weir__cdc_tables_reload(struct weir_cdc_log *log, uint32_t member, const ch
 
 /* (CDC-13) The same, but only after a delay, and with an alert. */
 void weir__cdc_tables_pause(struct weir_cdc_log *log, uint32_t member, const char *why);
+
+/* A reload after a gap in the log. With `holds`, that of a complete table waits for its verification (CDC-20). */
+void weir__cdc_tables_follow_gap(struct weir_cdc_log *log, uint32_t member, bool holds, const char *why);
 
 /* As a reload, but a job that reads only the log warns instead. */
 void weir__cdc_tables_reload_or_warn(struct weir_cdc_log *log, uint32_t member, const char *why);

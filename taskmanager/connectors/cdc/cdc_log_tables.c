@@ -89,6 +89,27 @@ static void end_pause(struct weir_cdc_log *log, uint32_t member)
     log->has_changed_tables = true;
 }
 
+void weir__cdc_tables_follow_gap(struct weir_cdc_log *log, uint32_t member, bool holds, const char *why)
+{
+    struct weir_cdc_table *table = &log->state.tables[member];
+    table->is_held = holds && (table->is_held || table->phase == WEIR_CDC_COMPLETE);
+    weir__cdc_tables_reload(log, member, "the WAL or binlog has a gap");
+    if (table->is_held) {
+        note_pause(log, member, why);
+    }
+}
+
+/* (CDC-20) */
+static void end_hold(struct weir_cdc_log *log, uint32_t member)
+{
+    struct weir_cdc_table *table = &log->state.tables[member];
+    if (table->is_held) {
+        table->is_held = false;
+        table->pause_reason[0] = '\0';
+        log->has_changed_tables = true;
+    }
+}
+
 /* (CDC-15) The count returns to 0 if the sink starts without its state. */
 static void take_rejections(struct weir_cdc_log *log, uint32_t member, const struct weir_target_rejections *rejections)
 {
@@ -138,6 +159,7 @@ void weir__cdc_log_failover(struct weir_cdc_log *log)
 static void begin_generation(struct weir_cdc_log *log, uint32_t member, struct weir_cdc_load load)
 {
     struct weir_cdc_table *table = &log->state.tables[member];
+    weir_assert(!table->is_held);
     table->load = load;
     table->load.generation = ++log->state.place.generations;
     table->load.member = (uint16_t)member;
@@ -211,7 +233,7 @@ static enum weir_rc pass_goal(struct weir_cdc_log *log, uint32_t member, struct 
     }
     table->keeps_rows = log->link->members[member].may_leave_out;
     begin_generation(log, member, load);
-    if (table->rewrites) {
+    if (table->rewrites || log->link->members[member].is_rebuilt) {
         weir__cdc_maker_add(&log->maker, WEIR_ENTRY_REWRITE, &table->load, NULL);
     }
     return WEIR_OK;
@@ -411,7 +433,11 @@ static enum weir_rc tend_table(struct weir_cdc_log *log, uint32_t idx, int64_t n
     struct weir_cdc_work *work = &log->works[idx];
     if (log->wishes[idx].reload != 0 && log->wishes[idx].reload != table->reload_heard) {
         table->reload_heard = log->wishes[idx].reload;
+        end_hold(log, idx);
         weir__cdc_tables_reload(log, idx, "it was asked for");
+    }
+    if (log->wishes[idx].resumed_gap == log->state.place.gaps) {
+        end_hold(log, idx);
     }
     if (table->phase == WEIR_CDC_COMPLETE && log->wishes[idx].repaired_generation == table->load.generation) {
         weir__cdc_tables_reload(log, idx, "a verification or a delete has shown that the copy differs");
@@ -426,7 +452,8 @@ static enum weir_rc tend_table(struct weir_cdc_log *log, uint32_t idx, int64_t n
         end_pause(log, idx);
     }
     if (table->phase == WEIR_CDC_WAITING) {
-        return work->stage <= WEIR_CDC_STAGE_WRITERS && work->due_ms <= now_ms ? tend_waiting(log, idx, err) : WEIR_OK;
+        bool is_due = !table->is_held && work->stage <= WEIR_CDC_STAGE_WRITERS && work->due_ms <= now_ms;
+        return is_due ? tend_waiting(log, idx, err) : WEIR_OK;
     }
     bool is_read = table->phase == WEIR_CDC_LOADING && work->stage == WEIR_CDC_STAGE_FIRST &&
                    log->wishes[idx].read_generation == table->load.generation && !is_scanned(log, idx);
@@ -532,7 +559,8 @@ enum weir_rc weir__cdc_tables_tend(struct weir_cdc_log *log, struct weir_error *
     log->tables_due_ms = turns < log->state.ntables || log->link->scan != NULL ? now_ms : log->look_due_ms;
     for (uint32_t i = 0; i < log->state.ntables; i++) {
         const struct weir_cdc_work *work = &log->works[i];
-        bool has_step = log->state.tables[i].phase == WEIR_CDC_WAITING && work->stage != WEIR_CDC_STAGE_GOAL;
+        bool has_step =
+            log->state.tables[i].phase == WEIR_CDC_WAITING && !log->state.tables[i].is_held && work->stage != WEIR_CDC_STAGE_GOAL;
         log->has_goals |= work->stage == WEIR_CDC_STAGE_GOAL || work->print_end.len > 0;
         log->tables_due_ms = has_step && work->due_ms < log->tables_due_ms ? work->due_ms : log->tables_due_ms;
     }

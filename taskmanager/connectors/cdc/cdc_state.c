@@ -1,5 +1,6 @@
 #include "taskmanager/connectors/cdc/cdc_state.h"
 
+#include "common/base/assert.h"
 #include "common/base/hash.h"
 #include "common/base/level.h"
 #include "common/base/mem.h"
@@ -8,12 +9,13 @@
 
 #include <stdio.h>
 
-enum { STATE_VERSION = 3, LANE_VERSION = 1, NOTE_VERSION = 3 };
+enum { STATE_VERSION = 4, LANE_VERSION = 1, NOTE_VERSION = 3 };
 
 /* Writes and returns the version of the state or of a note that the level allows. */
-static uint8_t put_version(struct weir_buf *out, uint32_t level)
+static uint8_t put_version(struct weir_buf *out, uint32_t level, uint8_t newest)
 {
-    uint8_t version = level >= WEIR_LEVEL_0_12 ? 3 : level >= WEIR_LEVEL_0_9 ? 2 : 1;
+    uint8_t version = level >= WEIR_LEVEL_0_13 ? 4 : level >= WEIR_LEVEL_0_12 ? 3 : level >= WEIR_LEVEL_0_9 ? 2 : 1;
+    version = version < newest ? version : newest;
     weir_buf_put_u8(out, version);
     return version;
 }
@@ -131,11 +133,11 @@ static struct weir_cdc_load read_load(struct weir_reader *reader, bool is_second
 /* Version 1: u8 version | the members of the place | u32 tables | the members of each table. The task's file has the checksum.
  * Version 2 adds the place's past and the descent, and for each table its load's parts and its stamp.
  * Version 3 adds the verifications before the tables, and for each table the reason of its pause, its rejections, `rewrites` and
- * `misses_values`. */
+ * `misses_values`. Version 4 adds `is_held`. */
 void weir__cdc_state_encode(const struct weir_cdc_state *state, uint32_t level, struct weir_buf *out)
 {
     const struct weir_cdc_place *place = &state->place;
-    uint8_t version = put_version(out, level);
+    uint8_t version = put_version(out, level, STATE_VERSION);
     bool is_second = version >= 2;
     weir_buf_put_bytes(out, weir_buf_slice(&place->position));
     weir_buf_put_bytes(out, weir_buf_slice(&place->text));
@@ -173,6 +175,10 @@ void weir__cdc_state_encode(const struct weir_cdc_state *state, uint32_t level, 
             weir_buf_put_u64(out, table->rejections);
             weir_buf_put_u8(out, table->rewrites);
             weir_buf_put_u8(out, table->misses_values);
+        }
+        weir_assert(version >= 4 || !table->is_held);
+        if (version >= 4) {
+            weir_buf_put_u8(out, table->is_held);
         }
     }
 }
@@ -220,6 +226,8 @@ static struct weir_cdc_table read_table(struct weir_reader *reader, uint8_t vers
         table.rewrites = weir_read_u8(reader) != 0;
     }
     table.misses_values = version < 3 || weir_read_u8(reader) != 0;
+    table.is_held = version >= 4 && weir_read_u8(reader) != 0;
+    reader->failed |= table.is_held && table.phase != WEIR_CDC_WAITING;
     return table;
 }
 
@@ -254,7 +262,7 @@ enum weir_rc weir__cdc_state_decode(struct weir_cdc_state *state, struct weir_sl
         saved.shape = state->tables[member].shape;
         saved.phase = !is_same && (reloads || saved.phase == WEIR_CDC_LOADING) ? WEIR_CDC_WAITING : saved.phase;
         saved.fingerprint = is_same ? saved.fingerprint : (struct weir_cdc_fingerprint){0};
-        if (!is_same) {
+        if (!is_same && !saved.is_held) {
             saved.pause_reason[0] = '\0';
         }
         saved.load.member = (uint16_t)member;
@@ -374,7 +382,7 @@ void weir__cdc_lane_keep(struct weir_cdc_lane *lane, const struct weir_cdc_load 
  * Version 3 adds the failure: u32 generation, and the reason (u32 length + bytes). */
 void weir__cdc_note_encode(const struct weir_cdc_note *note, uint32_t level, struct weir_buf *out)
 {
-    uint8_t version = put_version(out, level);
+    uint8_t version = put_version(out, level, NOTE_VERSION);
     bool is_second = version >= 2;
     weir_buf_put_u32(out, note->parallelism);
     weir_buf_put_u16(out, (uint16_t)note->nloads);

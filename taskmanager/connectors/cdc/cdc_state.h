@@ -58,6 +58,7 @@ struct weir_cdc_table {
     char pause_reason[WEIR_TABLE_REASON_MAX]; /* (CDC-13) empty unless the table is paused; it stays until a load completes */
     uint64_t rejections;                      /* (CDC-15) the sink's count, as last heard */
     bool rewrites;                            /* (CDC-15) the target may lack rows; the pause lasts until it has accepted a load */
+    bool is_held;                             /* (CDC-20) it is WAITING and paused until its verification allows the load */
     bool misses_values;                       /* (CDC-17) a column that this shape lacks may have values */
     struct weir_cdc_former former;            /* set by a restore until the log is opened, and not stored */
 };

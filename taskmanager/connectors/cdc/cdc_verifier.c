@@ -171,6 +171,7 @@ void weir__cdc_verifier_tell_news(struct weir_cdc_verifier *verifier, uint64_t c
                                            .state = table->pause_reason[0] != '\0'      ? WEIR_TABLE_PAUSED
                                                     : table->phase == WEIR_CDC_COMPLETE ? WEIR_TABLE_STREAMING
                                                                                         : WEIR_TABLE_SNAPSHOTTING,
+                                           .is_held = table->is_held,
                                            .stage = weir_verify_schedule_stage(&verifier->core, i),
                                            .verification = verifier->core.tables[i].last};
         memcpy(status.pause_reason, table->pause_reason, sizeof(status.pause_reason));
@@ -227,11 +228,13 @@ static void hear_findings(struct weir_cdc_verifier *verifier, uint32_t member)
     }
 }
 
-static struct weir_verify_load load_of(const struct weir_cdc_table *table)
+static struct weir_verify_load load_of(const struct weir_cdc_state *state, uint32_t member)
 {
+    const struct weir_cdc_table *table = &state->tables[member];
     return (struct weir_verify_load){.generation = table->load.generation,
-                                     .is_complete = table->phase == WEIR_CDC_COMPLETE,
-                                     .is_paused = table->pause_reason[0] != '\0',
+                                     .is_complete = table->phase == WEIR_CDC_COMPLETE || table->is_held,
+                                     .is_paused = table->pause_reason[0] != '\0' && !table->is_held,
+                                     .gap = table->is_held ? state->place.gaps : 0,
                                      .rewrites = table->rewrites,
                                      .rejections = table->rejections};
 }
@@ -246,7 +249,7 @@ static void hear_rejections(struct weir_cdc_verifier *verifier, uint32_t member,
                        report->rejection.len > 0 ? (const char *)report->rejection.data : "");
         weir__cdc_log_note_rejections(verifier->log, member, &rejections);
     }
-    const struct weir_verify_load load = load_of(table);
+    const struct weir_verify_load load = load_of(verifier->state, member);
     if (weir_verify_schedule_note_rewriting(&verifier->core, member, &load, verifier->ctx->news->checkpoint, report)) {
         weir__cdc_log_note_accepted(verifier->log, member, table->load.generation);
     }
@@ -367,7 +370,11 @@ static void perform(struct weir_cdc_verifier *verifier, enum weir_verify_action 
     case WEIR_VERIFY_DO_REPAIR:
         log_result(verifier, member, "table_repair");
         send_message(verifier, member, WEIR_ENTRY_VERIFY_REPAIR, table->allows);
-        weir__cdc_log_ask_repair(verifier->log, member, table->generation);
+        if (table->gap != 0) {
+            weir__cdc_log_ask_resume(verifier->log, member, table->gap);
+        } else {
+            weir__cdc_log_ask_repair(verifier->log, member, table->generation);
+        }
         break;
     case WEIR_VERIFY_DO_END:
         if (verifier->member == member) {
@@ -463,7 +470,7 @@ static struct weir_cdc_piece *take_source_rows(struct weir_cdc_verifier *verifie
 struct weir_cdc_piece *weir__cdc_verifier_take(struct weir_cdc_verifier *verifier, int64_t *wait_ms)
 {
     for (uint32_t i = 0; verifier->has_events && i < verifier->core.ntables; i++) {
-        verifier->loads[i] = load_of(&verifier->state->tables[i]);
+        verifier->loads[i] = load_of(verifier->state, i);
     }
     while (verifier->has_events && verifier->maker.builder.nrows < WEIR_BATCH_ROWS_MAX) {
         uint32_t member = 0;

@@ -380,7 +380,7 @@ static enum weir_rc begin_at_slot(struct stream *stream, bool follows_gap, struc
 static enum weir_rc check_history(struct stream *stream, const struct position *ours, struct weir_error *err)
 {
     if (ours->system != stream->at.system) {
-        return weir__cdc_log_gap(stream->log, err, "the server is not the one that the job has read, nor a standby of it");
+        return weir__cdc_log_foreign_gap(stream->log, err, "the server is not the one that the job has read, nor a standby of it");
     }
     bool has_ours = ours->timeline == stream->at.timeline && ours->lsn <= stream->at.lsn;
     if (ours->timeline < stream->at.timeline) {
@@ -474,8 +474,9 @@ static enum weir_rc resume(struct stream *stream, const struct position *ours, s
     has_moved_on = has_moved_on && !weir_failpoint_is("cdc.no_gap_check");
 #endif
     if (has_moved_on) {
-        return weir__cdc_log_gap(stream->log, err, "the slot %s has moved on to " LSN_FORMAT ", and the job's state is at " LSN_FORMAT,
-                                 name, LSN_ARG(confirmed), LSN_ARG(ours->lsn));
+        return weir__cdc_log_foreign_gap(stream->log, err,
+                                         "the slot %s has moved on to " LSN_FORMAT ", and the job's state is at " LSN_FORMAT, name,
+                                         LSN_ARG(confirmed), LSN_ARG(ours->lsn));
     }
     if (check_landmark(stream, ours, confirmed, err) != WEIR_OK) {
         return err->rc;

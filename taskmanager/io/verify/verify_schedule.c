@@ -182,7 +182,7 @@ bool weir_verify_schedule_note_rewriting(struct weir_verify_schedule *verify, ui
                                          uint64_t checkpoint, const struct weir_sink_report *report)
 {
     struct weir_verify_table *table = &verify->tables[member];
-    if (!load->rewrites || !load->is_complete || report->rejections != load->rejections) {
+    if (!load->rewrites || !load->is_complete || load->gap != 0 || report->rejections != load->rejections) {
         return false;
     }
     if (table->rewritten_generation != load->generation) {
@@ -249,10 +249,11 @@ static void queue_if_due(const struct weir_verify_schedule *verify, struct weir_
     }
 }
 
-static enum weir_verify_action begin(struct weir_verify_schedule *verify, struct weir_verify_table *table, uint32_t generation,
-                                     int64_t now_ms)
+static enum weir_verify_action begin(struct weir_verify_schedule *verify, struct weir_verify_table *table,
+                                     const struct weir_verify_load *load, int64_t now_ms)
 {
-    table->generation = generation;
+    table->generation = load->generation;
+    table->gap = load->gap;
     table->number = (uint64_t)verify->settings.attempt << 32 | ++verify->numbers;
     table->publishing = (struct weir_verify_publishing){0};
     enter(table, table->plan.target != 0 ? WEIR_VERIFY_PUBLISHING : WEIR_VERIFY_READY, now_ms);
@@ -277,7 +278,8 @@ static enum weir_verify_action conclude(struct weir_verify_table *table, int64_t
     own.counts[WEIR_VERIFY_EXTRA] -= own.counts[WEIR_VERIFY_FOREIGN];
     bool has_work =
         (table->allows & WEIR_VERIFY_FORCE) != 0 ? differs : weir_verify_findings_differ(&own) && !weir_verify_findings_delete_many(&own);
-    if (has_work && !table->confirms_repair && (table->allows & WEIR_VERIFY_REPAIR) != 0) {
+    bool resumes = table->gap != 0 && !weir_verify_findings_differ(&own); /* (CDC-20) its changes were dropped meanwhile */
+    if (resumes || (has_work && !table->confirms_repair && (table->allows & WEIR_VERIFY_REPAIR) != 0)) {
         enter(table, WEIR_VERIFY_REPAIRING, now_ms);
         return WEIR_VERIFY_DO_REPAIR;
     }
@@ -345,14 +347,18 @@ static enum weir_verify_action step(struct weir_verify_schedule *verify, uint32_
         }
         table->allows = table->wanted;
         table->wanted = 0;
-        return begin(verify, table, load->generation, now_ms);
+        return begin(verify, table, load, now_ms);
     }
-    if (table->stage == WEIR_VERIFY_REPAIRING) {
+    bool has_new_gap = load->gap != 0 && (load->gap != table->gap || is_reloaded);
+    if (table->stage == WEIR_VERIFY_REPAIRING && !has_new_gap) {
         table->confirms_repair = is_complete && is_reloaded;
-        return table->confirms_repair ? begin(verify, table, load->generation, now_ms) : WEIR_VERIFY_DO_NOTHING;
+        return table->confirms_repair ? begin(verify, table, load, now_ms) : WEIR_VERIFY_DO_NOTHING;
     }
-    if (!is_complete || is_reloaded) {
+    if (!is_complete || is_reloaded || has_new_gap) {
         table->wanted |= table->allows;
+        if (has_new_gap) { /* the consent was for other rows */
+            table->wanted &= WEIR_VERIFY_COMPARE | WEIR_VERIFY_REPAIR;
+        }
         finish(table);
         return WEIR_VERIFY_DO_END;
     }
@@ -364,7 +370,12 @@ enum weir_verify_action weir_verify_schedule_next(struct weir_verify_schedule *v
 {
     struct usage usage = {0};
     for (struct weir_verify_table *table = verify->tables; table < verify->tables + verify->ntables; table++) {
-        if (!loads[table - verify->tables].is_paused) {
+        const struct weir_verify_load *load = &loads[table - verify->tables];
+        if (load->gap != 0 && load->gap != table->doubted_gap) {
+            table->doubted_gap = load->gap;
+            make_due(table, AT_ONCE_MS);
+        }
+        if (!load->is_paused) {
             queue_if_due(verify, table, now_ms);
         }
         usage.open += table->stage != WEIR_VERIFY_IDLE;

@@ -29,10 +29,11 @@ struct weir_verify_plan {
     bool has_checksums; /* the target is compared with those, so COUNT follows READ_TARGET */
 };
 
-/* The state of a table's snapshot. A verification begins again if the generation changes. */
+/* The state of a table's snapshot. A verification begins again if the generation or the gap changes. */
 struct weir_verify_load {
     uint32_t generation;
     bool is_complete, is_paused;
+    uint32_t gap;        /* (CDC-20) the number of the gap that holds the table, which then counts as complete; else 0 */
     bool rewrites;       /* (CDC-15) it writes unchanged rows too */
     uint64_t rejections; /* (CDC-15) the sink's count that the source has acted on */
 };
@@ -56,7 +57,7 @@ struct weir_verify_table {
     /* The verification under way. */
     enum weir_verify_stage stage; /* never QUEUED */
     uint8_t allows;
-    uint32_t generation;
+    uint32_t generation, gap;
     uint64_t number;
     struct weir_verify_publishing publishing;
     int64_t progress_ms; /* of the stage */
@@ -64,6 +65,8 @@ struct weir_verify_table {
     bool confirms_repair; /* `last` has the findings before that repair */
     bool is_unreported;   /* no checkpoint has shown the table idle yet, which `weir verify` waits for */
     struct weir_verify_findings findings;
+
+    uint32_t doubted_gap; /* (CDC-20) the last one that has made a verification due */
 
     /* (CDC-15) The complete load that the target has yet to accept. */
     uint32_t rewritten_generation;

@@ -220,6 +220,46 @@ START_TEST(a_restart_keeps_the_request_and_the_ownership_of_the_same_target)
 }
 END_TEST
 
+START_TEST(a_held_table_resumes_only_if_its_reload_is_a_permitted_repair) /* CDC-20 */
+{
+    static const struct {
+        uint32_t member;
+        uint64_t vanished, foreign;
+        bool resumes;
+    } cases[] = {{0, 0, 0, true}, {0, 10, 0, true}, {0, 11, 0, false}, {0, 0, 50, true}, {1, 0, 50, true}, {1, 1, 0, false}};
+    struct rig rig;
+    open_rig(&rig, DAY_MS);
+    uint32_t member = cases[_i].member;
+    const struct weir_verify_findings findings = {.counts = {[WEIR_VERIFY_EXTRA] = cases[_i].vanished + cases[_i].foreign,
+                                                             [WEIR_VERIFY_FOREIGN] = cases[_i].foreign,
+                                                             [WEIR_VERIFY_STALE] = cases[_i].vanished,
+                                                             [WEIR_VERIFY_VANISHED] = cases[_i].vanished,
+                                                             [WEIR_VERIFY_KNOWN] = 100}};
+    rig.loads[member].gap = 1;
+    ck_assert(next(&rig) == WEIR_VERIFY_DO_BEGIN && rig.member == member);
+    ck_assert_int_eq(complete(&rig, member, findings), cases[_i].resumes ? WEIR_VERIFY_DO_REPAIR : WEIR_VERIFY_DO_END);
+    weir_verify_schedule_note_barrier(&rig.verify, ++rig.checkpoint);
+    ck_assert_int_eq(next(&rig), WEIR_VERIFY_DO_NOTHING);
+    weir_verify_schedule_fini(&rig.verify);
+}
+END_TEST
+
+START_TEST(neither_findings_nor_force_from_before_a_gap_count) /* CDC-20 */
+{
+    struct rig rig;
+    open_rig(&rig, 0);
+    ask(&rig, 0, WEIR_VERIFY_REPAIR | WEIR_VERIFY_FORCE);
+    if (_i == 1) {
+        ck_assert_int_eq(complete(&rig, 0, one_missing), WEIR_VERIFY_DO_REPAIR);
+    }
+    rig.loads[0].gap = 1;
+    ck_assert_int_eq(next(&rig), WEIR_VERIFY_DO_END);
+    ck_assert_int_eq(next(&rig), WEIR_VERIFY_DO_BEGIN);
+    ck_assert_int_eq(rig.verify.tables[0].allows, WEIR_VERIFY_COMPARE | WEIR_VERIFY_REPAIR);
+    weir_verify_schedule_fini(&rig.verify);
+}
+END_TEST
+
 Suite *verify_schedule_suite(void);
 Suite *verify_schedule_suite(void)
 {
@@ -233,6 +273,8 @@ Suite *verify_schedule_suite(void)
     tcase_add_test(tc, a_checkpoint_shows_the_table_idle_however_short_the_interval_is);
     tcase_add_test(tc, a_reload_begins_it_again_and_a_standstill_fails_it);
     tcase_add_loop_test(tc, a_restart_keeps_the_request_and_the_ownership_of_the_same_target, 0, 2);
+    tcase_add_loop_test(tc, a_held_table_resumes_only_if_its_reload_is_a_permitted_repair, 0, 6);
+    tcase_add_loop_test(tc, neither_findings_nor_force_from_before_a_gap_count, 0, 2);
     suite_add_tcase(suite, tc);
     return suite;
 }

@@ -286,6 +286,41 @@ class Restores(PostgresCopy, unittest.TestCase):
             self.until(lambda gaps=gaps: self.logged("event=log_gap") > gaps and self.is_copied("orders"), "the table is reloaded")
         self.assertIn("as after a restore from a backup", self.cluster.taskmanagers[0].log_path.read_text())
 
+    def test_after_a_gap_a_copy_repairs_what_is_safe_and_leaves_the_rest_untouched(self) -> None:
+        """(CDC-20) The restored source reuses the keys of lost rows, which only the target still has."""
+        self.sql(ORDERS + "CREATE TABLE few (LIKE orders INCLUDING ALL); INSERT INTO few TABLE orders; CREATE TABLE idle (id int PRIMARY KEY);"
+                          "CREATE TABLE keyless (n int); ALTER TABLE keyless REPLICA IDENTITY FULL; INSERT INTO keyless VALUES (1), (1)")
+        taskmanager = self.start()
+        self.copy_all(self.jdbc_catalog(self.other.address))
+        self.verify()
+        self.await_slot_at_end()
+        self.back_up(self.server)
+        self.sql("INSERT INTO orders SELECT i, 'lost' FROM generate_series(101, 600) AS i; INSERT INTO few VALUES (101, 'lost');"
+                 "UPDATE few SET note = 'lost'; INSERT INTO keyless VALUES (1)")
+        self.until(lambda: len(self.in_target("TABLE keyless")) == 3, "the last row arrives")
+        self.await_copied("few")
+        self.await_copied("orders")
+        before = self.in_target("TABLE orders ORDER BY id")
+        self.restore(self.server)
+        self.sql("INSERT INTO orders VALUES (101, 'new'); INSERT INTO idle VALUES (1)")
+        self.assertRegex(self.await_status("orders", state="paused", verdict="different", stage="idle")["trouble"], "after a gap.* over 10%")
+        for table in ("few", "idle"):
+            self.await_copied(table)
+        taskmanager.kill()
+        self.add_taskmanager()
+        self.sql("UPDATE orders SET note = 'newer' WHERE id = 1; INSERT INTO idle VALUES (2)")
+        self.await_copied("idle")
+        self.await_slot_at_end()
+        self.assertEqual(self.differences_found("orders", "--repair"), (0, 499, 2))
+        self.assertEqual(self.in_target("TABLE orders ORDER BY id"), before)
+        self.differences_found("orders", "--repair", "--force", is_equal=True)
+        self.assertTrue(self.is_copied("orders"))
+        self.assertEqual(self.table_status("keyless")["state"], "paused")
+        self.assertEqual(self.cluster.weir("reload", self.job, "keyless").returncode, 0)
+        self.await_status("keyless", state="streaming")
+        self.verify()
+        self.assertEqual(self.in_target("SELECT n FROM keyless"), [["1"], ["1"]])
+
     def test_a_restored_source_deletes_many_rows_only_by_force(self) -> None:
         """The restore goes unnoticed, as it does with a position from before 0.12.0."""
         self.sql(ORDERS)
@@ -312,6 +347,7 @@ class Seeded(Restores):
 
     test_a_restored_target_is_noticed_and_repaired = test_a_restored_source_deletes_many_rows_only_by_force = None  # type: ignore[assignment]
     test_a_new_column_and_table_survive_a_crash_of_the_target = test_a_restored_source_is_a_gap_even_if_its_wal_has_grown = None  # type: ignore[assignment]
+    test_after_a_gap_a_copy_repairs_what_is_safe_and_leaves_the_rest_untouched = None  # type: ignore[assignment]
 
     def write(self, dice: random.Random) -> None:
         keys = [dice.randrange(300) for _ in range(3)]
@@ -322,7 +358,8 @@ class Seeded(Restores):
         dice, is_harmful = random.Random(seed), seed % 2 == 1
         self.sql(ORDERS)
         taskmanager = self.start(slots=4)
-        self.copy_all(self.jdbc_catalog(self.other.address), {"scan.on-gap": "reload", "scan.verify.interval": "500 ms", "scan.verify.repair": "off"},
+        on_gap = {"scan.on-gap": "reload"} if seed % 4 == 1 else {}
+        self.copy_all(self.jdbc_catalog(self.other.address), {**on_gap, "scan.verify.interval": "500 ms", "scan.verify.repair": "off"},
                       dice.randint(1, 4))
         self.await_copied("orders")
         for server in (self.server, self.other) if is_harmful else ():
@@ -334,7 +371,7 @@ class Seeded(Restores):
             self.write(dice)
             event = dice.choice(["none", "checkpoint", "kill", "crash", "migrate", *["harm"] * 2 * is_harmful])
             if event == "checkpoint":
-                self.verify() if not is_harmful else self.await_status("orders", state="streaming")
+                self.verify() if not is_harmful else self.until(lambda: self.table_status("orders").get("state") in ("streaming", "paused"), "it is loaded")
             elif event == "kill":
                 taskmanager.kill()
                 taskmanager = self.add_taskmanager(slots=4)
@@ -465,6 +502,18 @@ class FromMariaDb(MariaDb, Verifying, kit.Stand, unittest.TestCase):
         self.verify("--repair")
         for table in ("items", "orders"):
             self.assertEqual(self.sql(f"SELECT * FROM {self.mirror}.{table} ORDER BY id"), self.sql(f"SELECT * FROM {table} ORDER BY id"))
+
+    def test_a_reset_binlog_needs_no_person(self) -> None:
+        """(CDC-20)"""
+        self.sql("DROP TABLE IF EXISTS items, orders; CREATE TABLE orders (id int PRIMARY KEY); INSERT INTO orders SELECT seq FROM seq_1_to_50")
+        self.start()
+        self.copy_all()
+        self.verify()
+        savepoint = self.stop_job().splitlines()[0]
+        self.sql("DELETE FROM orders WHERE id = 1; INSERT INTO orders VALUES (51); RESET MASTER")
+        self.resume_job(savepoint, 2)
+        self.await_status("orders", state="streaming", verdict="repaired", missing=1, extra=1)
+        self.assertEqual(self.sql(f"SELECT * FROM {self.mirror}.orders ORDER BY id"), self.sql("SELECT * FROM orders ORDER BY id"))
 
     def test_a_nul_that_postgresql_refuses_pauses_its_table(self) -> None:
         postgres = Server("postgres", flags=FLAGS)

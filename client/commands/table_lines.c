@@ -22,7 +22,7 @@ static size_t count_with(const json_t *tables, const char *key, const char *text
 
 static void put_summary(const json_t *tables, struct weir_buf *out)
 {
-    static const char *const states[] = {"streaming", "snapshotting", "paused"};
+    static const char *const states[] = {"streaming", "snapshotting", "rebuilding", "paused"};
     const char *separator = "tables    ";
     for (size_t i = 0; i < sizeof(states) / sizeof(states[0]); i++) {
         if (count_with(tables, "state", states[i]) > 0) {
@@ -80,6 +80,9 @@ static void put_remarks(const json_t *table, size_t width_max, struct weir_buf *
 {
     const json_t *examples = has_failed(table) ? NULL : json_object_get(table, "examples");
     const char *remark = weir_json_text(table, has_failed(table) && !has(table, "state", "paused") ? "error" : "trouble");
+    if (remark[0] == '\0' && has(table, "state", "rebuilding")) {
+        remark = "this is the result for the table's rebuilt version. Readers see the old one until the swap";
+    }
     if (json_array_size(examples) == 0 && remark[0] == '\0') {
         return;
     }

@@ -17,7 +17,8 @@ const char *weir_level_release(uint32_t level)
     case WEIR_LEVEL_0_10: return "0.10.0";
     case WEIR_LEVEL_0_11: return "0.11.0";
     case WEIR_LEVEL_0_12: return "0.12.0";
-    case WEIR_LEVEL_0_13: return "0.13.0";
+    case WEIR_LEVEL_0_13:
+        return "0.13.0";
     default: return "a newer release";
     }
 }

@@ -48,6 +48,7 @@ static bool shapes_values(const char *key, const struct weir_option_desc *option
                                          WEIR_MARK_MAKE,
                                          WEIR_MARK_LACKS,
                                          WEIR_MARK_CONVERTS,
+                                         WEIR_MARK_REBUILD,
                                          WEIR_MARK_SWEEP};
     for (size_t i = 0; i < sizeof(others) / sizeof(others[0]); i++) {
         if (strstr(key, others[i]) != NULL) {

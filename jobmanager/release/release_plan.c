@@ -1,6 +1,7 @@
 #include "jobmanager/release/release_plan.h"
 
 #include "common/catalog/catalog_hooks.h"
+#include "common/catalog/copy_marks.h"
 #include "common/plan/table_marks.h"
 #include "proto/plan_codec.h"
 
@@ -15,6 +16,9 @@ enum weir_rc weir_release_plan_decode(struct weir_slice bytes, struct weir_jobgr
         if (op->tag == WEIR_OP_SINK) {
             op->u.io.table = weir_table_with_option(op->u.io.table, WEIR_MARK_ABSENT, NULL, graph->arena);
             op->u.io.table = weir_table_with_option(op->u.io.table, WEIR_MARK_LACKS, NULL, graph->arena);
+            if (weir_copy_rebuild_of(op->u.io.table) == WEIR_REBUILD_SWAP) {
+                op->u.io.table = weir_table_with_option(op->u.io.table, WEIR_MARK_REBUILD, NULL, graph->arena);
+            }
         }
     }
     *out_graph = graph;

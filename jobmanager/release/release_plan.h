@@ -4,7 +4,8 @@
 
 #include "common/plan/jobgraph.h"
 
-/* As weir_plan_decode. It removes WEIR_MARK_ABSENT and WEIR_MARK_LACKS, since the release's job has made those tables and columns. */
+/* As weir_plan_decode. It removes WEIR_MARK_ABSENT and WEIR_MARK_LACKS, since the release's job has made those tables and columns.
+ * It also removes an order to swap (COPY-13), which could meet the incomplete shadow table of a later release. */
 enum weir_rc weir_release_plan_decode(struct weir_slice bytes, struct weir_jobgraph **out_graph, struct weir_error *err) WEIR_CHECKED;
 
 #endif

@@ -400,7 +400,7 @@ TableStatus:
   required: [name, state, stage, verdict]
   properties:
     name: {type: string}
-    state: {enum: [snapshotting, streaming, paused]}
+    state: {enum: [snapshotting, streaming, paused, rebuilding]}
     stage: {enum: [idle, queued, publishing, ready, reading-target, reading-source, catching-up, counting, repairing], description: Of its verification.}
     verdict: {enum: [unverified, equal, different, repaired], description: Of the last complete verification. With repaired, the counts are those before the repair.}
     trouble: {type: string, description: Why the table is paused, or how it differs.}

@@ -16,7 +16,8 @@ void weir_copy_sweep_init(struct weir_copy_sweep *sweep, const struct weir_jobgr
         if (mark != NULL) {
             sweep->tables = weir_realloc(sweep->tables, (sweep->count + 1) * sizeof(*sweep->tables));
             struct weir_swept_table *table = &sweep->tables[sweep->count++];
-            *table = (struct weir_swept_table){.deletes = strcmp(mark, WEIR_SWEEP_DELETE) == 0};
+            *table = (struct weir_swept_table){.deletes = strcmp(mark, WEIR_SWEEP_DELETE) == 0,
+                                               .is_rebuilt = weir_copy_rebuild_of(op->u.io.table) == WEIR_REBUILD_FILL};
             weir_table_health_set_text(table->name, sizeof(table->name), op->u.io.table->name);
         }
     }
@@ -32,13 +33,17 @@ void weir_copy_sweep_fini(struct weir_copy_sweep *sweep)
 static bool is_swept(const struct weir_swept_table *table, const struct weir_verification *last)
 {
     bool is_new = table->requests > 0 && last->time_ms != table->verdict_ms && last->verdict != WEIR_VERDICT_UNVERIFIED;
-    return is_new && last->method == WEIR_VERIFY_WITH_TARGET && (last->verdict != WEIR_VERDICT_DIFFERENT || !table->deletes);
+    bool lacks_rows = last->findings.counts[WEIR_VERIFY_MISSING] + last->findings.counts[WEIR_VERIFY_DIFFERENT] > 0;
+    bool may_differ = !table->deletes && !(table->is_rebuilt && lacks_rows);
+    return is_new && last->method == WEIR_VERIFY_WITH_TARGET && (last->verdict != WEIR_VERDICT_DIFFERENT || may_differ);
 }
 
 static void ask(struct weir_copy_sweep *sweep, struct weir_swept_table *table, int64_t now_ms, uint64_t seed)
 {
     sweep->request = (struct weir_verify_request){.id = weir_hash_slice(weir_slice_str(table->name), seed) | 1,
-                                                  .allows = table->deletes ? WEIR_VERIFY_REPAIR | WEIR_VERIFY_FORCE : 0,
+                                                  .allows = table->deletes      ? WEIR_VERIFY_REPAIR | WEIR_VERIFY_FORCE
+                                                            : table->is_rebuilt ? WEIR_VERIFY_REPAIR
+                                                                                : 0,
                                                   .table = weir_slice_str(table->name)};
     table->due_ms = now_ms + ((int64_t)RETRY_MS << (table->requests < RETRY_DOUBLINGS_MAX ? table->requests : RETRY_DOUBLINGS_MAX));
     table->requests++;

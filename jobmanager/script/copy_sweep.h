@@ -12,6 +12,7 @@
 struct weir_swept_table {
     char name[WEIR_NAME_MAX + 1];
     bool deletes;
+    bool is_rebuilt; /* (COPY-13) its target must be complete, since a swap follows */
     bool is_done;
     uint32_t requests;
     int64_t due_ms;     /* of the next one */

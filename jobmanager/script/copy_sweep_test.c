@@ -47,6 +47,22 @@ START_TEST(rows_that_may_be_foreign_are_only_reported)
 }
 END_TEST
 
+START_TEST(a_shadow_table_is_repaired_until_it_lacks_no_row) /* COPY-13 */
+{
+    struct weir_swept_table table = {.name = "t", .is_rebuilt = true};
+    struct weir_copy_sweep sweep = {.tables = &table, .count = 1};
+    struct weir_table_status status = {.name = "t", .state = WEIR_TABLE_STREAMING};
+    ck_assert_int_eq(step(&sweep, &status, 1, 100), WEIR_VERIFY_REPAIR);
+    status.verification = (struct weir_verification){.verdict = WEIR_VERDICT_DIFFERENT, .time_ms = 6, .method = WEIR_VERIFY_WITH_TARGET};
+    status.verification.findings.counts[WEIR_VERIFY_MISSING] = status.verification.findings.counts[WEIR_VERIFY_EXTRA] = 1;
+    ck_assert_int_eq(step(&sweep, &status, 1, 20000), WEIR_VERIFY_REPAIR);
+    ck_assert(!table.is_done);
+    status.verification.findings.counts[WEIR_VERIFY_MISSING] = 0;
+    ck_assert_int_eq(step(&sweep, &status, 1, 99000), NO_REQUEST);
+    ck_assert(table.is_done);
+}
+END_TEST
+
 Suite *copy_sweep_suite(void);
 
 Suite *copy_sweep_suite(void)
@@ -55,6 +71,7 @@ Suite *copy_sweep_suite(void)
     TCase *tcase = tcase_create("core");
     tcase_add_test(tcase, only_a_new_verdict_without_differences_ends_a_sweep);
     tcase_add_test(tcase, rows_that_may_be_foreign_are_only_reported);
+    tcase_add_test(tcase, a_shadow_table_is_repaired_until_it_lacks_no_row);
     suite_add_tcase(suite, tcase);
     return suite;
 }

@@ -24,6 +24,12 @@ bool weir_copy_tables_may_mark(const struct weir_copy *copy)
     return copy->session->questions.level == 0 || copy->session->questions.level >= WEIR_LEVEL_0_12;
 }
 
+bool weir_copy_tables_may_force(const struct weir_table_spec *source)
+{
+    const char *repair = weir_table_option(source, "scan.verify.repair");
+    return repair != NULL && strcasecmp(repair, "force") == 0;
+}
+
 bool weir_copy_tables_read_choice(struct weir_copy *copy)
 {
     struct weir_sql_options choices = copy->statement->like;
@@ -108,6 +114,13 @@ static bool awaits_sweep(const struct weir_copy *copy, const char *name)
     return sink != NULL && weir_table_option(sink, WEIR_MARK_SWEEP) != NULL && !is_among(copy->session->running_copy->swept, name);
 }
 
+/* (COPY-13) */
+static bool is_rebuilding(const struct weir_copy *copy, const char *name)
+{
+    const struct weir_table_spec *sink = find_running_sink(copy, name);
+    return sink != NULL && weir_copy_rebuild_of(sink) == WEIR_REBUILD_FILL;
+}
+
 /* (COPY-10) */
 static bool was_left_out(const struct weir_copy *copy, const char *name)
 {
@@ -177,9 +190,13 @@ static void loosen(struct weir_sql_table *table)
     }
 }
 
-/* The digits of a FLOAT that is read as a DOUBLE would depend on whether the log or a load has given it. */
+/* The digits of a FLOAT that is read as a DOUBLE would depend on whether the log or a load has given it. A numeric
+ * without a precision is read as a STRING, and may get one later. */
 bool weir_copy_tables_keeps_type(struct weir_type wide, struct weir_type narrow)
 {
+    if (wide.id == WEIR_TYPE_VARCHAR && narrow.id == WEIR_TYPE_DECIMAL) {
+        return wide.length == weir_type_of(WEIR_TYPE_VARCHAR).length;
+    }
     if (wide.id == WEIR_TYPE_DECIMAL && narrow.id == WEIR_TYPE_DECIMAL) {
         return weir_type_holds(wide, narrow);
     }
@@ -449,7 +466,27 @@ static const char *find_obstacle(struct weir_copy *copy, const struct weir_copie
 {
     const struct weir_sql_name name = {table->name, copy->statement->path.pos};
     const struct weir_sql_object *object = weir_outside_table_add(copy->session, copy->to, name, table->target);
-    return weir_outside_table_find_obstacle(copy->session, object, table->converts, name.pos);
+    return weir_outside_table_find_obstacle(copy->session, object, table->converts, weir_copy_rebuild_text(table->rebuild), name.pos);
+}
+
+/* (COPY-13) */
+static bool may_rebuild(const struct weir_copy *copy)
+{
+    uint32_t level = copy->session->questions.level;
+    return (level == 0 || level >= WEIR_LEVEL_0_13) && (!copy->statement->conditional || weir_copy_tables_may_force(running_source(copy)));
+}
+
+/* (COPY-13) The table has its running shape. */
+static void swap_if_complete(struct weir_copy *copy, struct weir_copied_table *table)
+{
+    table->converts = true;
+    table->rebuild = table->needs_sweep ? WEIR_REBUILD_FILL : WEIR_REBUILD_SWAP;
+    const char *why = table->rebuild == WEIR_REBUILD_SWAP ? find_obstacle(copy, table) : NULL;
+    if (why != NULL) {
+        add_trouble(copy, table->name, "is outdated in the target, since its rebuilt version cannot replace it", why);
+        table->rebuild = WEIR_REBUILD_FILL;
+        table->needs_sweep = true;
+    }
 }
 
 /* (COPY-10) The table's target is the copy's own, and its shape has changed. */
@@ -457,14 +494,19 @@ static bool can_migrate(struct weir_copy *copy, struct weir_copied_table *table,
 {
     struct weir_running_copy *running = copy->session->running_copy;
     table->converts = true;
+    table->rebuild = is_rebuilding(copy, table->name) ? WEIR_REBUILD_FILL : WEIR_REBUILD_NONE;
     const char *why = find_obstacle(copy, table);
+    if (why != NULL && table->rebuild == WEIR_REBUILD_NONE && may_rebuild(copy)) {
+        table->rebuild = WEIR_REBUILD_FILL;
+        why = find_obstacle(copy, table);
+    }
     if (why != NULL) {
         add_trouble(copy, table->name, "is not copied until you alter, drop or rename it in the target", why);
         WEIR_SQL_ADD(copy->session->arena, copy->left_out, table->name);
         return false;
     }
+    table->needs_sweep |= !has_state || table->rebuild == WEIR_REBUILD_FILL;
     if (!has_state) {
-        table->needs_sweep = true;
         WEIR_SQL_ADD(running->arena, running->restarted, weir_arena_strdup(running->arena, table->name));
     }
     return true;
@@ -489,6 +531,9 @@ static bool can_follow(struct weir_copy *copy, struct weir_copied_table *table)
         return false;
     }
     if (running != NULL && is_as_running(copy, &table->source, running)) {
+        if (is_rebuilding(copy, table->name)) {
+            swap_if_complete(copy, table);
+        }
         return true;
     }
     if (table->exists && weir_copy_tables_may_mark(copy) && (running != NULL || was_left_out(copy, table->name))) {
@@ -519,7 +564,8 @@ static bool fit_table(struct weir_copy *copy, struct weir_copied_table *table, c
     table->exists = entry != NULL;
     leave_out_generated(&table->source, &found);
     table->target = declare_target(copy, table, &found);
-    table->lacks = table->exists ? weir_outside_table_find_lacks(session->arena, &table->target, &found) : NULL;
+    table->lacks =
+        table->exists && !is_rebuilding(copy, table->name) ? weir_outside_table_find_lacks(session->arena, &table->target, &found) : NULL;
     if (session->running_copy != NULL) {
         return can_follow(copy, table);
     }

@@ -17,10 +17,14 @@
  * [COPY-11] A table that is copied as keyless (CDC-16) stays so when it gets a key, for as long as the log allows that.
  * [COPY-12] If the savepoint still has the state of a table of COPY-10, the new MERGE takes over its keys, converted
  *     to their new types. The snapshot then does remove those rows, and the sweep finds only rows of unknown origin.
+ * [COPY-13] A target that is too large to alter is rebuilt. Each release writes to a shadow table, until a sweep finds no row
+ *     missing or different there. The next release swaps the two tables before it starts, unless the table's shape has changed
+ *     again. Other writers' rows would stay in the old table, so a copy with IF NOT EXISTS rebuilds only if its sweeps delete.
  */
 #ifndef WEIR_JOBMANAGER_SQL_COPY_TABLES_H
 #define WEIR_JOBMANAGER_SQL_COPY_TABLES_H
 
+#include "common/catalog/copy_marks.h"
 #include "jobmanager/sql/copy_problems.h"
 #include "jobmanager/sql/outside_table.h"
 
@@ -51,6 +55,7 @@ struct weir_copied_table {
     bool exists;                  /* in the target */
     const char *lacks;            /* as WEIR_MARK_LACKS, for the columns of `target`; may be NULL */
     bool converts, needs_sweep;   /* as the marks of common/catalog/copy_marks.h */
+    enum weir_copy_rebuild rebuild;
 };
 WEIR_SQL_LIST(weir_copied_tables, struct weir_copied_table);
 
@@ -76,6 +81,9 @@ bool weir_copy_tables_fit(struct weir_copy *copy);
 
 /* True if the cluster's level allows common/catalog/copy_marks.h. */
 bool weir_copy_tables_may_mark(const struct weir_copy *copy);
+
+/* (COPY-10) True if the source's options let a sweep delete rows of unknown origin. */
+bool weir_copy_tables_may_force(const struct weir_table_spec *source);
 
 /* (COPY-8) Whether a column of the type `wide` keeps that type when the source changes it to `narrow`. */
 bool weir_copy_tables_keeps_type(struct weir_type wide, struct weir_type narrow);

@@ -12,8 +12,6 @@
 #include "jobmanager/sql/session_private.h"
 #include "jobmanager/sql/sql_job.h"
 
-#include <strings.h>
-
 /* It stands among the job's given settings, where no API shows it, since neither a job nor the cluster has set it. */
 #define SHAPE_SETTING "$shape"
 
@@ -140,8 +138,7 @@ static void note_choice(const struct weir_copy *copy, struct weir_jobgraph *grap
 /* Without the old state, a row that the source has deleted cannot be told from another writer's. */
 static const char *choose_sweep(const struct weir_jobgraph *graph)
 {
-    const char *repair = weir_table_option(graph->vertices[0].ops[0]->u.io.table, "scan.verify.repair");
-    return repair != NULL && strcasecmp(repair, "force") == 0 ? WEIR_SWEEP_DELETE : WEIR_SWEEP_REPORT;
+    return weir_copy_tables_may_force(graph->vertices[0].ops[0]->u.io.table) ? WEIR_SWEEP_DELETE : WEIR_SWEEP_REPORT;
 }
 
 static void mark_sinks(const struct weir_copy *copy, struct weir_jobgraph *graph)
@@ -154,6 +151,8 @@ static void mark_sinks(const struct weir_copy *copy, struct weir_jobgraph *graph
                 const char *sweep = table->needs_sweep ? choose_sweep(graph) : NULL;
                 op->u.io.table = weir_table_with_option(op->u.io.table, WEIR_MARK_CONVERTS, table->converts ? "true" : NULL, graph->arena);
                 op->u.io.table = weir_table_with_option(op->u.io.table, WEIR_MARK_SWEEP, sweep, graph->arena);
+                op->u.io.table =
+                    weir_table_with_option(op->u.io.table, WEIR_MARK_REBUILD, weir_copy_rebuild_text(table->rebuild), graph->arena);
             }
         }
     }

@@ -359,7 +359,7 @@ static bool define_table(struct weir_sql_session *session, const struct weir_sql
 }
 
 const char *weir_outside_table_find_obstacle(struct weir_sql_session *session, const struct weir_sql_object *object, bool converts,
-                                             struct weir_expr_pos pos)
+                                             const char *rebuild, struct weir_expr_pos pos)
 {
     struct weir_question question = {.kind = WEIR_QUESTION_TRY_TABLE};
     struct weir_catalog_answer answer;
@@ -376,6 +376,7 @@ const char *weir_outside_table_find_obstacle(struct weir_sql_session *session, c
         return own.count > 0 ? own.items[0].message : NULL;
     }
     question.table = *weir_table_with_option(&question.table, WEIR_MARK_CONVERTS, converts ? "true" : NULL, session->arena);
+    question.table = *weir_table_with_option(&question.table, WEIR_MARK_REBUILD, rebuild, session->arena);
     const char *subject = weir_arena_fmt(session->arena, "the columns of %s", path_of(session, object->database, object->name));
     const char *text = weir_sql_questions_ask(&session->questions, question, subject, pos);
     return text != NULL && weir_catalog_answer_decode(text, session->arena, &answer) && answer.entries.count > 0

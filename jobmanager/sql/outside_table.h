@@ -71,8 +71,8 @@ const char *weir_outside_table_find_lacks(struct weir_arena *arena, const struct
                                           const struct weir_sql_table *found);
 
 /* Why the catalog's table cannot be made fit for the object, or NULL if nothing is known against it. It asks a question.
- * `converts` stands for WEIR_MARK_CONVERTS. */
+ * `converts` stands for WEIR_MARK_CONVERTS, and `rebuild` is the value of WEIR_MARK_REBUILD or NULL. */
 const char *weir_outside_table_find_obstacle(struct weir_sql_session *session, const struct weir_sql_object *object, bool converts,
-                                             struct weir_expr_pos pos);
+                                             const char *rebuild, struct weir_expr_pos pos);
 
 #endif

@@ -2,6 +2,7 @@
 
 #include "common/base/hash.h"
 #include "common/base/mem.h"
+#include "common/catalog/copy_marks.h"
 #include "common/plan/spec_checksums.h"
 #include "common/plan/spec_merge.h"
 #include "common/plan/table_health.h"
@@ -38,6 +39,7 @@ static bool add_names(struct weir_table_status *status, const struct weir_jobgra
     const struct weir_opspec *sink = weir_merge_find_target(graph, status->vertex, status->member, arena).sink;
     weir_table_health_set_text(status->name, sizeof(status->name), source->u.io.table->members[status->member]->name);
     weir_table_health_set_text(status->target, sizeof(status->target), sink != NULL ? sink->u.io.table->name : "");
+    status->is_rebuilding = sink != NULL && weir_copy_rebuild_of(sink->u.io.table) == WEIR_REBUILD_FILL;
     return true;
 }
 

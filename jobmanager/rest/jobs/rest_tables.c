@@ -40,10 +40,10 @@ static json_t *table_document(const struct weir_table_status *table, bool with_e
                                          "reading-source", "catching-up", "counting",   "repairing"};
     static const char *const verdicts[] = {"unverified", "equal", "different", "repaired"};
     const struct weir_verification *last = &table->verification;
+    const char *state = table->is_rebuilding && table->state != WEIR_TABLE_PAUSED ? "rebuilding" : states[table->state];
     struct weir_buf trouble = {0};
-    json_t *document =
-        json_pack("{s:s, s:s, s:s, s:s, s:s*}", "name", table->name, "state", states[table->state], "stage", stages[table->stage],
-                  "verdict", verdicts[last->verdict], "error", last->error[0] != '\0' ? last->error : NULL);
+    json_t *document = json_pack("{s:s, s:s, s:s, s:s, s:s*}", "name", table->name, "state", state, "stage", stages[table->stage],
+                                 "verdict", verdicts[last->verdict], "error", last->error[0] != '\0' ? last->error : NULL);
     if (weir_table_status_describe_trouble(table, &trouble)) {
         (void)json_object_set_new(document, "trouble", weir_rest_text(weir_buf_slice(&trouble)));
     }

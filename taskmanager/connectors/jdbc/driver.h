@@ -34,6 +34,7 @@ struct weir_jdbc_link {
     uint32_t ncolumns;
     uint64_t rows_matched;    /* by an UPDATE, once `next` has returned END */
     bool met_other_key;       /* the last error is that of WEIR_JDBC_MET_OTHER */
+    bool was_denied;          /* MySQL has refused the last failed statement for a missing table privilege */
     struct weir_arena *arena; /* has the columns */
 };
 

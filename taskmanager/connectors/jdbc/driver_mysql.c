@@ -160,6 +160,7 @@ static enum weir_rc fail(struct mysql_link *my, struct weir_error *err)
                               "tell apart from it; index the whole key, not a prefix");
     }
     struct verdict verdict = judge(my->mysql);
+    my->base.was_denied = verdict.number == ER_TABLEACCESS_DENIED_ERROR;
     return weir_error_set(err, verdict.rc, "%.300s (error %u)%s", mysql_error(my->mysql), verdict.number, verdict.advice);
 }
 

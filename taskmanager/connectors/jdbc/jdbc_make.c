@@ -5,6 +5,8 @@
 #include "taskmanager/connectors/jdbc/jdbc_mapping.h"
 #include "taskmanager/connectors/jdbc/jdbc_mysql_text.h"
 #include "taskmanager/connectors/jdbc/jdbc_obstacles.h"
+#include "taskmanager/connectors/jdbc/jdbc_shadow.h"
+#include "taskmanager/connectors/jdbc/jdbc_shadow_name.h"
 #include "taskmanager/connectors/jdbc/jdbc_types.h"
 
 enum {
@@ -21,8 +23,10 @@ struct making {
     bool is_mysql;
     const char *schema, *name; /* of a database: only the name */
     const struct weir_table_spec *table;
-    struct weir_buf step; /* the next statement; empty if nothing is left to do */
-    bool alters;          /* it is an ALTER TABLE */
+    struct weir_buf step; /* the statements of the next transaction, separated by NULs; empty if nothing is left to do */
+    bool alters;          /* it locks a table that exists */
+    bool retypes;         /* it changes the type of a column */
+    bool is_rebuilt;      /* (COPY-13) such a change is made in a shadow table, which does not exist yet */
     bool only_tries;
     const char *obstacle; /* with only_tries: why the server would not take that ALTER TABLE; or NULL */
 };
@@ -44,24 +48,22 @@ static enum weir_rc count_rows(struct making *making, const char *query, const c
     return weir__jdbc_run(making->session, out_count, err);
 }
 
-static bool is_outage(enum weir_rc rc)
-{
-    return rc == WEIR_EXTERNAL || rc == WEIR_TIMEOUT || rc == WEIR_CLOSED || rc == WEIR_CANCELED;
-}
-
 /* PostgreSQL's session settings are local to a transaction, and come with any statement but a delimiter. They make the commit durable. */
-static enum weir_rc run_in_transaction(struct weir_jdbc_session *session, const char *sql, struct weir_error *err)
+static enum weir_rc run_in_transaction(struct weir_jdbc_session *session, struct weir_slice step, struct weir_error *err)
 {
     enum weir_rc rc = weir__jdbc_delimit(session, "BEGIN", err);
     if (rc == WEIR_OK) {
         weir__jdbc_put(session, "SET LOCAL lock_timeout = '" LOCK_WAIT_S "s'");
         rc = weir__jdbc_run(session, NULL, err);
     }
-    if (rc == WEIR_OK && weir__jdbc_delimit(session, sql, err) == WEIR_OK) {
+    for (size_t at = 0; rc == WEIR_OK && at < step.len; at += strlen((const char *)step.data + at) + 1) {
+        rc = weir__jdbc_delimit(session, (const char *)step.data + at, err);
+    }
+    if (rc == WEIR_OK) {
         return weir__jdbc_delimit(session, "COMMIT", err);
     }
     struct weir_error of_rollback;
-    if (!is_outage(err->rc) && weir__jdbc_delimit(session, "ROLLBACK", &of_rollback) != WEIR_OK) {
+    if (!weir__jdbc_is_outage(err->rc) && weir__jdbc_delimit(session, "ROLLBACK", &of_rollback) != WEIR_OK) {
         *err = of_rollback;
     }
     return err->rc;
@@ -69,31 +71,33 @@ static enum weir_rc run_in_transaction(struct weir_jdbc_session *session, const 
 
 /* While an ALTER TABLE waits for a long transaction, all other statements on the table wait behind it. So it gives up soon,
  * which counts as an outage. A server that lacks MySQL's variable has no such locks either. */
-static enum weir_rc run_step(struct making *making, const char *sql, struct weir_error *err)
+static enum weir_rc run_step(struct making *making, struct weir_slice step, struct weir_error *err)
 {
     if (!making->is_mysql && making->table != NULL) { /* CREATE DATABASE allows no transaction, and is always durable */
-        return run_in_transaction(making->session, sql, err);
+        return run_in_transaction(making->session, step, err);
     }
     enum weir_rc rc = making->alters ? weir__jdbc_delimit(making->session, "SET SESSION lock_wait_timeout = " LOCK_WAIT_S, err) : WEIR_OK;
-    return is_outage(rc) ? rc : weir__jdbc_delimit(making->session, sql, err);
+    return weir__jdbc_is_outage(rc) ? rc : weir__jdbc_delimit(making->session, (const char *)step.data, err);
 }
 
 /* A step that is still needed after it was tried has failed for good. */
 static enum weir_rc take_steps(struct making *making, plan_fn *plan, struct weir_error *err)
 {
-    const char *last = "";
+    struct weir_slice last = weir_slice_str(""); /* a NUL follows it */
     struct weir_error refusal = {0};
     enum weir_rc rc = WEIR_OK;
     for (int steps = 0; (rc = plan(making, err)) == WEIR_OK && making->step.len > 0; steps++) {
-        if (weir_slice_eq_str(weir_buf_slice(&making->step), last) || steps == STEPS_MAX) {
-            rc = weir_error_set(err, WEIR_INVALID, "%.60s... has failed: %s", last,
+        if (weir_slice_eq(weir_buf_slice(&making->step), last) || steps == STEPS_MAX) {
+            rc = weir_error_set(err, WEIR_INVALID, "%.60s... has failed: %s", (const char *)last.data,
                                 refusal.rc != WEIR_OK ? refusal.text : "it had no effect");
             break;
         }
-        last = weir_arena_strndup(making->session->arena, making->step.data, making->step.len);
+        weir_buf_put_u8(&making->step, '\0');
+        last = weir_arena_slice(making->session->arena, weir_buf_slice(&making->step));
+        last.len--;
         weir_buf_clear(&making->step);
         refusal.rc = run_step(making, last, &refusal);
-        if (is_outage(refusal.rc)) {
+        if (weir__jdbc_is_outage(refusal.rc)) {
             *err = refusal;
             rc = err->rc;
             break;
@@ -313,8 +317,9 @@ static enum weir_rc plan_column(struct making *making, const struct weir_jdbc_ta
         return weir_error_set(err, WEIR_INVALID, "column \"%s\" of %s.%s is %s, which cannot be widened to %s; change or drop it there",
                               column->name, found->schema, found->name, column->full_type, weir_type_text(wanted.type).text);
     }
-    const struct weir_jdbc_retyping retyping = {column, has, wanted.type,
-                                                weir__jdbc_type_holds(wanted.type, has) && !is_key(making->table, wanted.name)};
+    const struct weir_jdbc_retyping retyping = {
+        column, has, wanted.type, weir__jdbc_type_holds(wanted.type, has) && !is_key(making->table, wanted.name), making->is_rebuilt};
+    making->retypes |= column != NULL;
     if (column != NULL && making->only_tries && making->obstacle == NULL &&
         weir__jdbc_obstacle_to_retyping(making->session, found, retyping, &making->obstacle, err) != WEIR_OK) {
         return err->rc;
@@ -368,6 +373,109 @@ static enum weir_rc check_obstacles(struct making *making, const struct weir_jdb
     return check_generated(making, found, err);
 }
 
+static enum weir_rc plan_alteration(struct making *making, const struct weir_jdbc_mapping *found, struct weir_error *err)
+{
+    const struct weir_jdbc_key *key = found->keys;
+    while (key != NULL && !is_wanted_key(making, &found->table, key)) {
+        key = key->next;
+    }
+    if (key == NULL && making->table->nprimary_key > 0) {
+        return weir_error_set(err, WEIR_INVALID, "%s.%s exists with another primary key, which Weir does not change; drop the table there",
+                              found->table.schema, found->table.name);
+    }
+    making->retypes = false;
+    for (uint32_t i = 0; i < weir_schema_count(weir_table_physical(making->table)); i++) {
+        if (plan_column(making, &found->table, wanted_column(making, i), err) != WEIR_OK) {
+            return err->rc;
+        }
+    }
+    return making->only_tries ? check_obstacles(making, &found->table, err) : WEIR_OK;
+}
+
+/* --- a table that is rebuilt (COPY-13) --- */
+
+static bool is_written(const struct making *making, const struct weir_jdbc_table *found, const struct weir_jdbc_column *column)
+{
+    const struct weir_schema *schema = weir_table_physical(making->table);
+    for (uint32_t i = 0; i < weir_schema_count(schema); i++) {
+        if (find_column(making, found, weir_schema_field(schema, i)->name) == column) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The values of a column that neither the job nor the server computes would stay in the old table. */
+static enum weir_rc find_foreign_column(struct making *making, const struct weir_jdbc_table *found, struct weir_error *err)
+{
+    bool *is_generated = weir_arena_zalloc(making->session->arena, found->ncolumns * sizeof(*is_generated));
+    enum weir_rc rc = weir__jdbc_send_for_generated(making->session, found, false, err);
+    while (rc == WEIR_OK && (rc = weir__jdbc_next(making->session, 1, err)) == WEIR_OK) {
+        for (uint32_t i = 0; i < found->ncolumns; i++) {
+            is_generated[i] |= weir_slice_eq_str(making->session->link->cells[0], found->columns[i].name);
+        }
+    }
+    for (uint32_t i = 0; i < found->ncolumns && making->obstacle == NULL; i++) {
+        if (!is_generated[i] && !is_written(making, found, &found->columns[i])) {
+            making->obstacle = weir_arena_fmt(making->session->arena, "the job does not write its column \"%s\"", found->columns[i].name);
+        }
+    }
+    return rc == WEIR_END ? WEIR_OK : rc;
+}
+
+static enum weir_rc find_obstacle_to_swap(struct making *making, const struct weir_jdbc_table *found, const struct weir_jdbc_table *shadow,
+                                          struct weir_error *err)
+{
+    return weir__jdbc_shadow_find_obstacle(making->session, found, shadow, &making->obstacle, err) != WEIR_OK
+               ? err->rc
+               : find_foreign_column(making, found, err);
+}
+
+/* A table that needs no new type has been swapped already, or altered by a person. The job then writes to that one. */
+static enum weir_rc plan_shadow(struct making *making, const struct weir_jdbc_mapping *found, struct weir_error *err)
+{
+    making->is_rebuilt = true;
+    enum weir_rc rc = plan_alteration(making, found, err);
+    making->is_rebuilt = false;
+    if (rc != WEIR_OK || !making->retypes) {
+        return rc;
+    }
+    if (!making->only_tries) {
+        weir_buf_clear(&making->step);
+        return weir__jdbc_shadow_plan_creation(making->session, &found->table, &making->step, err);
+    }
+    if ((rc = find_obstacle_to_swap(making, &found->table, NULL, err)) != WEIR_OK || making->obstacle == NULL) {
+        return rc;
+    }
+    return weir_error_set(err, WEIR_INVALID,
+                          "rewriting it would hold up the other tables, and Weir cannot rebuild it, since %.120s. It needs: %.*s;",
+                          making->obstacle, WEIR_SLICE_ARG(weir_buf_slice(&making->step)));
+}
+
+static enum weir_rc plan_rebuild(struct making *making, const struct weir_jdbc_mapping *found, bool swaps, struct weir_error *err)
+{
+    struct weir_jdbc_session *session = making->session;
+    struct weir_jdbc_mapping shadow;
+    if (weir__jdbc_map_table(session, making->schema, weir__jdbc_shadow_name(found->table.name, session->arena), &shadow, err) != WEIR_OK) {
+        return err->rc;
+    }
+    if (shadow.table.name == NULL) {
+        return swaps ? plan_alteration(making, found, err) : plan_shadow(making, found, err);
+    }
+    if (making->only_tries && swaps) {
+        if (find_obstacle_to_swap(making, &found->table, &shadow.table, err) != WEIR_OK) {
+            return err->rc;
+        }
+        return making->obstacle != NULL ? weir_error_set(err, WEIR_INVALID, "%s", making->obstacle) : plan_alteration(making, &shadow, err);
+    }
+    if (!making->only_tries && weir__jdbc_shadow_plan_grants(session, &found->table, &shadow.table, &making->step, err) != WEIR_OK) {
+        return err->rc;
+    }
+    return making->step.len > 0 ? WEIR_OK
+           : swaps              ? weir__jdbc_shadow_plan_swap(session, &found->table, &shadow.table, &making->step, err)
+                                : plan_alteration(making, &shadow, err);
+}
+
 static enum weir_rc plan_table(struct making *making, struct weir_error *err)
 {
     struct weir_jdbc_mapping found;
@@ -378,20 +486,9 @@ static enum weir_rc plan_table(struct making *making, struct weir_error *err)
     if (found.table.name == NULL) {
         return plan_creation(making, err);
     }
-    const struct weir_jdbc_key *key = found.keys;
-    while (key != NULL && !is_wanted_key(making, &found.table, key)) {
-        key = key->next;
-    }
-    if (key == NULL && making->table->nprimary_key > 0) {
-        return weir_error_set(err, WEIR_INVALID, "%s.%s exists with another primary key, which Weir does not change; drop the table there",
-                              found.table.schema, found.table.name);
-    }
-    for (uint32_t i = 0; i < weir_schema_count(weir_table_physical(making->table)); i++) {
-        if (plan_column(making, &found.table, wanted_column(making, i), err) != WEIR_OK) {
-            return err->rc;
-        }
-    }
-    return making->only_tries ? check_obstacles(making, &found.table, err) : WEIR_OK;
+    enum weir_copy_rebuild rebuild = weir_copy_rebuild_of(making->table);
+    return rebuild == WEIR_REBUILD_NONE ? plan_alteration(making, &found, err)
+                                        : plan_rebuild(making, &found, rebuild == WEIR_REBUILD_SWAP, err);
 }
 
 enum weir_rc weir__jdbc_make_table(struct weir_jdbc_session *session, const char *schema, const char *name,

@@ -3,8 +3,10 @@
 #include "common/base/config.h"
 #include "common/base/hash.h"
 #include "common/base/vec.h"
+#include "common/catalog/copy_marks.h"
 #include "common/data/number.h"
 #include "taskmanager/connectors/jdbc/jdbc_mysql_text.h"
+#include "taskmanager/connectors/jdbc/jdbc_shadow_name.h"
 #include "taskmanager/io/client/client_warning.h"
 
 #include <ctype.h>
@@ -103,7 +105,8 @@ static enum weir_rc note_target(struct weir_jdbc_session *session, const struct 
     return WEIR_OK;
 }
 
-/* The name means what it would in the database's SQL. If that finds nothing, it is taken as written. */
+/* The name means what it would in the database's SQL. If that finds nothing, it is taken as written.
+ * (COPY-13) During a rebuild it means the shadow table, if that exists. */
 static enum weir_rc find_named_table(struct weir_jdbc_session *session, enum weir_jdbc_use use, struct weir_jdbc_table *table, struct weir_error *err)
 {
     const char *text = weir_table_option(weir_client_table(session->client), "table-name");
@@ -112,6 +115,11 @@ static enum weir_rc find_named_table(struct weir_jdbc_session *session, enum wei
     if ((database == NULL && weir_jdbc_name_parse(text != NULL ? text : "", session->arena, &name, err) != WEIR_OK) ||
         weir__jdbc_find_table(session, fold(session, name.schema), fold(session, name.table), table, err) != WEIR_OK ||
         (table->name == NULL && weir__jdbc_find_table(session, name.schema.text, name.table.text, table, err) != WEIR_OK)) {
+        return err->rc;
+    }
+    bool may_have_shadow = table->name != NULL && weir_copy_rebuild_of(weir_client_table(session->client)) == WEIR_REBUILD_FILL;
+    if (may_have_shadow &&
+        weir__jdbc_find_table(session, table->schema, weir__jdbc_shadow_name(table->name, session->arena), table, err) != WEIR_OK) {
         return err->rc;
     }
     if (use == WEIR_JDBC_WRITES && note_target(session, table, err) != WEIR_OK) {

@@ -4,8 +4,7 @@
 
 #include <inttypes.h>
 
-/* Sends the session's statement, whose first row, if it has one, names an obstacle. */
-static enum weir_rc ask(struct weir_jdbc_session *session, const char **out_why, struct weir_error *err)
+enum weir_rc weir__jdbc_ask_for_obstacle(struct weir_jdbc_session *session, const char **out_why, struct weir_error *err)
 {
     enum weir_rc rc = weir__jdbc_send(session, err);
     while (rc == WEIR_OK && (rc = weir__jdbc_next(session, 1, err)) == WEIR_OK) {
@@ -26,7 +25,12 @@ enum weir_rc weir__jdbc_obstacle_to_altering(struct weir_jdbc_session *session, 
     weir__jdbc_put(session,
                    "SELECT 'this user does not own it' FROM pg_class WHERE oid = to_regclass(?) AND NOT pg_has_role(relowner, 'USAGE')",
                    table->quoted);
-    return ask(session, out_why, err);
+    return weir__jdbc_ask_for_obstacle(session, out_why, err);
+}
+
+static int64_t rewrite_bytes_max(struct weir_jdbc_retyping retyping)
+{
+    return retyping.is_rebuilt ? INT64_MAX : retyping.only_widens ? (int64_t)WEIR_JDBC_WIDENING_GIB_MAX << 30 : WEIR_JDBC_REWRITE_BYTES_MAX;
 }
 
 /* PostgreSQL only changes its catalog for these. */
@@ -66,8 +70,7 @@ static void put_postgres_question(struct weir_jdbc_session *session, const struc
         weir__jdbc_put(session,
                        " UNION ALL SELECT 'rewriting it would hold up the other tables' FROM (SELECT attrelid AS relid FROM a UNION "
                        "SELECT relid::oid FROM a, pg_partition_tree(attrelid::regclass)) t HAVING sum(pg_total_relation_size(relid))");
-        weir_buf_put_fmt(&session->statement.sql, " > %" PRId64,
-                         retyping.only_widens ? (int64_t)WEIR_JDBC_WIDENING_GIB_MAX << 30 : WEIR_JDBC_REWRITE_BYTES_MAX);
+        weir_buf_put_fmt(&session->statement.sql, " > %" PRId64, rewrite_bytes_max(retyping));
     }
 }
 
@@ -78,7 +81,7 @@ static void put_mysql_question(struct weir_jdbc_session *session, const struct w
                    "SELECT 'rewriting it would hold up the other tables' FROM information_schema.tables WHERE table_schema = ? AND "
                    "table_name = ? AND data_length + index_length",
                    table->schema, table->name);
-    weir_buf_put_fmt(&session->statement.sql, " > %" PRId64, retyping.only_widens ? INT64_MAX : WEIR_JDBC_REWRITE_BYTES_MAX);
+    weir_buf_put_fmt(&session->statement.sql, " > %" PRId64, rewrite_bytes_max(retyping));
     weir__jdbc_put(session,
                    " UNION ALL SELECT 'a foreign key has the column' FROM information_schema.key_column_usage WHERE table_schema = ? AND "
                    "referenced_table_name IS NOT NULL AND (table_name = ? AND column_name = ? OR referenced_table_name = ? AND "
@@ -96,17 +99,18 @@ enum weir_rc weir__jdbc_obstacle_to_retyping(struct weir_jdbc_session *session, 
                                              struct weir_jdbc_retyping retyping, const char **out_why, struct weir_error *err)
 {
     (weir__jdbc_is_mysql(session) ? put_mysql_question : put_postgres_question)(session, table, retyping);
-    if (ask(session, out_why, err) != WEIR_OK) {
+    if (weir__jdbc_ask_for_obstacle(session, out_why, err) != WEIR_OK) {
         return err->rc;
     }
-    if (*out_why != NULL || !weir__jdbc_is_mysql(session) || retyping.to.id != WEIR_TYPE_TIMESTAMP_LTZ || retyping.column->is_instant) {
+    if (*out_why != NULL || !weir__jdbc_is_mysql(session) || retyping.is_rebuilt || retyping.to.id != WEIR_TYPE_TIMESTAMP_LTZ ||
+        retyping.column->is_instant) {
         return WEIR_OK;
     }
     weir_buf_put_fmt(
         &session->statement.sql,
         "SELECT 'a TIMESTAMP cannot hold all of its values' FROM %s WHERE %s NOT BETWEEN '1970-01-02' AND '2038-01-18' LIMIT 1",
         table->quoted, retyping.column->quoted);
-    return ask(session, out_why, err);
+    return weir__jdbc_ask_for_obstacle(session, out_why, err);
 }
 
 enum weir_rc weir__jdbc_send_for_generated(struct weir_jdbc_session *session, const struct weir_jdbc_table *table, bool with_identities,

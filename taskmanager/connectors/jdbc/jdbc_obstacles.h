@@ -9,15 +9,18 @@
 #include "taskmanager/connectors/jdbc/jdbc_session.h"
 
 /* The job stands still while a table is rewritten, and the statement has WEIR_INFERENCE_MS_MAX. These count the indexes too.
- * The second is for widening a column outside the key, which release 0.11.0 does at any size that the database manages:
- * MySQL finishes a statement whose client has gone, so it has no limit. */
+ * The second is for widening a column outside the key. A larger table is rebuilt (jdbc_shadow.h). */
 enum { WEIR_JDBC_REWRITE_BYTES_MAX = 256 << 20, WEIR_JDBC_WIDENING_GIB_MAX = 2 };
 
 struct weir_jdbc_retyping {
     const struct weir_jdbc_column *column;
     struct weir_type from, to;
     bool only_widens; /* a column outside the key */
+    bool is_rebuilt;  /* only an empty shadow table is altered, so the table's rows do not matter */
 };
+
+/* Sends the session's query, whose first row, if it has one, names an obstacle. *out_why is as below. */
+enum weir_rc weir__jdbc_ask_for_obstacle(struct weir_jdbc_session *session, const char **out_why, struct weir_error *err) WEIR_CHECKED;
 
 /* Each sets *out_why to a clause for people in the session's arena, if it finds an obstacle and *out_why is NULL. */
 enum weir_rc weir__jdbc_obstacle_to_altering(struct weir_jdbc_session *session, const struct weir_jdbc_table *table, const char **out_why,

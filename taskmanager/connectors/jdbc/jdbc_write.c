@@ -5,9 +5,11 @@
 #include "common/base/failpoint.h"
 #include "common/catalog/catalog_hooks.h"
 #include "common/catalog/connector_desc.h"
+#include "common/catalog/copy_marks.h"
 #include "common/plan/spec_repair.h"
 #include "taskmanager/connectors/jdbc/jdbc.h"
 #include "taskmanager/connectors/jdbc/jdbc_cursor.h"
+#include "taskmanager/connectors/jdbc/jdbc_shadow.h"
 #include "taskmanager/connectors/jdbc/jdbc_warnings.h"
 #include "taskmanager/io/client/client_warning.h"
 
@@ -152,6 +154,10 @@ static enum weir_rc open_writer(void *state, struct weir_client *client, struct 
     if (weir__jdbc_open_mapped(&writer->session, client, WEIR_JDBC_WRITES, &writer->mapping, err) != WEIR_OK ||
         check_key(writer, err) != WEIR_OK || check_required(&writer->mapping, err) != WEIR_OK ||
         note_server(&writer->session, err) != WEIR_OK) {
+        return err->rc;
+    }
+    if (weir_copy_rebuild_of(writer->table) == WEIR_REBUILD_SWAP &&
+        weir__jdbc_shadow_warn_of_old(&writer->session, &writer->mapping.table, err) != WEIR_OK) {
         return err->rc;
     }
     weir__jdbc_warn_of_table(&writer->session, &writer->mapping, true);

@@ -2,6 +2,7 @@
 
 #include "common/base/level.h"
 #include "common/catalog/catalog_hooks.h"
+#include "common/catalog/copy_marks.h"
 #include "proto/books.h"
 #include "taskmanager/io/target_watch.h"
 #include "taskmanager/operators/aggregate/agg_convert.h"
@@ -69,7 +70,11 @@ static enum weir_rc inherit_sink_part(struct weir_op_import *import, struct weir
         return err->rc;
     }
     bool is_widened = weir_table_option(table, WEIR_MARK_MAKE) != NULL && !weir_schema_same(saved->schema, table->schema);
-    if (weir_table_keeps_identity(saved, table) && !(is_widened && (books.target & WEIR_TARGET_ALTERABLE) != 0)) {
+    enum weir_copy_rebuild step =
+        weir_copy_rebuild_of(table) != weir_copy_rebuild_of(saved) ? weir_copy_rebuild_of(table) : WEIR_REBUILD_NONE;
+    bool is_altered = is_widened || step == WEIR_REBUILD_SWAP;
+    if (weir_table_keeps_identity(saved, table) && step != WEIR_REBUILD_FILL &&
+        !(is_altered && (books.target & WEIR_TARGET_ALTERABLE) != 0)) {
         weir_sink_op_restore_target(import->op, books.target);
     }
     weir_sink_op_inherit_rejections(import->op, import->parts.part.subtask, books.rejections);

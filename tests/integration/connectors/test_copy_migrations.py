@@ -8,35 +8,13 @@ import urllib.request
 import duck
 import iceberg_files
 import kit
-from copies import Json, PostgresCopy, Verifying
+from copies import Json, PostgresCopy
 from databases import MariaDb
+from migrations import ORDERS, OTHER, RETYPE, WIDEN_KEY, Migrating
 from pg_changes import FLAGS
 from servers import Server, output_of, psql, soak_only
 
-OTHER = "CREATE TABLE other (id int PRIMARY KEY);"
-ORDERS = """CREATE TABLE orders (id int PRIMARY KEY, price numeric(10, 2), at timestamp, code int);
-            INSERT INTO orders SELECT i, 1.25, '2024-01-01 10:00', i FROM generate_series(1, 5) AS i;"""
-RETYPE = """BEGIN; SET LOCAL TimeZone = 'Asia/Tokyo';
-            ALTER TABLE orders ALTER price TYPE numeric(14, 4), ALTER at TYPE timestamptz, ALTER code TYPE text;
-            UPDATE orders SET price = 1.2345, code = 'x' WHERE id = 1; DELETE FROM orders WHERE id = 2; COMMIT"""
-# No job reads these deletes from the log, since the table waits for its snapshot by then.
-WIDEN_KEY = "BEGIN; ALTER TABLE orders ALTER id TYPE bigint; DELETE FROM orders WHERE id IN (3, 4); INSERT INTO orders (id) VALUES (5000000000); COMMIT"
 FORCE: Json = {"scan.verify.repair": "force"}
-
-
-class Migrating(Verifying):
-    def said(self) -> str:
-        return " ".join(self.status("--details").split())
-
-    def await_said(self, pattern: str) -> re.Match[str]:
-        found: re.Match[str] = self.until(lambda: re.search(pattern, self.said()), f"`weir status` says: {pattern}")
-        return found
-
-    def await_releases(self, count: int) -> None:
-        def has_begun() -> bool:
-            return bool(self.cluster.jobmanager.log_path.read_text().count("copy_follows") >= count)
-
-        self.until(has_begun, f"the copy has begun {count} releases")
 
 
 class IntoPostgres(Migrating, PostgresCopy, unittest.TestCase):
@@ -128,6 +106,16 @@ class IntoPostgres(Migrating, PostgresCopy, unittest.TestCase):
             self.until(lambda query=query: self.in_target(query) == self.sql(query), f"the target has the rows of {table}")
         self.verify()
 
+    def test_a_numeric_that_gets_a_precision_stays_text(self) -> None:
+        """(COPY-8)"""
+        self.sql("CREATE TABLE t (id numeric PRIMARY KEY, n numeric); INSERT INTO t VALUES (1, 1.5), (2, 2.00049)")
+        self.start()
+        self.copy_all()
+        self.await_copied("t")
+        self.sql("ALTER TABLE t ALTER id TYPE numeric(4, 1), ALTER n TYPE numeric(12, 3), ADD more int; INSERT INTO t VALUES (3, 3, 3)")
+        self.await_copied("t")
+        self.assertNotIn("not copied", self.said())
+
     def test_defaults_and_new_labels_cost_no_reload(self) -> None:
         """(CDC-14)"""
         self.sql("""CREATE TYPE mood AS ENUM ('glad'); CREATE TABLE t (id int PRIMARY KEY, a int DEFAULT 1, b int, m mood);
@@ -182,7 +170,7 @@ class IntoPostgres(Migrating, PostgresCopy, unittest.TestCase):
         self.sql("ALTER TABLE orders ALTER code TYPE bigint; UPDATE orders SET code = 5000000000 WHERE id = 1")
         self.until(lambda: self.in_target("SELECT 1 FROM orders WHERE code = 5000000000"), "the column is widened")
         self.sql("ALTER TABLE orders ALTER code TYPE text")
-        self.await_said("rewriting it would hold up the other tables")
+        self.await_said('rewriting it would hold up the other tables, and Weir cannot rebuild it, since the job does not write its column "pad"')
 
     @soak_only
     def test_a_row_of_20_mb_pauses_only_its_table(self) -> None:
@@ -258,16 +246,19 @@ class FromMariaDb(Migrating, MariaDb, kit.Stand, unittest.TestCase):
         self.submit_copy(source, target or {"type": "jdbc", "base-url": self.url(), "default-database": "weir", **login}, "weir", self.mirror)
 
     def test_types_and_the_key_are_altered_in_place(self) -> None:
-        self.sql("DROP TABLE IF EXISTS orders; CREATE TABLE orders (id int PRIMARY KEY, price decimal(10, 2), at datetime, code int);"
-                 "INSERT INTO orders SELECT seq, 1.25, '2024-01-01', seq FROM seq_1_to_5")
+        self.sql("DROP TABLE IF EXISTS orders; CREATE TABLE orders (id int PRIMARY KEY, price decimal(10, 2), at datetime, code int, huge decimal(50, 1));"
+                 "INSERT INTO orders SELECT seq, 1.25, '2024-01-01', seq, seq FROM seq_1_to_5")
         self.start()
         self.copy_all()
         self.verify()
         self.sql(f"ALTER TABLE {self.mirror}.orders ADD two int AS (2) VIRTUAL;"
-                 "ALTER TABLE orders MODIFY id bigint, MODIFY price decimal(14, 4), MODIFY at timestamp NULL, MODIFY code text;"
-                 "DELETE FROM orders WHERE id = 2; INSERT INTO orders VALUES (5000000000, 1.2345, NULL, 'x')")
-        query = "SELECT id, price, at, code FROM {}.orders ORDER BY id"
+                 "ALTER TABLE orders MODIFY id bigint, MODIFY price decimal(14, 4), MODIFY at timestamp NULL, MODIFY code text, MODIFY huge decimal(9, 2);"
+                 "DELETE FROM orders WHERE id = 2; INSERT INTO orders VALUES (5000000000, 1.2345, NULL, 'x', 0.5)")
+        query = "SELECT id, price, at, code, huge FROM {}.orders ORDER BY id"
         self.until(lambda: self.sql(query.format(self.mirror)) == self.sql(query.format("weir")), "the target equals the source")
+        self.await_status("orders", state="streaming")
+        self.sql("UPDATE orders SET huge = -huge / 4")
+        self.until(lambda: self.sql(query.format(self.mirror)) == self.sql(query.format("weir")), "the binlog gives the same text")
 
     def test_postgresql_gets_the_names_of_its_system_columns_in_upper_case(self) -> None:
         postgres = Server("postgres", flags=FLAGS)

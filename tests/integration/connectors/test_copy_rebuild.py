@@ -1,0 +1,133 @@
+"""A database copy rebuilds a target table that is too large to alter, and swaps it in (COPY-13). The targets are padded to that size."""
+
+import unittest
+
+import kit
+from copies import PostgresCopy
+from databases import MariaDb
+from migrations import ORDERS, OTHER, RETYPE, WIDEN_KEY, Migrating
+from servers import Server, soak_only
+
+ROWS = "SELECT id, price, at, code FROM {} ORDER BY id"
+
+
+class IntoPostgres(Migrating, PostgresCopy, unittest.TestCase):
+    def pad(self) -> None:
+        self.in_target("ALTER TABLE orders ADD IF NOT EXISTS pad text, ALTER pad SET STORAGE EXTERNAL; UPDATE orders SET pad = repeat('x', (260 << 20) / "
+                       "(SELECT count(*)::int FROM orders)); UPDATE orders SET pad = NULL")
+
+    def start_copy(self, condition: str = "", additions: str = "") -> None:
+        self.sql(ORDERS + OTHER)
+        self.taskmanager = self.start()
+        self.copy_all(condition=condition)
+        self.await_copied("orders")
+        self.in_target("ALTER TABLE orders SET (autovacuum_enabled = false, toast.autovacuum_enabled = false)" + additions)
+        self.pad()
+
+    def when_shadow_is_created(self, statement: str) -> None:
+        self.in_target(f"""CREATE FUNCTION react() RETURNS event_trigger LANGUAGE plpgsql AS $$ BEGIN {statement}; END $$;
+                           CREATE EVENT TRIGGER react ON ddl_command_end WHEN TAG IN ('CREATE TABLE') EXECUTE FUNCTION react()""")
+
+    def await_swapped(self, old: str = "_weir_old_orders") -> None:
+        self.until(lambda: self.in_target(f"SELECT to_regclass('{old}')") != [["NULL"]], "the tables are swapped")
+        self.assertEqual(self.in_target(ROWS.format("orders")), self.sql(ROWS.format("orders")))
+
+    def test_a_swap_keeps_the_old_table_and_carries_over_grants_and_indexes(self) -> None:
+        """(COPY-13) A new view delays the swap, so that a kill and more changes fall into the rebuild."""
+        self.start_copy(additions=", ADD twice numeric GENERATED ALWAYS AS (2) STORED, ADD CONSTRAINT sane CHECK (id > 0)")
+        owner, reader = f"{self.database}_owner", f'"{self.database} Reader"'
+        self.in_target(f"""CREATE ROLE {owner}; CREATE ROLE {reader}; GRANT CREATE ON SCHEMA public TO {owner}; ALTER TABLE orders OWNER TO {owner};
+                           GRANT SELECT ON orders TO {reader} WITH GRANT OPTION; GRANT UPDATE (code) ON orders TO PUBLIC;
+                           ALTER DEFAULT PRIVILEGES GRANT DELETE ON TABLES TO {reader};
+                           CREATE INDEX "Theirs" ON orders (price DESC) WHERE price > 1; CREATE INDEX again ON orders (price DESC) WHERE price > 1;
+                           COMMENT ON TABLE orders IS 'it''s ours'""")
+        definition = """SELECT relowner::regrole, reloptions, obj_description(oid, 'pg_class') FROM pg_class WHERE oid = 'orders'::regclass;
+                        SELECT unnest(relacl)::text FROM pg_class WHERE oid = 'orders'::regclass ORDER BY 1;
+                        SELECT attname, attacl, attgenerated FROM pg_attribute WHERE attrelid = 'orders'::regclass AND attnum > 0 ORDER BY attnum;
+                        SELECT indexdef FROM pg_indexes WHERE tablename = 'orders' ORDER BY 1;
+                        SELECT conname FROM pg_constraint WHERE conrelid = 'orders'::regclass ORDER BY 1"""
+        before, old_rows = self.in_target(definition), self.in_target(ROWS.format("orders"))
+        self.when_shadow_is_created("CREATE VIEW theirs AS SELECT 1 FROM orders")
+        self.sql(WIDEN_KEY)
+        self.await_status("orders", state="rebuilding")
+        self.taskmanager.kill()
+        self.add_taskmanager()
+        self.sql("INSERT INTO other VALUES (1); UPDATE orders SET code = 7 WHERE id = 1")
+        self.await_copied("other")
+        self.await_said("rebuilt version cannot replace it: .*view theirs depends on the table")
+        self.until(lambda: self.in_target(ROWS.format("_weir_new_orders")) == self.sql(ROWS.format("orders")), "the shadow table gets the change")
+        self.in_target("DROP VIEW theirs")
+        self.await_swapped()
+        self.assertEqual(self.in_target(definition), before)
+        self.assertEqual(self.in_target(ROWS.format("_weir_old_orders")), old_rows)
+        self.await_said('DROP TABLE "public"."_weir_old_orders"')
+        self.sql("DELETE FROM orders WHERE id = 1")
+        self.assertEqual([table["state"] for table in self.verify().values()], ["streaming"] * 2)
+        self.assertEqual(self.in_target(ROWS.format("orders")), self.sql(ROWS.format("orders")))
+        self.assertNotRegex(self.said(), "replaced|may not end up|not copied")
+
+    @soak_only
+    def test_a_rebuild_follows_further_migrations_and_waits_for_a_new_index(self) -> None:
+        """A constraint on the new shadow table rejects the rows, so the rebuild lasts through two more migrations."""
+        self.start_copy()
+        self.when_shadow_is_created("ALTER TABLE _weir_new_orders ADD CONSTRAINT held CHECK (false)")
+        self.sql(WIDEN_KEY)
+        self.until(lambda: '"held"' in self.table_status("orders").get("trouble", ""), "the shadow table rejects a row")
+        self.in_target("CREATE INDEX late ON orders (code)")
+        self.sql("ALTER TABLE orders ADD more int DEFAULT 3; ALTER TABLE other ADD more int;" + RETYPE)
+        self.until(lambda: self.in_target("SELECT 1 FROM pg_attribute WHERE attrelid = '_weir_new_orders'::regclass AND atttypid = 'timestamptz'::regtype"),
+                   "the shadow table is altered")
+        self.in_target("ALTER TABLE _weir_new_orders DROP CONSTRAINT held")
+        self.await_said("it has an index that _weir_new_orders lacks")
+        self.in_target("CREATE INDEX ON _weir_new_orders (code)")
+        self.await_swapped()
+        self.assertEqual(self.in_target("SELECT DISTINCT more FROM orders; SELECT 1 FROM pg_indexes WHERE (tablename, indexname) = ('orders', 'late')"),
+                         [["3"], ["1"]])
+        self.verify()
+
+    @soak_only
+    def test_each_rebuild_keeps_its_old_table(self) -> None:
+        self.start_copy()
+        self.sql(RETYPE)
+        self.await_swapped()
+        self.pad()
+        self.sql(WIDEN_KEY)
+        self.await_swapped("_weir_old2_orders")
+        self.await_said("DROP TABLE .*_weir_old_orders.*DROP TABLE .*_weir_old2_orders")
+
+    @soak_only
+    def test_a_table_that_others_may_write_is_not_rebuilt(self) -> None:
+        self.start_copy("IF NOT EXISTS")
+        self.sql(WIDEN_KEY)
+        self.await_said("rewriting it would hold up the other tables. It needs: ALTER TABLE")
+        self.assertEqual(self.in_target("SELECT to_regclass('_weir_new_orders')"), [["NULL"]])
+
+
+@soak_only
+class IntoMariaDb(Migrating, MariaDb, kit.Stand, unittest.TestCase):
+    @classmethod
+    def make_server(cls) -> Server:
+        return Server("mariadb", environment={"BINARY_LOG": "1"})
+
+    def test_a_table_is_rebuilt_once_nothing_would_stay_with_the_old_one(self) -> None:
+        name, mirror = "orders_with_a_name_that_leaves_no_room_for_a_prefix_at_all_", f"mirror{next(kit.SERIAL)}"
+        self.sql(f"CREATE TABLE {name} (id int PRIMARY KEY, price decimal(10, 2), at datetime, code int); CREATE TABLE other (id int PRIMARY KEY);"
+                 f"INSERT INTO {name} SELECT seq, 1.25, '2024-01-01', seq FROM seq_1_to_300")
+        self.start()
+        login = {"username": "weir", "password": "weir"}
+        self.submit_copy({"type": "mysql-cdc", "hostname": "127.0.0.1", "port": self.server.port, "default-database": "weir", **login},
+                         {"type": "jdbc", "base-url": self.url(), "default-database": "weir", **login}, "weir", mirror)
+        self.verify()
+        self.sql(f"SET sql_log_bin = 0; USE {mirror}; ALTER TABLE {name} ADD pad longblob, ADD INDEX theirs (code); UPDATE {name} SET pad = repeat('x', 1 << 20);"
+                 f"ANALYZE TABLE {name}; CREATE VIEW seen AS SELECT id FROM {name}; CREATE TRIGGER own BEFORE INSERT ON {name} FOR EACH ROW SET @n = 1")
+        self.sql(f"ALTER TABLE {name} MODIFY id bigint; DELETE FROM {name} WHERE id = 2; INSERT INTO {name} VALUES (5000000000, 1, NULL, 1)")
+        self.await_said("Weir cannot rebuild it, since it has a trigger. It needs: ALTER TABLE")
+        self.sql(f"DROP TRIGGER {mirror}.own")
+        self.until(lambda: self.sql(f"SHOW TABLES FROM {mirror} LIKE '_weir_old_orders_with%'"), "the tables are swapped")
+        self.sql(f"DELETE FROM {name} WHERE id = 3")
+        self.await_said("DROP TABLE .*_old_orders_with")
+        self.verify()
+        self.assertEqual(self.sql(ROWS.format(f"{mirror}.{name}")), self.sql(ROWS.format(name)))
+        self.assertEqual(self.sql(f"SELECT max(id) FROM {mirror}.seen"), self.sql(f"SELECT max(id) FROM {name}"))
+        self.assertTrue(self.sql(f"SHOW INDEX FROM {mirror}.{name} WHERE key_name = 'theirs'"))
+        self.assertNotRegex(self.said(), "replaced|not copied")

@@ -81,7 +81,7 @@ static void put_remarks(const json_t *table, size_t width_max, struct weir_buf *
     const json_t *examples = has_failed(table) ? NULL : json_object_get(table, "examples");
     const char *remark = weir_json_text(table, has_failed(table) && !has(table, "state", "paused") ? "error" : "trouble");
     if (remark[0] == '\0' && has(table, "state", "rebuilding")) {
-        remark = "this is the result for the table's rebuilt version. Readers see the old one until the swap";
+        remark = "the table is being rebuilt, so its readers may not see these rows yet";
     }
     if (json_array_size(examples) == 0 && remark[0] == '\0') {
         return;

@@ -20,7 +20,8 @@
 #define WEIR_SWEEP_DELETE "delete"
 #define WEIR_SWEEP_REPORT "report"
 
-/* (COPY-13) The table is being rebuilt. It needs WEIR_LEVEL_0_13, and only the connector "jdbc" heeds it. */
+/* (COPY-13) The table is being rebuilt. It needs WEIR_LEVEL_0_13. The connector "iceberg" has no shadow table: with FILL it
+ * replaces the columns that it cannot widen. Connectors other than that and "jdbc" ignore the mark. */
 #define WEIR_MARK_REBUILD "$rebuild"
 enum weir_copy_rebuild {
     WEIR_REBUILD_NONE,

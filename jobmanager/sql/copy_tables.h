@@ -20,6 +20,7 @@
  * [COPY-13] A target that is too large to alter is rebuilt. Each release writes to a shadow table, until a sweep finds no row
  *     missing or different there. The next release swaps the two tables before it starts, unless the table's shape has changed
  *     again. Other writers' rows would stay in the old table, so a copy with IF NOT EXISTS rebuilds only if its sweeps delete.
+ *     An Iceberg table goes through the same releases, but its columns are replaced in place.
  */
 #ifndef WEIR_JOBMANAGER_SQL_COPY_TABLES_H
 #define WEIR_JOBMANAGER_SQL_COPY_TABLES_H

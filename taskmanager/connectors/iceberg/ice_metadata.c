@@ -202,6 +202,23 @@ static enum weir_rc parse_specs(const json_t *metadata, struct ice_table *table,
     return table->spec != NULL ? WEIR_OK : damaged("it lacks its default partition spec", err);
 }
 
+static void parse_sort_orders(const json_t *metadata, struct ice_table *table)
+{
+    const json_t *orders = json_object_get(metadata, "sort-orders");
+    size_t count = 0;
+    for (size_t i = 0; i < json_array_size(orders); i++) {
+        count += json_array_size(json_object_get(json_array_get(orders, i), "fields"));
+    }
+    int32_t *ids = array_for(table, count, sizeof(*ids));
+    for (size_t i = 0; i < json_array_size(orders); i++) {
+        const json_t *fields = json_object_get(json_array_get(orders, i), "fields");
+        for (size_t k = 0; k < json_array_size(fields); k++) {
+            ids[table->nsorted++] = ice_json_id(json_array_get(fields, k), "source-id");
+        }
+    }
+    table->sorted_ids = ids;
+}
+
 static enum weir_rc parse_snapshots(const json_t *metadata, struct ice_table *table, struct weir_error *err)
 {
     const json_t *listed = json_object_get(metadata, "snapshots");
@@ -302,8 +319,23 @@ enum weir_rc weir__ice_table_parse(const struct json_t *metadata, const char *me
     }
     weir_assert(table->schema != NULL && table->spec != NULL);
     parse_older_paths(metadata, table);
+    parse_sort_orders(metadata, table);
     *out_table = table;
     return WEIR_OK;
+}
+
+bool weir__ice_table_needs_field(const struct ice_table *table, int32_t id)
+{
+    bool is_needed = false;
+    for (const struct ice_spec *spec = table->specs; spec < table->specs + table->nspecs; spec++) {
+        for (uint32_t i = 0; i < spec->count; i++) {
+            is_needed |= spec->parts[i].source_id == id;
+        }
+    }
+    for (uint32_t i = 0; i < table->nsorted; i++) {
+        is_needed |= table->sorted_ids[i] == id;
+    }
+    return is_needed;
 }
 
 void weir__ice_table_destroy(struct ice_table *table)

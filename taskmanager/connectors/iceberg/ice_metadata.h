@@ -57,6 +57,8 @@ struct ice_table {
     const struct ice_moment *history;
     const char *const *older_paths; /* of the files of earlier versions, oldest first; some may be gone */
     uint32_t nschemas, nspecs, nsnapshots, nrefs, nhistory, nolder;
+    const int32_t *sorted_ids; /* the fields that any of its sort orders has */
+    uint32_t nsorted;
     struct ice_pairs properties;
     bool is_encrypted;
     bool is_copy; /* its catalog has found it in another directory than `location` */
@@ -66,6 +68,9 @@ struct ice_table {
 enum weir_rc weir__ice_table_parse(const struct json_t *metadata, const char *metadata_path, struct ice_table **out_table,
                                    struct weir_error *err) WEIR_CHECKED;
 void weir__ice_table_destroy(struct ice_table *table); /* accepts NULL */
+
+/* True if a partition spec or a sort order has the field, so that no schema may drop it. */
+bool weir__ice_table_needs_field(const struct ice_table *table, int32_t id);
 
 /* UNSUPPORTED: the table's format, its spec or a property asks for what Weir cannot write. */
 enum weir_rc weir__ice_table_check_writable(const struct ice_table *table, struct weir_error *err) WEIR_CHECKED;

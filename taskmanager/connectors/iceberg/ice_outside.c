@@ -1,6 +1,7 @@
 /* Answers the planner's questions about a catalog and its tables, and makes and drops tables for it (outside_catalog.h). */
 #include "taskmanager/connectors/iceberg/iceberg.h"
 
+#include "common/catalog/copy_marks.h"
 #include "taskmanager/connectors/iceberg/ice_create.h"
 #include "taskmanager/connectors/iceberg/ice_inspect.h"
 #include "taskmanager/connectors/iceberg/ice_position.h"
@@ -179,18 +180,37 @@ static enum weir_rc check_key(const struct ice_schema *schema, const struct weir
                                     "the Iceberg table exists with another primary key; declare its key, or choose another name");
 }
 
+/* (COPY-13) Iceberg cannot convert a column, but the job writes all rows again. Earlier snapshots keep the old column.
+ * Returns the greatest id of a field afterwards. */
+static int32_t replace_columns(const struct ice_table *table, const struct weir_schema *wanted, struct ice_schema *schema)
+{
+    int32_t last_id = table->last_column_id;
+    for (uint32_t i = 0; i < weir_schema_count(wanted) && last_id < INT32_MAX; i++) {
+        const struct weir_field *field = weir_schema_field(wanted, i);
+        const struct ice_field *column = weir__ice_schema_column(schema, field->name);
+        struct weir_type has;
+        struct weir_error ignored;
+        if (column != NULL && weir__ice_schema_must_replace(schema, column, field->type) &&
+            !weir__ice_table_needs_field(table, column->id) && weir__ice_field_type(column, &has, &ignored) == WEIR_OK &&
+            (weir_copy_converts(has, field->type) || (weir_type_is_numeric(has.id) && weir_type_is_numeric(field->type.id)))) {
+            *schema = weir__ice_schema_replace(schema, column, field->type, ++last_id, table->arena);
+        }
+    }
+    return last_id;
+}
+
 /* *out_is_done: the table was wide enough already. Only a further load shows that a commit has widened it. */
 static enum weir_rc widen(struct weir_catalog_call *call, const struct ice_table *table, bool *out_is_done, struct weir_error *err)
 {
     const struct weir_table_spec *spec = call->inference.table;
-    struct ice_schema widened;
-    bool is_changed = false, is_conflict = false;
+    struct ice_schema widened = *table->schema;
+    bool is_changed = false, is_conflict = false, replaces = weir_copy_rebuild_of(spec) == WEIR_REBUILD_FILL;
+    int32_t last_id = replaces ? replace_columns(table, weir_table_physical(spec), &widened) : table->last_column_id;
     if (check_key(table->schema, spec, err) != WEIR_OK ||
-        weir__ice_schema_widen(table->schema, table->last_column_id, weir_table_physical(spec), table->arena, &widened, &is_changed, err) !=
-            WEIR_OK) {
+        weir__ice_schema_widen(&widened, last_id, weir_table_physical(spec), table->arena, &widened, &is_changed, err) != WEIR_OK) {
         return err->rc;
     }
-    *out_is_done = !is_changed || call->only_tries;
+    *out_is_done = (!is_changed && last_id == table->last_column_id) || call->only_tries;
     return *out_is_done ? WEIR_OK
                         : weir__ice_commit(call->state, name_of(call), table, &(struct ice_change){.schema = &widened}, &is_conflict, err);
 }

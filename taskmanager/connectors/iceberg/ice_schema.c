@@ -426,6 +426,25 @@ enum weir_rc weir__ice_schema_widen(const struct ice_schema *schema, int32_t las
     return WEIR_OK;
 }
 
+bool weir__ice_schema_must_replace(const struct ice_schema *schema, const struct ice_field *column, struct weir_type type)
+{
+    bool can_widen = weir_type_is_numeric(type.id) && weir_type_promotes(number_type_of(column), type);
+    return column->kind < ICE_STRUCT && weir__ice_kind_for(type.id) < ICE_STRUCT && !is_key(schema, column) &&
+           !weir__ice_field_holds(column, type) && !can_widen;
+}
+
+struct ice_schema weir__ice_schema_replace(const struct ice_schema *schema, const struct ice_field *column, struct weir_type type,
+                                           int32_t id, struct weir_arena *arena)
+{
+    weir_assert(column >= schema->fields && column < schema->fields + schema->count);
+    struct ice_schema copy = *schema;
+    copy.fields = memcpy(weir_arena_alloc(arena, schema->count * sizeof(*column)), schema->fields, schema->count * sizeof(*column));
+    struct ice_field *field = &copy.fields[column - schema->fields];
+    *field = (struct ice_field){.id = id, .name = column->name, .doc = column->doc};
+    set_type(&(struct widening){.arena = arena}, field, type);
+    return copy;
+}
+
 enum weir_rc weir__ice_schema_make(const struct weir_schema *columns, const uint32_t *key, uint32_t nkey, struct weir_arena *arena,
                                    struct ice_schema *out_schema, struct weir_error *err)
 {

@@ -111,6 +111,20 @@ static void warn_of_names(struct source *source, const struct weir_schema *colum
     }
 }
 
+/* A column that has replaced the snapshot's own is NULL in all of its rows. */
+static enum weir_rc check_own(const struct ice_schema *own, const struct ice_bound *bound, uint32_t count, struct weir_error *err)
+{
+    for (uint32_t i = 0; own != NULL && i < count; i++) {
+        const struct ice_field *column = weir__ice_schema_column(own, bound[i].field->name);
+        if (column != NULL && column->id != bound[i].field->id) {
+            return weir_error_set(err, WEIR_INVALID,
+                                  "column \"%s\" is %.60s in that snapshot, and was replaced later; declare it with that type",
+                                  column->name, column->type_name);
+        }
+    }
+    return WEIR_OK;
+}
+
 static void drop_step(struct source *source)
 {
     weir__ice_step_destroy(source->step, &source->kept);
@@ -147,7 +161,7 @@ static enum weir_rc load_table(struct source *source, const struct weir_fetch *f
         return err->rc;
     }
     if (!is_stream(options)) {
-        return WEIR_OK;
+        return check_own(weir__ice_table_schema(table, split->schema_id), source->binding.bound, weir_schema_count(options->schema), err);
     }
     warn_of_names(source, options->schema, weir__ice_table_schema(table, split->schema_id));
     return check_kept(table->schema, source->binding.bound, weir_schema_count(options->schema), err);

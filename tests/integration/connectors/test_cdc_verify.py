@@ -446,7 +446,7 @@ class IntoIceberg(PostgresCopy, unittest.TestCase):
         duck.connection()
         self.sql(ORDERS + "CREATE TABLE prices (id int PRIMARY KEY, price numeric(10, 2)); INSERT INTO prices VALUES (1, 1.25)")
         self.start()
-        self.copy_all({**self.lake(), "sink.commit-interval": "0 s"})
+        self.copy_all({**self.lake(), "sink.commit-interval": "0 s"}, condition="IF NOT EXISTS")  # so that the column is not replaced
         self.verify()
         self.sql("ALTER TABLE prices ALTER price TYPE numeric(14, 4); UPDATE prices SET price = 1.2345")
         self.until(lambda: "is not copied until" in " ".join(self.status("--details").split()), "the copy leaves the table out")

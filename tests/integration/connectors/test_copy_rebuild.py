@@ -1,7 +1,10 @@
-"""A database copy rebuilds a target table that is too large to alter, and swaps it in (COPY-13). The targets are padded to that size."""
+"""A database copy rebuilds a target table that it cannot alter (COPY-13). The JDBC targets are padded until they are too large for that."""
 
+import json
 import unittest
 
+import duck
+import iceberg_files
 import kit
 from copies import PostgresCopy
 from databases import MariaDb
@@ -101,6 +104,63 @@ class IntoPostgres(Migrating, PostgresCopy, unittest.TestCase):
         self.sql(WIDEN_KEY)
         self.await_said("rewriting it would hold up the other tables. It needs: ALTER TABLE")
         self.assertEqual(self.in_target("SELECT to_regclass('_weir_new_orders')"), [["NULL"]])
+
+
+class IntoIceberg(Migrating, PostgresCopy, unittest.TestCase):
+    def version(self) -> iceberg_files.Version:
+        return iceberg_files.Version(iceberg_files.newest_in(self.cluster.folder / "lake" / self.mirror / "orders") or {})
+
+    def whole_rows(self) -> list[list[str]]:
+        version = self.version()
+        rows = version.select("id, price::text, epoch(\"at\")::bigint, code", version.at("whole")) if version.at("whole") else []
+        return [list(map(str, row)) for row in sorted(rows)]
+
+    def start_copy(self) -> None:
+        duck.connection()
+        self.sql(ORDERS + OTHER)
+        self.start()
+        self.copy_all({"type": "iceberg", "catalog-type": "hadoop", "warehouse": self.cluster.folder / "lake", "sink.commit-interval": "0 s"})
+        self.await_status("orders", state="streaming")
+        self.until(self.whole_rows, "the snapshot is tagged")
+
+    def test_columns_are_replaced_and_the_tag_shows_either_version(self) -> None:
+        self.start_copy()
+        query = "SELECT id, price, extract(epoch FROM at)::bigint, code FROM orders ORDER BY id"
+        before, old = self.sql(query), self.version().at("whole")
+        self.sql(RETYPE)
+        after = self.sql(query)
+
+        def has_moved() -> bool:
+            rows = self.whole_rows()
+            self.assertIn(rows, (before, after))
+            return rows == after
+
+        self.until(has_moved, "the tag has moved on")
+        metadata = self.version().metadata
+        fields = next(schema["fields"] for schema in metadata["schemas"] if schema["schema-id"] == metadata["current-schema-id"])
+        self.assertEqual([(field["id"], field["name"], field["type"]) for field in fields],
+                         [(1, "id", "int"), (5, "price", "decimal(14, 4)"), (6, "at", "timestamptz"), (7, "code", "string")])
+        self.verify()
+        self.assertNotRegex(self.said(), "warning")
+        assert old
+        place = {"connector": "iceberg", "catalog-type": "hadoop", "warehouse": self.cluster.folder / "lake", "catalog-database": self.mirror,
+                 "snapshot-id": old["snapshot-id"]}
+        for declared, expected in (("INT", r"\b5\b"), ("STRING", "is int in that snapshot, and was replaced later")):
+            result = self.cluster.weir("sql", "--local", "-e", kit.create_table("orders", {"code": declared}, place) + "SELECT code FROM orders")
+            self.assertRegex(" ".join((result.stdout + result.stderr).split()), expected)
+
+    @soak_only
+    def test_a_column_of_a_sort_order_is_not_replaced(self) -> None:
+        self.start_copy()
+        savepoint = self.stop_job().splitlines()[0]
+        newest = max((self.cluster.folder / "lake" / self.mirror / "orders" / "metadata").glob("v*.metadata.json"), key=lambda path: int(path.name[1:].split(".")[0]))
+        order = {"order-id": 1, "fields": [{"source-id": 2, "transform": "identity", "direction": "asc", "null-order": "nulls-first"}]}
+        newest.write_text(json.dumps({**self.version().metadata, "sort-orders": [order], "default-sort-order-id": 1}))
+        self.resume_job(savepoint, 2)
+        self.job = f"there.{self.mirror}"  # the id changes with each release
+        self.sql(RETYPE)
+        self.await_said('is not copied until .*column "price": Iceberg cannot widen')
+        self.assertEqual(len(self.version().metadata["schemas"]), 1)
 
 
 @soak_only

@@ -21,7 +21,7 @@
 #define WEIR_SWEEP_REPORT "report"
 
 /* (COPY-13) The table is being rebuilt. It needs WEIR_LEVEL_0_13. The connector "iceberg" has no shadow table: with FILL it
- * replaces the columns that it cannot widen. Connectors other than that and "jdbc" ignore the mark. */
+ * replaces the columns that it cannot widen. */
 #define WEIR_MARK_REBUILD "$rebuild"
 enum weir_copy_rebuild {
     WEIR_REBUILD_NONE,

@@ -17,7 +17,7 @@
  * [COPY-11] A table that is copied as keyless (CDC-16) stays so when it gets a key, for as long as the log allows that.
  * [COPY-12] If the savepoint still has the state of a table of COPY-10, the new MERGE takes over its keys, converted
  *     to their new types. The snapshot then does remove those rows, and the sweep finds only rows of unknown origin.
- * [COPY-13] A target that is too large to alter is rebuilt. Each release writes to a shadow table, until a sweep finds no row
+ * [COPY-13] A target that is too large to alter, or whose key cannot be altered, is rebuilt. Each release writes to a shadow table, until a sweep finds no row
  *     missing or different there. The next release swaps the two tables before it starts, unless the table's shape has changed
  *     again. Other writers' rows would stay in the old table, so a copy with IF NOT EXISTS rebuilds only if its sweeps delete.
  *     An Iceberg table goes through the same releases, but its columns are replaced in place.

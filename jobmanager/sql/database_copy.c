@@ -1,5 +1,6 @@
 #include "jobmanager/sql/database_copy.h"
 
+#include "common/base/level.h"
 #include "common/catalog/copy_marks.h"
 #include "common/catalog/log_handover.h"
 #include "common/catalog/table_edit.h"
@@ -158,12 +159,14 @@ static void mark_sinks(const struct weir_copy *copy, struct weir_jobgraph *graph
     }
 }
 
-/* An exactly-once sink writes after the checkpoint, so a crash could lose its report of a rejected row. */
+/* (CDC-15) Before level 13, an exactly-once sink would drop a row even if it could not report that. */
 static void allow_pauses(const struct weir_copy *copy, struct weir_jobgraph *graph)
 {
+    bool includes_logs = copy->session->questions.level == 0 || copy->session->questions.level >= WEIR_LEVEL_0_13;
     for (uint32_t i = 0; weir_merge_may_verify(graph) && i < graph->vertices[0].ops[0]->u.io.table->nmembers; i++) {
         struct weir_opspec *sink = (struct weir_opspec *)(uintptr_t)weir_merge_find_target(graph, 0, i, copy->session->arena).sink;
-        if (sink != NULL && !weir_table_facts(sink->u.io.table).publishes_at_marks && !weir_sink_logs_for_server(sink->u.io.table)) {
+        if (sink != NULL && !weir_table_facts(sink->u.io.table).publishes_at_marks &&
+            (includes_logs || !weir_sink_logs_for_server(sink->u.io.table))) {
             sink->u.io.table = weir_table_with_option(sink->u.io.table, WEIR_MARK_PAUSES, "true", graph->arena);
         }
     }

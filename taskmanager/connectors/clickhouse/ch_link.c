@@ -85,6 +85,11 @@ enum weir_rc weir__ch_link_run(struct weir_ch_link *link, struct weir_error *err
     return post(link, link->url, &link->sql, NULL, err);
 }
 
+enum weir_rc weir__ch_link_run_for_text(struct weir_ch_link *link, struct weir_slice *out_body, struct weir_error *err)
+{
+    return post(link, link->url, &link->sql, out_body, err);
+}
+
 enum weir_rc weir__ch_link_select(struct weir_ch_link *link, struct weir_slice *out_body, struct weir_error *err)
 {
     weir_buf_put_str(&link->sql, " FORMAT RowBinary");

@@ -32,6 +32,9 @@ void weir__ch_link_put(struct weir_ch_link *link, const char *sql, ...);
 /* Sends a statement that has no answer. */
 enum weir_rc weir__ch_link_run(struct weir_ch_link *link, struct weir_error *err) WEIR_CHECKED;
 
+/* Sends a statement that takes no FORMAT clause, and gives its answer as text, borrowed until the next statement. */
+enum weir_rc weir__ch_link_run_for_text(struct weir_ch_link *link, struct weir_slice *out_body, struct weir_error *err) WEIR_CHECKED;
+
 /* Sends a SELECT of so many columns, all of the type String. */
 enum weir_rc weir__ch_link_ask(struct weir_ch_link *link, uint32_t width, struct weir_arena *arena, struct weir_ch_answer *out_answer,
                                struct weir_error *err) WEIR_CHECKED;

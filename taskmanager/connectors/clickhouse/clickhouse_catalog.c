@@ -1,8 +1,10 @@
 /* ClickHouse as an outside catalog: it lists, describes, creates and widens tables for the sink. */
 #include "common/catalog/copy_marks.h"
 #include "taskmanager/connectors/clickhouse/ch_link.h"
+#include "taskmanager/connectors/clickhouse/ch_shadow.h"
 #include "taskmanager/connectors/clickhouse/clickhouse.h"
 #include "taskmanager/io/outside_catalog.h"
+#include "taskmanager/io/shadow_name.h"
 
 static enum weir_rc add_names(struct weir_catalog_call *call, struct weir_error *err)
 {
@@ -163,7 +165,19 @@ static enum weir_rc refuse_column(struct weir_catalog_call *call, const struct w
 }
 
 /* A column of another family, such as UUID for a STRING, is its owner's choice, and stays. */
-static enum weir_rc fit_column(struct weir_catalog_call *call, const struct weir_ch_target *target, uint32_t i, struct weir_error *err)
+static bool must_widen(struct weir_catalog_call *call, const struct weir_ch_column *column, struct weir_type declared)
+{
+    struct weir_ch_link *link = call->state;
+    weir__ch_type_put(&link->sql, weir__ch_type_join(declared, &column->type), false, &link->server);
+    struct weir_ch_type wanted = weir__ch_type_parse(weir_buf_slice(&link->sql), &link->server, call->inference.arena);
+    weir_buf_clear(&link->sql);
+    return (!weir__ch_type_covers(&column->type, &wanted) && weir__ch_type_covers(&wanted, &column->type)) ||
+           converts(call->inference.table, column, declared);
+}
+
+/* With `is_rebuilt`, the key's columns may change too. */
+static enum weir_rc fit_column(struct weir_catalog_call *call, const struct weir_ch_target *target, uint32_t i, bool is_rebuilt,
+                               struct weir_error *err)
 {
     struct weir_ch_link *link = call->state;
     const struct weir_table_spec *table = call->inference.table;
@@ -175,16 +189,12 @@ static enum weir_rc fit_column(struct weir_catalog_call *call, const struct weir
                               field->name);
     }
     if (column != NULL) {
-        weir__ch_type_put(&link->sql, type, false, &link->server);
-        struct weir_ch_type wanted = weir__ch_type_parse(weir_buf_slice(&link->sql), &link->server, call->inference.arena);
-        weir_buf_clear(&link->sql);
-        bool must_widen = (!weir__ch_type_covers(&column->type, &wanted) && weir__ch_type_covers(&wanted, &column->type)) ||
-                          converts(table, column, field->type);
-        if (!must_widen && weir__ch_type_takes(&column->type, field->type)) {
+        bool widens = must_widen(call, column, field->type);
+        if (!widens && weir__ch_type_takes(&column->type, field->type)) {
             return WEIR_OK;
         }
-        if (!must_widen || column->is_in_key || column->is_in_partition) {
-            return refuse_column(call, target, column, field->type, must_widen, err);
+        if (!widens || (column->is_in_key && !is_rebuilt) || column->is_in_partition) {
+            return refuse_column(call, target, column, field->type, widens, err);
         }
     }
     if (call->only_tries) {
@@ -196,9 +206,19 @@ static enum weir_rc fit_column(struct weir_catalog_call *call, const struct weir
     return weir__ch_link_run(link, err);
 }
 
-static enum weir_rc make_table(struct weir_catalog_call *call, struct weir_error *err)
+static enum weir_rc fit_columns(struct weir_catalog_call *call, const struct weir_ch_target *target, bool is_rebuilt,
+                                struct weir_error *err)
 {
     const struct weir_table_spec *table = call->inference.table;
+    enum weir_rc rc = weir__ch_target_check_engine(target, table, err);
+    for (uint32_t i = 0; rc == WEIR_OK && i < weir_schema_count(table->schema); i++) {
+        rc = fit_column(call, target, i, is_rebuilt, err);
+    }
+    return rc;
+}
+
+static enum weir_rc fit_table(struct weir_catalog_call *call, struct weir_error *err)
+{
     struct weir_ch_target target = {0};
     if (find_table(call, &target, err) != WEIR_OK) {
         return err->rc;
@@ -212,11 +232,81 @@ static enum weir_rc make_table(struct weir_catalog_call *call, struct weir_error
     if (target.ncolumns == 0) {
         return weir_error_set(err, WEIR_EXTERNAL, "the server does not show the table %s, which it has just created", target.name);
     }
-    enum weir_rc rc = weir__ch_target_check_engine(&target, table, err);
-    for (uint32_t i = 0; rc == WEIR_OK && i < weir_schema_count(table->schema); i++) {
-        rc = fit_column(call, &target, i, err);
+    return fit_columns(call, &target, false, err);
+}
+
+/* --- a table that is rebuilt (COPY-13) --- */
+
+/* The new type of each column of the key that needs one, else NULL. The result is NULL if none does. */
+static const char **find_key_types(struct weir_catalog_call *call, const struct weir_ch_target *target)
+{
+    struct weir_ch_link *link = call->state;
+    const struct weir_table_spec *table = call->inference.table;
+    const char **types = (const char **)weir_arena_zalloc(call->inference.arena, target->ncolumns * sizeof(*types));
+    bool has_any = false;
+    for (uint32_t i = 0; i < table->nprimary_key; i++) {
+        const struct weir_field *field = weir_schema_field(table->schema, table->primary_key[i]);
+        const struct weir_ch_column *column = weir__ch_target_column(target, field->name);
+        if (column != NULL && must_widen(call, column, field->type)) {
+            if (column->is_in_partition) { /* the partition's expression may not suit the new type */
+                return NULL;
+            }
+            weir__ch_type_put(&link->sql, weir__ch_type_join(field->type, &column->type), false, &link->server);
+            types[column - target->columns] = weir_arena_strndup(call->inference.arena, link->sql.data, link->sql.len);
+            weir_buf_clear(&link->sql);
+            has_any = true;
+        }
     }
-    return rc;
+    return has_any ? types : NULL;
+}
+
+static enum weir_rc try_shadow(struct weir_catalog_call *call, const struct weir_ch_target *target, const char *const *types,
+                               struct weir_error *err)
+{
+    struct weir_arena *arena = call->inference.arena;
+    struct weir_error why;
+    if (weir__ch_shadow_check(call->state, call->place, target, call->inference.table->schema, arena, &why) == WEIR_OK &&
+        weir__ch_shadow_create(call->state, call->place, target, types, true, arena, &why) == WEIR_OK) {
+        return fit_columns(call, target, true, err);
+    }
+    if (why.rc != WEIR_INVALID || fit_columns(call, target, false, err) == WEIR_OK) {
+        *err = why;
+        return err->rc;
+    }
+    return weir_error_prefix(err, "Weir cannot rebuild it, since %.120s", why.text);
+}
+
+static enum weir_rc make_table(struct weir_catalog_call *call, struct weir_error *err)
+{
+    enum weir_copy_rebuild rebuild = weir_copy_rebuild_of(call->inference.table);
+    if (rebuild == WEIR_REBUILD_NONE) {
+        return fit_table(call, err);
+    }
+    struct weir_arena *arena = call->inference.arena;
+    struct weir_catalog_call of_shadow = *call;
+    struct weir_ch_target target = {0}, shadow = {0};
+    of_shadow.place.table = weir_shadow_name(call->place.table, arena);
+    if (find_table(call, &target, err) != WEIR_OK || find_table(&of_shadow, &shadow, err) != WEIR_OK) {
+        return err->rc;
+    }
+    if (rebuild == WEIR_REBUILD_SWAP && shadow.ncolumns > 0) {
+        enum weir_rc rc = call->only_tries
+                              ? weir__ch_shadow_check(call->state, call->place, &target, call->inference.table->schema, arena, err)
+                              : weir__ch_shadow_swap(call->state, call->place, target.ncolumns > 0, arena, err);
+        return rc != WEIR_OK ? rc : fit_table(call->only_tries ? &of_shadow : call, err);
+    }
+    if (shadow.ncolumns > 0) {
+        return fit_table(&of_shadow, err);
+    }
+    const char **types = rebuild == WEIR_REBUILD_FILL && target.ncolumns > 0 ? find_key_types(call, &target) : NULL;
+    if (types == NULL) {
+        return fit_table(call, err);
+    }
+    if (call->only_tries) {
+        return try_shadow(call, &target, types, err);
+    }
+    return weir__ch_shadow_create(call->state, call->place, &target, types, false, arena, err) != WEIR_OK ? err->rc
+                                                                                                          : fit_table(&of_shadow, err);
 }
 
 const struct weir_catalog_vtable weir__clickhouse_catalog = {

@@ -4,6 +4,7 @@
  */
 #include "common/catalog/connector_desc.h"
 #include "taskmanager/connectors/clickhouse/ch_link.h"
+#include "taskmanager/connectors/clickhouse/ch_shadow.h"
 #include "taskmanager/connectors/clickhouse/ch_text.h"
 #include "taskmanager/connectors/clickhouse/clickhouse.h"
 #include "taskmanager/connectors/clickhouse/row_binary_read.h"
@@ -14,6 +15,7 @@ enum { PAGE_ROWS_MAX = 16 * WEIR_BATCH_ROWS_MAX };
 struct reader {
     struct weir_ch_link link;
     struct weir_ch_target target;
+    const char *name;                  /* of that table, within its database */
     const struct weir_ch_column **key; /* in the order of the sorting key */
     uint32_t nkey;
     uint32_t page_rows; /* halved while an answer is too long; 0: the maximum */
@@ -30,8 +32,7 @@ static enum weir_rc open_reader(void *state, struct weir_client *client, struct 
     const struct weir_table_spec *table = weir_client_table(client);
     reader->arena = weir_arena_create(0);
     if (weir__ch_link_open(link, client, err) != WEIR_OK ||
-        weir__ch_link_describe(link, link->database, weir_connector_option(table, "table-name"), link->arena, &reader->target, err) !=
-            WEIR_OK) {
+        weir__ch_shadow_describe_own(link, link->arena, &reader->target, &reader->name, err) != WEIR_OK) {
         return err->rc;
     }
     if (reader->target.ncolumns == 0) {
@@ -114,7 +115,7 @@ static void put_page(struct reader *reader, struct weir_slice position)
                                                                  : "toString(#))",
                           column->name);
     }
-    weir__ch_link_put(link, " FROM #.# FINAL", link->database, weir_connector_option(table, "table-name"));
+    weir__ch_link_put(link, " FROM #.# FINAL", link->database, reader->name);
     if (position.len > 0) {
         weir_buf_put_str(&link->sql, " WHERE ");
         put_after(reader, position);

@@ -6,10 +6,13 @@
 #include "common/base/failpoint.h"
 #include "common/base/hash.h"
 #include "common/catalog/connector_desc.h"
+#include "common/catalog/copy_marks.h"
 #include "common/data/number.h"
+#include "taskmanager/connectors/clickhouse/ch_shadow.h"
 #include "taskmanager/connectors/clickhouse/ch_survey.h"
 #include "taskmanager/connectors/clickhouse/clickhouse.h"
 #include "taskmanager/io/client/client_warning.h"
+#include "taskmanager/io/client/outage.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -28,6 +31,7 @@ struct writer {
     struct weir_ch_link link;
     struct weir_arena *arena; /* has the target */
     struct weir_ch_target target;
+    const char *name; /* of that table, within its database */
     int64_t described_ms;
     struct weir_ch_gauge gauge;
     int64_t gauge_due_ms;
@@ -61,7 +65,7 @@ static enum weir_rc note_server(struct writer *writer, struct weir_error *err)
     }
     weir__ch_link_put(&writer->link, "SELECT toString(toUnixTimestamp(now()) - uptime())");
     enum weir_rc rc = weir__ch_link_ask(&writer->link, 1, writer->arena, &answer, err);
-    if (rc == WEIR_EXTERNAL || rc == WEIR_TIMEOUT || rc == WEIR_CLOSED || rc == WEIR_CANCELED) {
+    if (weir_client_is_outage(rc)) {
         return rc;
     }
     if (rc == WEIR_OK && answer.nrows == 1 && weir_i64_read(weir_slice_str(answer.cells[0]), &start_s) == WEIR_OK) {
@@ -75,8 +79,7 @@ static enum weir_rc describe(struct writer *writer, struct weir_error *err)
     struct weir_ch_link *link = &writer->link;
     const struct weir_table_spec *table = weir_client_table(link->client);
     weir_arena_reset(writer->arena);
-    if (weir__ch_link_describe(link, link->database, weir_connector_option(table, "table-name"), writer->arena, &writer->target, err) !=
-        WEIR_OK) {
+    if (weir__ch_shadow_describe_own(link, writer->arena, &writer->target, &writer->name, err) != WEIR_OK) {
         return err->rc;
     }
     weir_client_note_target(link->client, writer->target.identity);
@@ -90,7 +93,9 @@ static enum weir_rc describe(struct writer *writer, struct weir_error *err)
         return err->rc;
     }
     writer->described_ms = weir_client_now_ms(link->client);
-    return WEIR_OK;
+    return weir_copy_rebuild_of(table) == WEIR_REBUILD_SWAP
+               ? weir__ch_shadow_warn_of_old(link, (struct weir_catalog_place){link->database, writer->name}, writer->arena, err)
+               : WEIR_OK;
 }
 
 static bool keeps_record(const struct weir_table_spec *table)
@@ -272,7 +277,7 @@ static enum weir_rc send_insert(struct writer *writer, struct insert *insert, st
         link->was_refused_early = true;
         return err->rc;
     }
-    weir__ch_link_put(link, "INSERT INTO #.# ", link->database, weir_connector_option(table, "table-name"));
+    weir__ch_link_put(link, "INSERT INTO #.# ", link->database, writer->name);
     weir__ch_target_put_columns(&writer->target, &link->sql);
     weir__ch_link_put(link, " FORMAT RowBinaryWithNamesAndTypes");
     enum weir_rc rc = weir__ch_link_insert(link, table->nprimary_key == 0 ? insert->token : NULL, &insert->body, err);

@@ -6,8 +6,9 @@
 #include "taskmanager/connectors/jdbc/jdbc_mysql_text.h"
 #include "taskmanager/connectors/jdbc/jdbc_obstacles.h"
 #include "taskmanager/connectors/jdbc/jdbc_shadow.h"
-#include "taskmanager/connectors/jdbc/jdbc_shadow_name.h"
 #include "taskmanager/connectors/jdbc/jdbc_types.h"
+#include "taskmanager/io/client/outage.h"
+#include "taskmanager/io/shadow_name.h"
 
 enum {
     STEPS_MAX = 8,
@@ -63,7 +64,7 @@ static enum weir_rc run_in_transaction(struct weir_jdbc_session *session, struct
         return weir__jdbc_delimit(session, "COMMIT", err);
     }
     struct weir_error of_rollback;
-    if (!weir__jdbc_is_outage(err->rc) && weir__jdbc_delimit(session, "ROLLBACK", &of_rollback) != WEIR_OK) {
+    if (!weir_client_is_outage(err->rc) && weir__jdbc_delimit(session, "ROLLBACK", &of_rollback) != WEIR_OK) {
         *err = of_rollback;
     }
     return err->rc;
@@ -77,7 +78,7 @@ static enum weir_rc run_step(struct making *making, struct weir_slice step, stru
         return run_in_transaction(making->session, step, err);
     }
     enum weir_rc rc = making->alters ? weir__jdbc_delimit(making->session, "SET SESSION lock_wait_timeout = " LOCK_WAIT_S, err) : WEIR_OK;
-    return weir__jdbc_is_outage(rc) ? rc : weir__jdbc_delimit(making->session, (const char *)step.data, err);
+    return weir_client_is_outage(rc) ? rc : weir__jdbc_delimit(making->session, (const char *)step.data, err);
 }
 
 /* A step that is still needed after it was tried has failed for good. */
@@ -97,7 +98,7 @@ static enum weir_rc take_steps(struct making *making, plan_fn *plan, struct weir
         last.len--;
         weir_buf_clear(&making->step);
         refusal.rc = run_step(making, last, &refusal);
-        if (weir__jdbc_is_outage(refusal.rc)) {
+        if (weir_client_is_outage(refusal.rc)) {
             *err = refusal;
             rc = err->rc;
             break;
@@ -456,7 +457,7 @@ static enum weir_rc plan_rebuild(struct making *making, const struct weir_jdbc_m
 {
     struct weir_jdbc_session *session = making->session;
     struct weir_jdbc_mapping shadow;
-    if (weir__jdbc_map_table(session, making->schema, weir__jdbc_shadow_name(found->table.name, session->arena), &shadow, err) != WEIR_OK) {
+    if (weir__jdbc_map_table(session, making->schema, weir_shadow_name(found->table.name, session->arena), &shadow, err) != WEIR_OK) {
         return err->rc;
     }
     if (shadow.table.name == NULL) {

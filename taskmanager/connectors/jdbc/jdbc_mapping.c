@@ -6,8 +6,8 @@
 #include "common/catalog/copy_marks.h"
 #include "common/data/number.h"
 #include "taskmanager/connectors/jdbc/jdbc_mysql_text.h"
-#include "taskmanager/connectors/jdbc/jdbc_shadow_name.h"
 #include "taskmanager/io/client/client_warning.h"
+#include "taskmanager/io/shadow_name.h"
 
 #include <ctype.h>
 #include <strings.h>
@@ -119,7 +119,7 @@ static enum weir_rc find_named_table(struct weir_jdbc_session *session, enum wei
     }
     bool may_have_shadow = table->name != NULL && weir_copy_rebuild_of(weir_client_table(session->client)) == WEIR_REBUILD_FILL;
     if (may_have_shadow &&
-        weir__jdbc_find_table(session, table->schema, weir__jdbc_shadow_name(table->name, session->arena), table, err) != WEIR_OK) {
+        weir__jdbc_find_table(session, table->schema, weir_shadow_name(table->name, session->arena), table, err) != WEIR_OK) {
         return err->rc;
     }
     if (use == WEIR_JDBC_WRITES && note_target(session, table, err) != WEIR_OK) {

@@ -2,6 +2,7 @@
 
 #include "common/catalog/connector_desc.h"
 #include "common/data/number.h"
+#include "taskmanager/io/client/outage.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -315,7 +316,7 @@ enum weir_rc weir__jdbc_identify_server(struct weir_jdbc_session *session, uint6
     weir__jdbc_put(session, session->dialect->identify_server);
     enum weir_rc rc = weir__jdbc_run(session, &identity, err);
     *out_identity = rc == WEIR_OK ? (uint64_t)identity : 0;
-    return weir__jdbc_is_outage(rc) ? rc : WEIR_OK;
+    return weir_client_is_outage(rc) ? rc : WEIR_OK;
 }
 
 enum weir_rc weir__jdbc_delimit(struct weir_jdbc_session *session, const char *sql, struct weir_error *err)

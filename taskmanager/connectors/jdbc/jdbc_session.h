@@ -32,12 +32,6 @@ static inline bool weir__jdbc_is_mysql(const struct weir_jdbc_session *session)
     return session->url.system != WEIR_JDBC_POSTGRESQL;
 }
 
-/* True if a statement that has failed with this code may succeed later. */
-static inline bool weir__jdbc_is_outage(enum weir_rc rc)
-{
-    return rc == WEIR_EXTERNAL || rc == WEIR_TIMEOUT || rc == WEIR_CLOSED || rc == WEIR_CANCELED;
-}
-
 /* The `configure` of all our clients. */
 enum weir_rc weir__jdbc_configure(const struct weir_table_spec *table, struct weir_client_settings *settings,
                                   struct weir_error *err) WEIR_CHECKED;

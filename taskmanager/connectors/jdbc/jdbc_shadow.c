@@ -2,10 +2,9 @@
 
 #include "taskmanager/connectors/jdbc/jdbc_mapping.h"
 #include "taskmanager/connectors/jdbc/jdbc_obstacles.h"
-#include "taskmanager/connectors/jdbc/jdbc_shadow_name.h"
 #include "taskmanager/io/client/client_warning.h"
-
-enum { OLD_TABLES_MAX = 20 };
+#include "taskmanager/io/client/outage.h"
+#include "taskmanager/io/shadow_name.h"
 
 /* --- old tables --- */
 
@@ -18,9 +17,9 @@ static const char *quote_beside(struct weir_jdbc_session *session, const struct 
 static enum weir_rc find_free_old_name(struct weir_jdbc_session *session, const struct weir_jdbc_table *table, const char **out_name,
                                        struct weir_error *err)
 {
-    for (uint32_t number = 1; number <= OLD_TABLES_MAX && *out_name == NULL; number++) {
+    for (uint32_t number = 1; number <= WEIR_SHADOW_OLD_MAX && *out_name == NULL; number++) {
         struct weir_jdbc_table found = {0};
-        const char *name = weir__jdbc_old_name(table->name, number, session->arena);
+        const char *name = weir_shadow_old_name(table->name, number, session->arena);
         if (weir__jdbc_find_table(session, table->schema, name, &found, err) != WEIR_OK) {
             return err->rc;
         }
@@ -31,16 +30,14 @@ static enum weir_rc find_free_old_name(struct weir_jdbc_session *session, const 
 
 enum weir_rc weir__jdbc_shadow_warn_of_old(struct weir_jdbc_session *session, const struct weir_jdbc_table *table, struct weir_error *err)
 {
-    for (uint32_t number = 1; number <= OLD_TABLES_MAX; number++) {
+    for (uint32_t number = 1; number <= WEIR_SHADOW_OLD_MAX; number++) {
         struct weir_jdbc_table found = {0};
-        if (weir__jdbc_find_table(session, table->schema, weir__jdbc_old_name(table->name, number, session->arena), &found, err) !=
+        if (weir__jdbc_find_table(session, table->schema, weir_shadow_old_name(table->name, number, session->arena), &found, err) !=
             WEIR_OK) {
             return err->rc;
         }
         if (found.name != NULL) {
-            weir_client_warn(session->client, WEIR_WARN_OLD_TABLE_KEPT,
-                             "it was rebuilt with new column types, and the old table is kept. To free its space, run: DROP TABLE %s",
-                             found.quoted);
+            weir_client_warn(session->client, WEIR_WARN_OLD_TABLE_KEPT, WEIR_SHADOW_OLD_WARNING "%s", found.quoted);
         }
     }
     return WEIR_OK;
@@ -101,7 +98,7 @@ static enum weir_rc check_mysql_privileges(struct weir_jdbc_session *session, co
     if (rc == WEIR_NOT_FOUND && session->link->was_denied) {
         *out_why = "this user lacks the ALTER, CREATE, DROP or INSERT privilege on the database";
     }
-    return weir__jdbc_is_outage(rc) ? rc : WEIR_OK;
+    return weir_client_is_outage(rc) ? rc : WEIR_OK;
 }
 
 enum weir_rc weir__jdbc_shadow_find_obstacle(struct weir_jdbc_session *session, const struct weir_jdbc_table *table,
@@ -134,7 +131,7 @@ static enum weir_rc ask_for_statements(struct weir_jdbc_session *session, struct
 enum weir_rc weir__jdbc_shadow_plan_creation(struct weir_jdbc_session *session, const struct weir_jdbc_table *table, struct weir_buf *step,
                                              struct weir_error *err)
 {
-    const char *shadow = quote_beside(session, table, weir__jdbc_shadow_name(table->name, session->arena));
+    const char *shadow = quote_beside(session, table, weir_shadow_name(table->name, session->arena));
     if (weir__jdbc_is_mysql(session)) {
         weir_buf_put_fmt(step, "CREATE TABLE %s LIKE %s", shadow, table->quoted);
         weir_buf_put_u8(step, '\0');
@@ -209,7 +206,7 @@ enum weir_rc weir__jdbc_shadow_plan_swap(struct weir_jdbc_session *session, cons
     }
     if (old == NULL) {
         return weir_error_set(err, WEIR_INVALID, "%s.%s has %d old tables from earlier rebuilds; drop some", table->schema, table->name,
-                              OLD_TABLES_MAX);
+                              WEIR_SHADOW_OLD_MAX);
     }
     if (weir__jdbc_is_mysql(session)) {
         weir_buf_put_fmt(step, "RENAME TABLE %s TO %s, %s TO %s", table->quoted, quote_beside(session, table, old), shadow->quoted,

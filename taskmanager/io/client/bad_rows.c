@@ -12,6 +12,7 @@ enum { SHOWN_KEY_BYTES = 60, SHOWN_ROW_BYTES = 100, SHOWN_REASON_BYTES = 240 };
 
 struct weir_bad_rows {
     const struct weir_conn_ctx *ctx;
+    bool forbids_pauses;
     struct weir_mutex mutex; /* guards waiting, newest, and changes of count */
     struct weir_buf waiting; /* for the error table: record, key and reason of each row */
     struct weir_rejected newest;
@@ -107,6 +108,11 @@ static bool pauses(const struct weir_table_spec *table)
     return table->on_error == WEIR_ON_ERROR_FAIL && weir_table_option(table, WEIR_MARK_PAUSES) != NULL;
 }
 
+void weir_bad_rows_forbid_pauses(struct weir_bad_rows *bad)
+{
+    bad->forbids_pauses = true;
+}
+
 bool weir_bad_rows_drops(const struct weir_table_spec *table, uint32_t nbad, bool is_delete)
 {
     enum { BAD_BEFORE_UPSERTS = 4, BAD_BEFORE_DELETES = 64 };
@@ -121,7 +127,7 @@ enum weir_rc weir_bad_rows_add(struct weir_bad_rows *bad, const struct weir_batc
     struct weir_buf record = {0}, key = {0};
     enum weir_rc rc = WEIR_OK;
     describe(table, batch, (uint16_t)row, &record, &key);
-    if (pauses(table)) {
+    if (pauses(table) && !bad->forbids_pauses) {
         char *text = weir_strfmt("the target has rejected the change %.*s: %s", SHOWN_KEY_BYTES, (const char *)key.data, reason);
         weir_target_watch_add_rejections(bad->ctx->target, 1, text);
         weir_free(text);

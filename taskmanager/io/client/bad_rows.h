@@ -17,6 +17,9 @@ struct weir_bad_rows;
 struct weir_bad_rows *weir_bad_rows_create(const struct weir_conn_ctx *ctx);
 void weir_bad_rows_destroy(struct weir_bad_rows *bad); /* accepts NULL */
 
+/* (CDC-15) A bad row fails the job in spite of WEIR_MARK_PAUSES, since its report could be lost. Before the first row. */
+void weir_bad_rows_forbid_pauses(struct weir_bad_rows *bad);
+
 /* (BADROWS-1) True if a row is dropped without a request, after its batch has had `nbad` bad rows. */
 bool weir_bad_rows_drops(const struct weir_table_spec *table, uint32_t nbad, bool is_delete);
 

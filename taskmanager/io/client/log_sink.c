@@ -3,6 +3,7 @@
 #include "common/base/vec.h"
 #include "taskmanager/io/client/client_adapter.h"
 #include "taskmanager/io/client/once_rows.h"
+#include "taskmanager/io/target_watch.h"
 
 enum { LOOK_AGAIN_MS = 1000 };
 
@@ -20,6 +21,7 @@ struct log_sink {
     bool awaits_encoder;             /* a batch waits until the encoder is ready */
     int64_t awaited_since_ms;
     size_t loaded_bytes; /* the length of the encoder's part of the state being restored */
+    uint64_t rejections; /* (CDC-15) the count at the last barrier */
 };
 
 uint32_t *weir_log_records_add(struct weir_log_records *records, uint32_t count)
@@ -50,6 +52,11 @@ static enum weir_rc report(struct log_sink *sink, enum weir_rc rc)
         sink->encoder->vtable->report(sink->encoder);
     }
     return rc;
+}
+
+static struct weir_target_rejections rejections_of(const struct log_sink *sink)
+{
+    return sink->ctx->target != NULL ? weir_target_watch_rejections(sink->ctx->target) : (struct weir_target_rejections){0};
 }
 
 /* --- records --- */
@@ -154,6 +161,7 @@ static enum weir_rc sink_prepare(struct weir_sink *base, uint64_t checkpoint, st
     rc = weir_sink_log_prepare(sink->log, checkpoint, out, err);
     out->len = rc == WEIR_OK ? out->len : before;
     sink->is_sealing = rc == WEIR_AGAIN;
+    sink->rejections = rejections_of(sink).count;
     return report(sink, rc);
 }
 
@@ -194,13 +202,19 @@ static enum weir_rc sink_inherit(struct weir_sink *base, struct weir_slice state
     return encoder->vtable->load == NULL ? WEIR_OK : encoder->vtable->load(encoder, &state, true, err);
 }
 
+/* (CDC-15) No checkpoint can report a row that is rejected now. So the job fails, and still owes the row. */
 static enum weir_rc sink_drain(struct weir_sink *base, struct weir_error *err)
 {
     struct log_sink *sink = (struct log_sink *)base;
     if (sink->encoder->vtable->drain != NULL) {
         sink->encoder->vtable->drain(sink->encoder);
     }
-    return report(sink, weir_sink_log_drain(sink->log, err));
+    enum weir_rc rc = weir_sink_log_drain(sink->log, err);
+    struct weir_target_rejections rejections = rejections_of(sink);
+    if (rc == WEIR_OK && !sink->ctx->drain_only && rejections.count != sink->rejections && rejections.newest[0] != '\0') {
+        rc = weir_error_set(err, WEIR_INVALID, "table %s: after the job's last checkpoint, %s", sink->ctx->table->name, rejections.newest);
+    }
+    return report(sink, rc);
 }
 
 static bool sink_stalled(const struct weir_sink *base, int64_t *out_wait_ms, struct weir_error *out_why)

@@ -223,7 +223,7 @@ class IntoOthers(Migrating, PostgresCopy, unittest.TestCase):
 
         self.sql(ORDERS + OTHER + "DELETE FROM orders WHERE id > 3")
         self.start()
-        self.copy_all({"type": "clickhouse", "url": f"http://{clickhouse.address}", "username": "weir", "password": "weir"})
+        self.copy_all({"type": "clickhouse", "url": f"http://{clickhouse.address}", "username": "weir", "password": "weir"}, condition="IF NOT EXISTS")
         self.verify()
         self.sql(RETYPE)
         await_rows("price, toHour(at, 'UTC'), code", [["1.2345", "1", "x"], ["1.25", "1", "3"]])

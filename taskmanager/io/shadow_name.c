@@ -1,4 +1,4 @@
-#include "taskmanager/connectors/jdbc/jdbc_shadow_name.h"
+#include "taskmanager/io/shadow_name.h"
 
 #include "common/base/hash.h"
 #include "common/plan/table_health.h"
@@ -18,12 +18,12 @@ static const char *name_with(const char *prefix, const char *table, struct weir_
     return weir_arena_fmt(arena, "%s_%s_%08" PRIx32, prefix, stem, (uint32_t)weir_hash_slice(weir_slice_str(table), 0));
 }
 
-const char *weir__jdbc_shadow_name(const char *table, struct weir_arena *arena)
+const char *weir_shadow_name(const char *table, struct weir_arena *arena)
 {
     return name_with("_weir_new", table, arena);
 }
 
-const char *weir__jdbc_old_name(const char *table, uint32_t number, struct weir_arena *arena)
+const char *weir_shadow_old_name(const char *table, uint32_t number, struct weir_arena *arena)
 {
     return name_with(number == 1 ? "_weir_old" : weir_arena_fmt(arena, "_weir_old%u", number), table, arena);
 }

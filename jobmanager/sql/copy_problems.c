@@ -5,7 +5,8 @@
 
 enum {
     TEXT_BYTES_MAX = 900, /* a problem's message is cut at 1 KiB */
-    REASONS_MAX = 20,     /* a script has room for WEIR_SQL_PROBLEMS_MAX, and the statements need the rest */
+    NAMES_BYTES_MAX = 250,
+    REASONS_MAX = 20, /* a script has room for WEIR_SQL_PROBLEMS_MAX, and the statements need the rest */
 };
 
 void weir_copy_problems_refuse(struct weir_copy_problems *problems, const char *table, const char *why, struct weir_arena *arena)
@@ -70,6 +71,32 @@ static const char *write_exclusion(const struct weir_copy_problems *problems, co
     return text;
 }
 
+/* Names the tables that have the reason of the one at `first`, or returns NULL if an earlier one has it. */
+static const char *name_alike(const struct weir_copy_problems *problems, uint32_t first, struct weir_arena *arena)
+{
+    struct weir_buf names = {0};
+    uint32_t count = 0, unnamed = 0;
+    for (uint32_t i = 0; i < problems->tables.count; i++) {
+        if (strcmp(problems->reasons.items[i], problems->reasons.items[first]) != 0) {
+            continue;
+        }
+        if (i < first) {
+            return NULL;
+        }
+        if (names.len < NAMES_BYTES_MAX) {
+            weir_buf_put_fmt(&names, "%s`%s`", count++ > 0 ? ", " : "", problems->tables.items[i]);
+        } else {
+            unnamed++;
+        }
+    }
+    if (unnamed > 0) {
+        weir_buf_put_fmt(&names, " and %u more", unnamed);
+    }
+    const char *text = weir_arena_fmt(arena, "table%s %.*s", count + unnamed > 1 ? "s" : "", WEIR_SLICE_ARG(weir_buf_slice(&names)));
+    weir_buf_fini(&names);
+    return text;
+}
+
 static void report_tables(const struct weir_copy_problems *problems, const char *excluded, struct weir_sql_problems *out,
                           struct weir_expr_pos pos)
 {
@@ -81,8 +108,12 @@ static void report_tables(const struct weir_copy_problems *problems, const char 
                          ends_statement ? "" : ".", exclusion);
         return;
     }
-    for (uint32_t i = 0; i < problems->tables.count && i < REASONS_MAX; i++) {
-        weir_sql_problem(out, pos, "table `%s`: %s", problems->tables.items[i], problems->reasons.items[i]);
+    for (uint32_t i = 0, reasons = 0; i < problems->tables.count && reasons < REASONS_MAX; i++) {
+        const char *names = name_alike(problems, i, out->arena);
+        if (names != NULL) {
+            weir_sql_problem(out, pos, "%s: %s", names, problems->reasons.items[i]);
+            reasons++;
+        }
     }
     weir_sql_problem(out, pos, "%u tables cannot be copied. To copy the others, %s", problems->tables.count, exclusion);
 }

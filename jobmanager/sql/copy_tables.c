@@ -282,7 +282,8 @@ static void choose_table(struct weir_copy *copy, const struct weir_catalog_entry
     }
     bool has_lost_key = running != NULL && !weir_merge_has_row_key(running) && has_name(table.source.key.columns, WEIR_MERGE_ROW_KEY);
     if (copy->source->hooks->is_followed && (table.source.key.columns.count == 0 || has_lost_key)) {
-        refuse_table(copy, entry->name, "it has no primary key, which a copy of its changes needs");
+        refuse_table(copy, entry->name,
+                     "it has no primary key, which a copy of its changes needs; a unique index on NOT NULL columns serves too");
         return;
     }
     if (copy->source->hooks->is_followed) {

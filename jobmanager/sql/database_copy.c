@@ -176,7 +176,8 @@ static void notice_connections(const struct weir_copy *copy, const struct weir_j
 {
     uint32_t count = 0;
     for (const struct weir_vertex *vertex = graph->vertices; vertex < graph->vertices + graph->nvertices; vertex++) {
-        count += vertex->ops[vertex->nops - 1]->tag == WEIR_OP_SINK ? vertex->parallelism : 0;
+        const struct weir_opspec *op = vertex->ops[vertex->nops - 1];
+        count += op->tag == WEIR_OP_SINK && !weir_table_facts(op->u.io.table).publishes_at_marks ? vertex->parallelism : 0;
     }
     if (count >= MANY_CONNECTIONS) {
         weir_sql_problem(copy->session->context.notices, copy->statement->pos,

@@ -379,7 +379,7 @@ START_TEST(the_text_of_a_followed_copy_stands_alone_and_tells_a_new_shape)
     tables[0].text = "CREATE TABLE found (id BIGINT)";
     ck_assert_str_eq(
         run(FOLLOW),
-        "table `orders`: it has no primary key, which a copy of its changes needs. To copy the others, write EXCLUDING TABLE 'maps|orders'");
+        "table `orders`: it has no primary key, which a copy of its changes needs; a unique index on NOT NULL columns serves too. To copy the others, write EXCLUDING TABLE 'maps|orders'");
 }
 END_TEST
 

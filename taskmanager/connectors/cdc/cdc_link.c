@@ -334,8 +334,8 @@ static void warn_of_alien(const struct weir_cdc_link *link, const struct weir_cd
     if (!member->had_aliens[column]) {
         weir_client_warn_of(
             link->client, WEIR_WARN_VALUES_REPLACED, member->spec->name, field->name,
-            "column \"%s\" of %s.%s has values that %s cannot hold, such as infinity, NaN or a time beyond one day, and the "
-            "copy has NULL for them. To keep them, exclude the table, and copy it by a job that declares the column as STRING",
+            "column \"%s\" of %s.%s has values that %s cannot hold, such as infinity, NaN, a zero date or a time beyond one day, "
+            "and the copy has NULL for them. To keep them, exclude the table, and copy it by a job that declares the column as STRING",
             field->name, member->schema, member->name, weir_type_text(field->type).text);
     }
     member->had_aliens[column] = true;

@@ -66,8 +66,8 @@ static const char *read_value(const struct weir_cdc_binding *binding, const stru
     }
     struct weir_slice text = weir__cdc_cell_text(cell, digits);
     bool is_date = column->kind == WEIR_JDBC_DATE || column->kind == WEIR_JDBC_TIMESTAMP;
-    if (cell->form == WEIR_CDC_NULL ||
-        (is_date && binding->zero_dates_are_null && text.len >= 10 && memcmp(text.data, "0000-00-00", 10) == 0)) {
+    bool may_be_zero = is_date && binding->zero_dates_are_null && !binding->alien_values_are_null; /* a copy warns of it as an alien */
+    if (cell->form == WEIR_CDC_NULL || (may_be_zero && text.len >= 10 && memcmp(text.data, "0000-00-00", 10) == 0)) {
         value->is_null = true;
         return value->type.not_null ? "a value" : NULL;
     }

@@ -236,7 +236,13 @@ static enum weir_rc check_line(const struct weir_cdc_member *member, struct weir
     struct weir_slice rest = line;
     if (weir__scan_word(&rest, "  CONSTRAINT ") && !weir_connector_option_is(member->spec, "scan.on-cascade", "ignore")) {
         for (size_t i = 0; mentions(rest, " FOREIGN KEY (") && i < sizeof(actions) / sizeof(actions[0]); i++) {
+            if (mentions(rest, actions[i]) && member->follows) { /* the same text for all tables, which a copy then lists together */
+                return weir_error_set(err, WEIR_INVALID,
+                                      "the binlog lacks the changes that a foreign key makes by CASCADE or SET NULL. Add "
+                                      "'scan.on-cascade' = 'ignore' to the source catalog, and verifications find those changes later");
+            }
             if (mentions(rest, actions[i])) {
+                rest.len -= rest.data[rest.len - 1] == ',';
                 return weir_error_set(err, WEIR_INVALID,
                                       "the server does not log the rows of %s.%s that a foreign key changes: %.*s. Drop that "
                                       "action, or accept the loss with 'scan.on-cascade' = 'ignore'",
@@ -305,12 +311,6 @@ static enum weir_rc check_definition(struct weir_jdbc_session *session, const st
     }
     weir_buf_fini(&definition);
     return rc;
-}
-
-static bool has_no_text(const char *type)
-{
-    return strstr(type, "geom") != NULL || strstr(type, "point") != NULL || strstr(type, "linestring") != NULL ||
-           strstr(type, "polygon") != NULL || strcmp(type, "vector") == 0;
 }
 
 /* These character sets have two codes for some characters. A load would go on behind another key than its last. */
@@ -384,7 +384,12 @@ enum weir_rc weir__my_check_table(struct weir_cdc_link *link, struct weir_cdc_me
     }
     for (uint32_t i = 0; i < member->mapping.count; i++) {
         const struct weir_jdbc_column *column = member->mapping.columns[i];
-        if (column != NULL && has_no_text(column->type)) {
+        if (column != NULL && column->kind == WEIR_JDBC_BYTES && column->is_bulky &&
+            weir_schema_field(member->mapping.schema, i)->type.id != WEIR_TYPE_VARBINARY) {
+            return weir_error_set(err, WEIR_UNSUPPORTED, "column \"%s\" is %s, which has no text; declare it as BYTES", column->name,
+                                  column->type);
+        }
+        if (column != NULL && strcmp(column->type, "vector") == 0) {
             return weir_error_set(err, WEIR_UNSUPPORTED, "column \"%s\" is %s, which Weir cannot read; do not declare it", column->name,
                                   column->type);
         }

@@ -268,9 +268,9 @@ enum weir_rc weir__pg_check_table(struct weir_cdc_link *link, struct weir_cdc_me
         return weir_error_set(err, WEIR_EXTERNAL, "the server has not reported the oid of %s", member->mapping.table.quoted);
     }
     if (member->follows && weir__pg_is_true(&table, HAS_GENERATED)) { /* nobody sees the notices of a release that a copy makes itself */
-        weir_client_warn(link->client, WEIR_WARN_CDC_GENERATED_COLUMN,
-                         "the copy leaves out generated columns, since the WAL does not have them; in the target they are missing "
-                         "or NULL. information_schema.columns shows them by is_generated");
+        weir_client_warn_of(link->client, WEIR_WARN_CDC_GENERATED_COLUMN, member->spec->name, NULL,
+                            "the copy leaves out generated columns, since the WAL does not have them; in the target they are missing "
+                            "or NULL. information_schema.columns shows them by is_generated");
     }
     member->id = (uint64_t)oid;
     member->has_parts = table.cells[KIND][0] == 'p';

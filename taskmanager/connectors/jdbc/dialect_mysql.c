@@ -8,6 +8,13 @@
 #include <float.h>
 #include <math.h>
 
+/* The server sends and takes these as a 4-byte SRID followed by WKB. */
+static bool is_geometry(const char *type)
+{
+    return strstr(type, "geom") != NULL || strstr(type, "point") != NULL || strstr(type, "linestring") != NULL ||
+           strstr(type, "polygon") != NULL;
+}
+
 static void classify(struct weir_jdbc_column *column)
 {
     static const struct {
@@ -39,6 +46,7 @@ static void classify(struct weir_jdbc_column *column)
     }
     const char *collation = column->collation;
     column->is_bulky = column->kind == WEIR_JDBC_OTHER && column->is_unordered && collation[0] == '\0'; /* JSON, geometry */
+    column->kind = is_geometry(column->type) ? WEIR_JDBC_BYTES : column->kind;
     column->is_instant = strcmp(column->type, "timestamp") == 0;
     column->is_padded = strcmp(column->type, "char") == 0 || strcmp(column->type, "binary") == 0;
     column->is_set = strcmp(column->type, "set") == 0;

@@ -100,7 +100,7 @@ static struct weir_type scalar(const struct weir_jdbc_column *column)
     return weir_type_of(WEIR_TYPE_VARCHAR);
 }
 
-/* MySQL sends its other types, such as GEOMETRY, as bytes of its own. */
+/* MySQL sends its other types, such as VECTOR, as bytes of its own. */
 static bool has_text_in_mysql(const struct weir_jdbc_column *column)
 {
     static const char *const types[] = {"json", "enum", "set", "uuid", "inet4", "inet6"};

@@ -185,10 +185,10 @@ class OfMySql(Catalogs):
         no_counter = "USE CATALOG db; CREATE TABLE IF NOT EXISTS kept (PRIMARY KEY (k) NOT ENFORCED) AS SELECT CAST(1 AS DECIMAL(30, 0)) AS k;"
         self.fails([self.catalog(), no_counter], "has failed")
 
-    def test_a_type_without_a_text_is_named(self) -> None:
+    def test_a_geometry_is_bytes(self) -> None:
         self.start()
         self.sql("CREATE TABLE places (id int PRIMARY KEY, spot point)")
-        self.assertIn('column "spot" is point, which Weir cannot read', self.post(f"{self.catalog()} DESCRIBE db.weir.places", 400)["errors"][0])
+        self.assertRegex(str(self.post(f"{self.catalog()} DESCRIBE db.weir.places", 200)), "spot.{1,20}BYTES")
 
 
 @soak_only

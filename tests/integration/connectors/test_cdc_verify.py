@@ -503,6 +503,18 @@ class FromMariaDb(MariaDb, Verifying, kit.Stand, unittest.TestCase):
         for table in ("items", "orders"):
             self.assertEqual(self.sql(f"SELECT * FROM {self.mirror}.{table} ORDER BY id"), self.sql(f"SELECT * FROM {table} ORDER BY id"))
 
+    def test_geometries_arrive_as_bytes_and_zero_dates_with_a_warning(self) -> None:
+        self.sql("DROP TABLE IF EXISTS items, orders; CREATE TABLE orders (id int PRIMARY KEY, spot geometry NOT NULL, at datetime NOT NULL);"
+                 "SET sql_mode = ''; INSERT INTO orders VALUES (1, ST_GeomFromText('POINT(1 2)', 4326), '0000-00-00')")
+        self.start()
+        self.copy_all()
+        self.await_status("orders", state="streaming")
+        self.sql("INSERT INTO orders VALUES (2, ST_GeomFromText('LINESTRING(0 0, 1 1)'), '2020-01-01')")
+        expected = self.sql("SELECT hex(spot), id = 1 FROM orders ORDER BY id")
+        self.until(lambda: self.sql(f"SELECT hex(spot), at IS NULL FROM {self.mirror}.orders ORDER BY id") == expected, "the rows arrive")
+        self.verify()
+        self.assertRegex(" ".join(self.status("--details").split()), 'column "at" .* a zero date')
+
     def test_a_reset_binlog_needs_no_person(self) -> None:
         """(CDC-20)"""
         self.sql("DROP TABLE IF EXISTS items, orders; CREATE TABLE orders (id int PRIMARY KEY); INSERT INTO orders SELECT seq FROM seq_1_to_50")

@@ -655,7 +655,7 @@ class Checks(Changes):
         for table, more, pattern in cases:
             with self.subTest(table=table, more=more):
                 self.fails(self.reading(table, more), pattern)
-        self.fails(self.reading("places", columns={"id": "INT", "v": "STRING"}), "is point, which Weir cannot read")
+        self.fails(self.reading("places", columns={"id": "INT", "v": "STRING"}), "is point, which has no text; declare it as BYTES")
         self.sql("CREATE TABLE kanji (id VARCHAR(9) CHARACTER SET cp932 PRIMARY KEY)")
         self.fails(self.reading("kanji", columns={"id": "STRING"}), "two keys can be the same text")
         for number, (members, pattern) in enumerate((("'a', ''", "two keys can be the same text"), ("'a', '🚗'", "question mark"))):

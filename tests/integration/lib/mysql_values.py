@@ -81,7 +81,7 @@ def texts() -> list[Column]:
             Column("SET('a', '東', 'c') CHARACTER SET utf8mb4", "STRING", ["0", "2", "7"]),
             Column("SET('', 'a')", "STRING", ["1", "2", "3"]),
             Column(f"SET({', '.join(members.split(', ')[:64])})", "STRING", [str(2**64 - 1), "'m63'"]),
-            Column("GEOMETRY", "", ["POINT(1, 2)", "ST_GeomFromText('LINESTRING(0 0, 1 1)')"])]
+            Column("GEOMETRY", "BYTES", ["POINT(1, 2)", "ST_GeomFromText('LINESTRING(0 0, 1 1)')"])]
 
 
 def of_mysql(dice: random.Random, count: int) -> list[Column]:

@@ -141,6 +141,11 @@ bool weir_table_status_describe_trouble(const struct weir_table_status *status, 
     const uint64_t *counts = last->findings.counts;
     if (status->is_held) {
         weir_buf_put_fmt(out, "the copy of this table is paused after a gap in the WAL or binlog: %s. ", status->pause_reason);
+        if (status->stage == WEIR_VERIFY_IDLE && last->error[0] != '\0') {
+            weir_buf_put_fmt(out, "`weir reload` resumes it, and deletes all rows that the source lacks. It cannot be verified: %s",
+                             last->error);
+            return true;
+        }
         if (status->stage != WEIR_VERIFY_IDLE || last->verdict != WEIR_VERDICT_DIFFERENT) {
             weir_buf_put_str(out, status->stage != WEIR_VERIFY_IDLE ? "It is being verified" : "To resume it, run `weir verify --repair`");
             return true;

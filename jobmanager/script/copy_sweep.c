@@ -55,8 +55,12 @@ void weir_copy_sweep_step(struct weir_copy_sweep *sweep, const struct weir_table
     for (uint32_t k = 0; k < sweep->count; k++) {
         struct weir_swept_table *table = &sweep->tables[k];
         const struct weir_table_status *status = NULL;
-        for (uint32_t i = 0; i < count && !table->is_done; i++) {
+        for (uint32_t i = 0; i < count && (!table->is_done || table->is_rebuilt); i++) {
             status = strcmp(statuses[i].name, table->name) == 0 ? &statuses[i] : status;
+        }
+        if (status != NULL && table->is_rebuilt && status->state != WEIR_TABLE_STREAMING) { /* its shadow table may lack rows again */
+            table->is_done = false;
+            table->requests = 0;
         }
         if (status == NULL || status->state != WEIR_TABLE_STREAMING || status->stage != WEIR_VERIFY_IDLE) {
             continue;

@@ -60,6 +60,11 @@ START_TEST(a_shadow_table_is_repaired_until_it_lacks_no_row) /* COPY-13 */
     status.verification.findings.counts[WEIR_VERIFY_MISSING] = 0;
     ck_assert_int_eq(step(&sweep, &status, 1, 99000), NO_REQUEST);
     ck_assert(table.is_done);
+    status.state = WEIR_TABLE_PAUSED;
+    ck_assert_int_eq(step(&sweep, &status, 1, 99100), NO_REQUEST);
+    status.state = WEIR_TABLE_STREAMING;
+    ck_assert_int_eq(step(&sweep, &status, 1, 99200), WEIR_VERIFY_REPAIR);
+    ck_assert(!table.is_done);
 }
 END_TEST
 

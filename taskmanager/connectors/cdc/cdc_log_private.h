@@ -184,7 +184,7 @@ void weir__cdc_tables_reload(struct weir_cdc_log *log, uint32_t member, const ch
 /* (CDC-13) The same, but only after a delay, and with an alert. */
 void weir__cdc_tables_pause(struct weir_cdc_log *log, uint32_t member, const char *why);
 
-/* A reload after a gap in the log. With `holds`, that of a complete table waits for its verification (CDC-20). */
+/* A reload after a gap in the log. With `holds`, that of a table which has been complete waits for its verification (CDC-20). */
 void weir__cdc_tables_follow_gap(struct weir_cdc_log *log, uint32_t member, bool holds, const char *why);
 
 /* As a reload, but a job that reads only the log warns instead. */

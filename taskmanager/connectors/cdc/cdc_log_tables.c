@@ -92,7 +92,8 @@ static void end_pause(struct weir_cdc_log *log, uint32_t member)
 void weir__cdc_tables_follow_gap(struct weir_cdc_log *log, uint32_t member, bool holds, const char *why)
 {
     struct weir_cdc_table *table = &log->state.tables[member];
-    table->is_held = holds && (table->is_held || table->phase == WEIR_CDC_COMPLETE);
+    table->is_held = holds && table->was_complete;
+    table->former = (struct weir_cdc_former){0}; /* (CDC-17) it would spare the table this reload */
     weir__cdc_tables_reload(log, member, "the WAL or binlog has a gap");
     if (table->is_held) {
         note_pause(log, member, why);
@@ -160,6 +161,7 @@ static void begin_generation(struct weir_cdc_log *log, uint32_t member, struct w
 {
     struct weir_cdc_table *table = &log->state.tables[member];
     weir_assert(!table->is_held);
+    table->is_comparable = false;
     table->load = load;
     table->load.generation = ++log->state.place.generations;
     table->load.member = (uint16_t)member;
@@ -171,6 +173,7 @@ static void end_generation(struct weir_cdc_log *log, uint32_t member)
 {
     weir__cdc_maker_add(&log->maker, WEIR_ENTRY_END, &log->state.tables[member].load, NULL);
     set_phase(log, member, WEIR_CDC_COMPLETE);
+    log->state.tables[member].was_complete = log->state.tables[member].is_comparable = true;
     if (!log->state.tables[member].rewrites) {
         end_pause(log, member);
     }

@@ -133,7 +133,7 @@ static struct weir_cdc_load read_load(struct weir_reader *reader, bool is_second
 /* Version 1: u8 version | the members of the place | u32 tables | the members of each table. The task's file has the checksum.
  * Version 2 adds the place's past and the descent, and for each table its load's parts and its stamp.
  * Version 3 adds the verifications before the tables, and for each table the reason of its pause, its rejections, `rewrites` and
- * `misses_values`. Version 4 adds `is_held`. */
+ * `misses_values`. Version 4 adds `is_held`, `was_complete` and `is_comparable`. */
 void weir__cdc_state_encode(const struct weir_cdc_state *state, uint32_t level, struct weir_buf *out)
 {
     const struct weir_cdc_place *place = &state->place;
@@ -179,6 +179,8 @@ void weir__cdc_state_encode(const struct weir_cdc_state *state, uint32_t level, 
         weir_assert(version >= 4 || !table->is_held);
         if (version >= 4) {
             weir_buf_put_u8(out, table->is_held);
+            weir_buf_put_u8(out, table->was_complete);
+            weir_buf_put_u8(out, table->is_comparable);
         }
     }
 }
@@ -227,6 +229,8 @@ static struct weir_cdc_table read_table(struct weir_reader *reader, uint8_t vers
     }
     table.misses_values = version < 3 || weir_read_u8(reader) != 0;
     table.is_held = version >= 4 && weir_read_u8(reader) != 0;
+    table.was_complete = version >= 4 ? weir_read_u8(reader) != 0 : table.phase == WEIR_CDC_COMPLETE;
+    table.is_comparable = version >= 4 ? weir_read_u8(reader) != 0 : table.phase == WEIR_CDC_COMPLETE;
     reader->failed |= table.is_held && table.phase != WEIR_CDC_WAITING;
     return table;
 }
@@ -280,7 +284,14 @@ enum weir_rc weir__cdc_state_decode(struct weir_cdc_state *state, struct weir_sl
 void weir__cdc_state_forget(struct weir_cdc_state *state, uint32_t member)
 {
     struct weir_cdc_table *table = &state->tables[member];
-    *table = (struct weir_cdc_table){.id = table->id, .shape = table->shape};
+    const struct weir_cdc_table old = *table;
+    *table = (struct weir_cdc_table){.id = old.id, .shape = old.shape, .was_complete = old.was_complete};
+    if (old.is_held) {
+        table->phase = WEIR_CDC_WAITING;
+        table->is_held = true;
+        table->reload_heard = old.reload_heard;
+        memcpy(table->pause_reason, old.pause_reason, sizeof(table->pause_reason));
+    }
     state->place.changes = 0;
 }
 

@@ -59,6 +59,8 @@ struct weir_cdc_table {
     uint64_t rejections;                      /* (CDC-15) the sink's count, as last heard */
     bool rewrites;                            /* (CDC-15) the target may lack rows; the pause lasts until it has accepted a load */
     bool is_held;                             /* (CDC-20) it is WAITING and paused until its verification allows the load */
+    bool was_complete;                        /* (CDC-20) at any time, so its target may have rows that the source has lost */
+    bool is_comparable;                       /* (CDC-20) MERGE has a complete generation, and no newer one has begun */
     bool misses_values;                       /* (CDC-17) a column that this shape lacks may have values */
     struct weir_cdc_former former;            /* set by a restore until the log is opened, and not stored */
 };
@@ -118,7 +120,7 @@ void weir__cdc_state_encode(const struct weir_cdc_state *state, uint32_t level, 
 enum weir_rc weir__cdc_state_decode(struct weir_cdc_state *state, struct weir_slice bytes, bool reloads, struct weir_error *err)
     WEIR_CHECKED;
 
-/* Makes a restored table NEW again. */
+/* Makes a restored table NEW again. One that is held stays so, since MERGE may take over its keys (COPY-12). */
 void weir__cdc_state_forget(struct weir_cdc_state *state, uint32_t member);
 
 enum weir_wholeness weir__cdc_state_wholeness(const struct weir_cdc_state *state, bool omits_paused);

@@ -232,8 +232,8 @@ static struct weir_verify_load load_of(const struct weir_cdc_state *state, uint3
 {
     const struct weir_cdc_table *table = &state->tables[member];
     return (struct weir_verify_load){.generation = table->load.generation,
-                                     .is_complete = table->phase == WEIR_CDC_COMPLETE || table->is_held,
-                                     .is_paused = table->pause_reason[0] != '\0' && !table->is_held,
+                                     .is_complete = table->phase == WEIR_CDC_COMPLETE || (table->is_held && table->is_comparable),
+                                     .is_paused = table->pause_reason[0] != '\0' && !(table->is_held && table->is_comparable),
                                      .gap = table->is_held ? state->place.gaps : 0,
                                      .rewrites = table->rewrites,
                                      .rejections = table->rejections};

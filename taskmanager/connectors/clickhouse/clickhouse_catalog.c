@@ -298,9 +298,12 @@ static enum weir_rc make_table(struct weir_catalog_call *call, struct weir_error
     if (shadow.ncolumns > 0) {
         return fit_table(&of_shadow, err);
     }
-    const char **types = rebuild == WEIR_REBUILD_FILL && target.ncolumns > 0 ? find_key_types(call, &target) : NULL;
+    const char **types = target.ncolumns > 0 ? find_key_types(call, &target) : NULL;
     if (types == NULL) {
         return fit_table(call, err);
+    }
+    if (rebuild == WEIR_REBUILD_SWAP) {
+        return weir_error_set(err, WEIR_INVALID, WEIR_SHADOW_GONE);
     }
     if (call->only_tries) {
         return try_shadow(call, &target, types, err);

@@ -8,11 +8,14 @@
 #include "common/catalog/connector_desc.h"
 #include "common/catalog/copy_marks.h"
 #include "common/data/number.h"
+#include "common/data/type_parts.h"
 #include "taskmanager/connectors/clickhouse/ch_shadow.h"
 #include "taskmanager/connectors/clickhouse/ch_survey.h"
 #include "taskmanager/connectors/clickhouse/clickhouse.h"
 #include "taskmanager/io/client/client_warning.h"
 #include "taskmanager/io/client/outage.h"
+#include "taskmanager/io/outside_catalog.h"
+#include "taskmanager/io/shadow_name.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -74,12 +77,40 @@ static enum weir_rc note_server(struct writer *writer, struct weir_error *err)
     return WEIR_OK;
 }
 
+/* (COPY-13) A table that still has its old key must get no rows. So the sink creates a shadow table that has disappeared.
+ * That changes nothing if the table fits. */
+static enum weir_rc restore_shadow(struct writer *writer, struct weir_error *err)
+{
+    struct weir_ch_link *link = &writer->link;
+    const char *name = writer->name;
+    struct weir_catalog_call call = {.client = link->client,
+                                     .state = link,
+                                     .place = {link->database, name},
+                                     .inference = {.table = weir_client_table(link->client), .arena = writer->arena}};
+    struct weir_type_scope *types = weir_type_scope_begin();
+    enum weir_rc rc = weir__clickhouse_catalog.make_table(&call, err);
+    weir_type_scope_end(types);
+    weir_type_scope_destroy(types);
+    if (rc != WEIR_OK || weir__ch_shadow_describe_own(link, writer->arena, &writer->target, &writer->name, err) != WEIR_OK) {
+        return err->rc;
+    }
+    if (strcmp(writer->name, name) != 0 && weir_client_ctx(link->client)->target != NULL) {
+        weir_target_watch_add_rejections(weir_client_ctx(link->client)->target, 1, WEIR_SHADOW_LOST);
+    }
+    return WEIR_OK;
+}
+
 static enum weir_rc describe(struct writer *writer, struct weir_error *err)
 {
     struct weir_ch_link *link = &writer->link;
     const struct weir_table_spec *table = weir_client_table(link->client);
     weir_arena_reset(writer->arena);
     if (weir__ch_shadow_describe_own(link, writer->arena, &writer->target, &writer->name, err) != WEIR_OK) {
+        return err->rc;
+    }
+    bool lacks_shadow =
+        weir_copy_rebuild_of(table) == WEIR_REBUILD_FILL && strcmp(writer->name, weir_connector_option(table, "table-name")) == 0;
+    if (lacks_shadow && !weir_client_is_visit(link->client) && restore_shadow(writer, err) != WEIR_OK) {
         return err->rc;
     }
     weir_client_note_target(link->client, writer->target.identity);

@@ -100,7 +100,7 @@ static enum weir_rc take_steps(struct making *making, plan_fn *plan, struct weir
         refusal.rc = run_step(making, last, &refusal);
         if (weir_client_is_outage(refusal.rc)) {
             *err = refusal;
-            rc = err->rc;
+            rc = weir_error_prefix(err, "%.100s", (const char *)last.data);
             break;
         }
     }
@@ -461,7 +461,8 @@ static enum weir_rc plan_rebuild(struct making *making, const struct weir_jdbc_m
         return err->rc;
     }
     if (shadow.table.name == NULL) {
-        return swaps ? plan_alteration(making, found, err) : plan_shadow(making, found, err);
+        enum weir_rc rc = swaps ? plan_alteration(making, found, err) : plan_shadow(making, found, err);
+        return swaps && making->only_tries && making->retypes && rc == WEIR_INVALID ? weir_error_set(err, rc, WEIR_SHADOW_GONE) : rc;
     }
     if (making->only_tries && swaps) {
         if (find_obstacle_to_swap(making, &found->table, &shadow.table, err) != WEIR_OK) {

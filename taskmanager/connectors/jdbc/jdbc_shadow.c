@@ -197,6 +197,25 @@ static void put_postgres_renamings(struct weir_jdbc_session *session, const stru
         table->quoted, shadow->quoted, table->schema, table->quoted, table->quoted, table->quoted);
 }
 
+/* LIKE copies none of these. The statements run after the renamings, so the table's names then mean the shadow and its indexes. */
+static void put_postgres_settings(struct weir_jdbc_session *session, const struct weir_jdbc_table *table,
+                                  const struct weir_jdbc_table *shadow)
+{
+    weir__jdbc_put(
+        session,
+        "WITH t AS (SELECT oid AS id, relreplident FROM pg_class WHERE oid = to_regclass(?)), "
+        "i AS (SELECT relname, indisreplident, indisclustered FROM t JOIN pg_index ON indrelid = id "
+        "JOIN pg_class ON oid = indexrelid WHERE indexprs IS NULL AND indpred IS NULL) "
+        "SELECT format('ALTER TABLE %s %s', ?::text, clause) FROM ("
+        "SELECT 'REPLICA IDENTITY ' || CASE relreplident WHEN 'f' THEN 'FULL' ELSE 'NOTHING' END FROM t WHERE relreplident IN ('f', 'n') "
+        "UNION ALL SELECT format('REPLICA IDENTITY USING INDEX %I', relname) FROM i WHERE indisreplident "
+        "UNION ALL SELECT format('CLUSTER ON %I', relname) FROM i WHERE indisclustered "
+        "UNION ALL SELECT format('ALTER %I SET STATISTICS %s', attname, attstattarget) FROM t JOIN pg_attribute ON attrelid = id "
+        "WHERE attnum > 0 AND attstattarget >= 0 AND attname IN ("
+        "SELECT attname FROM pg_attribute WHERE attrelid = to_regclass(?) AND NOT attisdropped)) AS s (clause) ORDER BY 1",
+        table->quoted, table->quoted, shadow->quoted);
+}
+
 enum weir_rc weir__jdbc_shadow_plan_swap(struct weir_jdbc_session *session, const struct weir_jdbc_table *table,
                                          const struct weir_jdbc_table *shadow, struct weir_buf *step, struct weir_error *err)
 {
@@ -219,5 +238,9 @@ enum weir_rc weir__jdbc_shadow_plan_swap(struct weir_jdbc_session *session, cons
     weir_buf_put_fmt(step, "ALTER TABLE %s RENAME TO %s", shadow->quoted, weir__jdbc_quote(session, table->name));
     weir_buf_put_u8(step, '\0');
     put_postgres_renamings(session, table, shadow);
+    if (ask_for_statements(session, step, err) != WEIR_OK) {
+        return err->rc;
+    }
+    put_postgres_settings(session, table, shadow);
     return ask_for_statements(session, step, err);
 }

@@ -6,12 +6,15 @@
 #include "common/catalog/catalog_hooks.h"
 #include "common/catalog/connector_desc.h"
 #include "common/catalog/copy_marks.h"
+#include "common/data/type_parts.h"
 #include "common/plan/spec_repair.h"
 #include "taskmanager/connectors/jdbc/jdbc.h"
 #include "taskmanager/connectors/jdbc/jdbc_cursor.h"
+#include "taskmanager/connectors/jdbc/jdbc_make.h"
 #include "taskmanager/connectors/jdbc/jdbc_shadow.h"
 #include "taskmanager/connectors/jdbc/jdbc_warnings.h"
 #include "taskmanager/io/client/client_warning.h"
+#include "taskmanager/io/shadow_name.h"
 
 struct writer {
     struct weir_jdbc_session session;
@@ -147,10 +150,42 @@ static enum weir_rc note_server(struct weir_jdbc_session *session, struct weir_e
     return WEIR_OK;
 }
 
+/* (COPY-13) A table that still has its old types must get no rows, since it could round them or merge their keys. So the
+ * sink creates a shadow table that has disappeared. That changes nothing if the table fits. */
+static enum weir_rc restore_shadow(struct weir_client *client, struct weir_error *err)
+{
+    const struct weir_table_spec *table = weir_client_table(client);
+    struct weir_jdbc_session session = {0};
+    struct weir_jdbc_table before = {0}, after = {0};
+    struct weir_type_scope *types = weir_type_scope_begin();
+    enum weir_rc rc = weir__jdbc_open(&session, client, WEIR_JDBC_WRITES, err);
+    if (rc == WEIR_OK) {
+        struct weir_jdbc_name name = weir_jdbc_name_in_catalog(session.url.system, weir_table_option(table, WEIR_JDBC_OPTION_DATABASE),
+                                                               weir_table_option(table, "table-name"), session.arena);
+        const char *schema = name.schema.text, *shadow = weir_shadow_name(name.table.text, session.arena);
+        if (weir__jdbc_find_table(&session, schema, shadow, &before, err) != WEIR_OK ||
+            (before.name == NULL && (weir__jdbc_make_table(&session, schema, name.table.text, table, err) != WEIR_OK ||
+                                     weir__jdbc_find_table(&session, schema, shadow, &after, err) != WEIR_OK))) {
+            rc = err->rc;
+        }
+    }
+    if (after.name != NULL && weir_client_ctx(client)->target != NULL) {
+        weir_target_watch_add_rejections(weir_client_ctx(client)->target, 1, WEIR_SHADOW_LOST);
+    }
+    weir__jdbc_close(&session);
+    weir_type_scope_end(types);
+    weir_type_scope_destroy(types);
+    return rc;
+}
+
 static enum weir_rc open_writer(void *state, struct weir_client *client, struct weir_error *err)
 {
     struct writer *writer = state;
     writer->table = weir_client_table(client);
+    if (weir_copy_rebuild_of(writer->table) == WEIR_REBUILD_FILL && !weir_client_is_visit(client) &&
+        restore_shadow(client, err) != WEIR_OK) {
+        return err->rc;
+    }
     if (weir__jdbc_open_mapped(&writer->session, client, WEIR_JDBC_WRITES, &writer->mapping, err) != WEIR_OK ||
         check_key(writer, err) != WEIR_OK || check_required(&writer->mapping, err) != WEIR_OK ||
         note_server(&writer->session, err) != WEIR_OK) {

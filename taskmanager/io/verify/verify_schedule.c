@@ -331,7 +331,10 @@ static enum weir_verify_action step(struct weir_verify_schedule *verify, uint32_
     bool is_busy = table->stage != WEIR_VERIFY_IDLE,
          has_limit = is_busy && table->stage != WEIR_VERIFY_READY && table->stage != WEIR_VERIFY_REPAIRING;
     if ((is_busy || table->wanted != 0) && (table->plan.obstacle != NULL || load->is_paused)) {
-        weir_verify_schedule_note_failure(verify, member, table->plan.obstacle != NULL ? table->plan.obstacle : "the table is paused");
+        weir_verify_schedule_note_failure(verify, member,
+                                          table->plan.obstacle != NULL ? table->plan.obstacle
+                                          : load->gap != 0             ? "the job has no complete snapshot of it"
+                                                                       : "the table is paused");
         table->wanted = 0;
     } else if (has_limit && !table->has_failed && !table->is_stage_done && now_ms - table->progress_ms > verify->settings.patience_ms) {
         weir_verify_schedule_note_failure(verify, member, describe_standstill(table->stage));
@@ -374,6 +377,7 @@ enum weir_verify_action weir_verify_schedule_next(struct weir_verify_schedule *v
         if (load->gap != 0 && load->gap != table->doubted_gap) {
             table->doubted_gap = load->gap;
             make_due(table, AT_ONCE_MS);
+            table->wanted |= load->is_paused ? WEIR_VERIFY_COMPARE : 0; /* its failure tells people what to do */
         }
         if (!load->is_paused) {
             queue_if_due(verify, table, now_ms);

@@ -33,7 +33,7 @@ struct weir_verify_plan {
 struct weir_verify_load {
     uint32_t generation;
     bool is_complete, is_paused;
-    uint32_t gap;        /* (CDC-20) the number of the gap that holds the table, which then counts as complete; else 0 */
+    uint32_t gap;        /* (CDC-20) the number of the gap that holds the table, or 0. If it is not paused too, it counts as complete */
     bool rewrites;       /* (CDC-15) it writes unchanged rows too */
     uint64_t rejections; /* (CDC-15) the sink's count that the source has acted on */
 };

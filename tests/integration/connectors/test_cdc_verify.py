@@ -321,6 +321,37 @@ class Restores(PostgresCopy, unittest.TestCase):
         self.verify()
         self.assertEqual(self.in_target("SELECT n FROM keyless"), [["1"], ["1"]])
 
+    def test_no_migration_around_a_restore_deletes_the_lost_rows(self) -> None:
+        """(CDC-17, CDC-20) The restore undoes two migrations. A third follows it, and a fourth meets a table that is already paused."""
+        tables = ("added", "dropped", "early", "late")
+        self.sql("".join(f"CREATE TABLE {table} (id int PRIMARY KEY, n int); INSERT INTO {table} VALUES (1, 1);" for table in tables))
+        self.start()
+        self.copy_all(self.jdbc_catalog(self.other.address))
+        self.verify()
+        self.await_slot_at_end()
+        self.back_up(self.server)
+        self.sql("ALTER TABLE added ADD more int; ALTER TABLE dropped DROP n;" + "".join(f"INSERT INTO {table} VALUES (2), (3);" for table in tables))
+        self.await_copied("added")
+        counts = "".join(f"SELECT count(*) FROM {table};" for table in tables)
+        self.until(lambda: self.in_target(counts + "SELECT count(n) FROM dropped") == [["3"]] * 4 + [["0"]], "the copy has followed")
+        self.verify()
+        name, savepoint = self.job, self.stop_job().splitlines()[0]
+        self.restore(self.server)
+        self.sql("ALTER TABLE early ALTER id TYPE bigint")
+        self.resume_job(savepoint, 2)
+        self.job = name
+        for table in ("added", "dropped", "late"):
+            self.await_status(table, state="paused", verdict="different", extra=2)
+        self.sql("ALTER TABLE late ALTER id TYPE bigint")
+        for table in ("early", "late"):
+            self.assertIn("`weir reload` resumes it", self.await_status(table, state="paused", error="the job has no complete snapshot of it")["trouble"])
+        self.await_slot_at_end()
+        self.assertEqual(self.in_target(counts), [["3"]] * 4)
+        self.verify("dropped", "--repair", "--force")
+        for table in ("added", "early", "late"):
+            self.assertEqual(self.cluster.weir("reload", self.job, table).returncode, 0)
+        self.until(lambda: self.in_target("".join(f"SELECT id, n FROM {table};" for table in tables)) == [["1", "1"]] * 4, "all tables are reloaded")
+
     def test_a_restored_source_deletes_many_rows_only_by_force(self) -> None:
         """The restore goes unnoticed, as it does with a position from before 0.12.0."""
         self.sql(ORDERS)
@@ -348,6 +379,7 @@ class Seeded(Restores):
     test_a_restored_target_is_noticed_and_repaired = test_a_restored_source_deletes_many_rows_only_by_force = None  # type: ignore[assignment]
     test_a_new_column_and_table_survive_a_crash_of_the_target = test_a_restored_source_is_a_gap_even_if_its_wal_has_grown = None  # type: ignore[assignment]
     test_after_a_gap_a_copy_repairs_what_is_safe_and_leaves_the_rest_untouched = None  # type: ignore[assignment]
+    test_no_migration_around_a_restore_deletes_the_lost_rows = None  # type: ignore[assignment]
 
     def write(self, dice: random.Random) -> None:
         keys = [dice.randrange(300) for _ in range(3)]

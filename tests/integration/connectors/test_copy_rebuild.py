@@ -43,11 +43,13 @@ class IntoPostgres(Migrating, PostgresCopy, unittest.TestCase):
                            GRANT SELECT ON orders TO {reader} WITH GRANT OPTION; GRANT UPDATE (code) ON orders TO PUBLIC;
                            ALTER DEFAULT PRIVILEGES GRANT DELETE ON TABLES TO {reader};
                            CREATE INDEX "Theirs" ON orders (price DESC) WHERE price > 1; CREATE INDEX again ON orders (price DESC) WHERE price > 1;
+                           ALTER TABLE orders REPLICA IDENTITY FULL, CLUSTER ON orders_pkey, ALTER code SET STATISTICS 500;
                            COMMENT ON TABLE orders IS 'it''s ours'""")
-        definition = """SELECT relowner::regrole, reloptions, obj_description(oid, 'pg_class') FROM pg_class WHERE oid = 'orders'::regclass;
+        definition = """SELECT relowner::regrole, reloptions, relreplident, obj_description(oid, 'pg_class') FROM pg_class WHERE oid = 'orders'::regclass;
                         SELECT unnest(relacl)::text FROM pg_class WHERE oid = 'orders'::regclass ORDER BY 1;
-                        SELECT attname, attacl, attgenerated FROM pg_attribute WHERE attrelid = 'orders'::regclass AND attnum > 0 ORDER BY attnum;
+                        SELECT attname, attacl, attgenerated, attstattarget FROM pg_attribute WHERE attrelid = 'orders'::regclass AND attnum > 0 ORDER BY attnum;
                         SELECT indexdef FROM pg_indexes WHERE tablename = 'orders' ORDER BY 1;
+                        SELECT indexrelid::regclass FROM pg_index WHERE indrelid = 'orders'::regclass AND indisclustered;
                         SELECT conname FROM pg_constraint WHERE conrelid = 'orders'::regclass ORDER BY 1"""
         before, old_rows = self.in_target(definition), self.in_target(ROWS.format("orders"))
         self.when_shadow_is_created("CREATE VIEW theirs AS SELECT 1 FROM orders")
@@ -87,6 +89,19 @@ class IntoPostgres(Migrating, PostgresCopy, unittest.TestCase):
         self.assertEqual(self.in_target("SELECT DISTINCT more FROM orders; SELECT 1 FROM pg_indexes WHERE (tablename, indexname) = ('orders', 'late')"),
                          [["3"], ["1"]])
         self.verify()
+
+    def test_a_shadow_table_that_is_dropped_is_filled_again(self) -> None:
+        """No row may reach the old table meanwhile, and the earlier verification must not allow the swap."""
+        self.start_copy()
+        old_rows = self.in_target(ROWS.format("orders"))
+        self.when_shadow_is_created("CREATE OR REPLACE VIEW theirs AS SELECT 1 FROM orders")
+        self.sql(WIDEN_KEY)
+        self.await_said("rebuilt version cannot replace it: .*view theirs")
+        self.in_target("DROP EVENT TRIGGER react; DROP TABLE _weir_new_orders; DROP VIEW theirs")
+        self.await_said("its shadow table is gone")
+        self.sql("UPDATE orders SET code = 7 WHERE id = 1")
+        self.await_swapped()
+        self.assertEqual(self.in_target(ROWS.format("_weir_old_orders")), old_rows)
 
     @soak_only
     def test_each_rebuild_keeps_its_old_table(self) -> None:

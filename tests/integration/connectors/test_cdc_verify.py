@@ -335,11 +335,11 @@ class Restores(PostgresCopy, unittest.TestCase):
         counts = "".join(f"SELECT count(*) FROM {table};" for table in tables)
         self.until(lambda: self.in_target(counts + "SELECT count(n) FROM dropped") == [["3"]] * 4 + [["0"]], "the copy has followed")
         self.verify()
-        name, savepoint = self.job, self.stop_job().splitlines()[0]
+        savepoint = self.stop_job().splitlines()[0]
         self.restore(self.server)
         self.sql("ALTER TABLE early ALTER id TYPE bigint")
         self.resume_job(savepoint, 2)
-        self.job = name
+        self.job = f"there.{self.mirror}"  # the id changes with each release
         for table in ("added", "dropped", "late"):
             self.await_status(table, state="paused", verdict="different", extra=2)
         self.sql("ALTER TABLE late ALTER id TYPE bigint")

@@ -46,6 +46,19 @@ class IntoClickHouse(Migrating, PostgresCopy, unittest.TestCase):
         self.verify()
         self.assertNotRegex(self.said(), "replaced|not copied")
 
+    @soak_only
+    def test_a_shadow_table_that_is_dropped_is_filled_again(self) -> None:
+        """The shadow table inherits a constraint that rejects the new key, which holds the rebuild."""
+        self.start_copy()
+        self.there("ALTER TABLE ~orders ADD CONSTRAINT small CHECK id < 100")
+        self.sql(WIDEN_KEY)
+        self.until(lambda: "`small`" in self.table_status("orders").get("trouble", ""), "the shadow table rejects a row")
+        self.there("ALTER TABLE ~orders DROP CONSTRAINT small")
+        self.there("DROP TABLE ~_weir_new_orders")
+        self.until(lambda: self.there("EXISTS ~_weir_old_orders").strip() == "1" and self.there("EXISTS ~orders").strip() == "1", "the tables are swapped")
+        self.assertTrue(self.has_rows("orders"))
+        self.assertEqual(self.there("SELECT id FROM ~_weir_old_orders FINAL ORDER BY id").split(), ["1", "2", "3", "4", "5"])
+
     def test_a_rejected_row_pauses_only_its_table(self) -> None:
         """(CDC-15) The sink is exactly-once, so it meets the row after its checkpoint."""
         self.start_copy()

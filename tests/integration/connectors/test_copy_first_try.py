@@ -123,3 +123,17 @@ class FromMariaDb(Trying, MariaDb, kit.Stand, unittest.TestCase):
         self.sql(f"GRANT SELECT ON refunds TO {user}")
         self.await_status("refunds", state="streaming")
         self.assertEqual(self.verify("refunds")["refunds"]["rows"], 1)
+
+    def test_tables_with_cascades_are_named_together(self) -> None:
+        self.sql("CREATE DATABASE linked; USE linked; CREATE TABLE parent (id int PRIMARY KEY);" +
+                 "".join(f"CREATE TABLE {table} (id int PRIMARY KEY, FOREIGN KEY (id) REFERENCES parent (id) ON DELETE CASCADE);" for table in "ab"))
+        login = {"default-database": "weir", "username": "weir", "password": "weir"}
+        source = {"type": "mysql-cdc", "hostname": "127.0.0.1", "port": self.server.port, **login}
+        rest = ({"type": "jdbc", "base-url": self.url(), **login}, "linked_copy AS DATABASE shop.linked")
+        self.start()
+        said = " ".join(self.attempt(source, *rest)[1].split())
+        self.assertEqual(re.findall(r"(tables? [^:]*): the binlog lacks.*? Add '(.*?)' = '(.*?)' to the source catalog", said),
+                         [("tables `a`, `b`", "scan.on-cascade", "ignore")])
+        has_started, said = self.attempt({**source, "scan.on-cascade": "ignore"}, *rest)
+        self.assertTrue(has_started, said)
+        self.assertEqual(sorted(self.verify()), ["a", "b", "parent"])

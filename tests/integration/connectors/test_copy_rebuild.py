@@ -189,15 +189,19 @@ class IntoMariaDb(Migrating, MariaDb, kit.Stand, unittest.TestCase):
         self.sql(f"CREATE TABLE {name} (id int PRIMARY KEY, price decimal(10, 2), at datetime, code int); CREATE TABLE other (id int PRIMARY KEY);"
                  f"INSERT INTO {name} SELECT seq, 1.25, '2024-01-01', seq FROM seq_1_to_300")
         self.start()
+        self.sql(f"CREATE USER builder IDENTIFIED BY 'builder'; GRANT SELECT, INSERT, UPDATE, DELETE, CREATE, ALTER, INDEX, TRIGGER ON {mirror}.* TO builder;"
+                 "GRANT SELECT ON weir.* TO builder")
         login = {"username": "weir", "password": "weir"}
         self.submit_copy({"type": "mysql-cdc", "hostname": "127.0.0.1", "port": self.server.port, "default-database": "weir", **login},
-                         {"type": "jdbc", "base-url": self.url(), "default-database": "weir", **login}, "weir", mirror)
+                         {"type": "jdbc", "base-url": self.url(), "default-database": "weir", "username": "builder", "password": "builder"}, "weir", mirror)
         self.verify()
         self.sql(f"SET sql_log_bin = 0; USE {mirror}; ALTER TABLE {name} ADD pad longblob, ADD INDEX theirs (code); UPDATE {name} SET pad = repeat('x', 1 << 20);"
                  f"ANALYZE TABLE {name}; CREATE VIEW seen AS SELECT id FROM {name}; CREATE TRIGGER own BEFORE INSERT ON {name} FOR EACH ROW SET @n = 1")
         self.sql(f"ALTER TABLE {name} MODIFY id bigint; DELETE FROM {name} WHERE id = 2; INSERT INTO {name} VALUES (5000000000, 1, NULL, 1)")
         self.await_said("Weir cannot rebuild it, since it has a trigger. It needs: ALTER TABLE")
         self.sql(f"DROP TRIGGER {mirror}.own")
+        self.await_said("since this user lacks the ALTER, CREATE, DROP or INSERT privilege")
+        self.sql(f"GRANT DROP ON {mirror}.* TO builder")
         self.until(lambda: self.sql(f"SHOW TABLES FROM {mirror} LIKE '_weir_old_orders_with%'"), "the tables are swapped")
         self.sql(f"DELETE FROM {name} WHERE id = 3")
         self.await_said("DROP TABLE .*_old_orders_with")

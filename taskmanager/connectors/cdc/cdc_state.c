@@ -133,7 +133,7 @@ static struct weir_cdc_load read_load(struct weir_reader *reader, bool is_second
 /* Version 1: u8 version | the members of the place | u32 tables | the members of each table. The task's file has the checksum.
  * Version 2 adds the place's past and the descent, and for each table its load's parts and its stamp.
  * Version 3 adds the verifications before the tables, and for each table the reason of its pause, its rejections, `rewrites` and
- * `misses_values`. Version 4 adds `is_held`, `was_complete` and `is_comparable`. */
+ * `misses_values`. Version 4 adds `is_held`, `was_complete`, `is_comparable` and `former`. */
 void weir__cdc_state_encode(const struct weir_cdc_state *state, uint32_t level, struct weir_buf *out)
 {
     const struct weir_cdc_place *place = &state->place;
@@ -181,6 +181,9 @@ void weir__cdc_state_encode(const struct weir_cdc_state *state, uint32_t level, 
             weir_buf_put_u8(out, table->is_held);
             weir_buf_put_u8(out, table->was_complete);
             weir_buf_put_u8(out, table->is_comparable);
+            weir_buf_put_u64(out, table->former.shape);
+            weir_buf_put_u64(out, table->former.fingerprint.hash);
+            weir_buf_put_u64(out, table->former.fingerprint.mark);
         }
     }
 }
@@ -231,6 +234,12 @@ static struct weir_cdc_table read_table(struct weir_reader *reader, uint8_t vers
     table.is_held = version >= 4 && weir_read_u8(reader) != 0;
     table.was_complete = version >= 4 ? weir_read_u8(reader) != 0 : table.phase == WEIR_CDC_COMPLETE;
     table.is_comparable = version >= 4 ? weir_read_u8(reader) != 0 : table.phase == WEIR_CDC_COMPLETE;
+    if (version >= 4) {
+        table.former.shape = weir_read_u64(reader);
+        table.former.fingerprint.hash = weir_read_u64(reader);
+        table.former.fingerprint.mark = weir_read_u64(reader);
+    }
+    reader->failed |= table.is_held && table.former.shape != 0;
     reader->failed |= table.is_held && table.phase != WEIR_CDC_WAITING;
     return table;
 }

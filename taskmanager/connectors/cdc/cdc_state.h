@@ -62,7 +62,7 @@ struct weir_cdc_table {
     bool was_complete;                        /* (CDC-20) at any time, so its target may have rows that the source has lost */
     bool is_comparable;                       /* (CDC-20) MERGE has a complete generation, and no newer one has begun */
     bool misses_values;                       /* (CDC-17) a column that this shape lacks may have values */
-    struct weir_cdc_former former;            /* set by a restore until the log is opened, and not stored */
+    struct weir_cdc_former former;            /* set by a restore until the log is opened; stored from level 13 on */
 };
 
 /* A table that is NEW. */

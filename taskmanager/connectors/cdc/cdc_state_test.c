@@ -79,6 +79,31 @@ START_TEST(the_most_loads_fit_a_note)
 }
 END_TEST
 
+/* Encodes the state, and restores it into a release in which its only table has this shape. */
+static void release(struct weir_cdc_state *state, uint64_t shape)
+{
+    struct weir_buf bytes = {0};
+    struct weir_error err;
+    weir__cdc_state_encode(state, WEIR_LEVEL_0_13, &bytes);
+    state->tables[0] = (struct weir_cdc_table){.id = 1, .shape = shape};
+    ck_assert_int_eq(weir__cdc_state_decode(state, weir_buf_slice(&bytes), true, &err), WEIR_OK);
+    weir_buf_fini(&bytes);
+}
+
+START_TEST(the_former_shape_outlasts_releases_that_never_open_the_log) /* CDC-17 */
+{
+    struct weir_cdc_state state = {.tables = weir_calloc(1, sizeof(*state.tables)), .ntables = 1};
+    const struct weir_cdc_table *table = state.tables;
+    state.tables[0] = (struct weir_cdc_table){.id = 1, .shape = 10, .phase = WEIR_CDC_COMPLETE, .fingerprint = {.hash = 7, .mark = 8}};
+    release(&state, 11);
+    release(&state, 11);
+    release(&state, 12);
+    ck_assert_int_eq(table->phase, WEIR_CDC_WAITING);
+    ck_assert(table->former.shape == 10 && table->former.fingerprint.hash == 7 && table->former.fingerprint.mark == 8);
+    weir__cdc_state_fini(&state);
+}
+END_TEST
+
 Suite *cdc_state_suite(void);
 Suite *cdc_state_suite(void)
 {
@@ -87,6 +112,7 @@ Suite *cdc_state_suite(void)
     tcase_add_loop_test(tc, the_state_of_each_release_is_read_and_written, 0, 2);
     tcase_add_test(tc, a_lane_keeps_the_place_in_each_range);
     tcase_add_loop_test(tc, the_most_loads_fit_a_note, 0, 2);
+    tcase_add_test(tc, the_former_shape_outlasts_releases_that_never_open_the_log);
     suite_add_tcase(suite, tc);
     return suite;
 }

@@ -74,7 +74,6 @@ class IntoClickHouse(Migrating, PostgresCopy, unittest.TestCase):
         self.await_status("orders", state="streaming")
         self.assertTrue(self.has_rows("orders"))
 
-    @soak_only
     def test_a_row_that_is_rejected_during_a_stop_is_not_lost(self) -> None:
         """(CDC-15) With a long interval, the stop's checkpoint is the first that has the row."""
         self.start_copy()

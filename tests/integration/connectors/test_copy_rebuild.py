@@ -113,7 +113,6 @@ class IntoPostgres(Migrating, PostgresCopy, unittest.TestCase):
         self.await_swapped("_weir_old2_orders")
         self.await_said("DROP TABLE .*_weir_old_orders.*DROP TABLE .*_weir_old2_orders")
 
-    @soak_only
     def test_a_table_that_others_may_write_is_not_rebuilt(self) -> None:
         self.start_copy("IF NOT EXISTS")
         self.sql(WIDEN_KEY)

@@ -10,7 +10,7 @@
  *     lack a table's name, and has columns only for `make_table`. So `open` only connects, and the
  *     functions take their names from the call.
  * [OUTSIDE-3] Making can be repeated, also by two processes at once, and after a death at any step.
- *     It removes and narrows nothing.
+ *     It removes and narrows nothing, except that a rebuild (COPY-13) replaces a table or a column.
  * [OUTSIDE-4] An order to drop a table names the table's identity. So an order that is repeated or
  *     late leaves a newer table of that name alone.
  */

@@ -2,10 +2,10 @@
 
 #include "common/catalog/connector_desc.h"
 #include "common/catalog/copy_marks.h"
+#include "common/catalog/shadow_name.h"
 #include "taskmanager/connectors/clickhouse/ch_text.h"
 #include "taskmanager/io/client/client_warning.h"
 #include "taskmanager/io/client/outage.h"
-#include "taskmanager/io/shadow_name.h"
 
 enum weir_rc weir__ch_shadow_describe_own(struct weir_ch_link *link, struct weir_arena *arena, struct weir_ch_target *out_target,
                                           const char **out_name, struct weir_error *err)

@@ -1,10 +1,10 @@
 /* ClickHouse as an outside catalog: it lists, describes, creates and widens tables for the sink. */
 #include "common/catalog/copy_marks.h"
+#include "common/catalog/shadow_name.h"
 #include "taskmanager/connectors/clickhouse/ch_link.h"
 #include "taskmanager/connectors/clickhouse/ch_shadow.h"
 #include "taskmanager/connectors/clickhouse/clickhouse.h"
 #include "taskmanager/io/outside_catalog.h"
-#include "taskmanager/io/shadow_name.h"
 
 static enum weir_rc add_names(struct weir_catalog_call *call, struct weir_error *err)
 {

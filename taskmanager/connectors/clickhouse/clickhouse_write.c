@@ -7,6 +7,7 @@
 #include "common/base/hash.h"
 #include "common/catalog/connector_desc.h"
 #include "common/catalog/copy_marks.h"
+#include "common/catalog/shadow_name.h"
 #include "common/data/number.h"
 #include "common/data/type_parts.h"
 #include "taskmanager/connectors/clickhouse/ch_shadow.h"
@@ -15,7 +16,6 @@
 #include "taskmanager/io/client/client_warning.h"
 #include "taskmanager/io/client/outage.h"
 #include "taskmanager/io/outside_catalog.h"
-#include "taskmanager/io/shadow_name.h"
 
 #include <inttypes.h>
 #include <stdio.h>

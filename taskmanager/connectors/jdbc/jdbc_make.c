@@ -2,13 +2,11 @@
 
 #include "common/catalog/copy_marks.h"
 #include "common/data/type_widening.h"
-#include "taskmanager/connectors/jdbc/jdbc_mapping.h"
+#include "taskmanager/connectors/jdbc/jdbc_make_private.h"
 #include "taskmanager/connectors/jdbc/jdbc_mysql_text.h"
 #include "taskmanager/connectors/jdbc/jdbc_obstacles.h"
-#include "taskmanager/connectors/jdbc/jdbc_shadow.h"
 #include "taskmanager/connectors/jdbc/jdbc_types.h"
 #include "taskmanager/io/client/outage.h"
-#include "taskmanager/io/shadow_name.h"
 
 enum {
     STEPS_MAX = 8,
@@ -19,23 +17,10 @@ enum {
 
 #define LOCK_WAIT_S "2"
 
-struct making {
-    struct weir_jdbc_session *session;
-    bool is_mysql;
-    const char *schema, *name; /* of a database: only the name */
-    const struct weir_table_spec *table;
-    struct weir_buf step; /* the statements of the next transaction, separated by NULs; empty if nothing is left to do */
-    bool alters;          /* it locks a table that exists */
-    bool retypes;         /* it changes the type of a column */
-    bool is_rebuilt;      /* (COPY-13) such a change is made in a shadow table, which does not exist yet */
-    bool only_tries;
-    const char *obstacle; /* with only_tries: why the server would not take that ALTER TABLE; or NULL */
-};
-
 /* Writes the next step. */
-typedef enum weir_rc plan_fn(struct making *making, struct weir_error *err);
+typedef enum weir_rc plan_fn(struct weir_jdbc_making *making, struct weir_error *err);
 
-static enum weir_rc check_name(const struct making *making, const char *name, struct weir_error *err)
+static enum weir_rc check_name(const struct weir_jdbc_making *making, const char *name, struct weir_error *err)
 {
     return making->is_mysql || strlen(name) <= PG_NAME_BYTES_MAX
                ? WEIR_OK
@@ -43,7 +28,8 @@ static enum weir_rc check_name(const struct making *making, const char *name, st
                                 name, PG_NAME_BYTES_MAX);
 }
 
-static enum weir_rc count_rows(struct making *making, const char *query, const char *text, int64_t *out_count, struct weir_error *err)
+static enum weir_rc count_rows(struct weir_jdbc_making *making, const char *query, const char *text, int64_t *out_count,
+                               struct weir_error *err)
 {
     weir__jdbc_put(making->session, query, text);
     return weir__jdbc_run(making->session, out_count, err);
@@ -72,7 +58,7 @@ static enum weir_rc run_in_transaction(struct weir_jdbc_session *session, struct
 
 /* While an ALTER TABLE waits for a long transaction, all other statements on the table wait behind it. So it gives up soon,
  * which counts as an outage. A server that lacks MySQL's variable has no such locks either. */
-static enum weir_rc run_step(struct making *making, struct weir_slice step, struct weir_error *err)
+static enum weir_rc run_step(struct weir_jdbc_making *making, struct weir_slice step, struct weir_error *err)
 {
     if (!making->is_mysql && making->table != NULL) { /* CREATE DATABASE allows no transaction, and is always durable */
         return run_in_transaction(making->session, step, err);
@@ -82,7 +68,7 @@ static enum weir_rc run_step(struct making *making, struct weir_slice step, stru
 }
 
 /* A step that is still needed after it was tried has failed for good. */
-static enum weir_rc take_steps(struct making *making, plan_fn *plan, struct weir_error *err)
+static enum weir_rc take_steps(struct weir_jdbc_making *making, plan_fn *plan, struct weir_error *err)
 {
     struct weir_slice last = weir_slice_str(""); /* a NUL follows it */
     struct weir_error refusal = {0};
@@ -110,7 +96,7 @@ static enum weir_rc take_steps(struct making *making, plan_fn *plan, struct weir
 
 /* --- databases --- */
 
-static enum weir_rc plan_database(struct making *making, struct weir_error *err)
+static enum weir_rc plan_database(struct weir_jdbc_making *making, struct weir_error *err)
 {
     int64_t count = 0;
     const char *query = making->is_mysql ? "SELECT count(*) FROM information_schema.schemata WHERE schema_name = ?"
@@ -126,8 +112,9 @@ static enum weir_rc plan_database(struct making *making, struct weir_error *err)
 
 enum weir_rc weir__jdbc_make_database(struct weir_jdbc_session *session, const char *database, struct weir_error *err)
 {
-    return take_steps(&(struct making){.session = session, .is_mysql = session->url.system != WEIR_JDBC_POSTGRESQL, .name = database},
-                      plan_database, err);
+    return take_steps(
+        &(struct weir_jdbc_making){.session = session, .is_mysql = session->url.system != WEIR_JDBC_POSTGRESQL, .name = database},
+        plan_database, err);
 }
 
 /* --- columns --- */
@@ -148,7 +135,7 @@ static bool is_key(const struct weir_table_spec *table, const char *name)
 }
 
 /* PostgreSQL reserves the names of its system columns, but only in lower case. The sink finds a column in any case. */
-static const char *stored_name(const struct making *making, const char *name)
+static const char *stored_name(const struct weir_jdbc_making *making, const char *name)
 {
     static const char *const reserved[][2] = {{"xmin", "XMIN"}, {"xmax", "XMAX"}, {"cmin", "CMIN"},
                                               {"cmax", "CMAX"}, {"ctid", "CTID"}, {"tableoid", "TABLEOID"}};
@@ -161,7 +148,7 @@ static const char *stored_name(const struct making *making, const char *name)
 }
 
 /* The column with the type that it is to have in the database. */
-static struct weir_field wanted_column(const struct making *making, uint32_t idx)
+static struct weir_field wanted_column(const struct weir_jdbc_making *making, uint32_t idx)
 {
     struct weir_field field = *weir_schema_field(weir_table_physical(making->table), idx);
     if (making->is_mysql && is_key(making->table, field.name)) {
@@ -171,7 +158,7 @@ static struct weir_field wanted_column(const struct making *making, uint32_t idx
 }
 
 /* Appends the name, the words `between`, and the type. */
-static enum weir_rc put_column(struct making *making, struct weir_field field, const char *between, struct weir_error *err)
+static enum weir_rc put_column(struct weir_jdbc_making *making, struct weir_field field, const char *between, struct weir_error *err)
 {
     weir_buf_put_fmt(&making->step, "%s %s", weir__jdbc_quote(making->session, stored_name(making, field.name)), between);
     if (!weir__jdbc_type_put(field.type, making->is_mysql, &making->step)) {
@@ -190,7 +177,7 @@ static const char *null_words(bool is_nullable)
 /* --- a new table --- */
 
 /* The collation of MySQL under which only equal texts are equal, so that no two keys merge. */
-static enum weir_rc put_collation(struct making *making, struct weir_error *err)
+static enum weir_rc put_collation(struct weir_jdbc_making *making, struct weir_error *err)
 {
     int64_t is_mariadb = 0;
     if (count_rows(making, "SELECT count(*) FROM information_schema.collations WHERE collation_name = ?", "utf8mb4_nopad_bin", &is_mariadb,
@@ -203,7 +190,7 @@ static enum weir_rc put_collation(struct making *making, struct weir_error *err)
 }
 
 /* It counts only strings, so the server may still refuse a key at the very limit. */
-static enum weir_rc check_key_length(const struct making *making, struct weir_error *err)
+static enum weir_rc check_key_length(const struct weir_jdbc_making *making, struct weir_error *err)
 {
     uint64_t bytes = 0;
     for (uint32_t i = 0; making->is_mysql && i < making->table->nprimary_key; i++) {
@@ -217,7 +204,7 @@ static enum weir_rc check_key_length(const struct making *making, struct weir_er
                                 making->schema, making->name, MYSQL_KEY_BYTES_MAX);
 }
 
-static enum weir_rc plan_creation(struct making *making, struct weir_error *err)
+static enum weir_rc plan_creation(struct weir_jdbc_making *making, struct weir_error *err)
 {
     struct weir_jdbc_session *session = making->session;
     int64_t schemas = 1;
@@ -252,7 +239,8 @@ static enum weir_rc plan_creation(struct making *making, struct weir_error *err)
 /* --- a table that exists --- */
 
 /* As the sink will find it, unless that column is the namesake of another one of ours. */
-static const struct weir_jdbc_column *find_column(const struct making *making, const struct weir_jdbc_table *found, const char *name)
+const struct weir_jdbc_column *weir__jdbc_make_find_column(const struct weir_jdbc_making *making, const struct weir_jdbc_table *found,
+                                                           const char *name)
 {
     struct weir_error ignored;
     const struct weir_jdbc_column *column = weir__jdbc_find_column(found, name, &ignored);
@@ -261,12 +249,12 @@ static const struct weir_jdbc_column *find_column(const struct making *making, c
     return is_taken ? NULL : column;
 }
 
-static bool is_wanted_key(const struct making *making, const struct weir_jdbc_table *found, const struct weir_jdbc_key *key)
+static bool is_wanted_key(const struct weir_jdbc_making *making, const struct weir_jdbc_table *found, const struct weir_jdbc_key *key)
 {
     uint32_t same = 0;
     for (uint32_t i = 0; i < making->table->nprimary_key; i++) {
         for (uint32_t k = 0; k < key->count; k++) {
-            same += key->columns[k] == find_column(making, found, key_name(making->table, i));
+            same += key->columns[k] == weir__jdbc_make_find_column(making, found, key_name(making->table, i));
         }
     }
     return !key->is_odd && key->count == same && same == making->table->nprimary_key;
@@ -281,8 +269,8 @@ static bool suits(const struct weir_jdbc_column *column, struct weir_type has, s
 }
 
 /* MySQL's MODIFY COLUMN replaces the whole definition, so all but the type is repeated. */
-static enum weir_rc put_attributes(struct making *making, const struct weir_jdbc_table *found, const struct weir_jdbc_column *column,
-                                   struct weir_type type, struct weir_error *err)
+static enum weir_rc put_attributes(struct weir_jdbc_making *making, const struct weir_jdbc_table *found,
+                                   const struct weir_jdbc_column *column, struct weir_type type, struct weir_error *err)
 {
     struct weir_jdbc_session *session = making->session;
     const struct weir_jdbc_widening widening = {.is_long = weir__jdbc_type_is_long_in_mysql(type),
@@ -301,10 +289,10 @@ static enum weir_rc put_attributes(struct making *making, const struct weir_jdbc
 }
 
 /* Appends the clause that makes the table take the column, if it needs one. */
-static enum weir_rc plan_column(struct making *making, const struct weir_jdbc_table *found, struct weir_field wanted,
+static enum weir_rc plan_column(struct weir_jdbc_making *making, const struct weir_jdbc_table *found, struct weir_field wanted,
                                 struct weir_error *err)
 {
-    const struct weir_jdbc_column *column = find_column(making, found, wanted.name);
+    const struct weir_jdbc_column *column = weir__jdbc_make_find_column(making, found, wanted.name);
     struct weir_type has = {0};
     if (column != NULL && weir__jdbc_type_of_column(column, making->is_mysql, &has, err) != WEIR_OK) {
         return err->rc;
@@ -342,14 +330,14 @@ static enum weir_rc plan_column(struct making *making, const struct weir_jdbc_ta
     return WEIR_OK;
 }
 
-static enum weir_rc check_generated(const struct making *making, const struct weir_jdbc_table *found, struct weir_error *err)
+static enum weir_rc check_generated(const struct weir_jdbc_making *making, const struct weir_jdbc_table *found, struct weir_error *err)
 {
     const char *written = NULL;
     const struct weir_schema *schema = weir_table_physical(making->table);
     enum weir_rc rc = weir__jdbc_send_for_generated(making->session, found, true, err);
     while (rc == WEIR_OK && (rc = weir__jdbc_next(making->session, 1, err)) == WEIR_OK) {
         for (uint32_t i = 0; i < weir_schema_count(schema); i++) {
-            const struct weir_jdbc_column *column = find_column(making, found, weir_schema_field(schema, i)->name);
+            const struct weir_jdbc_column *column = weir__jdbc_make_find_column(making, found, weir_schema_field(schema, i)->name);
             written = column != NULL && weir_slice_eq_str(making->session->link->cells[0], column->name) ? column->name : written;
         }
     }
@@ -362,7 +350,7 @@ static enum weir_rc check_generated(const struct making *making, const struct we
 }
 
 /* The step is the ALTER TABLE that the table needs, if any. */
-static enum weir_rc check_obstacles(struct making *making, const struct weir_jdbc_table *found, struct weir_error *err)
+static enum weir_rc check_obstacles(struct weir_jdbc_making *making, const struct weir_jdbc_table *found, struct weir_error *err)
 {
     if (making->step.len > 0 && weir__jdbc_obstacle_to_altering(making->session, found, &making->obstacle, err) != WEIR_OK) {
         return err->rc;
@@ -374,7 +362,7 @@ static enum weir_rc check_obstacles(struct making *making, const struct weir_jdb
     return check_generated(making, found, err);
 }
 
-static enum weir_rc plan_alteration(struct making *making, const struct weir_jdbc_mapping *found, struct weir_error *err)
+enum weir_rc weir__jdbc_make_plan_alteration(struct weir_jdbc_making *making, const struct weir_jdbc_mapping *found, struct weir_error *err)
 {
     const struct weir_jdbc_key *key = found->keys;
     while (key != NULL && !is_wanted_key(making, &found->table, key)) {
@@ -393,92 +381,7 @@ static enum weir_rc plan_alteration(struct making *making, const struct weir_jdb
     return making->only_tries ? check_obstacles(making, &found->table, err) : WEIR_OK;
 }
 
-/* --- a table that is rebuilt (COPY-13) --- */
-
-static bool is_written(const struct making *making, const struct weir_jdbc_table *found, const struct weir_jdbc_column *column)
-{
-    const struct weir_schema *schema = weir_table_physical(making->table);
-    for (uint32_t i = 0; i < weir_schema_count(schema); i++) {
-        if (find_column(making, found, weir_schema_field(schema, i)->name) == column) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* The values of a column that neither the job nor the server computes would stay in the old table. */
-static enum weir_rc find_foreign_column(struct making *making, const struct weir_jdbc_table *found, struct weir_error *err)
-{
-    bool *is_generated = weir_arena_zalloc(making->session->arena, found->ncolumns * sizeof(*is_generated));
-    enum weir_rc rc = weir__jdbc_send_for_generated(making->session, found, false, err);
-    while (rc == WEIR_OK && (rc = weir__jdbc_next(making->session, 1, err)) == WEIR_OK) {
-        for (uint32_t i = 0; i < found->ncolumns; i++) {
-            is_generated[i] |= weir_slice_eq_str(making->session->link->cells[0], found->columns[i].name);
-        }
-    }
-    for (uint32_t i = 0; i < found->ncolumns && making->obstacle == NULL; i++) {
-        if (!is_generated[i] && !is_written(making, found, &found->columns[i])) {
-            making->obstacle = weir_arena_fmt(making->session->arena, "the job does not write its column \"%s\"", found->columns[i].name);
-        }
-    }
-    return rc == WEIR_END ? WEIR_OK : rc;
-}
-
-static enum weir_rc find_obstacle_to_swap(struct making *making, const struct weir_jdbc_table *found, const struct weir_jdbc_table *shadow,
-                                          struct weir_error *err)
-{
-    return weir__jdbc_shadow_find_obstacle(making->session, found, shadow, &making->obstacle, err) != WEIR_OK
-               ? err->rc
-               : find_foreign_column(making, found, err);
-}
-
-/* A table that needs no new type has been swapped already, or altered by a person. The job then writes to that one. */
-static enum weir_rc plan_shadow(struct making *making, const struct weir_jdbc_mapping *found, struct weir_error *err)
-{
-    making->is_rebuilt = true;
-    enum weir_rc rc = plan_alteration(making, found, err);
-    making->is_rebuilt = false;
-    if (rc != WEIR_OK || !making->retypes) {
-        return rc;
-    }
-    if (!making->only_tries) {
-        weir_buf_clear(&making->step);
-        return weir__jdbc_shadow_plan_creation(making->session, &found->table, &making->step, err);
-    }
-    if ((rc = find_obstacle_to_swap(making, &found->table, NULL, err)) != WEIR_OK || making->obstacle == NULL) {
-        return rc;
-    }
-    return weir_error_set(err, WEIR_INVALID,
-                          "rewriting it would hold up the other tables, and Weir cannot rebuild it, since %.120s. It needs: %.*s;",
-                          making->obstacle, WEIR_SLICE_ARG(weir_buf_slice(&making->step)));
-}
-
-static enum weir_rc plan_rebuild(struct making *making, const struct weir_jdbc_mapping *found, bool swaps, struct weir_error *err)
-{
-    struct weir_jdbc_session *session = making->session;
-    struct weir_jdbc_mapping shadow;
-    if (weir__jdbc_map_table(session, making->schema, weir_shadow_name(found->table.name, session->arena), &shadow, err) != WEIR_OK) {
-        return err->rc;
-    }
-    if (shadow.table.name == NULL) {
-        enum weir_rc rc = swaps ? plan_alteration(making, found, err) : plan_shadow(making, found, err);
-        return swaps && making->only_tries && making->retypes && rc == WEIR_INVALID ? weir_error_set(err, rc, WEIR_SHADOW_GONE) : rc;
-    }
-    if (making->only_tries && swaps) {
-        if (find_obstacle_to_swap(making, &found->table, &shadow.table, err) != WEIR_OK) {
-            return err->rc;
-        }
-        return making->obstacle != NULL ? weir_error_set(err, WEIR_INVALID, "%s", making->obstacle) : plan_alteration(making, &shadow, err);
-    }
-    if (!making->only_tries && weir__jdbc_shadow_plan_grants(session, &found->table, &shadow.table, &making->step, err) != WEIR_OK) {
-        return err->rc;
-    }
-    return making->step.len > 0 ? WEIR_OK
-           : swaps              ? weir__jdbc_shadow_plan_swap(session, &found->table, &shadow.table, &making->step, err)
-                                : plan_alteration(making, &shadow, err);
-}
-
-static enum weir_rc plan_table(struct making *making, struct weir_error *err)
+static enum weir_rc plan_table(struct weir_jdbc_making *making, struct weir_error *err)
 {
     struct weir_jdbc_mapping found;
     if (weir__jdbc_map_table(making->session, making->schema, making->name, &found, err) != WEIR_OK) {
@@ -489,14 +392,14 @@ static enum weir_rc plan_table(struct making *making, struct weir_error *err)
         return plan_creation(making, err);
     }
     enum weir_copy_rebuild rebuild = weir_copy_rebuild_of(making->table);
-    return rebuild == WEIR_REBUILD_NONE ? plan_alteration(making, &found, err)
-                                        : plan_rebuild(making, &found, rebuild == WEIR_REBUILD_SWAP, err);
+    return rebuild == WEIR_REBUILD_NONE ? weir__jdbc_make_plan_alteration(making, &found, err)
+                                        : weir__jdbc_make_plan_rebuild(making, &found, rebuild == WEIR_REBUILD_SWAP, err);
 }
 
 enum weir_rc weir__jdbc_make_table(struct weir_jdbc_session *session, const char *schema, const char *name,
                                    const struct weir_table_spec *table, struct weir_error *err)
 {
-    struct making making = {
+    struct weir_jdbc_making making = {
         .session = session, .is_mysql = session->url.system != WEIR_JDBC_POSTGRESQL, .schema = schema, .name = name, .table = table};
     return take_steps(&making, plan_table, err);
 }
@@ -504,12 +407,12 @@ enum weir_rc weir__jdbc_make_table(struct weir_jdbc_session *session, const char
 enum weir_rc weir__jdbc_make_try_table(struct weir_jdbc_session *session, const char *schema, const char *name,
                                        const struct weir_table_spec *table, bool has_database, struct weir_error *err)
 {
-    struct making making = {.session = session,
-                            .is_mysql = session->url.system != WEIR_JDBC_POSTGRESQL,
-                            .schema = schema,
-                            .name = name,
-                            .table = table,
-                            .only_tries = true};
+    struct weir_jdbc_making making = {.session = session,
+                                      .is_mysql = session->url.system != WEIR_JDBC_POSTGRESQL,
+                                      .schema = schema,
+                                      .name = name,
+                                      .table = table,
+                                      .only_tries = true};
     enum weir_rc rc = has_database ? plan_table(&making, err) : plan_creation(&making, err);
     weir_buf_fini(&making.step);
     return rc;

@@ -4,10 +4,10 @@
 #include "common/base/hash.h"
 #include "common/base/vec.h"
 #include "common/catalog/copy_marks.h"
+#include "common/catalog/shadow_name.h"
 #include "common/data/number.h"
 #include "taskmanager/connectors/jdbc/jdbc_mysql_text.h"
 #include "taskmanager/io/client/client_warning.h"
-#include "taskmanager/io/shadow_name.h"
 
 #include <ctype.h>
 #include <strings.h>

@@ -1,10 +1,10 @@
 #include "taskmanager/connectors/jdbc/jdbc_shadow.h"
 
+#include "common/catalog/shadow_name.h"
 #include "taskmanager/connectors/jdbc/jdbc_mapping.h"
 #include "taskmanager/connectors/jdbc/jdbc_obstacles.h"
 #include "taskmanager/io/client/client_warning.h"
 #include "taskmanager/io/client/outage.h"
-#include "taskmanager/io/shadow_name.h"
 
 /* --- old tables --- */
 

@@ -6,6 +6,7 @@
 #include "common/catalog/catalog_hooks.h"
 #include "common/catalog/connector_desc.h"
 #include "common/catalog/copy_marks.h"
+#include "common/catalog/shadow_name.h"
 #include "common/data/type_parts.h"
 #include "common/plan/spec_repair.h"
 #include "taskmanager/connectors/jdbc/jdbc.h"
@@ -14,7 +15,6 @@
 #include "taskmanager/connectors/jdbc/jdbc_shadow.h"
 #include "taskmanager/connectors/jdbc/jdbc_warnings.h"
 #include "taskmanager/io/client/client_warning.h"
-#include "taskmanager/io/shadow_name.h"
 
 struct writer {
     struct weir_jdbc_session session;

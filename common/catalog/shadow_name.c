@@ -1,4 +1,4 @@
-#include "taskmanager/io/shadow_name.h"
+#include "common/catalog/shadow_name.h"
 
 #include "common/base/hash.h"
 #include "common/plan/table_health.h"

@@ -1,6 +1,6 @@
 /* The names of the tables that a rebuild creates beside a table (COPY-13). Later releases look for the same names. Pure. */
-#ifndef WEIR_TASKMANAGER_IO_SHADOW_NAME_H
-#define WEIR_TASKMANAGER_IO_SHADOW_NAME_H
+#ifndef WEIR_COMMON_CATALOG_SHADOW_NAME_H
+#define WEIR_COMMON_CATALOG_SHADOW_NAME_H
 
 #include "common/base/arena.h"
 

@@ -296,6 +296,12 @@ static const char *describe_standstill(enum weir_verify_stage stage)
                                                  : "timed out while waiting for a checkpoint";
 }
 
+/* (CDC-20) Consent that was given before a gap was for other rows. */
+static void withdraw_force(struct weir_verify_table *table)
+{
+    table->wanted &= WEIR_VERIFY_COMPARE | WEIR_VERIFY_REPAIR;
+}
+
 /* What the other tables occupy. */
 struct usage {
     uint32_t open;
@@ -359,8 +365,8 @@ static enum weir_verify_action step(struct weir_verify_schedule *verify, uint32_
     }
     if (!is_complete || is_reloaded || has_new_gap) {
         table->wanted |= table->allows;
-        if (has_new_gap) { /* the consent was for other rows */
-            table->wanted &= WEIR_VERIFY_COMPARE | WEIR_VERIFY_REPAIR;
+        if (has_new_gap) {
+            withdraw_force(table);
         }
         finish(table);
         return WEIR_VERIFY_DO_END;
@@ -376,6 +382,9 @@ enum weir_verify_action weir_verify_schedule_next(struct weir_verify_schedule *v
         const struct weir_verify_load *load = &loads[table - verify->tables];
         if (load->gap != 0 && load->gap != table->doubted_gap) {
             table->doubted_gap = load->gap;
+            if (verify->knows_gaps) {
+                withdraw_force(table);
+            }
             make_due(table, AT_ONCE_MS);
             table->wanted |= load->is_paused ? WEIR_VERIFY_COMPARE : 0; /* its failure tells people what to do */
         }
@@ -385,6 +394,7 @@ enum weir_verify_action weir_verify_schedule_next(struct weir_verify_schedule *v
         usage.open += table->stage != WEIR_VERIFY_IDLE;
         usage.is_reading |= table->stage == WEIR_VERIFY_READING_TARGET || table->stage == WEIR_VERIFY_READING_SOURCE;
     }
+    verify->knows_gaps = true;
     for (uint32_t turn = 0; turn < verify->ntables; turn++) {
         uint32_t member = (verify->first + turn) % verify->ntables;
         enum weir_verify_action action = step(verify, member, &loads[member], usage, now_ms);

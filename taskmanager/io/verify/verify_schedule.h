@@ -85,6 +85,7 @@ struct weir_verify_schedule {
     uint64_t source_server, doubted_target_server;
 
     int64_t doubted_ms, doubt_delay_ms;
+    bool knows_gaps; /* it has seen those of the restored state, so any other is newer than the queued requests */
 };
 
 /* All times are those of the wall clock, since schedules outlast the process. */

@@ -260,6 +260,24 @@ START_TEST(neither_findings_nor_force_from_before_a_gap_count) /* CDC-20 */
 }
 END_TEST
 
+START_TEST(a_queued_request_keeps_its_force_only_if_the_gap_is_older) /* CDC-20 */
+{
+    struct rig rig;
+    bool is_restored = _i == 1;
+    open_rig(&rig, 0);
+    weir_verify_schedule_note_request(&rig.verify, 0, WEIR_VERIFY_REPAIR | WEIR_VERIFY_FORCE);
+    if (!is_restored) {
+        rig.loads[0].is_complete = false;
+        ck_assert_int_eq(next(&rig), WEIR_VERIFY_DO_NOTHING);
+    }
+    rig.loads[0].is_complete = true;
+    rig.loads[0].gap = 1;
+    ck_assert_int_eq(next(&rig), WEIR_VERIFY_DO_BEGIN);
+    ck_assert_int_eq((rig.verify.tables[0].allows & WEIR_VERIFY_FORCE) != 0, is_restored);
+    weir_verify_schedule_fini(&rig.verify);
+}
+END_TEST
+
 Suite *verify_schedule_suite(void);
 Suite *verify_schedule_suite(void)
 {
@@ -275,6 +293,7 @@ Suite *verify_schedule_suite(void)
     tcase_add_loop_test(tc, a_restart_keeps_the_request_and_the_ownership_of_the_same_target, 0, 2);
     tcase_add_loop_test(tc, a_held_table_resumes_only_if_its_reload_is_a_permitted_repair, 0, 6);
     tcase_add_loop_test(tc, neither_findings_nor_force_from_before_a_gap_count, 0, 2);
+    tcase_add_loop_test(tc, a_queued_request_keeps_its_force_only_if_the_gap_is_older, 0, 2);
     suite_add_tcase(suite, tc);
     return suite;
 }

@@ -4,7 +4,9 @@
 #include "common/base/vec.h"
 #include "common/plan/table_health.h"
 
+#include <ctype.h>
 #include <inttypes.h>
+#include <stdio.h>
 #include <string.h>
 
 enum {
@@ -135,26 +137,42 @@ void weir_verification_decode(struct weir_reader *reader, struct weir_verificati
     }
 }
 
-bool weir_table_status_describe_trouble(const struct weir_table_status *status, struct weir_buf *out)
+/* People paste the command into a shell, so a name that would need quotes is left to them. */
+static const char *as_argument(const char *name, const char *placeholder)
+{
+    bool is_plain = name[0] != '\0' && name[0] != '-';
+    for (const char *at = name; *at != '\0'; at++) {
+        is_plain &= isalnum((unsigned char)*at) != 0 || strchr("._-", *at) != NULL;
+    }
+    return is_plain ? name : placeholder;
+}
+
+bool weir_table_status_describe_trouble(const struct weir_table_status *status, const char *job, struct weir_buf *out)
 {
     const struct weir_verification *last = &status->verification;
     const uint64_t *counts = last->findings.counts;
+    char both[2 * (WEIR_NAME_MAX + 1)];
+    (void)snprintf(both, sizeof(both), "%s %s", as_argument(job, "JOB"), as_argument(status->name, "TABLE"));
     if (status->is_held) {
         weir_buf_put_fmt(out, "the copy of this table is paused after a gap in the WAL or binlog: %s. ", status->pause_reason);
         if (status->stage == WEIR_VERIFY_IDLE && last->error[0] != '\0') {
-            weir_buf_put_fmt(out, "`weir reload` resumes it, and deletes all rows that the source lacks. It cannot be verified: %s",
-                             last->error);
+            weir_buf_put_fmt(out, "`weir reload %s` resumes it, and deletes all rows that the source lacks. It cannot be verified: %s",
+                             both, last->error);
             return true;
         }
-        if (status->stage != WEIR_VERIFY_IDLE || last->verdict != WEIR_VERDICT_DIFFERENT) {
-            weir_buf_put_str(out, status->stage != WEIR_VERIFY_IDLE ? "It is being verified" : "To resume it, run `weir verify --repair`");
+        if (status->stage != WEIR_VERIFY_IDLE) {
+            weir_buf_put_str(out, "It is being verified");
+            return true;
+        }
+        if (last->verdict != WEIR_VERDICT_DIFFERENT) {
+            weir_buf_put_fmt(out, "To resume it, run `weir verify %s --repair`", both);
             return true;
         }
         weir_buf_put_str(out, "A verification found that ");
     } else if (status->state == WEIR_TABLE_PAUSED) {
         weir_buf_put_fmt(
-            out, "the copy of this table is paused: %s. It resumes by itself once the cause is fixed; `weir reload` retries at once",
-            status->pause_reason);
+            out, "the copy of this table is paused: %s. It resumes by itself once the cause is fixed; `weir reload %s` retries at once",
+            status->pause_reason, both);
         return true;
     }
     if (last->verdict != WEIR_VERDICT_DIFFERENT) {
@@ -175,12 +193,17 @@ bool weir_table_status_describe_trouble(const struct weir_table_status *status, 
                          last->method == WEIR_VERIFY_WITH_TARGET ? "the target" : "the job's state", counts[WEIR_VERIFY_MISSING],
                          counts[WEIR_VERIFY_EXTRA], counts[WEIR_VERIFY_DIFFERENT]);
     }
-    weir_buf_put_str(out, status->stage == WEIR_VERIFY_REPAIRING ? "A repair is under way"
-                          : weir_verify_findings_delete_many(&last->findings)
-                              ? "A repair would delete over 10% of the rows. If the source is right, run `weir verify --repair --force`"
-                          : counts[WEIR_VERIFY_FOREIGN] > 0
-                              ? "The extra rows may belong to another writer. To delete them too, run `weir verify --repair --force`"
-                              : "Run `weir verify --repair`");
+    if (status->stage == WEIR_VERIFY_REPAIRING) {
+        weir_buf_put_str(out, "A repair is under way");
+    } else if (weir_verify_findings_delete_many(&last->findings)) {
+        weir_buf_put_fmt(out, "A repair would delete over 10%% of the rows. If the source is right, run `weir verify %s --repair --force`",
+                         both);
+    } else if (counts[WEIR_VERIFY_FOREIGN] > 0) {
+        weir_buf_put_fmt(out, "The extra rows may belong to another writer. To delete them too, run `weir verify %s --repair --force`",
+                         both);
+    } else {
+        weir_buf_put_fmt(out, "Run `weir verify %s --repair`", both);
+    }
     return true;
 }
 

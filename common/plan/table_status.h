@@ -121,7 +121,7 @@ struct weir_table_status {
 };
 
 /* Appends what is wrong with the table and what to do, and returns true; false if nothing is. The text follows the table's name. */
-bool weir_table_status_describe_trouble(const struct weir_table_status *status, struct weir_buf *out);
+bool weir_table_status_describe_trouble(const struct weir_table_status *status, const char *job, struct weir_buf *out);
 
 /* Appends the status of the next table to the source's notes. Begins as {news, vertex, request}. */
 struct weir_table_status_writer {

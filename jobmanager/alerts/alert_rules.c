@@ -247,7 +247,7 @@ static void look_tables(const struct look *look)
     }
     struct weir_buf trouble = {0};
     for (uint32_t i = 0; i < job->ntables && trouble.len == 0; i++) {
-        if (weir_table_status_describe_trouble(&job->tables[i], &trouble)) {
+        if (weir_table_status_describe_trouble(&job->tables[i], job->name, &trouble)) {
             const char *text = weir_arena_fmt(look->arena, "has a problem with the table %s: %.*s", job->tables[i].name, WEIR_SLICE_ARG(trouble));
             report(look, (struct weir_alert_finding){.key = job->id, .job_id = job->id, .subject = job->name, .text = text,
                                                      .for_ms = WEIR_ALERT_TABLES_MS});

@@ -77,7 +77,7 @@ static uint32_t add_table_troubles(json_t *records, const struct weir_job_view *
     for (const struct weir_table_status *table = job->tables; table != job->tables + job->ntables; table++) {
         struct weir_buf text = {0};
         enum weir_warning_code code = table->state == WEIR_TABLE_PAUSED ? WEIR_WARN_COPY_TABLE_PAUSED : WEIR_WARN_ROWS_DIFFER;
-        if (!weir_table_status_describe_trouble(table, &text) && table->verification.error[0] != '\0') {
+        if (!weir_table_status_describe_trouble(table, job->name, &text) && table->verification.error[0] != '\0') {
             code = WEIR_WARN_VERIFICATION_FAILED;
             weir_buf_put_fmt(&text, "its last verification failed: %s", table->verification.error);
         }

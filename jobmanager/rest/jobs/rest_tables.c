@@ -33,7 +33,7 @@ static void add_findings(json_t *document, const struct weir_verification *last,
     (void)json_object_set_new(document, "examples", examples);
 }
 
-static json_t *table_document(const struct weir_table_status *table, bool with_examples)
+static json_t *table_document(const struct weir_table_status *table, const char *job, bool with_examples)
 {
     static const char *const states[] = {"snapshotting", "streaming", "paused"};
     static const char *const stages[] = {"idle",           "queued",      "publishing", "ready",    "reading-target",
@@ -44,7 +44,7 @@ static json_t *table_document(const struct weir_table_status *table, bool with_e
     struct weir_buf trouble = {0};
     json_t *document = json_pack("{s:s, s:s, s:s, s:s, s:s*}", "name", table->name, "state", state, "stage", stages[table->stage],
                                  "verdict", verdicts[last->verdict], "error", last->error[0] != '\0' ? last->error : NULL);
-    if (weir_table_status_describe_trouble(table, &trouble)) {
+    if (weir_table_status_describe_trouble(table, job, &trouble)) {
         (void)json_object_set_new(document, "trouble", weir_rest_text(weir_buf_slice(&trouble)));
     }
     if (last->verdict != WEIR_VERDICT_UNVERIFIED) {
@@ -58,7 +58,7 @@ json_t *weir_rest_tables(const struct weir_job_view *job, bool with_examples)
 {
     json_t *tables = json_array();
     for (uint32_t i = 0; i < job->ntables; i++) {
-        (void)json_array_append_new(tables, table_document(&job->tables[i], with_examples));
+        (void)json_array_append_new(tables, table_document(&job->tables[i], job->name, with_examples));
     }
     return tables;
 }

@@ -344,7 +344,7 @@ class Restores(PostgresCopy, unittest.TestCase):
             self.await_status(table, state="paused", verdict="different", extra=2)
         self.sql("ALTER TABLE late ALTER id TYPE bigint")
         for table in ("early", "late"):
-            self.assertIn("`weir reload` resumes it", self.await_status(table, state="paused", error="the job has no complete snapshot of it")["trouble"])
+            self.assertIn(f"`weir reload {self.job} {table}` resumes it", self.await_status(table, state="paused", error="the job has no complete snapshot of it")["trouble"])
         self.await_slot_at_end()
         self.assertEqual(self.in_target(counts), [["3"]] * 4)
         self.verify("dropped", "--repair", "--force")

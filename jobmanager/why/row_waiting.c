@@ -107,10 +107,11 @@ void weir__why_waiting(struct weir_why_hearing *hearing)
     } else if (strstr(reason, listing_error) != NULL) {
         const char *error = strstr(reason, listing_error) + strlen(listing_error);
         weir__why_say(hearing, "connector", WEIR_VERDICT_WAITING,
-                      WEIR_WHY_TEXT(hearing, "It cannot start, since a source does not answer: %s", weir__why_gist(hearing, error)),
+                      WEIR_WHY_TEXT(hearing, "It cannot start, since it is waiting for a server: %s", weir__why_gist(hearing, error)),
                       WEIR_WHY_TEXT(hearing, "It is still %s. It keeps trying.", reason));
-        weir__why_advise(hearing, NULL, NULL,
-                         "Check whether the source's server runs, and whether the TaskManagers reach it at the table's address.");
+        weir__why_advise(
+            hearing, NULL, NULL,
+            "Check that the server is running, that the TaskManagers can reach it, and that no long transaction locks the table.");
     } else {
         say_slots(hearing, reason);
     }

@@ -718,13 +718,16 @@ START_TEST(that_a_job_does_not_run_is_told_at_once)
         enum weir_job_state state;
         const char *waiting_for, *expected, *words;
     } cases[] = {
-        {WEIR_JOB_CREATED, "4 slots needed, 2 free of 8 on 2 TaskManagers", "waiting slots: It waits for 2 more slots", "It needs 4 slots, and only 2 are free."},
+        {WEIR_JOB_CREATED, "4 slots needed, 2 free of 8 on 2 TaskManagers", "waiting slots: It waits for 2 more slots",
+         "It needs 4 slots, and only 2 are free."},
         {WEIR_JOB_RESTARTING, "1 slot needed, 0 free of 1 on 1 TaskManager", "waiting slots: It waits for 1 slot", "none is free"},
         {WEIR_JOB_CREATED, "no TaskManager is registered", "waiting slots: It waits for a TaskManager", ""},
         {WEIR_JOB_CREATED, NULL, "waiting: It is starting", ""},
-        {WEIR_JOB_CREATED, "listing the splits of \"a\" on b, again after: no broker", "waiting connector: It cannot start, since a source does not answer: no broker", ""},
+        {WEIR_JOB_CREATED, "listing the splits of \"a\" on b, again after: no broker",
+         "waiting connector: It cannot start, since it is waiting for a server: no broker", ""},
         {WEIR_JOB_RECONCILING, NULL, "waiting leader: A new leader is taking it over", ""},
-        {WEIR_JOB_RESTARTING, "restarts in 3 s, after failure 1", "waiting restarting: It restarts after a failure: bad ? byte", "from checkpoint 7. Now: restarts in 3 s"},
+        {WEIR_JOB_RESTARTING, "restarts in 3 s, after failure 1", "waiting restarting: It restarts after a failure: bad ? byte",
+         "from checkpoint 7. Now: restarts in 3 s"},
         {WEIR_JOB_CANCELLING, "draining: sink x", "waiting: It is being cancelled", "Draining: sink x."},
         {WEIR_JOB_CANCELED, NULL, "ended: It was cancelled", ""},
         {WEIR_JOB_FINISHED, NULL, "ended: It has finished", ""},

@@ -3,6 +3,7 @@
 #include "common/base/hash.h"
 #include "common/base/level.h"
 #include "common/catalog/copy_marks.h"
+#include "common/catalog/shadow_name.h"
 #include "common/data/type_widening.h"
 #include "common/layout/row_flow.h"
 #include "common/plan/spec_merge.h"
@@ -477,6 +478,16 @@ static bool may_rebuild(const struct weir_copy *copy)
     return (level == 0 || level >= WEIR_LEVEL_0_13) && (!copy->statement->conditional || weir_copy_tables_may_force(running_source(copy)));
 }
 
+/* (COPY-13) A shadow table that exists before the rebuild begins is not provably the copy's own. */
+static const char *find_obstacle_to_rebuild(struct weir_copy *copy, const struct weir_copied_table *table)
+{
+    const char *shadow = weir_shadow_name(table->name, copy->session->arena);
+    return weir_catalog_answer_find(&copy->targets, shadow) == NULL
+               ? find_obstacle(copy, table)
+               : weir_arena_fmt(copy->session->arena,
+                                "Weir would rebuild it as `%s`, which already exists; drop or rename that table instead", shadow);
+}
+
 /* (COPY-13) The table has its running shape. */
 static void swap_if_complete(struct weir_copy *copy, struct weir_copied_table *table)
 {
@@ -499,7 +510,7 @@ static bool can_migrate(struct weir_copy *copy, struct weir_copied_table *table,
     const char *why = find_obstacle(copy, table);
     if (why != NULL && table->rebuild == WEIR_REBUILD_NONE && may_rebuild(copy)) {
         table->rebuild = WEIR_REBUILD_FILL;
-        why = find_obstacle(copy, table);
+        why = find_obstacle_to_rebuild(copy, table);
     }
     if (why != NULL) {
         add_trouble(copy, table->name, "is not copied until you alter, drop or rename it in the target", why);
@@ -582,13 +593,12 @@ bool weir_copy_tables_fit(struct weir_copy *copy)
     struct weir_sql_session *session = copy->session;
     struct weir_expr_pos pos = copy->statement->path.pos;
     uint32_t reported = session->problems->reported, kept = 0;
-    struct weir_catalog_answer targets;
     bool is_answered =
-        weir_outside_table_ask_for_copy(session, copy->to, weir_copy_tables_may_mark(copy) ? WEIR_COPY_TARGET : NULL, pos, &targets);
+        weir_outside_table_ask_for_copy(session, copy->to, weir_copy_tables_may_mark(copy) ? WEIR_COPY_TARGET : NULL, pos, &copy->targets);
     for (uint32_t i = 0; is_answered && i < copy->tables.count && weir_sql_problems_in_time(session->problems); i++) {
         struct weir_copied_table table = copy->tables.items[i];
         bool tries = weir_copy_tables_may_mark(copy) && session->questions.all.count < TRIES_MAX;
-        if (fit_table(copy, &table, weir_catalog_answer_find(&targets, table.name), tries)) {
+        if (fit_table(copy, &table, weir_catalog_answer_find(&copy->targets, table.name), tries)) {
             copy->tables.items[kept++] = table;
         }
     }

@@ -67,6 +67,7 @@ struct weir_copy {
     const struct weir_sql_catalog *source, *target;
     const char *included, *excluded;        /* patterns; may be NULL */
     struct weir_copied_tables tables;       /* by name */
+    struct weir_catalog_answer targets;     /* all tables of the target's database */
     const char *existing;                   /* a table that the target has already, or NULL */
     struct weir_sql_options target_options; /* of the statement, without their passwords */
     struct weir_sql_texts left_out;         /* as WEIR_SETTING_LEFT_OUT */

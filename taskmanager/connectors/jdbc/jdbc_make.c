@@ -15,8 +15,6 @@ enum {
     MYSQL_CHARACTER_BYTES = 4,
 };
 
-#define LOCK_WAIT_S "2"
-
 /* Writes the next step. */
 typedef enum weir_rc plan_fn(struct weir_jdbc_making *making, struct weir_error *err);
 
@@ -40,7 +38,7 @@ static enum weir_rc run_in_transaction(struct weir_jdbc_session *session, struct
 {
     enum weir_rc rc = weir__jdbc_delimit(session, "BEGIN", err);
     if (rc == WEIR_OK) {
-        weir__jdbc_put(session, "SET LOCAL lock_timeout = '" LOCK_WAIT_S "s'");
+        weir__jdbc_put(session, "SET LOCAL lock_timeout = '" WEIR_JDBC_LOCK_WAIT_S "s'");
         rc = weir__jdbc_run(session, NULL, err);
     }
     for (size_t at = 0; rc == WEIR_OK && at < step.len; at += strlen((const char *)step.data + at) + 1) {
@@ -63,7 +61,8 @@ static enum weir_rc run_step(struct weir_jdbc_making *making, struct weir_slice 
     if (!making->is_mysql && making->table != NULL) { /* CREATE DATABASE allows no transaction, and is always durable */
         return run_in_transaction(making->session, step, err);
     }
-    enum weir_rc rc = making->alters ? weir__jdbc_delimit(making->session, "SET SESSION lock_wait_timeout = " LOCK_WAIT_S, err) : WEIR_OK;
+    enum weir_rc rc =
+        making->alters ? weir__jdbc_delimit(making->session, "SET SESSION lock_wait_timeout = " WEIR_JDBC_LOCK_WAIT_S, err) : WEIR_OK;
     return weir_client_is_outage(rc) ? rc : weir__jdbc_delimit(making->session, (const char *)step.data, err);
 }
 

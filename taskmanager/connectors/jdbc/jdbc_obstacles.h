@@ -12,6 +12,9 @@
  * The second is for widening a column outside the key. A larger table is rebuilt (jdbc_shadow.h). */
 enum { WEIR_JDBC_REWRITE_BYTES_MAX = 256 << 20, WEIR_JDBC_WIDENING_GIB_MAX = 2 };
 
+/* A statement that alters a table waits so many seconds for its lock. */
+#define WEIR_JDBC_LOCK_WAIT_S "2"
+
 struct weir_jdbc_retyping {
     const struct weir_jdbc_column *column;
     struct weir_type from, to;

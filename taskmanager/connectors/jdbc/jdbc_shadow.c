@@ -28,19 +28,32 @@ static enum weir_rc find_free_old_name(struct weir_jdbc_session *session, const 
     return WEIR_OK;
 }
 
+/* A PostgreSQL view that was created just before the swap, after its obstacles were checked, has followed the old table. */
 enum weir_rc weir__jdbc_shadow_warn_of_old(struct weir_jdbc_session *session, const struct weir_jdbc_table *table, struct weir_error *err)
 {
+    static const char of_mysql[] = "SELECT table_name, NULL FROM information_schema.tables WHERE table_schema = ? AND table_name IN (";
+    static const char of_postgres[] =
+        "SELECT relname, (SELECT min(ev_class::regclass::text) FROM pg_depend JOIN pg_rewrite r ON classid = 'pg_rewrite'::regclass AND "
+        "objid = r.oid WHERE refclassid = 'pg_class'::regclass AND refobjid = c.oid) "
+        "FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace WHERE nspname = ? AND relname IN (";
+    weir__jdbc_put(session, weir__jdbc_is_mysql(session) ? of_mysql : of_postgres, table->schema);
     for (uint32_t number = 1; number <= WEIR_SHADOW_OLD_MAX; number++) {
-        struct weir_jdbc_table found = {0};
-        if (weir__jdbc_find_table(session, table->schema, weir_shadow_old_name(table->name, number, session->arena), &found, err) !=
-            WEIR_OK) {
-            return err->rc;
-        }
-        if (found.name != NULL) {
-            weir_client_warn(session->client, WEIR_WARN_OLD_TABLE_KEPT, WEIR_SHADOW_OLD_WARNING "%s", found.quoted);
+        weir__jdbc_put(session, number == 1 ? "?" : ", ?", weir_shadow_old_name(table->name, number, session->arena));
+    }
+    weir__jdbc_put(session, ") ORDER BY 1");
+    enum weir_rc rc = weir__jdbc_send(session, err);
+    while (rc == WEIR_OK && (rc = weir__jdbc_next(session, 2, err)) == WEIR_OK) {
+        const struct weir_slice *cells = session->link->cells;
+        const char *old = quote_beside(session, table, weir_arena_strndup(session->arena, cells[0].data, cells[0].len));
+        if (cells[1].data != NULL) {
+            weir_client_warn(session->client, WEIR_WARN_OLD_TABLE_KEPT,
+                             "it was rebuilt, but the view %.*s reads the old table %s, which is no longer updated. Create the view again",
+                             WEIR_SLICE_ARG(cells[1]), old);
+        } else {
+            weir_client_warn(session->client, WEIR_WARN_OLD_TABLE_KEPT, WEIR_SHADOW_OLD_WARNING "%s", old);
         }
     }
-    return WEIR_OK;
+    return rc == WEIR_END ? WEIR_OK : rc;
 }
 
 /* --- obstacles --- */
@@ -101,6 +114,32 @@ static enum weir_rc check_mysql_privileges(struct weir_jdbc_session *session, co
     return weir_client_is_outage(rc) ? rc : WEIR_OK;
 }
 
+/* Autovacuum, which has no user, yields to a session that waits for its lock. */
+#define POSTGRES_LOCKS \
+    "FROM pg_locks l WHERE relation = to_regclass(?) AND database = (SELECT oid FROM pg_database WHERE datname = current_database()) " \
+    "AND NOT EXISTS (SELECT FROM pg_stat_activity a WHERE a.pid = l.pid AND usesysid IS NULL)"
+
+/* All tables of the job would wait with the swap for a long transaction. Other users' transactions hide their age, so this looks twice. */
+static enum weir_rc find_long_postgres_lock(struct weir_jdbc_session *session, const struct weir_jdbc_table *table, const char **out_why,
+                                            struct weir_error *err)
+{
+    const char *holders = NULL, *ignored = NULL;
+    weir__jdbc_put(session, "SELECT array_agg(virtualtransaction)::text " POSTGRES_LOCKS, table->quoted);
+    enum weir_rc rc = weir__jdbc_ask_for_obstacle(session, &holders, err);
+    if (rc != WEIR_OK || holders == NULL) {
+        return rc;
+    }
+    weir__jdbc_put(session, "SELECT pg_sleep(" WEIR_JDBC_LOCK_WAIT_S ")::text");
+    if (weir__jdbc_ask_for_obstacle(session, &ignored, err) != WEIR_OK) {
+        return err->rc;
+    }
+    weir__jdbc_put(session,
+                   "SELECT concat('a long transaction', ' of process ' || pid, ' is using the table') " POSTGRES_LOCKS
+                   " AND virtualtransaction = ANY (?::text[]) ORDER BY pid",
+                   table->quoted, holders);
+    return weir__jdbc_ask_for_obstacle(session, out_why, err);
+}
+
 enum weir_rc weir__jdbc_shadow_find_obstacle(struct weir_jdbc_session *session, const struct weir_jdbc_table *table,
                                              const struct weir_jdbc_table *shadow, const char **out_why, struct weir_error *err)
 {
@@ -112,7 +151,12 @@ enum weir_rc weir__jdbc_shadow_find_obstacle(struct weir_jdbc_session *session, 
     if (*out_why == NULL && old == NULL) {
         *out_why = "too many old tables are left from earlier rebuilds";
     }
-    return *out_why == NULL && weir__jdbc_is_mysql(session) ? check_mysql_privileges(session, table, out_why, err) : WEIR_OK;
+    if (*out_why != NULL) {
+        return WEIR_OK;
+    }
+    return weir__jdbc_is_mysql(session) ? check_mysql_privileges(session, table, out_why, err)
+           : shadow != NULL             ? find_long_postgres_lock(session, table, out_why, err)
+                                        : WEIR_OK;
 }
 
 /* --- steps --- */

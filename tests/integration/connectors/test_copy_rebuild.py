@@ -1,6 +1,7 @@
 """A database copy rebuilds a target table that it cannot alter (COPY-13). The JDBC targets are padded until they are too large for that."""
 
 import json
+import subprocess
 import unittest
 
 import duck
@@ -112,6 +113,48 @@ class IntoPostgres(Migrating, PostgresCopy, unittest.TestCase):
         self.sql(WIDEN_KEY)
         self.await_swapped("_weir_old2_orders")
         self.await_said("DROP TABLE .*_weir_old_orders.*DROP TABLE .*_weir_old2_orders")
+
+    def test_a_table_with_the_shadows_name_is_left_alone(self) -> None:
+        self.start_copy(additions="; CREATE TABLE _weir_new_orders (LIKE orders INCLUDING ALL); INSERT INTO _weir_new_orders (id) VALUES (77)")
+        self.sql(WIDEN_KEY)
+        self.await_said("`_weir_new_orders`, which already exists")
+        self.assertEqual(self.in_target("SELECT id, pg_typeof(id) FROM _weir_new_orders"), [["77", "integer"]])
+        self.in_target("ALTER TABLE _weir_new_orders RENAME TO mine")
+        self.await_swapped()
+
+    def test_a_long_transaction_delays_the_swap_but_no_other_table(self) -> None:
+        """A view that is created after the last check follows the old table, which must not stay silent."""
+        self.start_copy()
+        with subprocess.Popen(self.client_command(), stdin=subprocess.PIPE, stdout=subprocess.DEVNULL, text=True) as reader:
+            assert reader.stdin
+            print(f"\\connect {self.mirror}\nBEGIN; SELECT 1 FROM orders;", file=reader.stdin, flush=True)
+            self.until(lambda: self.in_target("SELECT 1 FROM pg_locks WHERE relation = 'orders'::regclass"), "the reader has its lock")
+            self.sql(WIDEN_KEY)
+            self.await_said(r"a long transaction of process \d+ is using the table")
+            self.sql("INSERT INTO other VALUES (1)")
+            self.await_copied("other")
+            self.in_target("""CREATE FUNCTION late() RETURNS event_trigger LANGUAGE plpgsql AS $$ BEGIN
+                                  IF to_regclass('late') IS NULL THEN CREATE VIEW late AS SELECT 1 FROM orders; END IF; END $$;
+                              CREATE EVENT TRIGGER late ON ddl_command_start WHEN TAG IN ('ALTER TABLE') EXECUTE FUNCTION late()""")
+        self.await_swapped()
+        self.await_said('the view late reads the old table "public"."_weir_old_orders"')
+
+    @soak_only
+    def test_a_death_inside_the_swap_changes_nothing(self) -> None:
+        """An event trigger stalls the swap between its two renamings."""
+        self.start_copy()
+        old_rows = self.in_target(ROWS.format("orders"))
+        self.in_target("""CREATE SEQUENCE once; CREATE FUNCTION stall() RETURNS event_trigger LANGUAGE plpgsql AS $$ BEGIN
+                              IF to_regclass('orders') IS NULL AND nextval('once') = 1 THEN PERFORM pg_sleep(600); END IF; END $$;
+                          CREATE EVENT TRIGGER stall ON ddl_command_end WHEN TAG IN ('ALTER TABLE') EXECUTE FUNCTION stall()""")
+        self.sql(WIDEN_KEY)
+        self.until(lambda: self.in_target("SELECT 1 FROM once WHERE is_called"), "the swap has begun")
+        self.taskmanager.kill()
+        self.in_target("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE wait_event = 'PgSleep'")
+        self.assertEqual(self.in_target(ROWS.format("orders")), old_rows)
+        self.add_taskmanager()
+        self.await_swapped()
+        self.assertEqual(self.in_target(ROWS.format("_weir_old_orders")), old_rows)
 
     def test_a_table_that_others_may_write_is_not_rebuilt(self) -> None:
         self.start_copy("IF NOT EXISTS")

@@ -59,6 +59,7 @@ static inline enum weir_copy_rebuild weir_copy_rebuild_of(const struct weir_tabl
 #define WEIR_FINDING_PROBLEM "$problem"     /* why this table cannot be read */
 #define WEIR_FINDING_FIX "$fix"             /* a statement that must be run before it can be read */
 #define WEIR_FINDING_GENERATED "$generated" /* the name of a column that the target computes itself */
+#define WEIR_FINDING_SLOTS "$slots"         /* the server's idle replication slots, each between commas. It needs WEIR_LEVEL_0_13 */
 #define WEIR_FINDING_OLD_ROWS "$old-rows"   /* the log has each old row whole, so the table can be read without its key */
 
 /* --- settings of the job that no user gives --- */

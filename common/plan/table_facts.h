@@ -51,6 +51,9 @@ struct weir_table_facts {
     bool loads_rows;
     /* Appends what such a source leaves on its server when its job has ended, and how to remove that. May be NULL. */
     void (*put_leftovers)(const struct weir_table_spec *table, const char *job_name, const char *uid, struct weir_buf *out);
+    /* Why such a source cannot have its first start, given WEIR_FINDING_SLOTS; NULL if it can. May be NULL. */
+    const char *(*find_slot_clash)(const struct weir_table_spec *table, const char *job_name, const char *uid, const char *slots,
+                                   struct weir_arena *arena);
 
     /* --- as a sink --- */
 

@@ -38,6 +38,8 @@ const char *weir_copy_problems_take(struct weir_copy_problems *problems, struct 
         const struct weir_sql_option *option = &table->options.items[i];
         if (weir_copy_problems_is_finding(option, WEIR_FINDING_SERVER)) {
             problems->server = option->value.text;
+        } else if (weir_copy_problems_is_finding(option, WEIR_FINDING_SLOTS)) {
+            problems->slots = option->value.text;
         } else if (weir_copy_problems_is_finding(option, WEIR_FINDING_PROBLEM)) {
             why = option->value.text;
         } else if (weir_copy_problems_is_finding(option, WEIR_FINDING_FIX)) {

@@ -12,6 +12,7 @@
 /* {0} is empty. The texts are borrowed, and the lists lie in the arena that the calls get. */
 struct weir_copy_problems {
     const char *server;
+    const char *slots;                     /* WEIR_FINDING_SLOTS, or NULL. Only the planned job can tell whether it needs one of them */
     struct weir_sql_texts fixes;           /* statements, each once, in the order in which they must run */
     struct weir_sql_texts tables, reasons; /* of the tables that cannot be copied */
 };

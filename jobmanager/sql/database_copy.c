@@ -187,6 +187,22 @@ static void notice_connections(const struct weir_copy *copy, const struct weir_j
     }
 }
 
+/* The job would fail at once, but only after it has created the target's tables. */
+static void check_slot(const struct weir_copy *copy, struct weir_sql_result *result)
+{
+    struct weir_arena *arena = copy->session->arena;
+    const struct weir_opspec *source = result->graph->vertices[0].ops[0];
+    struct weir_table_facts facts = weir_table_facts(source->u.io.table);
+    const char *clash = copy->problems.slots != NULL && facts.find_slot_clash != NULL
+                            ? facts.find_slot_clash(source->u.io.table, result->graph->name, source->uid, copy->problems.slots, arena)
+                            : NULL;
+    if (clash != NULL) {
+        result->clash =
+            result->clash == NULL || result->accepts_clash ? clash : weir_arena_fmt(arena, "%s. Also, %s", result->clash, clash);
+        result->accepts_clash = false;
+    }
+}
+
 static void complete(const struct weir_copy *copy, struct weir_sql_result *result)
 {
     struct weir_sql_session *session = copy->session;
@@ -205,6 +221,7 @@ static void complete(const struct weir_copy *copy, struct weir_sql_result *resul
     if (!copy->source->hooks->is_followed) {
         return;
     }
+    check_slot(copy, result);
     if (result->graph->settings.checkpoint_interval_ms == 0) {
         weir_sql_problem(
             session->problems, copy->statement->pos,

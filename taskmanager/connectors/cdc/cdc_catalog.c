@@ -212,8 +212,12 @@ static enum weir_rc enter_schema(struct weir_catalog_call *call, struct weir_err
 
 static enum weir_rc describe(struct weir_catalog_call *call, struct weir_error *err)
 {
-    if (spans_schemas(call) && enter_schema(call, err) != WEIR_OK) {
-        return err->rc;
+    if (spans_schemas(call)) {
+        if (enter_schema(call, err) != WEIR_OK) {
+            return err->rc;
+        }
+    } else if (weir_catalog_has_role(call, WEIR_COPY_NEW_SOURCE) && strchr(call->place.table, '.') != NULL) {
+        weir_inference_add_notice(&call->inference, "its name has a dot, so a PostgreSQL target takes the part before that as the schema");
     }
     enum weir_rc rc = weir__jdbc_catalog_describe(session_of(call), call->place.database, call->place.table, call, err);
     if (rc != WEIR_OK || call->is_absent) {

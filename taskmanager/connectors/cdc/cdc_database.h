@@ -69,6 +69,7 @@ struct weir_cdc_link {
     struct weir_buf *fixes;
     int64_t checks_until_ms; /* 0 until the server was checked */
     struct weir_error server_problem;
+    char idle_slots[512]; /* WEIR_FINDING_SLOTS; it may lack some */
 };
 
 /* What a look at the catalog finds of one member, which is mapped. Its *parts* are the table and its partitions, and have numbers. */

@@ -1,13 +1,29 @@
 #include "taskmanager/connectors/cdc/cdc_preflight.h"
 
+#include "common/base/level.h"
 #include "common/plan/spec_merge.h"
 #include "taskmanager/connectors/cdc/cdc_link.h"
+#include "taskmanager/connectors/jdbc/jdbc_obstacles.h"
 #include "taskmanager/io/catalog_findings.h"
 #include "taskmanager/io/client/client_adapter.h"
+
+#include <stdio.h>
 
 static bool is_verdict(enum weir_rc rc)
 {
     return rc == WEIR_INVALID || rc == WEIR_UNSUPPORTED;
+}
+
+/* The job checks its slot anyway, so an error is ignored. */
+static void list_idle_slots(struct weir_cdc_link *link)
+{
+    const char *slots = NULL;
+    struct weir_error ignored;
+    weir__jdbc_put(&link->session, "SELECT ',' || string_agg(slot_name, ',') || ',' FROM pg_replication_slots "
+                                   "WHERE NOT active AND database = current_database()");
+    if (weir__jdbc_ask_for_obstacle(&link->session, &slots, &ignored) == WEIR_OK && slots != NULL) {
+        (void)snprintf(link->idle_slots, sizeof(link->idle_slots), "%s", slots);
+    }
 }
 
 /* Tables are checked only for half of the time, so that all of them get described. The job checks every table anyway. */
@@ -17,6 +33,12 @@ static void check_server(struct weir_catalog_call *call)
     if (link->checks_until_ms == 0) {
         link->checks_until_ms = (weir_client_now_ms(call->client) + weir_client_deadline_ms(call->client)) / 2;
         link->server_problem.rc = link->database->check_server(link, &link->server_problem);
+        if (link->server_problem.rc == WEIR_OK && !weir__jdbc_is_mysql(&link->session) && call->inference.table->level >= WEIR_LEVEL_0_13) {
+            list_idle_slots(link);
+        }
+    }
+    if (link->idle_slots[0] != '\0') {
+        weir_catalog_add_finding(call, WEIR_FINDING_SLOTS, link->idle_slots);
     }
     if (is_verdict(link->server_problem.rc)) {
         weir_client_clean(call->client, &link->server_problem);

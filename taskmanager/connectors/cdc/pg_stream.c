@@ -321,10 +321,7 @@ static enum weir_rc check_claim(struct stream *stream, uint64_t confirmed, struc
     if (is_ours) {
         return WEIR_OK;
     }
-    return weir_error_set(err, WEIR_INVALID,
-                          "the slot %s exists, and an earlier job or another program may need it. Start from that job's savepoint, or "
-                          "choose another \"slot.name\". If nobody needs it, run: SELECT pg_drop_replication_slot('%s');",
-                          stream->at.slot.text, stream->at.slot.text);
+    return weir_error_set(err, WEIR_INVALID, WEIR_PG_SLOT_CLASH, stream->at.slot.text, stream->at.slot.text);
 }
 
 /* The slot's log may be older than the publication, so one that is the job's own is made anew. */

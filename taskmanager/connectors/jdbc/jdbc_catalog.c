@@ -51,6 +51,8 @@ enum weir_rc weir__jdbc_catalog_describe(struct weir_jdbc_session *session, cons
         return err->rc;
     }
     call->is_absent = mapping.table.name == NULL;
+    const char *texts = ""; /* the names of the decimals that become text */
+    uint32_t ntexts = 0;
     for (uint32_t i = 0; i < mapping.table.ncolumns; i++) {
         const struct weir_jdbc_column *column = &mapping.table.columns[i];
         struct weir_field field = {.name = column->name};
@@ -59,14 +61,16 @@ enum weir_rc weir__jdbc_catalog_describe(struct weir_jdbc_session *session, cons
         }
         weir_inference_add_column(&call->inference, field);
         if (column->kind == WEIR_JDBC_DECIMAL && field.type.id == WEIR_TYPE_VARCHAR) {
-            weir_inference_add_notice(&call->inference, weir_arena_fmt(session->arena,
-                                                                       "no DECIMAL holds every %s, so `%s` is a STRING; CAST it to "
-                                                                       "compute with it",
-                                                                       column->full_type, column->name));
+            texts = weir_arena_fmt(session->arena, "%s%s`%s`", texts, ntexts++ > 0 ? ", " : "", column->name);
         }
     }
     /* A copy reads only a table's own rows, among which the key is unique. */
     bool is_copied = weir_catalog_has_role(call, WEIR_COPY_SOURCE) || weir_catalog_has_role(call, WEIR_COPY_NEW_SOURCE);
+    if (ntexts > 0) {
+        weir_inference_add_notice(
+            &call->inference, weir_arena_fmt(session->arena, "no DECIMAL holds all values of %.300s, so %s a STRING%s", texts,
+                                             ntexts > 1 ? "each is" : "it is", is_copied ? " in the target" : "; use CAST for arithmetic"));
+    }
     const struct weir_jdbc_key *key = mapping.table.has_heirs && !is_copied ? NULL : mapping.keys;
     while (key != NULL && !identifies_rows(key)) {
         key = key->next;

@@ -158,7 +158,7 @@ void weir__jdbc_warn_of_bounds(struct weir_client *client, const char *table, co
         watch->had_bounds = true;
         weir_client_warn_of(client, WEIR_WARN_VALUES_CHANGED, table, mapping->columns[idx]->name,
                             "column \"%s\" of %s.%s has arrays whose first index is not 1. An ARRAY keeps their elements but starts at 1; "
-                            "to keep the bounds, declare the column as STRING",
+                            "to keep the bounds, read the table with a CREATE TABLE that declares the column as STRING",
                             mapping->columns[idx]->name, mapping->table.schema, mapping->table.name);
     }
 }

@@ -51,6 +51,25 @@ class FromPostgres(Trying, PostgresCopy, unittest.TestCase):
             self.until(lambda table=table: self.in_target(f"SELECT id FROM {table} ORDER BY id") == [["2"], ["3"]], f"{table} is copied")
         self.until(lambda: self.in_target('SELECT id FROM "keyless (heir)" ORDER BY id') == [["1"], ["8"]], "the keyless table is copied")
 
+    def test_the_slot_of_a_canceled_copy_is_found_before_anything_is_created(self) -> None:
+        self.sql('CREATE TABLE orders (id int PRIMARY KEY, a numeric, b numeric); CREATE TABLE "c.d" (id int PRIMARY KEY)')
+        self.start()
+        said = self.attempt_as("postgres")[1]
+        self.assertEqual(said.count("no DECIMAL holds all values of `a`, `b`, so each is a STRING in the target"), 1, said)
+        self.assertIn("its name has a dot", said)
+        self.await_copied("orders")
+        self.assertEqual(self.cluster.weir("cancel", self.job).returncode, 0)
+        self.until(lambda: self.sql("SELECT 1 FROM pg_replication_slots WHERE database = current_database() AND NOT active"), "the slot is idle")
+        self.assertRegex(self.attempt_as("postgres")[1], "whose old rows would stay.*Also, the slot .* exists")
+        self.sql(f"DROP DATABASE {self.mirror} WITH (FORCE)")
+        has_started, said = self.attempt_as("postgres")
+        self.assertFalse(has_started)
+        self.assertEqual(self.sql(f"SELECT 1 FROM pg_database WHERE datname = '{self.mirror}'"), [])
+        self.sql("".join(re.findall(r"run:(.*;)", said)))
+        has_started, said = self.attempt_as("postgres")
+        self.assertTrue(has_started, said)
+        self.await_copied("orders")
+
     def test_one_job_copies_all_schemas(self) -> None:
         tables = ("orders", "sales.orders", '"Odd name"."a.b"', 'public."c.d"')
         self.sql('CREATE SCHEMA sales; CREATE SCHEMA "Odd name"; CREATE SCHEMA "x.y"; CREATE TABLE "x.y".t (id int PRIMARY KEY);' +

@@ -94,12 +94,22 @@ static void put_leftovers(const struct weir_table_spec *table, const char *job_n
     }
 }
 
+static const char *find_slot_clash(const struct weir_table_spec *table, const char *job_name, const char *uid, const char *slots,
+                                   struct weir_arena *arena)
+{
+    struct weir_pg_slot_name slot = weir_pg_slot_name(table, job_name, uid);
+    bool clashes = strstr(slots, weir_arena_fmt(arena, ",%s,", slot.text)) != NULL &&
+                   !weir_connector_option_is(table, "scan.startup.mode", "committed-offset");
+    return clashes ? weir_arena_fmt(arena, WEIR_PG_SLOT_CLASH, slot.text, slot.text) : NULL;
+}
+
 static struct weir_table_facts postgres_cdc_facts(const struct weir_table_spec *table)
 {
     return weir_cdc_table_facts(table,
                                 (struct weir_table_facts){.log_options = WEIR_CDC_LOG_OPTIONS ";database-name;debezium.publication.name",
                                                           .member_options = WEIR_CDC_MEMBER_OPTIONS ";schema-name;slot.name",
-                                                          .put_leftovers = weir_cdc_table_ends(table) ? NULL : put_leftovers});
+                                                          .put_leftovers = weir_cdc_table_ends(table) ? NULL : put_leftovers,
+                                                          .find_slot_clash = weir_cdc_table_ends(table) ? NULL : find_slot_clash});
 }
 
 WEIR_TABLE_HOOKS(POSTGRES_CDC) = {.check = postgres_cdc_check,

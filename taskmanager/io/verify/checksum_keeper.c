@@ -9,7 +9,7 @@
 enum { CHECKSUMS_VERSION = 1 };
 
 struct weir_checksum_keeper {
-    struct weir_work writing; /* first member; writes the window to its file */
+    struct weir_work writing; /* first member; writes the journal to its file */
     const struct weir_conn_ctx *ctx;
     struct weir_checksummed plan;
     struct weir_checksum_verifier *verifier; /* NULL except in subtask 0 */
@@ -18,13 +18,13 @@ struct weir_checksum_keeper {
     bool is_known;
 
     uint64_t heard;  /* the checkpoint of the last news */
-    uint64_t number; /* of the verification that the window is for; 0: there is none */
+    uint64_t number; /* of the verification that the journal is for; 0: there is none */
     enum { OPEN, WRITING, WRITTEN, LOST } phase;
     uint64_t changed;
     char error[WEIR_TABLE_REASON_MAX];
 
     /* The work owns these while it is in flight. */
-    struct weir_checksum_window window;
+    struct weir_checksum_journal journal;
     enum weir_rc written;
     struct weir_error err;
 };
@@ -34,30 +34,30 @@ static const struct weir_table_spec *table_of(const struct weir_checksum_keeper 
     return keeper->plan.sink->u.io.table;
 }
 
-static void lose_window(struct weir_checksum_keeper *keeper, const char *why)
+static void lose_journal(struct weir_checksum_keeper *keeper, const char *why)
 {
     keeper->phase = LOST;
     weir_table_health_set_text(keeper->error, sizeof(keeper->error), why);
 }
 
-static void write_window(struct weir_work *work)
+static void write_journal(struct weir_work *work)
 {
     struct weir_checksum_keeper *keeper = (struct weir_checksum_keeper *)work;
-    const struct weir_checksum_file file = {.number = keeper->number, .is_window = true, .index = keeper->ctx->subtask};
+    const struct weir_checksum_file file = {.number = keeper->number, .is_journal = true, .index = keeper->ctx->subtask};
     struct weir_buf bytes = {0};
-    weir_checksum_window_encode(&keeper->window, &bytes);
+    weir_checksum_journal_encode(&keeper->journal, &bytes);
     keeper->written = weir_checksum_file_write(keeper->ctx, file, weir_buf_slice(&bytes), &keeper->err);
     weir_buf_fini(&bytes);
 }
 
-static void write_window_on_done(struct weir_work *work)
+static void write_journal_on_done(struct weir_work *work)
 {
     struct weir_checksum_keeper *keeper = (struct weir_checksum_keeper *)work;
     keeper->phase = WRITTEN;
-    keeper->changed = keeper->window.changed.count;
-    weir_key_hashes_fini(&keeper->window.changed);
+    keeper->changed = keeper->journal.changed.count;
+    weir_key_hashes_fini(&keeper->journal.changed);
     if (keeper->written != WEIR_OK) {
-        lose_window(keeper, keeper->err.text);
+        lose_journal(keeper, keeper->err.text);
     }
 }
 
@@ -68,13 +68,13 @@ struct weir_checksum_keeper *weir_checksum_keeper_create(const struct weir_conn_
         return NULL;
     }
     struct weir_checksum_keeper *keeper = weir_malloc(sizeof(*keeper));
-    *keeper = (struct weir_checksum_keeper){.writing = {.run = write_window, .done = write_window_on_done, .is_bulk = true},
+    *keeper = (struct weir_checksum_keeper){.writing = {.run = write_journal, .done = write_journal_on_done, .is_bulk = true},
                                             .ctx = ctx,
                                             .plan = plan,
                                             .verifier = ctx->subtask == 0 ? weir_checksum_verifier_create(ctx, plan) : NULL,
                                             .arena = weir_arena_create(0),
                                             .is_known = plan.sink->u.io.checksums == WEIR_CHECKSUMS_KEPT,
-                                            .window.changed.mem = ctx->mem};
+                                            .journal.changed.mem = ctx->mem};
     return keeper;
 }
 
@@ -83,7 +83,7 @@ void weir_checksum_keeper_destroy(struct weir_checksum_keeper *keeper)
     if (keeper != NULL) {
         weir_assert(!keeper->writing.in_flight);
         weir_checksum_verifier_destroy(keeper->verifier);
-        weir_key_hashes_fini(&keeper->window.changed);
+        weir_key_hashes_fini(&keeper->journal.changed);
         weir_arena_destroy(keeper->arena);
         weir_free(keeper);
     }
@@ -146,26 +146,26 @@ void weir_checksum_keeper_note_input(struct weir_checksum_keeper *keeper, const 
     if (keeper == NULL || op != keeper->plan.summed || !keeper->is_known) {
         return;
     }
-    struct weir_checksum_window *window = keeper->number != 0 && keeper->phase == OPEN ? &keeper->window : NULL;
-    weir_checksums_note_changes(&keeper->sums, window, table_of(keeper), batch, keeper->arena);
+    struct weir_checksum_journal *journal = keeper->number != 0 && keeper->phase == OPEN ? &keeper->journal : NULL;
+    weir_checksums_note_changes(&keeper->sums, journal, table_of(keeper), batch, keeper->arena);
     weir_arena_reset(keeper->arena);
-    if (window != NULL && window->has_overflowed) {
-        lose_window(keeper, WEIR_CHECKSUMS_OVERFLOW);
+    if (journal != NULL && journal->has_overflowed) {
+        lose_journal(keeper, WEIR_CHECKSUMS_OVERFLOW);
     }
 }
 
-/* A subtask that has restarted opens no window once the target has been read, and the verifier then begins again. */
+/* A subtask that has restarted opens no journal once the target has been read, and the verifier then begins again. */
 static void follow_order(struct weir_checksum_keeper *keeper, struct weir_checksum_order order)
 {
     if (order.number != keeper->number) {
-        weir_key_hashes_fini(&keeper->window.changed);
-        keeper->window.unchanged = keeper->sums;
-        keeper->window.has_overflowed = false;
-        keeper->number = order.ends_windows || !keeper->is_known ? 0 : order.number;
+        weir_key_hashes_fini(&keeper->journal.changed);
+        keeper->journal.unchanged = keeper->sums;
+        keeper->journal.has_overflowed = false;
+        keeper->number = order.ends_journals || !keeper->is_known ? 0 : order.number;
         keeper->phase = OPEN;
         keeper->changed = 0;
         keeper->error[0] = '\0';
-    } else if (order.ends_windows && keeper->phase == OPEN) {
+    } else if (order.ends_journals && keeper->phase == OPEN) {
         keeper->phase = WRITING;
         weir_executor_submit(keeper->ctx->executor, &keeper->writing);
     }

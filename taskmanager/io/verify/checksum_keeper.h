@@ -1,5 +1,5 @@
 /*
- * Keeps one subtask's checksums of a sink's table (common/plan/spec_checksums.h), and opens a window
+ * Keeps one subtask's checksums of a sink's table (common/plan/spec_checksums.h), and opens a journal
  * for each verification. In subtask 0 it also owns the verifier. The task's thread makes all calls,
  * and all accept NULL, which stands for a task without such a sink.
  */

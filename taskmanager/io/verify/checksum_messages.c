@@ -27,7 +27,7 @@ static struct weir_buf begin_note(enum kind kind, uint64_t number, bool flag)
 
 void weir_checksum_order_send(const struct weir_conn_ctx *ctx, struct weir_checksum_order order)
 {
-    struct weir_buf data = begin_note(ORDER, order.number, order.ends_windows);
+    struct weir_buf data = begin_note(ORDER, order.number, order.ends_journals);
     send_take(ctx, &data);
 }
 
@@ -54,7 +54,7 @@ struct weir_checksum_order weir_checksum_order_find(const struct weir_conn_ctx *
     for (size_t i = 0; i < ctx->news->nnotes; i++) {
         struct weir_reader reader = open_note(ctx, i, ORDER);
         struct weir_checksum_order order = {.number = weir_read_u64(&reader)};
-        order.ends_windows = weir_read_u8(&reader) != 0;
+        order.ends_journals = weir_read_u8(&reader) != 0;
         if (!reader.failed) {
             return order;
         }
@@ -93,7 +93,7 @@ static char *prefix_copy(const struct weir_conn_ctx *ctx, uint64_t number)
 
 static char *name_copy(const struct weir_conn_ctx *ctx, struct weir_checksum_file file)
 {
-    char *prefix = prefix_copy(ctx, file.number), *name = weir_strfmt("%s-%s-%u", prefix, file.is_window ? "window" : "rows", file.index);
+    char *prefix = prefix_copy(ctx, file.number), *name = weir_strfmt("%s-%s-%u", prefix, file.is_journal ? "window" : "rows", file.index);
     weir_free(prefix);
     return name;
 }

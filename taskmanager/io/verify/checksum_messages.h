@@ -10,15 +10,15 @@
 
 /* From subtask 0. */
 struct weir_checksum_order {
-    uint64_t number;   /* of the verification; it rises. 0: none is under way */
-    bool ends_windows; /* the target has been read */
+    uint64_t number;    /* of the verification; it rises. 0: none is under way */
+    bool ends_journals; /* the target has been read */
 };
 
-/* From each subtask that has opened a window for that verification. */
+/* From each subtask that has opened a journal for that verification. */
 struct weir_checksum_reply {
-    bool is_written;   /* the window has ended, and is in its file */
+    bool is_written;   /* the journal has ended, and is in its file */
     uint64_t changed;  /* the keys in that file */
-    const char *error; /* empty unless the window was lost */
+    const char *error; /* empty unless the journal was lost */
 };
 
 /* At a barrier. */
@@ -39,8 +39,8 @@ struct weir_checksum_replies weir_checksum_replies_find(const struct weir_conn_c
 
 struct weir_checksum_file {
     uint64_t number;
-    bool is_window; /* else it has hashes of the target's rows */
-    uint32_t index; /* the subtask of a window, or a count from 0 */
+    bool is_journal; /* else it has hashes of the target's rows */
+    uint32_t index;  /* the subtask of a journal, or a count from 0 */
 };
 
 /* These three block, and any thread may call them. Their errors are those of fs.h. */

@@ -17,15 +17,15 @@ static const char unknown_checksums[] =
     "the job started from a savepoint whose checksums do not apply, because the query has changed or the saved job kept none. "
     "Empty the table, and start the job without a savepoint";
 
-enum chore { WRITE_ROWS, READ_WINDOW, READ_ROWS, DISCARD_FILES };
+enum chore { WRITE_ROWS, READ_JOURNAL, READ_ROWS, DISCARD_FILES };
 
 /* One verification. The work owns it while in flight. */
 struct scan {
     uint64_t number;
     struct weir_buf rows; /* hashes of the target's rows that are in no file */
     uint32_t nfiles;
-    uint32_t windows_read, files_read;
-    struct weir_checksum_window windows; /* their sum */
+    uint32_t journals_read, files_read;
+    struct weir_checksum_journal journals; /* their sum */
     struct weir_checksums found;
 };
 
@@ -41,10 +41,10 @@ struct weir_checksum_verifier {
     bool has_events;
 
     struct weir_checksum_order order;
-    bool has_all_windows; /* every subtask has opened its window */
-    uint64_t attempts;    /* of the replies that first showed this */
-    bool has_all_files;   /* every subtask has written its window */
-    uint64_t changed;     /* the keys in those files */
+    bool has_all_journals; /* every subtask has opened its journal */
+    uint64_t attempts;     /* of the replies that first showed this */
+    bool has_all_files;    /* every subtask has written its journal */
+    uint64_t changed;      /* the keys in those files */
 
     struct weir_conn_ctx reader_ctx;
     struct weir_read_back *reader;
@@ -72,13 +72,14 @@ static void fail(struct weir_checksum_verifier *verifier, const char *why)
 
 /* --- files --- */
 
-static enum weir_rc read_window(const struct weir_conn_ctx *ctx, struct scan *scan, struct weir_buf *bytes, struct weir_error *err)
+static enum weir_rc read_journal(const struct weir_conn_ctx *ctx, struct scan *scan, struct weir_buf *bytes, struct weir_error *err)
 {
-    const struct weir_checksum_file file = {scan->number, true, scan->windows_read++};
-    if (weir_checksum_file_read(ctx, file, (scan->windows.changed.capacity * sizeof(uint64_t)) + FILE_BYTES_SLACK, bytes, err) != WEIR_OK) {
+    const struct weir_checksum_file file = {scan->number, true, scan->journals_read++};
+    if (weir_checksum_file_read(ctx, file, (scan->journals.changed.capacity * sizeof(uint64_t)) + FILE_BYTES_SLACK, bytes, err) !=
+        WEIR_OK) {
         return err->rc;
     }
-    return weir_checksum_window_add_encoded(&scan->windows, weir_buf_slice(bytes))
+    return weir_checksum_journal_add_encoded(&scan->journals, weir_buf_slice(bytes))
                ? WEIR_OK
                : weir_error_set(err, WEIR_CORRUPT, "the file of subtask %u is damaged", file.index);
 }
@@ -96,13 +97,13 @@ static void do_chore(struct weir_work *work)
                                                 weir_buf_slice(&scan->rows), &verifier->err);
         weir_buf_clear(&scan->rows);
         break;
-    case READ_WINDOW:
-        verifier->rc = read_window(ctx, scan, &bytes, &verifier->err);
+    case READ_JOURNAL:
+        verifier->rc = read_journal(ctx, scan, &bytes, &verifier->err);
         break;
     case READ_ROWS:
         verifier->rc = weir_checksum_file_read(ctx, (struct weir_checksum_file){scan->number, false, scan->files_read++},
                                                ROWS_FILE_BYTES + FILE_BYTES_SLACK, &bytes, &verifier->err);
-        weir_checksums_add_unchanged(&scan->found, &scan->windows, weir_buf_slice(&bytes));
+        weir_checksums_add_unchanged(&scan->found, &scan->journals, weir_buf_slice(&bytes));
         break;
     case DISCARD_FILES:
         weir_checksum_files_discard(ctx, scan->number);
@@ -146,7 +147,7 @@ struct weir_checksum_verifier *weir_checksum_verifier_create(const struct weir_c
                                                 .load.is_complete = true,
                                                 .pace.rows_per_s = number_option(table, WEIR_OPTION_VERIFY_RATE),
                                                 .arena = weir_arena_create(0),
-                                                .scan.windows.changed.mem = ctx->mem};
+                                                .scan.journals.changed.mem = ctx->mem};
     verifier->reader_ctx = weir_verify_reader_ctx(ctx, &verifier->unreadable);
     verifier->reader_ctx.uid = plan.sink->uid;
     verifier->reader_ctx.target = weir_target_watch_create();
@@ -168,8 +169,8 @@ static void end_scan(struct weir_checksum_verifier *verifier)
     weir_read_back_destroy(verifier->reader);
     verifier->reader = NULL;
     weir_buf_fini(&verifier->scan.rows);
-    weir_key_hashes_fini(&verifier->scan.windows.changed);
-    verifier->scan = (struct scan){.number = verifier->scan.number, .windows.changed.mem = verifier->ctx->mem};
+    weir_key_hashes_fini(&verifier->scan.journals.changed);
+    verifier->scan = (struct scan){.number = verifier->scan.number, .journals.changed.mem = verifier->ctx->mem};
 }
 
 void weir_checksum_verifier_destroy(struct weir_checksum_verifier *verifier)
@@ -235,7 +236,7 @@ void weir_checksum_verifier_snapshot(struct weir_checksum_verifier *verifier, ui
 
 /* --- events --- */
 
-/* (VERIFY-6) A subtask that restarts loses its window, and may do so without this one. */
+/* (VERIFY-6) A subtask that restarts loses its journal, and may do so without this one. */
 static void hear_replies(struct weir_checksum_verifier *verifier)
 {
     struct weir_checksum_replies replies = weir_checksum_replies_find(verifier->ctx, verifier->order.number);
@@ -243,10 +244,10 @@ static void hear_replies(struct weir_checksum_verifier *verifier)
     if (replies.error.len > 0) {
         fail(verifier, weir_arena_strndup(verifier->arena, replies.error.data, replies.error.len));
         weir_arena_reset(verifier->arena);
-    } else if (verifier->has_all_windows && (!is_complete || replies.attempts != verifier->attempts)) {
+    } else if (verifier->has_all_journals && (!is_complete || replies.attempts != verifier->attempts)) {
         verifier->load.generation++;
     } else if (is_complete) {
-        verifier->has_all_windows = true;
+        verifier->has_all_journals = true;
         verifier->attempts = replies.attempts;
         verifier->has_all_files = replies.written == replies.count;
         verifier->changed = replies.changed;
@@ -267,7 +268,7 @@ static void hear_news(struct weir_checksum_verifier *verifier)
     }
     struct weir_sink_report report;
     if (weir_verify_find_report(ctx, ctx->vertex, verifier->sink_vertex, &report)) {
-        report.holds_rows |= !verifier->has_all_windows; /* (VERIFY-6) */
+        report.holds_rows |= !verifier->has_all_journals; /* (VERIFY-6) */
         weir_verify_schedule_note_sink(&verifier->schedule, 0, ctx->news->checkpoint, &report, wall_ms(verifier));
     }
     verifier->has_events = true;
@@ -281,12 +282,12 @@ static void perform(struct weir_checksum_verifier *verifier, enum weir_verify_ac
     if (action == WEIR_VERIFY_DO_BEGIN) {
         verifier->order = (struct weir_checksum_order){.number = table->number};
         verifier->scan.number = table->number;
-        verifier->has_all_windows = verifier->has_all_files = false;
+        verifier->has_all_journals = verifier->has_all_files = false;
     } else if (action == WEIR_VERIFY_DO_READ_TARGET) {
         verifier->unreadable = 0;
         verifier->reader = weir_read_back_create(&verifier->reader_ctx, verifier->table);
     } else if (action == WEIR_VERIFY_DO_COUNT) {
-        verifier->order.ends_windows = true;
+        verifier->order.ends_journals = true;
     } else if (action == WEIR_VERIFY_DO_END) {
         if (table->wanted == 0) {
             weir_verify_log(verifier->ctx, "table_verified", verifier->table->name, &table->last);
@@ -339,9 +340,9 @@ static int64_t read_target(struct weir_checksum_verifier *verifier)
 static void conclude(struct weir_checksum_verifier *verifier)
 {
     struct scan *scan = &verifier->scan;
-    weir_checksums_add_unchanged(&scan->found, &scan->windows, weir_buf_slice(&scan->rows));
+    weir_checksums_add_unchanged(&scan->found, &scan->journals, weir_buf_slice(&scan->rows));
     struct weir_verify_findings findings =
-        weir_checksums_compare(verifier->table, weir_target_watch_conversions(verifier->reader_ctx.target), &scan->windows, &scan->found);
+        weir_checksums_compare(verifier->table, weir_target_watch_conversions(verifier->reader_ctx.target), &scan->journals, &scan->found);
     uint64_t explained = findings.counts[WEIR_VERIFY_MISSING] + findings.counts[WEIR_VERIFY_SKIPPED];
     findings.counts[WEIR_VERIFY_EXTRA] +=
         !weir_verify_findings_differ(&findings) && verifier->unreadable > explained ? verifier->unreadable - explained : 0;
@@ -352,10 +353,10 @@ static void conclude(struct weir_checksum_verifier *verifier)
 static void compare(struct weir_checksum_verifier *verifier)
 {
     struct scan *scan = &verifier->scan;
-    if (scan->windows_read == 0 && !weir_key_hashes_reserve(&scan->windows.changed, verifier->changed)) {
+    if (scan->journals_read == 0 && !weir_key_hashes_reserve(&scan->journals.changed, verifier->changed)) {
         fail(verifier, WEIR_CHECKSUMS_OVERFLOW);
-    } else if (scan->windows_read < verifier->ctx->parallelism) {
-        submit(verifier, READ_WINDOW);
+    } else if (scan->journals_read < verifier->ctx->parallelism) {
+        submit(verifier, READ_JOURNAL);
     } else if (scan->files_read < scan->nfiles) {
         submit(verifier, READ_ROWS);
     } else {

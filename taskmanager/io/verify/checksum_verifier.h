@@ -1,7 +1,7 @@
 /*
  * Verifies a sink's table by checksums (docs/internals/verification.md). It is the shell around
  * verify_schedule.h in subtask 0 of the vertex that keeps them. It reads the target, collects the
- * windows of all subtasks, and reports the table's status in the news. The task's thread makes all calls.
+ * journals of all subtasks, and reports the table's status in the news. The task's thread makes all calls.
  */
 #ifndef WEIR_TASKMANAGER_IO_VERIFY_CHECKSUM_VERIFIER_H
 #define WEIR_TASKMANAGER_IO_VERIFY_CHECKSUM_VERIFIER_H

@@ -174,54 +174,54 @@ static void add_cells(struct weir_checksums *sums, uint32_t column, const struct
     sums->columns[weir_target_column_bit(column)] += sum;
 }
 
-void weir_checksums_note_changes(struct weir_checksums *sums, struct weir_checksum_window *window, const struct weir_table_spec *table,
+void weir_checksums_note_changes(struct weir_checksums *sums, struct weir_checksum_journal *journal, const struct weir_table_spec *table,
                                  const struct weir_batch *batch, struct weir_arena *arena)
 {
-    if (window != NULL && !window->has_overflowed && !weir_key_hashes_reserve(&window->changed, weir_batch_rows(batch))) {
-        window->has_overflowed = true;
-        weir_key_hashes_fini(&window->changed);
+    if (journal != NULL && !journal->has_overflowed && !weir_key_hashes_reserve(&journal->changed, weir_batch_rows(batch))) {
+        journal->has_overflowed = true;
+        weir_key_hashes_fini(&journal->changed);
     }
-    bool has_window = window != NULL && !window->has_overflowed;
+    bool has_journal = journal != NULL && !journal->has_overflowed;
     struct hashes hashes = hash_keys(table, batch, arena);
     const uint16_t *sel = weir_batch_sel(batch);
     const uint8_t *kinds = weir_batch_kinds(batch);
     uint64_t *weights = weir_arena_alloc(arena, hashes.count * sizeof(*weights));
-    uint64_t *window_weights = weir_arena_alloc(arena, hashes.count * sizeof(*window_weights));
+    uint64_t *journal_weights = weir_arena_alloc(arena, hashes.count * sizeof(*journal_weights));
     for (uint32_t i = 0; i < hashes.count; i++) {
         uint8_t kind = kinds == NULL ? WEIR_INSERT : kinds[sel != NULL ? sel[i] : i];
         bool retracts = kind == WEIR_UPDATE_BEFORE || kind == WEIR_DELETE;
         weights[i] = retracts ? UINT64_MAX : 1;
         /* A key's first change retracts the row that it had at the start, if it had one. */
-        window_weights[i] = has_window && insert(&window->changed, hashes.keys[i]) && retracts ? UINT64_MAX : 0;
+        journal_weights[i] = has_journal && insert(&journal->changed, hashes.keys[i]) && retracts ? UINT64_MAX : 0;
     }
     for (uint32_t column = 0; column < batch->ncols; column++) {
         add_column(&hashes, batch, column, arena);
         add_cells(sums, column, &hashes, weights);
-        if (has_window) {
-            add_cells(&window->unchanged, column, &hashes, window_weights);
+        if (has_journal) {
+            add_cells(&journal->unchanged, column, &hashes, journal_weights);
         }
     }
     for (uint32_t i = 0; i < hashes.count; i++) {
         add_row(sums, hashes.keys[i], hashes.rows[i], weights[i]);
-        if (has_window) {
-            add_row(&window->unchanged, hashes.keys[i], hashes.rows[i], window_weights[i]);
+        if (has_journal) {
+            add_row(&journal->unchanged, hashes.keys[i], hashes.rows[i], journal_weights[i]);
         }
     }
 }
 
 /* The checksums | a u64 for each changed key. */
-void weir_checksum_window_encode(const struct weir_checksum_window *window, struct weir_buf *out)
+void weir_checksum_journal_encode(const struct weir_checksum_journal *journal, struct weir_buf *out)
 {
-    weir_assert(!window->has_overflowed);
-    weir_checksums_encode(&window->unchanged, out);
-    for (size_t i = 0; i < window->changed.capacity; i++) {
-        if (window->changed.slots[i] != 0) {
-            weir_buf_put_u64(out, window->changed.slots[i]);
+    weir_assert(!journal->has_overflowed);
+    weir_checksums_encode(&journal->unchanged, out);
+    for (size_t i = 0; i < journal->changed.capacity; i++) {
+        if (journal->changed.slots[i] != 0) {
+            weir_buf_put_u64(out, journal->changed.slots[i]);
         }
     }
 }
 
-bool weir_checksum_window_add_encoded(struct weir_checksum_window *sum, struct weir_slice bytes)
+bool weir_checksum_journal_add_encoded(struct weir_checksum_journal *sum, struct weir_slice bytes)
 {
     struct weir_reader reader = weir_reader(bytes);
     weir_checksums_add_encoded(&sum->unchanged, &reader);
@@ -266,11 +266,11 @@ void weir_row_hashes_append(const struct weir_table_spec *table, struct weir_tar
     }
 }
 
-void weir_checksums_add_unchanged(struct weir_checksums *found, const struct weir_checksum_window *window, struct weir_slice row_hashes)
+void weir_checksums_add_unchanged(struct weir_checksums *found, const struct weir_checksum_journal *journal, struct weir_slice row_hashes)
 {
     for (size_t at = 0; at + WEIR_ROW_HASHES_BYTES <= row_hashes.len; at += WEIR_ROW_HASHES_BYTES) {
         uint64_t key = weir_le_get_u64(row_hashes.data + at) | 1;
-        if (window->changed.count == 0 || *find_slot(&window->changed, key) == 0) {
+        if (journal->changed.count == 0 || *find_slot(&journal->changed, key) == 0) {
             add_row(found, key, weir_le_get_u64(row_hashes.data + at + sizeof(key)), 1);
         }
     }
@@ -296,12 +296,12 @@ static void name_columns(struct weir_verify_findings *findings, enum weir_verify
 
 /* A bucket's digest covers all columns. If some are skipped, only the sums over the whole table can be compared. */
 struct weir_verify_findings weir_checksums_compare(const struct weir_table_spec *table, struct weir_target_conversions conversions,
-                                                   const struct weir_checksum_window *window, const struct weir_checksums *found)
+                                                   const struct weir_checksum_journal *journal, const struct weir_checksums *found)
 {
-    struct weir_verify_findings findings = {.counts = {[WEIR_VERIFY_SKIPPED] = window->changed.count}};
+    struct weir_verify_findings findings = {.counts = {[WEIR_VERIFY_SKIPPED] = journal->changed.count}};
     uint64_t skipped = find_skipped(table, conversions), difference = 0;
     for (uint32_t i = 0; i < WEIR_CHECKSUM_BUCKETS; i++) {
-        const struct weir_checksum_bucket *expected = &window->unchanged.buckets[i], *actual = &found->buckets[i];
+        const struct weir_checksum_bucket *expected = &journal->unchanged.buckets[i], *actual = &found->buckets[i];
         int64_t surplus = (int64_t)(actual->rows - expected->rows);
         findings.counts[WEIR_VERIFY_COMPARED] += expected->rows;
         findings.counts[WEIR_VERIFY_EXTRA] += surplus > 0 ? actual->rows - expected->rows : 0;
@@ -310,7 +310,7 @@ struct weir_verify_findings weir_checksums_compare(const struct weir_table_spec 
         difference += actual->digest;
     }
     for (uint32_t i = 0; i < WEIR_TARGET_COLUMN_BITS; i++) {
-        difference -= has_column(skipped, i) ? 0 : window->unchanged.columns[i];
+        difference -= has_column(skipped, i) ? 0 : journal->unchanged.columns[i];
     }
     findings.counts[WEIR_VERIFY_DIFFERENT] += !weir_verify_findings_differ(&findings) && difference != 0;
     name_columns(&findings, WEIR_VERIFY_SKIPPED, "columns that the server converts: ", table->schema, skipped);

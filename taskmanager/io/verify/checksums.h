@@ -48,21 +48,21 @@ void weir_key_hashes_fini(struct weir_key_hashes *keys);
 bool weir_key_hashes_reserve(struct weir_key_hashes *keys, uint64_t more) WEIR_CHECKED;
 
 /* What a subtask records from the start of a verification until the target has been read. */
-struct weir_checksum_window {
+struct weir_checksum_journal {
     struct weir_checksums unchanged; /* of its rows whose keys have not changed since the start */
     struct weir_key_hashes changed;
     bool has_overflowed; /* the changed keys did not fit, so the rest means nothing */
 };
 
-/* Adds a batch of the table's changes to `sums`, and to the window unless that is NULL. The arena is for scratch. */
-void weir_checksums_note_changes(struct weir_checksums *sums, struct weir_checksum_window *window, const struct weir_table_spec *table,
+/* Adds a batch of the table's changes to `sums`, and to the journal unless that is NULL. The arena is for scratch. */
+void weir_checksums_note_changes(struct weir_checksums *sums, struct weir_checksum_journal *journal, const struct weir_table_spec *table,
                                  const struct weir_batch *batch, struct weir_arena *arena);
 
-void weir_checksum_window_encode(const struct weir_checksum_window *window, struct weir_buf *out);
+void weir_checksum_journal_encode(const struct weir_checksum_journal *journal, struct weir_buf *out);
 
-/* Adds an encoded window to `sum`, whose set must have reserved room. It charges no memory, so any thread may call it.
+/* Adds an encoded journal to `sum`, whose set must have reserved room. It charges no memory, so any thread may call it.
  * False: the bytes are damaged, or have more keys than fit. */
-bool weir_checksum_window_add_encoded(struct weir_checksum_window *sum, struct weir_slice bytes) WEIR_CHECKED;
+bool weir_checksum_journal_add_encoded(struct weir_checksum_journal *sum, struct weir_slice bytes) WEIR_CHECKED;
 
 /* Appends WEIR_ROW_HASHES_BYTES for each of the target's rows in the batch, which do not cover the columns that are skipped. */
 enum { WEIR_ROW_HASHES_BYTES = 16 };
@@ -70,12 +70,12 @@ void weir_row_hashes_append(const struct weir_table_spec *table, struct weir_tar
                             struct weir_arena *arena, struct weir_buf *out);
 
 /* Adds those of the rows in these bytes whose keys have not changed. */
-void weir_checksums_add_unchanged(struct weir_checksums *found, const struct weir_checksum_window *window, struct weir_slice row_hashes);
+void weir_checksums_add_unchanged(struct weir_checksums *found, const struct weir_checksum_journal *journal, struct weir_slice row_hashes);
 
-/* `window` is the sum over all subtasks. Differences within a bucket can offset each other's counts, so the numbers of
+/* `journal` is the sum over all subtasks. Differences within a bucket can offset each other's counts, so the numbers of
  * missing, extra and different rows are lower bounds. All are 0 only if the checksums are equal. The examples name the columns
  * that were skipped, and those whose conversion could explain a difference. */
 struct weir_verify_findings weir_checksums_compare(const struct weir_table_spec *table, struct weir_target_conversions conversions,
-                                                   const struct weir_checksum_window *window, const struct weir_checksums *found);
+                                                   const struct weir_checksum_journal *journal, const struct weir_checksums *found);
 
 #endif

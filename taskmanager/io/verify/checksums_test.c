@@ -15,7 +15,7 @@ struct rig {
     int64_t result[KEYS];
     bool has_changed[KEYS];
     struct weir_checksums sums[SUBTASKS];
-    struct weir_checksum_window windows[SUBTASKS];
+    struct weir_checksum_journal journals[SUBTASKS];
     bool are_open;
     struct weir_target_conversions conversions;
 };
@@ -39,7 +39,7 @@ static void open_rig(struct rig *rig, uint64_t seed)
 static void close_rig(struct rig *rig)
 {
     for (uint32_t i = 0; i < SUBTASKS; i++) {
-        weir_key_hashes_fini(&rig->windows[i].changed);
+        weir_key_hashes_fini(&rig->journals[i].changed);
     }
     weir_arena_destroy(rig->arena);
     weir_schema_unref(rig->schema);
@@ -61,7 +61,7 @@ static void emit(struct rig *rig, enum weir_row_kind kind, uint32_t key, int64_t
 {
     struct weir_batch *batch = make_row(rig, kind, (int64_t[]){key, value, value});
     uint32_t subtask = (key + rig->are_open) % SUBTASKS; /* as after a rescaling, it need not have summed the key's row */
-    weir_checksums_note_changes(&rig->sums[subtask], rig->are_open ? &rig->windows[subtask] : NULL, &rig->table, batch, rig->arena);
+    weir_checksums_note_changes(&rig->sums[subtask], rig->are_open ? &rig->journals[subtask] : NULL, &rig->table, batch, rig->arena);
     weir_batch_unref(batch);
     rig->has_changed[key] |= rig->are_open;
 }
@@ -85,10 +85,10 @@ static void change_some(struct rig *rig, uint32_t count)
 static struct weir_verify_findings verify(struct rig *rig, int64_t wrong)
 {
     struct weir_buf hashes = {0}, bytes = {0};
-    struct weir_checksum_window sum = {0};
+    struct weir_checksum_journal sum = {0};
     struct weir_checksums found = {0};
     for (uint32_t i = 0; i < SUBTASKS; i++) {
-        rig->windows[i].unchanged = rig->sums[i];
+        rig->journals[i].unchanged = rig->sums[i];
     }
     rig->are_open = true;
     for (uint32_t key = 0; key < KEYS; key++) {
@@ -103,8 +103,8 @@ static struct weir_verify_findings verify(struct rig *rig, int64_t wrong)
     ck_assert(weir_key_hashes_reserve(&sum.changed, KEYS));
     for (uint32_t i = 0; i < SUBTASKS; i++) {
         weir_buf_clear(&bytes);
-        weir_checksum_window_encode(&rig->windows[i], &bytes);
-        ck_assert(weir_checksum_window_add_encoded(&sum, weir_buf_slice(&bytes)));
+        weir_checksum_journal_encode(&rig->journals[i], &bytes);
+        ck_assert(weir_checksum_journal_add_encoded(&sum, weir_buf_slice(&bytes)));
     }
     weir_checksums_add_unchanged(&found, &sum, weir_buf_slice(&hashes));
     struct weir_verify_findings findings = weir_checksums_compare(&rig->table, rig->conversions, &sum, &found);
@@ -138,22 +138,22 @@ START_TEST(exactly_the_drift_of_unchanged_keys_is_found) /* VERIFY-7 */
 }
 END_TEST
 
-START_TEST(a_window_that_outgrows_the_budget_is_given_up_and_the_sums_stay_right)
+START_TEST(a_journal_that_outgrows_the_budget_is_given_up_and_the_sums_stay_right)
 {
     struct rig rig;
     open_rig(&rig, 1);
     struct weir_mem *mem = weir_mem_create("job", 64 << 10, NULL);
-    struct weir_checksum_window window = {.changed.mem = mem};
+    struct weir_checksum_journal journal = {.changed.mem = mem};
     uint64_t rows = 0;
     for (int64_t key = 0; key < 10000; key++) {
         struct weir_batch *row = make_row(&rig, WEIR_INSERT, (int64_t[]){key, 0, 0});
-        weir_checksums_note_changes(&rig.sums[0], &window, &rig.table, row, rig.arena);
+        weir_checksums_note_changes(&rig.sums[0], &journal, &rig.table, row, rig.arena);
         weir_batch_unref(row);
     }
     for (uint32_t i = 0; i < WEIR_CHECKSUM_BUCKETS; i++) {
         rows += rig.sums[0].buckets[i].rows;
     }
-    ck_assert(window.has_overflowed && weir_mem_held(mem) == 0 && rows == 10000);
+    ck_assert(journal.has_overflowed && weir_mem_held(mem) == 0 && rows == 10000);
     weir_mem_destroy(mem);
     close_rig(&rig);
 }
@@ -165,7 +165,7 @@ Suite *checksums_suite(void)
     Suite *suite = suite_create("checksums");
     TCase *tc = tcase_create("all");
     tcase_add_loop_test(tc, exactly_the_drift_of_unchanged_keys_is_found, 0, 120);
-    tcase_add_test(tc, a_window_that_outgrows_the_budget_is_given_up_and_the_sums_stay_right);
+    tcase_add_test(tc, a_journal_that_outgrows_the_budget_is_given_up_and_the_sums_stay_right);
     suite_add_tcase(suite, tc);
     return suite;
 }

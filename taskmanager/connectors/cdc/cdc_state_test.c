@@ -46,6 +46,33 @@ START_TEST(the_state_of_each_release_is_read_and_written)
 }
 END_TEST
 
+/* The table is WAITING. Its pause's reason, its rejections and two flags precede the members of version 4. */
+#define TABLE_0_13(is_held, former) \
+    "\4" PLACE "\3" U64("\21") U64("\22") U64("\23") U32("\0") U32("\1") U64("\12") U64("\13") "\1\1" LOAD "\1" U64("\24") U64("\25") \
+        U64("\14") U64("\15") U64("\16") U64("\26") U32("\3") "gap" U64("\27") "\0\1" is_held "\1\0" former
+static const char held_0_13[] = TABLE_0_13("\1", U64("\0") U64("\0") U64("\0"));
+static const char altered_0_13[] = TABLE_0_13("\0", U64("\31") U64("\32") U64("\33"));
+
+START_TEST(a_held_and_an_altered_table_of_0_13_are_read_and_written) /* CDC-17, CDC-20 */
+{
+    bool is_held = _i == 0;
+    struct weir_slice bytes = weir_slice(is_held ? held_0_13 : altered_0_13, sizeof(held_0_13) - 1);
+    struct weir_cdc_state state = {.tables = weir_calloc(1, sizeof(*state.tables)), .ntables = 1};
+    const struct weir_cdc_table *table = state.tables;
+    struct weir_buf written = {0};
+    struct weir_error err;
+    state.tables[0] = (struct weir_cdc_table){.id = 012, .shape = 013};
+    ck_assert_int_eq(weir__cdc_state_decode(&state, bytes, true, &err), WEIR_OK);
+    ck_assert(table->phase == WEIR_CDC_WAITING && table->is_held == is_held && table->was_complete && !table->is_comparable);
+    ck_assert_str_eq(table->pause_reason, "gap");
+    ck_assert_uint_eq(table->former.fingerprint.mark, is_held ? 0 : 033);
+    weir__cdc_state_encode(&state, WEIR_LEVEL_0_13, &written);
+    ck_assert(weir_slice_eq(weir_buf_slice(&written), bytes));
+    weir_buf_fini(&written);
+    weir__cdc_state_fini(&state);
+}
+END_TEST
+
 START_TEST(a_lane_keeps_the_place_in_each_range)
 {
     struct weir_cdc_lane lane = {0};
@@ -110,6 +137,7 @@ Suite *cdc_state_suite(void)
     Suite *suite = suite_create("cdc_state");
     TCase *tc = tcase_create("all");
     tcase_add_loop_test(tc, the_state_of_each_release_is_read_and_written, 0, 2);
+    tcase_add_loop_test(tc, a_held_and_an_altered_table_of_0_13_are_read_and_written, 0, 2);
     tcase_add_test(tc, a_lane_keeps_the_place_in_each_range);
     tcase_add_loop_test(tc, the_most_loads_fit_a_note, 0, 2);
     tcase_add_test(tc, the_former_shape_outlasts_releases_that_never_open_the_log);

@@ -7,6 +7,7 @@ from uuid import UUID
 import duck
 import kit
 from copies import Json, PostgresCopy
+from databases import MariaDb
 from servers import Server, soak_only
 
 # The bank's work changes only the accounts from 0 on.
@@ -152,6 +153,24 @@ class IntoIceberg(Checksums, unittest.TestCase):
         self.finish([kit.create_table("sums", SUMS, place, "seed"), "INSERT INTO sums VALUES (-5, 1);"])
         self.resume_job(savepoint, 1)
         self.assertEqual(self.differences_found("sums"), (0, 1, 0))
+
+
+class IntoMariaDb(Checksums, unittest.TestCase):
+    def test_drift_is_found_and_usual_types_raise_no_false_alarm(self) -> None:
+        target = MariaDb()
+        target.server = Server("mariadb")
+        self.addCleanup(target.server.close)
+        target.sql("CREATE TABLE sums (seed int PRIMARY KEY, total bigint, price decimal(20, 2), share double, name varchar(20), at datetime(3), flag boolean)")
+        columns = {**SUMS, "price": "DECIMAL(20, 2)", "share": "DOUBLE", "name": "STRING", "at": "TIMESTAMP(3)", "flag": "BOOLEAN"}
+        self.open_bank()
+        self.start()
+        self.submit([self.source(), kit.create_table("sums", columns, {"connector": "jdbc", "url": target.url(), "table-name": "sums", **target.login()}, "seed"),
+                     ("INSERT INTO sums SELECT k, n, CAST(n * 0.25 AS DECIMAL(20, 2)), n / 3e0, 'n' || CAST(n AS STRING), "
+                      f"TIMESTAMP '2026-01-02 03:04:05.678', n > 0 FROM ({SUM}) AS t (k, n);")])
+        self.work()
+        self.assertEqual(self.result("sums").get("examples", []), [])
+        target.sql("UPDATE sums SET name = 'theirs' WHERE seed = 1")
+        self.assertEqual(self.differences_found("sums"), (0, 0, 1))
 
 
 @soak_only

@@ -12,7 +12,7 @@ here=$(dirname "$(realpath "${BASH_SOURCE[0]}")")
 
 version=0.7.2
 sha256=5d57c00217906e672fe8b569d8a24c6cbd6d1ab7736d56057e9b884f1a043e7d
-revision=3 # of the patches in carquet/. Raise it when they change, so that installed copies are rebuilt.
+revision=4 # of the patches in carquet/. Raise it when they change, so that installed copies are rebuilt.
 for_all=/usr/local/lib/weir/carquet-$version-$revision
 for_user=${HOME:-}/.local/lib/weir/carquet-$version-$revision
 [ "${1:-}" != --into ] || for_all=$(realpath -m "$2") for_user=$for_all

@@ -24,6 +24,7 @@ struct weir_bulk_field {
     struct weir_type stored; /* of a scalar; it may be wider than the column's type */
     uint32_t fixed_bytes;    /* unless it is 0, each value is stored in so many bytes */
     bool is_uuid;
+    bool is_constant; /* all its values are equal, so a dictionary pays */
 
     /* For a reader. Both may be NULL. */
     const char *const *names;        /* under which a file without any ids may have it, up to a NULL */

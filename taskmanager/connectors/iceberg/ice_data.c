@@ -82,8 +82,11 @@ static const struct weir_bulk_field *fields_to_write(const struct ice_bound *bou
     for (uint32_t i = 0; i < count; i++) {
         const struct ice_field *field = bound[i].field;
         struct weir_error err;
-        fields[i] = (struct weir_bulk_field){
-            .id = field->id, .is_required = field->is_required, .fixed_bytes = field->length, .is_uuid = field->kind == ICE_UUID};
+        fields[i] = (struct weir_bulk_field){.id = field->id,
+                                             .is_required = field->is_required,
+                                             .fixed_bytes = field->length,
+                                             .is_uuid = field->kind == ICE_UUID,
+                                             .is_constant = field->id == ICE_PATH_FIELD_ID};
         if (bound[i].parts != NULL) {
             fields[i].parts = fields_to_write(bound[i].parts, bound[i].type.parts->count, arena);
             continue;
@@ -205,25 +208,34 @@ enum weir_rc weir__ice_write(struct ice_writer *writer, struct weir_batch *batch
     return rc;
 }
 
+/* All rows share the bytes of the path. */
+static struct weir_batch *make_deletes(const struct ice_writer *writer, const int64_t *positions, uint32_t count)
+{
+    static const uint16_t first_row[WEIR_BATCH_ROWS_MAX] = {0};
+    struct weir_batch_builder builder;
+    weir_batch_builder_init(&builder, writer->binding.columns, 1, writer->parquet.file.mem);
+    weir_column_builder_put_str(&builder.cols[0], 0, weir_slice_str(writer->file.referenced_path));
+    weir_value_put(&(struct weir_value){.type = builder.cols[1].type}, &builder.cols[1], builder.nrows++);
+    struct weir_batch *one = weir_batch_builder_finish(&builder), *all = weir_batch_repeat(one, first_row, count);
+    memcpy(all->cols[1].values->data, positions, count * sizeof(*positions));
+    weir_batch_unref(one);
+    weir_batch_builder_fini(&builder);
+    return all;
+}
+
 enum weir_rc weir__ice_write_positions(struct ice_writer *writer, const int64_t *positions, size_t count, struct weir_error *err)
 {
     weir_assert(writer->file.content == ICE_POSITION_DELETES);
-    struct weir_slice path = weir_slice_str(writer->file.referenced_path);
+    for (size_t i = 0; i < count; i++) {
+        bool is_first = writer->file.rows == 0 && i == 0;
+        weir_assert(is_first || positions[i] > writer->last_position);
+        writer->first_position = is_first ? positions[i] : writer->first_position;
+        writer->last_position = positions[i];
+    }
     enum weir_rc rc = WEIR_OK;
-    for (size_t done = 0; rc == WEIR_OK && done < count;) {
-        struct weir_batch_builder builder;
-        uint32_t rows = count - done < WEIR_BATCH_ROWS_MAX ? (uint32_t)(count - done) : WEIR_BATCH_ROWS_MAX;
-        weir_batch_builder_init(&builder, writer->binding.columns, rows, writer->parquet.file.mem);
-        for (; builder.nrows < rows; builder.nrows++, done++) {
-            bool is_first = writer->file.rows + builder.nrows == 0;
-            weir_assert(is_first || positions[done] > writer->last_position);
-            writer->first_position = is_first ? positions[done] : writer->first_position;
-            writer->last_position = positions[done];
-            weir_column_builder_put_str(&builder.cols[0], builder.nrows, path);
-            weir_value_put(&(struct weir_value){.type = builder.cols[1].type, .u.i64 = positions[done]}, &builder.cols[1], builder.nrows);
-        }
-        struct weir_batch *batch = weir_batch_builder_finish(&builder);
-        weir_batch_builder_fini(&builder);
+    for (size_t done = 0; rc == WEIR_OK && done < count; done += WEIR_BATCH_ROWS_MAX) {
+        struct weir_batch *batch =
+            make_deletes(writer, positions + done, count - done < WEIR_BATCH_ROWS_MAX ? (uint32_t)(count - done) : WEIR_BATCH_ROWS_MAX);
         rc = weir__ice_write(writer, batch, err);
         weir_batch_unref(batch);
     }

@@ -17,6 +17,7 @@ enum { GROUP_MEMORY_FACTOR = 8, PAGE_BYTES = 256 << 10 };
 /* The entries that a leaf gets from the present batch. */
 struct leaf {
     struct weir_parquet_type stored;
+    bool has_dictionary;
     struct weir_buf values, definitions, repetitions;
 };
 
@@ -109,7 +110,8 @@ static bool add_element(struct weir_bulk_writer *writer, struct weir_field field
     if (!weir_type_is_nested(type.id)) {
         struct weir_parquet_type stored = stored_type_of(type, shape.lake);
         writer->leaves = weir_vec_grow(writer->leaves, &writer->leaves_cap, sizeof(*writer->leaves), writer->nleaves + 1);
-        writer->leaves[writer->nleaves++] = (struct leaf){.stored = stored};
+        writer->leaves[writer->nleaves++] =
+            (struct leaf){.stored = stored, .has_dictionary = shape.lake != NULL && shape.lake->is_constant};
         return carquet_schema_add_column(writer->schema, field.name, stored.physical,
                                          stored.logical.id == CARQUET_LOGICAL_UNKNOWN ? NULL : &stored.logical, repetition,
                                          stored.length, parent) == CARQUET_OK;
@@ -330,8 +332,9 @@ static carquet_status_t open_library(struct weir_bulk_writer *writer)
     for (int32_t i = 0; status == CARQUET_OK && (size_t)i < writer->nleaves; i++) {
         carquet_physical_type_t physical = writer->leaves[i].stored.physical;
         bool is_real = physical == CARQUET_PHYSICAL_FLOAT || physical == CARQUET_PHYSICAL_DOUBLE;
-        if (is_real) {
-            status = carquet_writer_set_column_encoding(writer->library, i, CARQUET_ENCODING_PLAIN);
+        if (is_real || writer->leaves[i].has_dictionary) {
+            status =
+                carquet_writer_set_column_encoding(writer->library, i, is_real ? CARQUET_ENCODING_PLAIN : CARQUET_ENCODING_RLE_DICTIONARY);
         }
         /* Readers skip rows by statistics, and disagree on the order of NaN and of decimals as bytes. */
         if (status == CARQUET_OK && (is_real || physical == CARQUET_PHYSICAL_FIXED_LEN_BYTE_ARRAY)) {

@@ -220,7 +220,7 @@ enum weir_rc weir__ice_index_find(struct ice_index *index, struct weir_slice key
         struct ice_run_reader *reader = &index->readers[i];
         reader->run = index->runs[i];
         rc = weir__ice_run_seek(reader, key, err);
-        while (rc == WEIR_OK && reader->has_record && weir_slice_eq(reader->record.key, key)) {
+        while (rc == WEIR_OK && reader->has_record && weir__ice_key_compare(reader->record.key, key) == 0) {
             struct ice_hit hit = hit_of(reader->record);
             if (find_file(index, hit.file) != NULL && each(ctx, hit, err) != WEIR_OK) {
                 return err->rc;

@@ -41,40 +41,6 @@ struct ice_scratch weir__ice_scratch_of(struct weir_client *client)
                                 .client = client};
 }
 
-void weir__ice_record_put(struct weir_buf *out, struct ice_record record)
-{
-    if (record.key.len > 0 && (record.key.len | record.value.len) <= INT8_MAX) { /* two short lengths */
-        size_t bytes = 2 + record.key.len + record.value.len;
-        uint8_t *to = out->cap - out->len >= bytes ? out->data + out->len : weir_buf_reserve(out, bytes);
-        to[0] = (uint8_t)record.key.len;
-        to[1] = (uint8_t)record.value.len;
-        memcpy(to + 2, record.key.data, record.key.len);
-        if (record.value.len > 0) {
-            memcpy(to + 2 + record.key.len, record.value.data, record.value.len);
-        }
-        out->len += bytes;
-        return;
-    }
-    weir_buf_put_varint(out, record.key.len);
-    weir_buf_put_varint(out, record.value.len);
-    weir_buf_put_slice(out, record.key);
-    weir_buf_put_slice(out, record.value);
-}
-
-struct ice_record weir__ice_record_next(struct weir_reader *reader)
-{
-    const uint8_t *at = reader->rest.data;
-    if (reader->rest.len >= 2 && (at[0] | at[1]) <= INT8_MAX && (size_t)at[0] + at[1] <= reader->rest.len - 2) { /* two short lengths */
-        size_t bytes = (size_t)2 + at[0] + at[1];
-        reader->rest = weir_slice(at + bytes, reader->rest.len - bytes);
-        return (struct ice_record){weir_slice(at + 2, at[0]), weir_slice(at + 2 + at[0], at[1])};
-    }
-    size_t key_bytes = weir_read_varint(reader);
-    size_t value_bytes = weir_read_varint(reader);
-    struct weir_slice key = weir_read_raw(reader, key_bytes);
-    return (struct ice_record){key, weir_read_raw(reader, value_bytes)};
-}
-
 void weir__ice_charge(struct weir_mem *mem, uint64_t *charged_bytes, uint64_t bytes)
 {
     if (bytes > *charged_bytes) {
@@ -223,13 +189,24 @@ static bool begins_before(const struct ice_run *run, size_t block, struct weir_s
 {
     size_t start = block == 0 ? 0 : run->blocks[block - 1].key_end;
     size_t bytes = run->blocks[block].key_end - start;
-    return weir_slice_cmp(weir_slice(bytes == 0 ? NULL : run->first_keys.data + start, bytes), key) < 0;
+    return weir__ice_key_compare(weir_slice(bytes == 0 ? NULL : run->first_keys.data + start, bytes), key) < 0;
+}
+
+/* A search passes most records, so this keeps its place in registers. */
+static void skip_less(struct weir_reader *block, struct weir_slice key)
+{
+    struct weir_slice rest = block->rest;
+    struct ice_record record;
+    for (size_t bytes; (bytes = weir__ice_record_peek(rest, &record)) > 0 && weir__ice_key_compare(record.key, key) < 0;) {
+        rest = weir_slice(rest.data + bytes, rest.len - bytes);
+    }
+    block->rest = rest;
 }
 
 enum weir_rc weir__ice_run_seek(struct ice_run_reader *reader, struct weir_slice key, struct weir_error *err)
 {
     const struct ice_run *run = reader->run;
-    if (reader->has_record && weir_slice_cmp(reader->record.key, key) >= 0) {
+    if (reader->has_record && weir__ice_key_compare(reader->record.key, key) >= 0) {
         return WEIR_OK;
     }
     size_t low = reader->priv.next_block, high = run->nblocks;
@@ -243,10 +220,11 @@ enum weir_rc weir__ice_run_seek(struct ice_run_reader *reader, struct weir_slice
         }
     }
     do {
+        skip_less(&reader->priv.rest, key);
         if (weir__ice_run_step(reader, err) != WEIR_OK) {
             return err->rc;
         }
-    } while (reader->has_record && weir_slice_cmp(reader->record.key, key) < 0);
+    } while (reader->has_record && weir__ice_key_compare(reader->record.key, key) < 0);
     return WEIR_OK;
 }
 
@@ -270,7 +248,7 @@ struct ice_merger {
 static bool source_before(const struct weir_heap_node *a, const struct weir_heap_node *b)
 {
     const struct source *left = (const struct source *)a, *right = (const struct source *)b;
-    int order = weir_slice_cmp(left->reader.record.key, right->reader.record.key);
+    int order = weir__ice_key_compare(left->reader.record.key, right->reader.record.key);
     return order != 0 ? order < 0 : left->rank < right->rank;
 }
 

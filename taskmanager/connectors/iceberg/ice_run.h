@@ -8,6 +8,7 @@
 #ifndef WEIR_TASKMANAGER_CONNECTORS_ICEBERG_ICE_RUN_H
 #define WEIR_TASKMANAGER_CONNECTORS_ICEBERG_ICE_RUN_H
 
+#include "taskmanager/connectors/iceberg/ice_record.h"
 #include "taskmanager/io/client/client.h"
 
 /* Where runs lie, and who pays for their memory. It outlives them. */
@@ -21,14 +22,6 @@ struct ice_scratch {
 
 /* taskmanager.tmp.dir, and a share of the budget of the client's job. */
 struct ice_scratch weir__ice_scratch_of(struct weir_client *client);
-
-struct ice_record {
-    struct weir_slice key, value;
-};
-
-/* The bytes of a record, in a block or in a sorter's memory. */
-void weir__ice_record_put(struct weir_buf *out, struct ice_record record);
-struct ice_record weir__ice_record_next(struct weir_reader *reader);
 
 /* Brings what an account is charged with, which *charged_bytes remembers, to `bytes`. */
 void weir__ice_charge(struct weir_mem *mem, uint64_t *charged_bytes, uint64_t bytes);

@@ -553,7 +553,7 @@ static bool can_follow(struct weir_copy *copy, struct weir_copied_table *table)
     }
     const char *why = find_obstacle(copy, table);
     if (why == NULL && table->exists && (running == NULL || is_unfit)) {
-        why = "the target has it from before it was dropped or its key, types or columns changed, and old rows would stay";
+        why = "old rows would stay there. It has lost a column in the target, or the source's table is new or has changed too much";
     }
     if (why != NULL) {
         add_trouble(copy, table->name, table->exists ? UNTIL_DROPPED : "is not copied", why);

@@ -1,11 +1,13 @@
 #include "taskmanager/connectors/iceberg/ice_commit.h"
 
 #include "common/base/failpoint.h"
+#include "common/base/hash.h"
 #include "common/base/vec.h"
 #include "common/base/version.h"
 #include "common/catalog/connector_desc.h"
 #include "taskmanager/connectors/iceberg/ice_upkeep.h"
 #include "taskmanager/io/client/client_warning.h"
+#include "taskmanager/io/target_watch.h"
 
 #include <inttypes.h>
 
@@ -126,12 +128,44 @@ static void note_flaws(struct ice_committer *committer, struct ice_cursor *curso
     }
 }
 
+/* Another engine may drop a column and add one of the same name, which is NULL in all earlier rows. The identity depends only
+ * on such columns, so that adding a column starts no verification (VERIFY-5). Only the committer reports it. */
+static void note_replaced_columns(const struct ice_author *author, const struct ice_table *before, const struct ice_table *table)
+{
+    const struct weir_schema *written = author->ctx->table->schema;
+    bool verifies = weir_conn_verifies_new_target(author->ctx);
+    uint64_t identity = 0;
+    for (uint32_t i = 0; i < weir_schema_count(written); i++) {
+        const char *name = weir_schema_field(written, i)->name;
+        const struct ice_field *now = weir__ice_schema_column(table->schema, name);
+        const struct ice_field *was = before != NULL ? weir__ice_schema_column(before->schema, name) : NULL;
+        if (now != NULL && was != NULL && now->id != was->id && !verifies) {
+            weir_client_warn_of(
+                author->client, WEIR_WARN_ICEBERG_COLUMN_CHANGED, NULL, name,
+                "the Iceberg table's column \"%s\" was replaced by another of that name, so earlier rows have lost its values", name);
+        }
+        bool is_replaced = false;
+        for (uint32_t k = 0; verifies && now != NULL && k < table->nschemas && !is_replaced; k++) {
+            was = weir__ice_schema_column(&table->schemas[k], name);
+            is_replaced = was != NULL && was->id != now->id;
+        }
+        identity += is_replaced ? weir_hash_slice(weir_slice_str(name), (uint64_t)now->id) : 0;
+    }
+    if (verifies) {
+        weir_client_note_target(author->client, (identity & ~WEIR_TARGET_ALTERABLE) | (WEIR_TARGET_WITHOUT_ID + 1));
+        weir_client_note_server(author->client, 0);
+    }
+}
+
 enum weir_rc weir__ice_committer_load(struct ice_committer *committer, struct weir_error *err)
 {
     struct ice_author *author = committer->author;
     struct ice_table *table = NULL;
     if (weir__ice_author_load(author, &table, err) != WEIR_OK) {
         return err->rc;
+    }
+    if (committer->table == NULL || committer->table->schema->id != table->schema->id) {
+        note_replaced_columns(author, committer->table, table);
     }
     weir__ice_table_destroy(committer->table);
     committer->table = table;

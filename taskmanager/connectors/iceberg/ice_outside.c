@@ -190,13 +190,34 @@ static int32_t replace_columns(const struct ice_table *table, const struct weir_
         const struct ice_field *column = weir__ice_schema_column(schema, field->name);
         struct weir_type has;
         struct weir_error ignored;
-        if (column != NULL && weir__ice_schema_must_replace(schema, column, field->type) &&
+        if (column != NULL && weir__ice_field_cannot_widen(column, field->type) && !weir__ice_schema_is_key(schema, column) &&
             !weir__ice_table_needs_field(table, column->id) && weir__ice_field_type(column, &has, &ignored) == WEIR_OK &&
             (weir_copy_converts(has, field->type) || (weir_type_is_numeric(has.id) && weir_type_is_numeric(field->type.id)))) {
             *schema = weir__ice_schema_replace(schema, column, field->type, ++last_id, table->arena);
         }
     }
     return last_id;
+}
+
+/* (COPY-13) Tells why a column that Iceberg cannot widen was not replaced either. */
+static enum weir_rc check_replaced(const struct ice_table *table, const struct ice_schema *schema, const struct weir_schema *wanted,
+                                   struct weir_error *err)
+{
+    for (uint32_t i = 0; i < weir_schema_count(wanted); i++) {
+        const struct weir_field *field = weir_schema_field(wanted, i);
+        const struct ice_field *column = weir__ice_schema_column(schema, field->name);
+        if (column == NULL || !weir__ice_field_cannot_widen(column, field->type)) {
+            continue;
+        }
+        const char *why = weir__ice_schema_is_key(schema, column) ? "the column is in the key"
+                          : weir__ice_table_needs_field(table, column->id)
+                              ? "a current or earlier partition spec or sort order uses the column"
+                              : "such a change may merge or lose values";
+        return weir_error_set(err, WEIR_INVALID,
+                              "column \"%s\": Iceberg cannot widen its type %.60s to %s, and Weir does not replace it, since %s",
+                              field->name, column->type_name, weir_type_text(field->type).text, why);
+    }
+    return WEIR_OK;
 }
 
 /* *out_is_done: the table was wide enough already. Only a further load shows that a commit has widened it. */
@@ -207,6 +228,7 @@ static enum weir_rc widen(struct weir_catalog_call *call, const struct ice_table
     bool is_changed = false, is_conflict = false, replaces = weir_copy_rebuild_of(spec) == WEIR_REBUILD_FILL;
     int32_t last_id = replaces ? replace_columns(table, weir_table_physical(spec), &widened) : table->last_column_id;
     if (check_key(table->schema, spec, err) != WEIR_OK ||
+        (replaces && check_replaced(table, &widened, weir_table_physical(spec), err) != WEIR_OK) ||
         weir__ice_schema_widen(&widened, last_id, weir_table_physical(spec), table->arena, &widened, &is_changed, err) != WEIR_OK) {
         return err->rc;
     }

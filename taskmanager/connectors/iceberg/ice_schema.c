@@ -389,7 +389,7 @@ static enum weir_rc widen_field(struct widening *widening, struct ice_field *fie
                           field->type_name, weir_type_text(type).text);
 }
 
-static bool is_key(const struct ice_schema *schema, const struct ice_field *field)
+bool weir__ice_schema_is_key(const struct ice_schema *schema, const struct ice_field *field)
 {
     for (uint32_t i = 0; i < schema->nkeys; i++) {
         if (find_id(field, 1, schema->key_ids[i]) != NULL) {
@@ -413,7 +413,7 @@ enum weir_rc weir__ice_schema_widen(const struct ice_schema *schema, int32_t las
     }
     for (struct ice_field *field = root.parts; field < root.parts + root.nparts; field++) {
         int32_t column = weir_schema_find(columns, weir_slice_str(field->name));
-        if (field->is_required && !is_key(schema, field) && (column == WEIR_NO_COLUMN || !wanted[column].type.not_null)) {
+        if (field->is_required && !weir__ice_schema_is_key(schema, field) && (column == WEIR_NO_COLUMN || !wanted[column].type.not_null)) {
             field->is_required = false;
             widening.is_changed = true;
         }
@@ -426,11 +426,10 @@ enum weir_rc weir__ice_schema_widen(const struct ice_schema *schema, int32_t las
     return WEIR_OK;
 }
 
-bool weir__ice_schema_must_replace(const struct ice_schema *schema, const struct ice_field *column, struct weir_type type)
+bool weir__ice_field_cannot_widen(const struct ice_field *column, struct weir_type type)
 {
     bool can_widen = weir_type_is_numeric(type.id) && weir_type_promotes(number_type_of(column), type);
-    return column->kind < ICE_STRUCT && weir__ice_kind_for(type.id) < ICE_STRUCT && !is_key(schema, column) &&
-           !weir__ice_field_holds(column, type) && !can_widen;
+    return column->kind < ICE_STRUCT && weir__ice_kind_for(type.id) < ICE_STRUCT && !weir__ice_field_holds(column, type) && !can_widen;
 }
 
 struct ice_schema weir__ice_schema_replace(const struct ice_schema *schema, const struct ice_field *column, struct weir_type type,

@@ -99,8 +99,10 @@ enum weir_rc weir__ice_schema_widen(const struct ice_schema *schema, int32_t las
                                     struct weir_arena *arena, struct ice_schema *out_schema, bool *out_is_changed, struct weir_error *err)
     WEIR_CHECKED;
 
-/* True if the column is a scalar outside the key, and can neither hold that type nor be widened to it. */
-bool weir__ice_schema_must_replace(const struct ice_schema *schema, const struct ice_field *column, struct weir_type type);
+bool weir__ice_schema_is_key(const struct ice_schema *schema, const struct ice_field *field);
+
+/* True if the column is a scalar, and can neither hold that type nor be widened to it. */
+bool weir__ice_field_cannot_widen(const struct ice_field *column, struct weir_type type);
 
 /* A copy of the schema in which that column is replaced by an optional one with the same name, place and doc. The new column has
  * the type and the id, so it is NULL in all existing files. */

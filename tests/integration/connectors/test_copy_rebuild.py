@@ -1,13 +1,14 @@
 """A database copy rebuilds a target table that it cannot alter (COPY-13). The JDBC targets are padded until they are too large for that."""
 
 import json
+import os
 import subprocess
 import unittest
 
 import duck
 import iceberg_files
 import kit
-from copies import PostgresCopy
+from copies import Json, PostgresCopy
 from databases import MariaDb
 from migrations import ORDERS, OTHER, RETYPE, WIDEN_KEY, Migrating
 from servers import Server, soak_only
@@ -172,11 +173,11 @@ class IntoIceberg(Migrating, PostgresCopy, unittest.TestCase):
         rows = version.select("id, price::text, epoch(\"at\")::bigint, code", version.at("whole")) if version.at("whole") else []
         return [list(map(str, row)) for row in sorted(rows)]
 
-    def start_copy(self) -> None:
+    def start_copy(self, more: Json | None = None) -> None:
         duck.connection()
         self.sql(ORDERS + OTHER)
         self.start()
-        self.copy_all({"type": "iceberg", "catalog-type": "hadoop", "warehouse": self.cluster.folder / "lake", "sink.commit-interval": "0 s"})
+        self.copy_all({"type": "iceberg", "catalog-type": "hadoop", "warehouse": self.cluster.folder / "lake", "sink.commit-interval": "0 s"}, more)
         self.await_status("orders", state="streaming")
         self.until(self.whole_rows, "the snapshot is tagged")
 
@@ -206,6 +207,39 @@ class IntoIceberg(Migrating, PostgresCopy, unittest.TestCase):
             result = self.cluster.weir("sql", "--local", "-e", kit.create_table("orders", {"code": declared}, place) + "SELECT code FROM orders")
             self.assertRegex(" ".join((result.stdout + result.stderr).split()), expected)
 
+    def replace_code(self) -> None:
+        """As another engine would, in a new version of the table's metadata."""
+        folder = self.cluster.folder / "lake" / self.mirror / "orders" / "metadata"
+
+        def has_committed() -> bool:
+            number = max(int(path.name[1:].split(".")[0]) for path in folder.glob("v*.metadata.json"))
+            metadata = json.loads((folder / f"v{number}.metadata.json").read_text())
+            schema = {**metadata["schemas"][-1], "schema-id": 9}
+            schema["fields"] = [{**field, "id": 9} if field["name"] == "code" else field for field in schema["fields"]]
+            (folder / "next").write_text(json.dumps({**metadata, "schemas": [*metadata["schemas"], schema], "current-schema-id": 9, "last-column-id": 9}))
+            try:
+                os.link(folder / "next", folder / f"v{number + 1}.metadata.json")
+            except FileExistsError:
+                return False
+            return True
+
+        self.until(has_committed, "the column is replaced")
+        self.sql("UPDATE orders SET code = 7 WHERE id = 1")
+
+    def test_a_column_that_another_engine_replaces_is_filled_again(self) -> None:
+        """(VERIFY-5)"""
+        self.start_copy()
+        self.replace_code()
+        self.await_status("orders", verdict="repaired")
+        rows = self.sql("SELECT id, price, extract(epoch FROM at)::bigint, code FROM orders ORDER BY id")
+        self.until(lambda: self.whole_rows() == rows, "all rows have their values")
+
+    @soak_only
+    def test_without_verifications_a_replaced_column_is_warned_of(self) -> None:
+        self.start_copy({"scan.verify.interval": "0 s"})
+        self.replace_code()
+        self.await_said('column "code" was replaced by another of that name')
+
     @soak_only
     def test_a_column_of_a_sort_order_is_not_replaced(self) -> None:
         self.start_copy()
@@ -216,7 +250,7 @@ class IntoIceberg(Migrating, PostgresCopy, unittest.TestCase):
         self.resume_job(savepoint, 2)
         self.job = f"there.{self.mirror}"  # the id changes with each release
         self.sql(RETYPE)
-        self.await_said('is not copied until .*column "price": Iceberg cannot widen')
+        self.await_said('is not copied until .*column "price": Iceberg cannot widen.*sort order uses the column')
         self.assertEqual(len(self.version().metadata["schemas"]), 1)
 
 

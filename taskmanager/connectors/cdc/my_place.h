@@ -6,6 +6,9 @@
  *     another time. So a place has its file's time, and the reader compares it whenever a file is opened.
  * [MYPLACE-2] A server that is asked by GTIDs may begin behind the place's file. The reader then asks for
  *     that file too. If it was purged, all GTIDs that were read from it must have been purged with it.
+ * [MYPLACE-3] MySQL does not disconnect a reader when its log is reset. The reader waits at the end of the deleted
+ *     file, and later continues with the new log's file of the next number. So it reconnects if the log ends
+ *     before its place, and treats a file that its predecessor has not announced as in MYPLACE-2.
  */
 #ifndef WEIR_TASKMANAGER_CONNECTORS_CDC_MY_PLACE_H
 #define WEIR_TASKMANAGER_CONNECTORS_CDC_MY_PLACE_H

@@ -25,6 +25,7 @@ struct stream {
     struct weir_my_watch watch;
     uint32_t server_id;
     bool has_file;    /* the server has begun to send one */
+    bool has_rotated; /* that file itself has named the next one */
     bool has_heard;   /* a packet has come since the last `tend` */
     int64_t heard_ms; /* when `tend` last saw that */
     uint64_t charged_bytes;
@@ -421,13 +422,15 @@ static enum weir_rc read_file_time(struct weir_jdbc_session *session, const char
     return rc;
 }
 
-/* (MYPLACE-2) The log itself judges the position's own file and earlier ones. */
-static enum weir_rc check_first_file(struct stream *stream, struct weir_error *err)
+/* (MYPLACE-2, MYPLACE-3) The log itself judges the position's own file and earlier ones. */
+static enum weir_rc check_passed_file(struct stream *stream, struct weir_error *err)
 {
     const struct weir_my_place *ours = &stream->log.position.place, *first = &stream->log.next_file;
     const struct weir_cdc_link *link = stream->log.shapes.link;
+    bool was_announced = stream->has_rotated;
     stream->has_file = true;
-    if (ours->created_s == 0 || strcmp(ours->file, first->file) == 0 || weir__my_place_contradicts(ours, first)) {
+    stream->has_rotated = false;
+    if (was_announced || ours->created_s == 0 || strcmp(ours->file, first->file) == 0 || weir__my_place_contradicts(ours, first)) {
         return WEIR_OK;
     }
     struct weir_jdbc_session session = {0};
@@ -456,7 +459,8 @@ static enum weir_rc read_event(void *reader, struct weir_error *err)
         return rc;
     }
     stream->has_heard = true;
-    if (event.kind == WEIR_MY_EVENT_FILE_START && !stream->has_file && check_first_file(stream, err) != WEIR_OK) {
+    stream->has_rotated |= event.kind == WEIR_MY_EVENT_FILE_NAME && event.end_offset != 0 && stream->has_file;
+    if (event.kind == WEIR_MY_EVENT_FILE_START && check_passed_file(stream, err) != WEIR_OK) {
         return err->rc;
     }
     return weir__my_log_take(&stream->log, &event, err);
@@ -511,7 +515,14 @@ static enum weir_rc tend(void *reader, struct weir_slice committed, bool is_read
     if (now_ms - stream->heard_ms > SILENCE_MS_MAX) {
         return weir_error_set(err, WEIR_TIMEOUT, "the server has sent neither an event nor a heartbeat for %d s", SILENCE_MS_MAX / 1000);
     }
-    return weir__my_watch_tend(&stream->watch, now_ms, err);
+    if (weir__my_watch_tend(&stream->watch, now_ms, err) != WEIR_OK) {
+        return err->rc;
+    }
+    const struct weir_my_place *ours = &stream->log.position.place, *end = &stream->watch.end;
+    if (stream->has_file && stream->watch.has_end && weir__my_place_has_passed(ours, end) && !weir__my_place_has_passed(end, ours)) {
+        return weir_error_set(err, WEIR_EXTERNAL, "the binlog now ends before the job's position in %.100s", ours->file); /* MYPLACE-3 */
+    }
+    return WEIR_OK;
 }
 
 const struct weir_cdc_database weir__cdc_mysql = {

@@ -482,6 +482,32 @@ class Outages(Changes):
         self.server = successor
 
 
+class ResetUnderReader(Outages):
+    """(MYPLACE-3) MariaDB refuses to reset its log while it has a reader."""
+
+    def reset_in_first_file(self, check_interval: str) -> None:
+        """The old file is longer than the new one gets."""
+        self.open_bank()
+        self.reset_log("RESET BINARY LOGS AND GTIDS")
+        self.sql("CREATE TABLE filler (n INT);" + "INSERT INTO filler SELECT id FROM accounts;" * 30)
+        self.start()
+        self.copy({"scan.on-gap": "reload", "scan.catalog.check-interval": check_interval})
+        self.await_loads()
+        self.sql("UPDATE accounts SET balance = 1")
+        self.await_equal()
+        self.await_next_second()
+        self.sql("RESET BINARY LOGS AND GTIDS; DELETE FROM accounts WHERE id = 2")
+
+    def test_a_reset_under_the_reader_is_found_by_the_end_of_the_log(self) -> None:
+        self.reset_in_first_file("1 s")
+        self.await_equal()
+
+    def test_a_reset_under_the_reader_is_found_in_the_next_file(self) -> None:
+        self.reset_in_first_file("1 h")
+        self.sql("FLUSH BINARY LOGS;" + "UPDATE accounts SET balance = balance + 1 WHERE id = 3;" * 50)
+        self.await_equal()
+
+
 class WithGtids(Traps, Outages):
     """What needs GTIDs, and the controls whose outcome is only certain with them."""
 
@@ -736,7 +762,7 @@ class MariaDbTroubles(Values, WithGtids, Checks, unittest.TestCase):
 
 
 @soak_only
-class MySqlByFile(Story, Traps, Outages, unittest.TestCase):
+class MySqlByFile(Story, Traps, ResetUnderReader, unittest.TestCase):
     """MySQL as it comes, without GTIDs."""
 
     server_name = "mysql"
@@ -788,7 +814,7 @@ class MySqlByFile(Story, Traps, Outages, unittest.TestCase):
 
 
 @soak_only
-class MySqlTroubles(Story, Restored, Values, WithGtids, Checks, unittest.TestCase):
+class MySqlTroubles(Story, Restored, Values, WithGtids, ResetUnderReader, Checks, unittest.TestCase):
     server_name = "mysql"
 
     def test_without_the_check_of_its_history_a_server_that_lacks_transactions_gives_wrong_rows(self) -> None:

@@ -12,7 +12,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-enum { CUT_BYTES = 2 << 20, CURSOR_NAME_BYTES = 100, END_MS = 1000, OVERDUE_MS = 1000 };
+enum { CUT_BYTES = 2 << 20, BACKLOG_CUTS = 4, CURSOR_NAME_BYTES = 100, END_MS = 1000, OVERDUE_MS = 1000 };
 
 struct target {
     struct weir_drain_target base;
@@ -459,7 +459,10 @@ enum weir_rc weir__once_target_create(const struct weir_writer_vtable *writer, s
         .call_ms_max = INT64_MAX, /* the client limits each request */
         .end_ms_max = END_MS,
         .cuts = {.records_max = WEIR_BATCH_ROWS_MAX - WEIR_BATCH_ROWS_MAX % target->limits.rows_max,
-                 .bytes_max = CUT_BYTES, .age_ms = age_ms > 0 ? age_ms : 0, .version = ctx->attempt_start_us},
+                 .bytes_max = CUT_BYTES,
+                 .age_ms = age_ms > 0 ? age_ms : 0,
+                 .backlog_max = BACKLOG_CUTS,
+                 .version = ctx->attempt_start_us},
     };
     *out_target = &target->base;
     return WEIR_OK;

@@ -91,9 +91,11 @@ void weir__cuts_append(struct weir__cuts *cuts, const uint32_t *ends, uint32_t c
     }
 }
 
-void weir__cuts_barrier(struct weir__cuts *cuts, int64_t now_ms)
+void weir__cuts_barrier(struct weir__cuts *cuts, uint64_t committed, int64_t now_ms)
 {
-    if (now_ms - cuts->opened_ms >= cuts->rules.age_ms) {
+    uint32_t limit = cuts->rules.backlog_max;
+    bool has_backlog = limit > 0 && cuts->ended.len >= limit && cuts->ended.items[limit - 1].end <= committed;
+    if (now_ms - cuts->opened_ms >= cuts->rules.age_ms && !has_backlog) {
         weir__cuts_end_at(cuts, cuts->open.end);
     }
 }

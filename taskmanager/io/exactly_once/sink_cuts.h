@@ -5,8 +5,8 @@
  * files, threads or clocks.
  *
  * [CUT-1] A cut ends with the record that reaches records_max or bytes_max, at the first barrier
- *     that finds it old enough, or when the sink ends it. Until then it is open, across any number
- *     of checkpoints. No cut is empty.
+ *     that finds it old enough and the backlog short, or when the sink ends it. Until then it is open,
+ *     across any number of checkpoints. No cut is empty.
  * [CUT-2] A checkpoint stores the open cut as if it ended at the barrier. So all attempts that
  *     restore a checkpoint have the same cuts, whether they only drain or go on, and none of them
  *     extends a cut that another may have written.
@@ -34,6 +34,7 @@ struct weir_cut {
 struct weir_cut_rules {
     uint64_t records_max, bytes_max; /* above 0; UINT64_MAX for no limit */
     int64_t age_ms;   /* a barrier ends a cut whose first record is this old; 0: every barrier does */
+    uint32_t backlog_max; /* no barrier ends a cut while so many committed ones wait, so a slow server gets fewer requests; 0: no limit */
     uint64_t version; /* of this attempt's first cut, for systems that compare versions */
 };
 
@@ -68,8 +69,8 @@ void weir__cuts_fini(struct weir__cuts *cuts);
 /* Notes `count` more records, of which record i ends at byte ends[i]. */
 void weir__cuts_append(struct weir__cuts *cuts, const uint32_t *ends, uint32_t count, int64_t now_ms);
 
-/* Ends the open cut if it is old enough. */
-void weir__cuts_barrier(struct weir__cuts *cuts, int64_t now_ms);
+/* (CUT-1) The records below `committed` are committed. */
+void weir__cuts_barrier(struct weir__cuts *cuts, uint64_t committed, int64_t now_ms);
 
 /* Ends the open cut at the position, unless it has no record below it. */
 void weir__cuts_end_at(struct weir__cuts *cuts, uint64_t position);

@@ -145,7 +145,8 @@ START_TEST(every_record_has_one_name_whatever_happens)
 {
     struct store store;
     for (uint64_t seed = 1; seed <= 40; seed++) {
-        const struct weir_cut_rules rules = {.records_max = 3 * seed, .bytes_max = 2000, .age_ms = (int64_t)(seed % 4) * 10};
+        const struct weir_cut_rules rules = {
+            .records_max = 3 * seed, .bytes_max = 2000, .age_ms = (int64_t)(seed % 4) * 10, .backlog_max = (uint32_t)(seed % 3)};
         store_init(&store, seed, rules);
         for (int i = 0; i < 120; i++) {
             take_random_step(&store.model);
@@ -165,7 +166,8 @@ START_TEST(every_record_has_one_name_though_drained_segments_are_freed)
     struct store store;
     struct model *model = &store.model;
     for (uint64_t seed = 1; seed <= 40; seed++) {
-        const struct weir_cut_rules rules = {.records_max = 3 * seed, .bytes_max = 2000, .age_ms = (int64_t)(seed % 4) * 10};
+        const struct weir_cut_rules rules = {
+            .records_max = 3 * seed, .bytes_max = 2000, .age_ms = (int64_t)(seed % 4) * 10, .backlog_max = (uint32_t)(seed % 3)};
         store_init(&store, seed, rules);
         for (int i = 0; i < 120; i++) {
             take_random_step(model);

@@ -859,7 +859,7 @@ enum weir_rc weir_sink_log_prepare(struct weir_sink_log *log, uint64_t checkpoin
         return err->rc;
     }
     if (log->book.by_name) {
-        weir__cuts_barrier(&log->book.cuts, weir_clock_mono_ms(log->ctx->clock));
+        weir__cuts_barrier(&log->book.cuts, log->book.committed, weir_clock_mono_ms(log->ctx->clock));
         if (is_short_of_room(log)) { /* no more input may come to end it */
             weir__cuts_end_at(&log->book.cuts, log->book.next);
         }

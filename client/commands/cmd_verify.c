@@ -125,17 +125,29 @@ static enum weir_rc await_tables(struct verification *run, struct weir_error *er
     return rc;
 }
 
-static enum weir_exit print_result(const struct verification *run, bool as_json)
+/* Extra rows may only need --force, which the table's own advice says. */
+static bool resists_repair(const json_t *table)
 {
-    bool is_equal = json_array_size(run->tables) > 0;
+    return strcmp(weir_json_text(table, "verdict"), "different") == 0 && strcmp(weir_json_text(table, "comparedWith"), "target") == 0 &&
+           strcmp(weir_json_text(table, "state"), "streaming") == 0 && json_integer_value(json_object_get(table, "extra")) == 0;
+}
+
+static enum weir_exit print_result(const struct verification *run, bool repairs, bool as_json)
+{
+    bool is_equal = json_array_size(run->tables) > 0, has_resisted = false;
     for (size_t i = 0; i < json_array_size(run->tables); i++) {
         is_equal &= weir_table_lines_is_equal(json_array_get(run->tables, i));
+        has_resisted |= repairs && resists_repair(json_array_get(run->tables, i));
     }
     if (as_json) {
         weir_print_json_take(json_pack("{s:s, s:b, s:O}", "jobid", run->job_id, "equal", is_equal, "tables", run->tables));
     } else {
         struct weir_buf out = {0};
         weir_table_lines_put_report(run->tables, weir_terminal_columns(), &out);
+        weir_buf_put_str(&out, has_resisted ? "\nThe repair did not help, so the target does not keep those rows as they are written.\n"
+                                              "Look for a trigger, a column that converts values, or in ClickHouse a row with a\n"
+                                              "higher version, which you must delete there.\n"
+                                            : "");
         weir_print(weir_buf_slice(&out));
         weir_buf_fini(&out);
     }
@@ -170,7 +182,7 @@ static enum weir_rc verify_command(const struct weir_options *options, struct we
         (struct weir_last_words){.err = weir_slice_str("the verification continues; `weir status --details` shows its result\n")});
     enum weir_rc rc = await_tables(&run, err);
     if (rc == WEIR_OK) {
-        *out_exit = print_result(&run, weir_options_has(options, &weir_flag_json));
+        *out_exit = print_result(&run, repairs, weir_options_has(options, &weir_flag_json));
     }
     json_decref(run.tables);
     json_decref(run.results);

@@ -3,7 +3,7 @@
 #include "common/plan/spec_merge.h"
 #include "common/plan/table_health.h"
 
-enum { KEY_BYTES_GUESS = 16 };
+enum { KEY_BYTES_GUESS = 16, FETCH_AHEAD = 8 };
 
 /* A mark has a word for each side, with the hash of its row above these flags. */
 enum { SOURCE, TARGET, SIDES };
@@ -145,6 +145,7 @@ enum weir_rc weir__merge_verify_mark_seen(struct weir_merge_verify *verify, stru
     uint8_t **marks = get_marks(verify, keys, arena, err);
     for (uint32_t i = 0; marks != NULL && i < keys.count; i++) {
         const struct weir_merge_sighting *sighting = &sightings[i];
+        __builtin_prefetch(marks[i + FETCH_AHEAD < keys.count ? i + FETCH_AHEAD : i], 1); /* a batch's marks outgrow the cache */
         uint64_t hash = weir__merge_layouts_hash(verify->layouts->id, sighting->row) & ~(uint64_t)FLAGS;
         add_word(marks[i], sighting->is_of_target ? TARGET : SOURCE, hash | IS_SEEN | (sighting->is_same ? IS_SAME : 0));
         if (sighting->is_of_target && sighting->is_unknown && verify->keeps_foreign_rows &&

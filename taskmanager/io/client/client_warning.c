@@ -14,7 +14,8 @@ static void warn(const struct weir_conn_ctx *ctx, enum weir_warning_code code, c
 {
     struct weir_client *client = weir__client_of(ctx);
     struct weir_error clean;
-    if (client != NULL) {
+    /* That warning quotes no server. Masking a password such as "weir" in its names would only give it away. */
+    if (client != NULL && code != WEIR_WARN_OLD_TABLE_KEPT) {
         (void)weir_error_set(&clean, WEIR_INVALID, "%s", text);
         weir_client_clean(client, &clean);
         text = clean.text;

@@ -1,6 +1,7 @@
 #include "taskmanager/task/savepoint/owed_output.h"
 
 #include "common/base/failpoint.h"
+#include "common/catalog/catalog_hooks.h"
 #include "common/catalog/connector_desc.h"
 #include "common/catalog/log_handover.h"
 #include "common/catalog/secret_keeper.h"
@@ -174,6 +175,15 @@ static enum weir_rc open_sink(struct weir_owed_output *owed, const struct weir_b
     return weir_op_open(&weir_sink_op, owed->op, &owed->ctx, &owed->sink, err);
 }
 
+/* (COPY-6) The new job of a database copy has left the table out, perhaps because its target is gone. If the table
+ * is ever copied again, it gets a new snapshot. */
+static bool is_left_out_of_copy(const struct weir_owed_output *owed)
+{
+    const struct weir_opspec *source = owed->task_ctx->conn.graph->vertices[0].ops[0];
+    return owed->op == last_op(owed) && weir_table_option(owed->op->u.io.table, WEIR_MARK_MAKE) != NULL &&
+           weir_table_option(source->u.io.table, WEIR_MARK_FOLLOWS) != NULL;
+}
+
 /* Goes on from what a hook of the sink has returned. */
 static enum weir_rc follow_sink(struct weir_owed_output *owed, enum weir_rc rc, struct weir_error *err)
 {
@@ -181,7 +191,8 @@ static enum weir_rc follow_sink(struct weir_owed_output *owed, enum weir_rc rc, 
         owed->step = DRAINING;
         rc = weir_sink_op.drain(owed->sink, err);
     }
-    if (rc == WEIR_CORRUPT && owed->task_ctx->conn.settings->start.allows_loss) {
+    bool is_refused = rc == WEIR_NOT_FOUND || rc == WEIR_INVALID || rc == WEIR_DATA;
+    if ((rc == WEIR_CORRUPT || (is_refused && is_left_out_of_copy(owed))) && owed->task_ctx->conn.settings->start.allows_loss) {
         weir_log(owed->ctx.conn.log, WEIR_LOG_WARN, "saved_output_left_out", "sink", last_op(owed)->uid, "why", err->text, NULL);
         rc = WEIR_OK;
     }

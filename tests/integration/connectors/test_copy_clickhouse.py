@@ -4,18 +4,18 @@ import unittest
 import urllib.request
 
 import kit
-from copies import PostgresCopy
+from copies import Json, PostgresCopy
 from migrations import ORDERS, OTHER, WIDEN_KEY, Migrating
 from servers import Server, soak_only
 
 
 class IntoClickHouse(Migrating, PostgresCopy, unittest.TestCase):
-    def start_copy(self) -> None:
+    def start_copy(self, options: Json | None = None) -> None:
         self.clickhouse = Server("clickhouse")
         self.addCleanup(self.clickhouse.close)
         self.sql(ORDERS + OTHER)
         self.taskmanager = self.start()
-        self.copy_all({"type": "clickhouse", "url": f"http://{self.clickhouse.address}", "username": "weir", "password": "weir"})
+        self.copy_all({"type": "clickhouse", "url": f"http://{self.clickhouse.address}", "username": "weir", "password": "weir", **(options or {})})
         self.verify()
 
     def there(self, statement: str) -> str:
@@ -42,7 +42,7 @@ class IntoClickHouse(Migrating, PostgresCopy, unittest.TestCase):
         self.assertEqual(self.there("SHOW CREATE TABLE ~orders"), before.replace("`id` Int32", "`id` Int64", 1))
         self.assertEqual(self.there("SELECT count() FROM ~_weir_old_orders FINAL").strip(), "5")
         self.sql("DELETE FROM orders WHERE id = 1")
-        self.await_said("DROP TABLE .*_old_orders")
+        self.await_said("DROP TABLE .*`_weir_old_orders`")
         self.verify()
         self.assertNotRegex(self.said(), "replaced|not copied")
 
@@ -58,6 +58,36 @@ class IntoClickHouse(Migrating, PostgresCopy, unittest.TestCase):
         self.until(lambda: self.there("EXISTS ~_weir_old_orders").strip() == "1" and self.there("EXISTS ~orders").strip() == "1", "the tables are swapped")
         self.assertTrue(self.has_rows("orders"))
         self.assertEqual(self.there("SELECT id FROM ~_weir_old_orders FINAL ORDER BY id").split(), ["1", "2", "3", "4", "5"])
+
+    def test_a_dropped_table_with_pending_rows_is_copied_again(self) -> None:
+        """The release for another table's migration finds rows that it cannot publish."""
+        self.start_copy()
+        self.there("DROP TABLE ~orders SYNC")
+        self.sql("UPDATE orders SET code = 7")
+        self.await_said("5 rows held")
+        self.sql("ALTER TABLE other ADD more int DEFAULT 5; INSERT INTO other VALUES (1)")
+        self.until(lambda: self.table_status("other") and self.there("EXISTS ~orders").strip() == "1" and self.has_rows("orders"), "it is copied again")
+        self.until(lambda: self.has_rows("other", "id, more"), "the other table continues")
+
+    @soak_only
+    def test_a_repair_that_cannot_win_says_why(self) -> None:
+        self.start_copy()
+        self.there("INSERT INTO ~orders (id, code, _version, _deleted) VALUES (1, 77, 18000000000000000000, 0)")
+        self.assertIn("higher version", self.cluster.weir("verify", self.job, "--repair", timeout_s=2 * kit.PATIENCE_S).stdout)
+        self.there("ALTER TABLE ~orders DELETE WHERE code = 77 SETTINGS mutations_sync = 2")
+        self.verify("--repair")
+        self.assertTrue(self.has_rows("orders"))
+
+    def test_a_backlog_is_written_in_few_inserts(self) -> None:
+        """(CUT-1) Each insert has its own version. The sink would otherwise make one for each checkpoint of the outage."""
+        self.start_copy({"sink.flush-interval": "0 s"})
+        self.clickhouse.freeze()
+        for key in range(30):
+            self.sql(f"INSERT INTO other VALUES ({key})")
+            self.await_checkpoint()
+        self.clickhouse.thaw()
+        self.until(lambda: self.has_rows("other", "id"), "all rows arrive")
+        self.assertLessEqual(int(self.there("SELECT uniqExact(_version) FROM ~other")), 14)
 
     def test_a_rejected_row_pauses_only_its_table(self) -> None:
         """(CDC-15) The sink is exactly-once, so it meets the row after its checkpoint."""

@@ -82,12 +82,13 @@ class IntoClickHouse(Migrating, PostgresCopy, unittest.TestCase):
         """(CUT-1) Each insert has its own version. The sink would otherwise make one for each checkpoint of the outage."""
         self.start_copy({"sink.flush-interval": "0 s"})
         self.clickhouse.freeze()
-        for key in range(30):
+        for key in range(40):
             self.sql(f"INSERT INTO other VALUES ({key})")
             self.await_checkpoint()
+        self.await_said("40 rows held")
         self.clickhouse.thaw()
         self.until(lambda: self.has_rows("other", "id"), "all rows arrive")
-        self.assertLessEqual(int(self.there("SELECT uniqExact(_version) FROM ~other")), 14)
+        self.assertLessEqual(int(self.there("SELECT uniqExact(_version) FROM ~other")), 10)
 
     def test_a_rejected_row_pauses_only_its_table(self) -> None:
         """(CDC-15) The sink is exactly-once, so it meets the row after its checkpoint."""

@@ -13,7 +13,7 @@ class PythonCases(HostCases, unittest.TestCase):
     source = "cases.py"
 
     def declare(self, name: str) -> str:
-        module = "flink_style" if name in ("weighted_sum", "viewed", "crowded") else "cases"
+        module = "flink_style" if name in ("weighted_sum", "viewed", "crowded") else "flink_job" if name in ("counted", "refused") else "cases"
         return f"AS '{module}.{name}' LANGUAGE PYTHON USING FILE '{FOLDER}/{module}.py'"
 
     def aggregate_with_views(self, rows_per_entry: int) -> None:
@@ -23,6 +23,12 @@ class PythonCases(HostCases, unittest.TestCase):
 
     def test_aggregates_of_pyflink(self) -> None:
         self.aggregate_with_views(1000)
+
+    def test_a_file_of_pyflink_may_import_what_weir_lacks_and_have_metrics(self) -> None:
+        result = self.run_script(["counted"], "SELECT SUM(counted(n)) FROM (VALUES (1), (2), (3)) AS t (n)")
+        self.assertEqual(final_rows(result.stdout), ["6"], result.stderr)
+        self.assertRegex(result.stderr, "(?s)Counted: metric rows.answer = 42.*Counted: metric rows.odd = 2")
+        self.assertIn("has no col; write the job in SQL", " ".join(self.run_script(["refused"], "SELECT refused(1)").stderr.split()))
 
     @soak_only
     def test_large_accumulators_of_pyflink(self) -> None:

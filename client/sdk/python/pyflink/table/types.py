@@ -8,9 +8,12 @@ from typing import NamedTuple
 from weir import Row
 from weir import _types as sql
 
+from .._missing import find_class
 from .data_view import ListView, MapView
 
 __all__ = ["DataField", "DataType", "DataTypes", "Row"]
+
+__getattr__ = find_class
 
 
 class DataType:

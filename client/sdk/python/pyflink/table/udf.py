@@ -17,15 +17,22 @@ from weir._function import Call, Function, Parameter, bind, place_of, positional
 from weir._state import Field, States
 from weir._values import RowCodec
 
+from .._metrics import MetricGroup
+from .._missing import find_class
 from .types import DataType
+
+__getattr__ = find_class
 
 
 class FunctionContext:
+    def __init__(self) -> None:
+        self._metrics = MetricGroup()
+
     def get_job_parameter(self, key: str, default_value: Any = None) -> Any:
         return (Subtask.parameters or {}).get(key, default_value)
 
-    def get_metric_group(self) -> Any:
-        raise Error("a function cannot have metrics of its own; Weir measures its rows, time and failures")
+    def get_metric_group(self) -> MetricGroup:
+        return self._metrics
 
 
 class UserDefinedFunction:
@@ -96,7 +103,13 @@ class UserDefinedFunctionWrapper:
             code = copy.deepcopy(code)  # each call in a query has its own instance, as in Flink
         function = self._make(code, call, self._options, self._input_types)
         if isinstance(code, UserDefinedFunction):
-            function.on_open, function.on_close = lambda: code.open(FunctionContext()), code.close
+            context = FunctionContext()
+
+            def close() -> None:
+                code.close()
+                context.get_metric_group().log(type(code).__name__)
+
+            function.on_open, function.on_close = lambda: code.open(context), close
         return function
 
 

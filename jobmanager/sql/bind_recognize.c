@@ -171,6 +171,7 @@ static void bind_definition(struct clause *clause, const struct weir_sql_item *d
     uint32_t number =
         find_variable(clause, definition->alias, clause->binding->session->context.notices, ", so this definition has no effect");
     struct weir_term_scope scope = term_scope(clause, false);
+    scope.defined = number;
     const struct weir_expr *condition = number == WEIR_NOWHERE ? NULL : weir__bind_terms(&scope, definition->expr);
     if (condition == NULL) {
         return;

@@ -10,6 +10,7 @@ struct enclosing {
     const struct weir_expr *call;
     uint32_t offset;
     uint32_t variable; /* of the columns so far, or WEIR_NOWHERE */
+    bool is_physical;  /* the offset counts the rows of all variables, as that of PREV does */
 };
 
 static const struct weir_expr *bind_part(struct weir_term_scope *scope, const struct weir_expr *expr, struct enclosing *within);
@@ -137,6 +138,7 @@ static const struct weir_expr *bind_name(struct weir_term_scope *scope, const st
     within->variable = term.variable;
     term.kind = strcmp(within->call->name, "FIRST") == 0 ? WEIR_TERM_FIRST : WEIR_TERM_LAST;
     term.offset = within->offset;
+    term.variable = within->is_physical ? WEIR_PATTERN_ANY : term.variable;
     return within->call->kind == WEIR_EXPR_AGG ? value : read_in_row(scope, value, term);
 }
 
@@ -188,18 +190,35 @@ static const struct weir_expr *bind_aggregate(struct weir_term_scope *scope, con
     return bound == NULL ? NULL : read_term(scope, term, bound->type, call->pos);
 }
 
+/* The rows of a match are consecutive, so PREV equals LAST wherever the match is certain to have that many earlier rows. */
+static bool has_rows_before(const struct weir_term_scope *scope, uint32_t count)
+{
+    int64_t missing = count;
+    for (uint32_t i = 0; !scope->is_measure && i < scope->defined && missing > 0; i++) {
+        missing -= scope->pattern->variables[i].min;
+    }
+    return missing <= 0;
+}
+
 static const struct weir_expr *bind_navigation(struct weir_term_scope *scope, const struct weir_expr *call)
 {
     struct weir_binding *binding = scope->input->binding;
     const struct weir_expr *offset = call->nargs == 2 ? call->args[1] : NULL;
     bool is_count = offset != NULL && offset->kind == WEIR_EXPR_LITERAL && weir_type_is_integer(offset->type.id) &&
                     offset->value.u.i64 >= 0 && offset->value.u.i64 <= INT32_MAX;
-    struct enclosing within = {.call = call, .offset = is_count ? (uint32_t)offset->value.u.i64 : 0, .variable = WEIR_NOWHERE};
-    bool is_physical = weir_bound_is_call(call, "PREV") || weir_bound_is_call(call, "NEXT");
-    if (is_physical && (!is_count || within.offset > 0)) {
-        weir__problem(binding, call->pos, "%s is not supported; %s", call->name,
-                      call->name[0] == 'P' ? "LAST(price, 1) is the price in the match's row before this one"
-                                           : "add a variable for the next row to the pattern, and compare in its condition");
+    bool is_next = weir_bound_is_call(call, "NEXT"), is_prev = weir_bound_is_call(call, "PREV");
+    struct enclosing within = {
+        .call = call, .offset = is_count ? (uint32_t)offset->value.u.i64 : is_next || is_prev, .variable = WEIR_NOWHERE};
+    within.is_physical = (is_next || is_prev) && within.offset > 0;
+    if (within.is_physical && is_next) {
+        weir__problem(binding, call->pos,
+                      "NEXT is not supported; add a variable for the next row to the pattern, and compare in its condition");
+        return NULL;
+    }
+    if (within.is_physical && !has_rows_before(scope, within.offset)) {
+        weir__problem(binding, call->pos, "PREV works only in DEFINE, and cannot read a row before the match; %s",
+                      scope->is_measure ? "LAST(price, 1) is the price in the match's second-to-last row"
+                                        : "begin the pattern with a variable for that row, as in PATTERN (Start Down+)");
         return NULL;
     }
     if (call->nargs != 1 && !is_count) {
@@ -210,6 +229,11 @@ static const struct weir_expr *bind_navigation(struct weir_term_scope *scope, co
     const struct weir_expr *value = bind_part(scope, call->args[0], &within);
     if (value != NULL && within.variable == WEIR_NOWHERE) {
         weir__problem(binding, call->pos, "%s needs a column to read, as in %s(A.price)", call->name, call->name);
+        return NULL;
+    }
+    if (value != NULL && within.is_physical && within.variable != WEIR_PATTERN_ANY && within.variable != scope->defined) {
+        weir__problem(binding, call->pos,
+                      "PREV counts back from the current row, so its columns cannot be those of another variable; use LAST");
         return NULL;
     }
     return value;

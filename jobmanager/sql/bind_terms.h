@@ -14,6 +14,7 @@ struct weir_term_scope {
     struct weir_recognize_spec *pattern; /* with its variables; MATCH_ROWTIME sets has_time */
     const struct weir_expr *time;        /* the input's column that the rows are ordered by first */
     bool is_measure;
+    uint32_t defined; /* unless is_measure: the variable whose condition is bound */
     WEIR_SQL_LIST(weir_term_list, struct weir_pattern_term) terms;
 };
 

@@ -116,6 +116,23 @@ struct weir_expr *weir__sql_string(struct weir_sql_state *state, struct weir_sql
     return node;
 }
 
+struct weir_sql_name weir__sql_continue_string(struct weir_sql_state *state, struct weir_sql_name first, struct weir_sql_name second,
+                                               struct weir_sql_span span)
+{
+    enum { JOINED_BYTES_MAX = 1 << 16 }; /* each part copies the text so far */
+    const struct weir_sql_token *token = &state->tokens[span.first];
+    const uint8_t *gap = token[-1].text.data + token[-1].text.len;
+    if (memchr(gap, '\n', (size_t)(token->text.data - gap)) == NULL) {
+        weir__sql_fail(state, second.pos, WEIR_INVALID, "a string cannot follow a string on the same line; write ',' or || between them");
+    } else if (second.text[0] != '\0' && strlen(first.text) > JOINED_BYTES_MAX) {
+        weir__sql_fail(state, second.pos, WEIR_LIMIT, "a string of over %d KiB cannot be continued; write it as one",
+                       JOINED_BYTES_MAX >> 10);
+    } else if (second.text[0] != '\0') {
+        first.text = weir_arena_fmt(state->arena, "%s%s", first.text, second.text);
+    }
+    return first;
+}
+
 /* The value of that many hexadecimal digits, or -1. */
 static int32_t read_hex(const char *text, int digits)
 {

@@ -850,6 +850,20 @@ static struct weir_table_spec *source_with_watermark_column(const struct draft *
     return spec;
 }
 
+/* As in Flink, a connector without partitions keeps those columns in its rows. */
+static void choose_partitions(struct draft *draft)
+{
+    struct weir_table_spec *spec = draft->spec;
+    struct weir_sql_names names = draft->declared->partitioned_by;
+    if (names.count > 0 && !weir_table_facts(spec).holds_files && !weir_table_facts(spec).keeps_partition_columns) {
+        weir_sql_problem(draft->context->notices, draft->pos, "table `%s`: PARTITIONED BY has no effect with the connector \"%s\"",
+                         spec->name, spec->connector);
+        return;
+    }
+    spec->partition_keys = key_columns(draft, names, draft->physical);
+    spec->npartition_keys = names.count;
+}
+
 struct weir_table_spec *weir_table_def_spec(const struct weir_table_context *context, const struct weir_table_def *def,
                                             enum weir_table_role role, struct weir_sql_options overrides,
                                             struct weir_expr_pos pos)
@@ -871,8 +885,7 @@ struct weir_table_spec *weir_table_def_spec(const struct weir_table_context *con
     struct weir_table_spec *spec = draft.spec;
     spec->primary_key = key_columns(&draft, def->declared.key.columns, spec->schema);
     spec->nprimary_key = def->declared.key.columns.count;
-    spec->partition_keys = key_columns(&draft, def->declared.partitioned_by, draft.physical);
-    spec->npartition_keys = def->declared.partitioned_by.count;
+    choose_partitions(&draft);
     for (uint32_t i = 0; i < weir_schema_count(spec->schema); i++) {
         draft.columns[i].zone = context->exprs.zone;
     }

@@ -50,7 +50,11 @@ void weir__check_select_hints(struct weir_binding *binding, const struct weir_sq
         while (known < SELECT_HINTS && strcmp(select_hints[known], hint->name.text) != 0) {
             known++;
         }
-        if (known == SELECT_HINTS) {
+        if (strcmp(hint->name.text, "OPTIONS") == 0) {
+            weir_sql_problem(
+                binding->session->context.notices, hint->name.pos,
+                "the OPTIONS hint has no effect after SELECT; write it after a table's name, or use SET for the job's settings");
+        } else if (known == SELECT_HINTS) {
             weir__problem(binding, hint->name.pos, "SELECT takes no hint %s%s", hint->name.text,
                           weir__suggest(binding, hint->name.text, select_hints, SELECT_HINTS));
         } else if (strcmp(hint->name.text, "LOOKUP") == 0) {

@@ -158,6 +158,8 @@ static struct weir_sql_result describe(struct weir_sql_session *session, const s
         describe_field(session, weir_schema_field(schema, i), row);
         if (table != NULL) {
             describe_declared(session, table, &table->columns.items[i], row);
+        } else if (weir_schema_time_column(schema) == (int32_t)i) {
+            row[CELL_TYPE] = weir_arena_fmt(session->arena, "%s *ROWTIME*", row[CELL_TYPE]);
         }
         for (uint32_t cell = 0; cell < ncolumns; cell++) {
             WEIR_SQL_ADD(session->arena, cells, row[cell]);

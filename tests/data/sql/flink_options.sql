@@ -86,3 +86,31 @@ SELECT /*+ BROADCAST(hinted, a) */ b.k FROM hinted a LEFT JOIN hinted b ON a.k =
 --> job ferry-count, parallelism 2, updating
 -->   reads hinted clock=wall seed=1339073171
 -->   writes collect(k INT)
+
+SELECT /*+ OPTIONS('pipeline.name' = 'other') */ k FROM hinted;
+--> notice 1 'OPTIONS': the OPTIONS hint has no effect after SELECT; write it after a table's name, or use SET for the job's settings
+--> job ferry-count, parallelism 2
+-->   reads hinted clock=wall seed=1339073171
+-->   writes collect(k INT)
+
+CREATE TABLE parted (n INT, m INT) PARTITIONED BY (m) WITH ('connector' = 'kafka', 'topic' = 't', 'properties.bootstrap.servers' = 'b:1', 'format' = 'json');
+INSERT INTO parted VALUES (1, 2);
+--> notice 2 'parted': table `parted`: PARTITIONED BY has no effect with the connector "kafka"
+--> job ferry-count, parallelism 2
+-->   reads VALUES
+-->   writes parted(n INT, m INT) topic=t properties.bootstrap.servers=b:1
+
+CREATE TABLE hook (n INT) WITH ('connector' = 'http-sink', 'url' = 'http://a/', 'format' = 'json',
+  'gid.connector.http.sink.header.Accept' = 'text/plain', 'gid.connector.http.sink.writer.thread-pool.size' = '4');
+INSERT INTO hook VALUES (1);
+--> notice 2 ''gid.connector.http.sink.writer.thread-pool.size'': option "http.sink.writer.thread-pool.size" has no effect; one thread makes all requests of a subtask
+--> job ferry-count, parallelism 2
+-->   reads VALUES
+-->   writes hook(n INT) url=http://a/ http.sink.header.Accept=text/plain
+
+CREATE TABLE timed (n INT, ts TIMESTAMP(3), WATERMARK FOR ts AS ts) WITH ('connector' = 'datagen');
+CREATE VIEW passed AS SELECT ts + INTERVAL '1' SECOND AS later, ts AS own FROM timed;
+DESCRIBE passed;
+--> name | type | null | key | extras | watermark
+--> later | TIMESTAMP(3) | TRUE | - | - | -
+--> own | TIMESTAMP(3) *ROWTIME* | TRUE | - | - | -

@@ -115,6 +115,7 @@ static struct segment *segment_create(struct weir_delta *delta, uint32_t nslots,
     segment->nslots = nslots;
     segment->range = segment_range(nslots);
     segment->depth = depth;
+    segment->zones = depth > 0 ? weir_calloc((bytes / ZONE_BYTES) + 1, sizeof(*segment->zones)) : NULL;
     segment->captured_in = delta->freeze.number; /* what comes into it has been captured, or is newer */
     segment->captured = nslots;
     segment->limit = segment->range / 4 * 3;
@@ -152,6 +153,7 @@ static void segment_destroy(struct weir_delta *delta, struct segment *segment)
     } else {
         weir_free(segment->slots);
     }
+    weir_free(segment->zones);
     weir_free(segment);
 }
 
@@ -195,6 +197,23 @@ static inline struct slot *probe(const struct weir_delta *delta, struct slot *sl
     return slot;
 }
 
+static inline void raise_zone(const struct segment *segment, const struct slot *slot)
+{
+    if (segment->zones != NULL) {
+        uint32_t *zone = &segment->zones[(size_t)((const uint8_t *)slot - segment->slots) / ZONE_BYTES];
+        *zone = slot->period > *zone ? slot->period : *zone;
+    }
+}
+
+static inline void mark_written(struct weir_delta *delta, const struct weir_delta_table *table, struct slot *slot)
+{
+    slot->period = delta->period;
+    delta->spilling.written++;
+    if (table->depth > 0) {
+        raise_zone(table->directory[directory_index(table, position_of(delta, slot->hash))], slot);
+    }
+}
+
 /* A slot is about to be written, for the first time in this period maybe: then a freeze under way needs the value it has now. */
 static inline void touch(struct weir_delta *delta, struct weir_delta_table *table, struct slot *slot)
 {
@@ -205,8 +224,7 @@ static inline void touch(struct weir_delta *delta, struct weir_delta_table *tabl
         if (slot->period <= delta->spilling.taken && slot->period != PERIOD_UNUSED) {
             weir__delta_begin_anew(delta, table, slot);
         }
-        slot->period = delta->period;
-        delta->spilling.written++;
+        mark_written(delta, table, slot);
     }
 }
 
@@ -223,6 +241,7 @@ static bool place(const struct weir_delta *delta, struct segment *segment, const
         return false;
     }
     memcpy(slot, from, delta->slot_bytes);
+    raise_zone(segment, slot);
     segment->used++;
     segment->live++;
     return true;
@@ -836,8 +855,7 @@ struct slot *weir__delta_make_slot(struct weir_delta *delta, int64_t space, uint
 uint8_t *weir_delta_make(struct weir_delta *delta, int64_t namespace_, uint64_t hash, struct weir_slice key)
 {
     struct slot *slot = weir__delta_make_slot(delta, namespace_, hash, key);
-    slot->period = delta->period;
-    delta->spilling.written++;
+    mark_written(delta, weir__delta_find_table(delta, namespace_), slot);
     return (uint8_t *)slot + delta->payload_at;
 }
 

@@ -176,10 +176,19 @@ static void choose_slots(struct weir_delta *delta, const struct segment *segment
     uint32_t since = delta->freeze.since;
     uint32_t period = delta->freeze.period;
     uint32_t len = 0;
-    struct slot *slot = slot_at(delta, segment, first);
-    for (uint32_t at = first; at < end; at++, slot = slot_next(delta, slot)) {
-        chosen[len] = at;
-        len += (uint32_t)((slot->meta & SLOT_STATE_MASK) == SLOT_LIVE) & (uint32_t)(slot->period > since) & (uint32_t)(slot->period <= period);
+    bool has_zones = segment->zones != NULL && since >= PERIOD_READ; /* they do not record reads */
+    for (uint32_t at = first, stop = end; at < end; at = stop) {
+        if (has_zones) {
+            size_t zone = (size_t)at * delta->slot_bytes / ZONE_BYTES;
+            size_t next = (((zone + 1) * ZONE_BYTES) + delta->slot_bytes - 1) / delta->slot_bytes;
+            stop = next < end ? (uint32_t)next : end;
+            at = segment->zones[zone] > since ? at : stop;
+        }
+        for (struct slot *slot = slot_at(delta, segment, at); at < stop; at++, slot = slot_next(delta, slot)) {
+            chosen[len] = at;
+            len += (uint32_t)((slot->meta & SLOT_STATE_MASK) == SLOT_LIVE) & (uint32_t)(slot->period > since) &
+                   (uint32_t)(slot->period <= period);
+        }
     }
     run->len = len;
     weir__delta_sort_run(delta, segment, run);

@@ -16,14 +16,15 @@ enum {
     HUGE_PAGE_BYTES = 2 << 20,
     MAPPED_BYTES_MIN = 64 << 10, /* of a segment of a table that spills */
     DIRECTORY_DEPTH_MAX = 24,
-    CROWD_SLOTS = 256,    /* keys in random order hardly ever stand so far from their home */
-    CROWD_DEPTH_MAX = 12, /* keys that still crowd at this depth have equal hashes, and splitting is of no use */
+    CROWD_SLOTS = 256,             /* keys in random order hardly ever stand so far from their home */
+    CROWD_DEPTH_MAX = 12,          /* keys that still crowd at this depth have equal hashes, and splitting is of no use */
     CROWD_DEPTH_MAX_SPILLING = 18, /* the same where evicted segments shrink, so that there can be far more */
     KEY_CHUNK_BYTES = 64 << 10,
     KEY_CHUNK_BYTES_MIN = 1 << 10,
     SPARE_TABLES_MAX = 4,
     SPARE_SEGMENT_BYTES_MAX = 256 << 10,
-    BLOCK_ROWS = 64, /* looked up together: all are prefetched before the first is probed */
+    ZONE_BYTES = 1024, /* the slots that begin in so many bytes of a segment make a zone */
+    BLOCK_ROWS = 64,   /* looked up together: all are prefetched before the first is probed */
 };
 
 /* state in the low bits, the key's length above: one comparison tells most slots apart. 0 = free. */
@@ -54,6 +55,9 @@ struct segment {
     uint32_t captured_in;           /* the freeze that `captured` is about */
     uint32_t captured;              /* slots below are dealt with */
     struct weir_delta_chunk *chunk; /* captured or saved, not handed on yet */
+    /* For each zone, the newest period in which one of its slots was written. A snapshot of a large table with few
+     * changes thus reads few slots. NULL in a table's only segment. */
+    uint32_t *zones;
 };
 
 struct key_chunk {

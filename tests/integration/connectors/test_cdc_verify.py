@@ -386,6 +386,13 @@ class Seeded(Restores):
         self.sql(f"DELETE FROM orders WHERE id % 37 = {keys[0] % 37}; UPDATE orders SET note = 'n{dice.random()}' WHERE id % 11 = {keys[1] % 11};"
                  f"INSERT INTO orders (id, note) SELECT i, 'new' FROM generate_series({keys[2]}, {keys[2] + 20}) AS i ON CONFLICT DO NOTHING")
 
+    def repair_by_force(self) -> None:
+        """(CDC-20) If the job notices a restore only after the request, that withdraws --force, and the command must be repeated."""
+        result = self.cluster.weir("verify", self.job, "--repair", "--force", "--json", timeout_s=2 * kit.PATIENCE_S)
+        if result.returncode != 0:
+            self.assertRegex(result.stdout, "paused after a gap.*--repair --force", result.stderr)
+            self.verify("--repair", "--force")
+
     def play(self, seed: int) -> None:
         dice, is_harmful = random.Random(seed), seed % 2 == 1
         self.sql(ORDERS)
@@ -418,7 +425,10 @@ class Seeded(Restores):
                 self.in_target(harm)
             elif event == "harm" and not has_migrated:  # a restore that also loses columns needs a person
                 self.restore(harm)
-        self.verify(*["--repair", "--force"] * is_harmful)
+        if is_harmful:
+            self.repair_by_force()
+        else:
+            self.verify()
         self.await_copied("orders")
         if not is_harmful:
             self.assertNotRegex("".join(daemon.log_path.read_text() for daemon in self.cluster.taskmanagers), "(missing|extra|different)=[1-9]")

@@ -109,8 +109,8 @@ static void weir_sql_error(const struct weir_sql_span *span, struct weir_sql_sta
 %type <int64_t> count offset fetch
 %type <struct weir_sql_list> arguments named_args
 %type <struct weir_expr *> named_arg all_columns
-%type <struct weir_sql_name> code string continued_string word hint_word
-%type <struct weir_sql_names> names name_list column_names one_or_more_names dotted strings details
+%type <struct weir_sql_name> code string word hint_word
+%type <struct weir_sql_names> names name_list column_names one_or_more_names dotted strings string_parts details
 %type <struct weir_sql_path> file path
 %type <struct weir_type> type
 %type <struct weir_sql_option> option hint_option
@@ -343,7 +343,7 @@ dotted: IDENT { ONE($$, $IDENT); } | dotted "." IDENT { $$ = $1; ADD($$, $IDENT)
 string: STRING
     | UNICODE_STRING { $$ = weir__sql_unescape(state, $1, "\\"); }
     | UNICODE_STRING UESCAPE STRING { $$ = weir__sql_unescape(state, $1, $3.text); };
-continued_string: string | continued_string STRING { $$ = weir__sql_continue_string(state, $1, $STRING, @STRING); };
+string_parts: string { ONE($$, $string); } | string_parts STRING { $$ = $1; ADD($$, $STRING); weir__sql_check_continued(state, @STRING); };
 strings: string { ONE($$, $string); } | strings "," string { $$ = $1; ADD($$, $string); };
 options: "(" ")" { NONE($$); } | "(" option_list ")" { $$ = $option_list; };
 option_list: option { ONE($$, $option); } | option_list "," option { $$ = $1; ADD($$, $option); };
@@ -603,7 +603,7 @@ primary: literal | case_expr | special_call | call
     | call OVER IDENT { $$ = weir__sql_over(state, $call, WEIR__SQL_NEW(state, over, $IDENT.pos, .base = $IDENT)); };
 
 literal: NUMBER { $$ = weir__sql_number(state, $NUMBER); }
-    | continued_string { $$ = weir__sql_string(state, $1); }
+    | string_parts { $$ = weir__sql_string(state, weir__sql_join_parts(state, $1)); }
     | HEX_STRING { $$ = weir__sql_bytes(state, $1); }
     | NULL { $$ = weir__sql_null(state, POS(@1)); }
     | UNKNOWN { $$ = weir__sql_cast(state, POS(@1), weir__sql_null(state, POS(@1)), weir_type_of(WEIR_TYPE_BOOLEAN)); }

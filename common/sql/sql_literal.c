@@ -116,21 +116,28 @@ struct weir_expr *weir__sql_string(struct weir_sql_state *state, struct weir_sql
     return node;
 }
 
-struct weir_sql_name weir__sql_continue_string(struct weir_sql_state *state, struct weir_sql_name first, struct weir_sql_name second,
-                                               struct weir_sql_span span)
+void weir__sql_check_continued(struct weir_sql_state *state, struct weir_sql_span span)
 {
-    enum { JOINED_BYTES_MAX = 1 << 16 }; /* each part copies the text so far */
     const struct weir_sql_token *token = &state->tokens[span.first];
     const uint8_t *gap = token[-1].text.data + token[-1].text.len;
     if (memchr(gap, '\n', (size_t)(token->text.data - gap)) == NULL) {
-        weir__sql_fail(state, second.pos, WEIR_INVALID, "a string cannot follow a string on the same line; write ',' or || between them");
-    } else if (second.text[0] != '\0' && strlen(first.text) > JOINED_BYTES_MAX) {
-        weir__sql_fail(state, second.pos, WEIR_LIMIT, "a string of over %d KiB cannot be continued; write it as one",
-                       JOINED_BYTES_MAX >> 10);
-    } else if (second.text[0] != '\0') {
-        first.text = weir_arena_fmt(state->arena, "%s%s", first.text, second.text);
+        weir__sql_fail(state, token->pos, WEIR_INVALID, "a string cannot follow a string on the same line; write ',' or || between them");
     }
-    return first;
+}
+
+struct weir_sql_name weir__sql_join_parts(struct weir_sql_state *state, struct weir_sql_names parts)
+{
+    struct weir_sql_name whole = parts.items[0];
+    if (parts.count > 1) {
+        struct weir_buf text = {0};
+        for (uint32_t i = 0; i < parts.count; i++) {
+            weir_buf_put_str(&text, parts.items[i].text);
+        }
+        weir_buf_put_u8(&text, 0);
+        whole.text = weir_arena_strdup(state->arena, (const char *)text.data);
+        weir_buf_fini(&text);
+    }
+    return whole;
 }
 
 /* The value of that many hexadecimal digits, or -1. */

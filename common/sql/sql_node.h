@@ -61,9 +61,9 @@ struct weir_expr *weir__sql_number(struct weir_sql_state *state, struct weir_sql
 struct weir_expr *weir__sql_negate(struct weir_sql_state *state, struct weir_expr_pos pos, struct weir_expr *operand);
 int64_t weir__sql_count(struct weir_sql_state *state, struct weir_sql_name number);
 struct weir_expr *weir__sql_string(struct weir_sql_state *state, struct weir_sql_name string);
-/* Joins two parts of a string literal, of which the second, at `span`, must begin on a later line. */
-struct weir_sql_name weir__sql_continue_string(struct weir_sql_state *state, struct weir_sql_name first, struct weir_sql_name second,
-                                               struct weir_sql_span span);
+/* A string literal may have several parts. Each one after the first, here at `span`, must begin on a later line. */
+void weir__sql_check_continued(struct weir_sql_state *state, struct weir_sql_span span);
+struct weir_sql_name weir__sql_join_parts(struct weir_sql_state *state, struct weir_sql_names parts);
 /* X'7f' */
 struct weir_expr *weir__sql_bytes(struct weir_sql_state *state, struct weir_sql_name digits);
 /* U&'\00e9', and U&'!00e9' UESCAPE '!' */

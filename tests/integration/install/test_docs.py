@@ -23,7 +23,7 @@ class Docs(unittest.TestCase):
         self.assertEqual([(page.name, link) for page, link in links if not (page.parent / link).exists()], [])
 
     def test_troubleshooting_quotes_real_messages(self) -> None:
-        files = (file for top in ("client", "common", "jobmanager", "taskmanager") for file in (ROOT / top).rglob("*.c"))
+        files = (file for top in ("client", "common", "jobmanager", "taskmanager") for file in (ROOT / top).rglob("*.[ch]"))
         code = "".join(file.read_text(encoding="utf-8") for file in files if not file.stem.endswith("_test"))
         joined = re.sub(r'"\s+"', "", code)  # a long message consists of adjacent literals
         messages = re.findall(r"^\| `([^`]+)` \|", (ROOT / "docs/how-to/troubleshooting.md").read_text(), re.MULTILINE)

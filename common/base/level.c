@@ -19,6 +19,8 @@ const char *weir_level_release(uint32_t level)
     case WEIR_LEVEL_0_12: return "0.12.0";
     case WEIR_LEVEL_0_13:
         return "0.13.0";
+    case WEIR_LEVEL_0_14:
+        return "0.14.0";
     default: return "a newer release";
     }
 }

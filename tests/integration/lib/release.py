@@ -23,7 +23,8 @@ EIGHTH = "d3997a15"  # 0.8.0; only the soak builds it
 NINTH = "5fb4bf0d"  # 0.9.0; only the soak builds it
 TENTH = "d9aec08f"  # 0.10.0; only the soak builds it
 ELEVENTH = "95241533"  # 0.11.0; only the soak builds it
-PREVIOUS = "bd1507d6"  # 0.12.0
+TWELFTH = "bd1507d6"  # 0.12.0; only the soak builds it
+PREVIOUS = "b8bd629b"  # 0.13.0
 
 
 def git(*words):

@@ -13,7 +13,7 @@
 #
 # It changes neither apt's sources nor its preferences, and removes no package. Three dependencies go
 # into /usr/local/lib/weir, or without root into ~/.local/lib/weir: libraft (raft.sh), the Parquet
-# library (carquet.sh) unless WEIR_WITHOUT_PARQUET is set, and the jars for Java functions
+# library (carquet.sh) unless WEIR_WITHOUT_PARQUET is set, and the runtimes of Flink 1.20 and 2.2
 # (flink_jars.sh) unless WEIR_WITHOUT_JAVA is set.
 set -Eeuo pipefail
 echo_failure() { [ "$BASH_SUBSHELL" -gt 0 ] || echo "deps.sh: line $2: $3 ended with status $1" >&2; }

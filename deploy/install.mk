@@ -8,7 +8,7 @@
 SHIPPED := README.md deploy docs examples
 define ship
 cp -R $(SHIPPED) "$(1)"
-cd "$(1)" && rm -r docs/internals deploy/install.mk deploy/ship_pages.py deploy/bundle.sh deploy/librdkafka.sh
+cd "$(1)" && rm -r docs/internals deploy/install.mk deploy/ship_pages.py deploy/bundle.sh deploy/librdkafka.sh deploy/javac.sh
 python3 deploy/ship_pages.py "$(1)" "$(2)"
 cp -R client/sdk/python "$(1)"
 find "$(1)/python" "$(1)/examples" -name __pycache__ -prune -exec rm -r {} +

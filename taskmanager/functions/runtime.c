@@ -1,14 +1,12 @@
 #include "taskmanager/functions/runtime.h"
 
 #include "common/base/buf.h"
+#include "common/base/executable.h"
 #include "common/base/mem.h"
 #include "taskmanager/functions/host_folder.h"
 
 #include <stdarg.h>
 #include <stdio.h>
-#include <stdlib.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
 void weir_launch_add(struct weir_launch *launch, struct weir_words *words, const char *format, ...)
 {
@@ -49,30 +47,9 @@ enum weir_rc weir_runtime_probe(const struct weir_runtime *runtime, const struct
     return rc;
 }
 
-static bool is_program(const char *path)
-{
-    struct stat status;
-    return stat(path, &status) == 0 && S_ISREG(status.st_mode) && access(path, X_OK) == 0;
-}
-
 const char *weir_launch_find(const struct weir_launch *launch, const char *name)
 {
-    if (strchr(name, '/') != NULL) {
-        char here[4096];
-        bool is_relative = name[0] != '/' && getcwd(here, sizeof(here)) != NULL;
-        const char *path = weir_arena_fmt(launch->arena, "%s%s%s", is_relative ? here : "", is_relative ? "/" : "", name);
-        return is_program(path) ? path : NULL;
-    }
-    const char *list = getenv("PATH"); /* NOLINT(concurrency-mt-unsafe): no daemon changes its environment */
-    for (const char *at = list != NULL ? list : WEIR_HOST_PATH; *at != '\0';) {
-        size_t len = strcspn(at, ":");
-        const char *path = weir_arena_fmt(launch->arena, "%.*s/%s", (int)len, at, name);
-        if (path[0] == '/' && len > 0 && is_program(path)) {
-            return path;
-        }
-        at += at[len] == ':' ? len + 1 : len;
-    }
-    return NULL;
+    return weir_executable_find(launch->arena, name);
 }
 
 static enum weir_rc prepare_c(struct weir_launch *launch, struct weir_error *err)

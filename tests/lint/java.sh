@@ -27,8 +27,14 @@ else
     broker=$(deploy/kafka/kafka.sh install)
     check "$(dirname "$broker")" tests/kafka/*.java
     deploy/flink_jars.sh >&2
-    flink=$(deploy/flink_jars.sh --where)
-    check "$flink" taskmanager/functions/java/*.java
+    for runtime in 1.20 2.2; do
+        flink=$(deploy/flink_jars.sh --where $runtime)
+        for folder in taskmanager/functions/java client/sdk/flink; do
+            [ -d $folder ] || continue
+            mapfile -t sources < <(deploy/javac.sh --sources $runtime $folder)
+            check "$flink" "${sources[@]}"
+        done
+    done
     # Flink's functions are Serializable, but hardly any declares a version.
     check "$flink" -Xlint:-serial tests/integration/functions/java/*.java examples/code/java/*.java tests/bench/code/*.java
 fi

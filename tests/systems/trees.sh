@@ -45,7 +45,7 @@ make_debian13() {
     bootstrap "$debian13" trixie --variant=apt --include=ca-certificates
     mkdir -p "$debian13/usr/local/share/ca-certificates" "$debian13/usr/local/lib/weir"
     find /usr/local/share/ca-certificates -name '*.crt' -exec cp -t "$debian13/usr/local/share/ca-certificates" {} +
-    [ ! -d /usr/local/lib/weir/flink ] || cp -Ru /usr/local/lib/weir/flink "$debian13/usr/local/lib/weir"
+    [ ! -d /usr/local/lib/weir/flink-2.2 ] || cp -Ru /usr/local/lib/weir/flink-{1.20,2.2} "$debian13/usr/local/lib/weir"
     in_debian13 'update-ca-certificates >/dev/null; deploy/deps.sh'
 }
 

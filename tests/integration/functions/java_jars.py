@@ -19,7 +19,7 @@ DEADLINE_S = 600
 
 def flink_jars() -> pathlib.Path:
     """The folder of Flink's jars. Without it or without Java the test is skipped, except in CI."""
-    tools = subprocess.run([ROOT / "taskmanager/functions/java/build.sh", "--tools"], capture_output=True, text=True, check=True).stdout
+    tools = subprocess.run([ROOT / "deploy/javac.sh", "--tools", "2.2"], capture_output=True, text=True, check=True).stdout
     if not tools:
         raise (AssertionError if os.environ.get("CI") == "true" else unittest.SkipTest)("needs Java 17 and Flink's jars: run deploy/deps.sh")
     return pathlib.Path(tools.strip().split(" ", 1)[1])

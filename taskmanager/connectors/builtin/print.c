@@ -13,50 +13,16 @@
 #include "common/catalog/connector_desc.h"
 #include "common/data/nested.h"
 #include "taskmanager/formats/fmt_java.h"
-#include "taskmanager/io/out_buffer.h"
-
-#include <errno.h>
-#include <unistd.h>
+#include "taskmanager/io/std_writer.h"
 
 struct print {
     struct weir_sink base;
-    struct weir_out_buffer out;
+    struct weir_std_writer writer;
     char *prefix;
     struct weir_nested_style style;
-    int fd;
 };
 
 static const struct weir_sink_vtable print_sink;
-
-static struct print *print_of(struct weir_work *work)
-{
-    return (struct print *)((char *)work - offsetof(struct print, out.work));
-}
-
-static void run(struct weir_work *work)
-{
-    struct print *print = print_of(work);
-    struct weir_slice rest = weir_buf_slice(&print->out.writing);
-    while (rest.len > 0) {
-        ssize_t wrote = write(print->fd, rest.data, rest.len);
-        if (wrote < 0 && errno != EINTR) {
-            print->out.rc = weir_error_errno(&print->out.err, WEIR_IO, errno, "table %s: cannot write to standard %s",
-                                             print->out.ctx->table->name, print->fd == STDOUT_FILENO ? "output" : "error");
-            return;
-        }
-        size_t step = wrote < 0 ? 0 : (size_t)wrote;
-        rest = weir_slice(rest.data + step, rest.len - step);
-    }
-}
-
-static void done(struct weir_work *work)
-{
-    struct print *print = print_of(work);
-    if (print->out.rc == WEIR_OK && print->out.fill.len > 0) {
-        weir__out_buffer_begin(&print->out);
-    }
-    print->out.ctx->wake(print->out.ctx->wake_ctx);
-}
 
 static void put_as_cast(const struct weir_value *value, struct weir_buf *out)
 {
@@ -76,8 +42,7 @@ static enum weir_rc create(const struct weir_conn_ctx *ctx, struct weir_sink **o
     bool as_flink = weir_connector_option_is(ctx->table, "print-form", "flink");
     print->style = (struct weir_nested_style){"+I[", "]", as_flink ? weir_fmt_java_write : put_as_cast};
     print->base.vtable = &print_sink;
-    print->fd = weir_connector_flag(ctx->table, "standard-error") ? STDERR_FILENO : STDOUT_FILENO;
-    weir__out_buffer_init(&print->out, ctx, run, done);
+    weir_std_writer_init(&print->writer, ctx, weir_connector_flag(ctx->table, "standard-error") ? stderr : stdout);
     print->prefix = ctx->parallelism > 1 ? weir_strfmt("%s%s%u> ", named ? identifier : "", named ? ":" : "", ctx->subtask + 1)
                     : named              ? weir_strfmt("%s> ", identifier)
                                          : weir_strdup("");
@@ -89,7 +54,7 @@ static void destroy(struct weir_sink *sink)
 {
     struct print *print = (struct print *)sink;
     if (print != NULL) {
-        weir__out_buffer_fini(&print->out);
+        weir_std_writer_fini(&print->writer);
         weir_free(print->prefix);
         weir_free(print);
     }
@@ -99,7 +64,7 @@ static void put_row(struct print *print, const struct weir_batch *batch, uint32_
 {
     static const char *const kinds[] = {"+I[", "-U[", "+U[", "-D["};
     const uint8_t *row_kinds = weir_batch_kinds(batch);
-    struct weir_buf *out = &print->out.fill;
+    struct weir_buf *out = &print->writer.out.fill;
     weir_buf_put_str(out, print->prefix);
     weir_buf_put_str(out, kinds[row_kinds == NULL ? WEIR_INSERT : row_kinds[row]]);
     for (uint32_t i = 0; i < batch->ncols; i++) {
@@ -110,37 +75,30 @@ static void put_row(struct print *print, const struct weir_batch *batch, uint32_
     weir_buf_put_str(out, "]\n");
 }
 
+static enum weir_rc name_table(const struct print *print, enum weir_rc rc, struct weir_error *err)
+{
+    return rc == WEIR_OK || rc == WEIR_AGAIN ? rc : weir_error_prefix(err, "table %s", print->writer.out.ctx->table->name);
+}
+
 static enum weir_rc write_batch(struct weir_sink *sink, const struct weir_batch *batch, struct weir_error *err)
 {
     struct print *print = (struct print *)sink;
-    if (!weir__out_buffer_has_room(&print->out)) {
-        return WEIR_AGAIN;
-    }
-    if (!print->out.work.in_flight && print->out.rc != WEIR_OK) {
-        *err = print->out.err;
-        return print->out.rc;
+    enum weir_rc rc = weir_std_writer_check_room(&print->writer, err);
+    if (rc != WEIR_OK) {
+        return name_table(print, rc, err);
     }
     const uint16_t *sel = weir_batch_sel(batch);
     for (uint32_t i = 0, rows = weir_batch_rows(batch); i < rows; i++) {
         put_row(print, batch, sel == NULL ? i : sel[i]);
     }
-    weir__out_buffer_charge(&print->out);
-    if (!print->out.work.in_flight && print->out.fill.len > 0) {
-        weir__out_buffer_begin(&print->out);
-    }
+    weir_std_writer_submit(&print->writer);
     return WEIR_OK;
 }
 
 static enum weir_rc finish(struct weir_sink *sink, struct weir_error *err)
 {
     struct print *print = (struct print *)sink;
-    if (print->out.work.in_flight) {
-        return WEIR_AGAIN; /* done writes out the rest */
-    }
-    if (print->out.rc != WEIR_OK) {
-        *err = print->out.err;
-    }
-    return print->out.rc;
+    return name_table(print, weir_std_writer_flush(&print->writer, err), err);
 }
 
 static enum weir_rc prepare(struct weir_sink *sink, uint64_t checkpoint, struct weir_buf *out, struct weir_error *err)

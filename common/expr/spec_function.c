@@ -5,6 +5,15 @@
 
 enum { FLAGS_ALL = 2 * WEIR_FUNCTION_HAS_TRAITS - 1, TRAITS_MAX = 3 * WEIR_COLUMNS_MAX + 1 };
 
+/* In the place of a call's language, this byte means Java, and is followed by the name of a Flink runtime. */
+enum { JAVA_WITH_FLINK = 0x80 | WEIR_LANGUAGE_JAVA };
+
+bool weir_function_is_java_object(enum weir_language language, const char *file_name)
+{
+    const char *dot = strrchr(file_name, '.');
+    return language == WEIR_LANGUAGE_JAVA && dot != NULL && strcmp(dot, ".ser") == 0;
+}
+
 const char *weir_language_name(enum weir_language language)
 {
     static const char *const names[] = {"SQL", "C", "PYTHON", "JAVA"};
@@ -133,7 +142,10 @@ bool weir_description_same(const struct weir_description *a, const struct weir_d
 
 void weir_user_call_encode(const struct weir_user_call *call, struct weir_buf *out)
 {
-    weir_buf_put_u8(out, (uint8_t)call->def.language);
+    weir_buf_put_u8(out, call->def.has_flink ? JAVA_WITH_FLINK : (uint8_t)call->def.language);
+    if (call->def.has_flink) {
+        put_text(out, weir_flink_name(call->def.flink));
+    }
     weir_function_put_def(out, &call->def, NULL);
     weir_function_put_arguments(out, call->args, call->nargs);
     if (call->description.kind != 0) {
@@ -323,7 +335,13 @@ enum weir_rc weir_function_read_description(struct weir_reader *reader, struct w
 
 static void read_def(struct reading *in, struct weir_function_def *def)
 {
-    def->language = read_choice(in, WEIR_LANGUAGE_C, WEIR_LANGUAGE_JAVA, "has an unknown language");
+    uint8_t language = weir_read_u8(in->reader);
+    def->has_flink = language == JAVA_WITH_FLINK;
+    expect(in, def->has_flink || (language >= WEIR_LANGUAGE_C && language <= WEIR_LANGUAGE_JAVA), "has an unknown language");
+    def->language = def->has_flink || in->reader->failed ? WEIR_LANGUAGE_JAVA : language;
+    if (def->has_flink) {
+        expect(in, weir_flink_parse(read_text(in), &def->flink), "names an unknown version of Flink");
+    }
     def->name = read_text(in);
     def->symbol = read_text(in);
     struct weir_function_file *files = read_list(in, WEIR_FUNCTION_FILES_MAX, sizeof(*files), &def->nfiles);

@@ -17,6 +17,7 @@
 
 #include "common/base/arena.h"
 #include "common/base/code_uri.h"
+#include "common/base/flink_runtime.h"
 #include "common/data/nested.h"
 
 enum { WEIR_FUNCTION_FILES_MAX = WEIR_CODE_FILES_MAX };
@@ -45,6 +46,8 @@ struct weir_function_def {
     uint32_t nparams;
     bool has_result;
     struct weir_type result;
+    bool has_flink; /* the job has set functions.java.flink; only for Java, and in plans from level 14 on */
+    enum weir_flink flink;
 };
 
 enum weir_argument_form {
@@ -143,6 +146,9 @@ struct weir_user_call {
 /* "PYTHON"; "scalar", "aggregate". */
 const char *weir_language_name(enum weir_language language);
 const char *weir_function_kind_name(enum weir_function_kind kind);
+
+/* True if a file of this name is no jar, but the serialized instance of a function in Java. */
+bool weir_function_is_java_object(enum weir_language language, const char *file_name);
 
 /* --- the parts of the protocol --- */
 

@@ -6,6 +6,7 @@
 bool weir_code_change_is_same(const struct weir_function_def *a, const struct weir_function_def *b)
 {
     bool same = a->language == b->language && strcmp(a->symbol, b->symbol) == 0 && strcmp(a->body, b->body) == 0 && a->nfiles == b->nfiles;
+    same = same && (a->has_flink ? a->flink : WEIR_FLINK_2_2) == (b->has_flink ? b->flink : WEIR_FLINK_2_2);
     for (uint32_t i = 0; same && i < a->nfiles; i++) {
         same = strcmp(a->files[i].uri, b->files[i].uri) == 0;
     }

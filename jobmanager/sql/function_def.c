@@ -197,6 +197,8 @@ bool weir_function_def_for_host(struct weir_sql_session *session, const struct w
                                           .nparams = routine->params.count,
                                           .has_result = routine->has_result,
                                           .result = routine->result};
+    const char *flink = weir_sql_settings_get(&session->settings, "functions.java.flink");
+    out_def->has_flink = function->language == WEIR_LANGUAGE_JAVA && flink != NULL && weir_flink_parse(flink, &out_def->flink);
     return true;
 }
 
@@ -250,8 +252,9 @@ void weir_function_def_print(const struct weir_sql_function *function, struct we
         weir_sql_print(out, strstr(code, "$$") == NULL && code[strlen(code) - 1] != '$' ? " AS $$%s$$" : " AS %q", code);
     }
     for (uint32_t i = 0; i < routine->files.count; i++) {
-        weir_sql_print(out, "%s%s %q", i == 0 ? " USING " : ", ", function->language == WEIR_LANGUAGE_JAVA ? "JAR" : "FILE",
-                       routine->files.items[i].text);
+        const char *uri = routine->files.items[i].text;
+        bool is_jar = function->language == WEIR_LANGUAGE_JAVA && !weir_function_is_java_object(function->language, uri);
+        weir_sql_print(out, "%s%s %q", i == 0 ? " USING " : ", ", is_jar ? "JAR" : "FILE", uri);
     }
 }
 

@@ -64,12 +64,18 @@ static void close_fd(int *fd)
 enum weir_rc weir_host_process_add_code(struct weir_host_process *process, const struct weir_function_def *def, struct weir_arena *arena,
                                         const char *const **out_paths, struct weir_error *err)
 {
-    uint64_t folder = 0;
+    /* A serialized object has a folder of its own, so that functions with the same jars get the same
+     * paths, and so share their classes and static fields. */
+    uint64_t shared = 0;
     for (uint32_t i = 0; i < def->nfiles; i++) {
-        folder = weir_hash_slice(weir_slice_str(def->files[i].uri), folder);
+        if (!weir_function_is_java_object(def->language, def->files[i].name)) {
+            shared = weir_hash_slice(weir_slice_str(def->files[i].uri), shared);
+        }
     }
     const char **paths = weir_arena_zalloc(arena, (def->nfiles + 1) * sizeof(*paths));
     for (uint32_t i = 0; i < def->nfiles; i++) {
+        bool is_object = weir_function_is_java_object(def->language, def->files[i].name);
+        uint64_t folder = is_object ? weir_hash_slice(weir_slice_str(def->files[i].uri), 0) : shared;
         paths[i] = weir_arena_fmt(arena, "%s/code/%016" PRIx64 "/%s", process->dir, folder, def->files[i].name);
         if (access(paths[i], F_OK) == 0) {
             continue;

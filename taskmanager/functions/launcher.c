@@ -20,6 +20,7 @@ struct entry {
     struct entry *next;
     struct weir_host_process *process; /* NULL while it is being started */
     char *owner;                       /* NULL unless it is shared */
+    const struct weir_runtime *runtime;
     uint32_t users;
     bool lingers;
     int64_t released_ms;
@@ -203,12 +204,12 @@ void weir_launcher_destroy(struct weir_launcher *launcher)
 
 /* --- processes ----------------------------------------------------------------------------- */
 
-/* The owner's living process. It waits while another thread starts that. */
-static struct entry *find_shared(struct weir_launcher *launcher, const char *owner)
+/* The owner's living process of a runtime. It waits while another thread starts that. */
+static struct entry *find_shared(struct weir_launcher *launcher, const struct weir_runtime *runtime, const char *owner)
 {
     struct entry *entry = launcher->entries;
     while (entry != NULL) {
-        bool fits = entry->owner != NULL && strcmp(entry->owner, owner) == 0;
+        bool fits = entry->runtime == runtime && entry->owner != NULL && strcmp(entry->owner, owner) == 0;
         if (fits && entry->process == NULL) {
             weir_cond_wait(&launcher->started, &launcher->mutex);
             entry = launcher->entries;
@@ -254,12 +255,13 @@ enum weir_rc weir_launcher_acquire(struct weir_launcher *launcher, struct weir_h
         weir_mutex_unlock(&launcher->mutex);
         return err->rc;
     }
-    struct entry *entry = start.runtime->is_shared ? find_shared(launcher, owner) : NULL;
+    struct entry *entry = start.runtime->is_shared ? find_shared(launcher, start.runtime, owner) : NULL;
     bool is_new = entry == NULL;
     if (is_new) {
         entry = weir_malloc(sizeof(*entry));
         *entry = (struct entry){.next = launcher->entries,
                                 .owner = start.runtime->is_shared ? weir_strdup(owner) : NULL,
+                                .runtime = start.runtime,
                                 .lingers = start.runtime->is_shared && start.is_for_describe};
         launcher->entries = entry;
     }

@@ -1,5 +1,5 @@
 /* Starts the JVM that runs a job's Java functions. java/README.md describes what runs in it. */
-#include "taskmanager/functions/runtime.h"
+#include "taskmanager/functions/runtime_java.h"
 
 #include "common/base/embedded.h"
 #include "common/base/flink_runtime.h"
@@ -10,17 +10,33 @@ enum {
     OUTSIDE_HEAP_MIB = 160, /* classes, compiled code, stacks and the JVM itself */
 };
 
-/* deploy/javac.sh has made this file, which is empty if it could not compile the host. */
-/* NOLINTNEXTLINE(portability-no-assembler) */
-__asm__(".pushsection .rodata\nweir__java_host_begin:\n.incbin \"java/host-2.2.jar\"\nweir__java_host_end:\n.byte 0\n.popsection\n");
-WEIR_EMBEDDED const char weir__java_host_begin[];
-WEIR_EMBEDDED const char weir__java_host_end[];
+/* deploy/javac.sh has made these files. One is empty if it could not compile the host for that runtime. */
+#define EMBED_HOST(symbol, runtime) \
+    __asm__(".pushsection .rodata\n" #symbol "_begin:\n.incbin \"java/host-" runtime ".jar\"\n" #symbol "_end:\n.byte 0\n.popsection\n"); \
+    WEIR_EMBEDDED const char symbol##_begin[]; \
+    WEIR_EMBEDDED const char symbol##_end[]
 
-static enum weir_rc find_jars(const struct weir_launch *launch, struct weir_flink_jars *jars, struct weir_error *err)
+EMBED_HOST(weir__java_host_1_20, "1.20"); /* NOLINT(portability-no-assembler) */
+EMBED_HOST(weir__java_host_2_2, "2.2");   /* NOLINT(portability-no-assembler) */
+
+static struct weir_slice host_jar(enum weir_flink flink)
+{
+    const char *begin = flink == WEIR_FLINK_1_20 ? weir__java_host_1_20_begin : weir__java_host_2_2_begin;
+    const char *end = flink == WEIR_FLINK_1_20 ? weir__java_host_1_20_end : weir__java_host_2_2_end;
+    return weir_slice(begin, (size_t)((uintptr_t)end - (uintptr_t)begin));
+}
+
+static struct weir_flink_jars configured_jars(const struct weir_launch *launch)
+{
+    return weir_flink_list_jars(launch->arena, weir_config_string(launch->config, WEIR_CFG_FUNCTIONS_JAVA_CLASSPATH));
+}
+
+/* Finds the jars for a job that has not set functions.java.flink. */
+static enum weir_rc find_default_jars(const struct weir_launch *launch, struct weir_flink_jars *jars, struct weir_error *err)
 {
     const char *setting = weir_config_string(launch->config, WEIR_CFG_FUNCTIONS_JAVA_CLASSPATH);
     if (setting[0] != '\0') {
-        *jars = weir_flink_list_jars(launch->arena, setting);
+        *jars = configured_jars(launch);
         if (!jars->has_flink) {
             return weir_error_set(err, WEIR_INVALID,
                                   "functions.java.classpath: \"%s\" has no flink-table*.jar; name the folder lib of Flink 2.2 or later",
@@ -28,10 +44,24 @@ static enum weir_rc find_jars(const struct weir_launch *launch, struct weir_flin
         }
         return WEIR_OK;
     }
-    if (!weir_flink_find_function_jars(launch->arena, jars)) {
+    if (!weir_flink_find_function_jars(launch->arena, jars) && !weir_flink_find_jars(launch->arena, WEIR_FLINK_1_20, jars)) {
         return weir_error_set(err, WEIR_UNSUPPORTED,
                               "Java functions need Flink's jars, and none were found; set FLINK_HOME or functions.java.classpath to Flink "
                               "2.2 or later, or fetch them with deploy/flink_jars.sh");
+    }
+    return WEIR_OK;
+}
+
+static enum weir_rc find_named_jars(const struct weir_launch *launch, enum weir_flink flink, struct weir_flink_jars *jars,
+                                    struct weir_error *err)
+{
+    *jars = configured_jars(launch);
+    if (!weir_flink_has_version(jars, flink) && !weir_flink_find_jars(launch->arena, flink, jars)) {
+        const char *name = weir_flink_name(flink);
+        return weir_error_set(err, WEIR_UNSUPPORTED,
+                              "the job needs the jars of Flink %s, and the TaskManager has none; fetch them on its machine with "
+                              "`deploy/flink_jars.sh %s`, or set FLINK_HOME or functions.java.classpath to that version",
+                              name, name);
     }
     return WEIR_OK;
 }
@@ -71,9 +101,14 @@ static enum weir_rc add_java(struct weir_launch *launch, struct weir_error *err)
 
 static void add_options(struct weir_launch *launch)
 {
-    static const char *const options[] = {"-XX:+UseSerialGC", "-XX:-UsePerfData",      "-XX:-OmitStackTraceInFastThrow",
-                                          "-Xms16m",          "-Dfile.encoding=UTF-8", "-Djava.io.tmpdir=.",
-                                          "-Duser.home=."};
+    static const char *const options[] = {"-XX:+UseSerialGC",
+                                          "-XX:-UsePerfData",
+                                          "-XX:-OmitStackTraceInFastThrow",
+                                          "-Xms16m",
+                                          "-Dfile.encoding=UTF-8",
+                                          "-Djava.io.tmpdir=.",
+                                          "-Duser.home=.",
+                                          "-Dlog4j2.configurationFile=classpath:weir/host/log4j2.properties"};
     for (size_t i = 0; i < sizeof(options) / sizeof(options[0]); i++) {
         weir_launch_add(launch, &launch->argv, "%s", options[i]);
     }
@@ -90,34 +125,60 @@ static void add_options(struct weir_launch *launch)
     weir_launch_add(launch, &launch->argv, "-Xmx%llum", mib > outside + mib / 4 ? mib - outside : mib / 4);
 }
 
-static enum weir_rc prepare(struct weir_launch *launch, struct weir_error *err)
+/* `named` is NULL if the job has not set functions.java.flink. */
+static enum weir_rc prepare(struct weir_launch *launch, const enum weir_flink *named, struct weir_error *err)
 {
-    struct weir_slice jar = weir_slice(weir__java_host_begin, (size_t)((uintptr_t)weir__java_host_end - (uintptr_t)weir__java_host_begin));
-    if (jar.len == 0) {
+    if (host_jar(WEIR_FLINK_1_20).len == 0 && host_jar(WEIR_FLINK_2_2).len == 0) {
         return weir_error_set(err, WEIR_UNSUPPORTED, "this Weir was built without Java functions; run deploy/deps.sh, and then make again");
     }
     enum weir_rc rc = add_java(launch, err);
     if (rc != WEIR_OK) {
         return rc;
     }
-    struct weir_flink_jars flink;
-    rc = find_jars(launch, &flink, err);
+    struct weir_flink_jars jars;
+    rc = named != NULL ? find_named_jars(launch, *named, &jars, err) : find_default_jars(launch, &jars, err);
     if (rc != WEIR_OK) {
         return rc;
     }
-    for (uint32_t i = 0; i < flink.count; i++) {
-        weir_launch_add(launch, &launch->readable, "%s", flink.paths[i]);
+    enum weir_flink flink = weir_flink_has_version(&jars, WEIR_FLINK_1_20) ? WEIR_FLINK_1_20 : WEIR_FLINK_2_2;
+    if (host_jar(flink).len == 0) {
+        return weir_error_set(err, WEIR_UNSUPPORTED, "this Weir was built without Flink %s; run deploy/deps.sh, and then make again",
+                              weir_flink_name(flink));
+    }
+    for (uint32_t i = 0; i < jars.count; i++) {
+        weir_launch_add(launch, &launch->readable, "%s", jars.paths[i]);
     }
     add_options(launch);
     weir_launch_add(launch, &launch->argv, "-cp");
-    weir_launch_add(launch, &launch->argv, "%s/host.jar:%s", launch->lib_dir, weir_flink_class_path(launch->arena, &flink));
+    weir_launch_add(launch, &launch->argv, "%s/host.jar:%s", launch->lib_dir, weir_flink_class_path(launch->arena, &jars));
     weir_launch_add(launch, &launch->argv, "weir.host.Host");
-    return weir_launch_write(launch, "host.jar", jar, err);
+    return weir_launch_write(launch, "host.jar", host_jar(flink), err);
 }
 
-const struct weir_runtime weir_runtime_java = {
-    .name = "Java",
-    .is_shared = true,
-    .memory_setting = WEIR_CFG_FUNCTIONS_JAVA_MEMORY,
-    .prepare = prepare,
-};
+static enum weir_rc prepare_default(struct weir_launch *launch, struct weir_error *err)
+{
+    return prepare(launch, NULL, err);
+}
+
+static enum weir_rc prepare_1_20(struct weir_launch *launch, struct weir_error *err)
+{
+    return prepare(launch, &(enum weir_flink){WEIR_FLINK_1_20}, err);
+}
+
+static enum weir_rc prepare_2_2(struct weir_launch *launch, struct weir_error *err)
+{
+    return prepare(launch, &(enum weir_flink){WEIR_FLINK_2_2}, err);
+}
+
+#define JAVA_RUNTIME(function) {.name = "Java", .is_shared = true, .memory_setting = WEIR_CFG_FUNCTIONS_JAVA_MEMORY, .prepare = (function)}
+
+const struct weir_runtime weir_runtime_java = JAVA_RUNTIME(prepare_default);
+
+const struct weir_runtime *weir_runtime_java_of(const struct weir_function_def *def)
+{
+    static const struct weir_runtime named[WEIR_FLINK_COUNT] = {
+        [WEIR_FLINK_1_20] = JAVA_RUNTIME(prepare_1_20),
+        [WEIR_FLINK_2_2] = JAVA_RUNTIME(prepare_2_2),
+    };
+    return def->has_flink ? &named[def->flink] : &weir_runtime_java;
+}

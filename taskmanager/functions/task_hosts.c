@@ -9,6 +9,7 @@
 #include "taskmanager/functions/function_meters.h"
 #include "taskmanager/functions/host_failure.h"
 #include "taskmanager/functions/host_link.h"
+#include "taskmanager/functions/runtime_java.h"
 
 #include <errno.h>
 #include <sys/eventfd.h>
@@ -64,13 +65,13 @@ static const struct weir_runtime *runtime_of(const struct weir_function_def *def
 {
     return def->language == WEIR_LANGUAGE_C        ? &weir_runtime_c
            : def->language == WEIR_LANGUAGE_PYTHON ? &weir_runtime_python
-                                                   : &weir_runtime_java;
+                                                   : weir_runtime_java_of(def);
 }
 
 static char *code_text_copy(const struct weir_function_def *def)
 {
     struct weir_buf text = {0};
-    weir_buf_put_str(&text, weir_language_name(def->language));
+    weir_buf_put_fmt(&text, "%s%s", weir_language_name(def->language), def->has_flink ? weir_flink_name(def->flink) : "");
     for (uint32_t i = 0; i < def->nfiles; i++) {
         weir_buf_put_fmt(&text, " %s", def->files[i].uri);
     }

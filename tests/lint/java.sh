@@ -35,6 +35,7 @@ else
             check "$flink" "${sources[@]}"
         done
     done
+    check "$(deploy/flink_jars.sh --where 1.20)" -Xlint:-serial tests/integration/functions/java/v1_20/*.java
     # Flink's functions are Serializable, but hardly any declares a version.
     check "$flink" -Xlint:-serial tests/integration/functions/java/*.java examples/code/java/*.java tests/bench/code/*.java
 fi

@@ -38,7 +38,7 @@ final class AggregateRunner extends Runner {
         if (binding.states.size() != 1) {
             throw new Refusal("the type inference of %s must declare one accumulator", binding.call.className());
         }
-        DataType accumulator = binding.states.values().iterator().next().getDataType();
+        DataType accumulator = binding.states.values().iterator().next().type();
         Class<?> accumulatorClass = accumulator.getConversionClass();
         arguments = argumentColumns();
         struct = Struct.around(accumulator, "value");

@@ -4,9 +4,9 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.apache.flink.table.types.logical.utils.LogicalTypeCasts.supportsAvoidingCast;
 
 import java.lang.reflect.Method;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
-import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
@@ -16,11 +16,9 @@ import org.apache.flink.table.api.ValidationException;
 import org.apache.flink.table.functions.FunctionKind;
 import org.apache.flink.table.functions.SpecializedFunction;
 import org.apache.flink.table.functions.UserDefinedFunction;
-import org.apache.flink.table.functions.UserDefinedFunctionHelper;
 import org.apache.flink.table.types.DataType;
 import org.apache.flink.table.types.extraction.DataTypeExtractor;
 import org.apache.flink.table.types.inference.CallContext;
-import org.apache.flink.table.types.inference.StaticArgument;
 import org.apache.flink.table.types.inference.TypeInference;
 import org.apache.flink.table.types.inference.TypeInferenceUtil;
 import org.apache.flink.table.types.logical.CharType;
@@ -42,9 +40,19 @@ final class Binding {
     /** The call with the type and the Java class of each parameter. */
     final CallView view;
     final DataType result;
-    final Map<String, TypeInferenceUtil.StateInfo> states;
+    final Map<String, State> states;
     /** For each parameter, the type to which the engine casts its argument. */
     private final List<SqlType> casts = new ArrayList<>();
+
+    /** A parameter that the function declares. The type is null if it takes any table. */
+    record Parameter(String name, DataType type, boolean isOptional) {
+        DataType typeOr(DataType otherwise) {
+            return type != null ? type : otherwise;
+        }
+    }
+
+    /** An accumulator, or a state entry of a process function. The time to live is null if it has none. */
+    record State(DataType type, Duration timeToLive) {}
 
     private Binding(Call call, UserDefinedFunction function) {
         this.call = call;
@@ -54,7 +62,7 @@ final class Binding {
         CallView given = firstThatFits();
 
         // Flink's planner inserts the casts, and its code generator then infers the types once more.
-        List<DataType> expected = TypeInferenceUtil.castArguments(inference, given, null).getArgumentDataTypes();
+        List<DataType> expected = TableApi.castArguments(inference, given).getArgumentDataTypes();
         List<DataType> afterCasts = new ArrayList<>();
         for (int i = 0; i < arguments.size(); i++) {
             LogicalType from = given.types().get(i).getLogicalType();
@@ -63,24 +71,17 @@ final class Binding {
             afterCasts.add(stays ? given.types().get(i) : DataTypes.of(to.copy(to.is(LogicalTypeRoot.NULL) || from.isNullable())));
             casts.add(stays && arguments.get(i) != null ? arguments.get(i).type().withNotNull(false) : SqlType.of(to));
         }
-        CallContext cast = TypeInferenceUtil.castArguments(inference, given.with(afterCasts), null);
+        CallContext cast = TableApi.castArguments(inference, given.with(afterCasts));
         view = given.with(cast.getArgumentDataTypes());
         result = TypeInferenceUtil.inferOutputType(cast, inference.getOutputTypeStrategy());
-        states = new LinkedHashMap<>(TypeInferenceUtil.inferStateInfos(cast, inference.getStateTypeStrategies()));
+        states = TableApi.states(inference, cast);
     }
 
     static Binding of(Call call) throws ClassNotFoundException {
         if (call.declaresTypes()) {
             throw new Refusal("a Java function has the types of its class; leave out the parameters and RETURNS");
         }
-        Class<?> functionClass;
-        try {
-            functionClass = call.loader().loadClass(call.className());
-        } catch (ClassNotFoundException e) {
-            throw new Refusal("the class %s is not in %s; check its name (a nested class is Outer$Inner), or add its jar with "
-                    + "USING JAR or ADD JAR", call.className(), call.jarNames().isEmpty() ? "any jar" : String.join(", ", call.jarNames()));
-        }
-        UserDefinedFunction function = UserDefinedFunctionHelper.instantiateFunction(functionClass);
+        UserDefinedFunction function = Instances.create(call);
         if (function instanceof SpecializedFunction) {
             throw new Refusal("%s is a SpecializedFunction, which Weir does not run", call.className());
         }
@@ -97,7 +98,7 @@ final class Binding {
             if (arguments.get(i) != null) {
                 // A bare NULL that stays without a type still needs a column to travel in.
                 SqlType type = casts.get(i).id() == SqlType.NULL ? SqlType.plain(SqlType.BOOLEAN) : casts.get(i);
-                String name = declared().isEmpty() ? "arg" + i : declared().get(i).getName();
+                String name = declared().isEmpty() ? "arg" + i : declared().get(i).name();
                 parameters[positionInCall(i)] = new SqlType.Field(name, type);
             }
         }
@@ -115,8 +116,8 @@ final class Binding {
     }
 
     /** The parameters by name. Flink knows them only for a function without overloads and varargs. */
-    List<StaticArgument> declared() {
-        return inference.getStaticArguments().orElse(List.of());
+    List<Parameter> declared() {
+        return TableApi.parameters(inference);
     }
 
     private List<Call.Argument> inParameterOrder() {
@@ -128,7 +129,7 @@ final class Binding {
         if (declared().isEmpty()) {
             throw new Refusal("its arguments cannot be given by name, since it has overloads or varargs");
         }
-        List<String> names = declared().stream().map(StaticArgument::getName).toList();
+        List<String> names = declared().stream().map(Parameter::name).toList();
         Call.Argument[] ordered = new Call.Argument[names.size()];
         for (int i = 0; i < given.size(); i++) {
             String name = given.get(i).name();
@@ -160,10 +161,7 @@ final class Binding {
             }
             CallView given = new CallView(call, function, declared(), arguments, types);
             try {
-                if (inference.getStaticArguments().isEmpty()) {
-                    TypeInferenceUtil.validateArgumentCount(inference.getInputTypeStrategy().getArgumentCount(), types.size(), true);
-                }
-                TypeInferenceUtil.castArguments(inference, given, null);
+                TableApi.castArguments(inference, given);
                 return given;
             } catch (ValidationException e) {
                 first = first == null ? e : first;
@@ -177,7 +175,7 @@ final class Binding {
     private DataType typeInFlink(int position, boolean partsNotNull, boolean bytesAreRaw) {
         Call.Argument argument = arguments.get(position);
         if (argument == null) {
-            return declared().get(position).getDataType().orElse(DataTypes.NULL());
+            return declared().get(position).typeOr(DataTypes.NULL());
         }
         SqlType type = argument.type();
         if (argument.form() == Call.TABLE) {

@@ -3,8 +3,12 @@ package weir.host;
 import java.net.MalformedURLException;
 import java.util.List;
 
-/** A call in a query, as DESCRIBE and OPEN tell it: the function's name in SQL, its class and the arguments. */
-record Call(String name, String className, List<String> jarNames, JarLoader loader, boolean declaresTypes, List<Argument> arguments) {
+/**
+ * A call in a query, as DESCRIBE and OPEN tell it: the function's name in SQL, its class and the
+ * arguments. Of its files, those whose names end in ".ser" are serialized objects, and the rest jars.
+ */
+record Call(String name, String className, List<String> jarNames, JarLoader loader, List<File> objects, boolean declaresTypes,
+        List<Argument> arguments) {
     static final int CONSTANT = 1;
     static final int TABLE = 2;
 
@@ -25,19 +29,25 @@ record Call(String name, String className, List<String> jarNames, JarLoader load
         }
     }
 
-    private record Jar(String name, String path) {}
+    record File(String name, String path) {
+        boolean isObject() {
+            return name.endsWith(".ser");
+        }
+    }
 
     static Call read(In in) throws MalformedURLException {
         String name = in.text();
         String className = in.text();
-        List<Jar> jars = in.list(file -> new Jar(file.text(), file.text()));
+        List<File> files = in.list(file -> new File(file.text(), file.text()));
+        List<File> jars = files.stream().filter(file -> !file.isObject()).toList();
         in.text();
         boolean declaresTypes = !in.list(SqlType.Field::read).isEmpty();
         if (in.u8() != 0) {
             SqlType.read(in);
             declaresTypes = true;
         }
-        JarLoader loader = JarLoader.of(jars.stream().map(Jar::path).toList());
-        return new Call(name, className, jars.stream().map(Jar::name).toList(), loader, declaresTypes, in.list(Argument::read));
+        JarLoader loader = JarLoader.of(jars.stream().map(File::path).toList());
+        return new Call(name, className, jars.stream().map(File::name).toList(), loader, files.stream().filter(File::isObject).toList(),
+                declaresTypes, in.list(Argument::read));
     }
 }

@@ -6,33 +6,16 @@ import java.util.List;
 import java.util.Optional;
 import org.apache.flink.table.api.DataTypes;
 import org.apache.flink.table.catalog.DataTypeFactory;
-import org.apache.flink.table.connector.ChangelogMode;
 import org.apache.flink.table.functions.FunctionDefinition;
 import org.apache.flink.table.functions.FunctionKind;
-import org.apache.flink.table.functions.TableSemantics;
 import org.apache.flink.table.types.DataType;
-import org.apache.flink.table.types.inference.CallContext;
-import org.apache.flink.table.types.inference.StaticArgument;
 
 /**
  * A call as Flink's type inference sees it. The arguments are in the order of the function's
  * parameters, and one that the call leaves out is null.
  */
-record CallView(Call call, FunctionDefinition function, List<StaticArgument> declared, List<Call.Argument> arguments, List<DataType> types)
-        implements CallContext {
-    /** A table argument. Weir gives a process function only inserted rows, in no order that it must know of. */
-    record Table(DataType dataType, int[] partitionByColumns, int timeColumn) implements TableSemantics {
-        @Override
-        public int[] orderByColumns() {
-            return new int[0];
-        }
-
-        @Override
-        public Optional<ChangelogMode> changelogMode() {
-            return Optional.of(ChangelogMode.insertOnly());
-        }
-    }
-
+record CallView(Call call, FunctionDefinition function, List<Binding.Parameter> declared, List<Call.Argument> arguments, List<DataType> types)
+        implements TableCall {
     CallView with(List<DataType> otherTypes) {
         return new CallView(call, function, declared, arguments, otherTypes);
     }
@@ -72,18 +55,6 @@ record CallView(Call call, FunctionDefinition function, List<StaticArgument> dec
                     .orElseGet(() -> new BigDecimal(number.toString()));
         }
         return Optional.of(value).filter(wanted::isInstance).map(wanted::cast);
-    }
-
-    @Override
-    public Optional<TableSemantics> getTableSemantics(int position) {
-        Call.Argument argument = arguments.get(position);
-        if (argument == null || argument.form() != Call.TABLE || position >= declared.size()) {
-            return Optional.empty();
-        }
-        List<String> columns = argument.type().parts().stream().map(SqlType.Field::name).toList();
-        int[] keys = argument.keys().stream().mapToInt(columns::indexOf).toArray();
-        DataType type = declared.get(position).getDataType().orElse(types.get(position));
-        return Optional.of(new Table(type, keys, columns.indexOf(argument.timeColumn())));
     }
 
     @Override

@@ -59,14 +59,7 @@ final class Connection implements Runnable {
         if (lowest > VERSION) {
             throw new Refusal("the Java host speaks version %d of the protocol, and the engine %d or later", VERSION, lowest);
         }
-        try {
-            Class.forName("org.apache.flink.table.functions.ModelSemantics");
-            Class.forName("org.apache.flink.api.common.functions.RuntimeContext");
-        } catch (ClassNotFoundException | LinkageError e) {
-            throw new Refusal("Java functions need the jars of Flink 2.2 or later, and %s is not among them. Point "
-                    + "functions.java.classpath or FLINK_HOME to such a release; it also runs functions that were "
-                    + "built for an older one", e.getMessage());
-        }
+        TableApi.checkJars();
         answer.i32(VERSION).text("Java " + System.getProperty("java.version"));
     }
 

@@ -65,12 +65,22 @@ final class Faults {
             return "; if the function needs that much, raise functions.java.memory.size";
         }
         if (cause instanceof ClassNotFoundException) {
-            return "; add the jar that has this class with ADD JAR or USING JAR";
+            String advice = "; add the jar that has this class with ADD JAR or USING JAR";
+            return namesRuntime(cause) ? advice + ", or, " + TableApi.OTHER_RUNTIME : advice;
+        }
+        if (cause instanceof IncompatibleClassChangeError && namesRuntime(cause)) {
+            return "; " + TableApi.OTHER_RUNTIME;
         }
         if (cause instanceof UnsupportedClassVersionError) {
             return "; set functions.java.executable to a newer Java";
         }
         return "";
+    }
+
+    /** True if the JVM's message names a class of the kind that a Flink runtime provides. */
+    private static boolean namesRuntime(Throwable cause) {
+        String message = String.valueOf(cause.getMessage());
+        return message.contains("org.apache.flink.") || message.startsWith("scala.") || message.contains("com.esotericsoftware.kryo.");
     }
 
     private static String shorten(String text) {

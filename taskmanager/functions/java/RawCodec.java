@@ -3,11 +3,8 @@ package weir.host;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.esotericsoftware.kryo.Kryo;
-import com.esotericsoftware.kryo.Serializer;
-import com.esotericsoftware.kryo.SerializerFactory;
 import com.esotericsoftware.kryo.io.Input;
 import com.esotericsoftware.kryo.io.Output;
-import com.esotericsoftware.kryo.serializers.EnumNameSerializer;
 import com.esotericsoftware.kryo.serializers.FieldSerializer;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -25,7 +22,6 @@ import org.apache.flink.api.java.typeutils.runtime.kryo.KryoSerializer;
 import org.apache.flink.core.memory.DataInputDeserializer;
 import org.apache.flink.core.memory.DataOutputSerializer;
 import org.apache.flink.table.data.RawValueData;
-import org.apache.flink.table.legacy.types.logical.TypeInformationRawType;
 import org.apache.flink.table.types.DataType;
 import org.apache.flink.table.types.logical.LogicalType;
 import org.apache.flink.table.types.logical.LogicalTypeRoot;
@@ -97,11 +93,11 @@ final class RawCodec {
                 + "or start the job without this state", className);
     }
 
-    @SuppressWarnings({"unchecked", "deprecation"})
+    @SuppressWarnings("unchecked")
     private static TypeSerializer<Object> serializerOf(LogicalType logical) {
         return (TypeSerializer<Object>) (logical instanceof RawType<?> raw
                 ? raw.getTypeSerializer().duplicate()
-                : ((TypeInformationRawType<?>) logical).getTypeInformation().createSerializer(new SerializerConfigImpl()));
+                : TableApi.informationOfLegacyRaw(logical).createSerializer(new SerializerConfigImpl()));
     }
 
     /** The snapshot of Kryo does not describe the classes, and that of any other serializer is meant to. */
@@ -111,7 +107,7 @@ final class RawCodec {
         StringBuilder text = new StringBuilder(serializer.getClass().getName()).append(snapshot.getCurrentVersion());
         DataOutputSerializer written = new DataOutputSerializer(64);
         if (serializer instanceof KryoSerializer) {
-            describe(logical.getDefaultConversion(), text, new HashSet<>());
+            describe(logical.getDefaultConversion(), text.append(KryoDefaults.FORMAT), new HashSet<>());
         } else {
             try {
                 snapshot.writeSnapshot(written);
@@ -145,36 +141,31 @@ final class RawCodec {
 
     /** Enums are written by name, so that their constants may be added to and reordered. */
     private static void markObjects(Kryo kryo, Class<?> top) {
-        kryo.setDefaultSerializer(new SerializerFactory.BaseSerializerFactory<Serializer<?>>() {
-            @Override
-            @SuppressWarnings("rawtypes")
-            public Serializer<?> newSerializer(Kryo own, Class type) {
-                return new MarkedFields<>(own, type);
-            }
-        });
-        kryo.addDefaultSerializer(Enum.class, EnumNameSerializer.class);
+        KryoDefaults.install(kryo);
         if (top.isEnum()) {
             kryo.register(top, kryo.getDefaultSerializer(top));
         }
     }
 
-    private static final class MarkedFields<T> extends FieldSerializer<T> {
+    /** It uses raw types, since the signatures of Kryo 2 and Kryo 5 differ in their type arguments. */
+    @SuppressWarnings({"rawtypes", "unchecked"})
+    static final class MarkedFields extends FieldSerializer {
         private final int mark;
 
         MarkedFields(Kryo kryo, Class<?> type) {
             super(kryo, type);
-            mark = checksum(Arrays.stream(getFields()).map(each -> each.getName() + " " + each.getField().getGenericType().getTypeName())
-                    .toList().toString());
+            mark = checksum(Arrays.stream(getFields()).map(CachedField::getField)
+                    .map(field -> field.getName() + " " + field.getGenericType().getTypeName()).toList().toString());
         }
 
         @Override
-        public void write(Kryo kryo, Output output, T object) {
+        public void write(Kryo kryo, Output output, Object object) {
             output.writeInt(mark);
             super.write(kryo, output, object);
         }
 
         @Override
-        public T read(Kryo kryo, Input input, Class<? extends T> type) {
+        public Object read(Kryo kryo, Input input, Class type) {
             if (input.readInt() != mark) {
                 throw changed(type.getName());
             }

@@ -42,15 +42,18 @@ abstract class Runner {
     }
 
     static Runner of(Binding binding, Frames frames) throws ReflectiveOperationException {
-        return switch (binding.function.getKind()) {
+        Runner runner = switch (binding.function.getKind()) {
             case SCALAR -> new ScalarRunner(binding);
             case TABLE -> new TableRunner(binding, frames);
             case AGGREGATE -> new AggregateRunner(binding);
-            case PROCESS_TABLE -> new ProcessRunner(binding, frames);
             case ASYNC_SCALAR, ASYNC_TABLE -> new AsyncRunner(binding, frames);
-            default -> throw new Refusal("%s is a function of the kind %s, which Weir does not run in Java", binding.call.className(),
-                    binding.function.getKind());
+            default -> TableApi.otherRunner(binding, frames);
         };
+        if (runner == null) {
+            throw new Refusal("%s is a function of the kind %s, which Weir does not run in Java", binding.call.className(),
+                    binding.function.getKind());
+        }
+        return runner;
     }
 
     abstract Description describe();

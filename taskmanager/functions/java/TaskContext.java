@@ -1,35 +1,47 @@
 package weir.host;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import java.io.File;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Set;
-import java.util.TreeMap;
-import org.apache.flink.api.common.TaskInfo;
+import java.util.UUID;
+import java.util.concurrent.ConcurrentSkipListMap;
+import org.apache.flink.api.common.ExecutionConfig;
+import org.apache.flink.api.common.JobID;
+import org.apache.flink.api.common.JobInfo;
+import org.apache.flink.api.common.JobInfoImpl;
 import org.apache.flink.api.common.TaskInfoImpl;
 import org.apache.flink.api.common.externalresource.ExternalResourceInfo;
+import org.apache.flink.api.common.functions.RuntimeContext;
+import org.apache.flink.api.common.functions.util.RuntimeUDFContext;
+import org.apache.flink.configuration.Configuration;
 import org.apache.flink.metrics.Counter;
 import org.apache.flink.metrics.Gauge;
 import org.apache.flink.metrics.Histogram;
 import org.apache.flink.metrics.Meter;
 import org.apache.flink.metrics.MetricGroup;
 import org.apache.flink.metrics.SimpleCounter;
+import org.apache.flink.metrics.groups.OperatorIOMetricGroup;
+import org.apache.flink.metrics.groups.OperatorMetricGroup;
 import org.apache.flink.metrics.groups.UnregisteredMetricsGroup;
 import org.apache.flink.table.functions.FunctionContext;
 
-/** What a function's method open gets. The function's metrics go to the job's log when it is closed. */
+/**
+ * What a function's method open gets. The function's metrics go to the job's log when it is closed.
+ * As in Flink, it wraps a RuntimeContext, which some functions take out by reflection.
+ */
 final class TaskContext extends FunctionContext {
     private static final int METRICS_MAX = 100;
 
     private final Call call;
-    private final TaskInfo task;
-    private final Map<String, String> parameters = new HashMap<>();
-    private final Map<String, Gauge<?>> metrics = new TreeMap<>();
+    private final Map<String, Gauge<?>> metrics;
 
-    private TaskContext(Call call, TaskInfo task) {
-        super(null);
+    private TaskContext(Call call, RuntimeContext runtime, Map<String, Gauge<?>> metrics) {
+        super(runtime);
         this.call = call;
-        this.task = task;
+        this.metrics = metrics;
     }
 
     /** Reads the rest of OPEN. */
@@ -38,24 +50,17 @@ final class TaskContext extends FunctionContext {
         int subtask = in.i32();
         int parallelism = in.i32();
         in.text();
-        TaskContext context = new TaskContext(call, new TaskInfoImpl(job, parallelism, subtask, parallelism, 0));
-        in.list(parameter -> context.parameters.put(parameter.text(), parameter.text()));
-        return context;
-    }
-
-    @Override
-    public TaskInfo getTaskInfo() {
-        return task;
-    }
-
-    @Override
-    public String getJobParameter(String name, String otherwise) {
-        return parameters.getOrDefault(name, otherwise);
-    }
-
-    @Override
-    public ClassLoader getUserCodeClassLoader() {
-        return call.loader();
+        Configuration parameters = new Configuration();
+        in.list(parameter -> Map.entry(parameter.text(), parameter.text()))
+                .forEach(parameter -> parameters.setString(parameter.getKey(), parameter.getValue()));
+        ExecutionConfig config = new ExecutionConfig();
+        config.setGlobalJobParameters(parameters);
+        Map<String, Gauge<?>> metrics = new ConcurrentSkipListMap<>();
+        // OPEN does not tell the job's id, so all subtasks derive the same one from its name.
+        JobInfo info = new JobInfoImpl(new JobID(UUID.nameUUIDFromBytes(job.getBytes(UTF_8)).getMostSignificantBits(), 0), job);
+        RuntimeContext runtime = new RuntimeUDFContext(info, new TaskInfoImpl(job, parallelism, subtask, parallelism, 0), call.loader(), config,
+                new HashMap<>(), new HashMap<>(), new Group(metrics, ""));
+        return new TaskContext(call, runtime, metrics);
     }
 
     @Override
@@ -69,27 +74,29 @@ final class TaskContext extends FunctionContext {
         return Set.of();
     }
 
-    @Override
-    public MetricGroup getMetricGroup() {
-        return new Group("");
-    }
-
-    synchronized void logMetrics() {
+    void logMetrics() {
         metrics.forEach((name, metric) -> System.err.println(call.name() + ": metric " + name + " = " + metric.getValue()));
     }
 
-    private synchronized <T> T register(String name, T metric, Gauge<?> value) {
-        if (metrics.size() < METRICS_MAX) {
-            metrics.putIfAbsent(name, value);
-        }
-        return metric;
-    }
-
-    private final class Group extends UnregisteredMetricsGroup {
+    private static final class Group extends UnregisteredMetricsGroup implements OperatorMetricGroup {
+        private final Map<String, Gauge<?>> metrics;
         private final String prefix;
 
-        Group(String prefix) {
+        Group(Map<String, Gauge<?>> metrics, String prefix) {
+            this.metrics = metrics;
             this.prefix = prefix;
+        }
+
+        private <T> T register(String name, T metric, Gauge<?> value) {
+            if (metrics.size() < METRICS_MAX) {
+                metrics.putIfAbsent(name, value);
+            }
+            return metric;
+        }
+
+        @Override
+        public OperatorIOMetricGroup getIOMetricGroup() {
+            return createOperatorIOMetricGroup();
         }
 
         @Override
@@ -119,12 +126,12 @@ final class TaskContext extends FunctionContext {
 
         @Override
         public MetricGroup addGroup(String name) {
-            return new Group(prefix + name + ".");
+            return new Group(metrics, prefix + name + ".");
         }
 
         @Override
         public MetricGroup addGroup(String key, String value) {
-            return new Group(prefix + key + "." + value + ".");
+            return new Group(metrics, prefix + key + "." + value + ".");
         }
     }
 }

@@ -9,4 +9,4 @@ $(GEN)/java/host-%.jar: $(shell find taskmanager/functions/java ! -name '*.md') 
 	@deploy/javac.sh $* $@ taskmanager/functions/java
 
 $(BUILD)/obj/taskmanager/functions/runtime_java.o: CFLAGS_ALL += -Wa,-I$(GEN)
-$(BUILD)/obj/taskmanager/functions/runtime_java.o: $(GEN)/java/host-2.2.jar
+$(BUILD)/obj/taskmanager/functions/runtime_java.o: $(GEN)/java/host-1.20.jar $(GEN)/java/host-2.2.jar

@@ -17,9 +17,9 @@ JAVA = ["java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"]
 DEADLINE_S = 600
 
 
-def flink_jars() -> pathlib.Path:
+def flink_jars(runtime: str = "2.2") -> pathlib.Path:
     """The folder of Flink's jars. Without it or without Java the test is skipped, except in CI."""
-    tools = subprocess.run([ROOT / "deploy/javac.sh", "--tools", "2.2"], capture_output=True, text=True, check=True).stdout
+    tools = subprocess.run([ROOT / "deploy/javac.sh", "--tools", runtime], capture_output=True, text=True, check=True).stdout
     if not tools:
         raise (AssertionError if os.environ.get("CI") == "true" else unittest.SkipTest)("needs Java 17 and Flink's jars: run deploy/deps.sh")
     return pathlib.Path(tools.strip().split(" ", 1)[1])

@@ -3,6 +3,7 @@
 import json
 import os
 import pathlib
+import re
 import subprocess
 import tempfile
 import unittest
@@ -67,9 +68,17 @@ class JavaLikeFlink(unittest.TestCase):
                               stdin=subprocess.DEVNULL, capture_output=True, encoding="utf-8", timeout=DEADLINE_S, check=False)
 
     def test_weir_gives_the_recorded_rows(self) -> None:
+        self.assert_recorded_rows(cases())
+
+    def test_the_runtime_of_flink_1_gives_them_too(self) -> None:
+        self.script = "SET 'functions.java.flink' = '1.20';\n" + self.script
+        process_functions = re.findall(r"class (\w+) extends ProcessTableFunction", (HERE / "Processes.java").read_text())
+        self.assert_recorded_rows([case for case in cases() if not any(f"j_{name.lower()}(" in case for name in process_functions)])
+
+    def assert_recorded_rows(self, chosen: list[str]) -> None:
         """All cases are one job, since each start of a JVM takes a second."""
         recorded = json.loads(RECORDED.read_text())
-        wanted = [case for case in cases() if recorded[case] is not None]
+        wanted = [case for case in chosen if recorded[case] is not None]
         result = self.run_in_weir("\nUNION ALL\n".join(f"SELECT {i}, v FROM ({query_of(case)}) AS q (v)" for i, case in enumerate(wanted)))
         self.assertEqual(result.returncode, 0, result.stderr)
         found: dict[str, list[str]] = {case: [] for case in wanted}

@@ -39,7 +39,7 @@ final class ProcessState {
         this.frames = frames;
         List<Codec> codecs = new ArrayList<>();
         runner.binding.states.forEach((name, info) -> {
-            DataType type = info.getDataType();
+            DataType type = info.type();
             if (SqlType.isView(type.getLogicalType())) {
                 addView(name, type, codecs);
                 return;

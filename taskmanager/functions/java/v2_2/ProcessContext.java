@@ -13,7 +13,6 @@ import java.util.function.ToLongFunction;
 import org.apache.flink.table.connector.ChangelogMode;
 import org.apache.flink.table.functions.ProcessTableFunction;
 import org.apache.flink.table.functions.TableSemantics;
-import org.apache.flink.table.types.inference.StaticArgument;
 
 /** The context of a process function's eval and onTimer. It collects the edits of timers for the answer. */
 final class ProcessContext implements ProcessTableFunction.OnTimerContext {
@@ -76,7 +75,7 @@ final class ProcessContext implements ProcessTableFunction.OnTimerContext {
 
     @Override
     public TableSemantics tableSemanticsFor(String name) {
-        List<String> names = binding.declared().stream().map(StaticArgument::getName).toList();
+        List<String> names = binding.declared().stream().map(Binding.Parameter::name).toList();
         if (!names.contains(name) || binding.view.getTableSemantics(names.indexOf(name)).isEmpty()) {
             throw new Refusal("it has no table argument named %s", name);
         }

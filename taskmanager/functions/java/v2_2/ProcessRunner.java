@@ -7,6 +7,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Objects;
 import org.apache.flink.table.functions.ChangelogFunction;
 import org.apache.flink.table.functions.ProcessTableFunction;
 import org.apache.flink.table.types.inference.StaticArgument;
@@ -60,7 +61,7 @@ final class ProcessRunner extends Runner {
     private boolean addTables() {
         boolean hasSets = true;
         for (int i = 0; i < binding.declared().size(); i++) {
-            StaticArgument declared = binding.declared().get(i);
+            StaticArgument declared = TableApi.staticArguments(binding.inference).get(i);
             Call.Argument given = binding.arguments.get(i);
             boolean isTable = given != null && given.form() == Call.TABLE;
             String problem = null;
@@ -126,7 +127,8 @@ final class ProcessRunner extends Runner {
 
     @Override
     Description describe() {
-        List<Duration> lives = binding.states.values().stream().map(info -> info.getTimeToLive().orElse(Duration.ZERO)).distinct().toList();
+        List<Duration> lives = binding.states.values().stream().map(entry -> Objects.requireNonNullElse(entry.timeToLive(), Duration.ZERO))
+                .distinct().toList();
         if (lives.size() > 1) {
             throw new Refusal("its state entries have different values of ttl, but in Weir all state of a key expires together");
         }

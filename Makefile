@@ -183,6 +183,7 @@ $(BUILD)/obj/jobmanager/rest/rest_files.o: $(GEN)/console/files.inc
 include $(sort $(wildcard taskmanager/connectors/*/build.mk))
 include taskmanager/functions/build.mk
 include client/sdk/c/sdk.mk
+include client/sdk/flink/build.mk
 include tests/tests.mk
 include tests/bench/bench.mk
 include deploy/install.mk

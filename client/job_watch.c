@@ -336,6 +336,18 @@ static enum weir_rc look(struct weir_watch *watch, bool shows_progress, bool *ou
     return WEIR_OK;
 }
 
+enum weir_rc weir_watch_look(struct weir_watch *watch, struct weir_error *err)
+{
+    bool is_over = false;
+    watch->until_end = true;
+    return look(watch, false, &is_over, err);
+}
+
+bool weir_watch_has_failed(const struct weir_watch *watch)
+{
+    return strcmp(weir_json_text(watch->job, "state"), "FAILED") == 0 || awaits_next_run(watch);
+}
+
 /* Progress is shown for the first job only, since it is one line. */
 static enum weir_rc follow(struct weir_watch *watches, size_t count, size_t *out_idx, struct weir_error *err)
 {
@@ -418,7 +430,7 @@ enum weir_rc weir_watch_follow(struct weir_watch *watch, enum weir_exit *out_exi
     weir_interrupt_set((struct weir_last_words){0}); /* the job may have ended */
     end_progress(watch);
     const char *state = weir_json_text(watch->job, "state");
-    bool has_failed = strcmp(state, "FAILED") == 0 || awaits_next_run(watch);
+    bool has_failed = weir_watch_has_failed(watch);
     if (has_failed) {
         print_failure(watch);
     }

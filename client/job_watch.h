@@ -43,6 +43,13 @@ void weir_watch_announce(const struct weir_watch *watch, bool detached);
  * failure. A deferred Ctrl-C ends it, too. The gateway's errors. */
 enum weir_rc weir_watch_follow(struct weir_watch *watch, enum weir_exit *out_exit, struct weir_error *err) WEIR_CHECKED;
 
+/* For a caller that polls by itself: updates watch->job once, and prints new warnings. The gateway's
+ * errors, once no JobManager has answered for a long time. */
+enum weir_rc weir_watch_look(struct weir_watch *watch, struct weir_error *err) WEIR_CHECKED;
+
+/* True if the job has failed. Under --state it then waits for the next run, and has not ended. */
+bool weir_watch_has_failed(const struct weir_watch *watch);
+
 /* Looks at several jobs in turn, and returns the index of the first for which follow would return
  * at once. count is at least 1. */
 size_t weir_watch_await_any(struct weir_watch *watches, size_t count);

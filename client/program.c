@@ -32,6 +32,10 @@ static bool is_python(const char *path)
 bool weir_program_is(const char *path)
 {
     struct stat found;
+    const char *ending = strrchr(path, '.');
+    if (ending != NULL && strcmp(ending, ".jar") == 0) {
+        return true;
+    }
     if (is_python(path) || stat(path, &found) != 0 || !S_ISREG(found.st_mode)) {
         return is_python(path); /* a pipe would lose the bytes that are read here */
     }
@@ -45,8 +49,7 @@ bool weir_program_is(const char *path)
     return is_elf;
 }
 
-/* The same interpreter as for the hosts of --local, unless the user names another. */
-static const char *interpreter(const struct weir_options *options)
+const char *weir_program_interpreter(const struct weir_options *options)
 {
     static const char key[] = "python.executable=";
     const char *chosen = variable("WEIR_PYTHON") != NULL ? variable("WEIR_PYTHON") : "python3";
@@ -57,20 +60,25 @@ static const char *interpreter(const struct weir_options *options)
     return chosen;
 }
 
-/* The folder with this release's Python package: in an installation, a distribution or a checkout. */
-static const char *find_package(struct weir_arena *arena)
+const char *weir_program_find_shipped(const char *shipped, const char *source, struct weir_arena *arena)
 {
-    static const char *const places[] = {"share/weir/python", "python", "client/sdk/python"};
+    const char *const places[] = {weir_arena_fmt(arena, "share/weir/%s", shipped), shipped, source};
     char own[PATH_MAX] = "";
     char *slash = readlink("/proc/self/exe", own, sizeof(own) - 1) > 0 ? strrchr(own, '/') : NULL;
     for (size_t i = 0; slash != NULL && i < sizeof(places) / sizeof(places[0]); i++) {
-        char dir[PATH_MAX];
-        if (realpath(weir_arena_fmt(arena, "%.*s/../%s", (int)(slash - own), own, places[i]), dir) != NULL &&
-            access(weir_arena_fmt(arena, "%s/weir/__init__.py", dir), R_OK) == 0) {
-            return weir_arena_strdup(arena, dir);
+        char path[PATH_MAX];
+        if (realpath(weir_arena_fmt(arena, "%.*s/../%s", (int)(slash - own), own, places[i]), path) != NULL && access(path, R_OK) == 0) {
+            return weir_arena_strdup(arena, path);
         }
     }
     return NULL;
+}
+
+/* The folder with this release's Python package. */
+static const char *find_package(struct weir_arena *arena)
+{
+    const char *file = weir_program_find_shipped("python/weir/__init__.py", "client/sdk/python/weir/__init__.py", arena);
+    return file == NULL ? NULL : weir_arena_strndup(arena, file, strlen(file) - strlen("/weir/__init__.py"));
 }
 
 static char **make_environment(const char *program, const char *script, struct weir_arena *arena)
@@ -107,7 +115,7 @@ static char **make_arguments(const char *path, const struct weir_options *option
     char **all = (char **)weir_arena_zalloc(arena, (options->narguments + 3) * sizeof(*all));
     size_t count = 0;
     if (is_python(path)) {
-        all[count++] = weir_arena_strdup(arena, interpreter(options));
+        all[count++] = weir_arena_strdup(arena, weir_program_interpreter(options));
     }
     bool needs_folder = path[0] == '-' || (!is_python(path) && strchr(path, '/') == NULL);
     all[count++] = weir_arena_fmt(arena, "%s%s", needs_folder ? "./" : "", path);

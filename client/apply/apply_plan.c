@@ -97,7 +97,8 @@ static enum weir_rc read_job(struct weir_apply_plan *plan, struct weir_apply_ste
                              struct weir_script_files *files, struct weir_error *err)
 {
     struct weir_buf text = {0};
-    enum weir_rc rc = weir_script_files_read(files, sources, &text, err);
+    const struct weir_flink_planner planner = weir_flink_planner_remote(plan->gateway);
+    enum weir_rc rc = weir_script_files_read(files, sources, &planner, &text, err);
     if (rc == WEIR_OK) {
         step->is_sql = weir_submission_is_sql(step->file, weir_buf_slice(&text));
         step->body = json_pack("{s:o, s:o}", "text", weir_json_string_of(weir_buf_slice(&text)), "name",
@@ -350,7 +351,7 @@ static enum weir_rc plan_files(struct weir_apply_plan *plan, const char *dir, co
         const struct weir_fs_name *entry = &names->items[i];
         bool is_script = matches(entry, "[!_]*.sql");
         bool is_job_file = (matches(entry, "[!_]*.yaml") || matches(entry, "[!_]*.yml")) && !matches(entry, "*.test.y*");
-        if (is_script || is_job_file || matches(entry, "[!_]*_job.py")) {
+        if (is_script || is_job_file || matches(entry, "[!_]*_job.py") || matches(entry, "[!_]*_job.jar")) {
             plan_file(plan, is_script ? shared : alone, weir_arena_fmt(plan->arena, "%s%s%s", dir, slash, entry->name), assigned);
         }
     }
@@ -361,7 +362,7 @@ static enum weir_rc plan_files(struct weir_apply_plan *plan, const char *dir, co
         }
     }
     if (plan->nsteps == 0) { /* a wrong path must not prune a whole project */
-        return weir_error_set(err, WEIR_INVALID, "%s has no job: expected files named *.sql, *.yaml or *_job.py directly in it", dir);
+        return weir_error_set(err, WEIR_INVALID, "%s has no job: expected files named *.sql, *.yaml, *_job.py or *_job.jar directly in it", dir);
     }
     return WEIR_OK;
 }

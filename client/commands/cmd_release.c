@@ -1,5 +1,6 @@
 /* weir release and weir releases. */
 #include "client/commands.h"
+#include "client/flink/flink_launch.h"
 #include "client/interrupt.h"
 #include "client/remote_job.h"
 #include "client/remote_release.h"
@@ -24,8 +25,8 @@ enum { BACK_TRIES_MAX = 3 };
 /* --- weir release ------------------------------------------------------------------------------ */
 
 /* Makes the request's body of the command line. */
-static enum weir_rc make_question(const struct weir_options *options, struct weir_script_files *files, json_t *question,
-                                  struct weir_error *err)
+static enum weir_rc make_question(const struct weir_options *options, struct weir_gateway *gateway, struct weir_script_files *files,
+                                  json_t *question, struct weir_error *err)
 {
     uint32_t back = weir_options_number(options, &flag_back);
     uint32_t parallelism = weir_options_number(options, &weir_flag_parallelism);
@@ -37,7 +38,8 @@ static enum weir_rc make_question(const struct weir_options *options, struct wei
     memmove(of_files.operands, of_files.operands + 1, of_files.noperands * sizeof(of_files.operands[0]));
     enum weir_rc rc = weir_submission_make_id(id, err);
     if (rc == WEIR_OK && back == 0) {
-        rc = weir_script_files_read(files, &of_files, &text, err);
+        const struct weir_flink_planner planner = weir_flink_planner_remote(gateway);
+        rc = weir_script_files_read(files, &of_files, &planner, &text, err);
         files->names = options->operands + 2;
     }
     if (rc != WEIR_OK) {
@@ -162,7 +164,8 @@ static enum weir_rc plan_and_release(const struct weir_options *options, struct 
     struct weir_script_files files = {0};
     json_t *question = json_object(), *job = NULL, *plan = NULL;
     enum weir_rc rc = WEIR_OK;
-    if (make_question(options, &files, question, err) != WEIR_OK || weir_remote_job_find(gateway, options->operands[1], &job, err) != WEIR_OK ||
+    if (make_question(options, gateway, &files, question, err) != WEIR_OK ||
+        weir_remote_job_find(gateway, options->operands[1], &job, err) != WEIR_OK ||
         weir_gateway_learn_members(gateway, err) != WEIR_OK) {
         rc = err->rc;
         goto out;
@@ -225,13 +228,14 @@ const struct weir_command weir_cmd_release = {
     .examples =
         "  weir release totals totals.sql --dry-run\n"
         "  weir release totals totals.sql\n"
+        "  weir release totals totals.jar -- --input orders\n"
         "  weir release totals --back 6\n",
     .operand = WEIR_OPERAND_JOB,
     .operands_min = 1,
     .operands_max = WEIR_OPTIONS_OPERANDS_MAX - 1,
     .flags = WEIR_FLAGS(&weir_flag_detached, &weir_flag_parallelism, &weir_flag_allow_loss, &weir_flag_dry_run, &flag_back,
                         &flag_scratch, &flag_allow_duplicates, &weir_flag_skip_check, &weir_flag_reset_watermark,
-                        &weir_flag_reset_watermark_to, &weir_flag_var),
+                        &weir_flag_reset_watermark_to, &weir_flag_var, &weir_flag_class, &weir_flag_flink),
     .takes_program = true,
     .remote = true,
     .run = release_command,

@@ -2,6 +2,8 @@
  * weir run: submits a job file or the jobs of a SQL script, and waits for the end of bounded ones.
  */
 #include "client/commands.h"
+#include "client/flink/flink_launch.h"
+#include "client/flink/flink_run.h"
 #include "client/interrupt.h"
 #include "client/job_watch.h"
 #include "client/local/local_choice.h"
@@ -136,14 +138,29 @@ static void warn_of_reset(const struct weir_options *options)
     }
 }
 
+static enum weir_rc run_flink_program(const struct weir_options *options, struct weir_gateway *gateway, const char *savepoint,
+                                      enum weir_exit *out_exit, struct weir_error *err)
+{
+    if (weir_flink_check_options(options->operands[1], options, err) != WEIR_OK) {
+        return err->rc;
+    }
+    warn_of_reset(options);
+    return weir_flink_run(options, gateway, savepoint, out_exit, err);
+}
+
 static enum weir_rc run_command(const struct weir_options *options, struct weir_gateway *gateway, enum weir_exit *out_exit,
                                 struct weir_error *err)
 {
     const char *given = weir_options_text(options, &flag_savepoint);
     char *savepoint = given == NULL ? NULL : weir_remote_path_copy(given);
+    if (options->noperands == 2 && weir_flink_is_program(options->operands[1], options)) {
+        enum weir_rc rc = run_flink_program(options, gateway, savepoint, out_exit, err);
+        weir_free(savepoint);
+        return rc;
+    }
     struct weir_buf text = {0};
     struct weir_script_files files;
-    enum weir_rc rc = weir_script_files_read(&files, options, &text, err);
+    enum weir_rc rc = weir_script_files_read(&files, options, NULL, &text, err);
     bool is_sql = weir_submission_is_sql(options->operands[1], weir_buf_slice(&text));
     struct weir_local_cluster *local = NULL;
     if (rc == WEIR_OK) {
@@ -193,6 +210,9 @@ const struct weir_command weir_cmd_run = {
         "FILE may be a program: a .py file, or an executable built with weir.h. Put the\n"
         "program's own arguments after --. Code files are uploaded.\n"
         "\n"
+        "FILE may also be a Flink program: a jar, or a .py file that uses PyFlink. It\n"
+        "runs on this machine, and its jobs run on Weir.\n"
+        "\n"
         "With -s the job restores its state from a savepoint. It is refused if some\n"
         "state would be lost, unless -n allows that.\n"
         "\n"
@@ -203,6 +223,7 @@ const struct weir_command weir_cmd_run = {
         "  weir run tables.sql query.sql\n"
         "  weir run --local --state job.state --var topic=orders job.sql\n"
         "  weir run --local vehicles.py -- cars\n"
+        "  weir run -c com.example.Totals totals.jar -- --input orders\n"
         "  weir run -d -p 4 job.yaml\n"
         "  weir run -s \"$(weir stop totals)\" totals.sql\n",
     .operand = WEIR_OPERAND_FILE,
@@ -210,7 +231,7 @@ const struct weir_command weir_cmd_run = {
     .operands_max = WEIR_OPTIONS_OPERANDS_MAX - 1,
     .flags = WEIR_FLAGS(&weir_flag_detached, &weir_flag_parallelism, &flag_savepoint, &weir_flag_allow_loss,
                         &weir_flag_reset_watermark, &weir_flag_reset_watermark_to, &weir_flag_var, &weir_flag_local,
-                        &weir_flag_state, &weir_flag_define),
+                        &weir_flag_state, &weir_flag_define, &weir_flag_class, &weir_flag_flink),
     .takes_program = true,
     .remote = true,
     .run = run_command,

@@ -1,5 +1,6 @@
 /* weir savepoint, weir stop and weir plan. The first two print only the path, for scripts. */
 #include "client/commands.h"
+#include "client/flink/flink_launch.h"
 #include "client/interrupt.h"
 #include "client/remote_job.h"
 #include "client/remote_savepoint.h"
@@ -287,7 +288,8 @@ static enum weir_rc plan_command(const struct weir_options *options, struct weir
     json_t *plan = NULL;
     char *against = weir_remote_job_or_path_copy(gateway, weir_options_text(options, &flag_against));
     struct weir_script_files files;
-    enum weir_rc rc = weir_script_files_read(&files, options, &text, err);
+    const struct weir_flink_planner planner = weir_flink_planner_remote(gateway);
+    enum weir_rc rc = weir_script_files_read(&files, options, &planner, &text, err);
     if (rc == WEIR_OK) {
         rc = weir_remote_savepoint_plan(gateway, options, against, &files, weir_buf_slice(&text), &plan, err);
     }
@@ -325,7 +327,7 @@ const struct weir_command weir_cmd_plan = {
     .operand = WEIR_OPERAND_FILE,
     .operands_min = 1,
     .operands_max = WEIR_OPTIONS_OPERANDS_MAX - 1,
-    .flags = WEIR_FLAGS(&weir_flag_parallelism, &flag_against, &weir_flag_var),
+    .flags = WEIR_FLAGS(&weir_flag_parallelism, &flag_against, &weir_flag_var, &weir_flag_class, &weir_flag_flink),
     .takes_program = true,
     .remote = true,
     .run = plan_command,

@@ -3,6 +3,7 @@
 #include "client/command_line.h"
 #include "client/commands.h"
 #include "client/embedded/local_hosts.h"
+#include "client/flink/flink_launch.h"
 #include "client/sql/script_files.h"
 #include "client/submission.h"
 #include "common/base/level.h"
@@ -12,6 +13,7 @@
 #include "common/fs/fs_local.h"
 #include "jobmanager/api/jm_api.h"
 #include "jobmanager/jobfile/jobfile.h"
+#include "jobmanager/rest/sql/rest_script_json.h"
 #include "jobmanager/sql/sql_plan.h"
 #include "proto/question_codec.h"
 #include "taskmanager/daemon/tm_questions.h"
@@ -27,6 +29,8 @@ struct check {
     struct weir_local_hosts *hosts;
     struct weir_buf session; /* what the files without a query have defined so far */
     const char *broken_file; /* the first of those that has problems, or NULL */
+    bool is_flink_program;   /* the current file is one, so its code has already run here */
+    struct weir_answers answers; /* to the planner's questions about the current file */
 };
 
 /* What was found in one file. */
@@ -34,6 +38,7 @@ struct findings {
     const char *file;
     struct weir_buf text;        /* for people: whole lines */
     json_t *problems, *warnings; /* for --json */
+    json_t *steps;               /* that a Flink program has reported */
     bool has_more;               /* than these problems */
 };
 
@@ -141,7 +146,8 @@ static void add_planned(struct findings *findings, json_t *list, const struct we
  * tables of servers. */
 static void answer(const struct check *check, struct weir_slice bytes, struct weir_answers *answers)
 {
-    if (weir_config_local_mode(check->config) != NULL && weir_local_hosts_answer(check->hosts, bytes, answers)) {
+    bool runs_code = weir_config_local_mode(check->config) != NULL || check->is_flink_program;
+    if (runs_code && weir_local_hosts_answer(check->hosts, bytes, answers)) {
         return;
     }
     struct weir_arena *arena = weir_arena_create(0);
@@ -167,10 +173,9 @@ static void answer(const struct check *check, struct weir_slice bytes, struct we
     weir_arena_destroy(arena);
 }
 
-static struct weir_sql_plan *plan_create(const struct check *check, struct weir_slice text, const char *file,
+static struct weir_sql_plan *plan_create(struct check *check, struct weir_slice text, const char *file,
                                          const struct weir_code_files *code)
 {
-    struct weir_answers answers = {0};
     const struct weir_sql_request request = {
         .text = text,
         .file_name = file,
@@ -178,19 +183,18 @@ static struct weir_sql_plan *plan_create(const struct check *check, struct weir_
         .parallelism = weir_options_number(check->options, &weir_flag_parallelism),
         .defaults = check->config,
         .clock = weir_clock_real(),
-        .answers = &answers,
+        .answers = &check->answers,
         .files = code,
         .lists_all = true,
     };
     struct weir_sql_plan *plan = weir_sql_plan_create(&request);
     for (int round = 0; round < WEIR_QUESTION_ROUNDS_MAX && plan->questions.count > 0; round++) {
         for (uint32_t i = 0; i < plan->questions.count; i++) {
-            answer(check, plan->questions.items[i].bytes, &answers);
+            answer(check, plan->questions.items[i].bytes, &check->answers);
         }
         weir_sql_plan_destroy(plan);
         plan = weir_sql_plan_create(&request);
     }
-    weir_answers_fini(&answers);
     return plan;
 }
 
@@ -225,15 +229,40 @@ static void check_script(struct check *check, struct weir_slice text, struct fin
     weir_sql_plan_destroy(plan);
 }
 
+static json_t *check_on_plan(void *ctx, struct weir_slice script, const char *name, struct weir_error *err)
+{
+    struct check *check = ctx;
+    const struct weir_code_files *code = NULL;
+    if (weir_local_hosts_add_script(check->hosts, script, name, NULL, &code, err) != WEIR_OK) {
+        return NULL;
+    }
+    struct weir_sql_plan *plan = plan_create(check, script, name, code);
+    json_t *planned = weir_script_json_checked(&(struct weir_script){.plan = plan});
+    weir_sql_plan_destroy(plan);
+    return planned;
+}
+
+static void print_steps(const json_t *steps)
+{
+    for (size_t i = 0; i < json_array_size(steps); i++) {
+        const json_t *step = json_array_get(steps, i);
+        const char *reason = weir_json_text(step, "reason");
+        weir_printf(stdout, "%-8s%s%s%s\n", weir_json_text(step, "runs"), weir_json_text(step, "name"), reason[0] != '\0' ? ": " : "",
+                    reason);
+    }
+}
+
 static void print_findings(const struct check *check, const struct findings *findings)
 {
     size_t problems = json_array_size(findings->problems);
     size_t warnings = json_array_size(findings->warnings);
     if (weir_options_has(check->options, &weir_flag_json)) {
-        weir_print_json_line_take(json_pack("{s:o, s:O, s:O, s:b}", "file", weir_json_string_of(weir_slice_str(findings->file)), "problems",
-                                            findings->problems, "notices", findings->warnings, "more", findings->has_more));
+        weir_print_json_line_take(json_pack("{s:o, s:O, s:O, s:b, s:O*}", "file", weir_json_string_of(weir_slice_str(findings->file)), "problems",
+                                            findings->problems, "notices", findings->warnings, "more", findings->has_more, "steps",
+                                            check->is_flink_program ? findings->steps : NULL));
         return;
     }
+    print_steps(findings->steps);
     weir_print(weir_buf_slice(&findings->text));
     if (problems == 0) {
         weir_printf(stdout, "%s: OK", findings->file);
@@ -250,10 +279,12 @@ static void print_findings(const struct check *check, const struct findings *fin
 /* Returns false if the file has problems. */
 static bool check_file(struct check *check, const char *file)
 {
-    struct findings findings = {.file = file, .problems = json_array(), .warnings = json_array()};
+    struct findings findings = {.file = file, .problems = json_array(), .warnings = json_array(), .steps = json_array()};
+    const struct weir_flink_planner planner = {.plan = check_on_plan, .ctx = check, .steps = findings.steps};
+    check->is_flink_program = weir_flink_is_program(file, check->options);
     struct weir_buf text = {0};
     struct weir_error err;
-    enum weir_rc rc = weir_script_read(check->options, file, &text, &err);
+    enum weir_rc rc = weir_script_read(check->options, file, &planner, &text, &err);
     bool is_sql = weir_submission_is_sql(file, weir_buf_slice(&text));
     if (rc != WEIR_OK || weir_script_fill_variables(check->options, file, is_sql, &text, &err) != WEIR_OK) {
         add_lines(&findings, findings.problems, weir_slice_str(err.text));
@@ -267,6 +298,9 @@ static bool check_file(struct check *check, const char *file)
     bool is_good = json_array_size(findings.problems) == 0;
     json_decref(findings.problems);
     json_decref(findings.warnings);
+    json_decref(findings.steps);
+    weir_answers_fini(&check->answers);
+    check->answers = (struct weir_answers){0};
     weir_buf_fini(&findings.text);
     weir_buf_fini(&text);
     return is_good;

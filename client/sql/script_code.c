@@ -1,6 +1,7 @@
 #include "client/sql/script_code.h"
 
 #include "client/command.h"
+#include "client/flink/flink_folder.h"
 #include "client/interrupt.h"
 #include "common/base/arena.h"
 #include "common/base/mem.h"
@@ -27,6 +28,10 @@ struct search {
 
 static const char *local_path(const char *path, const char *script_name, struct weir_arena *arena)
 {
+    const char *of_program = weir_flink_folder_resolve(path, arena);
+    if (of_program != NULL) {
+        return of_program;
+    }
     if (strncmp(path, "file:/", strlen("file:/")) == 0) {
         path += strlen("file:");
         return weir_arena_strdup(arena, path + strspn(path, "/") - 1);

@@ -1,6 +1,7 @@
 #include "client/sql/script_files.h"
 
 #include "client/command.h"
+#include "client/flink/flink_launch.h"
 #include "client/program.h"
 #include "client/submission.h"
 #include "common/base/assert.h"
@@ -52,13 +53,22 @@ enum weir_rc weir_script_fill_variables(const struct weir_options *options, cons
     return rc;
 }
 
-enum weir_rc weir_script_read(const struct weir_options *options, const char *name, struct weir_buf *out, struct weir_error *err)
+enum weir_rc weir_script_read(const struct weir_options *options, const char *name, const struct weir_flink_planner *planner,
+                              struct weir_buf *out, struct weir_error *err)
 {
+    if (weir_flink_check_options(name, options, err) != WEIR_OK) {
+        return err->rc;
+    }
+    if (weir_flink_is_program(name, options)) {
+        return planner != NULL ? weir_flink_record(name, options, planner, out, err)
+                               : weir_error_set(err, WEIR_UNSUPPORTED, "%s is a Flink program, which this command does not take; "
+                                                "try it with `weir run --local`", name);
+    }
     return weir_program_is(name) ? weir_program_run(name, options, out, err) : weir_submission_read(name, out, err);
 }
 
 enum weir_rc weir_script_files_read(struct weir_script_files *files, const struct weir_options *options,
-                                    struct weir_buf *out, struct weir_error *err)
+                                    const struct weir_flink_planner *planner, struct weir_buf *out, struct weir_error *err)
 {
     weir_assert(options->noperands > 1);
     *files = (struct weir_script_files){.names = options->operands + 1, .count = options->noperands - 1};
@@ -70,7 +80,7 @@ enum weir_rc weir_script_files_read(struct weir_script_files *files, const struc
             return weir_error_set(err, WEIR_INVALID, "%s is a program, and cannot be joined with other files; put its own "
                                   "arguments after --", name);
         }
-        rc = weir_script_read(options, name, &text, err);
+        rc = weir_script_read(options, name, planner, &text, err);
         if (rc == WEIR_OK && files->count > 1 && !weir_submission_is_sql(name, weir_buf_slice(&text))) {
             rc = weir_error_set(err, WEIR_INVALID, "%s is not a SQL script, and only scripts can be joined; give a job "
                                 "file alone", name);

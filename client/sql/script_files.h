@@ -5,6 +5,7 @@
 #ifndef WEIR_CLIENT_SQL_SCRIPT_FILES_H
 #define WEIR_CLIENT_SQL_SCRIPT_FILES_H
 
+#include "client/flink/flink_record.h"
 #include "client/options.h"
 #include "common/base/buf.h"
 
@@ -19,14 +20,15 @@ struct weir_script_files {
 enum weir_rc weir_script_fill_variables(const struct weir_options *options, const char *name, bool is_sql, struct weir_buf *text,
                                         struct weir_error *err) WEIR_CHECKED;
 
-/* Reads a file into an empty buffer. A program is run instead, and gives its script. */
-enum weir_rc weir_script_read(const struct weir_options *options, const char *name, struct weir_buf *out,
-                              struct weir_error *err) WEIR_CHECKED;
+/* Reads a file into an empty buffer. A program is run instead, and gives its script. A Flink program
+ * needs the planner, and is refused if that is NULL. */
+enum weir_rc weir_script_read(const struct weir_options *options, const char *name, const struct weir_flink_planner *planner,
+                              struct weir_buf *out, struct weir_error *err) WEIR_CHECKED;
 
 /* Reads the command's operands into an empty buffer, and fills in their variables. A single one may
  * also be a job file or a program. Fails as weir_submission_read does. */
 enum weir_rc weir_script_files_read(struct weir_script_files *files, const struct weir_options *options,
-                                    struct weir_buf *out, struct weir_error *err) WEIR_CHECKED;
+                                    const struct weir_flink_planner *planner, struct weir_buf *out, struct weir_error *err) WEIR_CHECKED;
 
 /* Turns a line of the joined text into the line of its file, and returns that file's index. */
 uint32_t weir_script_files_locate(const struct weir_script_files *files, uint32_t *line);

@@ -21,19 +21,25 @@ struct run {
     json_t *question; /* the body of its requests */
     json_t *warnings; /* texts */
     json_t *printed;  /* by a job's id, the warnings that were printed when it was announced */
+    json_t *outcome;  /* for a program: takes the result or the errors, which are not printed */
 };
 
 void weir_sql_client_fini(struct weir_sql_client *client)
 {
     json_decref(client->session);
     json_decref(client->started);
+    json_decref(client->notices);
 }
 
 static enum weir_exit fail(const struct run *run, const struct weir_error *err)
 {
     struct weir_error translated = *err;
     weir_script_files_translate_error(&run->client->files, &translated);
-    weir_print_error(translated.text, run->as_json);
+    if (run->outcome != NULL) {
+        (void)json_object_set_new(run->outcome, "errors", json_pack("[o]", weir_json_string_of(weir_slice_str(translated.text))));
+    } else {
+        weir_print_error(translated.text, run->as_json);
+    }
     return WEIR_EXIT_FAILED;
 }
 
@@ -81,7 +87,7 @@ static enum weir_exit announce_job(const struct run *run, const json_t *result)
     } else {
         weir_printf(stdout, "submitted job %s %s\n", watch.job_id, weir_json_text(result, "jobName"));
     }
-    enum weir_exit exit = weir_watch_leave(&watch);
+    enum weir_exit exit = run->outcome == NULL || run->detached ? weir_watch_leave(&watch) : WEIR_EXIT_OK;
     weir_watch_fini(&watch);
     return exit;
 }
@@ -116,8 +122,7 @@ static enum weir_exit see_out(const struct run *run, struct weir_watch *watch, b
     return exit;
 }
 
-/* A job that STOP JOB has ended is not waited for again. */
-static void forget_started(struct weir_sql_client *client, const char *job_id)
+void weir_sql_client_forget(struct weir_sql_client *client, const char *job_id)
 {
     for (size_t i = 0; i < json_array_size(client->started); i++) {
         if (strcmp(weir_json_text(json_array_get(client->started, i), "jobId"), job_id) == 0) {
@@ -137,7 +142,7 @@ static enum weir_exit follow_job(const struct run *run, const json_t *result)
     watch.warnings = warnings_of(run, result);
     enum weir_exit exit = see_out(run, &watch, is_kind(result, "STOP"));
     if (run->client->local != NULL) {
-        forget_started(run->client, watch.job_id);
+        weir_sql_client_forget(run->client, watch.job_id); /* STOP JOB may have ended it */
     }
     weir_watch_fini(&watch);
     return exit;
@@ -177,7 +182,9 @@ static enum weir_exit show_savepoint(const struct run *run, const json_t *result
                                     &path, &err) != WEIR_OK) {
         return fail(run, &err);
     }
-    if (run->as_json) {
+    if (run->outcome != NULL) {
+        (void)json_object_set_new(json_object_get(run->outcome, "result"), "savepoint", weir_json_string_of(weir_slice_str(path)));
+    } else if (run->as_json) {
         weir_print_json_line_take(json_pack("{s:s, s:s}", "op", "+I", "savepoint path", path));
     } else {
         weir_printf(stdout, "%s\n", path);
@@ -186,10 +193,39 @@ static enum weir_exit show_savepoint(const struct run *run, const json_t *result
     return WEIR_EXIT_OK;
 }
 
+static void remember_job(const struct run *run, const json_t *result)
+{
+    struct weir_sql_client *client = run->client;
+    if (is_kind(result, "JOB") && (client->manner == WEIR_SQL_AS_RUN || client->local != NULL) && !run->detached) {
+        client->started = client->started != NULL ? client->started : json_array();
+        (void)json_array_append_new(client->started,
+                                    json_pack("{s:O, s:o}", "jobId", json_object_get(result, "jobId"), "warnings", warnings_of(run, result)));
+    }
+}
+
+static enum weir_exit keep_result(const struct run *run, json_t *result)
+{
+    (void)json_object_set(run->outcome, "result", result);
+    if (json_is_string(json_object_get(result, "triggerId"))) {
+        return show_savepoint(run, result);
+    }
+    if (is_kind(result, "JOB") && announce_job(run, result) != WEIR_EXIT_OK) {
+        struct weir_error err;
+        (void)weir_error_set(&err, WEIR_STATE, "job %s has failed", weir_json_text(result, "jobId"));
+        return fail(run, &err);
+    }
+    (void)json_object_set_new(result, "warnings", warnings_of(run, result));
+    remember_job(run, result);
+    return WEIR_EXIT_OK;
+}
+
 /* more: the script goes on with another request. */
 static enum weir_exit show_result(struct run *run, json_t *result, bool more)
 {
     run->has_effect |= !is_kind(result, "DONE");
+    if (run->outcome != NULL) {
+        return keep_result(run, result);
+    }
     if (is_kind(result, "SELECT")) {
         return weir_sql_select_show(run->client->gateway, result, run->as_json);
     }
@@ -205,12 +241,7 @@ static enum weir_exit show_result(struct run *run, json_t *result, bool more)
     if (json_is_true(json_object_get(result, "wait")) && (more || !run->detached)) {
         return follow_job(run, result);
     }
-    struct weir_sql_client *client = run->client;
-    if (is_kind(result, "JOB") && (client->manner == WEIR_SQL_AS_RUN || client->local != NULL) && !run->detached) {
-        client->started = client->started != NULL ? client->started : json_array();
-        (void)json_array_append_new(client->started,
-                                    json_pack("{s:O, s:o}", "jobId", json_object_get(result, "jobId"), "warnings", warnings_of(run, result)));
-    }
+    remember_job(run, result);
     return WEIR_EXIT_OK;
 }
 
@@ -246,6 +277,10 @@ static enum weir_exit show_problems(const struct run *run, const json_t *answer)
 {
     size_t i;
     json_t *line;
+    if (run->outcome != NULL) {
+        (void)json_object_set(run->outcome, "errors", json_object_get(answer, "errors"));
+        return WEIR_EXIT_FAILED;
+    }
     (void)fflush(stdout);
     json_array_foreach (json_object_get(answer, "errors"), i, line) {
         weir_printf(stderr, "%s\n", json_is_string(line) ? json_string_value(line) : "?");
@@ -348,7 +383,7 @@ static enum weir_exit run_script(struct run *run)
             return exit;
         }
     }
-    if (!run->has_effect && run->client->manner == WEIR_SQL_AS_RUN) {
+    if (!run->has_effect && run->client->manner == WEIR_SQL_AS_RUN && run->outcome == NULL) {
         weir_print_warning("the script has no INSERT, so it starts no job");
     } else if (!run->has_effect && run->client->manner == WEIR_SQL_AS_SHELL && !run->as_json) {
         (void)puts("OK");
@@ -373,9 +408,11 @@ static enum weir_rc check_utf8(struct weir_slice text, const char *name, struct 
     return WEIR_OK;
 }
 
-enum weir_exit weir_sql_client_run(struct weir_sql_client *client, struct weir_slice text, const char *name)
+/* `outcome` is NULL unless a program asks. */
+static enum weir_exit run_text(struct weir_sql_client *client, struct weir_slice text, const char *name, json_t *outcome)
 {
     struct run run = {.client = client,
+                      .outcome = outcome,
                       .as_json = weir_options_has(client->options, &weir_flag_json),
                       .detached = weir_options_has(client->options, &weir_flag_detached)};
     char request_id[WEIR_SUBMISSION_ID_TEXT + 1];
@@ -400,12 +437,31 @@ enum weir_exit weir_sql_client_run(struct weir_sql_client *client, struct weir_s
         json_decref(run.question);
         return fail(&run, &err);
     }
-    run.warnings = json_array();
+    run.warnings = outcome != NULL ? json_incref(client->notices) : json_array();
     run.printed = json_object();
-    weir_interrupt_defer();
+    if (outcome == NULL) {
+        weir_interrupt_defer();
+    }
     enum weir_exit exit = run_script(&run);
     json_decref(run.warnings);
     json_decref(run.printed);
     json_decref(run.question);
     return exit;
+}
+
+enum weir_exit weir_sql_client_run(struct weir_sql_client *client, struct weir_slice text, const char *name)
+{
+    return run_text(client, text, name, NULL);
+}
+
+json_t *weir_sql_client_execute(struct weir_sql_client *client, struct weir_slice text, const char *name)
+{
+    json_t *outcome = json_object();
+    client->notices = client->notices != NULL ? client->notices : json_array();
+    if (run_text(client, text, name, outcome) == WEIR_EXIT_OK) {
+        (void)json_object_set(outcome, "session", client->session);
+    } else if (json_object_get(outcome, "errors") == NULL) {
+        (void)json_object_set_new(outcome, "errors", json_pack("[s]", "the command was interrupted"));
+    }
+    return outcome;
 }

@@ -26,6 +26,7 @@ struct weir_sql_client {
     struct weir_local_cluster *local; /* set under --local */
     struct json_t *session;         /* a string; NULL before the first script */
     struct json_t *started;         /* the jobs that weir_sql_client_finish follows, or NULL */
+    struct json_t *notices;         /* that weir_sql_client_execute has printed, or NULL */
 };
 
 void weir_sql_client_fini(struct weir_sql_client *client);
@@ -33,6 +34,14 @@ void weir_sql_client_fini(struct weir_sql_client *client);
 /* Runs the statements in order until one fails, and prints results and errors. name: of the text,
  * for messages. */
 enum weir_exit weir_sql_client_run(struct weir_sql_client *client, struct weir_slice text, const char *name);
+
+/* Runs statements for a program. Notices and new jobs are printed as for `weir run`, but nothing is
+ * waited for, so only the last statement may be a SELECT. Returns a new object with "errors", which are
+ * lines, or else with "session" and the last statement's "result" as in the answer of POST /sql. */
+struct json_t *weir_sql_client_execute(struct weir_sql_client *client, struct weir_slice text, const char *name);
+
+/* Keeps weir_sql_client_finish from waiting for this job. */
+void weir_sql_client_forget(struct weir_sql_client *client, const char *job_id);
 
 /* Waits for the jobs that the scripts have left running: those of `weir run`, and under --local
  * those of `weir sql` too, since they end with the command. */

@@ -210,11 +210,11 @@ static enum weir_rc read_pages_without_echo(struct reading *reading, struct weir
     return rc;
 }
 
-static void warn_of_losses(const struct reading *reading)
+void weir_sql_select_warn_of_losses(struct weir_gateway *gateway, const char *job_id)
 {
     json_t *job = NULL;
     struct weir_error err;
-    if (weir_remote_job_get(reading->gateway, reading->job_id, "", &job, &err) != WEIR_OK) {
+    if (weir_remote_job_get(gateway, job_id, "", &job, &err) != WEIR_OK) {
         return;
     }
     struct weir_job_losses losses = weir_job_losses(job);
@@ -246,7 +246,7 @@ static enum weir_rc read_result(struct reading *reading, struct weir_error *err)
     weir_row_printer_finish(reading->printer, &reading->out);
     rc = flush(reading, err);
     if (reachable) {
-        warn_of_losses(reading);
+        weir_sql_select_warn_of_losses(reading->gateway, reading->job_id);
     } else {
         weir_printf(stderr, "weir: warning: the query keeps running until client.heartbeat.timeout: %s\n", why.text);
     }

@@ -221,7 +221,7 @@ struct weir_test_script *weir_test_script_create(const struct weir_options *opti
     script->name = weir_arena_strdup(script->arena, options->operands[options->noperands - 1]);
     struct planning planning = {.script = script, .config = config, .hosts = hosts};
     struct weir_error err;
-    if (weir_script_files_read(&planning.files, options, &planning.text, &err) != WEIR_OK ||
+    if (weir_script_files_read(&planning.files, options, NULL, &planning.text, &err) != WEIR_OK ||
         weir_local_hosts_add_script(hosts, weir_buf_slice(&planning.text), planning.files.names[0], &planning.files, &planning.code,
                                     &err) != WEIR_OK) {
         weir_buf_put_fmt(problems, "%s\n", err.text);

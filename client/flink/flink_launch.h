@@ -1,0 +1,31 @@
+/*
+ * Starts a *Flink program*: a jar, or a Python file that uses PyFlink's environments. The program runs
+ * with Weir's jar (client/sdk/flink) before Flink's on the class path, so that it talks to this process
+ * (flink_session.h) and never starts Flink. Main thread; calls block.
+ */
+#ifndef WEIR_CLIENT_FLINK_FLINK_LAUNCH_H
+#define WEIR_CLIENT_FLINK_FLINK_LAUNCH_H
+
+#include "client/flink/child_process.h"
+#include "client/options.h"
+
+extern const struct weir_flag weir_flag_class, weir_flag_flink;
+
+/* May read the file. */
+bool weir_flink_is_program(const char *path, const struct weir_options *options);
+
+/* INVALID: -c or --flink was given, but this file is not a program that takes it. */
+enum weir_rc weir_flink_check_options(const char *path, const struct weir_options *options, struct weir_error *err) WEIR_CHECKED;
+
+struct weir_flink_launch {
+    const char *path; /* of the program, as the user has written it */
+    const struct weir_options *options;
+    const char *socket; /* the session's */
+    int output_fd;      /* the program's standard output */
+};
+
+/* Chooses the runtime, fetches it if it is missing, and starts the program. INVALID: the jar is damaged
+ * or for a Flink that is too old. UNSUPPORTED: Java or the runtime is missing. IO. */
+enum weir_rc weir_flink_launch(const struct weir_flink_launch *launch, struct weir_child *out_child, struct weir_error *err) WEIR_CHECKED;
+
+#endif

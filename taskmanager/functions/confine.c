@@ -110,6 +110,9 @@ static int make_rules(const struct weir_confined *confined)
     for (const char *const *path = confined->readable; *path != NULL; path++) {
         allow(rules, *path, ACCESS_READ);
     }
+    for (const char *const *path = confined->writable; path != NULL && *path != NULL; path++) {
+        allow(rules, *path, all);
+    }
     allow(rules, "/dev/null", all);
     allow(rules, confined->dir, all);
     return rules;

@@ -6,7 +6,7 @@
  * [CONFINE-2] It has only the given environment and descriptors, no capabilities and no core files.
  *     It is the first choice of the kernel's OOM killer.
  * [CONFINE-3] With Landlock, it can read the system's libraries and the named paths, and write only
- *     in its folder. It cannot look into other processes, and from Linux 6.12 on not signal them.
+ *     in its folder and the writable paths. It cannot look into other processes, and from Linux 6.12 on not signal them.
  */
 #ifndef WEIR_TASKMANAGER_FUNCTIONS_CONFINE_H
 #define WEIR_TASKMANAGER_FUNCTIONS_CONFINE_H
@@ -20,6 +20,7 @@ enum { WEIR_LANDLOCK_WITH_SIGNALS = 6 };
 
 struct weir_confined {
     const char *const *argv, *const *env, *const *readable; /* each ends with NULL */
+    const char *const *writable;                            /* likewise; may be NULL */
     const char *dir;                                        /* its working folder */
     bool uses_landlock;
     int input_fd;  /* becomes descriptor 0; -1: /dev/null */

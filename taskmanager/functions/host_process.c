@@ -132,6 +132,46 @@ static enum weir_rc listen_in(struct weir_host_process *process, const char *dir
     return rc;
 }
 
+/* Appends the items of a setting, which are separated by commas. */
+static void add_listed(struct weir_launch *launch, enum weir_config_key key, struct weir_words *words)
+{
+    const char *at = weir_config_string(launch->config, key);
+    while (*(at += strspn(at, ", ")) != '\0') {
+        size_t len = strcspn(at, ",");
+        while (at[len - 1] == ' ') {
+            len--;
+        }
+        weir_launch_add(launch, words, "%.*s", (int)len, at);
+        at += len;
+    }
+}
+
+static bool names_variable(const char *pattern, const char *variable)
+{
+    size_t len = strcspn(pattern, "*=");
+    return strncmp(pattern, variable, len) == 0 && (pattern[len] == '*' || variable[len] == '=');
+}
+
+/* The variables that the host has already keep their values. */
+static void add_allowed_variables(struct weir_launch *launch)
+{
+    struct weir_words patterns = {0};
+    add_listed(launch, WEIR_CFG_FUNCTIONS_ENVIRONMENT, &patterns);
+    uint32_t nown = launch->env.count;
+    for (char **variable = environ; patterns.count > 0 && *variable != NULL; variable++) {
+        bool is_allowed = false;
+        for (uint32_t i = 0; i < patterns.count; i++) {
+            is_allowed = is_allowed || names_variable(patterns.items[i], *variable);
+        }
+        for (uint32_t i = 0; i < nown; i++) {
+            is_allowed = is_allowed && !names_variable(launch->env.items[i], *variable);
+        }
+        if (is_allowed) {
+            weir_launch_add(launch, &launch->env, "%s", *variable);
+        }
+    }
+}
+
 static void add_common_words(const struct weir_host_process *process, struct weir_launch *launch)
 {
     weir_launch_add(launch, &launch->env, "WEIR_HOST=1");
@@ -141,15 +181,8 @@ static void add_common_words(const struct weir_host_process *process, struct wei
     weir_launch_add(launch, &launch->env, "LANG=C.UTF-8");
     weir_launch_add(launch, &launch->readable, "%s/lib", process->dir);
     weir_launch_add(launch, &launch->readable, "%s/code", process->dir);
-    const char *at = weir_config_string(launch->config, WEIR_CFG_FUNCTIONS_PATHS);
-    while (*(at += strspn(at, ", ")) != '\0') {
-        size_t len = strcspn(at, ",");
-        while (at[len - 1] == ' ') {
-            len--;
-        }
-        weir_launch_add(launch, &launch->readable, "%.*s", (int)len, at);
-        at += len;
-    }
+    add_listed(launch, WEIR_CFG_FUNCTIONS_PATHS, &launch->readable);
+    add_allowed_variables(launch);
 }
 
 static enum weir_rc spawn(struct weir_host_process *process, const struct weir_host_start *start, struct weir_arena *arena,
@@ -172,6 +205,8 @@ static enum weir_rc spawn(struct weir_host_process *process, const struct weir_h
         return err->rc;
     }
     add_common_words(process, &launch);
+    struct weir_words writable = {0};
+    add_listed(&launch, WEIR_CFG_FUNCTIONS_WRITABLE_PATHS, &writable);
 
     int sockets[2] = {-1, -1}, output[2] = {-1, -1};
     bool has_fds = socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, sockets) == 0 && pipe2(output, O_CLOEXEC) == 0 &&
@@ -181,6 +216,7 @@ static enum weir_rc spawn(struct weir_host_process *process, const struct weir_h
     const struct weir_confined confined = {.argv = launch.argv.items,
                                            .env = launch.env.items,
                                            .readable = launch.readable.items,
+                                           .writable = writable.items,
                                            .dir = work_dir,
                                            .uses_landlock = start->uses_landlock,
                                            .input_fd = start->runtime->is_shared ? sockets[1] : -1,

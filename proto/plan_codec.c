@@ -281,6 +281,7 @@ static Weir__Plan__Edge *encode_edge(struct encoder *encoder, const struct weir_
     message->schema_ref = schema_ref(encoder, edge->schema);
     message->side = edge->side;
     message->branch = edge->branch;
+    message->port = edge->port;
     return message;
 }
 
@@ -778,6 +779,7 @@ static enum weir_rc decode_edges(const struct decoder *decoder, struct weir_edge
             .nkeys = (uint32_t)message->n_keys,
             .side = (enum weir_side)message->side,
             .branch = message->branch,
+            .port = message->port,
         };
         enum weir_rc rc = get_schema(decoder, message->schema_ref, false, &edges[i].schema);
         if (rc != WEIR_OK) {

@@ -8,7 +8,7 @@
  * [CALL-2] An answer has been checked. Its counts, numbers and types fit the request and the
  *     function's description, and its values are valid and canonical. Only the user of a map
  *     checks the keys in READ and in edits, with weir_user_item_check.
- * [CALL-3] MORE and READ leave the request open. The next request is then GO_ON or ENTRIES, and the
+ * [CALL-3] MORE and READ leave the request open. The next request is then GO_ON, ENTRIES or REPLY, and the
  *     time-out does not run until it is made. What the open request points to stays valid so long.
  * [CALL-4] An error is final: the task must fail with it. It names the function. It is never LIMIT
  *     or AGAIN, unless weir_callee_poll says so.
@@ -44,6 +44,9 @@ enum weir_user_frame {
     WEIR_USER_SUBMIT = 11,
     WEIR_USER_GO_ON = 12,
     WEIR_USER_ENTRIES = 13,
+    WEIR_USER_OPEN_CHAIN = 14,
+    WEIR_USER_COMMAND = 15,
+    WEIR_USER_REPLY = 16,
     WEIR_USER_DONE = 64,
     WEIR_USER_FAILED = 65,
     WEIR_USER_MORE = 66,
@@ -82,7 +85,7 @@ struct weir_user_entry {
 /* Only the fields of its frame are read. */
 struct weir_user_request {
     enum weir_user_frame frame;
-    struct weir_user_rows rows;     /* CALL, ADD, PROCESS, SUBMIT; for MERGE the further states */
+    struct weir_user_rows rows;     /* CALL, ADD, PROCESS, SUBMIT, COMMAND; for MERGE the further states */
     struct weir_user_states states; /* ADD, MERGE, RESULT, PROCESS, TIMERS */
     const uint32_t *state_of_row;   /* ADD, MERGE, PROCESS */
     const uint8_t *kinds;           /* or NULL. ADD: 1 for a retracted row; PROCESS: enum weir_row_kind */
@@ -100,7 +103,15 @@ struct weir_user_request {
     const struct weir_user_entry *entries;
     uint32_t nentries;
     bool has_more;
+    /* COMMAND and REPLY */
+    struct weir_slice message;
 };
+
+/* True if the frame answers a MORE or a READ (CALL-3). */
+static inline bool weir_user_frame_continues(enum weir_user_frame frame)
+{
+    return frame == WEIR_USER_GO_ON || frame == WEIR_USER_ENTRIES || frame == WEIR_USER_REPLY;
+}
 
 enum weir_user_map_op { WEIR_USER_MAP_PUT, WEIR_USER_MAP_REMOVE, WEIR_USER_MAP_CLEAR };
 
@@ -150,6 +161,8 @@ struct weir_user_answer {
     /* COMPLETED: submitted rows. The operator checks that each is one that it waits for. */
     const uint64_t *numbers;
     uint32_t nnumbers;
+    /* Any answer to COMMAND. Its operator validates these bytes. */
+    struct weir_slice message;
 };
 
 /* A function that is open in a host. */
@@ -162,7 +175,7 @@ struct weir_callee {
     void (*explain)(struct weir_callee *callee, struct weir_user_rows rows, struct weir_error *err);
     /* For each kind of request, what a row of the last one cost; 0 before the first. The callee keeps
      * this, and adds the time of each call to the task's effort. */
-    uint64_t row_effort[WEIR_USER_SUBMIT + 1];
+    uint64_t row_effort[WEIR_USER_COMMAND + 1];
     /* The operator may set these, so that an error can show the row of a SUBMIT. The function gets
      * the low bits of the row's number, and returns that row or none. */
     struct weir_user_rows (*find_submitted)(void *ctx, uint32_t number);
@@ -192,7 +205,8 @@ WEIR_CHECKED static inline enum weir_rc weir_callee_call(struct weir_callee *cal
     return callee->call(callee, request, out_answer, err);
 }
 
-/* For an asynchronous function: the next COMPLETED. AGAIN: there is none yet, and the task will be
+/* For an asynchronous function, or a chain without an open request: the next COMPLETED.
+ * AGAIN: there is none yet, and the task will be
  * woken. No time-out runs here. */
 WEIR_CHECKED static inline enum weir_rc weir_callee_poll(struct weir_callee *callee, const struct weir_user_answer **out_answer,
                                                          struct weir_error *err)

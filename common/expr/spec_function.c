@@ -22,7 +22,7 @@ const char *weir_language_name(enum weir_language language)
 
 const char *weir_function_kind_name(enum weir_function_kind kind)
 {
-    static const char *const names[] = {"", "scalar", "table", "aggregate", "process", "asynchronous scalar", "asynchronous table"};
+    static const char *const names[] = {"", "scalar", "table", "aggregate", "process", "asynchronous scalar", "asynchronous table", "hosted"};
     return names[kind];
 }
 
@@ -297,7 +297,7 @@ static void read_traits(struct reading *in, struct weir_description *description
 
 static void read_description(struct reading *in, struct weir_description *description)
 {
-    enum weir_function_kind kind = read_choice(in, WEIR_FUNCTION_SCALAR, WEIR_FUNCTION_ASYNC_TABLE, "has an unknown kind");
+    enum weir_function_kind kind = read_choice(in, WEIR_FUNCTION_SCALAR, WEIR_FUNCTION_CHAIN, "has an unknown kind");
     *description = (struct weir_description){.kind = kind, .flags = weir_read_u32(in->reader)};
     expect(in, (description->flags & ~(uint32_t)FLAGS_ALL) == 0, "has unknown flags");
     description->params = read_fields(in, 0, &description->nparams);
@@ -309,7 +309,7 @@ static void read_description(struct reading *in, struct weir_description *descri
     if ((description->flags & WEIR_FUNCTION_HAS_TRAITS) != 0) {
         read_traits(in, description);
     }
-    bool makes_rows = kind == WEIR_FUNCTION_TABLE || kind == WEIR_FUNCTION_PROCESS || kind == WEIR_FUNCTION_ASYNC_TABLE;
+    bool makes_rows = weir_function_makes_rows(kind);
     bool has_state = kind == WEIR_FUNCTION_AGGREGATE || kind == WEIR_FUNCTION_PROCESS;
     expect(in, description->result.id != WEIR_TYPE_NULL, "has no type for the result");
     expect(in, !makes_rows || description->result.id == WEIR_TYPE_ROW, "has a result that is no ROW, though the function makes rows");
@@ -330,6 +330,7 @@ enum weir_rc weir_function_read_description(struct weir_reader *reader, struct w
 {
     struct reading in = {.reader = reader, .arena = arena};
     read_description(&in, out_description);
+    expect(&in, out_description->kind != WEIR_FUNCTION_CHAIN, "has an unknown kind");
     return finish(&in, "the description", err);
 }
 

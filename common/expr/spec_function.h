@@ -74,6 +74,7 @@ enum weir_function_kind {
     WEIR_FUNCTION_PROCESS = 4,
     WEIR_FUNCTION_ASYNC_SCALAR = 5,
     WEIR_FUNCTION_ASYNC_TABLE = 6,
+    WEIR_FUNCTION_CHAIN = 7, /* of a DataStream program; only the planner describes one */
 };
 
 enum {
@@ -149,6 +150,12 @@ const char *weir_function_kind_name(enum weir_function_kind kind);
 
 /* True if a file of this name is no jar, but the serialized instance of a function in Java. */
 bool weir_function_is_java_object(enum weir_language language, const char *file_name);
+
+/* True if a function of this kind gives any number of rows, whose columns are the fields of its result. */
+static inline bool weir_function_makes_rows(enum weir_function_kind kind)
+{
+    return kind == WEIR_FUNCTION_TABLE || kind == WEIR_FUNCTION_PROCESS || kind == WEIR_FUNCTION_ASYNC_TABLE || kind == WEIR_FUNCTION_CHAIN;
+}
 
 /* --- the parts of the protocol --- */
 

@@ -2,6 +2,7 @@
 
 #include "common/base/config.h"
 #include "common/base/level.h"
+#include "common/plan/spec_hosted.h"
 #include "common/plan/spec_materialize.h"
 
 bool weir_key_groups_are_inherited(const struct weir_job_settings *settings, const struct weir_jobgraph *saved)
@@ -27,9 +28,13 @@ void weir_key_groups_inherit(struct weir_jobgraph *graph, const struct weir_jobg
     }
 }
 
-/* The final result of a batch query is stored by whole rows, which do not begin with their key (STATE-8). */
+/* The final result of a batch query is stored by whole rows, which do not begin with their key (STATE-8).
+ * The key groups of a hosted chain follow from a hash that only its host can compute. */
 bool weir_key_groups_can_split(const struct weir_opspec *op)
 {
+    if (weir_hosted_of(op) != NULL) {
+        return false;
+    }
     return op->tag != WEIR_OP_MATERIALIZE || !((const struct weir_materialize_spec *)op->u.own)->at_end;
 }
 

@@ -10,6 +10,7 @@
 #include "common/plan/spec_async_function.h"
 #include "common/plan/spec_dedup.h"
 #include "common/plan/spec_expand.h"
+#include "common/plan/spec_hosted.h"
 #include "common/plan/spec_join.h"
 #include "common/plan/spec_matches.h"
 #include "common/plan/spec_materialize.h"
@@ -271,6 +272,8 @@ static const uint64_t *trace_outputs(struct weir_flow_node *node, struct weir_ar
             outputs[i] = measure_output(node, i);
         } else if (weir_op_is_process(op)) {
             outputs[i] = process_output(node, i);
+        } else if (weir_hosted_of(op) != NULL) {
+            outputs[i] = weir_hash_combine(node->kin, i);
         } else {
             uint32_t place = node->is_mirrored ? weir_join_mirror_place(op, i) : i;
             outputs[i] = place < width ? node->inputs[0][place] : added_output(node, place - width);

@@ -11,6 +11,7 @@
 #include "common/plan/spec_async_function.h"
 #include "common/plan/spec_dedup.h"
 #include "common/plan/spec_fire.h"
+#include "common/plan/spec_hosted.h"
 #include "common/plan/spec_join.h"
 #include "common/plan/spec_live_sessions.h"
 #include "common/plan/spec_materialize.h"
@@ -632,6 +633,22 @@ static const char *compare_process(struct comparison *comparison)
     return obstacle != NULL ? obstacle : compare_maps(comparison, &saved->description, &now->description);
 }
 
+/* The host compares the serializers when it restores the state. */
+static const char *compare_chains(const struct comparison *comparison)
+{
+    const struct weir_hosted_spec *saved = weir_hosted_of(comparison->saved->op), *now = weir_hosted_of(comparison->node->op);
+    for (const struct weir_hosted_state *state = saved->states; state < saved->states + saved->nstates; state++) {
+        uint32_t place = 0;
+        while (place < now->nstates && strcmp(now->states[place].id, state->id) != 0) {
+            place++;
+        }
+        if (place == now->nstates) {
+            return weir_arena_fmt(comparison->arena, "its operator \"%.80s\" is gone, has another uid, or has moved to another chain", state->name);
+        }
+    }
+    return NULL;
+}
+
 /* --- tables ------------------------------------------------------------------------------------ */
 
 static const char *option_text(const struct weir_table_spec *table, const char *key, bool only_presence, struct weir_arena *arena)
@@ -779,6 +796,8 @@ const char *weir_layout_title(const struct weir_flow_node *node, struct weir_are
         weir_buf_put_fmt(&text, " %s", weir_async_function_of(op)->call->user->def.name);
     } else if (weir_op_is_process(op)) {
         weir_buf_put_fmt(&text, " %s", ((const struct weir_process_spec *)op->u.own)->call->def.name);
+    } else if (weir_hosted_of(op) != NULL) {
+        weir_buf_put_fmt(&text, " %s", weir_hosted_of(op)->call->def.name);
     }
     for (uint32_t i = 0; i < keys.count; i++) {
         weir_buf_put_fmt(&text, "%s%s%s", i == 0 ? " by (" : ", ", name_at(keys, i, arena), i + 1 == keys.count ? ")" : "");
@@ -811,6 +830,9 @@ static const char *compare_operators(struct comparison *comparison)
     }
     if (weir_op_is_process(op)) {
         return compare_process(comparison);
+    }
+    if (weir_hosted_of(op) != NULL) {
+        return compare_chains(comparison);
     }
     return weir_flow_is_aggregate(op) ? compare_aggregates(comparison) : compare_rows(comparison);
 }

@@ -9,6 +9,7 @@
 #include "common/layout/state_pairs.h"
 #include "common/plan/spec_call.h"
 #include "common/plan/spec_dedup.h"
+#include "common/plan/spec_hosted.h"
 #include "common/plan/spec_join.h"
 #include "common/plan/spec_merge.h"
 #include "common/plan/spec_process.h"
@@ -548,6 +549,14 @@ static void mark_refilled(struct matching *matching)
 
 /* --- the result -------------------------------------------------------------------------------- */
 
+/* True for a hosted chain without stateful operators, and for the empty source in front of a chain. */
+static bool has_nothing_to_lose(const struct weir_flow_node *node)
+{
+    const struct weir_hosted_spec *hosted = weir_hosted_of(node->op);
+    const struct weir_hosted_spec *next = node->behind > 0 && node[1].vertex == node->vertex ? weir_hosted_of(node[1].op) : NULL;
+    return (hosted != NULL && hosted->nstates == 0) || (next != NULL && next->source != WEIR_HOSTED_NO_SOURCE);
+}
+
 /* saved: the saved job as it is, without mirrors. */
 static void list_fates(const struct matching *matching, struct weir_flow saved, struct weir_state_match *match)
 {
@@ -565,7 +574,7 @@ static void list_fates(const struct matching *matching, struct weir_flow saved, 
                               ? "several operators are alike, and it is not clear which one this state belongs to; change one of "
                                 "them at a time"
                               : "the new job has no such operator";
-        if (!matching->pairs.is_claimed[k] && weir_flow_shapes_results(node->op)) {
+        if (!matching->pairs.is_claimed[k] && weir_flow_shapes_results(node->op) && !has_nothing_to_lose(node)) {
             match->items[match->count++] = (struct weir_state_fate){.fate = WEIR_FATE_LOST, .saved = node, .why = why};
         }
     }

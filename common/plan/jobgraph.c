@@ -4,6 +4,7 @@
 #include "common/base/mem.h"
 #include "common/data/type_parts.h"
 #include "common/plan/op_class.h"
+#include "common/plan/spec_hosted.h"
 #include "common/plan/spec_merge.h"
 #include "common/plan/table_server.h"
 
@@ -262,7 +263,10 @@ static enum weir_rc check_edge(const struct weir_jobgraph *graph, uint32_t index
     }
     const struct weir_vertex *from = &graph->vertices[edge->from];
     const struct weir_vertex *to = &graph->vertices[edge->to];
-    const struct weir_schema *output = sent_schema(from, edge);
+    if (!weir_hosted_fits_edge(tail_op(from), edge, head_op(to))) {
+        return weir_error_set(err, WEIR_INVALID, "job graph: edge %u: only a routed edge connects two hosted chains", index);
+    }
+    const struct weir_schema *output = edge->exchange == WEIR_EXCHANGE_ROUTED ? edge->schema : sent_schema(from, edge);
     bool right = edge->input == 1 && head_op(to)->right_input != NULL;
     const struct weir_schema *input = right ? head_op(to)->right_input : head_op(to)->input;
     if (output == NULL || input == NULL || edge->schema == NULL || !weir_schema_same(output, edge->schema) ||
@@ -290,6 +294,7 @@ static enum weir_rc check_edge(const struct weir_jobgraph *graph, uint32_t index
     case WEIR_EXCHANGE_HASH:
     case WEIR_EXCHANGE_REBALANCE:
     case WEIR_EXCHANGE_BROADCAST:
+    case WEIR_EXCHANGE_ROUTED:
         return WEIR_OK;
     }
     return weir_error_set(err, WEIR_INVALID, "job graph: edge %u: unknown exchange %d", index, (int)edge->exchange);

@@ -19,6 +19,7 @@ enum weir_exchange {
     WEIR_EXCHANGE_HASH = 2,      /* by the key group of the key columns */
     WEIR_EXCHANGE_REBALANCE = 3, /* batches round robin */
     WEIR_EXCHANGE_BROADCAST = 4,
+    WEIR_EXCHANGE_ROUTED = 5,    /* each row names its subtask (HOSTED-2) */
 };
 
 /* "FORWARD", "HASH", ... */
@@ -33,6 +34,7 @@ struct weir_edge {
     const struct weir_schema *schema;
     enum weir_side side; /* a side edge carries what `from` has dropped, instead of its output */
     uint32_t branch;     /* unless it is 0, a HASH edge carries only the changes of that member of a source (ENTRY-1) */
+    uint32_t port;       /* ROUTED: the output of the hosted chain that it carries */
 };
 
 struct weir_vertex {

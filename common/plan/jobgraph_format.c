@@ -13,6 +13,8 @@ const char *weir_exchange_name(enum weir_exchange exchange)
         return "REBALANCE";
     case WEIR_EXCHANGE_BROADCAST:
         return "BROADCAST";
+    case WEIR_EXCHANGE_ROUTED:
+        return "ROUTED";
     }
     return "?";
 }

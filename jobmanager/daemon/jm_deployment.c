@@ -1,6 +1,7 @@
 #include "jobmanager/daemon/jm_deployment.h"
 
 #include "common/base/level.h"
+#include "common/plan/spec_hosted.h"
 #include "common/plan/table_facts.h"
 #include "proto/ckpt_codec.h"
 #include "proto/deploy_codec.h"
@@ -73,21 +74,32 @@ static uint32_t first_handle(const struct weir_ckpt_manifest *manifest, uint32_t
 struct parts {
     const struct weir_ckpt_handle *handles;
     uint32_t count;
-    bool is_rescaled; /* each task then gets all of them */
+    bool is_shared; /* each task gets all of them, since the vertex was rescaled or has union state */
 };
+
+static bool has_union_state(const struct weir_vertex *vertex)
+{
+    for (uint32_t i = 0; i < vertex->nops; i++) {
+        const struct weir_hosted_spec *hosted = weir_hosted_of(vertex->ops[i]);
+        if (hosted != NULL && hosted->has_union_state) {
+            return true;
+        }
+    }
+    return false;
+}
 
 static struct parts parts_of(const struct weir_deployment *deployment, uint32_t vertex)
 {
     uint32_t first = first_handle(deployment->restore, vertex);
     uint32_t count = first_handle(deployment->restore, vertex + 1) - first;
-    return (struct parts){deployment->restore->handles + first, count,
-                          count != weir_job_exec(deployment->job)->graph->vertices[vertex].parallelism};
+    const struct weir_vertex *restored = &weir_job_exec(deployment->job)->graph->vertices[vertex];
+    return (struct parts){deployment->restore->handles + first, count, count != restored->parallelism || has_union_state(restored)};
 }
 
 static void add_state(Weir__Control__TaskDeployment *to, const struct weir_deployment *deployment, struct weir_arena *arena)
 {
     struct parts parts = parts_of(deployment, to->vertex);
-    if (!parts.is_rescaled) {
+    if (!parts.is_shared) {
         parts = (struct parts){.handles = &parts.handles[to->subtask], .count = 1};
     } else if (deployment->level >= WEIR_LEVEL_0_10) {
         return;
@@ -103,7 +115,7 @@ static void add_rescaled(Weir__Control__DeployRequest *to, const struct weir_dep
     to->rescaled = weir_arena_alloc(arena, deployment->restore->nhandles * sizeof(Weir__Control__StateHandle *));
     for (uint32_t vertex = 0; vertex < weir_job_exec(deployment->job)->graph->nvertices; vertex++) {
         struct parts parts = parts_of(deployment, vertex);
-        for (uint32_t i = 0; parts.is_rescaled && i < parts.count; i++) {
+        for (uint32_t i = 0; parts.is_shared && i < parts.count; i++) {
             to->rescaled[to->n_rescaled++] = encode_handle(&parts.handles[i], arena);
         }
     }

@@ -6,6 +6,7 @@
 #include "common/catalog/connector_desc.h"
 #include "common/catalog/groups/inbox_table.h"
 #include "common/catalog/groups/pipeline_table.h"
+#include "common/plan/spec_hosted.h"
 #include "common/plan/table_facts.h"
 #include "proto/books.h"
 
@@ -13,6 +14,11 @@
 static const struct weir_table_spec *draining_table(const struct weir_opspec *op)
 {
     return op->tag == WEIR_OP_SINK && weir_connector_sink_drains(op->u.io.table) ? op->u.io.table : NULL;
+}
+
+static bool is_committing_chain(const struct weir_opspec *op)
+{
+    return weir_hosted_of(op) != NULL && weir_hosted_of(op)->commits;
 }
 
 /* The consumer group that the operator tells its offsets when it is a source, else NULL. */
@@ -34,7 +40,7 @@ bool weir_job_drain_vertices(const struct weir_jobgraph *graph, bool *out_drains
     for (uint32_t v = 0; v < graph->nvertices; v++) {
         out_drains[v] = false;
         for (uint32_t i = 0; i < graph->vertices[v].nops; i++) {
-            bool sink = draining_table(graph->vertices[v].ops[i]) != NULL;
+            bool sink = draining_table(graph->vertices[v].ops[i]) != NULL || is_committing_chain(graph->vertices[v].ops[i]);
             *out_sinks = *out_sinks || sink;
             out_drains[v] = out_drains[v] || sink || tells_position(graph->vertices[v].ops[i]);
         }
@@ -115,6 +121,8 @@ char *weir_job_drain_text(const struct weir_jobgraph *graph, const bool *owes, u
             const char *group = group_told(op);
             if (table != NULL) {
                 weir_buf_put_fmt(&out, "%ssink %s (%s)", count++ == 0 ? "" : ", ", op->uid, table->name);
+            } else if (is_committing_chain(op)) {
+                weir_buf_put_fmt(&out, "%sthe sinks of %s", count++ == 0 ? "" : ", ", weir_hosted_of(op)->call->def.name);
             } else if (group != NULL && with_groups) {
                 weir_buf_put_fmt(&out, "%soffsets of group %s for source %s (%s)", count++ == 0 ? "" : ", ", group, op->uid, op->u.io.table->name);
             } else if (weir_pipeline_is_read_by(op) && with_groups) {

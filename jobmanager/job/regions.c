@@ -42,6 +42,7 @@ static void join_edge(uint32_t *parent, const struct weir_jobgraph *graph, const
     case WEIR_EXCHANGE_HASH:
     case WEIR_EXCHANGE_REBALANCE:
     case WEIR_EXCHANGE_BROADCAST:
+    case WEIR_EXCHANGE_ROUTED:
         for (uint32_t i = 0; i < producers; i++) {
             join(parent, from + i, to);
         }

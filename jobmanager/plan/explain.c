@@ -113,6 +113,8 @@ static void print_exchange(const struct weir_node *node, const struct weir_node_
         weir_buf_put_u8(out, '\n');
     } else if (link->exchange == WEIR_EXCHANGE_BROADCAST) {
         weir_buf_put_fmt(out, "%*sbroadcast\n", indent, "");
+    } else if (link->exchange == WEIR_EXCHANGE_ROUTED) {
+        weir_buf_put_fmt(out, "%*sroute port %u\n", indent, "", link->port);
     } else if (link->exchange != WEIR_EXCHANGE_FORWARD) {
         weir_buf_put_fmt(out, "%*s%s\n", indent, "", node->parallelism == 1 ? "gather in one subtask" : "rebalance");
     }

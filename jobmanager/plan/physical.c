@@ -3,6 +3,7 @@
 #include "common/base/assert.h"
 #include "common/base/hmap.h"
 #include "common/catalog/connector_desc.h"
+#include "common/plan/op_class.h"
 #include "common/plan/spec_proctime.h"
 #include "common/plan/table_facts.h"
 #include "common/plan/table_marks.h"
@@ -115,7 +116,7 @@ static void add_link(struct weir_physical *physical, struct weir_node *node, str
     }
     if (node->op.input == NULL) {
         node->op.input = link.from->op.output;
-    } else if (node->nlinks == 1 && node->op.tag != WEIR_OP_UNION_ALL) {
+    } else if (node->nlinks == 1 && weir_op_class(node->op.tag)->inputs != WEIR_INPUTS_MANY) {
         node->op.right_input = link.from->op.output;
     }
     node->links[node->nlinks++] = link;

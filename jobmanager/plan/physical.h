@@ -21,7 +21,7 @@ struct weir_node_link {
     enum weir_exchange exchange;
     struct weir_columns keys; /* HASH */
     enum weir_side side;
-    uint32_t branch; /* as in weir_edge */
+    uint32_t branch, port; /* as in weir_edge */
 };
 
 struct weir_node {

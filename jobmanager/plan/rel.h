@@ -160,6 +160,13 @@ struct weir_rel_recognize {
     const struct weir_recognize_spec *pattern; /* common/plan/spec_recognize.h */
 };
 
+/* HOSTED gives the columns of HOSTED-1. It reads other HOSTED rels, or one table, or nothing. */
+struct weir_rel_hosted {
+    const struct weir_hosted_spec *spec; /* common/plan/spec_hosted.h */
+    struct weir_columns ports;           /* one for each input, if these are HOSTED */
+    uint32_t parallelism;                /* 0: the job's */
+};
+
 /* UNION (always ALL) and SET_OP have inputs with the same types, and the first one's names. */
 struct weir_rel_set_op {
     bool except; /* EXCEPT, else INTERSECT */
@@ -230,6 +237,7 @@ struct weir_rel {
         struct weir_rel_rank rank;
         struct weir_rel_recognize recognize;
         const struct weir_process_spec *process; /* common/plan/spec_process.h; its columns are those of the inputs */
+        struct weir_rel_hosted hosted;
         struct weir_rel_set_op set_op;
         struct weir_rel_unnest unnest;
         struct weir_rel_table_call table_call;

@@ -155,6 +155,7 @@ static struct doubts doubt_rel(const struct weir_planner *planner, const struct 
         doubt_range(&doubts, passed, width, true);
         break;
     case WEIR_REL_PROCESS:
+    case WEIR_REL_HOSTED:
     case WEIR_REL_RECOGNIZE: /* which rows are adjacent may depend on their arrival */
         doubts = (struct doubts){0};
         doubt_range(&doubts, 0, width, true);

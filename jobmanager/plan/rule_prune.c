@@ -53,8 +53,9 @@ static void note_needs(struct weir_planner *planner, const struct weir_rel *rel,
     own->draft = *rel;
     own->given = class->narrow != NULL ? class->narrow(planner, &own->draft, own->wanted)
                                        : weir_column_set_range(0, weir_rel_width(rel));
-    own->needed = class->columns == WEIR_COLUMNS_READ ? weir_column_set_range(0, weir_schema_count(rel->scope))
-                                                      : weir_column_set_slice(own->wanted, 0, count_passed(rel));
+    bool reads_all = class->columns == WEIR_COLUMNS_READ && rel->inputs.count > 0;
+    own->needed = reads_all ? weir_column_set_range(0, weir_schema_count(rel->scope))
+                            : weir_column_set_slice(own->wanted, 0, count_passed(rel));
     struct weir_exprs refs = weir__rel_refs(planner, &own->draft);
     for (uint32_t i = 0; i < refs.count; i++) {
         own->needed = weir_column_set_union(own->needed, weir_bound_reads(refs.items[i]));

@@ -2,6 +2,7 @@
 
 #include "common/base/hash.h"
 #include "common/catalog/connector_desc.h"
+#include "common/plan/spec_hosted.h"
 #include "jobmanager/plan/sink_checksums.h"
 
 enum { OP_NAME_MAX = 200 };
@@ -113,13 +114,20 @@ static const struct weir_edge *make_edges(const struct weir_physical *physical, 
                 .exchange = link->exchange,
                 .keys = link->keys.items,
                 .nkeys = link->keys.count,
-                .schema = link->side != WEIR_SIDE_NONE ? node->op.input : link->from->op.output,
+                .schema = link->side != WEIR_SIDE_NONE || link->exchange == WEIR_EXCHANGE_ROUTED ? node->op.input : link->from->op.output,
                 .side = link->side,
                 .branch = link->branch,
+                .port = link->port,
             };
         }
     }
     return edges;
+}
+
+static bool is_unbounded_source(const struct weir_opspec *op)
+{
+    const struct weir_hosted_spec *hosted = weir_hosted_of(op);
+    return hosted != NULL ? hosted->source == WEIR_HOSTED_UNBOUNDED_SOURCE : op->tag == WEIR_OP_SOURCE && !weir_connector_bounded(op->u.io.table);
 }
 
 bool weir__vertices_make(struct weir_physical *physical, struct weir_jobgraph *graph)
@@ -127,7 +135,7 @@ bool weir__vertices_make(struct weir_physical *physical, struct weir_jobgraph *g
     graph->settings = physical->planner->options.settings;
     graph->bounded = true;
     for (const struct weir_node *node = physical->first; node != NULL; node = node->next) {
-        graph->bounded = graph->bounded && (node->op.tag != WEIR_OP_SOURCE || weir_connector_bounded(node->op.u.io.table));
+        graph->bounded = graph->bounded && !is_unbounded_source(&node->op);
     }
     const uint32_t *vertex_of = assign_vertices(physical, graph);
     struct weir_vertex *vertices = make_vertices(physical, vertex_of, graph->nvertices);

@@ -1,6 +1,7 @@
 /* The parts of FROM other than joins: tables, views, subqueries and UNNEST, with their aliases. */
 #include "jobmanager/plan/rel_normalize.h"
 #include "jobmanager/sql/bind_function.h"
+#include "jobmanager/sql/bind_hosted.h"
 #include "jobmanager/sql/bind_process.h"
 #include "jobmanager/sql/inferred_table.h"
 
@@ -217,6 +218,9 @@ static struct weir_selection bind_function_of_tables(const struct weir_scope *sc
     struct weir_sql_function *function = weir__find_function(scope, from->function.text);
     if (function != NULL) {
         return weir__bind_process(scope, from, function);
+    }
+    if (strcmp(from->function.text, "HOSTED") == 0) {
+        return weir__bind_hosted(scope, from);
     }
     return strcmp(from->function.text, "ML_PREDICT") == 0 ? weir__bind_predict(scope, from) : weir__bind_window_table(scope, from);
 }

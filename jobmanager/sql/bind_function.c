@@ -75,6 +75,20 @@ const struct weir_expr *weir__typed_call(struct weir_binding *binding, struct we
 
 /* --- table functions --- */
 
+struct weir_selection weir__selection_of(struct weir_binding *binding, const struct weir_rel *rel)
+{
+    if (rel == NULL) {
+        return (struct weir_selection){0};
+    }
+    struct weir_selection selection = {.rows = weir__relation_of(binding, rel)};
+    selection.items = selection.rows.variables;
+    selection.names = (const char **)weir_planner_array(binding->planner, weir_rel_width(rel), sizeof(*selection.names));
+    for (uint32_t i = 0; i < weir_rel_width(rel); i++) {
+        selection.names[i] = weir_schema_field(rel->schema, i)->name;
+    }
+    return selection;
+}
+
 struct weir_sql_function *weir__table_function_of(const struct weir_scope *scope, const struct weir_sql_from *from)
 {
     bool has_values = from->kind == WEIR_SQL_FROM_FUNCTION;

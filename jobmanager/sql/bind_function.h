@@ -37,4 +37,7 @@ struct weir_selection weir__bind_table_call(struct weir_scope *scope, const stru
  * the scope's SELECT with such calls as nodes of the kind AGG. FROM must be bound, and not yet grouped. */
 const struct weir_sql_query *weir__mark_aggregates(const struct weir_scope *scope);
 
+/* All columns of a rel under their own names. Accepts NULL, which gives no items. */
+struct weir_selection weir__selection_of(struct weir_binding *binding, const struct weir_rel *rel);
+
 #endif

@@ -415,17 +415,7 @@ static struct weir_selection make_rel(struct call *call, const struct weir_user_
         struct table *table = &call->tables[i];
         weir_rels_add(planner, &draft.inputs, project_table(call, table, description->params[table->place].type, &spec->tables[i]));
     }
-    const struct weir_rel *rel = weir_rel_make(planner, draft);
-    if (rel == NULL) {
-        return (struct weir_selection){0};
-    }
-    struct weir_selection selection = {.rows = weir__relation_of(call->binding, rel)};
-    selection.items = selection.rows.variables;
-    selection.names = weir_planner_array(planner, weir_rel_width(rel), sizeof(*selection.names));
-    for (uint32_t i = 0; i < weir_rel_width(rel); i++) {
-        selection.names[i] = weir_schema_field(rel->schema, i)->name;
-    }
-    return selection;
+    return weir__selection_of(call->binding, weir_rel_make(planner, draft));
 }
 
 struct weir_selection weir__bind_process(const struct weir_scope *scope, const struct weir_sql_from *from,

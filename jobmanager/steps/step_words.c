@@ -2,6 +2,7 @@
 
 #include "common/base/buf.h"
 #include "common/plan/spec_async_function.h"
+#include "common/plan/spec_hosted.h"
 #include "common/plan/spec_join.h"
 #include "common/plan/spec_process.h"
 #include "common/plan/spec_rank.h"
@@ -41,6 +42,7 @@ static const char *kind_of(const struct weir_opspec *op)
         [WEIR_OP_ASYNC_FUNCTION] = "lookup",
         [WEIR_OP_LOOKUP] = "lookup",       [WEIR_OP_PREDICT] = "lookup", [WEIR_OP_RECOGNIZE] = "aggregate", [WEIR_OP_LIVE_SESSIONS] = "window",
         [WEIR_OP_PROCESS] = "aggregate",   [WEIR_OP_CO_PROCESS] = "join",
+        [WEIR_OP_HOSTED] = "aggregate",    [WEIR_OP_HOSTED_HEAD] = "source",
     };
     return (size_t)op->tag < sizeof(kinds) / sizeof(kinds[0]) ? kinds[op->tag] : NULL;
 }
@@ -63,6 +65,8 @@ static void put_name(struct weir_buf *out, const struct weir_opspec *op)
         weir_buf_put_str(out, table->name);
     } else if (op->tag == WEIR_OP_ASYNC_FUNCTION) {
         weir_buf_put_str(out, weir_async_function_of(op)->call->user->def.name);
+    } else if (weir_hosted_of(op) != NULL) {
+        weir_buf_put_str(out, weir_hosted_of(op)->call->def.name);
     } else if (!is_made_up(op->uid)) {
         weir_buf_put_str(out, op->uid);
     } else if (op->tag == WEIR_OP_WINDOW_AGG || op->tag == WEIR_OP_SESSION_AGG || op->tag == WEIR_OP_GROUP_AGG) {
@@ -219,6 +223,8 @@ void weir_step_way(const struct weir_edge *edge, char out_text[WEIR_STEP_TEXT_MA
         put_columns(&way, "by ", edge->schema, edge->keys, edge->nkeys);
     } else if (edge->exchange == WEIR_EXCHANGE_FORWARD) {
         weir_buf_put_str(&way, "forward");
+    } else if (edge->exchange == WEIR_EXCHANGE_ROUTED) {
+        weir_buf_put_str(&way, "as the program routes");
     } else {
         weir_buf_put_str(&way, edge->exchange == WEIR_EXCHANGE_BROADCAST ? "to all" : "spread");
     }

@@ -1,13 +1,14 @@
 #include "taskmanager/exchange/ancestry.h"
 
 #include "common/base/assert.h"
+#include "common/plan/spec_hosted.h"
 
 #define OTHERS ((uint64_t)1 << 63)
 
-static bool keeps_time_by_clock(const struct weir_vertex *vertex)
+static bool makes_own_time(const struct weir_vertex *vertex)
 {
     for (uint32_t i = 0; i < vertex->nops; i++) {
-        if (vertex->ops[i]->tag == WEIR_OP_PROCTIME) {
+        if (vertex->ops[i]->tag == WEIR_OP_PROCTIME || weir_hosted_of(vertex->ops[i]) != NULL) {
             return true;
         }
     }
@@ -32,7 +33,7 @@ const struct weir_ancestry *weir_ancestry_trace(const struct weir_jobgraph *grap
             all[v].heard |= edge->exchange == WEIR_EXCHANGE_FORWARD ? all[edge->from].heard : all[edge->from].sources;
         }
         all[v].heard &= ~OTHERS;
-        if (keeps_time_by_clock(vertex)) {
+        if (makes_own_time(vertex)) {
             all[v] = (struct weir_ancestry){.sources = OTHERS};
         }
     }

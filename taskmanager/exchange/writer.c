@@ -6,12 +6,14 @@
 #include "common/base/hash.h"
 #include "common/data/batch_concat.h"
 #include "common/data/rowkey.h"
+#include "common/plan/spec_hosted.h"
 #include "common/plan/spec_merge.h"
 #include "common/runtime/debloat.h"
 #include "taskmanager/exchange/key_tally.h"
 #include "taskmanager/exchange/outlet.h"
 #include "taskmanager/exchange/pacer.h"
 #include "taskmanager/exchange/partitioner.h"
+#include "taskmanager/exchange/routes.h"
 
 enum { WHOLE_BYTES_MAX = 4 * WEIR_BATCH_BYTES_MAX }; /* a batch up to this size is not worth cutting */
 
@@ -205,6 +207,8 @@ static void emit_edge(struct weir_writer *writer, struct out_edge *out, struct w
         }
         emit_hash(writer, out, batch);
         return;
+    case WEIR_EXCHANGE_ROUTED:
+        break;
     }
     weir_assert(false);
 }
@@ -238,12 +242,41 @@ static void tally_rows(const struct weir_writer *writer, struct out_edge *out, c
     weir_tally_add(&out->sent, (struct weir_tally){.rows = copies * tally.rows, .digest = copies * tally.digest});
 }
 
+/* Sends a part of the batch to one consumer, and counts it. */
+static void send_rows(struct weir_writer *writer, struct out_edge *out, uint32_t to, const struct weir_batch *batch, const uint16_t *rows,
+                      uint32_t count)
+{
+    if (count > 0) {
+        struct weir_batch *piece = weir_batch_gather(batch, rows, count);
+        writer->rows += count;
+        writer->bytes += weir_batch_selected_bytes(piece);
+        tally_rows(writer, out, piece);
+        send_batch_take(writer, out, to, piece);
+    }
+}
+
+/* HOSTED-2 */
+static void emit_routed(struct weir_writer *writer, struct out_edge *out, const struct weir_batch *batch)
+{
+    const struct weir_route *routes = weir_routes_find(batch, out->edge->port, out->count, writer->arena);
+    struct weir_column column = weir_column_ref(&batch->cols[WEIR_HOSTED_DATA]);
+    struct weir_batch *data = weir_batch_make_take(out->edge->schema, &column, batch->nrows, NULL, 0, NULL, batch->mem);
+    for (uint32_t to = 0; to < out->count; to++) {
+        send_rows(writer, out, to, data, routes[to].rows, routes[to].count);
+    }
+    weir_batch_unref(data);
+}
+
 void weir_writer_emit_side_take(struct weir_writer *writer, enum weir_side side, struct weir_batch *batch)
 {
     if (weir_batch_rows(batch) != 0) {
         read_clock(writer);
         for (size_t e = 0; e < writer->nedges; e++) {
             if (writer->edges[e].edge->side != side) {
+                continue;
+            }
+            if (writer->edges[e].edge->exchange == WEIR_EXCHANGE_ROUTED) {
+                emit_routed(writer, &writer->edges[e], batch);
                 continue;
             }
             writer->rows += weir_batch_rows(batch);
@@ -282,13 +315,7 @@ static void emit_branch(struct weir_writer *writer, struct out_edge *out, const 
             picked[npicked] = rows[i];
             npicked += targets[i] == to || targets[i] == EVERY;
         }
-        if (npicked > 0) {
-            struct weir_batch *piece = weir_batch_gather(batch, picked, npicked);
-            writer->rows += npicked;
-            writer->bytes += weir_batch_selected_bytes(piece);
-            tally_rows(writer, out, piece);
-            send_batch_take(writer, out, to, piece);
-        }
+        send_rows(writer, out, to, batch, picked, npicked);
     }
 }
 

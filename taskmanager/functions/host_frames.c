@@ -96,8 +96,15 @@ static void put_entries(const struct weir_user_request *request, struct weir_buf
 void weir_host_put_request(uint32_t handle, const struct weir_user_request *request, struct weir_buf *out)
 {
     enum weir_user_frame frame = request->frame;
-    weir_assert(frame >= WEIR_USER_CALL && frame <= WEIR_USER_ENTRIES);
+    weir_assert(frame >= WEIR_USER_CALL && frame <= WEIR_USER_REPLY && frame != WEIR_USER_OPEN_CHAIN);
     if (frame == WEIR_USER_GO_ON) {
+        return;
+    }
+    if (frame == WEIR_USER_COMMAND || frame == WEIR_USER_REPLY) { /* a chain has its connection to itself, and needs no handle */
+        weir_buf_put_slice(out, request->message);
+        if (request->rows.count > 0) {
+            put_rows(&request->rows, out);
+        }
         return;
     }
     if (frame == WEIR_USER_ENTRIES) {
@@ -140,8 +147,7 @@ bool weir_host_read_failure(struct weir_slice payload, struct weir_host_failure 
 
 static bool makes_rows(const struct weir_description *description)
 {
-    return description->kind == WEIR_FUNCTION_TABLE || description->kind == WEIR_FUNCTION_PROCESS ||
-           description->kind == WEIR_FUNCTION_ASYNC_TABLE;
+    return weir_function_makes_rows(description->kind);
 }
 
 void weir_host_decoder_init(struct weir_host_decoder *decoder, const struct weir_description *description, struct weir_mem *mem)
@@ -169,7 +175,7 @@ void weir_host_decoder_fini(struct weir_host_decoder *decoder)
 
 void weir_host_decoder_expect(struct weir_host_decoder *decoder, const struct weir_user_request *request)
 {
-    if (request->frame != WEIR_USER_GO_ON && request->frame != WEIR_USER_ENTRIES) {
+    if (!weir_user_frame_continues(request->frame)) {
         decoder->request = *request;
         decoder->origins_end = 0;
     }
@@ -337,16 +343,24 @@ static enum weir_rc read_timer_edits(struct weir_host_decoder *decoder, struct w
     return WEIR_OK;
 }
 
-static enum weir_rc read_done(struct weir_host_decoder *decoder, struct weir_reader *in, struct weir_error *err)
+static enum weir_rc read_progress(struct weir_host_decoder *decoder, struct weir_reader *in, struct weir_error *err)
 {
-    enum weir_user_frame asked = decoder->request.frame;
     uint32_t count = asked_count(&decoder->request), done = weir_read_u32(in);
     decoder->answer.done = done;
     decoder->answer.took_ns = weir_read_u64(in);
     if (in->failed || done > count || (done == 0 && count > 0)) {
         return weir_error_set(err, WEIR_CORRUPT, "it says that %u of %u rows are done", done, count);
     }
-    if (asked != WEIR_USER_ADD && asked != WEIR_USER_MERGE && read_output(decoder, in, done, err) != WEIR_OK) {
+    return WEIR_OK;
+}
+
+static enum weir_rc read_done(struct weir_host_decoder *decoder, struct weir_reader *in, struct weir_error *err)
+{
+    enum weir_user_frame asked = decoder->request.frame;
+    if (read_progress(decoder, in, err) != WEIR_OK) {
+        return err->rc;
+    }
+    if (asked != WEIR_USER_ADD && asked != WEIR_USER_MERGE && read_output(decoder, in, decoder->answer.done, err) != WEIR_OK) {
         return err->rc;
     }
     if (asked == WEIR_USER_CALL || asked == WEIR_USER_RESULT) {
@@ -382,6 +396,17 @@ static enum weir_rc read_completed(struct weir_host_decoder *decoder, struct wei
     return rc;
 }
 
+static enum weir_rc read_from_chain(struct weir_host_decoder *decoder, uint32_t frame, struct weir_reader *in, struct weir_error *err)
+{
+    if (frame == WEIR_USER_DONE && read_progress(decoder, in, err) != WEIR_OK) {
+        return err->rc;
+    }
+    enum weir_rc rc = frame == WEIR_USER_READ ? WEIR_OK : read_rows(decoder, in, false, weir_read_u32(in), err);
+    decoder->bad_row = WEIR_USER_NONE;
+    decoder->answer.message = weir_arena_slice(decoder->arena, weir_read_raw(in, in->rest.len));
+    return rc;
+}
+
 enum weir_rc weir_host_decoder_read(struct weir_host_decoder *decoder, uint32_t frame, struct weir_slice payload, struct weir_error *err)
 {
     forget_answer(decoder);
@@ -391,7 +416,11 @@ enum weir_rc weir_host_decoder_read(struct weir_host_decoder *decoder, uint32_t 
     enum weir_user_frame asked = decoder->request.frame;
     bool is_open = asked >= WEIR_USER_CALL && asked <= WEIR_USER_TIMERS;
     enum weir_rc rc = WEIR_OK;
-    if (frame == WEIR_USER_DONE && is_open) {
+    if (asked == WEIR_USER_COMMAND && (frame == WEIR_USER_DONE || frame == WEIR_USER_MORE || frame == WEIR_USER_READ)) {
+        rc = read_from_chain(decoder, frame, &in, err);
+    } else if (asked == WEIR_USER_COMMAND && frame == WEIR_USER_COMPLETED) {
+        rc = WEIR_OK; /* a wake-up, which is empty */
+    } else if (frame == WEIR_USER_DONE && is_open) {
         rc = read_done(decoder, &in, err);
     } else if (frame == WEIR_USER_MORE && is_open && makes_rows(decoder->description)) {
         rc = read_output(decoder, &in, asked_count(&decoder->request), err);

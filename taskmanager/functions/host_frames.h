@@ -44,7 +44,7 @@ struct weir_host_decoder {
 void weir_host_decoder_init(struct weir_host_decoder *decoder, const struct weir_description *description, struct weir_mem *mem);
 void weir_host_decoder_fini(struct weir_host_decoder *decoder);
 
-/* Notes a request that is sent. GO_ON and ENTRIES go on with the open one. */
+/* Notes a request that is sent. GO_ON, ENTRIES and REPLY go on with the open one. */
 void weir_host_decoder_expect(struct weir_host_decoder *decoder, const struct weir_user_request *request);
 
 /* Replaces `answer` by this frame, and keeps nothing of the payload. CORRUPT: the host has broken

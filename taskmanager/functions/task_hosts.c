@@ -338,7 +338,7 @@ static enum weir_rc call_function(struct weir_callee *base, const struct weir_us
     struct callee *callee = (struct callee *)base;
     weir_assert(callee->host != NULL);
     struct weir_host_link *link = &callee->host->link;
-    bool goes_on = request->frame == WEIR_USER_GO_ON || request->frame == WEIR_USER_ENTRIES;
+    bool goes_on = weir_user_frame_continues(request->frame);
     if (link->broken.rc != WEIR_OK) {
         *err = link->broken;
         return err->rc;
@@ -354,6 +354,9 @@ static enum weir_rc call_function(struct weir_callee *base, const struct weir_us
     int64_t began_ns = now_ns();
     weir_function_meter_begin(callee->meter, began_ns);
     enum weir_rc rc = request->frame == WEIR_USER_SUBMIT ? weir_host_link_send(link, err) : exchange(link, &frame, &payload, err);
+    while (rc == WEIR_OK && frame == WEIR_USER_COMPLETED && callee->call->description.kind == WEIR_FUNCTION_CHAIN) {
+        rc = weir_host_link_receive(link, true, &frame, &payload, err); /* a wake-up has crossed the request */
+    }
     uint64_t waited_ns = (uint64_t)(now_ns() - began_ns);
     weir_function_meter_end(callee->meter, waited_ns, weir_host_process_memory_bytes(link->process));
     bool sends_accumulators = request->frame == WEIR_USER_ADD || request->frame == WEIR_USER_RESULT;
@@ -492,7 +495,9 @@ static enum weir_rc put_parameters(const struct weir_job_settings *settings, str
 static enum weir_rc say_open(struct callee *callee, struct weir_error *err)
 {
     struct task_hosts *self = callee->hosts;
-    if (find_host(callee, err) != WEIR_OK || put_call(&callee->host->link, WEIR_USER_OPEN, callee->call, err) != WEIR_OK) {
+    bool is_chain = callee->call->description.kind == WEIR_FUNCTION_CHAIN;
+    if (find_host(callee, err) != WEIR_OK ||
+        put_call(&callee->host->link, is_chain ? WEIR_USER_OPEN_CHAIN : WEIR_USER_OPEN, callee->call, err) != WEIR_OK) {
         return fail(callee, NULL, WEIR_USER_NONE, err);
     }
     struct weir_host_link *link = &callee->host->link;
@@ -512,7 +517,8 @@ static enum weir_rc say_open(struct callee *callee, struct weir_error *err)
         (void)weir_error_set(err, WEIR_CORRUPT, "a frame of kind %u was not expected", frame);
         return fail_for_protocol(callee, err);
     }
-    return take_description(&in, &callee->call->description, NULL, err) == WEIR_OK ? WEIR_OK : fail(callee, NULL, WEIR_USER_NONE, err);
+    bool fits = is_chain || take_description(&in, &callee->call->description, NULL, err) == WEIR_OK;
+    return fits ? WEIR_OK : fail(callee, NULL, WEIR_USER_NONE, err);
 }
 
 static enum weir_rc open_function(struct weir_hosts *hosts, const struct weir_user_call *function, struct weir_callee **out_callee,

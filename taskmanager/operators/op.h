@@ -12,7 +12,7 @@
  * [OP-5] An operator with keyed state declares it in ctx->states (state/state.h), and has no
  *     `snapshot` or `restore` hook. It may have `restored`.
  * [OP-6] An operator that waits for answers from outside keeps its input in a backlog, which is part
- *     of its state. It never returns AGAIN, so barriers pass it at once. Its `poll` hook emits the
+ *     of its state. Barriers pass it without waiting for the backlog. Its `poll` hook emits the
  *     rows and releases the watermarks behind them. OP-1 does not hold for it.
  *
  * common/plan/op_class.h says how an operator is added.
@@ -30,6 +30,7 @@
 #define WEIR_WATERMARK_MAX INT64_MAX
 
 struct weir_op;
+struct weir_source_op;
 struct weir_state_backend;
 struct weir_states;
 
@@ -93,6 +94,8 @@ struct weir_op_ctx {
     bool is_last_input;
     uint32_t held_inputs;         /* set by a task's first operator: a bit for each input that is to wait (GATE-10) */
     bool barrier_is_next;         /* while `flush` runs: a snapshot follows */
+    uint64_t next_checkpoint;     /* of that snapshot */
+    struct weir_source_op *const *source; /* where the task keeps its source, if it has one; may be NULL */
     uint64_t barriers;            /* how many have reached the operator in this attempt */
     const uint64_t *halts_behind; /* the checkpoint behind which the job stops, once the task knows; may be NULL */
     const struct weir_checkpoint_watch *watch; /* io/client/owing_sink.h; NULL: no sink owes rows */
@@ -134,7 +137,7 @@ struct weir_op_vtable {
     /* Processing time has reached now_ms, which never falls while the task runs. Called between other
      * events until the input ends, about every WEIR_OP_TICK_MS, if ctx->wants_ticks. AGAIN allowed. */
     enum weir_rc (*tick)(struct weir_op *op, int64_t now_ms, struct weir_error *err);
-    /* Works on the backlog, between other events (OP-6). Sets *out_any if rows have left it. */
+    /* Works on the backlog, between other events (OP-6). Sets *out_any if rows have left it. AGAIN allowed. */
     enum weir_rc (*poll)(struct weir_op *op, bool *out_any, struct weir_error *err);
     /* Between events: says whether the job's input must stop (FULL) or not (EMPTY), and when to ask
      * again. No event waits for this. NULL: the operator never stops the input. */

@@ -1,6 +1,7 @@
 #include "taskmanager/operators/op_host.h"
 
 #include "common/base/assert.h"
+#include "common/plan/spec_hosted.h"
 
 enum weir_rc weir_op_open(const struct weir_op_vtable *vtable, const struct weir_opspec *spec, struct weir_op_ctx *ctx,
                           struct weir_op **out_op, struct weir_error *err)
@@ -117,10 +118,12 @@ enum weir_rc weir_op_notify(struct weir_op *op, uint64_t checkpoint, struct weir
     return op->vtable->notify == NULL ? WEIR_OK : op->vtable->notify(op, checkpoint, err);
 }
 
-/* An attempt that only drains its sinks processes no row, so it needs no keyed state. */
+/* An attempt that only drains its sinks processes no row, so it needs no keyed state. A hosted chain
+ * keeps its sinks' transactions in its states, though. */
 static bool skips_restore(const struct weir_op *op)
 {
-    return op->ctx->conn.drain_only && weir_op_has_keyed_state(op);
+    const struct weir_hosted_spec *hosted = weir_hosted_of(op->spec);
+    return op->ctx->conn.drain_only && weir_op_has_keyed_state(op) && (hosted == NULL || !hosted->commits);
 }
 
 bool weir_op_needs_part(const struct weir_op *op, uint32_t subtask, uint32_t parallelism)

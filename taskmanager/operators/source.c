@@ -718,6 +718,11 @@ static void describe_split(const struct weir_source_op *op, uint32_t number, int
     }
 }
 
+bool weir_source_op_knows_all_splits(const struct weir_source_op *op)
+{
+    return !op->discovery_pending;
+}
+
 struct weir_slice weir_source_op_split_id(const struct weir_source_op *op, uint32_t number)
 {
     return op->splits[number].id;

@@ -174,6 +174,9 @@ bool weir_source_op_is_fetching(const struct weir_source_op *op);
 
 uint32_t weir_source_op_split_count(const struct weir_source_op *op);
 
+/* False while SOURCE-7 holds the watermark back. */
+bool weir_source_op_knows_all_splits(const struct weir_source_op *op);
+
 /* Splits are numbered in the order in which they were added or restored. A split's tally is of the rows
  * that the connector has given in this attempt, without their computed columns. */
 struct weir_slice weir_source_op_split_id(const struct weir_source_op *op, uint32_t number);

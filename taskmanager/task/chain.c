@@ -403,6 +403,7 @@ static enum weir_rc control_hook(struct weir_chain *chain, struct link *link, st
                    chain->control != WEIR_CHAIN_DRAIN;
     if (chain->step == STEP_FLUSH) {
         link->ctx.barrier_is_next = chain->control == WEIR_CHAIN_BARRIER;
+        link->ctx.next_checkpoint = link->ctx.barrier_is_next ? (uint64_t)chain->value : 0;
         enum weir_rc rc = flushes ? weir_op_advance(link->op, chain->now_ms, err) : WEIR_OK;
         return settle(chain, link, rc != WEIR_OK || vtable->flush == NULL || !flushes ? rc : vtable->flush(link->op, err), err);
     }
@@ -633,11 +634,12 @@ static enum weir_rc release_control(struct weir_chain *chain, struct link *link,
 static enum weir_rc poll_link(struct weir_chain *chain, struct link *link, bool *out_any, struct weir_error *err)
 {
     enum weir_rc rc = weir_chain_clear(chain) ? release_control(chain, link, out_any, err) : WEIR_OK;
-    if (rc != WEIR_OK || (chain->control != WEIR_CHAIN_NONE && chain->at >= link->index)) { /* CHAIN-6 */
+    if (rc != WEIR_OK || link->busy || (chain->control != WEIR_CHAIN_NONE && chain->at >= link->index)) { /* CHAIN-6 */
         return rc;
     }
     set_time(chain, weir_clock_wall_ms(link->ctx.conn.clock));
-    return settle(chain, link, link->op->vtable->poll(link->op, out_any, err), err);
+    rc = settle(chain, link, link->op->vtable->poll(link->op, out_any, err), err);
+    return rc == WEIR_AGAIN ? WEIR_OK : rc;
 }
 
 enum weir_rc weir_chain_poll(struct weir_chain *chain, bool awaits_barrier, bool *out_any, struct weir_error *err)

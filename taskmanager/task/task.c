@@ -104,6 +104,7 @@ struct weir_task *weir_task_create(const struct weir_task_spec *spec)
     task->ctx.effort = &task->effort;
     task->ctx.halts_behind = &task->halts_behind;
     task->ctx.watch = &task->watch;
+    task->ctx.source = &task->source;
     task->books = weir_task_books_create(&task->ctx.conn, spec->nrestore > 0 ? spec->restore_checkpoint : 0);
     task->ctx.checksums = weir_task_books_checksums(task->books);
     weir_task_books_hear_news(task->books, spec->news);

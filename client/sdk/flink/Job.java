@@ -15,10 +15,12 @@ import org.apache.flink.runtime.client.JobExecutionException;
 /** A job that the program has started on Weir. */
 public final class Job implements JobClient {
     private static final long PAUSE_MS_MAX = 100;
+    private static final String NO_ACCUMULATORS = "the values of accumulators are not available; emit them as records instead";
 
     private final Session session;
     private final String id;
     private final boolean isBounded;
+    private volatile boolean dropsAccumulators;
     private Json end; // the last status, once the job has ended
     private CompletableFuture<JobExecutionResult> result;
 
@@ -66,9 +68,14 @@ public final class Job implements JobClient {
         return savepoint("/savepoints", "target-directory", directory, Map.of());
     }
 
+    /** The job's code may update accumulators, which Weir does not collect. Reading them must not seem to succeed. */
+    public void dropAccumulators() {
+        dropsAccumulators = true;
+    }
+
     @Override
     public CompletableFuture<Map<String, Object>> getAccumulators() {
-        return CompletableFuture.completedFuture(Map.of());
+        return dropsAccumulators ? CompletableFuture.failedFuture(new Refusal(NO_ACCUMULATORS)) : CompletableFuture.completedFuture(Map.of());
     }
 
     /** With -d, a program that waits for an unbounded job ends here, and the job keeps running. */
@@ -124,7 +131,23 @@ public final class Job implements JobClient {
         if (stateOf(status) == JobStatus.CANCELED) {
             throw new JobCancellationException(getJobID(), "Job was cancelled.", new Refusal("job " + id + " was cancelled"));
         }
-        return new JobExecutionResult(getJobID(), status.get("duration").number(), Map.of());
+        return new JobExecutionResult(getJobID(), status.get("duration").number(), Map.of()) {
+            @Override
+            public <T> T getAccumulatorResult(String name) {
+                if (dropsAccumulators) {
+                    throw new Refusal(NO_ACCUMULATORS);
+                }
+                return null;
+            }
+
+            @Override
+            public Map<String, Object> getAllAccumulatorResults() {
+                if (dropsAccumulators) {
+                    session.notice(NO_ACCUMULATORS);
+                }
+                return Map.of();
+            }
+        };
     }
 
     private CompletableFuture<String> savepoint(String path, String directoryKey, String directory, Map<String, Object> more) {

@@ -12,6 +12,7 @@ import java.util.Map;
 import java.util.jar.Attributes;
 import java.util.jar.JarFile;
 import java.util.jar.Manifest;
+import org.apache.flink.streaming.api.environment.StreamExecutionEnvironment;
 import org.apache.flink.util.ExceptionUtils;
 
 /** Calls the main method of the user's jar. The arguments are the class of -c, or "", and then the program's own. */
@@ -25,7 +26,11 @@ public final class Main {
             String className = mainClassOf(jar, arguments[0]);
             ClassLoader loader = new ProgramLoader(new URL[] {jar.toUri().toURL()});
             Thread.currentThread().setContextClassLoader(loader);
-            findMain(loader, className).invoke(null, (Object) Arrays.copyOfRange(arguments, 1, arguments.length));
+            // As with `flink run`. In a local environment, Flink would take the number of cores.
+            StreamExecutionEnvironment.setDefaultLocalParallelism(session.parallelism().orElse(1));
+            Method main = findMain(loader, className);
+            session.setMainClass(main.getDeclaringClass());
+            main.invoke(null, (Object) Arrays.copyOfRange(arguments, 1, arguments.length));
         } catch (InvocationTargetException failure) {
             fail(session, failure.getCause());
         } catch (IOException | ReflectiveOperationException | RuntimeException | LinkageError failure) {

@@ -28,6 +28,7 @@ public final class Session {
     private final Link link;
     private final Json command;
     private final Set<String> notices = new HashSet<>();
+    private volatile Class<?> mainClass;
 
     private Session(String socket) throws IOException {
         link = new Link(socket);
@@ -55,6 +56,15 @@ public final class Session {
     /** The user's jars. A Python program has none. */
     public List<Path> jars() {
         return program().endsWith(".jar") ? List.of(Path.of(program()).toAbsolutePath()) : List.of();
+    }
+
+    /** The class whose main method runs. */
+    public Class<?> mainClass() {
+        return mainClass;
+    }
+
+    void setMainClass(Class<?> type) {
+        mainClass = type;
     }
 
     /** A private folder, which lasts until the command has uploaded what the scripts name. */

@@ -214,6 +214,8 @@ static const char *ship_strategy(enum weir_exchange exchange)
         return "REBALANCE";
     case WEIR_EXCHANGE_BROADCAST:
         return "BROADCAST";
+    case WEIR_EXCHANGE_ROUTED:
+        return "CUSTOM";
     }
     return "FORWARD";
 }

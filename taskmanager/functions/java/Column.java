@@ -23,6 +23,11 @@ final class Column {
         return Arrays.stream(codecs).map(Column::new).toArray(Column[]::new);
     }
 
+    /** Columns of these types, whose values are read only as bytes. */
+    static Column[] raw(int... typeIds) {
+        return Arrays.stream(typeIds).mapToObj(id -> new Column(new Codec(SqlType.plain(id), byte[].class, null, null))).toArray(Column[]::new);
+    }
+
     /** Points the columns at the next {@code rows} of the request, and returns how many rows these are. */
     static int load(Column[] columns, In in) {
         in.i32();
@@ -63,6 +68,19 @@ final class Column {
         return validity >= 0 && bit(validity, row) == 0;
     }
 
+    /** The bytes of the request, in which {@link #start} and {@link #length} locate a value without converting it. */
+    byte[] data() {
+        return data;
+    }
+
+    int start(int row) {
+        return width > 0 ? values + row * width : starts[row];
+    }
+
+    int length(int row) {
+        return width > 0 ? width : starts[row + 1] - starts[row];
+    }
+
     Object get(int row) {
         return get(codec.reader(), row);
     }
@@ -84,8 +102,7 @@ final class Column {
         if (width < 0) {
             return bit(values, row) != 0;
         }
-        int start = width > 0 ? values + row * width : starts[row];
-        return reader.read(data, start, width > 0 ? width : starts[row + 1] - start);
+        return reader.read(data, start(row), length(row));
     }
 
     private int bit(int bitmap, int row) {

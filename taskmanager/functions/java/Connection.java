@@ -41,6 +41,7 @@ final class Connection implements Runnable {
                 case Frames.HELLO -> greet(request);
                 case Frames.DESCRIBE -> describe(request).writeDescription(answer);
                 case Frames.OPEN -> open(request);
+                case Frames.OPEN_CHAIN -> serveChain(request);
                 case Frames.CLOSE -> close(request.i32());
                 default -> select(request.i32()).serve(request, answer);
             }
@@ -75,6 +76,13 @@ final class Connection implements Runnable {
         answer.i32(runners.size());
         runners.add(opened);
         opened.writeDescription(answer);
+    }
+
+    /** A chain has the connection to itself until it is closed. */
+    private void serveChain(In request) throws Exception {
+        call = Call.read(request);
+        Thread.currentThread().setContextClassLoader(call.loader());
+        new ChainServer(frames, call, request).serve();
     }
 
     private void close(int handle) throws Exception {

@@ -21,6 +21,8 @@ final class Frames {
     static final int PROCESS = 9;
     static final int TIMERS = 10;
     static final int SUBMIT = 11;
+    static final int OPEN_CHAIN = 14;
+    static final int COMMAND = 15;
     static final int DONE = 64;
     static final int FAILED = 65;
     static final int MORE = 66;

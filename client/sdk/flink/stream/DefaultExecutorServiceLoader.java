@@ -2,7 +2,7 @@ package org.apache.flink.core.execution;
 
 import java.util.stream.Stream;
 import org.apache.flink.configuration.Configuration;
-import weir.flink.Refusal;
+import weir.flink.stream.StreamExecutor;
 
 /** Hides Flink's class of this name, through which every DataStream job finds its executor. */
 public class DefaultExecutorServiceLoader implements PipelineExecutorServiceLoader {
@@ -10,11 +10,11 @@ public class DefaultExecutorServiceLoader implements PipelineExecutorServiceLoad
 
     @Override
     public PipelineExecutorFactory getExecutorFactory(Configuration configuration) {
-        throw new Refusal("DataStream jobs are not supported; write the job with the Table API or in SQL");
+        return new StreamExecutor();
     }
 
     @Override
     public Stream<String> getExecutorNames() {
-        return Stream.empty();
+        return Stream.of(new StreamExecutor().getName());
     }
 }

@@ -1,0 +1,101 @@
+package weir.flink.stream;
+
+import java.io.IOException;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import org.apache.flink.api.common.serialization.TypeInformationSerializationSchema;
+import org.apache.flink.api.common.typeinfo.Types;
+import org.apache.flink.api.common.typeutils.TypeSerializer;
+import org.apache.flink.streaming.api.graph.StreamEdge;
+import org.apache.flink.streaming.api.graph.StreamGraph;
+import org.apache.flink.streaming.api.graph.StreamNode;
+import weir.flink.Refusal;
+import weir.flink.Session;
+import weir.flink.Session.Placement;
+import weir.flink.stream.NativeTable.Unfit;
+import weir.plan.Fields;
+
+/** Decides which sources and sinks of a job Weir's own connectors replace. All others are hosted. */
+final class Connectors {
+    private static final int NAME_LENGTH_MAX = 60;
+
+    /** These three are by the id of the operator's node. */
+    final Map<Integer, KafkaSources.Native> sources = new HashMap<>();
+    final Map<Integer, KafkaSinks.Native> sinks = new HashMap<>();
+    final Map<Integer, String> tableNames = new HashMap<>();
+
+    private final StreamGraph graph;
+    private final Set<String> usedNames = new HashSet<>();
+    private final boolean isQuery;
+
+    Connectors(Session session, StreamGraph graph) throws IOException {
+        this.graph = graph;
+        List<Step> steps = graph.getStreamNodes().stream().sorted(Comparator.comparing(StreamNode::getId)).map(Step::new).toList();
+        long collectors = steps.stream().filter(step -> step.is("CollectSinkOperator")).count();
+        if (collectors > 1) {
+            throw new Refusal("a job can collect only one stream; combine them with union()");
+        }
+        isQuery = collectors == 1;
+        for (Step step : steps) {
+            try {
+                if (graph.getStreamNode(step.node().getId()) != null) {
+                    session.step(step.name(), replace(step) ? Placement.NATIVE : Placement.HOSTED, "");
+                }
+            } catch (Unfit | Fields.Missing unfit) {
+                session.step(step.name(), Placement.HOSTED, unfit.getMessage());
+            }
+        }
+    }
+
+    /** True if the program reads the job's result, with executeAndCollect(). */
+    boolean isQuery() {
+        return isQuery;
+    }
+
+    private boolean replace(Step step) throws Unfit, IOException {
+        int id = step.node().getId();
+        if (step.is("CollectSinkOperator")) {
+            @SuppressWarnings("unchecked")
+            TypeSerializer<Object> serializer = (TypeSerializer<Object>) step.node().getTypeSerializersIn()[0];
+            sinks.put(id, new KafkaSinks.Native(null, null, new TypeInformationSerializationSchema<>(Types.GENERIC(Object.class), serializer), false));
+            return true;
+        }
+        if (!KafkaSources.isOne(step) && !KafkaSinks.isOne(step)) {
+            return false;
+        }
+        NativeTable.require(!"hosted".equals(System.getenv("WEIR_CONNECTORS")), "WEIR_CONNECTORS is hosted");
+        if (step.isSource()) {
+            sources.put(id, KafkaSources.replace(step, graph));
+            name(step, "from_", sources.get(id).table());
+        } else {
+            NativeTable.require(!isQuery, "the job also collects a stream");
+            sinks.put(id, KafkaSinks.replace(step, graph));
+            name(step, "to_", sinks.get(id).table());
+            removeCommitter(step.node());
+        }
+        return true;
+    }
+
+    /** A table's state belongs to its name, which therefore must not depend on the rest of the graph. */
+    private void name(Step step, String prefix, NativeTable table) {
+        String uid = step.node().getTransformationUID();
+        String name = (prefix + (uid != null ? uid : table.topics())).replaceAll("[^A-Za-z0-9_]", "_");
+        name = name.substring(0, Math.min(name.length(), NAME_LENGTH_MAX));
+        String unique = name;
+        for (int number = 2; !usedNames.add(unique); number++) {
+            unique = name + "_" + number;
+        }
+        tableNames.put(step.node().getId(), unique);
+    }
+
+    private void removeCommitter(StreamNode writer) {
+        for (StreamEdge edge : writer.getOutEdges()) {
+            Fields.<Map<Integer, StreamNode>>get(graph, "streamNodes").remove(edge.getTargetId());
+        }
+        writer.getOutEdges().clear();
+    }
+}

@@ -1,0 +1,117 @@
+package weir.flink.stream;
+
+import java.time.Duration;
+import java.util.Map;
+import java.util.TreeMap;
+import org.apache.flink.api.common.ExecutionConfig;
+import org.apache.flink.configuration.Configuration;
+import org.apache.flink.runtime.jobgraph.SavepointRestoreSettings;
+import org.apache.flink.streaming.api.environment.CheckpointConfig;
+import org.apache.flink.streaming.api.graph.StreamGraph;
+import org.apache.flink.streaming.api.graph.StreamNode;
+import weir.flink.Session;
+import weir.plan.Fields;
+
+/** Turns the settings of a DataStream job into SET statements. Those that its operators read reach them through the plan. */
+final class JobSettings {
+    /** Flink's default for up to 85 subtasks. Keys reach the same subtasks as in Flink only with the same number. */
+    private static final int KEY_GROUPS = 128;
+    private static final String[] PASSED_ON = {"restart-strategy", "execution.buffer-timeout", "state.savepoints.dir", "functions.",
+        "job.autoscaler.", "alerts.", "record.bytes.max"};
+
+    private final Map<String, String> values = new TreeMap<>();
+
+    private JobSettings() {}
+
+    static String of(StreamGraph graph, Configuration configuration) {
+        JobSettings settings = new JobSettings();
+        Map<String, String> given = configuration.toMap();
+        given.forEach(settings::passOn);
+        settings.set("pipeline.name", graph.getJobName());
+        settings.set("execution.runtime-mode", "streaming");
+        settings.set("parallelism.default", Parallelism.ofJob(graph));
+        settings.set("pipeline.max-parallelism", keyGroupsOf(graph));
+        settings.addCheckpoints(graph.getCheckpointConfig());
+        settings.addRestarts(graph.getExecutionConfig());
+        settings.addSavepoint(graph.getSavepointRestoreSettings());
+        noticeIgnored(graph, given);
+        StringBuilder script = new StringBuilder(Session.runtimeSetting()).append(";\n");
+        settings.values.forEach((key, value) -> script.append("SET " + Session.literal(key) + " = " + Session.literal(value) + ";\n"));
+        return script.toString();
+    }
+
+    private void set(String key, Object value) {
+        values.put(key, value instanceof Duration duration ? duration.toMillis() + " ms" : value.toString());
+    }
+
+    private void passOn(String key, String value) {
+        for (String prefix : PASSED_ON) {
+            if (key.startsWith(prefix)) {
+                set(key, value);
+            }
+        }
+    }
+
+    /** A job of Weir has one number of key groups. An operator with a lower limit only gets its keys in other subtasks. */
+    private static int keyGroupsOf(StreamGraph graph) {
+        int widest = Math.max(Parallelism.ofJob(graph), graph.getStreamNodes().stream().mapToInt(StreamNode::getParallelism).max().orElse(1));
+        int given = graph.getStreamNodes().stream().mapToInt(Parallelism::limitOf).max().orElse(-1);
+        return given > 1 ? Math.max(given, widest) : Math.max(KEY_GROUPS, Integer.highestOneBit((widest + widest / 2) * 2 - 1));
+    }
+
+    private void addCheckpoints(CheckpointConfig config) {
+        if (!config.isCheckpointingEnabled()) {
+            return;
+        }
+        Map<String, String> given = config.toConfiguration().toMap();
+        set("execution.checkpointing.interval", Duration.ofMillis(config.getCheckpointInterval()));
+        for (String name : new String[] {"min-pause", "timeout", "tolerable-failed-checkpoints", "externalized-checkpoint-retention"}) {
+            String key = "execution.checkpointing." + name;
+            if (given.containsKey(key)) {
+                set(key, given.get(key));
+            }
+        }
+    }
+
+    /** Flink 1.x also has objects for restart strategies. */
+    private void addRestarts(ExecutionConfig config) {
+        Object strategy = Fields.getOrNull(config, "restartStrategyConfiguration");
+        switch (Step.flinkNameOf(strategy).replace("RestartStrategyConfiguration", "")) {
+            case "No" -> addRestarts("none", strategy, Map.of());
+            case "FixedDelay" -> addRestarts("fixed-delay", strategy, Map.of("attempts", "restartAttempts", "delay", "delayBetweenAttemptsInterval"));
+            case "FailureRate" -> addRestarts("failure-rate", strategy, Map.of("max-failures-per-interval", "maxFailureRate",
+                    "failure-rate-interval", "failureInterval", "delay", "delayBetweenAttemptsInterval"));
+            case "ExponentialDelay" -> addRestarts("exponential-delay", strategy, Map.of("initial-backoff", "initialBackoff", "max-backoff",
+                    "maxBackoff", "backoff-multiplier", "backoffMultiplier", "reset-backoff-threshold", "resetBackoffThreshold",
+                    "jitter-factor", "jitterFactor"));
+            default -> { }
+        }
+    }
+
+    private void addRestarts(String type, Object strategy, Map<String, String> fields) {
+        values.keySet().removeIf(key -> key.startsWith("restart-strategy"));
+        set("restart-strategy.type", type);
+        fields.forEach((name, field) -> set("restart-strategy." + type + "." + name, Fields.get(strategy, field)));
+    }
+
+    private void addSavepoint(SavepointRestoreSettings settings) {
+        if (settings.restoreSavepoint()) {
+            set("execution.state-recovery.path", settings.getRestorePath());
+            set("execution.state-recovery.ignore-unclaimed-state", settings.allowNonRestoredState());
+        }
+    }
+
+    private static void noticeIgnored(StreamGraph graph, Map<String, String> given) {
+        Map<String, String> checkpoints = graph.getCheckpointConfig().toConfiguration().toMap();
+        if (Fields.getOrNull(graph, "stateBackend") != null && !Parallelism.isBatch(graph) || given.containsKey("state.backend")
+                || given.containsKey("state.backend.type")) {
+            Session.get().notice("the choice of a state backend is ignored; Weir keeps state in RocksDB, behind a cache in the JVM");
+        }
+        if (checkpoints.containsKey("execution.checkpointing.dir") || given.containsKey("state.checkpoints.dir")) {
+            Session.get().notice("the program's checkpoint directory is ignored; Weir uses its setting state.checkpoints.dir, or --state");
+        }
+        if (graph.getCheckpointConfig().isUnalignedCheckpointsEnabled()) {
+            Session.get().notice("unaligned checkpoints are ignored; the checkpoints of a DataStream job are aligned");
+        }
+    }
+}

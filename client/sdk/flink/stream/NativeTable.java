@@ -1,0 +1,28 @@
+package weir.flink.stream;
+
+import java.util.Map;
+import java.util.stream.Collectors;
+import weir.flink.Session;
+
+/** A table of Weir that replaces a connector of the program. */
+record NativeTable(String topics, String columns, Map<String, String> options) {
+    /** The connector has a setting that Weir's own cannot follow. The message says which. */
+    static final class Unfit extends Exception {
+        private static final long serialVersionUID = 1;
+
+        Unfit(String reason) {
+            super(reason);
+        }
+    }
+
+    static void require(boolean condition, String reason) throws Unfit {
+        if (!condition) {
+            throw new Unfit(reason);
+        }
+    }
+
+    String statement(String name) {
+        return options.entrySet().stream().map(option -> Session.literal(option.getKey()) + " = " + Session.literal(option.getValue()))
+                .collect(Collectors.joining(", ", "CREATE TEMPORARY TABLE `" + name + "` (" + columns + ") WITH (", ");\n"));
+    }
+}

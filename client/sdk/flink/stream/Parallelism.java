@@ -1,0 +1,69 @@
+package weir.flink.stream;
+
+import org.apache.flink.runtime.jobgraph.JobType;
+import org.apache.flink.streaming.api.graph.GlobalStreamExchangeMode;
+import org.apache.flink.streaming.api.graph.StreamEdge;
+import org.apache.flink.streaming.api.graph.StreamGraph;
+import org.apache.flink.streaming.api.graph.StreamNode;
+import org.apache.flink.streaming.runtime.partitioner.ForwardForUnspecifiedPartitioner;
+import org.apache.flink.streaming.runtime.partitioner.ForwardPartitioner;
+import org.apache.flink.streaming.runtime.partitioner.RebalancePartitioner;
+import org.apache.flink.streaming.runtime.partitioner.RescalePartitioner;
+import weir.flink.Session;
+import weir.plan.Fields;
+
+/**
+ * Decides which operators follow the job's parallelism, and which keep their own. The two kinds are
+ * never chained, even where their numbers are equal. So a job has the same chains and operator ids at
+ * every parallelism, and can be rescaled without uid().
+ */
+final class Parallelism {
+    private Parallelism() {}
+
+    static int ofJob(StreamGraph graph) {
+        return Session.get().parallelism().orElse(Math.max(graph.getExecutionConfig().getParallelism(), 1));
+    }
+
+    static boolean isBatch(StreamGraph graph) {
+        return graph.getJobType() == JobType.BATCH;
+    }
+
+    /** As in Flink, a parallelism that the program sets overrides -p. */
+    static boolean isFixed(StreamGraph graph, StreamNode node) {
+        return hasItsOwn(graph, node) || node.getParallelism() != ofJob(graph);
+    }
+
+    /** The maximum parallelism, or -1. */
+    static int limitOf(StreamNode node) {
+        return Fields.get(node, "maxParallelism");
+    }
+
+    private static boolean hasItsOwn(StreamGraph graph, StreamNode node) {
+        if (new Step(node).name().equals("Timestamps/Watermarks") && !Fields.<Boolean>get(node, "parallelismConfigured")) {
+            // This operator copies the parallelism of its input.
+            StreamNode input = graph.getSourceVertex(node.getInEdges().get(0));
+            return input.getParallelism() == node.getParallelism() && hasItsOwn(graph, input);
+        }
+        return limitOf(node) == 1 || Fields.<Boolean>get(node, "parallelismConfigured");
+    }
+
+    static void settleEdges(StreamGraph graph) {
+        graph.setDynamic(false);
+        graph.setJobType(JobType.STREAMING);
+        graph.setGlobalStreamExchangeMode(GlobalStreamExchangeMode.ALL_EDGES_PIPELINED);
+        for (StreamNode node : graph.getStreamNodes()) {
+            for (StreamEdge edge : node.getOutEdges()) {
+                StreamNode target = graph.getTargetVertex(edge);
+                if (edge.getPartitioner() instanceof ForwardForUnspecifiedPartitioner) {
+                    // Batch mode leaves this choice to Flink's scheduler.
+                    boolean isEven = node.getParallelism() == target.getParallelism();
+                    edge.setPartitioner(isEven ? new ForwardPartitioner<>() : new RebalancePartitioner<>());
+                }
+                if (edge.getPartitioner() instanceof ForwardPartitioner && hasItsOwn(graph, node) != hasItsOwn(graph, target)) {
+                    // Between equal numbers of subtasks, this sends each record where forward() would.
+                    edge.setPartitioner(new RescalePartitioner<>());
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,182 @@
+package weir.flink.stream;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static weir.flink.Session.literal;
+
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import org.apache.flink.api.common.JobID;
+import org.apache.flink.configuration.Configuration;
+import org.apache.flink.runtime.jobgraph.DistributionPattern;
+import org.apache.flink.runtime.jobgraph.IntermediateDataSet;
+import org.apache.flink.runtime.jobgraph.JobEdge;
+import org.apache.flink.runtime.jobgraph.JobGraph;
+import org.apache.flink.runtime.jobgraph.JobVertex;
+import org.apache.flink.streaming.api.graph.StreamConfig;
+import org.apache.flink.streaming.api.graph.StreamEdge;
+import org.apache.flink.streaming.api.graph.StreamGraph;
+import org.apache.flink.util.InstantiationUtil;
+import org.apache.flink.util.SerializedValue;
+import weir.flink.Session;
+import weir.plan.Plan;
+
+/** Turns a DataStream job into a script with one call of HOSTED for each of Flink's chains, and the plan that its hosts read. */
+final class Translation {
+    private static final int NAME_BYTES_MAX = 120;
+    private static final String SINK_ROW = "CAST(NULL AS ROW<`key` BYTES, `value` BYTES, `timestamp` TIMESTAMP_LTZ(3)>)";
+
+    private static int jobs;
+
+    private final Session session;
+    private final StreamGraph graph;
+    private final ClassLoader loader;
+    private final Connectors connectors;
+    private final Map<String, Plan.Chain> chains = new TreeMap<>();
+    private final Map<JobVertex, String> views = new HashMap<>();
+    private final StringBuilder definitions = new StringBuilder();
+    /** The INSERT statements of a job, or the SELECTs whose union is the result of a query. */
+    private final List<String> outputs = new ArrayList<>();
+
+    Translation(Session session, StreamGraph graph) throws IOException {
+        this.session = session;
+        this.graph = graph;
+        loader = session.mainClass().getClassLoader();
+        connectors = new Connectors(session, graph);
+    }
+
+    boolean isQuery() {
+        return connectors.isQuery();
+    }
+
+    String script() throws IOException {
+        Parallelism.settleEdges(graph);
+        JobGraph job = graph.getJobGraph(loader, new JobID());
+        for (JobVertex vertex : job.getVerticesSortedTopologicallyFromSources()) {
+            addChain(vertex);
+        }
+        Plan plan = new Plan(job.getSerializedExecutionConfig(), operatorSettings(), Path.of("").toAbsolutePath().toString(),
+                Integer.parseInt(System.getenv().getOrDefault("WEIR_STATE_CACHE_ENTRIES", "0")), chains);
+        String code = "CREATE TEMPORARY FUNCTION program AS " + literal(session.mainClass().getName()) + " LANGUAGE JAVA USING JAR "
+                + session.literal(session.jars().get(0)) + ", FILE " + session.writeFile(nextPlanName(), InstantiationUtil.serializeObject(plan));
+        if (isQuery()) {
+            return code + ";\n" + definitions + String.join("\nUNION ALL ", outputs) + ";\n";
+        }
+        return code + ";\nCREATE TEMPORARY TABLE discarded (port INT) WITH ('connector' = 'blackhole');\n" + definitions
+                + "EXECUTE STATEMENT SET BEGIN\n" + String.join(";\n", outputs) + ";\nEND;\n";
+    }
+
+    private static synchronized String nextPlanName() {
+        return "plan-" + ++jobs + ".ser";
+    }
+
+    /** The engine takes the checkpoints and keeps the state, so Flink's code must not see the settings for that. */
+    private Configuration operatorSettings() {
+        Map<String, String> settings = new TreeMap<>(graph.getJobConfiguration().toMap());
+        settings.keySet().removeIf(key -> key.startsWith("state.") || key.startsWith("execution.checkpointing."));
+        return Configuration.fromMap(settings);
+    }
+
+    private void addChain(JobVertex vertex) throws IOException {
+        StreamConfig head = new StreamConfig(vertex.getConfiguration());
+        List<StreamConfig> operators = new ArrayList<>(head.getTransitiveChainedTaskConfigsWithSelf(loader).values());
+        operators.sort(Comparator.comparing(StreamConfig::getVertexID));
+        List<StreamConfig> hosted = operators.stream().filter(operator -> !connectors.tableNames.containsKey(operator.getVertexID())).toList();
+        List<StreamConfig> stateful = hosted.stream().filter(operator -> stepOf(operator).isStateful()).toList();
+        // The chain's state stays its own if stateless operators are added before it.
+        String uid = "chain_" + (stateful.isEmpty() ? head : stateful.get(0)).getOperatorID().toHexString();
+        String view = "chain_" + (views.size() + 1);
+        views.put(vertex, view);
+
+        List<String> arguments = new ArrayList<>();
+        List<Plan.Input> inputs = addInputs(vertex, head, arguments);
+        arguments.add("code => 'PROGRAM', uid => " + literal(uid) + ", name => " + literal(shorten(vertex.getName())));
+        if (vertex.getInputs().isEmpty() && arguments.size() == 1) {
+            arguments.add("bounded => " + stepOf(head).isBounded());
+        }
+        if (Parallelism.isFixed(graph, stepOf(head).node())) {
+            arguments.add("parallelism => " + vertex.getParallelism());
+        }
+        Set<Integer> committers = new HashSet<>();
+        hosted.stream().filter(operator -> stepOf(operator).commits()).forEach(operator -> committers.add(operator.getVertexID()));
+        arguments.add("commits => " + !committers.isEmpty());
+        arguments.add("union_state => " + stateful.stream().anyMatch(operator -> stepOf(operator).mayHaveUnionState()));
+        for (StreamConfig operator : stateful) {
+            arguments.add("state => " + literal(operator.getOperatorID().toHexString() + " " + shorten(stepOf(operator).name())));
+        }
+        Map<String, Integer> ports = new HashMap<>();
+        vertex.getProducedDataSets().forEach(set -> ports.put(set.getId().toString(), ports.size()));
+        Map<Integer, Plan.NativeSink> sinks = addSinks(view, operators, ports.size(), arguments);
+        if (ports.isEmpty() && sinks.isEmpty()) {
+            // Such a chain emits no row, but only what feeds an output is part of the job.
+            outputs.add(isQuery() ? "SELECT data FROM " + view : "INSERT INTO discarded SELECT port FROM " + view);
+        }
+        definitions.append("CREATE TEMPORARY VIEW " + view + " AS SELECT * FROM HOSTED(" + String.join(", ", arguments) + ");\n");
+        KafkaSources.Native source = connectors.sources.get(head.getVertexID());
+        chains.put(uid, new Plan.Chain(vertex.getName(), vertex.getConfiguration(), inputs, ports, source == null ? null : source.planned(),
+                sinks, committers));
+    }
+
+    private List<Plan.Input> addInputs(JobVertex vertex, StreamConfig head, List<String> arguments) {
+        KafkaSources.Native source = connectors.sources.get(head.getVertexID());
+        if (source != null) {
+            arguments.add("TABLE " + define(head, source.table()));
+        }
+        List<Plan.Input> inputs = new ArrayList<>();
+        List<StreamEdge> edges = head.getInPhysicalEdges(loader);
+        for (JobEdge edge : vertex.getInputs()) {
+            IntermediateDataSet set = edge.getSource();
+            arguments.add("TABLE " + views.get(set.getProducer()) + ", " + set.getProducer().getProducedDataSets().indexOf(set));
+            int number = Math.max(edges.get(inputs.size()).getTypeNumber() - 1, 0);
+            inputs.add(new Plan.Input(number, edge.getDistributionPattern() == DistributionPattern.POINTWISE));
+        }
+        return inputs;
+    }
+
+    private Map<Integer, Plan.NativeSink> addSinks(String view, List<StreamConfig> operators, int firstPort, List<String> arguments)
+            throws IOException {
+        Map<Integer, Plan.NativeSink> planned = new HashMap<>();
+        for (StreamConfig operator : operators) {
+            KafkaSinks.Native sink = connectors.sinks.get(operator.getVertexID());
+            if (sink == null) {
+                continue;
+            }
+            int output = planned.size();
+            String rows = " FROM " + view + " WHERE port = " + (firstPort + output);
+            String row = view + ".output_" + output;
+            outputs.add(sink.table() == null ? "SELECT " + row + ".`value` AS data" + rows : "INSERT INTO " + define(operator, sink.table())
+                    + " SELECT " + row + ".`key`, " + row + ".`value`, " + row + ".`timestamp`" + rows);
+            arguments.add("output => " + SINK_ROW);
+            planned.put(operator.getVertexID(), new Plan.NativeSink(firstPort + output, output,
+                    sink.keySchema() == null ? null : new SerializedValue<>(sink.keySchema()), new SerializedValue<>(sink.valueSchema()),
+                    sink.writesTimestamp()));
+        }
+        return planned;
+    }
+
+    /** Returns the table's quoted name. */
+    private String define(StreamConfig operator, NativeTable table) {
+        String name = connectors.tableNames.get(operator.getVertexID());
+        definitions.append(table.statement(name));
+        return "`" + name + "`";
+    }
+
+    private Step stepOf(StreamConfig operator) {
+        return new Step(graph.getStreamNode(operator.getVertexID()));
+    }
+
+    private static String shorten(String name) {
+        String shown = name.isBlank() ? "unnamed" : name.replaceAll("\\p{Cntrl}", " ").replace("${", "$ {");
+        while (shown.getBytes(UTF_8).length > NAME_BYTES_MAX) {
+            shown = shown.substring(0, shown.offsetByCodePoints(Math.min(shown.length(), NAME_BYTES_MAX), -4)) + "...";
+        }
+        return shown;
+    }
+}

@@ -1,0 +1,77 @@
+package weir.flink.stream;
+
+import java.util.ArrayList;
+import java.util.List;
+import org.apache.flink.api.common.io.FileOutputFormat;
+import org.apache.flink.api.common.io.FinalizeOnMaster;
+import org.apache.flink.api.common.io.InitializeOnMaster;
+import org.apache.flink.runtime.jobgraph.JobType;
+import org.apache.flink.streaming.api.graph.StreamGraph;
+import org.apache.flink.streaming.api.graph.StreamNode;
+import org.apache.flink.streaming.api.operators.CoordinatedOperatorFactory;
+import weir.flink.Refusal;
+import weir.flink.Session;
+
+/** Finds what Weir cannot run as Flink would, before the job starts. */
+final class Unsupported {
+    private Unsupported() {}
+
+    static void refuse(StreamGraph graph) {
+        List<String> faults = new ArrayList<>();
+        if (graph.isIterative()) {
+            throw new Refusal("iterations are not supported; feed the results back through a Kafka topic");
+        }
+        if (graph.getJobConfiguration().containsKey("pipeline.cached-files")) {
+            faults.add("registerCachedFile() is not supported; pack the file into the jar, and read it as a resource");
+        }
+        if (!graph.getJobStatusHooks().isEmpty()) {
+            faults.add("job status hooks are not supported; use a JobListener");
+        }
+        for (StreamNode node : graph.getStreamNodes()) {
+            Step step = new Step(node);
+            String fault = faultOf(step, graph.getJobType() == JobType.BATCH);
+            if (fault != null) {
+                Session.get().step(step.name(), Session.Placement.REFUSED, fault);
+                faults.add("step \"" + step.name() + "\": " + fault);
+            }
+        }
+        if (!faults.isEmpty()) {
+            throw new Refusal(String.join("\n", faults));
+        }
+    }
+
+    /** Null if Weir can run the step. */
+    private static String faultOf(Step step, boolean isBatch) {
+        String operator = step.operator() == null ? "" : step.operator().getClass().getName();
+        Object format = step.node().getOutputFormat();
+        if (operator.startsWith("org.apache.flink.datastream.")) {
+            return "the DataStream API V2 is not supported; use org.apache.flink.streaming.api";
+        }
+        if (operator.startsWith("org.apache.flink.") && operator.contains(".asyncprocessing.")) {
+            return "asynchronous state is not supported; remove enableAsyncState()";
+        }
+        if (Step.flinkNameOf(step.operator()).startsWith("Queryable")) {
+            return "queryable state is not supported; write the values to a database instead";
+        }
+        if (step.node().getJobVertexClass().getSimpleName().equals("MultipleInputStreamTask")) {
+            return "operators with more than two inputs are not supported; use union() or connect()";
+        }
+        if (step.node().getConsumeClusterDatasetId() != null || step.name().equals("CacheWrite")) {
+            return "cache() is not supported; remove the call";
+        }
+        if (isBatch && step.isKeyed()) {
+            return "keyed steps are not supported in batch mode, where their results differ; use RuntimeExecutionMode.STREAMING, or the "
+                    + "Table API";
+        }
+        if (step.node().isOutputOnlyAfterEndOfStream() && operator.contains(".sortpartition.")) {
+            return "sortPartition() is not supported; use ORDER BY in the Table API";
+        }
+        if (step.factory() instanceof CoordinatedOperatorFactory && !step.isSource() && !step.is("CollectSinkOperator")) {
+            return "operators with their own coordinator are not supported, except for sources";
+        }
+        if (format instanceof FinalizeOnMaster || format instanceof InitializeOnMaster && !(format instanceof FileOutputFormat)) {
+            return "output formats that run code in the JobManager are not supported; use a Sink or a SinkFunction";
+        }
+        return null;
+    }
+}

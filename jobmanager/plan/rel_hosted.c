@@ -1,0 +1,116 @@
+/* HOSTED runs a chain of a Flink DataStream program (common/plan/spec_hosted.h). */
+#include "common/base/hash.h"
+#include "common/base/hmap.h"
+#include "common/plan/spec_hosted.h"
+#include "jobmanager/plan/physical.h"
+#include "jobmanager/plan/rel_class.h"
+
+static void hosted_derive(struct weir_planner *planner, struct weir_rel *draft, struct weir_shape *shape)
+{
+    const struct weir_hosted_spec *spec = draft->u.hosted.spec;
+    const struct weir_type_parts *result = spec->call->description.result.parts;
+    for (uint32_t i = 0; i < result->count; i++) {
+        (void)weir__shape_add(shape, result->fields[i], weir__meaning_of_text(i, draft->uid));
+    }
+    shape->traits.ends = shape->traits.ends && spec->source != WEIR_HOSTED_UNBOUNDED_SOURCE;
+    weir__shape_set_updates(planner, shape, draft, NULL);
+}
+
+static void hosted_format(const struct weir_rel *rel, struct weir_buf *out)
+{
+    const struct weir_rel_hosted *hosted = &rel->u.hosted;
+    weir_buf_put_fmt(out, " %s call %016llx parallelism %u", hosted->spec->call->def.name,
+                     (unsigned long long)weir_hash_slice(hosted->spec->call->bytes, 0), hosted->parallelism);
+    for (uint32_t i = 0; i < hosted->ports.count; i++) {
+        weir_buf_put_fmt(out, " port %u", hosted->ports.items[i]);
+    }
+}
+
+static const struct weir_schema *data_schema(struct weir_physical *physical)
+{
+    return weir_rel_schema(physical->planner, &weir_hosted_fields[WEIR_HOSTED_DATA], 1, physical->rel->pos);
+}
+
+/* A task begins with a source, so a chain that has its own gets one without rows. */
+static struct weir_node *add_empty_source(struct weir_physical *physical, uint32_t parallelism)
+{
+    struct weir_arena *arena = physical->planner->arena;
+    struct weir_table_spec *table = weir_arena_alloc(arena, sizeof(*table));
+    *table = (struct weir_table_spec){.name = "start", .schema = data_schema(physical), .connector = WEIR_VALUES_CONNECTOR};
+    struct weir_node *node = weir__node_add(physical, WEIR_OP_SOURCE, weir_arena_fmt(arena, "%s[start]", physical->rel->uid), parallelism);
+    node->op.output = table->schema;
+    node->op.u.io.table = table;
+    node->label = table->name;
+    return node;
+}
+
+/* The chain makes the watermarks of its source's splits, so both must run in one task. */
+static bool adopt_source(struct weir_node *input, uint32_t parallelism)
+{
+    for (struct weir_node *node = input; !node->shared; node = node->links[0].from) {
+        node->parallelism = parallelism;
+        if (node->op.tag != WEIR_OP_CALC) {
+            return node->op.tag == WEIR_OP_SOURCE;
+        }
+    }
+    return false;
+}
+
+static struct weir_node *lower_head(struct weir_physical *physical, struct weir_node *input, uint32_t parallelism)
+{
+    if (input != NULL && (input->updates || !adopt_source(input, parallelism))) {
+        return weir__physical_refuse(physical, "the input of a chain must be an insert-only table that no other query of the job reads");
+    }
+    struct weir_node *from = input != NULL ? input : add_empty_source(physical, parallelism);
+    struct weir_node *node = weir__node_add(physical, WEIR_OP_HOSTED_HEAD, physical->rel->uid, parallelism);
+    weir__node_read(physical, node, from);
+    return node;
+}
+
+static struct weir_node *lower_routed(struct weir_physical *physical, struct weir_node **inputs, uint32_t parallelism)
+{
+    struct weir_columns ports = physical->rel->u.hosted.ports;
+    struct weir_node *node = weir__node_add(physical, WEIR_OP_HOSTED, physical->rel->uid, parallelism);
+    node->op.input = data_schema(physical);
+    for (uint32_t i = 0; i < ports.count; i++) {
+        weir__node_read(physical, node, inputs[i]);
+        node->links[i].exchange = WEIR_EXCHANGE_ROUTED;
+        node->links[i].port = ports.items[i];
+    }
+    return node;
+}
+
+static struct weir_node *hosted_lower(struct weir_physical *physical, const struct weir_rel *rel, struct weir_node **inputs)
+{
+    const struct weir_rel_hosted *hosted = &rel->u.hosted;
+    const struct weir_job_settings *settings = &physical->planner->options.settings;
+    if (weir_hmap_get(physical->uids, weir_slice_str(rel->uid)) != NULL) {
+        return weir__physical_refuse(physical, "the uid '%s' names two operators of this job; give each chain its own", rel->uid);
+    }
+    (void)weir__physical_uid(physical, "chain", 1);
+    uint32_t parallelism = hosted->parallelism > 0 ? hosted->parallelism : settings->parallelism;
+    if (parallelism > settings->max_parallelism) {
+        return weir__physical_refuse(physical, "%s has parallelism %u, but pipeline.max-parallelism is %u; raise that",
+                                     hosted->spec->call->def.name, parallelism, settings->max_parallelism);
+    }
+    struct weir_node *node = hosted->ports.count > 0 ? lower_routed(physical, inputs, parallelism)
+                                                     : lower_head(physical, rel->inputs.count > 0 ? inputs[0] : NULL, parallelism);
+    if (node == NULL) {
+        return NULL;
+    }
+    node->op.u.own = hosted->spec;
+    node->label = hosted->spec->call->def.name;
+    node->piles_up = false; /* only the program knows */
+    if (hosted->spec->nstates > 0) {
+        node->state = "the state of its operators";
+        node->lifetime = "until the program clears it";
+    }
+    return node;
+}
+
+const struct weir_rel_class weir__hosted_rel = {
+    .columns = WEIR_COLUMNS_READ,
+    .derive = hosted_derive,
+    .format = hosted_format,
+    .lower = hosted_lower,
+};

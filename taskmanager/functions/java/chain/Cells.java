@@ -1,0 +1,140 @@
+package weir.host;
+
+import java.util.function.Predicate;
+import org.apache.flink.runtime.state.StateEntry;
+import org.apache.flink.util.MathUtils;
+
+/** A hash table by key and namespace. Its entries are its own nodes, so it needs half the memory of a HashMap. */
+final class Cells<K, N, S> {
+    private static final int FIRST_BUCKETS = 128;
+
+    static final class Cell<K, N, S> implements StateEntry<K, N, S> {
+        final K key;
+        final N namespace;
+        private final int hash;
+        private Cell<K, N, S> next;
+        /** Null if the entry is known to be absent. */
+        S state;
+        /** The engine has an entry with this key. */
+        boolean isStored;
+        /** The engine's entry may differ. */
+        boolean isDirty;
+
+        private Cell(K key, N namespace, int hash) {
+            this.key = key;
+            this.namespace = namespace;
+            this.hash = hash;
+        }
+
+        /** The next cell of the same bucket, or null. */
+        Cell<K, N, S> next() {
+            return next;
+        }
+
+        @Override
+        public K getKey() {
+            return key;
+        }
+
+        @Override
+        public N getNamespace() {
+            return namespace;
+        }
+
+        @Override
+        public S getState() {
+            return state;
+        }
+    }
+
+    private Cell<K, N, S>[] buckets = newBuckets(FIRST_BUCKETS);
+    private int size;
+
+    @SuppressWarnings("unchecked")
+    private static <K, N, S> Cell<K, N, S>[] newBuckets(int count) {
+        return (Cell<K, N, S>[]) new Cell<?, ?, ?>[count];
+    }
+
+    private static int hashOf(Object key, Object namespace) {
+        return MathUtils.bitMix(key.hashCode() * 31 + namespace.hashCode());
+    }
+
+    int size() {
+        return size;
+    }
+
+    int bucketCount() {
+        return buckets.length;
+    }
+
+    Cell<K, N, S> firstOfBucket(int bucket) {
+        return buckets[bucket];
+    }
+
+    Cell<K, N, S> find(K key, N namespace) {
+        int hash = hashOf(key, namespace);
+        Cell<K, N, S> cell = buckets[hash & buckets.length - 1];
+        while (cell != null && !(cell.hash == hash && key.equals(cell.key) && namespace.equals(cell.namespace))) {
+            cell = cell.next;
+        }
+        return cell;
+    }
+
+    /** The table has no such cell yet. */
+    Cell<K, N, S> add(K key, N namespace) {
+        if (++size > buckets.length - buckets.length / 4) {
+            grow();
+        }
+        Cell<K, N, S> cell = new Cell<>(key, namespace, hashOf(key, namespace));
+        link(cell);
+        return cell;
+    }
+
+    void remove(Cell<K, N, S> cell) {
+        removeInBucket(cell.hash & buckets.length - 1, other -> other == cell);
+    }
+
+    void removeIf(Predicate<Cell<K, N, S>> test) {
+        for (int bucket = 0; bucket < buckets.length; bucket++) {
+            removeInBucket(bucket, test);
+        }
+    }
+
+    void clear() {
+        buckets = newBuckets(FIRST_BUCKETS);
+        size = 0;
+    }
+
+    private void removeInBucket(int bucket, Predicate<Cell<K, N, S>> test) {
+        Cell<K, N, S> previous = null;
+        for (Cell<K, N, S> cell = buckets[bucket]; cell != null; cell = cell.next) {
+            if (!test.test(cell)) {
+                previous = cell;
+                continue;
+            }
+            size--;
+            if (previous == null) {
+                buckets[bucket] = cell.next;
+            } else {
+                previous.next = cell.next;
+            }
+        }
+    }
+
+    private void link(Cell<K, N, S> cell) {
+        int bucket = cell.hash & buckets.length - 1;
+        cell.next = buckets[bucket];
+        buckets[bucket] = cell;
+    }
+
+    private void grow() {
+        Cell<K, N, S>[] old = buckets;
+        buckets = newBuckets(2 * old.length);
+        for (Cell<K, N, S> first : old) {
+            for (Cell<K, N, S> cell = first, next; cell != null; cell = next) {
+                next = cell.next;
+                link(cell);
+            }
+        }
+    }
+}

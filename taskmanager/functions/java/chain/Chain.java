@@ -1,0 +1,300 @@
+package weir.host;
+
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.LinkedList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.locks.LockSupport;
+import org.apache.flink.api.common.typeutils.TypeSerializer;
+import org.apache.flink.api.java.tuple.Tuple2;
+import org.apache.flink.configuration.Configuration;
+import org.apache.flink.metrics.Counter;
+import org.apache.flink.runtime.jobgraph.OperatorID;
+import org.apache.flink.runtime.operators.coordination.OperatorEventDispatcher;
+import org.apache.flink.streaming.api.graph.NonChainedOutput;
+import org.apache.flink.streaming.api.graph.StreamConfig;
+import org.apache.flink.streaming.api.graph.StreamEdge;
+import org.apache.flink.streaming.api.operators.BoundedOneInput;
+import org.apache.flink.streaming.api.operators.SourceOperatorFactory;
+import org.apache.flink.streaming.api.operators.StreamOperator;
+import org.apache.flink.streaming.api.operators.StreamOperatorFactory;
+import org.apache.flink.streaming.api.operators.StreamOperatorFactoryUtil;
+import org.apache.flink.streaming.api.operators.StreamTaskStateInitializerImpl;
+import org.apache.flink.streaming.runtime.operators.sink.CommitterOperatorFactory;
+import org.apache.flink.streaming.runtime.partitioner.StreamPartitioner;
+import org.apache.flink.streaming.runtime.tasks.ProcessingTimeService;
+import org.apache.flink.util.IOUtils;
+import org.apache.flink.util.OutputTag;
+import weir.plan.Fields;
+import weir.plan.Plan;
+
+/**
+ * One subtask of a chain of Flink's operators. It creates them, connects them, and takes them
+ * through their life: open, snapshots, finish and close. Only the connection's thread calls it.
+ */
+final class Chain {
+    private static final long QUIESCE_WAIT_NS = 200_000;
+
+    private record Link(StreamOperator<?> operator, OperatorID id, Optional<ProcessingTimeService> timers) {}
+
+    final Subtask subtask;
+    final Engine engine;
+    final ClassLoader loader;
+    final ChainEnvironment environment;
+    final ChainTask task;
+
+    private final Plan.Chain planned;
+    private final OperatorStates states;
+    private final KeyedStore keyed;
+    private final Map<Integer, StreamConfig> configs = new HashMap<>();
+    /** Each operator comes before those that it feeds. */
+    private final LinkedList<Link> links = new LinkedList<>();
+    private final List<RoutedOutput> routedOutputs = new ArrayList<>();
+    /** The outputs of the operators that feed no other operator. */
+    private final List<Fanout> lastOutputs = new ArrayList<>();
+    private final List<Counter> lateCounters = new ArrayList<>();
+    private Head head = new Head() {};
+    /** The operator that the head drives, or null if it has none. */
+    private Link first;
+    private long lateRowsTold;
+    private boolean hadFinished;
+    private boolean isFinished;
+    private boolean isClosed;
+
+    Chain(Plan plan, Plan.Chain planned, Subtask subtask, OperatorStates states, Engine engine, ClassLoader loader) throws Exception {
+        this.planned = planned;
+        this.subtask = subtask;
+        this.states = states;
+        this.engine = engine;
+        this.loader = loader;
+        hadFinished = states.hadFinished();
+        keyed = new KeyedStore(engine, states.serializers(), loader, plan.cachedEntriesMax());
+        environment = new ChainEnvironment(plan, planned.name(), subtask, loader, states::restoredFor);
+        task = ChainTask.create(environment, engine);
+        engine.reportBackPressureTo(task.getEnvironment().getMetricGroup().getIOMetricGroup().getSoftBackPressuredTimePerSecond());
+    }
+
+    Head head() {
+        return head;
+    }
+
+    // --- opening ---
+
+    void open() throws Exception {
+        StreamConfig config = new StreamConfig(new Configuration(planned.head()));
+        configs.putAll(config.getTransitiveChainedTaskConfigsWithSelf(loader));
+        configs.values().forEach(each -> each.getConfiguration().setString("checkpointing", String.valueOf(subtask.takesCheckpoints())));
+        if (subtask.onlyCommits()) {
+            // Operators publish the checkpoint's output when their state is restored.
+            for (int id : planned.committers()) {
+                createOperator(configs.get(id), factoryOf(configs.get(id)), new Fanout(List.of(), engine), null);
+            }
+        } else {
+            head = createHead(config);
+        }
+        for (Link link : (Iterable<Link>) links::descendingIterator) {
+            link.operator.initializeState(new StreamTaskStateInitializerImpl(task.getEnvironment(), keyed.backendOf(link.id)));
+            link.operator.open();
+            if (Fields.getOrNull(link.operator, "numLateRecordsDropped") instanceof Counter counter) {
+                lateCounters.add(counter);
+            }
+        }
+        head.start();
+    }
+
+    private Head createHead(StreamConfig config) throws Exception {
+        if (planned.sinks().containsKey(config.getVertexID())) {
+            return new RoutedInput(this, null, number -> nativeSink(config), config, planned.inputs());
+        }
+        Fanout output = createOutput(config);
+        if (planned.source() != null) {
+            return new KafkaInput(this, config, planned.source(), output);
+        }
+        StreamOperatorFactory<Object> factory = factoryOf(config);
+        if (factory instanceof SourceOperatorFactory<Object> source) {
+            return new SplitSource(this, config, source, output, states.restoredHead());
+        }
+        if (planned.inputs().isEmpty()) {
+            return new FunctionSource(this, config, factory, output);
+        }
+        StreamOperator<?> operator = createFirstOperator(config, factory, output, null);
+        return new RoutedInput(this, operator, number -> Receiver.of(operator, number), config, planned.inputs());
+    }
+
+    /** The engine may take checkpoints although the program has not asked for them, or the other way round. */
+    private StreamOperatorFactory<Object> factoryOf(StreamConfig config) {
+        StreamOperatorFactory<Object> factory = config.getStreamOperatorFactory(loader);
+        if (CommitterOperatorFactory.class.isInstance(factory)) {
+            Fields.set(factory, "isCheckpointingEnabled", subtask.takesCheckpoints());
+            Fields.set(factory, "isBatchMode", false);
+        }
+        return factory;
+    }
+
+    /** For the head, after the output was created. */
+    StreamOperator<?> createFirstOperator(
+            StreamConfig config, StreamOperatorFactory<Object> factory, Fanout output, OperatorEventDispatcher events) {
+        StreamOperator<?> operator = createOperator(config, factory, output, events);
+        first = links.getFirst();
+        return operator;
+    }
+
+    private StreamOperator<?> createOperator(
+            StreamConfig config, StreamOperatorFactory<Object> factory, Fanout output, OperatorEventDispatcher events) {
+        Tuple2<StreamOperator<Object>, Optional<ProcessingTimeService>> created =
+                StreamOperatorFactoryUtil.createOperator(factory, task, config, output, events);
+        links.addFirst(new Link(created.f0, config.getOperatorID(), created.f1));
+        return created.f0;
+    }
+
+    /** Creates all operators downstream of this one. */
+    @SuppressWarnings("unchecked")
+    private Fanout createOutput(StreamConfig config) throws Exception {
+        List<Fanout.Branch> branches = new ArrayList<>();
+        for (NonChainedOutput edge : config.getOperatorNonChainedOutputs(loader)) {
+            RoutedOutput routed = new RoutedOutput(engine, subtask, planned.ports().get(edge.getDataSetId().toString()),
+                    (StreamPartitioner<Object>) edge.getPartitioner(), serializerOf(config, edge.getOutputTag()));
+            routedOutputs.add(routed);
+            branches.add(new Fanout.Branch(edge.getOutputTag(), null, routed));
+        }
+        boolean feedsOperator = false;
+        for (StreamEdge edge : config.getChainedOutputs(loader)) {
+            StreamConfig next = configs.get(edge.getTargetId());
+            OutputTag<?> tag = edge.getOutputTag();
+            if (planned.sinks().containsKey(next.getVertexID())) {
+                branches.add(new Fanout.Branch(tag, null, nativeSink(next)));
+                continue;
+            }
+            feedsOperator = true;
+            Receiver receiver = Receiver.of(createOperator(next, factoryOf(next), createOutput(next), null), 0);
+            branches.add(new Fanout.Branch(tag, task.getExecutionConfig().isObjectReuseEnabled() ? null : serializerOf(config, tag), receiver));
+        }
+        Fanout output = new Fanout(branches, engine);
+        if (!feedsOperator) {
+            lastOutputs.add(output);
+        }
+        return output;
+    }
+
+    private Receiver nativeSink(StreamConfig config) {
+        return new NativeOutput(this, planned.sinks().get(config.getVertexID()));
+    }
+
+    TypeSerializer<Object> serializerOf(StreamConfig config, OutputTag<?> tag) {
+        return tag == null ? config.getTypeSerializerOut(loader) : config.getTypeSerializerSideOut(tag, loader);
+    }
+
+    // --- between records ---
+
+    /** No operator holds a reference to a state here, so the cache may be evicted. */
+    void afterRecord() throws Exception {
+        if (task.hasMail() && !isFinished) {
+            task.runOneMail();
+        }
+        keyed.afterRecord();
+        engine.sendPrintedIfLarge();
+    }
+
+    void runMails(long startNs) throws Exception {
+        boolean hasRun = !isClosed;
+        while (hasRun) {
+            hasRun = task.runOneMail() && Clock.hasTime(startNs);
+            keyed.afterRecord();
+        }
+    }
+
+    Engine.Status status() {
+        long watermark = lastOutputs.stream().mapToLong(Fanout::watermark).min().orElse(Long.MIN_VALUE);
+        long lateRows = lateCounters.stream().mapToLong(Counter::getCount).sum() - lateRowsTold;
+        lateRowsTold += lateRows;
+        // To the engine the maximal watermark means that no row follows, but finish() may still emit some.
+        long told = isFinished ? Long.MAX_VALUE : watermark == Long.MAX_VALUE ? Long.MIN_VALUE : watermark;
+        return new Engine.Status(told, !isClosed && (task.hasMail() || head.hasWork()), head.isRunning(), (int) lateRows);
+    }
+
+    // --- checkpoints ---
+
+    byte[] snapshot(long engineCheckpoint) throws Exception {
+        OperatorStates.Snapshot snapshot = states.beginSnapshot(engineCheckpoint);
+        if (first != null) {
+            head.whilePaused(() -> {
+                first.operator.prepareSnapshotPreBarrier(snapshot.checkpoint());
+                snapshot.add(first.id, first.operator);
+            });
+        }
+        for (Link link : links) {
+            if (link != first) {
+                link.operator.prepareSnapshotPreBarrier(snapshot.checkpoint());
+                snapshot.add(link.id, link.operator);
+            }
+        }
+        keyed.flush();
+        return snapshot.finish(isFinished, head.snapshot(snapshot.checkpoint()));
+    }
+
+    void notifyComplete(long engineCheckpoint) throws Exception {
+        long checkpoint = states.checkpointOf(engineCheckpoint);
+        for (Link link : (Iterable<Link>) links::descendingIterator) {
+            if (link == first) {
+                head.whilePaused(() -> link.operator.notifyCheckpointComplete(checkpoint));
+            } else {
+                link.operator.notifyCheckpointComplete(checkpoint);
+            }
+        }
+        head.notifyComplete(checkpoint);
+    }
+
+    // --- ending ---
+
+    /** True if the operators had finished before the restored checkpoint, and must not do so again. */
+    boolean hadFinished() {
+        return hadFinished;
+    }
+
+    /** A job from the savepoint of a finished one may get further input. */
+    void noteInput() {
+        hadFinished = false;
+    }
+
+    /** The first operator's input has ended. Finishes the operators in order, and tells the consumers. */
+    void finish() throws Exception {
+        for (Link link : links) {
+            if (link != first && !hadFinished && link.operator instanceof BoundedOneInput bounded) {
+                bounded.endInput();
+            }
+            awaitTimers(link);
+            if (!hadFinished) {
+                link.operator.finish();
+            }
+        }
+        isFinished = true;
+        for (RoutedOutput output : routedOutputs) {
+            output.end();
+        }
+    }
+
+    /** As in Flink, processing-time timers that have not begun to fire are dropped. */
+    private void awaitTimers(Link link) throws Exception {
+        CompletableFuture<Void> quiesced = link.timers.map(ProcessingTimeService::quiesce).orElse(CompletableFuture.completedFuture(null));
+        while (!quiesced.isDone()) {
+            if (!task.runOneMail()) {
+                LockSupport.parkNanos(QUIESCE_WAIT_NS);
+            }
+        }
+    }
+
+    void close() throws Exception {
+        if (isClosed) {
+            return;
+        }
+        isClosed = true;
+        List<AutoCloseable> parts = new ArrayList<>(List.of(head::close));
+        links.forEach(link -> parts.add(link.operator::close));
+        parts.add(() -> task.cleanUp(null));
+        parts.add(engine::finishPrinting);
+        IOUtils.closeAll(parts);
+    }
+}

@@ -1,0 +1,121 @@
+package weir.host;
+
+import java.io.File;
+import java.lang.reflect.Array;
+import java.lang.reflect.Method;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Optional;
+import java.util.function.Consumer;
+import java.util.function.Function;
+import org.apache.flink.api.common.ExecutionConfig;
+import org.apache.flink.api.common.JobID;
+import org.apache.flink.api.common.JobInfoImpl;
+import org.apache.flink.api.common.TaskInfoImpl;
+import org.apache.flink.configuration.Configuration;
+import org.apache.flink.runtime.accumulators.AccumulatorRegistry;
+import org.apache.flink.runtime.checkpoint.PrioritizedOperatorSubtaskState;
+import org.apache.flink.runtime.executiongraph.ExecutionAttemptID;
+import org.apache.flink.runtime.externalresource.ExternalResourceInfoProvider;
+import org.apache.flink.runtime.jobgraph.JobType;
+import org.apache.flink.runtime.jobgraph.JobVertexID;
+import org.apache.flink.runtime.jobgraph.OperatorID;
+import org.apache.flink.runtime.jobgraph.tasks.InputSplitProvider;
+import org.apache.flink.runtime.metrics.groups.UnregisteredMetricGroups;
+import org.apache.flink.runtime.state.TaskStateManager;
+import org.apache.flink.runtime.taskmanager.TaskManagerRuntimeInfo;
+import org.apache.flink.util.SimpleUserCodeClassLoader;
+import weir.plan.Plan;
+
+/** The services of Flink's Environment that operators may use in Weir. Asking for another one fails the job, and names it. */
+final class ChainEnvironment {
+    /** By the name of their getter, without "get". */
+    private final Map<String, Object> services = new HashMap<>();
+    private Consumer<Throwable> onFailure;
+
+    ChainEnvironment(Plan plan, String name, Subtask subtask, ClassLoader loader,
+            Function<OperatorID, PrioritizedOperatorSubtaskState> restoredState) throws Exception {
+        JobID job = JobID.fromHexString(subtask.jobId());
+        ExecutionAttemptID attempt = ExecutionAttemptID.randomId();
+        ExecutionConfig executionConfig = plan.executionConfig().deserializeValue(loader);
+        executionConfig.setLatencyTrackingInterval(0);
+        Configuration jobConfiguration = new Configuration(plan.jobConfiguration());
+        if (subtask.takesCheckpoints()) {
+            // Operators only ask whether there is an interval.
+            jobConfiguration.setString("execution.checkpointing.interval", "1 min");
+        }
+        services.put("ExecutionConfig", executionConfig);
+        services.put("JobID", job);
+        services.put("JobInfo", new JobInfoImpl(job, subtask.jobName()));
+        services.put("JobType", JobType.STREAMING);
+        services.put("JobConfiguration", jobConfiguration);
+        services.put("JobVertexId", new JobVertexID());
+        services.put("ExecutionId", attempt);
+        services.put("TaskConfiguration", new Configuration());
+        services.put("TaskInfo", new TaskInfoImpl(name, subtask.keyGroups(), subtask.index(), subtask.parallelism(), subtask.attempt() - 1));
+        services.put("TaskManagerInfo", taskManagerInfo());
+        services.put("TaskStateManager", stateManager(restoredState));
+        services.put("TaskKvStateRegistry", null);
+        services.put("UserCodeClassLoader", SimpleUserCodeClassLoader.create(loader));
+        services.put("MetricGroup", UnregisteredMetricGroups.createUnregisteredTaskMetricGroup());
+        services.put("AccumulatorRegistry", new AccumulatorRegistry(job, attempt));
+        services.put("DistributedCacheEntries", Map.of());
+        services.put("ExternalResourceInfoProvider", ExternalResourceInfoProvider.NO_EXTERNAL_RESOURCES);
+    }
+
+    void onFailure(Consumer<Throwable> handler) {
+        onFailure = handler;
+    }
+
+    void provide(InputSplitProvider splits) {
+        services.put("InputSplitProvider", splits);
+    }
+
+    Object answer(Method method, Object[] arguments) {
+        String name = method.getName();
+        String service = name.substring("get".length());
+        if (name.equals("failExternally")) {
+            onFailure.accept((Throwable) arguments[0]);
+            return null;
+        }
+        if (name.startsWith("set")) {
+            services.put(service, arguments[0]);
+            return null;
+        }
+        if (name.startsWith("getAll")) {
+            // The task has no gates or writers of Flink's network stack.
+            return Array.newInstance(method.getReturnType().componentType(), 0);
+        }
+        if (!services.containsKey(service)) {
+            throw unsupported(method);
+        }
+        return services.get(service);
+    }
+
+    private static Refusal unsupported(Method method) {
+        return new Refusal("it calls %s.%s, which Weir does not provide", method.getDeclaringClass().getSimpleName(), method.getName());
+    }
+
+    private static TaskManagerRuntimeInfo taskManagerInfo() {
+        Configuration configuration = new Configuration();
+        File temporary = new File(System.getenv("TMPDIR"));
+        return ChainTask.implement(TaskManagerRuntimeInfo.class, (method, arguments) -> switch (method.getName()) {
+            case "getConfiguration" -> configuration;
+            case "getTmpDirectories" -> new String[] {temporary.getPath()};
+            case "getTmpWorkingDirectory" -> temporary;
+            case "getTaskManagerExternalAddress", "getTaskManagerBindAddress" -> "localhost";
+            case "shouldExitJvmOnOutOfMemoryError" -> false;
+            default -> throw unsupported(method);
+        });
+    }
+
+    private static TaskStateManager stateManager(Function<OperatorID, PrioritizedOperatorSubtaskState> restoredState) {
+        return ChainTask.implement(TaskStateManager.class, (method, arguments) -> switch (method.getName()) {
+            case "prioritizedOperatorState" -> restoredState.apply((OperatorID) arguments[0]);
+            case "getRestoreCheckpointId" -> Optional.empty();
+            case "getStateChangelogStorage", "getFileMergingSnapshotManager" -> null;
+            case "isTaskDeployedAsFinished" -> false;
+            default -> throw unsupported(method);
+        });
+    }
+}

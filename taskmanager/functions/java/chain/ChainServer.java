@@ -1,0 +1,117 @@
+package weir.host;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.HashMap;
+import java.util.Map;
+import org.apache.flink.util.InstantiationUtil;
+import weir.plan.Plan;
+
+/** Serves the commands of one task for its chain. docs/internals/hosted-chains.md specifies them. */
+final class ChainServer {
+    private static final int START = 1;
+    private static final int SPLITS = 2;
+    private static final int ROWS = 3;
+    private static final int POLL = 4;
+    private static final int SNAPSHOT = 5;
+    private static final int NOTIFY = 6;
+    private static final int END = 7;
+    private static final int FINISH = 8;
+
+    private static final Map<String, Plan> PLANS = new HashMap<>();
+
+    private final Frames frames;
+    private final Call call;
+    private final Subtask.Opening opening;
+    private final Plan plan;
+    private Engine engine;
+    private Chain chain;
+
+    ChainServer(Frames frames, Call call, In request) throws IOException, ClassNotFoundException {
+        this.frames = frames;
+        this.call = call;
+        opening = Subtask.Opening.read(request);
+        plan = loadPlan(call);
+    }
+
+    private static synchronized Plan loadPlan(Call call) throws IOException, ClassNotFoundException {
+        if (call.objects().size() != 1) {
+            throw new Refusal("the code of HOSTED needs exactly one plan, a file whose name ends in .ser");
+        }
+        String path = call.objects().get(0).path();
+        if (!PLANS.containsKey(path)) {
+            Plan plan = InstantiationUtil.deserializeObject(Files.readAllBytes(Path.of(path)), call.loader());
+            PLANS.put(path, plan);
+            // Flink's file system reads this property. The JDK's own classes have cached the old value.
+            System.setProperty("user.dir", plan.directory());
+        }
+        return PLANS.get(path);
+    }
+
+    /** Returns after CLOSE, which the caller answers. */
+    void serve() throws Exception {
+        frames.send(Frames.DONE, Frames.begin(new Out()).i32(0));
+        try {
+            for (In request = frames.receive(); request.kind == Frames.COMMAND; request = frames.receive()) {
+                run(request);
+            }
+        } catch (Throwable fault) {
+            abort(fault);
+            throw fault;
+        }
+        abort(null);
+    }
+
+    private void run(In request) throws Exception {
+        long startNs = Clock.start();
+        int command = request.u8();
+        int rowsDone = 0;
+        byte[] part = null;
+        if (command == START) {
+            start(request);
+        }
+        engine.beginCommand();
+        switch (command) {
+            case START -> chain.open();
+            case SPLITS -> chain.head().addSplits(request.u8() != 0, request.list(In::text));
+            case ROWS -> rowsDone = chain.head().processRows(request.i32(), request, startNs);
+            case POLL -> chain.head().poll(startNs);
+            case SNAPSHOT -> part = chain.snapshot(request.i64());
+            case NOTIFY -> chain.notifyComplete(request.i64());
+            case END -> chain.head().endInput();
+            case FINISH -> chain.close();
+            default -> throw new Refusal("the engine sent the unknown command %d", command);
+        }
+        if (part == null) {
+            chain.runMails(startNs);
+        }
+        engine.endCommand(rowsDone, System.nanoTime() - startNs, chain.status(), part);
+    }
+
+    private void start(In request) throws Exception {
+        Subtask subtask = Subtask.read(opening, request);
+        Plan.Chain planned = plan.chains().get(subtask.uid());
+        if (planned == null) {
+            throw new Refusal("its plan has no chain %s", subtask.uid());
+        }
+        engine = new Engine(frames, planned.sinks().size());
+        chain = new Chain(plan, planned, subtask, new OperatorStates(subtask, Subtask.Part.readAll(request)), engine, call.loader());
+    }
+
+    /** Closes a chain that has not finished. A fault in that must not hide the first one. */
+    private void abort(Throwable cause) throws Exception {
+        if (chain == null) {
+            return;
+        }
+        engine.disconnect();
+        try {
+            chain.close();
+        } catch (Exception fault) {
+            if (cause == null) {
+                throw fault;
+            }
+            cause.addSuppressed(fault);
+        }
+    }
+}

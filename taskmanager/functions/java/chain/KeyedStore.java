@@ -1,0 +1,223 @@
+package weir.host;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.RunnableFuture;
+import org.apache.flink.api.common.typeutils.TypeSerializer;
+import org.apache.flink.core.memory.DataInputDeserializer;
+import org.apache.flink.core.memory.DataOutputSerializer;
+import org.apache.flink.runtime.checkpoint.CheckpointOptions;
+import org.apache.flink.runtime.jobgraph.OperatorID;
+import org.apache.flink.runtime.state.AbstractKeyedStateBackend;
+import org.apache.flink.runtime.state.CheckpointStreamFactory;
+import org.apache.flink.runtime.state.DoneFuture;
+import org.apache.flink.runtime.state.InternalKeyContext;
+import org.apache.flink.runtime.state.KeyGroupedInternalPriorityQueue;
+import org.apache.flink.runtime.state.Keyed;
+import org.apache.flink.runtime.state.KeyedStateHandle;
+import org.apache.flink.runtime.state.PriorityComparable;
+import org.apache.flink.runtime.state.RegisteredKeyValueStateBackendMetaInfo;
+import org.apache.flink.runtime.state.SnapshotResult;
+import org.apache.flink.runtime.state.StateBackend;
+import org.apache.flink.runtime.state.hashmap.HashMapStateBackend;
+import org.apache.flink.runtime.state.heap.HeapPriorityQueueElement;
+import org.apache.flink.runtime.state.heap.StateTable;
+import org.apache.flink.runtime.state.heap.WeirHeapBackend;
+
+/**
+ * The keyed state of a chain. Flink's heap backend provides all kinds of state and their TTL. Its
+ * tables and timer queues are write-back caches over entries that the engine keeps.
+ */
+final class KeyedStore {
+    private static final int RECORDS_PER_LOOK = 64;
+    private static final int READ_KEYS = 0;
+    private static final int READ_FIRST_PAGE = 1;
+    private static final int READ_NEXT_PAGE = 2;
+
+    private final Engine engine;
+    private final Serializers serializers;
+    private final ClassLoader loader;
+    private final int entriesMax;
+    private final HeapWatch heap = new HeapWatch();
+    private final List<CachedTable<?, ?, ?>> tables = new ArrayList<>();
+    private final List<CachedTimers<?>> timerQueues = new ArrayList<>();
+    private int records;
+
+    KeyedStore(Engine engine, Serializers serializers, ClassLoader loader, int entriesMax) {
+        this.engine = engine;
+        this.serializers = serializers;
+        this.loader = loader;
+        this.entriesMax = entriesMax > 0 ? entriesMax : Integer.MAX_VALUE;
+    }
+
+    @SuppressWarnings("serial")
+    StateBackend backendOf(OperatorID operator) {
+        return new HashMapStateBackend() {
+            @Override
+            public <K> AbstractKeyedStateBackend<K> createKeyedStateBackend(KeyedStateBackendParameters<K> parameters) {
+                return new Backend<>(parameters, operator);
+            }
+        };
+    }
+
+    /** Writes all changes to the engine. */
+    void flush() throws IOException {
+        for (CachedTable<?, ?, ?> table : tables) {
+            table.flush();
+        }
+        for (CachedTimers<?> timers : timerQueues) {
+            timers.flush();
+        }
+    }
+
+    void afterRecord() throws IOException {
+        if (tables.isEmpty() || entriesMax == Integer.MAX_VALUE && ++records % RECORDS_PER_LOOK != 0) {
+            return;
+        }
+        boolean isHeapFull = heap.hasFilledUp();
+        for (CachedTable<?, ?, ?> table : tables) {
+            if (isHeapFull || table.cachedEntries() > entriesMax) {
+                table.evict();
+                engine.sendEdits();
+            }
+        }
+    }
+
+    /** The engine's entries of one state or timer queue. */
+    final class Space {
+        private final String role;
+        private final String name;
+        private final long number;
+        private final boolean wasRestored;
+
+        private Space(OperatorID operator, String kind, String name) {
+            this.name = name;
+            role = operator.toHexString() + "/" + kind + "/" + name;
+            number = hash(role) >>> 1;
+            wasRestored = serializers.has(role + "/key");
+        }
+
+        /** False if the engine has no entries of it yet. */
+        boolean wasRestored() {
+            return wasRestored;
+        }
+
+        /** `part` is "key" for one serializer of each space. */
+        <T> TypeSerializer<T> keySerializer(String part, TypeSerializer<T> given) throws IOException {
+            return serializers.forKeys(role + "/" + part, given, "the " + part + "s of its state \"" + name + "\"", loader);
+        }
+
+        <T> Serializers.Versions<T> valueSerializers(TypeSerializer<T> given) throws IOException {
+            return serializers.forValues(role + "/value", given, "the values of its state \"" + name + "\"", loader);
+        }
+
+        /** True if the cache may take more entries from a scan. */
+        boolean hasRoom(int cachedEntries) {
+            return cachedEntries < entriesMax && !heap.isFull();
+        }
+
+        /** Erases the entry if the value is null. */
+        void write(int keyGroup, DataOutputSerializer key, DataOutputSerializer value) {
+            engine.edit(number, keyGroup, key.getSharedBuffer(), key.length(), value == null ? null : value.getSharedBuffer(),
+                    value == null ? 0 : value.length());
+        }
+
+        /** The stored value, or null. */
+        byte[] read(int keyGroup, DataOutputSerializer key) {
+            In reply = engine.read(out -> out.u8(READ_KEYS).i32(1).i64(number).i32(keyGroup).bytes(key.getCopyOfBuffer()));
+            reply.i32();
+            return reply.item();
+        }
+
+        /** Returns false if the visitor has ended the scan. */
+        boolean scan(Visitor visitor) throws IOException {
+            In page = engine.read(out -> out.u8(READ_FIRST_PAGE).i64(number));
+            while (true) {
+                for (int left = page.i32(); left > 0; left--) {
+                    if (!visitor.visit(view(page), view(page))) {
+                        return false;
+                    }
+                }
+                if (page.u8() == 0) {
+                    return true;
+                }
+                page = engine.read(out -> out.u8(READ_NEXT_PAGE));
+            }
+        }
+    }
+
+    interface Visitor {
+        /** Returns false to end the scan. */
+        boolean visit(DataInputDeserializer key, DataInputDeserializer value) throws IOException;
+    }
+
+    private static DataInputDeserializer view(In in) {
+        int length = in.i32();
+        return new DataInputDeserializer(in.data, in.skip(length), length);
+    }
+
+    /** FNV-1a. The result is stored. */
+    private static long hash(String text) {
+        long hash = 0xcbf29ce484222325L;
+        for (byte each : text.getBytes(UTF_8)) {
+            hash = (hash ^ each & 0xff) * 0x100000001b3L;
+        }
+        return hash;
+    }
+
+    private final class Backend<K> extends WeirHeapBackend<K> {
+        private final OperatorID operator;
+        private final Map<String, CachedTimers<?>> queues = new HashMap<>();
+
+        Backend(StateBackend.KeyedStateBackendParameters<K> parameters, OperatorID operator) {
+            super(parameters, new Tables<K>() {
+                @Override
+                public <N, V> StateTable<K, N, V> newStateTable(
+                        InternalKeyContext<K> keys, RegisteredKeyValueStateBackendMetaInfo<N, V> state, TypeSerializer<K> serializer) {
+                    try {
+                        CachedTable<K, N, V> table = new CachedTable<>(keys, state, serializer, new Space(operator, "state", state.getName()));
+                        tables.add(table);
+                        return table;
+                    } catch (IOException e) {
+                        throw new UncheckedIOException(e);
+                    }
+                }
+            });
+            this.operator = operator;
+        }
+
+        @Override
+        @SuppressWarnings("unchecked")
+        public <T extends HeapPriorityQueueElement & PriorityComparable<? super T> & Keyed<?>> KeyGroupedInternalPriorityQueue<T> create(
+                String name, TypeSerializer<T> serializer) {
+            if (!queues.containsKey(name)) {
+                try {
+                    queues.put(name, new CachedTimers<>(keyGroupRange, numberOfKeyGroups, serializer, new Space(operator, "timers", name)));
+                } catch (IOException e) {
+                    throw new UncheckedIOException(e);
+                }
+                timerQueues.add(queues.get(name));
+            }
+            return (KeyGroupedInternalPriorityQueue<T>) queues.get(name);
+        }
+
+        @Override
+        public <T extends HeapPriorityQueueElement & PriorityComparable<? super T> & Keyed<?>> KeyGroupedInternalPriorityQueue<T> create(
+                String name, TypeSerializer<T> serializer, boolean allowsFutureUpdates) {
+            return create(name, serializer);
+        }
+
+        /** The engine takes the snapshot, after {@link KeyedStore#flush}. */
+        @Override
+        public RunnableFuture<SnapshotResult<KeyedStateHandle>> snapshot(
+                long checkpoint, long timestamp, CheckpointStreamFactory streams, CheckpointOptions options) {
+            return DoneFuture.of(SnapshotResult.empty());
+        }
+    }
+}

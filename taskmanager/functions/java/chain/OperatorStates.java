@@ -1,0 +1,190 @@
+package weir.host;
+
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.RunnableFuture;
+import org.apache.flink.runtime.checkpoint.CheckpointOptions;
+import org.apache.flink.runtime.checkpoint.OperatorSubtaskState;
+import org.apache.flink.runtime.checkpoint.PrioritizedOperatorSubtaskState;
+import org.apache.flink.runtime.checkpoint.RoundRobinOperatorStateRepartitioner;
+import org.apache.flink.runtime.checkpoint.StateObjectCollection;
+import org.apache.flink.runtime.jobgraph.OperatorID;
+import org.apache.flink.runtime.state.OperatorStateHandle;
+import org.apache.flink.runtime.state.OperatorStateHandle.Mode;
+import org.apache.flink.runtime.state.OperatorStateHandle.StateMetaInfo;
+import org.apache.flink.runtime.state.OperatorStreamStateHandle;
+import org.apache.flink.runtime.state.SnapshotResult;
+import org.apache.flink.runtime.state.StateObject;
+import org.apache.flink.runtime.state.memory.ByteStreamStateHandle;
+import org.apache.flink.runtime.state.memory.MemCheckpointStreamFactory;
+import org.apache.flink.streaming.api.operators.OperatorSnapshotFutures;
+import org.apache.flink.streaming.api.operators.SourceOperator;
+import org.apache.flink.streaming.api.operators.StreamOperator;
+
+/**
+ * A subtask's state that has no key: its *part* of a checkpoint. It has the list and broadcast states
+ * of Flink's operators, which Flink's own code writes and redistributes. The format is in
+ * docs/internals/hosted-chains.md.
+ */
+final class OperatorStates {
+    private static final int VERSION = 1;
+    private static final int BYTES_MAX = 48 << 20;
+
+    /** The handles are one for each restored part, and null where the operator has written nothing. */
+    private record Restored(boolean isOfFirstSubtask, OperatorStateHandle[] handles) {}
+
+    private final Subtask subtask;
+    private final List<Subtask.Part> parts;
+    private final Map<String, Restored> restored = new HashMap<>();
+    private final Serializers serializers = new Serializers();
+    private byte[] restoredHead;
+    private long restoredCheckpoint;
+    /** Flink's sinks need checkpoint ids that keep rising, but a job from a savepoint counts from 1 again. */
+    private long idOffset;
+    private boolean hadFinished;
+
+    OperatorStates(Subtask subtask, List<Subtask.Part> parts) {
+        this.subtask = subtask;
+        this.parts = parts;
+        hadFinished = !parts.isEmpty();
+        for (int i = 0; i < parts.size(); i++) {
+            read(i, new In(0, parts.get(i).bytes()));
+        }
+    }
+
+    private void read(int index, In in) {
+        Subtask.Part part = parts.get(index);
+        if (in.u8() != VERSION) {
+            throw new Refusal("its state was written by a newer release of Weir");
+        }
+        boolean isOfThisJob = in.text().equals(subtask.jobId());
+        long offset = in.i64();
+        restoredCheckpoint = in.i64();
+        idOffset = isOfThisJob ? offset : restoredCheckpoint;
+        boolean isFinished = in.u8() != 0;
+        if (part.parallelism() != subtask.parallelism() || part.subtask() == subtask.index()) {
+            hadFinished &= isFinished;
+        }
+        byte[] head = in.item();
+        restoredHead = part.subtask() == 0 ? head : restoredHead;
+        serializers.read(in);
+        for (int left = in.i32(); left > 0; left--) {
+            String id = in.text();
+            boolean isOfFirstSubtask = in.u8() != 0;
+            restored.computeIfAbsent(id, key -> new Restored(isOfFirstSubtask, new OperatorStateHandle[parts.size()])).handles[index] =
+                    readHandle(id + "/" + index, in);
+        }
+    }
+
+    private static OperatorStateHandle readHandle(String name, In in) {
+        Map<String, StateMetaInfo> states = new HashMap<>();
+        for (int left = in.i32(); left > 0; left--) {
+            String state = in.text();
+            Mode mode = Mode.valueOf(in.text());
+            states.put(state, new StateMetaInfo(Arrays.stream(in.ints()).asLongStream().toArray(), mode));
+        }
+        byte[] bytes = in.bytes();
+        return states.isEmpty() ? null : new OperatorStreamStateHandle(states, new ByteStreamStateHandle(name, bytes));
+    }
+
+    boolean hadFinished() {
+        return hadFinished;
+    }
+
+    Serializers serializers() {
+        return serializers;
+    }
+
+    /** The state of the first subtask's head, or null. */
+    byte[] restoredHead() {
+        return restoredHead;
+    }
+
+    long checkpointOf(long engineCheckpoint) {
+        return engineCheckpoint + idOffset;
+    }
+
+    PrioritizedOperatorSubtaskState restoredFor(OperatorID operator) {
+        Restored found = restored.remove(operator.toHexString());
+        if (found == null) {
+            return PrioritizedOperatorSubtaskState.emptyNotRestored();
+        }
+        OperatorSubtaskState state = OperatorSubtaskState.builder().setManagedOperatorState(new StateObjectCollection<>(share(found))).build();
+        return new PrioritizedOperatorSubtaskState.Builder(state, List.of(), restoredCheckpoint).build();
+    }
+
+    /** This subtask's share of an operator's state. */
+    private List<OperatorStateHandle> share(Restored found) {
+        List<List<OperatorStateHandle>> bySubtask = new ArrayList<>();
+        for (OperatorStateHandle handle : found.handles) {
+            bySubtask.add(handle == null ? List.of() : List.of(handle));
+        }
+        int before = parts.get(0).parallelism();
+        if (found.isOfFirstSubtask) {
+            return bySubtask.get(0);
+        }
+        if (parts.size() == before) {
+            return RoundRobinOperatorStateRepartitioner.INSTANCE.repartitionState(bySubtask, before, subtask.parallelism()).get(subtask.index());
+        }
+        OperatorStateHandle own = found.handles[0];
+        if (own != null && own.getStateNameToPartitionOffsets().values().stream().anyMatch(state -> state.getDistributionMode() == Mode.UNION)) {
+            throw new Refusal("it has union state, which was not foreseen when the job was planned");
+        }
+        return bySubtask.get(0);
+    }
+
+    Snapshot beginSnapshot(long engineCheckpoint) {
+        return new Snapshot(checkpointOf(engineCheckpoint));
+    }
+
+    final class Snapshot {
+        private final long checkpoint;
+        private final Out operators = new Out();
+        private int count;
+
+        private Snapshot(long checkpoint) {
+            this.checkpoint = checkpoint;
+        }
+
+        long checkpoint() {
+            return checkpoint;
+        }
+
+        void add(OperatorID id, StreamOperator<?> operator) throws Exception {
+            OperatorSnapshotFutures futures = operator.snapshotState(checkpoint, System.currentTimeMillis(),
+                    CheckpointOptions.forCheckpointWithDefaultLocation(), new MemCheckpointStreamFactory(BYTES_MAX));
+            if (resultOf(futures.getKeyedStateRawFuture()) != null || resultOf(futures.getOperatorStateRawFuture()) != null) {
+                throw new Refusal("its operator %s writes raw state, which Weir does not support; use managed state",
+                        operator.getClass().getSimpleName());
+            }
+            operators.text(id.toHexString()).flag(operator instanceof SourceOperator);
+            writeHandle(resultOf(futures.getOperatorStateManagedFuture()));
+            count++;
+        }
+
+        private void writeHandle(OperatorStateHandle handle) throws IOException {
+            Map<String, StateMetaInfo> states = handle == null ? Map.of() : handle.getStateNameToPartitionOffsets();
+            operators.i32(states.size());
+            states.forEach((name, state) -> {
+                operators.text(name).text(state.getDistributionMode().name()).i32(state.getOffsets().length);
+                Arrays.stream(state.getOffsets()).forEach(offset -> operators.i32(Math.toIntExact(offset)));
+            });
+            operators.bytes(handle == null ? new byte[0] : handle.getDelegateStateHandle().asBytesIfInMemory().orElseThrow());
+        }
+
+        byte[] finish(boolean isFinished, byte[] head) {
+            Out out = new Out().u8(VERSION).text(subtask.jobId()).i64(idOffset).i64(checkpoint).flag(isFinished);
+            serializers.write(out.flag(head == null).bytes(head == null ? new byte[0] : head));
+            return out.i32(count).raw(operators).copy();
+        }
+    }
+
+    private static <T extends StateObject> T resultOf(RunnableFuture<SnapshotResult<T>> future) throws Exception {
+        future.run();
+        return future.get().getJobManagerOwnedSnapshot();
+    }
+}

@@ -1,0 +1,124 @@
+package weir.host;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.IntFunction;
+import org.apache.flink.api.common.typeutils.TypeSerializer;
+import org.apache.flink.core.memory.DataInputDeserializer;
+import org.apache.flink.streaming.api.graph.StreamConfig;
+import org.apache.flink.streaming.api.operators.BoundedMultiInput;
+import org.apache.flink.streaming.api.operators.BoundedOneInput;
+import org.apache.flink.streaming.api.operators.StreamOperator;
+import org.apache.flink.streaming.api.watermark.Watermark;
+import org.apache.flink.streaming.runtime.streamrecord.StreamRecord;
+import org.apache.flink.streaming.runtime.watermarkstatus.StatusWatermarkValve;
+import org.apache.flink.streaming.runtime.watermarkstatus.WatermarkStatus;
+import weir.plan.Plan;
+
+/** The receiving end of all edges from other chains. Flink's valves merge the producers' watermarks. */
+final class RoutedInput implements Head {
+    /** One input of the operator. Each producer of each of its edges is a channel. */
+    private static final class Gate {
+        Receiver receiver;
+        TypeSerializer<Object> serializer;
+        Fanout marks;
+        StatusWatermarkValve valve;
+        int openChannels;
+    }
+
+    /** For each producer, its channel in the gate. */
+    private record Edge(Gate gate, int[] channels) {}
+
+    private final Chain chain;
+    private final StreamOperator<?> operator;
+    private final List<Gate> gates = new ArrayList<>();
+    private final List<Edge> edges = new ArrayList<>();
+    private final Column[] columns = Column.raw(SqlType.VARBINARY);
+    private final DataInputDeserializer in = new DataInputDeserializer();
+
+    /** The operator is null if a native sink has replaced it. */
+    RoutedInput(Chain chain, StreamOperator<?> operator, IntFunction<Receiver> receivers, StreamConfig config, List<Plan.Input> inputs) {
+        this.chain = chain;
+        this.operator = operator;
+        for (Plan.Input input : inputs) {
+            while (gates.size() <= input.number()) {
+                gates.add(new Gate());
+            }
+            edges.add(connect(gates.get(input.number()), input, chain.subtask.producers()[edges.size()]));
+        }
+        for (int number = 0; number < gates.size(); number++) {
+            Gate gate = gates.get(number);
+            gate.receiver = receivers.apply(number);
+            gate.serializer = config.getTypeSerializerIn(number, chain.loader);
+            gate.marks = new Fanout(List.of(new Fanout.Branch(null, null, gate.receiver)), chain.engine);
+            gate.valve = new StatusWatermarkValve(gate.openChannels);
+        }
+    }
+
+    private Edge connect(Gate gate, Plan.Input input, int producers) {
+        Subtask own = chain.subtask;
+        int[] channels = new int[producers];
+        for (int producer = 0; producer < producers; producer++) {
+            boolean sends = !input.isPointwise() || RoutedOutput.Range.pointwise(producer, producers, own.parallelism()).contains(own.index());
+            channels[producer] = sends ? gate.openChannels++ : -1;
+        }
+        return new Edge(gate, channels);
+    }
+
+    @Override
+    public int processRows(int edgeNumber, In rows, long startNs) throws Exception {
+        Edge edge = edges.get(edgeNumber);
+        int count = Column.load(columns, rows);
+        Column data = columns[0];
+        int row = 0;
+        do {
+            in.setBuffer(data.data(), data.start(row), data.length(row));
+            int kind = in.readByte();
+            if (kind <= RoutedOutput.TIMED_RECORD) {
+                processRecord(edge.gate, kind == RoutedOutput.TIMED_RECORD);
+            } else {
+                processMark(edge.gate, kind, edge.channels[in.readInt()]);
+            }
+            chain.afterRecord();
+        } while (++row < count && Clock.hasTime(startNs));
+        return row;
+    }
+
+    private void processRecord(Gate gate, boolean hasTimestamp) throws Exception {
+        long timestamp = hasTimestamp ? in.readLong() : 0;
+        Object value = gate.serializer.deserialize(in);
+        chain.noteInput();
+        gate.receiver.record(hasTimestamp ? new StreamRecord<>(value, timestamp) : new StreamRecord<>(value));
+    }
+
+    private void processMark(Gate gate, int kind, int channel) throws Exception {
+        switch (kind) {
+            case RoutedOutput.WATERMARK -> gate.valve.inputWatermark(new Watermark(in.readLong()), channel, gate.marks);
+            case RoutedOutput.IDLE -> gate.valve.inputWatermarkStatus(WatermarkStatus.IDLE, channel, gate.marks);
+            case RoutedOutput.ACTIVE -> gate.valve.inputWatermarkStatus(WatermarkStatus.ACTIVE, channel, gate.marks);
+            case RoutedOutput.END -> endChannel(gate);
+            default -> throw new IllegalStateException("unknown kind of row: " + kind);
+        }
+    }
+
+    private void endChannel(Gate gate) throws Exception {
+        if (--gate.openChannels > 0) {
+            return;
+        }
+        if (!chain.hadFinished() && operator instanceof BoundedOneInput bounded) {
+            bounded.endInput();
+        } else if (!chain.hadFinished() && operator instanceof BoundedMultiInput bounded) {
+            bounded.endInput(gates.indexOf(gate) + 1);
+        }
+        if (gates.stream().allMatch(other -> other.openChannels == 0)) {
+            chain.finish();
+        }
+    }
+
+    @Override
+    public void endInput() {
+        if (gates.stream().anyMatch(gate -> gate.openChannels > 0)) {
+            throw new IllegalStateException("the input has ended before its producers did");
+        }
+    }
+}

@@ -1,0 +1,71 @@
+package weir.plan;
+
+import java.io.Serializable;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import org.apache.flink.api.common.ExecutionConfig;
+import org.apache.flink.configuration.Configuration;
+import org.apache.flink.util.SerializedValue;
+
+/**
+ * A DataStream job as the client hands it to the hosts. The client serializes it into a file of the
+ * job, so it is stored data: components may be added, but never renamed or retyped.
+ *
+ * @param directory the client's working directory, at which Flink's relative paths begin
+ * @param cachedEntriesMax a limit for each state's cache besides the heap's size, or 0
+ * @param chains by the uid of their operator in Weir
+ */
+public record Plan(
+        SerializedValue<ExecutionConfig> executionConfig,
+        Configuration jobConfiguration,
+        String directory,
+        int cachedEntriesMax,
+        Map<String, Chain> chains)
+        implements Serializable {
+
+    /**
+     * One vertex of Flink's job graph.
+     *
+     * @param head the configuration of its first operator, which contains those of the others
+     * @param inputs in the order of the engine's input edges
+     * @param ports for the id of each data set that it produces
+     * @param source the native source that replaces its first operator's, or null
+     * @param sinks the native sinks that replace operators, by the operator's vertex id
+     * @param committers the vertex ids of the operators that publish output when a checkpoint completes
+     */
+    public record Chain(
+            String name,
+            Configuration head,
+            List<Input> inputs,
+            Map<String, Integer> ports,
+            KafkaSource source,
+            Map<Integer, NativeSink> sinks,
+            Set<Integer> committers)
+            implements Serializable {}
+
+    /**
+     * @param number the input of the first operator that the edge feeds, from 0
+     * @param isPointwise each producer reaches only some consumers, as with forward() and rescale()
+     */
+    public record Input(int number, boolean isPointwise) implements Serializable {}
+
+    /** What a deserialization schema is given. */
+    public enum SchemaKind {
+        VALUE,
+        RECORD,
+        LEGACY_VALUE,
+        LEGACY_RECORD
+    }
+
+    public record KafkaSource(SchemaKind kind, SerializedValue<Object> schema, SerializedValue<Object> watermarkStrategy)
+            implements Serializable {}
+
+    /**
+     * @param output the number of its ROW among the chain's output columns
+     * @param keySchema null if records have no key
+     */
+    public record NativeSink(
+            int port, int output, SerializedValue<Object> keySchema, SerializedValue<Object> valueSchema, boolean writesTimestamp)
+            implements Serializable {}
+}

@@ -1,0 +1,365 @@
+/*
+ * HOSTED and HOSTED_HEAD (common/plan/spec_hosted.h). Each event of the task becomes a *command* for the
+ * host. While the host works on it, it sends output with MORE and reads state with READ.
+ *
+ * The operator has a backlog (OP-6), which is open while the chain's own source runs. So the end of the
+ * task's input waits for that source, and the chain decides the output's watermark. Between events, the
+ * host asks for a POLL when its source has rows, a timer is due, or an asynchronous call has completed.
+ */
+#include "common/base/assert.h"
+#include "common/data/batch_slice.h"
+#include "common/expr/callee.h"
+#include "common/plan/spec_hosted.h"
+#include "taskmanager/io/std_writer.h"
+#include "taskmanager/operators/source.h"
+#include "taskmanager/operators/user/hosted_store.h"
+
+/* The numbers are on the wire. */
+enum command {
+    COMMAND_NONE = 0,
+    COMMAND_START = 1,
+    COMMAND_SPLITS = 2,
+    COMMAND_ROWS = 3,
+    COMMAND_POLL = 4,
+    COMMAND_SNAPSHOT = 5,
+    COMMAND_NOTIFY = 6,
+    COMMAND_END = 7,
+    COMMAND_FINISH = 8,
+};
+
+struct hosted {
+    struct weir_op op;
+    const struct weir_hosted_spec *spec;
+    struct weir_hosted_store store;
+    struct weir_std_writer printed;
+    struct weir_op_backlog backlog;
+    uint32_t targets[WEIR_HOSTED_PORTS_MAX]; /* for each routed port, the parallelism of its consumer; else 0 */
+    struct weir_callee *callee;
+    bool is_started;
+    uint32_t splits_told;
+    bool completeness_told;
+    bool wants_poll;
+
+    /* The event that the operator is working on. */
+    enum command wanted;
+    uint64_t checkpoint;
+    uint32_t input;
+    struct weir_batch *batch; /* the chain keeps it until the event is finished */
+    uint32_t rows_done;
+
+    /* The request that is open, which is START or SPLITS if the event needs that first. */
+    enum command open;
+    struct weir_batch *piece;
+    struct weir_buf message;
+    const struct weir_user_answer *answer;
+};
+
+static const struct weir_vertex *own_vertex(const struct hosted *self)
+{
+    const struct weir_conn_ctx *conn = &self->op.ctx->conn;
+    return &conn->graph->vertices[conn->vertex];
+}
+
+static enum weir_rc hosted_open(struct weir_op *op, const struct weir_opspec *spec, struct weir_error *err)
+{
+    (void)err;
+    struct hosted *self = (struct hosted *)op;
+    self->spec = weir_hosted_of(spec);
+    self->backlog = (struct weir_op_backlog){.fill = WEIR_BACKLOG_OPEN, .watermark_ms = WEIR_WATERMARK_MIN, .wait_ms = -1};
+    self->wants_poll = true;
+    op->ctx->backlog = &self->backlog;
+    weir_hosted_store_init(&self->store, op->ctx);
+    weir_std_writer_init(&self->printed, &op->ctx->conn, stdout);
+    return WEIR_OK;
+}
+
+static void hosted_close(struct weir_op *op)
+{
+    struct hosted *self = (struct hosted *)op;
+    weir_callee_close(self->callee);
+    weir_batch_unref(self->piece);
+    weir_buf_fini(&self->message);
+    weir_std_writer_fini(&self->printed);
+    weir_hosted_store_fini(&self->store);
+}
+
+/* --- commands --- */
+
+static void put_edges(struct hosted *self, struct weir_buf *out)
+{
+    const struct weir_jobgraph *graph = self->op.ctx->conn.graph;
+    const struct weir_vertex *vertex = own_vertex(self);
+    uint32_t ninputs = self->op.spec->tag == WEIR_OP_HOSTED ? vertex->ninputs : 0;
+    weir_buf_put_u32(out, ninputs);
+    for (uint32_t i = 0; i < ninputs; i++) {
+        weir_buf_put_u32(out, graph->vertices[graph->edges[vertex->inputs[i]].from].parallelism);
+    }
+    uint32_t nports = 0;
+    for (uint32_t i = 0; i < vertex->noutputs; i++) {
+        const struct weir_edge *edge = &graph->edges[vertex->outputs[i]];
+        if (edge->exchange == WEIR_EXCHANGE_ROUTED) {
+            self->targets[edge->port] = graph->vertices[edge->to].parallelism;
+            nports = edge->port >= nports ? edge->port + 1 : nports;
+        }
+    }
+    weir_buf_put_u32(out, nports);
+    weir_buf_put(out, self->targets, nports * sizeof(self->targets[0]));
+}
+
+static void put_start(struct hosted *self, struct weir_buf *out)
+{
+    const struct weir_conn_ctx *conn = &self->op.ctx->conn;
+    weir_buf_put_bytes(out, weir_slice_str(self->op.spec->uid));
+    weir_buf_put_bytes(out, weir_slice_str(conn->job_id));
+    weir_buf_put_u32(out, conn->attempt);
+    weir_buf_put_u32(out, self->op.ctx->max_parallelism);
+    weir_buf_put_u8(out, conn->settings->checkpoint_interval_ms > 0);
+    weir_buf_put_u8(out, conn->drain_only);
+    put_edges(self, out);
+    weir_hosted_store_take_parts(&self->store, out);
+}
+
+/* NULL unless the chain reads a native source. */
+static const struct weir_source_op *native_source(const struct hosted *self)
+{
+    const struct weir_op_ctx *ctx = self->op.ctx;
+    bool reads_source = self->op.spec->tag == WEIR_OP_HOSTED_HEAD && self->spec->source == WEIR_HOSTED_NO_SOURCE;
+    return reads_source && ctx->source != NULL && !ctx->conn.drain_only ? *ctx->source : NULL;
+}
+
+static bool has_new_splits(const struct hosted *self)
+{
+    const struct weir_source_op *source = native_source(self);
+    return source != NULL &&
+           (weir_source_op_split_count(source) > self->splits_told || weir_source_op_knows_all_splits(source) != self->completeness_told);
+}
+
+static void put_splits(struct hosted *self, struct weir_buf *out)
+{
+    const struct weir_source_op *source = native_source(self);
+    self->completeness_told = weir_source_op_knows_all_splits(source);
+    weir_buf_put_u8(out, self->completeness_told);
+    weir_buf_put_u32(out, weir_source_op_split_count(source) - self->splits_told);
+    while (self->splits_told < weir_source_op_split_count(source)) {
+        weir_buf_put_bytes(out, weir_source_op_split_id(source, self->splits_told++));
+    }
+}
+
+static enum weir_rc send_command(struct hosted *self, struct weir_error *err)
+{
+    if (self->callee == NULL && weir_hosts_open(self->op.ctx->conn.hosts, self->spec->call, &self->callee, err) != WEIR_OK) {
+        return err->rc;
+    }
+    self->open = !self->is_started ? COMMAND_START : has_new_splits(self) ? COMMAND_SPLITS : self->wanted;
+    self->is_started = true;
+    struct weir_user_request request = {.frame = WEIR_USER_COMMAND};
+    weir_buf_clear(&self->message);
+    weir_buf_put_u8(&self->message, (uint8_t)self->open);
+    if (self->open == COMMAND_START) {
+        put_start(self, &self->message);
+    } else if (self->open == COMMAND_SPLITS) {
+        put_splits(self, &self->message);
+    } else if (self->open == COMMAND_SNAPSHOT || self->open == COMMAND_NOTIFY) {
+        weir_buf_put_u64(&self->message, self->checkpoint);
+    } else if (self->open == COMMAND_ROWS) {
+        weir_buf_put_u32(&self->message, self->input);
+        uint32_t count = weir_callee_rows_next(self->callee, WEIR_USER_COMMAND, weir_batch_rows(self->batch) - self->rows_done);
+        self->piece = weir_batch_slice(self->batch, self->rows_done, count);
+        request.rows = (struct weir_user_rows){.cols = self->piece->cols, .ncols = self->piece->ncols, .sel = weir_batch_sel(self->piece), .count = count};
+    }
+    request.message = weir_buf_slice(&self->message);
+    return weir_callee_call(self->callee, &request, &self->answer, err);
+}
+
+/* --- answers --- */
+
+static enum weir_rc emit_output(struct hosted *self, struct weir_error *err)
+{
+    const struct weir_user_rows *output = &self->answer->output;
+    if (output->count == 0 || self->op.ctx->conn.drain_only) {
+        return WEIR_OK;
+    }
+    for (uint32_t i = 0; i < WEIR_HOSTED_FIXED_COLUMNS; i++) {
+        if (output->cols[i].validity != NULL) {
+            return weir_error_set(err, WEIR_CORRUPT, "a row's %s is NULL", weir_hosted_fields[i].name);
+        }
+    }
+    const uint32_t *ports = WEIR_COLUMN_VALUES(&output->cols[WEIR_HOSTED_PORT], const uint32_t);
+    const int32_t *targets = WEIR_COLUMN_VALUES(&output->cols[WEIR_HOSTED_TARGET], const int32_t);
+    for (uint32_t row = 0; row < output->count; row++) {
+        if (ports[row] >= WEIR_HOSTED_PORTS_MAX ||
+            (targets[row] != WEIR_HOSTED_ALL_TARGETS && (uint32_t)targets[row] >= self->targets[ports[row]])) {
+            return weir_error_set(err, WEIR_CORRUPT, "a row's port or target does not exist");
+        }
+    }
+    struct weir_column *cols = weir_calloc(output->ncols, sizeof(*cols));
+    for (uint32_t i = 0; i < output->ncols; i++) {
+        cols[i] = weir_column_ref(&output->cols[i]);
+    }
+    weir_op_emit(&self->op, weir_batch_make_take(self->op.spec->output, cols, output->count, NULL, 0, NULL, self->op.ctx->conn.mem));
+    weir_free(cols);
+    return WEIR_OK;
+}
+
+static void take_status(struct hosted *self, struct weir_reader *in)
+{
+    int64_t watermark_ms = weir_read_i64(in);
+    if (watermark_ms > self->backlog.watermark_ms) {
+        self->backlog.watermark_ms = watermark_ms;
+        self->backlog.has_watermark = true;
+    }
+    self->wants_poll = weir_read_u8(in) != 0;
+    self->backlog.fill = weir_read_u8(in) != 0 ? WEIR_BACKLOG_OPEN : WEIR_BACKLOG_EMPTY;
+    *self->op.ctx->late_dropped += weir_read_u32(in);
+    if (self->open == COMMAND_SNAPSHOT) {
+        weir_buf_clear(&self->store.part);
+        weir_buf_put_slice(&self->store.part, weir_read_bytes(in));
+    }
+}
+
+static void end_request(struct hosted *self)
+{
+    self->rows_done += self->answer->done;
+    if (self->open == self->wanted && (self->open != COMMAND_ROWS || self->rows_done == weir_batch_rows(self->batch))) {
+        self->wanted = COMMAND_NONE;
+    }
+    weir_hosted_store_end_scan(&self->store);
+    weir_batch_unref(self->piece);
+    self->piece = NULL;
+    self->answer = NULL;
+}
+
+static enum weir_rc take_answer(struct hosted *self, struct weir_error *err)
+{
+    struct weir_reader in = weir_reader(self->answer->message);
+    weir_buf_clear(&self->message);
+    if (self->answer->frame == WEIR_USER_READ) {
+        return weir_hosted_store_read(&self->store, &in, &self->message, err);
+    }
+    weir_buf_put_slice(&self->printed.out.fill, weir_read_bytes(&in));
+    weir_std_writer_submit(&self->printed);
+    if (weir_hosted_store_edit(&self->store, &in, err) != WEIR_OK) {
+        return err->rc;
+    }
+    if (self->answer->frame == WEIR_USER_DONE) {
+        take_status(self, &in);
+    }
+    if (in.failed || in.rest.len > 0) {
+        return weir_error_set(err, WEIR_CORRUPT, "its length does not fit its content");
+    }
+    if (emit_output(self, err) != WEIR_OK) {
+        return err->rc;
+    }
+    if (self->answer->frame == WEIR_USER_DONE) {
+        end_request(self);
+    }
+    return WEIR_OK;
+}
+
+/* Exchanges one pair of frames with the host. The output has room for one batch. */
+static enum weir_rc exchange(struct hosted *self, struct weir_error *err)
+{
+    enum weir_rc rc = WEIR_OK;
+    if (self->answer == NULL) {
+        rc = send_command(self, err);
+    } else {
+        const struct weir_user_request reply = {.frame = WEIR_USER_REPLY, .message = weir_buf_slice(&self->message)};
+        rc = weir_callee_call(self->callee, &reply, &self->answer, err);
+    }
+    if (rc != WEIR_OK) {
+        return rc;
+    }
+    rc = take_answer(self, err);
+    if (rc == WEIR_CORRUPT) {
+        err->rc = WEIR_EXTERNAL;
+        return weir_error_prefix(err, "the host of %s has sent an invalid response", self->spec->call->def.name);
+    }
+    return rc;
+}
+
+static enum weir_rc hosted_resume(struct weir_op *op, struct weir_error *err)
+{
+    struct hosted *self = (struct hosted *)op;
+    while (self->wanted != COMMAND_NONE) {
+        if (weir_states_lack_room(op->ctx->states)) {
+            weir_states_rest(op->ctx->states);
+            return WEIR_AGAIN;
+        }
+        enum weir_rc rc = weir_std_writer_check_room(&self->printed, err);
+        if (rc != WEIR_OK) {
+            return rc;
+        }
+        if (!op->ctx->output_ready(op->ctx->emit_ctx)) {
+            return WEIR_AGAIN;
+        }
+        if (exchange(self, err) != WEIR_OK) {
+            return err->rc;
+        }
+    }
+    bool must_be_printed = self->open == COMMAND_SNAPSHOT || self->open == COMMAND_FINISH;
+    return must_be_printed ? weir_std_writer_flush(&self->printed, err) : WEIR_OK;
+}
+
+/* --- events --- */
+
+static enum weir_rc begin_event(struct weir_op *op, enum command command, uint64_t checkpoint, struct weir_error *err)
+{
+    struct hosted *self = (struct hosted *)op;
+    weir_assert(self->wanted == COMMAND_NONE && self->answer == NULL);
+    self->wanted = command;
+    self->checkpoint = checkpoint;
+    return hosted_resume(op, err);
+}
+
+static enum weir_rc hosted_process(struct weir_op *op, uint32_t input, struct weir_batch *batch, struct weir_error *err)
+{
+    struct hosted *self = (struct hosted *)op;
+    self->input = input;
+    self->batch = batch;
+    self->rows_done = 0;
+    return begin_event(op, COMMAND_ROWS, 0, err);
+}
+
+static enum weir_rc hosted_poll(struct weir_op *op, bool *out_any, struct weir_error *err)
+{
+    struct hosted *self = (struct hosted *)op;
+    if (!op->ctx->output_ready(op->ctx->emit_ctx)) {
+        return WEIR_OK;
+    }
+    const struct weir_user_answer *wake_up = NULL;
+    enum weir_rc rc = self->wants_poll || has_new_splits(self) ? WEIR_OK : weir_callee_poll(self->callee, &wake_up, err);
+    if (rc != WEIR_OK) {
+        return rc == WEIR_AGAIN ? WEIR_OK : rc;
+    }
+    *out_any = true;
+    return begin_event(op, COMMAND_POLL, 0, err);
+}
+
+/* The host's cache is written back before the engine takes the snapshot of the states. */
+static enum weir_rc hosted_flush(struct weir_op *op, struct weir_error *err)
+{
+    return op->ctx->barrier_is_next ? begin_event(op, COMMAND_SNAPSHOT, op->ctx->next_checkpoint, err) : WEIR_OK;
+}
+
+static enum weir_rc hosted_end_input(struct weir_op *op, struct weir_error *err)
+{
+    return begin_event(op, COMMAND_END, 0, err);
+}
+
+static enum weir_rc hosted_notify(struct weir_op *op, uint64_t checkpoint, struct weir_error *err)
+{
+    return begin_event(op, COMMAND_NOTIFY, checkpoint, err);
+}
+
+static enum weir_rc hosted_drain(struct weir_op *op, struct weir_error *err)
+{
+    bool has_work = !op->ctx->conn.drain_only || ((struct hosted *)op)->spec->commits;
+    return has_work ? begin_event(op, COMMAND_FINISH, 0, err) : WEIR_OK;
+}
+
+#define HOSTED_HOOKS                                                                                                                     \
+    .op_bytes = sizeof(struct hosted), .open = hosted_open, .close = hosted_close, .process = hosted_process, .poll = hosted_poll,     \
+    .flush = hosted_flush, .end_input = hosted_end_input, .notify = hosted_notify, .drain = hosted_drain, .resume = hosted_resume
+
+const struct weir_op_vtable weir_hosted_op = {.name = "hosted", HOSTED_HOOKS};
+const struct weir_op_vtable weir_hosted_head_op = {.name = "hosted_head", HOSTED_HOOKS};

@@ -1,0 +1,199 @@
+#include "taskmanager/operators/user/hosted_store.h"
+
+#include "common/expr/callee.h"
+
+enum { KEYS_PER_CALL = 256 };
+
+/* The numbers are on the wire. */
+enum read_kind { READ_KEYS = 0, READ_FIRST_PAGE = 1, READ_NEXT_PAGE = 2 };
+
+/* --- parts --- */
+
+static void encode_part(void *ctx, struct weir_buf *out)
+{
+    const struct weir_hosted_store *store = ctx;
+    weir_buf_put_bytes(out, weir_buf_slice(&store->part));
+}
+
+static enum weir_rc decode_part(void *ctx, struct weir_reader *reader, struct weir_error *err)
+{
+    struct weir_hosted_store *store = ctx;
+    struct weir_slice part = weir_read_bytes(reader);
+    if (reader->failed) {
+        return weir_error_set(err, WEIR_CORRUPT, "the operator state is truncated");
+    }
+    weir_buf_put_u32(&store->restored, store->ctx->part.subtask);
+    weir_buf_put_u32(&store->restored, store->ctx->part.parallelism);
+    weir_buf_put_bytes(&store->restored, part);
+    store->nrestored++;
+    return WEIR_OK;
+}
+
+void weir_hosted_store_init(struct weir_hosted_store *store, const struct weir_op_ctx *ctx)
+{
+    *store = (struct weir_hosted_store){.ctx = ctx};
+    store->entries = weir_states_add(ctx->states, &(struct weir_state_desc){.name = "entries", .kind = WEIR_STATE_VALUE, .has_bytes = true});
+    weir_states_set_head(ctx->states, &(struct weir_states_head){.encode = encode_part, .decode = decode_part, .ctx = store});
+    weir_states_restore_all_subtasks(ctx->states);
+}
+
+void weir_hosted_store_fini(struct weir_hosted_store *store)
+{
+    weir_hosted_store_end_scan(store);
+    weir_buf_fini(&store->part);
+    weir_buf_fini(&store->restored);
+}
+
+void weir_hosted_store_take_parts(struct weir_hosted_store *store, struct weir_buf *out)
+{
+    weir_buf_put_u32(out, store->nrestored);
+    weir_buf_put_slice(out, weir_buf_slice(&store->restored));
+    weir_buf_fini(&store->restored);
+    store->nrestored = 0;
+}
+
+/* --- entries --- */
+
+struct keys {
+    int64_t spaces[KEYS_PER_CALL];
+    uint64_t hashes[KEYS_PER_CALL];
+    struct weir_slice keys[KEYS_PER_CALL];
+    uint32_t count;
+};
+
+static struct weir_state_rows rows_of(const struct keys *keys)
+{
+    return (struct weir_state_rows){.hashes = keys->hashes, .keys = keys->keys, .spaces = keys->spaces, .count = keys->count};
+}
+
+static enum weir_rc read_key(const struct weir_hosted_store *store, struct weir_reader *in, struct keys *keys, struct weir_error *err)
+{
+    const struct weir_op_ctx *ctx = store->ctx;
+    keys->spaces[keys->count] = weir_read_i64(in);
+    uint32_t group = weir_read_u32(in);
+    keys->keys[keys->count] = weir_read_bytes(in);
+    if (in->failed || keys->spaces[keys->count] < 0 || group >= ctx->max_parallelism ||
+        weir_key_group_owner(group, ctx->max_parallelism, ctx->conn.parallelism) != ctx->conn.subtask) {
+        return weir_error_set(err, WEIR_CORRUPT, "a key is truncated, or belongs to another subtask");
+    }
+    keys->hashes[keys->count++] = weir_key_hash_of_subtask(group, ctx->max_parallelism, ctx->max_parallelism);
+    return WEIR_OK;
+}
+
+static enum weir_rc put_entries(struct weir_hosted_store *store, struct keys *keys, const struct weir_slice *values, struct weir_error *err)
+{
+    uint8_t *payloads[KEYS_PER_CALL];
+    const struct weir_state_rows rows = rows_of(keys);
+    keys->count = 0;
+    enum weir_rc rc = rows.count > 0 ? weir_state_get(store->entries, &rows, payloads, NULL, err) : WEIR_OK;
+    for (uint32_t i = 0; rc == WEIR_OK && i < rows.count; i++) {
+        rc = weir_state_set_bytes(store->entries, payloads[i], values[i], err);
+    }
+    return rc;
+}
+
+static void erase_last(struct weir_hosted_store *store, struct keys *keys)
+{
+    uint32_t last = --keys->count;
+    const struct weir_state_rows row = {.hashes = &keys->hashes[last], .keys = &keys->keys[last], .spaces = &keys->spaces[last], .count = 1};
+    const uint8_t *payload = NULL;
+    weir_state_find(store->entries, &row, &payload);
+    if (payload != NULL) {
+        weir_state_erase(store->entries, keys->spaces[last], payload);
+    }
+}
+
+/* A list has at most one edit for a key, so an erasure may overtake the puts that are collected. */
+enum weir_rc weir_hosted_store_edit(struct weir_hosted_store *store, struct weir_reader *in, struct weir_error *err)
+{
+    struct keys keys;
+    struct weir_slice values[KEYS_PER_CALL];
+    keys.count = 0;
+    for (uint32_t left = weir_read_u32(in); left > 0; left--) {
+        weir_hosted_store_end_scan(store);
+        if (read_key(store, in, &keys, err) != WEIR_OK) {
+            return err->rc;
+        }
+        if (weir_read_u8(in) == 0) {
+            erase_last(store, &keys);
+            continue;
+        }
+        values[keys.count - 1] = weir_read_bytes(in);
+        if (keys.count == KEYS_PER_CALL && put_entries(store, &keys, values, err) != WEIR_OK) {
+            return err->rc;
+        }
+    }
+    return in->failed ? weir_error_set(err, WEIR_CORRUPT, "an edit is truncated") : put_entries(store, &keys, values, err);
+}
+
+/* The reply ends when it is large, and the host asks again for the remaining keys. */
+static enum weir_rc read_keys(struct weir_hosted_store *store, struct weir_reader *in, struct weir_buf *out, struct weir_error *err)
+{
+    uint32_t answered = 0;
+    weir_buf_put_u32(out, 0);
+    for (uint32_t left = weir_read_u32(in); left > 0 && out->len < WEIR_USER_ENTRIES_BYTES_MAX;) {
+        struct keys keys;
+        for (keys.count = 0; left > 0 && keys.count < KEYS_PER_CALL; left--) {
+            if (read_key(store, in, &keys, err) != WEIR_OK) {
+                return err->rc;
+            }
+        }
+        const uint8_t *payloads[KEYS_PER_CALL];
+        const struct weir_state_rows rows = rows_of(&keys);
+        weir_state_find(store->entries, &rows, payloads);
+        for (uint32_t i = 0; i < keys.count && out->len < WEIR_USER_ENTRIES_BYTES_MAX; i++, answered++) {
+            weir_buf_put_u8(out, payloads[i] == NULL);
+            weir_buf_put_bytes(out, payloads[i] != NULL ? weir_state_bytes(store->entries, payloads[i]) : weir_slice_str(""));
+        }
+    }
+    weir_buf_set_u32(out, 0, answered);
+    return WEIR_OK;
+}
+
+static void read_page(struct weir_hosted_store *store, struct weir_buf *out)
+{
+    uint32_t count = 0;
+    weir_buf_put_u32(out, 0);
+    while (store->is_walking && out->len < WEIR_USER_ENTRIES_BYTES_MAX) {
+        struct weir_state_entry entry;
+        if (!weir_state_walk_next(&store->walk, &entry)) {
+            weir_hosted_store_end_scan(store);
+            break;
+        }
+        weir_buf_put_bytes(out, entry.key);
+        weir_buf_put_bytes(out, weir_state_bytes(store->entries, entry.payload));
+        count++;
+    }
+    weir_buf_set_u32(out, 0, count);
+    weir_buf_put_u8(out, store->is_walking);
+}
+
+enum weir_rc weir_hosted_store_read(struct weir_hosted_store *store, struct weir_reader *in, struct weir_buf *out, struct weir_error *err)
+{
+    weir_assert(out->len == 0);
+    uint8_t kind = weir_read_u8(in);
+    if (kind != READ_NEXT_PAGE) {
+        weir_hosted_store_end_scan(store);
+    }
+    if (kind == READ_KEYS) {
+        return read_keys(store, in, out, err);
+    }
+    int64_t space = kind == READ_FIRST_PAGE ? weir_read_i64(in) : 0;
+    if (in->failed || kind > READ_NEXT_PAGE || (kind == READ_NEXT_PAGE && !store->is_walking)) {
+        return weir_error_set(err, WEIR_CORRUPT, "a read is malformed, or continues no scan");
+    }
+    if (kind == READ_FIRST_PAGE) {
+        weir_state_walk_init(&store->walk, store->entries, space);
+        store->is_walking = true;
+    }
+    read_page(store, out);
+    return WEIR_OK;
+}
+
+void weir_hosted_store_end_scan(struct weir_hosted_store *store)
+{
+    if (store->is_walking) {
+        weir_state_walk_fini(&store->walk);
+        store->is_walking = false;
+    }
+}

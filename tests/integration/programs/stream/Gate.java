@@ -1,0 +1,30 @@
+package stream;
+
+import java.io.IOException;
+import java.io.Serializable;
+import java.nio.file.Files;
+import java.nio.file.Path;
+
+/** Lets a test decide how far the sources get: its file, if there is one, holds the number of events that may pass. */
+final class Gate implements Serializable {
+    private static final int PAUSE_MS = 5;
+    private static final int LOOK_MS = 50;
+
+    private final String file;
+    private int open;
+
+    Gate(String file) {
+        this.file = file;
+    }
+
+    void await(int event) throws IOException, InterruptedException {
+        if (file == null) {
+            return;
+        }
+        Thread.sleep(PAUSE_MS);
+        while (event >= open) {
+            Thread.sleep(LOOK_MS);
+            open = Integer.parseInt(Files.readString(Path.of(file)));
+        }
+    }
+}

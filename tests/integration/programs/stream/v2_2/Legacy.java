@@ -1,0 +1,17 @@
+package stream;
+
+import org.apache.flink.streaming.api.functions.sink.legacy.RichSinkFunction;
+import org.apache.flink.streaming.api.functions.source.legacy.RichParallelSourceFunction;
+import org.apache.flink.streaming.api.functions.source.legacy.RichSourceFunction;
+
+/** The interfaces that Flink 2 has moved to other packages. */
+@SuppressWarnings("deprecation")
+final class Legacy {
+    private Legacy() {}
+
+    abstract static class Source<T> extends RichSourceFunction<T> {}
+
+    abstract static class ParallelSource<T> extends RichParallelSourceFunction<T> {}
+
+    abstract static class Sink<T> extends RichSinkFunction<T> {}
+}

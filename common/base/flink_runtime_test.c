@@ -1,7 +1,10 @@
 #include "common/base/flink_runtime.h"
 
+#include "tests/lib/temp_dir.h"
+
 #include <check.h>
 #include <ftw.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -17,9 +20,10 @@ struct tree {
 static struct tree create_tree(void)
 {
     struct weir_arena *arena = weir_arena_create(0);
-    char *root = weir_arena_strdup(arena, "/tmp/weir-test-XXXXXX");
-    ck_assert_ptr_nonnull(mkdtemp(root));
-    return (struct tree){arena, root};
+    char made[WEIR_TEMP_DIR_MAX], resolved[PATH_MAX];
+    weir_temp_dir(made, "flink");
+    ck_assert_ptr_nonnull(realpath(made, resolved));
+    return (struct tree){arena, weir_arena_strdup(arena, resolved)};
 }
 
 static int remove_entry(const char *path, const struct stat *status, int kind, struct FTW *place)

@@ -62,6 +62,27 @@ START_TEST(a_call_is_read_as_it_was_written)
 }
 END_TEST
 
+START_TEST(a_call_in_java_keeps_its_flink_runtime)
+{
+    struct weir_arena *arena = weir_arena_create(0);
+    struct weir_user_call written = {.def = {.name = "f", .language = WEIR_LANGUAGE_JAVA, .symbol = "F", .body = ""}};
+    for (int named = 0; named < 2; named++) {
+        struct weir_buf bytes = {0};
+        written.def.has_flink = named;
+        written.def.flink = WEIR_FLINK_2_2;
+        weir_user_call_encode(&written, &bytes);
+        ck_assert((bytes.data[0] == WEIR_LANGUAGE_JAVA) == !named); /* older releases read a call without one */
+        const struct weir_user_call *call = NULL;
+        struct weir_error err;
+        ck_assert_int_eq(weir_user_call_decode(weir_buf_slice(&bytes), arena, &call, &err), WEIR_OK);
+        ck_assert_int_eq(call->def.language, WEIR_LANGUAGE_JAVA);
+        ck_assert(named ? call->def.has_flink && call->def.flink == WEIR_FLINK_2_2 : !call->def.has_flink);
+        weir_buf_fini(&bytes);
+    }
+    weir_arena_destroy(arena);
+}
+END_TEST
+
 START_TEST(damaged_bytes_give_an_error_or_a_call_that_can_be_written)
 {
     struct weir_type_scope *types = weir_type_scope_begin();
@@ -97,6 +118,7 @@ Suite *spec_function_suite(void)
     Suite *suite = suite_create("spec_function");
     TCase *all = tcase_create("all");
     tcase_add_test(all, a_call_is_read_as_it_was_written);
+    tcase_add_test(all, a_call_in_java_keeps_its_flink_runtime);
     tcase_add_test(all, damaged_bytes_give_an_error_or_a_call_that_can_be_written);
     suite_add_tcase(suite, all);
     return suite;

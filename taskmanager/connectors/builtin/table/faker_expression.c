@@ -1,6 +1,7 @@
 #include "taskmanager/connectors/builtin/table/faker_expression.h"
 
 #include "common/base/config.h"
+#include "common/base/level.h"
 #include "common/base/vec.h"
 #include "common/catalog/connector_desc.h"
 #include "common/data/datetime.h"
@@ -34,6 +35,7 @@ struct name {
     maker_fn *make;
     const char *text;    /* for `make` */
     const char *example; /* of its arguments; NULL: it takes none */
+    uint32_t level;      /* the first level that has it; 0: the connector's */
 };
 
 /* `marks` has those of the characters # and ? that stand for a digit and a letter. */
@@ -268,11 +270,12 @@ static const struct faker_node *make_period(struct parser *parser, const struct 
 /* --- names --- */
 
 static const struct name names[] = {
-#define WORDS(name, words) {name, make_words, words, NULL},
-#define TEXT(name, text) {name, make_text, text, NULL},
-#define LOWER(name, text) {name, make_lower, text, NULL},
-#define PATTERN(name, pattern) {name, make_pattern, pattern, NULL},
-#define CALL(name, maker, text, example) {name, make_##maker, text, example},
+#define WORDS(name, words) {name, make_words, words, NULL, 0},
+#define NEW_WORDS(name, level, words) {name, make_words, words, NULL, level},
+#define TEXT(name, text) {name, make_text, text, NULL, 0},
+#define LOWER(name, text) {name, make_lower, text, NULL, 0},
+#define PATTERN(name, pattern) {name, make_pattern, pattern, NULL, 0},
+#define CALL(name, maker, text, example) {name, make_##maker, text, example, 0},
 #include "taskmanager/connectors/builtin/table/faker_names.def"
 };
 
@@ -331,6 +334,26 @@ static const char *nearest_name(struct weir_slice written)
 
 /* --- parsing --- */
 
+/* Reads a name from behind #{. */
+static struct weir_slice take_name(const char **at)
+{
+    *at += strspn(*at, " ");
+    struct weir_slice written = weir_slice(*at, strspn(*at, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_."));
+    *at += written.len;
+    return written;
+}
+
+uint32_t weir__faker_expression_level(const char *text)
+{
+    uint32_t level = 0;
+    for (const char *at = strstr(text, "#{"); at != NULL; at = strstr(at, "#{")) {
+        at += 2;
+        const struct name *name = find_name(take_name(&at), false);
+        level = name != NULL && name->level > level ? name->level : level;
+    }
+    return level;
+}
+
 /* Reads an argument from behind its opening quote. Two quotes within it stand for one. NULL: it has no end. */
 static const char *take_argument(struct parser *parser, const char **at)
 {
@@ -367,10 +390,8 @@ static bool take_arguments(struct parser *parser, const char **at, struct call *
 /* Behind #{. The caller frees the list of arguments. */
 static const struct faker_node *parse_call(struct parser *parser, const char **at, struct call *call)
 {
-    *at += strspn(*at, " ");
-    struct weir_slice written = weir_slice(*at, strspn(*at, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_."));
+    struct weir_slice written = take_name(at);
     int shown = written.len < SHOWN_MAX ? (int)written.len : SHOWN_MAX;
-    *at += written.len;
     if (written.len == 0 || !take_arguments(parser, at, call)) {
         (void)weir_error_set(parser->err, WEIR_INVALID,
                              "#{%.*s: expected a name, its arguments in quotes, and }; in SQL as in "

@@ -11,6 +11,9 @@
  * NULL after INVALID. */
 const struct faker_node *weir__faker_expression(const char *text, struct weir_arena *arena, struct weir_error *err);
 
+/* The first level whose daemons know all names in the text, or 0 if the connector has always had them. */
+uint32_t weir__faker_expression_level(const char *text);
+
 /* The names in turn, and then NULL. One that takes arguments may come several times. */
 const char *weir__faker_name_at(uint32_t i);
 

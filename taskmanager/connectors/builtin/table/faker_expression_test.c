@@ -1,5 +1,6 @@
 #include "taskmanager/connectors/builtin/table/faker_expression.h"
 
+#include "common/base/level.h"
 #include "common/expr/grok.h"
 
 #include <check.h>
@@ -158,6 +159,14 @@ START_TEST(a_wrong_expression_is_explained)
 }
 END_TEST
 
+START_TEST(a_new_name_needs_its_level)
+{
+    ck_assert_uint_eq(weir__faker_expression_level("space.planet #{name.firstName} #{xyzzy} #{"), 0);
+    ck_assert_uint_eq(weir__faker_expression_level("#{name.firstName} of #{ Space.planets}"), WEIR_LEVEL_0_13);
+    ck_assert_uint_eq(weir__faker_expression_level("#{options.option 'a','#{space.moon}'}"), WEIR_LEVEL_0_13);
+}
+END_TEST
+
 Suite *faker_expression_suite(void);
 Suite *faker_expression_suite(void)
 {
@@ -167,6 +176,7 @@ Suite *faker_expression_suite(void)
     tcase_add_test(tc, each_name_gives_several_texts_or_shows_its_arguments);
     tcase_add_test(tc, the_texts_of_random_patterns_match_them);
     tcase_add_test(tc, a_wrong_expression_is_explained);
+    tcase_add_test(tc, a_new_name_needs_its_level);
     suite_add_tcase(suite, tc);
     return suite;
 }

@@ -307,7 +307,13 @@ static enum weir_rc faker_table_check(const struct weir_table_spec *table, uint3
 static struct weir_table_facts faker_facts(const struct weir_table_spec *table)
 {
     const char *rate = weir_table_option(table, "rows-per-second");
-    return (struct weir_table_facts){.can_read_again = true, .makes_up_rows = true, .is_paced = rate == NULL || strcmp(rate, "0") != 0};
+    uint32_t level = 0;
+    for (uint32_t i = 0; i < table->noptions; i++) {
+        uint32_t needed = weir__faker_expression_level(table->options[i].value);
+        level = needed > level ? needed : level;
+    }
+    return (struct weir_table_facts){
+        .can_read_again = true, .makes_up_rows = true, .is_paced = rate == NULL || strcmp(rate, "0") != 0, .level = level};
 }
 
 WEIR_TABLE_HOOKS(FAKER) = {.check = faker_table_check, .facts = faker_facts};

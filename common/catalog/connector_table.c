@@ -8,6 +8,7 @@
 #include "common/catalog/groups/partition_commit.h"
 #include "common/catalog/metadata.h"
 #include "common/catalog/table_hooks.h"
+#include "common/data/type_parts.h"
 #include "common/plan/jobgraph.h"
 #include "common/plan/spec_call.h"
 
@@ -127,12 +128,36 @@ static enum weir_rc check_error_table(const struct weir_table_spec *table, uint3
     return WEIR_OK;
 }
 
+static bool has_json_rows(const char *name)
+{
+    const struct weir_format_desc *format = format_named(name);
+    return format != NULL && strcmp(format->row_format != NULL ? format->row_format : format->name, "json") == 0;
+}
+
+/* Most formats and servers have no form for a ROW without fields. */
+static enum weir_rc check_empty_rows(const struct weir_table_spec *table, struct weir_error *err)
+{
+    const char *key_format = weir_table_option(table, "key.format");
+    const struct weir_schema *physical = weir_table_physical(table);
+    bool takes_them = (has_json_rows(table->format) && (key_format == NULL || has_json_rows(key_format))) ||
+                      weir_table_hooks_of(table->connector)->takes_empty_rows || weir_table_facts(table).discards_rows;
+    for (uint32_t i = 0; !takes_them && i < weir_schema_count(physical); i++) {
+        const struct weir_field *field = weir_schema_field(physical, i);
+        if (weir_type_has_empty_row(field->type)) {
+            return weir_error_set(err, WEIR_UNSUPPORTED, "column \"%s\" has a ROW without fields, which only JSON formats support; remove it",
+                                  field->name);
+        }
+    }
+    return WEIR_OK;
+}
+
 enum weir_rc weir_connector_check_table(const struct weir_table_spec *table, uint32_t roles, struct weir_error *err)
 {
     const struct weir_table_hooks *hooks = weir_table_hooks_of(table->connector);
     const struct weir_format_desc *format = format_named(table->format);
     enum weir_rc rc = check_required(table, roles, err);
     rc = rc == WEIR_OK ? check_bulk(table, err) : rc;
+    rc = rc == WEIR_OK ? check_empty_rows(table, err) : rc;
     rc = rc == WEIR_OK ? check_roles(table, roles, err) : rc;
     rc = rc == WEIR_OK ? check_error_table(table, roles, err) : rc;
     rc = rc == WEIR_OK ? weir_connector_check_partitions(table, err) : rc;

@@ -512,6 +512,20 @@ static struct weir_sql_options rename_options(struct draft *draft, const struct 
     return weir_table_edit_overlay(draft->problems, renamed, (struct weir_sql_options){0});
 }
 
+/* Returns false if the options cannot be translated. Like a connector that Weir lacks, that is a
+ * problem only where the table is used. */
+static bool translate_options(struct draft *draft, const struct weir_connector_desc *connector, struct weir_sql_options *options)
+{
+    struct weir_sql_problems found = {.arena = draft->arena};
+    connector->hooks->translate(draft->physical, options, &found);
+    if (found.count > 0) {
+        struct weir_error err;
+        (void)weir_error_set(&err, WEIR_UNSUPPORTED, "%s", found.items[0].message);
+        report_lack(draft, found.items[0].pos, &err);
+    }
+    return found.count == 0;
+}
+
 /* True for fields.NAME.WORD, where NAME is a computed column. */
 static bool is_about_computed_column(const struct draft *draft, const char *key)
 {
@@ -570,6 +584,9 @@ static void read_options(struct draft *draft, struct weir_sql_options options)
         return;
     }
     options = rename_options(draft, connector, options);
+    if (connector->hooks->translate != NULL && !translate_options(draft, connector, &options)) {
+        return;
+    }
     if (draft->role != 0 && draft->context->settings != NULL) {
         weir_s3_add_defaults(*draft->context->settings, draft->context->cluster, draft->arena, &options);
     }
@@ -639,6 +656,30 @@ static bool keep_passwords(struct draft *draft, struct weir_sql_options options)
 
 /* --- the whole table --- */
 
+/* Where a table is used, its options may make its first column the key. */
+static void imply_key(struct draft *draft, struct weir_sql_options options)
+{
+    const struct weir_sql_option *connector = weir_table_edit_option(options, "connector");
+    const struct weir_table_hooks *hooks = weir_table_hooks_of(connector != NULL ? connector->value.text : NULL);
+    const struct weir_sql_column *first = draft->declared->columns.items, *end = first + draft->declared->columns.count;
+    while (first < end && !is_physical(first)) {
+        first++;
+    }
+    if (draft->role == 0 || first == end || hooks->keys_by_first_column == NULL || !hooks->keys_by_first_column(&options)) {
+        return;
+    }
+    struct weir_sql_names key = draft->declared->key.columns;
+    if (key.count > 1 || (key.count == 1 && strcmp(key.items[0].text, first->name.text) != 0)) {
+        weir_sql_problem(draft->problems, draft->pos, "table `%s`: with these options its key is the first column, `%s`; remove its PRIMARY KEY",
+                         draft->spec->name, first->name.text);
+    } else if (key.count == 0) {
+        struct weir_sql_table *keyed = weir_arena_alloc(draft->arena, sizeof(*keyed));
+        *keyed = *draft->declared;
+        WEIR_SQL_ADD(draft->arena, keyed->key.columns, first->name);
+        draft->declared = keyed;
+    }
+}
+
 /* Fills spec with what does not depend on the role. */
 static bool check_table(struct draft *draft, const char *name, struct weir_sql_options overrides)
 {
@@ -651,6 +692,8 @@ static bool check_table(struct draft *draft, const char *name, struct weir_sql_o
     if (failed(draft)) {
         return false;
     }
+    struct weir_sql_options options = weir_table_edit_overlay(draft->problems, draft->declared->options, overrides);
+    imply_key(draft, options);
     check_key(draft, draft->declared->key.columns, "PRIMARY KEY", true);
     check_key(draft, draft->declared->partitioned_by, "PARTITIONED BY", false);
     const struct weir_schema *input = make_schema(draft, NULL, WEIR_NO_COLUMN);
@@ -661,7 +704,6 @@ static bool check_table(struct draft *draft, const char *name, struct weir_sql_o
     bind_computed(draft, input);
     draft->spec->schema = make_schema(draft, NULL, read_watermark(draft, input));
     bool is_defined_anyway = draft->context->lists_all && draft->role == 0 && !is_model(draft) && !failed(draft);
-    struct weir_sql_options options = weir_table_edit_overlay(draft->problems, draft->declared->options, overrides);
     if (keep_passwords(draft, options)) {
         read_options(draft, options);
     }
@@ -883,8 +925,8 @@ struct weir_table_spec *weir_table_def_spec(const struct weir_table_context *con
         return NULL;
     }
     struct weir_table_spec *spec = draft.spec;
-    spec->primary_key = key_columns(&draft, def->declared.key.columns, spec->schema);
-    spec->nprimary_key = def->declared.key.columns.count;
+    spec->primary_key = key_columns(&draft, draft.declared->key.columns, spec->schema);
+    spec->nprimary_key = draft.declared->key.columns.count;
     choose_partitions(&draft);
     for (uint32_t i = 0; i < weir_schema_count(spec->schema); i++) {
         draft.columns[i].zone = context->exprs.zone;

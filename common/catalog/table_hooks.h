@@ -33,6 +33,9 @@ struct weir_table_hooks {
     weir_table_check_fn *check;
     struct weir_table_facts (*facts)(const struct weir_table_spec *table);
 
+    /* Its columns may have the type ROW<>, although it has no format. */
+    bool takes_empty_rows;
+
     /* The keys of METADATA columns. The last item has no key. */
     const struct weir_metadata_desc *metadata;
 
@@ -48,6 +51,13 @@ struct weir_table_hooks {
      * default and `given` lacks them. Returns their number, at most WEIR_TABLE_PRESETS_MAX. */
     uint32_t (*put_presets)(const char *table_name, const struct weir_sql_options *given, struct weir_arena *arena,
                             struct weir_option *out_presets);
+
+    /* These two are for a connector whose Flink counterpart has other options. The first returns true
+     * if, with the given options, the table's first column is its key without being declared so. The
+     * second replaces the options by the connector's own, in the arena of `problems`. `physical` is
+     * NULL if the table has no columns yet. */
+    bool (*keys_by_first_column)(const struct weir_sql_options *given);
+    void (*translate)(const struct weir_schema *physical, struct weir_sql_options *options, struct weir_sql_problems *problems);
 
     /* If Flink would take this one of the given options and not use it, returns the reason. SQL then
      * drops the option with a notice. Otherwise NULL. */

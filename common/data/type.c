@@ -74,8 +74,9 @@ static const char *plain_name(enum weir_type_id id)
 static void format_parts(struct weir_type type, struct weir_buf *out)
 {
     uint32_t count = type.id == WEIR_TYPE_MULTISET ? 1 : type.parts->count;
+    weir_buf_put_u8(out, '<');
     for (uint32_t i = 0; i < count; i++) {
-        weir_buf_put_str(out, i == 0 ? "<" : ", ");
+        weir_buf_put_str(out, i == 0 ? "" : ", ");
         if (type.id == WEIR_TYPE_ROW) {
             weir_buf_put_u8(out, '`');
             for (const char *c = type.parts->fields[i].name; *c != '\0'; c++) {

@@ -3,7 +3,7 @@
  */
 #include "common/base/arena.h"
 #include "common/base/assert.h"
-#include "common/data/type.h"
+#include "common/data/type_parts.h"
 
 struct type_word {
     const char *word;
@@ -312,6 +312,9 @@ static enum weir_rc parse_parts(struct parser *parser, enum weir_type_id id, uin
     bool row = id == WEIR_TYPE_ROW, round = row && take_char(&parser->rest, '(');
     if (!round && !take_char(&parser->rest, '<')) {
         return expected(parser, row ? "<name type, ...>" : id == WEIR_TYPE_MAP ? "<key type, value type>" : "<element type>");
+    }
+    if (row && take_char(&parser->rest, round ? ')' : '>')) {
+        return weir__type_empty_row(out_type, parser->err);
     }
     struct weir_buf fields = {0};
     uint32_t count = 0, needed = id == WEIR_TYPE_MAP ? 2 : 1;

@@ -208,6 +208,17 @@ static enum weir_rc check_row(const struct weir_field *fields, uint32_t count, s
     return WEIR_OK;
 }
 
+static enum weir_rc make_type(enum weir_type_id id, const struct weir_type_parts *parts, struct weir_type *out_type, struct weir_error *err)
+{
+    struct interned *entry = intern(parts);
+    if (innermost != NULL && !hold_take(innermost, entry)) {
+        return weir_error_set(err, WEIR_LIMIT, "the nested types of one script or job take more than %d MiB; split it",
+                              WEIR_TYPES_BYTES_MAX >> 20);
+    }
+    *out_type = (struct weir_type){.id = id, .parts = &entry->parts};
+    return WEIR_OK;
+}
+
 enum weir_rc weir_type_nest(enum weir_type_id id, const struct weir_field *fields, uint32_t count,
                             struct weir_type *out_type, struct weir_error *err)
 {
@@ -237,13 +248,21 @@ enum weir_rc weir_type_nest(enum weir_type_id id, const struct weir_field *field
     if (parts.total > WEIR_TYPE_PARTS_MAX) {
         return weir_error_set(err, WEIR_LIMIT, "a type has more than %d fields on all its levels", WEIR_TYPE_PARTS_MAX);
     }
-    struct interned *entry = intern(&parts);
-    if (innermost != NULL && !hold_take(innermost, entry)) {
-        return weir_error_set(err, WEIR_LIMIT, "the nested types of one script or job take more than %d MiB; split it",
-                              WEIR_TYPES_BYTES_MAX >> 20);
+    return make_type(id, &parts, out_type, err);
+}
+
+enum weir_rc weir__type_empty_row(struct weir_type *out_type, struct weir_error *err)
+{
+    return make_type(WEIR_TYPE_ROW, &(struct weir_type_parts){.depth = 1}, out_type, err);
+}
+
+bool weir_type_has_empty_row(struct weir_type type)
+{
+    bool has = type.parts != NULL && type.parts->count == 0;
+    for (uint32_t i = 0; !has && type.parts != NULL && i < type.parts->count; i++) {
+        has = weir_type_has_empty_row(type.parts->fields[i].type);
     }
-    *out_type = (struct weir_type){.id = id, .parts = &entry->parts};
-    return WEIR_OK;
+    return has;
 }
 
 int32_t weir_type_find_field(struct weir_type row, struct weir_slice name)

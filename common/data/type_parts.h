@@ -22,6 +22,13 @@ void weir_type_scope_end(struct weir_type_scope *scope);
 /* Releases the types of a scope that has ended. Any thread; accepts NULL. */
 void weir_type_scope_destroy(struct weir_type_scope *scope);
 
+/* The type ROW<>. Only a declaration makes it: weir_type_nest refuses a ROW without fields, so that
+ * no inferred type has one. LIMIT. */
+enum weir_rc weir__type_empty_row(struct weir_type *out_type, struct weir_error *err) WEIR_CHECKED;
+
+/* True if the type is ROW<>, or has that on some level. Releases before 0.14.0 cannot read such a type. */
+bool weir_type_has_empty_row(struct weir_type type);
+
 /* For schemas. Any thread; both accept NULL. */
 void weir__type_parts_ref(const struct weir_type_parts *parts);
 void weir__type_parts_unref(const struct weir_type_parts *parts);

@@ -24,6 +24,8 @@ START_TEST(texts_parse_and_print_as_flink_does)
         {"DECIMAL", "DECIMAL(10, 0)"},
         {"NUMERIC(7)", "DECIMAL(7, 0)"},
         {"dec( 38 , 38 ) NOT NULL", "DECIMAL(38, 38) NOT NULL"},
+        {"row ( )", "ROW<>"},
+        {"ARRAY<ROW<>> NOT NULL", "ARRAY<ROW<>> NOT NULL"},
         {"STRING", "STRING"},
         {"VARCHAR(2147483647)", "STRING"},
         {"VARCHAR", "STRING"},
@@ -65,7 +67,7 @@ START_TEST(what_is_no_type_is_refused)
         "DECIMAL(5, 6)", "DECIMAL(1,2,3)", "DECIMAL(5,", "VARCHAR(0)", "VARCHAR(2147483648)", "VARCHAR(99999999999999999999)",
         "VARCHAR(x)", "VARCHAR(1, 2)", "TIMESTAMP(7)", "TIMESTAMP(3) WITH TIME ZONE", "TIMESTAMP(3) WITH LOCAL TIME",
         "INTERVAL", "INTERVAL HOUR TO DAY", "STRING x", "CHAR(0)", "NULL", "VARCHAR(-1)",
-        "ARRAY", "ARRAY<>", "ARRAY<INT", "ARRAY<INT, INT>", "MAP<INT>", "ROW<>", "ROW<a>", "ROW<a INT,>", "ROW(a INT>",
+        "ARRAY", "ARRAY<>", "ARRAY<INT", "ARRAY<INT, INT>", "MAP<INT>", "ROW<)", "ROW<a>", "ROW<a INT,>", "ROW(a INT>",
         "ROW<a INT, a INT>", "ROW<`` INT>", "ROW<`a INT>", "ROW<a INT 'open>",
     };
     for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++) {

@@ -37,6 +37,10 @@ bool weir__nested_common(struct weir_type a, struct weir_type b, struct weir_typ
     if (a.id != b.id || a.parts->count != b.parts->count) {
         return false;
     }
+    if (a.parts->count == 0) {
+        *out_type = (struct weir_type){.id = a.id, .parts = a.parts};
+        return true;
+    }
     struct weir_field *fields = weir_calloc(a.parts->count, sizeof(*fields));
     bool found = true;
     for (uint32_t i = 0; found && i < a.parts->count; i++) {

@@ -297,7 +297,7 @@ placed_element: element
 type: type_text { $$ = weir__sql_type(state, WORDS(@1)); };
 type_text: IDENT | type_text type_suffix;
 type_suffix: IDENT | WITH | TO | NULL | NOT NULL | type_parameters;
-type_parameters: "(" type_parts ")" | "<" type_parts ">";
+type_parameters: "(" type_parts ")" | "<" type_parts ">" | "(" ")" | "<" ">" | "<>";
 type_parts: type_part | type_parts "," type_part;
 type_part: NUMBER | type_text | type_text STRING;
 

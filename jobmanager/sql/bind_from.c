@@ -175,6 +175,11 @@ static uint32_t name_elements(struct weir_binding *binding, const struct weir_sq
     return count + (from->ordinality ? 1 : 0);
 }
 
+static bool is_empty_row(struct weir_type type)
+{
+    return type.id == WEIR_TYPE_ROW && type.parts->count == 0;
+}
+
 bool weir__is_unnest(const struct weir_scope *scope, const struct weir_sql_from *from)
 {
     return from->kind == WEIR_SQL_FROM_UNNEST || weir__table_function_of(scope, from) != NULL;
@@ -194,6 +199,10 @@ struct weir_scope_tables weir__bind_unnest(struct weir_scope *scope, const struc
         collection = NULL;
     } else if (collection != NULL && collection->type.id != WEIR_TYPE_ARRAY && !weir_type_is_map(collection->type.id)) {
         weir__problem(binding, from->exprs.items[0]->pos, "UNNEST takes an ARRAY, MAP or MULTISET, not %s",
+                      weir__type_words(binding, collection->type));
+        collection = NULL;
+    } else if (collection != NULL && collection->type.id != WEIR_TYPE_MAP && is_empty_row(collection->type.parts->fields[0].type)) {
+        weir__problem(binding, from->exprs.items[0]->pos, "UNNEST of %s has no columns; use CARDINALITY to count its elements",
                       weir__type_words(binding, collection->type));
         collection = NULL;
     }

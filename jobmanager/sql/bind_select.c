@@ -79,6 +79,10 @@ static bool add_fields(struct select_list *list, const struct weir_sql_item *ite
                       weir__type_words(binding, row->type));
         return false;
     }
+    if (row != NULL && row->type.parts->count == 0) {
+        weir__problem(binding, item->expr->pos, "`.*` of ROW<> has no columns; leave it out");
+        return false;
+    }
     for (uint32_t i = 0; row != NULL && i < row->type.parts->count; i++) {
         struct weir_expr field = {
             .kind = WEIR_EXPR_FIELD, .name = row->type.parts->fields[i].name, .nargs = 1, .pos = item->pos};

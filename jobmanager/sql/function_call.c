@@ -1,6 +1,7 @@
 #include "jobmanager/sql/function_call.h"
 
 #include "common/base/base64.h"
+#include "common/data/type_parts.h"
 #include "common/expr/bind.h"
 #include "common/expr/expr_facts.h"
 #include "common/sql/sql_calls.h"
@@ -194,6 +195,15 @@ const struct weir_user_call *weir_function_call_describe(const struct weir_call_
         weir_sql_problem(session->problems, pos, "%s %s", function->name,
                          function->language == 0 ? "has a SQL body, so it is a scalar function and cannot appear here"
                                                  : "has too many arguments");
+        return NULL;
+    }
+    bool has_empty_row = function->routine->has_result && weir_type_has_empty_row(function->routine->result);
+    for (uint32_t i = 0; i < nargs; i++) {
+        has_empty_row = has_empty_row || weir_type_has_empty_row(args[i].type);
+    }
+    if (has_empty_row) {
+        weir_sql_problem(session->problems, pos, "%s: ROW<> cannot be passed to or from a user-defined function; leave that column out",
+                         function->name);
         return NULL;
     }
     if (!weir_function_def_for_host(session, function, pos, site->arena, &draft.def)) {

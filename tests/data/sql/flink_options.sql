@@ -114,3 +114,43 @@ DESCRIBE passed;
 --> name | type | null | key | extras | watermark
 --> later | TIMESTAMP(3) | TRUE | - | - | -
 --> own | TIMESTAMP(3) *ROWTIME* | TRUE | - | - | -
+
+CREATE TABLE cache (k STRING, v INT) WITH ('connector' = 'redis', 'host' = '::1', 'port' = '9', 'database' = '3', 'redis-mode' = 'single',
+  'command' = 'SET', 'ttl' = '60');
+INSERT INTO cache VALUES ('a', 1);
+--> notice 1 ''redis-mode'': option "redis-mode" has no effect; Weir connects to one server; Redis Cluster and Sentinel are not supported
+--> job ferry-count, parallelism 2
+-->   reads VALUES
+-->   writes cache(k STRING NOT NULL, v INT) key=k url=redis://[::1]:9/3 value.type=string ttl=60 s
+
+INSERT INTO cache /*+ OPTIONS('command' = 'LPUSH') */ VALUES ('a', 1);
+--> 1 'cache': table `cache`: option "command": 'LPUSH' is not supported, only SET and GET; without this option, a table with a PRIMARY KEY stores each row as a hash
+
+INSERT INTO cache /*+ OPTIONS('redis-mode' = 'cluster') */ VALUES ('a', 1);
+--> 1 ''redis-mode'': option "redis-mode" is not supported; Weir connects to one server; Redis Cluster and Sentinel are not supported
+
+INSERT INTO cache /*+ OPTIONS('host' = 'mine/4') */ VALUES ('a', 1);
+--> 1 'cache': table `cache`: option "host": expected only a host's name or address
+
+CREATE TABLE dated (k STRING, v DATE) WITH ('connector' = 'redis', 'host' = 'h', 'command' = 'set');
+--> notice 1 ''command'': table `dated` cannot be used: option "command": column `v` is DATE, which Weir would write in another form than Flink's connector; declare it as STRING or BIGINT, and convert it in the query
+
+CREATE TABLE keyed (k STRING, v INT PRIMARY KEY NOT ENFORCED) WITH ('connector' = 'redis', 'host' = 'h', 'command' = 'set');
+INSERT INTO keyed VALUES ('a', 1);
+--> 2 'keyed': table `keyed`: with these options its key is the first column, `k`; remove its PRIMARY KEY
+
+CREATE TABLE spare (k STRING, e ROW<>, l ARRAY<ROW< >>) WITH ('connector' = 'filesystem', 'path' = '/spare', 'format' = 'json');
+DESCRIBE spare;
+--> name | type | null | key | extras | watermark
+--> k | STRING | TRUE | - | - | -
+--> e | ROW<> | TRUE | - | - | -
+--> l | ARRAY<ROW<>> | TRUE | - | - | -
+
+SELECT k FROM spare /*+ OPTIONS('format' = 'avro') */;
+--> 1 'spare': table `spare`: column "e" has a ROW without fields, which only JSON formats support; remove it
+
+SELECT k FROM spare, UNNEST(l);
+--> 1 'l': UNNEST of ARRAY<ROW<>> has no columns; use CARDINALITY to count its elements
+
+SELECT e.* FROM spare;
+--> 1 'e': `.*` of ROW<> has no columns; leave it out

@@ -352,3 +352,7 @@ SET 'table.exec.async-table.max-concurrent-operations' = '0'; SET 'table.exec.as
 --> 6 'rate': rate is an asynchronous scalar function, which cannot appear here; call it in the select list of a subquery
 --> 7 ''0'': table.exec.async-table.max-concurrent-operations is out of range; expected a number from 1 to 1000000
 --> 7 ''soon'': table.exec.async-scalar.timeout is out of range; expected a duration from 1 ms to 1 day
+
+CREATE TEMPORARY FUNCTION anything AS 'scalar||INT' USING JAR '/lib/money.jar';
+SELECT anything(CAST(NULL AS ROW<>));
+--> 2 'anything': anything: ROW<> cannot be passed to or from a user-defined function; leave that column out

@@ -75,6 +75,21 @@ class RedisSink(Redis, kit_sink.ByVersion, unittest.TestCase):
             self.assert_same_rows(self.in_files(target.name, columns), rows)
             self.fails([*tables, self.outside(target), join], 'WRONGTYPE.*"value.type"')
 
+    def test_a_table_that_was_written_for_flink_sets_and_gets_its_first_column(self) -> None:
+        self.start()
+        columns = {"k": "STRING", "v": "BIGINT"}
+        target = self.target(columns)
+        rows = [{"k": f"{target.name}:a", "v": 1}, {"k": f"{target.name}:b", "v": 2}]
+        options = {"connector": "redis", "host": "127.0.0.1", "port": self.server.port, "database": 2, "redis-mode": "single"}
+        self.finish([self.files("given", columns, rows), kit.create_table("outside", columns, {**options, "command": "SET", "ttl": 90000}),
+                     "INSERT INTO outside SELECT * FROM given;"])
+        self.assertEqual(self.cli("GET", f"{target.name}:b").strip(), "2")
+        self.assertGreater(int(self.cli("TTL", f"{target.name}:a")), 80_000)
+        join = (f"INSERT INTO {target.name} SELECT o.* FROM (SELECT *, PROCTIME() AS proc FROM given) AS g "
+                "JOIN outside FOR SYSTEM_TIME AS OF g.proc AS o ON o.k = g.k;")
+        self.finish([self.files("given", columns), self.files(target.name, columns), kit.create_table("outside", columns, {**options, "command": "get"}), join])
+        self.assert_same_rows(self.in_files(target.name, columns), rows)
+
     def test_a_lookup_warns_of_what_it_rounds(self) -> None:
         self.start()
         for more in ({}, {"format": "json"}):

@@ -38,4 +38,4 @@ static uint32_t put_print_presets(const char *table_name, const struct weir_sql_
     return 1;
 }
 
-WEIR_TABLE_HOOKS(PRINT) = {.put_presets = put_print_presets};
+WEIR_TABLE_HOOKS(PRINT) = {.put_presets = put_print_presets, .takes_empty_rows = true};

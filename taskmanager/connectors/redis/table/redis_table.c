@@ -1,6 +1,7 @@
 #include "taskmanager/connectors/redis/table/redis_table.h"
 
 #include "common/catalog/table_hooks.h"
+#include "taskmanager/connectors/redis/table/redis_flink.h"
 
 static bool is_key(const struct weir_table_spec *table, uint32_t column)
 {
@@ -67,4 +68,4 @@ static enum weir_rc redis_table_check(const struct weir_table_spec *table, uint3
     return rc;
 }
 
-WEIR_TABLE_HOOKS(REDIS) = {.check = redis_table_check};
+WEIR_TABLE_HOOKS(REDIS) = {.check = redis_table_check, .keys_by_first_column = weir__redis_keys_by_first_column, .translate = weir__redis_translate};

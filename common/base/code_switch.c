@@ -6,10 +6,20 @@
 #include <stdio.h>
 #include <string.h>
 
-bool weir_config_has_code(const struct weir_config *config)
+static bool is_set_to(const struct weir_config *config, const char *wanted)
 {
     const char *word = weir_config_string(config, WEIR_CFG_FUNCTIONS_CODE);
-    return word != NULL && strcmp(word, "on") == 0;
+    return word != NULL && strcmp(word, wanted) == 0;
+}
+
+bool weir_config_has_open_code(const struct weir_config *config)
+{
+    return is_set_to(config, "open");
+}
+
+bool weir_config_has_code(const struct weir_config *config)
+{
+    return is_set_to(config, "on") || weir_config_has_open_code(config);
 }
 
 enum weir_rc weir_config_check_code(const struct weir_config *config, struct weir_error *err)
@@ -48,7 +58,7 @@ static bool has_loopback(const char *addresses)
 
 enum weir_rc weir_config_check_code_guards(const struct weir_config *config, bool is_jobmanager, struct weir_error *err)
 {
-    if (!weir_config_has_code(config) || weir_config_local_mode(config) != NULL) {
+    if (!is_set_to(config, "on") || weir_config_local_mode(config) != NULL) {
         return WEIR_OK;
     }
     const char *origin = weir_config_origin(config, WEIR_CFG_FUNCTIONS_CODE);

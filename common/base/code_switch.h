@@ -7,6 +7,8 @@
  *     its API asks for tokens. That holds on loopback too, and security.insecure does not lift it.
  *     A trusted proxy on loopback would let every local user in, so it is refused as well.
  *     The embedded mode needs neither, since only its own user can reach it.
+ * [CODE-OPEN-1] The value "open" allows code without the guards of CODE-4, and the daemon warns of
+ *     it. Listening beyond loopback without TLS still needs security.insecure.
  *
  * Pure; any thread.
  */
@@ -16,6 +18,7 @@
 #include "common/base/config.h"
 
 bool weir_config_has_code(const struct weir_config *config);
+bool weir_config_has_open_code(const struct weir_config *config); /* CODE-OPEN-1 */
 
 /* REFUSED: code is off. The message says how to turn it on (CODE-3). */
 enum weir_rc weir_config_check_code(const struct weir_config *config, struct weir_error *err) WEIR_CHECKED;

@@ -353,7 +353,7 @@ static const struct keywords {
     {WEIR_CFG_CHECKPOINT_RETENTION, {"DELETE_ON_CANCELLATION", "RETAIN_ON_CANCELLATION", "NO_EXTERNALIZED_CHECKPOINTS"}},
     {WEIR_CFG_KAFKA_SCAN_CLIENT, {"weir", "librdkafka"}},
     {WEIR_CFG_S3_ENCRYPTION, {"none", "AES256", "SSE-KMS", "DSSE-KMS"}},
-    {WEIR_CFG_FUNCTIONS_CODE, {"off", "on"}},
+    {WEIR_CFG_FUNCTIONS_CODE, {"off", "on", "open"}},
     {WEIR_CFG_FUNCTIONS_CONFINEMENT, {"landlock", "none"}},
     {WEIR_CFG_RESTART_TYPE, {"none", "fixed-delay", "failure-rate", "exponential-delay"}},
 };

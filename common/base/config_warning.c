@@ -1,5 +1,6 @@
 #include "common/base/config_warning.h"
 
+#include "common/base/code_switch.h"
 #include "common/base/mem.h"
 #include "common/base/slip.h"
 
@@ -7,6 +8,10 @@ char *weir_config_warning_copy(const struct weir_config *config, enum weir_confi
 {
     if (!weir_config_is_set(config, key)) {
         return NULL;
+    }
+    if (key == WEIR_CFG_FUNCTIONS_CODE && weir_config_has_open_code(config)) {
+        return weir_strfmt("%s: functions.code is open: without TLS and tokens, anyone who can reach a daemon can run code as its user",
+                           weir_config_origin(config, key));
     }
     char *text = weir_config_text_copy(config, key);
     struct weir_slip slip = weir_config_key_type(key) == WEIR_CONFIG_DURATION

@@ -36,6 +36,18 @@ cd /var/lib/weir
     weir run ~/job/vehicles-local.sql'
 """
 
+IN_THE_FLINK_CONTAINER = r"""
+export FLINK_PROPERTIES=$'jobmanager.rpc.address: 127.0.0.1\ntaskmanager.host: 127.0.0.1\nfunctions.code: open'
+/docker-entrypoint.sh jobmanager >&2 &
+/docker-entrypoint.sh taskmanager >&2 &
+timeout 120 sh -c 'until weir cluster 2>/dev/null | grep -q 127.0.0.1; do sleep 0.1; done'
+stat -c 'owned by %U' /var/lib/weir/jobmanager
+cd /usr/share/weir/examples/code/java
+java -m jdk.compiler/com.sun.tools.javac.Main -cp "$(printf %s: /opt/flink/lib/*)" -proc:none -d /tmp/classes ToEuro.java
+java -m jdk.jartool/sun.tools.jar.Main cf money.jar -C /tmp/classes .
+sql-client.sh -f prices.sql
+"""
+
 
 def greet_as_mysql_8(listener: socket.socket, answers: list[bytes]) -> None:
     """Asks one client for MySQL's default login, and notes its answer."""
@@ -108,3 +120,19 @@ class Archive(unittest.TestCase):
         owner = (tree / "var/lib/weir").stat()
         self.assertIn(f"USER {owner.st_uid}:{owner.st_gid}\n", container)
         self.check_job(tree, IN_THE_CONTAINER)
+
+    @soak_only
+    def test_the_commands_of_the_container_for_flink_projects(self) -> None:
+        """It leaves out the two large downloads: the tree gets this machine's Flink runtimes, and no PyFlink."""
+        container = (ROOT / "deploy/container/flink/Containerfile").read_text().replace("\\\n", "")
+        self.assertIn("FROM debian:12-", container)
+        tree = self.unpack_in("bookworm")
+        for runtime in ("1.20", "2.2"):
+            shutil.copytree(output_of(ROOT / "deploy/flink_jars.sh", "--where", runtime).strip(), tree / f"usr/local/lib/weir/flink-{runtime}")
+        run_in(tree, "apt-get -qq update; apt-get -qqy install passwd", network=True)  # the image has it
+        for command in re.findall(r"^RUN (.*)", container, re.MULTILINE):
+            run_in(tree, f"FLINK=1.20 PYFLINK=\n{command}", network=True)
+        variables = " ".join(re.findall(r"^ENV (.*)", container, re.MULTILINE))
+        said = run_in(tree, f"export {variables}\n{IN_THE_FLINK_CONTAINER}")
+        self.assertIn("owned by flink", said)
+        self.assertIn("+I[kettle, 36.79]", said)

@@ -1,0 +1,2 @@
+#!/bin/sh
+exec /usr/bin/python3 -B -E -s "$(dirname "$(realpath "$0")")/../sql_client.py" "$@"

@@ -309,6 +309,12 @@ static bool check_file(struct check *check, const char *file)
 static enum weir_exit check_files(struct check *check)
 {
     const struct weir_options *options = check->options;
+    for (uint32_t i = 1; i < options->noperands; i++) {
+        char *setting = weir_flink_python_setting_copy(options->operands[i], options);
+        struct weir_error ignored; /* any path is a valid value */
+        (void)(setting != NULL && weir_config_set_pair(check->config, setting, &ignored) == WEIR_OK);
+        weir_free(setting);
+    }
     for (uint32_t i = 0; i < weir_options_count(options, &weir_flag_define); i++) {
         struct weir_error err;
         if (weir_config_set_pair(check->config, weir_options_text_at(options, &weir_flag_define, i), &err) != WEIR_OK) {

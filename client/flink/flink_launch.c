@@ -9,6 +9,7 @@
 #include "common/base/embedded.h"
 #include "common/base/executable.h"
 #include "common/base/flink_runtime.h"
+#include "common/base/mem.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -94,6 +95,18 @@ enum weir_rc weir_flink_check_options(const char *path, const struct weir_option
         return weir_error_set(err, WEIR_INVALID, "--flink applies to a jar or a PyFlink program, but %s is neither", path);
     }
     return WEIR_OK;
+}
+
+char *weir_flink_python_setting_copy(const char *path, const struct weir_options *options)
+{
+    if (!ends_with(path, ".py") || !weir_flink_is_program(path, options)) {
+        return NULL;
+    }
+    struct weir_arena *arena = weir_arena_create(0);
+    const char *python = weir_executable_find(arena, weir_program_interpreter(options));
+    char *setting = python != NULL ? weir_strfmt("python.executable=%s", python) : NULL;
+    weir_arena_destroy(arena);
+    return setting;
 }
 
 /* --- commands --- */

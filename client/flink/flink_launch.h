@@ -17,6 +17,10 @@ bool weir_flink_is_program(const char *path, const struct weir_options *options)
 /* INVALID: -c or --flink was given, but this file is not a program that takes it. */
 enum weir_rc weir_flink_check_options(const char *path, const struct weir_options *options, struct weir_error *err) WEIR_CHECKED;
 
+/* The setting that runs a PyFlink program's functions on the program's own interpreter, since they are
+ * pickled for it. The caller frees it. NULL for any other file. */
+char *weir_flink_python_setting_copy(const char *path, const struct weir_options *options);
+
 struct weir_flink_launch {
     const char *path; /* of the program, as the user has written it */
     const struct weir_options *options;

@@ -9,7 +9,7 @@
 
 #define KIND(name) [WEIR_SQL_##name] = #name
 static const char *const kinds[] = {
-    KIND(BROKEN),          KIND(SELECT),         KIND(INSERT),        KIND(EXPLAIN),     KIND(CREATE_TABLE), KIND(CREATE_VIEW),
+    KIND(SELECT),         KIND(INSERT),        KIND(EXPLAIN),     KIND(CREATE_TABLE), KIND(CREATE_VIEW),
     KIND(ALTER_TABLE),     KIND(ALTER_VIEW),     KIND(DROP_TABLE),    KIND(DROP_VIEW),   KIND(USE),          KIND(USE_CATALOG),
     KIND(CREATE_FUNCTION), KIND(ALTER_FUNCTION), KIND(DROP_FUNCTION), KIND(SET),         KIND(RESET),        KIND(SHOW),
     KIND(DESCRIBE),        KIND(CREATE_CATALOG), KIND(DROP_CATALOG),  KIND(DROP_DATABASE), KIND(ADD_JAR),
@@ -47,10 +47,11 @@ static json_t *sinks_of(const struct weir_sql_statement *statement)
 static json_t *outline_of(const struct weir_sql_statement *statement)
 {
     const char *kind = (size_t)statement->kind < sizeof(kinds) / sizeof(kinds[0]) ? kinds[statement->kind] : NULL;
-    return json_pack("{s:s, s:o, s:o, s:o, s:o, s:b, s:b, s:o, s:o}", "kind", kind != NULL ? kind : "OTHER", "text",
+    return json_pack("{s:s, s:o, s:o, s:o, s:o, s:b, s:b, s:b, s:o, s:o, s:o}", "kind", kind != NULL ? kind : "OTHER", "text",
                      text_or_null(statement->text), "path", parts_of(&statement->path), "other", parts_of(&statement->other), "sinks",
-                     sinks_of(statement), "temporary", statement->temporary, "system", statement->system, "key",
-                     text_or_null(statement->option.key.text), "value", text_or_null(statement->option.value.text));
+                     sinks_of(statement), "temporary", statement->temporary, "system", statement->system, "replaces", statement->replace, "key",
+                     text_or_null(statement->option.key.text), "value", text_or_null(statement->option.value.text), "subject",
+ text_or_null(statement->subject.text));
 }
 
 json_t *weir_statement_outline(struct weir_slice text)
@@ -63,8 +64,12 @@ json_t *weir_statement_outline(struct weir_slice text)
     for (uint32_t i = 0; i < statements.count; i++) {
         (void)json_array_append_new(outlines, outline_of(&statements.items[i]));
     }
+    struct weir_buf lines = {0};
+    weir_sql_problems_format(&problems, &lines);
+    json_t *outline = json_pack("{s:o, s:o}", "statements", outlines, "problems", weir_json_string_of(weir_buf_slice(&lines)));
+    weir_buf_fini(&lines);
     weir_type_scope_end(types);
     weir_type_scope_destroy(types);
     weir_arena_destroy(arena);
-    return json_pack("{s:o}", "statements", outlines);
+    return outline;
 }

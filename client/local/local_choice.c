@@ -107,15 +107,16 @@ enum weir_rc weir_local_choose(const struct weir_options *options, const struct 
     if (!is_asked) {
         weir_printf(stderr, "weir: no cluster listens at " WEIR_JOBMANAGERS_DEFAULT ", so this runs locally, as with --local\n");
     }
-    const char *settings[WEIR_OPTIONS_DEFINES_MAX];
+    const char *settings[1 + WEIR_OPTIONS_DEFINES_MAX] = {work->setting};
+    uint32_t own = work->setting != NULL;
     struct weir_buf command = {0};
     describe_command(options, work, &command);
     const struct weir_local_options local = {.settings = settings,
-                                             .nsettings = weir_options_count(options, &weir_flag_define),
+                                             .nsettings = own + weir_options_count(options, &weir_flag_define),
                                              .state_dir = weir_options_text(options, &weir_flag_state),
                                              .command = weir_buf_slice(&command)};
-    for (uint32_t i = 0; i < local.nsettings; i++) {
-        settings[i] = weir_options_text_at(options, &weir_flag_define, i);
+    for (uint32_t i = own; i < local.nsettings; i++) {
+        settings[i] = weir_options_text_at(options, &weir_flag_define, i - own);
     }
     enum weir_rc rc = weir_local_start(&local, gateway, out_local, err);
     weir_buf_fini(&command);

@@ -15,6 +15,7 @@ struct weir_local_work {
     const struct weir_script_files *files; /* if a text was joined of files; may be NULL */
     bool is_sql;
     const char *savepoint; /* or NULL */
+    const char *setting;   /* "KEY=VALUE", which -D overrides; or NULL */
 };
 
 /* Starts weir-local if --local or --state asks for it. It also does, and says so, if no cluster is

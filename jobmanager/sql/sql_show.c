@@ -2,6 +2,7 @@
 
 #include "common/sql/sql_calls.h"
 #include "common/sql/sql_print.h"
+#include "jobmanager/plan/traits.h"
 #include "jobmanager/sql/binder.h"
 #include "jobmanager/sql/function_files.h"
 #include "jobmanager/sql/inferred_table.h"
@@ -124,14 +125,19 @@ static void describe_declared(struct weir_sql_session *session, const struct wei
     }
 }
 
-static const struct weir_schema *schema_of(struct weir_sql_session *session, const struct weir_sql_object *object)
+static const struct weir_rel *rel_of(struct weir_sql_session *session, const struct weir_sql_view *view)
 {
-    if (object->table != NULL) {
-        return object->table->schema;
-    }
     struct weir_planner *planner = weir__session_planner(session);
-    const struct weir_rel *rel = planner != NULL ? weir_binder_view(planner, session, object->view, NULL) : NULL;
-    return rel != NULL ? rel->schema : NULL;
+    return planner != NULL ? weir_binder_view(planner, session, view, NULL) : NULL;
+}
+
+static const char *time_mark_of(const struct weir_rel *rel, uint32_t column)
+{
+    enum weir_time_attribute attribute = weir__time_for_windows(rel->traits->columns[column].time);
+    if (attribute == WEIR_TIME_EVENT || weir_schema_time_column(rel->schema) == (int32_t)column) {
+        return " *ROWTIME*";
+    }
+    return attribute == WEIR_TIME_PROCESSING ? " *PROCTIME*" : "";
 }
 
 static const struct weir_sql_object *find_table(struct weir_sql_session *session, const struct weir_sql_path *path)
@@ -143,7 +149,8 @@ static struct weir_sql_result describe(struct weir_sql_session *session, const s
 {
     static const char *const columns[CELLS] = {"name", "type", "null", "key", "extras", "watermark", "comment"};
     const struct weir_sql_object *object = find_table(session, &statement->path);
-    const struct weir_schema *schema = object != NULL ? schema_of(session, object) : NULL;
+    const struct weir_rel *view = object != NULL && object->table == NULL ? rel_of(session, object->view) : NULL;
+    const struct weir_schema *schema = view != NULL ? view->schema : object != NULL && object->table != NULL ? object->table->schema : NULL;
     const struct weir_sql_table *table = object != NULL && object->table != NULL ? &object->table->declared : NULL;
     uint32_t ncolumns = CELL_COMMENT;
     for (uint32_t i = 0; table != NULL && i < table->columns.count; i++) {
@@ -158,8 +165,8 @@ static struct weir_sql_result describe(struct weir_sql_session *session, const s
         describe_field(session, weir_schema_field(schema, i), row);
         if (table != NULL) {
             describe_declared(session, table, &table->columns.items[i], row);
-        } else if (weir_schema_time_column(schema) == (int32_t)i) {
-            row[CELL_TYPE] = weir_arena_fmt(session->arena, "%s *ROWTIME*", row[CELL_TYPE]);
+        } else if (view != NULL) {
+            row[CELL_TYPE] = weir_arena_fmt(session->arena, "%s%s", row[CELL_TYPE], time_mark_of(view, i));
         }
         for (uint32_t cell = 0; cell < ncolumns; cell++) {
             WEIR_SQL_ADD(session->arena, cells, row[cell]);

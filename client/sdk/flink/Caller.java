@@ -15,7 +15,11 @@ public final class Caller {
 
     /** Such as "Totals.java:12". */
     public static Optional<String> place() {
-        return pythonPlace != null ? Optional.of(pythonPlace) : placeIn(new Throwable());
+        return pythonPlace().or(() -> placeIn(new Throwable()));
+    }
+
+    static Optional<String> pythonPlace() {
+        return Optional.ofNullable(pythonPlace);
     }
 
     static Optional<String> placeIn(Throwable thrown) {

@@ -19,6 +19,7 @@ public final class Job implements JobClient {
     private final Session session;
     private final String id;
     private final boolean isBounded;
+    private volatile boolean isReleased;
     private Json end; // the last status, once the job has ended
     private CompletableFuture<JobExecutionResult> result;
 
@@ -47,8 +48,10 @@ public final class Job implements JobClient {
     @Override
     public CompletableFuture<Void> cancel() {
         try {
-            http("PATCH", "?mode=cancel", "");
             release();
+            if (!stateOf(status()).isGloballyTerminalState()) {
+                http("PATCH", "?mode=cancel", "");
+            }
             return CompletableFuture.completedFuture(null);
         } catch (Refusal refusal) {
             return CompletableFuture.failedFuture(refusal);
@@ -94,8 +97,13 @@ public final class Job implements JobClient {
     }
 
     /** Tells the command not to wait for this job. A SELECT is cancelled, unless it has ended. */
-    public synchronized void release() {
+    public void release() {
+        isReleased = true;
         session.call("release", Map.of("jobId", id));
+    }
+
+    public boolean isReleased() {
+        return isReleased;
     }
 
     private synchronized Json status() {

@@ -17,7 +17,7 @@ import org.apache.flink.shaded.jackson2.com.fasterxml.jackson.core.JsonToken;
  * digit is lost. Only Jackson's streaming API is used, because its object mapper is slow to load.
  */
 public final class Json {
-    private static final JsonFactory FACTORY = new JsonFactory().enable(JsonParser.Feature.ALLOW_NON_NUMERIC_NUMBERS);
+    private static final JsonFactory FACTORY = new JsonFactory();
     private static final Json NULL = new Json(null, Map.of(), List.of());
 
     private final String text;
@@ -92,8 +92,8 @@ public final class Json {
         return parser.currentToken() == JsonToken.VALUE_NULL ? NULL : new Json(parser.getText(), Map.of(), List.of());
     }
 
-    /** Writes an object whose values are strings, booleans, longs or such maps. */
-    static String write(Map<?, ?> object) {
+    /** Writes an object whose values are strings, booleans, longs, lists or maps. */
+    public static String write(Map<?, ?> object) {
         StringWriter text = new StringWriter();
         try (JsonGenerator generator = FACTORY.createGenerator(text)) {
             write(object, generator);
@@ -111,6 +111,12 @@ public final class Json {
                 write(member.getValue(), generator);
             }
             generator.writeEndObject();
+        } else if (value instanceof List<?> list) {
+            generator.writeStartArray();
+            for (Object item : list) {
+                write(item, generator);
+            }
+            generator.writeEndArray();
         } else {
             generator.writeObject(value);
         }

@@ -12,10 +12,13 @@ import java.util.Map;
 import java.util.jar.Attributes;
 import java.util.jar.JarFile;
 import java.util.jar.Manifest;
+import java.util.regex.Pattern;
 import org.apache.flink.util.ExceptionUtils;
 
 /** Calls the main method of the user's jar. The arguments are the class of -c, or "", and then the program's own. */
 public final class Main {
+    private static final Pattern PLACED = Pattern.compile("\\S+:\\d+: ");
+
     private Main() {}
 
     public static void main(String[] arguments) {
@@ -25,6 +28,7 @@ public final class Main {
             String className = mainClassOf(jar, arguments[0]);
             ClassLoader loader = new ProgramLoader(new URL[] {jar.toUri().toURL()});
             Thread.currentThread().setContextClassLoader(loader);
+            Environments.install();
             findMain(loader, className).invoke(null, (Object) Arrays.copyOfRange(arguments, 1, arguments.length));
         } catch (InvocationTargetException failure) {
             fail(session, failure.getCause());
@@ -73,9 +77,9 @@ public final class Main {
     }
 
     /** Errors in SQL already begin with their place. */
-    private static String explain(Refusal refusal) {
+    static String explain(Refusal refusal) {
         String message = refusal.getMessage();
-        return Caller.placeIn(refusal).filter(place -> !message.startsWith(place.substring(0, place.lastIndexOf(':') + 1)))
+        return Caller.pythonPlace().or(() -> Caller.placeIn(refusal)).filter(place -> !PLACED.matcher(message).lookingAt())
                 .map(place -> place + ": " + message).orElse(message);
     }
 

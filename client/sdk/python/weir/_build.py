@@ -29,6 +29,10 @@ def build(call: Call) -> Function:
     if call.body or not call.symbol:
         code = _loader.inline(call.name, [name for name, _ in call.declared], call.body)
         return _plain(code, call, "", call.declared_result)
+    if call.files and call.files[0][0].endswith(".pyflink"):
+        from ._pickled import build_pickled
+
+        return build_pickled(call)
     symbol, _, reads = call.symbol.partition(" READS ")
     symbol, _, written = symbol.partition(" RETURNS ")
     use, _, symbol = symbol.rpartition(" ")

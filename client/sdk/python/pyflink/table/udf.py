@@ -70,6 +70,19 @@ class AggregateFunction(UserDefinedFunction):
         return function
 
 
+class DelegatingScalarFunction:
+    """PyFlink pickles a plain function inside one of these classes. weir/_pickled.py takes it out again."""
+
+    func: Any
+
+
+DelegatingAsyncScalarFunction = DelegationTableFunction = DelegatingPandasAggregateFunction = DelegatingScalarFunction
+
+
+class PandasAggregateFunctionWrapper:
+    func: Any
+
+
 def _data_type(written: Any, what: str) -> DataType:
     if not isinstance(written, (DataType, str)):
         raise Error(f"{what} must be a DataType or the text of a SQL type, but is of the type {type(written).__name__}")

@@ -1,0 +1,25 @@
+package weir.flink;
+
+import org.apache.flink.configuration.Configuration;
+import org.apache.flink.configuration.CoreOptions;
+import org.apache.flink.configuration.DeploymentOptions;
+import org.apache.flink.streaming.api.environment.StreamExecutionEnvironment;
+
+/** Makes getExecutionEnvironment() return an environment for Weir, and not one for a local Flink cluster. */
+final class Environments extends StreamExecutionEnvironment {
+    private Environments() {}
+
+    static void install() {
+        initializeContextEnvironment(given -> {
+            Configuration configuration = new Configuration();
+            Session.get().parallelism().ifPresent(parallelism -> configuration.set(CoreOptions.DEFAULT_PARALLELISM, parallelism));
+            configuration.addAll(given);
+            configuration.set(DeploymentOptions.TARGET, "weir");
+            configuration.set(DeploymentOptions.ATTACHED, true);
+            return new StreamExecutionEnvironment(configuration, Thread.currentThread().getContextClassLoader());
+        });
+    }
+
+    @Override
+    public void close() {}
+}

@@ -1,0 +1,79 @@
+package weir.flink;
+
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.regex.Pattern;
+import org.apache.flink.configuration.ConfigOption;
+import org.apache.flink.configuration.Configuration;
+import org.apache.flink.configuration.CoreOptions;
+import org.apache.flink.configuration.PipelineOptions;
+import org.apache.flink.streaming.api.environment.StreamExecutionEnvironment;
+import org.apache.flink.table.api.config.ExecutionConfigOptions;
+
+/** Translates Flink's configuration into the keys and values of SET statements. */
+public final class Settings {
+    private static final String PARAMETERS = PipelineOptions.GLOBAL_JOB_PARAMETERS.key();
+
+    /** These keys take effect in the program's own process, or are set by Flink itself. */
+    private static final Pattern LOCAL = Pattern.compile("execution\\.(target|attached)|table\\.(display\\..*|dml-sync)"
+            + "|python\\.(internal\\..*|client\\..*|loopback-server\\..*)|pipeline\\.(jars|classpaths)");
+    private static final Pattern BUILT_IN_JAR = Pattern.compile(
+            "(flink-(sql|connector|json|csv|avro|parquet|protobuf|s3|shaded)|iceberg-flink|kafka-clients|postgresql-|mysql-connector).*");
+
+    private Settings() {}
+
+    /** The settings of an environment, including those that its methods keep outside its configuration. */
+    public static Map<String, String> of(StreamExecutionEnvironment environment) {
+        Map<String, String> settings = of((Configuration) environment.getConfiguration());
+        settings.putAll(LegacySettings.of(environment));
+        return settings;
+    }
+
+    public static Map<String, String> of(Configuration configuration) {
+        Map<String, String> settings = new TreeMap<>(configuration.toMap());
+        settings.keySet().removeIf(key -> LOCAL.matcher(key).matches() || key.startsWith(PARAMETERS));
+        settings.remove(CoreOptions.DEFAULT_PARALLELISM.key(), "-1");
+        settings.remove(ExecutionConfigOptions.TABLE_EXEC_RESOURCE_DEFAULT_PARALLELISM.key(), "-1");
+        configuration.getOptional(PipelineOptions.GLOBAL_JOB_PARAMETERS)
+                .ifPresent(parameters -> parameters.forEach((key, value) -> settings.put(PARAMETERS + "." + key, value)));
+        List<String> jars = new ArrayList<>();
+        for (ConfigOption<List<String>> option : List.of(PipelineOptions.JARS, PipelineOptions.CLASSPATHS)) {
+            for (String list : configuration.getOptional(option).orElse(List.of())) {
+                Arrays.stream(list.split(";")).map(String::strip).filter(jar -> !jar.isEmpty() && isNeeded(jar)).forEach(jars::add);
+            }
+        }
+        if (!jars.isEmpty()) {
+            settings.put(PipelineOptions.JARS.key(), String.join(";", jars));
+        }
+        return settings;
+    }
+
+    /** Returns false, after a notice, for the jar of a connector or format. */
+    public static boolean isNeeded(String jar) {
+        String name = jar.substring(jar.lastIndexOf('/') + 1);
+        boolean isBuiltIn = BUILT_IN_JAR.matcher(name).matches();
+        if (isBuiltIn) {
+            Session.get().notice(name + " is ignored, since Weir's connectors and formats are built in");
+        }
+        return !isBuiltIn;
+    }
+
+    /** The statements that turn one set of settings into another, each with its semicolon. */
+    public static String statements(Map<String, String> before, Map<String, String> after) {
+        StringBuilder statements = new StringBuilder();
+        for (String key : before.keySet()) {
+            if (!after.containsKey(key)) {
+                statements.append("RESET ").append(Session.literal(key)).append(";\n");
+            }
+        }
+        after.forEach((key, value) -> {
+            if (!value.equals(before.get(key))) {
+                statements.append("SET ").append(Session.literal(key)).append(" = ").append(Session.literal(value)).append(";\n");
+            }
+        });
+        return statements.toString();
+    }
+}

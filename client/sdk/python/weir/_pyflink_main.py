@@ -1,0 +1,174 @@
+"""Runs a PyFlink program for `weir`, as `python3 _pyflink_main.py SETTINGS PROGRAM ARGUMENT...`.
+
+The program uses the real PyFlink, which drives Flink's Java API in a JVM. This script starts that JVM with
+Weir's jar in place of Flink's planner and executors. It is run by its path, and imports nothing of Weir's
+package, whose small `pyflink` would hide the real one. client/flink/flink_launch.c writes the SETTINGS.
+"""
+
+from __future__ import annotations
+
+import sys
+
+if not getattr(sys.flags, "safe_path", False):
+    del sys.path[0]  # this folder has modules such as _types
+
+import atexit
+import functools
+import importlib
+import importlib.metadata
+import json
+import os
+import pathlib
+import runpy
+import signal
+import subprocess
+import sysconfig
+import traceback
+from typing import Any, NoReturn
+
+_LEFT_OUT = ("flink-table-planner", "log4j-slf4j")
+_LIBRARIES = tuple({sysconfig.get_path(name) for name in ("stdlib", "purelib", "platlib")})
+
+
+def _refuse(message: str) -> NoReturn:
+    sys.exit(f"weir: {message}")
+
+
+def _find_runtime(settings: dict[str, Any], program: str) -> str:
+    install = f"{sys.executable} -m pip install 'apache-flink=={settings['flink'] or '2.2'}.*'"
+    try:
+        version = importlib.metadata.version("apache-flink")
+    except importlib.metadata.PackageNotFoundError:
+        _refuse(f"{program} needs PyFlink 1.20 or 2.2; run `{install}`, or name another interpreter in WEIR_PYTHON")
+    runtime = ".".join(version.split(".")[:2])
+    if runtime not in ("1.20", "2.2") or settings["flink"] not in (None, runtime):
+        _refuse(f"{program} needs PyFlink {settings['flink'] or '1.20 or 2.2'}, but {version} is installed; run `{install}`")
+    if runtime not in settings["jars"]:
+        _refuse(f"this Weir was built without Flink {runtime}; run deploy/deps.sh, and then make again")
+    return runtime
+
+
+def _replace_jvm(java: list[str], own_jar: str) -> None:
+    """PyFlink's own launcher would put Flink's planner on the class path, and run the jobs on Flink."""
+    home = pathlib.Path(importlib.import_module("pyflink").__path__[0])
+    os.environ["FLINK_HOME"] = str(home)
+    os.environ.pop("PYFLINK_GATEWAY_PORT", None)
+    os.environ["_python_worker_execution_mode"] = "process"  # noqa: SIM112
+    jars = [*sorted(home.glob("lib/*.jar")), *home.glob("opt/flink-python*.jar")]
+    class_path = os.pathsep.join([own_jar, *(str(jar) for jar in jars if not jar.name.startswith(_LEFT_OUT))])
+    command = [*java, "-Dweir.python={}.{}".format(*sys.version_info), "-cp", class_path,
+               "weir.flink.PythonMain"]
+
+    def launch(environment: dict[str, str], _: list[str]) -> subprocess.Popen[bytes]:
+        """The JVM ends when its standard input closes, so the pipe must stay open."""
+        process = subprocess.Popen(command, stdin=subprocess.PIPE, env=environment)
+        atexit.register(process.poll)
+        return process
+
+    vars(importlib.import_module("pyflink.java_gateway"))["launch_gateway_server_process"] = launch
+
+
+def _is_users(path: str) -> bool:
+    return not path.startswith((*_LIBRARIES, "<")) and "site-packages" not in path and path != __file__
+
+
+def _report_lines() -> None:
+    """Tells the JVM the program's line before each call from another line, so that errors can name it."""
+    member = importlib.import_module("py4j.java_gateway").JavaMember
+    gateways = importlib.import_module("pyflink.java_gateway")
+    call = member.__call__
+    reported = [""]
+
+    @functools.cache
+    def setter() -> Any:
+        return gateways._gateway.jvm.weir.flink.Caller.setPythonPlace
+
+    def call_with_line(self: Any, *arguments: Any) -> Any:
+        frame: Any = sys._getframe(1)
+        while frame is not None and not _is_users(frame.f_code.co_filename):
+            frame = frame.f_back
+        place = reported[0] if frame is None else f"{os.path.basename(frame.f_code.co_filename)}:{frame.f_lineno}"
+        if place != reported[0] and gateways._gateway is not None:
+            reported[0] = place
+            call(setter(), place)
+        return call(self, *arguments)
+
+    member.__call__ = call_with_line
+
+
+def _pickle_own_modules(folder: str) -> None:
+    """The cluster lacks the program's other modules, so functions take along what they use of them."""
+    wrapper = importlib.import_module("pyflink.table.udf").UserDefinedFunctionWrapper
+    pack = wrapper._java_user_defined_function
+
+    def pack_by_value(self: Any) -> Any:
+        for name, module in list(sys.modules.items()):
+            path = getattr(module, "__file__", None) or ""
+            if name != "__main__" and path.startswith(folder + os.sep) and _is_users(path):
+                importlib.import_module("cloudpickle").register_pickle_by_value(module)
+        return pack(self)
+
+    wrapper._java_user_defined_function = pack_by_value
+
+
+def _read_pandas_as_elements() -> None:
+    """from_pandas makes a table of Flink's Arrow connector. Only its schema is kept."""
+    environment = importlib.import_module("pyflink.table").TableEnvironment
+    original = environment.from_pandas
+
+    def plain(value: Any) -> Any:
+        return value.to_pydatetime(warn=False) if hasattr(value, "to_pydatetime") else value
+
+    def from_pandas(self: Any, pdf: Any, *arguments: Any, **named: Any) -> Any:
+        schema = original(self, pdf, *arguments, **named).get_schema().to_row_data_type()
+        arrow = importlib.import_module("pyarrow")
+        types = importlib.import_module("pyflink.table.types").create_arrow_schema(schema.field_names(), schema.field_types()).types
+        columns = [arrow.array(column, from_pandas=True).cast(of, safe=False).to_pylist() for (_, column), of in zip(pdf.items(), types)]
+        return self.from_elements([tuple(map(plain, row)) for row in zip(*columns)], schema, verify_schema=False)
+
+    environment.from_pandas = from_pandas
+
+
+def _end(*_: object) -> None:
+    """`weir` ends the program. Its except and finally clauses must not run, since they may start other jobs."""
+    atexit._run_exitfuncs()
+    sys.stdout.flush()
+    os._exit(1)
+
+
+def _report_refusal(error: BaseException | None) -> bool:
+    """If Weir has refused something, makes that the command's error in place of two stack traces."""
+    while error is not None and not hasattr(error, "java_exception"):
+        error = error.__cause__ or error.__context__
+    if error is None:
+        return False
+    jvm = importlib.import_module("pyflink.java_gateway").get_gateway().jvm
+    return bool(jvm.weir.flink.PythonMain.reportRefusal(getattr(error, "java_exception")))  # noqa: B009
+
+
+def main() -> None:
+    settings, program = json.loads(sys.argv[1]), sys.argv[2]
+    signal.signal(signal.SIGTERM, _end)
+    signal.signal(signal.SIGINT, _end)
+    runtime = _find_runtime(settings, program)
+    _replace_jvm(settings["java"], settings["jars"][runtime])
+    folder = os.path.dirname(os.path.realpath(program))
+    _report_lines()
+    _pickle_own_modules(folder)
+    _read_pandas_as_elements()
+    sys.argv = sys.argv[2:]
+    sys.path.insert(0, folder)
+    getattr(sys.stdout, "reconfigure")(line_buffering=True)  # noqa: B009 (the JVM and the jobs write there too)
+    try:
+        runpy.run_path(program, run_name="__main__")
+    except Exception as error:  # noqa: BLE001
+        trace = error.__traceback__
+        while trace is not None and not _is_users(trace.tb_frame.f_code.co_filename):
+            trace = trace.tb_next
+        if not _report_refusal(error):
+            traceback.print_exception(type(error), error, trace)
+        sys.exit(1)
+
+
+if __name__ == "__main__":
+    main()

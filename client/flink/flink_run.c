@@ -258,7 +258,10 @@ static enum weir_rc start_local(struct run *run, enum weir_exit *out_exit, struc
         weir_buf_put_bytes(&command, weir_slice_str(options->arguments[i]));
     }
     char *setting = weir_flink_python_setting_copy(run->path, options);
-    const struct weir_local_work work = {.texts = {weir_buf_slice(&command)}, .savepoint = run->savepoint, .setting = setting};
+    /* The program's main method has the user's files and environment, so its operators get them too. */
+    const struct weir_local_work work = {.texts = {weir_buf_slice(&command)},
+                                         .savepoint = run->savepoint,
+                                         .settings = {"functions.confinement=none", "functions.environment=*", setting}};
     rc = weir_local_choose(options, &work, run->client.gateway, &run->client.local, out_exit, err);
     weir_free(setting);
     weir_buf_fini(&command);

@@ -107,8 +107,11 @@ enum weir_rc weir_local_choose(const struct weir_options *options, const struct 
     if (!is_asked) {
         weir_printf(stderr, "weir: no cluster listens at " WEIR_JOBMANAGERS_DEFAULT ", so this runs locally, as with --local\n");
     }
-    const char *settings[1 + WEIR_OPTIONS_DEFINES_MAX] = {work->setting};
-    uint32_t own = work->setting != NULL;
+    const char *settings[WEIR_LOCAL_SETTINGS_MAX + WEIR_OPTIONS_DEFINES_MAX] = {0};
+    uint32_t own = 0;
+    for (; own < WEIR_LOCAL_SETTINGS_MAX && work->settings[own] != NULL; own++) {
+        settings[own] = work->settings[own];
+    }
     struct weir_buf command = {0};
     describe_command(options, work, &command);
     const struct weir_local_options local = {.settings = settings,

@@ -8,6 +8,8 @@
 #include "client/local/local_cluster.h"
 #include "client/sql/script_files.h"
 
+enum { WEIR_LOCAL_SETTINGS_MAX = 3 };
+
 /* What the command is going to run. */
 struct weir_local_work {
     struct weir_slice texts[2];            /* in their order, with their variables filled in; may be empty */
@@ -15,7 +17,7 @@ struct weir_local_work {
     const struct weir_script_files *files; /* if a text was joined of files; may be NULL */
     bool is_sql;
     const char *savepoint; /* or NULL */
-    const char *setting;   /* "KEY=VALUE", which -D overrides; or NULL */
+    const char *settings[WEIR_LOCAL_SETTINGS_MAX]; /* each "KEY=VALUE", which -D overrides; the first NULL ends them */
 };
 
 /* Starts weir-local if --local or --state asks for it. It also does, and says so, if no cluster is

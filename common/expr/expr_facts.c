@@ -1,6 +1,7 @@
 #include "common/expr/expr_facts.h"
 
 #include "common/base/level.h"
+#include "common/data/type_parts.h"
 #include "common/expr/fn.h"
 #include "common/expr/time_pattern.h"
 
@@ -112,6 +113,7 @@ uint32_t weir_expr_level(const struct weir_expr *expr)
         level = higher(level, WEIR_LEVEL_0_2);
     }
     level = expr->user != NULL || has_pattern_with_zone(expr) ? higher(level, WEIR_LEVEL_0_6) : level;
+    level = weir_type_has_empty_row(expr->type) ? higher(level, WEIR_LEVEL_0_14) : level;
     for (uint32_t i = 0; i < expr->nargs; i++) {
         level = higher(level, weir_expr_level(expr->args[i]));
     }

@@ -1,5 +1,6 @@
 #include "common/expr/spec_function.h"
 
+#include "common/base/level.h"
 #include "common/base/limits.h"
 #include "common/json/json.h"
 
@@ -52,6 +53,15 @@ void weir_function_put_type(struct weir_buf *out, struct weir_type type)
     if (weir_type_is_nested(type.id)) {
         put_fields(out, type.parts->fields, type.parts->count);
     }
+}
+
+uint32_t weir_function_def_level(const struct weir_function_def *def)
+{
+    bool is_new = def->has_flink;
+    for (uint32_t i = 0; i < def->nfiles; i++) {
+        is_new = is_new || weir_function_is_java_object(def->language, def->files[i].name);
+    }
+    return is_new ? WEIR_LEVEL_0_14 : WEIR_LEVEL_0_6;
 }
 
 void weir_function_put_def(struct weir_buf *out, const struct weir_function_def *def, const char *const *paths)

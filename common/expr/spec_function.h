@@ -151,6 +151,9 @@ const char *weir_function_kind_name(enum weir_function_kind kind);
 /* True if a file of this name is no jar, but the serialized instance of a function in Java. */
 bool weir_function_is_java_object(enum weir_language language, const char *file_name);
 
+/* The lowest level whose hosts understand the definition. */
+uint32_t weir_function_def_level(const struct weir_function_def *def);
+
 /* True if a function of this kind gives any number of rows, whose columns are the fields of its result. */
 static inline bool weir_function_makes_rows(enum weir_function_kind kind)
 {

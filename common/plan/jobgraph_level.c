@@ -2,8 +2,10 @@
  * that it cannot decode, or would run differently. */
 #include "common/plan/jobgraph.h"
 
-#include "common/expr/expr_facts.h"
+#include "common/data/type_parts.h"
 #include "common/expr/agg.h"
+#include "common/expr/expr_facts.h"
+#include "common/expr/spec_function.h"
 #include "common/plan/op_class.h"
 #include "common/plan/spec_join.h"
 #include "common/plan/spec_materialize.h"
@@ -45,6 +47,14 @@ static bool has_members(const struct weir_opspec *op)
     weir_members_fini(&members);
     weir_arena_destroy(members.arena);
     return has;
+}
+
+static uint32_t raise_for_types(uint32_t level, const struct weir_opspec *op)
+{
+    for (uint32_t i = 0; level < WEIR_LEVEL_0_14 && op->output != NULL && i < weir_schema_count(op->output); i++) {
+        level = weir_type_has_empty_row(weir_schema_field(op->output, i)->type) ? WEIR_LEVEL_0_14 : level;
+    }
+    return level;
 }
 
 static uint32_t raise_for_materialize(uint32_t level, const struct weir_opspec *op)
@@ -136,13 +146,17 @@ uint32_t weir_jobgraph_level(const struct weir_jobgraph *graph)
             uint32_t needed = has_table ? weir_table_level(op->u.io.table) : weir_op_class(op->tag)->level;
             needed = has_table && weir_table_is_marked(op->u.io.table) ? WEIR_LEVEL_0_6 : needed;
             level = raise_for_materialize(raise_for_aggregates(needed > level ? needed : level, op), op);
-            level = raise_for_join(raise_for_members(raise_for_exprs(level, op), op), op);
+            level = raise_for_join(raise_for_members(raise_for_exprs(raise_for_types(level, op), op), op), op);
             if (level < WEIR_LEVEL_0_2 && (has_new_values(op) || has_members(op))) {
                 level = WEIR_LEVEL_0_2;
             }
         }
     }
-    level = (graph->nuser_calls > 0 || graph->settings.nparameters > 0) && level < WEIR_LEVEL_0_6 ? WEIR_LEVEL_0_6 : level;
+    for (uint32_t i = 0; i < graph->nuser_calls; i++) {
+        uint32_t needed = weir_function_def_level(&graph->user_calls[i]->def);
+        level = needed > level ? needed : level;
+    }
+    level = graph->settings.nparameters > 0 && level < WEIR_LEVEL_0_6 ? WEIR_LEVEL_0_6 : level;
     const struct weir_job_start *start = &graph->settings.start;
     level = (start->resets_watermark || start->nleftovers > 0) && level < WEIR_LEVEL_0_6 ? WEIR_LEVEL_0_6 : level;
     return graph->settings.alerts.given != 0 && level < WEIR_LEVEL_0_4 ? WEIR_LEVEL_0_4 : level;

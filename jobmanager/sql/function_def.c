@@ -199,6 +199,11 @@ bool weir_function_def_for_host(struct weir_sql_session *session, const struct w
                                           .result = routine->result};
     const char *flink = weir_sql_settings_get(&session->settings, "functions.java.flink");
     out_def->has_flink = function->language == WEIR_LANGUAGE_JAVA && flink != NULL && weir_flink_parse(flink, &out_def->flink);
+    if (session->settings.level != 0 && session->settings.level < WEIR_LEVEL_0_14 && weir_function_def_level(out_def) >= WEIR_LEVEL_0_14) {
+        weir_sql_problem(session->problems, pos, "functions.java.flink and serialized functions need Weir %s; finish upgrading the cluster",
+                         weir_level_release(WEIR_LEVEL_0_14));
+        return false;
+    }
     return true;
 }
 

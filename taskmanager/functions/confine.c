@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <linux/capability.h>
 #include <linux/filter.h>
 #include <linux/landlock.h>
@@ -194,7 +195,9 @@ static void reset_signals(void)
 /* Returns the step that has failed. */
 static const char *become_program(const struct child *child)
 {
-    if (!tie_to_parent(child->fds[LIFE_FD]) || chdir(child->confined->dir) != 0) {
+    char cwd[PATH_MAX];
+    bool stays = child->confined->keeps_cwd && syscall(SYS_getcwd, cwd, sizeof(cwd)) > 0; /* which fails if it was deleted */
+    if (!tie_to_parent(child->fds[LIFE_FD]) || (!stays && chdir(child->confined->keeps_cwd ? "/" : child->confined->dir) != 0)) {
         return "prepare a process for";
     }
     if (!drop_privileges() || (child->rules >= 0 && syscall(SYS_landlock_restrict_self, child->rules, 0) != 0)) {

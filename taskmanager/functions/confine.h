@@ -22,6 +22,7 @@ struct weir_confined {
     const char *const *argv, *const *env, *const *readable; /* each ends with NULL */
     const char *const *writable;                            /* likewise; may be NULL */
     const char *dir;                                        /* its working folder */
+    bool keeps_cwd; /* it starts in the working directory of its parent instead, without gaining access to that */
     bool uses_landlock;
     int input_fd;  /* becomes descriptor 0; -1: /dev/null */
     int output_fd; /* becomes 1 and 2 */

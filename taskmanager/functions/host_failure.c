@@ -91,6 +91,11 @@ static enum weir_rc add_request(const struct weir_user_call *call, const struct 
     return err->rc;
 }
 
+static const char *noun_of(const struct weir_user_call *call)
+{
+    return call->description.kind == WEIR_FUNCTION_CHAIN ? "step" : "function";
+}
+
 enum weir_rc weir_host_report_failure(const struct weir_user_call *call, const struct weir_user_request *request,
                                       const struct weir_host_failure *failure, struct weir_error *err)
 {
@@ -98,7 +103,7 @@ enum weir_rc weir_host_report_failure(const struct weir_user_call *call, const s
     struct weir_slice place = failure->place.len > 0 ? failure->place : weir_slice_str(call->description.place);
     weir_buf_put_str(&text, place.len > 0 ? " failed at " : " failed");
     weir_host_put_text(place, PLACE_BYTES_MAX, &text);
-    (void)weir_error_of_function(err, WEIR_DATA, call->def.name, "the function %s%.*s: ", call->def.name, (int)text.len, text.data);
+    (void)weir_error_of_function(err, WEIR_DATA, call->def.name, "the %s %s%.*s: ", noun_of(call), call->def.name, (int)text.len, text.data);
     weir_buf_clear(&text);
     weir_buf_put_u8(&text, '"');
     weir_host_put_text(failure->message, MESSAGE_BYTES_MAX, &text);
@@ -117,7 +122,7 @@ enum weir_rc weir_host_name_function(const struct weir_user_call *call, const st
         weir_host_put_text(weir_slice_str(call->description.place), PLACE_BYTES_MAX, &text);
     }
     weir_buf_put_str(&text, " failed");
-    (void)weir_error_prefix(err, "the function %s%.*s", call->def.name, (int)text.len, text.data);
+    (void)weir_error_prefix(err, "the %s %s%.*s", noun_of(call), call->def.name, (int)text.len, text.data);
     weir_buf_fini(&text);
     if (err->rc == WEIR_LIMIT || err->rc == WEIR_AGAIN) {
         err->rc = WEIR_RESOURCE;

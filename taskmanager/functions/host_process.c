@@ -42,6 +42,7 @@ struct weir_host_process {
     int end_fd, life_fd, output_fd, socket_fd, listener_fd;
     uint64_t memory_limit_bytes;
     _Atomic uint64_t memory_bytes;
+    _Atomic size_t unsent_requests; /* for connections, while the socket is full */
 
     struct weir_mutex mutex; /* guards the rest, and reading from output_fd */
     uint64_t charged_bytes;
@@ -197,6 +198,7 @@ static enum weir_rc spawn(struct weir_host_process *process, const struct weir_h
     struct weir_launch launch = {.config = start->config,
                                  .arena = arena,
                                  .lib_dir = weir_arena_fmt(arena, "%s/lib", process->dir),
+                                 .work_dir = work_dir,
                                  .first_file = paths != NULL ? paths[0] : NULL,
                                  .memory_bytes = start->memory_bytes,
                                  .is_for_describe = start->is_for_describe,
@@ -211,6 +213,8 @@ static enum weir_rc spawn(struct weir_host_process *process, const struct weir_h
     int sockets[2] = {-1, -1}, output[2] = {-1, -1};
     bool has_fds = socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, sockets) == 0 && pipe2(output, O_CLOEXEC) == 0 &&
                    fcntl(sockets[0], F_SETFL, O_NONBLOCK) == 0 && fcntl(output[0], F_SETFL, O_NONBLOCK) == 0;
+    int dir_fd = launch.keeps_cwd ? open(work_dir, O_PATH | O_CLOEXEC) : -1;
+    has_fds = has_fds && (dir_fd >= 0 || !launch.keeps_cwd);
     process->socket_fd = sockets[0];
     process->output_fd = output[0];
     const struct weir_confined confined = {.argv = launch.argv.items,
@@ -218,12 +222,14 @@ static enum weir_rc spawn(struct weir_host_process *process, const struct weir_h
                                            .readable = launch.readable.items,
                                            .writable = writable.items,
                                            .dir = work_dir,
+                                           .keeps_cwd = launch.keeps_cwd,
                                            .uses_landlock = start->uses_landlock,
                                            .input_fd = start->runtime->is_shared ? sockets[1] : -1,
                                            .output_fd = output[1],
-                                           .socket_fd = sockets[1]};
+                                           .socket_fd = launch.keeps_cwd ? dir_fd : sockets[1]};
     enum weir_rc rc = has_fds ? weir_confine_start(&confined, &process->pid, &process->life_fd, err)
                               : weir_error_errno(err, WEIR_RESOURCE, errno, "cannot make the descriptors of a host");
+    close_fd(&dir_fd);
     close_fd(&sockets[1]);
     close_fd(&output[1]);
     return rc;
@@ -253,6 +259,17 @@ enum weir_rc weir_host_process_start(const struct weir_host_start *start, struct
     return rc;
 }
 
+/* Each byte asks for one connection. While a host starts, its socket holds only a few hundred writes. */
+static bool request_connections(struct weir_host_process *process, size_t more)
+{
+    static const char requests[1024];
+    size_t wanted = atomic_exchange(&process->unsent_requests, 0) + more;
+    ssize_t sent = wanted > 0 ? send(process->socket_fd, requests, wanted < sizeof(requests) ? wanted : sizeof(requests), MSG_NOSIGNAL) : 0;
+    bool is_open = sent >= 0 || errno == EAGAIN || errno == EINTR;
+    process->unsent_requests += wanted - (sent > 0 ? (size_t)sent : 0);
+    return is_open;
+}
+
 enum weir_rc weir_host_process_connect(struct weir_host_process *process, bool is_repeated, int *out_fd, struct weir_error *err)
 {
     if (!process->runtime->is_shared) {
@@ -260,7 +277,7 @@ enum weir_rc weir_host_process_connect(struct weir_host_process *process, bool i
         process->socket_fd = -1;
         return WEIR_OK;
     }
-    if (!is_repeated && send(process->socket_fd, "", 1, MSG_NOSIGNAL) != 1) {
+    if (!request_connections(process, is_repeated ? 0 : 1)) {
         return weir_host_process_explain_end(process, err);
     }
     int fd = accept4(process->listener_fd, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);

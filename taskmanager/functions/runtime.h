@@ -27,6 +27,7 @@ struct weir_launch {
     const struct weir_config *config;
     struct weir_arena *arena;
     const char *lib_dir;    /* an empty folder for Weir's own files, which the host can only read; "" in a probe */
+    const char *work_dir;   /* the host's own, writable folder; NULL in a probe */
     const char *first_file; /* the path of the first function's first file; NULL if it has none */
     uint64_t memory_bytes;  /* the value of the runtime's memory_setting */
     bool is_for_describe;   /* the host only answers the planner */
@@ -35,6 +36,7 @@ struct weir_launch {
     struct weir_words argv;     /* the first is the program's absolute path */
     struct weir_words env;      /* "NAME=value", besides WEIR_HOST, HOME, TMPDIR, PATH and LANG */
     struct weir_words readable; /* files and folders to read and run; a missing one is skipped */
+    bool keeps_cwd;             /* a shared host starts in the daemon's working directory, and has work_dir open as descriptor 3 */
 };
 
 struct weir_runtime {

@@ -106,8 +106,6 @@ static void add_options(struct weir_launch *launch)
                                           "-XX:-OmitStackTraceInFastThrow",
                                           "-Xms16m",
                                           "-Dfile.encoding=UTF-8",
-                                          "-Djava.io.tmpdir=.",
-                                          "-Duser.home=.",
                                           "-Dlog4j2.configurationFile=classpath:weir/host/log4j2.properties"};
     for (size_t i = 0; i < sizeof(options) / sizeof(options[0]); i++) {
         weir_launch_add(launch, &launch->argv, "%s", options[i]);
@@ -115,6 +113,11 @@ static void add_options(struct weir_launch *launch)
     for (const char *const *option = weir_java_open_options; *option != NULL; option++) {
         weir_launch_add(launch, &launch->argv, "%s", *option);
     }
+    const char *own = launch->keeps_cwd ? launch->work_dir : ".";
+    weir_launch_add(launch, &launch->argv, "-Djava.io.tmpdir=%s", own);
+    weir_launch_add(launch, &launch->argv, "-Duser.home=%s", own);
+    weir_launch_add(launch, &launch->argv, "-XX:ErrorFile=%s/crash.log", own);
+    weir_launch_add(launch, &launch->argv, "-Dweir.socket=%s/engine.sock", launch->keeps_cwd ? "/proc/self/fd/3" : ".");
     if (launch->is_for_describe) {
         weir_launch_add(launch, &launch->argv, "-XX:TieredStopAtLevel=1");
     }
@@ -148,6 +151,8 @@ static enum weir_rc prepare(struct weir_launch *launch, const enum weir_flink *n
     for (uint32_t i = 0; i < jars.count; i++) {
         weir_launch_add(launch, &launch->readable, "%s", jars.paths[i]);
     }
+    /* As in Flink, a program's relative paths begin where the TaskManager runs. In the host's own folder, its output would be deleted. */
+    launch->keeps_cwd = named != NULL && launch->work_dir != NULL;
     add_options(launch);
     weir_launch_add(launch, &launch->argv, "-cp");
     weir_launch_add(launch, &launch->argv, "%s/host.jar:%s", launch->lib_dir, weir_flink_class_path(launch->arena, &jars));

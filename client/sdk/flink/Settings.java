@@ -6,6 +6,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.regex.Pattern;
+import org.apache.flink.api.common.ExecutionConfig;
 import org.apache.flink.configuration.ConfigOption;
 import org.apache.flink.configuration.Configuration;
 import org.apache.flink.configuration.CoreOptions;
@@ -27,8 +28,12 @@ public final class Settings {
 
     /** The settings of an environment, including those that its methods keep outside its configuration. */
     public static Map<String, String> of(StreamExecutionEnvironment environment) {
-        Map<String, String> settings = of((Configuration) environment.getConfiguration());
-        settings.putAll(LegacySettings.of(environment));
+        return of((Configuration) environment.getConfiguration(), environment.getConfig());
+    }
+
+    public static Map<String, String> of(Configuration configuration, ExecutionConfig executionConfig) {
+        Map<String, String> settings = of(configuration);
+        settings.putAll(LegacySettings.of(executionConfig));
         return settings;
     }
 

@@ -16,7 +16,7 @@ public final class Host {
         InputStream control = System.in;
         System.setIn(InputStream.nullInputStream());
         for (int count = 1; control.read() >= 0; count++) {
-            SocketChannel socket = SocketChannel.open(UnixDomainSocketAddress.of("engine.sock"));
+            SocketChannel socket = SocketChannel.open(UnixDomainSocketAddress.of(System.getProperty("weir.socket", "engine.sock")));
             new Thread(new Connection(new Frames(socket)), "weir-host-" + count).start();
         }
         // Neither the user's threads nor their shutdown hooks may keep the process alive.

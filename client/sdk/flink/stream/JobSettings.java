@@ -3,20 +3,20 @@ package weir.flink.stream;
 import java.time.Duration;
 import java.util.Map;
 import java.util.TreeMap;
-import org.apache.flink.api.common.ExecutionConfig;
 import org.apache.flink.configuration.Configuration;
 import org.apache.flink.runtime.jobgraph.SavepointRestoreSettings;
 import org.apache.flink.streaming.api.environment.CheckpointConfig;
 import org.apache.flink.streaming.api.graph.StreamGraph;
 import org.apache.flink.streaming.api.graph.StreamNode;
 import weir.flink.Session;
+import weir.flink.Settings;
 import weir.plan.Fields;
 
 /** Turns the settings of a DataStream job into SET statements. Those that its operators read reach them through the plan. */
 final class JobSettings {
     /** Flink's default for up to 85 subtasks. Keys reach the same subtasks as in Flink only with the same number. */
     private static final int KEY_GROUPS = 128;
-    private static final String[] PASSED_ON = {"restart-strategy", "execution.buffer-timeout", "state.savepoints.dir", "functions.",
+    private static final String[] PASSED_ON = {"restart-strategy", "execution.buffer-timeout.interval", "state.savepoints.dir", "functions.",
         "job.autoscaler.", "alerts.", "record.bytes.max"};
 
     private final Map<String, String> values = new TreeMap<>();
@@ -25,19 +25,16 @@ final class JobSettings {
 
     static String of(StreamGraph graph, Configuration configuration) {
         JobSettings settings = new JobSettings();
-        Map<String, String> given = configuration.toMap();
+        Map<String, String> given = Settings.of(configuration, graph.getExecutionConfig());
         given.forEach(settings::passOn);
         settings.set("pipeline.name", graph.getJobName());
         settings.set("execution.runtime-mode", "streaming");
         settings.set("parallelism.default", Parallelism.ofJob(graph));
         settings.set("pipeline.max-parallelism", keyGroupsOf(graph));
         settings.addCheckpoints(graph.getCheckpointConfig());
-        settings.addRestarts(graph.getExecutionConfig());
         settings.addSavepoint(graph.getSavepointRestoreSettings());
         noticeIgnored(graph, given);
-        StringBuilder script = new StringBuilder(Session.runtimeSetting()).append(";\n");
-        settings.values.forEach((key, value) -> script.append("SET " + Session.literal(key) + " = " + Session.literal(value) + ";\n"));
-        return script.toString();
+        return Session.runtimeSetting() + ";\n" + Settings.statements(Map.of(), settings.values);
     }
 
     private void set(String key, Object value) {
@@ -71,27 +68,6 @@ final class JobSettings {
                 set(key, given.get(key));
             }
         }
-    }
-
-    /** Flink 1.x also has objects for restart strategies. */
-    private void addRestarts(ExecutionConfig config) {
-        Object strategy = Fields.getOrNull(config, "restartStrategyConfiguration");
-        switch (Step.flinkNameOf(strategy).replace("RestartStrategyConfiguration", "")) {
-            case "No" -> addRestarts("none", strategy, Map.of());
-            case "FixedDelay" -> addRestarts("fixed-delay", strategy, Map.of("attempts", "restartAttempts", "delay", "delayBetweenAttemptsInterval"));
-            case "FailureRate" -> addRestarts("failure-rate", strategy, Map.of("max-failures-per-interval", "maxFailureRate",
-                    "failure-rate-interval", "failureInterval", "delay", "delayBetweenAttemptsInterval"));
-            case "ExponentialDelay" -> addRestarts("exponential-delay", strategy, Map.of("initial-backoff", "initialBackoff", "max-backoff",
-                    "maxBackoff", "backoff-multiplier", "backoffMultiplier", "reset-backoff-threshold", "resetBackoffThreshold",
-                    "jitter-factor", "jitterFactor"));
-            default -> { }
-        }
-    }
-
-    private void addRestarts(String type, Object strategy, Map<String, String> fields) {
-        values.keySet().removeIf(key -> key.startsWith("restart-strategy"));
-        set("restart-strategy.type", type);
-        fields.forEach((name, field) -> set("restart-strategy." + type + "." + name, Fields.get(strategy, field)));
     }
 
     private void addSavepoint(SavepointRestoreSettings settings) {

@@ -4,7 +4,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static weir.flink.Session.literal;
 
 import java.io.IOException;
-import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -62,7 +61,7 @@ final class Translation {
         for (JobVertex vertex : job.getVerticesSortedTopologicallyFromSources()) {
             addChain(vertex);
         }
-        Plan plan = new Plan(job.getSerializedExecutionConfig(), operatorSettings(), Path.of("").toAbsolutePath().toString(),
+        Plan plan = new Plan(job.getSerializedExecutionConfig(), operatorSettings(),
                 Integer.parseInt(System.getenv().getOrDefault("WEIR_STATE_CACHE_ENTRIES", "0")), chains);
         String code = "CREATE TEMPORARY FUNCTION program AS " + literal(session.mainClass().getName()) + " LANGUAGE JAVA USING JAR "
                 + session.literal(session.jars().get(0)) + ", FILE " + session.writeFile(nextPlanName(), InstantiationUtil.serializeObject(plan));

@@ -2,8 +2,8 @@ package weir.flink;
 
 import java.time.Duration;
 import java.util.Map;
+import org.apache.flink.api.common.ExecutionConfig;
 import org.apache.flink.api.common.restartstrategy.RestartStrategies;
-import org.apache.flink.streaming.api.environment.StreamExecutionEnvironment;
 
 /** Flink 1 keeps the argument of setRestartStrategy outside the configuration. */
 @SuppressWarnings("deprecation")
@@ -12,8 +12,8 @@ final class LegacySettings {
 
     private LegacySettings() {}
 
-    static Map<String, String> of(StreamExecutionEnvironment environment) {
-        RestartStrategies.RestartStrategyConfiguration strategy = environment.getRestartStrategy();
+    static Map<String, String> of(ExecutionConfig config) {
+        RestartStrategies.RestartStrategyConfiguration strategy = config.getRestartStrategy();
         if (strategy instanceof RestartStrategies.NoRestartStrategyConfiguration) {
             return Map.of(TYPE, "none");
         }

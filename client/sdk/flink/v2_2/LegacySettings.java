@@ -1,13 +1,13 @@
 package weir.flink;
 
 import java.util.Map;
-import org.apache.flink.streaming.api.environment.StreamExecutionEnvironment;
+import org.apache.flink.api.common.ExecutionConfig;
 
 /** Flink 2 keeps all settings in the configuration. */
 final class LegacySettings {
     private LegacySettings() {}
 
-    static Map<String, String> of(StreamExecutionEnvironment environment) {
+    static Map<String, String> of(ExecutionConfig config) {
         return Map.of();
     }
 }

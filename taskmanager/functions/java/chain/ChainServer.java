@@ -41,10 +41,7 @@ final class ChainServer {
         }
         String path = call.objects().get(0).path();
         if (!PLANS.containsKey(path)) {
-            Plan plan = InstantiationUtil.deserializeObject(Files.readAllBytes(Path.of(path)), call.loader());
-            PLANS.put(path, plan);
-            // Flink's file system reads this property. The JDK's own classes have cached the old value.
-            System.setProperty("user.dir", plan.directory());
+            PLANS.put(path, InstantiationUtil.deserializeObject(Files.readAllBytes(Path.of(path)), call.loader()));
         }
         return PLANS.get(path);
     }

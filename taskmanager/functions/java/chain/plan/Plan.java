@@ -12,14 +12,12 @@ import org.apache.flink.util.SerializedValue;
  * A DataStream job as the client hands it to the hosts. The client serializes it into a file of the
  * job, so it is stored data: components may be added, but never renamed or retyped.
  *
- * @param directory the client's working directory, at which Flink's relative paths begin
  * @param cachedEntriesMax a limit for each state's cache besides the heap's size, or 0
  * @param chains by the uid of their operator in Weir
  */
 public record Plan(
         SerializedValue<ExecutionConfig> executionConfig,
         Configuration jobConfiguration,
-        String directory,
         int cachedEntriesMax,
         Map<String, Chain> chains)
         implements Serializable {

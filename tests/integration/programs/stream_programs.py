@@ -1,0 +1,90 @@
+"""Builds the DataStream programs of the folders stream and stream_kafka, and has what real Flink prints for them."""
+
+import atexit
+import functools
+import os
+import pathlib
+import re
+import shutil
+import subprocess
+import tempfile
+import zipfile
+from collections.abc import Iterable
+
+from cluster import ROOT
+from deadlines import stretched
+from flink_programs import DEADLINE_S, HERE, OPENS, install_pyflink
+from java_jars import JAVA, build_jar, class_path, flink_jars
+from servers import output_of
+
+KAFKA_CONNECTORS = {"1.20": "3.3.0-1.20", "2.2": "4.0.1-2.0"}
+RECORD = HERE / "stream/flink.txt"
+EVENTS = 400  # Events.COUNT
+GRAPHS = 500
+
+
+def kafka_connector(runtime: str) -> pathlib.Path:
+    return pathlib.Path(output_of(ROOT / "tests/bench/peers/install.sh", "flink-kafka", KAFKA_CONNECTORS[runtime]).strip())
+
+
+def sources_of(folder: str, runtime: str) -> list[pathlib.Path]:
+    return [*(HERE / folder).glob("*.java"), *(HERE / folder / f"v{runtime.replace('.', '_')}").glob("*.java")]
+
+
+def new_folder() -> pathlib.Path:
+    folder = pathlib.Path(tempfile.mkdtemp(prefix="weir-jars-"))
+    atexit.register(shutil.rmtree, folder, ignore_errors=True)
+    return folder
+
+
+@functools.cache
+def cases_jar(runtime: str) -> pathlib.Path:
+    return build_jar(new_folder() / "cases.jar", *sources_of("stream", runtime), libraries=flink_jars(runtime))
+
+
+@functools.cache
+def topics_jar(runtime: str) -> pathlib.Path:
+    """A fat jar with the connector and Kafka's client, as Maven's shade plugin builds it."""
+    folder = new_folder()
+    bundled = sorted(jar for jar in kafka_connector(runtime).glob("*.jar") if re.match("flink-connector-kafka|kafka-clients|jackson", jar.name))
+    for library in [*flink_jars(runtime).glob("*.jar"), *bundled]:
+        (folder / library.name).symlink_to(library)
+    jar = build_jar(new_folder() / "topics.jar", *sources_of("stream_kafka", runtime), libraries=folder)
+    with zipfile.ZipFile(jar, "a") as fat:
+        for library in bundled:
+            with zipfile.ZipFile(library) as part:
+                for name in part.namelist():
+                    if name.endswith(".class") and not name.startswith("META-INF") and name != "module-info.class":
+                        fat.writestr(name, part.read(name))
+    return jar
+
+
+def run_on_flink(runtime: str, *arguments: str) -> list[str]:
+    """The sorted lines of stream.Cases on a MiniCluster."""
+    flink = next(install_pyflink(runtime).parents[1].glob("lib/python*/site-packages/pyflink/lib"))
+    command = [*JAVA, *OPENS, "-Dfile.encoding=UTF-8", "-cp", f"{class_path(flink)}:{cases_jar(runtime)}", "stream.Cases", *arguments]
+    done = subprocess.run(command, env={**os.environ, "TZ": "UTC"}, stdout=subprocess.PIPE, text=True, timeout=stretched(DEADLINE_S), check=True)
+    return sorted(done.stdout.splitlines())
+
+
+def graph_arguments(first: int, last: int) -> list[str]:
+    return ["cases=graph.*", f"graphs={first}-{last}"]
+
+
+def all_on_flink(runtime: str) -> list[str]:
+    ranges = [graph_arguments(first, first + 24) for first in range(1, GRAPHS, 25)]
+    return sorted(line for arguments in [[], *ranges] for line in run_on_flink(runtime, *arguments))
+
+
+def recorded(pattern: str) -> list[str]:
+    """Flink's sorted lines for the cases whose names match. They are the same on both runtimes."""
+    return [line for line in RECORD.read_text().splitlines() if re.fullmatch(pattern, line.partition(": ")[0])]
+
+
+def recorded_graphs(numbers: Iterable[int]) -> list[str]:
+    return recorded("|".join(f"graph.{number:03}" for number in numbers))
+
+
+def committed_lines(folder: pathlib.Path) -> list[str]:
+    """What a FileSink has published."""
+    return sorted(line for path in folder.glob("*/part-*") for line in path.read_text().splitlines())

@@ -1,0 +1,83 @@
+"""DataStream programs on a cluster, with kills, rescaling and releases. Real Flink's record gives the rows."""
+
+import os
+import pathlib
+import signal
+import tempfile
+import unittest
+
+import kit
+from cluster import wait_for
+from code_cluster import CodeCluster, hosts_of
+from stream_programs import EVENTS, cases_jar, committed_lines, recorded
+
+CASES = r"restartable\..*"
+
+
+class ProgramCluster(CodeCluster):
+    def submit(self, command: str, jar: pathlib.Path, *options: str, arguments: list[str]) -> str:
+        done = self.weir(command, *options, str(jar), "--", *arguments, timeout_s=kit.PATIENCE_S)
+        assert done.returncode == 0, done.stderr
+        return done.stdout.strip()
+
+    def checkpoint(self, job: str) -> int:
+        completed = self.get(f"/jobs/{job}/checkpoints")["latest"]["completed"]
+        return completed["id"] if completed else 0
+
+    def await_checkpoints(self, job: str, count: int = 2) -> None:
+        last = self.checkpoint(job)
+        wait_for(lambda: self.checkpoint(job) >= last + count, "checkpoints", kit.PATIENCE_S)
+
+    def kill_hosts(self) -> None:
+        for pid in hosts_of(self.taskmanagers, "weir.host.Host"):
+            os.kill(pid, signal.SIGKILL)
+
+
+class StreamOnACluster(unittest.TestCase):
+    def setUp(self) -> None:
+        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="weir-it-")))
+        self.cluster = self.enterContext(ProgramCluster(taskmanagers=2, slots=2,
+                                                        options=["heartbeat.timeout=30 s", f"functions.writable-paths={self.folder}"]))
+        self.arguments = [f"cases={CASES}", f"out={self.folder}/out", f"gate={self.folder}/gate"]
+
+    def open_gate(self, events: int) -> None:
+        (self.folder / "next").write_text(str(events))
+        (self.folder / "next").rename(self.folder / "gate")
+
+    def advance(self, job: str, events: int) -> None:
+        """Lets the sources go on, and returns once output of the new events is committed."""
+        before = len(committed_lines(self.folder / "out"))
+        self.open_gate(events)
+        self.cluster.await_checkpoints(job)
+        wait_for(lambda: len(committed_lines(self.folder / "out")) > before, "new output", kit.PATIENCE_S)
+
+    def finish(self, job: str) -> None:
+        self.open_gate(EVENTS)
+        self.cluster.wait_state(job, "FINISHED", deadline_s=kit.PATIENCE_S)
+        self.assertEqual(committed_lines(self.folder / "out"), recorded(CASES))
+
+    def test_state_outlives_kills_and_rescaling(self) -> None:
+        cluster = self.cluster
+        self.open_gate(0)
+        job = cluster.submit("run", cases_jar("1.20"), "-d", "-p", "2", "-c", "stream.Cases", arguments=self.arguments)
+        self.advance(job, 100)
+        self.open_gate(180)
+        cluster.kill_hosts()
+        self.advance(job, 200)
+        rescaled = cluster.weir("rescale", job, "-p", "3", timeout_s=kit.PATIENCE_S)
+        self.assertEqual(rescaled.returncode, 0, rescaled.stderr)
+        self.advance(job, 300)
+        self.open_gate(350)
+        cluster.taskmanagers[0].kill()
+        cluster.start_taskmanager()
+        self.finish(job)
+
+    def test_a_savepoint_restores_at_another_parallelism(self) -> None:
+        cluster = self.cluster
+        self.open_gate(0)
+        job = cluster.submit("run", cases_jar("2.2"), "-d", "-p", "3", "-c", "stream.Cases", arguments=self.arguments)
+        self.advance(job, 200)
+        stopped = cluster.weir("stop", job, timeout_s=kit.PATIENCE_S)
+        self.assertEqual(stopped.returncode, 0, stopped.stderr)
+        savepoint = stopped.stdout.split()[-1]
+        self.finish(cluster.submit("run", cases_jar("2.2"), "-d", "-p", "1", "-s", savepoint, "-c", "stream.Cases", arguments=self.arguments))

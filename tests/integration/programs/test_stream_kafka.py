@@ -1,0 +1,106 @@
+"""DataStream programs on real Kafka, with Weir's connectors and with their own. A model in Python gives the records."""
+
+import collections
+import os
+import pathlib
+import random
+import tempfile
+import unittest
+
+import kafka
+import kit
+from flink_programs import run_weir
+from stream_programs import topics_jar
+from test_stream_cluster import ProgramCluster
+
+PARTITIONS = 3
+SECONDS = 30
+
+
+def make_events() -> list[tuple[int, str, int, int]]:
+    """Each partition is in order, but they are far apart when a job reads them. Only watermarks by partition lose no event."""
+    rng = random.Random(1)
+    return [(rng.randrange(PARTITIONS), f"k{rng.randrange(20)}", time, rng.randrange(100)) for time in range(1000, SECONDS * 1000, 7)]
+
+
+def described(topic: str, n: int) -> str:
+    """What Topics.Described says about the record that Topics.Varied has written."""
+    def text(content: str, choice: int) -> str:
+        return "null" if choice == 0 else "<>" if choice == 1 else f"<{content}>"
+
+    headers = " ".join(f"h{i}={text(f'x{n}', i)}" for i in range(n % 5))
+    return f"p{n % 2},{n // 2},{topic},{1000 + n},CreateTime,{text(f'k{n}', n % 3)},{text(f'ü{n}', n % 4)},{headers}"
+
+
+class StreamOnKafka(unittest.TestCase):
+    def setUp(self) -> None:
+        self.broker = kafka.broker()
+        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="weir-it-")))
+
+    def reader(self, topic: str) -> kafka.Reader:
+        reader = kafka.Reader(self.broker, topic, self.folder)
+        self.addCleanup(reader.close)
+        return reader
+
+    def test_keys_headers_and_tombstones_are_the_same_natively_and_hosted(self) -> None:
+        def weir(command: list[str], *arguments: str, connectors: str = "") -> list[str]:
+            run = run_weir(self.folder, *command, "-p", 3, "-c", "stream.Topics", topics_jar("2.2"), "--", *arguments,
+                           environment={**os.environ, "WEIR_CONNECTORS": connectors})
+            self.assertEqual(run.returncode, 0, run.stderr)
+            return sorted(run.stdout.splitlines())
+
+        servers, records = self.broker.servers, self.broker.topic("records", 2)
+        self.assertIn("hosted  Sink: Writer: its own schema creates the ProducerRecords", weir(["check"], "write", servers, records))
+        self.assertLessEqual({"native  Source: records", "native  Sink: Writer"}, set(weir(["check"], "copy", servers, records, "copies")))
+        weir(["run", "--local"], "write", servers, records)
+        expected = sorted(described(records, n) for n in range(12))
+        partitions = []
+        for connectors in ("", "hosted"):
+            copies = self.broker.topic("copies", 5)
+            self.assertEqual(weir(["run", "--local"], "copy", servers, records, copies, connectors=connectors), expected)
+            found = self.reader(copies).wait(lambda found: len(found) >= len(expected), "the copies")
+            self.assertEqual(sorted((key, value) for *_, key, value in found), [(line[:2], line) for line in expected])
+            partitions.append({key: partition for partition, _, _, key, _ in found})
+        self.assertEqual(partitions[0], partitions[1])
+
+    def check_sums(self, runtime: str, main_class: str, connectors: str) -> None:
+        cluster = self.enterContext(ProgramCluster(taskmanagers=2, slots=2, options=["heartbeat.timeout=30 s"]))
+        source, sink = self.broker.topic("events", PARTITIONS), self.broker.topic("sums", 2)
+        reader, events = self.reader(sink), make_events()
+
+        def produce(first: int, end: int) -> None:
+            self.broker.produce(source, sorted(((p, f"{key},{time},{value}") for p, key, time, value in events[first:end]), key=lambda line: line[0]))
+
+        def await_more(count: int) -> int:
+            return len(reader.wait(lambda found: len(found) > count, "more sums", kit.PATIENCE_S))
+
+        produce(0, 1500)
+        os.environ["WEIR_CONNECTORS"] = connectors
+        try:
+            job = cluster.submit("run", topics_jar(runtime), "-d", "-p", "2", "-c", main_class, arguments=["sums", self.broker.servers, source, sink])
+        finally:
+            del os.environ["WEIR_CONNECTORS"]
+        count = await_more(0)
+        produce(1500, 2500)
+        cluster.kill_hosts()
+        count = await_more(count)
+        rescaled = cluster.weir("rescale", job, "-p", "4", timeout_s=kit.PATIENCE_S)
+        self.assertEqual(rescaled.returncode, 0, rescaled.stderr)
+        produce(2500, len(events))
+        self.broker.produce(source, [(partition, f"end,{SECONDS * 2000},0") for partition in range(PARTITIONS)])
+
+        sums: collections.Counter[tuple[str, int]] = collections.Counter()
+        for _, key, time, value in events:
+            sums[key, time // 1000] += value
+        await_more(len(sums) - 1)
+        cluster.await_checkpoints(job)
+        self.assertEqual(sorted(record[-1] for record in reader.records()), sorted(f"{key},{second},{total}" for (key, second), total in sums.items()))
+
+    def test_native_connectors_are_exactly_once(self) -> None:
+        self.check_sums("2.2", "stream.Topics", "")
+
+    def test_native_legacy_connectors_are_exactly_once(self) -> None:
+        self.check_sums("1.20", "stream.OldTopics", "")
+
+    def test_hosted_connectors_are_exactly_once(self) -> None:
+        self.check_sums("1.20", "stream.Topics", "hosted")

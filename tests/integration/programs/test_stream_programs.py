@@ -1,0 +1,79 @@
+"""DataStream programs with `weir run --local`, compared with what real Flink prints for them."""
+
+import os
+import pathlib
+import tempfile
+import unittest
+
+from flink_programs import IS_RECORDING, Run, run_weir
+from servers import soak_only
+from stream_programs import GRAPHS, RECORD, all_on_flink, cases_jar, committed_lines, graph_arguments, recorded, recorded_graphs
+
+NO_GRAPHS = r"(?!graph\.).*"
+
+
+class InAFolder(unittest.TestCase):
+    def setUp(self) -> None:
+        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="weir-it-")))
+
+    def run_class(self, name: str, *arguments: str, runtime: str = "1.20", parallelism: int = 2, **variables: str) -> Run:
+        return run_weir(self.folder, "run", "--local", "--flink", runtime, "-p", parallelism, "-c", f"stream.{name}", cases_jar(runtime), "--",
+                        *arguments, environment={**os.environ, **variables})
+
+
+class SameAsFlink(InAFolder):
+    def assert_lines(self, run: Run, expected: list[str]) -> None:
+        run.assert_ran_on_weir()
+        self.assertTrue(expected)
+        self.assertEqual(sorted(run.stdout.splitlines()), expected)
+
+    def test_all_cases_on_1_20(self) -> None:
+        self.assert_lines(self.run_class("Cases"), recorded(NO_GRAPHS))
+
+    def test_all_cases_on_2_2_with_a_cache_of_one_entry(self) -> None:
+        run = self.run_class("Cases", runtime="2.2", parallelism=1, WEIR_STATE_CACHE_ENTRIES="1")
+        self.assert_lines(run, recorded(NO_GRAPHS))
+
+    def test_random_graphs_of_several_hundred_subtasks(self) -> None:
+        self.assert_lines(self.run_class("Cases", *graph_arguments(1, 20), parallelism=3), recorded_graphs(range(1, 21)))
+
+    @soak_only
+    def test_all_random_graphs(self) -> None:
+        for first in range(1, GRAPHS, 20):
+            with self.subTest(first=first):
+                run = self.run_class("Cases", *graph_arguments(first, first + 19), runtime=("1.20", "2.2")[first // 20 % 2], parallelism=first % 3 + 1)
+                self.assert_lines(run, recorded_graphs(range(first, first + 20)))
+
+    @soak_only
+    def test_the_record_is_what_flink_prints(self) -> None:
+        for runtime in ("1.20", "2.2"):
+            lines = all_on_flink(runtime)
+            if IS_RECORDING and runtime == "1.20":
+                RECORD.write_text("".join(f"{line}\n" for line in lines))
+            self.assertEqual(lines, recorded(".*"))
+
+
+class MainMethods(InAFolder):
+    def test_files_and_collected_results(self) -> None:
+        run = self.run_class("Uses", "files", "collect", "clock", "local", SUFFIX="!")
+        run.assert_ran_on_weir()
+        self.assertEqual(committed_lines(self.folder / "out"), ["one!", "three!", "two!"])
+        self.assertEqual(run.stdout.splitlines(), ["[k@3=3, k@1=1, k@2=2]", "counted 5000", "[0 of 3, 1 of 3, 2 of 3]"])
+
+    def assert_fails(self, program: str, *patterns: str) -> Run:
+        run = self.run_class("Uses", program, runtime="2.2")
+        self.assertEqual(run.returncode, 1, run.stderr)
+        for pattern in patterns:
+            self.assertRegex(run.stderr, pattern)
+        return run
+
+    def test_an_exception_names_its_line(self) -> None:
+        self.assert_fails("throws", r"the step divide.* failed at Uses\.java:\d+: \"java.lang.ArithmeticException: / by zero\"")
+
+    def test_what_weir_cannot_run_is_refused_before_the_job_starts(self) -> None:
+        run = self.assert_fails("keyed-batch", r'Uses\.java:\d+: step "sums": keyed steps are not supported in batch mode')
+        self.assertNotIn("submitted", run.stderr)
+        self.assert_fails("queryable", "registerCachedFile", "queryable state is not supported")
+
+    def test_accumulators_do_not_seem_to_be_empty(self) -> None:
+        self.assert_fails("accumulator", "the values of accumulators are not available")

@@ -81,8 +81,12 @@ final class ExpressionWriter {
         return expressions.stream().map(this::write).collect(Collectors.joining(", "));
     }
 
-    /** A key of ORDER BY. */
-    String order(ResolvedExpression key) {
+    /** A key of Table.orderBy, which unlike SQL takes NULL for the greatest value. */
+    String sortKey(ResolvedExpression key) {
+        return order(key) + (isCall(key, BuiltInFunctionDefinitions.ORDER_DESC) ? " NULLS FIRST" : " NULLS LAST");
+    }
+
+    private String order(ResolvedExpression key) {
         boolean isDescending = isCall(key, BuiltInFunctionDefinitions.ORDER_DESC);
         boolean isMarked = isDescending || isCall(key, BuiltInFunctionDefinitions.ORDER_ASC);
         return write(isMarked ? key.getResolvedChildren().get(0) : key) + (isDescending ? " DESC" : "");

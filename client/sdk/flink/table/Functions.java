@@ -86,6 +86,10 @@ final class Functions {
         });
     }
 
+    boolean isSystem(String name) {
+        return system.containsKey(FunctionIdentifier.normalizeName(name));
+    }
+
     private void forget(Object key) {
         if (declared.remove(key) instanceof FunctionCatalog.InlineCatalogFunction object) {
             dropped.add(object.getDefinition());

@@ -143,7 +143,7 @@ final class QueryWriter {
 
     private String sorted(SortQueryOperation sort) {
         ExpressionWriter qualified = new ExpressionWriter(sql, this, INPUT + ".");
-        String keys = sort.getOrder().stream().map(qualified::order).collect(Collectors.joining(", "));
+        String keys = sort.getOrder().stream().map(qualified::sortKey).collect(Collectors.joining(", "));
         return from(sort) + (keys.isEmpty() ? "" : " ORDER BY " + keys)
                 + (sort.getOffset() > 0 ? " OFFSET " + sort.getOffset() + " ROWS" : "")
                 + (sort.getFetch() >= 0 ? " FETCH NEXT " + sort.getFetch() + " ROWS ONLY" : "");

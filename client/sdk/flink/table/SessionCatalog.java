@@ -138,7 +138,7 @@ final class SessionCatalog extends Compatibility.CatalogBase {
 
     @Override
     public List<String> listFunctions(String database) {
-        return sql.list("SHOW USER FUNCTIONS FROM " + pathOf(database));
+        return sql.list("SHOW USER FUNCTIONS FROM " + pathOf(database)).stream().filter(name -> !sql.functions().isSystem(name)).toList();
     }
 
     @Override

@@ -28,7 +28,8 @@ public final class Shop {
     public static <T extends TableEnvironment> T withTables(T tables) {
         tables.getConfig().set("parallelism.default", "1");
         tables.executeSql(ORDERS);
-        tables.executeSql("CREATE VIEW shops AS SELECT * FROM (VALUES ('ab', 'Oslo'), ('cd', 'Lima'), ('zz', 'Pisa')) AS t(name, city)");
+        tables.executeSql("CREATE VIEW shops AS SELECT NULLIF(name, '') AS name, NULLIF(city, '') AS city "
+                + "FROM (VALUES ('ab', 'Oslo'), ('cd', 'Lima'), ('zz', 'Pisa')) AS t(name, city)");
         return tables;
     }
 

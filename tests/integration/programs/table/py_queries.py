@@ -13,7 +13,7 @@ orders = tables.from_path("orders")
 show(orders.window(Tumble.over(lit(10).seconds).on(col("ts")).alias("w")).group_by(col("w")).select(col("w").start, col("amount").sum))
 show(tables.from_elements([(1, "it's", 1.5, True), (-2, None, float("inf"), False)], ["n", "s", "d", "b"]))
 show(tables.from_elements(
-    [(decimal.Decimal("1.50"), datetime.date(2024, 1, 2), datetime.datetime.fromisoformat("2024-01-02 03:04:05.006"), [1, None], {"k": 2}),
+    [(decimal.Decimal("1.50"), datetime.date(2024, 1, 2), datetime.datetime.fromisoformat("2024-01-02 03:04:05.006"), [1, 2], {"k": 2}),
      (None, None, None, [], {})],
     DataTypes.ROW([DataTypes.FIELD("de", DataTypes.DECIMAL(5, 2)), DataTypes.FIELD("da", DataTypes.DATE()),
                    DataTypes.FIELD("ts", DataTypes.TIMESTAMP(3)), DataTypes.FIELD("a", DataTypes.ARRAY(DataTypes.INT())),

@@ -22,6 +22,7 @@ sys.path[:0] = map(str, HERE.glob("*/"))
 import containers
 import kafka
 import lake
+import stream_programs
 import test_kafka_4
 import test_kubernetes
 import test_python_package
@@ -50,6 +51,8 @@ def downloads(soak: bool) -> dict[str, Download]:
         "Iceberg's Java library": lake.java_process,
         "PyIceberg": lake.python_process,
     }
+    for runtime in stream_programs.KAFKA_CONNECTORS:
+        found[f"Flink {runtime}'s Kafka connector"] = functools.partial(stream_programs.kafka_connector, runtime)
     for test in discover():
         name = getattr(test, "server_name", "")
         if name and (soak or tier_of(test) != "soak"):

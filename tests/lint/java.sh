@@ -29,11 +29,10 @@ else
     deploy/flink_jars.sh >&2
     for runtime in 1.20 2.2; do
         flink=$(deploy/flink_jars.sh --where $runtime)
-        for folder in taskmanager/functions/java client/sdk/flink; do
-            [ -d $folder ] || continue
-            mapfile -t sources < <(deploy/javac.sh --sources $runtime $folder)
-            check "$flink" "${sources[@]}"
-        done
+        mapfile -t sources < <(deploy/javac.sh --sources $runtime taskmanager/functions/java client/sdk/flink)
+        check "$flink" "${sources[@]}"
+        mapfile -t sources < <(deploy/javac.sh --sources $runtime tests/integration/programs/stream)
+        check "$flink" -Xlint:-serial "${sources[@]}"
     done
     check "$(deploy/flink_jars.sh --where 1.20)" -Xlint:-serial tests/integration/functions/java/v1_20/*.java
     # Flink's functions are Serializable, but hardly any declares a version.

@@ -7,9 +7,9 @@ import unittest
 
 from flink_programs import IS_RECORDING, Run, run_weir
 from servers import soak_only
-from stream_programs import GRAPHS, RECORD, all_on_flink, cases_jar, committed_lines, graph_arguments, recorded, recorded_graphs
+from stream_programs import GRAPHS, ON_ROCKSDB, RECORD, all_on_flink, cases_jar, committed_lines, graph_arguments, recorded, recorded_graphs
 
-NO_GRAPHS = r"(?!graph\.).*"
+CASES = r"(?!graph\.|rocksdb\.).*"
 
 
 class InAFolder(unittest.TestCase):
@@ -28,11 +28,14 @@ class SameAsFlink(InAFolder):
         self.assertEqual(sorted(run.stdout.splitlines()), expected)
 
     def test_all_cases_on_1_20(self) -> None:
-        self.assert_lines(self.run_class("Cases"), recorded(NO_GRAPHS))
+        self.assert_lines(self.run_class("Cases"), recorded(CASES))
 
     def test_all_cases_on_2_2_with_a_cache_of_one_entry(self) -> None:
         run = self.run_class("Cases", runtime="2.2", parallelism=1, WEIR_STATE_CACHE_ENTRIES="1")
-        self.assert_lines(run, recorded(NO_GRAPHS))
+        self.assert_lines(run, recorded(CASES))
+
+    def test_a_program_that_chooses_rocksdb_gets_copies(self) -> None:
+        self.assert_lines(self.run_class("Cases", *ON_ROCKSDB), [line.removeprefix("rocksdb.") for line in recorded("rocksdb.*")])
 
     def test_random_graphs_of_several_hundred_subtasks(self) -> None:
         self.assert_lines(self.run_class("Cases", *graph_arguments(1, 20), parallelism=3), recorded_graphs(range(1, 21)))

@@ -77,12 +77,16 @@ final class JobSettings {
         }
     }
 
+    /** Weir keeps all state in one way. But with these backends, a program may rely on getting copies of its objects. */
+    static boolean copiesState(StreamGraph graph) {
+        Object chosen = Fields.getOrNull(graph, "stateBackend");
+        Map<String, String> given = graph.getJobConfiguration().toMap();
+        String name = chosen != null ? chosen.getClass().getName() : given.getOrDefault("state.backend.type", given.get("state.backend"));
+        return name != null && name.matches("(?i).*(rocksdb|forst).*");
+    }
+
     private static void noticeIgnored(StreamGraph graph, Map<String, String> given) {
         Map<String, String> checkpoints = graph.getCheckpointConfig().toConfiguration().toMap();
-        if (Fields.getOrNull(graph, "stateBackend") != null && !Parallelism.isBatch(graph) || given.containsKey("state.backend")
-                || given.containsKey("state.backend.type")) {
-            Session.get().notice("the choice of a state backend is ignored; Weir keeps state in RocksDB, behind a cache in the JVM");
-        }
         if (checkpoints.containsKey("execution.checkpointing.dir") || given.containsKey("state.checkpoints.dir")) {
             Session.get().notice("the program's checkpoint directory is ignored; Weir uses its setting state.checkpoints.dir, or --state");
         }

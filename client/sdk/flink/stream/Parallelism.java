@@ -24,10 +24,6 @@ final class Parallelism {
         return Session.get().parallelism().orElse(Math.max(graph.getExecutionConfig().getParallelism(), 1));
     }
 
-    static boolean isBatch(StreamGraph graph) {
-        return graph.getJobType() == JobType.BATCH;
-    }
-
     /** As in Flink, a parallelism that the program sets overrides -p. */
     static boolean isFixed(StreamGraph graph, StreamNode node) {
         return hasItsOwn(graph, node) || node.getParallelism() != ofJob(graph);

@@ -62,7 +62,7 @@ final class Translation {
             addChain(vertex);
         }
         Plan plan = new Plan(job.getSerializedExecutionConfig(), operatorSettings(),
-                Integer.parseInt(System.getenv().getOrDefault("WEIR_STATE_CACHE_ENTRIES", "0")), chains);
+                Integer.parseInt(System.getenv().getOrDefault("WEIR_STATE_CACHE_ENTRIES", "0")), JobSettings.copiesState(graph), chains);
         String code = "CREATE TEMPORARY FUNCTION program AS " + literal(session.mainClass().getName()) + " LANGUAGE JAVA USING JAR "
                 + session.literal(session.jars().get(0)) + ", FILE " + session.writeFile(nextPlanName(), InstantiationUtil.serializeObject(plan));
         if (isQuery()) {

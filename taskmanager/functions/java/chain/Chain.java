@@ -71,7 +71,7 @@ final class Chain {
         this.engine = engine;
         this.loader = loader;
         hadFinished = states.hadFinished();
-        keyed = new KeyedStore(engine, states.serializers(), loader, plan.cachedEntriesMax());
+        keyed = new KeyedStore(engine, states.serializers(), loader, plan);
         environment = new ChainEnvironment(plan, planned.name(), subtask, loader, states::restoredFor);
         task = ChainTask.create(environment, engine);
         engine.reportBackPressureTo(task.getEnvironment().getMetricGroup().getIOMetricGroup().getSoftBackPressuredTimePerSecond());

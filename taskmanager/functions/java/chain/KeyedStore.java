@@ -9,6 +9,8 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.RunnableFuture;
+import org.apache.flink.api.common.state.State;
+import org.apache.flink.api.common.state.StateDescriptor;
 import org.apache.flink.api.common.typeutils.TypeSerializer;
 import org.apache.flink.core.memory.DataInputDeserializer;
 import org.apache.flink.core.memory.DataOutputSerializer;
@@ -25,10 +27,12 @@ import org.apache.flink.runtime.state.PriorityComparable;
 import org.apache.flink.runtime.state.RegisteredKeyValueStateBackendMetaInfo;
 import org.apache.flink.runtime.state.SnapshotResult;
 import org.apache.flink.runtime.state.StateBackend;
+import org.apache.flink.runtime.state.StateSnapshotTransformer.StateSnapshotTransformFactory;
 import org.apache.flink.runtime.state.hashmap.HashMapStateBackend;
 import org.apache.flink.runtime.state.heap.HeapPriorityQueueElement;
 import org.apache.flink.runtime.state.heap.StateTable;
 import org.apache.flink.runtime.state.heap.WeirHeapBackend;
+import weir.plan.Plan;
 
 /**
  * The keyed state of a chain. Flink's heap backend provides all kinds of state and their TTL. Its
@@ -44,16 +48,18 @@ final class KeyedStore {
     private final Serializers serializers;
     private final ClassLoader loader;
     private final int entriesMax;
+    private final boolean copiesState;
     private final HeapWatch heap = new HeapWatch();
     private final List<CachedTable<?, ?, ?>> tables = new ArrayList<>();
     private final List<CachedTimers<?>> timerQueues = new ArrayList<>();
     private int records;
 
-    KeyedStore(Engine engine, Serializers serializers, ClassLoader loader, int entriesMax) {
+    KeyedStore(Engine engine, Serializers serializers, ClassLoader loader, Plan plan) {
         this.engine = engine;
         this.serializers = serializers;
         this.loader = loader;
-        this.entriesMax = entriesMax > 0 ? entriesMax : Integer.MAX_VALUE;
+        entriesMax = plan.cachedEntriesMax() > 0 ? plan.cachedEntriesMax() : Integer.MAX_VALUE;
+        copiesState = plan.copiesState();
     }
 
     @SuppressWarnings("serial")
@@ -190,6 +196,13 @@ final class KeyedStore {
                 }
             });
             this.operator = operator;
+        }
+
+        @Override
+        public <N, V, E, S extends State, I extends S> I createOrUpdateInternalState(TypeSerializer<N> namespaces,
+                StateDescriptor<S, V> descriptor, StateSnapshotTransformFactory<E> transforms, boolean allowsFutureUpdates) throws Exception {
+            I state = super.createOrUpdateInternalState(namespaces, descriptor, transforms, allowsFutureUpdates);
+            return copiesState ? CopyingState.wrap(state, descriptor.getType()) : state;
         }
 
         @Override

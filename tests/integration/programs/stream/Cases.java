@@ -18,7 +18,7 @@ import org.apache.flink.streaming.api.functions.sink.filesystem.rollingpolicies.
 
 /**
  * Runs small DataStream programs as one job. Each line of its output is "CASE: RECORD". The arguments are
- * NAME=VALUE: cases (a regular expression), graphs (FIRST-LAST), out (a folder, instead of printing) and gate.
+ * NAME=VALUE: cases (a regular expression), graphs (FIRST-LAST), backend, out (a folder, instead of printing) and gate.
  */
 @SuppressWarnings("deprecation")
 public final class Cases {
@@ -45,6 +45,7 @@ public final class Cases {
             configuration = Configuration.fromMap(Map.of("execution.checkpointing.interval", "300 ms", "restart-strategy.type", "fixed-delay",
                     "restart-strategy.fixed-delay.attempts", "20", "restart-strategy.fixed-delay.delay", "50 ms"));
         }
+        configuration.setString("state.backend.type", arguments.getOrDefault("backend", "hashmap"));
         StreamExecutionEnvironment env = StreamExecutionEnvironment.getExecutionEnvironment(configuration);
         env.getConfig().setGlobalJobParameters(Configuration.fromMap(Map.of("greeting", "hello")));
         Cases cases = new Cases(env, new Gate(arguments.get("gate")));

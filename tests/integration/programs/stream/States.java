@@ -38,6 +38,7 @@ final class States {
                 .filter(event -> event.value < 100));
         cases.addRestartable("all-states", c -> c.keyed().process(new AllStates()));
         cases.addRestartable("changed-in-place", c -> c.keyed().process(new InPlace()));
+        cases.add("shared-objects", c -> c.keyed().process(new Sharing()));
         cases.addRestartable("state-with-ttl", c -> c.keyed().process(new WithTtl()));
         cases.addRestartable("timers", c -> c.keyed().process(new Silence()));
         cases.addRestartable("tuple-keys", c -> c.events(1, false)
@@ -128,6 +129,39 @@ final class States {
             if (event.value < 5) {
                 out.collect(total.value().toString());
             }
+        }
+    }
+
+    /** Changes objects after it has stored or read them. That changes the state with the heap backend, but not with RocksDB. */
+    static final class Sharing extends KeyedProcessFunction<String, Event, String> {
+        private transient ListState<Event> list;
+        private transient MapState<Integer, Event> map;
+        private transient ReducingState<Event> first;
+
+        @Override
+        public void open(OpenContext context) {
+            list = getRuntimeContext().getListState(new ListStateDescriptor<>("list", Event.class));
+            map = getRuntimeContext().getMapState(new MapStateDescriptor<>("map", Integer.class, Event.class));
+            first = getRuntimeContext().getReducingState(new ReducingStateDescriptor<>("first", (a, b) -> a, Event.class));
+        }
+
+        @Override
+        public void processElement(Event event, Context context, Collector<String> out) throws Exception {
+            if (event.value > 3) {
+                return;
+            }
+            Event[] given = {new Event("list", 0, 0), new Event("map", 0, 0), new Event("first", 0, 0)};
+            list.update(List.of(given[0]));
+            map.put(0, given[1]);
+            first.clear();
+            first.add(given[2]);
+            List.of(given).forEach(stored -> stored.value++);
+            list.get().forEach(read -> read.value += 10);
+            map.values().forEach(read -> read.value += 10);
+            map.entries().forEach(entry -> entry.setValue(new Event("map", 5, entry.getValue().value)));
+            map.get(0).value += 100;
+            first.get().value += 10;
+            out.collect(event + " " + list.get().iterator().next() + " " + map.get(0) + " " + first.get());
         }
     }
 

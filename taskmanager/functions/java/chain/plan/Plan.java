@@ -13,12 +13,14 @@ import org.apache.flink.util.SerializedValue;
  * job, so it is stored data: components may be added, but never renamed or retyped.
  *
  * @param cachedEntriesMax a limit for each state's cache besides the heap's size, or 0
+ * @param copiesState the program has chosen a state backend that serializes at each access
  * @param chains by the uid of their operator in Weir
  */
 public record Plan(
         SerializedValue<ExecutionConfig> executionConfig,
         Configuration jobConfiguration,
         int cachedEntriesMax,
+        boolean copiesState,
         Map<String, Chain> chains)
         implements Serializable {
 

@@ -17,8 +17,8 @@ log4j_version=2.24.3
 modules=(streaming-java clients connector-files connector-base connector-datagen cep json csv table-api-java-bridge table-runtime
     statebackend-rocksdb)
 modules_of_1_20=(java streaming-scala_2.12 table-api-scala-bridge_2.12)
-# Programs name the RocksDB state backend, but Weir keeps their state and never loads its native library.
-left_out=flink-rpc-akka-loader,frocksdbjni
+# Weir never loads RocksDB's Java library, but programs for Flink 1 construct a state backend that needs its classes.
+declare -A left_out=([1.20]=flink-rpc-akka-loader [2.2]=flink-rpc-akka-loader,frocksdbjni)
 
 parents=(/usr/local/lib/weir "${HOME:-}/.local/lib/weir")
 
@@ -73,7 +73,7 @@ fetch() (
     work=$(mktemp -d "$parent/flink-$1.XXXXXX")
     trap 'rm -rf "$work"' EXIT
     print_pom "$1" >"$work/pom.xml"
-    mvn -B -f "$work/pom.xml" dependency:copy-dependencies -DincludeScope=runtime -DexcludeArtifactIds="$left_out" \
+    mvn -B -f "$work/pom.xml" dependency:copy-dependencies -DincludeScope=runtime -DexcludeArtifactIds="${left_out[$1]}" \
         -DoutputDirectory="$work/jars" 9<&- |
         sed -un -e 's|^\[INFO\] Downloaded from .*/\([^/]*\.jar (.*\)|  \1|p' -e '/^\[ERROR\]/p' >&2
     rm -rf "$parent/flink-$1"

@@ -385,8 +385,8 @@ chaos: all failpoints $(BUILD)/kafka-tool chaos-tools ## random faults on a whol
 ##@ Demonstrations with real servers
 # The scenarios of examples/api-logs and examples/engines, on real servers, under faults, against
 # an oracle: `make demo-logs SEED=7 KEEP=1`. RATE=1000 LENGTH=20 is a smaller one.
-.PHONY: demo-logs demo-engines demo-code demo-ops demo-shop demo-tools
-RUN_DEMO = PYTHONPATH=tests/integration/lib:tests/integration/functions WEIR_TEST_DEADLINE_S=300 WEIR_BIN_DIR=$(or $(WEIR_BIN_DIR),$(CURDIR)/$(BUILD)) exec
+.PHONY: demo-logs demo-engines demo-code demo-flink demo-ops demo-shop demo-tools
+RUN_DEMO = PYTHONPATH=tests/integration/lib:tests/integration/functions:tests/integration/programs WEIR_TEST_DEADLINE_S=300 WEIR_BIN_DIR=$(or $(WEIR_BIN_DIR),$(CURDIR)/$(BUILD)) exec
 DEMO_FLAGS = --seed $(SEED) $(RATE:%=--rate %) $(LENGTH:%=--length %) $(KEEP:%=--keep %)
 demo-logs: demo-tools ## API logs into PostgreSQL and onto a dashboard, under faults
 	@$(RUN_DEMO) python3 tests/demo/api_logs.py $(DEMO_FLAGS)
@@ -396,6 +396,9 @@ demo-engines: demo-tools build-demo/installed ## engines' sensors through a mode
 
 demo-code: demo-tools ## the vehicle programs in C and Python, under faults and a rescaling
 	@$(RUN_DEMO) python3 tests/demo/own_code.py $(DEMO_FLAGS)
+
+demo-flink: demo-tools ## a DataStream program for Flink 1.13, under faults and a rescaling, compared with Flink
+	@$(RUN_DEMO) python3 tests/demo/flink_program.py $(DEMO_FLAGS)
 
 demo-ops: demo-tools ## a job through a load spike, a rolling restart, a bad release and the loss of its cluster
 	@$(RUN_DEMO) python3 tests/demo/operations.py $(DEMO_FLAGS)

@@ -67,7 +67,8 @@ static enum weir_rc check_hosted(const struct weir_opspec *op, struct weir_error
 
 static void format_hosted(const struct weir_opspec *op, struct weir_buf *out)
 {
-    weir_buf_put_fmt(out, " %s", weir_hosted_of(op)->call->def.name);
+    const struct weir_hosted_spec *spec = op->u.own;
+    weir_buf_put_fmt(out, " %s", spec->call->def.name);
 }
 
 const struct weir_op_class weir_hosted_class = {

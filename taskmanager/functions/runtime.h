@@ -64,4 +64,7 @@ enum weir_rc weir_launch_write(const struct weir_launch *launch, const char *pat
  * TaskManager's PATH. It lies in the arena. NULL if that is no executable file. */
 const char *weir_launch_find(const struct weir_launch *launch, const char *name);
 
+/* Lets the host run the interpreter of python.executable, and returns its path. NULL if there is none. */
+const char *weir_launch_allow_python(struct weir_launch *launch);
+
 #endif

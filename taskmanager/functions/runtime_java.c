@@ -154,6 +154,10 @@ static enum weir_rc prepare(struct weir_launch *launch, const enum weir_flink *n
     /* As in Flink, a program's relative paths begin where the TaskManager runs. In the host's own folder, its output would be deleted. */
     launch->keeps_cwd = named != NULL && launch->work_dir != NULL;
     add_options(launch);
+    const char *python = named != NULL ? weir_launch_allow_python(launch) : NULL; /* for the operators of PyFlink */
+    if (python != NULL) {
+        weir_launch_add(launch, &launch->argv, "-Dweir.python=%s", python);
+    }
     weir_launch_add(launch, &launch->argv, "-cp");
     weir_launch_add(launch, &launch->argv, "%s/host.jar:%s", launch->lib_dir, weir_flink_class_path(launch->arena, &jars));
     weir_launch_add(launch, &launch->argv, "weir.host.Host");

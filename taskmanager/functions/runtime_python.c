@@ -109,14 +109,29 @@ static const char *find_interpreter(const struct weir_launch *launch, const char
     return known != NULL ? known : program;
 }
 
-static enum weir_rc prepare(struct weir_launch *launch, struct weir_error *err)
+const char *weir_launch_allow_python(struct weir_launch *launch)
 {
-    const char *name = weir_config_string(launch->config, WEIR_CFG_PYTHON_EXECUTABLE);
-    const char *program = find_interpreter(launch, name);
+    const char *program = find_interpreter(launch, weir_config_string(launch->config, WEIR_CFG_PYTHON_EXECUTABLE));
     char target[PATH_MAX];
     if (program == NULL || realpath(program, target) == NULL) {
+        return NULL;
+    }
+    allow_installation(launch, program); /* perhaps a virtual environment */
+    allow_installation(launch, target);
+    weir_launch_add(launch, &launch->readable, "/etc/%s", strrchr(target, '/') + 1); /* Debian's sitecustomize.py */
+
+    weir_launch_add(launch, &launch->env, "PYTHONHASHSEED=0");  /* a replay must find sets in the same order */
+    weir_launch_add(launch, &launch->env, "OMP_NUM_THREADS=1"); /* each task has a host already */
+    return program;
+}
+
+static enum weir_rc prepare(struct weir_launch *launch, struct weir_error *err)
+{
+    const char *program = weir_launch_allow_python(launch);
+    if (program == NULL) {
         return weir_error_set(err, WEIR_UNSUPPORTED,
-                              "the TaskManager does not find the program %s; install Python 3, or set python.executable", name);
+                              "the TaskManager does not find the program %s; install Python 3, or set python.executable",
+                              weir_config_string(launch->config, WEIR_CFG_PYTHON_EXECUTABLE));
     }
     for (const struct module *module = modules; module->path != NULL; module++) {
         struct weir_slice bytes = weir_slice(module->begin, (size_t)((uintptr_t)module->end - (uintptr_t)module->begin));
@@ -124,18 +139,12 @@ static enum weir_rc prepare(struct weir_launch *launch, struct weir_error *err)
             return err->rc;
         }
     }
-    allow_installation(launch, program); /* perhaps a virtual environment */
-    allow_installation(launch, target);
-    weir_launch_add(launch, &launch->readable, "/etc/%s", strrchr(target, '/') + 1); /* Debian's sitecustomize.py */
-
     const char *const words[] = {program, "-s", "-B", "-u", "-m", "weir._host"};
     for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++) {
         weir_launch_add(launch, &launch->argv, "%s", words[i]);
     }
     weir_launch_add(launch, &launch->env, "PYTHONPATH=%s", launch->lib_dir);
     weir_launch_add(launch, &launch->env, "PYTHONFAULTHANDLER=1");
-    weir_launch_add(launch, &launch->env, "PYTHONHASHSEED=0");  /* a replay must find sets in the same order */
-    weir_launch_add(launch, &launch->env, "OMP_NUM_THREADS=1"); /* each task has a host already */
     return WEIR_OK;
 }
 

@@ -120,7 +120,7 @@ class OwnCode(Scenario):
         self.check("the other job went on", [one["name"] for one in self.details() if one["jid"] != job and one["restarts"] > before[one["jid"]]])
 
     def rescale(self, second: int, parallelism: int) -> None:
-        with self.fault(second, f"both jobs are rescaled to a parallelism of {parallelism}"):
+        with self.fault(second, f"each job is rescaled to a parallelism of {parallelism}"):
             for job in self.jobs.values():
                 self.weir("rescale", job, "-p", parallelism)
 
@@ -138,7 +138,7 @@ class OwnCode(Scenario):
         time.sleep(max(0, self.start_s + self.arguments.length - time.time()))
         end_ms = FIRST_MS + -(-self.seconds_sent * EVENT_S_A_SECOND * 1000 // WINDOW_MS) * WINDOW_MS
         self.wait(lambda: all(any(start >= end_ms for (start, _), _ in results_of(reader)) for reader in self.readers.values()),
-                  "both jobs have written the last window", every_s=1)
+                  "each job has written the last window", every_s=1)
         for _ in range(2):  # the second one began behind that window in every task
             self.wait_for_checkpoints()
         seconds = (end_ms - FIRST_MS) // 1000 // EVENT_S_A_SECOND + 1

@@ -10,6 +10,7 @@ final class Environments extends StreamExecutionEnvironment {
     private Environments() {}
 
     static void install() {
+        Session.get().parallelism().ifPresent(StreamExecutionEnvironment::setDefaultLocalParallelism);
         initializeContextEnvironment(given -> {
             Configuration configuration = new Configuration();
             Session.get().parallelism().ifPresent(parallelism -> configuration.set(CoreOptions.DEFAULT_PARALLELISM, parallelism));

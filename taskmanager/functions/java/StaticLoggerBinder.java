@@ -35,6 +35,14 @@ public final class StaticLoggerBinder {
         return getClass().getName();
     }
 
+    /** PyFlink's workers run on Beam, whose warnings quote all environment variables. Their own loggers are named by file. */
+    private static String lowestLevelOf(String logger) {
+        if (logger.startsWith("org.apache.beam.")) {
+            return "error";
+        }
+        return logger.startsWith("org.apache.flink.") || logger.contains("/apache_beam/") ? "warn" : "info";
+    }
+
     private static Object invoke(String logger, Method method, Object[] arguments) {
         String name = method.getName();
         if (name.equals("getName")) {
@@ -42,7 +50,7 @@ public final class StaticLoggerBinder {
         }
         boolean isQuestion = name.startsWith("is");
         String level = isQuestion ? name.substring(2, name.length() - "Enabled".length()).toLowerCase(Locale.ROOT) : name;
-        boolean isOn = LEVELS.indexOf(level) >= LEVELS.indexOf(logger.startsWith("org.apache.flink.") ? "warn" : "info");
+        boolean isOn = LEVELS.indexOf(level) >= LEVELS.indexOf(lowestLevelOf(logger));
         if (isOn && !isQuestion) {
             Class<?>[] types = method.getParameterTypes();
             int format = types[0] == Marker.class ? 1 : 0;

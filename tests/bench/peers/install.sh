@@ -7,6 +7,7 @@
 #   install.sh pyflink VERSION                        a Python environment, in build-pyflink
 #   install.sh flink-parquet VERSION                  the format, with the classes of Hadoop that it needs
 #   install.sh flink-lake CDC FLINK ICEBERG           postgres-cdc and Iceberg's sink in these versions, with Hadoop's classes
+#   install.sh flink-1 VERSION                        an old Flink with its Kafka connector and Jackson, for `make demo-flink`
 #   install.sh flink-kafka VERSION                    the Kafka connector and its libraries, for the tests
 #   install.sh flink-jdbc|flink-sql-client VERSION    the clients of the SQL Gateway, for the tests
 # shellcheck source=../../servers/server.sh
@@ -56,6 +57,7 @@ case $#:$name in
 3:flink) install_flink "$2" "$3" ;;
 2:flink-jdbc) jars "org.apache.flink:flink-sql-jdbc-driver-bundle:$2" org.slf4j:slf4j-nop:1.7.36 ;;
 2:flink-kafka) jars "org.apache.flink:flink-connector-kafka:$2" ;;
+2:flink-1) jars "org.apache.flink:flink-"{clients,connector-kafka}"_2.12:$2" com.fasterxml.jackson.core:jackson-databind:2.19.2 ;;
 2:flink-sql-client) install_sql_client "$2" ;;
 2:flink-parquet) jars "org.apache.flink:flink-parquet:$2" org.apache.hadoop:hadoop-client-runtime:3.3.6 ;;
 4:flink-lake)
@@ -69,7 +71,7 @@ case $#:$name in
         com.fasterxml.jackson.core:jackson-core:2.19.2 org.slf4j:slf4j-nop:1.7.36
     ;;
 *)
-    echo "usage: $0 flink VERSION CONNECTOR_VERSION | flink-lake CDC FLINK ICEBERG | jet|pyflink|flink-parquet|flink-kafka|flink-jdbc|flink-sql-client VERSION" >&2
+    echo "usage: $0 flink VERSION CONNECTOR_VERSION | flink-lake CDC FLINK ICEBERG | jet|pyflink|flink-parquet|flink-1|flink-kafka|flink-jdbc|flink-sql-client VERSION" >&2
     exit 2
     ;;
 esac

@@ -43,21 +43,26 @@ def cases_jar(runtime: str) -> pathlib.Path:
     return build_jar(new_folder() / "cases.jar", *sources_of("stream", runtime), libraries=flink_jars(runtime))
 
 
-@functools.cache
-def topics_jar(runtime: str) -> pathlib.Path:
-    """A fat jar with the connector and Kafka's client, as Maven's shade plugin builds it."""
+def build_fat_jar(jar: pathlib.Path, sources: Iterable[pathlib.Path], libraries: Iterable[pathlib.Path]) -> pathlib.Path:
+    """The jar also has those libraries that Flink does not provide, as if Maven's shade plugin had built it."""
     folder = new_folder()
-    bundled = sorted(jar for jar in kafka_connector(runtime).glob("*.jar") if re.match("flink-connector-kafka|kafka-clients|jackson", jar.name))
-    for library in [*flink_jars(runtime).glob("*.jar"), *bundled]:
-        (folder / library.name).symlink_to(library)
-    jar = build_jar(new_folder() / "topics.jar", *sources_of("stream_kafka", runtime), libraries=folder)
+    for library in libraries:
+        if not (folder / library.name).exists():
+            (folder / library.name).symlink_to(library)
+    build_jar(jar, *sources, libraries=folder)
     with zipfile.ZipFile(jar, "a") as fat:
-        for library in bundled:
+        for library in sorted(path for path in folder.iterdir() if re.match("flink-connector-kafka|kafka-clients|jackson", path.name)):
             with zipfile.ZipFile(library) as part:
                 for name in part.namelist():
                     if name.endswith(".class") and not name.startswith("META-INF") and name != "module-info.class":
                         fat.writestr(name, part.read(name))
     return jar
+
+
+@functools.cache
+def topics_jar(runtime: str) -> pathlib.Path:
+    libraries = [*flink_jars(runtime).glob("*.jar"), *kafka_connector(runtime).glob("*.jar")]
+    return build_fat_jar(new_folder() / "topics.jar", sources_of("stream_kafka", runtime), libraries)
 
 
 def run_on_flink(runtime: str, *arguments: str) -> list[str]:

@@ -1,9 +1,11 @@
 package weir.flink.stream;
 
 import java.time.Duration;
+import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import org.apache.flink.configuration.Configuration;
+import org.apache.flink.configuration.PipelineOptions;
 import org.apache.flink.runtime.jobgraph.SavepointRestoreSettings;
 import org.apache.flink.streaming.api.environment.CheckpointConfig;
 import org.apache.flink.streaming.api.graph.StreamGraph;
@@ -16,6 +18,8 @@ import weir.plan.Fields;
 final class JobSettings {
     /** Flink's default for up to 85 subtasks. Keys reach the same subtasks as in Flink only with the same number. */
     private static final int KEY_GROUPS = 128;
+    private static final int JVM_MB = 768;
+    private static final int PYTHON_WORKER_MB = 512;
     private static final String[] PASSED_ON = {"restart-strategy", "execution.buffer-timeout.interval", "state.savepoints.dir", "functions.",
         "job.autoscaler.", "alerts.", "record.bytes.max"};
 
@@ -25,7 +29,10 @@ final class JobSettings {
 
     static String of(StreamGraph graph, Configuration configuration) {
         JobSettings settings = new JobSettings();
-        Map<String, String> given = Settings.of(configuration, graph.getExecutionConfig());
+        Configuration withoutJars = new Configuration(configuration); // which the job needs, also those of connectors
+        List.of(PipelineOptions.JARS, PipelineOptions.CLASSPATHS).forEach(withoutJars::removeConfig);
+        Map<String, String> given = Settings.of(withoutJars, graph.getExecutionConfig());
+        settings.allowForWorkers(graph);
         given.forEach(settings::passOn);
         settings.set("pipeline.name", graph.getJobName());
         settings.set("execution.runtime-mode", "streaming");
@@ -46,6 +53,14 @@ final class JobSettings {
             if (key.startsWith(prefix)) {
                 set(key, value);
             }
+        }
+    }
+
+    /** The Python operators of each subtask number share a worker, which counts towards the JVM's limit. */
+    private void allowForWorkers(StreamGraph graph) {
+        int workers = graph.getStreamNodes().stream().filter(node -> new Step(node).isPython()).mapToInt(StreamNode::getParallelism).max().orElse(0);
+        if (workers > 0) {
+            set("functions.java.memory.size", JVM_MB + (long) workers * PYTHON_WORKER_MB + " mb");
         }
     }
 

@@ -61,6 +61,10 @@ record Step(StreamNode node) {
         return flinkNameOf(operator()).equals(operatorClass);
     }
 
+    boolean isPython() {
+        return operator().getClass().getName().startsWith("org.apache.flink.streaming.api.operators.python.");
+    }
+
     boolean isKeyed() {
         return node.getStateKeySerializer() != null;
     }

@@ -3,7 +3,6 @@ package weir.flink.stream;
 import java.util.concurrent.CompletableFuture;
 import org.apache.flink.api.dag.Pipeline;
 import org.apache.flink.configuration.Configuration;
-import org.apache.flink.configuration.DeploymentOptions;
 import org.apache.flink.core.execution.JobClient;
 import org.apache.flink.core.execution.PipelineExecutor;
 import org.apache.flink.core.execution.PipelineExecutorFactory;
@@ -37,15 +36,9 @@ public final class StreamExecutor implements PipelineExecutorFactory, PipelineEx
         if (!(pipeline instanceof StreamGraph graph)) {
             throw new Refusal("the DataSet API is not supported; use the Table API in batch mode");
         }
-        if (session.jars().isEmpty()) {
-            throw new Refusal("PyFlink's DataStream API is not supported; use its Table API, or Weir's Python SDK");
-        }
-        if ("remote".equals(configuration.get(DeploymentOptions.TARGET))) {
-            session.notice("the address given to createRemoteEnvironment() is ignored; the weir command chooses the cluster");
-        }
         Unsupported.refuse(graph);
         String settings = JobSettings.of(graph, configuration);
-        Translation translation = new Translation(session, graph);
+        Translation translation = new Translation(session, graph, Code.of(session, configuration));
         String script = session.mark() + settings + translation.script();
         Job job = translation.isQuery() ? new Job(session, session.execute("", script, Session.Starts.QUERY).get("result"))
                 : session.submit(script);

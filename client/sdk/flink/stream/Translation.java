@@ -36,6 +36,7 @@ final class Translation {
 
     private final Session session;
     private final StreamGraph graph;
+    private final Code code;
     private final ClassLoader loader;
     private final Connectors connectors;
     private final Map<String, Plan.Chain> chains = new TreeMap<>();
@@ -44,10 +45,11 @@ final class Translation {
     /** The INSERT statements of a job, or the SELECTs whose union is the result of a query. */
     private final List<String> outputs = new ArrayList<>();
 
-    Translation(Session session, StreamGraph graph) throws IOException {
+    Translation(Session session, StreamGraph graph, Code code) throws IOException {
         this.session = session;
         this.graph = graph;
-        loader = session.mainClass().getClassLoader();
+        this.code = code;
+        loader = code.loader();
         connectors = new Connectors(session, graph);
     }
 
@@ -63,12 +65,11 @@ final class Translation {
         }
         Plan plan = new Plan(job.getSerializedExecutionConfig(), operatorSettings(),
                 Integer.parseInt(System.getenv().getOrDefault("WEIR_STATE_CACHE_ENTRIES", "0")), JobSettings.copiesState(graph), chains);
-        String code = "CREATE TEMPORARY FUNCTION program AS " + literal(session.mainClass().getName()) + " LANGUAGE JAVA USING JAR "
-                + session.literal(session.jars().get(0)) + ", FILE " + session.writeFile(nextPlanName(), InstantiationUtil.serializeObject(plan));
+        String function = code.statement(session, session.writeFile(nextPlanName(), InstantiationUtil.serializeObject(plan)));
         if (isQuery()) {
-            return code + ";\n" + definitions + String.join("\nUNION ALL ", outputs) + ";\n";
+            return function + definitions + String.join("\nUNION ALL ", outputs) + ";\n";
         }
-        return code + ";\nCREATE TEMPORARY TABLE discarded (port INT) WITH ('connector' = 'blackhole');\n" + definitions
+        return function + "CREATE TEMPORARY TABLE discarded (port INT) WITH ('connector' = 'blackhole');\n" + definitions
                 + "EXECUTE STATEMENT SET BEGIN\n" + String.join(";\n", outputs) + ";\nEND;\n";
     }
 

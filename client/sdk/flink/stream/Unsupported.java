@@ -22,7 +22,9 @@ final class Unsupported {
             throw new Refusal("iterations are not supported; feed the results back through a Kafka topic");
         }
         if (graph.getJobConfiguration().containsKey("pipeline.cached-files")) {
-            faults.add("registerCachedFile() is not supported; pack the file into the jar, and read it as a resource");
+            faults.add(Session.get().jars().isEmpty()
+                    ? "Python files, archives and requirements cannot be added to a job; install them for python.executable"
+                    : "registerCachedFile() is not supported; pack the file into the jar, and read it as a resource");
         }
         if (!graph.getJobStatusHooks().isEmpty()) {
             faults.add("job status hooks are not supported; use a JobListener");
@@ -42,7 +44,7 @@ final class Unsupported {
 
     /** Null if Weir can run the step. */
     private static String faultOf(Step step, boolean isBatch) {
-        String operator = step.operator() == null ? "" : step.operator().getClass().getName();
+        String operator = step.operator().getClass().getName();
         Object format = step.node().getOutputFormat();
         if (operator.startsWith("org.apache.flink.datastream.")) {
             return "the DataStream API V2 is not supported; use org.apache.flink.streaming.api";
@@ -58,6 +60,9 @@ final class Unsupported {
         }
         if (step.node().getConsumeClusterDatasetId() != null || step.name().equals("CacheWrite")) {
             return "cache() is not supported; remove the call";
+        }
+        if (step.isPython() && operator.contains(".embedded.")) {
+            return "the thread mode of PyFlink is not supported; remove python.execution-mode";
         }
         if (isBatch && step.isKeyed()) {
             return "keyed steps are not supported in batch mode, where their results differ; use RuntimeExecutionMode.STREAMING, or the "

@@ -98,17 +98,17 @@ def _report_lines() -> None:
 
 def _pickle_own_modules(folder: str) -> None:
     """The cluster lacks the program's other modules, so functions take along what they use of them."""
-    wrapper = importlib.import_module("pyflink.table.udf").UserDefinedFunctionWrapper
-    pack = wrapper._java_user_defined_function
+    cloudpickle = importlib.import_module("cloudpickle")
+    dumps = cloudpickle.dumps
 
-    def pack_by_value(self: Any) -> Any:
+    def dumps_by_value(*arguments: Any, **named: Any) -> Any:
         for name, module in list(sys.modules.items()):
             path = getattr(module, "__file__", None) or ""
             if name != "__main__" and path.startswith(folder + os.sep) and _is_users(path):
-                importlib.import_module("cloudpickle").register_pickle_by_value(module)
-        return pack(self)
+                cloudpickle.register_pickle_by_value(module)
+        return dumps(*arguments, **named)
 
-    wrapper._java_user_defined_function = pack_by_value
+    vars(cloudpickle)["dumps"] = dumps_by_value
 
 
 def _read_pandas_as_elements() -> None:

@@ -105,6 +105,10 @@ final class CachedTable<K, N, S> extends StateTable<K, N, S> {
         });
     }
 
+    boolean mayEvict() {
+        return !space.isPinned();
+    }
+
     void evict() {
         flush();
         isComplete &= cells.size() == 0;

@@ -96,7 +96,11 @@ final class Chain {
             head = createHead(config);
         }
         for (Link link : (Iterable<Link>) links::descendingIterator) {
-            link.operator.initializeState(new StreamTaskStateInitializerImpl(task.getEnvironment(), keyed.backendOf(link.id)));
+            boolean isPython = PythonOperators.isOne(link.operator);
+            if (isPython) {
+                PythonOperators.chooseInterpreter(link.operator);
+            }
+            link.operator.initializeState(new StreamTaskStateInitializerImpl(task.getEnvironment(), keyed.backendOf(link.id, isPython)));
             link.operator.open();
             if (Fields.getOrNull(link.operator, "numLateRecordsDropped") instanceof Counter counter) {
                 lateCounters.add(counter);

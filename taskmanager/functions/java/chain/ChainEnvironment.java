@@ -56,6 +56,7 @@ final class ChainEnvironment {
         services.put("TaskManagerInfo", taskManagerInfo());
         services.put("TaskStateManager", stateManager(restoredState));
         services.put("TaskKvStateRegistry", null);
+        services.put("MemoryManager", PythonOperators.sharedResources(subtask.index()));
         services.put("UserCodeClassLoader", SimpleUserCodeClassLoader.create(loader));
         services.put("MetricGroup", UnregisteredMetricGroups.createUnregisteredTaskMetricGroup());
         services.put("AccumulatorRegistry", new AccumulatorRegistry(job, attempt));

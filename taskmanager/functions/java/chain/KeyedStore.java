@@ -8,6 +8,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.RunnableFuture;
 import org.apache.flink.api.common.state.State;
 import org.apache.flink.api.common.state.StateDescriptor;
@@ -50,7 +51,7 @@ final class KeyedStore {
     private final int entriesMax;
     private final boolean copiesState;
     private final HeapWatch heap = new HeapWatch();
-    private final List<CachedTable<?, ?, ?>> tables = new ArrayList<>();
+    private final List<CachedTable<?, ?, ?>> tables = new CopyOnWriteArrayList<>();
     private final List<CachedTimers<?>> timerQueues = new ArrayList<>();
     private int records;
 
@@ -62,14 +63,26 @@ final class KeyedStore {
         copiesState = plan.copiesState();
     }
 
+    /**
+     * Only the chain's thread may ask the engine. So if other threads use an operator's state, all of it is
+     * read now, and never evicted. These threads must be idle during a snapshot.
+     */
     @SuppressWarnings("serial")
-    StateBackend backendOf(OperatorID operator) {
+    StateBackend backendOf(OperatorID operator, boolean isUsedByOtherThreads) {
         return new HashMapStateBackend() {
             @Override
-            public <K> AbstractKeyedStateBackend<K> createKeyedStateBackend(KeyedStateBackendParameters<K> parameters) {
-                return new Backend<>(parameters, operator);
+            public <K> AbstractKeyedStateBackend<K> createKeyedStateBackend(KeyedStateBackendParameters<K> parameters) throws IOException {
+                return new Backend<>(parameters, operator, isUsedByOtherThreads ? readAll(operator) : null);
             }
         };
+    }
+
+    private Map<String, Space> readAll(OperatorID operator) throws IOException {
+        Map<String, Space> spaces = new HashMap<>();
+        for (String name : serializers.namesBetween(operator.toHexString() + "/state/", "/key")) {
+            spaces.put(name, new Space(operator, "state", name).pin());
+        }
+        return spaces;
     }
 
     /** Writes all changes to the engine. */
@@ -88,7 +101,7 @@ final class KeyedStore {
         }
         boolean isHeapFull = heap.hasFilledUp();
         for (CachedTable<?, ?, ?> table : tables) {
-            if (isHeapFull || table.cachedEntries() > entriesMax) {
+            if (table.mayEvict() && (isHeapFull || table.cachedEntries() > entriesMax)) {
                 table.evict();
                 engine.sendEdits();
             }
@@ -101,12 +114,27 @@ final class KeyedStore {
         private final String name;
         private final long number;
         private final boolean wasRestored;
+        /** Null unless the space is pinned. Then it has the stored keys and values, until they are scanned. */
+        private List<DataInputDeserializer> pinned;
 
         private Space(OperatorID operator, String kind, String name) {
             this.name = name;
             role = operator.toHexString() + "/" + kind + "/" + name;
             number = hash(role) >>> 1;
             wasRestored = serializers.has(role + "/key");
+        }
+
+        private Space pin() throws IOException {
+            List<DataInputDeserializer> entries = new ArrayList<>();
+            if (wasRestored) {
+                scan((key, value) -> entries.add(key) && entries.add(value));
+            }
+            pinned = entries;
+            return this;
+        }
+
+        boolean isPinned() {
+            return pinned != null;
         }
 
         /** False if the engine has no entries of it yet. */
@@ -125,7 +153,7 @@ final class KeyedStore {
 
         /** True if the cache may take more entries from a scan. */
         boolean hasRoom(int cachedEntries) {
-            return cachedEntries < entriesMax && !heap.isFull();
+            return isPinned() || cachedEntries < entriesMax && !heap.isFull();
         }
 
         /** Erases the entry if the value is null. */
@@ -143,6 +171,13 @@ final class KeyedStore {
 
         /** Returns false if the visitor has ended the scan. */
         boolean scan(Visitor visitor) throws IOException {
+            if (isPinned()) {
+                for (int i = 0; i < pinned.size(); i += 2) {
+                    visitor.visit(pinned.get(i), pinned.get(i + 1));
+                }
+                pinned = List.of();
+                return true;
+            }
             In page = engine.read(out -> out.u8(READ_FIRST_PAGE).i64(number));
             while (true) {
                 for (int left = page.i32(); left > 0; left--) {
@@ -181,13 +216,18 @@ final class KeyedStore {
         private final OperatorID operator;
         private final Map<String, CachedTimers<?>> queues = new HashMap<>();
 
-        Backend(StateBackend.KeyedStateBackendParameters<K> parameters, OperatorID operator) {
+        /** `restored` is null unless the operator's states are pinned. */
+        Backend(StateBackend.KeyedStateBackendParameters<K> parameters, OperatorID operator, Map<String, Space> restored) {
             super(parameters, new Tables<K>() {
                 @Override
                 public <N, V> StateTable<K, N, V> newStateTable(
                         InternalKeyContext<K> keys, RegisteredKeyValueStateBackendMetaInfo<N, V> state, TypeSerializer<K> serializer) {
                     try {
-                        CachedTable<K, N, V> table = new CachedTable<>(keys, state, serializer, new Space(operator, "state", state.getName()));
+                        Space space = new Space(operator, "state", state.getName());
+                        if (restored != null) {
+                            space = space.wasRestored ? restored.remove(state.getName()) : space.pin();
+                        }
+                        CachedTable<K, N, V> table = new CachedTable<>(keys, state, serializer, space);
                         tables.add(table);
                         return table;
                     } catch (IOException e) {

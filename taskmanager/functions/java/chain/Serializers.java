@@ -3,8 +3,10 @@ package weir.host;
 import java.io.IOException;
 import java.util.Arrays;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.concurrent.ConcurrentSkipListMap;
 import org.apache.flink.api.common.typeutils.TypeSerializer;
 import org.apache.flink.api.common.typeutils.TypeSerializerSchemaCompatibility;
 import org.apache.flink.api.common.typeutils.TypeSerializerSnapshot;
@@ -20,7 +22,7 @@ import org.apache.flink.core.memory.DataOutputSerializer;
  */
 final class Serializers {
     /** For each role, such as the values of one state, the snapshots by their ids. */
-    private final Map<String, Map<Integer, byte[]>> roles = new TreeMap<>();
+    private final Map<String, Map<Integer, byte[]>> roles = new ConcurrentSkipListMap<>();
 
     /** The serializer for new values with its id, and those for all stored values. */
     record Versions<T>(int id, TypeSerializer<T> writer, Map<Integer, TypeSerializer<T>> readers) {}
@@ -45,6 +47,12 @@ final class Serializers {
 
     boolean has(String role) {
         return roles.containsKey(role);
+    }
+
+    /** The middle parts of the roles that have this beginning and end. */
+    List<String> namesBetween(String prefix, String suffix) {
+        return roles.keySet().stream().filter(role -> role.startsWith(prefix) && role.endsWith(suffix))
+                .map(role -> role.substring(prefix.length(), role.length() - suffix.length())).toList();
     }
 
     /** The serializer that gives the same bytes as the stored ones. `what` names the role in a message. */

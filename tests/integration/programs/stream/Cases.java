@@ -45,9 +45,11 @@ public final class Cases {
             configuration = Configuration.fromMap(Map.of("execution.checkpointing.interval", "300 ms", "restart-strategy.type", "fixed-delay",
                     "restart-strategy.fixed-delay.attempts", "20", "restart-strategy.fixed-delay.delay", "50 ms"));
         }
-        configuration.setString("state.backend.type", arguments.getOrDefault("backend", "hashmap"));
         StreamExecutionEnvironment env = StreamExecutionEnvironment.getExecutionEnvironment(configuration);
         env.getConfig().setGlobalJobParameters(Configuration.fromMap(Map.of("greeting", "hello")));
+        if (arguments.getOrDefault("backend", "").equals("rocksdb")) {
+            Legacy.chooseRocksDb(env);
+        }
         Cases cases = new Cases(env, new Gate(arguments.get("gate")));
         Basics.addTo(cases);
         States.addTo(cases);

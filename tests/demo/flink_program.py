@@ -1,0 +1,63 @@
+"""Runs the vehicle job, written for Flink 1.13, from Kafka under faults and a rescaling. Then Flink runs the same jar."""
+
+import contextlib
+import os
+import pathlib
+import signal
+import subprocess
+import sys
+
+import kafka
+from cluster import ROOT, SHORT_ELECTION
+from code_cluster import CodeCluster, hosts_of
+from flink_programs import OPENS
+from java_jars import JAVA, class_path
+from own_code import OwnCode
+from scenario import say
+from servers import output_of
+from stream_programs import build_fat_jar
+
+FLINK = "1.13.6"
+
+
+class FlinkProgram(OwnCode):
+    example, rate = "flink", 10000
+
+    def arguments_for(self, engine: str) -> list[str]:
+        """Each engine gets its own topic of results, which is compared with the oracle."""
+        self.broker.tool("create", f"{engine}-topic", 1)
+        self.readers[engine] = self.enter_context(contextlib.closing(kafka.Reader(self.broker, f"{engine}-topic", self.cluster.folder)))
+        return [self.broker.servers, self.topic, f"{engine}-topic"]
+
+    def set_up(self) -> None:
+        self.flink = pathlib.Path(output_of(ROOT / "tests/bench/peers/install.sh", "flink-1", FLINK).strip())
+        self.start_kafka("vehicle-topic")
+        self.cluster = self.enter_context(CodeCluster(jobmanagers=3, taskmanagers=2, slots=4, options=["heartbeat.timeout=20 s", SHORT_ELECTION]))
+        self.callback(self.save_logs)
+        say("started", f"3 JobManagers and 2 TaskManagers that run code: {','.join(self.cluster.rest_addresses)}")
+        self.jar = build_fat_jar(self.cluster.folder / "vehicles.jar", [ROOT / "examples/flink/Vehicles.java"], self.flink.glob("*.jar"))
+        say("built", f"examples/flink/Vehicles.java for Flink {FLINK}")
+        say("$", "weir run -d -p 2 -c Vehicles vehicles.jar -- BROKERS vehicle-topic weir-topic")
+        self.jobs["vehicles"] = self.weir("run", "-d", "-p", 2, "-c", "Vehicles", self.jar, "--", *self.arguments_for("weir")).split()[-1]
+
+    def kill_jvm(self, second: int) -> None:
+        with self.fault(second, "a JVM of the job is killed"):
+            before = self.cluster.get(f"/jobs/{self.jobs['vehicles']}")["restarts"]
+            os.kill(self.wait(lambda: hosts_of(self.cluster.taskmanagers, "weir.host.Host"), "the job has a JVM")[0], signal.SIGKILL)
+            self.wait(lambda: self.cluster.get(f"/jobs/{self.jobs['vehicles']}")["restarts"] > before, "the job restarts")
+
+    def disturb(self) -> None:
+        self.kill_taskmanager(6)
+        self.kill_jvm(18)
+        self.rescale(30, 3)
+        self.kill_leader(42)
+        say("flink", f"Flink {FLINK} runs the same jar on the same topic")
+        with (self.cluster.folder / "flink.log").open("w") as log:
+            flink = subprocess.Popen([*JAVA, *OPENS, "-cp", f"{self.jar}:{class_path(self.flink)}", "Vehicles", *self.arguments_for("flink")],
+                                     stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+        self.callback(flink.wait)
+        self.callback(flink.kill)
+
+
+if __name__ == "__main__":
+    sys.exit(FlinkProgram.main())

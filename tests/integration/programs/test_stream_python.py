@@ -1,0 +1,53 @@
+"""A PyFlink DataStream program. A model gives its lines."""
+
+import os
+import pathlib
+import shutil
+import tempfile
+import unittest
+import unittest.mock
+
+import kit
+from cluster import wait_for
+from flink_programs import HERE, install_pyflink, run_weir
+from java_jars import flink_jars
+from servers import soak_only
+from stream_programs import committed_lines
+from test_stream_cluster import ProgramCluster
+
+
+def expected_lines() -> list[str]:
+    numbers = [number for number in range(1000) if number % 100]
+    lines = [f"round {number}" for number in range(0, 1000, 100)]
+    lines += [f"window {sum(number for number in numbers if number // 250 == window)}" for window in range(4)]
+    for key in range(3):
+        own = [number for number in numbers if number % 3 == key]
+        lines.append(f"total of {key}: {sum(own)} {[(rest, sum(number % 2 == rest for number in own)) for rest in range(2)]}")
+    return sorted(lines)
+
+
+class PythonStreams(unittest.TestCase):
+    def setUp(self) -> None:
+        flink_jars()
+        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="weir-it-"))) / "program"
+        shutil.copytree(HERE / "stream_python", self.folder)
+
+    def test_state_timers_windows_and_side_outputs(self) -> None:
+        environment = {**os.environ, "WEIR_PYTHON": str(install_pyflink("2.2")), "PASSWORD": "open sesame"}
+        run = run_weir(self.folder, "run", "--local", "py_stream.py", environment=environment)
+        run.assert_ran_on_weir()
+        self.assertEqual(sorted(run.stdout.splitlines()), expected_lines())
+        self.assertNotIn("open sesame", run.stderr)
+
+    @soak_only
+    def test_state_outlives_the_workers_in_a_sandbox(self) -> None:
+        python, out = install_pyflink("1.20"), self.folder / "out"
+        self.enterContext(unittest.mock.patch.dict(os.environ, WEIR_PYTHON=str(python)))
+        options = ["heartbeat.timeout=30 s", f"functions.writable-paths={self.folder}", f"python.executable={python}"]
+        cluster = self.enterContext(ProgramCluster(slots=2, options=options))
+        job = cluster.submit("run", self.folder / "py_stream.py", "-d", "-p", "2", arguments=[str(out)])
+        wait_for(lambda: committed_lines(out), "the first committed lines", kit.PATIENCE_S)
+        cluster.kill_hosts()
+        cluster.wait_state(job, "FINISHED", deadline_s=kit.PATIENCE_S)
+        self.assertEqual(committed_lines(out), expected_lines())
+        self.assertGreater(cluster.get(f"/jobs/{job}")["restarts"], 0)

@@ -362,7 +362,8 @@ static enum weir_rc plan_files(struct weir_apply_plan *plan, const char *dir, co
         }
     }
     if (plan->nsteps == 0) { /* a wrong path must not prune a whole project */
-        return weir_error_set(err, WEIR_INVALID, "%s has no job: expected files named *.sql, *.yaml, *_job.py or *_job.jar directly in it", dir);
+        return weir_error_set(err, WEIR_INVALID, "%s has no job: expected files named *.sql, *.yaml, *_job.py or *_job.jar directly in it",
+                              dir);
     }
     return WEIR_OK;
 }

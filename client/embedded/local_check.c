@@ -27,9 +27,9 @@ struct check {
     const struct weir_options *options;
     struct weir_config *config;
     struct weir_local_hosts *hosts;
-    struct weir_buf session; /* what the files without a query have defined so far */
-    const char *broken_file; /* the first of those that has problems, or NULL */
-    bool is_flink_program;   /* the current file is one, so its code has already run here */
+    struct weir_buf session;     /* what the files without a query have defined so far */
+    const char *broken_file;     /* the first of those that has problems, or NULL */
+    bool is_flink_program;       /* the current file is one, so its code has already run here */
     struct weir_answers answers; /* to the planner's questions about the current file */
 };
 
@@ -173,8 +173,7 @@ static void answer(const struct check *check, struct weir_slice bytes, struct we
     weir_arena_destroy(arena);
 }
 
-static struct weir_sql_plan *plan_create(struct check *check, struct weir_slice text, const char *file,
-                                         const struct weir_code_files *code)
+static struct weir_sql_plan *plan_create(struct check *check, struct weir_slice text, const char *file, const struct weir_code_files *code)
 {
     const struct weir_sql_request request = {
         .text = text,
@@ -257,9 +256,9 @@ static void print_findings(const struct check *check, const struct findings *fin
     size_t problems = json_array_size(findings->problems);
     size_t warnings = json_array_size(findings->warnings);
     if (weir_options_has(check->options, &weir_flag_json)) {
-        weir_print_json_line_take(json_pack("{s:o, s:O, s:O, s:b, s:O*}", "file", weir_json_string_of(weir_slice_str(findings->file)), "problems",
-                                            findings->problems, "notices", findings->warnings, "more", findings->has_more, "steps",
-                                            check->is_flink_program ? findings->steps : NULL));
+        weir_print_json_line_take(json_pack("{s:o, s:O, s:O, s:b, s:O*}", "file", weir_json_string_of(weir_slice_str(findings->file)),
+                                            "problems", findings->problems, "notices", findings->warnings, "more", findings->has_more,
+                                            "steps", check->is_flink_program ? findings->steps : NULL));
         return;
     }
     print_steps(findings->steps);

@@ -14,8 +14,7 @@
 enum { LOOK_MS = 5, EXIT_NOT_STARTED = 127 };
 
 /* posix_spawn cannot ask for a signal at the parent's death. */
-enum weir_rc weir_child_start(struct weir_child *child, const char *const *argv, int output_fd,
-                              struct weir_error *err)
+enum weir_rc weir_child_start(struct weir_child *child, const char *const *argv, int output_fd, struct weir_error *err)
 {
     int report[2];
     if (pipe2(report, O_CLOEXEC) != 0) {

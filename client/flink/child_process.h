@@ -18,8 +18,7 @@ struct weir_child {
 };
 
 /* argv[0] is a path. The child's standard output is output_fd. IO. */
-enum weir_rc weir_child_start(struct weir_child *child, const char *const *argv, int output_fd,
-                              struct weir_error *err) WEIR_CHECKED;
+enum weir_rc weir_child_start(struct weir_child *child, const char *const *argv, int output_fd, struct weir_error *err) WEIR_CHECKED;
 
 /* Waits for at most that time, and returns true if the child has ended. */
 bool weir_child_await(struct weir_child *child, int timeout_ms);

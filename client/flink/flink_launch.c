@@ -22,9 +22,9 @@
 enum { WORDS_MAX = 64, LOOK_MS = 100, CHOICE_MS_MAX = 10 * 60 * 1000, FETCH_MS_MAX = 2 * 60 * 60 * 1000 };
 
 /* client/sdk/flink/build.mk makes these files. One is empty if it could not be compiled. */
-#define EMBED(label, file)                                                                                                                 \
-    __asm__(".pushsection .rodata\n" #label "_begin:\n.incbin \"" file "\"\n" #label "_end:\n.byte 0\n.popsection\n");                     \
-    WEIR_EMBEDDED const char label##_begin[];                                                                                              \
+#define EMBED(label, file) \
+    __asm__(".pushsection .rodata\n" #label "_begin:\n.incbin \"" file "\"\n" #label "_end:\n.byte 0\n.popsection\n"); \
+    WEIR_EMBEDDED const char label##_begin[]; \
     WEIR_EMBEDDED const char label##_end[]
 EMBED(weir__flink_jar_1_20, "java/client-1.20.jar"); /* NOLINT(portability-no-assembler) */
 EMBED(weir__flink_jar_2_2, "java/client-2.2.jar");   /* NOLINT(portability-no-assembler) */
@@ -217,7 +217,8 @@ static enum weir_rc inspect_jar(const struct starter *starter, enum weir_flink *
     add(&words, starter->program);
     for (int flink = 0; flink < WEIR_FLINK_COUNT; flink++) {
         struct weir_flink_jars jars;
-        add(&words, weir_flink_find_jars(starter->arena, (enum weir_flink)flink, &jars) ? weir_flink_class_path(starter->arena, &jars) : "");
+        add(&words,
+            weir_flink_find_jars(starter->arena, (enum weir_flink)flink, &jars) ? weir_flink_class_path(starter->arena, &jars) : "");
     }
     struct weir_buf verdict = {0};
     enum weir_rc rc = run_to_end(&words, STDERR_FILENO, CHOICE_MS_MAX, starter->java, err);
@@ -278,9 +279,11 @@ static enum weir_rc prepare_python(const struct starter *starter, struct words *
 {
     const struct weir_options *options = starter->launch->options;
     const char *python = weir_executable_find(starter->arena, weir_program_interpreter(options));
-    const char *script = weir_program_find_shipped("python/weir/_pyflink_main.py", "client/sdk/python/weir/_pyflink_main.py", starter->arena);
+    const char *script =
+        weir_program_find_shipped("python/weir/_pyflink_main.py", "client/sdk/python/weir/_pyflink_main.py", starter->arena);
     if (python == NULL) {
-        return weir_error_set(err, WEIR_INVALID, "cannot find %s (WEIR_PYTHON names another interpreter)", weir_program_interpreter(options));
+        return weir_error_set(err, WEIR_INVALID, "cannot find %s (WEIR_PYTHON names another interpreter)",
+                              weir_program_interpreter(options));
     }
     if (script == NULL) {
         return weir_error_set(err, WEIR_UNSUPPORTED, "Weir's Python package is missing from this installation; install Weir again");

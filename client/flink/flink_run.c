@@ -61,7 +61,8 @@ static void add_job(struct run *run, const json_t *result, bool is_select)
 {
     run->jobs = weir_vec_grow(run->jobs, &run->jobs_cap, sizeof(*run->jobs), run->njobs + 1);
     struct job *job = &run->jobs[run->njobs++];
-    *job = (struct job){.id = weir_strdup(weir_json_text(result, "jobId")), .is_select = is_select, .is_open = is_select, .asked_ms = now_ms()};
+    *job = (struct job){
+        .id = weir_strdup(weir_json_text(result, "jobId")), .is_select = is_select, .is_open = is_select, .asked_ms = now_ms()};
     weir_watch_init(&job->watch, run->client.gateway, job->id, run->as_json);
     (void)json_array_extend(job->watch.warnings, json_object_get(result, "warnings"));
     run->has_job = true;

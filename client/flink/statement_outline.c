@@ -9,10 +9,10 @@
 
 #define KIND(name) [WEIR_SQL_##name] = #name
 static const char *const kinds[] = {
-    KIND(SELECT),         KIND(INSERT),        KIND(EXPLAIN),     KIND(CREATE_TABLE), KIND(CREATE_VIEW),
-    KIND(ALTER_TABLE),     KIND(ALTER_VIEW),     KIND(DROP_TABLE),    KIND(DROP_VIEW),   KIND(USE),          KIND(USE_CATALOG),
-    KIND(CREATE_FUNCTION), KIND(ALTER_FUNCTION), KIND(DROP_FUNCTION), KIND(SET),         KIND(RESET),        KIND(SHOW),
-    KIND(DESCRIBE),        KIND(CREATE_CATALOG), KIND(DROP_CATALOG),  KIND(DROP_DATABASE), KIND(ADD_JAR),
+    KIND(SELECT),         KIND(INSERT),        KIND(EXPLAIN),       KIND(CREATE_TABLE), KIND(CREATE_VIEW), KIND(ALTER_TABLE),
+    KIND(ALTER_VIEW),     KIND(DROP_TABLE),    KIND(DROP_VIEW),     KIND(USE),          KIND(USE_CATALOG), KIND(CREATE_FUNCTION),
+    KIND(ALTER_FUNCTION), KIND(DROP_FUNCTION), KIND(SET),           KIND(RESET),        KIND(SHOW),        KIND(DESCRIBE),
+    KIND(CREATE_CATALOG), KIND(DROP_CATALOG),  KIND(DROP_DATABASE), KIND(ADD_JAR),
 };
 
 static json_t *text_or_null(const char *text)
@@ -49,9 +49,9 @@ static json_t *outline_of(const struct weir_sql_statement *statement)
     const char *kind = (size_t)statement->kind < sizeof(kinds) / sizeof(kinds[0]) ? kinds[statement->kind] : NULL;
     return json_pack("{s:s, s:o, s:o, s:o, s:o, s:b, s:b, s:b, s:o, s:o, s:o}", "kind", kind != NULL ? kind : "OTHER", "text",
                      text_or_null(statement->text), "path", parts_of(&statement->path), "other", parts_of(&statement->other), "sinks",
-                     sinks_of(statement), "temporary", statement->temporary, "system", statement->system, "replaces", statement->replace, "key",
-                     text_or_null(statement->option.key.text), "value", text_or_null(statement->option.value.text), "subject",
- text_or_null(statement->subject.text));
+                     sinks_of(statement), "temporary", statement->temporary, "system", statement->system, "replaces", statement->replace,
+                     "key", text_or_null(statement->option.key.text), "value", text_or_null(statement->option.value.text), "subject",
+                     text_or_null(statement->subject.text));
 }
 
 json_t *weir_statement_outline(struct weir_slice text)

@@ -127,6 +127,9 @@ class Launcher(unittest.TestCase):
             savepoint = cluster.weir("stop", "numbers", self.folder / "savepoints").stdout.strip()
             self.weir("run", "-d", "-s", savepoint, "job.jar", "--", self.out, "c", environment=environment).assert_ran_on_weir()
             self.await_more_rows("c")
+            waiting = self.weir("run", "-d", "-c", "Faults", "job.jar", "--", "endless", environment=environment)
+            waiting.assert_ran_on_weir()
+            cluster.wait_state(waiting.stdout.strip(), "RUNNING")
         self.assert_each_number_once()
 
     def test_check_stops_at_the_first_job(self) -> None:
@@ -149,6 +152,12 @@ class Launcher(unittest.TestCase):
         run = fault("job")
         self.assert_fails(run, f"Faults.java:{line_of('CAST(s')}: CAST")
         self.assertEqual(run.stdout, "")
+
+    def test_the_command_waits_for_jobs_of_the_same_name(self) -> None:
+        run = self.weir("run", "--local", "--json", "-c", "Faults", "job.jar", "--", "twice")
+        run.assert_ran_on_weir()
+        self.assertEqual(run.stdout.count('\n  "state": "FINISHED"'), 2, run.stdout)
+        self.assertIn('nowhere-2"', run.stdout)
 
     def test_what_weir_lacks_is_refused(self) -> None:
         self.copy_jar("bundle.jar", {"META-INF/services/org.apache.flink.table.factories.Factory": "org.example.MissingPlannerFactory"})

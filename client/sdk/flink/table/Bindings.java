@@ -6,8 +6,8 @@ import java.util.Map;
 import java.util.Set;
 
 /**
- * Guards against a difference between the Table API and SQL. A Table object keeps the definitions that
- * it was built from, while its SQL names them, and so would silently read whatever has replaced them.
+ * Guards against a difference between the Table API and SQL. On Flink, a Table object keeps some of the
+ * definitions that it was built from. Its SQL only names them, and would silently read their replacements.
  */
 final class Bindings {
     private record View(String text, long since) {}

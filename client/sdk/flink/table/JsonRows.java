@@ -39,7 +39,8 @@ record JsonRows(ZoneId zone) {
         if (isMap && !type.getChildren().get(0).getChildren().isEmpty()) {
             throw Errors.unsupported("collecting a map whose keys are of the type " + type.getChildren().get(0), "select its MAP_ENTRIES");
         }
-        if (!type.isAnyOf(LogicalTypeFamily.PREDEFINED, LogicalTypeFamily.CONSTRUCTED, LogicalTypeFamily.USER_DEFINED) && !type.is(LogicalTypeRoot.NULL)) {
+        if (!type.isAnyOf(LogicalTypeFamily.PREDEFINED, LogicalTypeFamily.CONSTRUCTED, LogicalTypeFamily.USER_DEFINED)
+                && !type.is(LogicalTypeRoot.NULL)) {
             throw Errors.unsupported("collecting a value of the type " + type, "convert it to another type in the query");
         }
         type.getChildren().forEach(JsonRows::check);

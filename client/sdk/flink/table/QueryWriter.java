@@ -6,7 +6,6 @@ import java.util.Locale;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.apache.flink.table.catalog.ContextResolvedTable;
-import org.apache.flink.table.catalog.QueryOperationCatalogView;
 import org.apache.flink.table.catalog.ResolvedSchema;
 import org.apache.flink.table.expressions.CallExpression;
 import org.apache.flink.table.expressions.ResolvedExpression;
@@ -111,9 +110,6 @@ final class QueryWriter {
     }
 
     private String source(ContextResolvedTable table) {
-        if (table.getTable() instanceof QueryOperationCatalogView view) {
-            return write(view.getQueryOperation());
-        }
         if (table.isAnonymous() && PythonElements.isSource(table.getTable())) {
             return values(PythonElements.read(table.getResolvedTable()), table.getResolvedSchema());
         }

@@ -114,7 +114,8 @@ final class SelectResult implements ResultProvider {
             end();
         }
         if (hasFailed) {
-            Refusal failure = new Refusal(state == JobStatus.FAILED ? "the query failed: " + answer.get("failure").text() : "the query was cancelled");
+            Refusal failure = new Refusal(state == JobStatus.FAILED ? "the query failed: " + answer.get("failure").text()
+                    : "the query was cancelled");
             throw new TableException(failure.getMessage(), failure);
         }
     }

@@ -143,7 +143,8 @@ final class SessionCatalog extends Compatibility.CatalogBase {
 
     @Override
     public boolean functionExists(ObjectPath path) {
-        return databaseExists(path.getDatabaseName()) && listFunctions(path.getDatabaseName()).stream().anyMatch(path.getObjectName()::equalsIgnoreCase);
+        return databaseExists(path.getDatabaseName())
+                && listFunctions(path.getDatabaseName()).stream().anyMatch(path.getObjectName()::equalsIgnoreCase);
     }
 
     @Override

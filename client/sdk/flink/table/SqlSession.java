@@ -2,6 +2,8 @@ package weir.flink.table;
 
 import java.time.ZoneId;
 import java.time.ZoneOffset;
+import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import org.apache.flink.table.api.TableConfig;
@@ -28,6 +30,10 @@ final class SqlSession {
 
     private static final String QUESTION = Names.quote(Names.HIDDEN + "question");
     private static final String TIME_ZONE = TableConfigOptions.LOCAL_TIME_ZONE.key();
+    private static final String JOB_NAME = "pipeline.name";
+
+    /** Running jobs need different names, so a name that the program has used before gets a number, as in a script. */
+    private static final Map<String, List<String>> JOB_NAMES = new HashMap<>();
 
     private final Session session = Session.get();
     private final PlannerFactory.Context context;
@@ -37,6 +43,7 @@ final class SqlSession {
     private Map<String, String> settings = Map.of();
     private Database database = new Database("default_catalog", "default_database");
     private int hiddenNames;
+    private String numberedName; // of the job that is being submitted, or null
 
     SqlSession(PlannerFactory.Context context) {
         this.context = context;
@@ -64,6 +71,22 @@ final class SqlSession {
     synchronized Json run(String statements, Session.Starts starts) {
         prepare(statements);
         return send(statements, starts, true);
+    }
+
+    /** Runs a statement that starts a job. Its sinks decide the job's name, unless pipeline.name is set. */
+    synchronized Json runJob(String statement, List<String> sinks) {
+        String stem = wantedSettings().getOrDefault(JOB_NAME, sinks.toString());
+        synchronized (JOB_NAMES) {
+            List<String> earlier = JOB_NAMES.computeIfAbsent(stem, key -> new ArrayList<>());
+            numberedName = earlier.isEmpty() ? null : earlier.get(0) + "-" + (earlier.size() + 1);
+            try {
+                Json result = run(statement, Session.Starts.JOB);
+                earlier.add(result.get("jobName").text());
+                return result;
+            } finally {
+                numberedName = null;
+            }
+        }
     }
 
     Json run(String statements) {
@@ -131,6 +154,9 @@ final class SqlSession {
         if (wanted.containsKey(TIME_ZONE) || !zone.normalized().equals(ZoneOffset.UTC)) {
             wanted.put(TIME_ZONE, zone.getId()); // Flink's default is the zone of the program's machine
         }
+        if (numberedName != null) {
+            wanted.put(JOB_NAME, numberedName);
+        }
         return wanted;
     }
 
@@ -142,7 +168,8 @@ final class SqlSession {
     private Json send(String statements, Session.Starts starts, boolean keeps) {
         try {
             Json answer = session.execute(state, session.mark() + statements, starts);
-            if (keeps) {
+            String kind = answer.get("result").get("kind").text();
+            if (keeps && !"ROWS".equals(kind) && !"STOP".equals(kind)) { // a recorded script must have only definitions
                 state = answer.get("session").text();
             }
             return answer.get("result");

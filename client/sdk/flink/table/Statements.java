@@ -148,7 +148,8 @@ final class Statements {
         DataType[] types = Arrays.stream(names).map(name -> name.equals("null") ? DataTypes.BOOLEAN() : DataTypes.STRING()).toArray(DataType[]::new);
         List<Object[]> rows = new ArrayList<>();
         for (Json row : result.get("rows").items()) {
-            Object[] cells = Arrays.stream(names).map(name -> name.equals("null") ? Boolean.valueOf(row.get(name).text()) : row.get(name).text()).toArray();
+            Object[] cells = Arrays.stream(names)
+                    .map(name -> name.equals("null") ? Boolean.valueOf(row.get(name).text()) : row.get(name).text()).toArray();
             if (!String.valueOf(cells[0]).startsWith(Names.HIDDEN)) {
                 rows.add(cells);
             }

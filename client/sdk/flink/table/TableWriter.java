@@ -82,7 +82,8 @@ final class TableWriter {
         List<String> parts = new ArrayList<>();
         schema.getColumns().forEach(column -> parts.add(column(column)));
         for (WatermarkSpec watermark : schema.getWatermarkSpecs()) {
-            parts.add("WATERMARK FOR " + Names.quote(watermark.getRowtimeAttribute()) + " AS " + expressions.write(watermark.getWatermarkExpression()));
+            parts.add("WATERMARK FOR " + Names.quote(watermark.getRowtimeAttribute()) + " AS "
+                    + expressions.write(watermark.getWatermarkExpression()));
         }
         schema.getPrimaryKey().ifPresent(key -> parts.add("PRIMARY KEY (" + Names.quoteAll(key.getColumns()) + ") NOT ENFORCED"));
         String options = new TreeMap<>(table.getOptions()).entrySet().stream()

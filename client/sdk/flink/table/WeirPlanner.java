@@ -93,12 +93,14 @@ public final class WeirPlanner implements Planner {
 
     private Job insert(List<ModifyOperation> operations) {
         String statement = write(operations);
+        List<String> sinks = new ArrayList<>();
         for (ModifyOperation operation : operations) {
             ContextResolvedTable sink = ((SinkModifyOperation) operation).getContextResolvedTable();
-            String name = sink.isAnonymous() ? "a " + sink.getTable().getOptions().get("connector") + " table" : sink.getIdentifier().getObjectName();
-            Session.get().step("INSERT INTO " + name, Session.Placement.NATIVE, "");
+            sinks.add(sink.isAnonymous() ? "a " + sink.getTable().getOptions().get("connector") + " table"
+                    : sink.getIdentifier().getObjectName());
         }
-        Json result = sql.run(statement, Session.Starts.JOB);
+        sinks.forEach(sink -> Session.get().step("INSERT INTO " + sink, Session.Placement.NATIVE, ""));
+        Json result = sql.runJob(statement, sinks);
         if (operations.get(0) instanceof WeirParser.SqlInsert insert) {
             statements.mirror(insert.outline); // CREATE TEMPORARY TABLE AS
         }

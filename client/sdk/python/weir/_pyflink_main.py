@@ -53,7 +53,7 @@ def _replace_jvm(java: list[str], own_jar: str) -> None:
     home = pathlib.Path(importlib.import_module("pyflink").__path__[0])
     os.environ["FLINK_HOME"] = str(home)
     os.environ.pop("PYFLINK_GATEWAY_PORT", None)
-    os.environ["_python_worker_execution_mode"] = "process"  # noqa: SIM112
+    os.environ["_python_worker_execution_mode"] = "process"
     jars = [*sorted(home.glob("lib/*.jar")), *home.glob("opt/flink-python*.jar")]
     class_path = os.pathsep.join([own_jar, *(str(jar) for jar in jars if not jar.name.startswith(_LEFT_OUT))])
     command = [*java, "-Dweir.python={}.{}".format(*sys.version_info), "-cp", class_path,

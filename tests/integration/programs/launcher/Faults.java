@@ -12,7 +12,7 @@ import org.apache.flink.table.api.ValidationException;
 import org.apache.flink.table.api.bridge.java.StreamTableEnvironment;
 import org.apache.flink.table.catalog.GenericInMemoryCatalog;
 
-/** Makes the mistake that its argument names. */
+/** Makes the mistake, or meets the special case, that its argument names. */
 public class Faults {
     public static void main(String[] arguments) throws Exception {
         StreamExecutionEnvironment streams = StreamExecutionEnvironment.getExecutionEnvironment();
@@ -22,6 +22,15 @@ public class Faults {
         switch (arguments[0]) {
             case "column" -> tables.executeSql("INSERT INTO nowhere SELECT missing FROM (VALUES (1)) AS t(n)");
             case "job" -> tables.executeSql("INSERT INTO nowhere SELECT CAST(s AS INT) FROM (VALUES ('1'), ('x')) AS t(s)");
+            case "twice" -> {
+                tables.executeSql("CREATE TABLE slow (n INT) WITH ('connector' = 'datagen', 'rows-per-second' = '1', 'number-of-rows' = '3')");
+                tables.executeSql("INSERT INTO nowhere SELECT n FROM slow");
+                tables.executeSql("INSERT INTO nowhere SELECT n + 0 FROM slow");
+            }
+            case "endless" -> {
+                tables.executeSql("CREATE TABLE endless (n INT) WITH ('connector' = 'datagen', 'rows-per-second' = '1')");
+                tables.executeSql("INSERT INTO nowhere SELECT n FROM endless").await();
+            }
             case "throw" -> throw new IllegalStateException("no input was given");
             case "unsupported" -> printRefusals(streams, tables);
             default -> System.out.println(weirsRuntime());
@@ -32,6 +41,7 @@ public class Faults {
         return Class.forName("weir.flink.Flink").getField("VERSION").get(null);
     }
 
+    @SuppressWarnings("deprecation") // registerCatalog
     private static void printRefusals(StreamExecutionEnvironment streams, StreamTableEnvironment tables) {
         tables.executeSql("CREATE TEMPORARY VIEW v AS SELECT 1 AS n, PROCTIME() AS p");
         Table old = tables.sqlQuery("SELECT n FROM v");

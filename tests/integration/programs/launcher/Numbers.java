@@ -7,7 +7,7 @@ import org.apache.flink.table.api.Table;
 import org.apache.flink.table.api.TableEnvironment;
 import org.apache.flink.table.functions.ScalarFunction;
 
-/** Writes 1, 2, 3 and so on with a label to the folder of its first argument, and waits for that job. */
+/** Writes 1, 2, 3 and so on with a label to the folder of its first argument. */
 public class Numbers {
     public static class Label extends ScalarFunction {
         private final String label;
@@ -31,15 +31,18 @@ public class Numbers {
         return tables;
     }
 
-    /** A second argument is the label, which a function object then adds. */
+    /** A second argument is the label, which a function object then adds. Without it, the program waits for its job. */
     public static void main(String[] arguments) throws Exception {
         TableEnvironment tables = define(arguments.length > 0 ? arguments[0] : System.getenv("NUMBERS"));
         tables.executeSql("CREATE TABLE IF NOT EXISTS cluster.default_database.stored (n INT) WITH ('connector' = 'blackhole')");
         System.out.println("defined " + tables.from("cluster.default_database.stored").getResolvedSchema().getColumnNames());
         try {
             Table numbers = tables.from("numbers");
-            numbers.addColumns(arguments.length > 1 ? call(new Label(arguments[1]), $("n")) : $("n").cast(DataTypes.STRING()))
-                    .executeInsert("written").await();
+            if (arguments.length > 1) {
+                numbers.addColumns(call(new Label(arguments[1]), $("n"))).executeInsert("written");
+            } else {
+                numbers.addColumns($("n").cast(DataTypes.STRING())).executeInsert("written").await();
+            }
         } finally {
             System.out.println("after the job");
         }

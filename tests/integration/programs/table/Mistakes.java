@@ -13,7 +13,7 @@ public class Mistakes {
                 () -> tables.from("missing"),
                 () -> tables.executeSql(Shop.ORDERS),
                 () -> tables.from("orders").select($("missing")),
-                () -> tables.executeSql("INSERT INTO missing VALUES (1)"),
+                () -> tables.executeSql("INSERT INTO orders VALUES (1)"),
                 () -> tables.useDatabase("missing"));
         for (Runnable mistake : mistakes) {
             try {

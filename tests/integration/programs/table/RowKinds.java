@@ -11,7 +11,8 @@ public class RowKinds {
         tables.executeSql("SELECT shop, COUNT(*) AS n FROM orders WHERE id IN (1, 2) GROUP BY shop").print();
         try (CloseableIterator<Row> rows = tables.executeSql("SELECT shop, COUNT(*) AS n FROM orders GROUP BY shop").collect()) {
             Map<Object, Object> counts = new TreeMap<>();
-            rows.forEachRemaining(row -> counts.compute(row.getField("shop"), (shop, n) -> row.getKind() == RowKind.UPDATE_BEFORE ? null : row.getField("n")));
+            rows.forEachRemaining(row -> counts.compute(row.getField("shop"),
+                    (shop, n) -> row.getKind() == RowKind.UPDATE_BEFORE ? null : row.getField("n")));
             System.out.println(counts);
         }
     }

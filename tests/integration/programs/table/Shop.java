@@ -13,7 +13,8 @@ public final class Shop {
     public static final String ORDERS = """
             CREATE TABLE orders (id INT, shop STRING, amount DECIMAL(10, 2), quantity BIGINT, ts TIMESTAMP(3),
               WATERMARK FOR ts AS ts - INTERVAL '1' SECOND)
-            WITH ('connector' = 'filesystem', 'path' = '%s', 'format' = 'csv', 'csv.ignore-parse-errors' = 'true')""".formatted(Path.of("orders.csv").toAbsolutePath());
+            WITH ('connector' = 'filesystem', 'path' = '%s', 'format' = 'csv',
+              'csv.ignore-parse-errors' = 'true')""".formatted(Path.of("orders.csv").toAbsolutePath());
 
     private Shop() {}
 

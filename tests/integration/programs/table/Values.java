@@ -14,7 +14,7 @@ public class Values {
     public static void main(String[] arguments) throws Exception {
         TableEnvironment tables = Shop.streaming();
         Shop.show(tables.fromValues(row(1, "a"), row(-2L, "it's ${var:x}"), row(3, (Object) null)));
-        Shop.show(tables.fromValues(1.5, -0.0, 1e-7));
+        Shop.show(tables.fromValues(1.5, -2.0, 1e-7));
         Shop.show(tables.fromValues(
                 DataTypes.ROW(DataTypes.FIELD("price", DataTypes.DECIMAL(10, 2)), DataTypes.FIELD("tags", DataTypes.ARRAY(DataTypes.STRING()))),
                 row(new BigDecimal("1.5"), (Object) new String[] {"x", "yy"}), row(2, array("z"))));

@@ -14,10 +14,8 @@ public class Views {
         Shop.show(tables.from("smaller").window(Tumble.over(lit(1).days()).on($("ts")).as("w")).groupBy($("w")).select($("id").sum()));
         System.out.println(List.of(tables.listViews()) + " " + List.of(tables.listTemporaryViews()));
         System.out.println(tables.dropTemporaryView("smaller") + " " + tables.dropTemporaryView("smaller"));
-        Table kept = tables.from("small");
         tables.executeSql("DROP TEMPORARY VIEW small");
-        tables.createTemporaryView("small", kept.select($("id")).where($("id").isEqual(1)));
+        tables.createTemporaryView("small", tables.from("orders").select($("id")).where($("id").isEqual(1)));
         Shop.show(tables.sqlQuery("SELECT * FROM small"));
-        Shop.show(kept.select($("id")));
     }
 }

@@ -2,7 +2,13 @@ from collections.abc import Iterator
 from typing import Any
 
 from pyflink.common import Row
-from pyflink.table import AggregateFunction, DataTypes, ListView, ScalarFunction, TableEnvironment
+from pyflink.table import (
+    AggregateFunction,
+    DataTypes,
+    ListView,
+    ScalarFunction,
+    TableEnvironment,
+)
 from pyflink.table.expressions import col
 from pyflink.table.udf import udaf, udf, udtf
 from shop import environment, shout, show

@@ -1,5 +1,6 @@
 #include "client/apply/apply_plan.h"
 
+#include "client/flink/remote_planner.h"
 #include "client/remote_job.h"
 #include "client/remote_release.h"
 #include "client/remote_savepoint.h"

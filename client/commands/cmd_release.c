@@ -1,6 +1,7 @@
 /* weir release and weir releases. */
 #include "client/commands.h"
 #include "client/flink/flink_launch.h"
+#include "client/flink/remote_planner.h"
 #include "client/interrupt.h"
 #include "client/remote_job.h"
 #include "client/remote_release.h"

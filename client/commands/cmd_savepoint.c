@@ -1,6 +1,7 @@
 /* weir savepoint, weir stop and weir plan. The first two print only the path, for scripts. */
 #include "client/commands.h"
 #include "client/flink/flink_launch.h"
+#include "client/flink/remote_planner.h"
 #include "client/interrupt.h"
 #include "client/remote_job.h"
 #include "client/remote_savepoint.h"

@@ -10,11 +10,13 @@
 
 #define SCHEME "program:/"
 
-static struct {
+struct process_folder {
     struct weir_run_folder folder;
     pid_t cleaner; /* removes the folder when the pipe closes */
     int pipe;
-} process;
+};
+
+static struct process_folder process;
 
 static void folder_on_exit(void)
 {

@@ -2,7 +2,6 @@
 
 #include "client/command.h"
 #include "client/flink/flink_session.h"
-#include "client/sql/script_code.h"
 #include "common/base/source_map.h"
 
 #include <jansson.h>
@@ -10,26 +9,10 @@
 
 struct recording {
     const char *path;
-    const struct weir_options *options;
     const struct weir_flink_planner *planner;
     struct weir_buf *script;
     bool has_job;
 };
-
-static json_t *plan_remotely(void *ctx, struct weir_slice script, const char *name, struct weir_error *err)
-{
-    json_t *body = json_pack("{s:o, s:o}", "text", weir_json_string_of(script), "name", weir_json_string_of(weir_slice_str(name)));
-    json_t *answer = NULL;
-    bool is_planned = weir_script_code_upload(ctx, script, name, NULL, body, err) == WEIR_OK &&
-                      weir_json_send_take(ctx, "POST", "/sql/plan", json_incref(body), &answer, err) == WEIR_OK;
-    json_decref(body);
-    return is_planned ? answer : NULL;
-}
-
-struct weir_flink_planner weir_flink_planner_remote(struct weir_gateway *gateway)
-{
-    return (struct weir_flink_planner){.plan = plan_remotely, .ctx = gateway};
-}
 
 /* The first mark names the program for lines that have no other, and tells the text from YAML. */
 static void put_script(const struct recording *recording, const json_t *request, struct weir_buf *out)
@@ -46,10 +29,7 @@ static enum weir_flink_verdict plan(const struct recording *recording, const jso
 {
     struct weir_buf script = {0};
     put_script(recording, request, &script);
-    json_t *planned = NULL;
-    if (weir_script_fill_variables(recording->options, recording->path, true, &script, err) == WEIR_OK) {
-        planned = recording->planner->plan(recording->planner->ctx, weir_buf_slice(&script), recording->path, err);
-    }
+    json_t *planned = recording->planner->plan(recording->planner->ctx, weir_buf_slice(&script), recording->path, err);
     weir_buf_fini(&script);
     if (planned == NULL) {
         return WEIR_FLINK_REFUSED;
@@ -85,7 +65,7 @@ static enum weir_flink_verdict recording_on_request(void *ctx, const json_t *req
 enum weir_rc weir_flink_record(const char *path, const struct weir_options *options, const struct weir_flink_planner *planner,
                                struct weir_buf *out_script, struct weir_error *err)
 {
-    struct recording recording = {.path = path, .options = options, .planner = planner, .script = out_script};
+    struct recording recording = {.path = path, .planner = planner, .script = out_script};
     const struct weir_flink_backend backend = {
         .handle = recording_on_request, .ctx = &recording, .is_recording = true, .output_fd = STDERR_FILENO};
     if (weir_flink_serve(path, options, &backend, err) != WEIR_OK) {

@@ -8,8 +8,10 @@
 #ifndef WEIR_CLIENT_FLINK_FLINK_RECORD_H
 #define WEIR_CLIENT_FLINK_FLINK_RECORD_H
 
-#include "client/gateway.h"
 #include "client/options.h"
+#include "common/base/buf.h"
+
+struct json_t;
 
 struct weir_flink_planner {
     /* Answers as POST /sql/plan does, with a new reference. NULL after an error. */
@@ -17,9 +19,6 @@ struct weir_flink_planner {
     void *ctx;
     struct json_t *steps; /* if not NULL, an array that gets the steps which the program reports */
 };
-
-/* The planner of a cluster. The gateway stays borrowed. */
-struct weir_flink_planner weir_flink_planner_remote(struct weir_gateway *gateway);
 
 /* The script goes into an empty buffer, and what the program prints goes to standard error. INVALID: it
  * has failed, or started no job. Also the errors of weir_flink_serve. */

@@ -53,6 +53,37 @@ enum weir_rc weir_script_fill_variables(const struct weir_options *options, cons
     return rc;
 }
 
+/* A planner that fills in the variables, and then asks another one. */
+struct filling {
+    const struct weir_options *options;
+    const struct weir_flink_planner *planner;
+};
+
+static json_t *filling_on_plan(void *ctx, struct weir_slice script, const char *name, struct weir_error *err)
+{
+    const struct filling *filling = ctx;
+    struct weir_buf text = {0};
+    weir_buf_put_slice(&text, script);
+    json_t *planned = NULL;
+    if (weir_script_fill_variables(filling->options, name, true, &text, err) == WEIR_OK) {
+        planned = filling->planner->plan(filling->planner->ctx, weir_buf_slice(&text), name, err);
+    }
+    weir_buf_fini(&text);
+    return planned;
+}
+
+static enum weir_rc read_flink_program(const struct weir_options *options, const char *name, const struct weir_flink_planner *planner,
+                                       struct weir_buf *out, struct weir_error *err)
+{
+    if (planner == NULL) {
+        return weir_error_set(err, WEIR_UNSUPPORTED, "%s is a Flink program, which this command does not take; try it with "
+                              "`weir run --local`", name);
+    }
+    struct filling filling = {.options = options, .planner = planner};
+    const struct weir_flink_planner filler = {.plan = filling_on_plan, .ctx = &filling, .steps = planner->steps};
+    return weir_flink_record(name, options, &filler, out, err);
+}
+
 enum weir_rc weir_script_read(const struct weir_options *options, const char *name, const struct weir_flink_planner *planner,
                               struct weir_buf *out, struct weir_error *err)
 {
@@ -60,9 +91,7 @@ enum weir_rc weir_script_read(const struct weir_options *options, const char *na
         return err->rc;
     }
     if (weir_flink_is_program(name, options)) {
-        return planner != NULL ? weir_flink_record(name, options, planner, out, err)
-                               : weir_error_set(err, WEIR_UNSUPPORTED, "%s is a Flink program, which this command does not take; "
-                                                "try it with `weir run --local`", name);
+        return read_flink_program(options, name, planner, out, err);
     }
     return weir_program_is(name) ? weir_program_run(name, options, out, err) : weir_submission_read(name, out, err);
 }

@@ -22,7 +22,7 @@ POM = """<project><properties><flink.version>{}</flink.version></properties><dep
   <dependency><groupId>org.apache.flink</groupId><artifactId>flink-connector-kafka</artifactId><version>3.3.0-1.20</version></dependency>
   <dependency><groupId>org.apache.flink</groupId><artifactId>flink-streaming-java</artifactId><version>${{flink.version}}</version></dependency>
 </dependencies></project>"""
-ONLY_IN_FLINK_1 = "class Old { Object time = org.apache.flink.streaming.api.windowing.time.Time.seconds(1); }"
+ONLY_IN_FLINK_1 = "@SuppressWarnings(\"deprecation\") class Old { Object time = org.apache.flink.streaming.api.windowing.time.Time.seconds(1); }"
 PYTHON_PROGRAM = """\
 from pyflink.table import EnvironmentSettings, TableEnvironment
 from pyflink.table.udf import udf
@@ -115,8 +115,7 @@ class Launcher(unittest.TestCase):
             self.await_more_rows("a")
             cluster.taskmanagers[0].kill()
             cluster.start_taskmanager()
-            self.assertEqual(cluster.weir("sql", "-e", "DROP TABLE cluster.default_database.stored").returncode, 0)
-            planned = self.weir("plan", "--against", "numbers", "job.jar", "--", self.out, "b", environment=environment)
+            planned = self.weir("plan", "--against", "numbers", "job.jar", "--", self.out, "b", environment={**environment, "STORES": "1"})
             self.assertEqual(planned.returncode, 0, planned.stderr)
             self.assertIn("defined [n]", planned.stderr)
             self.assertNotIn("stored", cluster.weir("sql", "-e", "SHOW TABLES FROM cluster.default_database").stdout)
@@ -133,7 +132,7 @@ class Launcher(unittest.TestCase):
         self.assert_each_number_once()
 
     def test_check_stops_at_the_first_job(self) -> None:
-        run = self.weir("check", "job.jar", "--", self.out)
+        run = self.weir("check", "job.jar", "--", self.out, environment={**os.environ, "STORES": "1"})
         self.assertEqual(run.stdout, "native  INSERT INTO written\njob.jar: OK\n")
         self.assertEqual(run.stderr, "defined [n]\n")
         self.assertEqual(list(self.out.iterdir()), [])
@@ -216,7 +215,7 @@ class Launcher(unittest.TestCase):
             run.assert_ran_on_weir()
             *savepoints, has_ended = run.stdout.split()
             self.assertEqual(([pathlib.Path(path.removeprefix("file:")).is_dir() for path in savepoints], has_ended), ([True, True], "true"))
-            for word in ("submit", "unchanged"):
+            for word in ("released", "unchanged"):
                 run = self.weir("apply", "jobs", environment=environment)
                 self.assertEqual(run.returncode, 0, run.stdout + run.stderr)
                 self.assertIn(word, run.stdout)

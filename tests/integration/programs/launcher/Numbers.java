@@ -34,8 +34,10 @@ public class Numbers {
     /** A second argument is the label, which a function object then adds. Without it, the program waits for its job. */
     public static void main(String[] arguments) throws Exception {
         TableEnvironment tables = define(arguments.length > 0 ? arguments[0] : System.getenv("NUMBERS"));
-        tables.executeSql("CREATE TABLE IF NOT EXISTS cluster.default_database.stored (n INT) WITH ('connector' = 'blackhole')");
-        System.out.println("defined " + tables.from("cluster.default_database.stored").getResolvedSchema().getColumnNames());
+        if (System.getenv("STORES") != null) {
+            tables.executeSql("CREATE TABLE cluster.default_database.stored (n INT) WITH ('connector' = 'blackhole')");
+            System.out.println("defined " + tables.from("cluster.default_database.stored").getResolvedSchema().getColumnNames());
+        }
         try {
             Table numbers = tables.from("numbers");
             if (arguments.length > 1) {

@@ -14,7 +14,7 @@ from pyflink.table.udf import udaf, udf, udtf
 from shop import environment, shout, show
 
 
-class Add(ScalarFunction):  # type: ignore[misc]
+class Add(ScalarFunction):
     def __init__(self, term: int) -> None:
         self.term = term
 
@@ -22,7 +22,7 @@ class Add(ScalarFunction):  # type: ignore[misc]
         return n + self.term
 
 
-class Joined(AggregateFunction):  # type: ignore[misc]
+class Joined(AggregateFunction):
     def create_accumulator(self) -> Any:
         return Row(ListView(), 0)
 

@@ -254,6 +254,15 @@ static const struct weir_schema *sent_schema(const struct weir_vertex *from, con
     return NULL;
 }
 
+/* An edge is routed exactly when it leads to a HOSTED, and then obeys HOSTED-2. */
+static bool is_routed_properly(const struct weir_opspec *from, const struct weir_edge *edge, const struct weir_opspec *to)
+{
+    if (edge->exchange != WEIR_EXCHANGE_ROUTED) {
+        return edge->port == 0 && to->tag != WEIR_OP_HOSTED;
+    }
+    return weir_hosted_of(from) != NULL && to->tag == WEIR_OP_HOSTED && edge->side == WEIR_SIDE_NONE && edge->port < WEIR_HOSTED_PORTS_MAX;
+}
+
 static enum weir_rc check_edge(const struct weir_jobgraph *graph, uint32_t index, struct weir_error *err)
 {
     const struct weir_edge *edge = &graph->edges[index];
@@ -263,7 +272,7 @@ static enum weir_rc check_edge(const struct weir_jobgraph *graph, uint32_t index
     }
     const struct weir_vertex *from = &graph->vertices[edge->from];
     const struct weir_vertex *to = &graph->vertices[edge->to];
-    if (!weir_hosted_fits_edge(tail_op(from), edge, head_op(to))) {
+    if (!is_routed_properly(tail_op(from), edge, head_op(to))) {
         return weir_error_set(err, WEIR_INVALID, "job graph: edge %u: only a routed edge connects two hosted chains", index);
     }
     const struct weir_schema *output = edge->exchange == WEIR_EXCHANGE_ROUTED ? edge->schema : sent_schema(from, edge);

@@ -1,6 +1,5 @@
 #include "common/plan/spec_hosted.h"
 
-#include "common/plan/jobgraph.h"
 #include "common/plan/op_class.h"
 
 const struct weir_field weir_hosted_fields[WEIR_HOSTED_FIXED_COLUMNS] = {
@@ -27,14 +26,6 @@ static void hosted_members(struct weir_spec_members *members, struct weir_opspec
 static bool is_data_only(const struct weir_schema *schema)
 {
     return weir_schema_count(schema) == 1 && weir_type_same(weir_schema_field(schema, 0)->type, weir_hosted_fields[WEIR_HOSTED_DATA].type);
-}
-
-bool weir_hosted_fits_edge(const struct weir_opspec *from, const struct weir_edge *edge, const struct weir_opspec *to)
-{
-    if (edge->exchange != WEIR_EXCHANGE_ROUTED) {
-        return edge->port == 0 && to->tag != WEIR_OP_HOSTED;
-    }
-    return weir_hosted_of(from) != NULL && to->tag == WEIR_OP_HOSTED && edge->side == WEIR_SIDE_NONE && edge->port < WEIR_HOSTED_PORTS_MAX;
 }
 
 static bool output_fits(const struct weir_opspec *op, const struct weir_type_parts *result)

@@ -47,9 +47,4 @@ static inline const struct weir_hosted_spec *weir_hosted_of(const struct weir_op
 /* The columns of HOSTED-1 that every chain has. */
 extern const struct weir_field weir_hosted_fields[WEIR_HOSTED_FIXED_COLUMNS];
 
-struct weir_edge;
-
-/* True if the edge is routed exactly when it leads to a HOSTED, and then obeys HOSTED-2. */
-bool weir_hosted_fits_edge(const struct weir_opspec *from, const struct weir_edge *edge, const struct weir_opspec *to);
-
 #endif

@@ -80,3 +80,26 @@ class MainMethods(InAFolder):
 
     def test_accumulators_do_not_seem_to_be_empty(self) -> None:
         self.assert_fails("accumulator", "the values of accumulators are not available")
+
+
+class HandWrittenCalls(InAFolder):
+    def test_a_wrong_call_of_hosted_is_a_problem_of_the_script(self) -> None:
+        (self.folder / "job.jar").write_bytes(b"PK")
+        head = "CREATE FUNCTION f AS 'Main' LANGUAGE JAVA USING JAR 'job.jar'; CREATE VIEW v AS SELECT 1 AS n;\n"
+        head += "CREATE VIEW c AS SELECT * FROM HOSTED(code => 'F', uid => 'c', name => 'c', bounded => TRUE);\n"
+        for arguments, problem in {
+            "code => 'F'": "needs the arguments",
+            "code => 'G', uid => 'u', name => 'n', bounded => TRUE": "must name a function in Java",
+            "code => 'F', uid => 'u', name => 'n'": "needs either `bounded`",
+            "TABLE v, 0, code => 'F', uid => 'u', name => 'n'": "only the result of another call",
+            "TABLE c, 1024, code => 'F', uid => 'u', name => 'n'": "from 0 to 1023",
+            "TABLE c, 0, code => 'F', uid => 'c', name => 'n'": "names two operators",
+            "TABLE c, code => 'F', uid => 'u', name => 'n'": "the input of a chain",
+            "TABLE c, 0, code => 'F', uid => 'u', name => 'n', output => 1": "CAST.NULL AS ROW",
+            "TABLE c, 0, code => 'F', uid => 'u', name => 'n', state => 'x'": "'ID NAME'",
+        }.items():
+            with self.subTest(arguments):
+                (self.folder / "job.sql").write_text(f"{head}SELECT port FROM HOSTED({arguments});")
+                run = run_weir(self.folder, "check", "job.sql")
+                self.assertEqual(run.returncode, 1)
+                self.assertRegex(run.stdout + run.stderr, problem)

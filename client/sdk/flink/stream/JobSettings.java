@@ -1,9 +1,11 @@
 package weir.flink.stream;
 
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.concurrent.ConcurrentHashMap;
 import org.apache.flink.configuration.Configuration;
 import org.apache.flink.configuration.PipelineOptions;
 import org.apache.flink.runtime.jobgraph.SavepointRestoreSettings;
@@ -23,6 +25,8 @@ final class JobSettings {
     private static final String[] PASSED_ON = {"restart-strategy", "execution.buffer-timeout.interval", "state.savepoints.dir", "functions.",
         "job.autoscaler.", "alerts.", "record.bytes.max"};
 
+    private static final Map<String, Integer> NAME_USES = new ConcurrentHashMap<>();
+
     private final Map<String, String> values = new TreeMap<>();
 
     private JobSettings() {}
@@ -34,7 +38,7 @@ final class JobSettings {
         Map<String, String> given = Settings.of(withoutJars, graph.getExecutionConfig());
         settings.allowForWorkers(graph);
         given.forEach(settings::passOn);
-        settings.set("pipeline.name", graph.getJobName());
+        settings.set("pipeline.name", nameOf(graph));
         settings.set("execution.runtime-mode", "streaming");
         settings.set("parallelism.default", Parallelism.ofJob(graph));
         settings.set("pipeline.max-parallelism", keyGroupsOf(graph));
@@ -42,6 +46,15 @@ final class JobSettings {
         settings.addSavepoint(graph.getSavepointRestoreSettings());
         noticeIgnored(graph, given);
         return Session.runtimeSetting() + ";\n" + Settings.statements(Map.of(), settings.values);
+    }
+
+    /** Running jobs need different names, so Flink's default gives way to the program's own name, and a repeated name gets a number. */
+    private static String nameOf(StreamGraph graph) {
+        Session session = Session.get();
+        String program = session.jars().isEmpty() ? Path.of(session.program()).getFileName().toString() : session.mainClass().getName();
+        String name = graph.getJobName().matches("Flink (Streaming|Batch) Job") ? program : graph.getJobName();
+        int uses = NAME_USES.merge(name, 1, Integer::sum);
+        return uses == 1 ? name : name + "-" + uses;
     }
 
     private void set(String key, Object value) {

@@ -2,13 +2,19 @@ from collections.abc import Iterator
 from typing import Any
 
 from pyflink.common import Row
-from pyflink.table import AggregateFunction, DataTypes, ListView, ScalarFunction, TableEnvironment
+from pyflink.table import (
+    AggregateFunction,
+    DataTypes,
+    ListView,
+    ScalarFunction,
+    TableEnvironment,
+)
 from pyflink.table.expressions import col
 from pyflink.table.udf import udaf, udf, udtf
 from shop import environment, shout, show
 
 
-class Add(ScalarFunction):  # type: ignore[misc]
+class Add(ScalarFunction):
     def __init__(self, term: int) -> None:
         self.term = term
 
@@ -16,7 +22,7 @@ class Add(ScalarFunction):  # type: ignore[misc]
         return n + self.term
 
 
-class Joined(AggregateFunction):  # type: ignore[misc]
+class Joined(AggregateFunction):
     def create_accumulator(self) -> Any:
         return Row(ListView(), 0)
 

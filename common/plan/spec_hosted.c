@@ -53,7 +53,8 @@ static enum weir_rc check_hosted(const struct weir_opspec *op, struct weir_error
             return weir_opspec_invalid(op, "one of its states has no id or no name", err);
         }
     }
-    return output_fits(op, spec->call->description.result.parts) ? WEIR_OK : weir_opspec_invalid(op, "its output is not that of a chain", err);
+    return output_fits(op, spec->call->description.result.parts) ? WEIR_OK
+                                                                 : weir_opspec_invalid(op, "its output is not that of a chain", err);
 }
 
 static void format_hosted(const struct weir_opspec *op, struct weir_buf *out)

@@ -32,7 +32,8 @@ static const struct weir_value *bind_literal(const struct call *call, const stru
 {
     const struct weir_expr *value = bind_value(call, arg);
     if (value != NULL && (value->kind != WEIR_EXPR_LITERAL || value->type.id != id || value->value.is_null)) {
-        weir__problem(call->binding, arg->pos, "this argument of HOSTED must be a literal of type %s", weir_type_text(weir_type_of(id)).text);
+        weir__problem(call->binding, arg->pos, "this argument of HOSTED must be a literal of type %s",
+                      weir_type_text(weir_type_of(id)).text);
         return NULL;
     }
     return value != NULL ? &value->value : NULL;

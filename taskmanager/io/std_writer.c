@@ -18,8 +18,8 @@ static void write_lines(struct weir_work *work)
     while (rest.len > 0) {
         ssize_t wrote = write(fileno(writer->stream), rest.data, rest.len);
         if (wrote < 0 && errno != EINTR) {
-            writer->out.rc =
-                weir_error_errno(&writer->out.err, WEIR_IO, errno, "cannot write to standard %s", writer->stream == stdout ? "output" : "error");
+            writer->out.rc = weir_error_errno(&writer->out.err, WEIR_IO, errno, "cannot write to standard %s",
+                                              writer->stream == stdout ? "output" : "error");
             break;
         }
         size_t step = wrote < 0 ? 0 : (size_t)wrote;

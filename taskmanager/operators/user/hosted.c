@@ -165,7 +165,8 @@ static enum weir_rc send_command(struct hosted *self, struct weir_error *err)
         weir_buf_put_u32(&self->message, self->input);
         uint32_t count = weir_callee_rows_next(self->callee, WEIR_USER_COMMAND, weir_batch_rows(self->batch) - self->rows_done);
         self->piece = weir_batch_slice(self->batch, self->rows_done, count);
-        request.rows = (struct weir_user_rows){.cols = self->piece->cols, .ncols = self->piece->ncols, .sel = weir_batch_sel(self->piece), .count = count};
+        request.rows = (struct weir_user_rows){
+            .cols = self->piece->cols, .ncols = self->piece->ncols, .sel = weir_batch_sel(self->piece), .count = count};
     }
     request.message = weir_buf_slice(&self->message);
     return weir_callee_call(self->callee, &request, &self->answer, err);
@@ -357,8 +358,8 @@ static enum weir_rc hosted_drain(struct weir_op *op, struct weir_error *err)
     return has_work ? begin_event(op, COMMAND_FINISH, 0, err) : WEIR_OK;
 }
 
-#define HOSTED_HOOKS                                                                                                                     \
-    .op_bytes = sizeof(struct hosted), .open = hosted_open, .close = hosted_close, .process = hosted_process, .poll = hosted_poll,     \
+#define HOSTED_HOOKS \
+    .op_bytes = sizeof(struct hosted), .open = hosted_open, .close = hosted_close, .process = hosted_process, .poll = hosted_poll, \
     .flush = hosted_flush, .end_input = hosted_end_input, .notify = hosted_notify, .drain = hosted_drain, .resume = hosted_resume
 
 const struct weir_op_vtable weir_hosted_op = {.name = "hosted", HOSTED_HOOKS};

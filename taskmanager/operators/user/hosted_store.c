@@ -32,7 +32,8 @@ static enum weir_rc decode_part(void *ctx, struct weir_reader *reader, struct we
 void weir_hosted_store_init(struct weir_hosted_store *store, const struct weir_op_ctx *ctx)
 {
     *store = (struct weir_hosted_store){.ctx = ctx};
-    store->entries = weir_states_add(ctx->states, &(struct weir_state_desc){.name = "entries", .kind = WEIR_STATE_VALUE, .has_bytes = true});
+    store->entries =
+        weir_states_add(ctx->states, &(struct weir_state_desc){.name = "entries", .kind = WEIR_STATE_VALUE, .has_bytes = true});
     weir_states_set_head(ctx->states, &(struct weir_states_head){.encode = encode_part, .decode = decode_part, .ctx = store});
     weir_states_restore_all_subtasks(ctx->states);
 }
@@ -95,7 +96,8 @@ static enum weir_rc put_entries(struct weir_hosted_store *store, struct keys *ke
 static void erase_last(struct weir_hosted_store *store, struct keys *keys)
 {
     uint32_t last = --keys->count;
-    const struct weir_state_rows row = {.hashes = &keys->hashes[last], .keys = &keys->keys[last], .spaces = &keys->spaces[last], .count = 1};
+    const struct weir_state_rows row = {
+        .hashes = &keys->hashes[last], .keys = &keys->keys[last], .spaces = &keys->spaces[last], .count = 1};
     const uint8_t *payload = NULL;
     weir_state_find(store->entries, &row, &payload);
     if (payload != NULL) {

@@ -229,7 +229,7 @@ const struct weir_command weir_cmd_release = {
     .examples =
         "  weir release totals totals.sql --dry-run\n"
         "  weir release totals totals.sql\n"
-        "  weir release totals totals.jar -- --input orders\n"
+        "  weir release totals totals.jar -- orders\n"
         "  weir release totals --back 6\n",
     .operand = WEIR_OPERAND_JOB,
     .operands_min = 1,

@@ -223,7 +223,7 @@ const struct weir_command weir_cmd_run = {
         "  weir run tables.sql query.sql\n"
         "  weir run --local --state job.state --var topic=orders job.sql\n"
         "  weir run --local vehicles.py -- cars\n"
-        "  weir run -c com.example.Totals totals.jar -- --input orders\n"
+        "  weir run -c com.example.Totals totals.jar -- orders\n"
         "  weir run -d -p 4 job.yaml\n"
         "  weir run -s \"$(weir stop totals)\" totals.sql\n",
     .operand = WEIR_OPERAND_FILE,

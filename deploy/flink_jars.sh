@@ -14,6 +14,7 @@ set -euo pipefail
 # Weir uses Flink's internal classes, so the versions are pinned.
 declare -A versions=([1.20]=1.20.3 [2.2]=2.2.0)
 log4j_version=2.24.3
+scala_version=2.12.18 # Flink's own 2.12.7 cannot deserialize lambdas on Java 17
 modules=(streaming-java clients connector-files connector-base connector-datagen cep json csv table-api-java-bridge table-runtime
     statebackend-rocksdb)
 modules_of_1_20=(java streaming-scala_2.12 table-api-scala-bridge_2.12)
@@ -51,6 +52,7 @@ print_pom() {
     for module in "${wanted[@]}"; do
         dependency org.apache.flink "flink-$module" "${versions[$1]}"
     done
+    [ "$1" != 1.20 ] || dependency org.scala-lang scala-library "$scala_version"
     for module in api core 1.2-api; do
         dependency org.apache.logging.log4j "log4j-$module" "$log4j_version"
     done

@@ -261,6 +261,7 @@ static enum weir_rc start_local(struct run *run, enum weir_exit *out_exit, struc
     char *setting = weir_flink_python_setting_copy(run->path, options);
     /* The program's main method has the user's files and environment, so its operators get them too. */
     const struct weir_local_work work = {.texts = {weir_buf_slice(&command)},
+                                         .takes_defines = true,
                                          .savepoint = run->savepoint,
                                          .settings = {"functions.confinement=none", "functions.environment=*", setting}};
     rc = weir_local_choose(options, &work, run->client.gateway, &run->client.local, out_exit, err);

@@ -51,12 +51,26 @@ enum weir_flink_verdict weir_flink_answer_take(struct weir_buf *answer, json_t *
 
 /* --- requests --- */
 
+/* Without a cluster, -D belongs to the daemons, whose settings are the jobs' defaults. */
+static json_t *list_settings(const struct session *session)
+{
+    const struct weir_options *options = session->options;
+    bool is_local =
+        session->backend->is_recording || weir_options_has(options, &weir_flag_local) || weir_options_has(options, &weir_flag_state);
+    json_t *pairs = json_array();
+    for (uint32_t i = 0; !is_local && i < weir_options_count(options, &weir_flag_define); i++) {
+        (void)json_array_append_new(pairs, weir_json_string_of(weir_slice_str(weir_options_text_at(options, &weir_flag_define, i))));
+    }
+    return pairs;
+}
+
 static json_t *describe_command(const struct session *session)
 {
-    return json_pack("{s:o, s:o, s:i, s:b, s:b}", "program", weir_json_string_of(weir_slice_str(session->path)), "folder",
+    return json_pack("{s:o, s:o, s:i, s:b, s:b, s:o}", "program", weir_json_string_of(weir_slice_str(session->path)), "folder",
                      weir_json_string_of(weir_slice_str(session->folder->path)), "parallelism",
                      (int)weir_options_number(session->options, &weir_flag_parallelism), "detached",
-                     weir_options_has(session->options, &weir_flag_detached), "recording", session->backend->is_recording);
+                     weir_options_has(session->options, &weir_flag_detached), "recording", session->backend->is_recording, "settings",
+                     list_settings(session));
 }
 
 static enum weir_flink_verdict dispatch(struct session *session, const json_t *request, struct weir_buf *answer, struct weir_error *err)

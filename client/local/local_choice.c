@@ -41,7 +41,7 @@ bool weir_local_script_needs_cluster(struct weir_slice text)
     return needs;
 }
 
-static enum weir_rc check_options(const struct weir_options *options, bool is_asked, struct weir_error *err)
+static enum weir_rc check_options(const struct weir_options *options, bool is_asked, bool takes_defines, struct weir_error *err)
 {
     const char *flag = weir_options_has(options, &weir_flag_local) ? "--local" : "--state";
     if (is_asked && weir_options_has(options, &weir_flag_jobmanagers)) {
@@ -51,7 +51,7 @@ static enum weir_rc check_options(const struct weir_options *options, bool is_as
         return weir_error_set(err, WEIR_INVALID, "with %s the jobs end when the command does, so -d would end them at once; leave it out",
                               flag);
     }
-    if (!is_asked && weir_options_has(options, &weir_flag_define)) {
+    if (!is_asked && !takes_defines && weir_options_has(options, &weir_flag_define)) {
         return weir_error_set(err, WEIR_INVALID,
                               "-D changes a setting of the daemons of --local; for a job on a cluster, use SET in its script");
     }
@@ -97,7 +97,7 @@ enum weir_rc weir_local_choose(const struct weir_options *options, const struct 
                                struct weir_local_cluster **out_local, enum weir_exit *out_exit, struct weir_error *err)
 {
     bool is_asked = weir_options_has(options, &weir_flag_local) || weir_options_has(options, &weir_flag_state);
-    if (check_options(options, is_asked, err) != WEIR_OK) {
+    if (check_options(options, is_asked, work->takes_defines, err) != WEIR_OK) {
         *out_exit = WEIR_EXIT_USAGE;
         return err->rc;
     }

@@ -59,7 +59,8 @@ uint32_t weir_function_def_level(const struct weir_function_def *def)
 {
     bool is_new = def->has_flink;
     for (uint32_t i = 0; i < def->nfiles; i++) {
-        is_new = is_new || weir_function_is_java_object(def->language, def->files[i].name);
+        const char *dot = strrchr(def->files[i].name, '.');
+        is_new = is_new || weir_function_is_java_object(def->language, def->files[i].name) || (dot != NULL && strcmp(dot, ".pyflink") == 0);
     }
     return is_new ? WEIR_LEVEL_0_14 : WEIR_LEVEL_0_6;
 }

@@ -20,6 +20,7 @@ HERE = pathlib.Path(__file__).resolve().parent
 sys.path[:0] = map(str, HERE.glob("*/"))
 
 import containers
+import flink_programs
 import kafka
 import lake
 import stream_programs
@@ -59,6 +60,8 @@ def downloads(soak: bool) -> dict[str, Download]:
             release = getattr(test, "release", None)
             found |= server(name, **(release if isinstance(release, dict) else {}))
     if soak:
+        for runtime in flink_programs.VERSIONS:
+            found[f"PyFlink {runtime}"] = functools.partial(flink_programs.install_pyflink, runtime)
         found |= server("schema-registry") | server("rabbitmq", RABBITMQ_VERSION="4.2")
         found |= {"Kafka 4": command(kafka.SCRIPT, "install", KAFKA_VERSION=test_kafka_4.VERSION),
                   "Kubernetes' schemas": test_kubernetes.install_validator,

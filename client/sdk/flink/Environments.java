@@ -12,7 +12,7 @@ final class Environments extends StreamExecutionEnvironment {
     static void install() {
         Session.get().parallelism().ifPresent(StreamExecutionEnvironment::setDefaultLocalParallelism);
         initializeContextEnvironment(given -> {
-            Configuration configuration = new Configuration();
+            Configuration configuration = Configuration.fromMap(Session.get().settings());
             Session.get().parallelism().ifPresent(parallelism -> configuration.set(CoreOptions.DEFAULT_PARALLELISM, parallelism));
             configuration.addAll(given);
             configuration.set(DeploymentOptions.TARGET, "weir");

@@ -78,6 +78,19 @@ public final class Session {
         return given > 0 ? OptionalInt.of(given) : OptionalInt.empty();
     }
 
+    /** The values of -D, which are the defaults of the program's configuration. */
+    Map<String, String> settings() {
+        Map<String, String> settings = new HashMap<>();
+        for (String pair : command.get("settings").texts()) {
+            String[] parts = pair.split("=", 2);
+            if (parts.length < 2) {
+                throw new Refusal("-D " + pair + ": expected KEY=VALUE");
+            }
+            settings.put(parts[0], parts[1]);
+        }
+        return settings;
+    }
+
     /** True with -d. */
     public boolean isDetached() {
         return command.get("detached").isTrue();

@@ -12,6 +12,7 @@ from code_cluster import CodeCluster, hosts_of
 from stream_programs import EVENTS, cases_jar, committed_lines, recorded
 
 CASES = r"restartable\..*"
+FEW_CASES = r"restartable\.(all-states|timers|sessions|operator-list-state|broadcast-state)"
 
 
 class ProgramCluster(CodeCluster):
@@ -51,10 +52,10 @@ class StreamOnACluster(unittest.TestCase):
         self.cluster.await_checkpoints(job)
         wait_for(lambda: len(committed_lines(self.folder / "out")) > before, "new output", kit.PATIENCE_S)
 
-    def finish(self, job: str) -> None:
+    def finish(self, job: str, cases: str = CASES) -> None:
         self.open_gate(EVENTS)
         self.cluster.wait_state(job, "FINISHED", deadline_s=kit.PATIENCE_S)
-        self.assertEqual(committed_lines(self.folder / "out"), recorded(CASES))
+        self.assertEqual(committed_lines(self.folder / "out"), recorded(cases))
 
     def test_state_outlives_kills_and_rescaling(self) -> None:
         cluster = self.cluster
@@ -75,9 +76,23 @@ class StreamOnACluster(unittest.TestCase):
     def test_a_savepoint_restores_at_another_parallelism(self) -> None:
         cluster = self.cluster
         self.open_gate(0)
-        job = cluster.submit("run", cases_jar("2.2"), "-d", "-p", "3", "-c", "stream.Cases", arguments=self.arguments)
+        job = cluster.submit("run", cases_jar("2.2"), "-d", "-D", "parallelism.default=3", "-c", "stream.Cases", arguments=self.arguments)
         self.advance(job, 200)
+        self.assertEqual({vertex["parallelism"] for vertex in cluster.get(f"/jobs/{job}")["vertices"]}, {1, 3})
         stopped = cluster.weir("stop", job, timeout_s=kit.PATIENCE_S)
         self.assertEqual(stopped.returncode, 0, stopped.stderr)
         savepoint = stopped.stdout.split()[-1]
         self.finish(cluster.submit("run", cases_jar("2.2"), "-d", "-p", "1", "-s", savepoint, "-c", "stream.Cases", arguments=self.arguments))
+
+    def test_a_release_keeps_the_state_or_is_refused(self) -> None:
+        cluster, jar = self.cluster, cases_jar("2.2")
+        self.open_gate(0)
+        self.arguments[0] = f"cases={FEW_CASES}"
+        job = cluster.submit("run", jar, "-d", "-p", "2", "-c", "stream.Cases", arguments=self.arguments)
+        self.advance(job, 150)
+        refused = cluster.weir("release", "cases", "-c", "stream.Cases", str(jar), "--", "cases=restartable.count", *self.arguments[1:],
+                               timeout_s=kit.PATIENCE_S)
+        self.assertEqual(refused.returncode, 1)
+        self.assertIn("KeyedProcess", refused.stdout + refused.stderr)
+        cluster.submit("release", jar, "cases", "-p", "3", "-c", "stream.Cases", arguments=[*self.arguments, "unused=1"])
+        self.finish(next(one["id"] for one in cluster.get("/jobs")["jobs"] if one["id"] != job), FEW_CASES)

@@ -26,6 +26,7 @@ def expected_lines() -> list[str]:
     return sorted(lines)
 
 
+@soak_only
 class PythonStreams(unittest.TestCase):
     def setUp(self) -> None:
         flink_jars()
@@ -39,7 +40,6 @@ class PythonStreams(unittest.TestCase):
         self.assertEqual(sorted(run.stdout.splitlines()), expected_lines())
         self.assertNotIn("open sesame", run.stderr)
 
-    @soak_only
     def test_state_outlives_the_workers_in_a_sandbox(self) -> None:
         python, out = install_pyflink("1.20"), self.folder / "out"
         self.enterContext(unittest.mock.patch.dict(os.environ, WEIR_PYTHON=str(python)))

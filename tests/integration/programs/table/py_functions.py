@@ -11,7 +11,7 @@ from pyflink.table import (
 )
 from pyflink.table.expressions import col
 from pyflink.table.udf import udaf, udf, udtf
-from shop import environment, shout, show
+from shop_tables import environment, shout, show
 
 
 class Add(ScalarFunction):
@@ -47,7 +47,7 @@ def letters(text: str) -> Iterator[tuple[str, int]]:
 tables: TableEnvironment = environment()
 orders = tables.from_path("orders").select(col("id"), col("shop"))
 factor = 3
-tables.add_python_file("shop.py")
+tables.add_python_file("shop_tables.py")
 tables.create_temporary_function("add5", udf(Add(5), result_type=DataTypes.INT()))
 tables.create_temporary_system_function("shout", udf(shout, result_type="STRING"))
 show(tables.sql_query("SELECT add5(id), shout(shop) FROM orders").add_columns(udf(lambda n: n * factor, result_type="BIGINT")(col("EXPR$0"))))

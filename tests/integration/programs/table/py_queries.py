@@ -6,7 +6,7 @@ from pyflink.datastream import StreamExecutionEnvironment
 from pyflink.table import DataTypes, Schema, StreamTableEnvironment, TableDescriptor
 from pyflink.table.expressions import col, lit
 from pyflink.table.window import Tumble
-from shop import environment, show
+from shop_tables import environment, show
 
 tables = environment()
 orders = tables.from_path("orders")

@@ -13,6 +13,7 @@ import java.util.jar.Attributes;
 import java.util.jar.JarFile;
 import java.util.jar.Manifest;
 import java.util.regex.Pattern;
+import org.apache.flink.core.fs.UnsupportedFileSystemSchemeException;
 import org.apache.flink.util.ExceptionUtils;
 
 /** Calls the main method of the user's jar. The arguments are the class of -c, or "", and then the program's own. */
@@ -100,6 +101,8 @@ public final class Main {
             advice = "; put a newer java first in PATH";
         } else if (thrown instanceof NoClassDefFoundError || thrown instanceof IncompatibleClassChangeError) {
             advice = "; it ran on Flink " + Flink.VERSION + ", so add the missing library to the jar, or choose another version with --flink";
+        } else if (ExceptionUtils.findThrowable(thrown, UnsupportedFileSystemSchemeException.class).isPresent()) {
+            advice = "; DataStream programs can use only local files, so use a filesystem table for S3";
         }
         Throwable cause = thrown instanceof ExceptionInInitializerError && thrown.getCause() != null ? thrown.getCause() : thrown;
         return session.program() + " has failed" + Caller.placeIn(cause).map(place -> " in " + place).orElse("") + ": "

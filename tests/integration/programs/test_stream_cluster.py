@@ -52,6 +52,9 @@ class StreamOnACluster(unittest.TestCase):
         self.cluster.await_checkpoints(job)
         wait_for(lambda: len(committed_lines(self.folder / "out")) > before, "new output", kit.PATIENCE_S)
 
+    def running_job(self) -> str:
+        return str(wait_for(lambda: [job["id"] for job in self.cluster.get("/jobs")["jobs"] if job["status"] == "RUNNING"], "a running job")[0])
+
     def finish(self, job: str, cases: str = CASES) -> None:
         self.open_gate(EVENTS)
         self.cluster.wait_state(job, "FINISHED", deadline_s=kit.PATIENCE_S)
@@ -88,11 +91,13 @@ class StreamOnACluster(unittest.TestCase):
         cluster, jar = self.cluster, cases_jar("2.2")
         self.open_gate(0)
         self.arguments[0] = f"cases={FEW_CASES}"
-        job = cluster.submit("run", jar, "-d", "-p", "2", "-c", "stream.Cases", arguments=self.arguments)
-        self.advance(job, 150)
+        self.advance(cluster.submit("run", jar, "-d", "-c", "stream.Cases", arguments=self.arguments), 100)
+        planned_again = cluster.weir("rescale", "cases", "-p", "2", timeout_s=kit.PATIENCE_S)
+        self.assertEqual(planned_again.returncode, 0, planned_again.stderr)
+        self.advance(self.running_job(), 200)
         refused = cluster.weir("release", "cases", "-c", "stream.Cases", str(jar), "--", "cases=restartable.count", *self.arguments[1:],
                                timeout_s=kit.PATIENCE_S)
         self.assertEqual(refused.returncode, 1)
         self.assertIn("KeyedProcess", refused.stdout + refused.stderr)
         cluster.submit("release", jar, "cases", "-p", "3", "-c", "stream.Cases", arguments=[*self.arguments, "unused=1"])
-        self.finish(next(one["id"] for one in cluster.get("/jobs")["jobs"] if one["id"] != job), FEW_CASES)
+        self.finish(self.running_job(), FEW_CASES)

@@ -37,6 +37,10 @@ class SameAsFlink(InAFolder):
     def test_a_program_that_chooses_rocksdb_gets_copies(self) -> None:
         self.assert_lines(self.run_class("Cases", *ON_ROCKSDB), [line.removeprefix("rocksdb.") for line in recorded("rocksdb.*")])
 
+    def test_parallelism_32(self) -> None:
+        few = r"restartable\.(all-states|allowed-lateness|interval-join|broadcast-state|union-state|generator)"
+        self.assert_lines(self.run_class("Cases", f"cases={few}", parallelism=32), recorded(few))
+
     def test_random_graphs_of_several_hundred_subtasks(self) -> None:
         self.assert_lines(self.run_class("Cases", *graph_arguments(1, 20), parallelism=3), recorded_graphs(range(1, 21)))
 

@@ -6,6 +6,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
+import org.apache.flink.api.common.eventtime.WatermarkStrategy;
 import org.apache.flink.configuration.Configuration;
 import org.apache.flink.configuration.PipelineOptions;
 import org.apache.flink.runtime.jobgraph.SavepointRestoreSettings;
@@ -117,6 +118,12 @@ final class JobSettings {
         Map<String, String> checkpoints = graph.getCheckpointConfig().toConfiguration().toMap();
         if (checkpoints.containsKey("execution.checkpointing.dir") || given.containsKey("state.checkpoints.dir")) {
             Session.get().notice("the program's checkpoint directory is ignored; Weir uses its setting state.checkpoints.dir, or --state");
+        }
+        for (StreamNode node : graph.getStreamNodes()) {
+            if (Fields.getOrNull(node.getOperatorFactory(), "watermarkStrategy") instanceof WatermarkStrategy<?> strategy
+                    && strategy.getAlignmentParameters().isEnabled()) {
+                Session.get().notice("watermark alignment is ignored, so a source that is ahead may need more state");
+            }
         }
         if (graph.getCheckpointConfig().isUnalignedCheckpointsEnabled()) {
             Session.get().notice("unaligned checkpoints are ignored; the checkpoints of a DataStream job are aligned");

@@ -5,6 +5,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.Map;
+import org.apache.flink.util.ExceptionUtils;
 import org.apache.flink.util.InstantiationUtil;
 import weir.plan.Plan;
 
@@ -55,9 +56,15 @@ final class ChainServer {
             }
         } catch (Throwable fault) {
             abort(fault);
-            throw fault;
+            throw Faults.<Exception>rethrow(unwrap(fault));
         }
         abort(null);
+    }
+
+    /** Flink wraps an exception once for each layer that it passes, and the engine cuts a message's end. */
+    private static Throwable unwrap(Throwable fault) {
+        return ExceptionUtils.findThrowable(fault, each -> each.getCause() == null || each.getStackTrace().length == 0
+                || !each.getStackTrace()[0].getClassName().matches("(org\\.apache\\.flink|java|jdk|weir)\\..*")).orElse(fault);
     }
 
     private void run(In request) throws Exception {

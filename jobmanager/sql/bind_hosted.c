@@ -1,8 +1,9 @@
 #include "jobmanager/sql/bind_hosted.h"
 
 #include "common/plan/spec_hosted.h"
+#include "jobmanager/sql/bind_arguments.h"
 
-enum { UID_BYTES_MAX = 64, NAME_BYTES_MAX = 120 };
+enum { NAME_BYTES_MAX = 120 };
 
 struct call {
     struct weir_binding *binding;
@@ -17,57 +18,9 @@ struct call {
 
 /* --- arguments --- */
 
-static const struct weir_expr *bind_value(const struct call *call, const struct weir_sql_arg *arg)
-{
-    if (arg->expr == NULL || weir__contains(arg->expr, WEIR_EXPR_COLUMN) || weir__contains(arg->expr, WEIR_EXPR_SUBQUERY)) {
-        weir__problem(call->binding, arg->pos, "this argument of HOSTED must be a constant");
-        return NULL;
-    }
-    struct weir_scope alone = {.binding = call->binding, .clause = "the arguments of HOSTED"};
-    return weir__bind_expr(&alone, arg->expr);
-}
-
-/* NULL after a problem. */
-static const struct weir_value *bind_literal(const struct call *call, const struct weir_sql_arg *arg, enum weir_type_id id)
-{
-    const struct weir_expr *value = bind_value(call, arg);
-    if (value != NULL && (value->kind != WEIR_EXPR_LITERAL || value->type.id != id || value->value.is_null)) {
-        weir__problem(call->binding, arg->pos, "this argument of HOSTED must be a literal of type %s",
-                      weir_type_text(weir_type_of(id)).text);
-        return NULL;
-    }
-    return value != NULL ? &value->value : NULL;
-}
-
-static char *bind_text(const struct call *call, const struct weir_sql_arg *arg, size_t bytes_max)
-{
-    const struct weir_value *value = bind_literal(call, arg, WEIR_TYPE_VARCHAR);
-    struct weir_slice text = value != NULL ? value->u.str : weir_slice_str("");
-    if (value != NULL && (text.len == 0 || text.len > bytes_max)) {
-        weir__problem(call->binding, arg->pos, "this argument of HOSTED must have 1 to %zu bytes", bytes_max);
-    }
-    return weir_arena_strndup(call->binding->planner->arena, text.data, text.len);
-}
-
-static uint32_t bind_number(const struct call *call, const struct weir_sql_arg *arg, uint32_t max)
-{
-    const struct weir_value *value = bind_literal(call, arg, WEIR_TYPE_INT);
-    if (value != NULL && (value->u.i64 < 0 || value->u.i64 > max)) {
-        weir__problem(call->binding, arg->pos, "this argument of HOSTED must be from 0 to %u", max);
-        return 0;
-    }
-    return value != NULL ? (uint32_t)value->u.i64 : 0;
-}
-
-static bool bind_flag(const struct call *call, const struct weir_sql_arg *arg)
-{
-    const struct weir_value *value = bind_literal(call, arg, WEIR_TYPE_BOOLEAN);
-    return value != NULL && value->u.boolean;
-}
-
 static void bind_state(struct call *call, const struct weir_sql_arg *arg)
 {
-    char *id = bind_text(call, arg, UID_BYTES_MAX + NAME_BYTES_MAX);
+    char *id = weir__argument_text(call->binding, arg, WEIR_ARGUMENT_UID_BYTES_MAX + NAME_BYTES_MAX);
     char *space = strchr(id, ' ');
     if (space == NULL || call->spec->nstates == WEIR_HOSTED_STATES_MAX) {
         weir__problem(call->binding, arg->pos, "a chain has at most %d states, each written as 'ID NAME'", WEIR_HOSTED_STATES_MAX);
@@ -79,7 +32,7 @@ static void bind_state(struct call *call, const struct weir_sql_arg *arg)
 
 static void bind_output(struct call *call, const struct weir_sql_arg *arg)
 {
-    const struct weir_expr *value = bind_value(call, arg);
+    const struct weir_expr *value = weir__argument_value(call->binding, arg);
     if (value != NULL && (value->type.id != WEIR_TYPE_ROW || value->type.not_null)) {
         weir__problem(call->binding, arg->pos, "write an output of HOSTED as CAST(NULL AS ROW<...>)");
     } else if (value != NULL) {
@@ -92,19 +45,19 @@ static void bind_named(struct call *call, const struct weir_sql_arg *arg)
 {
     const char *name = arg->name.text;
     if (strcmp(name, "CODE") == 0) {
-        call->code = bind_text(call, arg, WEIR_NAME_MAX);
+        call->code = weir__argument_text(call->binding, arg, WEIR_NAME_MAX);
     } else if (strcmp(name, "UID") == 0) {
-        call->draft.uid = bind_text(call, arg, UID_BYTES_MAX);
+        call->draft.uid = weir__argument_text(call->binding, arg, WEIR_ARGUMENT_UID_BYTES_MAX);
     } else if (strcmp(name, "NAME") == 0) {
-        call->name = bind_text(call, arg, NAME_BYTES_MAX);
+        call->name = weir__argument_text(call->binding, arg, NAME_BYTES_MAX);
     } else if (strcmp(name, "PARALLELISM") == 0) {
-        call->draft.u.hosted.parallelism = bind_number(call, arg, WEIR_PARALLELISM_MAX);
+        call->draft.u.hosted.parallelism = weir__argument_number(call->binding, arg, WEIR_PARALLELISM_MAX);
     } else if (strcmp(name, "BOUNDED") == 0) {
-        call->spec->source = bind_flag(call, arg) ? WEIR_HOSTED_BOUNDED_SOURCE : WEIR_HOSTED_UNBOUNDED_SOURCE;
+        call->spec->source = weir__argument_flag(call->binding, arg) ? WEIR_HOSTED_BOUNDED_SOURCE : WEIR_HOSTED_UNBOUNDED_SOURCE;
     } else if (strcmp(name, "UNION_STATE") == 0) {
-        call->spec->has_union_state = bind_flag(call, arg);
+        call->spec->has_union_state = weir__argument_flag(call->binding, arg);
     } else if (strcmp(name, "COMMITS") == 0) {
-        call->spec->commits = bind_flag(call, arg);
+        call->spec->commits = weir__argument_flag(call->binding, arg);
     } else if (strcmp(name, "STATE") == 0) {
         bind_state(call, arg);
     } else if (strcmp(name, "OUTPUT") == 0) {
@@ -112,27 +65,6 @@ static void bind_named(struct call *call, const struct weir_sql_arg *arg)
     } else {
         weir__problem(call->binding, arg->name.pos, "HOSTED has no argument `%s`", arg->written_name);
     }
-}
-
-static const struct weir_rel *bind_table(const struct call *call, const struct weir_sql_arg *arg)
-{
-    struct weir_binding *binding = call->binding;
-    struct weir_scope_tables table = weir__bind_from(call->scope, arg->table);
-    if (table.rows.links.count > 0 || arg->partition.count + arg->order.count > 0) {
-        weir__problem(binding, arg->pos, "a table of HOSTED takes no PARTITION BY or ORDER BY, and no columns of an outer query");
-        return NULL;
-    }
-    if (table.incomplete || table.rows.rel == NULL) {
-        return NULL;
-    }
-    struct weir_exprs values = {0};
-    const char **names = weir_planner_array(binding->planner, table.ncolumns, sizeof(*names));
-    for (uint32_t i = 0; i < table.ncolumns; i++) {
-        weir_exprs_add(binding->planner, &values, weir__storable(binding, weir__read(binding, table.columns[i].variable, arg->pos)));
-        names[i] = table.columns[i].name;
-    }
-    (void)weir__relation_project(binding, &table.rows, values, names);
-    return table.rows.rel;
 }
 
 /* A port follows the table of another chain. That table is the chain itself, whatever a view selects of it. */
@@ -151,7 +83,7 @@ static void bind_port(struct call *call, const struct weir_sql_arg *arg)
     if (*input != NULL && (*input)->kind != WEIR_REL_HOSTED) {
         weir__problem(call->binding, arg->pos, "only the result of another call of HOSTED has ports");
     }
-    weir_columns_add(call->binding->planner, ports, bind_number(call, arg, WEIR_HOSTED_PORTS_MAX - 1));
+    weir_columns_add(call->binding->planner, ports, weir__argument_number(call->binding, arg, WEIR_HOSTED_PORTS_MAX - 1));
 }
 
 static void check_arguments(const struct call *call)
@@ -220,7 +152,7 @@ struct weir_selection weir__bind_hosted(const struct weir_scope *scope, const st
         if (arg->name.text != NULL) {
             bind_named(&call, arg);
         } else if (arg->table != NULL) {
-            weir_rels_add(planner, &call.draft.inputs, bind_table(&call, arg));
+            weir_rels_add(planner, &call.draft.inputs, weir__argument_table(scope, arg, NULL));
         } else {
             bind_port(&call, arg);
         }

@@ -134,6 +134,8 @@ struct weir_op_vtable {
      * lowest that covers both what it has begun and at_least_ms, and returns that watermark, which
      * is never above the original one. NULL: the operator cannot do that. */
     int64_t (*lower_watermark)(struct weir_op *op, int64_t at_least_ms);
+    /* The input has become idle. May be NULL. */
+    void (*idle)(struct weir_op *op);
     /* Processing time has reached now_ms, which never falls while the task runs. Called between other
      * events until the input ends, about every WEIR_OP_TICK_MS, if ctx->wants_ticks. AGAIN allowed. */
     enum weir_rc (*tick)(struct weir_op *op, int64_t now_ms, struct weir_error *err);

@@ -299,7 +299,7 @@ static enum weir_rc sink_watermark(struct weir_op *op, int64_t watermark_ms, str
     return WEIR_OK;
 }
 
-void weir_sink_op_idle(struct weir_op *op)
+static void sink_idle(struct weir_op *op)
 {
     struct weir_sink *conn = ((struct sink *)op)->sink;
     if (conn->vtable->idle != NULL) {
@@ -452,6 +452,7 @@ const struct weir_op_vtable weir_sink_op = {
     .close = sink_close,
     .process = sink_process,
     .watermark = sink_watermark,
+    .idle = sink_idle,
     .end_input = sink_end_input,
     .snapshot = sink_snapshot,
     .background = sink_background,

@@ -15,9 +15,6 @@
 
 extern const struct weir_op_vtable weir_sink_op;
 
-/* Tells the connector that the input has become idle. */
-void weir_sink_op_idle(struct weir_op *op);
-
 /* The rows that the connector has accepted, and their bytes as columns. */
 struct weir_sink_written {
     uint64_t rows, bytes;

@@ -384,8 +384,8 @@ static enum weir_rc run_hook(struct weir_chain *chain, struct link *link, struct
     case WEIR_CHAIN_DRAIN:
         return vtable->drain == NULL ? WEIR_OK : vtable->drain(link->op, err);
     case WEIR_CHAIN_IDLE:
-        if (vtable == &weir_sink_op) {
-            weir_sink_op_idle(link->op);
+        if (vtable->idle != NULL) {
+            vtable->idle(link->op);
         }
         return WEIR_OK;
     case WEIR_CHAIN_NONE:

@@ -18,6 +18,7 @@
 #include "common/plan/spec_process.h"
 #include "common/plan/spec_rank.h"
 #include "common/plan/spec_recognize.h"
+#include "common/plan/spec_stream.h"
 #include "common/plan/spec_table_call.h"
 #include "common/plan/spec_unnest.h"
 
@@ -35,7 +36,7 @@ bool weir_flow_has_state(const struct weir_opspec *op)
     static const enum weir_op_tag stateless[] = {WEIR_OP_CALC,   WEIR_OP_LOCAL_AGG, WEIR_OP_UNION_ALL, WEIR_OP_UNNEST,
                                                  WEIR_OP_EXPAND, WEIR_OP_WINDOW,    WEIR_OP_PROCTIME,  WEIR_OP_MATCHES,
                                                  WEIR_OP_REPAIR, WEIR_OP_TABLE_CALL, WEIR_OP_LOCAL_RANK, WEIR_OP_BUCKET,
-                                                 WEIR_OP_KEY_FILTER};
+                                                 WEIR_OP_KEY_FILTER, WEIR_OP_FROM_STREAM, WEIR_OP_TO_STREAM};
     for (size_t i = 0; i < sizeof(stateless) / sizeof(stateless[0]); i++) {
         if (op->tag == stateless[i]) {
             return false;
@@ -272,6 +273,8 @@ static const uint64_t *trace_outputs(struct weir_flow_node *node, struct weir_ar
             outputs[i] = measure_output(node, i);
         } else if (weir_op_is_process(op)) {
             outputs[i] = process_output(node, i);
+        } else if (op->tag == WEIR_OP_FROM_STREAM) {
+            outputs[i] = with_text(0, weir_schema_field(op->output, i)->name);
         } else if (weir_hosted_of(op) != NULL) {
             outputs[i] = weir_hash_combine(node->kin, i);
         } else {
@@ -447,6 +450,19 @@ static void read_uid(struct weir_flow_node *node)
     node->kin = weir_hash_bytes(uid, node->is_named ? strlen(uid) : (size_t)(dash + 1 - uid) + UID_DIGITS, 0);
 }
 
+/* The changes of a stream are made by the chain that emits it, whatever that chain reads. */
+static void trace_stream_updater(struct weir_flow_node *node, struct weir_arena *arena)
+{
+    const struct weir_flow_node *nodes = node - node->before, *chain = node;
+    while (chain->nlinks > 0 && !weir_flow_shapes_results(chain->op)) {
+        chain = &nodes[chain->links[0].from];
+    }
+    node->updaters = (struct weir_flow_set){0};
+    if (((const struct weir_from_stream_spec *)node->op->u.own)->has_changes) {
+        add_to(&node->updaters, (uint32_t)(chain - nodes), arena);
+    }
+}
+
 static void trace_node(struct weir_flow_node *node, struct weir_arena *arena)
 {
     const struct weir_opspec *op = node->op;
@@ -457,6 +473,9 @@ static void trace_node(struct weir_flow_node *node, struct weir_arena *arena)
     if (weir_flow_shapes_results(op)) {
         node->retracts = takes_rows_back(node);
         node->history = weir_hash_combine(node->history, node->kin);
+    }
+    if (op->tag == WEIR_OP_FROM_STREAM) {
+        trace_stream_updater(node, arena);
     }
     if (weir_merge_joins_shards(op)) { /* MATCH-9 */
         node->retracts = node->updaters.count > 0;

@@ -228,7 +228,7 @@ const struct weir_estimate *weir__estimate_of(struct weir_estimates *estimates, 
     }
     struct weir_estimate *estimate = weir_planner_array(estimates->planner, 1, sizeof(*estimate));
     estimate->columns = weir_planner_array(estimates->planner, weir_rel_width(rel), sizeof(*estimate->columns));
-    estimate->is_known = true;
+    estimate->is_known = rel->kind != WEIR_REL_HOSTED;
     estimate->rows = rel->kind == WEIR_REL_VALUES ? rel->u.values.nrows : 0;
     for (uint32_t i = 0; i < rel->inputs.count; i++) {
         const struct weir_estimate *input = weir__estimate_of(estimates, rel->inputs.items[i]);

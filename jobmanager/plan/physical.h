@@ -4,7 +4,7 @@
  *
  * [PHYSICAL-1] A node has the job's parallelism or one subtask. An operator whose state has no key
  *     has one, and so have those behind it up to the next keyed one, which keeps its rows in order.
- *     Only a sink can have another parallelism.
+ *     Only a sink can have another parallelism, or a hosted chain and the stateless operators after it.
  * [PHYSICAL-2] A rel's node gives columns of the rel's types, maybe under other names.
  * [PHYSICAL-3] Keyed state finds its key group by the hash of the columns that its input is spread
  *     by. So a shuffle is left out only if the rows are spread by these columns in this order.

@@ -95,6 +95,7 @@ struct weir_planner {
      * then may the plan depend on the sizes of tables, or hold rows back that a barrier would wait for. */
     bool runs_in_one_go;
     bool keeps_scans_apart;      /* the rule `rescan` has repeated scans, which `share` must not undo */
+    struct weir_bound_chain *chains; /* the calls of HOSTED that were bound (bind_hosted.c) */
     bool sources_end;            /* all of the job's; known once the job has all its rels */
 };
 

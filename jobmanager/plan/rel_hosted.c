@@ -56,9 +56,19 @@ static bool adopt_source(struct weir_node *input, uint32_t parallelism)
     return false;
 }
 
+static bool gives_elements(const struct weir_node *node)
+{
+    while (node->op.tag == WEIR_OP_CALC) {
+        node = node->links[0].from;
+    }
+    return node->op.tag == WEIR_OP_TO_STREAM;
+}
+
 static struct weir_node *lower_head(struct weir_physical *physical, struct weir_node *input, uint32_t parallelism)
 {
-    if (input != NULL && (input->updates || !adopt_source(input, parallelism))) {
+    if (input != NULL && gives_elements(input)) {
+        parallelism = input->parallelism; /* elements must stay in order, each with its watermarks */
+    } else if (input != NULL && (input->updates || !adopt_source(input, parallelism))) {
         return weir__physical_refuse(physical, "the input of a chain must be an insert-only table that no other query of the job reads");
     }
     struct weir_node *from = input != NULL ? input : add_empty_source(physical, parallelism);

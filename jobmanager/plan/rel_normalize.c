@@ -127,7 +127,7 @@ struct weir_node *weir__normalize_final_rows(struct weir_physical *physical, str
  * table. As in a MERGE no TTL applies, since the delete of a forgotten row would be dropped. */
 static bool follows_stored_table(const struct weir_rel *rel)
 {
-    while (rel->inputs.count > 0) {
+    while (rel->inputs.count > 0 && rel->kind != WEIR_REL_FROM_STREAM) {
         rel = rel->inputs.items[0];
     }
     return rel->kind == WEIR_REL_SCAN && weir_table_facts(rel->u.scan.table).gives_changes;

@@ -156,6 +156,8 @@ static struct doubts doubt_rel(const struct weir_planner *planner, const struct 
         break;
     case WEIR_REL_PROCESS:
     case WEIR_REL_HOSTED:
+    case WEIR_REL_FROM_STREAM:
+    case WEIR_REL_TO_STREAM:
     case WEIR_REL_RECOGNIZE: /* which rows are adjacent may depend on their arrival */
         doubts = (struct doubts){0};
         doubt_range(&doubts, 0, width, true);

@@ -97,6 +97,10 @@ static bool use_versions(struct making *making, const struct weir_rel *base)
         if (making->versions == NULL) {
             return false;
         }
+    } else if (scan->kind == WEIR_REL_FROM_STREAM && scan->u.stream.event_time.count > 0 && scan->u.stream.key.count > 0) {
+        making->versions = scan; /* each change has its own time, also a delete */
+        making->key = scan->u.stream.key;
+        making->version_time = scan->u.stream.event_time.items[0];
     } else if (keeps_last_rows(making->planner, base) && base->u.rank.partition.count > 0) {
         making->versions = base->inputs.items[0];
         making->key = base->u.rank.partition;

@@ -2,6 +2,7 @@
 
 #include "common/base/hash.h"
 #include "common/catalog/connector_desc.h"
+#include "common/plan/op_class.h"
 #include "common/plan/spec_hosted.h"
 #include "jobmanager/plan/sink_checksums.h"
 
@@ -16,7 +17,7 @@ struct chain {
 
 static bool joins_input(const struct weir_node *node)
 {
-    return node->nlinks == 1 && node->links[0].side == WEIR_SIDE_NONE && node->op.tag != WEIR_OP_UNION_ALL &&
+    return node->nlinks == 1 && node->links[0].side == WEIR_SIDE_NONE && weir_op_class(node->op.tag)->inputs == WEIR_INPUTS_ONE &&
            node->links[0].exchange == WEIR_EXCHANGE_FORWARD && node->links[0].from->readers == 1;
 }
 

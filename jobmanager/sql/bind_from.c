@@ -3,6 +3,7 @@
 #include "jobmanager/sql/bind_function.h"
 #include "jobmanager/sql/bind_hosted.h"
 #include "jobmanager/sql/bind_process.h"
+#include "jobmanager/sql/bind_stream.h"
 #include "jobmanager/sql/inferred_table.h"
 
 const char *weir__from_name(const struct weir_sql_from *from)
@@ -230,6 +231,9 @@ static struct weir_selection bind_function_of_tables(const struct weir_scope *sc
     }
     if (strcmp(from->function.text, "HOSTED") == 0) {
         return weir__bind_hosted(scope, from);
+    }
+    if (weir__is_stream_conversion(from)) {
+        return weir__bind_stream_conversion(scope, from);
     }
     return strcmp(from->function.text, "ML_PREDICT") == 0 ? weir__bind_predict(scope, from) : weir__bind_window_table(scope, from);
 }

@@ -5,6 +5,14 @@
 
 enum { NAME_BYTES_MAX = 120 };
 
+/* A chain runs once, however often its view is used. The rule `share` cannot ensure that, since it
+ * keeps the copies of a volatile input apart. */
+struct weir_bound_chain {
+    const struct weir_sql_from *call;
+    const struct weir_rel *rel;
+    struct weir_bound_chain *next;
+};
+
 struct call {
     struct weir_binding *binding;
     const struct weir_scope *scope;
@@ -132,7 +140,7 @@ static const struct weir_user_call *describe(const struct call *call)
     return described;
 }
 
-struct weir_selection weir__bind_hosted(const struct weir_scope *scope, const struct weir_sql_from *from)
+static const struct weir_rel *bind_chain(const struct weir_scope *scope, const struct weir_sql_from *from)
 {
     struct weir_binding *binding = scope->binding;
     struct weir_planner *planner = binding->planner;
@@ -161,5 +169,22 @@ struct weir_selection weir__bind_hosted(const struct weir_scope *scope, const st
         check_arguments(&call);
     }
     call.spec->call = planner->problems->reported == reported && !binding->exhausted ? describe(&call) : NULL;
-    return weir__selection_of(binding, call.spec->call != NULL ? weir_rel_make(planner, call.draft) : NULL);
+    return call.spec->call != NULL ? weir_rel_make(planner, call.draft) : NULL;
+}
+
+struct weir_selection weir__bind_hosted(const struct weir_scope *scope, const struct weir_sql_from *from)
+{
+    struct weir_planner *planner = scope->binding->planner;
+    for (const struct weir_bound_chain *chain = planner->chains; chain != NULL; chain = chain->next) {
+        if (chain->call == from) {
+            return weir__selection_of(scope->binding, chain->rel);
+        }
+    }
+    const struct weir_rel *rel = bind_chain(scope, from);
+    if (rel != NULL) {
+        struct weir_bound_chain *chain = weir_planner_array(planner, 1, sizeof(*chain));
+        *chain = (struct weir_bound_chain){.call = from, .rel = rel, .next = planner->chains};
+        planner->chains = chain;
+    }
+    return weir__selection_of(scope->binding, rel);
 }

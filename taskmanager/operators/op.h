@@ -61,6 +61,8 @@ struct weir_op_backlog {
     enum weir_backlog_fill fill;
     bool has_watermark; /* all rows before watermark_ms were emitted; the chain passes it on and resets this */
     int64_t watermark_ms;
+    bool owns_idleness; /* the input's IDLE goes no further than the operator */
+    bool has_idle;      /* the output is idle after that watermark; the chain passes it on and resets this */
     int64_t wait_ms; /* `poll` is due after so long even without a wake; -1: it is not */
 };
 

@@ -46,9 +46,10 @@ static bool ignores_order(const struct weir_opspec *op)
            op->tag == WEIR_OP_LOCAL_RANK || op->tag == WEIR_OP_BUCKET;
 }
 
-static bool follows_clock(const struct weir_opspec *op)
+/* Its watermarks do not follow from those of the sources. */
+static bool has_own_time(const struct weir_opspec *op)
 {
-    return op->tag == WEIR_OP_PROCTIME;
+    return op->tag == WEIR_OP_PROCTIME || op->tag == WEIR_OP_TO_STREAM;
 }
 
 static bool has_op(const struct weir_vertex *vertex, bool (*fits)(const struct weir_opspec *op))
@@ -96,7 +97,7 @@ static uint32_t group_of(const struct weir_jobgraph *graph, const struct weir_al
         const struct weir_edge *edge = &graph->edges[vertex->inputs[i]];
         group = edge->side == WEIR_SIDE_NONE && plan[edge->from].group > group ? plan[edge->from].group : group;
     }
-    return has_op(vertex, follows_clock) ? NO_GROUP : group;
+    return has_op(vertex, has_own_time) ? NO_GROUP : group;
 }
 
 /* `fates` has those of all later vertices. The versions of a temporal join often come in no order of

@@ -469,7 +469,8 @@ static void pass_control(struct weir_chain *chain, struct link *link)
 {
     bool is_watermark = chain->control == WEIR_CHAIN_WATERMARK;
     if (link->ctx.backlog != NULL && (is_watermark || chain->control == WEIR_CHAIN_IDLE || chain->control == WEIR_CHAIN_END)) {
-        link->held = is_watermark ? WEIR_CHAIN_NONE : chain->control; /* CHAIN-5 */
+        bool ends_here = is_watermark || (chain->control == WEIR_CHAIN_IDLE && link->ctx.backlog->owns_idleness);
+        link->held = ends_here ? WEIR_CHAIN_NONE : chain->control; /* CHAIN-5 */
         end_control(chain);
         return;
     }
@@ -620,6 +621,10 @@ static enum weir_rc release_control(struct weir_chain *chain, struct link *link,
         backlog->has_watermark = false;
         chain->control = WEIR_CHAIN_WATERMARK;
         chain->value = backlog->watermark_ms;
+    } else if (backlog->has_idle) {
+        backlog->has_idle = false;
+        chain->control = WEIR_CHAIN_IDLE;
+        chain->idle_value = 0;
     } else if (backlog->fill == WEIR_BACKLOG_EMPTY && link->held != WEIR_CHAIN_NONE) {
         chain->control = link->held;
         chain->end_reached = link->held == WEIR_CHAIN_END ? link->index + 1 : chain->end_reached;

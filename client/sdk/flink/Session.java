@@ -139,11 +139,6 @@ public final class Session {
 
     // --- running them ---
 
-    /** Runs a script in a new SQL session. Its last statement is its only job. Never returns while recording. */
-    public Job submit(String script) {
-        return new Job(this, execute("", script, Starts.JOB).get("result"));
-    }
-
     /**
      * Runs statements in a SQL session, which is empty at first. The answer has the "session" that they
      * leave, and the "result" of the last statement, as in the answer of POST /sql.

@@ -46,7 +46,7 @@ final class NestedCodecs {
     }
 
     /** A codec of Object[], whose elements use the given codecs in turn. */
-    private static Codec items(SqlType type, Codec[] codecs) {
+    static Codec items(SqlType type, Codec[] codecs) {
         return new Codec(type, Object[].class, (data, at, length) -> readItems(codecs, data, at, length),
                 (value, out) -> writeItems(codecs, (Object[]) value, out));
     }

@@ -21,6 +21,7 @@ KAFKA_CONNECTORS = {"1.20": "3.3.0-1.20", "2.2": "4.0.1-2.0"}
 RECORD = HERE / "stream/flink.txt"
 EVENTS = 400  # Events.COUNT
 GRAPHS = 100
+MIXED_CASES = r"mixed\..*"
 ON_ROCKSDB = ["backend=rocksdb", "cases=shared-objects|restartable.(changed-in-place|all-states|state-with-ttl|sliding|pattern)"]
 
 
@@ -79,7 +80,7 @@ def graph_arguments(first: int, last: int) -> list[str]:
 
 def all_on_flink(runtime: str) -> list[str]:
     ranges = [graph_arguments(first, first + 24) for first in range(1, GRAPHS, 25)]
-    lines = [line for arguments in [[], *ranges] for line in run_on_flink(runtime, *arguments)]
+    lines = [line for arguments in [[], [f"cases={MIXED_CASES}"], *ranges] for line in run_on_flink(runtime, *arguments)]
     return sorted(lines + [f"rocksdb.{line}" for line in run_on_flink(runtime, *ON_ROCKSDB)])
 
 

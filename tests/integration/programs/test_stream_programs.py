@@ -7,9 +7,20 @@ import unittest
 
 from flink_programs import IS_RECORDING, Run, run_weir
 from servers import soak_only
-from stream_programs import GRAPHS, ON_ROCKSDB, RECORD, all_on_flink, cases_jar, committed_lines, graph_arguments, recorded, recorded_graphs
+from stream_programs import (
+    GRAPHS,
+    MIXED_CASES,
+    ON_ROCKSDB,
+    RECORD,
+    all_on_flink,
+    cases_jar,
+    committed_lines,
+    graph_arguments,
+    recorded,
+    recorded_graphs,
+)
 
-CASES = r"(?!graph\.|rocksdb\.).*"
+CASES = r"(?!graph\.|mixed\.|rocksdb\.).*"
 
 
 class InAFolder(unittest.TestCase):
@@ -40,6 +51,10 @@ class SameAsFlink(InAFolder):
     def test_parallelism_32(self) -> None:
         few = r"restartable\.(all-states|allowed-lateness|interval-join|broadcast-state|union-state|generator)"
         self.assert_lines(self.run_class("Cases", f"cases={few}", parallelism=32), recorded(few))
+
+    @soak_only
+    def test_tables_between_streams_at_parallelism_32(self) -> None:
+        self.assert_lines(self.run_class("Cases", f"cases={MIXED_CASES}", parallelism=32), recorded(MIXED_CASES))
 
     def test_random_graphs_of_several_hundred_subtasks(self) -> None:
         self.assert_lines(self.run_class("Cases", *graph_arguments(1, 20), parallelism=3), recorded_graphs(range(1, 21)))

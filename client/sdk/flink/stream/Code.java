@@ -15,6 +15,8 @@ import weir.flink.Session;
 
 /** The jars that a job's operators need, one class of them as its name, and the loader that has them in this JVM. */
 record Code(Set<Path> jars, String className, ClassLoader loader) {
+    static final String FUNCTION = "WEIR__PROGRAM";
+
     private static final String OF_PYFLINK = "org.apache.flink.python.PythonOptions";
 
     static Code of(Session session, Configuration configuration) throws ClassNotFoundException, URISyntaxException {
@@ -39,7 +41,7 @@ record Code(Set<Path> jars, String className, ClassLoader loader) {
 
     /** The plan is the literal of its file. */
     String statement(Session session, String plan) {
-        return "CREATE TEMPORARY FUNCTION program AS " + Session.literal(className) + " LANGUAGE JAVA USING "
+        return "CREATE TEMPORARY SYSTEM FUNCTION " + FUNCTION + " AS " + Session.literal(className) + " LANGUAGE JAVA USING "
                 + jars.stream().map(jar -> "JAR " + session.literal(jar)).collect(Collectors.joining(", ")) + ", FILE " + plan + ";\n";
     }
 }

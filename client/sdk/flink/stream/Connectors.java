@@ -56,8 +56,15 @@ final class Connectors {
         return isQuery;
     }
 
+    boolean isHosted(int id) {
+        return !tableNames.containsKey(id) && TableSteps.roleOf(graph.getStreamNode(id)) == null;
+    }
+
     private boolean replace(Step step) throws Unfit, IOException {
         int id = step.node().getId();
+        if (TableSteps.roleOf(step.node()) != null) {
+            return true;
+        }
         if (step.is("CollectSinkOperator")) {
             @SuppressWarnings("unchecked")
             TypeSerializer<Object> serializer = (TypeSerializer<Object>) step.node().getTypeSerializersIn()[0];

@@ -39,8 +39,6 @@ final class JobSettings {
         Map<String, String> given = Settings.of(withoutJars, graph.getExecutionConfig());
         settings.allowForWorkers(graph);
         given.forEach(settings::passOn);
-        settings.set("pipeline.name", nameOf(graph));
-        settings.set("execution.runtime-mode", "streaming");
         settings.set("parallelism.default", Parallelism.ofJob(graph));
         settings.set("pipeline.max-parallelism", keyGroupsOf(graph));
         settings.addCheckpoints(graph.getCheckpointConfig());
@@ -50,7 +48,7 @@ final class JobSettings {
     }
 
     /** Running jobs need different names, so Flink's default gives way to the program's own name, and a repeated name gets a number. */
-    private static String nameOf(StreamGraph graph) {
+    static String nameOf(StreamGraph graph) {
         Session session = Session.get();
         String program = session.jars().isEmpty() ? Path.of(session.program()).getFileName().toString() : session.mainClass().getName();
         String name = graph.getJobName().matches("Flink (Streaming|Batch) Job") ? program : graph.getJobName();

@@ -21,8 +21,8 @@ record NativeTable(String topics, String columns, Map<String, String> options) {
         }
     }
 
-    String statement(String name) {
+    String statement(String path) {
         return options.entrySet().stream().map(option -> Session.literal(option.getKey()) + " = " + Session.literal(option.getValue()))
-                .collect(Collectors.joining(", ", "CREATE TEMPORARY TABLE `" + name + "` (" + columns + ") WITH (", ");\n"));
+                .collect(Collectors.joining(", ", "CREATE TEMPORARY TABLE " + path + " (" + columns + ") WITH (", ");\n"));
     }
 }

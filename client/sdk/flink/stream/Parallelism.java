@@ -13,11 +13,13 @@ import weir.flink.Session;
 import weir.plan.Fields;
 
 /**
- * Decides which operators follow the job's parallelism, and which keep their own. The two kinds are
- * never chained, even where their numbers are equal. So a job has the same chains and operator ids at
- * every parallelism, and can be rescaled without uid().
+ * Decides which operators follow the job's parallelism, which keep their own, and which follow a table.
+ * Different kinds are never chained, even where their numbers are equal. So a job has the same chains
+ * and operator ids at every parallelism, and can be rescaled without uid().
  */
 final class Parallelism {
+    private enum Kind { OF_JOB, OWN, OF_TABLE }
+
     private Parallelism() {}
 
     static int ofJob(StreamGraph graph) {
@@ -26,7 +28,8 @@ final class Parallelism {
 
     /** As in Flink, a parallelism that the program sets overrides -p. */
     static boolean isFixed(StreamGraph graph, StreamNode node) {
-        return hasItsOwn(graph, node) || node.getParallelism() != ofJob(graph);
+        Kind kind = kindOf(graph, node);
+        return kind == Kind.OWN || kind == Kind.OF_JOB && node.getParallelism() != ofJob(graph);
     }
 
     /** The maximum parallelism, or -1. */
@@ -34,13 +37,18 @@ final class Parallelism {
         return Fields.get(node, "maxParallelism");
     }
 
-    private static boolean hasItsOwn(StreamGraph graph, StreamNode node) {
-        if (new Step(node).name().equals("Timestamps/Watermarks") && !Fields.<Boolean>get(node, "parallelismConfigured")) {
-            // This operator copies the parallelism of its input.
-            StreamNode input = graph.getSourceVertex(node.getInEdges().get(0));
-            return input.getParallelism() == node.getParallelism() && hasItsOwn(graph, input);
+    private static Kind kindOf(StreamGraph graph, StreamNode node) {
+        TableSteps.Role role = TableSteps.roleOf(node);
+        boolean isConfigured = Fields.get(node, "parallelismConfigured");
+        if (role instanceof TableSteps.Input) {
+            return Kind.OF_TABLE;
         }
-        return limitOf(node) == 1 || Fields.<Boolean>get(node, "parallelismConfigured");
+        if (role instanceof TableSteps.Output || new Step(node).name().equals("Timestamps/Watermarks") && !isConfigured) {
+            // These copy the parallelism of their input.
+            StreamNode input = graph.getSourceVertex(node.getInEdges().get(0));
+            return input.getParallelism() == node.getParallelism() ? kindOf(graph, input) : Kind.OF_JOB;
+        }
+        return limitOf(node) == 1 || isConfigured ? Kind.OWN : Kind.OF_JOB;
     }
 
     static void settleEdges(StreamGraph graph) {
@@ -55,7 +63,7 @@ final class Parallelism {
                     boolean isEven = node.getParallelism() == target.getParallelism();
                     edge.setPartitioner(isEven ? new ForwardPartitioner<>() : new RebalancePartitioner<>());
                 }
-                if (edge.getPartitioner() instanceof ForwardPartitioner && hasItsOwn(graph, node) != hasItsOwn(graph, target)) {
+                if (edge.getPartitioner() instanceof ForwardPartitioner && kindOf(graph, node) != kindOf(graph, target)) {
                     // Between equal numbers of subtasks, this sends each record where forward() would.
                     edge.setPartitioner(new RescalePartitioner<>());
                 }

@@ -36,12 +36,7 @@ public final class StreamExecutor implements PipelineExecutorFactory, PipelineEx
         if (!(pipeline instanceof StreamGraph graph)) {
             throw new Refusal("the DataSet API is not supported; use the Table API in batch mode");
         }
-        Unsupported.refuse(graph);
-        String settings = JobSettings.of(graph, configuration);
-        Translation translation = new Translation(session, graph, Code.of(session, configuration));
-        String script = session.mark() + settings + translation.script();
-        Job job = translation.isQuery() ? new Job(session, session.execute("", script, Session.Starts.QUERY).get("result"))
-                : session.submit(script);
+        Job job = new Translation(session, graph, configuration).submit();
         job.dropAccumulators();
         return CompletableFuture.completedFuture(job);
     }

@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static weir.flink.Session.literal;
 
 import java.io.IOException;
+import java.net.URISyntaxException;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -24,18 +25,23 @@ import org.apache.flink.streaming.api.graph.StreamEdge;
 import org.apache.flink.streaming.api.graph.StreamGraph;
 import org.apache.flink.util.InstantiationUtil;
 import org.apache.flink.util.SerializedValue;
+import weir.flink.Job;
+import weir.flink.Refusal;
 import weir.flink.Session;
 import weir.plan.Plan;
 
 /** Turns a DataStream job into a script with one call of HOSTED for each of Flink's chains, and the plan that its hosts read. */
 final class Translation {
     private static final int NAME_BYTES_MAX = 120;
+    private static final String DATABASE = "default_catalog.weir__program";
     private static final String SINK_ROW = "CAST(NULL AS ROW<`key` BYTES, `value` BYTES, `timestamp` TIMESTAMP_LTZ(3)>)";
 
     private static int jobs;
 
     private final Session session;
     private final StreamGraph graph;
+    private final List<TableSteps.Role> tableSteps;
+    private final String settings;
     private final Code code;
     private final ClassLoader loader;
     private final Connectors connectors;
@@ -45,19 +51,45 @@ final class Translation {
     /** The INSERT statements of a job, or the SELECTs whose union is the result of a query. */
     private final List<String> outputs = new ArrayList<>();
 
-    Translation(Session session, StreamGraph graph, Code code) throws IOException {
+    Translation(Session session, StreamGraph graph, Configuration configuration) throws IOException, ClassNotFoundException, URISyntaxException {
         this.session = session;
         this.graph = graph;
-        this.code = code;
+        tableSteps = TableSteps.cut(graph);
+        Unsupported.refuse(graph);
+        settings = JobSettings.of(graph, configuration);
+        code = Code.of(session, configuration);
         loader = code.loader();
         connectors = new Connectors(session, graph);
     }
 
-    boolean isQuery() {
+    /** Starts the job of a StreamExecutionEnvironment. */
+    Job submit() throws IOException {
+        String head = definitions() + "SET 'pipeline.name' = " + literal(JobSettings.nameOf(graph)) + ";\n";
+        for (TableSteps.Role role : tableSteps) {
+            if (role instanceof TableSteps.Inserts inserts) {
+                if (isQuery()) {
+                    throw new Refusal("a job that collects a stream cannot have attached INSERTs; execute them separately");
+                }
+                outputs.addAll(inserts.statements().get());
+            }
+        }
+        String statement = isQuery() ? String.join("\nUNION ALL ", outputs) : "EXECUTE STATEMENT SET BEGIN\n" + String.join("\n;\n", outputs) + "\n;\nEND";
+        Session.Starts starts = isQuery() ? Session.Starts.QUERY : Session.Starts.JOB;
+        if (!tableSteps.isEmpty()) {
+            return new Job(session, tableSteps.get(0).tables().run(head, statement, starts));
+        }
+        return new Job(session, session.execute("", session.mark() + "SET 'execution.runtime-mode' = 'streaming';\n" + head + statement, starts).get("result"));
+    }
+
+    private boolean isQuery() {
         return connectors.isQuery();
     }
 
-    String script() throws IOException {
+    /** The settings, tables and views of the job. Call it once. */
+    String definitions() throws IOException {
+        if (graph.getStreamNodes().isEmpty()) {
+            return settings;
+        }
         Parallelism.settleEdges(graph);
         JobGraph job = graph.getJobGraph(loader, new JobID());
         for (JobVertex vertex : job.getVerticesSortedTopologicallyFromSources()) {
@@ -66,11 +98,13 @@ final class Translation {
         Plan plan = new Plan(job.getSerializedExecutionConfig(), operatorSettings(),
                 Integer.parseInt(System.getenv().getOrDefault("WEIR_STATE_CACHE_ENTRIES", "0")), JobSettings.copiesState(graph), chains);
         String function = code.statement(session, session.writeFile(nextPlanName(), InstantiationUtil.serializeObject(plan)));
-        if (isQuery()) {
-            return function + definitions + String.join("\nUNION ALL ", outputs) + ";\n";
-        }
-        return function + "CREATE TEMPORARY TABLE discarded (port INT) WITH ('connector' = 'blackhole');\n" + definitions
-                + "EXECUTE STATEMENT SET BEGIN\n" + String.join(";\n", outputs) + ";\nEND;\n";
+        return settings + function + (tableSteps.isEmpty() ? "" : "CREATE DATABASE " + DATABASE + ";\n")
+                + "CREATE TEMPORARY TABLE " + pathOf("discarded") + " (port INT) WITH ('connector' = 'blackhole');\n" + definitions;
+    }
+
+    /** Beside the program's own tables, those of the job need a database of their own. */
+    private String pathOf(String name) {
+        return (tableSteps.isEmpty() ? "" : DATABASE + ".") + "`" + name + "`";
     }
 
     private static synchronized String nextPlanName() {
@@ -88,16 +122,16 @@ final class Translation {
         StreamConfig head = new StreamConfig(vertex.getConfiguration());
         List<StreamConfig> operators = new ArrayList<>(head.getTransitiveChainedTaskConfigsWithSelf(loader).values());
         operators.sort(Comparator.comparing(StreamConfig::getVertexID));
-        List<StreamConfig> hosted = operators.stream().filter(operator -> !connectors.tableNames.containsKey(operator.getVertexID())).toList();
+        List<StreamConfig> hosted = operators.stream().filter(operator -> connectors.isHosted(operator.getVertexID())).toList();
         List<StreamConfig> stateful = hosted.stream().filter(operator -> stepOf(operator).isStateful()).toList();
         // The chain's state stays its own if stateless operators are added before it.
         String uid = "chain_" + (stateful.isEmpty() ? head : stateful.get(0)).getOperatorID().toHexString();
-        String view = "chain_" + (views.size() + 1);
+        String view = pathOf("chain_" + (views.size() + 1));
         views.put(vertex, view);
 
         List<String> arguments = new ArrayList<>();
         List<Plan.Input> inputs = addInputs(vertex, head, arguments);
-        arguments.add("code => 'PROGRAM', uid => " + literal(uid) + ", name => " + literal(shorten(vertex.getName())));
+        arguments.add("code => " + literal(Code.FUNCTION) + ", uid => " + literal(uid) + ", name => " + literal(shorten(vertex.getName())));
         if (vertex.getInputs().isEmpty() && arguments.size() == 1) {
             arguments.add("bounded => " + stepOf(head).isBounded());
         }
@@ -116,18 +150,28 @@ final class Translation {
         Map<Integer, Plan.NativeSink> sinks = addSinks(view, operators, ports.size(), arguments);
         if (ports.isEmpty() && sinks.isEmpty()) {
             // Such a chain emits no row, but only what feeds an output is part of the job.
-            outputs.add(isQuery() ? "SELECT data FROM " + view : "INSERT INTO discarded SELECT port FROM " + view);
+            outputs.add(isQuery() ? "SELECT data FROM " + view : "INSERT INTO " + pathOf("discarded") + " SELECT port FROM " + view);
         }
         definitions.append("CREATE TEMPORARY VIEW " + view + " AS SELECT * FROM HOSTED(" + String.join(", ", arguments) + ");\n");
+        sinks.forEach((id, sink) -> connectTable(view, id, sink));
         KafkaSources.Native source = connectors.sources.get(head.getVertexID());
         chains.put(uid, new Plan.Chain(vertex.getName(), vertex.getConfiguration(), inputs, ports, source == null ? null : source.planned(),
-                sinks, committers));
+                sinks, committers, TableSteps.roleOf(stepOf(head).node()) instanceof TableSteps.Input table ? table.planned() : null));
+    }
+
+    private void connectTable(String view, int id, Plan.NativeSink sink) {
+        if (TableSteps.roleOf(graph.getStreamNode(id)) instanceof TableSteps.Output table) {
+            definitions.append("CREATE OR REPLACE TEMPORARY VIEW " + table.view() + " AS SELECT output_" + sink.output() + " AS `element` FROM "
+                    + view + " WHERE port = " + sink.port() + ";\n");
+        }
     }
 
     private List<Plan.Input> addInputs(JobVertex vertex, StreamConfig head, List<String> arguments) {
         KafkaSources.Native source = connectors.sources.get(head.getVertexID());
         if (source != null) {
             arguments.add("TABLE " + define(head, source.table()));
+        } else if (TableSteps.roleOf(stepOf(head).node()) instanceof TableSteps.Input table) {
+            arguments.add("TABLE " + table.view().get());
         }
         List<Plan.Input> inputs = new ArrayList<>();
         List<StreamEdge> edges = head.getInPhysicalEdges(loader);
@@ -144,28 +188,32 @@ final class Translation {
             throws IOException {
         Map<Integer, Plan.NativeSink> planned = new HashMap<>();
         for (StreamConfig operator : operators) {
+            int output = planned.size();
+            if (TableSteps.roleOf(stepOf(operator).node()) instanceof TableSteps.Output table) {
+                arguments.add("output => CAST(NULL AS " + table.elementType() + ")");
+                planned.put(operator.getVertexID(), new Plan.NativeSink(firstPort + output, output, null, null, false, table.planned()));
+            }
             KafkaSinks.Native sink = connectors.sinks.get(operator.getVertexID());
             if (sink == null) {
                 continue;
             }
-            int output = planned.size();
-            String rows = " FROM " + view + " WHERE port = " + (firstPort + output);
-            String row = view + ".output_" + output;
+            String rows = " FROM " + view + " c WHERE port = " + (firstPort + output);
+            String row = "c.output_" + output;
             outputs.add(sink.table() == null ? "SELECT " + row + ".`value` AS data" + rows : "INSERT INTO " + define(operator, sink.table())
                     + " SELECT " + row + ".`key`, " + row + ".`value`, " + row + ".`timestamp`" + rows);
             arguments.add("output => " + SINK_ROW);
             planned.put(operator.getVertexID(), new Plan.NativeSink(firstPort + output, output,
                     sink.keySchema() == null ? null : new SerializedValue<>(sink.keySchema()), new SerializedValue<>(sink.valueSchema()),
-                    sink.writesTimestamp()));
+                    sink.writesTimestamp(), null));
         }
         return planned;
     }
 
-    /** Returns the table's quoted name. */
+    /** Returns the table's path. */
     private String define(StreamConfig operator, NativeTable table) {
-        String name = connectors.tableNames.get(operator.getVertexID());
-        definitions.append(table.statement(name));
-        return "`" + name + "`";
+        String path = pathOf(connectors.tableNames.get(operator.getVertexID()));
+        definitions.append(table.statement(path));
+        return path;
     }
 
     private Step stepOf(StreamConfig operator) {

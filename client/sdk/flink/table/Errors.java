@@ -20,8 +20,4 @@ final class Errors {
         Refusal refusal = new Refusal(what + " is not supported; " + wayOut);
         return new TableException(refusal.getMessage(), refusal);
     }
-
-    static TableException conversion(String what) {
-        return unsupported(what, "a job cannot mix tables and DataStreams, so write all of it with one API");
-    }
 }

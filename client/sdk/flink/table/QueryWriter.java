@@ -36,11 +36,13 @@ final class QueryWriter {
     private static final String OTHER = Names.quote(Names.HIDDEN + "other");
 
     private final SqlSession sql;
+    private final Streams streams;
     private final ExpressionWriter expressions;
     private final TableWriter tables;
 
-    QueryWriter(SqlSession sql) {
+    QueryWriter(SqlSession sql, Streams streams) {
         this.sql = sql;
+        this.streams = streams;
         this.expressions = new ExpressionWriter(sql, this, "");
         this.tables = new TableWriter(sql, this, expressions);
     }
@@ -73,11 +75,10 @@ final class QueryWriter {
             return "SELECT *" + from(set) + " " + operator + (set.isAll() ? " ALL" : "") + " SELECT * FROM " + nested(set, 1, OTHER);
         } else if (operation instanceof SortQueryOperation sort) {
             return "SELECT *" + sorted(sort);
+        } else if (StreamTable.isOne(operation)) {
+            return streams.read(operation, expressions);
         }
         String kind = operation.getClass().getSimpleName();
-        if (kind.equals("ExternalQueryOperation") || kind.equals("DataStreamQueryOperation")) {
-            throw Errors.conversion("a table from a DataStream");
-        }
         throw Errors.unsupported("the operation " + operation.asSummaryString().lines().findFirst().orElse(kind), "write it with sqlQuery");
     }
 

@@ -67,20 +67,20 @@ final class SqlSession {
         return Names.HIDDEN + stem + "_" + ++hiddenNames;
     }
 
-    /** Runs statements, and returns the result of the last one. */
-    synchronized Json run(String statements, Session.Starts starts) {
+    /** Runs statements, and returns the result of the last one. If they need a job's definitions, the session forgets both. */
+    synchronized Json run(String definitions, String statements, Session.Starts starts) {
         prepare(statements);
-        return send(statements, starts, true);
+        return send(definitions + statements, starts, definitions.isEmpty());
     }
 
     /** Runs a statement that starts a job. Its sinks decide the job's name, unless pipeline.name is set. */
-    synchronized Json runJob(String statement, List<String> sinks) {
+    synchronized Json runJob(String definitions, String statement, List<String> sinks) {
         String stem = wantedSettings().getOrDefault(JOB_NAME, sinks.toString());
         synchronized (JOB_NAMES) {
             List<String> earlier = JOB_NAMES.computeIfAbsent(stem, key -> new ArrayList<>());
             numberedName = earlier.isEmpty() ? null : earlier.get(0) + "-" + (earlier.size() + 1);
             try {
-                Json result = run(statement, Session.Starts.JOB);
+                Json result = run(definitions, statement, Session.Starts.JOB);
                 earlier.add(result.get("jobName").text());
                 return result;
             } finally {
@@ -90,7 +90,7 @@ final class SqlSession {
     }
 
     Json run(String statements) {
-        return run(statements, Session.Starts.NOTHING);
+        return run("", statements, Session.Starts.NOTHING);
     }
 
     /** Like run, but the session forgets the statements. They must have no other effect. */

@@ -5,10 +5,10 @@ import java.util.List;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.apache.flink.table.api.DataTypes;
-import org.apache.flink.table.catalog.WatermarkSpec;
 import org.apache.flink.table.catalog.Column;
 import org.apache.flink.table.catalog.ResolvedSchema;
 import org.apache.flink.table.catalog.UniqueConstraint;
+import org.apache.flink.table.catalog.WatermarkSpec;
 import org.apache.flink.table.types.DataType;
 import org.apache.flink.table.types.logical.LocalZonedTimestampType;
 import org.apache.flink.table.types.logical.LogicalType;
@@ -50,6 +50,7 @@ final class SqlTypes {
             case ROW, STRUCTURED_TYPE -> IntStream.range(0, children.size())
                     .mapToObj(i -> Names.quote(LogicalTypeChecks.getFieldNames(type).get(i)) + " " + children.get(i))
                     .collect(Collectors.joining(", ", "ROW<", ">"));
+            case RAW -> JavaTypes.ofRaw(type);
             case INTERVAL_DAY_TIME -> "INTERVAL DAY TO SECOND";
             case INTERVAL_YEAR_MONTH -> "INTERVAL YEAR TO MONTH";
             default -> type.copy(true).asSerializableString();
@@ -65,7 +66,7 @@ final class SqlTypes {
         for (Json row : rows) {
             String name = row.get("name").text();
             DataType type = DataTypes.of(read(row.get("type").text(), loader).copy(row.get("null").text().equals("TRUE")));
-            columns.add(Column.physical(name, type));
+            columns.add(Column.physical(name, JavaTypes.restore(type)));
             if (!row.get("watermark").isNull()) {
                 watermarks.add(WatermarkSpec.of(name, new SqlExpression(row.get("watermark").text(), DataTypeUtils.removeTimeAttribute(type))));
             }

@@ -4,6 +4,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Collectors;
+import org.apache.flink.table.api.DataTypes;
 import org.apache.flink.table.api.SqlParserException;
 import org.apache.flink.table.api.internal.TableResultInternal;
 import org.apache.flink.table.catalog.ContextResolvedTable;
@@ -89,6 +90,9 @@ final class WeirParser implements Parser {
 
     @Override
     public ResolvedExpression parseSqlExpression(String text, RowType input, LogicalType outputType) {
+        if (outputType != null && StreamTable.isSourceWatermark(text)) {
+            return new SqlExpression(text, DataTypes.of(outputType));
+        }
         String columns = input.getFields().stream().filter(field -> Names.mentions(text, field.getName()))
                 .map(field -> ", " + Literals.cast("NULL", field.getType()) + " AS " + Names.quote(field.getName())).collect(Collectors.joining());
         String query = "SELECT " + text + "\nFROM (SELECT 0 AS " + Names.quote(Names.HIDDEN + "row") + columns + ")";

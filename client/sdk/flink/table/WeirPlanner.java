@@ -32,6 +32,7 @@ import weir.flink.Session;
 public final class WeirPlanner implements Planner {
     private final PlannerFactory.Context context;
     private final SqlSession sql;
+    private final Streams streams;
     private final QueryWriter queries;
     private final Statements statements;
     private final WeirParser parser;
@@ -39,7 +40,8 @@ public final class WeirPlanner implements Planner {
     WeirPlanner(PlannerFactory.Context context) {
         this.context = context;
         sql = new SqlSession(context);
-        queries = new QueryWriter(sql);
+        streams = new Streams(sql, context);
+        queries = new QueryWriter(sql, streams);
         Catalogs catalogs = new Catalogs(sql, queries.tables());
         catalogs.install(context.getCatalogManager());
         statements = new Statements(sql, catalogs, context);
@@ -56,7 +58,7 @@ public final class WeirPlanner implements Planner {
         return parser;
     }
 
-    /** Submits the job already, because programs expect the errors of a query from this call. */
+    /** Submits a job of the Table API already, because programs expect the errors of a query from this call. */
     @Override
     public List<Transformation<?>> translate(List<ModifyOperation> operations) {
         if (operations.isEmpty()) {
@@ -65,10 +67,15 @@ public final class WeirPlanner implements Planner {
         if (isCalledBy("isAppendOnlyTable")) {
             throw new TableException("Table is not an append-only table"); // makes to_pandas apply retractions
         }
-        if (isCalledBy("attachAsDataStream")) {
-            throw Errors.conversion("attachAsDataStream");
-        }
         synchronized (sql) {
+            if (isCalledBy("attachAsDataStream")) {
+                List<String> inserts = writeEach(operations);
+                reportSinks(operations);
+                return List.of(streams.attach(inserts, asOneStatement(inserts)));
+            }
+            if (TableStream.isOne(operations.get(0))) {
+                return List.of(streams.write(operations.get(0), queries.write(operations.get(0).getChild())));
+            }
             Job job = operations.get(0) instanceof CollectModifyOperation collect ? select(collect) : insert(operations);
             return Collections.nCopies(operations.size(), new WeirExecutor.Submitted(job));
         }
@@ -84,15 +91,16 @@ public final class WeirPlanner implements Planner {
         JsonRows.check(type.getLogicalType());
         ZoneId zone = context.getTableConfig().getLocalTimeZone();
         String query = new JsonRows(zone).keepInstants(queries.write(collect.getChild()), collect.getChild().getResolvedSchema());
+        String definitions = streams.definitionsFor(query);
         Session.get().step("SELECT", Session.Placement.NATIVE, "");
-        Job job = new Job(Session.get(), sql.run(query, Session.Starts.QUERY));
+        Job job = new Job(Session.get(), sql.run(definitions, query, Session.Starts.QUERY));
         collect.setConsumedDataType(type);
         collect.setSelectResultProvider(new SelectResult(job, type, zone, context.getClassLoader()));
         return job;
     }
 
-    private Job insert(List<ModifyOperation> operations) {
-        String statement = write(operations);
+    /** Returns their names. */
+    private static List<String> reportSinks(List<ModifyOperation> operations) {
         List<String> sinks = new ArrayList<>();
         for (ModifyOperation operation : operations) {
             ContextResolvedTable sink = ((SinkModifyOperation) operation).getContextResolvedTable();
@@ -100,27 +108,38 @@ public final class WeirPlanner implements Planner {
                     : sink.getIdentifier().getObjectName());
         }
         sinks.forEach(sink -> Session.get().step("INSERT INTO " + sink, Session.Placement.NATIVE, ""));
-        Json result = sql.runJob(statement, sinks);
+        return sinks;
+    }
+
+    private Job insert(List<ModifyOperation> operations) {
+        String statement = asOneStatement(writeEach(operations));
+        String definitions = streams.definitionsFor(statement);
+        if (!definitions.isEmpty() && operations.get(0) instanceof WeirParser.SqlInsert insert
+                && insert.outline.get("kind").text().equals("CREATE_TABLE")) {
+            throw Errors.unsupported("CREATE TABLE AS with a query that reads a DataStream", "create the table, and then INSERT INTO it");
+        }
+        Json result = sql.runJob(definitions, statement, reportSinks(operations));
         if (operations.get(0) instanceof WeirParser.SqlInsert insert) {
             statements.mirror(insert.outline); // CREATE TEMPORARY TABLE AS
         }
         return new Job(Session.get(), result);
     }
 
-    /** Returns one INSERT, or a statement set. */
-    private String write(List<? extends Operation> operations) {
+    private List<String> writeEach(List<? extends Operation> operations) {
         List<String> inserts = new ArrayList<>();
         for (Operation operation : operations) {
             if (operation instanceof WeirParser.SqlInsert insert) {
                 Optional.ofNullable((SqlText) insert.getChild()).map(this::checked).ifPresent(inserts::add);
             } else if (operation instanceof SinkModifyOperation insert) {
                 inserts.add(Session.get().mark() + queries.tables().insert(insert));
-            } else if (operation instanceof ModifyOperation) {
-                throw Errors.conversion("the conversion of a table to a DataStream");
             } else {
                 throw Errors.invalid("expected a query or an INSERT, but got " + operation.asSummaryString());
             }
         }
+        return inserts;
+    }
+
+    private static String asOneStatement(List<String> inserts) {
         return inserts.size() == 1 ? inserts.get(0) : "EXECUTE STATEMENT SET BEGIN\n" + String.join("\n;\n", inserts) + "\n;\nEND";
     }
 
@@ -135,7 +154,7 @@ public final class WeirPlanner implements Planner {
     @Override
     public String explain(List<Operation> operations, ExplainFormat format, ExplainDetail... details) {
         synchronized (sql) {
-            String statement = operations.get(0) instanceof QueryOperation query ? queries.write(query) : write(operations);
+            String statement = operations.get(0) instanceof QueryOperation query ? queries.write(query) : asOneStatement(writeEach(operations));
             String asked = Arrays.stream(details).map(ExplainDetail::name).collect(Collectors.joining(", "));
             return sql.ask("EXPLAIN " + asked + "\n" + statement).get("rows").items().get(0).get("result").text();
         }

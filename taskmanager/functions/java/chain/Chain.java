@@ -117,6 +117,9 @@ final class Chain {
         if (planned.source() != null) {
             return new KafkaInput(this, config, planned.source(), output);
         }
+        if (planned.table() != null) {
+            return new TableInput(this, config, planned.table(), output);
+        }
         StreamOperatorFactory<Object> factory = factoryOf(config);
         if (factory instanceof SourceOperatorFactory<Object> source) {
             return new SplitSource(this, config, source, output, states.restoredHead());
@@ -184,7 +187,8 @@ final class Chain {
     }
 
     private Receiver nativeSink(StreamConfig config) {
-        return new NativeOutput(this, planned.sinks().get(config.getVertexID()));
+        Plan.NativeSink sink = planned.sinks().get(config.getVertexID());
+        return sink.table() != null ? new TableOutput(this, sink) : new NativeOutput(this, sink);
     }
 
     TypeSerializer<Object> serializerOf(StreamConfig config, OutputTag<?> tag) {

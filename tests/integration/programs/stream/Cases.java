@@ -56,6 +56,9 @@ public final class Cases {
         Windows.addTo(cases);
         Joins.addTo(cases);
         Graphs.addTo(cases, arguments.getOrDefault("graphs", "1-0"));
+        if (arguments.getOrDefault("cases", "").startsWith("mixed")) {
+            Tables.addTo(cases);
+        }
         cases.write(arguments.getOrDefault("cases", ".*"), arguments.get("out"));
         env.execute("cases");
     }

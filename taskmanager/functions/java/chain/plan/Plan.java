@@ -6,6 +6,7 @@ import java.util.Map;
 import java.util.Set;
 import org.apache.flink.api.common.ExecutionConfig;
 import org.apache.flink.configuration.Configuration;
+import org.apache.flink.table.types.logical.LogicalType;
 import org.apache.flink.util.SerializedValue;
 
 /**
@@ -33,6 +34,7 @@ public record Plan(
      * @param source the native source that replaces its first operator's, or null
      * @param sinks the native sinks that replace operators, by the operator's vertex id
      * @param committers the vertex ids of the operators that publish output when a checkpoint completes
+     * @param table the table that replaces its first operator, or null
      */
     public record Chain(
             String name,
@@ -41,7 +43,8 @@ public record Plan(
             Map<String, Integer> ports,
             KafkaSource source,
             Map<Integer, NativeSink> sinks,
-            Set<Integer> committers)
+            Set<Integer> committers,
+            TableInput table)
             implements Serializable {}
 
     /**
@@ -64,8 +67,20 @@ public record Plan(
     /**
      * @param output the number of its ROW among the chain's output columns
      * @param keySchema null if records have no key
+     * @param table null unless the records go to a table, in which case there are no schemas
      */
     public record NativeSink(
-            int port, int output, SerializedValue<Object> keySchema, SerializedValue<Object> valueSchema, boolean writesTimestamp)
+            int port, int output, SerializedValue<Object> keySchema, SerializedValue<Object> valueSchema, boolean writesTimestamp,
+            TableOutput table)
             implements Serializable {}
+
+    /** The last two say what the table reads of the stream, besides the records. */
+    public record TableOutput(RecordType records, boolean isInsertOnly, boolean hasTimestamps, boolean hasWatermarks)
+            implements Serializable {}
+
+    /**
+     * @param timestamp the type of a last column with the records' timestamps, or null
+     * @param hasFlags each record is paired with a flag that is false for a retraction
+     */
+    public record TableInput(RecordType records, LogicalType timestamp, boolean hasFlags) implements Serializable {}
 }

@@ -7,6 +7,7 @@ import org.apache.flink.table.types.DataType;
 import org.apache.flink.table.types.logical.LogicalType;
 import org.apache.flink.table.types.logical.LogicalTypeRoot;
 import org.apache.flink.table.types.utils.DataTypeUtils;
+import weir.plan.RecordType;
 
 /**
  * Recognizes the Java types of a DataStream's fields in the results of queries. To Weir a POJO is a ROW,
@@ -29,9 +30,13 @@ final class JavaTypes {
 
     static void remember(DataType type) {
         if (type.getLogicalType().is(LogicalTypeRoot.STRUCTURED_TYPE)) {
-            KNOWN.putIfAbsent(SqlTypes.loose(type.getLogicalType()), type);
+            KNOWN.putIfAbsent(keyOf(type.getLogicalType()), type);
         }
         type.getChildren().forEach(JavaTypes::remember);
+    }
+
+    private static String keyOf(LogicalType row) {
+        return SqlTypes.loose(RecordType.withKeptDigits(row));
     }
 
     /** The type as Flink would have it. */
@@ -39,7 +44,7 @@ final class JavaTypes {
         return KNOWN.isEmpty() ? described : DataTypeUtils.transform(described, part -> {
             LogicalType type = part.getLogicalType();
             DataType known = type.is(LogicalTypeRoot.VARBINARY) ? KNOWN.get(SqlTypes.exact(type))
-                    : type.is(LogicalTypeRoot.ROW) ? KNOWN.get(SqlTypes.loose(type)) : null;
+                    : type.is(LogicalTypeRoot.ROW) ? KNOWN.get(keyOf(type)) : null;
             return known == null ? part : type.isNullable() ? known.nullable() : known.notNull();
         });
     }

@@ -20,6 +20,7 @@ import org.apache.flink.table.operations.DataStreamQueryOperation;
 import org.apache.flink.table.operations.ExternalQueryOperation;
 import org.apache.flink.table.operations.QueryOperation;
 import org.apache.flink.table.types.logical.LogicalType;
+import org.apache.flink.table.types.logical.utils.LogicalTypeChecks;
 import org.apache.flink.table.types.utils.TypeConversions;
 import org.apache.flink.table.typeutils.TimeIndicatorTypeInfo;
 import org.apache.flink.types.RowKind;
@@ -62,6 +63,9 @@ final class StreamTable {
                 readsTimestamps = true;
                 stored.put(column.getName(), Literals.cast(ELEMENT + TIME, column.getDataType().getLogicalType()));
             } else {
+                if (LogicalTypeChecks.hasNested(column.getDataType().getLogicalType(), RecordType::hasNanoseconds)) {
+                    Session.get().notice("the table column " + Names.quote(column.getName()) + " keeps microseconds, not nanoseconds");
+                }
                 JavaTypes.remember(column.getDataType());
                 stored.put(column.getName(), ELEMENT + "f" + field++);
             }

@@ -96,7 +96,7 @@ final class Streams implements TableSteps.Tables {
     }
 
     private List<Transformation<Long>> outputsIn(String statement) {
-        Json plan = Json.parse(sql.ask("EXPLAIN JSON_EXECUTION_PLAN\n" + statement).get("rows").items().get(0).get("result").text());
+        Json plan = Json.parse(sql.ask("EXPLAIN JSON\n" + statement).get("rows").items().get(0).get("result").text());
         Set<String> uids = plan.get("nodes").items().stream().map(node -> node.get("uid").text()).collect(Collectors.toSet());
         return outputs.keySet().stream().filter(uids::contains).map(outputs::get).toList();
     }

@@ -57,7 +57,7 @@ final class TableStream {
         List<Column> wanted = schema.getColumns().stream().filter(Column::isPersisted).toList();
         requireWidth(wanted.size());
         for (int i = 0; i < wanted.size(); i++) {
-            String value = convert(given.get(i), wanted.get(i).getDataType().getLogicalType());
+            String value = convert(given.get(i), RecordType.withKeptDigits(wanted.get(i).getDataType().getLogicalType()));
             if (wanted.get(i) instanceof Column.MetadataColumn metadata) {
                 StreamTable.requireRowtime(metadata);
                 timestampType = new LocalZonedTimestampType(3);
@@ -107,7 +107,7 @@ final class TableStream {
     }
 
     private static String convert(Column column, LogicalType wanted) {
-        LogicalType has = column.getDataType().getLogicalType();
+        LogicalType has = RecordType.withKeptDigits(column.getDataType().getLogicalType());
         if (SqlTypes.loose(has).equals(SqlTypes.loose(wanted))) {
             return Names.quote(column.getName());
         }

@@ -11,8 +11,12 @@ import org.apache.flink.table.data.conversion.DataStructureConverters;
 import org.apache.flink.table.data.util.DataFormatConverters;
 import org.apache.flink.table.runtime.types.LogicalTypeDataTypeConverter;
 import org.apache.flink.table.types.DataType;
+import org.apache.flink.table.types.logical.LocalZonedTimestampType;
 import org.apache.flink.table.types.logical.LogicalType;
+import org.apache.flink.table.types.logical.TimeType;
+import org.apache.flink.table.types.logical.TimestampType;
 import org.apache.flink.table.types.logical.utils.LogicalTypeChecks;
+import org.apache.flink.table.types.logical.utils.LogicalTypeDuplicator;
 
 /**
  * The type of a DataStream's records where they meet a table. Flink's own converters handle them.
@@ -22,12 +26,36 @@ import org.apache.flink.table.types.logical.utils.LogicalTypeChecks;
  */
 @SuppressWarnings("deprecation")
 public record RecordType(DataType type, boolean isRow, boolean isLegacy) implements Serializable {
+    private static final int TIME_DIGITS = 3;
+    private static final int TIMESTAMP_DIGITS = 6;
+
     public static RecordType legacy(DataType type) {
         return new RecordType(type, LogicalTypeChecks.isCompositeType(type.getLogicalType()), true);
     }
 
+    /** Weir keeps microseconds at most. Flink keeps the milliseconds of a TIME, whatever its type says. */
+    public static LogicalType withKeptDigits(LogicalType type) {
+        return type.accept(new LogicalTypeDuplicator() {
+            @Override
+            protected LogicalType defaultMethod(LogicalType part) {
+                if (part instanceof TimeType) {
+                    return new TimeType(part.isNullable(), TIME_DIGITS);
+                }
+                if (!hasNanoseconds(part)) {
+                    return part;
+                }
+                return part instanceof TimestampType ? new TimestampType(part.isNullable(), TIMESTAMP_DIGITS)
+                        : new LocalZonedTimestampType(part.isNullable(), TIMESTAMP_DIGITS);
+            }
+        });
+    }
+
+    public static boolean hasNanoseconds(LogicalType type) {
+        return (type instanceof TimestampType || type instanceof LocalZonedTimestampType) && LogicalTypeChecks.getPrecision(type) > TIMESTAMP_DIGITS;
+    }
+
     public List<LogicalType> columns() {
-        LogicalType logical = isLegacy ? LogicalTypeDataTypeConverter.fromDataTypeToLogicalType(type) : type.getLogicalType();
+        LogicalType logical = withKeptDigits(isLegacy ? LogicalTypeDataTypeConverter.fromDataTypeToLogicalType(type) : type.getLogicalType());
         return isRow ? logical.getChildren() : List.of(logical);
     }
 

@@ -1,4 +1,7 @@
-"""Runs the vehicle job, written for Flink 1.13, from Kafka under faults and a rescaling. Then Flink runs the same jar."""
+"""Runs the vehicle job, written for Flink 1.13, from Kafka under faults and a rescaling. Then Flink runs the same jar.
+
+The version of docs/how-to/migrate-from-flink.md, which aggregates in SQL, runs beside it.
+"""
 
 import contextlib
 import os
@@ -11,11 +14,11 @@ import kafka
 from cluster import ROOT, SHORT_ELECTION
 from code_cluster import CodeCluster, hosts_of
 from flink_programs import OPENS
-from java_jars import JAVA, class_path
+from java_jars import JAVA, class_path, flink_jars
 from own_code import OwnCode
 from scenario import say
 from servers import output_of
-from stream_programs import build_fat_jar
+from stream_programs import build_fat_jar, kafka_connector
 
 FLINK = "1.13.6"
 
@@ -32,18 +35,24 @@ class FlinkProgram(OwnCode):
     def set_up(self) -> None:
         self.flink = pathlib.Path(output_of(ROOT / "tests/bench/peers/install.sh", "flink-1", FLINK).strip())
         self.start_kafka("vehicle-topic")
-        self.cluster = self.enter_context(CodeCluster(jobmanagers=3, taskmanagers=2, slots=4, options=["heartbeat.timeout=20 s", SHORT_ELECTION]))
+        self.cluster = self.enter_context(CodeCluster(jobmanagers=3, taskmanagers=2, slots=6, options=["heartbeat.timeout=20 s", SHORT_ELECTION]))
         self.callback(self.save_logs)
         say("started", f"3 JobManagers and 2 TaskManagers that run code: {','.join(self.cluster.rest_addresses)}")
         self.jar = build_fat_jar(self.cluster.folder / "vehicles.jar", [ROOT / "examples/flink/Vehicles.java"], self.flink.glob("*.jar"))
         say("built", f"examples/flink/Vehicles.java for Flink {FLINK}")
         say("$", "weir run -d -p 2 -c Vehicles vehicles.jar -- BROKERS vehicle-topic weir-topic")
         self.jobs["vehicles"] = self.weir("run", "-d", "-p", 2, "-c", "Vehicles", self.jar, "--", *self.arguments_for("weir")).split()[-1]
+        libraries = [*flink_jars("1.20").glob("*.jar"), *kafka_connector("1.20").glob("*.jar")]
+        with_sql = build_fat_jar(self.cluster.folder / "with-sql.jar", [ROOT / "examples/flink/VehiclesWithSql.java"], libraries)
+        say("$", "weir run -d -p 2 -c VehiclesWithSql with-sql.jar -- BROKERS vehicle-topic sql-topic")
+        self.jobs["vehicles-with-sql"] = self.weir("run", "-d", "-p", 2, "-c", "VehiclesWithSql", with_sql, "--", *self.arguments_for("sql")).split()[-1]
 
     def kill_jvm(self, second: int) -> None:
-        with self.fault(second, "a JVM of the job is killed"):
+        with self.fault(second, "the JVMs of the jobs are killed"):
             before = self.cluster.get(f"/jobs/{self.jobs['vehicles']}")["restarts"]
-            os.kill(self.wait(lambda: hosts_of(self.cluster.taskmanagers, "weir.host.Host"), "the job has a JVM")[0], signal.SIGKILL)
+            for pid in self.wait(lambda: hosts_of(self.cluster.taskmanagers, "weir.host.Host"), "the jobs have JVMs"):
+                with contextlib.suppress(ProcessLookupError):  # the loss of one JVM ends the job's others
+                    os.kill(pid, signal.SIGKILL)
             self.wait(lambda: self.cluster.get(f"/jobs/{self.jobs['vehicles']}")["restarts"] > before, "the job restarts")
 
     def disturb(self) -> None:

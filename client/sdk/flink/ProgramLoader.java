@@ -2,16 +2,16 @@ package weir.flink;
 
 import java.io.IOException;
 import java.net.URL;
-import java.net.URLClassLoader;
 import java.util.Collections;
 import java.util.Enumeration;
 import java.util.List;
+import weir.plan.UpgradingLoader;
 
 /**
  * Loads the user's jar. As in Flink, the jar comes before the class path, so that it may bring its own
  * version of a library. Flink's classes and those for logging are shared.
  */
-final class ProgramLoader extends URLClassLoader {
+final class ProgramLoader extends UpgradingLoader {
     static final String NAME = "program";
 
     private static final List<String> SHARED = List.of("java.", "scala.", "org.apache.flink.", "com.esotericsoftware.kryo",

@@ -7,11 +7,15 @@ import java.math.BigInteger;
 import java.math.RoundingMode;
 import java.util.Arrays;
 import java.util.function.Function;
+import org.apache.flink.api.common.typeutils.TypeSerializer;
+import org.apache.flink.core.memory.DataOutputSerializer;
 import org.apache.flink.table.data.DecimalData;
+import org.apache.flink.table.data.RawValueData;
 import org.apache.flink.table.data.StringData;
 import org.apache.flink.table.types.DataType;
 import org.apache.flink.table.types.logical.LogicalType;
 import org.apache.flink.table.types.logical.LogicalTypeRoot;
+import weir.host.RawFormat;
 
 /**
  * Converts between the bytes of an item (common/data/nested.h) and the Java class that a function
@@ -65,7 +69,7 @@ record Codec(SqlType type, Class<?> javaClass, Reader reader, Writer writer) {
                     (value, out) -> done(out.i64(Double.doubleToRawLongBits((Double) value))));
             case SqlType.DECIMAL -> decimals(type, as);
             case SqlType.VARCHAR -> strings(type, as);
-            case SqlType.VARBINARY -> logical.is(LogicalTypeRoot.RAW) ? RawCodec.of(type, as, logical) : bytes(type);
+            case SqlType.VARBINARY -> logical.is(LogicalTypeRoot.RAW) ? raw(type, as, logical) : bytes(type);
             case SqlType.ROW, SqlType.ARRAY, SqlType.MAP, SqlType.MULTISET -> NestedCodecs.of(type, dataType);
             default -> TimeCodecs.of(type, as, logical);
         };
@@ -90,6 +94,19 @@ record Codec(SqlType type, Class<?> javaClass, Reader reader, Writer writer) {
     private static Codec bytes(SqlType type) {
         return new Codec(type, byte[].class, (data, at, length) -> Arrays.copyOfRange(data, at, at + length),
                 (value, out) -> done(out.raw((byte[]) value)));
+    }
+
+    private static Codec raw(SqlType type, Class<?> as, LogicalType logical) {
+        RawFormat format = new RawFormat(logical);
+        Codec objects = new Codec(type, as, format::read, (value, out) -> {
+            DataOutputSerializer written = format.write(value);
+            return done(out.raw(written.getSharedBuffer(), 0, written.length()));
+        });
+        if (!RawValueData.class.isAssignableFrom(as)) {
+            return objects;
+        }
+        TypeSerializer<Object> plain = RawFormat.serializerOf(logical);
+        return objects.<Object, RawValueData<Object>>convert(as, RawValueData::fromObject, value -> value.toObject(plain));
     }
 
     private static Codec strings(SqlType type, Class<?> as) {

@@ -3,16 +3,16 @@ package weir.host;
 import java.io.File;
 import java.net.MalformedURLException;
 import java.net.URL;
-import java.net.URLClassLoader;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import weir.plan.UpgradingLoader;
 
 /**
  * Loads classes from the user's jars. As in Flink, these jars come before the class path, so that
  * they may bring their own version of a library. Flink's classes and those for logging are shared.
  */
-final class JarLoader extends URLClassLoader {
+final class JarLoader extends UpgradingLoader {
     private static final List<String> SHARED = List.of("java.", "scala.", "org.apache.flink.", "com.esotericsoftware.kryo",
             "org.apache.hadoop.", "javax.annotation.", "javax.xml", "org.xml", "org.w3c", "org.apache.xerces", "org.slf4j",
             "org.apache.log4j", "org.apache.logging", "org.apache.commons.logging", "ch.qos.logback");
@@ -23,7 +23,7 @@ final class JarLoader extends URLClassLoader {
     }
 
     private JarLoader(URL[] jars) {
-        super(jars, JarLoader.class.getClassLoader());
+        super(null, jars, JarLoader.class.getClassLoader());
     }
 
     /** All tasks get the same loader for the same jars, so that a class is compiled only once. */

@@ -1,11 +1,13 @@
 package org.slf4j.impl;
 
+import java.io.Serializable;
 import java.lang.reflect.Method;
 import java.lang.reflect.Proxy;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
+import java.util.regex.Pattern;
 import org.slf4j.ILoggerFactory;
 import org.slf4j.Logger;
 import org.slf4j.Marker;
@@ -18,6 +20,18 @@ import org.slf4j.helpers.MessageFormatter;
  */
 public final class StaticLoggerBinder {
     private static final List<String> LEVELS = List.of("trace", "debug", "info", "warn", "error");
+    private static final Pattern TUTORIALS = Pattern.compile("\\.(walkthrough|playgrounds?|training|examples?|quickstart)\\.");
+
+    /** Functions often have a logger as a field, which Flink's loggers allow. */
+    public interface SerializableLogger extends Logger, Serializable {
+        Object writeReplace();
+    }
+
+    private record LoggerName(String name) implements Serializable {
+        private Object readResolve() {
+            return loggerOf(name);
+        }
+    }
 
     private StaticLoggerBinder() {}
 
@@ -26,7 +40,11 @@ public final class StaticLoggerBinder {
     }
 
     public ILoggerFactory getLoggerFactory() {
-        return name -> (Logger) Proxy.newProxyInstance(Logger.class.getClassLoader(), new Class<?>[] {Logger.class},
+        return StaticLoggerBinder::loggerOf;
+    }
+
+    private static Logger loggerOf(String name) {
+        return (Logger) Proxy.newProxyInstance(SerializableLogger.class.getClassLoader(), new Class<?>[] {SerializableLogger.class},
                 (proxy, method, arguments) -> method.getDeclaringClass() == Object.class
                         ? method.invoke(name, arguments) : invoke(name, method, arguments));
     }
@@ -37,16 +55,20 @@ public final class StaticLoggerBinder {
 
     /** PyFlink's workers run on Beam, whose warnings quote all environment variables. Their own loggers are named by file. */
     private static String lowestLevelOf(String logger) {
-        if (logger.startsWith("org.apache.beam.")) {
+        if (logger.startsWith("org.apache.beam.") || logger.contains("/apache_beam/")) {
             return "error";
         }
-        return logger.startsWith("org.apache.flink.") || logger.contains("/apache_beam/") ? "warn" : "info";
+        // Flink's tutorials have its package name too, and log their results.
+        return logger.startsWith("org.apache.flink.") && !TUTORIALS.matcher(logger).find() ? "warn" : "info";
     }
 
     private static Object invoke(String logger, Method method, Object[] arguments) {
         String name = method.getName();
         if (name.equals("getName")) {
             return logger;
+        }
+        if (name.equals("writeReplace")) {
+            return new LoggerName(logger);
         }
         boolean isQuestion = name.startsWith("is");
         String level = isQuestion ? name.substring(2, name.length() - "Enabled".length()).toLowerCase(Locale.ROOT) : name;

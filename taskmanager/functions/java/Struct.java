@@ -19,6 +19,7 @@ import org.apache.flink.table.types.logical.utils.LogicalTypeChecks;
 import org.apache.flink.types.Row;
 import org.apache.flink.types.RowKind;
 import org.apache.flink.types.RowUtils;
+import weir.host.RawFormat;
 
 /** Takes a Row, a RowData or a POJO apart into its fields, and makes one from them. */
 abstract class Struct {
@@ -66,7 +67,7 @@ abstract class Struct {
     /** The columns as fields of state. */
     List<SqlType.Field> storedColumns(String prefix) {
         SqlType.Field[] columns = new SqlType.Field[fields.length];
-        Arrays.setAll(columns, i -> new SqlType.Field(RawCodec.storedName(prefix + names.get(i), types.get(i)), fields[i].type()));
+        Arrays.setAll(columns, i -> new SqlType.Field(RawFormat.storedName(prefix + names.get(i), types.get(i)), fields[i].type()));
         return List.of(columns);
     }
 

@@ -9,8 +9,10 @@ import unittest
 
 import kafka
 import kit
-from flink_programs import run_weir
-from stream_programs import topics_jar
+from cluster import ROOT
+from flink_programs import HERE, run_weir
+from servers import output_of, soak_only
+from stream_programs import build_fat_jar, topics_jar
 from test_stream_cluster import ProgramCluster
 
 PARTITIONS = 3
@@ -62,6 +64,15 @@ class StreamOnKafka(unittest.TestCase):
             self.assertEqual(sorted((key, value) for *_, key, value in found), [(line[:2], line) for line in expected])
             partitions.append({key: partition for partition, _, _, key, _ in found})
         self.assertEqual(partitions[0], partitions[1])
+
+    @soak_only
+    def test_the_connectors_of_flink_1_13_can_be_hosted(self) -> None:
+        flink = pathlib.Path(output_of(ROOT / "tests/bench/peers/install.sh", "flink-1", "1.13.6").strip())
+        jar = build_fat_jar(self.folder / "words.jar", [HERE / "stream_kafka/v1_13/FirstWords.java"], flink.glob("*.jar"))
+        run = run_weir(self.folder, "run", "--local", "-c", "FirstWords", jar, "--", self.broker.servers, self.broker.topic("words", 1),
+                       environment={**os.environ, "WEIR_CONNECTORS": "hosted"})
+        run.assert_ran_on_weir()
+        self.assertEqual(run.stdout, "[a, b, c]\n")
 
     def check_sums(self, runtime: str, main_class: str, connectors: str) -> None:
         cluster = self.enterContext(ProgramCluster(taskmanagers=2, slots=2, options=["heartbeat.timeout=30 s"]))

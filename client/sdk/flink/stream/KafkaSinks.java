@@ -69,6 +69,7 @@ final class KafkaSinks {
     }
 
     private static NativeTable table(String topic, Map<String, String> options) {
+        options.putIfAbsent("properties.compression.type", "none"); // Java's default; consumers may lack Weir's codec
         options.putAll(Map.of("topic", topic, "key.format", "raw", "key.fields", "key", "value.format", "raw", "value.fields-include", "EXCEPT_KEY"));
         return new NativeTable(topic, COLUMNS, options);
     }

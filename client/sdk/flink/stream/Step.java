@@ -2,6 +2,7 @@ package weir.flink.stream;
 
 import java.util.Set;
 import java.util.stream.Stream;
+import org.apache.flink.api.common.eventtime.WatermarkStrategy;
 import org.apache.flink.api.common.state.CheckpointListener;
 import org.apache.flink.api.connector.sink2.SupportsWriterState;
 import org.apache.flink.api.connector.source.Boundedness;
@@ -22,11 +23,14 @@ record Step(StreamNode node) {
             "TimestampsAndWatermarksOperatorFactory", "CollectSinkOperator", "SinkWriterOperatorFactory");
     /** These have state, but all of it is keyed or belongs to their function. */
     private static final Set<String> ONLY_KEYED = Set.of("KeyedProcessOperator", "LegacyKeyedProcessOperator", "KeyedCoProcessOperator",
-            "LegacyKeyedCoProcessOperator", "StreamGroupedReduceOperator", "WindowOperator", "EvictingWindowOperator",
+            "LegacyKeyedCoProcessOperator", "StreamGroupedReduceOperator", "BatchGroupedReduceOperator",
+            "WindowOperator", "EvictingWindowOperator",
             "WindowOperatorFactory", "EvictingWindowOperatorFactory", "IntervalJoinOperator", "CepOperator", "CoBroadcastWithKeyedOperator",
             "CoBroadcastWithNonKeyedOperator", "AsyncWaitOperatorFactory", "CommitterOperatorFactory", "SourceOperatorFactory");
     private static final Set<String> BOUNDED_FUNCTIONS = Set.of("FromElementsFunction", "FromIteratorFunction",
             "FromSplittableIteratorFunction", "StatefulSequenceSource", "InputFormatSourceFunction");
+    private static final Set<String> TIMELESS_SOURCES = Set.of("FileSource", "DataGeneratorSource", "NumberSequenceSource",
+            "ContinuousFileMonitoringFunction");
 
     String name() {
         return node.getOperatorName();
@@ -81,6 +85,16 @@ record Step(StreamNode node) {
             return Fields.get(code(), "watchType").toString().equals("PROCESS_ONCE");
         }
         return BOUNDED_FUNCTIONS.contains(flinkNameOf(code()));
+    }
+
+    boolean mayAssignTimestamps() {
+        if (!isSource()) {
+            return flinkNameOf(operator()).contains("TimestampsAndWatermarks");
+        }
+        // The strategies without an assigner are lambdas of Flink's interface.
+        Object strategy = Fields.getOrNull(factory(), "watermarkStrategy");
+        boolean hasAssigner = strategy != null && !strategy.getClass().getName().startsWith(WatermarkStrategy.class.getName() + "$$");
+        return hasAssigner || !BOUNDED_FUNCTIONS.contains(flinkNameOf(code())) && !TIMELESS_SOURCES.contains(flinkNameOf(code()));
     }
 
     boolean isStateful() {

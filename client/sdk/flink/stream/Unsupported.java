@@ -31,7 +31,7 @@ final class Unsupported {
         }
         for (StreamNode node : graph.getStreamNodes()) {
             Step step = new Step(node);
-            String fault = faultOf(step, graph.getJobType() == JobType.BATCH);
+            String fault = faultOf(step, graph);
             if (fault != null) {
                 Session.get().step(step.name(), Session.Placement.REFUSED, fault);
                 faults.add("step \"" + step.name() + "\": " + fault);
@@ -42,8 +42,13 @@ final class Unsupported {
         }
     }
 
+    /** In batch mode Flink sorts by key and timestamp. A reduce emits at the end of its input, so only timestamps matter to it. */
+    private static boolean needsSortedInput(Step step, StreamGraph graph) {
+        return !step.is("BatchGroupedReduceOperator") || graph.getStreamNodes().stream().map(Step::new).anyMatch(Step::mayAssignTimestamps);
+    }
+
     /** Null if Weir can run the step. */
-    private static String faultOf(Step step, boolean isBatch) {
+    private static String faultOf(Step step, StreamGraph graph) {
         String operator = step.operator().getClass().getName();
         Object format = step.node().getOutputFormat();
         if (operator.startsWith("org.apache.flink.datastream.")) {
@@ -64,7 +69,7 @@ final class Unsupported {
         if (step.isPython() && operator.contains(".embedded.")) {
             return "the thread mode of PyFlink is not supported; remove python.execution-mode";
         }
-        if (isBatch && step.isKeyed()) {
+        if (graph.getJobType() == JobType.BATCH && step.isKeyed() && needsSortedInput(step, graph)) {
             return "keyed steps are not supported in batch mode, where their results differ; use RuntimeExecutionMode.STREAMING, or the "
                     + "Table API";
         }

@@ -7,6 +7,7 @@ import java.time.LocalDateTime;
 import java.time.LocalTime;
 import java.time.ZoneId;
 import java.util.Base64;
+import java.util.IdentityHashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -16,6 +17,7 @@ import org.apache.flink.table.data.GenericArrayData;
 import org.apache.flink.table.data.GenericMapData;
 import org.apache.flink.table.data.GenericRowData;
 import org.apache.flink.table.data.MapData;
+import org.apache.flink.table.data.RawValueData;
 import org.apache.flink.table.data.RowData;
 import org.apache.flink.table.data.StringData;
 import org.apache.flink.table.data.TimestampData;
@@ -27,11 +29,19 @@ import org.apache.flink.table.types.logical.utils.LogicalTypeChecks;
 import org.apache.flink.table.types.logical.utils.LogicalTypeUtils;
 import org.apache.flink.types.RowKind;
 import weir.flink.Json;
+import weir.host.RawFormat;
 
 /** Converts the JSON of a SELECT's rows into Flink's internal format. Fields are matched by position. */
-record JsonRows(ZoneId zone) {
+final class JsonRows {
     private static final Map<String, RowKind> KINDS =
             Map.of("+I", RowKind.INSERT, "-U", RowKind.UPDATE_BEFORE, "+U", RowKind.UPDATE_AFTER, "-D", RowKind.DELETE);
+
+    private final ZoneId zone;
+    private final Map<LogicalType, RawFormat> rawFormats = new IdentityHashMap<>();
+
+    JsonRows(ZoneId zone) {
+        this.zone = zone;
+    }
 
     /** Refuses the types whose values JSON does not carry completely. */
     static void check(LogicalType type) {
@@ -40,7 +50,7 @@ record JsonRows(ZoneId zone) {
             throw Errors.unsupported("collecting a map whose keys are of the type " + type.getChildren().get(0), "select its MAP_ENTRIES");
         }
         if (!type.isAnyOf(LogicalTypeFamily.PREDEFINED, LogicalTypeFamily.CONSTRUCTED, LogicalTypeFamily.USER_DEFINED)
-                && !type.is(LogicalTypeRoot.NULL)) {
+                && !type.isAnyOf(LogicalTypeRoot.NULL, LogicalTypeRoot.RAW)) {
             throw Errors.unsupported("collecting a value of the type " + type, "convert it to another type in the query");
         }
         type.getChildren().forEach(JsonRows::check);
@@ -129,6 +139,10 @@ record JsonRows(ZoneId zone) {
             case DOUBLE -> Double.valueOf(text);
             case DECIMAL -> DecimalData.fromBigDecimal(new BigDecimal(text), LogicalTypeChecks.getPrecision(type), LogicalTypeChecks.getScale(type));
             case BINARY, VARBINARY -> Base64.getDecoder().decode(text);
+            case RAW -> {
+                byte[] bytes = Base64.getDecoder().decode(text);
+                yield RawValueData.fromObject(rawFormats.computeIfAbsent(type, RawFormat::new).read(bytes, 0, bytes.length));
+            }
             case DATE -> Integer.valueOf((int) LocalDate.parse(text).toEpochDay());
             case TIME_WITHOUT_TIME_ZONE -> Integer.valueOf((int) (LocalTime.parse(text).toNanoOfDay() / 1_000_000));
             case TIMESTAMP_WITHOUT_TIME_ZONE -> TimestampData.fromLocalDateTime(LocalDateTime.parse(text.replace(' ', 'T').replace("Z", "")));

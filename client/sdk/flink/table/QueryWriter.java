@@ -83,7 +83,10 @@ final class QueryWriter {
     }
 
     private String nested(QueryOperation parent, int child, String alias) {
-        return "(" + write(parent.getChildren().get(child)) + "\n) " + alias;
+        QueryOperation input = parent.getChildren().get(child);
+        // Only SQL text can repeat a column's name, to which its schema then adds a number.
+        String columns = input instanceof SqlText ? "(" + Names.quoteAll(input.getResolvedSchema().getColumnNames()) + ")" : "";
+        return "(" + write(input) + "\n) " + alias + columns;
     }
 
     private String from(QueryOperation operation) {

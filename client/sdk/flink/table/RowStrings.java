@@ -12,6 +12,7 @@ import org.apache.flink.table.data.ArrayData;
 import org.apache.flink.table.data.MapData;
 import org.apache.flink.table.data.RowData;
 import org.apache.flink.table.data.TimestampData;
+import org.apache.flink.table.data.binary.BinaryRawValueData;
 import org.apache.flink.table.types.logical.IntType;
 import org.apache.flink.table.types.logical.LogicalType;
 import org.apache.flink.table.types.logical.utils.LogicalTypeChecks;
@@ -64,6 +65,7 @@ record RowStrings(LogicalType rowType, ZoneId zone) implements RowDataToStringCo
             case MULTISET -> entries((MapData) value, type.getChildren().get(0), new IntType());
             case ROW -> "(" + String.join(", ", fields((RowData) value, type, "NULL")) + ")";
             case STRUCTURED_TYPE -> structured((RowData) value, type);
+            case RAW -> String.valueOf(((BinaryRawValueData<?>) value).getJavaObject());
             default -> value.toString();
         };
     }

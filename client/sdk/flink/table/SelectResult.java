@@ -65,6 +65,7 @@ final class SelectResult implements ResultProvider {
     }
 
     private <T> CloseableIterator<T> iterate(Function<RowData, T> convert) {
+        JsonRows rows = new JsonRows(zone);
         return new CloseableIterator<>() {
             @Override
             public boolean hasNext() {
@@ -76,7 +77,7 @@ final class SelectResult implements ResultProvider {
                 if (!awaitRow()) {
                     throw new NoSuchElementException();
                 }
-                return convert.apply(new JsonRows(zone).read(page.remove(), type.getLogicalType()));
+                return convert.apply(rows.read(page.remove(), type.getLogicalType()));
             }
 
             @Override

@@ -11,6 +11,7 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.apache.flink.streaming.api.datastream.DataStream;
 import org.apache.flink.table.catalog.Column;
+import org.apache.flink.table.catalog.DataTypeFactory;
 import org.apache.flink.table.catalog.ResolvedSchema;
 import org.apache.flink.table.catalog.WatermarkSpec;
 import org.apache.flink.table.connector.ChangelogMode;
@@ -19,9 +20,13 @@ import org.apache.flink.table.functions.BuiltInFunctionDefinitions;
 import org.apache.flink.table.operations.DataStreamQueryOperation;
 import org.apache.flink.table.operations.ExternalQueryOperation;
 import org.apache.flink.table.operations.QueryOperation;
+import org.apache.flink.table.types.DataType;
+import org.apache.flink.table.types.logical.LegacyTypeInformationType;
 import org.apache.flink.table.types.logical.LogicalType;
 import org.apache.flink.table.types.logical.utils.LogicalTypeChecks;
+import org.apache.flink.table.types.utils.DataTypeUtils;
 import org.apache.flink.table.types.utils.TypeConversions;
+import org.apache.flink.table.types.utils.TypeInfoDataTypeConverter;
 import org.apache.flink.table.typeutils.TimeIndicatorTypeInfo;
 import org.apache.flink.types.RowKind;
 import weir.flink.Session;
@@ -106,6 +111,12 @@ final class StreamTable {
     static StreamTable of(QueryOperation operation, ExpressionWriter expressions) {
         return operation instanceof ExternalQueryOperation<?> external ? new StreamTable(external, expressions)
                 : new StreamTable((DataStreamQueryOperation<?>) operation);
+    }
+
+    /** The old conversions leave types that only wrap a TypeInformation, for example that of BigDecimal. */
+    static DataType withoutLegacyTypes(DataType type, DataTypeFactory factory) {
+        return DataTypeUtils.transform(type, part -> part.getLogicalType() instanceof LegacyTypeInformationType<?> legacy
+                ? TypeInfoDataTypeConverter.toDataType(factory, legacy.getTypeInformation()) : part);
     }
 
     static boolean isSourceWatermark(String expression) {

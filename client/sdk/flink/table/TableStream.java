@@ -153,6 +153,6 @@ final class TableStream {
     String query(String table) {
         String columns = items.entrySet().stream().map(item -> item.getValue() + " AS " + Names.quote(item.getKey())).collect(Collectors.joining(", "));
         return "SELECT * FROM TO_STREAM((SELECT " + columns + (timestamp == null ? "" : ", " + timestamp + " AS " + Names.HIDDEN + "time")
-                + " FROM (" + table + "\n))" + arguments + ")";
+                + " FROM (" + table + "\n) t(" + Names.quoteAll(given.stream().map(Column::getName).toList()) + "))" + arguments + ")";
     }
 }

@@ -87,7 +87,8 @@ public final class WeirPlanner implements Planner {
     }
 
     private Job select(CollectModifyOperation collect) {
-        DataType type = collect.getChild().getResolvedSchema().toSourceRowDataType();
+        DataType type = StreamTable.withoutLegacyTypes(collect.getChild().getResolvedSchema().toSourceRowDataType(),
+                context.getCatalogManager().getDataTypeFactory());
         JsonRows.check(type.getLogicalType());
         ZoneId zone = context.getTableConfig().getLocalTimeZone();
         String query = new JsonRows(zone).keepInstants(queries.write(collect.getChild()), collect.getChild().getResolvedSchema());

@@ -3,13 +3,10 @@ package weir.host;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.IntStream;
-import org.apache.flink.api.common.typeinfo.TypeInformation;
 import org.apache.flink.table.types.DataType;
 import org.apache.flink.table.types.inference.CallContext;
 import org.apache.flink.table.types.inference.TypeInference;
 import org.apache.flink.table.types.inference.TypeInferenceUtil;
-import org.apache.flink.table.types.logical.LogicalType;
-import org.apache.flink.table.types.logical.TypeInformationRawType;
 
 /** The parts of Flink's Table API that differ between the runtimes, for Flink 1.20. */
 final class TableApi {
@@ -54,10 +51,5 @@ final class TableApi {
     /** Flink 1.20 has no kind of function that Flink 2.2 lacks. */
     static Runner otherRunner(Binding binding, Frames frames) {
         return null;
-    }
-
-    @SuppressWarnings("deprecation")
-    static TypeInformation<?> informationOfLegacyRaw(LogicalType type) {
-        return ((TypeInformationRawType<?>) type).getTypeInformation();
     }
 }

@@ -10,6 +10,7 @@ import org.apache.flink.table.api.dataview.MapView;
 import org.apache.flink.table.data.RowData;
 import org.apache.flink.table.types.DataType;
 import org.apache.flink.types.Row;
+import weir.host.RawFormat;
 
 /**
  * The state entries of a process function, for the keys of one request. An entry that is a POJO or a
@@ -59,7 +60,7 @@ final class ProcessState {
         Codec content = Codec.of(parts.get(parts.size() - 1));
         Codec size = Codec.of(DataTypes.BIGINT());
         entries.add(new Entry(name, type.getConversionClass(), codecs.size(), null, maps.size(), keys, content));
-        String stored = RawCodec.storedName(name, type);
+        String stored = RawFormat.storedName(name, type);
         maps.add(new Runner.MapState(stored, keys != null ? MAP : LIST, (keys != null ? keys : size).type(), content.type()));
         fields.add(new SqlType.Field(name + (keys != null ? "_used" : "_size"), size.type()));
         codecs.add(size);

@@ -3,14 +3,11 @@ package weir.host;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import org.apache.flink.api.common.typeinfo.TypeInformation;
 import org.apache.flink.table.functions.FunctionKind;
-import org.apache.flink.table.legacy.types.logical.TypeInformationRawType;
 import org.apache.flink.table.types.inference.CallContext;
 import org.apache.flink.table.types.inference.StaticArgument;
 import org.apache.flink.table.types.inference.TypeInference;
 import org.apache.flink.table.types.inference.TypeInferenceUtil;
-import org.apache.flink.table.types.logical.LogicalType;
 
 /** The parts of Flink's Table API that differ between the runtimes, for Flink 2.2. */
 final class TableApi {
@@ -59,10 +56,5 @@ final class TableApi {
     /** The runner for a kind of function that not all runtimes have, or null if Weir has none. */
     static Runner otherRunner(Binding binding, Frames frames) throws ReflectiveOperationException {
         return binding.function.getKind() == FunctionKind.PROCESS_TABLE ? new ProcessRunner(binding, frames) : null;
-    }
-
-    @SuppressWarnings("deprecation")
-    static TypeInformation<?> informationOfLegacyRaw(LogicalType type) {
-        return ((TypeInformationRawType<?>) type).getTypeInformation();
     }
 }

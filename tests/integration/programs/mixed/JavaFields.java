@@ -1,3 +1,5 @@
+import static org.apache.flink.table.api.Expressions.$;
+
 import java.math.BigDecimal;
 import java.sql.Timestamp;
 import java.time.DayOfWeek;
@@ -9,6 +11,7 @@ import java.util.TreeSet;
 import org.apache.flink.api.common.typeinfo.TypeInformation;
 import org.apache.flink.table.api.DataTypes;
 import org.apache.flink.table.api.Table;
+import org.apache.flink.types.Row;
 
 @SuppressWarnings("deprecation")
 public final class JavaFields {
@@ -50,6 +53,8 @@ public final class JavaFields {
         Table all = mix.tables.sqlQuery("SELECT * FROM orders");
         Mixes.show(mix.tables.toDataStream(all));
         Mixes.show(mix.tables.toDataStream(all, DataTypes.of(TypeInformation.of(Order.class))).map(order -> ((Order) order).tags + " " + ((Order) order).click));
-        mix.tables.sqlQuery("SELECT id, click.`user`, sizes[2], price, `day` FROM orders").execute().print();
+        mix.tables.sqlQuery("SELECT id, click.`user`, sizes[2], price, weekday FROM orders").execute().print();
+        Table old = mix.tables.fromDataStream(mix.env.fromElements(1, 2).map(JavaFields::make), $("price"), $("tags"), $("old"), $("click"));
+        Mixes.show(mix.tables.toAppendStream(old, Row.class));
     }
 }

@@ -16,6 +16,8 @@ import org.apache.flink.table.api.bridge.java.StreamTableEnvironment;
 import org.apache.flink.types.Row;
 import org.apache.flink.types.RowKind;
 import org.apache.flink.util.Collector;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** What the programs that mix tables and streams share. */
 @SuppressWarnings("deprecation")
@@ -51,8 +53,11 @@ public final class Mixes {
     }
 
     private static final class WithTime<T> extends ProcessFunction<T, String> {
+        private final Logger logger = LoggerFactory.getLogger("serialized with its function");
+
         @Override
         public void processElement(T record, Context context, Collector<String> out) {
+            logger.debug("{}", record);
             out.collect(record + " at " + context.timestamp());
         }
     }

@@ -41,7 +41,9 @@ public final class Uses {
                     env.execute();
                 }
                 case "keyed-batch" -> {
-                    env.setRuntimeMode(RuntimeExecutionMode.BATCH).fromSequence(1, 9).keyBy(n -> n % 2).reduce(Long::sum).name("sums").print();
+                    env.setRuntimeMode(RuntimeExecutionMode.BATCH).fromSequence(1, 9)
+                            .assignTimestampsAndWatermarks(WatermarkStrategy.<Long>noWatermarks().withTimestampAssigner((n, earlier) -> -n))
+                            .keyBy(n -> n % 2).reduce(Long::sum).name("sums").print();
                     env.execute();
                 }
                 case "queryable" -> {

@@ -4,8 +4,9 @@ import com.esotericsoftware.kryo.Kryo;
 import com.esotericsoftware.kryo.Serializer;
 import com.esotericsoftware.kryo.io.Input;
 import com.esotericsoftware.kryo.io.Output;
+import weir.host.RawFormat;
 
-/** Gives Kryo 2 the default serializers that {@link RawCodec} needs. */
+/** Gives Kryo 2 the default serializers that {@link RawFormat} needs. */
 final class KryoDefaults {
     /** A part of each mark, since Kryo 2 and Kryo 5 cannot read each other's bytes. */
     static final String FORMAT = " Kryo 2";
@@ -13,7 +14,7 @@ final class KryoDefaults {
     private KryoDefaults() {}
 
     static void install(Kryo kryo) {
-        kryo.setDefaultSerializer(RawCodec.MarkedFields::new);
+        kryo.setDefaultSerializer(RawFormat.MarkedFields::new);
         kryo.addDefaultSerializer(Enum.class, new EnumNames());
     }
 

@@ -16,6 +16,7 @@ import java.util.HashSet;
 import java.util.Set;
 import java.util.zip.CRC32;
 import org.apache.flink.api.common.serialization.SerializerConfigImpl;
+import org.apache.flink.api.common.typeinfo.TypeInformation;
 import org.apache.flink.api.common.typeutils.TypeSerializer;
 import org.apache.flink.api.common.typeutils.TypeSerializerSnapshot;
 import org.apache.flink.api.java.typeutils.runtime.kryo.KryoSerializer;
@@ -26,50 +27,54 @@ import org.apache.flink.table.types.DataType;
 import org.apache.flink.table.types.logical.LogicalType;
 import org.apache.flink.table.types.logical.LogicalTypeRoot;
 import org.apache.flink.table.types.logical.RawType;
+import weir.plan.Fields;
 
 /**
  * RAW values as bytes. These may lie in state for years, and a serializer that has changed meanwhile
  * would read other values from them without noticing. So a RAW type has a mark, which is a checksum of
  * what decides its bytes. Each value begins with the mark, and the name of a field of state ends with
  * it, so that a release is refused before it starts. Kryo also writes objects of classes that no type
- * names, and each of them gets a mark of its own.
+ * names, and each of them gets a mark of its own. An instance belongs to one thread.
  */
-final class RawCodec {
+public final class RawFormat {
     private static final int MARK_BYTES = 4;
 
-    private RawCodec() {}
+    private final TypeSerializer<Object> serializer;
+    private final int mark;
+    private final String className;
+    private final DataOutputSerializer buffer = new DataOutputSerializer(64);
 
-    @SuppressWarnings("unchecked")
-    static Codec of(SqlType type, Class<?> as, LogicalType logical) {
-        TypeSerializer<Object> serializer = serializerOf(logical);
-        int mark = markOf(logical);
-        String name = logical.getDefaultConversion().getName();
+    public RawFormat(LogicalType logical) {
+        serializer = serializerOf(logical);
+        mark = Integer.reverseBytes(markOf(logical)); // it is stored little-endian
+        className = logical.getDefaultConversion().getName();
         if (serializer instanceof KryoSerializer<?> kryo) {
             markObjects(kryo.getKryo(), logical.getDefaultConversion());
         }
-        DataOutputSerializer buffer = new DataOutputSerializer(64);
-        boolean isInternal = RawValueData.class.isAssignableFrom(as);
-        Codec.Reader reader = (data, at, length) -> {
-            if (length < MARK_BYTES || In.i32(data, at) != mark) {
-                throw changed(name);
+    }
+
+    public Object read(byte[] data, int at, int length) {
+        DataInputDeserializer in = new DataInputDeserializer(data, at, length);
+        try {
+            if (length < MARK_BYTES || in.readInt() != mark) {
+                throw changed(className);
             }
-            try {
-                Object value = serializer.deserialize(new DataInputDeserializer(data, at + MARK_BYTES, length - MARK_BYTES));
-                return isInternal ? RawValueData.fromObject(value) : value;
-            } catch (IOException e) {
-                throw new UncheckedIOException("the bytes are no RAW value of " + name, e);
-            }
-        };
-        TypeSerializer<Object> plain = isInternal ? serializerOf(logical) : null;
-        return new Codec(type, as, reader, (value, out) -> {
-            try {
-                buffer.clear();
-                serializer.serialize(isInternal ? ((RawValueData<Object>) value).toObject(plain) : value, buffer);
-                return Codec.done(out.i32(mark).raw(buffer.getSharedBuffer(), 0, buffer.length()));
-            } catch (IOException e) {
-                throw new UncheckedIOException("a RAW value of " + name + " cannot be serialized", e);
-            }
-        });
+            return serializer.deserialize(in);
+        } catch (IOException e) {
+            throw new UncheckedIOException("the bytes are no RAW value of " + className, e);
+        }
+    }
+
+    /** The result is valid until the next call. */
+    DataOutputSerializer write(Object value) {
+        try {
+            buffer.clear();
+            buffer.writeInt(mark);
+            serializer.serialize(value, buffer);
+            return buffer;
+        } catch (IOException e) {
+            throw new UncheckedIOException("a RAW value of " + className + " cannot be serialized", e);
+        }
     }
 
     /** The name under which state of this type is stored. A bare hint RAW names no class, but its field does. */
@@ -94,10 +99,10 @@ final class RawCodec {
     }
 
     @SuppressWarnings("unchecked")
-    private static TypeSerializer<Object> serializerOf(LogicalType logical) {
+    static TypeSerializer<Object> serializerOf(LogicalType logical) {
         return (TypeSerializer<Object>) (logical instanceof RawType<?> raw
                 ? raw.getTypeSerializer().duplicate()
-                : TableApi.informationOfLegacyRaw(logical).createSerializer(new SerializerConfigImpl()));
+                : Fields.<TypeInformation<?>>get(logical, "typeInfo").createSerializer(new SerializerConfigImpl()));
     }
 
     /** The snapshot of Kryo does not describe the classes, and that of any other serializer is meant to. */

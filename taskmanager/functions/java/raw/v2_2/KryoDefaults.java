@@ -4,8 +4,9 @@ import com.esotericsoftware.kryo.Kryo;
 import com.esotericsoftware.kryo.Serializer;
 import com.esotericsoftware.kryo.SerializerFactory;
 import com.esotericsoftware.kryo.serializers.EnumNameSerializer;
+import weir.host.RawFormat;
 
-/** Gives Kryo 5 the default serializers that {@link RawCodec} needs. */
+/** Gives Kryo 5 the default serializers that {@link RawFormat} needs. */
 final class KryoDefaults {
     /** A part of each mark. It is empty because Kryo 5 was the first to write them. */
     static final String FORMAT = "";
@@ -17,7 +18,7 @@ final class KryoDefaults {
             @Override
             @SuppressWarnings("rawtypes")
             public Serializer<?> newSerializer(Kryo own, Class type) {
-                return new RawCodec.MarkedFields(own, type);
+                return new RawFormat.MarkedFields(own, type);
             }
         });
         kryo.addDefaultSerializer(Enum.class, EnumNameSerializer.class);

@@ -1,0 +1,100 @@
+package weir.plan;
+
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+
+import java.io.IOException;
+import java.io.InputStream;
+import java.net.URL;
+import java.net.URLClassLoader;
+import java.util.List;
+import java.util.stream.Stream;
+import org.apache.flink.shaded.asm9.org.objectweb.asm.ClassReader;
+import org.apache.flink.shaded.asm9.org.objectweb.asm.ClassVisitor;
+import org.apache.flink.shaded.asm9.org.objectweb.asm.ClassWriter;
+import org.apache.flink.shaded.asm9.org.objectweb.asm.MethodVisitor;
+import org.apache.flink.shaded.asm9.org.objectweb.asm.commons.ClassRemapper;
+import org.apache.flink.shaded.asm9.org.objectweb.asm.commons.Remapper;
+
+/**
+ * Loads a user's classes, and redirects their references to what Flink has moved since 1.13. The client
+ * and the host must both do that, because it can change a class's default serialVersionUID.
+ */
+public class UpgradingLoader extends URLClassLoader {
+    private static final String GUAVA = "org/apache/flink/shaded/guava";
+    /** Those of the two runtimes. */
+    private static final List<String> GUAVA_VERSIONS = List.of("31", "33");
+    private static final String OLD_CALLBACK = "org/apache/flink/streaming/runtime/tasks/ProcessingTimeCallback";
+    private static final String CALLBACK = "org/apache/flink/api/common/operators/ProcessingTimeService$ProcessingTimeCallback";
+    private static final String OLD_METRICS = "()Lorg/apache/flink/metrics/MetricGroup;";
+    private static final String METRICS = "()Lorg/apache/flink/metrics/groups/OperatorMetricGroup;";
+
+    static {
+        registerAsParallelCapable();
+    }
+
+    protected UpgradingLoader(String name, URL[] jars, ClassLoader parent) {
+        super(name, jars, parent);
+    }
+
+    @Override
+    protected Class<?> findClass(String name) throws ClassNotFoundException {
+        URL file = findResource(name.replace('.', '/') + ".class");
+        if (file == null) {
+            throw new ClassNotFoundException(name);
+        }
+        try (InputStream in = file.openStream()) {
+            byte[] given = in.readAllBytes();
+            boolean mayBeOld = Stream.of(GUAVA, OLD_CALLBACK, OLD_METRICS).anyMatch(new String(given, ISO_8859_1)::contains);
+            byte[] upgraded = mayBeOld ? new Upgrade().apply(given) : null;
+            return upgraded == null ? super.findClass(name) : defineClass(name, upgraded, 0, upgraded.length);
+        } catch (IOException failure) {
+            throw new ClassNotFoundException(name, failure);
+        }
+    }
+
+    private final class Upgrade extends Remapper {
+        private boolean hasChanged;
+
+        /** Null if the class needs no change. */
+        byte[] apply(byte[] given) {
+            ClassWriter writer = new ClassWriter(0);
+            try {
+                new ClassReader(given).accept(rewriter(writer), 0);
+            } catch (IllegalArgumentException tooNew) {
+                return null; // a class that ASM cannot read is newer than the runtime
+            }
+            return hasChanged ? writer.toByteArray() : null;
+        }
+
+        @Override
+        public String map(String name) {
+            String moved = name.equals(OLD_CALLBACK) ? CALLBACK : name;
+            if (name.startsWith(GUAVA) && !exists(name)) {
+                String rest = name.substring(name.indexOf('/', GUAVA.length()));
+                moved = GUAVA_VERSIONS.stream().map(version -> GUAVA + version + rest).filter(this::exists).findFirst().orElse(name);
+            }
+            hasChanged |= !moved.equals(name);
+            return moved;
+        }
+
+        private boolean exists(String name) {
+            return getResource(name + ".class") != null;
+        }
+
+        private ClassVisitor rewriter(ClassVisitor output) {
+            return new ClassRemapper(output, this) {
+                @Override
+                protected MethodVisitor createMethodRemapper(MethodVisitor method) {
+                    return new MethodVisitor(api, super.createMethodRemapper(method)) {
+                        @Override
+                        public void visitMethodInsn(int opcode, String owner, String name, String descriptor, boolean isInterface) {
+                            boolean isOld = descriptor.equals(OLD_METRICS) && owner.matches("org/apache/flink/.*/(Streaming)?RuntimeContext");
+                            hasChanged |= isOld;
+                            super.visitMethodInsn(opcode, owner, name, isOld ? METRICS : descriptor, isInterface);
+                        }
+                    };
+                }
+            };
+        }
+    }
+}

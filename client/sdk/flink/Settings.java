@@ -20,7 +20,7 @@ public final class Settings {
 
     /** These keys take effect in the program's own process, or are set by Flink itself. */
     private static final Pattern LOCAL = Pattern.compile("execution\\.(target|attached)|table\\.(display\\..*|dml-sync)"
-            + "|python\\.(internal\\..*|client\\..*|loopback-server\\..*)|pipeline\\.(jars|classpaths)");
+            + "|python\\.(internal\\..*|client\\..*|loopback-server\\..*|job-options.*)|pipeline\\.(jars|classpaths)");
     private static final Pattern BUILT_IN_JAR = Pattern.compile(
             "(flink-(sql|connector|json|csv|avro|parquet|protobuf|s3|shaded)|iceberg-flink|kafka-clients|postgresql-|mysql-connector).*");
 

@@ -6,6 +6,7 @@ import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import org.apache.flink.api.common.eventtime.WatermarkStrategy;
 import org.apache.flink.api.common.serialization.DeserializationSchema;
@@ -90,7 +91,11 @@ final class KafkaInput implements Head, Collector<Object> {
             default -> null;
         });
         SimpleVersionedSerializer<?> serializer = ChainTask.implement(SimpleVersionedSerializer.class, (method, arguments) -> 0);
-        return ChainTask.implement(Source.class, (method, arguments) -> method.getName().equals("createReader") ? reader : serializer);
+        return ChainTask.implement(Source.class, (method, arguments) -> switch (method.getName()) {
+            case "createReader" -> reader;
+            case "declareWatermarks" -> Set.of();
+            default -> serializer;
+        });
     }
 
     @Override

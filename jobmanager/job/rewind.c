@@ -2,6 +2,7 @@
 
 #include "common/catalog/connector_desc.h"
 #include "common/catalog/groups/pipeline_table.h"
+#include "common/plan/spec_hosted.h"
 #include "common/plan/table_facts.h"
 
 static bool drains(const struct weir_opspec *op)
@@ -35,6 +36,12 @@ static enum weir_rc check_op(const struct weir_opspec *op, bool wrote_nothing, s
     if (op->tag == WEIR_OP_SOURCE && !weir_table_facts(op->u.io.table).can_read_again) { /* (REWIND-1) */
         return weir_error_set(err, WEIR_STATE, "table %s may no longer have the rows that were read since, which would be lost",
                               op->u.io.table->name);
+    }
+    const struct weir_hosted_spec *chain = weir_hosted_of(op);
+    if (chain != NULL && (chain->commits || chain->source == WEIR_HOSTED_UNBOUNDED_SOURCE)) { /* (REWIND-4) */
+        return weir_error_set(err, WEIR_STATE, "the step %s %s", chain->call->def.name,
+                              chain->commits ? "may have published output since, which would be written twice"
+                                             : "may be unable to read its input again, which would be lost");
     }
     if (drains(op) && !(wrote_nothing && weir_table_facts(op->u.io.table).publishes_only_new_rows)) { /* (REWIND-3) */
         return weir_error_set(err, WEIR_STATE, "table %s is written exactly once, and output that the job may have published since "

@@ -10,6 +10,8 @@
  *     publish as soon as a checkpoint is committed, and the log does not record how far it got.
  * [REWIND-3] Each such sink publishes nothing but the rows of the checkpoint that is committed. One
  *     that writes cuts, watermarks or success files may publish at a commit without new rows.
+ * [REWIND-4] No chain of a Flink program commits output or has its own unbounded source. The engine
+ *     cannot see what these have published or acknowledged.
  *
  * Other sinks write at least once, and get rows again as after any restart.
  */

@@ -1,5 +1,7 @@
 #include "jobmanager/job/rewind.h"
 
+#include "common/plan/spec_hosted.h"
+
 #include <check.h>
 
 struct chain {
@@ -74,6 +76,22 @@ START_TEST(books_prove_that_nothing_was_written_only_if_they_balance) /* REWIND-
 }
 END_TEST
 
+START_TEST(hosted_committers_and_unbounded_sources_forbid_it) /* REWIND-4 */
+{
+    struct chain chain;
+    struct weir_error err;
+    const struct weir_user_call call = {.def.name = "own"};
+    struct weir_hosted_spec hosted = {.call = &call, .source = WEIR_HOSTED_BOUNDED_SOURCE};
+    chain_init(&chain, (const char *[3]){"datagen"}, (const char *[3]){"print"});
+    chain.sink = (struct weir_opspec){.tag = WEIR_OP_HOSTED_HEAD, .u.own = &hosted};
+    ck_assert_int_eq(weir_rewind_check(&chain.graph, true, &err), WEIR_OK);
+    hosted.commits = true;
+    ck_assert_int_eq(weir_rewind_check(&chain.graph, true, &err), WEIR_STATE);
+    hosted = (struct weir_hosted_spec){.call = &call, .source = WEIR_HOSTED_UNBOUNDED_SOURCE};
+    ck_assert_int_eq(weir_rewind_check(&chain.graph, true, &err), WEIR_STATE);
+}
+END_TEST
+
 Suite *rewind_suite(void);
 
 Suite *rewind_suite(void)
@@ -82,6 +100,7 @@ Suite *rewind_suite(void)
     TCase *tcase = tcase_create("rewind");
     tcase_add_loop_test(tcase, only_some_sources_and_sinks_allow_it, 0, sizeof(cases) / sizeof(cases[0]));
     tcase_add_test(tcase, books_prove_that_nothing_was_written_only_if_they_balance);
+    tcase_add_test(tcase, hosted_committers_and_unbounded_sources_forbid_it);
     suite_add_tcase(suite, tcase);
     return suite;
 }

@@ -39,12 +39,38 @@ static enum weir_rc fail_by_job(int64_t number, const char *job_id, const char *
                           "`weir release JOB --back N` goes back; `weir releases JOB` lists the numbers", number, job_id, failure);
 }
 
-static enum weir_rc check_outcome(const json_t *line, const json_t *release, struct weir_error *err)
+bool weir_remote_release_is_incompatible(const json_t *exceptions)
+{
+    json_t *entry;
+    size_t i;
+    json_array_foreach (json_object_get(json_object_get(exceptions, "exceptionHistory"), "entries"), i, entry) {
+        if (weir_remote_failure_cause(json_object_get(entry, "failureLabels"), "code", "") == WEIR_CAUSE_INCOMPATIBLE_STATE) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool is_rolled_back(struct weir_gateway *gateway, const json_t *release)
+{
+    json_t *exceptions = NULL;
+    struct weir_error ignored;
+    const char *job_id = weir_json_text(release, "job");
+    bool is_incompatible = job_id[0] != '\0' && weir_remote_job_get(gateway, job_id, "/exceptions", &exceptions, &ignored) == WEIR_OK &&
+                           weir_remote_release_is_incompatible(exceptions);
+    json_decref(exceptions);
+    return is_incompatible && weir_json_int(release, "back") <= 0;
+}
+
+static enum weir_rc check_outcome(struct weir_gateway *gateway, const json_t *line, const json_t *release, struct weir_error *err)
 {
     int64_t number = weir_json_int(release, "number");
     const char *failure = weir_json_text(release, "failure");
     if (failure[0] == '\0') {
         return WEIR_OK;
+    }
+    if (is_rolled_back(gateway, release)) {
+        return weir_error_set(err, WEIR_STATE, "release %" PRId64 " " WEIR_REMOTE_ROLLS_BACK ": %s", number, failure);
     }
     if (weir_json_int(line, "current") != number) {
         return weir_error_because(err, WEIR_STATE, weir_remote_failure_cause(release, "failureCode", "failure"),
@@ -81,7 +107,7 @@ enum weir_rc weir_remote_release_await(struct weir_gateway *gateway, const char 
             over = true;
             rc = weir_error_prefix(err, "the release was begun, but its outcome is not known");
         } else if (rc == WEIR_OK) {
-            rc = check_outcome(line, release, err);
+            rc = check_outcome(gateway, line, release, err);
             over = rc != WEIR_OK || (strcmp(state, "stopping") != 0 && strcmp(state, "starting") != 0);
         }
         if (!over && polls % POLLS_PER_LOOK == 0) {

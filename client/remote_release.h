@@ -8,6 +8,11 @@
 #define WEIR_REMOTE_STOPS_CHECKPOINTS \
     "this release takes no checkpoints, so the next failure or release loses the job's state; set execution.checkpointing.interval"
 
+#define WEIR_REMOTE_ROLLS_BACK "cannot read the job's state, so the cluster rolls it back (see `weir releases`)"
+
+/* True if the document of GET /jobs/ID/exceptions has a failure for which the cluster does that. */
+bool weir_remote_release_is_incompatible(const struct json_t *exceptions);
+
 /* Borrowed from the document of GET /jobs/ID/releases; NULL if it has no such release. */
 struct json_t *weir_remote_release_find(const struct json_t *line, int64_t number);
 

@@ -219,6 +219,9 @@ static enum weir_rc examine(struct run *run, enum health *out_health, struct wei
             return err->rc;
         }
     }
+    if (run->step->action == WEIR_APPLY_RELEASE && weir_remote_release_is_incompatible(documents[EXCEPTIONS])) {
+        return weir_error_set(err, WEIR_STATE, "the release " WEIR_REMOTE_ROLLS_BACK "; `weir why %s` names the state", run->step->job_id);
+    }
     const json_t *release = weir_remote_release_find(documents[LINE], weir_json_int(documents[LINE], "current"));
     const char *failure = own_failure(documents[EXCEPTIONS]);
     bool has_checkpoint = json_is_object(json_object_get(json_object_get(documents[CHECKPOINTS], "latest"), "completed"));

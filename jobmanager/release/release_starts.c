@@ -2,6 +2,7 @@
 
 #include "common/base/assert.h"
 #include "common/catalog/connector_desc.h"
+#include "common/plan/hosted_vertex.h"
 #include "common/plan/table_facts.h"
 
 #include <inttypes.h>
@@ -57,6 +58,10 @@ static const char *find_eager_sink(const struct weir_jobgraph *graph)
         const struct weir_table_spec *table = op->tag == WEIR_OP_SINK ? op->u.io.table : NULL;
         if (table != NULL && !weir_table_facts(table).discards_rows && !weir_connector_sink_drains(table)) {
             return table->name;
+        }
+        const struct weir_hosted_spec *chain = weir_hosted_in(&graph->vertices[i]);
+        if (table != NULL && weir_table_facts(table).discards_rows && chain != NULL && !chain->commits) {
+            return chain->call->def.name; /* a Flink program's own sink */
         }
     }
     return NULL;

@@ -348,7 +348,7 @@ paths:
     parameters: [{$ref: '#/components/parameters/jobid'}]
     get:
       x-weir: empty
-      summary: Jobs have no accumulators.
+      summary: Accumulators are not listed here.
       responses: {'200': {description: OK, content: {application/json: {schema: {$ref: 'schemas.yml#/JobAccumulators'}}}}}
   /jobs/{jobid}/why:
     parameters: [{$ref: '#/components/parameters/jobid'}]
@@ -369,6 +369,13 @@ paths:
       summary: The last rows that a sink of a running job has got, in its busiest subtask.
       parameters: [{name: sink, in: query, description: Its place in `tables`., schema: {type: integer, default: 0}}]
       responses: {'200': {description: OK, content: {application/json: {schema: {$ref: 'schemas.yml#/NewestRows'}}}}}
+  /jobs/{jobid}/task-accumulators:
+    parameters: [{$ref: '#/components/parameters/jobid'}]
+    get:
+      x-weir: own
+      summary: The accumulators of one task of a finished DataStream job, which its program merges.
+      parameters: [{name: task, in: query, description: A number below `tasks`., schema: {type: integer, default: 0}}]
+      responses: {'200': {description: OK, content: {application/json: {schema: {$ref: 'schemas.yml#/TaskAccumulators'}}}}}
   /jobs/{jobid}/audit:
     parameters: [{$ref: '#/components/parameters/jobid'}]
     get:
@@ -569,7 +576,7 @@ paths:
     parameters: [{$ref: '#/components/parameters/jobid'}, {$ref: '#/components/parameters/vertexid'}]
     get:
       x-weir: empty
-      summary: Jobs have no accumulators.
+      summary: Accumulators are not listed here.
       responses: {'200': {description: OK, content: {application/json: {schema: {$ref: 'schemas.yml#/VertexAccumulators'}}}}}
   /jobs/{jobid}/vertices/{vertexid}/flamegraph:
     parameters: [{$ref: '#/components/parameters/jobid'}, {$ref: '#/components/parameters/vertexid'}]
@@ -586,7 +593,7 @@ paths:
     parameters: [{$ref: '#/components/parameters/jobid'}, {$ref: '#/components/parameters/vertexid'}]
     get:
       x-weir: empty
-      summary: Jobs have no accumulators.
+      summary: Accumulators are not listed here.
       responses: {'200': {description: OK, content: {application/json: {schema: {$ref: 'schemas.yml#/SubtasksAccumulators'}}}}}
   /jobs/{jobid}/vertices/{vertexid}/subtasks/{subtaskindex}:
     parameters: [{$ref: '#/components/parameters/jobid'}, {$ref: '#/components/parameters/vertexid'}, {$ref: '#/components/parameters/subtaskindex'}]
@@ -613,7 +620,7 @@ paths:
                  {$ref: '#/components/parameters/attempt'}]
     get:
       x-weir: empty
-      summary: Jobs have no accumulators.
+      summary: Accumulators are not listed here.
       responses: {'200': {description: OK, content: {application/json: {schema: {$ref: 'schemas.yml#/AttemptAccumulators'}}}}}
 
   # --- Checkpoints, savepoints and state ----------------------------------------------------------

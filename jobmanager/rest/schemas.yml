@@ -698,6 +698,10 @@ SubtasksAccumulators:
         required: [subtask, attempt, host, endpoint, user-accumulators]
         properties: {subtask: {type: integer}, attempt: {type: integer}, host: {type: string}, endpoint: {type: string},
                      user-accumulators: {type: array, items: {}}}
+TaskAccumulators:
+  type: object
+  required: [tasks, serialized]
+  properties: {tasks: {type: integer}, serialized: {type: string, description: Serialized Java objects in base64.}}
 AttemptAccumulators:
   type: object
   required: [subtask, attempt, id, user-accumulators]
@@ -936,7 +940,7 @@ Cause:
   properties:
     kind:
       enum: [slots, leader, restarting, restarts, failed, checkpoint-store, barrier, connector, hot-key, memory, busy, idle-split, late, bad-records, release,
-             ahead, ahead-records, no-checkpoints, function, aligned, taskmanager, maintenance]
+             ahead, ahead-records, no-checkpoints, function, aligned, taskmanager, maintenance, no-watermark]
     headline: {type: string}
     detail: {type: string}
     vertex: {type: [string, 'null']}

@@ -1,12 +1,14 @@
 #include "jobmanager/steps/step_words.h"
 
 #include "common/base/buf.h"
+#include "common/plan/hosted_vertex.h"
 #include "common/plan/spec_async_function.h"
 #include "common/plan/spec_hosted.h"
 #include "common/plan/spec_join.h"
 #include "common/plan/spec_process.h"
 #include "common/plan/spec_rank.h"
 #include "common/plan/spec_recognize.h"
+#include "common/plan/table_facts.h"
 #include "common/plan/table_health.h"
 
 #include <string.h>
@@ -191,6 +193,15 @@ static void put_plain_name(struct weir_buf *out, const struct weir_vertex *verte
     weir_buf_put_str(out, is_of_planner ? name : vertex->name);
 }
 
+/* True for the empty source and the discarding sink that the planner puts around a Flink program's own connectors. */
+static bool is_placeholder(const struct weir_vertex *vertex, const struct weir_opspec *op)
+{
+    if (op->tag == WEIR_OP_SOURCE) {
+        return weir_hosted_source_in(vertex) != WEIR_HOSTED_NO_SOURCE;
+    }
+    return op->tag == WEIR_OP_SINK && weir_hosted_in(vertex) != NULL && weir_table_facts(op->u.io.table).discards_rows;
+}
+
 void weir_step_words(const struct weir_vertex *vertex, struct weir_step_words *out_words)
 {
     struct weir_buf name = {0};
@@ -198,6 +209,9 @@ void weir_step_words(const struct weir_vertex *vertex, struct weir_step_words *o
     out_words->kind = NULL;
     for (uint32_t i = 0; i < vertex->nops; i++) {
         const struct weir_opspec *op = vertex->ops[i];
+        if (is_placeholder(vertex, op)) {
+            continue;
+        }
         put_does(&does, op);
         if (kind_of(op) != NULL) {
             out_words->kind = out_words->kind != NULL ? out_words->kind : kind_of(op);

@@ -1,4 +1,5 @@
 /* The head of the job is held up by nothing but its own work, or by the way to it. */
+#include "common/plan/hosted_vertex.h"
 #include "jobmanager/why/why_row.h"
 
 #include <math.h>
@@ -103,20 +104,25 @@ static void say_function(struct weir_why_hearing *hearing, const struct weir_tas
 {
     const struct weir_function_sample *function = weir__why_slow_function(head);
     const char *task = weir__why_task(hearing, head);
+    const struct weir_hosted_spec *chain = weir_hosted_in(&hearing->job->graph->vertices[head->vertex]);
+    const char *noun = chain != NULL && strncmp(chain->call->def.name, function->name, strlen(function->name)) == 0 ? "step" : "function";
     if (function->call_ms >= LONG_CALL_MS) {
-        weir__why_say(hearing, "function", WEIR_VERDICT_STUCK, WEIR_WHY_TEXT(hearing, "The function %s does not return", function->name),
+        weir__why_say(hearing, "function", WEIR_VERDICT_STUCK, WEIR_WHY_TEXT(hearing, "The %s %s does not return", noun, function->name),
                       WEIR_WHY_TEXT(hearing, "One call in %s has taken %s so far. It fails at functions.timeout.%s", task,
                                     weir__why_span(hearing, (int64_t)function->call_ms), weir__why_lag(hearing)));
         weir__why_advise(hearing, NULL, WEIR_WHY_TEXT(hearing, "weir logs %s", hearing->job->id), "Check the function's latest output.");
         return;
     }
     double row_ms = function->rows > 0 ? (double)function->time_ms / (double)function->rows : 0;
-    weir__why_say(hearing, "function", WEIR_VERDICT_SLOW, WEIR_WHY_TEXT(hearing, "The function %s cannot keep up", function->name),
+    weir__why_say(hearing, "function", WEIR_VERDICT_SLOW, WEIR_WHY_TEXT(hearing, "The %s %s cannot keep up", noun, function->name),
                   WEIR_WHY_TEXT(hearing, "It takes %s of the time of %s, and %s %s for each row.%s", weir__why_percent(hearing, function->share), task,
                                 weir__why_number(hearing, row_ms >= 1 ? row_ms : 1000 * row_ms), row_ms >= 1 ? "ms" : "µs", weir__why_lag(hearing)));
     weir__why_prove(hearing, "function", function->share);
     if (row_ms >= 1) {
         weir__why_advise(hearing, NULL, NULL, "If it waits for a server, make it asynchronous: calls then run concurrently, and do not block checkpoints.");
+    }
+    if (chain != NULL && strstr(function->name, " -> ") != NULL) {
+        weir__why_advise(hearing, NULL, NULL, "The step is a chain of operators. To measure each one, try the program with disableOperatorChaining().");
     }
     weir__why_advise(hearing, "rescale", NULL, WEIR_WHY_TEXT(hearing, "Make it faster, or give its step more subtasks. The step has %u.",
                                                              hearing->job->graph->vertices[head->vertex].parallelism));

@@ -48,12 +48,13 @@ static void say_unconfirmed(struct weir_why_hearing *hearing, uint32_t vertex, c
 static void say_idle(struct weir_why_hearing *hearing, uint32_t vertex, struct weir_window_wait wait)
 {
     const struct weir_table_spec *table = weir__why_source_table(hearing->job, wait.task);
-    const struct weir_split_sample *split = holding_split(wait.task);
+    bool is_of_program = weir_has_program_watermarks(hearing->job, wait.task);
+    const struct weir_split_sample *split = is_of_program ? NULL : holding_split(wait.task);
     const char *topic = wait.task->counters.quiet_partitions > 0 ? weir_topic_of(table) : NULL;
     const char *name = topic != NULL   ? WEIR_WHY_TEXT(hearing, "partition %u of the topic %s", wait.task->counters.quiet_partition, topic)
                        : split != NULL ? split->name
                                        : WEIR_WHY_TEXT(hearing, "a split of the table %s", table->name);
-    int64_t timeout_ms = weir_connector_idle_timeout_ms(table, hearing->job->graph->settings.idle_timeout_ms);
+    int64_t timeout_ms = is_of_program ? 0 : weir_connector_idle_timeout_ms(table, hearing->job->graph->settings.idle_timeout_ms);
     if (timeout_ms > 0 && split != NULL && split->silent_ms > 2 * timeout_ms + SILENT_MS_MIN) {
         say_unconfirmed(hearing, vertex, wait.task, name, split->silent_ms);
         return;
@@ -67,6 +68,7 @@ static void say_idle(struct weir_why_hearing *hearing, uint32_t vertex, struct w
                                                        weir__why_count(hearing, (double)wait.splits - 1, "other split")) : "";
     const char *then = timeout_ms > 0 ? WEIR_WHY_TEXT(hearing, "they continue when it has been silent for %s",
                                                       weir__why_span(hearing, timeout_ms))
+                       : is_of_program ? "none closes until it has a record or becomes idle"
                                       : "none closes until it has a record";
     weir__why_say(hearing, "idle-split", timeout_ms > 0 ? WEIR_VERDICT_SLOW : WEIR_VERDICT_STUCK,
                   WEIR_WHY_TEXT(hearing, "Its windows wait for %s, which receives no records", name),
@@ -80,6 +82,10 @@ static void say_idle(struct weir_why_hearing *hearing, uint32_t vertex, struct w
         weir__why_prove(hearing, "silent", (double)split->silent_ms);
     }
     weir__why_advise(hearing, NULL, NULL, "If it should receive records, check the producer.");
+    if (is_of_program) {
+        weir__why_advise(hearing, NULL, NULL, "If it may be silent, add withIdleness to the program's WatermarkStrategy, or shorten its timeout.");
+        return;
+    }
     weir__why_advise(hearing, "config", NULL, WEIR_WHY_TEXT(hearing,
                                                             "If it may be silent, %s table.exec.source.idle-timeout. Windows then continue "
                                                             "without it, and records that it delivers for closed windows are late.",

@@ -1,4 +1,5 @@
 /* More than one in a hundred of the recent records came behind the watermark and was dropped. */
+#include "common/plan/hosted_vertex.h"
 #include "jobmanager/why/why_row.h"
 
 #include <math.h>
@@ -56,6 +57,11 @@ void weir__why_late(struct weir_why_hearing *hearing)
     weir__why_prove(hearing, "share", share);
     weir__why_prove(hearing, "late", (double)recent.late);
     weir__why_prove(hearing, "records", all);
+    if (weir_hosted_in(&hearing->job->graph->vertices[task->vertex]) != NULL) {
+        weir__why_advise(hearing, NULL, NULL, "Increase the out-of-orderness of the program's WatermarkStrategy. Results then come that much later.");
+        weir__why_advise(hearing, NULL, NULL, "To keep late records, use the window's allowedLateness or sideOutputLateData.");
+        return;
+    }
     weir__why_advise(hearing, "config", NULL,
                      were_idle ? "Increase table.exec.source.idle-timeout, so that windows wait longer for a silent split."
                                                         : "Increase the delay of the table's watermark. Results then come that much later.");

@@ -1,4 +1,5 @@
 /* No other row has anything to say. */
+#include "common/plan/hosted_vertex.h"
 #include "common/plan/table_health.h"
 #include "jobmanager/steps/step_figures.h"
 #include "jobmanager/why/why_row.h"
@@ -68,7 +69,7 @@ void weir__why_well(struct weir_why_hearing *hearing)
     const char *detail = describe(hearing);
     const struct weir_task_view *head = hearing->facts->head;
     const struct weir_function_sample *function = head != NULL ? weir__why_slow_function(head) : NULL;
-    if (function != NULL) {
+    if (function != NULL && weir_hosted_in(&hearing->job->graph->vertices[head->vertex]) == NULL) { /* a chain is the step itself */
         detail = WEIR_WHY_TEXT(hearing, "%s The function %s takes %s of the time of %s.", detail, function->name,
                                weir__why_percent(hearing, function->share), weir__why_task(hearing, head));
     }

@@ -17,7 +17,7 @@
 #include "jobmanager/api/jm_api.h"
 
 enum { WEIR_WHY_LOOKS_TO_CHANGE = 3, WEIR_WHY_LOOKS_KEPT = 30 };
-enum { WEIR_WHY_EVIDENCE_MAX = 8, WEIR_WHY_ADVICE_MAX = 4, WEIR_WHY_CAUSES_MAX = 24, WEIR_WHY_HEADLINE_MAX = 512 };
+enum { WEIR_WHY_EVIDENCE_MAX = 8, WEIR_WHY_ADVICE_MAX = 4, WEIR_WHY_CAUSES_MAX = 32, WEIR_WHY_HEADLINE_MAX = 512 };
 
 /* From the mildest to the gravest. */
 enum weir_verdict {

@@ -3,6 +3,7 @@
 #include "common/base/mem.h"
 #include "common/catalog/connector_desc.h"
 #include "common/fs/reserve.h"
+#include "common/plan/hosted_vertex.h"
 #include "common/plan/result_table.h"
 #include "common/plan/spec_call.h"
 #include "common/plan/table_facts.h"
@@ -292,7 +293,8 @@ static enum weir_why_pace pace_of(const struct weir_why_past *past, const struct
         const struct weir_table_spec *table = first->u.io.table;
         struct weir_table_facts facts = weir_table_facts(table);
         is_paced |= facts.is_paced;
-        if (!facts.makes_up_rows && !weir_connector_bounded(table)) {
+        bool is_hosted_live = weir_hosted_source_in(&job->graph->vertices[v]) == WEIR_HOSTED_UNBOUNDED_SOURCE;
+        if (is_hosted_live || (!facts.makes_up_rows && !weir_connector_bounded(table))) {
             uint32_t count;
             const struct weir_task_view *tasks = weir_step_tasks(job, v, &count);
             int64_t watermark_ms = weir_step_watermark_ms(tasks, count);

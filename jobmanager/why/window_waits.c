@@ -2,6 +2,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/mem.h"
+#include "common/plan/hosted_vertex.h"
 #include "common/plan/spec_fire.h"
 #include "common/plan/spec_join.h"
 #include "common/plan/spec_process.h"
@@ -50,24 +51,50 @@ static int64_t last_fired(const struct weir_window_spec *window, int64_t waterma
     return since_ms / window->slide_ms - (since_ms % window->slide_ms < 0);
 }
 
+static bool is_source(const struct weir_job_view *job, const struct weir_task_view *task)
+{
+    return job->graph->vertices[task->vertex].ops[0]->tag == WEIR_OP_SOURCE;
+}
+
+bool weir_has_program_watermarks(const struct weir_job_view *job, const struct weir_task_view *task)
+{
+    const struct weir_vertex *vertex = &job->graph->vertices[task->vertex];
+    return weir_hosted_in(vertex) != NULL && is_source(job, task) && !vertex->ops[0]->u.io.table->has_watermark;
+}
+
+/* A chain without a source reports its timer as the leading watermark (taskmanager/operators/user/hosted_progress.h). */
+int64_t weir_hosted_timer_ms(const struct weir_job_view *job, const struct weir_task_view *task)
+{
+    bool has_timer = task->state == WEIR_TASK_RUNNING && task->counters.leading_watermark_ms != 0 && !is_source(job, task) &&
+                     weir_hosted_in(&job->graph->vertices[task->vertex]) != NULL;
+    return has_timer ? task->counters.leading_watermark_ms : INT64_MAX;
+}
+
+/* `window` is NULL for a hosted chain, which waits for its next timer instead. */
 static struct weir_window_wait find_wait(const struct weir_job_view *job, uint32_t vertex, const struct weir_window_spec *window,
                                          weir_quiet_splits_fn *quiet_splits)
 {
     bool *upstream = upstream_copy(job->graph, vertex);
     struct weir_window_wait wait = {.leading_ms = INT64_MIN};
+    int64_t timer_ms = INT64_MAX;
     for (uint32_t i = 0; i < job->ntasks; i++) {
+        if (job->tasks[i].vertex == vertex && weir_hosted_timer_ms(job, &job->tasks[i]) < timer_ms) {
+            timer_ms = weir_hosted_timer_ms(job, &job->tasks[i]);
+        }
         int64_t task_ms = job->tasks[i].counters.leading_watermark_ms;
-        if (upstream[job->tasks[i].vertex] && task_ms != 0 && task_ms > wait.leading_ms) {
+        if (upstream[job->tasks[i].vertex] && is_source(job, &job->tasks[i]) && task_ms != 0 && task_ms > wait.leading_ms) {
             wait.leading_ms = task_ms;
         }
     }
     for (uint32_t i = 0; i < job->ntasks; i++) {
         const struct weir_task_view *task = &job->tasks[i];
-        if (!upstream[task->vertex] || task->state != WEIR_TASK_RUNNING || job->graph->vertices[task->vertex].ops[0]->tag != WEIR_OP_SOURCE) {
+        if (!upstream[task->vertex] || task->state != WEIR_TASK_RUNNING || !is_source(job, task)) {
             continue;
         }
         uint32_t quiet = quiet_splits(job, task);
-        if (quiet == 0 || last_fired(window, task->counters.watermark_ms) >= last_fired(window, wait.leading_ms)) {
+        bool holds_back = window != NULL ? last_fired(window, task->counters.watermark_ms) < last_fired(window, wait.leading_ms)
+                                         : timer_ms < INT64_MAX && task->counters.watermark_ms < timer_ms && timer_ms <= wait.leading_ms;
+        if (quiet == 0 || !holds_back) {
             continue;
         }
         wait.splits += quiet;
@@ -98,7 +125,7 @@ struct weir_window_wait weir_window_wait(const struct weir_job_view *job, uint32
     struct weir_window_wait wait = {0};
     for (uint32_t i = 0; wait.task == NULL && i < job->graph->vertices[vertex].nops; i++) {
         const struct weir_window_spec *window = weir_windows_of(job->graph->vertices[vertex].ops[i]);
-        if (window != NULL) {
+        if (window != NULL || weir_hosted_of(job->graph->vertices[vertex].ops[i]) != NULL) {
             wait = find_wait(job, vertex, window, quiet_splits);
         }
     }

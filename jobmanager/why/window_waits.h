@@ -25,6 +25,12 @@ struct weir_window_wait weir_window_wait(const struct weir_job_view *job, uint32
  * One that may emit at any time counts as having a window for each second. */
 const struct weir_window_spec *weir_windows_of(const struct weir_opspec *op);
 
+/* The time of the next event-time timer of a task that runs a Flink program's chain, or INT64_MAX. */
+int64_t weir_hosted_timer_ms(const struct weir_job_view *job, const struct weir_task_view *task);
+
+/* True if a Flink program makes the watermarks of this source task, so that no setting affects them. */
+bool weir_has_program_watermarks(const struct weir_job_view *job, const struct weir_task_view *task);
+
 /* The topic or the pattern of topics that the table reads, or NULL. */
 const char *weir_topic_of(const struct weir_table_spec *table);
 

@@ -17,6 +17,7 @@
 #include "proto/methods.h"
 #include "proto/pb.h"
 #include "proto/secrets_codec.h"
+#include "taskmanager/daemon/tm_accumulators.h"
 #include "taskmanager/daemon/tm_attempts.h"
 #include "taskmanager/daemon/tm_enumerate.h"
 #include "taskmanager/daemon/tm_evacuation.h"
@@ -268,11 +269,15 @@ static void handle_fetch(struct weir_tm *tm, struct weir_rpc_request *request)
     weir_pb_free(question);
 }
 
-static void handle_newest_rows(struct weir_tm *tm, struct weir_rpc_request *request)
+static void handle_task_question(struct weir_tm *tm, struct weir_rpc_request *request)
 {
     struct weir_buf text = {0};
     struct weir_error err;
-    if (weir_tm_newest_rows(tm->attempts, weir_rpc_request_body(request), &text, &err) == WEIR_OK) {
+    struct weir_slice body = weir_rpc_request_body(request);
+    enum weir_rc rc = weir_rpc_request_method(request) == WEIR_METHOD_NEWEST_ROWS
+                          ? weir_tm_newest_rows(tm->attempts, body, &text, &err)
+                          : weir_tm_accumulators(weir_health_board_accumulators(tm->health), body, &text, &err);
+    if (rc == WEIR_OK) {
         Weir__Control__LogsReply reply = WEIR__CONTROL__LOGS_REPLY__INIT;
         reply.text = weir_pb_bytes(weir_buf_slice(&text));
         reply_message(request, &reply.base);
@@ -312,7 +317,8 @@ static void handle_request(void *payload)
         handle_fetch(tm, request);
         return;
     case WEIR_METHOD_NEWEST_ROWS:
-        handle_newest_rows(tm, request);
+    case WEIR_METHOD_ACCUMULATORS:
+        handle_task_question(tm, request);
         return;
     case WEIR_METHOD_STATE_READ:
         weir_tm_state_reads_serve(tm->reads, (struct weir_state_reader_env){

@@ -4,6 +4,9 @@
 #include "common/data/batch_wire.h"
 #include "common/json/json.h"
 
+/* A chain that cannot read a restored state sends this as the row of FAILED. */
+#define ROW_INCOMPATIBLE_STATE (WEIR_USER_NONE - 1)
+
 enum { PLACE_BYTES_MAX = 80, MESSAGE_BYTES_MAX = 240, VALUE_BYTES_MAX = 40, ROW_BYTES_MAX = 120 };
 
 void weir_host_put_text(struct weir_slice text, size_t bytes_max, struct weir_buf *out)
@@ -103,13 +106,18 @@ enum weir_rc weir_host_report_failure(const struct weir_user_call *call, const s
     struct weir_slice place = failure->place.len > 0 ? failure->place : weir_slice_str(call->description.place);
     weir_buf_put_str(&text, place.len > 0 ? " failed at " : " failed");
     weir_host_put_text(place, PLACE_BYTES_MAX, &text);
-    (void)weir_error_of_function(err, WEIR_DATA, call->def.name, "the %s %s%.*s: ", noun_of(call), call->def.name, (int)text.len, text.data);
+    (void)weir_error_of_function(err, WEIR_DATA, call->def.name, "the %s %s%.*s: ", noun_of(call), call->def.name, (int)text.len,
+                                 text.data);
     weir_buf_clear(&text);
     weir_buf_put_u8(&text, '"');
     weir_host_put_text(failure->message, MESSAGE_BYTES_MAX, &text);
     weir_buf_put_u8(&text, '"');
     (void)weir_error_quote(err, "%.*s", (int)text.len, text.data);
     weir_buf_fini(&text);
+    if (call->description.kind == WEIR_FUNCTION_CHAIN && failure->row == ROW_INCOMPATIBLE_STATE) {
+        err->rc = WEIR_INVALID;
+        err->detail.cause = WEIR_CAUSE_INCOMPATIBLE_STATE;
+    }
     return add_request(call, request, failure->row, err);
 }
 

@@ -3,6 +3,7 @@
 #include "common/base/assert.h"
 #include "common/base/failpoint.h"
 #include "common/base/mem.h"
+#include "common/plan/hosted_vertex.h"
 #include "common/plan/preview.h"
 #include "proto/ckpt_codec.h"
 #include "proto/ckpt_inline.h"
@@ -10,6 +11,7 @@
 #include "taskmanager/io/conn_registry.h"
 #include "taskmanager/io/verify/checksum_keeper.h"
 #include "taskmanager/operators/sink.h"
+#include "taskmanager/operators/user/hosted_progress.h"
 
 #include <stddef.h>
 
@@ -836,6 +838,28 @@ static enum weir_task_wait run(struct weir_task *task, int64_t *out_wait_ms)
     return wait;
 }
 
+static void publish_progress(struct weir_task *task, struct weir_source_stats stats)
+{
+    uint32_t position = weir_hosted_position(task->vertex);
+    bool has_chain = task->chain != NULL && position < task->vertex->nops;
+    const struct weir_op *hosted = has_chain ? weir_chain_op(task->chain, position - (task->vertex->ops[0]->tag == WEIR_OP_SOURCE)) : NULL;
+    if (hosted != NULL) {
+        const struct weir_hosted_progress *progress = weir_hosted_progress_of(hosted);
+        atomic_store_explicit(&task->counts.watermark_ms, progress->watermark_ms, memory_order_relaxed);
+        if (weir_hosted_source_in(task->vertex) != WEIR_HOSTED_NO_SOURCE) {
+            atomic_store_explicit(&task->counts.records_in, progress->records, memory_order_relaxed);
+        }
+        if (task->source == NULL || !task->vertex->ops[0]->u.io.table->has_watermark) {
+            stats.quiet_partitions = progress->quiet_partitions;
+            stats.quiet_partition = progress->quiet_partition;
+            stats.leading_watermark_ms = progress->leading_watermark_ms;
+        }
+    }
+    atomic_store_explicit(&task->counts.quiet_partitions, stats.quiet_partitions, memory_order_relaxed);
+    atomic_store_explicit(&task->counts.quiet_partition, stats.quiet_partition, memory_order_relaxed);
+    atomic_store_explicit(&task->counts.leading_watermark_ms, stats.leading_watermark_ms, memory_order_relaxed);
+}
+
 static void publish_counts(struct weir_task *task)
 {
     atomic_store_explicit(&task->counts.late_dropped, task->late_dropped, memory_order_relaxed);
@@ -845,15 +869,11 @@ static void publish_counts(struct weir_task *task)
     atomic_store_explicit(&task->counts.keys_asked, task->disk.keys_asked, memory_order_relaxed);
     atomic_store_explicit(&task->counts.keys_fetched, task->disk.keys_fetched, memory_order_relaxed);
     atomic_store_explicit(&task->counts.spilled_bytes, task->disk.spilled_bytes, memory_order_relaxed);
-    if (task->source != NULL) {
-        struct weir_source_stats stats = weir_source_op_stats(task->source);
-        atomic_store_explicit(&task->counts.idle_splits, stats.idle_splits, memory_order_relaxed);
-        atomic_store_explicit(&task->counts.idle_split_rows, stats.idle_split_rows, memory_order_relaxed);
-        atomic_store_explicit(&task->counts.files_lost, stats.files_lost, memory_order_relaxed);
-        atomic_store_explicit(&task->counts.quiet_partitions, stats.quiet_partitions, memory_order_relaxed);
-        atomic_store_explicit(&task->counts.quiet_partition, stats.quiet_partition, memory_order_relaxed);
-        atomic_store_explicit(&task->counts.leading_watermark_ms, stats.leading_watermark_ms, memory_order_relaxed);
-    }
+    struct weir_source_stats stats = task->source != NULL ? weir_source_op_stats(task->source) : (struct weir_source_stats){0};
+    atomic_store_explicit(&task->counts.idle_splits, stats.idle_splits, memory_order_relaxed);
+    atomic_store_explicit(&task->counts.idle_split_rows, stats.idle_split_rows, memory_order_relaxed);
+    atomic_store_explicit(&task->counts.files_lost, stats.files_lost, memory_order_relaxed);
+    publish_progress(task, stats);
     const struct weir_op *sink = task->chain != NULL ? weir_chain_sink(task->chain) : NULL;
     if (sink != NULL) {
         struct weir_sink_written written = weir_sink_op_written(sink);

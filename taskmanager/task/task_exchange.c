@@ -23,7 +23,9 @@ void weir_task_add_input_take(struct weir_task *task, uint32_t edge, struct weir
     }
     weir_gate_add_channel_take(task->gate, task->spec.graph->edges[edge].input, channel);
     weir_gate_set_ancestry(task->gate, task->ancestries[task->spec.graph->edges[edge].from]);
-    if (weir_shuffle_is_wide(task->spec.graph, &task->spec.graph->edges[edge])) {
+    /* Each batch of a routed edge costs a round trip to the host, and many hold only a watermark. So they are merged at any width. */
+    const struct weir_edge *planned = &task->spec.graph->edges[edge];
+    if (weir_shuffle_is_wide(task->spec.graph, planned) || planned->exchange == WEIR_EXCHANGE_ROUTED) {
         weir_gate_set_wide(task->gate, edge);
     }
     weir_task_alignment_add_input(&task->alignment, &task->spec.graph->edges[edge], channel);

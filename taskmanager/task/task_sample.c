@@ -2,6 +2,7 @@
  * What a task tells of itself beyond its counters. The task's thread copies it to the task's board a few
  * times a second, and the TaskManager's thread reads it there. Nothing else takes the board's lock.
  */
+#include "common/plan/hosted_vertex.h"
 #include "taskmanager/task/task_private.h"
 
 enum { PUBLISH_INTERVAL_NS = 250000000 };
@@ -24,7 +25,8 @@ static enum weir_spent reason_to_wait(const struct weir_task *task, enum weir_ta
         return WEIR_SPENT_BACKPRESSURED;
     }
     struct weir_chain_backlog backlog = weir_chain_backlog(task->chain);
-    if (backlog.fill >= WEIR_BACKLOG_FULL || (task->end_pushed && backlog.awaits_end)) {
+    bool has_hosted_source = weir_hosted_source_in(task->vertex) != WEIR_HOSTED_NO_SOURCE; /* its backlog is open while it waits for input */
+    if (backlog.fill >= WEIR_BACKLOG_FULL || (task->end_pushed && backlog.awaits_end && !has_hosted_source)) {
         return WEIR_SPENT_CONNECTOR;
     }
     if (task->source != NULL && !task->end_pushed && weir_source_op_is_held_up(task->source)) {

@@ -15,12 +15,12 @@ import org.apache.flink.runtime.client.JobExecutionException;
 /** A job that the program has started on Weir. */
 public final class Job implements JobClient {
     private static final long PAUSE_MS_MAX = 100;
-    private static final String NO_ACCUMULATORS = "the values of accumulators are not available; emit them as records instead";
 
     private final Session session;
     private final String id;
     private final boolean isBounded;
-    private volatile boolean dropsAccumulators;
+    private volatile ClassLoader accumulatorLoader; // null: the job has no accumulators
+    private Map<String, Object> accumulators;
     private volatile boolean isReleased;
     private Json end; // the last status, once the job has ended
     private CompletableFuture<JobExecutionResult> result;
@@ -71,14 +71,22 @@ public final class Job implements JobClient {
         return savepoint("/savepoints", "target-directory", directory, Map.of());
     }
 
-    /** The job's code may update accumulators, which Weir does not collect. Reading them must not seem to succeed. */
-    public void dropAccumulators() {
-        dropsAccumulators = true;
+    /** The job's code may update accumulators, whose classes this loader has. */
+    public void expectAccumulators(ClassLoader loader) {
+        accumulatorLoader = loader;
     }
 
     @Override
     public CompletableFuture<Map<String, Object>> getAccumulators() {
-        return dropsAccumulators ? CompletableFuture.failedFuture(new Refusal(NO_ACCUMULATORS)) : CompletableFuture.completedFuture(Map.of());
+        return inBackground(this::accumulators);
+    }
+
+    /** Fetching takes a request for each task, so only a program that reads the values pays for it. */
+    private synchronized Map<String, Object> accumulators() {
+        if (accumulators == null) {
+            accumulators = accumulatorLoader == null ? Map.of() : Accumulators.fetch(this, accumulatorLoader);
+        }
+        return accumulators;
     }
 
     /** With -d, a program that waits for an unbounded job ends here, and the job keeps running. */
@@ -141,19 +149,14 @@ public final class Job implements JobClient {
         }
         return new JobExecutionResult(getJobID(), status.get("duration").number(), Map.of()) {
             @Override
+            @SuppressWarnings("unchecked")
             public <T> T getAccumulatorResult(String name) {
-                if (dropsAccumulators) {
-                    throw new Refusal(NO_ACCUMULATORS);
-                }
-                return null;
+                return (T) accumulators().get(name);
             }
 
             @Override
             public Map<String, Object> getAllAccumulatorResults() {
-                if (dropsAccumulators) {
-                    session.notice(NO_ACCUMULATORS);
-                }
-                return Map.of();
+                return accumulators();
             }
         };
     }

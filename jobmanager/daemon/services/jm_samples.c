@@ -286,20 +286,31 @@ void weir__jm_samples_show_tm(const struct weir_jm *jm, struct weir_tm_view *vie
     }
 }
 
-void weir_jm_newest_rows(struct weir_jm *jm, const char *job_id, const struct weir_task_view *task, weir_jm_logs_fn *done, void *ctx)
+static void ask_task(struct weir_jm *jm, enum weir_method method, const char *job_id, const struct weir_task_view *task,
+                     weir_jm_logs_fn *done, void *ctx)
 {
     enum { DEADLINE_MS = 5000 };
-    if (weir_meta_level(weir_dispatcher_meta(jm->dispatcher)) < WEIR_LEVEL_0_6) {
-        struct weir_error err;
-        done(ctx, weir_jm_refuse_below_level("showing a job's newest rows", WEIR_LEVEL_0_6, &err), weir_slice(NULL, 0), &err);
-        return;
-    }
     Weir__Sample__NewestRowsRequest question = WEIR__SAMPLE__NEWEST_ROWS_REQUEST__INIT;
     question.job_id = (char *)(uintptr_t)job_id;
     question.attempt = task->attempt;
     question.vertex = task->vertex;
     question.subtask = task->subtask;
-    weir__jm_ask_tm(jm, task->tm_id, WEIR_METHOD_NEWEST_ROWS, &question.base, DEADLINE_MS, done, ctx);
+    weir__jm_ask_tm(jm, task->tm_id, method, &question.base, DEADLINE_MS, done, ctx);
+}
+
+void weir_jm_accumulators(struct weir_jm *jm, const char *job_id, const struct weir_task_view *task, weir_jm_logs_fn *done, void *ctx)
+{
+    ask_task(jm, WEIR_METHOD_ACCUMULATORS, job_id, task, done, ctx);
+}
+
+void weir_jm_newest_rows(struct weir_jm *jm, const char *job_id, const struct weir_task_view *task, weir_jm_logs_fn *done, void *ctx)
+{
+    if (weir_meta_level(weir_dispatcher_meta(jm->dispatcher)) < WEIR_LEVEL_0_6) {
+        struct weir_error err;
+        done(ctx, weir_jm_refuse_below_level("showing a job's newest rows", WEIR_LEVEL_0_6, &err), weir_slice(NULL, 0), &err);
+        return;
+    }
+    ask_task(jm, WEIR_METHOD_NEWEST_ROWS, job_id, task, done, ctx);
 }
 
 const struct weir_rejected *weir_jm_rejected(const struct weir_jm *jm, const char *job_id)

@@ -28,7 +28,9 @@ static json_t *describe(const struct weir_job_view *job, const struct weir_verte
         weir_buf_put_fmt(&text, " and %" PRIu64 " more", wait.splits - 1);
     }
     weir_buf_put_str(&text, ", where no records come; ");
-    if (timeout_ms > 0) {
+    if (weir_has_program_watermarks(job, wait.task)) {
+        weir_buf_put_str(&text, "use WatermarkStrategy.withIdleness to continue without such partitions");
+    } else if (timeout_ms > 0) {
         weir_buf_put_fmt(&text, "they continue after table.exec.source.idle-timeout (%" PRId64 " ms)", timeout_ms);
     } else {
         weir_buf_put_str(&text, "set table.exec.source.idle-timeout to continue without such partitions");

@@ -32,7 +32,8 @@ final class Faults {
             }
         }
         String place = call == null ? "" : place(causes, call);
-        return Frames.begin(new Out()).i32(row).text(message(causes)).text(place).text(place.isEmpty() ? "" : stack(causes));
+        int toldRow = causes.stream().anyMatch(IncompatibleState.class::isInstance) ? IncompatibleState.ROW : row;
+        return Frames.begin(new Out()).i32(toldRow).text(message(causes)).text(place).text(place.isEmpty() ? "" : stack(causes));
     }
 
     private static String message(List<Throwable> causes) {
@@ -44,7 +45,7 @@ final class Faults {
         }
         StringJoiner message = new StringJoiner(isOfFlink ? "; and so: " : "; caused by ");
         for (Throwable cause : ordered) {
-            boolean speaksForItself = cause instanceof Refusal || isValidation(cause);
+            boolean speaksForItself = cause instanceof Refusal || cause instanceof IncompatibleState || isValidation(cause);
             String text = shorten(speaksForItself ? cause.getMessage() : cause.toString());
             if (!message.toString().contains(text)) {
                 message.add(text + advice(cause));

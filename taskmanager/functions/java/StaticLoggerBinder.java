@@ -37,7 +37,8 @@ public final class StaticLoggerBinder {
 
     /** PyFlink's workers run on Beam, whose warnings quote all environment variables. Their own loggers are named by file. */
     private static String lowestLevelOf(String logger) {
-        if (logger.startsWith("org.apache.beam.")) {
+        // The committers of Flink 1.20 register a metric again at each checkpoint, and are warned each time.
+        if (logger.startsWith("org.apache.beam.") || logger.equals("org.apache.flink.metrics.MetricGroup")) {
             return "error";
         }
         return logger.startsWith("org.apache.flink.") || logger.contains("/apache_beam/") ? "warn" : "info";

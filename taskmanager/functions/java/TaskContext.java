@@ -33,7 +33,7 @@ import org.apache.flink.table.functions.FunctionContext;
  * As in Flink, it wraps a RuntimeContext, which some functions take out by reflection.
  */
 final class TaskContext extends FunctionContext {
-    private static final int METRICS_MAX = 100;
+    static final int METRICS_MAX = 100;
 
     private final Call call;
     private final Map<String, Gauge<?>> metrics;

@@ -10,8 +10,12 @@
 #include "common/data/batch_slice.h"
 #include "common/expr/callee.h"
 #include "common/plan/spec_hosted.h"
+#include "taskmanager/io/client/accumulator_store.h"
+#include "taskmanager/io/client/health_board.h"
+#include "taskmanager/io/opening.h"
 #include "taskmanager/io/std_writer.h"
 #include "taskmanager/operators/source.h"
+#include "taskmanager/operators/user/hosted_progress.h"
 #include "taskmanager/operators/user/hosted_store.h"
 
 /* The numbers are on the wire. */
@@ -33,6 +37,8 @@ struct hosted {
     struct weir_hosted_store store;
     struct weir_std_writer printed;
     struct weir_op_backlog backlog;
+    struct weir_opening opening; /* pending until the host has restored and opened the operators */
+    struct weir_hosted_progress progress;
     uint32_t targets[WEIR_HOSTED_PORTS_MAX]; /* for each routed port, the parallelism of its consumer; else 0 */
     struct weir_callee *callee;
     bool is_started;
@@ -67,6 +73,8 @@ static enum weir_rc hosted_open(struct weir_op *op, const struct weir_opspec *sp
     self->spec = weir_hosted_of(spec);
     self->backlog = (struct weir_op_backlog){.fill = WEIR_BACKLOG_OPEN, .watermark_ms = WEIR_WATERMARK_MIN, .wait_ms = -1};
     self->wants_poll = true;
+    self->opening = weir_opening_begin(op->ctx->conn.unopened);
+    self->progress.watermark_ms = WEIR_WATERMARK_MIN;
     op->ctx->backlog = &self->backlog;
     weir_hosted_store_init(&self->store, op->ctx);
     weir_std_writer_init(&self->printed, &op->ctx->conn, stdout);
@@ -76,11 +84,17 @@ static enum weir_rc hosted_open(struct weir_op *op, const struct weir_opspec *sp
 static void hosted_close(struct weir_op *op)
 {
     struct hosted *self = (struct hosted *)op;
+    weir_opening_end(&self->opening); /* an operator that only reads a savepoint never starts */
     weir_callee_close(self->callee);
     weir_batch_unref(self->piece);
     weir_buf_fini(&self->message);
     weir_std_writer_fini(&self->printed);
     weir_hosted_store_fini(&self->store);
+}
+
+const struct weir_hosted_progress *weir_hosted_progress_of(const struct weir_op *op)
+{
+    return &((const struct hosted *)op)->progress;
 }
 
 /* --- commands --- */
@@ -202,16 +216,44 @@ static enum weir_rc emit_output(struct hosted *self, struct weir_error *err)
     return WEIR_OK;
 }
 
+/* An attempt that only drains has processed no record, so its accumulators would be wrong. */
+static void keep_accumulators(const struct weir_conn_ctx *conn, struct weir_slice bytes)
+{
+    if (conn->health != NULL && !conn->drain_only) {
+        const struct weir_accumulator_key key = {conn->job_id, conn->attempt, conn->vertex, conn->subtask};
+        weir_accumulator_store_add(weir_health_board_accumulators(conn->health), key, bytes);
+    }
+}
+
+/* Other chains get their watermarks as rows (HOSTED-3). The engine's own would only keep their gates from
+ * merging small batches (GATE-13), and each batch costs a round trip to the host. */
+static bool feeds_only_chains(const struct hosted *self)
+{
+    const struct weir_vertex *vertex = own_vertex(self);
+    for (uint32_t i = 0; i < vertex->noutputs; i++) {
+        if (self->op.ctx->conn.graph->edges[vertex->outputs[i]].exchange != WEIR_EXCHANGE_ROUTED) {
+            return false;
+        }
+    }
+    return vertex->ops[vertex->nops - 1] == self->op.spec;
+}
+
 static void take_status(struct hosted *self, struct weir_reader *in)
 {
     int64_t watermark_ms = weir_read_i64(in);
     if (watermark_ms > self->backlog.watermark_ms) {
         self->backlog.watermark_ms = watermark_ms;
-        self->backlog.has_watermark = true;
+        self->backlog.has_watermark = watermark_ms == WEIR_WATERMARK_MAX || !feeds_only_chains(self);
     }
     self->wants_poll = weir_read_u8(in) != 0;
     self->backlog.fill = weir_read_u8(in) != 0 ? WEIR_BACKLOG_OPEN : WEIR_BACKLOG_EMPTY;
     *self->op.ctx->late_dropped += weir_read_u32(in);
+    self->progress.watermark_ms = self->backlog.watermark_ms;
+    weir_hosted_progress_read(&self->progress, native_source(self), in);
+    weir_opening_end(&self->opening);
+    if (self->open == COMMAND_FINISH) {
+        keep_accumulators(&self->op.ctx->conn, weir_read_bytes(in));
+    }
     if (self->open == COMMAND_SNAPSHOT) {
         weir_buf_clear(&self->store.part);
         weir_buf_put_slice(&self->store.part, weir_read_bytes(in));

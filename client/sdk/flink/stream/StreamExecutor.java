@@ -42,7 +42,7 @@ public final class StreamExecutor implements PipelineExecutorFactory, PipelineEx
         String script = session.mark() + settings + translation.script();
         Job job = translation.isQuery() ? new Job(session, session.execute("", script, Session.Starts.QUERY).get("result"))
                 : session.submit(script);
-        job.dropAccumulators();
+        job.expectAccumulators(Thread.currentThread().getContextClassLoader());
         return CompletableFuture.completedFuture(job);
     }
 }

@@ -56,6 +56,7 @@ final class Chain {
     /** The outputs of the operators that feed no other operator. */
     private final List<Fanout> lastOutputs = new ArrayList<>();
     private final List<Counter> lateCounters = new ArrayList<>();
+    private final Progress progress = new Progress();
     private Head head = new Head() {};
     /** The operator that the head drives, or null if it has none. */
     private Link first;
@@ -84,6 +85,14 @@ final class Chain {
     // --- opening ---
 
     void open() throws Exception {
+        try {
+            openOperators();
+        } catch (Exception fault) {
+            throw states.explain(fault);
+        }
+    }
+
+    private void openOperators() throws Exception {
         StreamConfig config = new StreamConfig(new Configuration(planned.head()));
         configs.putAll(config.getTransitiveChainedTaskConfigsWithSelf(loader));
         configs.values().forEach(each -> each.getConfiguration().setString("checkpointing", String.valueOf(subtask.takesCheckpoints())));
@@ -102,6 +111,7 @@ final class Chain {
             }
             link.operator.initializeState(new StreamTaskStateInitializerImpl(task.getEnvironment(), keyed.backendOf(link.id, isPython)));
             link.operator.open();
+            progress.watch(link.operator);
             if (Fields.getOrNull(link.operator, "numLateRecordsDropped") instanceof Counter counter) {
                 lateCounters.add(counter);
             }
@@ -143,6 +153,7 @@ final class Chain {
             StreamConfig config, StreamOperatorFactory<Object> factory, Fanout output, OperatorEventDispatcher events) {
         StreamOperator<?> operator = createOperator(config, factory, output, events);
         first = links.getFirst();
+        progress.countRecordsOf(output);
         return operator;
     }
 
@@ -210,13 +221,19 @@ final class Chain {
         }
     }
 
+    void addSplits(boolean areComplete, List<String> ids) throws Exception {
+        head.addSplits(areComplete, ids);
+        progress.addSplits(ids);
+    }
+
     Engine.Status status() {
         long watermark = lastOutputs.stream().mapToLong(Fanout::watermark).min().orElse(Long.MIN_VALUE);
         long lateRows = lateCounters.stream().mapToLong(Counter::getCount).sum() - lateRowsTold;
         lateRowsTold += lateRows;
         // To the engine the maximal watermark means that no row follows, but finish() may still emit some.
         long told = isFinished ? Long.MAX_VALUE : watermark == Long.MAX_VALUE ? Long.MIN_VALUE : watermark;
-        return new Engine.Status(told, !isClosed && (task.hasMail() || head.hasWork()), head.isRunning(), (int) lateRows);
+        return new Engine.Status(told, !isClosed && (task.hasMail() || head.hasWork()), head.isRunning(), (int) lateRows,
+                progress.report(watermark, lastOutputs));
     }
 
     // --- checkpoints ---
@@ -295,7 +312,7 @@ final class Chain {
             return;
         }
         isClosed = true;
-        List<AutoCloseable> parts = new ArrayList<>(List.of(head::close));
+        List<AutoCloseable> parts = new ArrayList<>(List.of(progress::close, head::close, environment.metrics::log));
         links.forEach(link -> parts.add(link.operator::close));
         parts.add(() -> task.cleanUp(null));
         parts.add(engine::finishPrinting);

@@ -1,6 +1,7 @@
 package weir.host;
 
 import java.io.File;
+import java.io.IOException;
 import java.lang.reflect.Array;
 import java.lang.reflect.Method;
 import java.util.HashMap;
@@ -21,14 +22,19 @@ import org.apache.flink.runtime.jobgraph.JobType;
 import org.apache.flink.runtime.jobgraph.JobVertexID;
 import org.apache.flink.runtime.jobgraph.OperatorID;
 import org.apache.flink.runtime.jobgraph.tasks.InputSplitProvider;
-import org.apache.flink.runtime.metrics.groups.UnregisteredMetricGroups;
 import org.apache.flink.runtime.state.TaskStateManager;
 import org.apache.flink.runtime.taskmanager.TaskManagerRuntimeInfo;
+import org.apache.flink.util.InstantiationUtil;
 import org.apache.flink.util.SimpleUserCodeClassLoader;
 import weir.plan.Plan;
 
 /** The services of Flink's Environment that operators may use in Weir. Asking for another one fails the job, and names it. */
 final class ChainEnvironment {
+    private static final int ACCUMULATORS_BYTES_MAX = 1 << 20;
+
+    final ProgramMetrics metrics;
+
+    private final AccumulatorRegistry accumulators;
     /** By the name of their getter, without "get". */
     private final Map<String, Object> services = new HashMap<>();
     private Consumer<Throwable> onFailure;
@@ -44,6 +50,8 @@ final class ChainEnvironment {
             // Operators only ask whether there is an interval.
             jobConfiguration.setString("execution.checkpointing.interval", "1 min");
         }
+        metrics = new ProgramMetrics(subtask);
+        accumulators = new AccumulatorRegistry(job, attempt);
         services.put("ExecutionConfig", executionConfig);
         services.put("JobID", job);
         services.put("JobInfo", new JobInfoImpl(job, subtask.jobName()));
@@ -58,10 +66,22 @@ final class ChainEnvironment {
         services.put("TaskKvStateRegistry", null);
         services.put("MemoryManager", PythonOperators.sharedResources(subtask.index()));
         services.put("UserCodeClassLoader", SimpleUserCodeClassLoader.create(loader));
-        services.put("MetricGroup", UnregisteredMetricGroups.createUnregisteredTaskMetricGroup());
-        services.put("AccumulatorRegistry", new AccumulatorRegistry(job, attempt));
+        services.put("MetricGroup", metrics.createGroup(job, attempt, name));
+        services.put("AccumulatorRegistry", accumulators);
         services.put("DistributedCacheEntries", Map.of());
         services.put("ExternalResourceInfoProvider", ExternalResourceInfoProvider.NO_EXTERNAL_RESOURCES);
+    }
+
+    /** The job's output is final by now. So a problem is sent as a String, and fails only a program that reads them. */
+    byte[] serializeAccumulators() throws IOException {
+        try {
+            Map<String, ?> all = new HashMap<>(accumulators.getUserMap());
+            byte[] bytes = all.isEmpty() ? new byte[0] : InstantiationUtil.serializeObject(all);
+            return bytes.length <= ACCUMULATORS_BYTES_MAX ? bytes
+                    : InstantiationUtil.serializeObject("those of one subtask take more than 1 MiB; emit the values as records instead");
+        } catch (IOException | RuntimeException fault) {
+            return InstantiationUtil.serializeObject(fault.toString());
+        }
     }
 
     void onFailure(Consumer<Throwable> handler) {

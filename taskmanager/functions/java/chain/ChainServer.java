@@ -71,26 +71,29 @@ final class ChainServer {
         long startNs = Clock.start();
         int command = request.u8();
         int rowsDone = 0;
-        byte[] part = null;
+        byte[] result = null;
         if (command == START) {
             start(request);
         }
         engine.beginCommand();
         switch (command) {
             case START -> chain.open();
-            case SPLITS -> chain.head().addSplits(request.u8() != 0, request.list(In::text));
+            case SPLITS -> chain.addSplits(request.u8() != 0, request.list(In::text));
             case ROWS -> rowsDone = chain.head().processRows(request.i32(), request, startNs);
             case POLL -> chain.head().poll(startNs);
-            case SNAPSHOT -> part = chain.snapshot(request.i64());
+            case SNAPSHOT -> result = chain.snapshot(request.i64());
             case NOTIFY -> chain.notifyComplete(request.i64());
             case END -> chain.head().endInput();
-            case FINISH -> chain.close();
+            case FINISH -> {
+                chain.close();
+                result = chain.environment.serializeAccumulators();
+            }
             default -> throw new Refusal("the engine sent the unknown command %d", command);
         }
-        if (part == null) {
+        if (result == null) {
             chain.runMails(startNs);
         }
-        engine.endCommand(rowsDone, System.nanoTime() - startNs, chain.status(), part);
+        engine.endCommand(rowsDone, System.nanoTime() - startNs, chain.status(), result);
     }
 
     private void start(In request) throws Exception {

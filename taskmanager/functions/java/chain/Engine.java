@@ -23,7 +23,7 @@ final class Engine {
     });
 
     /** What DONE says about the chain. */
-    record Status(long watermark, boolean hasWork, boolean sourceRuns, int lateRows) {}
+    record Status(long watermark, boolean hasWork, boolean sourceRuns, int lateRows, Out progress) {}
 
     private final Frames frames;
     private final Printed printed = new Printed(this::wake);
@@ -81,8 +81,8 @@ final class Engine {
         backPressure.markEnd();
     }
 
-    /** The part is null unless the command is SNAPSHOT. */
-    void endCommand(int rowsDone, long tookNs, Status status, byte[] part) {
+    /** The result is the part after SNAPSHOT, the accumulators after FINISH, and otherwise null. */
+    void endCommand(int rowsDone, long tookNs, Status status, byte[] result) {
         takeBuffers(Frames.begin(frame).i32(rowsDone).i64(tookNs));
         synchronized (this) {
             isInCommand = false;
@@ -90,9 +90,9 @@ final class Engine {
             if (isWoken) {
                 backPressure.markStart();
             }
-            frame.i64(status.watermark()).flag(isWoken).flag(status.sourceRuns()).i32(status.lateRows());
+            frame.i64(status.watermark()).flag(isWoken).flag(status.sourceRuns()).i32(status.lateRows()).raw(status.progress());
         }
-        frames.send(Frames.DONE, part == null ? frame : frame.bytes(part));
+        frames.send(Frames.DONE, result == null ? frame : frame.bytes(result));
     }
 
     /** From now on output is dropped, since the task has failed or was cancelled. */

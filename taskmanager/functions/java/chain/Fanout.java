@@ -20,6 +20,7 @@ final class Fanout implements ChainOutput {
     private final Branch[] branches;
     private final Engine engine;
     private boolean isIdle;
+    private long records;
     private long watermark = Long.MIN_VALUE;
 
     Fanout(List<Branch> branches, Engine engine) {
@@ -30,6 +31,14 @@ final class Fanout implements ChainOutput {
     /** The greatest one that was emitted. */
     long watermark() {
         return watermark;
+    }
+
+    long records() {
+        return records;
+    }
+
+    boolean isIdle() {
+        return isIdle;
     }
 
     @Override
@@ -44,6 +53,7 @@ final class Fanout implements ChainOutput {
 
     @Override
     public <X> void collect(OutputTag<X> tag, StreamRecord<X> record) {
+        records++;
         try {
             for (Branch branch : branches) {
                 if (tag == null ? branch.tag == null : tag.equals(branch.tag)) {

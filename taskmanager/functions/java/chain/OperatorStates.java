@@ -6,6 +6,9 @@ import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.TreeSet;
 import java.util.concurrent.RunnableFuture;
 import org.apache.flink.runtime.checkpoint.CheckpointOptions;
 import org.apache.flink.runtime.checkpoint.OperatorSubtaskState;
@@ -13,6 +16,7 @@ import org.apache.flink.runtime.checkpoint.PrioritizedOperatorSubtaskState;
 import org.apache.flink.runtime.checkpoint.RoundRobinOperatorStateRepartitioner;
 import org.apache.flink.runtime.checkpoint.StateObjectCollection;
 import org.apache.flink.runtime.jobgraph.OperatorID;
+import org.apache.flink.runtime.state.BackendBuildingException;
 import org.apache.flink.runtime.state.OperatorStateHandle;
 import org.apache.flink.runtime.state.OperatorStateHandle.Mode;
 import org.apache.flink.runtime.state.OperatorStateHandle.StateMetaInfo;
@@ -24,6 +28,8 @@ import org.apache.flink.runtime.state.memory.MemCheckpointStreamFactory;
 import org.apache.flink.streaming.api.operators.OperatorSnapshotFutures;
 import org.apache.flink.streaming.api.operators.SourceOperator;
 import org.apache.flink.streaming.api.operators.StreamOperator;
+import org.apache.flink.util.ExceptionUtils;
+import org.apache.flink.util.StateMigrationException;
 
 /**
  * A subtask's state that has no key: its *part* of a checkpoint. It has the list and broadcast states
@@ -41,6 +47,8 @@ final class OperatorStates {
     private final List<Subtask.Part> parts;
     private final Map<String, Restored> restored = new HashMap<>();
     private final Serializers serializers = new Serializers();
+    /** The quoted names of the states of the operator that was restored last. */
+    private final Set<String> restoredNames = new TreeSet<>();
     private byte[] restoredHead;
     private long restoredCheckpoint;
     /** Flink's sinks need checkpoint ids that keep rising, but a job from a savepoint counts from 1 again. */
@@ -110,11 +118,25 @@ final class OperatorStates {
 
     PrioritizedOperatorSubtaskState restoredFor(OperatorID operator) {
         Restored found = restored.remove(operator.toHexString());
+        restoredNames.clear();
         if (found == null) {
             return PrioritizedOperatorSubtaskState.emptyNotRestored();
         }
+        Arrays.stream(found.handles).filter(Objects::nonNull)
+                .forEach(handle -> handle.getStateNameToPartitionOffsets().keySet().forEach(name -> restoredNames.add('"' + name + '"')));
         OperatorSubtaskState state = OperatorSubtaskState.builder().setManagedOperatorState(new StateObjectCollection<>(share(found))).build();
         return new PrioritizedOperatorSubtaskState.Builder(state, List.of(), restoredCheckpoint).build();
+    }
+
+    /** Replaces Flink's exceptions for operator state that does not fit, since they do not name the state. */
+    Exception explain(Exception fault) {
+        boolean isUnreadable = ExceptionUtils.findThrowable(fault, BackendBuildingException.class).isPresent();
+        if (restoredNames.isEmpty() || !isUnreadable && ExceptionUtils.findThrowable(fault, StateMigrationException.class).isEmpty()) {
+            return fault;
+        }
+        Throwable root = ExceptionUtils.findThrowable(fault, each -> each.getCause() == null).orElse(fault);
+        return new IncompatibleState("its operator state " + String.join(" or ", restoredNames)
+                + (isUnreadable ? " cannot be read: " + root : " has a type that cannot read the stored one; undo that change, or rename the state"));
     }
 
     /** This subtask's share of an operator's state. */

@@ -64,16 +64,25 @@ final class Serializers {
         return resolve(role, given, true, what, loader);
     }
 
+    /** A snapshot names classes, which the new program may lack. */
+    private static <T> TypeSerializerSnapshot<T> readSnapshot(byte[] bytes, String what, ClassLoader loader) {
+        try {
+            return TypeSerializerSnapshot.readVersionedSnapshot(new DataInputDeserializer(bytes), loader);
+        } catch (IOException | RuntimeException fault) {
+            throw new IncompatibleState(what + " were stored with a type that cannot be loaded: " + fault.getMessage());
+        }
+    }
+
     private <T> Versions<T> resolve(String role, TypeSerializer<T> given, boolean mayMigrate, String what, ClassLoader loader)
             throws IOException {
         Map<Integer, byte[]> snapshots = roles.computeIfAbsent(role, key -> new TreeMap<>());
         Map<Integer, TypeSerializer<T>> readers = new HashMap<>();
         Integer writerId = null;
         for (Map.Entry<Integer, byte[]> entry : snapshots.entrySet()) {
-            TypeSerializerSnapshot<T> stored = TypeSerializerSnapshot.readVersionedSnapshot(new DataInputDeserializer(entry.getValue()), loader);
+            TypeSerializerSnapshot<T> stored = readSnapshot(entry.getValue(), what, loader);
             TypeSerializerSchemaCompatibility<T> fit = given.snapshotConfiguration().resolveSchemaCompatibility(stored);
             if (fit.isIncompatible() || fit.isCompatibleAfterMigration() && !mayMigrate) {
-                throw new Refusal("%s have a type that cannot read the stored ones; undo that change, or rename the state", what);
+                throw new IncompatibleState(what + " have a type that cannot read the stored ones; undo that change, or rename the state");
             }
             if (fit.isCompatibleAfterMigration()) {
                 readers.put(entry.getKey(), stored.restoreSerializer());

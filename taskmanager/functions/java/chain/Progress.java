@@ -1,0 +1,84 @@
+package weir.host;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.IntStream;
+import org.apache.flink.runtime.state.InternalPriorityQueue;
+import org.apache.flink.streaming.api.operators.InternalTimer;
+import org.apache.flink.streaming.api.operators.SourceOperator;
+import org.apache.flink.streaming.api.operators.StreamOperator;
+import weir.plan.Fields;
+
+/**
+ * Reports how much a chain has read, which watermark it waits for, and which partitions hold its watermark
+ * back. Only metrics and diagnoses use the report. docs/internals/hosted-chains.md has its format.
+ */
+final class Progress {
+    private static final long SPLITS_INTERVAL_NS = 250_000_000;
+
+    private final List<InternalPriorityQueue<InternalTimer<?, ?>>> timerQueues = new ArrayList<>();
+    /** The native source's splits, as TOPIC/PARTITION, in the engine's order. */
+    private final List<String> splits = new ArrayList<>();
+    private SourceOperator<?, ?> source;
+    private Fanout firstOutput;
+    private long splitsDueNs = System.nanoTime();
+
+    /** The operator has been opened. */
+    void watch(StreamOperator<?> operator) {
+        if (operator instanceof SourceOperator<?, ?> first) {
+            source = first;
+        }
+        Object manager = Fields.getOrNull(operator, "timeServiceManager");
+        if (manager != null) {
+            Fields.<Map<String, ?>>get(manager, "timerServices").values()
+                    .forEach(service -> timerQueues.add(Fields.get(service, "eventTimeTimersQueue")));
+        }
+    }
+
+    void countRecordsOf(Fanout output) {
+        firstOutput = output;
+    }
+
+    void addSplits(List<String> ids) {
+        splits.addAll(ids);
+    }
+
+    void close() {
+        timerQueues.clear();
+        splits.clear();
+    }
+
+    /** `outputs` are those of the chain's last operators, and `watermark` is the least of theirs. */
+    Out report(long watermark, List<Fanout> outputs) {
+        long nextTimer = Long.MAX_VALUE;
+        for (InternalPriorityQueue<InternalTimer<?, ?>> queue : timerQueues) {
+            InternalTimer<?, ?> timer = queue.peek();
+            nextTimer = timer == null ? nextTimer : Math.min(nextTimer, timer.getTimestamp());
+        }
+        boolean hasSplits = source != null && !splits.isEmpty() && System.nanoTime() - splitsDueNs >= 0;
+        Out out = new Out().i64(firstOutput == null ? 0 : firstOutput.records()).i64(nextTimer).flag(hasSplits);
+        if (hasSplits) {
+            splitsDueNs = System.nanoTime() + SPLITS_INTERVAL_NS;
+            reportSplits(watermark, outputs.stream().allMatch(Fanout::isIdle), out);
+        }
+        return out;
+    }
+
+    private void reportSplits(long watermark, boolean isIdle, Out out) {
+        Object outputs = Fields.get(Fields.get(source, "eventTimeLogic"), "currentPerSplitOutputs");
+        Map<String, ?> bySplit = Fields.get(Fields.get(outputs, "watermarkMultiplexer"), "watermarkPerOutputId");
+        long[] watermarks = splits.stream().mapToLong(id -> Fields.<Long>get(bySplit.get(id), "watermark")).toArray();
+        long leading = watermark;
+        for (long each : watermarks) {
+            leading = Math.max(leading, each);
+        }
+        int[] holding = IntStream.range(0, isIdle ? 0 : splits.size())
+                .filter(i -> watermarks[i] <= watermark && !Fields.<Boolean>get(bySplit.get(splits.get(i)), "idle")).toArray();
+        out.i64(leading).i32(holding.length);
+        for (int split : holding) {
+            String id = splits.get(split);
+            out.i32(split).i32(Integer.parseInt(id.substring(id.lastIndexOf('/') + 1)));
+        }
+    }
+}

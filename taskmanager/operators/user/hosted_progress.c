@@ -1,0 +1,33 @@
+#include "taskmanager/operators/user/hosted_progress.h"
+
+static bool is_quiet(const struct weir_source_op *source, uint32_t split)
+{
+    struct weir_split_sample sample;
+    weir_source_op_describe_split(source, split, &sample);
+    bool has_backlog = sample.position >= 0 && sample.end > sample.position;
+    return sample.silent_ms >= WEIR_SOURCE_QUIET_MS && !has_backlog;
+}
+
+void weir_hosted_progress_read(struct weir_hosted_progress *progress, const struct weir_source_op *source, struct weir_reader *in)
+{
+    progress->records = weir_read_u64(in);
+    int64_t timer_ms = weir_read_i64(in);
+    if (source == NULL) {
+        progress->leading_watermark_ms = timer_ms == WEIR_WATERMARK_MAX ? 0 : timer_ms;
+    }
+    if (weir_read_u8(in) == 0) {
+        return;
+    }
+    int64_t leading_ms = weir_read_i64(in);
+    progress->leading_watermark_ms = leading_ms == WEIR_WATERMARK_MIN ? 0 : leading_ms;
+    progress->quiet_partitions = 0;
+    for (uint32_t left = weir_read_u32(in); left > 0 && !in->failed; left--) {
+        uint32_t split = weir_read_u32(in);
+        uint32_t partition = weir_read_u32(in);
+        if (source == NULL || split >= weir_source_op_split_count(source)) {
+            in->failed = true;
+        } else if (is_quiet(source, split) && progress->quiet_partitions++ == 0) {
+            progress->quiet_partition = partition;
+        }
+    }
+}

@@ -48,6 +48,7 @@ import stored_mysql
 import stored_owing
 import stored_patterns
 import stored_process
+import stored_program
 import stored_sources
 import stored_stories
 import warning_jobs
@@ -278,6 +279,12 @@ def write_process(_build, data):
         pack(cluster.folder, cluster.save(), data / "process.tar.xz")
 
 
+def write_program(_build: pathlib.Path, data: pathlib.Path) -> None:
+    """Savepoints of a Flink DataStream program, one for each runtime."""
+    with stored_program.Totalling() as cluster:
+        pack(cluster.folder, [cluster.save(runtime) for runtime in ("1.20", "2.2")], data / "program.tar.xz")
+
+
 def write_console(build, data):
     """What the console shows, once in a snapshot and once in the log behind it. The JobManager is stopped in order, so that it leaves its history."""
     with contextlib.closing(Receiver()) as webhook:
@@ -357,7 +364,7 @@ def main():
     parts = {"versions.txt": write_versions, "wire.txt": write_wire, "cluster.tar.xz": write_cluster, "kafka.tar.xz": write_kafka,
              "sql.tar.xz": write_sql, "savepoint.tar.xz": write_savepoint, "console.tar.xz": write_console, "local.tar.xz": write_local,
              "process.tar.xz": write_process, "warnings.tar.xz": write_warnings, "backup.tar.xz": write_backup,
-             "c-program.xz": write_c_program,
+             "c-program.xz": write_c_program, "program.tar.xz": write_program,
              **{f"{story.name}.tar.xz": functools.partial(write_story, story) for story in STORIES}}
     if len(sys.argv) < 2 or not re.fullmatch(r"\d+\.\d+\.\d+", sys.argv[1]) or not set(sys.argv[2:]) <= set(parts):
         sys.exit(f"{__doc__}\nThe files are {', '.join(parts)}.")

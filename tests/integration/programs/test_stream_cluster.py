@@ -17,7 +17,10 @@ FEW_CASES = r"restartable\.(all-states|timers|sessions|operator-list-state|broad
 
 class ProgramCluster(CodeCluster):
     def submit(self, command: str, jar: pathlib.Path, *options: str, arguments: list[str]) -> str:
-        done = self.weir(command, *options, str(jar), "--", *arguments, timeout_s=kit.PATIENCE_S)
+        return self.must(command, *options, jar, "--", *arguments)
+
+    def must(self, *words: object) -> str:
+        done = self.weir(*map(str, words), timeout_s=kit.PATIENCE_S)
         assert done.returncode == 0, done.stderr
         return done.stdout.strip()
 

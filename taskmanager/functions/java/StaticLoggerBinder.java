@@ -55,7 +55,8 @@ public final class StaticLoggerBinder {
 
     /** PyFlink's workers run on Beam, whose warnings quote all environment variables. Their own loggers are named by file. */
     private static String lowestLevelOf(String logger) {
-        if (logger.startsWith("org.apache.beam.") || logger.contains("/apache_beam/")) {
+        // The committers of Flink 1.20 register a metric again at each checkpoint, and are warned each time.
+        if (logger.startsWith("org.apache.beam.") || logger.contains("/apache_beam/") || logger.equals("org.apache.flink.metrics.MetricGroup")) {
             return "error";
         }
         // Flink's tutorials have its package name too, and log their results.

@@ -37,7 +37,7 @@ public final class StreamExecutor implements PipelineExecutorFactory, PipelineEx
             throw new Refusal("the DataSet API is not supported; use the Table API in batch mode");
         }
         Job job = new Translation(session, graph, configuration).submit();
-        job.dropAccumulators();
+        job.expectAccumulators(Thread.currentThread().getContextClassLoader());
         return CompletableFuture.completedFuture(job);
     }
 }

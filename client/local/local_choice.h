@@ -16,8 +16,8 @@ struct weir_local_work {
     const char *names[2];                  /* of the texts; NULL where there is none */
     const struct weir_script_files *files; /* if a text was joined of files; may be NULL */
     bool is_sql;
-    bool takes_defines; /* on a cluster, -D sets its jobs' settings */
-    const char *savepoint; /* or NULL */
+    bool takes_defines;                            /* on a cluster, -D sets its jobs' settings */
+    const char *savepoint;                         /* or NULL */
     const char *settings[WEIR_LOCAL_SETTINGS_MAX]; /* each "KEY=VALUE", which -D overrides; the first NULL ends them */
 };
 

@@ -23,7 +23,8 @@ const char *weir_language_name(enum weir_language language)
 
 const char *weir_function_kind_name(enum weir_function_kind kind)
 {
-    static const char *const names[] = {"", "scalar", "table", "aggregate", "process", "asynchronous scalar", "asynchronous table", "hosted"};
+    static const char *const names[] = {"",      "scalar", "table", "aggregate", "process", "asynchronous scalar", "asynchronous table",
+                                        "hosted"};
     return names[kind];
 }
 

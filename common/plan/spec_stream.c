@@ -40,7 +40,7 @@ static void format_from_stream(const struct weir_opspec *op, struct weir_buf *ou
 }
 
 const struct weir_op_class weir_from_stream_class = {
-    .inputs = WEIR_INPUTS_MANY, /* STREAM-2 */
+    .inputs = WEIR_INPUTS_MANY, /* ELEMENT-2 */
     .level = WEIR_LEVEL_0_14,
     .members = from_stream_members,
     .check = check_from_stream,

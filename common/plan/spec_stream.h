@@ -3,11 +3,11 @@
  * row kinds, and its watermarks and idleness are events of the engine. For a hosted chain all of these
  * are insert-only rows (HOSTED-3). An element has the table's columns, then its kind, then a watermark.
  *
- * [STREAM-1] A row is late downstream of FROM_STREAM exactly if it was late among the elements. A
+ * [ELEMENT-1] A row is late downstream of FROM_STREAM exactly if it was late among the elements. A
  *     watermark that makes no row late is passed on at the end of its batch.
- * [STREAM-2] FROM_STREAM begins a task, and stops the task's input while it holds a part of a batch.
+ * [ELEMENT-2] FROM_STREAM begins a task, and stops the task's input while it holds a part of a batch.
  *     So no barrier finds it with rows, and neither operator has state.
- * [STREAM-3] In upsert mode, TO_STREAM drops a -U if the next row is the +U of its key. Any other -U
+ * [ELEMENT-3] In upsert mode, TO_STREAM drops a -U if the next row is the +U of its key. Any other -U
  *     becomes a -D, since a filter may have removed its +U.
  */
 #ifndef WEIR_COMMON_PLAN_SPEC_STREAM_H

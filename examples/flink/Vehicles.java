@@ -19,7 +19,7 @@ import org.apache.flink.streaming.connectors.kafka.FlinkKafkaProducer;
 import org.apache.flink.util.Collector;
 
 /**
- * The vehicle job as a DataStream program for Flink 1.13. `make demo-flink` runs it on Weir and on Flink.
+ * The vehicle job as a DataStream program for Flink 1.13. docs/how-to/migrate-from-flink.md moves it to Weir.
  *
  * <p>weir run -d -c Vehicles vehicles.jar -- BROKERS INPUT_TOPIC OUTPUT_TOPIC
  */

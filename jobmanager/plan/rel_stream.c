@@ -22,12 +22,14 @@ static bool check_elements(struct weir_planner *planner, const struct weir_rel *
     struct weir_column_set named = weir_column_set_union(weir_column_set_of(stream->key), weir_column_set_of(stream->event_time));
     if (width == 0 || draft->inputs.items[0]->traits->updates != NULL ||
         weir_schema_field(draft->scope, width + WEIR_STREAM_KIND)->type.id != WEIR_TYPE_TINYINT ||
-        !weir_spec_has_timestamp(draft->scope, width + WEIR_STREAM_MARK) || !weir_column_set_within(named, weir_column_set_range(0, width))) {
+        !weir_spec_has_timestamp(draft->scope, width + WEIR_STREAM_MARK) ||
+        !weir_column_set_within(named, weir_column_set_range(0, width))) {
         weir_sql_problem(planner->problems, draft->pos,
                          "FROM_STREAM needs insert-only rows with the table's columns, then a TINYINT kind, then a watermark");
         return false;
     }
-    if (stream->event_time.count > 1 || (stream->event_time.count == 1 && !weir_spec_has_timestamp(draft->scope, stream->event_time.items[0]))) {
+    if (stream->event_time.count > 1 ||
+        (stream->event_time.count == 1 && !weir_spec_has_timestamp(draft->scope, stream->event_time.items[0]))) {
         weir_sql_problem(planner->problems, draft->pos, "the event time of FROM_STREAM must be one TIMESTAMP or TIMESTAMP_LTZ column");
         return false;
     }
@@ -74,7 +76,8 @@ static struct weir_node *from_stream_lower(struct weir_physical *physical, const
     spec->has_event_time = has_event_time(physical->planner, rel);
     spec->event_time = spec->has_event_time ? stream->event_time.items[0] : 0;
     spec->rows_have_marks = spec->has_event_time && stream->rows_have_marks;
-    struct weir_node *node = weir__node_add(physical, WEIR_OP_FROM_STREAM, weir__physical_uid(physical, "stream", 1), inputs[0]->parallelism);
+    struct weir_node *node =
+        weir__node_add(physical, WEIR_OP_FROM_STREAM, weir__physical_uid(physical, "stream", 1), inputs[0]->parallelism);
     node->op.u.own = spec;
     node->label = "from stream";
     weir__node_read(physical, node, inputs[0]);
@@ -123,7 +126,8 @@ static struct weir_columns upsert_key(struct weir_planner *planner, const struct
     if (rel->u.stream.key.count > 0) {
         return rel->u.stream.key;
     }
-    return input->traits->has_key ? weir_column_set_list(planner, input->traits->key) : weir_columns_range(planner, 0, weir_rel_width(input));
+    return input->traits->has_key ? weir_column_set_list(planner, input->traits->key)
+                                  : weir_columns_range(planner, 0, weir_rel_width(input));
 }
 
 static struct weir_node *to_stream_lower(struct weir_physical *physical, const struct weir_rel *rel, struct weir_node **inputs)
@@ -131,7 +135,8 @@ static struct weir_node *to_stream_lower(struct weir_physical *physical, const s
     const struct weir_rel_stream *stream = &rel->u.stream;
     const struct weir_traits *rows = rel->inputs.items[0]->traits;
     if (rows->updates != NULL && stream->changes == WEIR_STREAM_INSERTS) {
-        return weir__physical_refuse(physical, "this DataStream takes only inserts, but %s updates rows; use toChangelogStream", rows->updates);
+        return weir__physical_refuse(physical, "this DataStream takes only inserts, but %s updates rows; use toChangelogStream",
+                                     rows->updates);
     }
     bool is_ordered = stream->key.count == 0 || (rows->has_key && weir_column_set_within(rows->key, weir_column_set_of(stream->key)));
     if (rows->updates != NULL && !is_ordered) {
@@ -148,7 +153,8 @@ static struct weir_node *to_stream_lower(struct weir_physical *physical, const s
         spec->key = key.items;
         spec->nkey = key.count;
     }
-    struct weir_node *node = weir__node_add(physical, WEIR_OP_TO_STREAM, weir__physical_uid(physical, "elements", 0), inputs[0]->parallelism);
+    struct weir_node *node =
+        weir__node_add(physical, WEIR_OP_TO_STREAM, weir__physical_uid(physical, "elements", 0), inputs[0]->parallelism);
     node->op.u.own = spec;
     node->label = "to stream";
     weir__node_read(physical, node, inputs[0]);

@@ -102,6 +102,16 @@ static struct doubts doubt_join(const struct weir_planner *planner, const struct
     return doubts;
 }
 
+static struct doubts doubt_union(const struct weir_rel *rel, const struct doubts *by_id)
+{
+    struct doubts doubts = by_id[rel->inputs.items[0]->id];
+    for (uint32_t i = 1; i < rel->inputs.count; i++) {
+        doubts.all = weir_column_set_union(doubts.all, by_id[rel->inputs.items[i]->id].all);
+        doubts.by_order = weir_column_set_union(doubts.by_order, by_id[rel->inputs.items[i]->id].by_order);
+    }
+    return doubts;
+}
+
 static struct doubts doubt_rel(const struct weir_planner *planner, const struct weir_rel *rel, const struct doubts *by_id)
 {
     const struct doubts input = rel->inputs.count > 0 ? by_id[rel->inputs.items[0]->id] : (struct doubts){0};
@@ -132,11 +142,7 @@ static struct doubts doubt_rel(const struct weir_planner *planner, const struct 
         break;
     case WEIR_REL_UNION:
     case WEIR_REL_SET_OP:
-        for (uint32_t i = 1; i < rel->inputs.count; i++) {
-            doubts.all = weir_column_set_union(doubts.all, by_id[rel->inputs.items[i]->id].all);
-            doubts.by_order = weir_column_set_union(doubts.by_order, by_id[rel->inputs.items[i]->id].by_order);
-        }
-        break;
+        return doubt_union(rel, by_id);
     case WEIR_REL_WINDOW:
         doubt_window(&doubts, passed, width, &rel->u.window, &input);
         break;

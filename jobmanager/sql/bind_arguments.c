@@ -15,8 +15,7 @@ static const struct weir_value *bind_literal(struct weir_binding *binding, const
 {
     const struct weir_expr *value = weir__argument_value(binding, arg);
     if (value != NULL && (value->kind != WEIR_EXPR_LITERAL || value->type.id != id || value->value.is_null)) {
-        weir__problem(binding, arg->pos, "this argument must be a literal of type %s",
-                      weir_type_text(weir_type_of(id)).text);
+        weir__problem(binding, arg->pos, "this argument must be a literal of type %s", weir_type_text(weir_type_of(id)).text);
         return NULL;
     }
     return value != NULL ? &value->value : NULL;

@@ -31,7 +31,8 @@ static struct weir_columns bind_descriptor(struct weir_binding *binding, const s
 
 static enum weir_stream_changes bind_changes(struct weir_binding *binding, const struct weir_sql_arg *arg)
 {
-    static const char *const names[] = {[WEIR_STREAM_INSERTS] = "inserts", [WEIR_STREAM_UPSERTS] = "upserts", [WEIR_STREAM_ALL_CHANGES] = "all"};
+    static const char *const names[] = {
+        [WEIR_STREAM_INSERTS] = "inserts", [WEIR_STREAM_UPSERTS] = "upserts", [WEIR_STREAM_ALL_CHANGES] = "all"};
     const char *text = weir__argument_text(binding, arg, WEIR_NAME_MAX);
     for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
         if (strcmp(text, names[i]) == 0) {

@@ -6,12 +6,15 @@ import java.util.Collections;
 import java.util.List;
 import java.util.StringJoiner;
 import java.util.concurrent.CompletionException;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 
 /** Turns an exception into the frame FAILED, which points at the user's code and not at the host's. */
 final class Faults {
     private static final int CAUSES_MAX = 8;
     private static final int FRAMES_MAX = 40;
     private static final int MESSAGE_CHARS_MAX = 4000;
+    private static final Pattern PYTHON_FRAME = Pattern.compile("\n  File \"(?:.*/)?(.*)\", line (\\d+).*\n(?: .*\n)*((?s:.+))");
 
     private Faults() {}
 
@@ -46,12 +49,19 @@ final class Faults {
         StringJoiner message = new StringJoiner(isOfFlink ? "; and so: " : "; caused by ");
         for (Throwable cause : ordered) {
             boolean speaksForItself = cause instanceof Refusal || cause instanceof IncompatibleState || isValidation(cause);
-            String text = shorten(speaksForItself ? cause.getMessage() : cause.toString());
+            String text = shorten(speaksForItself ? cause.getMessage() : describe(cause));
             if (!message.toString().contains(text)) {
                 message.add(text + advice(cause));
             }
         }
         return message.toString().replaceAll(":\\s*\n\\s*", ": ").replaceAll("\\.?\\s*\n\\s*", ", ").replace(".; ", "; ");
+    }
+
+    /** The exception of a PyFlink operator quotes a traceback, whose innermost frame and last line say what has happened. */
+    private static String describe(Throwable cause) {
+        String text = cause.toString();
+        Matcher end = PYTHON_FRAME.matcher(text).region(Math.max(text.lastIndexOf("\n  File \""), 0), text.length());
+        return end.lookingAt() ? end.group(3).strip() + " (" + end.group(1) + ":" + end.group(2) + ")" : text;
     }
 
     private static boolean isValidation(Throwable cause) {

@@ -13,7 +13,7 @@
 struct from_stream {
     struct weir_op op;
     const struct weir_from_stream_spec *spec;
-    uint32_t width; /* of the table */
+    uint32_t width;           /* of the table */
     struct weir_column *cols; /* scratch */
     struct weir_op_backlog backlog;
     struct weir_batch *batch; /* NULL once all of it was emitted */
@@ -88,7 +88,7 @@ static void note_control(struct from_stream *self, uint8_t kind, int64_t mark_ms
     self->backlog.has_watermark |= !self->is_idle; /* GATE-8 */
 }
 
-/* STREAM-1 */
+/* ELEMENT-1 */
 static bool must_follow_watermark(const struct from_stream *self, uint32_t row)
 {
     return self->spec->has_event_time && self->watermark_ms > self->backlog.watermark_ms &&
@@ -129,8 +129,9 @@ static enum weir_rc check_not_null(const struct from_stream *self, const struct 
         if ((field->type.not_null || is_time) && run->cols[i].validity != NULL) {
             for (uint32_t row = 0; row < run->nrows; row++) {
                 if (weir_column_is_null(&run->cols[i], row)) {
-                    return weir_error_set(err, WEIR_INVALID, "a record of a DataStream has NULL in `%s`, which is %s; filter such records out",
-                                          field->name, is_time ? "its table's event time" : "NOT NULL");
+                    return weir_error_set(err, WEIR_INVALID,
+                                          "a record of a DataStream has NULL in `%s`, which is %s; filter such records out", field->name,
+                                          is_time ? "its table's event time" : "NOT NULL");
                 }
             }
         }
@@ -177,7 +178,7 @@ static enum weir_rc from_stream_process(struct weir_op *op, uint32_t input, stru
 {
     (void)input;
     struct from_stream *self = (struct from_stream *)op;
-    weir_assert(self->batch == NULL); /* STREAM-2 */
+    weir_assert(self->batch == NULL); /* ELEMENT-2 */
     self->batch = weir_batch_ref(batch);
     self->next = 0;
     self->backlog.fill = WEIR_BACKLOG_OVERFULL;
@@ -231,7 +232,7 @@ static enum weir_rc from_stream_watermark(struct weir_op *op, int64_t watermark_
 static enum weir_rc from_stream_flush(struct weir_op *op, struct weir_error *err)
 {
     (void)err;
-    weir_assert(!op->ctx->barrier_is_next || ((struct from_stream *)op)->batch == NULL); /* STREAM-2 */
+    weir_assert(!op->ctx->barrier_is_next || ((struct from_stream *)op)->batch == NULL); /* ELEMENT-2 */
     return WEIR_OK;
 }
 

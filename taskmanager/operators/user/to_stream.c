@@ -37,7 +37,7 @@ static bool have_same_key(const struct weir_to_stream_spec *spec, const struct w
     return true;
 }
 
-/* (STREAM-3) Changes the kinds, and returns how many rows are kept. */
+/* (ELEMENT-3) Changes the kinds, and returns how many rows are kept. */
 static uint32_t select_upserts(const struct weir_to_stream_spec *spec, const struct weir_batch *batch, uint8_t *kinds, uint16_t *kept)
 {
     const uint16_t *sel = weir_batch_sel(batch);

@@ -40,6 +40,15 @@ class PythonStreams(unittest.TestCase):
         self.assertEqual(sorted(run.stdout.splitlines()), expected_lines())
         self.assertNotIn("open sesame", run.stderr)
 
+    def test_an_exception_names_its_line(self) -> None:
+        (self.folder / "wrong.py").write_text("from pyflink.datastream import StreamExecutionEnvironment\n"
+                                              "env = StreamExecutionEnvironment.get_execution_environment()\n"
+                                              "env.from_collection([0]).map(lambda n: 1 / n).print()\n"
+                                              "env.execute()\n")
+        run = run_weir(self.folder, "run", "--local", "wrong.py", environment={**os.environ, "WEIR_PYTHON": str(install_pyflink("1.20"))})
+        self.assertEqual(run.returncode, 1)
+        self.assertIn("ZeroDivisionError: division by zero (wrong.py:3)", run.stderr)
+
     def test_state_outlives_the_workers_in_a_sandbox(self) -> None:
         python, out = install_pyflink("1.20"), self.folder / "out"
         self.enterContext(unittest.mock.patch.dict(os.environ, WEIR_PYTHON=str(python)))

@@ -6,7 +6,12 @@ from typing import Any
 
 from pyflink.common import Encoder, Time, Types, WatermarkStrategy
 from pyflink.common.watermark_strategy import TimestampAssigner
-from pyflink.datastream import OutputTag, ProcessFunction, SourceFunction, StreamExecutionEnvironment
+from pyflink.datastream import (
+    OutputTag,
+    ProcessFunction,
+    SourceFunction,
+    StreamExecutionEnvironment,
+)
 from pyflink.datastream.connectors.file_system import FileSink, RollingPolicy
 from pyflink.datastream.window import TumblingEventTimeWindows
 from pyflink.java_gateway import get_gateway

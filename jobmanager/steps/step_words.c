@@ -238,7 +238,7 @@ void weir_step_way(const struct weir_edge *edge, char out_text[WEIR_STEP_TEXT_MA
     } else if (edge->exchange == WEIR_EXCHANGE_FORWARD) {
         weir_buf_put_str(&way, "forward");
     } else if (edge->exchange == WEIR_EXCHANGE_ROUTED) {
-        weir_buf_put_str(&way, "as the program routes");
+        weir_buf_put_str(&way, "routed");
     } else {
         weir_buf_put_str(&way, edge->exchange == WEIR_EXCHANGE_BROADCAST ? "to all" : "spread");
     }

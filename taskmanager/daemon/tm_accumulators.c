@@ -13,5 +13,5 @@ enum weir_rc weir_tm_accumulators(struct weir_accumulator_store *store, struct w
     const struct weir_accumulator_key key = {task->job_id, task->attempt, task->vertex, task->subtask};
     bool is_kept = weir_accumulator_store_read(store, key, out);
     weir_pb_free(task);
-    return is_kept ? WEIR_OK : weir_error_set(err, WEIR_NOT_FOUND, "their TaskManager no longer keeps them");
+    return is_kept ? WEIR_OK : weir_error_set(err, WEIR_NOT_FOUND, "the job was stopped, or their TaskManager no longer keeps them");
 }

@@ -60,6 +60,7 @@ class Orders(unittest.TestCase):
 
 
 class StreamDiagnoses(Orders):
+    @soak_only
     def test_a_silent_partition_is_named(self) -> None:
         self.prepare(kafka.broker(), "1.20")
         self.cluster.must("run", "-d", "-p", 2, *self.program, "watermarks")

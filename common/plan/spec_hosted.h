@@ -1,7 +1,7 @@
 /*
  * HOSTED runs a *chain* of a Flink DataStream program, which is a tree of Flink's operator objects, in
  * the job's JVM. Its inputs are routed edges from other chains. HOSTED_HEAD is a chain that begins the
- * stream: it reads the columns of a native source, or has a source of its own and reads nothing.
+ * stream: it reads a native source or a table's elements, or has a source of its own and reads nothing.
  * docs/internals/hosted-chains.md describes the design.
  *
  * [HOSTED-1] The output has the columns `port`, `target` and `data`, and then a ROW for each native
@@ -9,7 +9,7 @@
  * [HOSTED-2] A routed edge carries the `data` of the rows of one port. Each goes to the subtask that
  *     its `target` names, or to all subtasks.
  * [HOSTED-3] Flink's watermarks travel as such rows, so they keep their exact place among the records.
- *     The engine's own watermarks follow them, but only metrics and native sinks use these.
+ *     The engine's own watermarks follow them only towards native operators, except for the maximal one.
  */
 #ifndef WEIR_COMMON_PLAN_SPEC_HOSTED_H
 #define WEIR_COMMON_PLAN_SPEC_HOSTED_H

@@ -224,6 +224,9 @@ START_TEST(functions_have_their_limits)
                    "the stored definition of `f` is not valid; drop or replace it");
     expect_problem(plan_request((struct weir_sql_request){.text = weir_slice_str("CREATE FUNCTION f() RETURN 1"), .level = 5}),
                    "functions can be defined only when all daemons have release 0.6.0; upgrade the cluster");
+    const char *on_flink_1 = "SET 'functions.java.flink' = '1.20'; CREATE FUNCTION f AS 'F' USING JAR '/lib/money.jar'; SELECT f()";
+    expect_problem(plan_request((struct weir_sql_request){.text = weir_slice_str(on_flink_1), .files = &function_kit_files, .level = WEIR_LEVEL_0_13}),
+                   "functions.java.flink and serialized functions need Weir 0.14.0; finish upgrading the cluster");
     struct weir_buf text = {0};
     weir_buf_put_str(&text, "CREATE FUNCTION f AS 'F' USING JAR '/lib/money.jar'");
     for (int i = 0; i < WEIR_FUNCTION_FILES_MAX; i++) {

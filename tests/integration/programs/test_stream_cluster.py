@@ -9,7 +9,8 @@ import unittest
 import kit
 from cluster import wait_for
 from code_cluster import CodeCluster, hosts_of
-from stream_programs import EVENTS, cases_jar, committed_lines, recorded
+from servers import soak_only
+from stream_programs import EVENTS, MIXED_CASES, cases_jar, committed_lines, recorded
 
 CASES = r"restartable\..*"
 FEW_CASES = r"restartable\.(all-states|timers|sessions|operator-list-state|broadcast-state)"
@@ -64,7 +65,25 @@ class StreamOnACluster(unittest.TestCase):
         self.assertEqual(committed_lines(self.folder / "out"), recorded(cases))
 
     def test_state_outlives_kills_and_rescaling(self) -> None:
+        self.kill_and_rescale(CASES)
+
+    def test_tables_between_streams_outlive_kills_and_rescaling(self) -> None:
+        self.kill_and_rescale(MIXED_CASES)
+
+    @soak_only
+    def test_tables_between_streams_outlive_releases(self) -> None:
+        cluster, jar = self.cluster, cases_jar("2.2")
+        self.open_gate(0)
+        self.arguments[0] = f"cases={MIXED_CASES}"
+        self.advance(cluster.submit("run", jar, "-d", "-c", "stream.Cases", arguments=self.arguments), 100)
+        cluster.must("rescale", "cases", "-p", "2")
+        self.advance(self.running_job(), 200)
+        cluster.submit("release", jar, "cases", "-p", "3", "-c", "stream.Cases", arguments=self.arguments)
+        self.finish(self.running_job(), MIXED_CASES)
+
+    def kill_and_rescale(self, cases: str) -> None:
         cluster = self.cluster
+        self.arguments[0] = f"cases={cases}"
         self.open_gate(0)
         job = cluster.submit("run", cases_jar("1.20"), "-d", "-p", "2", "-c", "stream.Cases", arguments=self.arguments)
         self.advance(job, 100)
@@ -77,7 +96,7 @@ class StreamOnACluster(unittest.TestCase):
         self.open_gate(350)
         cluster.taskmanagers[0].kill()
         cluster.start_taskmanager()
-        self.finish(job)
+        self.finish(job, cases)
 
     def test_a_savepoint_restores_at_another_parallelism(self) -> None:
         cluster = self.cluster

@@ -46,7 +46,7 @@ class StreamOnKafka(unittest.TestCase):
 
     def test_keys_headers_and_tombstones_are_the_same_natively_and_hosted(self) -> None:
         def weir(command: list[str], *arguments: str, connectors: str = "") -> list[str]:
-            run = run_weir(self.folder, *command, "-p", 3, "-c", "stream.Topics", topics_jar("2.2"), "--", *arguments,
+            run = run_weir(self.folder, *command, "--flink", "2.2", "-p", 3, "-c", "stream.Topics", topics_jar("2.2"), "--", *arguments,
                            environment={**os.environ, "WEIR_CONNECTORS": connectors})
             self.assertEqual(run.returncode, 0, run.stderr)
             return sorted(run.stdout.splitlines())
@@ -88,7 +88,8 @@ class StreamOnKafka(unittest.TestCase):
         produce(0, 1500)
         os.environ["WEIR_CONNECTORS"] = connectors
         try:
-            job = cluster.submit("run", topics_jar(runtime), "-d", "-p", "2", "-c", main_class, arguments=["sums", self.broker.servers, source, sink])
+            job = cluster.submit("run", topics_jar(runtime), "-d", "-p", "2", "--flink", runtime, "-c", main_class,
+                                 arguments=["sums", self.broker.servers, source, sink])
         finally:
             del os.environ["WEIR_CONNECTORS"]
         count = await_more(0)

@@ -97,8 +97,10 @@ class MainMethods(InAFolder):
         self.assertNotIn("submitted", run.stderr)
         self.assert_fails("queryable", "registerCachedFile", "queryable state is not supported")
 
-    def test_accumulators_do_not_seem_to_be_empty(self) -> None:
-        self.assert_fails("accumulator", "the values of accumulators are not available")
+    def test_an_accumulator_reaches_the_program(self) -> None:
+        run = self.run_class("Uses", "accumulator", runtime="2.2")
+        run.assert_ran_on_weir()
+        self.assertEqual(run.stdout.splitlines()[-1], "1")
 
 
 class HandWrittenCalls(InAFolder):

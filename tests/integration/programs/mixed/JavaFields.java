@@ -53,7 +53,7 @@ public final class JavaFields {
         Table all = mix.tables.sqlQuery("SELECT * FROM orders");
         Mixes.show(mix.tables.toDataStream(all));
         Mixes.show(mix.tables.toDataStream(all, DataTypes.of(TypeInformation.of(Order.class))).map(order -> ((Order) order).tags + " " + ((Order) order).click));
-        mix.tables.sqlQuery("SELECT id, click.`user`, sizes[2], price, weekday, `day` FROM orders").execute().collect()
+        mix.tables.sqlQuery("SELECT id, click.`user`, CARDINALITY(sizes), price, weekday, `day` FROM orders").execute().collect()
                 .forEachRemaining(System.out::println);
         Table old = mix.tables.fromDataStream(mix.env.fromElements(1, 2).map(JavaFields::make), $("price"), $("tags"), $("old"), $("click"));
         Mixes.show(mix.tables.toAppendStream(old, Row.class));

@@ -4,14 +4,18 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
 import java.io.IOException;
 import java.io.InputStream;
+import java.lang.reflect.Proxy;
 import java.net.URL;
 import java.net.URLClassLoader;
 import java.util.List;
+import java.util.Map;
 import java.util.stream.Stream;
+import org.apache.flink.api.common.eventtime.WatermarkOutputMultiplexer;
 import org.apache.flink.shaded.asm9.org.objectweb.asm.ClassReader;
 import org.apache.flink.shaded.asm9.org.objectweb.asm.ClassVisitor;
 import org.apache.flink.shaded.asm9.org.objectweb.asm.ClassWriter;
 import org.apache.flink.shaded.asm9.org.objectweb.asm.MethodVisitor;
+import org.apache.flink.shaded.asm9.org.objectweb.asm.Opcodes;
 import org.apache.flink.shaded.asm9.org.objectweb.asm.commons.ClassRemapper;
 import org.apache.flink.shaded.asm9.org.objectweb.asm.commons.Remapper;
 
@@ -23,8 +27,11 @@ public class UpgradingLoader extends URLClassLoader {
     private static final String GUAVA = "org/apache/flink/shaded/guava";
     /** Those of the two runtimes. */
     private static final List<String> GUAVA_VERSIONS = List.of("31", "33");
-    private static final String OLD_CALLBACK = "org/apache/flink/streaming/runtime/tasks/ProcessingTimeCallback";
-    private static final String CALLBACK = "org/apache/flink/api/common/operators/ProcessingTimeService$ProcessingTimeCallback";
+    private static final Map<String, String> MOVED = Map.of(
+            "org/apache/flink/streaming/runtime/tasks/ProcessingTimeCallback",
+            "org/apache/flink/api/common/operators/ProcessingTimeService$ProcessingTimeCallback",
+            "org/apache/flink/runtime/util/ExecutorThreadFactory", "org/apache/flink/util/concurrent/ExecutorThreadFactory");
+    private static final String MULTIPLEXER = "org/apache/flink/api/common/eventtime/WatermarkOutputMultiplexer";
     private static final String OLD_METRICS = "()Lorg/apache/flink/metrics/MetricGroup;";
     private static final String METRICS = "()Lorg/apache/flink/metrics/groups/OperatorMetricGroup;";
 
@@ -44,12 +51,20 @@ public class UpgradingLoader extends URLClassLoader {
         }
         try (InputStream in = file.openStream()) {
             byte[] given = in.readAllBytes();
-            boolean mayBeOld = Stream.of(GUAVA, OLD_CALLBACK, OLD_METRICS).anyMatch(new String(given, ISO_8859_1)::contains);
+            boolean mayBeOld = Stream.concat(Stream.of(GUAVA, OLD_METRICS, MULTIPLEXER), MOVED.keySet().stream())
+                    .anyMatch(new String(given, ISO_8859_1)::contains);
             byte[] upgraded = mayBeOld ? new Upgrade().apply(given) : null;
             return upgraded == null ? super.findClass(name) : defineClass(name, upgraded, 0, upgraded.length);
         } catch (IOException failure) {
             throw new ClassNotFoundException(name, failure);
         }
+    }
+
+    /** Old Kafka consumers call this, since the method now needs a listener. That interface differs between the runtimes. */
+    public static void registerNewOutput(WatermarkOutputMultiplexer multiplexer, String id) {
+        Class<WatermarkOutputMultiplexer.WatermarkUpdateListener> type = WatermarkOutputMultiplexer.WatermarkUpdateListener.class;
+        Object ignoring = Proxy.newProxyInstance(type.getClassLoader(), new Class<?>[] {type}, (proxy, method, arguments) -> null);
+        multiplexer.registerNewOutput(id, type.cast(ignoring));
     }
 
     private final class Upgrade extends Remapper {
@@ -68,7 +83,7 @@ public class UpgradingLoader extends URLClassLoader {
 
         @Override
         public String map(String name) {
-            String moved = name.equals(OLD_CALLBACK) ? CALLBACK : name;
+            String moved = MOVED.getOrDefault(name, name);
             if (name.startsWith(GUAVA) && !exists(name)) {
                 String rest = name.substring(name.indexOf('/', GUAVA.length()));
                 moved = GUAVA_VERSIONS.stream().map(version -> GUAVA + version + rest).filter(this::exists).findFirst().orElse(name);
@@ -81,6 +96,17 @@ public class UpgradingLoader extends URLClassLoader {
             return getResource(name + ".class") != null;
         }
 
+        private void writeCall(MethodVisitor out, int opcode, String owner, String name, String descriptor, boolean isInterface) {
+            if (owner.equals(MULTIPLEXER) && (name + descriptor).equals("registerNewOutput(Ljava/lang/String;)V")) {
+                hasChanged = true;
+                out.visitMethodInsn(Opcodes.INVOKESTATIC, "weir/plan/UpgradingLoader", name, "(L" + MULTIPLEXER + ";Ljava/lang/String;)V", false);
+                return;
+            }
+            boolean isOld = descriptor.equals(OLD_METRICS) && owner.matches("org/apache/flink/.*/(Streaming)?RuntimeContext");
+            hasChanged |= isOld;
+            out.visitMethodInsn(opcode, owner, name, isOld ? METRICS : descriptor, isInterface);
+        }
+
         private ClassVisitor rewriter(ClassVisitor output) {
             return new ClassRemapper(output, this) {
                 @Override
@@ -88,9 +114,7 @@ public class UpgradingLoader extends URLClassLoader {
                     return new MethodVisitor(api, super.createMethodRemapper(method)) {
                         @Override
                         public void visitMethodInsn(int opcode, String owner, String name, String descriptor, boolean isInterface) {
-                            boolean isOld = descriptor.equals(OLD_METRICS) && owner.matches("org/apache/flink/.*/(Streaming)?RuntimeContext");
-                            hasChanged |= isOld;
-                            super.visitMethodInsn(opcode, owner, name, isOld ? METRICS : descriptor, isInterface);
+                            writeCall(mv, opcode, owner, name, descriptor, isInterface);
                         }
                     };
                 }

@@ -48,7 +48,7 @@ bench-peers: ## Weir beside Flink and Hazelcast Jet
 	@$(MAKE) --no-print-directory all $(BUILD)/kafka-tool
 	WEIR_BIN_DIR=$(or $(WEIR_BIN_DIR),$(CURDIR)/$(BUILD)) python3 tests/bench/peers_bench.py $(T)
 
-# Users' code beside Flink and PyFlink: `make bench-peers-code T="c java -r 5"`.
+# Users' code beside Flink and PyFlink: `make bench-peers-code T="c java -r 5"`. T=programs runs only Flink programs.
 .PHONY: bench-peers-code
 bench-peers-code: ## jobs with users' code beside Flink and PyFlink
 	deploy/deps.sh --peers

@@ -6,7 +6,6 @@ figures of each run go to build/bench/peers-code.json.
 
 import argparse
 import contextlib
-import ctypes
 import functools
 import json
 import os
@@ -17,7 +16,7 @@ import statistics
 import subprocess
 import sys
 import tempfile
-from collections.abc import Callable, Iterable
+from collections.abc import Callable
 from typing import Any, NamedTuple
 
 sys.path[:0] = map(str, (pathlib.Path(__file__).resolve().parents[1] / "integration").glob("*/"))
@@ -25,6 +24,7 @@ sys.path[:0] = map(str, (pathlib.Path(__file__).resolve().parents[1] / "integrat
 import kafka
 import kafka_bench
 import peers_bench
+import peers_programs
 from c_programs import compile_program
 from cluster import BUILD, ROOT, Cluster
 from code_cluster import CodeCluster
@@ -40,6 +40,8 @@ from peers_engines import (
     kafka_options,
     vehicle_sql,
 )
+from peers_programs import WORKLOADS, OnFlink
+from process_families import adopt_orphans, children, family_cpu_s, list_processes
 
 FLINK = "2.2.0"
 CAPPED = "capped(vehicleType, speed)"
@@ -47,58 +49,12 @@ IN_JAVA = "CREATE TEMPORARY FUNCTION capped AS 'Capped';\n"
 IN_PYTHON = "CREATE TEMPORARY FUNCTION capped AS 'speeds.capped' LANGUAGE PYTHON;\n"
 LIMITS = {"TRUCK": 80.0, "BUS": 100.0}
 CHECKPOINTS = "SET 'execution.checkpointing.interval' = '1 s';\n"
+MESSAGES = 5000000
+PROGRAM_MESSAGES = 2000000
 FEW_MESSAGES = 1000
 IDLE_AIM_MB = 25
-PR_SET_CHILD_SUBREAPER = 36
 
 Options = dict[str, object]
-
-
-# --- the CPU of servers and of the processes that they start ---
-
-
-class Process(NamedTuple):
-    parent: int
-    reaped_cpu_s: float  # of the children that it has waited for
-
-
-def list_processes() -> dict[int, Process]:
-    processes = {}
-    for path in pathlib.Path("/proc").glob("[0-9]*"):
-        with contextlib.suppress(OSError):
-            fields = (path / "stat").read_bytes().rsplit(b")", 1)[1].split()
-            processes[int(path.name)] = Process(int(fields[1]), (int(fields[13]) + int(fields[14])) / os.sysconf("SC_CLK_TCK"))
-    return processes
-
-
-def children(processes: dict[int, Process], parent: int) -> set[int]:
-    return {pid for pid, process in processes.items() if process.parent == parent}
-
-
-def families(processes: dict[int, Process], pids: Iterable[int]) -> set[int]:
-    return {member for pid in pids for member in (pid, *families(processes, children(processes, pid)))}
-
-
-def family_cpu_s(strangers: set[int]) -> float:
-    """The CPU of all descendants of this process, but for the families of `strangers`. A process
-    that is reaped during the reading would count twice or not at all, so the reading is then repeated."""
-    def members() -> dict[int, Process]:
-        processes = list_processes()
-        return {pid: processes[pid] for pid in families(processes, children(processes, os.getpid()) - strangers)}
-
-    for _ in range(100):
-        with contextlib.suppress(OSError):
-            family = members()
-            seconds: float = peers_bench.cpu_s(*family) + sum(process.reaped_cpu_s for process in family.values())
-            if family == members():
-                return seconds
-    raise AssertionError("the engine keeps starting and ending processes")
-
-
-def adopt_orphans() -> None:
-    """A worker that outlives its parent becomes our child, and its CPU stays readable since we never reap it."""
-    if ctypes.CDLL(None).prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0) != 0:
-        raise AssertionError("this process cannot become a subreaper")
 
 
 class Bench(peers_bench.Bench):
@@ -216,6 +172,8 @@ class Comparison(NamedTuple):
     start: Callable[[contextlib.ExitStack, pathlib.Path, argparse.Namespace], list[Any]]
     aim: int | None = None
     divisor: int = 1  # of the number of messages, for a slow peer
+    rounds: int = 3
+    warm_ups: int = 3
 
 
 COMPARISONS = {
@@ -237,10 +195,10 @@ class Figures(NamedTuple):
     idle_mb: int | None
 
 
-def run_rounds(engines: list[Any], large: Bench, small: Bench, arguments: argparse.Namespace, loads: list[float]) -> dict[str, Figures]:
+def run_rounds(engines: list[Any], large: Bench, small: Bench, comparison: Comparison, loads: list[float]) -> dict[str, Figures]:
     figures = {engine.name: Figures([], [], engine.cluster.taskmanagers[0].memory_mb("VmRSS") if isinstance(engine, Weir) else None)
                for engine in engines}
-    for number in range(1 - arguments.warm_ups, arguments.rounds + 1):
+    for number in range(1 - comparison.warm_ups, comparison.rounds + 1):
         for engine in kafka_bench.in_turn(engines, number):
             per_million_s = large.per_million(large.cpu_s(engine))
             say(f"{f'round {number}' if number > 0 else 'warm-up'}, {engine.name}: {per_million_s:.3f} CPU-s a million")
@@ -248,7 +206,7 @@ def run_rounds(engines: list[Any], large: Bench, small: Bench, arguments: argpar
                 figures[engine.name].per_million_s.append(per_million_s)
                 loads.append(os.getloadavg()[0])
     for engine in engines:
-        figures[engine.name].small_job_s.extend(small.cpu_s(engine) for _ in range(min(arguments.rounds, 3)))
+        figures[engine.name].small_job_s.extend(small.cpu_s(engine) for _ in range(min(comparison.rounds, 3)))
     return figures
 
 
@@ -280,20 +238,48 @@ def table(comparison: Comparison, figures: dict[str, Figures], messages: int) ->
 
 def parse_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__.split("\n", 1)[0])
-    parser.add_argument("names", nargs="*", metavar="COMPARISON", help=f"some of {', '.join(COMPARISONS)}; default: all")
-    parser.add_argument("-n", "--messages", type=int, default=5000000, help="the Python function gets half of them (default: 5000000)")
-    parser.add_argument("-r", "--rounds", type=int, default=3, help="rounds that count (default: 3)")
-    parser.add_argument("-w", "--warm-ups", type=int, default=3, help="rounds before them that do not count (default: 3)")
+    known = [*COMPARISONS, *WORKLOADS]
+    choices = f"some of {', '.join(known)}, or programs for the last {len(WORKLOADS)}"
+    parser.add_argument("names", nargs="*", metavar="COMPARISON", help=f"{choices}; default: all")
+    parser.add_argument("-n", "--messages", type=int, help=f"the Python function gets half of them (default: {MESSAGES}; {PROGRAM_MESSAGES} for programs)")
+    parser.add_argument("-r", "--rounds", type=int, help="rounds that count (default: 3; 1 for large-state)")
+    parser.add_argument("-w", "--warm-ups", type=int, help="rounds before them that do not count (default: 3; fewer for programs)")
     parser.add_argument("--before", type=kafka_bench.build_folder, metavar="FOLDER", help="another build of Weir, for the job without code")
     arguments = parser.parse_args()
-    arguments.names = list(dict.fromkeys(arguments.names or COMPARISONS))
-    if not set(arguments.names) <= set(COMPARISONS):
-        parser.error(f"expected some of {', '.join(COMPARISONS)}")
-    if arguments.messages < FEW_MESSAGES or arguments.rounds < 1 or arguments.warm_ups < 0:
+    arguments.names = list(dict.fromkeys(name for given in arguments.names or known for name in (WORKLOADS if given == "programs" else [given])))
+    arguments.counts = {name: getattr(arguments, name) for name in ("rounds", "warm_ups") if getattr(arguments, name) is not None}
+    if not set(arguments.names) <= set(known):
+        parser.error(f"expected {choices}")
+    has_too_few = arguments.messages is not None and arguments.messages < FEW_MESSAGES
+    if has_too_few or arguments.counts.get("rounds", 1) < 1 or arguments.counts.get("warm_ups", 0) < 0:
         parser.error(f"expected at least {FEW_MESSAGES} messages, at least one round, and zero or more warm-ups")
     if arguments.names != ["none"] and not shutil.which("javac"):
         parser.error("the peers need javac; run deploy/deps.sh --peers")
     return arguments
+
+
+def compare_functions(name: str, folder: pathlib.Path, bench_of: Callable[[int], Bench], arguments: argparse.Namespace) -> object:
+    """Prints the report, and returns the figures for the JSON file."""
+    comparison = COMPARISONS[name]._replace(**arguments.counts)
+    large = bench_of((arguments.messages or MESSAGES) // comparison.divisor)
+    loads: list[float] = []
+    say(f"starting the engines for: {comparison.title}")
+    with contextlib.ExitStack() as stack:
+        figures = run_rounds(comparison.start(stack, folder, arguments), large, bench_of(FEW_MESSAGES), comparison, loads)
+    print(peers_bench.conditions(large, comparison.rounds, loads, ["kafka"]), table(comparison, figures, large.count),
+          sep="\n\n", end="\n\n", flush=True)
+    return {engine: own._asdict() for engine, own in figures.items()}
+
+
+def compare_programs(name: str, folder: pathlib.Path, bench: Bench, get_flink: Callable[[], OnFlink], arguments: argparse.Namespace) -> object:
+    """Prints the report, and returns the figures for the JSON file."""
+    workload = WORKLOADS[name]._replace(**arguments.counts)
+    loads: list[float] = []
+    say(f"starting the engines for: {workload.title}")
+    runs = peers_programs.compare(bench, folder, workload, get_flink, loads)
+    print(peers_bench.conditions(bench, workload.rounds, loads, ["kafka"]), peers_programs.report(workload, runs),
+          sep="\n\n", end="\n\n", flush=True)
+    return {engine: [run._asdict() for run in own] for engine, own in runs.items()}
 
 
 def main() -> None:
@@ -303,21 +289,17 @@ def main() -> None:
     adopt_orphans()
     (BUILD / "bench").mkdir(exist_ok=True)
     saved = {}
-    with tempfile.TemporaryDirectory(prefix="weir-peers-") as scratch:
+    with tempfile.TemporaryDirectory(prefix="weir-peers-") as scratch, contextlib.ExitStack() as stack:
+        get_flink = functools.cache(lambda: OnFlink(stack, pathlib.Path(scratch)))
         bench_of = functools.cache(lambda count: Bench(pathlib.Path(scratch, str(count)), count))
         for name in arguments.names:
-            comparison = COMPARISONS[name]
-            large = bench_of(arguments.messages // comparison.divisor)
             folder = pathlib.Path(scratch, name)
             folder.mkdir()
-            loads: list[float] = []
-            say(f"starting the engines for: {comparison.title}")
-            with contextlib.ExitStack() as stack:
-                figures = run_rounds(comparison.start(stack, folder, arguments), large, bench_of(FEW_MESSAGES), arguments, loads)
-            saved[name] = {engine: own._asdict() for engine, own in figures.items()}
+            if name in WORKLOADS:
+                saved[name] = compare_programs(name, folder, bench_of(arguments.messages or PROGRAM_MESSAGES), get_flink, arguments)
+            else:
+                saved[name] = compare_functions(name, folder, bench_of, arguments)
             (BUILD / "bench" / "peers-code.json").write_text(json.dumps(saved, indent=1) + "\n")
-            print(peers_bench.conditions(large, arguments.rounds, loads, ["kafka"]), table(comparison, figures, large.count),
-                  sep="\n\n", end="\n\n", flush=True)
 
 
 if __name__ == "__main__":

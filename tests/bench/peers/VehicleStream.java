@@ -111,18 +111,18 @@ public final class VehicleStream {
         for (String line = input.readLine(); line != null; line = input.readLine()) {
             String[] words = line.split("\t");
             Configuration configuration = GlobalConfiguration.loadConfiguration(arguments[0]);
-            KafkaSource<Vehicle> source = source(words[1], words[2], Arrays.copyOfRange(words, 4, words.length));
+            KafkaSource<Vehicle> source = source(words[1], words[2], Arrays.copyOfRange(words, 4, words.length), new Parser());
             System.out.println(submit(configuration, source, sink(words[0], words[1], words[3])));
         }
     }
 
-    private static KafkaSource<Vehicle> source(String servers, String topic, String[] properties) {
-        var builder = KafkaSource.<Vehicle>builder()
+    static <T> KafkaSource<T> source(String servers, String topic, String[] properties, AbstractDeserializationSchema<T> parser) {
+        var builder = KafkaSource.<T>builder()
                 .setBootstrapServers(servers)
                 .setTopics(topic)
                 .setStartingOffsets(OffsetsInitializer.earliest())
                 .setBounded(OffsetsInitializer.latest())
-                .setValueOnlyDeserializer(new Parser());
+                .setValueOnlyDeserializer(parser);
         for (String property : properties) {
             String[] parts = property.split("=", 2);
             builder.setProperty(parts[0], parts[1]);
@@ -130,7 +130,7 @@ public final class VehicleStream {
         return builder.build();
     }
 
-    private static KafkaSink<String> sink(String name, String servers, String topic) {
+    static KafkaSink<String> sink(String name, String servers, String topic) {
         return KafkaSink.<String>builder()
                 .setBootstrapServers(servers)
                 .setRecordSerializer(KafkaRecordSerializationSchema.builder()

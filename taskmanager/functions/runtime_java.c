@@ -8,6 +8,8 @@
 
 enum {
     OUTSIDE_HEAP_MIB = 160, /* classes, compiled code, stacks and the JVM itself */
+    FUNCTIONS_FIRST_HEAP_MIB = 16,
+    PROGRAM_FIRST_HEAP_MIB = 96, /* its state is in the heap, and each growth of the heap takes a full collection */
 };
 
 /* deploy/javac.sh has made these files. One is empty if it could not compile the host for that runtime. */
@@ -101,11 +103,7 @@ static enum weir_rc add_java(struct weir_launch *launch, struct weir_error *err)
 
 static void add_options(struct weir_launch *launch)
 {
-    static const char *const options[] = {"-XX:+UseSerialGC",
-                                          "-XX:-UsePerfData",
-                                          "-XX:-OmitStackTraceInFastThrow",
-                                          "-Xms16m",
-                                          "-Dfile.encoding=UTF-8",
+    static const char *const options[] = {"-XX:+UseSerialGC", "-XX:-UsePerfData", "-XX:-OmitStackTraceInFastThrow", "-Dfile.encoding=UTF-8",
                                           "-Dlog4j2.configurationFile=classpath:weir/host/log4j2.properties"};
     for (size_t i = 0; i < sizeof(options) / sizeof(options[0]); i++) {
         weir_launch_add(launch, &launch->argv, "%s", options[i]);
@@ -121,11 +119,17 @@ static void add_options(struct weir_launch *launch)
     if (launch->is_for_describe) {
         weir_launch_add(launch, &launch->argv, "-XX:TieredStopAtLevel=1");
     }
+}
+
+static void add_heap_size(struct weir_launch *launch, unsigned long long first_mib)
+{
     /* A full heap is an exception with a place in the user's code, so it should fill before the
      * process reaches its limit. */
     unsigned long long mib = launch->memory_bytes >> 20;
     unsigned long long outside = mib / 8 > OUTSIDE_HEAP_MIB ? mib / 8 : OUTSIDE_HEAP_MIB;
-    weir_launch_add(launch, &launch->argv, "-Xmx%llum", mib > outside + mib / 4 ? mib - outside : mib / 4);
+    unsigned long long max_mib = mib > outside + mib / 4 ? mib - outside : mib / 4;
+    weir_launch_add(launch, &launch->argv, "-Xms%llum", first_mib < max_mib ? first_mib : max_mib);
+    weir_launch_add(launch, &launch->argv, "-Xmx%llum", max_mib);
 }
 
 /* `named` is NULL if the job has not set functions.java.flink. */
@@ -154,6 +158,7 @@ static enum weir_rc prepare(struct weir_launch *launch, const enum weir_flink *n
     /* As in Flink, a program's relative paths begin where the TaskManager runs. In the host's own folder, its output would be deleted. */
     launch->keeps_cwd = named != NULL && launch->work_dir != NULL;
     add_options(launch);
+    add_heap_size(launch, named != NULL ? PROGRAM_FIRST_HEAP_MIB : FUNCTIONS_FIRST_HEAP_MIB);
     const char *python = named != NULL ? weir_launch_allow_python(launch) : NULL; /* for the operators of PyFlink */
     if (python != NULL) {
         weir_launch_add(launch, &launch->argv, "-Dweir.python=%s", python);

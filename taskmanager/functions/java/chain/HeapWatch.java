@@ -7,8 +7,8 @@ import java.lang.management.MemoryType;
 /** Tells when the caches of state must shrink. The sizes of their objects are unknown, so this goes by what survives a full collection. */
 final class HeapWatch {
     private static final Runtime RUNTIME = Runtime.getRuntime();
-    /** Of the heap. The old generation has two thirds of it. */
-    private static final double FULL_SHARE = 0.5;
+    /** The old generation has two thirds of the heap. */
+    private static final long LIMIT_BYTES = RUNTIME.maxMemory() / 2;
 
     /** The management classes are loaded only when the heap has grown. */
     private static final class OldGeneration {
@@ -18,24 +18,27 @@ final class HeapWatch {
                 .orElseThrow();
     }
 
-    private long reportedBytes;
+    /** What had survived when the heap last filled up, which identifies that collection; or -1. */
+    private long reportedBytes = -1;
 
     boolean isFull() {
-        return survivingBytes() > 0;
+        return RUNTIME.totalMemory() >= LIMIT_BYTES && survivingBytes() >= LIMIT_BYTES;
     }
 
-    /** As {@link #isFull}, but true only once for each collection, since evicted objects stay until the next. */
+    /**
+     * True at most once for each full collection, since evicted objects stay until the next. Once the state has proved
+     * too large, this no longer waits for that collection, which is several times cheaper after an eviction.
+     */
     boolean hasFilledUp() {
-        long bytes = survivingBytes();
-        boolean isNew = bytes > 0 && bytes != reportedBytes;
-        reportedBytes = bytes > 0 ? bytes : reportedBytes;
-        return isNew;
+        boolean isFull = reportedBytes < 0 ? isFull() : OldGeneration.POOL.getUsage().getUsed() >= LIMIT_BYTES;
+        if (!isFull || survivingBytes() == reportedBytes) {
+            return false;
+        }
+        reportedBytes = survivingBytes();
+        return true;
     }
 
-    /** What the last full collection has left, or 0 if that is not too much. */
     private static long survivingBytes() {
-        long limit = (long) (RUNTIME.maxMemory() * FULL_SHARE);
-        long bytes = RUNTIME.totalMemory() < limit ? 0 : OldGeneration.POOL.getCollectionUsage().getUsed();
-        return bytes < limit ? 0 : bytes;
+        return OldGeneration.POOL.getCollectionUsage().getUsed();
     }
 }

@@ -1,11 +1,12 @@
 #include "taskmanager/operators/user/hosted_store.h"
 
 #include "common/expr/callee.h"
+#include "taskmanager/state/state_seek.h"
 
 enum { KEYS_PER_CALL = 256 };
 
 /* The numbers are on the wire. */
-enum read_kind { READ_KEYS = 0, READ_FIRST_PAGE = 1, READ_NEXT_PAGE = 2 };
+enum read_kind { READ_KEYS = 0, READ_FIRST_PAGE = 1, READ_NEXT_PAGE = 2, READ_TIMERS = 3 };
 
 /* --- parts --- */
 
@@ -34,6 +35,7 @@ void weir_hosted_store_init(struct weir_hosted_store *store, const struct weir_o
     *store = (struct weir_hosted_store){.ctx = ctx};
     store->entries =
         weir_states_add(ctx->states, &(struct weir_state_desc){.name = "entries", .kind = WEIR_STATE_VALUE, .has_bytes = true});
+    weir_hosted_timers_init(&store->timers, ctx);
     weir_states_set_head(ctx->states, &(struct weir_states_head){.encode = encode_part, .decode = decode_part, .ctx = store});
     weir_states_restore_all_subtasks(ctx->states);
 }
@@ -67,18 +69,32 @@ static struct weir_state_rows rows_of(const struct keys *keys)
     return (struct weir_state_rows){.hashes = keys->hashes, .keys = keys->keys, .spaces = keys->spaces, .count = keys->count};
 }
 
-static enum weir_rc read_key(const struct weir_hosted_store *store, struct weir_reader *in, struct keys *keys, struct weir_error *err)
+struct key {
+    int64_t space;
+    uint32_t group;
+    bool is_timer; /* the highest bit of the space on the wire */
+    struct weir_slice bytes;
+};
+
+static enum weir_rc read_key(const struct weir_op_ctx *ctx, struct weir_reader *in, struct key *out_key, struct weir_error *err)
 {
-    const struct weir_op_ctx *ctx = store->ctx;
-    keys->spaces[keys->count] = weir_read_i64(in);
+    uint64_t space = weir_read_u64(in);
     uint32_t group = weir_read_u32(in);
-    keys->keys[keys->count] = weir_read_bytes(in);
-    if (in->failed || keys->spaces[keys->count] < 0 || group >= ctx->max_parallelism ||
+    *out_key =
+        (struct key){.space = (int64_t)(space & INT64_MAX), .group = group, .is_timer = space > INT64_MAX, .bytes = weir_read_bytes(in)};
+    if (in->failed || group >= ctx->max_parallelism ||
         weir_key_group_owner(group, ctx->max_parallelism, ctx->conn.parallelism) != ctx->conn.subtask) {
         return weir_error_set(err, WEIR_CORRUPT, "a key is truncated, or belongs to another subtask");
     }
-    keys->hashes[keys->count++] = weir_key_hash_of_subtask(group, ctx->max_parallelism, ctx->max_parallelism);
     return WEIR_OK;
+}
+
+static void add_key(const struct weir_op_ctx *ctx, struct keys *keys, const struct key *key)
+{
+    weir_assert(keys->count < KEYS_PER_CALL);
+    keys->spaces[keys->count] = key->space;
+    keys->keys[keys->count] = key->bytes;
+    keys->hashes[keys->count++] = weir_key_hash_of_subtask(key->group, ctx->max_parallelism, ctx->max_parallelism);
 }
 
 static enum weir_rc put_entries(struct weir_hosted_store *store, struct keys *keys, const struct weir_slice *values, struct weir_error *err)
@@ -113,14 +129,22 @@ enum weir_rc weir_hosted_store_edit(struct weir_hosted_store *store, struct weir
     keys.count = 0;
     for (uint32_t left = weir_read_u32(in); left > 0; left--) {
         weir_hosted_store_end_scan(store);
-        if (read_key(store, in, &keys, err) != WEIR_OK) {
+        struct key key;
+        if (read_key(store->ctx, in, &key, err) != WEIR_OK) {
             return err->rc;
         }
-        if (weir_read_u8(in) == 0) {
-            erase_last(store, &keys);
+        bool stores = weir_read_u8(in) != 0;
+        values[keys.count] = stores ? weir_read_bytes(in) : weir_slice_str("");
+        if (key.is_timer) {
+            if (weir_hosted_timers_edit(&store->timers, key.space, key.group, key.bytes, stores, err) != WEIR_OK) {
+                return err->rc;
+            }
             continue;
         }
-        values[keys.count - 1] = weir_read_bytes(in);
+        add_key(store->ctx, &keys, &key);
+        if (!stores) {
+            erase_last(store, &keys);
+        }
         if (keys.count == KEYS_PER_CALL && put_entries(store, &keys, values, err) != WEIR_OK) {
             return err->rc;
         }
@@ -128,7 +152,7 @@ enum weir_rc weir_hosted_store_edit(struct weir_hosted_store *store, struct weir
     return in->failed ? weir_error_set(err, WEIR_CORRUPT, "an edit is truncated") : put_entries(store, &keys, values, err);
 }
 
-/* The reply ends when it is large, and the host asks again for the remaining keys. */
+/* The reply ends when it is large, and leaves the remaining keys out. */
 static enum weir_rc read_keys(struct weir_hosted_store *store, struct weir_reader *in, struct weir_buf *out, struct weir_error *err)
 {
     uint32_t answered = 0;
@@ -136,9 +160,11 @@ static enum weir_rc read_keys(struct weir_hosted_store *store, struct weir_reade
     for (uint32_t left = weir_read_u32(in); left > 0 && out->len < WEIR_USER_ENTRIES_BYTES_MAX;) {
         struct keys keys;
         for (keys.count = 0; left > 0 && keys.count < KEYS_PER_CALL; left--) {
-            if (read_key(store, in, &keys, err) != WEIR_OK) {
+            struct key key;
+            if (read_key(store->ctx, in, &key, err) != WEIR_OK) {
                 return err->rc;
             }
+            add_key(store->ctx, &keys, &key);
         }
         const uint8_t *payloads[KEYS_PER_CALL];
         const struct weir_state_rows rows = rows_of(&keys);
@@ -152,9 +178,11 @@ static enum weir_rc read_keys(struct weir_hosted_store *store, struct weir_reade
     return WEIR_OK;
 }
 
-static void read_page(struct weir_hosted_store *store, struct weir_buf *out)
+/* Leaves out the entries before `place`. */
+static void read_page(struct weir_hosted_store *store, uint64_t place, struct weir_buf *out)
 {
     uint32_t count = 0;
+    uint64_t next_place = 0;
     weir_buf_put_u32(out, 0);
     while (store->is_walking && out->len < WEIR_USER_ENTRIES_BYTES_MAX) {
         struct weir_state_entry entry;
@@ -162,12 +190,17 @@ static void read_page(struct weir_hosted_store *store, struct weir_buf *out)
             weir_hosted_store_end_scan(store);
             break;
         }
+        if (entry.place < place) {
+            continue;
+        }
+        next_place = entry.place + 1;
         weir_buf_put_bytes(out, entry.key);
         weir_buf_put_bytes(out, weir_state_bytes(store->entries, entry.payload));
         count++;
     }
     weir_buf_set_u32(out, 0, count);
     weir_buf_put_u8(out, store->is_walking);
+    weir_buf_put_u64(out, next_place);
 }
 
 enum weir_rc weir_hosted_store_read(struct weir_hosted_store *store, struct weir_reader *in, struct weir_buf *out, struct weir_error *err)
@@ -180,15 +213,20 @@ enum weir_rc weir_hosted_store_read(struct weir_hosted_store *store, struct weir
     if (kind == READ_KEYS) {
         return read_keys(store, in, out, err);
     }
+    if (kind == READ_TIMERS) {
+        return weir_hosted_timers_read(&store->timers, in, out, err);
+    }
     int64_t space = kind == READ_FIRST_PAGE ? weir_read_i64(in) : 0;
+    uint64_t place = kind == READ_FIRST_PAGE ? weir_read_u64(in) : 0;
     if (in->failed || kind > READ_NEXT_PAGE || (kind == READ_NEXT_PAGE && !store->is_walking)) {
         return weir_error_set(err, WEIR_CORRUPT, "a read is malformed, or continues no scan");
     }
     if (kind == READ_FIRST_PAGE) {
         weir_state_walk_init(&store->walk, store->entries, space);
+        weir_state_seek(&store->walk, place);
         store->is_walking = true;
     }
-    read_page(store, out);
+    read_page(store, place, out);
     return WEIR_OK;
 }
 

@@ -2,8 +2,8 @@
  * The state of a hosted chain, which the engine keeps and the host caches. The engine reads none of
  * it. docs/internals/hosted-chains.md has the bytes of the host's requests.
  *
- * [HOSTEDSTORE-1] Keyed state and timers are entries of one VALUE. Each of Flink's states has its own
- *     space, and each entry names its key group, by which a restore assigns it to a subtask.
+ * [HOSTEDSTORE-1] Keyed state is one VALUE, and timers are one MAP (hosted_timers.h). Each of Flink's states
+ *     has its own space, and each entry names its key group, by which a restore assigns it to a subtask.
  * [HOSTEDSTORE-2] All other state is one byte string for each subtask, its *part*. After a restore the
  *     host gets the parts, and redistributes their contents.
  * [HOSTEDSTORE-3] Requests come from user code, so they are validated. CORRUPT says what is wrong.
@@ -14,11 +14,13 @@
 #define WEIR_TASKMANAGER_OPERATORS_USER_HOSTED_STORE_H
 
 #include "taskmanager/operators/op.h"
+#include "taskmanager/operators/user/hosted_timers.h"
 #include "taskmanager/state/state.h"
 
 struct weir_hosted_store {
     const struct weir_op_ctx *ctx;
     struct weir_state *entries;
+    struct weir_hosted_timers timers;
     struct weir_state_walk walk;
     bool is_walking;
     struct weir_buf part;     /* the subtask's own, as of the last snapshot */

@@ -85,6 +85,7 @@ struct weir_disk_walk;
  * `decodes`, it gives no payloads. */
 struct weir_disk_walk *weir_disk_walk_create(struct weir_disk *disk, int64_t space, bool decodes);
 void weir_disk_walk_destroy(struct weir_disk_walk *walk); /* accepts NULL */
+void weir_disk_walk_skip_to(struct weir_disk_walk *walk, uint64_t hash); /* directly after create; see state_seek.h */
 
 /* The key is borrowed until the call after the next one. So is the payload, unless entries are loaded
  * or evicted before. False at the end, and after a failure. */

@@ -125,6 +125,12 @@ struct weir_disk_walk *weir_disk_walk_create(struct weir_disk *disk, int64_t spa
     return walk;
 }
 
+void weir_disk_walk_skip_to(struct weir_disk_walk *walk, uint64_t hash)
+{
+    walk->last = &walk->given[0];
+    walk->last->hash = hash;
+}
+
 static void release_given(const struct weir_disk *disk, struct given *given)
 {
     if (given->is_decoded) {

@@ -26,23 +26,28 @@ import weir.host.Cells.Cell;
 /**
  * One keyed state, as a write-back cache over the engine's entries. A read counts as a write, because
  * programs change the objects of Flink's heap backend without calling update(). While the cache is
- * complete, a miss needs no request.
+ * complete, a miss needs no request. Otherwise it also fetches the entries that a {@link Lookahead} predicts.
  */
 final class CachedTable<K, N, S> extends StateTable<K, N, S> {
-    private final KeyedStore.Space space;
+    private final Space space;
+    private final OperatorCaches caches;
     private final TypeSerializer<K> keys;
     private final TypeSerializer<N> namespaces;
     private final Serializers.Versions<S> values;
     private final Cells<K, N, S> cells = new Cells<>();
     private final DataOutputSerializer keyBytes = new DataOutputSerializer(64);
     private final DataOutputSerializer valueBytes = new DataOutputSerializer(256);
+    private final PrefetchBudget prefetches = new PrefetchBudget();
+    private final SweepPace sweepPace = new SweepPace();
+    private long sweepPosition;
     /** Every entry of the engine has a cell. */
     private boolean isComplete;
 
     CachedTable(InternalKeyContext<K> context, RegisteredKeyValueStateBackendMetaInfo<N, S> state, TypeSerializer<K> keySerializer,
-            KeyedStore.Space space) throws IOException {
+            Space space, OperatorCaches caches) throws IOException {
         super(context, state, keySerializer);
         this.space = space;
+        this.caches = caches;
         keys = space.keySerializer("key", keySerializer);
         namespaces = space.keySerializer("namespace", state.getNamespaceSerializer());
         values = space.valueSerializers(state.getStateSerializer());
@@ -53,7 +58,7 @@ final class CachedTable<K, N, S> extends StateTable<K, N, S> {
         Cell<K, N, S> cell = cells.add(keys.deserialize(key), namespaces.deserialize(key));
         cell.state = decode(value);
         cell.isStored = true;
-        return space.hasRoom(cells.size());
+        return caches.hasRoom(cells.size());
     }
 
     // --- the engine's entries ---
@@ -69,16 +74,42 @@ final class CachedTable<K, N, S> extends StateTable<K, N, S> {
         return KeyGroupRangeAssignment.assignToKeyGroup(key, keyContext.getNumberOfKeyGroups());
     }
 
+    @SuppressWarnings("unchecked")
     private Cell<K, N, S> fetch(K key, N namespace) {
+        List<Cell<K, N, S>> wanted = new ArrayList<>(List.of(cells.add(key, namespace)));
+        int filled = 0;
         try {
-            byte[] stored = space.read(encodeKey(key, namespace), keyBytes);
-            Cell<K, N, S> cell = cells.add(key, namespace);
-            cell.isStored = stored != null;
-            cell.state = stored != null ? decode(new DataInputDeserializer(stored)) : null;
-            return cell;
+            int count = Math.max(0, Math.min(prefetches.noteMiss(), caches.entriesMax() - cells.size()));
+            caches.lookahead.predict(namespace, count, (nextKey, nextNamespace) -> {
+                if (cells.find((K) nextKey, (N) nextNamespace) == null) {
+                    wanted.add(cells.add(keys.copy((K) nextKey), (N) nextNamespace));
+                }
+            });
+            filled = fill(wanted);
+            prefetches.noteReply(wanted.size(), filled);
+            return wanted.get(0);
         } catch (IOException e) {
             throw new UncheckedIOException(e);
+        } finally {
+            // A cell that was not filled would hide its stored entry.
+            wanted.subList(filled, wanted.size()).forEach(cells::remove);
         }
+    }
+
+    /** Reads the first of these cells in one request, at least one, and returns their number. */
+    private int fill(List<Cell<K, N, S>> wanted) throws IOException {
+        Out request = new Out();
+        for (Cell<K, N, S> cell : wanted) {
+            space.addKey(request, encodeKey(cell.key, cell.namespace), keyBytes);
+        }
+        List<byte[]> stored = space.read(request, wanted.size());
+        for (int i = 0; i < stored.size(); i++) {
+            Cell<K, N, S> cell = wanted.get(i);
+            cell.isPrefetched = i > 0;
+            cell.isStored = stored.get(i) != null;
+            cell.state = cell.isStored ? decode(new DataInputDeserializer(stored.get(i))) : null;
+        }
+        return stored.size();
     }
 
     private void writeBack(Cell<K, N, S> cell) {
@@ -92,6 +123,9 @@ final class CachedTable<K, N, S> extends StateTable<K, N, S> {
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
+        if (!cell.isStored) {
+            sweepPace.noteNewEntry();
+        }
         cell.isStored = cell.state != null;
         cell.isDirty = false;
     }
@@ -103,10 +137,6 @@ final class CachedTable<K, N, S> extends StateTable<K, N, S> {
             }
             return cell.state == null;
         });
-    }
-
-    boolean mayEvict() {
-        return !space.isPinned();
     }
 
     void evict() {
@@ -133,6 +163,10 @@ final class CachedTable<K, N, S> extends StateTable<K, N, S> {
         }
         if (cell != null) {
             cell.isDirty = true;
+            if (cell.isPrefetched) {
+                cell.isPrefetched = false;
+                prefetches.noteUse();
+            }
         }
         return cell;
     }
@@ -242,7 +276,37 @@ final class CachedTable<K, N, S> extends StateTable<K, N, S> {
         return (int) getKeysAndNamespaces().filter(entry -> entry.f1.equals(namespace)).count();
     }
 
-    /** Lets the TTL's cleanup visit the cached entries, a few buckets at a time. */
+    // --- expiry ---
+
+    /** The entries of the sweep's next page that are not cached. */
+    private List<StateEntry<K, N, S>> sweepPage() {
+        List<StateEntry<K, N, S>> entries = new ArrayList<>();
+        try {
+            sweepPosition = space.scanPage(sweepPosition,
+                    (key, value) -> entries.add(new StateEntry.SimpleStateEntry<>(keys.deserialize(key), namespaces.deserialize(key), decode(value))));
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+        sweepPace.notePage(entries.size(), sweepPosition == 0);
+        entries.removeIf(entry -> cells.find(entry.getKey(), entry.getNamespace()) != null);
+        return entries;
+    }
+
+    /** Returns the cell of an entry that the cleanup is about to replace or remove. */
+    private Cell<K, N, S> cellOf(StateEntry<K, N, S> entry) {
+        Cell<K, N, S> cell = cells.find(entry.getKey(), entry.getNamespace());
+        if (cell == null) {
+            cell = cells.add(entry.getKey(), entry.getNamespace());
+            cell.isStored = true;
+        }
+        cell.isDirty = true;
+        return cell;
+    }
+
+    /**
+     * Flink's TTL cleanup calls the visitor at each access. It gets a few buckets of the cache, or sometimes a page of
+     * the engine's entries. It handles all of them before the program continues, so a page cannot become stale.
+     */
     @Override
     public StateIncrementalVisitor<K, N, S> getStateIncrementalVisitor(int recommendedCount) {
         return new StateIncrementalVisitor<>() {
@@ -255,6 +319,9 @@ final class CachedTable<K, N, S> extends StateTable<K, N, S> {
 
             @Override
             public Collection<StateEntry<K, N, S>> nextEntries() {
+                if (!isComplete && sweepPace.noteAccess()) {
+                    return sweepPage();
+                }
                 List<StateEntry<K, N, S>> entries = new ArrayList<>();
                 for (int left = 4 * recommendedCount; left > 0 && entries.size() < recommendedCount && hasNext(); left--) {
                     for (Cell<K, N, S> cell = cells.firstOfBucket(bucket++); cell != null; cell = cell.next()) {
@@ -268,12 +335,12 @@ final class CachedTable<K, N, S> extends StateTable<K, N, S> {
 
             @Override
             public void remove(StateEntry<K, N, S> entry) {
-                erase((Cell<K, N, S>) entry);
+                erase(cellOf(entry));
             }
 
             @Override
             public void update(StateEntry<K, N, S> entry, S state) {
-                touch(entry.getKey(), entry.getNamespace()).state = state;
+                cellOf(entry).state = state;
             }
         };
     }

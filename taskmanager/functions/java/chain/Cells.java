@@ -19,6 +19,8 @@ final class Cells<K, N, S> {
         boolean isStored;
         /** The engine's entry may differ. */
         boolean isDirty;
+        /** The cell was fetched on a prediction, and has not been used yet. */
+        boolean isPrefetched;
 
         private Cell(K key, N namespace, int hash) {
             this.key = key;

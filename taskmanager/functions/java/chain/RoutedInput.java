@@ -3,7 +3,6 @@ package weir.host;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.IntFunction;
-import org.apache.flink.api.common.typeutils.TypeSerializer;
 import org.apache.flink.core.memory.DataInputDeserializer;
 import org.apache.flink.streaming.api.graph.StreamConfig;
 import org.apache.flink.streaming.api.operators.BoundedMultiInput;
@@ -20,7 +19,7 @@ final class RoutedInput implements Head {
     /** One input of the operator. Each producer of each of its edges is a channel. */
     private static final class Gate {
         Receiver receiver;
-        TypeSerializer<Object> serializer;
+        RoutedRows rows;
         Fanout marks;
         StatusWatermarkValve valve;
         int openChannels;
@@ -33,8 +32,8 @@ final class RoutedInput implements Head {
     private final StreamOperator<?> operator;
     private final List<Gate> gates = new ArrayList<>();
     private final List<Edge> edges = new ArrayList<>();
-    private final Column[] columns = Column.raw(SqlType.VARBINARY);
-    private final DataInputDeserializer in = new DataInputDeserializer();
+    /** Null unless the operator is keyed. */
+    private OperatorCaches caches;
 
     /** The operator is null if a native sink has replaced it. */
     RoutedInput(Chain chain, StreamOperator<?> operator, IntFunction<Receiver> receivers, StreamConfig config, List<Plan.Input> inputs) {
@@ -49,7 +48,7 @@ final class RoutedInput implements Head {
         for (int number = 0; number < gates.size(); number++) {
             Gate gate = gates.get(number);
             gate.receiver = receivers.apply(number);
-            gate.serializer = config.getTypeSerializerIn(number, chain.loader);
+            gate.rows = new RoutedRows(config.getTypeSerializerIn(number, chain.loader), config.getStatePartitioner(number, chain.loader));
             gate.marks = new Fanout(List.of(new Fanout.Branch(null, null, gate.receiver)), chain.engine);
             gate.valve = new StatusWatermarkValve(gate.openChannels);
         }
@@ -66,32 +65,39 @@ final class RoutedInput implements Head {
     }
 
     @Override
-    public int processRows(int edgeNumber, In rows, long startNs) throws Exception {
+    public void start() {
+        caches = KeyedStore.cachesOf(operator);
+    }
+
+    @Override
+    public int processRows(int edgeNumber, In request, long startNs) throws Exception {
         Edge edge = edges.get(edgeNumber);
-        int count = Column.load(columns, rows);
-        Column data = columns[0];
-        int row = 0;
+        RoutedRows rows = edge.gate.rows;
+        rows.begin(request);
         do {
-            in.setBuffer(data.data(), data.start(row), data.length(row));
-            int kind = in.readByte();
-            if (kind <= RoutedOutput.TIMED_RECORD) {
-                processRecord(edge.gate, kind == RoutedOutput.TIMED_RECORD);
+            StreamRecord<Object> record = rows.record();
+            if (record != null) {
+                processRecord(edge.gate, record);
             } else {
-                processMark(edge.gate, kind, edge.channels[in.readInt()]);
+                processMark(edge, rows.bytes());
             }
             chain.afterRecord();
-        } while (++row < count && Clock.hasTime(startNs));
-        return row;
+        } while (rows.advance() && Clock.hasTime(startNs));
+        return rows.end();
     }
 
-    private void processRecord(Gate gate, boolean hasTimestamp) throws Exception {
-        long timestamp = hasTimestamp ? in.readLong() : 0;
-        Object value = gate.serializer.deserialize(in);
+    private void processRecord(Gate gate, StreamRecord<Object> record) throws Exception {
+        if (caches != null) {
+            caches.lookahead = gate.rows;
+        }
         chain.noteInput();
-        gate.receiver.record(hasTimestamp ? new StreamRecord<>(value, timestamp) : new StreamRecord<>(value));
+        gate.receiver.record(record);
     }
 
-    private void processMark(Gate gate, int kind, int channel) throws Exception {
+    private void processMark(Edge edge, DataInputDeserializer in) throws Exception {
+        Gate gate = edge.gate;
+        int kind = in.readByte();
+        int channel = edge.channels[in.readInt()];
         switch (kind) {
             case RoutedOutput.WATERMARK -> gate.valve.inputWatermark(new Watermark(in.readLong()), channel, gate.marks);
             case RoutedOutput.IDLE -> gate.valve.inputWatermarkStatus(WatermarkStatus.IDLE, channel, gate.marks);

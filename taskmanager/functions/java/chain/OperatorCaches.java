@@ -1,0 +1,68 @@
+package weir.host;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
+
+/**
+ * The caches of one keyed operator. When the heap fills up they are emptied, because the sizes of their objects
+ * are unknown: the entries that were used last might be the ones that fill the heap.
+ */
+final class OperatorCaches {
+    private static final int EVENTS_PER_LOOK = 64;
+
+    final List<CachedTable<?, ?, ?>> tables = new CopyOnWriteArrayList<>();
+    final List<CachedTimers<?>> timerQueues = new ArrayList<>();
+    /** Belongs to the record or timer that the operator is processing. */
+    Lookahead lookahead = Lookahead.NONE;
+
+    private final Engine engine;
+    private final int entriesMax;
+    private final boolean isPinned;
+    private final HeapWatch heap = new HeapWatch();
+    private int events;
+
+    /** `entriesMax` limits each cache, unless it is 0. Pinned caches hold all entries, and are never emptied. */
+    OperatorCaches(Engine engine, int entriesMax, boolean isPinned) {
+        this.engine = engine;
+        this.entriesMax = entriesMax > 0 && !isPinned ? entriesMax : Integer.MAX_VALUE;
+        this.isPinned = isPinned;
+    }
+
+    int entriesMax() {
+        return entriesMax;
+    }
+
+    /** True if a cache of this size may load more restored entries. */
+    boolean hasRoom(int cachedEntries) {
+        return isPinned || cachedEntries < entriesMax && !heap.isFull();
+    }
+
+    void flush() {
+        for (CachedTable<?, ?, ?> table : tables) {
+            table.flush();
+        }
+        for (CachedTimers<?> timers : timerQueues) {
+            timers.flush();
+        }
+    }
+
+    /** Called between records and between timers, when the operator holds no object of its states. */
+    void evictIfFull() {
+        if (isPinned || entriesMax == Integer.MAX_VALUE && ++events % EVENTS_PER_LOOK != 0) {
+            return;
+        }
+        boolean isHeapFull = heap.hasFilledUp();
+        for (CachedTable<?, ?, ?> table : tables) {
+            if (isHeapFull || table.cachedEntries() > entriesMax) {
+                table.evict();
+            }
+        }
+        for (CachedTimers<?> timers : timerQueues) {
+            if (isHeapFull || timers.cachedEntries() > entriesMax) {
+                timers.evict();
+            }
+        }
+        engine.sendEdits();
+    }
+}

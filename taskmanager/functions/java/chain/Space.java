@@ -1,0 +1,155 @@
+package weir.host;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import org.apache.flink.api.common.typeutils.TypeSerializer;
+import org.apache.flink.core.memory.DataInputDeserializer;
+import org.apache.flink.core.memory.DataOutputSerializer;
+
+/** The engine's entries of one state or timer queue. docs/internals/hosted-chains.md specifies the requests. */
+final class Space {
+    private static final int READ_KEYS = 0;
+    private static final int READ_FIRST_PAGE = 1;
+    private static final int READ_NEXT_PAGE = 2;
+    private static final int READ_TIMERS = 3;
+    /** In an edit, this bit of the space marks a timer. */
+    private static final long TIMER_BIT = Long.MIN_VALUE;
+    private static final byte[] EMPTY = {};
+
+    interface Visitor {
+        /** Returns false to end the scan. */
+        boolean visit(DataInputDeserializer key, DataInputDeserializer value) throws IOException;
+    }
+
+    record TimerPage(List<byte[]> timers, boolean hasMore) {}
+
+    private final Engine engine;
+    private final Serializers serializers;
+    private final ClassLoader loader;
+    private final String role;
+    private final String name;
+    private final long number;
+    private final boolean wasRestored;
+    /** Null unless the space is pinned. Then it has the stored keys and values, until they are scanned. */
+    private List<DataInputDeserializer> pinned;
+
+    /** The prefix is "OPERATOR/state/" or "OPERATOR/timers/". */
+    Space(Engine engine, Serializers serializers, ClassLoader loader, String prefix, String name) {
+        this.engine = engine;
+        this.serializers = serializers;
+        this.loader = loader;
+        this.name = name;
+        role = prefix + name;
+        number = hash(role) >>> 1;
+        wasRestored = serializers.has(role + "/key");
+    }
+
+    /** FNV-1a. The result is stored. */
+    private static long hash(String text) {
+        long hash = 0xcbf29ce484222325L;
+        for (byte each : text.getBytes(UTF_8)) {
+            hash = (hash ^ each & 0xff) * 0x100000001b3L;
+        }
+        return hash;
+    }
+
+    /** Reads all entries now, so that the first scan can run on any thread. */
+    Space pin() throws IOException {
+        List<DataInputDeserializer> entries = new ArrayList<>();
+        scan((key, value) -> entries.add(key) && entries.add(value));
+        pinned = entries;
+        return this;
+    }
+
+    /** False if the engine has no entries of it yet. */
+    boolean wasRestored() {
+        return wasRestored;
+    }
+
+    /** `part` is "key" for one serializer of each space. */
+    <T> TypeSerializer<T> keySerializer(String part, TypeSerializer<T> given) throws IOException {
+        return serializers.forKeys(role + "/" + part, given, "the " + part + "s of its state \"" + name + "\"", loader);
+    }
+
+    <T> Serializers.Versions<T> valueSerializers(TypeSerializer<T> given) throws IOException {
+        return serializers.forValues(role + "/value", given, "the values of its state \"" + name + "\"", loader);
+    }
+
+    // --- a state ---
+
+    /** Erases the entry if the value is null. */
+    void write(int keyGroup, DataOutputSerializer key, DataOutputSerializer value) {
+        engine.edit(number, keyGroup, key.getSharedBuffer(), key.length(), value == null ? null : value.getSharedBuffer(),
+                value == null ? 0 : value.length());
+    }
+
+    /** Appends a key to the list for {@link #read}. */
+    void addKey(Out keys, int keyGroup, DataOutputSerializer key) {
+        keys.i64(number).i32(keyGroup).i32(key.length()).raw(key.getSharedBuffer(), 0, key.length());
+    }
+
+    /** The values of the first keys, at least one. That of an absent key is null. */
+    List<byte[]> read(Out keys, int count) {
+        return engine.read(out -> out.u8(READ_KEYS).i32(count).raw(keys)).list(In::item);
+    }
+
+    /** Returns false if the visitor has ended the scan. */
+    boolean scan(Visitor visitor) throws IOException {
+        if (pinned != null) {
+            for (int i = 0; i < pinned.size(); i += 2) {
+                visitor.visit(pinned.get(i), pinned.get(i + 1));
+            }
+            pinned = List.of();
+            return true;
+        }
+        for (In page = readPageAt(0); visit(page, visitor); page = engine.read(out -> out.u8(READ_NEXT_PAGE))) {
+            if (page.u8() == 0) {
+                return true;
+            }
+        }
+        return false;
+    }
+
+    /**
+     * Scans one page, and returns the position of the next. The first has position 0, and follows the last.
+     * Unlike a whole scan, this may be interleaved with writes.
+     */
+    long scanPage(long position, Visitor visitor) throws IOException {
+        In page = readPageAt(position);
+        return visit(page, visitor) && page.u8() != 0 ? page.i64() : 0;
+    }
+
+    private In readPageAt(long position) {
+        return engine.read(out -> out.u8(READ_FIRST_PAGE).i64(number).i64(position));
+    }
+
+    private static boolean visit(In page, Visitor visitor) throws IOException {
+        for (int left = page.i32(); left > 0; left--) {
+            if (!visitor.visit(view(page), view(page))) {
+                return false;
+            }
+        }
+        return true;
+    }
+
+    private static DataInputDeserializer view(In in) {
+        int length = in.i32();
+        return new DataInputDeserializer(in.data, in.skip(length), length);
+    }
+
+    // --- a timer queue ---
+
+    void writeTimer(int keyGroup, DataOutputSerializer timer, boolean isSet) {
+        engine.edit(number | TIMER_BIT, keyGroup, timer.getSharedBuffer(), timer.length(), isSet ? EMPTY : null, 0);
+    }
+
+    /** The first timers whose bytes are greater than `after`, in ascending order. */
+    TimerPage readTimers(byte[] after, int countMax) {
+        engine.sendEdits();
+        In page = engine.read(out -> out.u8(READ_TIMERS).i64(number).i32(countMax).bytes(after));
+        return new TimerPage(page.list(In::bytes), page.u8() != 0);
+    }
+}

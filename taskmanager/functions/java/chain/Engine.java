@@ -91,8 +91,9 @@ final class Engine {
                 backPressure.markStart();
             }
             frame.i64(status.watermark()).flag(isWoken).flag(status.sourceRuns()).i32(status.lateRows());
+            // The engine ignores a wake-up that arrives before DONE, so none may overtake it.
+            frames.send(Frames.DONE, part == null ? frame : frame.bytes(part));
         }
-        frames.send(Frames.DONE, part == null ? frame : frame.bytes(part));
     }
 
     /** From now on output is dropped, since the task has failed or was cancelled. */

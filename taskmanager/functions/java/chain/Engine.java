@@ -91,8 +91,9 @@ final class Engine {
                 backPressure.markStart();
             }
             frame.i64(status.watermark()).flag(isWoken).flag(status.sourceRuns()).i32(status.lateRows()).raw(status.progress());
+            // The engine ignores a wake-up that arrives before DONE, so none may overtake it.
+            frames.send(Frames.DONE, result == null ? frame : frame.bytes(result));
         }
-        frames.send(Frames.DONE, result == null ? frame : frame.bytes(result));
     }
 
     /** From now on output is dropped, since the task has failed or was cancelled. */

@@ -19,7 +19,7 @@ modules=(streaming-java clients connector-files connector-base connector-datagen
     statebackend-rocksdb)
 modules_of_1_20=(java streaming-scala_2.12 table-api-scala-bridge_2.12)
 # Weir never loads RocksDB's Java library, but programs for Flink 1 construct a state backend that needs its classes.
-declare -A left_out=([1.20]=flink-rpc-akka-loader [2.2]=flink-rpc-akka-loader,frocksdbjni)
+declare -A left_out=([1.20]=flink-rpc-akka-loader [2.2]='flink-rpc-akka-loader,frocksdbjni')
 
 parents=(/usr/local/lib/weir "${HOME:-}/.local/lib/weir")
 

@@ -10,18 +10,18 @@ trap 'rm -rf "$classes"' EXIT
 
 # check JARS_FOLDER FILE...
 # Debian's JRE has the compiler, but not the command javac. The warnings that are switched off
-# concern the jars.
+# concern the jars. The variable more_jars may hold a class path that ends in a colon.
 check() {
     local jars=("$1"/*.jar)
     java -XX:TieredStopAtLevel=1 -m jdk.compiler/com.sun.tools.javac.Main -Xlint:all,-path,-classfile -Werror -proc:none \
-        -encoding UTF-8 -d "$classes" -cp "$(IFS=: && echo "${jars[*]}")" "${@:2}"
+        -encoding UTF-8 -d "$classes" -cp "${more_jars:-}$(IFS=: && echo "${jars[*]}")" "${@:2}"
 }
 
 if [ "${1:-}" = --peers ]; then
     flink=$(tests/bench/peers/install.sh flink 2.2.0 5.0.0-2.2)
     jet=$(tests/bench/peers/install.sh jet 5.6.0)
     check "$flink" tests/bench/peers/Flink*.java tests/integration/lib/flink/*.java tests/integration/functions/java/flink/*.java
-    check "$flink" -Xlint:-serial tests/bench/peers/{Capped,VehicleStream}.java
+    check "$flink" -Xlint:-serial tests/bench/peers/{Capped,Keyed*,TableProgram,VehicleStream}.java
     check "$jet" tests/bench/peers/Jet*.java
 else
     broker=$(deploy/kafka/kafka.sh install)
@@ -34,7 +34,14 @@ else
         mapfile -t sources < <(deploy/javac.sh --sources $runtime tests/integration/programs/stream)
         check "$flink" -Xlint:-serial "${sources[@]}"
     done
-    check "$(deploy/flink_jars.sh --where 1.20)" -Xlint:-serial tests/integration/functions/java/v1_20/*.java
+    flink_1=$(deploy/flink_jars.sh --where 1.20)
+    check "$flink_1" -Xlint:-serial tests/integration/functions/java/v1_20/*.java
+    # These use the deprecated parts of the API, as the programs that they stand for do.
+    programs=tests/integration/programs
+    check "$flink_1" -Xlint:-serial,-deprecation,-try "$programs"/{.,launcher,mixed,table}/*.java
+    more_jars="$(printf '%s:' "$(tests/bench/peers/install.sh flink-kafka 3.3.0-1.20)"/*.jar)" \
+        check "$flink_1" -Xlint:-serial,-deprecation,-try "$programs"/{stream_operated,stream_state}/*.java \
+        "$programs"/stream_kafka/{.,v1_13,v1_20}/*.java examples/flink/*.java
     # Flink's functions are Serializable, but hardly any declares a version.
     check "$flink" -Xlint:-serial tests/integration/functions/java/*.java examples/code/java/*.java tests/bench/code/*.java
 fi

@@ -100,7 +100,7 @@ class MainMethods(InAFolder):
     def test_an_accumulator_reaches_the_program(self) -> None:
         run = self.run_class("Uses", "accumulator", runtime="2.2")
         run.assert_ran_on_weir()
-        self.assertEqual(run.stdout.splitlines()[-1], "1")
+        self.assertEqual(run.stdout.splitlines()[-1], "2")  # each subtask adds 1 when it opens
 
 
 class HandWrittenCalls(InAFolder):

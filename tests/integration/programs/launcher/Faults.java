@@ -50,9 +50,9 @@ public class Faults {
         List<Runnable> calls = List.of(
                 () -> tables.compilePlanSql("INSERT INTO nowhere VALUES (1)"),
                 () -> tables.registerCatalog("own", new GenericInMemoryCatalog("own")),
-                () -> tables.toChangelogStream(tables.from("v").select($("n"))),
-                () -> tables.fromDataStream(streams.fromSequence(1, 2)).execute(),
-                () -> tables.createStatementSet().addInsertSql("INSERT INTO nowhere VALUES (1)").attachAsDataStream(),
+                () -> tables.toDataStream(tables.from("v").select($("n").sum())),
+                () -> tables.executeSql("CREATE TABLE made WITH ('connector' = 'blackhole') AS SELECT * FROM "
+                        + tables.fromDataStream(streams.fromSequence(1, 2))),
                 () -> tables.from("v").window(Tumble.over(rowInterval(2L)).on($("p")).as("w")).groupBy($("w")).select($("n").sum()).execute(),
                 () -> tables.from(TableDescriptor.forConnector("own").schema(Schema.newBuilder().column("n", "INT").build()).build()).execute(),
                 old::execute,

@@ -161,7 +161,7 @@ class Launcher(unittest.TestCase):
     def test_what_weir_lacks_is_refused(self) -> None:
         self.copy_jar("bundle.jar", {"META-INF/services/org.apache.flink.table.factories.Factory": "org.example.MissingPlannerFactory"})
         run = self.weir("run", "--local", "--flink", "2.2", "-c", "Faults", "bundle.jar", "--", "unsupported")
-        expected = ["a compiled plan", "the Java catalog", "use toChangelogStream", "CREATE TABLE AS with a query", "a number of rows",
+        expected = ["a compiled plan", "the Java catalog", "use toChangelogStream", "CREATE TABLE AS in an environment", "a number of rows",
                     "own", "built before `v`", "built before `v`"]
         for line, words in zip(run.stdout.splitlines(), expected, strict=True):
             self.assertIn(words, line)

@@ -85,9 +85,13 @@ final class Streams implements TableSteps.Tables {
         };
     }
 
+    boolean readsAny() {
+        return !outputs.isEmpty();
+    }
+
     /** What a statement needs before it can run as a job. Empty if it reads no stream. */
     String definitionsFor(String statement) {
-        List<Transformation<Long>> read = outputs.isEmpty() ? List.of() : outputsIn(statement);
+        List<Transformation<Long>> read = readsAny() ? outputsIn(statement) : List.of();
         if (read.isEmpty()) {
             return "";
         }

@@ -114,12 +114,12 @@ public final class WeirPlanner implements Planner {
 
     private Job insert(List<ModifyOperation> operations) {
         String statement = asOneStatement(writeEach(operations));
-        String definitions = streams.definitionsFor(statement);
-        if (!definitions.isEmpty() && operations.get(0) instanceof WeirParser.SqlInsert insert
+        // EXPLAIN does not take this statement, so it cannot tell which streams the query reads.
+        if (streams.readsAny() && operations.get(0) instanceof WeirParser.SqlInsert insert
                 && insert.outline.get("kind").text().equals("CREATE_TABLE")) {
-            throw Errors.unsupported("CREATE TABLE AS with a query that reads a DataStream", "create the table, and then INSERT INTO it");
+            throw Errors.unsupported("CREATE TABLE AS in an environment that reads a DataStream", "create the table, and then INSERT INTO it");
         }
-        Json result = sql.runJob(definitions, statement, reportSinks(operations));
+        Json result = sql.runJob(streams.definitionsFor(statement), statement, reportSinks(operations));
         if (operations.get(0) instanceof WeirParser.SqlInsert insert) {
             statements.mirror(insert.outline); // CREATE TEMPORARY TABLE AS
         }

@@ -23,7 +23,7 @@ HERE = pathlib.Path(__file__).resolve().parent
 VERSIONS = {"1.20": "1.20.3", "2.2": "2.2.0"}
 IS_RECORDING = os.environ.get("WEIR_RECORD") == "1"
 DEADLINE_S = 600
-OPENS = [f"--add-opens=java.base/java.{name}=ALL-UNNAMED" for name in ("lang", "util", "time")]
+OPENS = [f"--add-opens=java.base/java.{name}=ALL-UNNAMED" for name in ("lang", "util", "util.concurrent", "util.concurrent.atomic", "time")]
 FLINKS_OWN = re.compile(r"org\.apache\.flink\.(runtime\.minicluster\.MiniCluster |table\.planner\.)")
 
 

@@ -175,7 +175,8 @@ static const struct canary {
     {WEIR_SIM_SABOTAGE_NO_GROWTH, "1..1201", "--step 4", {"does not grow into"}}, /* the seeds that are adaptive */
     {WEIR_SIM_SABOTAGE_DROP_EARLY, "2..158", "--step 4", {"ms after its end, and should be known for"}}, /* the seeds with early expiry */
     {WEIR_SIM_SABOTAGE_NO_DROP, "2..38", "--step 4", {"over and not forgotten"}},
-    {WEIR_SIM_SABOTAGE_LEAD_UNCONFIRMED, "1..400", "", {"an answer from the past", "is forgotten, and the answer is", "not found"}},
+    {WEIR_SIM_SABOTAGE_LEAD_UNCONFIRMED, "1401..1800", "--jobmanagers 3",
+     {"an answer from the past", "is forgotten, and the answer is", "not found"}},
     {WEIR_SIM_SABOTAGE_SWEEP_RETAINED, "1..60", "", {"of a job that goes on needs"}},
     {WEIR_SIM_SABOTAGE_SWEEP_LATE, "1..5", "", {"which no checkpoint needs"}},
     {WEIR_SIM_SABOTAGE_SWEEP_SKIPS_SHARED, "1..20", "", {"which no checkpoint needs"}},

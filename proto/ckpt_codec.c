@@ -130,3 +130,17 @@ out:
     weir_pb_free(message);
     return rc;
 }
+
+uint32_t weir_ckpt_tasks_before(const struct weir_ckpt_manifest *manifest, uint32_t vertex)
+{
+    uint32_t low = 0;
+    for (uint32_t high = manifest->nhandles; low < high;) {
+        uint32_t middle = low + (high - low) / 2;
+        if (manifest->handles[middle].vertex < vertex) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
+    }
+    return low;
+}

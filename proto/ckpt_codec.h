@@ -39,6 +39,9 @@ struct weir_ckpt_manifest {
 /* Where JobManager and tasks put a checkpoint: `<root>/<job-id>/chk-<n>`; the caller frees it. */
 char *weir_ckpt_dir_copy(const char *root, const char *job_id, uint64_t checkpoint_id);
 
+/* How many of the manifest's tasks are of earlier vertices. */
+uint32_t weir_ckpt_tasks_before(const struct weir_ckpt_manifest *manifest, uint32_t vertex);
+
 /* The last part of the handle's path. */
 const char *weir_ckpt_handle_name(const struct weir_ckpt_handle *handle);
 

@@ -168,6 +168,8 @@ static Weir__Ha__Catalog *encode_catalog(const struct weir_stored_catalog *catal
         to->planned_version = entry->origin.planned_version;
         to->since_version = entry->since_version;
         to->until_version = entry->until_version;
+        to->view_id = entry->view_id;
+        to->job_id = unconst(entry->job_id);
     }
     return message;
 }
@@ -463,7 +465,9 @@ static struct weir_stored_catalog decode_catalog(const Weir__Ha__Catalog *messag
             .text = weir_arena_strdup(arena, from->text),
             .origin = {.script = from->script, .statement = from->statement, .planned_version = from->planned_version},
             .since_version = from->since_version,
-            .until_version = from->until_version};
+            .until_version = from->until_version,
+            .view_id = from->view_id};
+        memcpy(entries[i].job_id, from->job_id, strnlen(from->job_id, sizeof(entries[i].job_id) - 1));
     }
     return (struct weir_stored_catalog){
         .entries = entries, .count = message->n_entries, .version = message->version, .oldest_version = message->oldest_version};

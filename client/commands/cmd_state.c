@@ -4,6 +4,7 @@
 #include "client/remote_job.h"
 #include "client/remote_savepoint.h"
 #include "client/render.h"
+#include "common/base/mem.h"
 #include "common/net/address.h"
 
 #include <inttypes.h>
@@ -307,15 +308,17 @@ static enum weir_rc run_get(struct reading *reading, struct weir_error *err)
     char when[WEIR_RENDER_TEXT];
     size_t i;
     (void)weir_render_time(weir_json_int(answer, "timestamp"), when);
+    char *origin = checkpoint > 0 ? weir_strfmt("checkpoint %" PRId64 " of %s", checkpoint, when)
+                                  : weir_strfmt("the savepoint from which the job started at %s", when);
     enum weir_rc rc = WEIR_OK;
     reading->fails = json_array_size(rows) == 0;
     if (reading->as_json) {
         weir_print_json_take(json_incref(answer));
     } else if (reading->fails) {
-        rc = weir_error_set(err, WEIR_NOT_FOUND, "operator %s has no entry%s%s in checkpoint %" PRId64 " of %s", uid,
-                            key == NULL ? "" : " for the key ", key == NULL ? "" : key, checkpoint, when);
+        rc = weir_error_set(err, WEIR_NOT_FOUND, "operator %s has no entry%s%s in %s", uid,
+                            key == NULL ? "" : " for the key ", key == NULL ? "" : key, origin);
     } else {
-        (void)fprintf(stderr, "checkpoint %" PRId64 " of %s\n", checkpoint, when);
+        (void)fprintf(stderr, "%s\n", origin);
         json_array_foreach (rows, i, row) {
             print_row(reading, row);
         }
@@ -324,6 +327,7 @@ static enum weir_rc run_get(struct reading *reading, struct weir_error *err)
                           json_array_size(rows));
         }
     }
+    weir_free(origin);
     json_decref(answer);
     return rc;
 }

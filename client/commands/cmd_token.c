@@ -16,7 +16,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-static const struct weir_flag flag_role = {NULL, "--role", "ROLE", .help = "viewer or operator", .once = true};
+static const struct weir_flag flag_role = {NULL, "--role", "ROLE", .help = "viewer, reader or operator", .once = true};
 static const struct weir_flag flag_team = {NULL, "--team", "TEAM", .help = "limit the operator to this team's jobs", .once = true};
 static const struct weir_flag flag_slots = {NULL, "--slots", "N", .help = "the team's quota of slots", .number_max = WEIR_TEAM_SLOTS_MAX};
 static const struct weir_flag flag_jobs = {NULL, "--jobs", "PATTERNS", .help = "names of its jobs (default: TEAM-*)", .once = true};
@@ -213,7 +213,7 @@ static void list(const struct store *store, bool as_json)
     json_t *names = json_array();
     for (uint32_t i = 0; i < store->file.count; i++) {
         const struct weir_token_entry *entry = &store->file.entries[i];
-        const char *role = entry->is_operator ? "operator" : "viewer";
+        const char *role = entry->is_operator ? "operator" : entry->is_reader ? "reader" : "viewer";
         weir_table_add(table, entry->name);
         char *rights = weir_strfmt("%s%s%s", role, entry->team[0] != '\0' ? ":" : "", entry->team);
         weir_table_add(table, rights);
@@ -269,10 +269,10 @@ static enum weir_rc check_usage(const struct weir_options *options, struct weir_
         return check_team_usage(options, err);
     }
     if ((!adds && !lists && strcmp(verb, "remove") != 0) || options->noperands != (lists ? 2 : 3) || (role != NULL) != adds) {
-        return weir_error_set(err, WEIR_INVALID, "expected `weir token add NAME --role viewer|operator`, `weir token list` or `weir token remove NAME`");
+        return weir_error_set(err, WEIR_INVALID, "expected `weir token add NAME --role viewer|reader|operator`, `weir token list` or `weir token remove NAME`");
     }
-    if (adds && strcmp(role, "viewer") != 0 && strcmp(role, "operator") != 0) {
-        return weir_error_set(err, WEIR_INVALID, "there is no role \"%s\": expected viewer or operator", role);
+    if (adds && strcmp(role, "viewer") != 0 && strcmp(role, "reader") != 0 && strcmp(role, "operator") != 0) {
+        return weir_error_set(err, WEIR_INVALID, "there is no role \"%s\": expected viewer, reader or operator", role);
     }
     if (adds && !weir_token_name_ok(weir_slice_str(options->operands[2]))) {
         return weir_error_set(err, WEIR_INVALID, "\"%s\" is not a valid token name: expected at most %d letters, digits and . _ - @ +",
@@ -311,8 +311,9 @@ const struct weir_command weir_cmd_token = {
     .details =
         "Edits rest.tokens.file on this machine. JobManagers that read the file apply\n"
         "the change within two seconds. `add` prints the new token once. A viewer has\n"
-        "read-only access, and an operator has full access. `weir` sends the token from\n"
-        "the file $WEIR_TOKEN_FILE, by default ~/.config/weir/token.\n"
+        "read-only access, a reader can only query materialized views, and an operator\n"
+        "has full access. `weir` sends the token from the file $WEIR_TOKEN_FILE, by\n"
+        "default ~/.config/weir/token.\n"
         "\n"
         "`team` defines or changes a team. Its members can change only its jobs, which\n"
         "share a quota of slots. `remove team:NAME` removes it.\n",

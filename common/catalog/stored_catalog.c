@@ -31,7 +31,7 @@ static struct texts *texts_of(const struct weir_stored_entry *entry)
     return (struct texts *)((uintptr_t)entry->database - offsetof(struct texts, bytes));
 }
 
-static void append(struct weir_stored_catalog *catalog, struct weir_stored_entry entry)
+static struct weir_stored_entry entry_copy(struct weir_stored_entry entry)
 {
     struct texts *texts = weir_malloc(sizeof(*texts) + bytes_of(&entry));
     atomic_init(&texts->refs, 1);
@@ -42,8 +42,13 @@ static void append(struct weir_stored_catalog *catalog, struct weir_stored_entry
     entry.database = database;
     entry.name = name;
     entry.text = text;
+    return entry;
+}
+
+static void append(struct weir_stored_catalog *catalog, struct weir_stored_entry entry)
+{
     catalog->entries = weir_vec_grow(catalog->entries, &catalog->capacity, sizeof(entry), catalog->count + 1);
-    catalog->entries[catalog->count++] = entry;
+    catalog->entries[catalog->count++] = entry_copy(entry);
 }
 
 static void entry_fini(struct weir_stored_entry *entry)
@@ -115,6 +120,16 @@ const struct weir_stored_entry *weir_stored_catalog_find(const struct weir_store
         }
     }
     return in_default;
+}
+
+const struct weir_stored_entry *weir_stored_catalog_find_view(const struct weir_stored_catalog *catalog, uint64_t view_id)
+{
+    for (size_t i = 0; view_id != 0 && i < catalog->count; i++) {
+        if (catalog->entries[i].view_id == view_id && catalog->entries[i].until_version == 0) {
+            return &catalog->entries[i];
+        }
+    }
+    return NULL;
 }
 
 /* Whether `entry` is about the same object as `other`, or about its database. */
@@ -285,4 +300,18 @@ bool weir_stored_catalog_apply(struct weir_stored_catalog *catalog, struct weir_
     }
     forget_old_versions(catalog);
     return true;
+}
+
+void weir_stored_catalog_serve(struct weir_stored_catalog *catalog, const struct weir_stored_entry *change)
+{
+    const struct weir_stored_entry *found = weir_stored_catalog_find_view(catalog, change->view_id);
+    weir_assert(found != NULL);
+    struct weir_stored_entry *entry = &catalog->entries[found - catalog->entries];
+    struct weir_stored_entry served = *entry;
+    served.text = change->text;
+    memcpy(served.job_id, change->job_id, sizeof(served.job_id));
+    served = entry_copy(served);
+    entry_fini(entry);
+    *entry = served;
+    catalog->version++;
 }

@@ -7,6 +7,8 @@
  * [CATALOG-2] A change is refused if another script has changed one of its objects since the version
  *     that it was planned with. To drop a database is to change all that is in it.
  * [CATALOG-3] Every table and view lies in a database that exists. The default one has no entry.
+ * [CATALOG-4] SERVE updates a materialized view in all versions. So it conflicts with no script, and
+ *     every script sees the columns that are served.
  *
  * A zeroed catalog is empty. Pure; one thread.
  */
@@ -39,6 +41,7 @@ enum weir_stored_kind {
     WEIR_STORED_MODEL,
     WEIR_STORED_FUNCTION,
     WEIR_STORED_OUTSIDE, /* an outside catalog, as an entry of the default database. It needs WEIR_LEVEL_0_8 */
+    WEIR_STORED_SERVE,   /* only in a change: gives a view_id its job_id and text. It needs WEIR_LEVEL_0_14 */
 };
 
 /* Ends the name of a function's entry, since a function and a table may have the same name. */
@@ -65,6 +68,8 @@ struct weir_stored_entry {
     const char *database, *name; /* name is "" for the database itself */
     const char *text;            /* "" unless it is a table, view, model, function or outside catalog */
     struct weir_stored_origin origin;
+    uint64_t view_id; /* not 0 if the table is a materialized view */
+    char job_id[33];  /* the job whose checkpoints serve that view, or "" */
     /* Set by the catalog: the first version that has the entry, and the first that lacks it or 0. */
     uint64_t since_version, until_version;
 };
@@ -99,6 +104,12 @@ static inline bool weir_stored_entry_is_in(const struct weir_stored_entry *entry
 
 /* Finds DATABASE.NAME, or else NAME in the default database. NULL if there is neither. */
 const struct weir_stored_entry *weir_stored_catalog_find(const struct weir_stored_catalog *catalog, const char *path);
+
+/* NULL if no materialized view has that id. */
+const struct weir_stored_entry *weir_stored_catalog_find_view(const struct weir_stored_catalog *catalog, uint64_t view_id);
+
+/* (CATALOG-4) The view exists. */
+void weir_stored_catalog_serve(struct weir_stored_catalog *catalog, const struct weir_stored_entry *change);
 
 /* The version to plan a script with: the one that its changes so far were planned with, or else the
  * newest. STATE: that version is forgotten. */

@@ -163,9 +163,10 @@ static void read_from(struct parser *parser, uint32_t column, struct weir_slice 
 }
 
 /* The readings become a batch, so that they are encoded and hashed by the code that does it for rows. */
-static enum weir_rc encode(const struct parser *parser, struct weir_arena *arena, struct weir_state_keys *out_keys, struct weir_error *err)
+enum weir_rc weir_state_key_encode(struct weir_key_columns columns, const struct weir_value *values, uint32_t count, struct weir_arena *arena,
+                                   struct weir_state_keys *out_keys, struct weir_error *err)
 {
-    struct weir_key_columns columns = parser->columns;
+    weir_assert(count > 0 && count <= WEIR_STATE_KEY_READINGS_MAX);
     struct weir_field *fields = weir_arena_alloc(arena, columns.count * sizeof(*fields));
     uint32_t *indices = weir_arena_alloc(arena, columns.count * sizeof(*indices));
     for (uint32_t i = 0; i < columns.count; i++) {
@@ -177,11 +178,11 @@ static enum weir_rc encode(const struct parser *parser, struct weir_arena *arena
         return err->rc;
     }
     struct weir_batch_builder builder;
-    weir_batch_builder_init(&builder, schema, parser->nreadings, NULL);
-    for (uint32_t i = 0; i < parser->nreadings * columns.count; i++) {
-        weir_value_put(&parser->readings[i], &builder.cols[i % columns.count], i / columns.count);
+    weir_batch_builder_init(&builder, schema, count, NULL);
+    for (uint32_t i = 0; i < count * columns.count; i++) {
+        weir_value_put(&values[i], &builder.cols[i % columns.count], i / columns.count);
     }
-    builder.nrows = out_keys->count = parser->nreadings;
+    builder.nrows = out_keys->count = count;
     struct weir_batch *batch = weir_batch_builder_finish(&builder);
     memcpy(out_keys->keys, weir_rowkeys_encode(batch, indices, columns.count, arena), out_keys->count * sizeof(*out_keys->keys));
     weir_rowkeys_hash(batch, indices, columns.nspread, arena, out_keys->hashes);
@@ -235,5 +236,6 @@ enum weir_rc weir_state_key_parse(struct weir_key_columns columns, struct weir_s
         return weir_error_set(err, WEIR_INVALID, "the key %s can be divided among its columns in too many ways; take a savepoint, and use "
                               "`weir state show`", shown(text, arena));
     }
-    return parser.nreadings == 0 ? refuse(&parser, text, arena, err) : encode(&parser, arena, out_keys, err);
+    return parser.nreadings == 0 ? refuse(&parser, text, arena, err)
+                                 : weir_state_key_encode(columns, parser.readings, parser.nreadings, arena, out_keys, err);
 }

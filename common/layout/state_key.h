@@ -38,4 +38,8 @@ struct weir_state_keys {
 enum weir_rc weir_state_key_parse(struct weir_key_columns columns, struct weir_slice text, struct weir_arena *arena,
                                   struct weir_state_keys *out_keys, struct weir_error *err) WEIR_CHECKED;
 
+/* Encodes `count` keys, whose values follow each other and have the columns' types. INVALID. */
+enum weir_rc weir_state_key_encode(struct weir_key_columns columns, const struct weir_value *values, uint32_t count, struct weir_arena *arena,
+                                   struct weir_state_keys *out_keys, struct weir_error *err) WEIR_CHECKED;
+
 #endif

@@ -7,6 +7,7 @@
 #include "common/plan/column_ranges.h"
 #include "common/plan/spec_call.h"
 #include "common/plan/spec_merge.h"
+#include "common/plan/view_table.h"
 
 /* --- options ----------------------------------------------------------------------------------- */
 
@@ -49,7 +50,9 @@ static bool shapes_values(const char *key, const struct weir_option_desc *option
                                          WEIR_MARK_LACKS,
                                          WEIR_MARK_CONVERTS,
                                          WEIR_MARK_REBUILD,
-                                         WEIR_MARK_SWEEP};
+                                         WEIR_MARK_SWEEP,
+                                         WEIR_MARK_VIEW,
+                                         WEIR_VIEW_FRESHNESS};
     for (size_t i = 0; i < sizeof(others) / sizeof(others[0]); i++) {
         if (strstr(key, others[i]) != NULL) {
             return false;

@@ -143,8 +143,9 @@ static const char *parse_entry(const struct weir_token_file *file, struct weir_s
     }
     memcpy(out->name, name.data, name.len);
     out->is_operator |= read_name_after("operator:", role, out->team);
-    if (!out->is_operator && !is_word(role, "viewer")) {
-        return "expected the role viewer or operator";
+    out->is_reader = is_word(role, "reader");
+    if (!out->is_operator && !out->is_reader && !is_word(role, "viewer")) {
+        return "expected the role viewer, reader or operator";
     }
     if (out->has_token && !parse_hash(hash, out->hash)) {
         return "expected sha256: and 64 lower-case hex digits, or -";

@@ -37,7 +37,7 @@ struct weir_team {
 struct weir_token_entry {
     char name[WEIR_TOKEN_NAME_MAX + 1];
     char team[WEIR_TOKEN_NAME_MAX + 1]; /* to which an operator is limited, or "" */
-    bool is_operator;
+    bool is_operator, is_reader; /* neither: a viewer */
     bool has_token;
     uint8_t hash[WEIR_TOKEN_HASH_BYTES];
 };

@@ -6,6 +6,8 @@ static void normalize_members(struct weir_spec_members *members, struct weir_ops
 {
     struct weir_normalize_spec *spec = weir_members_own(members, op, sizeof(*spec));
     spec->keys = weir_members_keys(members, spec->keys);
+    spec->is_view = weir_members_bool(members, spec->is_view);
+    spec->counts_rows = weir_members_bool(members, spec->counts_rows);
 }
 
 static enum weir_rc check_normalize(const struct weir_opspec *op, struct weir_error *err)

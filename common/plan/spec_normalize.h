@@ -10,6 +10,8 @@
 
 struct weir_normalize_spec {
     struct weir_spec_keys keys;
+    bool is_view;     /* the state is the content of a materialized view (view_table.h) */
+    bool counts_rows; /* of a view without a key: all columns are the key, and each row has a count */
 };
 
 #endif

@@ -19,6 +19,10 @@ struct weir_table_facts {
     bool has_end;
     /* It can read from an earlier position, even after a later one was committed (REWIND-1). */
     bool can_read_again;
+    /* A new job starts where others have stopped or at the end, so it would miss earlier rows. */
+    bool start_moves;
+    /* The option that names something which only one job can use at a time, such as a replication slot. */
+    const char *exclusive_option;
     /* Its columns were found in a sample of its files, so other files may not fit them. */
     bool is_inferred;
     /* It can give one field of a ROW without the others, although it has no format. */
@@ -96,6 +100,8 @@ struct weir_table_facts {
     bool waits_for_schemas;
     /* Jobs of this cluster publish and read the rows (common/catalog/groups/pipeline_table.h). */
     bool connects_jobs;
+    /* The rows are the state of a job (view_table.h). */
+    bool is_view;
 
     /* --- the server --- */
 

@@ -84,6 +84,7 @@ static void weir_sql_error(const struct weir_sql_span *span, struct weir_sql_sta
 %token TIMESTAMP TIMESTAMPADD TIMESTAMPDIFF TRIM TRY_CAST UNBOUNDED UNCONDITIONAL UNNEST USE VALUE VIEW VIRTUAL
 %token WATERMARK WINDOW WITHOUT WRAPPER MODEL INPUT OUTPUT UESCAPE OVERWRITE QUALIFY
 %token FUNCTION SYSTEM RETURNS RETURN LANGUAGE DETERMINISTIC FILE ARTIFACT REMOVE
+%token MATERIALIZED FRESHNESS REFRESH_MODE SWITCH
 %token MATCH_RECOGNIZE MEASURES FINAL RUNNING ONE PER MATCH SKIP PAST PATTERN WITHIN DEFINE
 %token EQ "=" NE "<>" LT "<" LE "<=" GT ">" GE ">=" CONCAT "||" PLUS "+" MINUS "-" STAR "*" SLASH "/"
 %token PERCENT "%" OPEN "(" CLOSE ")" OPEN_BRACKET "[" CLOSE_BRACKET "]" COMMA "," DOT "." COLON ":"
@@ -169,6 +170,10 @@ statement: query { $$ = WEIR_SQL_SELECT; THIS->query = $query; }
     | create TABLE if_not_exists target table_definition { $$ = WEIR_SQL_CREATE_TABLE; }
     | create VIEW if_not_exists target column_names comment view_query
         { $$ = WEIR_SQL_CREATE_VIEW; THIS->names = $column_names; THIS->table.comment = $comment; }
+    | create materialized if_not_exists target table_elements comment partitioned_by with_options freshness refresh_mode view_query
+        { $$ = WEIR_SQL_CREATE_TABLE; THIS->table.comment = $comment; }
+    | ALTER materialized target SWITCH { $$ = WEIR_SQL_ALTER_TABLE; }
+    | DROP materialized if_exists target { $$ = WEIR_SQL_DROP_TABLE; }
     | create MODEL if_not_exists target model_definition { $$ = WEIR_SQL_CREATE_MODEL; }
     | create function if_not_exists target routine { $$ = WEIR_SQL_CREATE_FUNCTION; }
     | ALTER temporary function if_exists target routine { $$ = WEIR_SQL_ALTER_FUNCTION; }
@@ -213,12 +218,15 @@ cascade: %empty | RESTRICT | CASCADE { THIS->cascade = true; };
 describe: DESCRIBE | DESC;
 extended: %empty | EXTENDED;
 view_query: AS query { THIS->query = $query; THIS->query_text = TEXT(@query); };
+materialized: MATERIALIZED VIEW { THIS->materialized = true; } | MATERIALIZED TABLE { THIS->materialized = true; };
+freshness: %empty | FRESHNESS "=" literal { THIS->freshness = $literal; };
+refresh_mode: %empty | REFRESH_MODE "=" word { THIS->subject = $word; } | REFRESH_MODE "=" FULL { THIS->subject = UPPER(@3); };
 
 explain: EXPLAIN | EXPLAIN PLAN FOR | EXPLAIN details { THIS->names = $details; };
 details: word { ONE($$, $word); } | details "," word { $$ = $1; ADD($$, $word); };
 
 show_subject: IDENT | IDENT IDENT;
-show_create: CREATE TABLE | CREATE VIEW | CREATE MODEL | CREATE FUNCTION | CREATE CATALOG;
+show_create: CREATE TABLE | CREATE VIEW | CREATE materialized | CREATE MODEL | CREATE FUNCTION | CREATE CATALOG;
 show_place: %empty | FROM target | IN target;
 show_filter: %empty
     | not LIKE string { THIS->filter = (struct weir_sql_filter){$string.text, $not, false}; }
@@ -243,7 +251,7 @@ table_elements: %empty | "(" elements ")";
 partitioned_by: %empty | PARTITIONED BY name_list { THIS->table.partitioned_by = $name_list; };
 with_options: %empty | WITH options { THIS->table.options = $options; };
 table_origin: %empty
-    | AS query { THIS->query = $query; }
+    | view_query
     | LIKE path { THIS->other = $path; }
     | LIKE path "(" like_options ")" { THIS->other = $path; };
 like_options: %empty | like_options word like_part { ADD(THIS->like, ((struct weir_sql_option){$word, UPPER(@3)})); };

@@ -122,6 +122,9 @@ struct weir_sql_statement {
     struct weir_sql_path path, other;
     bool temporary, replace, cascade, with_savepoint;
     bool conditional; /* IF EXISTS, IF NOT EXISTS */
+    /* The statement says MATERIALIZED. ALTER_TABLE then means SWITCH, and the subject of CREATE_TABLE is its REFRESH_MODE. */
+    bool materialized;
+    struct weir_expr *freshness;
     bool names_function, system; /* the path is a function's, also in a BROKEN statement; SYSTEM */
     struct weir_sql_routine routine;
     enum weir_sql_alter alter;

@@ -86,7 +86,14 @@ struct weir_result_page {
     const char *failure;     /* FAILED only, else NULL */
 };
 
-/* Finds the job of a SELECT by its id. NOT_FOUND. */
+/* Keeps the rows of a SELECT that ran without a job, with ",\n" between them. AGAIN: there is no room. */
+enum weir_rc weir_jm_result_keep(struct weir_jm *jm, const char *id, const char *user, struct weir_slice rows,
+                                 struct weir_error *err) WEIR_CHECKED;
+
+/* Who asked for a result that was kept so, or that runs in a preview slot; else NULL. */
+const char *weir_jm_result_user(const struct weir_jm *jm, const struct weir_job_view *job);
+
+/* Finds the job of a SELECT by its id. For a kept result, the view has only that id. NOT_FOUND. */
 enum weir_rc weir_jm_result_find(struct weir_jm *jm, const char *job_id, struct weir_job_view *out_job,
                                  struct weir_error *err) WEIR_CHECKED;
 

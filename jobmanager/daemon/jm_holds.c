@@ -29,6 +29,13 @@ uint64_t weir__jm_hold(struct weir_jm *jm, const char *job_id, uint64_t checkpoi
     return hold;
 }
 
+uint64_t weir__jm_hold_kept(struct weir_jm *jm, const char *job_id, uint64_t checkpoint)
+{
+    const struct weir_ckpt_hold_request request = {
+        .job_id = job_id, .checkpoints = &checkpoint, .ncheckpoints = 1, .deadline_ms = weir__jm_now(jm).mono_ms + WEIR_CKPT_HOLD_MS_MAX};
+    return weir_ckpt_holds_add(&jm->holds->list, &request);
+}
+
 bool weir__jm_has_hold(const struct weir_jm *jm, uint64_t hold)
 {
     return weir_ckpt_holds_has(&jm->holds->list, hold);

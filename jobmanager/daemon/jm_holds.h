@@ -13,6 +13,9 @@ struct weir_jm;
  * The reader passes the result to weir__jm_release_hold. */
 uint64_t weir__jm_hold(struct weir_jm *jm, const char *job_id, uint64_t checkpoint);
 
+/* Holds a checkpoint that the job retains, or that another hold has at this moment. */
+uint64_t weir__jm_hold_kept(struct weir_jm *jm, const char *job_id, uint64_t checkpoint);
+
 /* False once the hold has been released or has expired. */
 bool weir__jm_has_hold(const struct weir_jm *jm, uint64_t hold);
 

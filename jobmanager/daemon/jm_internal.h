@@ -200,6 +200,13 @@ void weir__jm_panels_forget(struct weir_jm *jm, const char *name);
 /* jm_dashboards.c: answers DASHBOARD_VIEW. */
 void weir__jm_dashboards_serve(struct weir_jm *jm, struct weir_rpc_request *request_take);
 
+/* jm_view_jobs.c. The checkpoint that readers get: the job's newest, unless it is frozen (VIEW-6); or NULL. */
+const struct weir_meta_ckpt *weir__jm_served_checkpoint(const struct weir_jm *jm, const struct weir_meta_job *job);
+/* Why the view's candidate does not serve yet, as weir_rebuild_compare says it; NULL if that is not known. */
+const struct weir_error *weir__jm_view_obstacle(const struct weir_jm *jm, uint64_t view_id);
+/* jm_panel_query.c: runs a restricted SELECT. done gets the rows as TABLE_READ gives them, and is never called at once. */
+void weir__jm_panel_query(struct weir_jm *jm, const char *sql, weir_jm_logs_fn *done, void (*drop)(void *ctx), void *ctx);
+
 /* jm_secrets.c: appends to a message for a TaskManager the stored secrets that it names, or all. */
 void weir__jm_secrets_attach(const struct weir_jm *jm, bool all, struct weir_buf *body);
 

@@ -170,7 +170,7 @@ static bool read_panel(const struct reader *reader, const struct weir_yaml *map,
 {
     static const char *const keys[] = {"title", "draw", "sql", "table", "red", "unit", "width", NULL};
     static const char *const drawings[] = {"figure", "lines", "bars", "table", "grid", "map", NULL};
-    if (!check_map(reader, map, "a panel", keys, default_table != NULL ? 3 : 4) ||
+    if (!check_map(reader, map, "a panel", keys, 3) ||
         !check_word(reader, weir_yaml_get(map, "draw"), "drawing", drawings)) {
         return false;
     }

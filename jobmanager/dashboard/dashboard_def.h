@@ -27,7 +27,7 @@ struct weir_red_rule {
 struct weir_panel_def {
     const char *title, *draw, *unit;
     uint32_t width;                      /* in twelfths of the page */
-    const struct weir_yaml *table, *sql; /* scalars, with their places in the file */
+    const struct weir_yaml *table, *sql; /* scalars, with their places in the file; without a table, the query reads materialized views */
     struct weir_red_rule red;
 };
 

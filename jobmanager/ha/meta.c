@@ -128,6 +128,7 @@ static enum weir_meta_change apply_submit(struct weir_meta *meta, const struct w
     meta->jobs[meta->njobs++] = job;
     void *replaced = weir_hmap_put(meta->by_id, weir_slice_str(job->id), job);
     weir_assert(replaced == NULL);
+    weir__meta_views_add_job(meta, job);
     return WEIR_META_SUBMITTED;
 }
 
@@ -544,12 +545,15 @@ static enum weir_meta_change apply_catalog(struct weir_meta *meta, const struct 
     if (meta->level < WEIR_LEVEL_0_2 || (restoring && meta->catalog.count > 0)) {
         return WEIR_META_IGNORED;
     }
+    struct weir_stored_change change = {record->u.catalog.entries, (uint32_t)record->u.catalog.count};
+    bool serves = change.count == 1 && change.entries[0].kind == WEIR_STORED_SERVE;
     if (restoring) {
         weir_stored_catalog_copy(&record->u.catalog, &meta->catalog);
-        return WEIR_META_CATALOG_CHANGED;
+    } else if (serves ? !weir__meta_views_serve(meta, change.entries) : !weir_stored_catalog_apply(&meta->catalog, change)) {
+        return WEIR_META_IGNORED;
     }
-    struct weir_stored_change change = {record->u.catalog.entries, (uint32_t)record->u.catalog.count};
-    return weir_stored_catalog_apply(&meta->catalog, change) ? WEIR_META_CATALOG_CHANGED : WEIR_META_IGNORED;
+    weir__meta_views_assign_roles(meta);
+    return WEIR_META_CATALOG_CHANGED;
 }
 
 static enum weir_meta_change apply_alerts(struct weir_meta *meta, const struct weir_ha_record *record, bool restoring)

@@ -48,6 +48,7 @@
 #include "jobmanager/ha/meta_releases.h"
 #include "jobmanager/ha/meta_savepoints.h"
 #include "jobmanager/ha/meta_secrets.h"
+#include "jobmanager/ha/meta_views.h"
 #include "proto/ha_codec.h"
 
 enum { WEIR_META_REMOVED_MAX = 32 };
@@ -116,6 +117,8 @@ struct weir_meta_job {
     size_t nckpts, ckpts_cap;
     struct weir_meta_savepoints savepoints;
     struct weir_meta_past past;
+    uint64_t view_id; /* of the materialized view that it maintains, or 0 */
+    enum weir_view_role view_role;
 };
 
 /* A JobManager. */

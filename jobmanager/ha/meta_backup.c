@@ -54,6 +54,7 @@ static bool import_state(struct weir_meta *meta, struct weir_slice state)
         const struct weir_meta before = *meta;
         move_contents(meta, imported);
         move_contents(imported, &before);
+        weir__meta_views_assign_roles(meta);
     }
     weir_meta_destroy(imported);
     return fits;

@@ -156,6 +156,9 @@ static const char *tell_catalog(const struct telling *t)
                               : weir_arena_fmt(t->arena, "was renamed to %s", name_entry(stored, t->arena));
     }
     t->event->subject = stored == NULL ? "" : name_entry(stored, t->arena);
+    if (stored != NULL && stored->kind == WEIR_STORED_SERVE) {
+        return weir_arena_fmt(t->arena, "is served by job %s", stored->job_id);
+    }
     return stored == NULL ? NULL : "was stored in the catalog";
 }
 

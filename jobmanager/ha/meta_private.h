@@ -1,4 +1,4 @@
-/* What meta.c and meta_backup.c share. */
+/* What meta.c, meta_backup.c and meta_views.c share. */
 #ifndef WEIR_JOBMANAGER_HA_META_PRIVATE_H
 #define WEIR_JOBMANAGER_HA_META_PRIVATE_H
 
@@ -24,9 +24,14 @@ struct weir_meta {
     struct weir_meta_releases releases;
     struct weir_meta_secrets secrets;
     struct weir_ha_backup backup;
+    uint64_t views_version;
 };
 
 void weir__meta_clear_slots(struct weir_meta_job *job);
 enum weir_meta_change weir__meta_apply_backup(struct weir_meta *meta, const struct weir_ha_backup *backup, bool restoring);
+
+void weir__meta_views_add_job(struct weir_meta *meta, struct weir_meta_job *job);
+void weir__meta_views_assign_roles(struct weir_meta *meta);                                  /* after the catalog has changed */
+bool weir__meta_views_serve(struct weir_meta *meta, const struct weir_stored_entry *change); /* false: ignored */
 
 #endif

@@ -161,15 +161,22 @@ static int64_t job_deadline_ms(const void *job)
 }
 
 /* (RELEASE-5) It may expire once another job of a project runs under its name. */
-static bool is_of_project(void *ctx, const char *job_id)
+static bool is_of_project(const struct weir_dispatcher *d, const char *job_id)
 {
-    const struct weir_dispatcher *d = ctx;
     const struct weir_meta_line *line = weir_meta_releases_line(weir_meta_releases(d->meta), job_id);
     if (weir_meta_line_project(line, job_id) == NULL) {
         return false;
     }
     const struct weir_meta_job *named = weir_meta_job_named(d->meta, weir_slice_str(weir_meta_line_current(line)->name));
     return named == NULL || weir_meta_line_project(weir_meta_releases_line(weir_meta_releases(d->meta), named->id), named->id) == NULL;
+}
+
+/* Forgetting a view's candidate would give its role to an obsolete job (VIEW-3). */
+static bool stays_listed(void *ctx, const char *job_id)
+{
+    const struct weir_dispatcher *d = ctx;
+    const struct weir_meta_job *job = weir_meta_job(d->meta, weir_slice_str(job_id));
+    return (job != NULL && (job->view_role == WEIR_VIEW_SERVING || job->view_role == WEIR_VIEW_CANDIDATE)) || is_of_project(d, job_id);
 }
 
 struct weir_dispatcher *weir_dispatcher_create(const struct weir_dispatcher_options *options)
@@ -202,7 +209,7 @@ struct weir_dispatcher *weir_dispatcher_create(const struct weir_dispatcher_opti
     d->agenda = weir_agenda_create(job_deadline_ms);
     d->ended = weir_ended_create(&(struct weir_ended_settings){
         .expiration_ms = options->expiration_ms, .hold_ms = WEIR_DISPATCHER_HOLD_MS, .jobs_max = options->jobs_max,
-        .is_kept = is_of_project, .ctx = d});
+        .is_kept = stays_listed, .ctx = d});
     return d;
 }
 

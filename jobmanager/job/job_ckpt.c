@@ -360,7 +360,11 @@ static bool retains_on_cancel(const struct weir_meta_job *meta)
 
 uint32_t weir_job_ckpt_count_kept(const struct weir_meta_job *meta)
 {
-    if (meta->nckpts == 0 || meta->state == WEIR_META_FINISHED) {
+    if (meta->view_role == WEIR_VIEW_SERVING || weir_meta_job_may_serve(meta)) { /* (VIEW-1) */
+        return (uint32_t)meta->nckpts;
+    }
+    bool is_obsolete = meta->view_role == WEIR_VIEW_OBSOLETE && weir_meta_terminal(meta->state);
+    if (meta->nckpts == 0 || meta->state == WEIR_META_FINISHED || is_obsolete) {
         return 0;
     }
     bool kept = meta->state != WEIR_META_CANCELED || meta->text[0] != '\0' || retains_on_cancel(meta);

@@ -15,6 +15,7 @@
 #include "common/plan/spec_repair.h"
 #include "common/plan/table_facts.h"
 #include "common/plan/table_marks.h"
+#include "common/plan/view_table.h"
 #include "jobmanager/plan/calc_nodes.h"
 #include "jobmanager/plan/merge_nodes.h"
 #include "jobmanager/plan/plan_options.h"
@@ -146,7 +147,8 @@ static bool sink_ignores_old_values(const struct weir_planner *planner, const st
     const struct weir_traits *rows = rel->inputs.items[0]->traits;
     struct weir_column_set primary_key = weir_column_set_of(primary_key_of(rel));
     bool same_key = rows->has_key && weir_column_set_equal(rows->key, primary_key);
-    return connector->changes == WEIR_SINK_UPSERTS && (same_key || primary_key_of(rel).count == 0) &&
+    bool counts_rows = !rows->has_key && weir_view_id(rel->u.sink.table) != 0;
+    return connector->changes == WEIR_SINK_UPSERTS && !counts_rows && (same_key || primary_key_of(rel).count == 0) &&
            !needs_materialize(planner, rel) && !weir__checksums_are_asked(planner, rel->u.sink.table);
 }
 
@@ -297,6 +299,37 @@ static bool prepare_overwrite(struct weir_physical *physical)
     return true;
 }
 
+/* Adds the state of a materialized view. Its keys are in the order of the columns, so that readers know it. */
+static struct weir_node *keep_view_rows(struct weir_physical *physical, struct weir_node *input)
+{
+    struct weir_planner *planner = physical->planner;
+    const struct weir_rel *rel = physical->rel;
+    const struct weir_table_spec *table = rel->u.sink.table;
+    const struct weir_traits *rows = rel->inputs.items[0]->traits;
+    int64_t ttl_ms = 0;
+    struct weir_error err;
+    if (weir_view_id(table) == 0) {
+        return weir__physical_refuse(physical, "table `%s` is not stored as a materialized view; use CREATE MATERIALIZED VIEW", table->name);
+    }
+    if (weir_table_option(table, WEIR_VIEW_RETENTION) != NULL && weir_connector_number(table, WEIR_VIEW_RETENTION, &ttl_ms, &err) != WEIR_OK) {
+        return weir__physical_refuse(physical, "%s", err.text);
+    }
+    struct weir_normalize_spec *spec = weir_arena_alloc(planner->arena, sizeof(*spec));
+    *spec = (struct weir_normalize_spec){.is_view = true, .counts_rows = table->nprimary_key == 0 && !rows->has_key};
+    struct weir_columns keys = spec->counts_rows
+                                   ? weir_columns_range(planner, 0, weir_rel_width(rel))
+                                   : weir_column_set_list(planner, table->nprimary_key > 0 ? weir_column_set_of(primary_key_of(rel)) : rows->key);
+    spec->keys = (struct weir_spec_keys){keys.items, keys.count, keys.count};
+    struct weir_node *node = weir__node_add(physical, WEIR_OP_NORMALIZE, WEIR_VIEW_UID, weir__physical_parallelism(physical, keys.count));
+    weir__node_read_by(physical, node, input, keys);
+    node->op.u.own = spec;
+    node->op.state_ttl_ms[0] = ttl_ms;
+    node->updates = true;
+    node->state = "the view's rows";
+    node->piles_up = spec->counts_rows && rows->updates == NULL;
+    return node;
+}
+
 static struct weir_node *sink_lower(struct weir_physical *physical, const struct weir_rel *rel, struct weir_node **inputs)
 {
     struct weir_planner *planner = physical->planner;
@@ -321,6 +354,9 @@ static struct weir_node *sink_lower(struct weir_physical *physical, const struct
     }
     if (upserter != NULL && *upserter->upserts && table->nprimary_key > 0 && !weir_connector_deletes_by_values(table)) {
         weir__merge_keep_only_keys(input);
+    }
+    if (weir_table_facts(table).is_view && (input = keep_view_rows(physical, input)) == NULL) {
+        return NULL;
     }
     const char *uid = weir__physical_uid(physical, "sink", weir__meaning_of_text(0, table->name));
     input = repair != REPAIR_NOTHING ? add_repair(physical, input, repair, uid) : input;

@@ -836,6 +836,18 @@ paths:
       x-weir: own
       summary: Cancels a SELECT.
       responses: {'202': {description: Accepted, content: {application/json: {schema: {$ref: 'schemas.yml#/Empty'}}}}}
+  /views:
+    get:
+      x-weir: own
+      summary: The materialized views and their jobs.
+      responses: {'200': {description: OK, content: {application/json: {schema: {$ref: 'schemas.yml#/MaterializedViews'}}}}}
+  /views/{view}:
+    parameters: [{name: view, in: path, required: true, schema: {type: string}}]
+    get:
+      x-weir: own
+      summary: The row of one key in a materialized view, or all rows of a small view.
+      parameters: [{name: key, in: query, schema: {type: string}}]
+      responses: {'200': {description: OK, content: {application/json: {schema: {$ref: 'schemas.yml#/ViewRows'}}}}}
   /catalog:
     get:
       x-weir: own

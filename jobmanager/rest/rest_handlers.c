@@ -26,6 +26,7 @@
 #include "jobmanager/rest/sql/rest_code.h"
 #include "jobmanager/rest/sql/rest_results.h"
 #include "jobmanager/rest/sql/rest_sql.h"
+#include "jobmanager/rest/sql/rest_materialized.h"
 #include "jobmanager/rest/sql/rest_words.h"
 #include "jobmanager/rest/state/rest_audit.h"
 #include "jobmanager/rest/state/rest_checkpoints.h"
@@ -43,6 +44,8 @@
 #include "jobmanager/rest/watch/rest_why.h"
 
 const struct weir_rest_route weir_rest_routes[] = {
+    {"GET", "/views/:name", weir_rest_materialized_get, WEIR_REST_LEADER, WEIR_REST_READER},
+    {"GET", "/views", weir_rest_materialized_list, WEIR_REST_LEADER, WEIR_REST_ANY_ROLE},
     {"GET", "/overview", weir_rest_daemons_get_overview, WEIR_REST_LEADER, WEIR_REST_VIEWER},
     {"GET", "/openapi.yml", weir_rest_openapi_get, WEIR_REST_ANYBODY, WEIR_REST_VIEWER},
     {"GET", "/schemas.yml", weir_rest_openapi_get_schemas, WEIR_REST_ANYBODY, WEIR_REST_VIEWER},
@@ -135,12 +138,12 @@ const struct weir_rest_route weir_rest_routes[] = {
     {"DELETE", "/dashboards/:name", weir_rest_dashboards_delete, WEIR_REST_LEADER, WEIR_REST_OPERATOR},
     {"GET", "/dashboards/:name/panels/:number", weir_rest_dashboards_get, WEIR_REST_ANYBODY, WEIR_REST_VIEWER},
     {"PUT", "/code/:sha256", weir_rest_code_put, WEIR_REST_LEADER, WEIR_REST_OPERATOR},
-    {"POST", "/sql", weir_rest_sql_post, WEIR_REST_LEADER, WEIR_REST_OPERATOR},
+    {"POST", "/sql", weir_rest_sql_post, WEIR_REST_LEADER, WEIR_REST_READER},
     {"POST", "/sql/check", weir_rest_sql_check, WEIR_REST_LEADER, WEIR_REST_VIEWER},
     {"POST", "/sql/plan", weir_rest_sql_plan, WEIR_REST_LEADER, WEIR_REST_OPERATOR},
     {"GET", "/sql/words", weir_rest_words_get, WEIR_REST_ANYBODY, WEIR_REST_VIEWER},
-    {"GET", "/sql/results/:id", weir_rest_results_get, WEIR_REST_LEADER, WEIR_REST_OPERATOR},
-    {"DELETE", "/sql/results/:id", weir_rest_results_delete, WEIR_REST_LEADER, WEIR_REST_OPERATOR},
+    {"GET", "/sql/results/:id", weir_rest_results_get, WEIR_REST_LEADER, WEIR_REST_READER},
+    {"DELETE", "/sql/results/:id", weir_rest_results_delete, WEIR_REST_LEADER, WEIR_REST_READER},
     {"GET", "/cluster", weir_rest_daemons_get_cluster, WEIR_REST_LEADER_IF_ANY, WEIR_REST_VIEWER},
     {"GET", "/cluster/decommission", weir_rest_maintenance_get, WEIR_REST_LEADER, WEIR_REST_VIEWER},
     {"POST", "/cluster/decommission", weir_rest_maintenance_post, WEIR_REST_LEADER, WEIR_REST_OPERATOR},
@@ -161,7 +164,7 @@ const struct weir_rest_route weir_rest_routes[] = {
     {"GET", "/jobmanager/environment", weir_rest_flink_get_environment, WEIR_REST_ANYBODY, WEIR_REST_VIEWER},
     {"GET", "/jobmanager/config", weir_rest_daemons_get_config, WEIR_REST_ANYBODY, WEIR_REST_VIEWER},
     {"GET", "/jobmanager/leader", weir_rest_daemons_get_leader, WEIR_REST_ANYBODY, WEIR_REST_VIEWER},
-    {"GET", "/whoami", weir_rest_whoami, WEIR_REST_ANYBODY, WEIR_REST_VIEWER},
+    {"GET", "/whoami", weir_rest_whoami, WEIR_REST_ANYBODY, WEIR_REST_ANY_ROLE},
     {"GET", "/jobmanager/log", weir_rest_logs_get_jobmanager, WEIR_REST_ANYBODY, WEIR_REST_OPERATOR},
     {"GET", "/jobmanager/metrics", weir_rest_metrics_get_jobmanager, WEIR_REST_LEADER_AT_LENGTH, WEIR_REST_VIEWER},
     {"GET", "/metrics", weir_rest_metrics_get, WEIR_REST_LEADER_AT_LENGTH, WEIR_REST_VIEWER},
@@ -170,20 +173,20 @@ const struct weir_rest_route weir_rest_routes[] = {
     {"GET", "/alerts", weir_rest_alerts_get, WEIR_REST_LEADER, WEIR_REST_VIEWER},
     {"PUT", "/log-level", weir_rest_logs_put_level, WEIR_REST_LEADER, WEIR_REST_OPERATOR},
     /* Flink's SQL Gateway. */
-    {"GET", "/v3/info", weir_gateway_get_info, WEIR_REST_ANYBODY, WEIR_REST_OPERATOR},
-    {"GET", "/v3/api_versions", weir_gateway_get_versions, WEIR_REST_ANYBODY, WEIR_REST_OPERATOR},
-    {"POST", "/v3/sessions", weir_gateway_open_session, WEIR_REST_LEADER_UNSEEN, WEIR_REST_OPERATOR},
-    {"GET", "/v3/sessions/:session", weir_gateway_get_config, WEIR_REST_LEADER_UNSEEN, WEIR_REST_OPERATOR},
-    {"DELETE", "/v3/sessions/:session", weir_gateway_close_session, WEIR_REST_LEADER_UNSEEN, WEIR_REST_OPERATOR},
-    {"POST", "/v3/sessions/:session/heartbeat", weir_gateway_heartbeat, WEIR_REST_LEADER_UNSEEN, WEIR_REST_OPERATOR},
-    {"POST", "/v3/sessions/:session/configure-session", weir_gateway_configure_session, WEIR_REST_LEADER_UNSEEN, WEIR_REST_OPERATOR},
-    {"GET", "/v3/sessions/:session/complete-statement", weir_gateway_complete, WEIR_REST_LEADER_UNSEEN, WEIR_REST_OPERATOR},
-    {"POST", "/v3/sessions/:session/statements", weir_gateway_execute, WEIR_REST_LEADER_UNSEEN, WEIR_REST_OPERATOR},
-    {"GET", "/v3/sessions/:session/operations/:operation/status", weir_gateway_get_status, WEIR_REST_LEADER_UNSEEN, WEIR_REST_OPERATOR},
-    {"GET", "/v3/sessions/:session/operations/:operation/result/:token", weir_gateway_fetch, WEIR_REST_LEADER_UNSEEN, WEIR_REST_OPERATOR},
-    {"POST", "/v3/sessions/:session/operations/:operation/cancel", weir_gateway_cancel, WEIR_REST_LEADER_UNSEEN, WEIR_REST_OPERATOR},
+    {"GET", "/v3/info", weir_gateway_get_info, WEIR_REST_ANYBODY, WEIR_REST_READER},
+    {"GET", "/v3/api_versions", weir_gateway_get_versions, WEIR_REST_ANYBODY, WEIR_REST_READER},
+    {"POST", "/v3/sessions", weir_gateway_open_session, WEIR_REST_LEADER_UNSEEN, WEIR_REST_READER},
+    {"GET", "/v3/sessions/:session", weir_gateway_get_config, WEIR_REST_LEADER_UNSEEN, WEIR_REST_READER},
+    {"DELETE", "/v3/sessions/:session", weir_gateway_close_session, WEIR_REST_LEADER_UNSEEN, WEIR_REST_READER},
+    {"POST", "/v3/sessions/:session/heartbeat", weir_gateway_heartbeat, WEIR_REST_LEADER_UNSEEN, WEIR_REST_READER},
+    {"POST", "/v3/sessions/:session/configure-session", weir_gateway_configure_session, WEIR_REST_LEADER_UNSEEN, WEIR_REST_READER},
+    {"GET", "/v3/sessions/:session/complete-statement", weir_gateway_complete, WEIR_REST_LEADER_UNSEEN, WEIR_REST_READER},
+    {"POST", "/v3/sessions/:session/statements", weir_gateway_execute, WEIR_REST_LEADER_UNSEEN, WEIR_REST_READER},
+    {"GET", "/v3/sessions/:session/operations/:operation/status", weir_gateway_get_status, WEIR_REST_LEADER_UNSEEN, WEIR_REST_READER},
+    {"GET", "/v3/sessions/:session/operations/:operation/result/:token", weir_gateway_fetch, WEIR_REST_LEADER_UNSEEN, WEIR_REST_READER},
+    {"POST", "/v3/sessions/:session/operations/:operation/cancel", weir_gateway_cancel, WEIR_REST_LEADER_UNSEEN, WEIR_REST_READER},
     {"DELETE", "/v3/sessions/:session/operations/:operation/close", weir_gateway_close_operation,
-     WEIR_REST_LEADER_UNSEEN, WEIR_REST_OPERATOR},
+     WEIR_REST_LEADER_UNSEEN, WEIR_REST_READER},
     /* Flink's paths with nothing behind them. */
     {"GET", "/jars", weir_rest_absent_get_jars, WEIR_REST_ANYBODY, WEIR_REST_VIEWER},
     {"GET", "/datasets", weir_rest_absent_get_datasets, WEIR_REST_ANYBODY, WEIR_REST_VIEWER},

@@ -42,11 +42,16 @@ enum weir_rest_who {
  *     takes it out of failures. Dashboards are made to be shown, so a viewer sees their panels.
  * [RIGHTS-3] POST /ingest needs no token. It only names the TaskManager that listens, which asks
  *     for the table's own token.
+ * [RIGHTS-4] As an exception, a reader may query materialized views, and do nothing else. Its scripts are
+ *     restricted (VIEW-5), and it fetches only its own results. A standby never forwards its requests,
+ *     since an older leader would not know the role.
  */
 enum weir_rest_role {
     WEIR_REST_OPERATOR = 0,
     WEIR_REST_VIEWER, /* or an operator */
     WEIR_REST_OPEN,   /* no token is needed, and the handler gets no body */
+    WEIR_REST_READER, /* or an operator */
+    WEIR_REST_ANY_ROLE,
 };
 
 struct weir_rest_route {
@@ -69,6 +74,7 @@ struct weir_rest_request {
     struct weir_route_params params;
     char user[WEIR_REST_USER_BYTES_MAX]; /* the name of the sender's token; empty where there are no tokens */
     bool is_viewer;                      /* the sender may only read, and sees no bytes of records */
+    bool is_reader;                      /* (RIGHTS-4) */
     bool is_forwarded;                   /* a standby has passed it on (rest_forward.h) */
     uint64_t jm_thread;                  /* weir_thread_self of the JobManager's thread */
     struct weir_http_request *http; /* queries, headers, body: common/net/http_server.h */

@@ -148,8 +148,8 @@ void weir_rest_reply_not_leading(struct weir_rest_request *request)
                                "no leader is elected: a majority of the JobManagers has to run and reach each other; running jobs continue, try again");
     } else if (request->is_forwarded) {
         weir_rest_reply_errors(request, 503, "another JobManager has just become the leader; nothing was carried out, try again");
-    } else if (request->route->who == WEIR_REST_LEADER_UNSEEN ||
-               (weir_rest_forward_is_wanted(request->http) && request->route->role != WEIR_REST_OPEN)) {
+    } else if (!request->is_reader && (request->route->who == WEIR_REST_LEADER_UNSEEN ||
+                                       (weir_rest_forward_is_wanted(request->http) && request->route->role != WEIR_REST_OPEN))) {
         weir_rest_forward(request->jm, request->http, request->user, request->is_viewer);
         weir_free(request);
     } else {
@@ -317,12 +317,30 @@ static void refuse(struct weir_http_request *http, bool path_known)
     weir_free(text);
 }
 
+static const char *role_of(const struct weir_rest_request *request)
+{
+    return request->is_reader ? "reader" : request->is_viewer ? "viewer" : "operator";
+}
+
+static bool is_allowed(const struct weir_rest_request *request)
+{
+    switch (request->route->role) {
+    case WEIR_REST_OPERATOR: return !request->is_viewer && !request->is_reader;
+    case WEIR_REST_VIEWER: return !request->is_reader;
+    case WEIR_REST_READER: return !request->is_viewer;
+    case WEIR_REST_OPEN:
+    case WEIR_REST_ANY_ROLE: return true;
+    }
+    return false;
+}
+
 /* Finds the row, and makes the request if the user's role allows it. NULL: answered. */
-static struct weir_rest_request *request_create(struct weir_rest *rest, struct weir_http_request *http, const char *user, bool is_viewer)
+static struct weir_rest_request *request_create(struct weir_rest *rest, struct weir_http_request *http, const char *user, bool is_viewer,
+                                                bool is_reader)
 {
     struct weir_rest_request *request = weir_calloc(1, sizeof(*request));
     *request = (struct weir_rest_request){
-        .rest = rest, .jm = rest->jm, .log = rest->log, .is_viewer = is_viewer, .jm_thread = rest->jm_thread, .http = http};
+        .rest = rest, .jm = rest->jm, .log = rest->log, .is_viewer = is_viewer, .is_reader = is_reader, .jm_thread = rest->jm_thread, .http = http};
     (void)snprintf(request->user, sizeof(request->user), "%s", user);
     bool path_known;
     request->route = find_route(weir_http_request_method(http), weir_http_request_path(http), &request->params, &path_known);
@@ -331,8 +349,8 @@ static struct weir_rest_request *request_create(struct weir_rest *rest, struct w
         refuse(http, path_known);
         return NULL;
     }
-    if (is_viewer && request->route->role == WEIR_REST_OPERATOR) {
-        char *text = weir_strfmt("%s has the role viewer, and %s %s needs the role operator", request->user, request->route->method,
+    if (!is_allowed(request)) {
+        char *text = weir_strfmt("%s has the role %s, and %s %s needs the role operator", request->user, role_of(request), request->route->method,
                                  request->route->pattern);
         weir_rest_reply_errors(request, 403, text);
         weir_free(text);
@@ -414,7 +432,7 @@ static void http_on_request(void *ctx, struct weir_http_request *http)
         weir_rest_access_refuse(http, &verdict);
         return;
     }
-    struct weir_rest_request *request = request_create(rest, http, verdict.user, verdict.is_viewer);
+    struct weir_rest_request *request = request_create(rest, http, verdict.user, verdict.is_viewer, verdict.is_reader);
     if (request != NULL) {
         post(request);
     }
@@ -429,7 +447,7 @@ static void serve_forwarded(void *ctx, struct weir_http_request *http, const cha
                                            "rest.tokens.file on every JobManager");
         return;
     }
-    struct weir_rest_request *request = request_create(rest, http, user, is_viewer);
+    struct weir_rest_request *request = request_create(rest, http, user, is_viewer, false);
     if (request != NULL) {
         request->is_forwarded = true;
         handle_on_mailbox(NULL, request);
@@ -457,7 +475,7 @@ void weir_rest_whoami(struct weir_rest_request *request)
     bool has_problem = weir_rest_access_problem(request->rest->access, &problem);
     weir_rest_reply_json_take(request, 200,
                               json_pack("{s:b, s:s?, s:s, s:o?}", "tokens", weir_rest_access_has_tokens(request->rest->access), "name",
-                                        request->user[0] != '\0' ? request->user : NULL, "role", request->is_viewer ? "viewer" : "operator",
+                                        request->user[0] != '\0' ? request->user : NULL, "role", role_of(request),
                                         "problem", has_problem ? weir_rest_text(weir_slice_str(problem.text)) : NULL));
 }
 

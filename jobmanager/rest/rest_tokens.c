@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <strings.h>
 
-enum { PROXIES_MAX = 32, SUSPECTS_MAX = 256, HOMES_MAX = 4, MINUTE_MS = 60000, REQUEST_MS = 1000 / WEIR_REST_REQUESTS_PER_S };
+enum { PROXIES_MAX = 32, SUSPECTS_MAX = 256, HOMES_MAX = 4, MINUTE_MS = 60000, SECOND_US = 1000000 };
 
 struct network {
     struct weir_http_peer address;
@@ -24,7 +24,7 @@ struct suspect {
 
 /* What is remembered of a name. */
 struct usage {
-    int64_t paid_until_ms;                  /* each request moves it on by REQUEST_MS */
+    int64_t paid_until_us;                  /* each request moves it on by its share of a second */
     struct weir_http_peer homes[HOMES_MAX]; /* the addresses from which it was accepted last */
     uint32_t next_home;
 };
@@ -34,7 +34,7 @@ struct weir_rest_tokens {
     uint32_t nproxies;
     struct weir_token_file file;
     struct usage *usages; /* one for each entry of the file */
-    int64_t others_paid_until_ms[SUSPECTS_MAX]; /* of the names that "*" stands for, by their hashes */
+    int64_t others_paid_until_us[SUSPECTS_MAX]; /* of the names that "*" stands for, by their hashes */
     struct suspect suspects[SUSPECTS_MAX];
 };
 
@@ -191,7 +191,7 @@ static const struct weir_token_entry *judge_proxy_user(const struct weir_rest_to
     const struct weir_token_entry *entry = weir_token_file_find_name(&tokens->file, name);
     /* A damaged line may be this user's, with a lesser role than everybody else has. */
     const struct weir_token_entry *others = weir_token_file_find_name(&tokens->file, "*");
-    if (entry == NULL && others != NULL && !(others->is_operator && tokens->file.damaged > 0)) {
+    if (entry == NULL && others != NULL && !((others->is_operator || others->is_reader) && tokens->file.damaged > 0)) {
         entry = others;
     }
     if (entry == NULL) {
@@ -213,20 +213,22 @@ void weir_rest_tokens_judge(struct weir_rest_tokens *tokens, const struct weir_r
         return;
     }
     const char *name = by_proxy ? claim->proxy_user : entry->name;
-    int64_t *paid_until_ms = strcmp(entry->name, "*") == 0
-                                 ? &tokens->others_paid_until_ms[weir_hash_slice(weir_slice_str(name), 0) % SUSPECTS_MAX]
-                                 : &tokens->usages[entry - tokens->file.entries].paid_until_ms;
+    int64_t *paid_until_us = strcmp(entry->name, "*") == 0
+                                 ? &tokens->others_paid_until_us[weir_hash_slice(weir_slice_str(name), 0) % SUSPECTS_MAX]
+                                 : &tokens->usages[entry - tokens->file.entries].paid_until_us;
     if (!claim->is_paced) {
-        int64_t next_ms = (*paid_until_ms > now_ms ? *paid_until_ms : now_ms) + REQUEST_MS;
-        if (next_ms - now_ms > WEIR_REST_REQUESTS_BURST * REQUEST_MS) {
+        int rate = entry->is_reader ? WEIR_REST_READER_REQUESTS_PER_S : WEIR_REST_REQUESTS_PER_S;
+        int64_t now_us = now_ms * 1000, next_us = (*paid_until_us > now_us ? *paid_until_us : now_us) + SECOND_US / rate;
+        if (next_us - now_us > WEIR_REST_REQUESTS_BURST * (SECOND_US / WEIR_REST_REQUESTS_PER_S)) {
             out_verdict->status = 429;
             out_verdict->retry_after_s = 1;
             (void)weir_error_set(&out_verdict->why, WEIR_LIMIT, "%s has sent more than %d requests a second; nothing was carried out, try again",
-                                 name, WEIR_REST_REQUESTS_PER_S);
+                                 name, rate);
             return;
         }
-        *paid_until_ms = next_ms;
+        *paid_until_us = next_us;
     }
     (void)snprintf(out_verdict->user, sizeof(out_verdict->user), "%s", name);
-    out_verdict->is_viewer = !entry->is_operator;
+    out_verdict->is_viewer = !entry->is_operator && !entry->is_reader;
+    out_verdict->is_reader = entry->is_reader;
 }

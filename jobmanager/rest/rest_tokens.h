@@ -9,7 +9,7 @@
  *     still served, so one broken script does not sign out everybody behind the same proxy.
  * [TOKENS-3] A name has WEIR_REST_REQUESTS_PER_S requests a second, and may save up
  *     WEIR_REST_REQUESTS_BURST. The limit is against accidents, so it leaves out the polling of
- *     `weir`, which waits for each answer.
+ *     `weir`, which waits for each answer. A reader, which is usually an application, has a higher rate.
  */
 #ifndef WEIR_JOBMANAGER_REST_REST_TOKENS_H
 #define WEIR_JOBMANAGER_REST_REST_TOKENS_H
@@ -17,7 +17,7 @@
 #include "common/net/http_server.h"
 #include "common/net/token_file.h"
 
-enum { WEIR_REST_WRONG_TOKENS_MAX = 10, WEIR_REST_REQUESTS_PER_S = 50, WEIR_REST_REQUESTS_BURST = 250 };
+enum { WEIR_REST_WRONG_TOKENS_MAX = 10, WEIR_REST_REQUESTS_PER_S = 50, WEIR_REST_REQUESTS_BURST = 250, WEIR_REST_READER_REQUESTS_PER_S = 5000 };
 
 struct weir_rest_tokens;
 
@@ -34,7 +34,7 @@ struct weir_rest_verdict {
     uint32_t retry_after_s;
     struct weir_error why;
     char user[WEIR_TOKEN_NAME_MAX + 1];
-    bool is_viewer;
+    bool is_viewer, is_reader;
 };
 
 /* proxies: addresses and networks, "10.0.0.1, 10.1.0.0/16". Nobody has a token yet. INVALID. */

@@ -144,7 +144,7 @@ RestoreReport:
 WhoAmI:
   type: object
   required: [tokens, name, role, problem]
-  properties: {tokens: {type: boolean, description: Whether this cluster asks for tokens.}, name: {type: [string, 'null']}, role: {enum: [viewer, operator]},
+  properties: {tokens: {type: boolean, description: Whether this cluster asks for tokens.}, name: {type: [string, 'null']}, role: {enum: [viewer, reader, operator]},
                problem: {type: [string, 'null'], description: What is wrong with this JobManager's file of tokens or its web.pem.}}
 TaskManagers: {type: object, required: [taskmanagers], properties: {taskmanagers: {type: array, items: {$ref: '#/TaskManager'}}}}
 TaskManager:
@@ -891,6 +891,21 @@ KeyRows:
   required: [jobid, operator, checkpoint, timestamp, rows, truncated]
   properties: {jobid: {type: string}, operator: {type: string}, checkpoint: {type: integer}, timestamp: {type: integer},
                rows: {type: array, items: {}}, truncated: {type: boolean}}
+MaterializedViews:
+  type: object
+  required: [views]
+  properties: {views: {type: array, items: {$ref: '#/MaterializedView'}}}
+MaterializedView:
+  type: object
+  required: [database, name, status, timestamp, jobId, jobName, next]
+  properties: {database: {type: string}, name: {type: string}, status: {enum: [STARTING, RUNNING, FINISHED, STOPPED, FAILED]},
+               timestamp: {type: [integer, 'null'], description: When the served checkpoint began.},
+               jobId: {type: [string, 'null']}, jobName: {type: [string, 'null']},
+               next: {type: [string, 'null'], description: A sentence about the job that is to replace the serving one.}}
+ViewRows:
+  type: object
+  required: [timestamp, rows]
+  properties: {timestamp: {type: integer, description: When the served checkpoint began.}, rows: {type: array, items: {}}}
 Fate: {enum: [kept, converted, new, lost]}
 FromNowOn: {type: boolean, description: 'The state is taken over, but differs from what the new job would have built up by itself.'}
 TableChanges:
@@ -1071,6 +1086,8 @@ SqlResult:
                jobName: {type: [string, 'null']}, resultId: {type: [string, 'null']}, updating: {type: boolean}, bounded: {type: boolean},
                summary: {type: string}, triggerId: {type: string}, grows: {type: boolean, description: Whether some of the job's state grows without end.},
                checkpoints: {type: boolean, description: Whether the job takes checkpoints.},
+               column: {type: integer, description: Where a query begins in its line.},
+               view: {type: string, description: The materialized view that the job maintains.},
                sink: {type: [string, 'null'], description: 'In a preview, the table that would get the rows.'}}
 Column: {type: object, required: [name, type], properties: {name: {type: string}, type: {type: string}, nullable: {type: boolean}}}
 SqlRows:

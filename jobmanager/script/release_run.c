@@ -225,6 +225,8 @@ static void plan_text(void *ctx)
             weir_jobgraph_destroy(run->graph);
             run->graph = NULL;
         }
+    } else if (run->order.planned != NULL) {
+        rc = weir_release_plan_decode(run->order.planned->graph, &run->graph, &err);
     } else if (release->language == WEIR_RELEASE_SQL) {
         plan_script(run);
     } else {
@@ -269,6 +271,10 @@ static enum weir_rc draft_release(struct release_run *run, const struct weir_job
         draft.graph = model->graph;
         draft.parallelism = model->parallelism;
         run->rescaling = weir_jm_releases_rescaling(run->jm, line, order->back_to);
+    } else if (order->planned != NULL) {
+        draft.language = order->planned->language;
+        draft.text = order->planned->text;
+        draft.explain = order->planned->explain;
     } else if (order->has_language) {
         draft.language = order->language;
     }

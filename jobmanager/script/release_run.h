@@ -34,11 +34,12 @@ struct weir_release_outcome {
 /* All that it points to is borrowed until `done` is called. */
 struct weir_release_order {
     const char *user;
-    const char *job_id;                   /* for the new job; a repeated request has the same */
-    uint64_t request_hash;                /* tells a repeated request from another one with that id */
-    uint32_t back_to;                     /* the release to go back to; 0 releases the text */
-    struct weir_script_question question; /* its text, session, files and name */
-    bool has_language, has_parallelism;   /* otherwise the current release's is kept */
+    const char *job_id;                    /* for the new job; a repeated request has the same */
+    uint64_t request_hash;                 /* tells a repeated request from another one with that id */
+    uint32_t back_to;                      /* the release to go back to; 0 releases the text */
+    struct weir_script_question question;  /* its text, session, files and name */
+    const struct weir_ha_release *planned; /* not NULL: its language, text, explain and graph replace the question */
+    bool has_language, has_parallelism;    /* otherwise the current release's is kept */
     enum weir_release_language language;
     uint32_t parallelism;
     struct weir_job_start start; /* without a folder */

@@ -221,6 +221,7 @@ enum weir_rc weir_script_init(struct weir_script *script, const struct weir_scri
     }
     const struct weir_sql_preview preview = {.from_last = question->from_last, .user = options->user, .level = options->level};
     script->is_preview = question->is_preview;
+    script->reads_only_views = options->reads_only_views;
     struct weir_slice request_id = question->request_id.data != NULL ? question->request_id : weir_slice_str(options->request_id);
     uint64_t run_id = weir_hash_slice(request_id, script->hash[0]);
     struct weir_inquiry *inquiry = options->inquiry;
@@ -239,6 +240,7 @@ enum weir_rc weir_script_init(struct weir_script *script, const struct weir_scri
                                                                    .earlier = options->earlier,
                                                                    .running_copy = options->running_copy,
                                                                    .ends_part = ends_request,
+                                                                   .reads_only_views = options->reads_only_views,
                                                                    .gets_state = question->start.dir != NULL || options->only_checks,
                                                                    .answers = inquiry != NULL ? &inquiry->answers : NULL,
                                                                    .preview = question->is_preview ? &preview : NULL});

@@ -46,6 +46,7 @@ struct weir_script_job {
 struct weir_script {
     struct weir_sql_plan *plan;   /* the members below are set only if it has no problems */
     bool is_preview;
+    bool reads_only_views;
     bool resumes;                 /* a job of the script starts from a savepoint */
     struct weir_script_job *jobs; /* one for each result of the plan */
     uint32_t from, end;           /* the statements that this request covers */
@@ -64,6 +65,7 @@ struct weir_script_options {
     const char *request_id; /* for a question that has none */
     const char *user;       /* who asks; needed for a preview */
     bool only_checks;       /* no statement will run */
+    bool reads_only_views;  /* (VIEW-5) */
     struct weir_inquiry *inquiry; /* NULL: nobody answers the planner's questions */
     const struct weir_jobgraph *earlier;    /* these two as in struct weir_sql_request; successor.h sets them */
     struct weir_running_copy *running_copy;

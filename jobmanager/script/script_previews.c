@@ -27,7 +27,8 @@ void weir_script_previews_limit(struct weir_jm *jm, const char *user)
             weir_jm_job_view(jm, i, &job);
         }
         const char *owner = weir_preview_user(job.graph);
-        if (owner == NULL || strcmp(owner, user) != 0 || (job.state != WEIR_JOB_CREATED && job.state != WEIR_JOB_RUNNING)) {
+        if (owner == NULL || strcmp(owner, user) != 0 || !weir_preview_is_name(job.name, weir_slice_str(job.id)) ||
+            (job.state != WEIR_JOB_CREATED && job.state != WEIR_JOB_RUNNING)) {
             continue;
         }
         previews = weir_vec_grow(previews, &cap, sizeof(*previews), count + 1);

@@ -11,6 +11,7 @@
 #include "jobmanager/daemon/services/jm_savepoints.h"
 #include "jobmanager/script/script_previews.h"
 #include "jobmanager/script/script_release.h"
+#include "jobmanager/script/script_views.h"
 #include "jobmanager/script/successor.h"
 
 #include <inttypes.h>
@@ -246,17 +247,23 @@ static void run_statements(struct execution *execution)
             execution_destroy(execution);
             return;
         }
-        bool looks = result->change.count > 0 || result->graph != NULL || result->drops_table;
+        bool is_of_views = weir_script_views_applies(script, execution->at);
+        bool looks = result->change.count > 0 || result->graph != NULL || result->drops_table || is_of_views;
         if (looks && ++execution->turn_statements > TURN_STATEMENTS_MAX) {
             give_way(execution, advance);
             return;
         }
         if (!weir_script_has_stored(result, weir_jm_catalog(jm))) {
+            weir_script_views_note_drops(jm, script->plan, result);
             store(execution, result->change);
             return;
         }
         if (is_order_due(execution, result)) {
             weir_jm_question_ask(jm, result->order, order_on_answer, execution);
+            return;
+        }
+        if (is_of_views) {
+            weir_script_views_run(jm, execution->order.user, &execution->script, execution->at, submit_on_done, execution);
             return;
         }
         switch (result->kind) {
@@ -318,7 +325,8 @@ static void check_names(struct execution *execution)
         struct weir_error err;
         if (weir_jm_teams_check_owner(execution->jm, execution->order.user, "", result->graph->name, &err) != WEIR_OK) {
             weir_sql_problem(&plan->problems, result->pos, "%s", err.text);
-        } else if (holder != NULL && strcmp(holder, script->jobs[i].id) != 0) {
+        } else if (holder != NULL && strcmp(holder, script->jobs[i].id) != 0 &&
+                   !weir_script_views_settles_name(execution->jm, result->graph)) {
             weir_sql_problem(&plan->problems, result->pos,
                              "a job named \"%s\" is running (%s): stop it, or SET 'pipeline.name' to another name", result->graph->name,
                              holder);
@@ -337,7 +345,7 @@ static void check_names(struct execution *execution)
 /* Returns true if the script must be planned again when that savepoint is open. A check reads no files. */
 static bool want_savepoint(struct execution *execution, const char *dir)
 {
-    if (dir == NULL || execution->savepoint_dir != NULL || execution->order.only_checks) {
+    if (dir == NULL || execution->savepoint_dir != NULL || execution->order.only_checks || execution->order.reads_only_views) {
         return false;
     }
     execution->savepoint_dir = weir_strdup(dir);
@@ -459,6 +467,7 @@ void weir_script_run(struct weir_jm *jm, const struct weir_script_order *order)
                                                       .catalog = &execution->catalog,
                                                       .user = order->user,
                                                       .only_checks = order->only_checks,
+                                                      .reads_only_views = order->reads_only_views,
                                                       .inquiry = &execution->inquiry};
     execution->inquiry.only_recalls = order->only_recalls;
     (void)snprintf(execution->request_id, sizeof(execution->request_id), "%" PRId64 " %" PRId64, weir_clock_wall_ms(clock),

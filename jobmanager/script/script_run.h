@@ -33,9 +33,10 @@ struct weir_script_order {
     /* If this is not NULL, it fills in the question on the pool thread that will plan the script.
      * A large request is thus decoded without holding up the JobManager's thread. */
     enum weir_rc (*read)(void *ctx, struct weir_script_question *out_question, struct weir_error *err);
-    const char *user;  /* owns the previews, and is named in events and releases; may be "" */
-    bool only_checks;  /* the script is planned, and no statement runs */
-    bool only_recalls; /* planning asks no TaskManager (INQUIRY-1) */
+    const char *user;      /* owns the previews, and is named in events and releases; may be "" */
+    bool only_checks;      /* the script is planned, and no statement runs */
+    bool only_recalls;     /* planning asks no TaskManager (INQUIRY-1) */
+    bool reads_only_views; /* the script is restricted (sql/view_access.h) */
     /* Called exactly once, on any thread, and perhaps before weir_script_run returns. */
     void (*done)(void *ctx, const struct weir_script_outcome *outcome);
     void *ctx;

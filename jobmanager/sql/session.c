@@ -290,7 +290,8 @@ static void report_missing(struct weir_sql_session *session, struct weir_sql_dat
         if ((weir__session_kind_of(object) == WEIR_STORED_MODEL) != wants_model) {
             continue;
         }
-        if (weir_sql_database_equals(object->database, database)) {
+        if (weir_sql_database_equals(object->database, database) ||
+            (object->materialized.id != 0 && weir__session_view(session, database, object->name) == object)) {
             WEIR_SQL_ADD(session->arena, names, object->name);
         } else if (strcmp(object->name, path->name) == 0 && object->database.stored == database.stored && object->database.outside == NULL) {
             advice = weir_arena_fmt(session->arena, "; did you mean `%s`.`%s`?", object->database.name, object->name);
@@ -331,6 +332,7 @@ static const struct weir_sql_object *find_object(struct weir_sql_session *sessio
     }
     struct weir_sql_object *object = object_in(session, home, path->name, true);
     object = object != NULL ? object : object_in(session, home, path->name, false);
+    object = object != NULL || wants_model ? object : weir__session_view(session, home, path->name);
     if (object == NULL && home.outside != NULL && !wants_model) {
         return find_outside(session, home, path);
     }
@@ -423,10 +425,17 @@ static struct weir_table_spec *make_spec(struct weir_sql_session *session, const
     if (is_outside && (catalog == NULL || !weir_catalog_def_check_additions(session, catalog, overrides))) {
         return NULL;
     }
+    if (object->materialized.id != 0 && overrides.count > 0) {
+        weir_sql_problem(session->problems, pos, "a materialized view takes no OPTIONS hint");
+        return NULL;
+    }
     session->table_database = object->database;
     struct weir_table_spec *spec = role == WEIR_ROLE_SOURCE && !is_outside
                                        ? weir_captured_table_spec(session, object->table, overrides, pos)
                                        : weir_table_def_spec(&session->context, object->table, role, overrides, pos);
+    if (spec != NULL && object->materialized.id != 0) {
+        weir__session_mark_view(session, object, role, spec);
+    }
     if (spec != NULL && role == WEIR_ROLE_SINK && object->is_made) {
         weir_table_set_option(spec, WEIR_MARK_MAKE, object->database.name, session->arena);
     }

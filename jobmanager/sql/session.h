@@ -71,6 +71,12 @@ struct weir_sql_object {
     const struct weir_table_def *table;
     const struct weir_sql_view *view;
     const struct weir_stored_entry *unparsed; /* stands for table or view until the object is used */
+    struct {
+        uint64_t id;       /* 0: the object is not a materialized view */
+        const char *query; /* as written; NULL if it was declared without one */
+        bool is_served;    /* it has rows, whose columns stay until a replacement has caught up */
+        bool is_replaced;  /* the script has declared it with OR REPLACE */
+    } materialized;
 };
 
 struct weir_sql_session;

@@ -58,6 +58,7 @@ struct weir_sql_session {
     bool redefined; /* the script has changed, hidden or dropped a table or view */
     bool replaying; /* the statements are those of a saved session, whose views need no check */
     const struct weir_sql_preview *preview; /* NULL: the script is meant as it is written */
+    bool reads_only_views;                  /* the request's */
     /* Of the statement that is being planned */
     struct weir_jobgraph *scratch; /* holds its rels */
     struct weir_sql_table_uses uses;
@@ -150,5 +151,15 @@ bool weir__session_defer_table(struct weir_sql_session *session, struct weir_sql
 void weir__session_note_change(struct weir_sql_session *session, struct weir_stored_entry entry);
 void weir__session_note_defined(struct weir_sql_session *session, const struct weir_sql_object *object);
 void weir__session_note_dropped(struct weir_sql_session *session, const struct weir_sql_object *object);
+
+/* The materialized view with that name in the stored database that is named like `database`, or NULL. */
+struct weir_sql_object *weir__session_view(const struct weir_sql_session *session, struct weir_sql_database database, const char *name);
+
+/* Adds the marks of common/plan/view_table.h. */
+void weir__session_mark_view(struct weir_sql_session *session, const struct weir_sql_object *view, enum weir_table_role role,
+                            struct weir_table_spec *table);
+
+/* A materialized view's text in the catalog: its table, followed by its query for people to read. */
+const char *weir__session_view_definition(struct weir_sql_session *session, const struct weir_sql_object *view);
 
 #endif

@@ -23,7 +23,8 @@ void weir__session_add_stored(struct weir_sql_session *session, const struct wei
 {
     for (size_t i = 0; i < catalog->count; i++) {
         const struct weir_stored_entry *entry = &catalog->entries[i];
-        if (!weir_stored_entry_is_in(entry, version)) {
+        bool is_hidden = session->reads_only_views && entry->view_id == 0 && entry->kind != WEIR_STORED_DATABASE;
+        if (!weir_stored_entry_is_in(entry, version) || is_hidden) {
             continue;
         }
         if (entry->kind == WEIR_STORED_FUNCTION) {
@@ -41,7 +42,8 @@ void weir__session_add_stored(struct weir_sql_session *session, const struct wei
         }
         struct weir_sql_object *object = weir_arena_alloc(session->arena, sizeof(*object));
         *object = (struct weir_sql_object){
-            .database = database, .name = weir_arena_strdup(session->arena, entry->name), .unparsed = entry};
+            .database = database, .name = weir_arena_strdup(session->arena, entry->name), .unparsed = entry,
+            .materialized = {.id = entry->view_id, .is_served = entry->job_id[0] != '\0'}};
         WEIR_SQL_ADD(session->arena, session->objects, object);
     }
 }
@@ -63,6 +65,8 @@ void weir__session_parse_stored(struct weir_sql_session *session, struct weir_sq
         const struct weir_sql_statement *statement = &statements.items[i];
         if (statement->kind == WEIR_SQL_USE) {
             current = weir__session_database_named(session, &statement->path);
+        } else if (statement->kind == WEIR_SQL_SELECT) {
+            object->materialized.query = statement->text;
         } else if (statement->kind == WEIR_SQL_CREATE_VIEW) {
             object->view = weir__session_make_view(session, statement, current);
         } else if (statement->kind == WEIR_SQL_CREATE_TABLE || statement->kind == WEIR_SQL_CREATE_MODEL) {

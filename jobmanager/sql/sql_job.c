@@ -6,6 +6,7 @@
 #include "common/plan/result_table.h"
 #include "common/plan/overwrite_clash.h"
 #include "common/plan/table_facts.h"
+#include "common/plan/view_table.h"
 #include "jobmanager/plan/plan.h"
 #include "jobmanager/plan/rel_window.h"
 #include "jobmanager/plan/traits.h"
@@ -13,6 +14,7 @@
 #include "jobmanager/sql/inferred_arithmetic.h"
 #include "jobmanager/sql/session_private.h"
 #include "jobmanager/sql/sql_show.h"
+#include "jobmanager/sql/view_access.h"
 
 #include <strings.h>
 
@@ -65,12 +67,27 @@ static const struct weir_rel *bind_insert(struct weir_planner *planner, struct w
     return collect(planner, session, weir_rel_project(planner, rows, exprs, names), sink->pos);
 }
 
-/* pipeline.name, or the name that Flink would give the job. */
+/* The materialized view that the first INSERT writes, or NULL. */
+static const struct weir_sql_object *find_written_view(const struct weir_sql_session *session, struct weir_sql_inserts inserts)
+{
+    const struct weir_sql_path *path = &inserts.items[0].table;
+    const struct weir_sql_object *view = weir__session_view(session, weir__session_database_of(session, path), path->name);
+    const struct weir_sql_object *own = weir__session_object(session, path, false);
+    return weir__session_object(session, path, true) == NULL && (own == NULL || own == view) ? view : NULL;
+}
+
+/* pipeline.name, the name of the job's view, or the name that Flink would give the job. */
 static const char *name_job(struct weir_sql_session *session, struct weir_sql_inserts inserts)
 {
     const char *given = weir_sql_settings_get(&session->settings, "pipeline.name");
     if (given != NULL || inserts.count == 0) {
         return given != NULL ? given : WEIR_COLLECT_CONNECTOR;
+    }
+    const struct weir_sql_object *view = find_written_view(session, inserts);
+    if (view != NULL) {
+        bool is_default = strcmp(view->database.name, WEIR_DEFAULT_DATABASE) == 0;
+        const char *path = is_default ? view->name : weir_arena_fmt(session->arena, "%s.%s", view->database.name, view->name);
+        return weir_sql_settings_is_job_name(path) ? path : WEIR_VIEW_CONNECTOR;
     }
     const char *name = "insert-into";
     for (uint32_t i = 0; i < inserts.count; i++) {
@@ -211,6 +228,10 @@ static const struct weir_plan *make_plan(struct weir_sql_session *session, const
         planner->options.mode = WEIR_RUNTIME_BATCH;
         sinks = bind_sinks(planner, session, statement);
     }
+    if (session->problems->reported == reported && weir_view_access_prepare(session, planner, sinks)) {
+        planner->options.mode = WEIR_RUNTIME_BATCH;
+        sinks = bind_sinks(planner, session, statement);
+    }
     check_overwrites(session, sinks);
     if (session->problems->reported != reported) {
         return NULL;
@@ -269,6 +290,9 @@ struct weir_sql_result weir_sql_job_plan(struct weir_sql_session *session, const
     /* An overwrite removes the files that it finds at its end, so it must not run beside the script's other jobs on files. */
     result.wait = (sync != NULL && strcasecmp(sync, "true") == 0) || weir_sql_job_overwrites(statement) ||
                   (session->precedes_overwrite && uses_files_and_ends(result.graph));
+    weir_view_access_check(session, result.graph, statement->pos);
+    const struct weir_sql_object *view = shows_rows ? NULL : find_written_view(session, statement->inserts);
+    result.replaces_view = view != NULL && view->materialized.is_replaced;
     result.updating = weir_plan_is_updating(plan);
     struct weir_buf keeps = {0};
     result.grows = weir_plan_describe_state(plan, &keeps);

@@ -9,12 +9,14 @@
 #include "jobmanager/sql/database_copy.h"
 #include "jobmanager/sql/ddl.h"
 #include "jobmanager/sql/function_files.h"
+#include "jobmanager/sql/materialized.h"
 #include "jobmanager/sql/outside_drop.h"
 #include "jobmanager/sql/outside_table.h"
 #include "jobmanager/sql/session_private.h"
 #include "jobmanager/sql/sql_job.h"
 #include "jobmanager/sql/sql_races.h"
 #include "jobmanager/sql/sql_show.h"
+#include "jobmanager/sql/view_access.h"
 
 _Static_assert(2 * WEIR_SQL_OBJECTS_MAX + (int)WEIR_CFG_COUNT_ < WEIR_SQL_STATEMENTS_MAX, "a saved session is a script");
 
@@ -96,7 +98,7 @@ static struct weir_sql_result stop_job(const struct weir_sql_session *session, c
                                     .savepoints_dir = weir_sql_settings_get(&session->settings, "state.savepoints.dir")};
 }
 
-static struct weir_sql_result plan_statement(struct weir_sql_session *session, const struct weir_sql_statement *statement)
+static struct weir_sql_result plan_by_kind(struct weir_sql_session *session, const struct weir_sql_statement *statement)
 {
     switch (statement->kind) {
     case WEIR_SQL_SELECT:
@@ -161,6 +163,14 @@ static struct weir_sql_result plan_statement(struct weir_sql_session *session, c
         break;
     }
     return (struct weir_sql_result){.kind = WEIR_SQL_RESULT_DONE};
+}
+
+static struct weir_sql_result plan_statement(struct weir_sql_session *session, const struct weir_sql_statement *statement)
+{
+    if (!weir_view_access_allows(session, statement)) {
+        return (struct weir_sql_result){.kind = WEIR_SQL_RESULT_DONE};
+    }
+    return weir_materialized_applies(session, statement) ? weir_materialized_plan(session, statement) : plan_by_kind(session, statement);
 }
 
 /* These statements take most of the time, and leave the session as it is. */
@@ -291,6 +301,7 @@ static void plan_script(struct weir_sql_plan *plan, const struct weir_sql_reques
     session.settings.gets_state = request->gets_state;
     session.settings.reads_tables_apart = request->reads_tables_apart;
     session.questions.answers = request->answers;
+    session.reads_only_views = session.questions.are_forbidden = request->reads_only_views;
     session.code_files = request->files;
     session.earlier = request->earlier;
     session.running_copy = request->running_copy;

@@ -36,6 +36,7 @@ struct weir_sql_request {
     const struct weir_code_files *files;    /* what the client has uploaded for the script; may be NULL */
     bool gets_state; /* the caller may start the jobs from a savepoint that the script does not name */
     bool reads_tables_apart; /* as in struct weir_plan_options */
+    bool reads_only_views;   /* the script may only query materialized views (view_access.h) */
     bool lists_all; /* for `weir check`: also finds the problems that those of a table would hide */
     const struct weir_jobgraph *earlier;    /* whose state the script's job takes over; may be NULL */
     struct weir_running_copy *running_copy; /* that job, if the rules of a running copy apply (copy_tables.h); may be NULL */

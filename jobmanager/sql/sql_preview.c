@@ -83,6 +83,7 @@ void weir_sql_preview_disarm(struct weir_sql_result *results, uint32_t count, st
         result->change = (struct weir_stored_change){0};
         result->order = (struct weir_slice){0};
         result->clash = NULL;
+        result->switched_view = 0;
         if (result->kind == WEIR_SQL_RESULT_STOP_JOB) {
             weir_sql_problem(notices, result->pos, "a preview stops no job");
             *result = (struct weir_sql_result){.kind = WEIR_SQL_RESULT_DONE, .pos = result->pos, .text = result->text};

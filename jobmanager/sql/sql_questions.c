@@ -18,6 +18,10 @@ const char *weir_sql_questions_ask(struct weir_sql_questions *questions, struct 
                                    struct weir_expr_pos pos)
 {
     struct weir_sql_problems *problems = questions->problems;
+    if (questions->are_forbidden) {
+        weir_sql_problem(problems, pos, "only materialized views can be read here");
+        return NULL;
+    }
     question.table.level = questions->level != 0 ? questions->level : WEIR_LEVEL_NEWEST;
     if (question.table.level < WEIR_LEVEL_0_6) {
         weir_sql_problem(problems, pos, "%s can be found only when all daemons have release %s; upgrade the cluster, or declare them",

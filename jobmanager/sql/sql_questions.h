@@ -25,6 +25,7 @@ struct weir_sql_questions {
     /* The statement belongs to a later request, which will ask. A job that runs before it may
      * still have to write the files in question. */
     bool defers;
+    bool are_forbidden;  /* the script may only query materialized views */
     bool follows_writer; /* an earlier job of the script writes files, and is not awaited */
 
     struct weir_sql_question_list open; /* each once; in the arena of the problems */

@@ -48,6 +48,11 @@ struct weir_sql_result {
     const char *savepoints_dir;       /* STOP_JOB: as the session has set it, or NULL */
     const char *skipped_job; /* DONE: the name that the job of a skipped INSERT would have */
 
+    /* For materialized views (script/script_views.h). */
+    bool replaces_view;     /* JOB: it may replace the job that its view has */
+    bool lists_views;       /* ROWS: the caller fills the answer's cells */
+    uint64_t switched_view; /* DONE: the caller makes this view's candidate serve it */
+
     /* For outside catalogs. */
     struct weir_slice order; /* DONE: an encoded question that makes a database or table; the caller sends it */
     bool drops_table;        /* the order drops a table instead, so the caller must heed DROP-2 (outside_drop.h) */

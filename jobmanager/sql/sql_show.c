@@ -320,7 +320,8 @@ static struct weir_sql_texts names_of(struct weir_sql_session *session, enum lis
         for (uint32_t i = 0; i < session->objects.count; i++) {
             const struct weir_sql_object *object = session->objects.items[i];
             enum weir_stored_kind has = weir__session_kind_of(object);
-            if (weir_sql_database_equals(object->database, database) && (kind == MODELS) == (has == WEIR_STORED_MODEL) &&
+            bool is_materialized = object->materialized.id != 0 && weir__session_view(session, database, object->name) == object;
+            if ((is_materialized || weir_sql_database_equals(object->database, database)) && (kind == MODELS) == (has == WEIR_STORED_MODEL) &&
                 (kind != VIEWS || has == WEIR_STORED_VIEW)) {
                 WEIR_SQL_ADD(session->arena, names, object->name);
             }
@@ -416,6 +417,10 @@ struct weir_sql_result weir_sql_show(struct weir_sql_session *session, const str
     }
     if (strcmp(subject, "JOBS") == 0 && !has_path && statement->filter.pattern == NULL) {
         return (struct weir_sql_result){.kind = WEIR_SQL_RESULT_SHOW_JOBS};
+    }
+    if ((strcmp(subject, "MATERIALIZED VIEWS") == 0 || strcmp(subject, "MATERIALIZED TABLES") == 0) && !has_path && statement->filter.pattern == NULL) {
+        static const char *const columns[] = {"view name", "status", "as of", "job name", "next job"};
+        return (struct weir_sql_result){.kind = WEIR_SQL_RESULT_ROWS, .lists_views = true, .answer = {columns, sizeof(columns) / sizeof(columns[0])}};
     }
     for (size_t i = 0; i < sizeof(lists) / sizeof(lists[0]); i++) {
         if (strcmp(subject, lists[i].subject) == 0) {

@@ -16,7 +16,7 @@ enum {
 
 struct seat {
     struct weir_query_reader *reader; /* NULL: the seat is free */
-    char *job_id;
+    char *job_id;                     /* or the folder of a savepoint */
     bool is_busy; /* the reader is lent to the pool */
     int64_t used_ms;
 };
@@ -109,7 +109,10 @@ static void start_on_run(void *ctx)
                                            .metadata_hash = message->metadata_hash,
                                            .uid = message->uid,
                                            .key = message->has_key ? key : weir_slice(NULL, 0),
-                                           .deadline_ms = asked->deadline_ms};
+                                           .deadline_ms = asked->deadline_ms,
+                                           .kind = (enum weir_state_query_kind)message->kind,
+                                           .select_graph = weir_slice(message->select_graph.data, message->select_graph.len),
+                                           .savepoint_dir = message->savepoint_dir[0] != '\0' ? message->savepoint_dir : NULL};
     struct weir_buf json = {0};
     asked->err.rc = weir_query_reader_answer(asked->seat->reader, &query, &json, &asked->err);
     Weir__Control__LogsReply reply = WEIR__CONTROL__LOGS_REPLY__INIT;
@@ -150,7 +153,8 @@ static void start_waiting(struct weir_tm_state_queries *queries)
         next = weir_list_next(&queries->waiting, node);
         struct asked *asked = WEIR_CONTAINER_OF(node, struct asked, node);
         bool is_late = now_ms >= asked->deadline_ms;
-        struct seat *seat = is_late ? NULL : find_seat(queries, asked->message->job_id);
+        const char *dir = asked->message->savepoint_dir;
+        struct seat *seat = is_late ? NULL : find_seat(queries, dir[0] != '\0' ? dir : asked->message->job_id);
         if (seat == NULL && !is_late) {
             continue;
         }

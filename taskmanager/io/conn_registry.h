@@ -42,6 +42,9 @@ const struct weir_connector *weir_conn_find(const char *name);
 /* Whether the table, as a source or a sink, may have a client with a thread (client/client.h). */
 bool weir_conn_has_client(const struct weir_table_spec *table);
 
+/* Takes every row and keeps none. */
+extern const struct weir_sink_vtable weir_discarding_sink;
+
 /* The adapters that make a source of a fetcher and of a receiver. */
 extern const struct weir_source_vtable weir__fetcher_source, weir__receiver_source;
 

@@ -103,6 +103,12 @@ enum weir_rc weir_chain_open(const struct weir_opspec *const *ops, uint32_t nops
     return WEIR_OK;
 }
 
+void weir_chain_set_output(struct weir_chain *chain, void (*take)(void *ctx, struct weir_batch *batch), void *ctx)
+{
+    chain->output_take = take;
+    chain->output_ctx = ctx;
+}
+
 static bool has_client(const struct link *link)
 {
     return link->ctx.backlog != NULL || (link->op->spec->tag == WEIR_OP_SINK && weir_conn_has_client(link->ctx.conn.table));
@@ -322,9 +328,11 @@ void weir__chain_admit_take(struct link *link, struct weir_batch *batch)
 static enum weir_rc deliver_take(struct weir_chain *chain, uint32_t index, uint32_t input, struct weir_batch *batch, struct weir_error *err)
 {
     if (index == chain->nlinks) {
-        weir_assert(chain->writer != NULL);
+        weir_assert(chain->writer != NULL || chain->output_take != NULL);
         chain->effort->spent += batch_effort(batch);
-        if (chain->ends_in_sink) {
+        if (chain->output_take != NULL) {
+            chain->output_take(chain->output_ctx, batch);
+        } else if (chain->ends_in_sink) {
             weir_writer_emit_side_take(chain->writer, WEIR_SIDE_REFUSED_ROWS, batch);
         } else {
             weir_writer_emit_take(chain->writer, batch);

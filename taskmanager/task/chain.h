@@ -57,6 +57,9 @@ enum weir_rc weir_chain_open(const struct weir_opspec *const *ops, uint32_t nops
                              struct weir_chain **out_chain, struct weir_error *err) WEIR_CHECKED;
 void weir_chain_close(struct weir_chain *chain); /* accepts NULL; none of its work is in flight */
 
+/* Gives the output batches of a chain that has neither a writer nor a sink to this function. */
+void weir_chain_set_output(struct weir_chain *chain, void (*take)(void *ctx, struct weir_batch *batch), void *ctx);
+
 /* Closes the operators that have keyed state or a client, which can take seconds. None of their work
  * is in flight. Only this function and weir_chain_close may be called afterwards. Accepts NULL. */
 void weir_chain_free_state(struct weir_chain *chain);

@@ -55,6 +55,8 @@ struct weir_chain {
     struct link *links;
     uint32_t nlinks;
     struct weir_writer *writer;
+    void (*output_take)(void *ctx, struct weir_batch *batch); /* instead of a writer; may be NULL */
+    void *output_ctx;
     struct weir_effort *effort;
     int64_t idle_value; /* of the newest IDLE, which may wait at an operator (CHAIN-5) */
     bool needs_ticks;

@@ -6,11 +6,13 @@
 #include "common/layout/state_key.h"
 #include "proto/ckpt_file.h"
 #include "proto/plan_codec.h"
+#include "proto/savepoint_file.h"
 #include "taskmanager/operators/aggregate/sessions.h"
 #include "taskmanager/operators/op_host.h"
 #include "taskmanager/state/query/state_peek.h"
 #include "taskmanager/task/savepoint/state_text.h"
 #include "taskmanager/task/snap_file.h"
+#include "taskmanager/task/view/view_query.h"
 
 struct weir_query_reader {
     struct weir_query_reader_options options;
@@ -111,19 +113,22 @@ static enum weir_rc learn_checkpoint(struct weir_query_reader *reader, const str
     return WEIR_OK;
 }
 
-/* How many of the manifest's tasks are of earlier vertices. */
-static uint32_t tasks_before(const struct weir_ckpt_manifest *manifest, uint32_t vertex)
+/* A savepoint never changes, so its reader serves nothing else. */
+static enum weir_rc learn_savepoint(struct weir_query_reader *reader, const char *dir, struct weir_error *err)
 {
-    uint32_t low = 0;
-    for (uint32_t high = manifest->nhandles; low < high;) {
-        uint32_t middle = low + (high - low) / 2;
-        if (manifest->handles[middle].vertex < vertex) {
-            low = middle + 1;
-        } else {
-            high = middle;
-        }
+    struct weir_savepoint *savepoint = NULL;
+    if (reader->graph != NULL) {
+        return WEIR_OK;
     }
-    return low;
+    if (weir_ckpt_open(reader->options.fs, dir, reader->manifest_arena, &reader->manifest, err) != WEIR_OK ||
+        weir_savepoint_open(reader->options.fs, dir, &savepoint, err) != WEIR_OK) {
+        return err->rc;
+    }
+    reader->dir = weir_strdup(dir);
+    reader->graph = weir_jobgraph_ref(savepoint->graph);
+    reader->flow = weir_flow_trace(reader->graph, reader->flow_arena);
+    weir_savepoint_destroy(savepoint);
+    return WEIR_OK;
 }
 
 /* --- one subtask's part ------------------------------------------------------------------------ */
@@ -300,8 +305,8 @@ static enum weir_rc add_key(struct asking *asking, bool is_last, struct weir_err
     const struct weir_opspec *spec = asking->node->op;
     uint32_t vertex = asking->node->vertex;
     uint32_t groups = reader->graph->vertices[vertex].max_parallelism;
-    uint32_t first = tasks_before(&reader->manifest, vertex);
-    uint32_t parallelism = tasks_before(&reader->manifest, vertex + 1) - first;
+    uint32_t first = weir_ckpt_tasks_before(&reader->manifest, vertex);
+    uint32_t parallelism = weir_ckpt_tasks_before(&reader->manifest, vertex + 1) - first;
     if (parallelism == 0 || parallelism > groups) {
         return weir_error_set(err, WEIR_CORRUPT, "%s lists %u tasks of the operator", reader->dir, parallelism);
     }
@@ -371,6 +376,25 @@ static enum weir_rc answer(struct asking *asking, const struct weir_state_query 
     return rc;
 }
 
+static enum weir_rc answer_of_view(struct asking *asking, const struct weir_state_query *query, struct weir_error *err)
+{
+    struct weir_query_reader *reader = asking->reader;
+    if (weir_query_io_check(&asking->io, err) != WEIR_OK || learn_checkpoint(reader, query, err) != WEIR_OK) {
+        return err->rc;
+    }
+    asking->io.job_id = reader->manifest.job_id;
+    asking->io.checkpoint = reader->manifest.checkpoint_id;
+    struct weir_view_query view = {.checkpoint = {.manifest = &reader->manifest, .dir = reader->dir, .io = &asking->io},
+                                   .budget = reader->options.mem, .arena = reader->scratch};
+    view.table = weir_view_of_job(reader->graph, &view.checkpoint.layout);
+    if (view.table == NULL) {
+        return weir_error_set(err, WEIR_INVALID, "the job maintains no materialized view");
+    }
+    return query->kind == WEIR_STATE_QUERY_VIEW_ROWS     ? weir_view_query_rows(&view, query->key, asking->out, err)
+           : query->kind == WEIR_STATE_QUERY_VIEW_SELECT ? weir_view_query_select(&view, query->select_graph, asking->out, err)
+                                                         : weir_view_query_positions(&view, reader->graph, asking->out, err);
+}
+
 static enum weir_rc answer_with(struct weir_query_reader *reader, const struct weir_state_query *query, struct weir_local_store *copies,
                                 struct weir_buf *out, struct weir_error *err)
 {
@@ -378,7 +402,7 @@ static enum weir_rc answer_with(struct weir_query_reader *reader, const struct w
     struct asking asking = {
         .reader = reader, .out = out,
         .io = {.fs = options->fs, .cache = reader->cache, .clock = options->clock, .deadline_ms = query->deadline_ms, .copies = copies}};
-    enum weir_rc rc = answer(&asking, query, err);
+    enum weir_rc rc = (query->kind == WEIR_STATE_QUERY_ENTRIES ? answer : answer_of_view)(&asking, query, err);
     weir_buf_fini(&asking.session_ids);
     return rc;
 }
@@ -386,7 +410,7 @@ static enum weir_rc answer_with(struct weir_query_reader *reader, const struct w
 enum weir_rc weir_query_reader_answer(struct weir_query_reader *reader, const struct weir_state_query *query, struct weir_buf *out,
                                       struct weir_error *err)
 {
-    if (learn_graph(reader, query->graph, err) != WEIR_OK) {
+    if ((query->savepoint_dir != NULL ? learn_savepoint(reader, query->savepoint_dir, err) : learn_graph(reader, query->graph, err)) != WEIR_OK) {
         return err->rc;
     }
     const struct weir_query_reader_options *options = &reader->options;

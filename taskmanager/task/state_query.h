@@ -16,6 +16,7 @@
 #include "common/base/clock.h"
 #include "common/base/mem.h"
 #include "common/fs/fs.h"
+#include "proto/state_query_kind.h"
 #include "taskmanager/state/local_store.h"
 
 enum { WEIR_STATE_QUERY_ANSWER_BYTES = 1 << 20 }; /* no row is added to an answer of this size */
@@ -36,6 +37,9 @@ struct weir_state_query {
     const char *uid;
     struct weir_slice key; /* as in common/layout/state_key.h */
     int64_t deadline_ms;   /* monotonic */
+    enum weir_state_query_kind kind; /* view/view_query.h answers all but ENTRIES */
+    struct weir_slice select_graph;
+    const char *savepoint_dir; /* not NULL: it replaces the graph and the checkpoint, in all queries of this reader */
 };
 
 struct weir_query_reader;

@@ -75,7 +75,9 @@ enum weir_rc weir__jm_panels_check_tables(struct weir_jm *jm, const struct weir_
     for (uint32_t i = 0; rc == WEIR_OK && i < def->npanels; i++) {
         struct weir_table_spec table;
         struct weir_error why;
-        if (find_table(jm, def, i, arena, &table, &why) != WEIR_OK) {
+        if (def->panels[i].table == NULL && weir_meta_level(weir_dispatcher_meta(jm->dispatcher)) < WEIR_LEVEL_0_14) {
+            rc = weir_jm_refuse_below_level("a panel without the key `table`", WEIR_LEVEL_0_14, err);
+        } else if (def->panels[i].table != NULL && find_table(jm, def, i, arena, &table, &why) != WEIR_OK) {
             rc = weir_yaml_error(err, file, def->panels[i].table, "%s", why.text);
         }
     }
@@ -94,6 +96,21 @@ static size_t cached_bytes(const struct weir_jm *jm)
         bytes += weir_panel_cache_bytes(((const struct watched *)it.value)->cache);
     }
     return bytes;
+}
+
+static struct table_read *read_create(struct weir_jm *jm, const struct watched *watched, uint32_t idx)
+{
+    struct table_read *read = weir_malloc(sizeof(*read));
+    *read = (struct table_read){.jm = jm, .name = weir_strdup(watched->cache->def->name), .serial = watched->serial, .idx = idx};
+    jm->panels->reads++;
+    return read;
+}
+
+static void read_destroy(void *ctx)
+{
+    struct table_read *read = ctx;
+    weir_free(read->name);
+    weir_free(read);
 }
 
 static void read_on_answer(void *ctx, enum weir_rc rc, struct weir_slice rows, const struct weir_error *why)
@@ -118,8 +135,7 @@ static void read_on_answer(void *ctx, enum weir_rc rc, struct weir_slice rows, c
         }
         start_reads(jm, watched);
     }
-    weir_free(read->name);
-    weir_free(read);
+    read_destroy(read);
 }
 
 /* The TaskManager that was heard last is the least likely to be dead, and they take turns so. */
@@ -156,6 +172,10 @@ static enum weir_rc start_read(struct weir_jm *jm, const struct watched *watched
 {
     const struct weir_dashboard_def *def = watched->cache->def;
     struct weir_table_spec table;
+    if (def->panels[idx].table == NULL) {
+        weir__jm_panel_query(jm, (const char *)def->panels[idx].sql->text.data, read_on_answer, read_destroy, read_create(jm, watched, idx));
+        return WEIR_OK;
+    }
     if (find_table(jm, def, idx, arena, &table, err) != WEIR_OK) {
         return err->rc;
     }
@@ -168,10 +188,7 @@ static enum weir_rc start_read(struct weir_jm *jm, const struct watched *watched
     question.sql = weir_proto_text((const char *)def->panels[idx].sql->text.data);
     question.level = weir_meta_level(weir_dispatcher_meta(jm->dispatcher));
     question.lane = weir_strfmt("%016" PRIx64 " %s", watched->cache->panels[idx].database, def->name);
-    struct table_read *read = weir_malloc(sizeof(*read));
-    *read = (struct table_read){.jm = jm, .name = weir_strdup(def->name), .serial = watched->serial, .idx = idx};
-    jm->panels->reads++;
-    weir__jm_ask_tm(jm, tm_id, WEIR_METHOD_TABLE_READ, &question.base, TABLE_READ_DEADLINE_MS, read_on_answer, read);
+    weir__jm_ask_tm(jm, tm_id, WEIR_METHOD_TABLE_READ, &question.base, TABLE_READ_DEADLINE_MS, read_on_answer, read_create(jm, watched, idx));
     weir_free(question.lane);
     return WEIR_OK;
 }
@@ -198,7 +215,7 @@ static void want_due_panels(struct weir_jm *jm, struct weir_panel_cache *cache, 
         if (weir_panel_cache_is_due(cache, i, now_ms)) {
             struct weir_table_spec table;
             struct weir_error err;
-            bool found = find_table(jm, cache->def, i, arena, &table, &err) == WEIR_OK;
+            bool found = cache->def->panels[i].table != NULL && find_table(jm, cache->def, i, arena, &table, &err) == WEIR_OK;
             weir_panel_cache_want(cache, i, found ? weir_table_server(&table) : weir_slice_str(""));
         }
     }

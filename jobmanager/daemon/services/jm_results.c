@@ -1,5 +1,5 @@
 /*
- * The rows of SELECTs pass through the JobManager, which keeps none of them. It only remembers when
+ * The rows of SELECTs pass through the JobManager, which keeps only those of direct queries. It remembers when
  * each reader last asked, and cancels the SELECT of one that has left. A new leader finds the
  * SELECTs among its jobs, and gives their readers the whole time again.
  */
@@ -9,6 +9,7 @@
 #include "common/plan/preview.h"
 #include "common/plan/result_table.h"
 #include "jobmanager/daemon/jm_internal.h"
+#include "jobmanager/view/direct_results.h"
 #include "proto/control.pb-c.h"
 #include "proto/methods.h"
 #include "proto/pb.h"
@@ -26,6 +27,7 @@ struct weir_jm_results {
     int64_t sweep_ms;          /* when readers are next looked at */
     uint32_t fetches;          /* under way */
     struct weir_list pauses;   /* in the order of their ends */
+    struct weir_direct_results direct;
 };
 
 struct pause {
@@ -141,7 +143,7 @@ static void results_abort(struct weir_jm *jm, const struct weir_error *err)
 
 static int64_t next_sweep_ms(const struct weir_jm *jm)
 {
-    return weir_hmap_count(jm->results->readers) > 0 ? jm->results->sweep_ms : INT64_MAX;
+    return weir_hmap_count(jm->results->readers) > 0 || jm->results->direct.bytes > 0 ? jm->results->sweep_ms : INT64_MAX;
 }
 
 static int64_t results_deadline_ms(const struct weir_jm *jm)
@@ -160,6 +162,7 @@ static void results_tick(struct weir_jm *jm)
     if (next_sweep_ms(jm) <= now_ms) {
         jm->results->sweep_ms = now_ms + SWEEP_INTERVAL_MS;
         sweep(jm);
+        weir_direct_results_expire(&jm->results->direct, now_ms);
     }
 }
 
@@ -170,10 +173,27 @@ static void results_fini(struct weir_jm *jm)
         weir_free(it.value);
     }
     weir_hmap_destroy(jm->results->readers);
+    weir_direct_results_fini(&jm->results->direct);
+}
+
+enum weir_rc weir_jm_result_keep(struct weir_jm *jm, const char *id, const char *user, struct weir_slice rows, struct weir_error *err)
+{
+    return weir_direct_results_put(&jm->results->direct, id, user, rows, weir__jm_now(jm).mono_ms, err);
+}
+
+const char *weir_jm_result_user(const struct weir_jm *jm, const struct weir_job_view *job)
+{
+    const struct weir_direct_result *kept = weir_direct_results_find(&jm->results->direct, job->id);
+    return kept != NULL ? kept->user : weir_preview_user(job->graph);
 }
 
 enum weir_rc weir_jm_result_find(struct weir_jm *jm, const char *job_id, struct weir_job_view *out_job, struct weir_error *err)
 {
+    const struct weir_direct_result *kept = weir_direct_results_find(&jm->results->direct, job_id);
+    if (kept != NULL) {
+        *out_job = (struct weir_job_view){.id = kept->id, .state = WEIR_JOB_FINISHED};
+        return WEIR_OK;
+    }
     uint32_t vertex;
     if (!weir_jm_job_find(jm, weir_slice_str(job_id), out_job) || !weir_result_table_find(out_job->graph, &vertex)) {
         return weir_error_set(err, WEIR_NOT_FOUND, "there is no result %s; expected the resultId of a SELECT", job_id);
@@ -221,6 +241,12 @@ void weir_jm_result_fetch(struct weir_jm *jm, const struct weir_job_view *job, u
                           weir_jm_page_fn *done, void *ctx)
 {
     weir_owner_assert(&jm->owner);
+    struct weir_direct_result *kept = weir_direct_results_find(&jm->results->direct, job->id);
+    if (kept != NULL) {
+        const struct weir_result_page page = weir_direct_results_page(&jm->results->direct, kept, from, rows_max, weir__jm_now(jm).mono_ms);
+        done(ctx, &page, NULL);
+        return;
+    }
     weir__jm_results_expect_reader(jm, job->id);
     if (from == weir_result_table_rows_max(job->graph)) { /* the result is whole, but the sources may never end */
         if (job->state == WEIR_JOB_RUNNING) {
@@ -261,6 +287,7 @@ static enum weir_rc results_init(struct weir_jm *jm, struct weir_error *err)
     (void)err;
     jm->results->readers = weir_hmap_create(0);
     weir_list_init(&jm->results->pauses);
+    weir_direct_results_init(&jm->results->direct);
     return WEIR_OK;
 }
 

@@ -5,6 +5,7 @@
 #include "common/base/s3_place.h"
 #include "common/data/rowkey.h"
 #include "common/layout/state_key.h"
+#include "common/plan/view_table.h"
 #include "jobmanager/daemon/jm_holds.h"
 #include "jobmanager/daemon/jm_internal.h"
 #include "proto/control.pb-c.h"
@@ -31,7 +32,10 @@ struct weir_jm_state_query {
 struct weir_jm_query {
     struct weir_jm_query *next;
     struct weir_jm *jm;
+    enum weir_state_query_kind kind;
     char *job_id, *uid, *key;
+    char *start_dir; /* the savepoint that is read until the job has a checkpoint; may be NULL */
+    struct weir_buf select_graph;
     weir_jm_key_rows_fn *done;
     void *ctx;
     int64_t deadline_ms;
@@ -58,6 +62,8 @@ static void finish(struct weir_jm_query *query, const struct weir_jm_key_rows *r
     weir_free(query->job_id);
     weir_free(query->uid);
     weir_free(query->key);
+    weir_free(query->start_dir);
+    weir_buf_fini(&query->select_graph);
     weir_free(query->holder_id);
     weir_free(query->tm_id);
     weir_free(query);
@@ -85,7 +91,11 @@ static enum weir_rc check_can_ask(const struct weir_jm_query *query, const struc
     if (job == NULL || (job->nckpts == 0 && weir_meta_terminal(job->state))) {
         return refuse_ended(query, err);
     }
-    if (job->nckpts == 0) {
+    bool reads_view = query->kind == WEIR_STATE_QUERY_VIEW_ROWS || query->kind == WEIR_STATE_QUERY_VIEW_SELECT;
+    if (reads_view && job->view_role != WEIR_VIEW_SERVING) { /* (VIEW-6) */
+        return weir_error_set(err, WEIR_AGAIN, "the view has just been replaced or dropped; repeat the request");
+    }
+    if (job->nckpts == 0 && query->start_dir == NULL) {
         return weir_error_set(err, WEIR_STATE, "job %s has not completed a checkpoint yet, and queries read the last one; ask again when "
                               "`weir status` shows one", query->job_id);
     }
@@ -131,12 +141,13 @@ static void ask(struct weir_jm_query *query)
         finish(query, NULL, &err);
         return;
     }
-    const struct weir_meta_ckpt *ckpt = &job->ckpts[job->nckpts - 1];
+    const struct weir_meta_ckpt start = {.path = query->start_dir, .began_ms = job->submitted_ms};
+    const struct weir_meta_ckpt *ckpt = job->nckpts > 0 ? weir__jm_served_checkpoint(jm, job) : &start;
     weir_free(query->tm_id);
     query->tm_id = weir_strdup(choose_tm(query));
     query->turn = jm->state_query->turn;
     query->checkpoint = ckpt->id;
-    query->hold = weir__jm_hold(jm, query->job_id, ckpt->id);
+    query->hold = (job->view_role == WEIR_VIEW_SERVING ? weir__jm_hold_kept : weir__jm_hold)(jm, query->job_id, ckpt->id);
     query->began_ms = ckpt->began_ms;
     query->calls++;
     int64_t left_ms = query->deadline_ms - weir__jm_now(jm).mono_ms;
@@ -146,6 +157,9 @@ static void ask(struct weir_jm_query *query)
     message.metadata_path = ckpt->path;
     message.metadata_bytes = ckpt->bytes;
     message.metadata_hash = ckpt->hash;
+    message.savepoint_dir = job->nckpts == 0 ? query->start_dir : message.savepoint_dir;
+    message.kind = query->kind;
+    message.select_graph = weir_pb_bytes(weir_buf_slice(&query->select_graph));
     message.uid = query->uid;
     message.has_key = query->key != NULL;
     message.key = weir_pb_bytes(weir_slice_str(query->key == NULL ? "" : query->key));
@@ -167,21 +181,24 @@ static bool prepare_repeat(struct weir_jm_query *query, enum weir_rc rc)
     } else if (is_silent && query->turn == jm->state_query->turn) {
         jm->state_query->turn++;
     }
-    if (rc == WEIR_INVALID || rc == WEIR_UNSUPPORTED || rc == WEIR_AGAIN || query->calls >= CALLS_MAX ||
+    if (rc == WEIR_INVALID || rc == WEIR_UNSUPPORTED || rc == WEIR_AGAIN || rc == WEIR_LIMIT || query->calls >= CALLS_MAX ||
         weir__jm_now(jm).mono_ms >= query->deadline_ms) {
         return false;
     }
     const struct weir_meta_job *job = find_job(query);
     const struct weir_meta_ckpt *newest = job == NULL ? NULL : weir_meta_ckpt_newest(job);
     bool has_other_tm = weir_jm_tm_count(jm) > 0 && strcmp(choose_tm(query), query->tm_id) != 0;
-    return newest == NULL || !weir_jm_leads(jm) || (is_silent && (has_other_tm || newest->id != query->checkpoint));
+    uint64_t newest_id = newest != NULL ? newest->id : 0;
+    return (newest == NULL && query->start_dir == NULL) || !weir_jm_leads(jm) || (is_silent && (has_other_tm || newest_id != query->checkpoint));
 }
 
 static void explain(const struct weir_jm_query *query, const struct weir_error *failure, struct weir_error *err)
 {
     const struct weir_meta_job *job = find_job(query);
     enum weir_rc rc = failure->rc;
-    if (rc == WEIR_INVALID || rc == WEIR_UNSUPPORTED) {
+    if (query->kind != WEIR_STATE_QUERY_ENTRIES && (rc == WEIR_INVALID || rc == WEIR_UNSUPPORTED || rc == WEIR_LIMIT)) {
+        (void)weir_error_set(err, rc, "cannot read the view: %s", failure->text);
+    } else if (rc == WEIR_INVALID || rc == WEIR_UNSUPPORTED) {
         (void)weir_error_set(err, rc, "operator %s: %s", query->uid, failure->text);
     } else if (rc == WEIR_NOT_FOUND && (job == NULL || weir_meta_terminal(job->state))) {
         (void)refuse_ended(query, err);
@@ -241,12 +258,17 @@ static enum weir_rc admit(const struct weir_jm *jm, const struct weir_job_view *
         return weir_error_set(err, WEIR_STATE, "job %s takes no checkpoints, and queries read the last one; run it with "
                               "execution.checkpointing.interval", job->id);
     }
+    return WEIR_OK;
+}
+
+static enum weir_rc check_room(const struct weir_jm *jm, const char *job_id, struct weir_error *err)
+{
     uint32_t count = 0, of_job = 0;
     for (const struct weir_jm_query *other = jm->state_query->queries; other != NULL; other = other->next) {
         count++;
-        of_job += strcmp(other->job_id, job->id) == 0;
+        of_job += strcmp(other->job_id, job_id) == 0;
     }
-    if (of_job == JOB_QUERIES_MAX || count == QUERIES_MAX) {
+    if (of_job >= JOB_QUERIES_MAX || count >= QUERIES_MAX) {
         return weir_error_set(err, WEIR_AGAIN, "too many queries are under way, %d of one job and %d in all are the most; repeat the request",
                               JOB_QUERIES_MAX, QUERIES_MAX);
     }
@@ -255,11 +277,12 @@ static enum weir_rc admit(const struct weir_jm *jm, const struct weir_job_view *
 
 /* A TaskManager keeps copies of the files that its tasks put on S3 (local_store.h). Returns the id of the
  * one that runs the key's subtask, or NULL. A wrong guess, as just after a rescale, only costs time. */
-static char *find_holder_copy(struct weir_jm *jm, const struct weir_job_view *job, const char *uid, const char *key)
+static char *find_holder_copy(struct weir_jm *jm, const char *job_id, const char *uid, const char *key)
 {
-    const struct weir_meta_job *logged = weir_meta_job(weir_dispatcher_meta(jm->dispatcher), weir_slice_str(job->id));
+    const struct weir_meta_job *logged = weir_meta_job(weir_dispatcher_meta(jm->dispatcher), weir_slice_str(job_id));
+    struct weir_job_view view, *job = &view;
     const struct weir_meta_ckpt *newest = logged == NULL ? NULL : weir_meta_ckpt_newest(logged);
-    if (newest == NULL || !weir_s3_names_path(newest->path) || weir_jm_tm_count(jm) < 2) {
+    if (newest == NULL || !weir_s3_names_path(newest->path) || weir_jm_tm_count(jm) < 2 || !weir_jm_job_find(jm, weir_slice_str(job_id), job)) {
         return NULL;
     }
     struct weir_arena *arena = weir_arena_create(0);
@@ -282,22 +305,46 @@ static char *find_holder_copy(struct weir_jm *jm, const struct weir_job_view *jo
     return tm_id == NULL ? NULL : weir_strdup(tm_id);
 }
 
+static void begin(struct weir_jm_query draft, const char *job_id, const char *uid, const char *key)
+{
+    struct weir_jm *jm = draft.jm;
+    struct weir_jm_query *query = weir_malloc(sizeof(*query));
+    *query = draft;
+    query->job_id = weir_strdup(job_id);
+    query->uid = weir_strdup(uid);
+    query->key = key == NULL ? NULL : weir_strdup(key);
+    query->holder_id = find_holder_copy(jm, job_id, uid, key);
+    query->deadline_ms = weir__jm_now(jm).mono_ms + QUERY_MS;
+    query->next = jm->state_query->queries;
+    jm->state_query->queries = query;
+    ask(query);
+}
+
+/* Readers must not keep a view from being switched, so its positions need no room. */
+void weir_jm_state_query_view(struct weir_jm *jm, const struct weir_jm_view_request *request, weir_jm_key_rows_fn *done, void *ctx)
+{
+    weir_owner_assert(&jm->owner);
+    struct weir_error err;
+    if (request->kind != WEIR_STATE_QUERY_POSITIONS && check_room(jm, request->job_id, &err) != WEIR_OK) {
+        done(ctx, NULL, &err);
+        return;
+    }
+    struct weir_jm_query draft = {.jm = jm, .kind = request->kind, .done = done, .ctx = ctx};
+    weir_buf_put_slice(&draft.select_graph, request->select_graph);
+    begin(draft, request->job_id, WEIR_VIEW_UID, request->key);
+}
+
 void weir_jm_state_query(struct weir_jm *jm, const struct weir_job_view *job, const char *uid, const char *key, weir_jm_key_rows_fn *done,
                          void *ctx)
 {
     weir_owner_assert(&jm->owner);
     struct weir_error err;
-    if (admit(jm, job, uid, &err) != WEIR_OK) {
+    if (admit(jm, job, uid, &err) != WEIR_OK || check_room(jm, job->id, &err) != WEIR_OK) {
         done(ctx, NULL, &err);
         return;
     }
-    struct weir_jm_query *query = weir_malloc(sizeof(*query));
-    *query = (struct weir_jm_query){.jm = jm, .job_id = weir_strdup(job->id), .uid = weir_strdup(uid), .key = key == NULL ? NULL : weir_strdup(key),
-                                    .holder_id = find_holder_copy(jm, job, uid, key),
-                                    .done = done, .ctx = ctx, .deadline_ms = weir__jm_now(jm).mono_ms + QUERY_MS};
-    query->next = jm->state_query->queries;
-    jm->state_query->queries = query;
-    ask(query);
+    const char *start_dir = weir_meta_level(weir_dispatcher_meta(jm->dispatcher)) >= WEIR_LEVEL_0_14 ? job->graph->settings.start.dir : NULL;
+    begin((struct weir_jm_query){.jm = jm, .start_dir = start_dir != NULL ? weir_strdup(start_dir) : NULL, .done = done, .ctx = ctx}, job->id, uid, key);
 }
 
 const struct weir_jm_service weir__jm_state_query_service = {.state_bytes = sizeof(struct weir_jm_state_query)};

@@ -10,12 +10,13 @@
 #define WEIR_JOBMANAGER_DAEMON_SERVICES_JM_STATE_QUERY_H
 
 #include "jobmanager/api/jm_api.h"
+#include "proto/state_query_kind.h"
 
 struct weir_jm_key_rows {
     const char *job_id, *uid;
-    uint64_t checkpoint;
+    uint64_t checkpoint;    /* 0: the savepoint that the job has started from, with the time of that start */
     int64_t began_ms;       /* wall; of the checkpoint */
-    struct weir_slice json; /* an object, as in taskmanager/task/state_query.h */
+    struct weir_slice json; /* as proto/state_query_kind.h says */
 };
 
 /* Gets borrowed rows, or NULL and an error. */
@@ -26,5 +27,16 @@ typedef void weir_jm_key_rows_fn(void *ctx, const struct weir_jm_key_rows *rows,
  * TaskManager. AGAIN: too many queries are under way. TIMEOUT, IO. */
 void weir_jm_state_query(struct weir_jm *jm, const struct weir_job_view *job, const char *uid, const char *key, weir_jm_key_rows_fn *done,
                          void *ctx);
+
+/* All is copied. */
+struct weir_jm_view_request {
+    enum weir_state_query_kind kind;
+    const char *job_id;
+    const char *key;                /* VIEW_ROWS; may be NULL */
+    struct weir_slice select_graph; /* VIEW_SELECT */
+};
+
+/* The same for the job of a materialized view. Also LIMIT: the answer would be too large. */
+void weir_jm_state_query_view(struct weir_jm *jm, const struct weir_jm_view_request *request, weir_jm_key_rows_fn *done, void *ctx);
 
 #endif

@@ -219,7 +219,10 @@ static void begin(struct weir_rest_request *request, struct weir_gateway_session
     *run->operation =
         (struct weir_gateway_operation){.arena = arena, .handle = weir__gateway_handle_make(weir_rest_gateway(request)), .notices = "[]"};
     session->is_busy = true;
-    weir_script_run(request->jm, &(struct weir_script_order){.read = read_body, .user = request->user, .done = script_on_done, .ctx = run});
+    weir_script_run(
+        request->jm,
+        &(struct weir_script_order){
+            .read = read_body, .user = request->user, .reads_only_views = request->is_reader, .done = script_on_done, .ctx = run});
 }
 
 static void continue_session(struct weir_rest_request *request, enum weir_gateway_purpose purpose)

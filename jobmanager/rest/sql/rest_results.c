@@ -6,12 +6,17 @@
 #include <inttypes.h>
 #include <jansson.h>
 
-/* False: answered with 404. */
+/* False: answered with 404, or with 403 (RIGHTS-4). */
 static bool find_select(struct weir_rest_request *request, struct weir_job_view *out_job)
 {
     struct weir_error err;
     if (weir_jm_result_find(request->jm, request->params.text[0], out_job, &err) != WEIR_OK) {
         weir_rest_reply_failure(request, &err);
+        return false;
+    }
+    const char *owner = weir_jm_result_user(request->jm, out_job);
+    if (request->is_reader && (owner == NULL || strcmp(owner, request->user) != 0)) {
+        weir_rest_reply_errors(request, 403, "a reader can fetch only the results of its own queries");
         return false;
     }
     return true;
@@ -51,7 +56,7 @@ void weir_rest_results_get(struct weir_rest_request *request)
     struct weir_job_view job;
     if (weir_rest_query_number(request, "from", 0, INT64_MAX, &from) &&
         weir_rest_query_number(request, "limit", UINT32_MAX, UINT32_MAX, &rows_max) && find_select(request, &job)) {
-        if (weir_preview_user(job.graph) != NULL && rows_max > WEIR_PREVIEW_PAGE_ROWS_MAX) {
+        if (weir_preview_user(job.graph) != NULL && weir_preview_is_name(job.name, weir_slice_str(job.id)) && rows_max > WEIR_PREVIEW_PAGE_ROWS_MAX) {
             rows_max = WEIR_PREVIEW_PAGE_ROWS_MAX;
         }
         weir_jm_result_fetch(request->jm, &job, from, (uint32_t)rows_max, get_on_page, request);
@@ -60,7 +65,7 @@ void weir_rest_results_get(struct weir_rest_request *request)
 
 static void delete_on_done(void *ctx, enum weir_rc rc, const struct weir_error *err)
 {
-    if (rc == WEIR_OK || rc == WEIR_STATE) { /* STATE: it has ended already */
+    if (rc == WEIR_OK || rc == WEIR_STATE || rc == WEIR_NOT_FOUND) { /* it has ended already, or ran without a job */
         weir_rest_reply_json_take(ctx, 202, json_object());
     } else {
         weir_rest_reply_failure(ctx, err);

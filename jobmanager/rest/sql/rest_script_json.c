@@ -5,6 +5,7 @@
 #include "common/base/source_map.h"
 #include "common/data/datetime.h"
 #include "common/plan/result_table.h"
+#include "common/plan/view_table.h"
 #include "jobmanager/rest/rest_request.h"
 #include "jobmanager/sql/sql_fix.h"
 
@@ -152,6 +153,13 @@ static json_t *result_of(const struct weir_sql_result *result, const char *job_i
         (void)json_object_set_new(object, "summary", summary_of(result));
         (void)json_object_set_new(object, "grows", json_boolean(result->grows));
         (void)json_object_set_new(object, "checkpoints", json_boolean(result->graph->settings.checkpoint_interval_ms > 0));
+    }
+    const struct weir_table_spec *view = result->graph != NULL ? weir_view_of_job(result->graph, NULL) : NULL;
+    if (view != NULL) {
+        (void)json_object_set_new(object, "view", text_or_null(view->name));
+    }
+    if (result->kind == WEIR_SQL_RESULT_SELECT) {
+        (void)json_object_set_new(object, "column", json_integer(result->pos.column));
     }
     if (result->is_preview) {
         (void)json_object_set_new(object, "sink", text_or_null(result->sink));

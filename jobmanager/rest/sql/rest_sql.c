@@ -47,7 +47,8 @@ static void begin(struct weir_rest_request *request, enum purpose purpose)
     struct asking *asking = weir_malloc(sizeof(*asking));
     *asking = (struct asking){.request = request, .arena = weir_arena_create(0), .only_checks = only_checks};
     const struct weir_script_order order = {.read = read_body, .user = request->user, .only_checks = only_checks,
-                                            .only_recalls = purpose == TO_CHECK, .done = script_on_done, .ctx = asking};
+                                            .only_recalls = purpose == TO_CHECK, .reads_only_views = request->is_reader,
+                                            .done = script_on_done, .ctx = asking};
     weir_script_run(request->jm, &order);
 }
 

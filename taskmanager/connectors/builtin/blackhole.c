@@ -1,14 +1,12 @@
 /* The sink "blackhole": takes every row and keeps none, so checkpoints mean nothing to it. */
 #include "taskmanager/io/conn_registry.h"
 
-static const struct weir_sink_vtable blackhole_sink;
-
 static enum weir_rc create(const struct weir_conn_ctx *ctx, struct weir_sink **out_sink, struct weir_error *err)
 {
     (void)ctx;
     (void)err;
     *out_sink = weir_calloc(1, sizeof(**out_sink));
-    (*out_sink)->vtable = &blackhole_sink;
+    (*out_sink)->vtable = &weir_discarding_sink;
     return WEIR_OK;
 }
 
@@ -32,7 +30,7 @@ static enum weir_rc finish(struct weir_sink *sink, struct weir_error *err)
     return WEIR_OK;
 }
 
-static const struct weir_sink_vtable blackhole_sink = {
+const struct weir_sink_vtable weir_discarding_sink = {
     .connector = "blackhole",
     .create = create,
     .destroy = destroy,
@@ -40,4 +38,4 @@ static const struct weir_sink_vtable blackhole_sink = {
     .finish = finish,
 };
 
-WEIR_CONNECTOR(BLACKHOLE) = {.sink = &blackhole_sink};
+WEIR_CONNECTOR(BLACKHOLE) = {.sink = &weir_discarding_sink};

@@ -1,6 +1,6 @@
 /*
  * NORMALIZE (common/plan/spec_normalize.h). Encoding version 1 of its state is the last row of each
- * key. During a batch, a key without a row has no bytes.
+ * key. During a batch, a key without a row has no bytes. With counts_rows, the payload is the row's count.
  */
 #include "common/plan/spec_normalize.h"
 #include "taskmanager/io/client/client_warning.h"
@@ -9,7 +9,7 @@
 struct normalize {
     struct weir_op_keyed keyed;
     struct weir_state *last_rows;
-    bool has_warned;
+    bool counts_rows, has_warned;
     /* The present batch. */
     struct weir_row_groups groups;
     uint8_t **payloads; /* of each group */
@@ -24,6 +24,9 @@ static enum weir_rc normalize_open(struct weir_op *op, const struct weir_opspec 
     const struct weir_normalize_spec *spec = opspec->u.own;
     weir_op_keyed_init(&self->keyed, spec->keys);
     struct weir_state_desc rows = {.name = "rows", .has_bytes = true, .ttl_ms = opspec->state_ttl_ms[0]};
+    rows.payload_bytes = spec->counts_rows ? sizeof(int64_t) : 0;
+    self->counts_rows = spec->counts_rows;
+    self->has_warned = spec->is_view; /* a row that a view has forgotten is gone from the result too */
     self->last_rows = weir_op_keyed_declare_by_key(&self->keyed, 0, rows);
     return WEIR_OK;
 }
@@ -61,6 +64,20 @@ static enum weir_rc apply_row(struct normalize *self, uint32_t row, struct weir_
     return weir_state_set_bytes(self->last_rows, payload, after, err);
 }
 
+/* A negative count waits for the insert that its retraction has overtaken. With a TTL, the row has expired instead. */
+static enum weir_rc count_row(struct normalize *self, uint32_t row, struct weir_error *err)
+{
+    uint8_t *payload = self->payloads[self->groups.of_row[row]];
+    int64_t *count = (int64_t *)(void *)payload;
+    int64_t weight = weir_op_keyed_weight(&self->keyed, row);
+    if (*count + weight < 0 && self->keyed.op.spec->state_ttl_ms[0] > 0) {
+        return WEIR_OK;
+    }
+    *count += weight;
+    weir_row_queue_add_row(&self->keyed.queue, weight > 0 ? WEIR_INSERT : WEIR_DELETE, self->rows[row], 1);
+    return weir_state_set_bytes(self->last_rows, payload, *count != 0 ? self->rows[row] : weir_slice_str(""), err);
+}
+
 static void erase_deleted_keys(struct normalize *self)
 {
     for (uint32_t i = 0; i < self->groups.keys.count; i++) {
@@ -79,7 +96,7 @@ static enum weir_rc apply_rows(struct weir_op_keyed *keyed, struct weir_error *e
             erase_deleted_keys(self);
             return weir_op_keyed_then(keyed, NULL);
         }
-        rc = apply_row(self, self->next++, err);
+        rc = (self->counts_rows ? count_row : apply_row)(self, self->next++, err);
     }
     return rc;
 }

@@ -156,3 +156,24 @@ enum weir_rc weir_state_peek_row(const struct weir_row_peek *peek, uint64_t *byt
     weir_free(payload);
     return rc;
 }
+
+/* --- values without their state ---------------------------------------------------------------- */
+
+struct weir_value_form weir_state_value_form(const struct weir_state *state)
+{
+    weir_assert(state->desc.kind == WEIR_STATE_VALUE && state->desc.has_bytes && state->desc.codec.decode == NULL);
+    return (struct weir_value_form){.expires = state->expires, .floor = state->floor, .payload_bytes = state->desc.payload_bytes};
+}
+
+enum weir_rc weir_state_peek_value(const struct weir_value_form *form, struct weir_slice stored, struct weir_slice *out_bytes,
+                                   const uint8_t **out_payload, struct weir_error *err)
+{
+    struct weir_reader reader = weir_reader(stored);
+    bool has_expired = form->expires && weir_read_i64(&reader) < form->floor;
+    *out_bytes = weir_read_bytes(&reader);
+    *out_payload = reader.rest.data;
+    if (reader.failed || reader.rest.len != form->payload_bytes) {
+        return weir_error_set(err, WEIR_CORRUPT, "keyed state: a value is truncated, or too long");
+    }
+    return has_expired ? WEIR_END : WEIR_OK;
+}

@@ -9,6 +9,7 @@ import time
 import kit
 import test_connector_kinesis as kinesis
 import test_connector_pubsub as pubsub
+import views
 from aws_stand_ins import Buckets, Issuer, Stored
 from cluster import wait_for
 from stored_jobs import HERE, START_MS, addresses_to_oneself
@@ -254,4 +255,21 @@ class Monitored(Story):
         return {"copied": copies(END)}
 
 
-STORIES = (Folders, Kinesis, PubSub, Spans, Monitored)
+class Views(Story):
+    """Materialized views with and without a key, and the catalog's entries that name their jobs."""
+
+    name = "views"
+
+    def scripts(self) -> dict[str, str]:
+        head = f"SET 'execution.checkpointing.interval' = '1 h'; SET 'parallelism.default' = '2';\n{LOG}\n"
+        return {"copied": head + "CREATE MATERIALIZED VIEW copied AS SELECT k, s FROM log;",
+                "newest": head + "CREATE MATERIALIZED VIEW newest AS SELECT MAX(k) AS k, s FROM log GROUP BY s;"}
+
+    def read(self, output: str) -> list[tuple[int, str]]:
+        return sorted(views.select(self.cluster, f"SELECT k, s FROM {output}"))
+
+    def expected(self) -> dict[str, list[tuple[int, str]]]:
+        return {"copied": copies(END), "newest": copies(END)[-7:]}
+
+
+STORIES = (Folders, Kinesis, PubSub, Spans, Monitored, Views)

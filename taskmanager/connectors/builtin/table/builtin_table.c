@@ -26,6 +26,14 @@ static struct weir_table_facts values_facts(const struct weir_table_spec *table)
 
 WEIR_TABLE_HOOKS(VALUES) = {.facts = values_facts};
 
+static struct weir_table_facts view_facts(const struct weir_table_spec *table)
+{
+    (void)table;
+    return (struct weir_table_facts){.is_view = true, .has_end = true, .discards_rows = true};
+}
+
+WEIR_TABLE_HOOKS(VIEW) = {.facts = view_facts};
+
 static uint32_t put_print_presets(const char *table_name, const struct weir_sql_options *given, struct weir_arena *arena,
                                   struct weir_option *out_presets)
 {

@@ -94,6 +94,7 @@ static bool loads_rows(const struct weir_table_spec *table)
 struct weir_table_facts weir_cdc_table_facts(const struct weir_table_spec *table, struct weir_table_facts own)
 {
     own.loads_rows = loads_rows(table);
+    own.start_moves = !own.loads_rows;
     own.has_end = weir_cdc_table_ends(table);
     own.level = own.has_end ? WEIR_LEVEL_0_9 : own.level;
     own.subtask_of_split = subtask_of_split;

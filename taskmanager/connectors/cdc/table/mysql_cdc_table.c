@@ -93,7 +93,8 @@ static struct weir_table_facts mysql_cdc_facts(const struct weir_table_spec *tab
     return weir_cdc_table_facts(table, (struct weir_table_facts){.log_options = WEIR_CDC_LOG_OPTIONS
                                                                  ";server-time-zone;" WEIR_MYSQL_CDC_GTID_SET ";" WEIR_MYSQL_CDC_FILE
                                                                  ";" WEIR_MYSQL_CDC_POS ";" WEIR_MYSQL_CDC_TIME,
-                                                                 .member_options = WEIR_CDC_MEMBER_OPTIONS ";scan.on-cascade"});
+                                                                 .member_options = WEIR_CDC_MEMBER_OPTIONS ";scan.on-cascade",
+                                                                 .exclusive_option = "server-id"});
 }
 
 WEIR_TABLE_HOOKS(MYSQL_CDC) = {.check = mysql_cdc_check,

@@ -108,6 +108,7 @@ static struct weir_table_facts postgres_cdc_facts(const struct weir_table_spec *
     return weir_cdc_table_facts(table,
                                 (struct weir_table_facts){.log_options = WEIR_CDC_LOG_OPTIONS ";database-name;debezium.publication.name",
                                                           .member_options = WEIR_CDC_MEMBER_OPTIONS ";schema-name;slot.name",
+                                                          .exclusive_option = "slot.name",
                                                           .put_leftovers = weir_cdc_table_ends(table) ? NULL : put_leftovers,
                                                           .find_slot_clash = weir_cdc_table_ends(table) ? NULL : find_slot_clash});
 }

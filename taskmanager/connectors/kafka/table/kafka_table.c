@@ -283,6 +283,8 @@ static struct weir_table_facts shared_facts(const struct weir_table_spec *table)
                                                weir_table_option(table, "properties.sasl.login.callback.handler.class"));
     return (struct weir_table_facts){
         .can_read_again = true,
+        .start_moves = weir_connector_option_is(table, "scan.startup.mode", "group-offsets") ||
+                       weir_connector_option_is(table, "scan.startup.mode", "latest-offset"),
         .tells_lag_in_records = true,
         .group = weir_table_option(table, "properties.group.id"),
         .subtask_of_split = weir_kafka_topics_are_several(table) ? weir_kafka_topics_subtask_of_split : NULL,

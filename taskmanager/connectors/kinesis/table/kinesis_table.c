@@ -142,6 +142,7 @@ static struct weir_table_facts kinesis_facts(const struct weir_table_spec *table
                             weir_connector_option_is(table, "aws.credentials.provider", "WEB_IDENTITY_TOKEN") ||
                             weir_connector_option_is(table, "aws.credentials.provider", "ASSUME_ROLE");
     return (struct weir_table_facts){.can_read_again = true, .keeps_partition_columns = true, .signs_requests = true,
+                                     .start_moves = weir_connector_option_is(table, "source.init.position", "LATEST"),
                                      .level = has_new_provider ? WEIR_LEVEL_0_7 : 0};
 }
 

@@ -21,8 +21,9 @@ static enum weir_rc pipeline_table_check(const struct weir_table_spec *table, ui
 
 static struct weir_table_facts pipeline_facts(const struct weir_table_spec *table)
 {
-    (void)table;
-    return (struct weir_table_facts){.connects_jobs = true};
+    return (struct weir_table_facts){.connects_jobs = true,
+                                     .exclusive_option = "reader.id",
+                                     .start_moves = weir_connector_option_is(table, "scan.startup.mode", "group-offsets")};
 }
 
 /* A reader without an id leaves no position. */

@@ -1,0 +1,129 @@
+#include "common/plan/view_table.h"
+
+#include "common/base/base64.h"
+#include "common/plan/op_class.h"
+#include "common/plan/result_table.h"
+#include "common/plan/spec_call.h"
+
+#include <stdlib.h>
+
+enum { DIRECT_VERTICES_MAX = 16 };
+
+uint64_t weir_view_id(const struct weir_table_spec *table)
+{
+    const char *mark = weir_table_option(table, WEIR_MARK_VIEW);
+    return mark != NULL ? strtoull(mark, NULL, 16) : 0;
+}
+
+const struct weir_table_spec *weir_view_of_job(const struct weir_jobgraph *graph, struct weir_view_layout *out_layout)
+{
+    bool has_rows = false;
+    for (uint32_t v = 0; graph != NULL && v < graph->nvertices; v++) {
+        const struct weir_vertex *vertex = &graph->vertices[v];
+        for (uint32_t i = 0; i < vertex->nops; i++) {
+            const struct weir_opspec *op = vertex->ops[i];
+            const struct weir_normalize_spec *spec = op->tag == WEIR_OP_NORMALIZE ? op->u.own : NULL;
+            has_rows |= spec != NULL && spec->is_view;
+            if (spec != NULL && spec->is_view && out_layout != NULL) {
+                *out_layout = (struct weir_view_layout){v, vertex->max_parallelism, *spec, op->state_ttl_ms[0]};
+            }
+            if (has_rows && op->tag == WEIR_OP_SINK && weir_table_option(op->u.io.table, WEIR_MARK_VIEW_DEFINITION) != NULL) {
+                return op->u.io.table;
+            }
+        }
+    }
+    return NULL;
+}
+
+const struct weir_table_spec *weir_view_read_by(const struct weir_vertex *vertex)
+{
+    const struct weir_opspec *op = vertex->ops[0];
+    return op->tag == WEIR_OP_SOURCE && weir_view_id(op->u.io.table) != 0 ? op->u.io.table : NULL;
+}
+
+static bool is_literal_table(const struct weir_table_spec *table)
+{
+    bool is_literal = table->nrows > 0 && table->nrows <= WEIR_BATCH_ROWS_MAX;
+    for (uint32_t i = 0; is_literal && i < table->nrows * weir_schema_count(weir_table_physical(table)); i++) {
+        is_literal = table->cells[i]->kind == WEIR_EXPR_LITERAL;
+    }
+    return is_literal;
+}
+
+const struct weir_table_spec *weir_view_of_direct_query(const struct weir_jobgraph *graph)
+{
+    const struct weir_table_spec *view = NULL;
+    uint32_t last = 0;
+    bool is_direct = weir_result_table_find(graph, &last) && graph->nuser_calls == 0 && graph->nvertices <= DIRECT_VERTICES_MAX;
+    for (uint32_t v = 0; is_direct && v < graph->nvertices; v++) {
+        const struct weir_vertex *vertex = &graph->vertices[v];
+        is_direct = v == last || (vertex->noutputs == 1 && graph->edges[vertex->outputs[0]].side == WEIR_SIDE_NONE);
+        if (view == NULL && weir_view_read_by(vertex) != NULL) {
+            view = weir_view_read_by(vertex);
+        } else if (vertex->ninputs == 0) {
+            is_direct &= vertex->ops[0]->tag == WEIR_OP_SOURCE && is_literal_table(vertex->ops[0]->u.io.table);
+        }
+        for (uint32_t i = 0; i < vertex->nops; i++) {
+            is_direct &= weir_call_table(vertex->ops[i]) == NULL;
+        }
+    }
+    return is_direct ? view : NULL;
+}
+
+void weir_graph_set_option(struct weir_jobgraph *graph, const struct weir_opspec *op, const char *key, const char *value)
+{
+    ((struct weir_opspec *)(uintptr_t)op)->u.io.table = weir_table_with_option(op->u.io.table, key, value, graph->arena);
+}
+
+/* --- snapshots, as base64 --- */
+
+const char *weir_view_snapshot_encode(const struct weir_view_snapshot *snapshot, struct weir_arena *arena)
+{
+    const struct weir_view_layout *layout = &snapshot->layout;
+    struct weir_buf bytes = {0};
+    weir_buf_put_bytes(&bytes, weir_slice_str(snapshot->metadata_path));
+    weir_buf_put_u64(&bytes, snapshot->metadata_bytes);
+    weir_buf_put_u64(&bytes, snapshot->metadata_hash);
+    weir_buf_put_u32(&bytes, layout->vertex);
+    weir_buf_put_u32(&bytes, layout->key_groups);
+    weir_buf_put_i64(&bytes, layout->ttl_ms);
+    weir_buf_put_u8(&bytes, layout->spec.counts_rows);
+    for (uint32_t i = 0; i < layout->spec.keys.count; i++) {
+        weir_buf_put_u32(&bytes, layout->spec.keys.columns[i]);
+    }
+    uint8_t *text = weir_arena_alloc(arena, 2 * bytes.len);
+    *weir_base64_write(text, weir_buf_slice(&bytes)) = '\0';
+    weir_buf_fini(&bytes);
+    return (const char *)text;
+}
+
+enum weir_rc weir_view_snapshot_decode(const struct weir_table_spec *table, struct weir_arena *arena,
+                                       struct weir_view_snapshot *out_snapshot, struct weir_error *err)
+{
+    const char *mark = weir_table_option(table, WEIR_MARK_VIEW_SNAPSHOT);
+    struct weir_slice text = weir_slice_str(mark != NULL ? mark : "");
+    uint8_t *bytes = weir_arena_alloc(arena, text.len);
+    size_t len = 0;
+    bool is_base64 = weir_base64_read(text, bytes, &len);
+    struct weir_reader in = weir_reader(weir_slice(bytes, is_base64 ? len : 0));
+    struct weir_slice path = weir_read_bytes(&in);
+    struct weir_view_layout *layout = &out_snapshot->layout;
+    out_snapshot->metadata_bytes = weir_read_u64(&in);
+    out_snapshot->metadata_hash = weir_read_u64(&in);
+    layout->vertex = weir_read_u32(&in);
+    layout->key_groups = weir_read_u32(&in);
+    layout->ttl_ms = weir_read_i64(&in);
+    layout->spec = (struct weir_normalize_spec){.is_view = true, .counts_rows = weir_read_u8(&in) != 0};
+    uint32_t count = (uint32_t)(in.rest.len / sizeof(uint32_t));
+    uint32_t *columns = weir_arena_alloc(arena, count * sizeof(*columns));
+    for (uint32_t i = 0; i < count; i++) {
+        columns[i] = weir_read_u32(&in);
+    }
+    layout->spec.keys = (struct weir_spec_keys){columns, count, count};
+    if (in.failed || !weir_spec_has_keys(weir_table_physical(table), layout->spec.keys)) {
+        return weir_error_set(err, WEIR_INVALID, "this job has no checkpoint of the view `%s`; run its statement again, without a release",
+                              table->name);
+    }
+    out_snapshot->metadata_path = weir_arena_strndup(arena, path.data, path.len);
+    return WEIR_OK;
+}

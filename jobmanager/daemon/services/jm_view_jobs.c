@@ -1,0 +1,342 @@
+/*
+ * Makes the candidate of each materialized view serve when it is ready, and cancels obsolete jobs
+ * (ha/meta_views.h). A candidate is ready at its first checkpoint if no job serves, or if it continues from
+ * the serving job's last checkpoint. It is also ready when it has read all its input. Otherwise it is
+ * compared in rounds: each reads the serving job's positions, and then those of a later checkpoint of
+ * the candidate.
+ *
+ * [VIEW-6] Answers never go back. After a round that the candidate has passed, readers are kept at one
+ *     *frozen* checkpoint, and the switch needs a second round against that one. Only the leader's memory
+ *     knows of this, which suffices since a deposed leader's record is ignored (META-1).
+ */
+#include "common/base/list.h"
+#include "common/plan/view_table.h"
+#include "jobmanager/daemon/jm_holds.h"
+#include "jobmanager/daemon/jm_internal.h"
+#include "jobmanager/daemon/services/jm_history.h"
+#include "jobmanager/daemon/services/jm_materialized.h"
+#include "jobmanager/daemon/services/jm_savepoints.h"
+#include "jobmanager/daemon/services/jm_state_query.h"
+#include "jobmanager/view/rebuild.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+enum { STEP_MS = 50, RETRY_MS = 2000, HURRY_MS = 2000, FREEZE_MS_MAX = 30000 };
+
+enum phase { CHECKS_START, CONTINUES, NEEDS_TARGET, AWAITS_CHECKPOINT };
+
+/* What the leader remembers of a candidate or of an obsolete job that still runs. */
+struct change {
+    struct weir_list node;
+    struct weir_jm *jm;
+    uint64_t epoch, view_id;
+    char job_id[WEIR_JOB_ID_TEXT + 1];
+    bool is_busy; /* a callback is outstanding */
+    int64_t due_ms, hurry_ms;
+    enum phase phase;
+    struct weir_books target; /* the serving job's positions */
+    uint64_t after;           /* the candidate's last checkpoint that began before they were read */
+    struct weir_error obstacle;
+    struct weir_meta_ckpt frozen; /* its path is NULL unless readers are kept at it */
+    char frozen_job_id[WEIR_JOB_ID_TEXT + 1];
+    uint64_t hold;
+    int64_t thaw_ms;
+};
+
+struct weir_jm_view_jobs {
+    struct weir_list changes;
+    uint64_t epoch, version; /* at which the jobs were last searched */
+    int64_t step_ms;
+};
+
+static const struct weir_meta *meta_of(const struct weir_jm *jm)
+{
+    return weir_dispatcher_meta(jm->dispatcher);
+}
+
+static struct change *next_change(const struct weir_jm *jm, const struct change *previous)
+{
+    struct weir_list *node =
+        previous == NULL ? weir_list_first(&jm->view_jobs->changes) : weir_list_next(&jm->view_jobs->changes, &previous->node);
+    return node != NULL ? WEIR_CONTAINER_OF(node, struct change, node) : NULL;
+}
+
+static struct change *find_change(const struct weir_jm *jm, const struct weir_meta_job *job)
+{
+    struct change *change = next_change(jm, NULL);
+    while (change != NULL && (strcmp(change->job_id, job->id) != 0 || !weir__jm_leads_in(jm, change->epoch))) {
+        change = next_change(jm, change);
+    }
+    return change;
+}
+
+static bool needs_change(const struct weir_meta_job *job)
+{
+    return weir_meta_job_may_serve(job) || (job->view_role == WEIR_VIEW_OBSOLETE && job->state == WEIR_META_LIVE);
+}
+
+/* NULL if the change is over. */
+static const struct weir_meta_job *job_of(const struct change *change)
+{
+    const struct weir_meta_job *job = weir_meta_job(meta_of(change->jm), weir_slice_str(change->job_id));
+    return !change->jm->stopping && weir__jm_leads_in(change->jm, change->epoch) && job != NULL && needs_change(job) ? job : NULL;
+}
+
+static const struct weir_jobgraph *graph_of(struct weir_jm *jm, const struct weir_meta_job *job)
+{
+    struct weir_job_view view = {0};
+    (void)weir_jm_job_find(jm, weir_slice_str(job->id), &view);
+    weir_assert(view.graph != NULL); /* it was decoded when the job got its role */
+    return view.graph;
+}
+
+/* --- freezing --- */
+
+const struct weir_meta_ckpt *weir__jm_served_checkpoint(const struct weir_jm *jm, const struct weir_meta_job *job)
+{
+    for (const struct change *change = next_change(jm, NULL); change != NULL; change = next_change(jm, change)) {
+        if (change->frozen.path != NULL && strcmp(change->frozen_job_id, job->id) == 0 && weir__jm_leads_in(jm, change->epoch)) {
+            return &change->frozen;
+        }
+    }
+    return weir_meta_ckpt_newest(job);
+}
+
+const struct weir_error *weir__jm_view_obstacle(const struct weir_jm *jm, uint64_t view_id)
+{
+    const struct weir_meta_job *candidate = weir_meta_view_candidate(meta_of(jm), view_id);
+    const struct change *change = candidate != NULL ? find_change(jm, candidate) : NULL;
+    return change != NULL && change->obstacle.rc != WEIR_OK ? &change->obstacle : NULL;
+}
+
+static void freeze(struct change *change, const struct weir_meta_job *serving)
+{
+    weir_assert(change->frozen.path == NULL);
+    const struct weir_meta_ckpt *served = weir__jm_served_checkpoint(change->jm, serving);
+    weir_assert(served != NULL);
+    change->frozen = (struct weir_meta_ckpt){
+        .id = served->id, .path = weir_strdup(served->path), .bytes = served->bytes, .hash = served->hash, .began_ms = served->began_ms};
+    memcpy(change->frozen_job_id, serving->id, sizeof(change->frozen_job_id));
+    change->hold = weir__jm_hold_kept(change->jm, serving->id, served->id);
+    change->thaw_ms = weir__jm_now(change->jm).mono_ms + FREEZE_MS_MAX;
+}
+
+static void thaw(struct change *change)
+{
+    weir_free(change->frozen.path);
+    change->frozen.path = NULL;
+    weir__jm_release_hold(change->jm, change->hold);
+    change->hold = 0;
+}
+
+/* --- steps --- */
+
+void weir_jm_view_switch(struct weir_jm *jm, const struct weir_meta_job *candidate, weir_jm_done_fn *done, void *ctx)
+{
+    const struct weir_stored_entry *view = weir_meta_view(meta_of(jm), candidate->view_id).entry;
+    weir_assert(view != NULL && weir_meta_job_may_serve(candidate) && candidate->nckpts > 0);
+    struct weir_stored_entry entry = {.kind = WEIR_STORED_SERVE,
+                                      .database = view->database,
+                                      .name = view->name,
+                                      .view_id = view->view_id,
+                                      .text =
+                                          weir_table_option(weir_view_of_job(graph_of(jm, candidate), NULL), WEIR_MARK_VIEW_DEFINITION)};
+    memcpy(entry.job_id, candidate->id, sizeof(entry.job_id));
+    weir_jm_catalog_propose(jm, (struct weir_stored_change){&entry, 1}, done, ctx);
+}
+
+/* The next step sees what has become of the command. */
+static void command_on_done(void *ctx, enum weir_rc rc, const struct weir_error *err)
+{
+    (void)err;
+    struct change *change = ctx;
+    change->is_busy = false;
+    change->due_ms = rc == WEIR_OK ? 0 : weir__jm_now(change->jm).mono_ms + RETRY_MS;
+}
+
+static void start_on_opened(void *ctx, struct weir_savepoint *savepoint_take, const struct weir_error *err)
+{
+    if (err->rc == WEIR_UNKNOWN) { /* the JobManager is stopping, and this may be any thread */
+        return;
+    }
+    struct change *change = ctx;
+    const struct weir_meta_job *serving = weir_meta_view(meta_of(change->jm), change->view_id).serving;
+    bool continues = savepoint_take != NULL && serving != NULL && serving->state != WEIR_META_LIVE && serving->nckpts > 0 &&
+                     strcmp(savepoint_take->job_id, serving->id) == 0 &&
+                     savepoint_take->checkpoint_id >= serving->ckpts[serving->nckpts - 1].id;
+    change->phase = continues ? CONTINUES : NEEDS_TARGET;
+    change->is_busy = false;
+    weir_savepoint_destroy(savepoint_take);
+}
+
+static void end_round(struct change *change, const struct weir_meta_job *job, const struct weir_books *reached)
+{
+    struct weir_jm *jm = change->jm;
+    const struct weir_meta_job *serving = weir_meta_view(meta_of(jm), change->view_id).serving;
+    change->phase = NEEDS_TARGET;
+    change->obstacle.rc = weir_rebuild_compare((struct weir_rebuild_side){graph_of(jm, serving), &change->target},
+                                               (struct weir_rebuild_side){graph_of(jm, job), reached}, &change->obstacle);
+    if (change->obstacle.rc != WEIR_OK) {
+        change->due_ms = change->obstacle.rc == WEIR_AGAIN ? 0 : weir__jm_now(jm).mono_ms + RETRY_MS;
+        thaw(change);
+    } else if (change->frozen.path == NULL) {
+        freeze(change, serving);
+    } else {
+        change->is_busy = true;
+        weir_jm_view_switch(jm, job, command_on_done, change);
+    }
+}
+
+static void positions_on_read(void *ctx, const struct weir_jm_key_rows *answer, const struct weir_error *failure)
+{
+    struct change *change = ctx;
+    const struct weir_meta_job *job = job_of(change);
+    struct weir_books books = {0};
+    struct weir_error err;
+    change->is_busy = false;
+    if (job == NULL || job->view_role != WEIR_VIEW_CANDIDATE) {
+        return;
+    }
+    if (answer == NULL || weir_books_decode(answer->json, &books, &err) != WEIR_OK) {
+        (void)weir_error_set(&change->obstacle, WEIR_AGAIN, "%s", answer == NULL ? failure->text : err.text);
+        change->due_ms = weir__jm_now(change->jm).mono_ms + RETRY_MS;
+        thaw(change);
+    } else if (change->phase == NEEDS_TARGET) {
+        weir_books_fini(&change->target);
+        change->target = books;
+        change->after = job->last_ckpt_id;
+        change->phase = AWAITS_CHECKPOINT;
+    } else {
+        end_round(change, job, &books);
+        weir_books_fini(&books);
+    }
+}
+
+/* Asks for the checkpoint that is awaited, if the view's freshness is long. A batch has only its last one. */
+static void hurry(struct change *change, const struct weir_meta_job *job, int64_t now_ms)
+{
+    struct weir_job_view view;
+    if (now_ms < change->hurry_ms || job->pending_ckpt_id != 0 || weir_meta_past_wants_ckpt(&job->past) ||
+        !weir_jm_job_find(change->jm, weir_slice_str(job->id), &view)) {
+        return;
+    }
+    int64_t interval_ms = view.graph->settings.checkpoint_interval_ms;
+    change->hurry_ms = now_ms + HURRY_MS;
+    if (interval_ms > HURRY_MS && interval_ms < INT32_MAX) {
+        char id[WEIR_JOB_ID_TEXT + 1];
+        (void)snprintf(id, sizeof(id), "%016" PRIx64 "%016" PRIx64, job->view_id, job->last_ckpt_id);
+        change->is_busy = true;
+        weir_jm_checkpoint_request(change->jm, &view, id, command_on_done, change);
+    }
+}
+
+static void step(struct change *change, const struct weir_meta_job *job, int64_t now_ms)
+{
+    struct weir_jm *jm = change->jm;
+    const struct weir_meta_job *serving = weir_meta_view(meta_of(jm), change->view_id).serving;
+    const struct weir_meta_ckpt *newest = weir_meta_ckpt_newest(job);
+    const char *start = change->phase == CHECKS_START && newest != NULL ? graph_of(jm, job)->settings.start.dir : NULL;
+    if (now_ms >= change->thaw_ms) {
+        thaw(change);
+    }
+    change->is_busy = true;
+    if (job->view_role == WEIR_VIEW_OBSOLETE) {
+        weir_jm_cancel(jm, weir_slice_str(job->id), false, command_on_done, change);
+    } else if (newest != NULL && (serving == NULL || newest->last || change->phase == CONTINUES)) {
+        weir_jm_view_switch(jm, job, command_on_done, change);
+    } else if (newest == NULL || (change->phase == AWAITS_CHECKPOINT && newest->id <= change->after)) {
+        change->is_busy = false;
+        hurry(change, job, now_ms);
+    } else if (start != NULL) {
+        weir_jm_savepoint_open(jm, start, start_on_opened, change);
+    } else {
+        change->phase = change->phase == CHECKS_START ? NEEDS_TARGET : change->phase;
+        const struct weir_jm_view_request request = {.kind = WEIR_STATE_QUERY_POSITIONS,
+                                                     .job_id = change->phase == NEEDS_TARGET ? serving->id : job->id};
+        weir_jm_state_query_view(jm, &request, positions_on_read, change);
+    }
+}
+
+/* --- the service --- */
+
+static void search_jobs(struct weir_jm *jm, int64_t now_ms)
+{
+    const struct weir_meta *meta = meta_of(jm);
+    for (uint32_t i = 0; i < weir_meta_job_count(meta); i++) {
+        const struct weir_meta_job *job = weir_meta_job_at(meta, i);
+        if (job->view_role == WEIR_VIEW_OBSOLETE && weir_meta_terminal(job->state)) {
+            weir_dispatcher_sweep(jm->dispatcher, weir_slice_str(job->id), weir__jm_now(jm));
+        } else if (needs_change(job) && find_change(jm, job) == NULL) {
+            struct change *change = weir_malloc(sizeof(*change));
+            *change = (struct change){.jm = jm, .epoch = jm->view_jobs->epoch, .view_id = job->view_id, .hurry_ms = now_ms + HURRY_MS};
+            memcpy(change->job_id, job->id, sizeof(change->job_id));
+            weir_list_push_back(&jm->view_jobs->changes, &change->node);
+        }
+    }
+}
+
+static void change_destroy(struct change *change)
+{
+    weir_list_remove(&change->node);
+    weir_books_fini(&change->target);
+    weir_free(change->frozen.path);
+    weir_free(change);
+}
+
+static int64_t jobs_deadline_ms(const struct weir_jm *jm)
+{
+    const struct weir_jm_view_jobs *jobs = jm->view_jobs;
+    if (weir_jm_leads(jm) && !jm->stopping && weir_meta_views_version(meta_of(jm)) != 0 &&
+        (jobs->epoch != weir_dispatcher_epoch(jm->dispatcher) || jobs->version != weir_meta_views_version(meta_of(jm)))) {
+        return 0;
+    }
+    return weir_list_empty(&jobs->changes) ? INT64_MAX : jobs->step_ms;
+}
+
+static void jobs_tick(struct weir_jm *jm)
+{
+    struct weir_jm_view_jobs *jobs = jm->view_jobs;
+    int64_t deadline_ms = jobs_deadline_ms(jm), now_ms = weir__jm_now(jm).mono_ms;
+    if (now_ms < deadline_ms) {
+        return;
+    }
+    jobs->step_ms = now_ms + STEP_MS;
+    if (deadline_ms == 0) {
+        jobs->epoch = weir_dispatcher_epoch(jm->dispatcher);
+        jobs->version = weir_meta_views_version(meta_of(jm));
+        search_jobs(jm, now_ms);
+    }
+    for (struct change *change = next_change(jm, NULL), *next; change != NULL; change = next) {
+        const struct weir_meta_job *job = job_of(change);
+        next = next_change(jm, change);
+        if (!change->is_busy && job == NULL) {
+            thaw(change);
+            change_destroy(change);
+        } else if (!change->is_busy && now_ms >= change->due_ms) {
+            step(change, job, now_ms);
+        }
+    }
+}
+
+static enum weir_rc jobs_init(struct weir_jm *jm, struct weir_error *err)
+{
+    (void)err;
+    weir_list_init(&jm->view_jobs->changes);
+    return WEIR_OK;
+}
+
+static void jobs_fini(struct weir_jm *jm)
+{
+    for (struct change *change; (change = next_change(jm, NULL)) != NULL;) {
+        change_destroy(change);
+    }
+}
+
+const struct weir_jm_service weir__jm_view_jobs_service = {
+    .state_bytes = sizeof(struct weir_jm_view_jobs),
+    .init = jobs_init,
+    .tick = jobs_tick,
+    .deadline_ms = jobs_deadline_ms,
+    .fini = jobs_fini,
+};

@@ -1,0 +1,186 @@
+/* Tells readers where a materialized view stands, and holds its checkpoints for the jobs that scan them. */
+#include "common/plan/view_table.h"
+#include "jobmanager/daemon/jm_holds.h"
+#include "jobmanager/daemon/jm_internal.h"
+#include "jobmanager/daemon/services/jm_materialized.h"
+
+enum { SWEEP_MS = 500, SUBMISSION_MS_MAX = 30000 };
+
+struct scan {
+    char job_id[WEIR_JOB_ID_TEXT + 1]; /* of the reader */
+    uint64_t hold;
+    int64_t pinned_ms;
+};
+
+struct weir_jm_view_reads {
+    struct scan scans[WEIR_VIEW_SCANS_MAX];
+    uint32_t count;
+    int64_t sweep_ms;
+};
+
+struct weir_jm_view_jobs_of weir_jm_view_jobs(const struct weir_jm *jm, uint64_t view_id)
+{
+    const struct weir_meta *meta = weir_dispatcher_meta(jm->dispatcher);
+    struct weir_meta_view view = weir_meta_view(meta, view_id);
+    return (struct weir_jm_view_jobs_of){view.entry, view.serving, weir_meta_view_candidate(meta, view_id)};
+}
+
+enum weir_view_role weir_jm_view_role_of_name(const struct weir_jm *jm, const char *job_name)
+{
+    const struct weir_meta_job *job = weir_meta_job_named(weir_dispatcher_meta(jm->dispatcher), weir_slice_str(job_name));
+    return job != NULL ? job->view_role : WEIR_VIEW_NO_ROLE;
+}
+
+static const char *status_of(const struct weir_meta_job *job)
+{
+    if (job->view_role == WEIR_VIEW_SERVING && weir_meta_ckpt_newest(job) != NULL && weir_meta_ckpt_newest(job)->last) {
+        return "FINISHED";
+    }
+    if (job->state == WEIR_META_FAILED || job->state == WEIR_META_FAILING) {
+        return "FAILED";
+    }
+    return weir_meta_job_may_serve(job) ? "STARTING" : job->state == WEIR_META_LIVE ? "RUNNING" : "STOPPED";
+}
+
+static const char *describe_candidate(const struct weir_jm *jm, const struct weir_meta_job *job, struct weir_arena *arena)
+{
+    const struct weir_error *obstacle = weir__jm_view_obstacle(jm, job->view_id);
+    if (!weir_meta_job_may_serve(job)) {
+        return weir_arena_fmt(arena, "%s is %s", job->name, status_of(job));
+    }
+    if (obstacle != NULL && obstacle->rc == WEIR_UNSUPPORTED) {
+        return weir_arena_fmt(arena, "%s waits for ALTER MATERIALIZED VIEW ... SWITCH: %s", job->name, obstacle->text);
+    }
+    return weir_arena_fmt(arena, "%s is catching up%s%s", job->name, obstacle != NULL ? ": " : "", obstacle != NULL ? obstacle->text : "");
+}
+
+struct weir_view_status weir_jm_view_status(const struct weir_jm *jm, uint64_t view_id, struct weir_arena *arena)
+{
+    struct weir_jm_view_jobs_of view = weir_jm_view_jobs(jm, view_id);
+    weir_assert(view.entry != NULL);
+    const struct weir_meta_job *job = view.serving != NULL ? view.serving : view.candidate;
+    const struct weir_meta_ckpt *served = view.serving != NULL ? weir__jm_served_checkpoint(jm, view.serving) : NULL;
+    bool is_default = strcmp(view.entry->database, WEIR_DEFAULT_DATABASE) == 0;
+    return (struct weir_view_status){
+        .name = weir_arena_fmt(arena, "%s%s%s", is_default ? "" : view.entry->database, is_default ? "" : ".", view.entry->name),
+        .status = job != NULL ? status_of(job) : "STOPPED",
+        .as_of_ms = served != NULL ? served->began_ms : 0,
+        .job_id = job != NULL ? weir_arena_strdup(arena, job->id) : NULL,
+        .job_name = job != NULL ? weir_arena_strdup(arena, job->name) : NULL,
+        .next = view.serving != NULL && view.candidate != NULL ? describe_candidate(jm, view.candidate, arena) : NULL};
+}
+
+enum weir_rc weir_jm_view_find_readable(const struct weir_jm *jm, uint64_t view_id, const char *name, const struct weir_meta_job **out_job,
+                                        struct weir_error *err)
+{
+    *out_job = weir_meta_view(weir_dispatcher_meta(jm->dispatcher), view_id).serving;
+    if (*out_job != NULL && (*out_job)->nckpts > 0) {
+        return WEIR_OK;
+    }
+    struct weir_jm_view_jobs_of view = weir_jm_view_jobs(jm, view_id);
+    if (view.entry == NULL) {
+        return weir_error_set(err, WEIR_NOT_FOUND, "there is no materialized view `%s`; SHOW MATERIALIZED VIEWS lists them", name);
+    }
+    if (view.candidate == NULL) {
+        return weir_error_set(err, WEIR_STATE, "the view `%s` has no job; start one with CREATE OR REPLACE MATERIALIZED VIEW or an INSERT",
+                              name);
+    }
+    bool is_starting = weir_meta_job_may_serve(view.candidate);
+    return weir_error_set(err, is_starting ? WEIR_AGAIN : WEIR_STATE,
+                          "the view `%s` has no rows, since its job %s its first checkpoint; see `weir why %s`", name,
+                          is_starting ? "has not completed" : "ended before", view.candidate->id);
+}
+
+/* --- scans --- */
+
+static const struct weir_table_spec *served_table(struct weir_jm *jm, const struct weir_meta_job *serving,
+                                                  struct weir_view_layout *out_layout)
+{
+    struct weir_job_view job;
+    return weir_jm_job_find(jm, weir_slice_str(serving->id), &job) ? weir_view_of_job(job.graph, out_layout) : NULL;
+}
+
+enum weir_rc weir_jm_view_check_sources(struct weir_jm *jm, const struct weir_jobgraph *graph, struct weir_error *err)
+{
+    for (uint32_t v = 0; v < graph->nvertices; v++) {
+        const struct weir_table_spec *table = weir_view_read_by(&graph->vertices[v]);
+        const struct weir_meta_job *serving = NULL;
+        if (table == NULL) {
+            continue;
+        }
+        if (weir_jm_view_find_readable(jm, weir_view_id(table), table->name, &serving, err) != WEIR_OK) {
+            return err->rc;
+        }
+        const struct weir_table_spec *served = served_table(jm, serving, NULL);
+        if (served == NULL || !weir_schema_same(served->schema, weir_table_physical(table))) {
+            return weir_error_set(err, WEIR_STALE, "the view `%s` has other columns than this query expected; repeat the query",
+                                  table->name);
+        }
+    }
+    return WEIR_OK;
+}
+
+static void release_ended_scans(struct weir_jm *jm)
+{
+    struct weir_jm_view_reads *reads = jm->view_reads;
+    int64_t now_ms = weir__jm_now(jm).mono_ms;
+    reads->sweep_ms = now_ms + SWEEP_MS;
+    for (uint32_t i = reads->count; i-- > 0;) {
+        const struct scan scan = reads->scans[i];
+        const struct weir_meta_job *job = weir_meta_job(weir_dispatcher_meta(jm->dispatcher), weir_slice_str(scan.job_id));
+        if (job != NULL ? weir_meta_terminal(job->state) : now_ms - scan.pinned_ms > SUBMISSION_MS_MAX) {
+            reads->scans[i] = reads->scans[--reads->count];
+            weir__jm_release_hold(jm, scan.hold);
+        }
+    }
+}
+
+enum weir_rc weir_jm_view_pin_sources(struct weir_jm *jm, const char *job_id, struct weir_jobgraph *graph, struct weir_error *err)
+{
+    struct weir_jm_view_reads *reads = jm->view_reads;
+    uint32_t count = 0;
+    for (uint32_t v = 0; v < graph->nvertices; v++) {
+        count += weir_view_read_by(&graph->vertices[v]) != NULL;
+    }
+    release_ended_scans(jm);
+    if (reads->count + count > WEIR_VIEW_SCANS_MAX) {
+        return weir_error_set(err, count > WEIR_VIEW_SCANS_MAX ? WEIR_LIMIT : WEIR_AGAIN,
+                              "at most %d scans of materialized views can run at once; try again later, or select by key",
+                              WEIR_VIEW_SCANS_MAX);
+    }
+    for (uint32_t v = 0; v < graph->nvertices; v++) {
+        const struct weir_table_spec *table = weir_view_read_by(&graph->vertices[v]);
+        if (table == NULL) {
+            continue;
+        }
+        const struct weir_meta_job *serving = weir_meta_view(weir_dispatcher_meta(jm->dispatcher), weir_view_id(table)).serving;
+        const struct weir_meta_ckpt *served = weir__jm_served_checkpoint(jm, serving);
+        struct weir_view_snapshot snapshot = {
+            .metadata_path = served->path, .metadata_bytes = served->bytes, .metadata_hash = served->hash};
+        (void)served_table(jm, serving, &snapshot.layout);
+        weir_graph_set_option(graph, graph->vertices[v].ops[0], WEIR_MARK_VIEW_SNAPSHOT,
+                              weir_view_snapshot_encode(&snapshot, graph->arena));
+        struct scan *scan = &reads->scans[reads->count++];
+        *scan = (struct scan){.hold = weir__jm_hold_kept(jm, serving->id, served->id), .pinned_ms = weir__jm_now(jm).mono_ms};
+        memcpy(scan->job_id, job_id, sizeof(scan->job_id));
+    }
+    return WEIR_OK;
+}
+
+static int64_t reads_deadline_ms(const struct weir_jm *jm)
+{
+    return jm->view_reads->count > 0 ? jm->view_reads->sweep_ms : INT64_MAX;
+}
+
+static void reads_tick(struct weir_jm *jm)
+{
+    if (jm->view_reads->count > 0 && jm->view_reads->sweep_ms <= weir__jm_now(jm).mono_ms) {
+        release_ended_scans(jm);
+    }
+}
+
+const struct weir_jm_service weir__jm_view_reads_service = {
+    .state_bytes = sizeof(struct weir_jm_view_reads),
+    .tick = reads_tick,
+    .deadline_ms = reads_deadline_ms,
+};

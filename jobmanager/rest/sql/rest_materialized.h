@@ -1,0 +1,10 @@
+/* GET /views and /views/NAME: materialized views and their rows. */
+#ifndef WEIR_JOBMANAGER_REST_SQL_REST_MATERIALIZED_H
+#define WEIR_JOBMANAGER_REST_SQL_REST_MATERIALIZED_H
+
+#include "jobmanager/rest/rest_request.h"
+
+void weir_rest_materialized_list(struct weir_rest_request *request);
+void weir_rest_materialized_get(struct weir_rest_request *request);
+
+#endif

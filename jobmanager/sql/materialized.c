@@ -1,0 +1,210 @@
+#include "jobmanager/sql/materialized.h"
+
+#include "common/base/hash.h"
+#include "common/catalog/secret_keeper.h"
+#include "common/catalog/table_edit.h"
+#include "common/plan/view_table.h"
+#include "common/sql/sql_print.h"
+#include "jobmanager/sql/ddl.h"
+#include "jobmanager/sql/session_private.h"
+#include "jobmanager/sql/sql_job.h"
+#include "jobmanager/sql/sql_show.h"
+
+#include <inttypes.h>
+
+static const struct weir_sql_result done = {.kind = WEIR_SQL_RESULT_DONE};
+
+/* --- CREATE --- */
+
+static bool names_connector(const struct weir_sql_statement *statement)
+{
+    const struct weir_sql_option *connector = weir_table_edit_option(statement->table.options, "connector");
+    return statement->kind == WEIR_SQL_CREATE_TABLE && connector != NULL && strcmp(connector->value.text, WEIR_VIEW_CONNECTOR) == 0;
+}
+
+/* Returns what is wrong with the statement, or NULL. `taken` is the object that has the name. */
+static const char *find_fault(const struct weir_sql_session *session, const struct weir_sql_statement *statement,
+                              const struct weir_sql_object *taken)
+{
+    if (session->settings.level != 0 && session->settings.level < WEIR_LEVEL_0_14) {
+        return "materialized views need release 0.14.0 on all daemons; finish the upgrade first";
+    }
+    if (statement->temporary || weir__session_database_of(session, &statement->path).outside != NULL) {
+        return "a materialized view is stored in the catalog `" WEIR_STORED_CATALOG "`, so it cannot be temporary or external";
+    }
+    if (taken != NULL) {
+        return "a table or view has this name already; drop it, or choose another name";
+    }
+    if (statement->subject.text != NULL && strcmp(statement->subject.text, "CONTINUOUS") != 0) {
+        return "a materialized view is refreshed continuously; remove REFRESH_MODE";
+    }
+    if (statement->freshness != NULL && statement->freshness->type.id != WEIR_TYPE_INTERVAL_DAY) {
+        return "FRESHNESS needs an interval, such as INTERVAL '5' SECOND";
+    }
+    if (!names_connector(statement) && weir_table_edit_option(statement->table.options, "connector") != NULL) {
+        return "a materialized view keeps its rows in Weir; to write them elsewhere, use CREATE TABLE ... AS SELECT";
+    }
+    return NULL;
+}
+
+static void add_option(struct weir_sql_session *session, struct weir_sql_table *table, const char *key, struct weir_sql_name value)
+{
+    struct weir_sql_option option = {{key, value.pos}, value};
+    table->options = weir_table_edit_overlay(session->problems, table->options, (struct weir_sql_options){&option, 1});
+}
+
+/* NULL after a problem. */
+static const struct weir_table_def *define(struct weir_sql_session *session, const struct weir_sql_statement *statement,
+                                           struct weir_sql_names *out_query_columns)
+{
+    const struct weir_secret_keeper *keeper = session->context.keeper;
+    uint32_t passwords = keeper != NULL ? keeper->literals : 0;
+    struct weir_sql_table table;
+    if (!weir_ddl_declare(session, statement, &table, out_query_columns)) {
+        return NULL;
+    }
+    bool is_plain = table.watermark.expr == NULL;
+    for (uint32_t i = 0; i < table.columns.count; i++) {
+        is_plain &= table.columns.items[i].kind == WEIR_SQL_COLUMN_PHYSICAL;
+    }
+    if (!is_plain || (keeper != NULL && keeper->literals != passwords)) {
+        weir_sql_problem(session->problems, statement->path.pos, "%s",
+                         is_plain ? "a hint of this view has a password, and a view shows its text; move it to the table's options"
+                                  : "a materialized view has no watermark, computed column or metadata; put expressions into its query");
+        return NULL;
+    }
+    add_option(session, &table, "connector", (struct weir_sql_name){WEIR_VIEW_CONNECTOR, statement->pos});
+    if (statement->freshness != NULL) {
+        const char *text = weir_arena_fmt(session->arena, "%" PRId64 " ms", statement->freshness->value.u.i64 / 1000);
+        add_option(session, &table, WEIR_VIEW_FRESHNESS, (struct weir_sql_name){text, statement->freshness->pos});
+    }
+    return weir_table_def_make(&session->context, (struct weir_sql_name){statement->path.name, statement->path.pos}, &table);
+}
+
+static struct weir_sql_object *add_view(struct weir_sql_session *session, const struct weir_sql_path *path)
+{
+    struct weir_sql_object *view = weir_arena_alloc(session->arena, sizeof(*view));
+    *view = (struct weir_sql_object){.database = weir__session_database_of(session, path),
+                                     .name = path->name,
+                                     .materialized.id = weir_hash_u64(session->origin.script, session->origin.statement) | 1};
+    WEIR_SQL_ADD(session->arena, session->objects, view);
+    return view;
+}
+
+/* The first object that hides a view of that name, or is stored under it. NULL if there is none. */
+static const struct weir_sql_object *find_namesake(const struct weir_sql_session *session, const struct weir_sql_path *written,
+                                                   const struct weir_sql_path *stored)
+{
+    const struct weir_sql_object *object = weir__session_object(session, written, true);
+    object = object != NULL ? object : weir__session_object(session, written, false);
+    object = object != NULL ? object : weir__session_object(session, stored, false);
+    return object != NULL && object->materialized.id == 0 ? object : NULL;
+}
+
+/* Whether the view has a job already is checked when the statement runs, so a release can use the same text. */
+static struct weir_sql_result create(struct weir_sql_session *session, const struct weir_sql_statement *statement,
+                                     const struct weir_sql_path *path, struct weir_sql_object *existing)
+{
+    const char *fault = find_fault(session, statement, find_namesake(session, &statement->path, path));
+    if (fault != NULL) {
+        weir_sql_problem(session->problems, path->pos, "%s", fault);
+        return done;
+    }
+    if ((existing != NULL && statement->conditional && session->earlier == NULL) || !weir__session_check_name(session, path) ||
+        !weir__session_check_database(session, weir__session_database_of(session, path), path->pos)) {
+        return done;
+    }
+    struct weir_sql_insert insert = {.pos = statement->pos, .table = *path, .query = statement->query};
+    const struct weir_table_def *table = define(session, statement, &insert.columns);
+    struct weir_sql_object *view = existing != NULL ? existing : add_view(session, path);
+    const struct weir_sql_object before = *view;
+    view->table = table;
+    view->unparsed = NULL;
+    view->materialized.query = statement->query_text;
+    view->materialized.is_replaced = statement->replace;
+    if (table != NULL && existing == NULL) {
+        weir__session_note_change(session, (struct weir_stored_entry){.kind = WEIR_STORED_TABLE,
+                                                                      .database = path->database,
+                                                                      .name = path->name,
+                                                                      .text = weir__session_view_definition(session, view),
+                                                                      .view_id = view->materialized.id});
+    } else if (table != NULL && statement->query == NULL && session->earlier == NULL) {
+        weir_sql_problem(session->context.notices, path->pos, "`%s` exists, so this definition applies only to an INSERT of this script",
+                         path->name);
+    }
+    if (table == NULL || statement->query == NULL) {
+        return done;
+    }
+    const struct weir_sql_statement job = {.kind = WEIR_SQL_INSERT, .pos = statement->pos, .inserts = {&insert, 1}};
+    struct weir_sql_result result = weir_sql_job_plan(session, &job);
+    view->materialized.is_replaced = false;
+    if (before.materialized.is_served) {
+        *view = before;
+    }
+    return result;
+}
+
+/* --- the other statements --- */
+
+static struct weir_sql_result show_create(struct weir_sql_session *session, const struct weir_sql_path *path)
+{
+    const struct weir_sql_object *view = weir_sql_session_find(session, path, NULL);
+    struct weir_buf text = {0};
+    if (view != NULL && view->materialized.query == NULL) {
+        weir__session_print_object(view, &text);
+    } else if (view != NULL) {
+        weir_sql_print(&text, "CREATE MATERIALIZED VIEW %n.%n.%n ", path->catalog, path->database, path->name);
+        weir_sql_print_table(&text, &view->table->declared);
+        weir_sql_print(&text, " AS\n%s", view->materialized.query);
+    }
+    weir_buf_put_str(&text, "\n");
+    return weir_sql_show_text_take(session, &text);
+}
+
+/* The view that a statement for other tables and views would change, or NULL. Outside the stored catalog,
+ * CREATE and IF EXISTS mean the session's own objects. */
+static const struct weir_sql_object *find_mistaken(const struct weir_sql_session *session, const struct weir_sql_statement *statement)
+{
+    enum weir_sql_statement_kind kind = statement->kind;
+    bool creates = kind == WEIR_SQL_CREATE_TABLE && statement->replace && !statement->temporary;
+    if (!creates && kind != WEIR_SQL_ALTER_TABLE && kind != WEIR_SQL_ALTER_VIEW && kind != WEIR_SQL_DROP_TABLE &&
+        kind != WEIR_SQL_DROP_VIEW) {
+        return NULL;
+    }
+    struct weir_sql_database database = weir__session_database_of(session, &statement->path);
+    bool is_hidden = !creates && find_namesake(session, &statement->path, &statement->path) != NULL;
+    bool means_own = !database.stored && (creates || statement->conditional);
+    return is_hidden || means_own ? NULL : weir__session_view(session, database, statement->path.name);
+}
+
+bool weir_materialized_applies(const struct weir_sql_session *session, const struct weir_sql_statement *statement)
+{
+    return statement->kind != WEIR_SQL_BROKEN &&
+           (statement->materialized || names_connector(statement) || find_mistaken(session, statement) != NULL);
+}
+
+struct weir_sql_result weir_materialized_plan(struct weir_sql_session *session, const struct weir_sql_statement *statement)
+{
+    struct weir_sql_database database = weir__session_database_of(session, &statement->path);
+    struct weir_sql_object *view = weir__session_view(session, database, statement->path.name);
+    struct weir_sql_statement stored = *statement;
+    stored.path.catalog = WEIR_STORED_CATALOG;
+    stored.path.database = database.name;
+    if (!statement->materialized && !names_connector(statement)) {
+        weir_sql_problem(session->problems, stored.path.pos,
+                         "`%s` is a materialized view; use CREATE OR REPLACE MATERIALIZED VIEW or DROP MATERIALIZED VIEW",
+                         stored.path.name);
+    } else if (statement->kind == WEIR_SQL_CREATE_TABLE) {
+        return create(session, statement, &stored.path, view);
+    } else if (view == NULL && !statement->conditional) {
+        weir_sql_problem(session->problems, stored.path.pos, "there is no materialized view `%s`; SHOW MATERIALIZED VIEWS lists them",
+                         stored.path.name);
+    } else if (view != NULL && statement->kind == WEIR_SQL_SHOW) {
+        return show_create(session, &stored.path);
+    } else if (view != NULL && statement->kind == WEIR_SQL_ALTER_TABLE) {
+        return (struct weir_sql_result){.kind = WEIR_SQL_RESULT_DONE, .switched_view = view->materialized.id};
+    } else if (view != NULL) {
+        weir_ddl_drop(session, &stored);
+    }
+    return done;
+}

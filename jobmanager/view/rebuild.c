@@ -1,0 +1,139 @@
+#include "jobmanager/view/rebuild.h"
+
+#include "common/base/hmap.h"
+#include "common/catalog/groups/inbox_table.h"
+#include "common/layout/state_match.h"
+#include "common/plan/table_facts.h"
+
+#include <inttypes.h>
+
+bool weir_rebuild_is_needless(const struct weir_jobgraph *serving, const struct weir_jobgraph *graph)
+{
+    struct weir_arena *arena = weir_arena_create(0);
+    struct weir_state_match match = weir_state_match(serving, graph, arena);
+    bool keeps_all = match.nchanges == 0;
+    for (const struct weir_state_fate *item = match.items; item < match.items + match.count; item++) {
+        keeps_all &= item->fate == WEIR_FATE_KEPT || (item->fate == WEIR_FATE_NEW && item->node->op->tag == WEIR_OP_SINK);
+    }
+    weir_arena_destroy(arena);
+    return keeps_all;
+}
+
+/* NULL unless the vertex reads a table. */
+static const struct weir_table_spec *source_at(const struct weir_jobgraph *graph, uint32_t vertex)
+{
+    const struct weir_opspec *op = graph->vertices[vertex].ops[0];
+    return op->tag == WEIR_OP_SOURCE ? op->u.io.table : NULL;
+}
+
+static bool is_same_table(const struct weir_table_spec *table, const struct weir_table_spec *other)
+{
+    return other != NULL && strcmp(table->name, other->name) == 0 && strcmp(table->connector, other->connector) == 0;
+}
+
+/* --- sources --- */
+
+static bool uses_option_value(const struct weir_jobgraph *graph, const char *key, const char *value)
+{
+    for (uint32_t v = 0; value != NULL && v < graph->nvertices; v++) {
+        const char *used = source_at(graph, v) != NULL ? weir_table_option(source_at(graph, v), key) : NULL;
+        if (used != NULL && strcmp(used, value) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+enum weir_rc weir_rebuild_check_sources(const struct weir_jobgraph *serving, const struct weir_jobgraph *graph, struct weir_error *err)
+{
+    static const char otherwise[] = "`weir release` changes the query only for future rows, and DROP starts with an empty view";
+    for (uint32_t v = 0; v < graph->nvertices; v++) {
+        const struct weir_table_spec *table = source_at(graph, v);
+        struct weir_table_facts facts = table != NULL ? weir_table_facts(table) : (struct weir_table_facts){0};
+        if (table != NULL && weir_inbox_table(graph->vertices[v].ops[0]) != NULL) {
+            return weir_error_set(err, WEIR_STATE, "the view must be rebuilt, but `%s` delivers each message only once; %s", table->name,
+                                  otherwise);
+        }
+        if (facts.start_moves) {
+            return weir_error_set(
+                err, WEIR_STATE,
+                "the view must be rebuilt, but the startup mode of `%s` skips earlier rows; make it read from the beginning. Otherwise, %s",
+                table->name, otherwise);
+        }
+        if (facts.exclusive_option != NULL &&
+            uses_option_value(serving, facts.exclusive_option, weir_table_option(table, facts.exclusive_option))) {
+            return weir_error_set(err, WEIR_STATE, "the view must be rebuilt beside its present job, so `%s` needs another '%s'",
+                                  table->name, facts.exclusive_option);
+        }
+    }
+    return WEIR_OK;
+}
+
+/* --- positions --- */
+
+static enum weir_rc compare_split(const char *table, const struct weir_split_books *old, const struct weir_split_books *new,
+                                  struct weir_error *err)
+{
+    uint64_t old_rows = old->read.rows + old->skipped, new_rows = new->read.rows + new->skipped;
+    if (old->to < 0) {
+        return weir_error_set(err, WEIR_UNSUPPORTED, "`%s` has no positions that can be compared", table);
+    }
+    if (new->to < old->to) {
+        return weir_error_set(err, WEIR_AGAIN, "it is at %" PRId64 " of %" PRId64 " in a split of `%s`", new->to, old->to, table);
+    }
+    /* Retention or compaction has removed records. A job that began at a savepoint has counted only some. */
+    if (new->from < 0 && new_rows < old_rows) {
+        return weir_error_set(err, WEIR_UNSUPPORTED, "`%s` no longer has all records that the serving job has read", table);
+    }
+    return WEIR_OK;
+}
+
+static enum weir_rc compare_source(const char *table, const struct weir_books *old, uint32_t old_vertex, const struct weir_books *new,
+                                   uint32_t new_vertex, struct weir_error *err)
+{
+    struct weir_hmap *unmatched = weir_hmap_create(0);
+    for (size_t i = 0; i < new->nsplits; i++) {
+        if (new->splits[i].vertex == new_vertex) {
+            (void)weir_hmap_put(unmatched, new->splits[i].key, &new->splits[i]);
+        }
+    }
+    enum weir_rc rc = WEIR_OK;
+    bool are_alike = true;
+    for (size_t i = 0; i < old->nsplits; i++) {
+        if (old->splits[i].vertex != old_vertex) {
+            continue;
+        }
+        const struct weir_split_books *twin = weir_hmap_remove(unmatched, old->splits[i].key);
+        are_alike &= twin != NULL;
+        if (twin != NULL && rc == WEIR_OK) {
+            rc = compare_split(table, &old->splits[i], twin, err);
+        }
+    }
+    are_alike &= weir_hmap_count(unmatched) == 0;
+    weir_hmap_destroy(unmatched);
+    return are_alike ? rc : weir_error_set(err, WEIR_UNSUPPORTED, "the two jobs read different splits of `%s`", table);
+}
+
+enum weir_rc weir_rebuild_compare(struct weir_rebuild_side serving, struct weir_rebuild_side candidate, struct weir_error *err)
+{
+    for (uint32_t v = 0; v < candidate.graph->nvertices; v++) {
+        const struct weir_table_spec *table = source_at(candidate.graph, v);
+        if (table == NULL || strcmp(table->connector, WEIR_VALUES_CONNECTOR) == 0) {
+            continue;
+        }
+        bool is_shared = false;
+        for (uint32_t old = 0; old < serving.graph->nvertices; old++) {
+            if (!is_same_table(table, source_at(serving.graph, old))) {
+                continue;
+            }
+            is_shared = true;
+            if (compare_source(table->name, serving.books, old, candidate.books, v, err) != WEIR_OK) {
+                return err->rc;
+            }
+        }
+        if (!is_shared) {
+            return weir_error_set(err, WEIR_UNSUPPORTED, "the serving job does not read `%s`", table->name);
+        }
+    }
+    return WEIR_OK;
+}

@@ -1,0 +1,29 @@
+/*
+ * The decisions about replacing a materialized view's job: whether the new job can take the state over,
+ * whether it can run beside the old one, and whether it has caught up. Pure.
+ */
+#ifndef WEIR_JOBMANAGER_VIEW_REBUILD_H
+#define WEIR_JOBMANAGER_VIEW_REBUILD_H
+
+#include "common/plan/jobgraph.h"
+#include "proto/books.h"
+
+/* True if the serving job's state is what the new job would have built up. */
+bool weir_rebuild_is_needless(const struct weir_jobgraph *serving, const struct weir_jobgraph *graph);
+
+/* STATE: the new job cannot read one of the serving job's sources from its beginning. */
+enum weir_rc weir_rebuild_check_sources(const struct weir_jobgraph *serving, const struct weir_jobgraph *graph, struct weir_error *err)
+    WEIR_CHECKED;
+
+/* One checkpoint of a job. The books list all splits by their ids. */
+struct weir_rebuild_side {
+    const struct weir_jobgraph *graph;
+    const struct weir_books *books;
+};
+
+/* OK: the candidate has reached the serving job's position in every split that it reads. AGAIN: it is behind.
+ * UNSUPPORTED: the positions cannot be compared. Both come with the reason. */
+enum weir_rc weir_rebuild_compare(struct weir_rebuild_side serving, struct weir_rebuild_side candidate, struct weir_error *err)
+    WEIR_CHECKED;
+
+#endif

@@ -1,0 +1,52 @@
+#include "jobmanager/view/rebuild.h"
+
+#include <check.h>
+
+Suite *rebuild_suite(void);
+
+static enum weir_rc compare(const char *new_table, struct weir_split_books old, struct weir_split_books new)
+{
+    const struct weir_table_spec tables[] = {{.name = "orders", .connector = "kafka"}, {.name = new_table, .connector = "kafka"}};
+    const struct weir_opspec sources[] = {{.tag = WEIR_OP_SOURCE, .u.io.table = &tables[0]},
+                                          {.tag = WEIR_OP_SOURCE, .u.io.table = &tables[1]}};
+    const struct weir_opspec *ops[] = {&sources[0], &sources[1]};
+    const struct weir_vertex vertices[] = {{.ops = &ops[0], .nops = 1}, {.ops = &ops[1], .nops = 1}};
+    const struct weir_jobgraph graphs[] = {{.vertices = &vertices[0], .nvertices = 1}, {.vertices = &vertices[1], .nvertices = 1}};
+    const struct weir_split_books reached = {.key = weir_slice_str("first"), .from = -1, .to = 5};
+    const struct weir_books serving = {.splits = (struct weir_split_books[]){reached, old}, .nsplits = 2};
+    const struct weir_books candidate = {.splits = (struct weir_split_books[]){new, reached}, .nsplits = 2};
+    struct weir_error err;
+    return weir_rebuild_compare((struct weir_rebuild_side){&graphs[0], &serving}, (struct weir_rebuild_side){&graphs[1], &candidate}, &err);
+}
+
+static struct weir_split_books split(const char *id, int64_t position, uint64_t rows)
+{
+    return (struct weir_split_books){.key = weir_slice_str(id), .from = -1, .to = position, .read.rows = rows};
+}
+
+START_TEST(every_split_must_be_reached)
+{
+    ck_assert_int_eq(compare("orders", split("a", 10, 10), split("a", 9, 9)), WEIR_AGAIN);
+    ck_assert_int_eq(compare("orders", split("a", 10, 10), split("a", 10, 10)), WEIR_OK);
+    ck_assert_int_eq(compare("orders", split("a", 10, 10), split("a", 11, 11)), WEIR_OK);
+}
+END_TEST
+
+START_TEST(a_doubt_leaves_the_switch_to_the_user)
+{
+    ck_assert_int_eq(compare("others", split("a", 10, 10), split("a", 10, 10)), WEIR_UNSUPPORTED);
+    ck_assert_int_eq(compare("orders", split("a", 10, 10), split("b", 10, 10)), WEIR_UNSUPPORTED);
+    ck_assert_int_eq(compare("orders", split("a", -1, 0), split("a", -1, 0)), WEIR_UNSUPPORTED);
+    ck_assert_int_eq(compare("orders", split("a", 10, 10), split("a", 10, 7)), WEIR_UNSUPPORTED);
+}
+END_TEST
+
+Suite *rebuild_suite(void)
+{
+    Suite *suite = suite_create("rebuild");
+    TCase *tc = tcase_create("positions");
+    tcase_add_test(tc, every_split_must_be_reached);
+    tcase_add_test(tc, a_doubt_leaves_the_switch_to_the_user);
+    suite_add_tcase(suite, tc);
+    return suite;
+}

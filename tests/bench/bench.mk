@@ -73,6 +73,10 @@ bench-peers-lake: all ## Weir beside Flink CDC with Flink's Iceberg sink
 bench-queries: all ## queries of a job's state
 	WEIR_BIN_DIR=$(or $(WEIR_BIN_DIR),$(CURDIR)/$(BUILD)) python3 tests/bench/query_bench.py $(T)
 
+.PHONY: bench-views
+bench-views: all ## reads of a materialized view with ten million keys
+	WEIR_BIN_DIR=$(or $(WEIR_BIN_DIR),$(CURDIR)/$(BUILD)) python3 tests/bench/view_bench.py $(T)
+
 # Keyed state beyond memory, beside Flink's RocksDB, and its checkpoints: `make bench-state T="keys -n 1e7 --memory 100"`.
 .PHONY: bench-state
 bench-state: all $(BUILD)/state-oracle $(BUILD)/no-links.so ## keyed state beyond memory, and its checkpoints

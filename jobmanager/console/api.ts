@@ -62,12 +62,13 @@ function refusal(answer: Response, body: unknown, token: string | null): Refusal
 }
 
 // Sends one request at once. The answer is a document, or a string if it is not JSON.
-export async function send<Answer>(method: string, path: string, document?: object, parse: (json: string) => any = JSON.parse): Promise<Answer> {
+export async function send<Answer>(method: string, path: string, document?: object, parse: (json: string) => any = JSON.parse,
+  type = "application/json"): Promise<Answer> {
   const { token } = access, known = method === "GET" ? tagged.get(path) : undefined, sentAt = Date.now();
   const headers: Record<string, string> = { "Weir-Console": "1" };
   if (token) headers.Authorization = `Bearer ${token}`;
   if (known) headers["If-None-Match"] = known.tag;
-  if (method !== "GET") headers["Content-Type"] = "application/json";
+  if (method !== "GET") headers["Content-Type"] = type;
   const deadline = new AbortController(), timer = setTimeout(() => deadline.abort(), ANSWER_MS_MAX);
   let answer, body;
   try {

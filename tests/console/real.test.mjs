@@ -139,6 +139,28 @@ realTest("job: the autoscaler's advice is shown, and stays with the chart after 
   });
 });
 
+realTest("views: a SELECT becomes a view and a dashboard panel, which follows a new query", async (page, cluster) => {
+  await page.goto(`${cluster.standby}#/sql`);
+  await write(page, `${generated(100)} /* 🚚 */ WITH kinds AS (SELECT IF(n < 500, 'small', 'large') AS kind FROM numbers)
+SELECT kind, COUNT(*) AS seen FROM kinds GROUP BY kind`);
+  await button(page, "Release…").click();
+  await page.getByLabel("Name of the view").fill("sizes");
+  await button(page, "Create the view").click();
+  await page.waitForURL("**/#/dashboard/sizes");
+  const row = page.getByRole("row", { name: /^large/ }), first = await row.textContent();
+  await until("the panel changes", async () => await row.textContent() !== first);
+
+  const [{ jobId }] = (await cluster.call("get", "/views")).views;
+  await page.goto(`${cluster.standby}#/sql?job=${jobId}`);
+  await page.getByText("Release 1, unchanged").waitFor({ state: "attached" });
+  await write(page, (await textOf(page)).replace("CREATE MATERIALIZED", "CREATE OR REPLACE MATERIALIZED").replace("'large'", "'huge'"));
+  await button(page, "Release…").click();
+  await button(page, "Run the script").click();
+  await page.waitForURL("**/#/job/*");
+  await page.goto(`${cluster.standby}#/dashboard/sizes`);
+  await page.getByRole("row", { name: /^huge/ }).waitFor();
+});
+
 realTest("texts: names, values and errors are shown as they are", async (page, cluster) => {
   for (const text of HOSTILE) {
     const literal = text.replaceAll("'", "''"), table = `\`${[...text].slice(0, 40).join("").replaceAll("`", "``")}\``;

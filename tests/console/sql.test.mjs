@@ -125,9 +125,9 @@ sceneTest("each statement has a tab, which says why it has no rows and how it en
 });
 
 sceneTest("a new job gets its name, and starts once although the leader changes", "usual", { width: 390 }, async (page, api) => {
-  await open(page, api, "SELECT 1");
+  await open(page, api, "SELECT 1;\nSELECT 2");
   await button(page, "Release…").click();
-  await page.getByText("has nowhere to write").waitFor();
+  await page.getByText("needs a place for its rows").waitFor();
   await button(page, "Close").click();
   await write(page, RIGHT);
   await button(page, "Release…").click();

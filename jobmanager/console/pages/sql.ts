@@ -114,11 +114,11 @@ class SqlPage implements Page {
   // A job's draft has served once it is released. A new script stays, with the name that it was given.
   private release() {
     const { script, job, editor } = this, { text } = editor, isWanted = () => this.isOpen && script === this.script;
-    return script && askToRelease(text, job ?? null, isWanted, (released, newJob) => {
+    return script && askToRelease(text, job ?? null, isWanted, (released, newJob, dashboard) => {
       if (isWanted() && editor.text === text && released !== text) editor.text = released;
       if (stored(script.key) === text) store(script.key, job ? null : released);
       if (stored(script.key) === null) store(`base.${script.key}`, null);
-      if (isWanted()) go(jobHref(newJob));
+      if (isWanted()) go(dashboard ? href(["dashboard", dashboard]) : jobHref(newJob));
     });
   }
 

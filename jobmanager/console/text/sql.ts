@@ -112,7 +112,7 @@ export const RELEASE = {
   close: "Close",
   notNow: "Not now",
   empty: "The text has no statement.",
-  hasSelect: (line: number) => `The SELECT in line ${line} has nowhere to write its rows. Put INSERT INTO and a table before it, or remove it.`,
+  hasSelect: (line: number) => `The SELECT in line ${line} needs a place for its rows. Put CREATE MATERIALIZED VIEW name AS, or INSERT INTO and a table, before it.`,
   hasStop: (line: number) => `Line ${line} stops a job. Stop it on its own page, or run the script with weir sql.`,
   hasWait: (line: number) => `The script must wait for the job of line ${line} before it continues. Run it with weir sql.`,
   newTitle: (count: number) => count === 1 ? "Start this as a new job?" : `Start this as ${count} new jobs?`,
@@ -147,4 +147,18 @@ export const RELEASE = {
   wayBack: (number: number) => `Release ${number} stays in the job's history, so you can go back to it.`,
   releasing: "The old job stops, and the new one starts. The cluster finishes this even if you close the page.",
   notReleased: "The release has failed.",
+};
+
+export const MATERIALIZE = {
+  title: "Keep this result as a materialized view?",
+  yes: "Create the view",
+  name: "Name of the view",
+  nameRule: "Up to 64 letters, digits and underscores",
+  does: "A job keeps the result up to date inside Weir, and reads each table from its configured start position. Any session can then SELECT from the view.",
+  dashboard: "Dashboard",
+  draws: { none: "None", table: "Table", figure: "Figure", bars: "Bars", lines: "Lines" },
+  taken: (name: string) => `A dashboard named ${name} exists already. Choose another name, or no dashboard.`,
+  runTitle: (names: string[]) => `Create or replace the materialized ${names.length === 1 ? "view" : "views"} ${names.join(", ")}?`,
+  runYes: "Run the script",
+  runDoes: "With CREATE OR REPLACE, a changed view is rebuilt from the beginning of its sources. Readers see the old query until the new one has caught up.",
 };

@@ -1,5 +1,5 @@
 // "Release…": a dialog says what the text would do, and then does it. The text becomes new jobs, the
-// next release of a job, or only changes of the catalog.
+// next release of a job, a materialized view, or only changes of the catalog.
 
 import { get, insist, send, sleep, statusOf } from "../../api";
 import { size } from "../../format";
@@ -11,12 +11,10 @@ import { RELEASE as T } from "../../text/sql";
 import type { Jobs, Problem, ReleaseBegun, ReleasePlan, Releases, SqlAnswer } from "../../types";
 import { type Child, h, redraw } from "../../view";
 import { Failed, waitFor, withOneId } from "../job/commands";
-import { type Result, runScript } from "./script";
+import { askToMaterialize, askToRunViews, isOneQuery } from "./materialize";
+import { type Done, noticesView, type Result, startJobs } from "./script";
 
 export const LIVE_JOBS = "jobs/overview?ended=false";
-
-// Is called with the text as it was released, and the job that runs it.
-type Done = (text: string, job: string) => void;
 
 const INTERVAL = "execution.checkpointing.interval";
 
@@ -30,14 +28,6 @@ function obstacle(results: Result[]): string | undefined {
     if (result.wait && result !== results.at(-1)) return T.hasWait(result.line);
   }
 }
-
-async function startJobs(text: string, requestId: string): Promise<string[]> {
-  const ids = [];
-  for await (const { results } of runScript({ text, requestId })) ids.push(...results.filter(({ kind }) => kind === "JOB").map(({ jobId }) => jobId!));
-  return ids;
-}
-
-const noticesView = (notices: Problem[] = []): Child => notices.map(({ line, text }) => h("p.small.notice", null, h("b", null, T.notice(line)), name(text)));
 
 function askToStore(text: string, notices: Problem[]) {
   ask({
@@ -135,16 +125,23 @@ function askToReplace(text: string, job: string, line: Releases, done: Done) {
   });
 }
 
+async function chooseDialog(text: string, job: string | null, done: Done): Promise<() => void> {
+  const { results, errors, notices } = await send<SqlAnswer>("POST", "sql/plan", { text });
+  if (!errors && !job && isOneQuery(results)) return () => askToMaterialize(text, results.at(-1)!, notices, done);
+  const problem = errors?.join("\n") ?? obstacle(results);
+  if (problem) throw new Error(problem);
+  const jobs = results.filter(({ kind }) => kind === "JOB");
+  if (jobs.length > 0 && jobs.every(({ view }) => view)) return () => askToRunViews(text, jobs, notices, done);
+  const replaced = job ?? (jobs.length === 1 && (await get<Jobs>(LIVE_JOBS)).jobs.find(one => one.name === jobs[0].jobName)?.jid);
+  const line = replaced && await get<Releases>(`jobs/${replaced}/releases`);
+  return () => line ? askToReplace(text, replaced, line, done) : jobs.length > 0 ? askToStart(text, jobs, notices, done) : askToStore(text, notices);
+}
+
 // `job` is the job whose text is being edited, if any. `isWanted` tells whether the user is still there.
 export async function askToRelease(text: string, job: string | null, isWanted: () => boolean, done: Done) {
   let open: () => void;
   try {
-    const { results, errors, notices } = await send<SqlAnswer>("POST", "sql/plan", { text }), problem = errors?.join("\n") ?? obstacle(results);
-    if (problem) throw new Error(problem);
-    const jobs = results.filter(({ kind }) => kind === "JOB");
-    const replaced = job ?? (jobs.length === 1 && (await get<Jobs>(LIVE_JOBS)).jobs.find(one => one.name === jobs[0].jobName)?.jid);
-    const line = replaced && await get<Releases>(`jobs/${replaced}/releases`);
-    open = () => line ? askToReplace(text, replaced, line, done) : jobs.length > 0 ? askToStart(text, jobs, notices, done) : askToStore(text, notices);
+    open = await chooseDialog(text, job, done);
   } catch (error) {
     open = () => ask({ title: T.cannot, no: T.close, body: () => h("p.problem", null, (error as Error).message) });
   }

@@ -29,12 +29,16 @@ import weir.host.Cells.Cell;
  * complete, a miss needs no request. Otherwise it also fetches the entries that a {@link Lookahead} predicts.
  */
 final class CachedTable<K, N, S> extends StateTable<K, N, S> {
+    private static final int REMOVED_CELLS_MIN = 1024;
+
     private final Space space;
     private final OperatorCaches caches;
     private final TypeSerializer<K> keys;
     private final TypeSerializer<N> namespaces;
     private final Serializers.Versions<S> values;
     private final Cells<K, N, S> cells = new Cells<>();
+    /** The dirty cells, so that a checkpoint does not visit the others. Some may have been removed since. */
+    private List<Cell<K, N, S>> dirty = new ArrayList<>();
     private final DataOutputSerializer keyBytes = new DataOutputSerializer(64);
     private final DataOutputSerializer valueBytes = new DataOutputSerializer(256);
     private final PrefetchBudget prefetches = new PrefetchBudget();
@@ -129,16 +133,26 @@ final class CachedTable<K, N, S> extends StateTable<K, N, S> {
             sweepPace.noteNewEntry();
         }
         cell.isStored = cell.state != null;
-        cell.isDirty = false;
+    }
+
+    private void markDirty(Cell<K, N, S> cell) {
+        if (!cell.isDirty) {
+            cell.isDirty = true;
+            dirty.add(cell);
+        }
     }
 
     void flush() {
-        cells.removeIf(cell -> {
-            if (cell.isDirty && (cell.state != null || cell.isStored)) {
+        for (Cell<K, N, S> cell : dirty) {
+            if (cell.state != null || cell.isStored) {
                 writeBack(cell);
             }
-            return cell.state == null;
-        });
+            if (cell.state == null && cell.isDirty) {
+                cells.remove(cell);
+            }
+            cell.isDirty = false;
+        }
+        dirty = new ArrayList<>();
     }
 
     void evict() {
@@ -164,7 +178,7 @@ final class CachedTable<K, N, S> extends StateTable<K, N, S> {
             cell = fetch(key, namespace);
         }
         if (cell != null) {
-            cell.isDirty = true;
+            markDirty(cell);
             if (cell.isPrefetched) {
                 cell.isPrefetched = false;
                 prefetches.noteUse();
@@ -177,16 +191,20 @@ final class CachedTable<K, N, S> extends StateTable<K, N, S> {
         Cell<K, N, S> cell = touch(currentKey(), namespace);
         if (cell == null) {
             cell = cells.add(currentKey(), namespace);
-            cell.isDirty = true;
+            markDirty(cell);
         }
         return cell;
     }
 
+    /** The cell is dirty. */
     private void erase(Cell<K, N, S> cell) {
         cell.state = null;
-        cell.isDirty = true;
         if (!cell.isStored && isComplete) {
             cells.remove(cell);
+            cell.isDirty = false;
+            if (dirty.size() > 2 * cells.size() + REMOVED_CELLS_MIN) {
+                dirty.removeIf(listed -> !listed.isDirty);
+            }
         }
     }
 
@@ -301,7 +319,7 @@ final class CachedTable<K, N, S> extends StateTable<K, N, S> {
             cell = cells.add(entry.getKey(), entry.getNamespace());
             cell.isStored = true;
         }
-        cell.isDirty = true;
+        markDirty(cell);
         return cell;
     }
 

@@ -1,6 +1,5 @@
 package weir.host;
 
-import java.util.function.Predicate;
 import org.apache.flink.runtime.state.StateEntry;
 import org.apache.flink.util.MathUtils;
 
@@ -92,35 +91,24 @@ final class Cells<K, N, S> {
         return cell;
     }
 
+    /** The cell is in the table. */
     void remove(Cell<K, N, S> cell) {
-        removeInBucket(cell.hash & buckets.length - 1, other -> other == cell);
-    }
-
-    void removeIf(Predicate<Cell<K, N, S>> test) {
-        for (int bucket = 0; bucket < buckets.length; bucket++) {
-            removeInBucket(bucket, test);
+        int bucket = cell.hash & buckets.length - 1;
+        size--;
+        if (buckets[bucket] == cell) {
+            buckets[bucket] = cell.next;
+            return;
         }
+        Cell<K, N, S> previous = buckets[bucket];
+        while (previous.next != cell) {
+            previous = previous.next;
+        }
+        previous.next = cell.next;
     }
 
     void clear() {
         buckets = newBuckets(FIRST_BUCKETS);
         size = 0;
-    }
-
-    private void removeInBucket(int bucket, Predicate<Cell<K, N, S>> test) {
-        Cell<K, N, S> previous = null;
-        for (Cell<K, N, S> cell = buckets[bucket]; cell != null; cell = cell.next) {
-            if (!test.test(cell)) {
-                previous = cell;
-                continue;
-            }
-            size--;
-            if (previous == null) {
-                buckets[bucket] = cell.next;
-            } else {
-                previous.next = cell.next;
-            }
-        }
     }
 
     private void link(Cell<K, N, S> cell) {

@@ -26,6 +26,7 @@
 
 enum { PLACE_TEXT_MAX = 64, FOUND_TEXT_MAX = 96, FOUND_BYTES_MAX = 24 };
 enum { KEPT_VALUE_BYTES_MAX = 65536 }; /* the buffers of a larger nested value are not kept for the next */
+enum { MINIFY_CHECKS = 1000 };
 
 static const struct weir_format multi_line_format;
 
@@ -56,6 +57,7 @@ static void decoder_destroy(struct weir_decoder *base)
     weir_arena_destroy(decoder->arena);
     weir_buf_fini(&decoder->scratch);
     weir_buf_fini(&decoder->translated);
+    weir_buf_fini(&decoder->minified);
     weir__recoder_fini(&decoder->recoder);
     weir_free(decoder);
 }
@@ -64,7 +66,7 @@ static enum weir_rc decoder_create(const struct weir_table_spec *table, struct w
 {
     bool fail_on_missing;
     bool ignore_errors;
-    bool multi_line = false, exact = false, allows_nan = false;
+    bool multi_line = false, exact = false, allows_nan = false, minifies = false;
     struct weir_json_times times;
     enum weir_rc rc = option_bool(table, "json.fail-on-missing-field", &fail_on_missing, err);
     rc = rc != WEIR_OK ? rc : option_bool(table, "json.ignore-parse-errors", &ignore_errors, err);
@@ -73,7 +75,7 @@ static enum weir_rc decoder_create(const struct weir_table_spec *table, struct w
         return rc;
     }
     if (option_bool(table, "json.multi-line", &multi_line, err) != WEIR_OK || option_bool(table, "json.exact", &exact, err) != WEIR_OK ||
-        option_bool(table, "json.allow-nan", &allows_nan, err) != WEIR_OK) {
+        option_bool(table, "json.allow-nan", &allows_nan, err) != WEIR_OK || option_bool(table, "json.decode.minify", &minifies, err) != WEIR_OK) {
         return err->rc;
     }
     if (fail_on_missing && ignore_errors) {
@@ -84,6 +86,8 @@ static enum weir_rc decoder_create(const struct weir_table_spec *table, struct w
     decoder->base.keeps_end = multi_line;
     decoder->base.format = multi_line ? &multi_line_format : &weir__fmt_json;
     decoder->exact = exact;
+    decoder->minifies = minifies;
+    decoder->minify_checks = exact || weir_table_option(table, "json.decode.minify") != NULL ? 0 : MINIFY_CHECKS;
     decoder->allows_nan = allows_nan;
     decoder->fail_on_missing = fail_on_missing;
     decoder->ignore_errors = ignore_errors;
@@ -393,7 +397,8 @@ static enum outcome read_binary(struct weir_json *json, struct weir_buf *scratch
     return FINE;
 }
 
-static enum outcome read_varchar(struct weir_json *json, struct weir_column_builder *column, uint32_t row)
+static enum outcome read_varchar(struct json_decoder *decoder, struct weir_json *json, const struct json_member *member,
+                                 struct weir_column_builder *column, uint32_t row)
 {
     const uint8_t *start = json->at;
     struct weir_json_string string;
@@ -412,7 +417,7 @@ static enum outcome read_varchar(struct weir_json *json, struct weir_column_buil
     if (!weir_json_skip(json, 1)) {
         return BROKEN;
     }
-    weir_column_builder_put_str(column, row, weir_slice(start, (size_t)(json->at - start)));
+    weir_column_builder_put_str(column, row, weir__json_value_text(decoder, member, weir_slice(start, (size_t)(json->at - start))));
     return FINE;
 }
 
@@ -483,7 +488,7 @@ static enum outcome put_value(struct json_decoder *decoder, struct weir_json *js
 {
     enum outcome outcome;
     switch (column->type.id) {
-    case WEIR_TYPE_VARCHAR: return read_varchar(json, column, row);
+    case WEIR_TYPE_VARCHAR: return read_varchar(decoder, json, member, column, row);
     case WEIR_TYPE_TINYINT:
     case WEIR_TYPE_SMALLINT:
     case WEIR_TYPE_INT:
@@ -531,15 +536,22 @@ static enum outcome put_value(struct json_decoder *decoder, struct weir_json *js
 }
 
 /* Like read_varchar, but the text stays in the record unless it has escapes. */
-static enum outcome read_text_item(struct weir_json *json, struct json_value *value)
+static enum outcome read_text_item(struct json_decoder *decoder, struct weir_json *json, const struct json_member *member)
 {
+    struct json_value *value = member->value;
     const uint8_t *start = json->at;
     struct weir_json_string string;
     bool quoted = next_is(json, '"');
     if (quoted ? !weir_json_string(json, &string) : !weir_json_skip(json, 1)) {
         return BROKEN;
     }
-    value->item.bytes = quoted ? string_text(&value->text, &string) : weir_slice(start, (size_t)(json->at - start));
+    value->item.bytes = quoted ? string_text(&value->text, &string)
+                               : weir__json_value_text(decoder, member, weir_slice(start, (size_t)(json->at - start)));
+    if (!quoted && decoder->minifies) {
+        weir_buf_clear(&value->text);
+        weir_buf_put_slice(&value->text, value->item.bytes);
+        value->item.bytes = weir_buf_slice(&value->text);
+    }
     return FINE;
 }
 
@@ -548,7 +560,7 @@ static enum outcome read_scalar(struct json_decoder *decoder, struct weir_json *
     struct json_value *value = member->value;
     enum weir_type_id id = member->type.id;
     if (weir_type_is_string(id)) {
-        return id == WEIR_TYPE_VARCHAR ? read_text_item(json, value) : read_binary(json, &value->text, &value->item.bytes);
+        return id == WEIR_TYPE_VARCHAR ? read_text_item(decoder, json, member) : read_binary(json, &value->text, &value->item.bytes);
     }
     /* The value is read into a column of one row, and is made canonical on its way out (NESTED-1). */
     struct weir_column_builder column = {.type = member->type, .values = decoder->number->data};

@@ -81,6 +81,9 @@ struct json_decoder {
     bool ignore_errors;
     bool allows_nan;
     bool exact;
+    bool minifies;
+    uint32_t minify_checks; /* how many more values are compared with their minified text, for a warning */
+    struct weir_buf minified;
     /* A record had a key that is a column, or the user was warned that none had. */
     bool has_met_column;
     bool told_of_coercion;
@@ -193,5 +196,8 @@ enum outcome weir__json_read_item(struct json_decoder *decoder, struct weir_json
  * was skipped and is to become NULL. */
 enum outcome weir__json_reject(struct json_decoder *decoder, struct weir_json *json, const struct json_member *member,
                                const uint8_t *start, enum outcome outcome, struct failure *failure);
+
+/* The STRING for a valid value that is not a string. It is borrowed until the next call. */
+struct weir_slice weir__json_value_text(struct json_decoder *decoder, const struct json_member *member, struct weir_slice value);
 
 #endif

@@ -335,6 +335,24 @@ START_TEST(times_have_zones_and_units_or_say_what_is_missing)
 }
 END_TEST
 
+START_TEST(an_object_as_a_string_is_minified_or_reported)
+{
+    check_rewrite("STRING", "json.decode.minify", "{ \"a b\": [-1.50, 2e2, 30, true, \"\\u00e9\\/\"] }",
+                  "\"{\\\"a b\\\":[-1.5,200.0,30,true,\\\"\xc3\xa9/\\\"]}\"");
+    check_rewrite("ROW<a STRING, b STRING>", "json.decode.minify", "{\"a\": [1, 2], \"b\": [ ]}", "{\"a\":\"[1,2]\",\"b\":\"[]\"}");
+    for (int has_chosen = 0; has_chosen < 2; has_chosen++) {
+        struct bench bench;
+        struct weir_error err;
+        bench_init(&bench, (const char *[]){"v", "STRING", NULL}, (const char *[]){has_chosen ? "json.decode.minify" : NULL, "false", NULL});
+        ck_assert_str_eq(rewrite(&bench, "{\"v\": [1,2]}", &err), "{\"v\":\"[1,2]\"}");
+        ck_assert_ptr_null(bench.decoder->warning);
+        ck_assert_str_eq(rewrite(&bench, "{\"v\": [1, 2]}", &err), "{\"v\":\"[1, 2]\"}");
+        ck_assert_int_eq(bench.decoder->warning == NULL, has_chosen);
+        bench_fini(&bench);
+    }
+}
+END_TEST
+
 START_TEST(options_change_what_is_bad)
 {
     static const char *const missing[] = {"json.fail-on-missing-field", "true", NULL};
@@ -661,6 +679,7 @@ Suite *fmt_json_suite(void)
     tcase_add_test(tc, what_flink_reads_is_read);
     tcase_add_test(tc, new_jobs_write_what_flink_writes);
     tcase_add_test(tc, times_have_zones_and_units_or_say_what_is_missing);
+    tcase_add_test(tc, an_object_as_a_string_is_minified_or_reported);
     tcase_add_test(tc, options_change_what_is_bad);
     tcase_add_test(tc, random_rows_survive_the_round_trip);
     tcase_add_test(tc, every_truncation_is_refused);

@@ -9,7 +9,7 @@ from . import _types as sql
 from . import _wire as wire
 from ._declare import Options, options_of
 from ._function import AGGREGATE, MERGES, RETRACTS, Call, Function, Inputs, Parameter, bind, parameter_for, place_of, positional, signature_of
-from ._hints import choices, is_record, type_of
+from ._hints import choices, is_model, is_record, type_of
 from ._output import Results
 from ._pace import Pace
 from ._state import Field, States, fields_of
@@ -139,5 +139,5 @@ def reducer(code: Callable[..., Any], call: Call, merges: bool) -> Aggregate:
 
     methods = {"add": lambda state, *values: combine(state, make(*values)), "result": lambda state: state.reduced,
                "merge": merge if merges else None}
-    states = States(type(call.name, (), methods), [Field("reduced", result)])
+    states = States(type(call.name, (), methods), [Field("reduced", result._replace(stored=is_model(result.python)))])
     return Aggregate(states, options_of(code), parameters, result, place_of(code))

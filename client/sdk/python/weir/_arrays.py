@@ -42,7 +42,7 @@ def _arrow_type(of: Type) -> Any:
 
 
 def _without_classes(of: Type) -> Type:
-    return of._replace(python=tuple if of.id == sql.ROW else None, parts=tuple(map(_without_classes, of.parts)))
+    return of._replace(python=tuple if of.id == sql.ROW else None, adapter=None, parts=tuple(map(_without_classes, of.parts)))
 
 
 def _with_dicts(value: Any, of: Type) -> Any:

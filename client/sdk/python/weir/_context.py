@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import datetime
 import os
 import sys
 from collections.abc import Sequence
@@ -14,6 +15,7 @@ T = TypeVar("T")
 
 EVENT_TIME, PROCESSING_TIME = 1, 2
 _SET, _CANCEL = 0, 1
+_EPOCH = datetime.datetime(1970, 1, 1, tzinfo=datetime.timezone.utc)
 
 
 class Stop(BaseException):
@@ -136,12 +138,21 @@ def row_kind() -> str:
     return ("+I", "-U", "+U", "-D")[event.kinds[event.row] if event.kinds else 0]
 
 
+def milliseconds(at: int | datetime.datetime, processing: bool = False) -> int:
+    """A datetime without a zone is like a TIMESTAMP column in event time, and like datetime.now() in processing time."""
+    if not isinstance(at, datetime.datetime):
+        return at
+    if at.utcoffset() is None:
+        at = at.astimezone() if processing else at.replace(tzinfo=datetime.timezone.utc)
+    return (at - _EPOCH) // datetime.timedelta(milliseconds=1)
+
+
 def _edit_timer(caller: str, edit: int, name: str, at: int, processing: bool) -> None:
     event = _event(caller)
     if name in event.timer_fields:
         raise Error(f"the timer '{name}' is a field; assign a time or None to it")
     if type(at) is not int or not -(2**63) <= at < 2**63:
-        raise Error(f"weir.{caller}() needs milliseconds since 1970 as an int of 64 bits")
+        raise Error(f"weir.{caller}() needs milliseconds since 1970 as an int of 64 bits, or a datetime")
     clock = PROCESSING_TIME if processing else EVENT_TIME
     event.timer_edits.append(u32(event.owner(caller)) + u8(edit) + text(name) + i64(at) + u8(clock))
     if edit == _SET and not processing:
@@ -149,14 +160,14 @@ def _edit_timer(caller: str, edit: int, name: str, at: int, processing: bool) ->
         event.first_timers[owner] = min(at, event.first_timers.get(owner, at))
 
 
-def set_timer(at: int, name: str = "", *, processing: bool = False) -> None:
+def set_timer(at: int | datetime.datetime, name: str = "", *, processing: bool = False) -> None:
     """Sets a timer of the present key that has no field. One with a name replaces the timer of that name."""
-    _edit_timer("set_timer", _SET, name, at, processing)
+    _edit_timer("set_timer", _SET, name, milliseconds(at, processing), processing)
 
 
-def cancel_timer(which: int | str, *, processing: bool = False) -> None:
+def cancel_timer(which: int | datetime.datetime | str, *, processing: bool = False) -> None:
     """Cancels a timer of set_timer() by its name, or by its time if it has no name."""
-    name, at = (which, 0) if isinstance(which, str) else ("", which)
+    name, at = (which, 0) if isinstance(which, str) else ("", milliseconds(which, processing))
     _edit_timer("cancel_timer", _CANCEL, name, at, processing)
 
 

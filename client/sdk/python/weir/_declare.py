@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import datetime
 from collections.abc import Sequence
-from typing import Annotated, Any, Callable, NamedTuple, Optional, TypeVar, overload
+from typing import TYPE_CHECKING, Annotated, Any, Callable, NamedTuple, Optional, TypeVar, Union, overload
 
 from ._context import EVENT_TIME, PROCESSING_TIME
 from ._wire import Error
@@ -20,10 +20,21 @@ class Role(NamedTuple):
 
 CONSTANT = Role(-1)
 
+
+class PICKLED:
+    """Marks an annotation. It is a class, so that a pickled annotation keeps its identity."""
+
+
+if TYPE_CHECKING:
+    _Due = Union[int, Any, None]  # a timer reads as an int, but a datetime can be assigned
+else:
+    _Due = Optional[int]
+
 Instant = Annotated[datetime.datetime, "TIMESTAMP_LTZ(6)"]
-Timer = Annotated[Optional[int], Role(EVENT_TIME)]
-ProcessingTimer = Annotated[Optional[int], Role(PROCESSING_TIME)]
+Timer = Annotated[_Due, Role(EVENT_TIME)]
+ProcessingTimer = Annotated[_Due, Role(PROCESSING_TIME)]
 Constant = Annotated[T, CONSTANT]
+Pickled = Annotated[T, PICKLED]
 
 
 class Options(NamedTuple):

@@ -8,7 +8,7 @@ from typing import Any, Callable, NamedTuple
 
 from . import _types as sql
 from ._declare import Options
-from ._hints import hints_of, names_no_type, takes_none, type_of
+from ._hints import choices, hints_of, is_plain_dict, names_no_type, takes_none, type_of
 from ._pace import Pace
 from ._types import Type
 from ._values import Batch, Columns
@@ -65,6 +65,8 @@ def parameter_for(name: str, hint: Any, given: Type) -> Parameter:
     """The parameter that an annotation makes of an argument. `hint` is Any if there is no annotation."""
     written = isinstance(hint, (Type, str))
     if not written and names_no_type(hint):
+        if all(map(is_plain_dict, choices(hint))):
+            return Parameter(name, sql.fit(type_of(dict), given) or given._replace(not_null=False))
         return Parameter(name, sql.STRING if given.id == sql.NULL else given._replace(not_null=False))
     wanted = type_of(hint)._replace(not_null=False)
     fitted = sql.fit(wanted, given)

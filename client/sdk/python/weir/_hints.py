@@ -6,12 +6,15 @@ import collections
 import dataclasses
 import datetime
 import decimal
+import enum
 import types
 import typing
 from collections import abc
-from typing import Annotated, Any, Union, get_args, get_origin
+from typing import Annotated, Any, Literal, Union, get_args, get_origin
 
+from . import _adapters
 from . import _types as sql
+from ._declare import PICKLED
 from ._row import Row
 from ._types import Type
 from ._wire import Error
@@ -48,6 +51,8 @@ def choices(hint: Any) -> list[Any]:
 def takes_none(hint: Any) -> bool:
     if get_origin(hint) is Annotated:
         return takes_none(get_args(hint)[0])
+    if get_origin(hint) is Literal:
+        return None in get_args(hint)
     return hint in (Any, object) or (get_origin(hint) in _UNIONS and type(None) in get_args(hint))
 
 
@@ -60,17 +65,37 @@ def element_of(hint: Any) -> Any:
     return get_args(hint)[0] if get_origin(hint) in _ITERATORS and get_args(hint) else None
 
 
+def is_model(cls: Any) -> bool:
+    """True for a model of pydantic 2."""
+    return hasattr(cls, "model_construct") and hasattr(cls, "model_fields")
+
+
+def is_plain_dict(hint: Any) -> bool:
+    return (get_origin(hint) or hint) is dict and get_args(hint) in ((), (str, Any), (str, object))
+
+
 def is_record(hint: Any) -> bool:
-    """True for a NamedTuple, a dataclass and a TypedDict."""
+    """True for a NamedTuple, a dataclass, a TypedDict and a pydantic model."""
     if get_origin(hint) is not None or not isinstance(hint, type):
         return False
-    return dataclasses.is_dataclass(hint) or hasattr(hint, "__required_keys__") or (issubclass(hint, tuple) and hasattr(hint, "_fields"))
+    return is_model(hint) or dataclasses.is_dataclass(hint) or hasattr(hint, "__required_keys__") or (issubclass(hint, tuple) and hasattr(hint, "_fields"))
 
 
 def record_names(record: Any) -> list[str]:
+    if is_model(record):
+        return list(record.model_fields)
     if dataclasses.is_dataclass(record):
         return [field.name for field in dataclasses.fields(record)]
     return list(getattr(record, "_fields", None) or record.__annotations__)
+
+
+def record_hints(record: Any) -> dict[str, Any]:
+    if is_model(record):
+        if record.model_config.get("extra") == "allow":
+            raise Error(f"{record.__name__} allows extra fields, which its ROW would lose; declare them, or use weir.Pickled")
+        return {name: field.rebuild_annotation() for name, field in record.model_fields.items()}
+    hints = hints_of(record)
+    return {name: hints.get(name, Any) for name in record_names(record)}
 
 
 def names_no_type(hint: Any) -> bool:
@@ -93,6 +118,8 @@ def type_of(hint: Any, outer: tuple[Any, ...] = ()) -> Type:
         raise Error(f"{hint.__name__} contains itself, which no SQL type can")
     origin, parts = get_origin(hint), get_args(hint)
     if origin is Annotated:
+        if any(mark is PICKLED for mark in parts[1:]):
+            return _adapters.pickled_type([getattr(get_origin(one) or one, "__name__", "Any") for one in choices(parts[0])])
         written = [mark for mark in parts[1:] if isinstance(mark, str)]
         return sql.parse(written[-1]) if written else type_of(parts[0], outer)
     if origin in _UNIONS and len(choices(hint)) == 1:
@@ -101,9 +128,16 @@ def type_of(hint: Any, outer: tuple[Any, ...] = ()) -> Type:
         return type_of(hint.__supertype__, outer)
     if origin is None and hint in _PLAIN:
         return _PLAIN[hint]
+    if origin is Literal:
+        return _adapters.literal_type(parts)
+    if isinstance(hint, enum.EnumMeta):
+        return _adapters.enum_type(typing.cast(Any, hint))
+    if _adapters.is_uuid(hint):
+        return _adapters.uuid_type(hint)
+    if is_plain_dict(hint):
+        return _adapters.json_type()
     if is_record(hint):
-        fields = hints_of(hint)
-        return sql.row_of([(name, type_of(fields.get(name, Any), (*outer, hint))) for name in record_names(hint)], hint)
+        return sql.row_of([(name, type_of(field, (*outer, hint))) for name, field in record_hints(hint).items()], hint)
     if origin is tuple and parts[1:] == (...,):
         return sql.nested(sql.ARRAY, type_of(parts[0], outer), python=tuple)
     if origin is tuple and parts:
@@ -116,4 +150,4 @@ def type_of(hint: Any, outer: tuple[Any, ...] = ()) -> Type:
         return sql.nested(sql.MAP, type_of(parts[0], outer), type_of(parts[1], outer))
     name = hint.__name__ if origin is None and isinstance(hint, type) else hint
     raise Error(f"{name} has no SQL type; use bool, int, float, str, bytes, Decimal, date, time, datetime, timedelta, "
-                'list[T], dict[K, V], a NamedTuple, a dataclass, or a form such as Annotated[int, "SMALLINT"]')
+                'list[T], dict[K, V], a NamedTuple, a dataclass, an Enum, Annotated[int, "SMALLINT"], or for state weir.Pickled[T]')

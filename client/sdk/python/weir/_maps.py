@@ -25,7 +25,7 @@ _ABSENT: Any = object()
 
 
 def _has_inexact_keys(of: Type) -> bool:
-    return any(part.id in (sql.FLOAT, sql.DOUBLE, sql.MAP, sql.MULTISET) or _has_inexact_keys(part) for part in of.parts)
+    return (of.id < sql.ROW and of.is_mutable) or any(part.id in (sql.FLOAT, sql.DOUBLE, sql.MAP, sql.MULTISET) or _has_inexact_keys(part) for part in of.parts)
 
 
 class MapField:
@@ -119,7 +119,7 @@ class Map(MutableMapping[K, V]):
         if item is _ABSENT:
             return item
         value = self._field.value.load_item(item)
-        if self._field.value.type.id >= sql.ROW:
+        if self._field.value.type.is_mutable:
             self._own[key], self._lent[key] = value, self._item(value)
         return value
 
@@ -170,7 +170,7 @@ class Map(MutableMapping[K, V]):
 
     def __setitem__(self, key: K, value: V) -> None:
         codec = self._field.value
-        if codec.type.id < sql.ROW:
+        if not codec.type.is_mutable:
             value = codec.load_item(self._item(value))  # fails at the user's line, and reads the same in a later batch
         self._set(self._key(key), value)
 

@@ -10,7 +10,7 @@ from ._hints import type_of
 from ._pace import Pace
 from ._row import Row
 from ._types import Type
-from ._values import BadValue, Columns, RowCodec
+from ._values import BadValue, Columns, RowCodec, has_fields
 from ._wire import FRAME_BYTES_MAX, GO_ON, MORE, ROWS_MAX, numbers, u32
 
 _OUTPUT_BYTES = 1 << 20
@@ -63,7 +63,7 @@ class Rows:
         self._columns = Columns("the output's column", of.fields)
         self._sized = [(index, codec) for index, codec in enumerate(self._row.parts) if codec.sized]
         self._one_plain = len(of.parts) == 1 and of.parts[0].id < sql.ROW
-        self._bare = of.names == ("f0",) and of.python is None and of.parts[0].id > sql.ROW
+        self._bare = of.names == ("f0",) and of.python is None and of.parts[0].id != sql.ROW and of.parts[0].is_mutable
         self.sources: list[int] = []
         self._rows: list[Sequence[Any]] = []
         self._bytes = 0
@@ -71,7 +71,7 @@ class Rows:
     def fields(self, value: Any) -> Sequence[Any]:
         if self._bare and not isinstance(value, (tuple, Row)):
             return (value,)
-        if self._one_plain and not isinstance(value, (tuple, list, dict, Row)) and not hasattr(value, "__dataclass_fields__"):
+        if self._one_plain and not isinstance(value, (tuple, list, dict, Row)) and not has_fields(value):
             return (value,)
         return self._row.fields(value)
 

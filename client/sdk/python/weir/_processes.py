@@ -35,7 +35,7 @@ from ._hints import choices, element_of, is_record, type_of
 from ._maps import BROADCAST_SORT
 from ._output import Rows, row_type
 from ._pace import Pace
-from ._state import Field, States, fields_of
+from ._state import Field, States, fields_of, running_class
 from ._types import Type
 from ._values import Columns, codec_of
 from ._wire import Error, Reader, blob, listed
@@ -109,7 +109,7 @@ class Process(Function):
         self._tables = [_Table(cls, method, argument) for method, argument in zip(methods, tables)]
         self._main = main_output(cls)
         self._side_outputs = {side: index for index, side in enumerate(options.side_outputs)}
-        self._states = States(type(cls.__name__, (cls,), {}), fields, drops_unused=True)  # a subclass, which takes this call's constants
+        self._states = States(running_class(cls, fields), fields, drops_unused=True)
         self._constants: list[tuple[Parameter, Argument, bool]] = []
         parameters = self._bind(call, [field for field in fields if field.role == CONSTANT.number])
         super().__init__(options, parameters, self._result_type(cls), place_of(getattr(cls, methods[0])))

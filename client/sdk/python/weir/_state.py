@@ -14,8 +14,9 @@ from itertools import compress, repeat
 from typing import Any, Callable, ClassVar, NamedTuple, get_args, get_origin
 
 from . import _types as sql
-from ._declare import CONSTANT, Role, has_own_init
-from ._hints import choices, hints_of, marks, takes_none, type_of
+from ._context import PROCESSING_TIME, milliseconds
+from ._declare import CONSTANT, PICKLED, Role, has_own_init
+from ._hints import choices, hints_of, is_plain_dict, marks, takes_none, type_of
 from ._maps import BROADCAST_SORT, LIST_SORT, MAP_SORT, Broadcast, List, Map, MapField
 from ._pace import Pace
 from ._types import Type
@@ -60,6 +61,20 @@ def _stored(of: Type, model: Any = None) -> Type:
     return of._replace(stored=True, parts=parts, python=type(model) if of.id == sql.MAP and type(model) is collections.Counter else of.python)
 
 
+def _zero(hint: Any, of: Type) -> Any:
+    """What makes the value of a field without a default, or None."""
+    if PICKLED in marks(hint):
+        cls = get_origin(get_args(hint)[0]) or get_args(hint)[0]
+        try:
+            cls()
+        except TypeError:
+            return None
+        return cls
+    if of.adapter is not None:
+        return dict if is_plain_dict(hint) else None
+    return of.python if of.id == sql.ARRAY and of.python else _ZEROS.get(of.id)
+
+
 def _field(cls: type, name: str, hint: Any) -> Field:
     default = _written_default(cls, name)
     sort = _SORTS.get(get_origin(hint) or hint)
@@ -79,7 +94,7 @@ def _field(cls: type, name: str, hint: Any) -> Field:
         if get_origin(choices(hint)[0]) is collections.defaultdict and of.python is None:
             raise Error("a defaultdict needs a default with its factory, such as defaultdict(int)")
     if default is None and role != CONSTANT.number:
-        default = (lambda: None) if optional else of.python if of.id == sql.ARRAY and of.python else _ZEROS.get(of.id)
+        default = (lambda: None) if optional else _zero(hint, of)
         if default is None:
             raise Error("it needs a default, or the annotation Optional")
     if default is not None and default() is None and not optional:
@@ -103,6 +118,21 @@ def fields_of(cls: type) -> list[Field]:
         except Error as error:
             raise Error(f"the field '{name}' of {cls.__name__}: {error}") from None
     return fields
+
+
+class _TimerField:
+    """Converts an assigned datetime at once, so that a timer reads the same before and after it is stored."""
+
+    def __init__(self, field: Field) -> None:
+        self._name, self._processing = field.name, field.role == PROCESSING_TIME
+
+    def __set__(self, state: Any, at: Any) -> None:
+        state.__dict__[self._name] = at if type(at) is int or at is None else milliseconds(at, self._processing)
+
+
+def running_class(cls: type, fields: Sequence[Field]) -> type:
+    """The subclass for one call of a process function, which also takes that call's constants."""
+    return type(cls.__name__, (cls,), {field.name: _TimerField(field) for field in fields if field.role > 0})
 
 
 def _set_all(states: Sequence[Any], name: str, values: Any) -> None:
@@ -161,6 +191,9 @@ class States:
     def default_hashes(self) -> dict[str, int]:
         """They depend on the value alone, so a field keeps its hash when its type widens."""
         values = {field.name: field.default() if field.default else None for field in self.values if field.role == 0}
+        # The text of a pickled object may have its address.
+        values.update({field.name: default for field, default in zip(self.values, self._defaults)
+                       if field.type.id == sql.VARBINARY and field.type.adapter})
         return {name: zlib.crc32(ascii(sorted(map(ascii, value)) if isinstance(value, (set, frozenset)) else
                                        dict(value) if isinstance(value, dict) else value).encode()) for name, value in values.items()}
 
@@ -209,6 +242,10 @@ class States:
         # so with a large state the engine would cut the calls down to one row each.
         pace.start()
         return self.states
+
+    def absent(self) -> bytes:
+        """The `states` of a request for one key without stored state."""
+        return numbers("B", [0]) + self._columns.write(1, repeat([None]))
 
     def without_key(self) -> Any:
         """An instance for broadcast rows, which has only the broadcast maps."""

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from typing import Any, NamedTuple
+from typing import Any, Callable, NamedTuple
 
 from ._wire import Error, Reader, listed, text, u32
 
@@ -20,6 +20,15 @@ _IDS = {**{name: number for number, name in enumerate(_NAMES) if number != NULL}
         "STRING": VARCHAR, "BYTES": VARBINARY}
 
 
+class Adapter(NamedTuple):
+    """Converts between a Python class and the values of a plain SQL type."""
+
+    load: Callable[[Any], Any]
+    dump: Callable[[Any], Any]
+    members: tuple[str, ...]  # name the valid values, so that a release notices when some become invalid
+    mutable: bool = False
+
+
 class Type(NamedTuple):
     id: int
     precision: int = 0
@@ -31,6 +40,7 @@ class Type(NamedTuple):
     python: Any = None  # the class that a nested value becomes, if that is not the usual one
     loose: bool = False  # True if an annotation such as `int` stands for several SQL types
     stored: bool = False  # True in a state, whose collections must have the class in which they come back
+    adapter: Adapter | None = None
 
     def __str__(self) -> str:
         name = _NAMES[self.id]
@@ -45,6 +55,10 @@ class Type(NamedTuple):
         if self.parts:
             return f"{name}<{', '.join(map(str, self.parts[:1] if self.id == MULTISET else self.parts))}>"
         return name
+
+    @property
+    def is_mutable(self) -> bool:
+        return self.id >= ROW or (self.adapter is not None and self.adapter.mutable)
 
     @property
     def fields(self) -> list[tuple[str, Type]]:
@@ -174,11 +188,22 @@ def parse(source: str) -> Type:
     return found
 
 
+def with_dicts(of: Type) -> Type:
+    """The type with a plain dict for each ROW, except in keys."""
+    kept = int(of.id in (MAP, MULTISET))
+    return of._replace(python=dict if of.id == ROW else None, parts=(*of.parts[:kept], *map(with_dicts, of.parts[kept:])))
+
+
 def fit(wanted: Type, given: Type) -> Type | None:
     """The type in which an argument reaches a parameter, or None if the cast could lose something."""
     given = given._replace(not_null=False)
     if given.id == NULL:
         return wanted
+    if wanted.adapter is not None:
+        if wanted.id == VARCHAR and wanted.is_mutable and given.id in (ROW, MAP, MULTISET):
+            return with_dicts(given)
+        plain = fit(wanted._replace(adapter=None), given)
+        return None if plain is None else plain._replace(adapter=wanted.adapter)
     if wanted.id >= ROW:
         return _fit_nested(wanted, given)
     if wanted.id in INTEGER_DIGITS:

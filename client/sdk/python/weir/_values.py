@@ -9,6 +9,7 @@ from __future__ import annotations
 import collections
 import datetime
 import decimal
+import enum
 import numbers
 import operator
 import struct
@@ -17,9 +18,10 @@ from itertools import accumulate, repeat
 from typing import Any, Callable, NamedTuple
 
 from . import _types as sql
-from ._hints import record_names
+from ._adapters import is_uuid
+from ._hints import is_model, record_names
 from ._row import Row
-from ._types import Type
+from ._types import Adapter, Type
 from ._wire import Error, Reader, blob, u32
 
 _NULL_BIT = 0x80000000
@@ -158,6 +160,8 @@ class _Text(Codec):
 
     def dump(self, value: Any) -> bytes:
         if not isinstance(value, str):
+            if isinstance(value, enum.Enum) or is_uuid(type(value)):
+                return self.dump(value.value if isinstance(value, enum.Enum) else str(value))
             raise self.wrong(value, "a str")
         if len(value) > self.type.length:
             raise BadValue(f"{len(value)} characters are too many for {self.type}")
@@ -260,6 +264,8 @@ class _Integer(_Number):
 
     def to_number(self, value: Any) -> Any:
         if type(value) is not int and (isinstance(value, bool) or not isinstance(value, numbers.Integral)):
+            if isinstance(value, enum.Enum):
+                return self.to_number(value.value)
             raise self.wrong(value, "an int")
         return operator.index(value)
 
@@ -352,6 +358,37 @@ class _Decimal(Codec):
         return b"".join(_each(self.dump, values, bytes(16)))
 
 
+class _Adapted(Codec):
+    def __init__(self, of: Type, adapter: Adapter) -> None:
+        super().__init__(of)
+        self._plain, self._adapter = codec_of(of._replace(adapter=None)), adapter
+        self.mutable, self.sized = adapter.mutable, self._plain.sized
+
+    def _to_python(self, value: Any) -> Any:
+        try:
+            return self._adapter.load(value)
+        except Error as error:
+            raise BadValue(error) from None
+
+    def _to_plain(self, value: Any) -> Any:
+        try:
+            return value if type(value) is Frozen else self._adapter.dump(value)
+        except Error as error:
+            raise BadValue(error) from None
+
+    def load(self, item: bytes) -> Any:
+        return self._to_python(self._plain.load(item))
+
+    def dump(self, value: Any) -> bytes:
+        return self._plain.dump(self._to_plain(value))
+
+    def read(self, reader: Reader, rows: int) -> list[Any]:
+        return _each(self._to_python, self._plain.read(reader, rows), None)
+
+    def write(self, values: Sequence[Any]) -> bytes:
+        return self._plain.write(_each(self._to_plain, values, None))
+
+
 def _split(value: bytes) -> list[bytes | None]:
     """The items of a nested value (common/data/nested.h)."""
     table = int.from_bytes(value[-4:], "little") & ~_NULL_BIT
@@ -441,19 +478,40 @@ class _Map(Codec):
         return _join([item for key, part in value.items() for item in (self._key.dump_item(key), self._value.dump_item(part))])
 
 
+def has_fields(value: Any) -> bool:
+    """True for an instance of a dataclass or a pydantic model."""
+    return hasattr(value, "__dataclass_fields__") or hasattr(value, "__pydantic_fields_set__")
+
+
+def _constructor(of: Type) -> Any:
+    """A pydantic model validates its input, but not its stored state, which a validator could change each time."""
+    model = of.python
+    if not is_model(model):
+        return model
+    if of.stored:
+        if model.__private_attributes__:
+            raise Error(f"{model.__name__} has private attributes, which its ROW would lose; make them fields, or use weir.Pickled")
+        return model.model_construct
+    aliases = {name: field.validation_alias for name, field in model.model_fields.items() if isinstance(field.validation_alias, str)}
+    return (lambda **values: model(**{aliases.get(name, name): value for name, value in values.items()})) if aliases else model
+
+
 class RowCodec(Codec):
     mutable = True
 
     def __init__(self, of: Type, hashable: bool = False) -> None:
         super().__init__(of)
         self.parts = [codec_of(part, hashable) for part in of.parts]
-        self._wanted = [] if of.python in (None, tuple) else [(name, of.names.index(name)) for name in record_names(of.python)]
+        self._wanted = [] if of.python in (None, tuple, dict) else [(name, of.names.index(name)) for name in record_names(of.python)]
+        self._construct = _constructor(of)
 
     def make(self, values: Sequence[Any]) -> Any:
         if self.type.python is tuple:
             return tuple(values)
+        if self.type.python is dict:
+            return dict(zip(self.type.names, values))
         if self.type.python is not None:
-            return self.type.python(**{name: values[index] for name, index in self._wanted})
+            return self._construct(**{name: values[index] for name, index in self._wanted})
         row = Row(*values)
         row.set_field_names(self.type.names)
         return row
@@ -472,7 +530,7 @@ class RowCodec(Codec):
             if value.keys() != set(names):
                 raise BadValue(f"the keys of the dict are not the fields of {self.type}")
             return [value[name] for name in names]
-        if hasattr(value, "__dataclass_fields__") and set(record_names(value)) == set(names):
+        if has_fields(value) and set(record_names(type(value))) == set(names):
             return [getattr(value, name) for name in names]
         raise self.wrong(value, "a tuple, or a dict or a dataclass with its fields")
 
@@ -499,6 +557,8 @@ _NUMBERS: dict[int, tuple[type[_Number], str]] = {
 
 
 def codec_of(of: Type, hashable: bool = False) -> Codec:
+    if of.adapter is not None:
+        return _Adapted(of, of.adapter)
     if of.id in _NUMBERS:
         make, code = _NUMBERS[of.id]
         return make(of, code)

@@ -57,6 +57,7 @@ struct weir_savepoint {
     uint64_t hash;               /* of `_savepoint` */
     uint64_t bytes;              /* of all files */
     const char *dir;             /* set by open */
+    const struct weir_slice *inlined; /* NULL, or for each task its part if it has no file (ckpt_inline.h) */
 };
 
 void weir_saved_job_encode(const struct weir_saved_job *job, struct weir_buf *out);

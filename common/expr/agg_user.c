@@ -5,6 +5,7 @@
 #include "common/base/vec.h"
 #include "common/data/rowbytes.h"
 #include "common/expr/agg_basic.h"
+#include "common/expr/conversion.h"
 
 enum { REQUEST_BYTES_MAX = 8 << 20 }; /* of states, and again of values; the last one may go beyond */
 
@@ -36,6 +37,8 @@ struct weir_user_agg {
     struct weir_arena *asked_arena;
     struct fold *asked;
     size_t nasked, asked_cap;
+    struct weir_conversion *conversions; /* for each field; they have no path until a saved state is converted */
+    struct weir_arena *conversions_arena;
 };
 
 /* --- what needs no host -------------------------------------------------------------------- */
@@ -137,7 +140,9 @@ enum weir_rc weir_user_agg_create(const struct weir_expr *call, bool retracts, s
                                   .heap = heap,
                                   .mem = mem,
                                   .arena = weir_arena_create(0),
-                                  .asked_arena = weir_arena_create(0)};
+                                  .asked_arena = weir_arena_create(0),
+                                  .conversions = weir_calloc(description->nstate + 1, sizeof(*agg->conversions)),
+                                  .conversions_arena = weir_arena_create(256)};
     if (make_schema(description->state, description->nstate, false, agg->arena, &agg->state_schema, err) != WEIR_OK ||
         (description->nparams > 1 &&
          make_schema(description->params, description->nparams, true, agg->arena, &agg->params_schema, err) != WEIR_OK)) {
@@ -158,6 +163,8 @@ void weir_user_agg_destroy(struct weir_user_agg *agg)
         weir_arena_destroy(agg->asked_arena);
         weir_buf_fini(&agg->scratch);
         weir_free(agg->asked);
+        weir_free(agg->conversions);
+        weir_arena_destroy(agg->conversions_arena);
         weir_free(agg);
     }
 }
@@ -186,26 +193,42 @@ enum weir_rc weir_user_agg_states_copy(const struct weir_user_agg *agg, const ui
     return rc;
 }
 
-static void convert_state(const struct weir_schema *saved, const struct weir_schema *schema, struct weir_slice state, struct weir_buf *out)
+/* The release has checked that each conversion exists. */
+static void plan_conversions(const struct weir_user_agg *saved, const struct weir_user_agg *agg)
 {
-    struct weir_batch_builder builder;
-    weir_batch_builder_init(&builder, schema, 1, NULL);
-    for (uint32_t i = 0; i < builder.ncols; i++) {
-        int32_t from = weir_schema_find(saved, weir_slice_str(weir_schema_field(schema, i)->name));
-        struct weir_value value = {.is_null = true};
+    struct weir_buf notes = {0};
+    const struct weir_conversion_scope scope = {saved->call, agg->call, agg->conversions_arena, &notes};
+    for (uint32_t i = 0; i < weir_schema_count(agg->state_schema); i++) {
+        const struct weir_field *field = weir_schema_field(agg->state_schema, i);
+        int32_t from = weir_schema_find(saved->state_schema, weir_slice_str(field->name));
+        struct weir_conversion *conversion = &agg->conversions[i];
+        *conversion = (struct weir_conversion){.path = field->name, .to = field->type, .source = WEIR_USER_NONE};
         if (from != WEIR_NO_COLUMN) {
-            value = weir_item_value(weir_rowbytes_item(saved, state, (uint32_t)from), weir_schema_field(saved, (uint32_t)from)->type);
+            conversion->source = (uint32_t)from;
+            conversion->from = weir_schema_field(saved->state_schema, conversion->source)->type;
+            (void)weir_conversion_plan(&scope, field->name, false, conversion);
         }
-        value.type = builder.cols[i].type; /* a boxed number is the same in a wider type */
-        weir_value_put(&value, &builder.cols[i], 0);
     }
-    builder.nrows = 1;
-    struct weir_batch *batch = weir_batch_builder_finish(&builder);
+    weir_buf_fini(&notes);
+}
+
+static enum weir_rc convert_state(const struct weir_schema *saved, const struct weir_user_agg *agg, struct weir_slice state,
+                                  struct weir_buf *out, struct weir_error *err)
+{
     struct weir_arena *arena = weir_arena_create(256);
-    weir_buf_put_bytes(out, weir_rowbytes_encode(batch, NULL, 1, arena)[0]);
+    uint32_t count = weir_schema_count(agg->state_schema);
+    struct weir_item *items = weir_arena_alloc(arena, (count + 1) * sizeof(*items));
+    enum weir_rc rc = WEIR_OK;
+    for (uint32_t i = 0; rc == WEIR_OK && i < count; i++) {
+        uint32_t source = agg->conversions[i].source;
+        items[i] = source == WEIR_USER_NONE ? (struct weir_item){.is_null = true} : weir_rowbytes_item(saved, state, source);
+        rc = weir_conversion_apply(&agg->conversions[i], &items[i], arena, err);
+    }
+    if (rc == WEIR_OK) {
+        weir_buf_put_bytes(out, weir_conversion_make_row(agg->state_schema, items, arena));
+    }
     weir_arena_destroy(arena);
-    weir_batch_unref(batch);
-    weir_batch_builder_fini(&builder);
+    return rc;
 }
 
 enum weir_rc weir_user_agg_convert(const struct weir_user_agg *saved, const struct weir_user_agg *agg, struct weir_slice bytes,
@@ -217,8 +240,13 @@ enum weir_rc weir_user_agg_convert(const struct weir_user_agg *saved, const stru
     }
     struct weir_reader in = weir_reader(bytes);
     weir_buf_put_u64(out, weir_read_u64(&in));
+    if (agg->conversions[0].path == NULL) {
+        plan_conversions(saved, agg);
+    }
     while (!in.failed && in.rest.len > 0) {
-        convert_state(saved->state_schema, agg->state_schema, weir_read_bytes(&in), out);
+        if (convert_state(saved->state_schema, agg, weir_read_bytes(&in), out, err) != WEIR_OK) {
+            return weir_error_prefix(err, "converting the state of %s", agg->call->def.name);
+        }
     }
     return in.failed ? weir_error_of_function(err, WEIR_CORRUPT, agg->call->def.name, "the accumulator of the function %s is cut short",
                                               agg->call->def.name)

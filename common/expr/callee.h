@@ -103,7 +103,7 @@ struct weir_user_request {
     const struct weir_user_entry *entries;
     uint32_t nentries;
     bool has_more;
-    /* COMMAND and REPLY */
+    /* COMMAND and REPLY; in PROCESS, a migration or nothing */
     struct weir_slice message;
 };
 

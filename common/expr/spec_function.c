@@ -4,7 +4,7 @@
 #include "common/base/limits.h"
 #include "common/json/json.h"
 
-enum { FLAGS_ALL = 2 * WEIR_FUNCTION_HAS_TRAITS - 1, TRAITS_MAX = 3 * WEIR_COLUMNS_MAX + 1 };
+enum { FLAGS_ALL = 2 * WEIR_FUNCTION_HAS_TRAITS - 1, TRAITS_MAX = 16 * WEIR_COLUMNS_MAX };
 
 /* In the place of a call's language, this byte means Java, and is followed by the name of a Flink runtime. */
 enum { JAVA_WITH_FLINK = 0x80 | WEIR_LANGUAGE_JAVA };
@@ -133,6 +133,10 @@ void weir_function_put_description(struct weir_buf *out, const struct weir_descr
         weir_buf_put_u8(out, (uint8_t)description->traits[i].kind);
         put_text(out, description->traits[i].name);
         weir_buf_put_u32(out, description->traits[i].value);
+        if (description->traits[i].kind == WEIR_TRAIT_DEFAULT_VALUE) {
+            weir_buf_put_u8(out, description->traits[i].item.is_null);
+            weir_buf_put_bytes(out, description->traits[i].item.bytes);
+        }
     }
 }
 
@@ -300,9 +304,13 @@ static void read_traits(struct reading *in, struct weir_description *description
 {
     struct weir_function_trait *traits = read_list(in, TRAITS_MAX, sizeof(*traits), &description->ntraits);
     for (uint32_t i = 0; i < description->ntraits; i++) {
-        traits[i].kind = read_choice(in, 0, WEIR_TRAIT_HANDLER, "has a trait of an unknown kind");
+        traits[i].kind = read_choice(in, 0, WEIR_TRAIT_MEMBER, "has a trait of an unknown kind");
         traits[i].name = read_text(in);
         traits[i].value = weir_read_u32(in->reader);
+        if (traits[i].kind == WEIR_TRAIT_DEFAULT_VALUE) {
+            traits[i].item.is_null = read_bool(in);
+            traits[i].item.bytes = weir_arena_slice(in->arena, weir_read_bytes(in->reader));
+        }
     }
     description->traits = traits;
 }

@@ -74,16 +74,19 @@ enum weir_function_kind {
     WEIR_FUNCTION_PROCESS = 4,
     WEIR_FUNCTION_ASYNC_SCALAR = 5,
     WEIR_FUNCTION_ASYNC_TABLE = 6,
-    WEIR_FUNCTION_CHAIN = 7, /* of a DataStream program; only the planner describes one */
+    WEIR_FUNCTION_CHAIN = 7,  /* of a DataStream program; only the planner describes one */
+    WEIR_FUNCTION_SOURCE = 8, /* these two are a table's connector, from WEIR_LEVEL_0_14 on */
+    WEIR_FUNCTION_SINK = 9,
 };
 
 enum {
     WEIR_FUNCTION_DETERMINISTIC = 1,
     WEIR_FUNCTION_MERGES = 2,
-    WEIR_FUNCTION_RETRACTS = 4,         /* a process function: it takes updated rows */
+    WEIR_FUNCTION_RETRACTS = 4,         /* a process function or sink: it takes updated rows */
     WEIR_FUNCTION_BROADCASTS = 8,       /* the last table is broadcast */
     WEIR_FUNCTION_STOPS_AT_TIMERS = 16, /* its host can take several ordered rows of a key in one request */
     WEIR_FUNCTION_HAS_TRAITS = 32,      /* the description has `traits`; in plans from WEIR_LEVEL_0_10 on */
+    WEIR_FUNCTION_RECOVERS = 64,        /* a source resumes at a position; a sink commits in two phases */
 };
 
 enum weir_state_role {
@@ -109,12 +112,17 @@ enum weir_trait_kind {
     WEIR_TRAIT_REQUIRED_COLUMN = 0, /* a NULL in the column fails the function; `value` is the number of its argument */
     WEIR_TRAIT_DEFAULT = 1,         /* a field of the state has a default; `value` is a hash of it */
     WEIR_TRAIT_HANDLER = 2,         /* `value` is 1 if the function has this optional handler, else 0 */
+    /* From WEIR_LEVEL_0_14 on. The names of the last two are paths into the state (conversion.h). */
+    WEIR_TRAIT_VERSION = 3,       /* `value` is the version of the state, from 1 */
+    WEIR_TRAIT_DEFAULT_VALUE = 4, /* `item` is a field's default; `value` is 0 if a stored NULL stands for it */
+    WEIR_TRAIT_MEMBER = 5,        /* only some values are valid, as in an enum; `value` is a hash of one of them */
 };
 
 struct weir_function_trait {
     enum weir_trait_kind kind;
     const char *name;
     uint32_t value;
+    struct weir_item item;
 };
 
 struct weir_description {
@@ -157,7 +165,7 @@ uint32_t weir_function_def_level(const struct weir_function_def *def);
 /* True if a function of this kind gives any number of rows, whose columns are the fields of its result. */
 static inline bool weir_function_makes_rows(enum weir_function_kind kind)
 {
-    return kind == WEIR_FUNCTION_TABLE || kind == WEIR_FUNCTION_PROCESS || kind == WEIR_FUNCTION_ASYNC_TABLE || kind == WEIR_FUNCTION_CHAIN;
+    return kind == WEIR_FUNCTION_TABLE || kind == WEIR_FUNCTION_PROCESS || kind == WEIR_FUNCTION_ASYNC_TABLE || kind >= WEIR_FUNCTION_CHAIN;
 }
 
 /* --- the parts of the protocol --- */

@@ -1,3 +1,4 @@
+#include "common/expr/conversion.h"
 #include "common/layout/state_layout.h"
 
 #include "common/base/assert.h"
@@ -534,43 +535,10 @@ static const char *compare_roles(const struct comparison *comparison, const stru
     return NULL;
 }
 
-static const struct weir_function_map *find_map(const struct weir_description *description, const char *name)
+/* True if the operator is a process function whose keys can be rewritten when it starts (migration_plan.h). */
+static bool can_migrate(const struct weir_opspec *op)
 {
-    for (uint32_t i = 0; i < description->nmaps; i++) {
-        if (strcmp(description->maps[i].name, name) == 0) {
-            return &description->maps[i];
-        }
-    }
-    return NULL;
-}
-
-static const char *compare_maps(struct comparison *comparison, const struct weir_description *saved, const struct weir_description *now)
-{
-    static const char *const sorts[] = {"a map", "a list", "a broadcast map"};
-    struct weir_arena *arena = comparison->arena;
-    const char *obstacle = NULL;
-    for (const struct weir_function_map *was = saved->maps; obstacle == NULL && was < saved->maps + saved->nmaps; was++) {
-        const struct weir_function_map *is = find_map(now, was->name);
-        if (is == NULL) { /* USERSTATE-2 */
-            weir_buf_put_fmt(next_note(comparison), "`%s` is removed with its entries", was->name);
-            continue;
-        }
-        if (is->sort != was->sort) {
-            return differs(comparison, weir_arena_fmt(arena, "`%s`", was->name), sorts[was->sort], sorts[is->sort]);
-        }
-        if (was->sort != WEIR_MAP_SORT_LIST) {
-            obstacle = compare_types(comparison, weir_arena_fmt(arena, "the key of `%s`", was->name), was->key, is->key, true);
-        }
-        if (obstacle == NULL) {
-            obstacle = compare_types(comparison, weir_arena_fmt(arena, "the value of `%s`", was->name), was->value, is->value, false);
-        }
-    }
-    for (uint32_t i = 0; obstacle == NULL && i < now->nmaps; i++) {
-        if (find_map(saved, now->maps[i].name) == NULL) {
-            weir_buf_put_fmt(next_note(comparison), "`%s` is added and starts empty", now->maps[i].name);
-        }
-    }
-    return obstacle;
+    return weir_op_is_process(op) && weir_conversion_version(&((const struct weir_process_spec *)op->u.own)->call->description) > 0;
 }
 
 static const char *compare_waiting_columns(struct comparison *comparison, uint32_t input)
@@ -589,7 +557,8 @@ static const char *compare_waiting_columns(struct comparison *comparison, uint32
                                       now->call->def.name, now->call->def.language == WEIR_LANGUAGE_C ? "WEIR_OPTIONAL" : "Optional");
         } else if (k == had->count) {
             weir_buf_put_fmt(next_note(comparison), "%s is read now, and is NULL in the rows that already wait for ORDER BY", what);
-        } else {
+        } else if (!can_migrate(comparison->node->op) || !weir_type_is_integer(had->fields[k].type.id) ||
+                   has->fields[i].type.id != WEIR_TYPE_DOUBLE) {
             obstacle = compare_types(comparison, what, had->fields[k].type, has->fields[i].type, false);
         }
     }
@@ -617,8 +586,11 @@ static const char *compare_process(struct comparison *comparison)
 {
     const struct weir_user_call *saved = ((const struct weir_process_spec *)comparison->saved->op->u.own)->call;
     const struct weir_user_call *now = ((const struct weir_process_spec *)comparison->node->op->u.own)->call;
-    if (!comparison->node->is_named && strcmp(saved->def.name, now->def.name) != 0) {
-        return differs(comparison, "the function", saved->def.name, now->def.name);
+    /* A call may also name the uid that the planner had derived from the function's old name. */
+    bool has_old_uid = can_migrate(comparison->node->op) && strcmp(comparison->saved->op->uid, comparison->node->op->uid) == 0;
+    if (!comparison->node->is_named && !has_old_uid && strcmp(saved->def.name, now->def.name) != 0) {
+        return weir_user_state_advise_uid(differs(comparison, "the function", saved->def.name, now->def.name), comparison->saved->op,
+                                          comparison->arena);
     }
     const char *obstacle = NULL;
     for (uint32_t input = 0; obstacle == NULL && input < 2; input++) {
@@ -630,7 +602,7 @@ static const char *compare_process(struct comparison *comparison)
     if (obstacle == NULL) {
         obstacle = weir_user_state_compare(saved, now, &comparison->notes, comparison->arena);
     }
-    return obstacle != NULL ? obstacle : compare_maps(comparison, &saved->description, &now->description);
+    return obstacle;
 }
 
 /* The host compares the serializers when it restores the state. */
@@ -821,7 +793,7 @@ static const char *compare_operators(struct comparison *comparison)
     for (uint32_t input = 0; input < 2; input++) {
         static const char *const lives[] = {"kept for ever", "kept for a TTL"};
         bool had_ttl = saved->state_ttl_ms[input] != 0, has_ttl = op->state_ttl_ms[input] != 0;
-        if (had_ttl != has_ttl) {
+        if (had_ttl != has_ttl && !can_migrate(op)) {
             return differs(comparison, "the state", lives[had_ttl], lives[has_ttl]);
         }
     }

@@ -7,6 +7,7 @@
 #include "common/layout/join_mirror.h"
 #include "common/layout/key_group_change.h"
 #include "common/layout/state_pairs.h"
+#include "common/layout/user_state.h"
 #include "common/plan/spec_call.h"
 #include "common/plan/spec_dedup.h"
 #include "common/plan/spec_hosted.h"
@@ -464,8 +465,11 @@ static void note_ttl_change(struct matching *matching, struct weir_state_fate *f
     const struct weir_opspec *saved = fate->saved->op, *op = fate->node->op;
     if (saved->state_ttl_ms[0] != op->state_ttl_ms[0] || saved->state_ttl_ms[1] != op->state_ttl_ms[1]) {
         fate->fate = WEIR_FATE_CONVERTED;
-        fate->why = weir_arena_fmt(matching->arena, "%s%sthe TTL has changed, but existing entries expire by the old one unless they are updated",
-                                   fate->why == NULL ? "" : fate->why, fate->why == NULL ? "" : "; ");
+        const char *change = (saved->state_ttl_ms[0] == 0) == (op->state_ttl_ms[0] == 0)
+                                 ? "has changed, but existing entries expire by the old one unless they are updated"
+                             : op->state_ttl_ms[0] == 0 ? "is removed, also from existing keys"
+                                                        : "is new, and begins for existing keys when the job starts";
+        fate->why = weir_arena_fmt(matching->arena, "%s%sthe TTL %s", fate->why == NULL ? "" : fate->why, fate->why == NULL ? "" : "; ", change);
     }
 }
 
@@ -574,6 +578,7 @@ static void list_fates(const struct matching *matching, struct weir_flow saved, 
                               ? "several operators are alike, and it is not clear which one this state belongs to; change one of "
                                 "them at a time"
                               : "the new job has no such operator";
+        why = weir_op_is_process(node->op) ? weir_user_state_advise_uid(why, node->op, matching->arena) : why;
         if (!matching->pairs.is_claimed[k] && weir_flow_shapes_results(node->op) && !has_nothing_to_lose(node)) {
             match->items[match->count++] = (struct weir_state_fate){.fate = WEIR_FATE_LOST, .saved = node, .why = why};
         }

@@ -1,7 +1,9 @@
 #include "common/layout/user_state.h"
 
 #include "common/layout/code_change.h"
+#include "common/layout/migration_plan.h"
 #include "common/layout/row_flow.h"
+#include "common/plan/spec_process.h"
 
 static const struct weir_field *find_field(const struct weir_description *description, const char *name)
 {
@@ -13,36 +15,12 @@ static const struct weir_field *find_field(const struct weir_description *descri
     return NULL;
 }
 
-static struct weir_type_name type_name(struct weir_type type)
+const char *weir_user_state_advise_uid(const char *why, const struct weir_opspec *saved, struct weir_arena *arena)
 {
-    type.not_null = false;
-    return weir_type_text(type);
-}
-
-static bool has_map(const struct weir_description *description, const char *name)
-{
-    for (uint32_t i = 0; i < description->nmaps; i++) {
-        if (strcmp(description->maps[i].name, name) == 0) {
-            return true;
-        }
+    if (((const struct weir_process_spec *)saved->u.own)->call->def.language != WEIR_LANGUAGE_PYTHON) {
+        return why;
     }
-    return false;
-}
-
-/* The name of a map or field that only the first description has, or NULL. */
-static const char *find_extra(const struct weir_description *description, const struct weir_description *other)
-{
-    for (uint32_t i = 0; i < description->nmaps; i++) {
-        if (!has_map(other, description->maps[i].name)) {
-            return description->maps[i].name;
-        }
-    }
-    for (uint32_t i = 0; i < description->nstate; i++) {
-        if (find_field(other, description->state[i].name) == NULL) {
-            return description->state[i].name;
-        }
-    }
-    return NULL;
+    return weir_arena_fmt(arena, "%s; a renamed function keeps its state if its call has the uid '%s'", why, saved->uid);
 }
 
 bool weir_user_state_requires_column(const struct weir_user_call *call, uint32_t argument, const char *column)
@@ -56,16 +34,6 @@ bool weir_user_state_requires_column(const struct weir_user_call *call, uint32_t
     return false;
 }
 
-static const struct weir_function_trait *find_trait(const struct weir_description *description, enum weir_trait_kind kind, const char *name)
-{
-    for (uint32_t i = 0; i < description->ntraits; i++) {
-        if (description->traits[i].kind == kind && strcmp(description->traits[i].name, name) == 0) {
-            return &description->traits[i];
-        }
-    }
-    return NULL;
-}
-
 /* (USERSTATE-3) */
 static void note_defaults(const struct weir_user_call *saved, const struct weir_user_call *call, struct weir_buf *notes)
 {
@@ -77,8 +45,8 @@ static void note_defaults(const struct weir_user_call *saved, const struct weir_
     struct weir_buf names = {0};
     for (uint32_t i = 0; i < now->nstate; i++) {
         const char *field = now->state[i].name;
-        const struct weir_function_trait *was = find_trait(before, WEIR_TRAIT_DEFAULT, field),
-                                         *is = find_trait(now, WEIR_TRAIT_DEFAULT, field);
+        const struct weir_function_trait *was = weir_conversion_find_trait(before, WEIR_TRAIT_DEFAULT, field),
+                                         *is = weir_conversion_find_trait(now, WEIR_TRAIT_DEFAULT, field);
         if (now->roles[i] != WEIR_STATE_ROLE_VALUE || find_field(before, field) == NULL || (has_traits && is == NULL)) {
             continue;
         }
@@ -100,8 +68,8 @@ static void note_defaults(const struct weir_user_call *saved, const struct weir_
 
 static void note_unhandled_timers(const struct weir_user_call *saved, const struct weir_user_call *call, struct weir_buf *notes)
 {
-    const struct weir_function_trait *was = find_trait(&saved->description, WEIR_TRAIT_HANDLER, "on_timer");
-    const struct weir_function_trait *is = find_trait(&call->description, WEIR_TRAIT_HANDLER, "on_timer");
+    const struct weir_function_trait *was = weir_conversion_find_trait(&saved->description, WEIR_TRAIT_HANDLER, "on_timer");
+    const struct weir_function_trait *is = weir_conversion_find_trait(&call->description, WEIR_TRAIT_HANDLER, "on_timer");
     bool may_have_timers = was != NULL ? was->value != 0 : !weir_code_change_is_same(&saved->def, &call->def);
     if (is != NULL && is->value == 0 && may_have_timers) {
         weir_buf_put_fmt(notes, "%sthe function %s has no on_timer, so any timers that the old code has set are dropped when they are due",
@@ -112,38 +80,9 @@ static void note_unhandled_timers(const struct weir_user_call *saved, const stru
 const char *weir_user_state_compare(const struct weir_user_call *saved, const struct weir_user_call *call, struct weir_buf *notes,
                                     struct weir_arena *arena)
 {
-    const struct weir_description *before = &saved->description, *now = &call->description;
-    const char *name = call->def.name;
-    const char *removed = find_extra(before, now), *added = find_extra(now, before);
-    if (removed != NULL && added != NULL) {
-        return weir_arena_fmt(arena,
-                              "the function %s has `%s` in its state in place of `%s`; to drop one and add another, make two releases",
-                              name, added, removed);
-    }
-    size_t noted = notes->len;
-    for (uint32_t i = 0; i < before->nstate; i++) {
-        if (find_field(now, before->state[i].name) == NULL) {
-            weir_buf_put_fmt(notes, "%sthe field `%s` of the function %s is removed with its values", notes->len > 0 ? "; " : "",
-                             before->state[i].name, name);
-        }
-    }
-    bool has_moved = false;
-    for (uint32_t i = 0; i < now->nstate; i++) {
-        const struct weir_field *field = &now->state[i], *was = find_field(before, field->name);
-        const char *separator = notes->len > 0 ? "; " : "";
-        if (was == NULL) {
-            weir_buf_put_fmt(notes, "%sthe field `%s` of the function %s is added and starts empty", separator, field->name, name);
-        } else if (!weir_flow_widens(was->type, field->type)) {
-            return weir_arena_fmt(arena, "the field `%s` of the function %s was %s and is now %s", field->name, name,
-                                  type_name(was->type).text, type_name(field->type).text);
-        } else if (!weir_type_same(was->type, field->type)) {
-            weir_buf_put_fmt(notes, "%sthe field `%s` of the function %s widens from %s to %s", separator, field->name, name,
-                             type_name(was->type).text, type_name(field->type).text);
-        }
-        has_moved = has_moved || (was != NULL && was != &before->state[i]);
-    }
-    if (has_moved && notes->len == noted) {
-        weir_buf_put_fmt(notes, "%sthe fields of the function %s are reordered", notes->len > 0 ? "; " : "", name);
+    const char *obstacle = weir_migration_plan_make(&(struct weir_conversion_scope){saved, call, arena, notes}).obstacle;
+    if (obstacle != NULL) {
+        return obstacle;
     }
     note_defaults(saved, call, notes);
     note_unhandled_timers(saved, call, notes);

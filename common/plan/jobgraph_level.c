@@ -4,6 +4,7 @@
 
 #include "common/data/type_parts.h"
 #include "common/expr/agg.h"
+#include "common/expr/conversion.h"
 #include "common/expr/expr_facts.h"
 #include "common/expr/spec_function.h"
 #include "common/plan/op_class.h"
@@ -154,6 +155,7 @@ uint32_t weir_jobgraph_level(const struct weir_jobgraph *graph)
     }
     for (uint32_t i = 0; i < graph->nuser_calls; i++) {
         uint32_t needed = weir_function_def_level(&graph->user_calls[i]->def);
+        needed = weir_conversion_version(&graph->user_calls[i]->description) > 0 ? WEIR_LEVEL_0_14 : needed;
         level = needed > level ? needed : level;
     }
     level = graph->settings.nparameters > 0 && level < WEIR_LEVEL_0_6 ? WEIR_LEVEL_0_6 : level;

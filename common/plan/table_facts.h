@@ -37,6 +37,8 @@ struct weir_table_facts {
     const char *group;
     /* Chooses the subtask that reads a split. NULL: the splits are dealt out in their order. */
     uint32_t (*subtask_of_split)(struct weir_slice split_id, uint32_t parallelism);
+    /* Each attempt lists the splits again, so a subtask that had read all of its own may get more. */
+    bool relists_splits;
     /* A SELECT that reads this inbox takes no message that a job would otherwise get. */
     bool leaves_messages_to_jobs;
     /* Why a preview must not read this inbox. NULL: it would take messages away from their owner. */
@@ -75,6 +77,8 @@ struct weir_table_facts {
     bool refuses_nul, refuses_nan;
     /* The sink must have exactly one subtask. */
     bool needs_one_writer;
+    /* Why this table takes only inserts, although its connector can take updates. May be NULL. */
+    const char *why_only_inserts;
 
     /* --- the records --- */
 
@@ -107,6 +111,9 @@ struct weir_table_facts {
     bool answers_queries;
     /* The table reports its health, but the check of servers at submission does not cover it. */
     bool skips_server_check;
+
+    /* The name of the user's function that reads or writes the table. Borrowed from the table. */
+    const char *function;
 
     /* The first level whose daemons take the values of its options. The options' names have levels of their own. */
     uint32_t level;

@@ -77,6 +77,10 @@ struct weir_table_spec {
     const struct weir_table_spec *const *members;
     uint32_t nmembers;
 
+    /* Needs WEIR_LEVEL_0_14. The user's function that reads or writes the table, if the connector has
+     * the fact `function`. Its one argument and its result are a ROW of the physical columns. */
+    const struct weir_user_call *call;
+
     /* Only the planner reads the members below, and they are not shipped. */
     bool on_error_given;    /* an option has chosen on_error */
     const char *event_time; /* the column of event time, if the watermark has a hidden column; else NULL */

@@ -331,7 +331,8 @@ static void handle_request(void *payload)
         weir_tm_table_read(tm->pool, tm->mailbox, request);
         return;
     case WEIR_METHOD_LOOK:
-        weir_tm_look(tm->pool, tm->mailbox, tm->fs, request);
+        weir_tm_look(tm->pool, tm->mailbox, (struct weir_conversion_trial){
+            .env = {tm->fs, tm->mem, tm->backend, tm->clock}, .launcher = tm->launcher, .log = tm->log}, request);
         return;
     case WEIR_METHOD_QUESTION:
         weir_tm_questions_serve(tm->pool, tm->mailbox, tm->fs, tm->preview_mem != NULL ? tm->preview_mem : tm->mem, tm->launcher, request);

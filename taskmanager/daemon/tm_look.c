@@ -10,10 +10,24 @@
 struct look {
     struct weir_rpc_request *request;
     Weir__Release__LookRequest *asked;
-    struct weir_fs *fs;
+    struct weir_conversion_trial trial;
     struct weir_buf reply;
     struct weir_error err; /* why there is no reply */
 };
+
+static enum weir_rc try_conversions(struct look *look, const struct weir_jobgraph *graph, struct weir_error *err)
+{
+    const Weir__Release__LookRequest *asked = look->asked;
+    if (asked->saved_job.len == 0) {
+        return WEIR_OK;
+    }
+    look->trial.graph = graph;
+    look->trial.saved_job = weir_slice(asked->saved_job.data, asked->saved_job.len);
+    look->trial.metadata_path = asked->metadata_path;
+    look->trial.metadata_bytes = asked->metadata_bytes;
+    look->trial.metadata_hash = asked->metadata_hash;
+    return weir_conversion_trial_run(&look->trial, err);
+}
 
 static void look_at_tables(void *ctx)
 {
@@ -22,7 +36,8 @@ static void look_at_tables(void *ctx)
     struct weir_error finding;
     Weir__Control__LogsReply reply = WEIR__CONTROL__LOGS_REPLY__INIT;
     if (weir_plan_decode(weir_slice(look->asked->graph.data, look->asked->graph.len), &graph, &finding) != WEIR_OK ||
-        weir_first_look_strictly(graph, look->fs, look->asked->patience_ms, &finding) != WEIR_OK) {
+        weir_first_look_strictly(graph, look->trial.env.fs, look->asked->patience_ms, &finding) != WEIR_OK ||
+        try_conversions(look, graph, &finding) != WEIR_OK) {
         reply.text = weir_pb_bytes(weir_slice_str(finding.text));
     }
     weir_pb_encode(&reply.base, &look->reply);
@@ -41,16 +56,18 @@ static void answer(void *ctx)
     weir_free(look);
 }
 
-void weir_tm_look(struct weir_pool *pool, struct weir_mailbox *mailbox, struct weir_fs *fs, struct weir_rpc_request *request_take)
+void weir_tm_look(struct weir_pool *pool, struct weir_mailbox *mailbox, struct weir_conversion_trial trial,
+                  struct weir_rpc_request *request_take)
 {
     struct look *look = weir_malloc(sizeof(*look));
-    *look = (struct look){.request = request_take, .fs = fs};
+    *look = (struct look){.request = request_take, .trial = trial};
     if (weir_pb_decode(&weir__release__look_request__descriptor, weir_rpc_request_body(request_take), &look->asked, &look->err) !=
         WEIR_OK) {
         answer(look);
         return;
     }
     (void)weir_error_set(&look->err, WEIR_CLOSED, "it is shutting down or overloaded");
+    look->trial.deadline_ms = weir_clock_mono_ms(trial.env.clock) + look->asked->patience_ms * 5 / 8; /* the last step may be long */
     char *lane = weir_strfmt("look %s", look->asked->job_id); /* a silent server must not take the running job's threads */
     struct weir_pool_job job = {.run = look_at_tables, .done = answer, .drop = answer, .ctx = look, .lane = lane};
     if (weir_pool_submit(pool, job, mailbox) != WEIR_OK) {

@@ -52,15 +52,30 @@ static enum weir_rc measure_table(struct weir_inference *inference, struct weir_
     return connector->measure(inference, out, err);
 }
 
-/* Daemons below WEIR_LEVEL_0_10 cannot read a description's traits. */
-static enum weir_rc remove_traits(struct weir_buf *bytes, struct weir_arena *arena, struct weir_error *err)
+/* Daemons below WEIR_LEVEL_0_10 cannot read a description's traits, and those below WEIR_LEVEL_0_14 only some. */
+static enum weir_rc remove_traits(struct weir_buf *bytes, uint32_t level, struct weir_arena *arena, struct weir_error *err)
 {
     struct weir_reader reader = weir_reader(weir_buf_slice(bytes));
     struct weir_description description;
     if (weir_function_read_description(&reader, arena, &description, err) != WEIR_OK) {
         return err->rc;
     }
-    description.flags &= ~(uint32_t)WEIR_FUNCTION_HAS_TRAITS;
+    struct weir_function_trait *known = weir_arena_alloc(arena, (description.ntraits + 1) * sizeof(*known));
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < description.ntraits; i++) {
+        const struct weir_function_trait *trait = &description.traits[i];
+        if (trait->kind == WEIR_TRAIT_MEMBER || (trait->kind == WEIR_TRAIT_VERSION && trait->value > 1)) {
+            return weir_error_set(err, WEIR_UNSUPPORTED,
+                                  "the version or the classes of its state need level 0.14.0; complete the cluster's upgrade first");
+        }
+        known[count] = *trait;
+        count += trait->kind < WEIR_TRAIT_VERSION;
+    }
+    description.traits = known;
+    description.ntraits = count;
+    if (level < WEIR_LEVEL_0_10 || count == 0) {
+        description.flags &= ~(uint32_t)WEIR_FUNCTION_HAS_TRAITS;
+    }
     weir_buf_clear(bytes);
     weir_function_put_description(bytes, &description);
     return WEIR_OK;
@@ -76,8 +91,8 @@ static enum weir_rc describe_call(struct weir_launcher *launcher, const struct w
     if (rc == WEIR_OK) {
         rc = weir_host_describe(launcher, call, &description, err);
     }
-    if (rc == WEIR_OK && question->table.level < WEIR_LEVEL_0_10) {
-        rc = remove_traits(&description, arena, err);
+    if (rc == WEIR_OK && question->table.level < WEIR_LEVEL_0_14) {
+        rc = remove_traits(&description, question->table.level, arena, err);
     }
     size_t text_bytes = (description.len + 2) / 3 * 4;
     if (rc == WEIR_OK && text_bytes > WEIR_ANSWER_BYTES_MAX) {

@@ -83,7 +83,9 @@ static enum weir_rc add_request(const struct weir_user_call *call, const struct 
                                 struct weir_error *err)
 {
     enum weir_user_frame frame = request != NULL ? request->frame : WEIR_USER_OPEN;
-    if ((frame == WEIR_USER_CALL || frame == WEIR_USER_ADD || frame == WEIR_USER_PROCESS) && row < request->rows.count) {
+    if (frame == WEIR_USER_PROCESS && request->message.len > 0 && row < request->keys.count) {
+        quote_row(call, "the key of the row is", &request->keys, row, err);
+    } else if ((frame == WEIR_USER_CALL || frame == WEIR_USER_ADD || frame == WEIR_USER_PROCESS) && row < request->rows.count) {
         quote_row(call, "the row is", &request->rows, row, err);
     } else if (frame == WEIR_USER_TIMERS && row < request->keys.count && request->keys.ncols > 0) {
         quote_row(call, "a timer had fired, and the key of the row is", &request->keys, row, err);

@@ -80,6 +80,7 @@ static void put_keyed(const struct weir_user_request *request, struct weir_buf *
     put_list(request->kinds, request->rows.count, 1, out);
     put_list(request->times_ms, request->rows.count, sizeof(int64_t), out);
     put_rows(&request->rows, out);
+    weir_buf_put_slice(out, request->message);
 }
 
 static void put_entries(const struct weir_user_request *request, struct weir_buf *out)

@@ -6,6 +6,7 @@
 #include "common/base/failpoint.h"
 #include "common/base/mem.h"
 #include "jobmanager/api/jm_teams.h"
+#include "jobmanager/daemon/jm_holds.h"
 #include "jobmanager/daemon/jm_internal.h"
 #include "jobmanager/release/release_compare.h"
 #include "jobmanager/release/release_parallelism.h"
@@ -14,6 +15,7 @@
 #include "proto/pb.h"
 #include "proto/plan_codec.h"
 #include "proto/release.pb-c.h"
+#include "proto/savepoint_file.h"
 
 #include <stdio.h>
 
@@ -42,6 +44,7 @@ struct errand {
     char old_job_id[WEIR_JOB_ID_TEXT + 1];
     uint64_t request_hash;
     bool skip_drain;
+    uint64_t hold; /* on the checkpoint that a look reads, or 0 */
     weir_jm_done_fn *done;
     void *ctx;
 };
@@ -167,11 +170,14 @@ enum weir_rc weir_jm_releases_check_room(struct weir_jm *jm, const struct weir_j
 
 static void look_on_answer(void *ctx, enum weir_rc rc, struct weir_slice finding, const struct weir_error *why)
 {
+    const struct errand *errand = ctx;
+    weir__jm_release_hold(errand->jm, errand->hold);
     struct weir_error err = {0};
     if (rc == WEIR_OK && finding.len > 0) {
         (void)weir_error_set(&err, WEIR_STATE, "%.*s", WEIR_SLICE_ARG(finding));
     } else if (rc == WEIR_TIMEOUT) {
-        (void)weir_error_set(&err, WEIR_STATE, "its tables could not be checked within %d s", LOOK_DEADLINE_MS / 1000);
+        (void)weir_error_set(&err, WEIR_STATE, "its tables%s could not be checked within %d s", errand->hold != 0 ? " and state" : "",
+                             LOOK_DEADLINE_MS / 1000);
     } else if (rc != WEIR_OK) {
         (void)weir_error_set(&err, WEIR_AGAIN, "no TaskManager has checked the new job's tables: %s; repeat the request", why->text);
     }
@@ -191,8 +197,8 @@ static const char *choose_looker(struct weir_jm *jm, const struct weir_job_view 
     return chosen;
 }
 
-void weir_jm_releases_check_tables(struct weir_jm *jm, const struct weir_job_view *old, struct weir_slice graph, weir_jm_done_fn *done,
-                                   void *ctx)
+void weir_jm_releases_check_tables(struct weir_jm *jm, const struct weir_job_view *old, struct weir_slice graph, bool tries_state,
+                                   weir_jm_done_fn *done, void *ctx)
 {
     const char *tm_id = choose_looker(jm, old);
     if (tm_id == NULL || weir_meta_level(weir_dispatcher_meta(jm->dispatcher)) < WEIR_LEVEL_0_6) {
@@ -204,7 +210,19 @@ void weir_jm_releases_check_tables(struct weir_jm *jm, const struct weir_job_vie
     question.job_id = errand->old_job_id;
     question.graph = weir_pb_bytes(graph);
     question.patience_ms = LOOK_PATIENCE_MS;
+    const struct weir_meta_job *job = tries_state ? weir_jm_releases_job(jm, old->id) : NULL;
+    const struct weir_meta_ckpt *ckpt = job != NULL ? weir_meta_ckpt_newest(job) : NULL;
+    struct weir_buf saved = {0};
+    if (ckpt != NULL && weir_meta_level(weir_dispatcher_meta(jm->dispatcher)) >= WEIR_LEVEL_0_14) {
+        weir_saved_job_encode(&(struct weir_saved_job){job->graph, NULL, 0, ckpt->parallelism_max, ckpt->run, ckpt->pins}, &saved);
+        errand->hold = weir__jm_hold(jm, old->id, ckpt->id);
+        question.saved_job = weir_pb_bytes(weir_buf_slice(&saved));
+        question.metadata_path = ckpt->path;
+        question.metadata_bytes = ckpt->bytes;
+        question.metadata_hash = ckpt->hash;
+    }
     weir__jm_ask_tm(jm, tm_id, WEIR_METHOD_LOOK, &question.base, LOOK_DEADLINE_MS, look_on_answer, errand);
+    weir_buf_fini(&saved);
 }
 
 /* The log decides, so the state says afterwards whether the record has counted. */

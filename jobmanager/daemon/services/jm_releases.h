@@ -36,9 +36,10 @@ enum weir_rc weir_jm_releases_check_room(struct weir_jm *jm, const struct weir_j
 
 /* Has a TaskManager open and close the tables of the job that is to replace `old`; it takes less than
  * the ten seconds for which a standby waits. done gets OK, also if no TaskManager can be asked.
- * STATE: a table is wrong, or its server cannot be reached. AGAIN: the TaskManager is gone. */
-void weir_jm_releases_check_tables(struct weir_jm *jm, const struct weir_job_view *old, struct weir_slice graph, weir_jm_done_fn *done,
-                                   void *ctx);
+ * With `tries_state` it also converts the functions' state in the newest checkpoint, as the new job will.
+ * STATE: a table is wrong, its server cannot be reached, or a conversion fails. AGAIN: the TaskManager is gone. */
+void weir_jm_releases_check_tables(struct weir_jm *jm, const struct weir_job_view *old, struct weir_slice graph, bool tries_state,
+                                   weir_jm_done_fn *done, void *ctx);
 
 /* (RELEASE-5) Sets the project of the job's line, or clears it with "". From WEIR_LEVEL_0_11 on. STATE: the job has no line. */
 void weir_jm_releases_assign(struct weir_jm *jm, const char *job_id, const char *project, weir_jm_done_fn *done, void *ctx);

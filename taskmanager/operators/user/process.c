@@ -17,6 +17,7 @@ struct process {
     struct weir_process_maps maps;
     struct weir_process_call call;
     struct weir_process_firing firing;
+    struct process *saved; /* while parts are restored that need a migration, else NULL */
     /* The batch in process. */
     struct weir_row_groups groups;
     struct weir_process_key *batch_keys; /* one for each group */
@@ -38,6 +39,14 @@ static void encode_head(void *ctx, struct weir_buf *out)
     weir_process_maps_encode(&self->maps, self->firing.watermark->ms, out);
 }
 
+static enum weir_rc decode_maps(struct weir_process_maps *maps, uint8_t version, struct weir_reader *reader, struct weir_error *err)
+{
+    if (version > 1 && weir_process_maps_decode_names(maps, reader, err) != WEIR_OK) {
+        return err->rc;
+    }
+    return weir_process_maps_decode(maps, reader, err);
+}
+
 static enum weir_rc decode_head(void *ctx, struct weir_reader *reader, struct weir_error *err)
 {
     struct process *self = ctx;
@@ -45,11 +54,15 @@ static enum weir_rc decode_head(void *ctx, struct weir_reader *reader, struct we
     if (version < 1 || version > HEAD_VERSION) {
         return weir_error_set(err, WEIR_CORRUPT, "the state has version %u; expected %d", version, HEAD_VERSION);
     }
-    if (weir_process_keys_decode(&self->keys, reader, err) != WEIR_OK ||
-        (version > 1 && weir_process_maps_decode_names(&self->maps, reader, err) != WEIR_OK)) {
+    struct process *writer = self->saved != NULL ? self->saved : self;
+    if (weir_process_keys_decode(&self->keys, &writer->keys.fields, reader, err) != WEIR_OK) {
         return err->rc;
     }
-    return weir_process_maps_decode(&self->maps, reader, err);
+    struct weir_reader copy = *reader;
+    if (writer != self && decode_maps(&writer->maps, version, &copy, err) != WEIR_OK) {
+        return err->rc;
+    }
+    return decode_maps(&self->maps, version, reader, err);
 }
 
 static enum weir_rc process_open(struct weir_op *op, const struct weir_opspec *opspec, struct weir_error *err)
@@ -79,6 +92,18 @@ static void process_close(struct weir_op *op)
     weir_process_maps_fini(&self->maps);
     weir_process_keys_fini(&self->keys);
     weir_op_keyed_close(op);
+}
+
+void weir_process_op_expect_migration(struct weir_op *op, struct weir_op *saved)
+{
+    ((struct process *)op)->saved = (struct process *)saved;
+}
+
+struct weir_process_migration *weir_process_op_begin_migration(struct weir_op *op)
+{
+    struct process *self = (struct process *)op, *saved = self->saved;
+    self->saved = NULL;
+    return saved == NULL ? NULL : weir_process_migration_create(&saved->call, &self->call, self->firing.watermark->ms);
 }
 
 struct weir_process_maps *weir_process_op_maps(struct weir_op *op)

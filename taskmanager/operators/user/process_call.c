@@ -225,17 +225,18 @@ static enum weir_rc put_timers(struct weir_process_call *call, const struct weir
 static void put_rows(struct weir_process_call *call)
 {
     const struct weir_process_work *work = &call->priv.work;
-    const struct weir_process_table *table = &spec_of(call)->tables[work->table];
+    uint32_t ncols = work->migration.len > 0 ? 0 : spec_of(call)->tables[work->table].ncolumns;
     struct weir_user_request *request = &call->priv.request;
     int64_t *times_ms = work->times_us == NULL ? NULL : weir_arena_alloc(call->arena, work->nrows * sizeof(*times_ms));
     for (uint32_t i = 0; times_ms != NULL && i < work->nrows; i++) {
         times_ms[i] = work->times_us[i] / 1000 - (work->times_us[i] % 1000 < 0);
     }
     request->table = work->table | (work->stops_at_timers ? WEIR_PROCESS_STOP_AT_TIMERS : 0);
-    request->rows = (struct weir_user_rows){.cols = work->cols, .ncols = table->ncolumns, .sel = work->sel, .count = work->nrows};
+    request->rows = (struct weir_user_rows){.cols = work->cols, .ncols = ncols, .sel = work->sel, .count = work->nrows};
     request->state_of_row = work->key_of_row;
     request->kinds = work->kinds;
     request->times_ms = times_ms;
+    request->message = work->migration;
 }
 
 static enum weir_rc make_request(struct weir_process_call *call, struct weir_error *err)
@@ -283,6 +284,9 @@ static enum weir_rc emit_output(struct weir_process_call *call, struct weir_erro
     const struct weir_user_answer *answer = call->priv.answer;
     const struct weir_schema *output = call->keyed->op.spec->output;
     uint32_t count = answer->output.count, ncols = weir_schema_count(output), nkeys = spec->tables[0].keys.count;
+    if (work->migration.len > 0) {
+        return refuse(call, "has emitted a row during a migration; this is a bug in its host", err);
+    }
     if (work->nkeys == 0) {
         return refuse(call, "has emitted a row for a broadcast row, which every subtask would repeat; only change broadcast maps there",
                       err);

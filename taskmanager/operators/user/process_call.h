@@ -31,8 +31,9 @@ struct weir_process_work {
     const uint16_t *sel;            /* NULL: the first ones */
     uint32_t nrows;
     const uint32_t *key_of_row;
-    const uint8_t *kinds;    /* or NULL */
-    const int64_t *times_us; /* or NULL */
+    const uint8_t *kinds;        /* or NULL */
+    const int64_t *times_us;     /* or NULL */
+    struct weir_slice migration; /* if not empty, the rows have no columns, and are for the function's migration hook */
 };
 
 enum weir_process_phase { WEIR_PROCESS_IDLE, WEIR_PROCESS_BEGUN, WEIR_PROCESS_TALKING, WEIR_PROCESS_EDITING };

@@ -48,9 +48,10 @@ void weir_process_keys_encode(const struct weir_process_keys *keys, struct weir_
     weir_process_layouts_encode(&keys->tables[1], out);
 }
 
-enum weir_rc weir_process_keys_decode(struct weir_process_keys *keys, struct weir_reader *reader, struct weir_error *err)
+enum weir_rc weir_process_keys_decode(struct weir_process_keys *keys, struct weir_process_layouts *fields, struct weir_reader *reader,
+                                      struct weir_error *err)
 {
-    enum weir_rc rc = weir_process_layouts_decode(&keys->fields, reader, err);
+    enum weir_rc rc = weir_process_layouts_decode(fields, reader, err);
     for (uint32_t i = 0; rc == WEIR_OK && i < 2; i++) {
         rc = weir_process_layouts_decode(&keys->tables[i], reader, err);
     }
@@ -262,6 +263,12 @@ static struct weir_state_rows list_keys(struct weir_process_key *const *keys, ui
 enum weir_rc weir_process_keys_read(struct weir_process_keys *keys, struct weir_process_rows rows, struct weir_arena *arena,
                                     struct weir_error *err)
 {
+    return weir_process_keys_read_as(keys, &keys->fields, rows, arena, err);
+}
+
+enum weir_rc weir_process_keys_read_as(struct weir_process_keys *keys, const struct weir_process_layouts *layouts,
+                                       struct weir_process_rows rows, struct weir_arena *arena, struct weir_error *err)
+{
     const struct payload absent = {.wake_ms = {WEIR_NO_TIMER, WEIR_NO_TIMER}, .expires_ms = WEIR_NO_TIMER};
     struct weir_state_rows listed = list_keys(rows.keys, rows.count, arena);
     const uint8_t **payloads = weir_arena_alloc(arena, rows.count * sizeof(*payloads));
@@ -278,7 +285,7 @@ enum weir_rc weir_process_keys_read(struct weir_process_keys *keys, struct weir_
             key->wake_ms[clock] = is_taken ? WEIR_NO_TIMER : payload->wake_ms[clock];
         }
         rows.rows[i] = key->is_stored ? weir_state_bytes(keys->priv.fields, payloads[i]) : weir_slice(NULL, 0);
-        if (weir_process_layouts_convert(&keys->fields, payload->layout, &rows.rows[i], arena, err) != WEIR_OK) {
+        if (weir_process_layouts_convert(layouts, payload->layout, &rows.rows[i], arena, err) != WEIR_OK) {
             return err->rc;
         }
         bytes += rows.rows[i].len;

@@ -86,7 +86,9 @@ void weir_process_keys_fini(struct weir_process_keys *keys); /* accepts zeroed *
 
 /* The layouts, as a part of the head of the operator's states. CORRUPT. */
 void weir_process_keys_encode(const struct weir_process_keys *keys, struct weir_buf *out);
-enum weir_rc weir_process_keys_decode(struct weir_process_keys *keys, struct weir_reader *reader, struct weir_error *err) WEIR_CHECKED;
+/* The layouts of the fields go to `fields`, which are the keys' own unless they are migrated. */
+enum weir_rc weir_process_keys_decode(struct weir_process_keys *keys, struct weir_process_layouts *fields, struct weir_reader *reader,
+                                      struct weir_error *err) WEIR_CHECKED;
 
 /* Turns the bytes of an entry of "fields" into a row of the present layout. CORRUPT. */
 enum weir_rc weir_process_keys_convert(const struct weir_process_keys *keys, const uint8_t *payload, struct weir_slice *row,
@@ -95,6 +97,16 @@ enum weir_rc weir_process_keys_convert(const struct weir_process_keys *keys, con
 /* Fills in the rows, which are borrowed until keys are read or written again, or the step ends. */
 enum weir_rc weir_process_keys_read(struct weir_process_keys *keys, struct weir_process_rows rows, struct weir_arena *arena,
                                     struct weir_error *err) WEIR_CHECKED;
+
+/* The same for keys that a migration has yet to rewrite, whose rows have these layouts. */
+enum weir_rc weir_process_keys_read_as(struct weir_process_keys *keys, const struct weir_process_layouts *layouts,
+                                       struct weir_process_rows rows, struct weir_arena *arena, struct weir_error *err) WEIR_CHECKED;
+
+/* The state "fields". */
+static inline const struct weir_state *weir_process_keys_state(const struct weir_process_keys *keys)
+{
+    return keys->priv.fields;
+}
 
 /* Stores rows that lie outside the state for keys that were read, and sees to their wake-ups. */
 enum weir_rc weir_process_keys_write(struct weir_process_keys *keys, struct weir_process_rows rows, struct weir_arena *arena,

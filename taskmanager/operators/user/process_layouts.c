@@ -88,7 +88,8 @@ static bool decode_field(const struct weir_schema *present, struct weir_reader *
     }
     *out_field = *weir_schema_field(present, (uint32_t)column);
     enum weir_type_id is = out_field->type.id;
-    bool widens = (weir_type_is_integer(was) && weir_type_is_integer(is) && was < is) || (was == WEIR_TYPE_FLOAT && is == WEIR_TYPE_DOUBLE);
+    bool widens = (weir_type_is_integer(was) && weir_type_is_integer(is) && was < is) ||
+                  ((was == WEIR_TYPE_FLOAT || weir_type_is_integer(was)) && is == WEIR_TYPE_DOUBLE);
     out_field->type = widens ? weir_type_of(was) : out_field->type;
     return widens || was == is;
 }
@@ -137,6 +138,9 @@ static struct weir_slice convert_row(const struct weir_schema *from, const struc
         struct weir_value value = {.is_null = true};
         if (column != WEIR_NO_COLUMN) {
             value = weir_item_value(weir_rowbytes_item(from, row, (uint32_t)column), weir_schema_field(from, (uint32_t)column)->type);
+        }
+        if (weir_type_is_integer(value.type.id) && field->type.id == WEIR_TYPE_DOUBLE) {
+            value.u.f64 = (double)value.u.i64; /* a waiting row is cast as a new one would be */
         }
         value.type = field->type; /* a boxed number has the widest type already */
         weir_value_put(&value, &builder.cols[i], 0);

@@ -2,9 +2,10 @@
  * The layouts in which the versions of a process function have stored one kind of row: the fields of
  * its state, or the columns that it reads of a table.
  *
- * A stored row (rowbytes.h) names its layout by number, and checkpoints list all layouts. So a release
- * rewrites no state, and a row is converted when it is read: columns are found by name, a number may
+ * A stored row (rowbytes.h) names its layout by number, and checkpoints list all layouts. So most releases
+ * rewrite no state, and a row is converted when it is read: columns are found by name, a number may
  * widen, and a column that the row lacks is NULL. LAYOUT-4 has checked the types before.
+ * After a migration (process_migration.h) the fields have only the present layout.
  *
  * Pure; one thread.
  */

@@ -8,6 +8,7 @@
 #include "taskmanager/operators/aggregate/agg_convert.h"
 #include "taskmanager/operators/op_host.h"
 #include "taskmanager/operators/sink.h"
+#include "taskmanager/operators/user/process.h"
 #include "taskmanager/state/states.h"
 
 struct weir_op_import {
@@ -20,6 +21,7 @@ struct weir_op_import {
     uint64_t saved_bytes; /* its gauge */
     bool resumes;         /* the operator has said AGAIN */
     bool ended;           /* it has had all parts */
+    struct weir_process_migration *migration; /* follows the last part; may be NULL */
 };
 
 struct weir_op_import *weir_op_import_create(struct weir_op *op, const struct weir_savepoint *savepoint,
@@ -39,6 +41,7 @@ struct weir_op_import *weir_op_import_create(struct weir_op *op, const struct we
 void weir_op_import_destroy(struct weir_op_import *import)
 {
     if (import != NULL) {
+        weir_process_migration_destroy(import->migration);
         weir_op_close(import->saved);
         weir_agg_convert_destroy(import->parts.part.convert);
         weir_saved_parts_fini(&import->parts);
@@ -52,6 +55,9 @@ static enum weir_rc open_saved(struct weir_op_import *import, struct weir_error 
     import->saved_ctx.state_bytes = &import->saved_bytes;
     if (weir_op_open(import->op->vtable, import->fate->saved->op, &import->saved_ctx, &import->saved, err) != WEIR_OK) {
         return err->rc;
+    }
+    if (weir_op_is_process(import->op->spec) && weir_process_migration_is_needed(import->saved->spec, import->op->spec)) {
+        weir_process_op_expect_migration(import->op, import->saved);
     }
     const struct weir_keyed_origin origin = {.job_id = import->savepoint->job_id,
                                              .checkpoint = import->savepoint->checkpoint_id,
@@ -96,6 +102,7 @@ static enum weir_rc take_next_part(struct weir_op_import *import, struct weir_er
     }
     if (import->ended) {
         rc = weir_op_restored(op, err);
+        import->migration = weir_op_is_process(op->spec) ? weir_process_op_begin_migration(op) : NULL;
     } else if (op->spec->tag == WEIR_OP_SINK) {
         rc = inherit_sink_part(import, err);
     } else {
@@ -103,6 +110,34 @@ static enum weir_rc take_next_part(struct weir_op_import *import, struct weir_er
     }
     import->resumes = rc == WEIR_AGAIN;
     return rc;
+}
+
+/* A task does no upkeep before it runs. AGAIN: the states lack room, and a mail will come. */
+static enum weir_rc make_room(struct weir_op *op, struct weir_error *err)
+{
+    weir_states_rest(op->ctx->states);
+    for (bool any = true; any;) {
+        any = false;
+        if (weir_op_upkeep(op, WEIR_UPKEEP_ALL, &any, err) != WEIR_OK) {
+            return err->rc;
+        }
+    }
+    return weir_states_wake(op->ctx->states) ? WEIR_OK : WEIR_AGAIN;
+}
+
+static enum weir_rc migrate(struct weir_op_import *import, struct weir_error *err)
+{
+    struct weir_op_ctx *ctx = import->op->ctx;
+    ctx->now_ms = weir_clock_wall_ms(ctx->conn.clock);
+    enum weir_rc rc = make_room(import->op, err);
+    while (rc == WEIR_OK) {
+        rc = weir_process_migration_step(import->migration, err);
+        if (rc == WEIR_OK && (weir_effort_step_is_over(ctx->effort) || weir_states_lack_room(ctx->states))) {
+            ctx->conn.wake(ctx->conn.wake_ctx);
+            return WEIR_AGAIN;
+        }
+    }
+    return rc == WEIR_END ? weir_op_check_states(import->op, err) : rc;
 }
 
 enum weir_rc weir_op_import_step(struct weir_op_import *import, struct weir_error *err)
@@ -117,5 +152,5 @@ enum weir_rc weir_op_import_step(struct weir_op_import *import, struct weir_erro
     while (rc == WEIR_OK && !import->ended) {
         rc = take_next_part(import, err);
     }
-    return rc;
+    return rc == WEIR_OK && import->migration != NULL ? migrate(import, err) : rc;
 }

@@ -40,6 +40,7 @@ static void begin_read(struct weir_saved_parts *parts, const struct weir_conn_ct
     io->fs = ctx->fs;
     io->handle = (struct weir_snap_handle){
         .path = weir_strfmt("%s/%s", savepoint->dir, file->name), .bytes = file->bytes, .hash = file->hash};
+    io->handle.inlined = savepoint->inlined != NULL ? savepoint->inlined[task] : weir_slice(NULL, 0);
     weir_buf_clear(&io->buf);
     weir_snap_io_submit(io, ctx->executor);
 }

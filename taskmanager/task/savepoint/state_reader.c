@@ -2,6 +2,7 @@
 
 #include "common/base/vec.h"
 #include "common/data/rowkey.h"
+#include "common/expr/callee.h"
 #include "common/layout/state_key.h"
 #include "taskmanager/operators/op_host.h"
 #include "taskmanager/operators/source.h"
@@ -248,6 +249,18 @@ static enum weir_rc find_operator(struct weir_state_reader *reader, struct weir_
                           reader->question->uid);
 }
 
+static void fill_ctx(struct weir_state_reader *reader, const struct weir_state_reader_env *env, const struct weir_jobgraph *graph,
+                     uint32_t slice, uint32_t slices)
+{
+    uint32_t groups = graph->vertices[reader->node->vertex].max_parallelism;
+    reader->effort.step_end = UINT64_MAX;
+    reader->ctx = (struct weir_op_ctx){
+        .conn = {.settings = &graph->settings, .job_id = reader->name, .checkpoints_dir = reader->dir, .level = WEIR_LEVEL_0_5,
+                 .subtask = slice, .parallelism = slices < groups ? slices : groups, .mem = reader->mem, .executor = &reader->executor,
+                 .fs = env->fs, .clock = env->clock},
+        .max_parallelism = groups, .effort = &reader->effort, .backend = env->backend, .disk = &reader->disk};
+}
+
 static enum weir_rc open_savepoint(struct weir_state_reader *reader, const struct weir_state_reader_env *env, struct weir_error *err)
 {
     const struct weir_state_question *question = reader->question;
@@ -261,12 +274,7 @@ static enum weir_rc open_savepoint(struct weir_state_reader *reader, const struc
         return weir_error_set(err, WEIR_INVALID, "there is no slice %u of %u: the first is 0, and the state has %u key groups",
                               question->slice, question->slices, groups);
     }
-    reader->effort.step_end = UINT64_MAX;
-    reader->ctx = (struct weir_op_ctx){
-        .conn = {.settings = &graph->settings, .job_id = reader->name, .checkpoints_dir = reader->dir, .level = WEIR_LEVEL_0_5,
-                 .subtask = question->slice, .parallelism = slices, .mem = reader->mem, .executor = &reader->executor,
-                 .fs = env->fs, .clock = env->clock},
-        .max_parallelism = groups, .effort = &reader->effort, .backend = env->backend, .disk = &reader->disk};
+    fill_ctx(reader, env, graph, question->slice, slices);
     reader->text = weir_state_text_create(reader->node, reader->mem);
     return WEIR_OK;
 }
@@ -336,4 +344,34 @@ enum weir_rc weir_state_read(const struct weir_state_question *question, const s
         weir_state_reader_destroy(reader);
     }
     return rc;
+}
+
+static void rehearse_on_wake(void *ctx)
+{
+    (void)ctx; /* the rehearsal never sleeps */
+}
+
+enum weir_rc weir_state_rehearse(const struct weir_state_rehearsal *rehearsal, const struct weir_state_reader_env *env, struct weir_error *err)
+{
+    struct weir_state_reader *reader = reader_create(rehearsal->savepoint->dir, env->mem);
+    reader->node = rehearsal->fate->saved;
+    fill_ctx(reader, env, rehearsal->savepoint->graph, 0, rehearsal->slices);
+    reader->ctx.conn.hosts = rehearsal->hosts;
+    reader->ctx.conn.wake = rehearse_on_wake;
+    reader->ctx.state_bytes = &reader->bytes;
+    struct weir_effort *effort = reader->ctx.effort = rehearsal->hosts->effort;
+    struct weir_op *op = NULL;
+    enum weir_rc rc = weir_op_open(weir_op_find(reader->node->op->tag), rehearsal->fate->node->op, &reader->ctx, &op, err);
+    if (rc == WEIR_OK) {
+        struct weir_op_import *import = weir_op_import_create(op, rehearsal->savepoint, rehearsal->fate);
+        do {
+            effort->step_end = effort->spent + WEIR_PIECE_EFFORT_MAX;
+            rc = weir_op_import_step(import, err);
+            run_queue(reader);
+        } while (rc == WEIR_AGAIN && weir_clock_mono_ms(env->clock) < rehearsal->deadline_ms);
+        weir_op_import_destroy(import);
+    }
+    weir_op_close(op);
+    weir_state_reader_destroy(reader);
+    return rc == WEIR_AGAIN ? WEIR_OK : rc;
 }

@@ -10,6 +10,8 @@
 #ifndef WEIR_TASKMANAGER_TASK_SAVEPOINT_STATE_READER_H
 #define WEIR_TASKMANAGER_TASK_SAVEPOINT_STATE_READER_H
 
+#include "common/layout/state_match.h"
+#include "proto/savepoint_file.h"
 #include "taskmanager/operators/op.h"
 
 enum { WEIR_STATE_ONE_PASS = 0 }; /* as the number of slices */
@@ -44,5 +46,18 @@ enum weir_rc weir_state_read(const struct weir_state_question *question, const s
 /* True if the reader has stopped where the question begins. */
 bool weir_state_reader_continues(const struct weir_state_reader *reader, const struct weir_state_question *question);
 void weir_state_reader_destroy(struct weir_state_reader *reader); /* accepts NULL */
+
+/* The start of one operator of a new job from a savepoint, as the first of at most `slices` subtasks. */
+struct weir_state_rehearsal {
+    const struct weir_savepoint *savepoint;
+    const struct weir_state_fate *fate;
+    uint32_t slices;
+    struct weir_hosts *hosts; /* of the new job, for this thread */
+    int64_t deadline_ms;      /* monotonic; what has not failed by then counts as OK */
+};
+
+/* Restores and converts the state, and discards it. Blocks; any thread. */
+enum weir_rc weir_state_rehearse(const struct weir_state_rehearsal *rehearsal, const struct weir_state_reader_env *env,
+                                 struct weir_error *err) WEIR_CHECKED;
 
 #endif

@@ -8,7 +8,8 @@ from typing import Any, Callable
 from . import _types as sql
 from . import _wire as wire
 from ._declare import Options, options_of
-from ._function import AGGREGATE, MERGES, RETRACTS, Call, Function, Inputs, Parameter, bind, parameter_for, place_of, positional, signature_of
+from ._evolution import state_traits
+from ._function import AGGREGATE, MERGES, RETRACTS, Call, Function, Inputs, Parameter, Trait, bind, parameter_for, place_of, positional, signature_of
 from ._hints import choices, is_model, is_record, type_of
 from ._output import Results
 from ._pace import Pace
@@ -36,6 +37,9 @@ class Aggregate(Function):
 
     def state_description(self) -> bytes:
         return self._states.description()
+
+    def traits(self) -> list[Trait]:
+        return list(state_traits(self._states, 1))
 
     def answer(self, kind: int, reader: Reader, pace: Pace) -> bytes:
         states = self._states.read(reader, pace)

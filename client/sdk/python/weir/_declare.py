@@ -45,6 +45,7 @@ class Options(NamedTuple):
     ttl_ms: int = 0
     updates: bool = False
     side_outputs: tuple[type, ...] = ()
+    version: int = 1
 
 
 def options_of(thing: Any) -> Options:
@@ -113,16 +114,19 @@ def aggregate(target: Any = None, /, *, deterministic: bool = True) -> Any:
 def process(target: C, /) -> C: ...
 @overload
 def process(*, ttl: datetime.timedelta | None = None, side_outputs: Sequence[type] = (), updates: bool = False,
-            deterministic: bool = True) -> Callable[[C], C]: ...
+            deterministic: bool = True, version: int = 1) -> Callable[[C], C]: ...
 def process(target: Any = None, /, *, ttl: datetime.timedelta | None = None, side_outputs: Sequence[type] = (),
-            updates: bool = False, deterministic: bool = True) -> Any:
+            updates: bool = False, deterministic: bool = True, version: int = 1) -> Any:
     """Makes a class a process function. Its annotated fields are the state of one key.
 
     It has the method on_row(self, columns...), or on_left and on_right for two tables, and may
     have on_timer(self) and on_broadcast(self, columns...). They yield the rows of the output.
+    A release that raises `version` calls migrate(self, old) for each stored key.
     """
     ttl_ms = 0 if ttl is None else ttl // datetime.timedelta(milliseconds=1)
     if ttl is not None and ttl_ms <= 0:
         raise Error("the ttl of state must be at least a millisecond")
-    options = Options("process", None, deterministic, "", ttl_ms, updates, tuple(side_outputs))
+    if type(version) is not int or not 1 <= version < 2**31:
+        raise Error("the version of state is a whole number, from 1")
+    options = Options("process", None, deterministic, "", ttl_ms, updates, tuple(side_outputs), version)
     return _decorator(target, options, [["on_row", "on_left"]])

@@ -12,12 +12,23 @@ from ._hints import choices, hints_of, is_plain_dict, names_no_type, takes_none,
 from ._pace import Pace
 from ._types import Type
 from ._values import Batch, Columns
-from ._wire import Error, Reader, i64, listed, text, u8, u32
+from ._wire import Error, Reader, blob, i64, listed, text, u8, u32
 
 SCALAR, TABLE, AGGREGATE, PROCESS, ASYNC_SCALAR, ASYNC_TABLE = range(1, 7)
 DETERMINISTIC, MERGES, RETRACTS, BROADCAST, STOPS_AT_TIMERS, HAS_TRAITS = 1, 2, 4, 8, 16, 32
-REQUIRED_COLUMN_TRAIT, DEFAULT_TRAIT, HANDLER_TRAIT = range(3)
+REQUIRED_COLUMN_TRAIT, DEFAULT_TRAIT, HANDLER_TRAIT, VERSION_TRAIT, VALUE_TRAIT, MEMBER_TRAIT = range(6)
 VALUE_FORM, CONSTANT_FORM, TABLE_FORM = range(3)
+
+
+class Trait(NamedTuple):
+    kind: int
+    name: str
+    value: int
+    item: bytes | None = None
+
+    def encoded(self) -> bytes:
+        item = u8(self.item is None) + blob(self.item or b"") if self.kind == VALUE_TRAIT else b""
+        return u8(self.kind) + text(self.name) + u32(self.value) + item
 
 
 class Argument(NamedTuple):
@@ -153,12 +164,12 @@ class Function:
     def state_description(self) -> bytes:
         return u32(0) + u32(0)
 
-    def traits(self) -> list[tuple[int, str, int]]:
-        """What only a release needs to know: the kind, name and value of each trait."""
+    def traits(self) -> list[Trait]:
+        """What only a release needs to know."""
         return []
 
     def description(self, place: str, knows_traits: bool = False) -> bytes:
-        traits = [u8(kind) + text(name) + u32(value) for kind, name, value in self.traits()] if knows_traits else []
+        traits = [trait.encoded() for trait in self.traits()] if knows_traits else []
         parameters = listed(sql.field_bytes(one.name, one.type) for one in self.parameters)
         head = u8(self.kind) + u32(self.flags | (HAS_TRAITS if traits else 0)) + parameters + sql.type_bytes(self.result._replace(not_null=False))
         return head + self.state_description() + i64(self.ttl_ms) + text(place) + (listed(traits) if traits else b"")

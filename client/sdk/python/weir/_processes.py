@@ -13,6 +13,7 @@ from . import _wire as wire
 from ._calls import each_row
 from ._context import EVENT_TIME, Event, Subtask
 from ._declare import CONSTANT, options_of
+from ._evolution import read_old_codec, state_traits
 from ._function import (
     BROADCAST,
     CONSTANT_FORM,
@@ -27,6 +28,7 @@ from ._function import (
     Function,
     Inputs,
     Parameter,
+    Trait,
     parameter_for,
     place_of,
     signature_of,
@@ -39,6 +41,8 @@ from ._state import Field, States, fields_of, running_class
 from ._types import Type
 from ._values import Columns, codec_of
 from ._wire import Error, Reader, blob, listed
+
+_MIGRATION = 2  # in place of the number of a table
 
 
 class _Handler(NamedTuple):
@@ -173,10 +177,12 @@ class Process(Function):
     def state_description(self) -> bytes:
         return self._states.description()
 
-    def traits(self) -> list[tuple[int, str, int]]:
-        required = [(REQUIRED_COLUMN_TRAIT, name, self.parameters.index(table.parameter)) for table in self._tables for name in table.required]
-        defaults = [(DEFAULT_TRAIT, name, value) for name, value in self._states.default_hashes().items()]
-        return [*required, *defaults, (HANDLER_TRAIT, "on_timer", int(self._on_timer is not None))]
+    def traits(self) -> list[Trait]:
+        required = [Trait(REQUIRED_COLUMN_TRAIT, name, self.parameters.index(table.parameter)) for table in self._tables for name in table.required]
+        defaults = [Trait(DEFAULT_TRAIT, name, value) for name, value in self._states.default_hashes().items()]
+        cls = self._states.cls
+        handlers = [Trait(HANDLER_TRAIT, name, int(hasattr(cls, name))) for name in ("on_timer", "migrate")]
+        return [*required, *defaults, *handlers, *state_traits(self._states, options_of(cls).version)]
 
     def _read_keys(self, data: bytes) -> Sequence[Any]:
         batch = self._keys.read(Reader(blob(data)))
@@ -202,8 +208,11 @@ class Process(Function):
 
     def _process(self, event: Event, states: Sequence[Any], reader: Reader, pace: Pace) -> int:
         stops_at_timers, number = divmod(reader.u32(), 2**31)
-        table = self._tables[number]
         owners, event.kinds, event.times = reader.numbers("I"), reader.numbers("B"), reader.numbers("q")
+        if number == _MIGRATION:
+            event.owners = owners
+            return self._migrate(event, states, reader, pace)
+        table = self._tables[number]
         batch = table.inputs.read(reader)
         refused = table.inputs.refused(batch)
         columns = [] if table.unread else batch.columns
@@ -217,6 +226,17 @@ class Process(Function):
         done = self._run(event, table.handler, zip([shared] * batch.rows, *columns), pace, table.inputs, refused)
         self._states.check_without_key(shared)
         return done
+
+    def _migrate(self, event: Event, states: Sequence[Any], reader: Reader, pace: Pace) -> int:
+        reader.blob()  # the rows, which have no columns
+        version, codec = reader.u32(), read_old_codec(reader)
+        further = [version] if len(inspect.signature(states[0].migrate).parameters) > 1 else []
+
+        def migrate(state: Any, old: bytes) -> None:
+            if state.migrate(codec.load(old), *further) is not None:
+                raise Error("migrate() must assign the fields of self, and cannot return or yield anything")
+
+        return self._run(event, _Handler(migrate, False), zip(states, reader.listed(reader.blob)), pace)
 
     def _up_to_a_timer(self, event: Event, states: Sequence[Any]) -> Iterator[Any]:
         """The state of each row, up to the first row whose key has an earlier timer, which the engine must fire first."""

@@ -1,0 +1,109 @@
+#include "taskmanager/task/savepoint/conversion_trial.h"
+
+#include "common/layout/migration_plan.h"
+#include "proto/ckpt_file.h"
+#include "taskmanager/functions/task_hosts.h"
+#include "taskmanager/operators/user/process_migration.h"
+
+enum { SLICE_GROWTH = 16 };
+
+/* Describes the checkpoint as a savepoint, whose files are where the checkpoint has them. */
+static enum weir_rc open_checkpoint(const struct weir_conversion_trial *trial, struct weir_arena *arena,
+                                    struct weir_savepoint **out_savepoint, struct weir_error *err)
+{
+    struct weir_ckpt_manifest manifest;
+    if (weir_ckpt_read(trial->env.fs, trial->metadata_path, trial->metadata_bytes, trial->metadata_hash, arena, &manifest, err) !=
+        WEIR_OK) {
+        return err->rc;
+    }
+    struct weir_saved_file *tasks = weir_arena_alloc(arena, manifest.nhandles * sizeof(*tasks));
+    struct weir_slice *inlined = weir_arena_alloc(arena, manifest.nhandles * sizeof(*inlined));
+    for (uint32_t i = 0; i < manifest.nhandles; i++) {
+        const struct weir_ckpt_handle *handle = &manifest.handles[i];
+        tasks[i] = (struct weir_saved_file){weir_ckpt_handle_name(handle), handle->bytes, handle->hash};
+        inlined[i] = handle->inlined;
+    }
+    struct weir_buf bytes = {0};
+    weir_savepoint_encode(&(struct weir_savepoint){.job_id = manifest.job_id,
+                                                   .checkpoint_id = manifest.checkpoint_id,
+                                                   .attempt = manifest.attempt,
+                                                   .encoded_job = trial->saved_job,
+                                                   .tasks = tasks,
+                                                   .ntasks = manifest.nhandles},
+                          &bytes);
+    enum weir_rc rc = weir_savepoint_decode(weir_buf_slice(&bytes), out_savepoint, err);
+    weir_buf_fini(&bytes);
+    if (rc == WEIR_OK) {
+        char *dir = weir_fs_dirname_copy(trial->metadata_path);
+        (*out_savepoint)->dir = weir_arena_strdup(arena, dir);
+        (*out_savepoint)->inlined = inlined;
+        weir_free(dir);
+    }
+    return rc;
+}
+
+static bool needs_trial(const struct weir_state_fate *fate, struct weir_arena *arena)
+{
+    if (fate->fate != WEIR_FATE_CONVERTED) {
+        return false;
+    }
+    const struct weir_opspec *saved = fate->saved->op, *op = fate->node->op;
+    bool rewrites = weir_op_is_process(op) && weir_process_migration_is_needed(saved, op);
+    struct weir_buf notes = {0};
+    for (uint32_t i = 0; weir_flow_is_aggregate(op) && fate->calls != NULL && i < op->u.agg.ncalls; i++) {
+        const struct weir_user_call *call = op->u.agg.calls[i].expr->user;
+        if (call != NULL && fate->calls[i] != WEIR_NO_CALL) {
+            const struct weir_conversion_scope scope = {saved->u.agg.calls[fate->calls[i]].expr->user, call, arena, &notes};
+            rewrites |= weir_migration_plan_make(&scope).rewrites;
+        }
+    }
+    weir_buf_fini(&notes);
+    return rewrites;
+}
+
+/* Tries the first of `slices` parts of each operator's keys. */
+static enum weir_rc try_slice(const struct weir_conversion_trial *trial, struct weir_state_rehearsal rehearsal,
+                              struct weir_state_match match, uint32_t slices, struct weir_error *err)
+{
+    enum weir_rc rc = WEIR_OK;
+    for (uint32_t i = 0; rc == WEIR_OK && i < match.count; i++) {
+        if (weir_clock_mono_ms(trial->env.clock) < trial->deadline_ms && needs_trial(&match.items[i], rehearsal.savepoint->arena)) {
+            rehearsal.fate = &match.items[i];
+            rehearsal.slices = slices;
+            rc = weir_state_rehearse(&rehearsal, &trial->env, err);
+        }
+    }
+    return rc;
+}
+
+enum weir_rc weir_conversion_trial_run(const struct weir_conversion_trial *trial, struct weir_error *err)
+{
+    struct weir_arena *arena = weir_arena_create(0);
+    struct weir_savepoint *savepoint = NULL;
+    if (open_checkpoint(trial, arena, &savepoint, err) != WEIR_OK) {
+        weir_arena_destroy(arena);
+        return WEIR_OK; /* it is unknown whether anything is converted, and a release may be the cure for a damaged checkpoint */
+    }
+    struct weir_effort effort = {0};
+    struct weir_mem *mem = weir_mem_create("conversion trial", 0, trial->env.mem);
+    const struct weir_task_hosts_spec spec = {.launcher = trial->launcher,
+                                              .graph = trial->graph,
+                                              .job_id = savepoint->job_id,
+                                              .parallelism = 1,
+                                              .effort = &effort,
+                                              .mem = mem,
+                                              .charges_processes = true,
+                                              .log = trial->log};
+    const struct weir_state_rehearsal rehearsal = {
+        .savepoint = savepoint, .hosts = weir_task_hosts_create(&spec), .deadline_ms = trial->deadline_ms};
+    const struct weir_state_match match = weir_state_match(savepoint->graph, trial->graph, arena);
+    enum weir_rc rc = WEIR_OK;
+    for (uint32_t slices = SLICE_GROWTH * SLICE_GROWTH; rc == WEIR_OK && slices > 0; slices /= SLICE_GROWTH) {
+        rc = try_slice(trial, rehearsal, match, slices, err);
+    }
+    weir_task_hosts_destroy(rehearsal.hosts);
+    weir_mem_unref(mem);
+    weir_savepoint_destroy(savepoint);
+    weir_arena_destroy(arena);
+    return rc;
+}

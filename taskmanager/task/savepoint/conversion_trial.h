@@ -1,0 +1,26 @@
+/*
+ * Tries the conversions of a release on the running job's newest checkpoint, before that job is stopped.
+ * Each operator whose function's state changes is restored as the new job would restore it, and is then
+ * thrown away. A large state is tried on growing slices until the time is up.
+ */
+#ifndef WEIR_TASKMANAGER_TASK_SAVEPOINT_CONVERSION_TRIAL_H
+#define WEIR_TASKMANAGER_TASK_SAVEPOINT_CONVERSION_TRIAL_H
+
+#include "taskmanager/functions/launcher.h"
+#include "taskmanager/task/savepoint/state_reader.h"
+
+struct weir_conversion_trial {
+    struct weir_state_reader_env env;
+    struct weir_launcher *launcher;
+    const struct weir_log *log;
+    const struct weir_jobgraph *graph; /* of the new job */
+    struct weir_slice saved_job;       /* an encoded weir_saved_job */
+    const char *metadata_path;         /* of the checkpoint */
+    uint64_t metadata_bytes, metadata_hash;
+    int64_t deadline_ms; /* monotonic */
+};
+
+/* Fails if a conversion does, or if the state that needs one cannot be read. Blocks; any thread. */
+enum weir_rc weir_conversion_trial_run(const struct weir_conversion_trial *trial, struct weir_error *err) WEIR_CHECKED;
+
+#endif

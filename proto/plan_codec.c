@@ -123,6 +123,9 @@ static Weir__Plan__Table *encode_table(struct encoder *encoder, const struct wei
     message->name = weir_proto_text(table->name);
     message->schema_ref = schema_ref(encoder, table->schema);
     message->connector = weir_proto_text(table->connector);
+    if (table->call != NULL) {
+        message->call = weir_pb_bytes(table->call->bytes);
+    }
     message->format = weir_proto_text(table->format == NULL ? "" : table->format);
     message->n_options = table->noptions;
     message->options = weir_arena_alloc(encoder->arena, table->noptions * sizeof(*message->options));
@@ -597,6 +600,11 @@ static enum weir_rc decode_table(struct decoder *decoder, size_t index)
         members[table->nmembers++] = &decoder->tables[message->member_refs[i] - 1];
     }
     table->members = table->nmembers > 0 ? members : NULL;
+    if (message->call.len > 0 &&
+        weir_user_call_decode(weir_slice(message->call.data, message->call.len), decoder->arena, &table->call, decoder->err) != WEIR_OK) {
+        return decoder->err->rc;
+    }
+    weir_user_calls_add(decoder->user_calls, table->call);
     return decode_table_columns(decoder, message, table);
 }
 

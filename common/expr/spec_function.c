@@ -4,7 +4,7 @@
 #include "common/base/limits.h"
 #include "common/json/json.h"
 
-enum { FLAGS_ALL = 2 * WEIR_FUNCTION_HAS_TRAITS - 1, TRAITS_MAX = 16 * WEIR_COLUMNS_MAX };
+enum { FLAGS_ALL = 2 * WEIR_FUNCTION_RECOVERS - 1, TRAITS_MAX = 16 * WEIR_COLUMNS_MAX };
 
 /* In the place of a call's language, this byte means Java, and is followed by the name of a Flink runtime. */
 enum { JAVA_WITH_FLINK = 0x80 | WEIR_LANGUAGE_JAVA };
@@ -23,8 +23,8 @@ const char *weir_language_name(enum weir_language language)
 
 const char *weir_function_kind_name(enum weir_function_kind kind)
 {
-    static const char *const names[] = {"",      "scalar", "table", "aggregate", "process", "asynchronous scalar", "asynchronous table",
-                                        "hosted"};
+    static const char *const names[] = {"",       "scalar", "table", "aggregate", "process", "asynchronous scalar", "asynchronous table",
+                                        "hosted", "source", "sink"};
     return names[kind];
 }
 
@@ -317,9 +317,10 @@ static void read_traits(struct reading *in, struct weir_description *description
 
 static void read_description(struct reading *in, struct weir_description *description)
 {
-    enum weir_function_kind kind = read_choice(in, WEIR_FUNCTION_SCALAR, WEIR_FUNCTION_CHAIN, "has an unknown kind");
+    enum weir_function_kind kind = read_choice(in, WEIR_FUNCTION_SCALAR, WEIR_FUNCTION_SINK, "has an unknown kind");
     *description = (struct weir_description){.kind = kind, .flags = weir_read_u32(in->reader)};
     expect(in, (description->flags & ~(uint32_t)FLAGS_ALL) == 0, "has unknown flags");
+    expect(in, (description->flags & WEIR_FUNCTION_RECOVERS) == 0 || kind >= WEIR_FUNCTION_SOURCE, "has unknown flags");
     description->params = read_fields(in, 0, &description->nparams);
     description->result = read_type(in, 0);
     read_state(in, description);
@@ -416,6 +417,8 @@ enum weir_rc weir_user_call_decode(struct weir_slice bytes, struct weir_arena *a
     if (reader.rest.len > 0) {
         read_description(&in, &call->description);
         expect(&in, call->description.nparams == call->nargs, "has more or fewer arguments than the function has parameters");
+        bool has_table = call->nargs == 1 && args[0].form == WEIR_ARGUMENT_TABLE;
+        expect(&in, call->description.kind < WEIR_FUNCTION_SOURCE || has_table, "is a source or sink without a table");
         expect(&in, reader.rest.len == 0, "has bytes after its end");
     }
     if (finish(&in, "the call of a user's function", err) != WEIR_OK) {

@@ -79,6 +79,7 @@ bool *weir_code_change_find(const struct weir_jobgraph *saved, const struct weir
         find_in_tree(&search, op->u.agg.calls[i].expr);
     }
     const struct weir_table_spec *table = op->tag == WEIR_OP_SOURCE ? op->u.io.table : NULL;
+    find_in_call(&search, table != NULL ? table->call : NULL);
     for (uint32_t i = 0; table != NULL && table->stored != NULL && i < weir_schema_count(table->schema); i++) {
         find_in_tree(&search, table->computed[i]);
     }

@@ -216,6 +216,10 @@ static struct weir_node *adapt_changes(struct weir_physical *physical, struct we
                                      table->name, table->connector, rows->updates, rows->updates_pos.line,
                                      rows->ends ? "SET 'execution.runtime-mode' = 'batch', " : "");
     }
+    if (rows->updates != NULL && weir_table_facts(table).why_only_inserts != NULL) {
+        return weir__physical_refuse(physical, "table `%s` is append-only, since %s, but %s updates rows; change that, or use a window",
+                                     table->name, weir_table_facts(table).why_only_inserts, rows->updates);
+    }
     if (rows->updates != NULL && weir_connector_writes_by_key(table) && table->nprimary_key == 0) {
         return weir__physical_refuse(physical, "table `%s` needs PRIMARY KEY (...) NOT ENFORCED, since %s in line %u updates rows",
                                      table->name, rows->updates, rows->updates_pos.line);

@@ -57,12 +57,14 @@ static bool has_untyped_part(struct weir_type type)
 }
 
 /* CREATE TABLE AS: the query's columns follow those that the statement adds. A declared column with
- * the name of one of the query's takes its place. */
+ * the name of one of the query's takes its place. For LIKE, `view` stands for the query; else it is NULL. */
 static bool add_query_columns(struct weir_sql_session *session, const struct weir_sql_statement *statement,
-                              struct weir_sql_table *table, struct weir_sql_names *out_names)
+                              const struct weir_sql_view *view, struct weir_sql_table *table, struct weir_sql_names *out_names)
 {
     struct weir_planner *planner = weir__session_planner(session);
-    const struct weir_rel *rel = planner != NULL ? weir_binder_query(planner, session, statement->query) : NULL;
+    const struct weir_rel *rel = planner == NULL ? NULL
+                                 : view != NULL  ? weir_binder_view(planner, session, view, NULL)
+                                                 : weir_binder_query(planner, session, statement->query);
     if (rel == NULL) {
         return false;
     }
@@ -79,7 +81,7 @@ static bool add_query_columns(struct weir_sql_session *session, const struct wei
     }
     for (uint32_t i = 0; i < weir_rel_width(rel); i++) {
         const struct weir_field *field = weir_schema_field(rel->schema, i);
-        struct weir_sql_column column = {.name = {weir_arena_strdup(session->arena, field->name), statement->query->pos},
+        struct weir_sql_column column = {.name = {weir_arena_strdup(session->arena, field->name), view != NULL ? statement->other.pos : statement->query->pos},
                                          .type = field->type};
         if (declared[i] == NULL && has_untyped_part(field->type)) {
             weir_sql_problem(session->problems, column.name.pos, "`%s` is %s, which a table cannot have; CAST the NULL to a type",
@@ -98,6 +100,9 @@ bool weir_ddl_declare(struct weir_sql_session *session, const struct weir_sql_st
     *out_table = statement->table;
     if (statement->other.name != NULL) {
         const struct weir_sql_object *base = weir_sql_session_find(session, &statement->other, NULL);
+        if (base != NULL && base->view != NULL) {
+            return add_query_columns(session, statement, base->view, out_table, &(struct weir_sql_names){0});
+        }
         if (base == NULL || !weir__session_check_kind(session, base, WEIR_STORED_TABLE, statement->other.pos)) {
             return false;
         }
@@ -106,7 +111,7 @@ bool weir_ddl_declare(struct weir_sql_session *session, const struct weir_sql_st
             return false;
         }
     }
-    return statement->query == NULL || add_query_columns(session, statement, out_table, out_query_columns);
+    return statement->query == NULL || add_query_columns(session, statement, NULL, out_table, out_query_columns);
 }
 
 static const struct weir_table_def *define_table(struct weir_sql_session *session, const struct weir_sql_statement *statement,

@@ -11,6 +11,7 @@
 #include "jobmanager/sql/outside_table.h"
 #include "jobmanager/sql/session_private.h"
 #include "jobmanager/sql/stand_in.h"
+#include "jobmanager/sql/table_function.h"
 
 void weir__session_init(struct weir_sql_session *session, struct weir_table_context context,
                         const struct weir_config *defaults, uint32_t parallelism)
@@ -466,6 +467,9 @@ const struct weir_table_spec *weir_sql_session_table_spec(struct weir_sql_sessio
     struct weir_table_spec *spec = make_spec(session, object, role, overrides, pos);
     if (spec == NULL && session->context.lists_all) {
         return weir_stand_in_spec(&session->context, object->table, role);
+    }
+    if (spec != NULL && !weir_table_function_bind(session, spec, role == WEIR_ROLE_SINK, pos)) {
+        return NULL;
     }
     bool is_upgrading = session->settings.level != 0 && session->settings.level < WEIR_LEVEL_0_6;
     static const char *const new_options[] = {WEIR_OPTION_EMIT_STRATEGY, WEIR_OPTION_MAX_DRIFT};

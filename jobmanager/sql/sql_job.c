@@ -240,6 +240,9 @@ static void inspect_sink(struct weir_sql_session *session, const struct weir_tab
                          "table `%s` is written exactly once, which needs checkpoints; SET 'execution.checkpointing.interval' "
                          "= '1 s' in streaming mode%s", table->name,
                          weir_table_option(table, "sink.delivery-guarantee") != NULL ? ", or use at-least-once" : "");
+    } else if (result->graph->settings.checkpoint_interval_ms == 0 && table->call != NULL && weir_connector_sink_drains(table)) {
+        weir_sql_problem(session->context.notices, pos, "the job takes no checkpoints, so `%s` commits only when the input ends; "
+                         "SET 'execution.checkpointing.interval' = '1 s'", table->name);
     }
 }
 

@@ -310,7 +310,8 @@ enum weir_rc weir_source_op_restored(struct weir_source_op *op, const struct wei
     if (op->conn->drain_only && !op->conn->skip_groups) {
         weir_source_op_committed(op, op->snapshot_checkpoint);
     }
-    if (began) { /* SOURCE-5 */
+    bool may_begin_again = op->restored_watermark_ms == INT64_MAX && weir_table_facts(op->conn->table).relists_splits;
+    if (began && !may_begin_again) { /* SOURCE-5 */
         op->watermark_due_ms = op->restored_watermark_ms;
     }
     return WEIR_OK;

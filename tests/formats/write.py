@@ -56,6 +56,7 @@ from c_programs import SOURCES, compile_program
 from cluster import BUILD, Cluster, wait_for
 from test_access import Guarded
 from test_alerts import Receiver
+from test_python_connector import PythonConnector
 
 DATA = ROOT / "tests" / "data" / "formats"
 RELEASED = ("0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0", "0.9.0", "0.10.0", "0.11.0", "0.12.0",
@@ -285,6 +286,16 @@ def write_program(_build: pathlib.Path, data: pathlib.Path) -> None:
         pack(cluster.folder, [cluster.save(runtime) for runtime in ("1.20", "2.2")], data / "program.tar.xz")
 
 
+def write_python(_build: pathlib.Path, data: pathlib.Path) -> None:
+    """The savepoint of a job with a Python source and sink, which has failed before its first commit."""
+    story = PythonConnector()
+    story.setUp()
+    try:
+        pack(story.folder, story.save_failed_job(), data / "python.tar.xz")
+    finally:
+        story.doCleanups()
+
+
 def write_console(build, data):
     """What the console shows, once in a snapshot and once in the log behind it. The JobManager is stopped in order, so that it leaves its history."""
     with contextlib.closing(Receiver()) as webhook:
@@ -364,7 +375,7 @@ def main():
     parts = {"versions.txt": write_versions, "wire.txt": write_wire, "cluster.tar.xz": write_cluster, "kafka.tar.xz": write_kafka,
              "sql.tar.xz": write_sql, "savepoint.tar.xz": write_savepoint, "console.tar.xz": write_console, "local.tar.xz": write_local,
              "process.tar.xz": write_process, "warnings.tar.xz": write_warnings, "backup.tar.xz": write_backup,
-             "c-program.xz": write_c_program, "program.tar.xz": write_program,
+             "c-program.xz": write_c_program, "program.tar.xz": write_program, "python.tar.xz": write_python,
              **{f"{story.name}.tar.xz": functools.partial(write_story, story) for story in STORIES}}
     if len(sys.argv) < 2 or not re.fullmatch(r"\d+\.\d+\.\d+", sys.argv[1]) or not set(sys.argv[2:]) <= set(parts):
         sys.exit(f"{__doc__}\nThe files are {', '.join(parts)}.")

@@ -99,6 +99,7 @@ static const struct weir_table_spec *correct_table(const struct weir_table_spec 
     struct weir_option *options = weir_arena_zalloc(arena, (saved->noptions + newer->noptions) * sizeof(*options));
     *table = *saved;
     table->on_error = connection_options(saved) != NULL && newer->on_error == WEIR_ON_ERROR_SKIP ? WEIR_ON_ERROR_SKIP : saved->on_error;
+    table->call = weir_connector_sink_drains(newer) ? newer->call : saved->call; /* the release may correct commit() */
     table->options = options;
     table->noptions = 0;
     for (uint32_t i = 0; i < saved->noptions; i++) {

@@ -65,7 +65,7 @@ class Host:
             return function.description(shortened(function.place), self._version >= wire.VERSION_WITH_TRAITS)
         if kind == wire.OPEN:
             return self._open(reader)
-        handle = reader.u32()
+        handle = self._handles if kind == wire.COMMAND else reader.u32()  # a source or sink has its host to itself
         self._current = self._functions[handle]
         if kind == wire.CLOSE:
             self._functions.pop(handle).on_close()

@@ -66,7 +66,7 @@ class Rows:
         self._bare = of.names == ("f0",) and of.python is None and of.parts[0].id != sql.ROW and of.parts[0].is_mutable
         self.sources: list[int] = []
         self._rows: list[Sequence[Any]] = []
-        self._bytes = 0
+        self.size = 0  # about how many bytes the frozen fields have had since take()
 
     def fields(self, value: Any) -> Sequence[Any]:
         if self._bare and not isinstance(value, (tuple, Row)):
@@ -88,7 +88,7 @@ class Rows:
                 except BadValue as error:
                     raise error.within(self._columns.labels[index]) from None
             if isinstance(value, (str, bytes)):
-                self._bytes += len(value)
+                self.size += len(value)
         return fields
 
     def append(self, source: int, fields: Sequence[Any]) -> None:
@@ -97,12 +97,12 @@ class Rows:
 
     def add(self, source: int, fields: Sequence[Any], pace: Pace) -> None:
         self.append(source, self.frozen(fields))
-        if len(self._rows) >= ROWS_MAX or self._bytes >= _OUTPUT_BYTES:
+        if len(self._rows) >= ROWS_MAX or self.size >= _OUTPUT_BYTES:
             pace.ask(MORE, self.take(), GO_ON)
 
     def take(self) -> bytes:
         sources, rows = self.sources, self._rows
-        self.sources, self._rows, self._bytes = [], [], 0
+        self.sources, self._rows, self.size = [], [], 0
         try:
             return numbers("I", sources) + self._columns.write(len(rows), zip(*rows) if rows else [()] * len(self._row.parts))
         except BadValue as error:

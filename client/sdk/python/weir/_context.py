@@ -70,11 +70,24 @@ def program_path() -> Path:
     return Path(os.path.abspath(path))
 
 
+def is_installed(path: str) -> bool:
+    """Whether a file belongs to Python, or to an installed package or command."""
+    folders = (os.path.dirname(os.__file__), os.path.join(sys.prefix, "bin"))
+    return path.startswith(tuple(folder + "/" for folder in folders)) or "/site-packages/" in path or "/dist-packages/" in path
+
+
+def program_folder() -> Path:
+    """Where relative paths begin. In a notebook or under a test runner, that is the working directory."""
+    path = getattr(sys.modules["__main__"], "__file__", None)
+    is_runner = path is None or is_installed(path) or not path.endswith(".py")
+    return Path.cwd() if is_runner and "WEIR_SCRIPT" not in os.environ else program_path().parent
+
+
 def file(name: str) -> Path:
     """The path of a file that lies beside the program, such as a model. The file is uploaded with the job."""
     if os.path.isabs(name) or ".." in Path(name).parts:
         raise Error(f"weir.file() takes a path within the program's folder, and '{name}' leaves it")
-    path = Path(Subtask.folder if Subtask.hosted else program_path().parent, name)
+    path = Path(Subtask.folder if Subtask.hosted else program_folder(), name)
     if not path.is_file():
         advice = "call weir.file() above the line that makes the Job, or name it in USING FILE" if Subtask.hosted else f"it is not at {path}"
         raise Error(f"there is no file '{name}'; {advice}")

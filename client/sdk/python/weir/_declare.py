@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import datetime
+import functools
 from collections.abc import Sequence
 from typing import Annotated, Any, Callable, NamedTuple, Optional, TypeVar, overload
 
@@ -37,7 +38,7 @@ class Options(NamedTuple):
 
 
 def options_of(thing: Any) -> Options:
-    options: Options = getattr(thing, "_weir_options", Options())
+    options: Options = getattr(thing, "_weir_options", options_of(thing.func) if isinstance(thing, functools.partial) else Options())
     return options
 
 

@@ -63,3 +63,25 @@ uint64_t weir_result_table_rows_max(const struct weir_jobgraph *graph)
                                 rank->inserts && !rank->newest_first;
     return takes_first_arrivals ? (uint64_t)(rank->last - rank->first) + 1 : UINT64_MAX;
 }
+
+void weir_result_table_use_arrow(struct weir_jobgraph *graph)
+{
+    uint32_t v;
+    if (weir_result_table_find(graph, &v)) {
+        const struct weir_vertex *vertex = &graph->vertices[v];
+        struct weir_table_spec *table = (struct weir_table_spec *)(uintptr_t)vertex->ops[vertex->nops - 1]->u.io.table;
+        static const struct weir_option option = {.key = WEIR_RESULT_ARROW_OPTION, .value = "true"};
+        table->options = &option; /* only a preview has another, and that stays JSON */
+        table->noptions = 1;
+    }
+}
+
+bool weir_result_table_is_arrow(const struct weir_jobgraph *graph)
+{
+    uint32_t v;
+    if (!weir_result_table_find(graph, &v)) {
+        return false;
+    }
+    const struct weir_vertex *vertex = &graph->vertices[v];
+    return weir_table_option(vertex->ops[vertex->nops - 1]->u.io.table, WEIR_RESULT_ARROW_OPTION) != NULL;
+}

@@ -7,8 +7,14 @@
 
 #include "common/plan/jobgraph.h"
 
-/* People cannot name this connector in a table's options. It has no options, and one subtask. */
+/* People cannot name this connector in a table's options. It has one subtask. */
 #define WEIR_COLLECT_CONNECTOR "collect"
+
+/* From level 14 on, the table has this option if its client gets Arrow batches instead of JSON. */
+#define WEIR_RESULT_ARROW_OPTION "arrow"
+
+void weir_result_table_use_arrow(struct weir_jobgraph *graph);
+bool weir_result_table_is_arrow(const struct weir_jobgraph *graph);
 
 /* The columns under the names that a client sees: one that is called "op" gets a number. A new
  * reference. */

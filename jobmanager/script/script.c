@@ -9,6 +9,7 @@
 #include "common/base/mem.h"
 #include "common/base/source_map.h"
 #include "common/plan/preview.h"
+#include "common/plan/result_table.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -129,6 +130,9 @@ static void prepare_jobs(struct weir_script *script, struct weir_slice request_i
         } else {
             result->graph->name = unique_name(result->graph->name, names, result->graph->arena);
         }
+        if (script->uses_arrow) {
+            weir_result_table_use_arrow(result->graph);
+        }
         if (is_marked && i >= script->from) {
             result->graph->source_map = weir_source_map_extract(plan->problems.text, result->graph->arena);
         }
@@ -221,6 +225,7 @@ enum weir_rc weir_script_init(struct weir_script *script, const struct weir_scri
     }
     const struct weir_sql_preview preview = {.from_last = question->from_last, .user = options->user, .level = options->level};
     script->is_preview = question->is_preview;
+    script->uses_arrow = question->prefers_arrow && !question->is_preview && options->level >= WEIR_LEVEL_0_14;
     struct weir_slice request_id = question->request_id.data != NULL ? question->request_id : weir_slice_str(options->request_id);
     uint64_t run_id = weir_hash_slice(request_id, script->hash[0]);
     struct weir_inquiry *inquiry = options->inquiry;

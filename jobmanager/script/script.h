@@ -34,6 +34,7 @@ struct weir_script_question {
     struct weir_job_start start;  /* the savepoint that the script's only job starts from */
     bool is_preview;              /* a preview has neither `from` nor a savepoint (SCRIPT-5) */
     bool from_last;               /* the preview begins with the last rows, not with new ones */
+    bool prefers_arrow;           /* for the rows of its SELECTs */
 };
 
 struct weir_script_job {
@@ -46,6 +47,7 @@ struct weir_script_job {
 struct weir_script {
     struct weir_sql_plan *plan;   /* the members below are set only if it has no problems */
     bool is_preview;
+    bool uses_arrow;
     bool resumes;                 /* a job of the script starts from a savepoint */
     struct weir_script_job *jobs; /* one for each result of the plan */
     uint32_t from, end;           /* the statements that this request covers */

@@ -7,6 +7,7 @@ static const struct weir_bulk_format *const formats[] = {
     &weir__parquet_format,
 #endif
     &weir__avro_file_format,
+    &weir__arrow_file_format,
     NULL,
 };
 

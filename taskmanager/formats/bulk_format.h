@@ -71,7 +71,7 @@ struct weir_bulk_format {
      * file.part is NULL. The hook is NULL if the files do not tell their size. */
     enum weir_rc (*measure)(struct weir_bulk_file file, double files, struct weir_buf *out, struct weir_error *err);
 
-    /* Pure. DATA: `write` cannot take one of these rows. */
+    /* The rest is NULL for a format that can only be read. Pure. DATA: `write` cannot take one of these rows. */
     enum weir_rc (*check_rows)(const struct weir_batch *batch, struct weir_error *err);
 
     enum weir_rc (*writer_create)(struct weir_bulk_file file, struct weir_bulk_writer **out_writer, struct weir_error *err);
@@ -88,7 +88,7 @@ struct weir_bulk_format {
 enum weir_rc weir_bulk_format_find(const struct weir_table_spec *table, const struct weir_bulk_format **out_format,
                                    struct weir_error *err) WEIR_CHECKED;
 
-extern const struct weir_bulk_format weir__avro_file_format;
+extern const struct weir_bulk_format weir__avro_file_format, weir__arrow_file_format;
 
 /* It is linked only if its library is installed. */
 extern const struct weir_bulk_format weir__parquet_format;

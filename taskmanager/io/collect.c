@@ -2,8 +2,10 @@
 
 #include "common/base/assert.h"
 #include "common/base/list.h"
+#include "common/data/batch_slice.h"
 #include "common/plan/result_table.h"
 #include "common/runtime/sync.h"
+#include "taskmanager/formats/arrow/arrow_encode.h"
 #include "taskmanager/formats/format.h"
 #include "taskmanager/io/conn_registry.h"
 
@@ -16,7 +18,7 @@ static const char row_heads[][11] = {"{\"op\":\"+I\"", "{\"op\":\"-U\"", "{\"op\
 static const char separator[] = ",\n";
 enum { HEAD_BYTES = sizeof(row_heads[0]) - 1, SEPARATOR_BYTES = sizeof(separator) - 1 };
 
-/* The rows of one batch, in one allocation. */
+/* The rows of one batch, in one allocation. For Arrow, `text` is one message, and `starts` is empty. */
 struct chunk {
     struct weir_list node;
     uint64_t first; /* the number of its first row */
@@ -32,6 +34,7 @@ struct collect {
     struct weir_table_spec json_table;
     struct weir_encoder *encoder;
     size_t ends[WEIR_BATCH_ROWS_MAX];
+    struct weir_buf arrow_schema; /* begins each page; empty if the rows are JSON */
 
     /* The mutex of the collectors guards the members below. */
     struct weir_list node;
@@ -103,6 +106,25 @@ static uint32_t copy_page(const struct collect *collect, uint32_t rows_max, stru
     return nrows;
 }
 
+static enum weir_rc copy_arrow_page(const struct collect *collect, uint32_t rows_max, struct weir_buf *out, uint32_t *out_nrows,
+                                    struct weir_error *err)
+{
+    size_t full_len = out->len + WEIR_COLLECT_PAGE_BYTES;
+    for (struct weir_list *node = collect->chunks.next; node != &collect->chunks && *out_nrows < rows_max && out->len < full_len;
+         node = node->next) {
+        const struct chunk *chunk = WEIR_CONTAINER_OF(node, struct chunk, node);
+        if (chunk->first < collect->received) {
+            return weir_error_set(err, WEIR_STATE, "row %" PRIu64 " is inside an Arrow batch; continue after a whole batch", collect->received);
+        }
+        if (*out_nrows == 0) {
+            weir_buf_put_slice(out, weir_buf_slice(&collect->arrow_schema));
+        }
+        weir_buf_put(out, chunk->text, chunk->bytes - sizeof(*chunk));
+        *out_nrows += chunk->nrows;
+    }
+    return WEIR_OK;
+}
+
 static enum weir_rc fetch_rows(struct collect *collect, const struct weir_collect_fetch *fetch, struct weir_buf *out,
                                uint32_t *out_nrows, struct weir_error *err)
 {
@@ -119,7 +141,11 @@ static enum weir_rc fetch_rows(struct collect *collect, const struct weir_collec
         drop_rows_before(collect, fetch->from);
         collect->ctx->wake(collect->ctx->wake_ctx);
     }
-    *out_nrows = copy_page(collect, fetch->rows_max, out);
+    if (collect->arrow_schema.len == 0) {
+        *out_nrows = copy_page(collect, fetch->rows_max, out);
+    } else if (copy_arrow_page(collect, fetch->rows_max, out, out_nrows, err) != WEIR_OK) {
+        return err->rc;
+    }
     if (fetch->from + *out_nrows > collect->sent) {
         collect->sent = fetch->from + *out_nrows;
     }
@@ -168,6 +194,9 @@ static enum weir_rc create(const struct weir_conn_ctx *ctx, struct weir_sink **o
         weir_free(collect);
         return rc;
     }
+    if (weir_table_option(ctx->table, WEIR_RESULT_ARROW_OPTION) != NULL) {
+        weir_arrow_put_schema(collect->json_table.schema, true, &collect->arrow_schema);
+    }
     weir_list_init(&collect->chunks);
     weir_mutex_lock(&ctx->collectors->mutex);
     weir_list_push_back(&ctx->collectors->sinks, &collect->node);
@@ -184,6 +213,7 @@ static void destroy(struct weir_sink *sink)
     weir_mutex_unlock(&collect->ctx->collectors->mutex);
     drop_rows_before(collect, collect->written);
     weir_assert(collect->held_bytes == 0);
+    weir_buf_fini(&collect->arrow_schema);
     collect->encoder->format->encoder_destroy(collect->encoder);
     weir_schema_unref(collect->json_table.schema);
     weir_free(collect);
@@ -238,23 +268,56 @@ static struct chunk *chunk_create(const struct weir_batch *batch, struct weir_sl
     return chunk;
 }
 
+static void add_chunk_take(struct collect *collect, struct chunk *chunk)
+{
+    weir_mem_charge(collect->ctx->mem, chunk->bytes);
+    weir_mutex_lock(&collect->ctx->collectors->mutex);
+    chunk->first = collect->written;
+    collect->written += chunk->nrows;
+    collect->held_bytes += chunk->bytes;
+    weir_list_push_back(&collect->chunks, &chunk->node);
+    weir_mutex_unlock(&collect->ctx->collectors->mutex);
+}
+
+/* A batch that is too large for one page is halved. */
+static enum weir_rc write_arrow(struct collect *collect, const struct weir_batch *batch, struct weir_error *err)
+{
+    uint32_t nrows = weir_batch_rows(batch);
+    struct weir_buf message = {0};
+    enum weir_rc rc = weir_arrow_put_batch(batch, true, &message, err);
+    bool fits = collect->arrow_schema.len + message.len <= WEIR_COLLECT_ROW_BYTES_MAX;
+    if (rc == WEIR_OK && fits) {
+        struct chunk *chunk = weir_malloc(sizeof(*chunk) + message.len);
+        *chunk = (struct chunk){.nrows = nrows, .bytes = sizeof(*chunk) + message.len, .text = (uint8_t *)(chunk + 1)};
+        memcpy(chunk->text, message.data, message.len);
+        add_chunk_take(collect, chunk);
+    } else if (rc == WEIR_OK && nrows == 1) {
+        rc = weir_error_set(err, WEIR_LIMIT, "a row has %zu bytes, and a SELECT can show at most %d: select less of it, or INSERT it "
+                            "into a table", message.len, WEIR_COLLECT_ROW_BYTES_MAX);
+    }
+    weir_buf_fini(&message);
+    const uint32_t bounds[] = {0, nrows / 2, nrows};
+    for (size_t i = 0; rc == WEIR_OK && !fits && i < 2; i++) {
+        struct weir_batch *half = weir_batch_slice((struct weir_batch *)(uintptr_t)batch, bounds[i], bounds[i + 1] - bounds[i]);
+        rc = write_arrow(collect, half, err);
+        weir_batch_unref(half);
+    }
+    return rc;
+}
+
 static enum weir_rc write_batch(struct weir_sink *sink, const struct weir_batch *batch, struct weir_error *err)
 {
     struct collect *collect = (struct collect *)sink;
     if (held_bytes(collect) >= WEIR_COLLECT_BUFFER_BYTES) {
         return WEIR_AGAIN; /* (COLLECT-3) */
     }
+    if (collect->arrow_schema.len > 0) {
+        return weir_batch_rows(batch) > 0 ? write_arrow(collect, batch, err) : WEIR_OK;
+    }
     struct weir_buf objects = {0};
     enum weir_rc rc = encode_objects(collect, batch, &objects, err);
     if (rc == WEIR_OK && weir_batch_rows(batch) > 0) {
-        struct chunk *chunk = chunk_create(batch, weir_buf_slice(&objects), collect->ends);
-        weir_mem_charge(collect->ctx->mem, chunk->bytes);
-        weir_mutex_lock(&collect->ctx->collectors->mutex);
-        chunk->first = collect->written;
-        collect->written += chunk->nrows;
-        collect->held_bytes += chunk->bytes;
-        weir_list_push_back(&collect->chunks, &chunk->node);
-        weir_mutex_unlock(&collect->ctx->collectors->mutex);
+        add_chunk_take(collect, chunk_create(batch, weir_buf_slice(&objects), collect->ends));
     }
     weir_buf_fini(&objects);
     return rc;

@@ -34,7 +34,8 @@ struct weir_collect_fetch {
 };
 
 /* Appends the rows that are ready as JSON objects (common/plan/result_table.h), with ",\n" between
- * them. A sink that is not open has no rows. Any thread; does not wait. STATE: the rows from there
+ * them, or as an Arrow stream of whole batches if the table asks for that.
+ * A sink that is not open has no rows. Any thread; does not wait. STATE: the rows from there
  * on cannot be given. */
 enum weir_rc weir_collectors_fetch(struct weir_collectors *collectors, const struct weir_collect_fetch *fetch,
                                    struct weir_buf *out, uint32_t *out_nrows, struct weir_error *err) WEIR_CHECKED;

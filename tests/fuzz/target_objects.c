@@ -1,7 +1,8 @@
-/* What a source of objects reads: Parquet and Avro files, and the answers of S3. Each input is tried as all. */
+/* What a source of objects reads: Parquet, Avro and Arrow files, and the answers of S3. Each input is tried as all. */
 #include "common/data/type_parts.h"
 #include "common/fs/fs_sim.h"
 #include "common/store/store_s3.h"
+#include "taskmanager/formats/arrow/arrow_encode.h"
 #include "taskmanager/formats/avro/avro_blocks.h"
 #include "taskmanager/formats/bulk_format.h"
 #include "tests/fuzz/fuzz.h"
@@ -98,6 +99,7 @@ static void run(void *state, struct weir_slice input)
     weir_store_destroy(store);
     read_file(state, "parquet", input);
     read_file(state, "avro", input);
+    read_file(state, "arrow", input);
 }
 
 static void seed_avro(const char *codec, weir_fuzz_seed_fn *add, void *ctx)
@@ -124,10 +126,30 @@ static void seed_avro(const char *codec, weir_fuzz_seed_fn *add, void *ctx)
     weir_buf_fini(&file);
 }
 
+static void seed_arrow(const struct weir_schema *schema, weir_fuzz_seed_fn *add, void *ctx)
+{
+    struct weir_batch_builder builder;
+    weir_batch_builder_init(&builder, schema, BATCH_ROWS, NULL);
+    weir_column_builder_put_null(&builder.cols[0], 1);
+    weir_column_builder_put_str(&builder.cols[1], 0, weir_slice_str("more than twelve bytes"));
+    weir_column_builder_put_str(&builder.cols[6], 0, weir_slice("\7\0\0\0\4\0\0\0", 8));
+    builder.nrows = 3;
+    struct weir_batch *batch = weir_batch_builder_finish(&builder);
+    struct weir_buf file = {0};
+    struct weir_error err;
+    weir_arrow_put_schema(schema, false, &file);
+    enum weir_rc rc = weir_arrow_put_batch(batch, false, &file, &err);
+    weir_assert(rc == WEIR_OK);
+    add(ctx, weir_buf_slice(&file));
+    weir_buf_fini(&file);
+    weir_batch_unref(batch);
+    weir_batch_builder_fini(&builder);
+}
+
 static void seed(void *state, weir_fuzz_seed_fn *add, void *ctx)
 {
     static const char *const codecs[] = {"null", "deflate", "snappy", "bzip2", "xz", "zstandard"};
-    (void)state;
+    seed_arrow(state, add, ctx);
     for (size_t i = 0; i < sizeof(codecs) / sizeof(codecs[0]); i++) {
         seed_avro(codecs[i], add, ctx);
     }

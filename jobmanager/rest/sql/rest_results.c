@@ -1,6 +1,7 @@
 #include "jobmanager/rest/sql/rest_results.h"
 
 #include "common/plan/preview.h"
+#include "common/plan/result_table.h"
 #include "common/json/json.h"
 
 #include <inttypes.h>
@@ -45,6 +46,16 @@ static void get_on_page(void *ctx, const struct weir_result_page *page, const st
     weir_buf_fini(&text);
 }
 
+/* A page without rows is JSON in any case, since it reports the query's state. */
+static void get_on_arrow_page(void *ctx, const struct weir_result_page *page, const struct weir_error *err)
+{
+    if (page != NULL && page->nrows > 0) {
+        weir_rest_reply_text(ctx, "application/vnd.apache.arrow.stream", page->rows);
+    } else {
+        get_on_page(ctx, page, err);
+    }
+}
+
 void weir_rest_results_get(struct weir_rest_request *request)
 {
     uint64_t from, rows_max;
@@ -54,7 +65,8 @@ void weir_rest_results_get(struct weir_rest_request *request)
         if (weir_preview_user(job.graph) != NULL && rows_max > WEIR_PREVIEW_PAGE_ROWS_MAX) {
             rows_max = WEIR_PREVIEW_PAGE_ROWS_MAX;
         }
-        weir_jm_result_fetch(request->jm, &job, from, (uint32_t)rows_max, get_on_page, request);
+        weir_jm_result_fetch(request->jm, &job, from, (uint32_t)rows_max,
+                             weir_result_table_is_arrow(job.graph) ? get_on_arrow_page : get_on_page, request);
     }
 }
 

@@ -54,7 +54,7 @@ static enum weir_rc read_preview(const json_t *preview, struct weir_script_quest
 static enum weir_rc read_question(json_t *body, struct weir_script_question *question, struct weir_error *err)
 {
     static const char known[] =
-        "text session name parallelism requestId from savepointPath allowNonRestoredState resetWatermark preview files";
+        "text session name parallelism requestId from savepointPath allowNonRestoredState resetWatermark preview files resultFormat";
     if (!json_is_string(json_object_get(body, "text"))) {
         return weir_error_set(err, WEIR_INVALID, "expected a JSON object with the script as \"text\"");
     }
@@ -77,6 +77,12 @@ static enum weir_rc read_question(json_t *body, struct weir_script_question *que
     valid = valid && read_text(body, "savepointPath", &savepoint, err) && read_text(body, "resetWatermark", &reset, err);
     question->start = (struct weir_job_start){.dir = (const char *)savepoint.data, .allows_loss = json_is_true(allows_loss)};
     valid = valid && weir_watermark_reset_read((const char *)reset.data, &question->start, err) == WEIR_OK;
+    struct weir_slice format = {0};
+    valid = valid && read_text(body, "resultFormat", &format, err);
+    question->prefers_arrow = weir_slice_eq_str(format, "arrow");
+    if (format.data != NULL && !question->prefers_arrow && !weir_slice_eq_str(format, "json")) {
+        return weir_error_set(err, WEIR_INVALID, "\"resultFormat\": expected \"json\" or \"arrow\"");
+    }
     return valid ? read_preview(json_object_get(body, "preview"), question, err) : WEIR_INVALID;
 }
 

@@ -14,7 +14,10 @@
 
 enum { BACK_OFF_MS = 50, BACK_OFF_MAX_MS = 500, REDIRECTS_MAX = 3, ANSWER_MIN_MS = 100, HTTPS_PROBE_MS = 1000 };
 
+enum { LOADING_MS = 660000 }; /* longer than the largest functions.load-timeout */
+
 struct weir_gateway {
+    bool expects_loading;
     const struct weir_clock *clock;
     struct weir_http_client *http;
     char *addresses[WEIR_JOBMANAGERS_MAX]; /* "host:port" */
@@ -157,6 +160,11 @@ bool weir_gateway_is_local(const struct weir_gateway *gateway)
 void weir_gateway_set_deadline(struct weir_gateway *gateway, uint32_t deadline_ms)
 {
     gateway->deadline_ms = deadline_ms;
+}
+
+void weir_gateway_expect_loading(struct weir_gateway *gateway)
+{
+    gateway->expects_loading = true;
 }
 
 void weir_gateway_turn(struct weir_gateway *gateway)
@@ -393,6 +401,7 @@ static enum verdict ask(struct weir_gateway *gateway, uint32_t index, const stru
     size_t len = out->len;
     bool brief = gateway->naddresses > 1 && !request->slow && left_ms > WEIR_GATEWAY_ANSWER_MS;
     int64_t timeout_ms = brief ? WEIR_GATEWAY_ANSWER_MS : left_ms > ANSWER_MIN_MS ? left_ms : ANSWER_MIN_MS;
+    timeout_ms = gateway->expects_loading && strcmp(request->method, "POST") == 0 ? LOADING_MS : timeout_ms;
     struct reply reply = send_request(gateway, index, request, timeout_ms, out);
     unsigned status = reply.status;
     enum verdict verdict = ANSWERED;

@@ -49,6 +49,9 @@ bool weir_gateway_finds_nobody(struct weir_gateway *gateway);
 /* For the calls that follow; 0: the defaults above. */
 void weir_gateway_set_deadline(struct weir_gateway *gateway, uint32_t deadline_ms);
 
+/* The POST requests that follow may make the cluster load code, so they wait longer for their answers. */
+void weir_gateway_expect_loading(struct weir_gateway *gateway);
+
 /* The next call begins with another JobManager than the one that answered last. */
 void weir_gateway_turn(struct weir_gateway *gateway);
 

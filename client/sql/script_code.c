@@ -204,6 +204,7 @@ enum weir_rc weir_script_code_upload(struct weir_gateway *gateway, struct weir_s
     }
     if (rc == WEIR_OK && code.files.count > 0) {
         (void)json_object_set(request, "files", files);
+        weir_gateway_expect_loading(gateway);
     }
     json_decref(files);
     weir_script_code_fini(&code);

@@ -12,7 +12,7 @@
 typedef void weir_jm_answer_fn(void *ctx, enum weir_answer_kind kind, struct weir_slice text);
 
 /* Asks a TaskManager, unless the question is about code and was answered in the last minutes. The
- * answer is GIVEN or FAILED, within WEIR_QUESTION_MS_MAX. */
+ * answer is GIVEN or FAILED, within WEIR_QUESTION_MS_MAX, plus functions.load-timeout for code. */
 void weir_jm_question_ask(struct weir_jm *jm, struct weir_slice bytes, weir_jm_answer_fn *done, void *ctx);
 
 /* Asks nobody. The answer is one that was GIVEN in the last minutes, or else UNASKED. */

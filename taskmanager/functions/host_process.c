@@ -200,6 +200,9 @@ static enum weir_rc spawn(struct weir_host_process *process, const struct weir_h
                                  .lib_dir = weir_arena_fmt(arena, "%s/lib", process->dir),
                                  .work_dir = work_dir,
                                  .first_file = paths != NULL ? paths[0] : NULL,
+                                 .def = start->def,
+                                 .files = paths,
+                                 .cache_dir = start->cache_dir,
                                  .memory_bytes = start->memory_bytes,
                                  .is_for_describe = start->is_for_describe,
                                  .memo = start->memo};

@@ -26,6 +26,7 @@ struct weir_host_start {
     const struct weir_config *config;
     struct weir_code_source code;
     const char *parent_dir;
+    const char *cache_dir; /* as in struct weir_launch */
     _Atomic(char *) *memo; /* as in struct weir_launch */
     bool uses_landlock;
     bool is_for_describe;

@@ -7,6 +7,7 @@
 #include "common/runtime/sync.h"
 #include "common/runtime/thread.h"
 #include "taskmanager/functions/confine.h"
+#include "taskmanager/functions/host_folder.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -35,6 +36,7 @@ struct weir_launcher {
 
     struct weir_mutex mutex;  /* guards the rest */
     struct weir_cond started; /* an entry has its process now, or is gone */
+    char *cache_dir;          /* made for the first function with wheels; never changes afterwards */
     struct entry *entries;
     struct weir_launcher_alarm *alarms;
     struct weir_thread *thread;
@@ -198,6 +200,10 @@ void weir_launcher_destroy(struct weir_launcher *launcher)
     for (size_t i = 0; i <= WEIR_LANGUAGE_JAVA; i++) {
         weir_free(launcher->memos[i]);
     }
+    if (launcher->cache_dir != NULL) {
+        weir__host_folder_remove(launcher->cache_dir);
+    }
+    weir_free(launcher->cache_dir);
     weir_free(launcher->dir);
     weir_free(launcher);
 }
@@ -222,6 +228,21 @@ static struct entry *find_shared(struct weir_launcher *launcher, const struct we
     return NULL;
 }
 
+static enum weir_rc open_cache(struct weir_launcher *launcher, const char **out_dir, struct weir_error *err)
+{
+    char *dir = weir_strfmt("%s/weir-wheels-XXXXXX", launcher->dir);
+    enum weir_rc rc = weir__host_folder_make_parents(dir, err);
+    weir_mutex_lock(&launcher->mutex);
+    if (rc == WEIR_OK && launcher->cache_dir == NULL) {
+        rc = mkdtemp(dir) != NULL ? WEIR_OK : weir_error_errno(err, WEIR_IO, errno, "cannot make a folder in %s", launcher->dir);
+        launcher->cache_dir = rc == WEIR_OK ? weir_strdup(dir) : NULL;
+    }
+    *out_dir = launcher->cache_dir;
+    weir_mutex_unlock(&launcher->mutex);
+    weir_free(dir);
+    return rc;
+}
+
 static enum weir_rc start_process(struct weir_launcher *launcher, struct entry *entry, struct weir_host_start start, struct weir_error *err)
 {
     start.config = launcher->config;
@@ -231,7 +252,13 @@ static enum weir_rc start_process(struct weir_launcher *launcher, struct entry *
     start.uses_landlock = wants_landlock(launcher->config) && weir_confine_landlock_version() > 0;
     start.log = start.log != NULL ? start.log : launcher->log;
     struct weir_host_process *process = NULL;
-    enum weir_rc rc = weir_host_process_start(&start, &process, err);
+    enum weir_rc rc = WEIR_OK;
+    for (uint32_t i = 0; rc == WEIR_OK && start.cache_dir == NULL && i < start.def->nfiles; i++) {
+        rc = weir_launch_is_wheel(start.def, i) ? open_cache(launcher, &start.cache_dir, err) : WEIR_OK;
+    }
+    if (rc == WEIR_OK) {
+        rc = weir_host_process_start(&start, &process, err);
+    }
 
     weir_mutex_lock(&launcher->mutex);
     entry->process = process;

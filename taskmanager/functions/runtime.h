@@ -16,6 +16,8 @@
 
 #define WEIR_HOST_PATH "/usr/local/bin:/usr/bin:/bin" /* the PATH of a host */
 
+struct weir_function_def;
+
 /* A list of texts that ends with NULL once it has any. {0} is empty. */
 struct weir_words {
     const char **items;
@@ -29,6 +31,9 @@ struct weir_launch {
     const char *lib_dir;    /* an empty folder for Weir's own files, which the host can only read; "" in a probe */
     const char *work_dir;   /* the host's own, writable folder; NULL in a probe */
     const char *first_file; /* the path of the first function's first file; NULL if it has none */
+    const struct weir_function_def *def; /* the first function; NULL in a probe */
+    const char *const *files;            /* the paths of its files */
+    const char *cache_dir;               /* outlives the host; NULL unless the function has wheels */
     uint64_t memory_bytes;  /* the value of the runtime's memory_setting */
     bool is_for_describe;   /* the host only answers the planner */
     _Atomic(char *) *memo;  /* a text that the runtime may set once, and that the launcher frees; may be NULL */
@@ -63,6 +68,9 @@ enum weir_rc weir_launch_write(const struct weir_launch *launch, const char *pat
 /* The absolute path of a program: `name` itself if it has a slash, else the first match in the
  * TaskManager's PATH. It lies in the arena. NULL if that is no executable file. */
 const char *weir_launch_find(const struct weir_launch *launch, const char *name);
+
+/* Whether that file of a function is a wheel, which is unpacked for its hosts. */
+bool weir_launch_is_wheel(const struct weir_function_def *def, uint32_t file);
 
 /* Lets the host run the interpreter of python.executable, and returns its path. NULL if there is none. */
 const char *weir_launch_allow_python(struct weir_launch *launch);

@@ -3,6 +3,7 @@
 
 #include "common/base/embedded.h"
 #include "common/base/mem.h"
+#include "common/expr/spec_function.h"
 #include "taskmanager/functions/confine.h"
 
 #include <fcntl.h>
@@ -62,13 +63,12 @@ static bool is_script(const char *path)
     return memcmp(start, "#!", sizeof(start)) == 0;
 }
 
-/* Runs the configured script as the TaskManager's user would, with no code of a job. Returns the path
- * of the interpreter that it starts, which the caller frees, or NULL. */
-static char *ask_interpreter_copy(const char *script)
+/* Runs Python as the TaskManager's user would, with no code of a job. `out` gets what it writes to
+ * descriptor 3, and stays empty if it fails or takes too long. */
+static void ask_python(const char *const *argv, int timeout_ms, char out[PATH_MAX])
 {
-    const char *const argv[] = {script, "-I", "-c", "import os, sys; os.write(3, os.fsencode(sys.executable))", NULL};
     int answer[2] = {-1, -1}, life_fd = -1, null_fd = open("/dev/null", O_WRONLY | O_CLOEXEC);
-    char path[PATH_MAX] = "";
+    memset(out, 0, PATH_MAX);
     pid_t pid = 0;
     struct weir_error ignored;
     if (null_fd >= 0 && pipe2(answer, O_CLOEXEC) == 0) {
@@ -76,8 +76,8 @@ static char *ask_interpreter_copy(const char *script)
             .argv = argv, .env = (const char *const *)environ, .dir = ".", .input_fd = -1, .output_fd = null_fd, .socket_fd = answer[1]};
         enum weir_rc rc = weir_confine_start(&confined, &pid, &life_fd, &ignored);
         (void)close(answer[1]);
-        if (rc == WEIR_OK && poll(&(struct pollfd){.fd = answer[0], .events = POLLIN}, 1, ASK_TIMEOUT_MS) == 1) {
-            (void)!read(answer[0], path, sizeof(path) - 1);
+        if (rc == WEIR_OK && poll(&(struct pollfd){.fd = answer[0], .events = POLLIN}, 1, timeout_ms) == 1) {
+            (void)!read(answer[0], out, PATH_MAX - 1);
         }
         if (rc == WEIR_OK) {
             (void)kill(-pid, SIGKILL);
@@ -89,6 +89,14 @@ static char *ask_interpreter_copy(const char *script)
     if (null_fd >= 0) {
         (void)close(null_fd);
     }
+}
+
+/* Returns the path of the interpreter that a script starts, which the caller frees, or NULL. */
+static char *ask_interpreter_copy(const char *script)
+{
+    const char *const argv[] = {script, "-I", "-c", "import os, sys; os.write(3, os.fsencode(sys.executable))", NULL};
+    char path[PATH_MAX];
+    ask_python(argv, ASK_TIMEOUT_MS, path);
     return path[0] == '/' ? weir_strdup(path) : NULL;
 }
 
@@ -125,6 +133,37 @@ const char *weir_launch_allow_python(struct weir_launch *launch)
     return program;
 }
 
+bool weir_launch_is_wheel(const struct weir_function_def *def, uint32_t file)
+{
+    const char *ending = strrchr(def->files[file].name, '.');
+    return def->language == WEIR_LANGUAGE_PYTHON && ending != NULL && strcmp(ending, ".whl") == 0;
+}
+
+/* weir/_environment.py describes the arguments and the cache. */
+static enum weir_rc install_wheels(struct weir_launch *launch, const char *program, struct weir_error *err)
+{
+    struct weir_words argv = {0};
+    weir_launch_add(launch, &argv, "%s", program);
+    weir_launch_add(launch, &argv, "-ISB");
+    weir_launch_add(launch, &argv, "%s/weir/_environment.py", launch->lib_dir);
+    weir_launch_add(launch, &argv, "%s", launch->cache_dir);
+    weir_launch_add(launch, &argv, "%lld", (long long)weir_config_int(launch->config, WEIR_CFG_PYTHON_CACHE_SIZE));
+    weir_launch_add(launch, &argv, "%s/site-packages", launch->lib_dir);
+    for (uint32_t i = 0; i < launch->def->nfiles; i++) {
+        if (weir_launch_is_wheel(launch->def, i)) {
+            weir_launch_add(launch, &argv, "%s=%s", launch->def->files[i].hash.text, launch->files[i]);
+        }
+    }
+    char answer[PATH_MAX];
+    ask_python(argv.items, (int)weir_config_int(launch->config, WEIR_CFG_FUNCTIONS_LOAD_TIMEOUT), answer);
+    if (strcmp(answer, "ok") != 0) {
+        return weir_error_set(err, WEIR_EXTERNAL, "its wheels cannot be installed: %s",
+                              answer[0] != '\0' ? answer : "Python has failed, or has exceeded functions.load-timeout");
+    }
+    weir_launch_add(launch, &launch->env, "WEIR_WHEELS=%s/site-packages", launch->lib_dir);
+    return WEIR_OK;
+}
+
 static enum weir_rc prepare(struct weir_launch *launch, struct weir_error *err)
 {
     const char *program = weir_launch_allow_python(launch);
@@ -145,7 +184,7 @@ static enum weir_rc prepare(struct weir_launch *launch, struct weir_error *err)
     }
     weir_launch_add(launch, &launch->env, "PYTHONPATH=%s", launch->lib_dir);
     weir_launch_add(launch, &launch->env, "PYTHONFAULTHANDLER=1");
-    return WEIR_OK;
+    return launch->cache_dir != NULL ? install_wheels(launch, program, err) : WEIR_OK;
 }
 
 const struct weir_runtime weir_runtime_python = {.name = "Python", .memory_setting = WEIR_CFG_FUNCTIONS_MEMORY, .prepare = prepare};

@@ -16,12 +16,13 @@
 #include <unistd.h>
 
 enum {
-    START_TIMEOUT_MS_MIN = 60000, /* a short functions.timeout is meant for calls */
     PROGRAM_TIMEOUT_MS = 600000,
-    DESCRIBE_TIMEOUT_MS = 25000,
     CLOSE_TIMEOUT_MS = 2000,
     STACK_BYTES_MAX = 3000,
 };
+
+static const char load_advice[] = "it was still loading its code; raise functions.load-timeout";
+static const char call_advice[] = "look for an endless loop or wait, or raise functions.timeout";
 
 struct host {
     struct host *next;
@@ -49,7 +50,7 @@ struct task_hosts {
     struct weir_task_hosts_spec spec;
     struct host *hosts;
     struct callee *callees;
-    int64_t timeout_ms;
+    int64_t timeout_ms, load_timeout_ms;
     struct weir_function_meters *meters;
 
     struct weir_mutex mutex; /* guards the rest */
@@ -161,13 +162,14 @@ enum weir_rc weir_host_describe(struct weir_launcher *launcher, const struct wei
                                               (uint64_t)weir_config_int(weir_launcher_config(launcher), runtime->memory_setting)};
     struct weir_host_link link = {.launcher = launcher,
                                   .cancel_fd = -1,
-                                  .timeout_ms = DESCRIBE_TIMEOUT_MS,
-                                  .advice = "do long work when the function is opened or called, and not when its code is loaded"};
+                                  .timeout_ms = weir_config_int(weir_launcher_config(launcher), WEIR_CFG_FUNCTIONS_LOAD_TIMEOUT),
+                                  .advice = load_advice};
     char *code = code_text_copy(&call->def);
     int64_t began_ns = now_ns();
     enum weir_rc rc = weir_host_link_open(&link, start, code, err);
     if (rc == WEIR_OK) {
-        link.timeout_ms -= (now_ns() - began_ns) / 1000000000 * 1000;
+        int64_t spent_ms = (now_ns() - began_ns) / 1000000000 * 1000;
+        link.timeout_ms = link.timeout_ms > spent_ms ? link.timeout_ms - spent_ms : 1;
         rc = ask_description(&link, call, out, err);
     }
     weir_host_link_close(&link);
@@ -213,8 +215,8 @@ static enum weir_rc start_host(struct task_hosts *self, struct host *host, const
     host->link = (struct weir_host_link){.launcher = spec->launcher,
                                          .fd = -1,
                                          .cancel_fd = cancel_fd_of(self),
-                                         .timeout_ms = self->timeout_ms > START_TIMEOUT_MS_MIN ? self->timeout_ms : START_TIMEOUT_MS_MIN,
-                                         .advice = "look for an endless loop or wait, or raise functions.timeout",
+                                         .timeout_ms = self->load_timeout_ms,
+                                         .advice = load_advice,
                                          .alarm = {.wake = spec->wake, .ctx = spec->wake_ctx}};
     if (host->link.cancel_fd < 0) {
         return weir_error_errno(err, WEIR_RESOURCE, errno, "cannot make the descriptors of a host");
@@ -502,13 +504,15 @@ static enum weir_rc say_open(struct callee *callee, struct weir_error *err)
         return fail(callee, NULL, WEIR_USER_NONE, err);
     }
     struct weir_host_link *link = &callee->host->link;
-    link->timeout_ms = self->timeout_ms > START_TIMEOUT_MS_MIN ? self->timeout_ms : START_TIMEOUT_MS_MIN;
+    link->timeout_ms = self->load_timeout_ms;
+    link->advice = load_advice;
     put_job(&self->spec, &link->out);
     uint32_t frame = 0;
     struct weir_slice payload = {0};
     if (put_parameters(&self->spec.graph->settings, &link->out, err) != WEIR_OK || exchange(link, &frame, &payload, err) != WEIR_OK) {
         return fail(callee, NULL, WEIR_USER_NONE, err);
     }
+    link->advice = call_advice;
     if (frame == WEIR_USER_FAILED) {
         return take_failure(callee, NULL, payload, err);
     }
@@ -563,6 +567,8 @@ struct weir_hosts *weir_task_hosts_create(const struct weir_task_hosts_spec *spe
     struct task_hosts *self = weir_malloc(sizeof(*self));
     *self = (struct task_hosts){.base = {.open = open_function, .effort = spec->effort}, .spec = *spec, .cancel_fd = -1};
     self->timeout_ms = timeout_ms_of(spec->graph, weir_launcher_config(spec->launcher));
+    self->load_timeout_ms = weir_config_int(weir_launcher_config(spec->launcher), WEIR_CFG_FUNCTIONS_LOAD_TIMEOUT);
+    self->load_timeout_ms = self->load_timeout_ms > self->timeout_ms ? self->load_timeout_ms : self->timeout_ms;
     self->meters = weir_function_meters_create();
     weir_mutex_init(&self->mutex);
     return &self->base;

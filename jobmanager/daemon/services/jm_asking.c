@@ -145,7 +145,7 @@ static void send_on_answer(void *ctx, enum weir_rc rc, struct weir_slice text, c
         fail(question, err->text);
     } else if (rc == WEIR_TIMEOUT) {
         fail(question, is_about_code(question)
-                           ? "its code did not load in time; look at the TaskManager's log"
+                           ? "its code did not load in time; look at the TaskManager's log, or raise functions.load-timeout"
                            : "the TaskManager had no answer in time; check that it can reach the table's files or server");
     } else {
         struct weir_error why = *err;
@@ -187,7 +187,8 @@ static void send_question(struct question *question)
 {
     struct weir_jm *jm = question->jm;
     uint32_t count = weir_jm_leads(jm) && !jm->stopping ? weir_jm_tm_count(jm) : 0;
-    int64_t left_ms = question->began_ms + WEIR_QUESTION_MS_MAX - weir__jm_now(jm).mono_ms;
+    int64_t load_ms = is_about_code(question) ? weir_config_int(jm->options.config, WEIR_CFG_FUNCTIONS_LOAD_TIMEOUT) : 0;
+    int64_t left_ms = question->began_ms + WEIR_QUESTION_MS_MAX + load_ms - weir__jm_now(jm).mono_ms;
     if (count == 0 || left_ms <= 0) {
         retry_or_fail(question, is_about_code(question) ? "a TaskManager must load its code, and none is registered; start one"
                                 : question->message->database[0] != '\0'

@@ -24,4 +24,8 @@ void weir_jm_code_receive(struct weir_jm *jm, const struct weir_code_part *part,
  * the store lacks one. AGAIN. */
 void weir_jm_code_claim(struct weir_jm *jm, struct weir_slice naming, weir_jm_done_fn *done, void *ctx);
 
+/* Reads a stored file. `done` borrows the bytes, which are NULL after an error. NOT_FOUND, LIMIT, AGAIN. */
+typedef void weir_jm_code_read_fn(void *ctx, const struct weir_buf *bytes, const struct weir_error *err);
+void weir_jm_code_read(struct weir_jm *jm, const struct weir_code_hash *hash, uint64_t bytes_max, weir_jm_code_read_fn *done, void *ctx);
+
 #endif

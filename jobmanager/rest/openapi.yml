@@ -356,6 +356,12 @@ paths:
       x-weir: own
       summary: What holds the job back, and what helps.
       responses: {'200': {description: OK, content: {application/json: {schema: {$ref: 'schemas.yml#/Why'}}}}}
+  /jobs/{jobid}/source:
+    parameters: [{$ref: '#/components/parameters/jobid'}]
+    get:
+      x-weir: own
+      summary: The job's Python program, for an operator who may change the job. Literals that look like secrets are hidden.
+      responses: {'200': {description: OK, content: {application/json: {schema: {$ref: 'schemas.yml#/JobSource'}}}}}
   /jobs/{jobid}/rejected:
     parameters: [{$ref: '#/components/parameters/jobid'}]
     get:
@@ -829,7 +835,7 @@ paths:
     parameters: [{$ref: '#/components/parameters/resultid'}]
     get:
       x-weir: own
-      summary: The rows of a SELECT that are ready. The rows before from are dropped.
+      summary: The rows of a SELECT that are ready. The rows before from are dropped. With resultFormat arrow, a page with rows is an Arrow stream.
       parameters: [{name: from, in: query, schema: {type: integer}}, {name: limit, in: query, schema: {type: integer}}]
       responses: {'200': {description: OK, content: {application/json: {schema: {$ref: 'schemas.yml#/SqlRows'}}}}}
     delete:

@@ -13,6 +13,7 @@
 #include "jobmanager/rest/jobs/rest_jobs.h"
 #include "jobmanager/rest/jobs/rest_newest_rows.h"
 #include "jobmanager/rest/jobs/rest_rejected.h"
+#include "jobmanager/rest/jobs/rest_source.h"
 #include "jobmanager/rest/jobs/rest_reload.h"
 #include "jobmanager/rest/jobs/rest_rescale.h"
 #include "jobmanager/rest/jobs/rest_settings.h"
@@ -69,6 +70,7 @@ const struct weir_rest_route weir_rest_routes[] = {
     {"GET", "/jobs/:jobid/exceptions", weir_rest_exceptions_get, WEIR_REST_LEADER, WEIR_REST_VIEWER},
     {"GET", "/jobs/:jobid/chain-reports", weir_rest_chain_reports_get, WEIR_REST_LEADER, WEIR_REST_OPERATOR},
     {"GET", "/jobs/:jobid/rows", weir_rest_newest_rows_get, WEIR_REST_LEADER, WEIR_REST_OPERATOR},
+    {"GET", "/jobs/:jobid/source", weir_rest_source_get, WEIR_REST_LEADER, WEIR_REST_OPERATOR},
     {"GET", "/jobs/:jobid/rejected", weir_rest_rejected_get, WEIR_REST_LEADER, WEIR_REST_VIEWER},
     {"GET", "/jobs/:jobid/audit", weir_rest_audit_get, WEIR_REST_LEADER, WEIR_REST_VIEWER},
     {"GET", "/jobs/:jobid/state", weir_rest_job_state_list, WEIR_REST_LEADER, WEIR_REST_OPERATOR},

@@ -31,6 +31,7 @@ static const struct recorded {
     {"GET", "/jobs/:jobid/config", WEIR_REST_VIEWER},
     {"GET", "/jobs/:jobid/plan", WEIR_REST_VIEWER},
     {"GET", "/jobs/:jobid/exceptions", WEIR_REST_VIEWER},
+    {"GET", "/jobs/:jobid/source", WEIR_REST_OPERATOR},
     {"GET", "/jobs/:jobid/rejected", WEIR_REST_VIEWER},
     {"GET", "/jobs/:jobid/audit", WEIR_REST_VIEWER},
     {"GET", "/jobs/:jobid/state", WEIR_REST_OPERATOR},

@@ -282,6 +282,7 @@ Logs:
   required: [logs]
   properties:
     logs: {type: array, items: {type: object, required: [name, size, mtime], properties: {name: {type: string}, size: {type: integer}, mtime: {type: integer}}}}
+JobSource: {type: object, required: [text], properties: {text: {type: [string, 'null'], description: Null if the job has no Python program.}}}
 LogUrl: {type: object, required: [url], properties: {url: {type: string}}}
 Jars: {type: object, required: [address, files], properties: {address: {type: string}, files: {type: array, items: {}}}}
 DataSets: {type: object, required: [dataSets], properties: {dataSets: {type: array, items: {}}}}
@@ -1051,6 +1052,7 @@ SqlRequest:
     savepointPath: {type: string}
     allowNonRestoredState: {type: boolean}
     resetWatermark: {type: string, description: "A time or none, to which the savepoint's watermarks are set back if they are ahead of the clock."}
+    resultFormat: {enum: [json, arrow], description: The preferred encoding of the rows of SELECTs.}
     preview:
       type: object
       required: [from]

@@ -255,6 +255,7 @@ export const RELEASES = {
   by: "By",
   at: "At",
   itsJob: "Show its job",
+  generated: "Generated SQL",
   noText: "The text of this release was not kept.",
   none: "The cluster has kept no text of this job.",
   compared: (number: number) => `Compared with release ${number}`,

@@ -43,8 +43,10 @@ struct errand {
     struct weir_code_progress progress;
     struct weir_code_claims claims;
     int64_t unused_since_ms;   /* since 1970; a sweep spares the files that were claimed later */
-    weir_jm_code_fn *received; /* who is answered: one of the two, or none for a sweep */
+    weir_jm_code_fn *received; /* who is answered: one of the three, or none for a sweep */
     weir_jm_done_fn *claimed;
+    weir_jm_code_read_fn *read;
+    struct weir_buf bytes; /* of a file that is read */
     void *ctx;
 };
 
@@ -84,7 +86,10 @@ static void finish(struct errand *errand)
         errand->received(errand->ctx, errand->err.rc == WEIR_OK ? &errand->progress : NULL, &errand->err);
     } else if (errand->claimed != NULL) {
         errand->claimed(errand->ctx, errand->err.rc, &errand->err);
+    } else if (errand->read != NULL) {
+        errand->read(errand->ctx, errand->err.rc == WEIR_OK ? &errand->bytes : NULL, &errand->err);
     }
+    weir_buf_fini(&errand->bytes);
     weir_free(errand->claims.items);
     weir_free(errand);
 }
@@ -185,6 +190,25 @@ void weir_jm_code_receive(struct weir_jm *jm, const struct weir_code_part *part,
     }
     touch(jm, &part->hash)->is_receiving = true;
     to_pool(errand, run_receive, part_on_received);
+}
+
+/* --- reading --- */
+
+static enum weir_rc run_read(struct errand *errand)
+{
+    char *path = weir_strfmt("%s/%s", errand->store.dir, errand->part.hash.text);
+    enum weir_rc rc = weir_fs_read_all(errand->store.fs, path, errand->part.file_bytes, &errand->bytes, &errand->err);
+    weir_free(path);
+    return rc;
+}
+
+void weir_jm_code_read(struct weir_jm *jm, const struct weir_code_hash *hash, uint64_t bytes_max, weir_jm_code_read_fn *done, void *ctx)
+{
+    struct errand *errand = errand_create(jm);
+    errand->part = (struct weir_code_part){.hash = *hash, .file_bytes = bytes_max};
+    errand->read = done;
+    errand->ctx = ctx;
+    to_pool(errand, run_read, finish);
 }
 
 /* --- claiming --- */

@@ -1,6 +1,7 @@
 // The tab "SQL and plan": the text as it was released, what changed with it, and the way back.
 
-import { use } from "../../feed";
+import { useUser } from "../../cluster";
+import { SELDOM_MS, use } from "../../feed";
 import { at, empty, feedStack, linkButton, name, nil, panel, state } from "../../parts/basic";
 import { code, colouredSql, difference } from "../../parts/code";
 import { command } from "../../parts/dialog";
@@ -24,11 +25,20 @@ function list(job: Job, line: Releases, chosen: Release): Child {
   return panel(T.title, table(T.title, columns, line.releases, { cards: true, href: one => releaseHref(job, one), key: one => one.number }));
 }
 
+// The Python program that has generated the release's SQL. Only operators may read it.
+function useSource(release: Release): string | null | undefined {
+  const user = useUser().data;
+  if (!release.job || !release.text?.includes("LANGUAGE PYTHON") || !user || user.role === "viewer") return null;
+  return use<{ text: string | null }>(`jobs/${release.job}/source`, SELDOM_MS).data?.text;
+}
+
 function textPanel(job: Job, line: Releases, release: Release): Child {
+  const source = useSource(release);
+  const text = release.text === null ? empty(T.noText) : code(release.language === "sql" ? colouredSql(release.text) : release.text);
   return panel([T.numbered(release.number), release.job && release.job !== job.jid && linkButton(T.itsJob, jobHref(release.job)),
     canGoBackTo(line, release) && command(COMMANDS.backTo(release.number), () => askToGoBack(job, line, release)),
-    release.number === line.current && release.language === "sql" && linkButton(JOB.edit, href(["sql"], { job: release.job ?? job.jid }))],
-  release.text === null ? empty(T.noText) : code(release.language === "sql" ? colouredSql(release.text) : release.text));
+    release.number === line.current && release.language === "sql" && !source && linkButton(JOB.edit, href(["sql"], { job: release.job ?? job.jid }))],
+  source ? [code(source), h("details", null, h("summary", null, T.generated), text)] : text);
 }
 
 // Without EXPLAIN's text, the plan is made from the job's steps.
@@ -39,7 +49,9 @@ export const releasesTab: Tab = () => {
 
   function changes(older: Release | undefined, newer: Release): Child {
     if (older?.text == null || newer.text === null) return null;
-    if (compared?.older !== older.text || compared.newer !== newer.text) compared = { older: older.text, newer: newer.text, lines: difference(older.text, newer.text) };
+    const sources = [useSource(older), useSource(newer)];
+    const [from, to] = sources[0] && sources[1] && sources[0] !== sources[1] ? [sources[0], sources[1]] : [older.text, newer.text];
+    if (compared?.older !== from || compared.newer !== to) compared = { older: from, newer: to, lines: difference(from, to) };
     return panel(T.compared(older.number), compared.lines ?? empty(T.same));
   }
 

@@ -202,7 +202,7 @@ help: ## this list
 clean: ## removes all that was built or fetched into this folder
 	rm -f compile_commands.json
 	rm -rf build build-demo build-rdkafka build-asan build-tsan build-fp build-fuzz build-releases build-kubernetes build-lint build-sqlgen \
-	    build-python build-pyflink build-tpch build-tpcds
+	    build-python build-library build-python-peers build-pyflink build-tpch build-tpcds
 	rm -rf --one-file-system build-systems
 
 # Tests make their preloaded libraries, which need none of these files, while another make may be writing them.

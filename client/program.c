@@ -1,5 +1,6 @@
 #include "client/program.h"
 
+#include "client/flink/flink_folder.h"
 #include "client/submission.h"
 #include "common/base/arena.h"
 #include "common/base/source_map.h"
@@ -49,10 +50,15 @@ bool weir_program_is(const char *path)
     return is_elf;
 }
 
+const char *weir_program_default_interpreter(void)
+{
+    return variable("WEIR_PYTHON") != NULL ? variable("WEIR_PYTHON") : "python3";
+}
+
 const char *weir_program_interpreter(const struct weir_options *options)
 {
     static const char key[] = "python.executable=";
-    const char *chosen = variable("WEIR_PYTHON") != NULL ? variable("WEIR_PYTHON") : "python3";
+    const char *chosen = weir_program_default_interpreter();
     for (uint32_t i = 0; i < weir_options_count(options, &weir_flag_define); i++) {
         const char *pair = weir_options_text_at(options, &weir_flag_define, i);
         chosen = strncmp(pair, key, strlen(key)) == 0 ? pair + strlen(key) : chosen;
@@ -81,9 +87,9 @@ static const char *find_package(struct weir_arena *arena)
     return file == NULL ? NULL : weir_arena_strndup(arena, file, strlen(file) - strlen("/weir/__init__.py"));
 }
 
-static char **make_environment(const char *program, const char *script, struct weir_arena *arena)
+static char **make_environment(const char *program, const char *script, const struct weir_run_folder *folder, struct weir_arena *arena)
 {
-    enum { OWN_MAX = 4 };
+    enum { OWN_MAX = 5 };
     size_t inherited = 0;
     while (environ[inherited] != NULL) {
         inherited++;
@@ -93,6 +99,9 @@ static char **make_environment(const char *program, const char *script, struct w
     all[own++] = weir_arena_fmt(arena, "WEIR_SCRIPT=%s", script);
     all[own++] = weir_arena_fmt(arena, "WEIR_PROGRAM=%s", program);
     all[own++] = weir_arena_strdup(arena, "PYTHONDONTWRITEBYTECODE=1"); /* root must leave nothing in an installation */
+    if (folder != NULL) {
+        all[own++] = weir_arena_fmt(arena, "WEIR_FILES=%s", folder->path);
+    }
     const char *package = is_python(program) ? find_package(arena) : NULL;
     if (package != NULL) {
         const char *others = variable("PYTHONPATH");
@@ -173,6 +182,10 @@ enum weir_rc weir_program_run(const char *path, const struct weir_options *optio
     if (access(path, R_OK) != 0 || getcwd(dir, sizeof(dir)) == NULL) {
         return weir_error_errno(err, WEIR_INVALID, errno, "cannot open the program %s", path);
     }
+    const struct weir_run_folder *folder = NULL;
+    if (is_python(path) && weir_flink_folder_open(&folder, err) != WEIR_OK) {
+        return err->rc;
+    }
     int fd = memfd_create("weir-script", MFD_CLOEXEC);
     if (fd < 0) {
         return weir_error_errno(err, WEIR_IO, errno, "cannot make a file for the script of %s", path);
@@ -180,7 +193,7 @@ enum weir_rc weir_program_run(const char *path, const struct weir_options *optio
     struct weir_arena *arena = weir_arena_create(0);
     const char *script = weir_arena_fmt(arena, "/proc/%d/fd/%d", (int)getpid(), fd);
     const char *absolute = path[0] == '/' ? path : weir_arena_fmt(arena, "%s/%s", dir, strncmp(path, "./", 2) == 0 ? path + 2 : path);
-    enum weir_rc rc = spawn_and_wait(path, make_arguments(path, options, arena), make_environment(absolute, script, arena), err);
+    enum weir_rc rc = spawn_and_wait(path, make_arguments(path, options, arena), make_environment(absolute, script, folder, arena), err);
     if (rc == WEIR_OK) {
         rc = read_script(path, script, out_script, err);
     }

@@ -18,7 +18,10 @@ bool weir_program_is(const char *path);
 enum weir_rc weir_program_run(const char *path, const struct weir_options *options, struct weir_buf *out_script, struct weir_error *err)
     WEIR_CHECKED;
 
-/* The same Python as for the hosts of --local, unless the user names another. */
+/* WEIR_PYTHON, or else python3. It runs programs, and also their hosts where no cluster is involved. */
+const char *weir_program_default_interpreter(void);
+
+/* The same, unless -D python.executable names another. */
 const char *weir_program_interpreter(const struct weir_options *options);
 
 /* Finds a file of this release by its path in an installation or a distribution, or else by its path in

@@ -3,13 +3,14 @@
 # and installs only that. Without root it names the packages and what to run, and exits 3. On other
 # systems it lists what a build needs, and exits 3 if any of that is missing.
 #
-#   deps.sh [--dist | --lint | --tests | --soak | --peers]
-#       --dist     also what `make dist` and `make deb` need
+#   deps.sh [--dist | --lint | --tests | --soak | --peers | --missing]
+#       --dist     also what `make dist`, `make wheel` and `make deb` need
 #       --lint     also the linters, which only `make lint` and `make test-full` need
 #       --tests    also the servers and clients that tests and demonstrations of connectors run.
 #                  Their services are neither enabled nor started (no-services/)
 #       --soak     those, and what only `make soak` and `make bench-sinks` need
 #       --peers    also Java's compiler, which only `make bench-peers` needs
+#       --missing  installs nothing, and prints the packages that pip's build of the wheel lacks
 #
 # It changes neither apt's sources nor its preferences, and removes no package. Three dependencies go
 # into /usr/local/lib/weir, or without root into ~/.local/lib/weir: libraft (raft.sh), the Parquet
@@ -93,7 +94,22 @@ test_packages=(
 # shellcheck disable=SC1091 # the system's own file
 system() { (. /etc/os-release && echo "${!1:-}") 2>/dev/null || true; }
 
+list_missing() {
+    local package states
+    states=$(dpkg-query -W -f='<${Package} ${db:Status-Status}>' "$@" 2>/dev/null || true)
+    for package; do
+        [[ $states == *"<$package installed>"* ]] || echo "$package"
+    done
+}
+
 case $* in
+--missing)
+    command -v dpkg-query >/dev/null || exit 3
+    packages=("${needs[@]%% *}" libjs-codemirror patchelf tzdata)
+    python3 -E -m pip --version >/dev/null 2>&1 || packages+=(python3-pip)
+    list_missing "${packages[@]}" | xargs
+    exit 0
+    ;;
 --dist) packages+=("${dist_packages[@]}") ;;
 --tests) packages+=("${test_packages[@]}") ;;
 --soak)
@@ -107,7 +123,7 @@ case $* in
 --peers) command -v javac >/dev/null || packages+=(default-jdk-headless) ;;
 --lint) packages+=(shellcheck node-typescript python3-venv) ;;
 *)
-    echo "usage: deps.sh [--dist | --lint | --tests | --soak | --peers]" >&2
+    echo "usage: deps.sh [--dist | --lint | --tests | --soak | --peers | --missing]" >&2
     exit 2
     ;;
 esac
@@ -165,11 +181,7 @@ if [ "$(id -u)" -eq 0 ]; then
     flock -w 3600 9 || { echo "deps.sh: another deps.sh has been running for an hour; end it, and try again" >&2; exit 1; }
 fi
 
-missing=()
-states=$(dpkg-query -W -f='<${Package} ${db:Status-Status}>' "${packages[@]}" 2>/dev/null || true)
-for p in "${packages[@]}"; do
-    [[ $states == *"<$p installed>"* ]] || missing+=("$p")
-done
+mapfile -t missing < <(list_missing "${packages[@]}")
 
 fail() {
     tail -n 30 "$log" >&2

@@ -1,5 +1,5 @@
 # Installs Weir, and packs it for other machines. The Makefile includes this file.
-.PHONY: dist install uninstall librdkafka
+.PHONY: dist wheel install uninstall librdkafka
 
 ##@ Install
 # Copies what users get besides the programs into the folder $(1). The pages leave out what needs the
@@ -8,7 +8,7 @@
 SHIPPED := README.md deploy docs examples
 define ship
 cp -R $(SHIPPED) "$(1)"
-cd "$(1)" && rm -r docs/internals deploy/install.mk deploy/ship_pages.py deploy/bundle.sh deploy/librdkafka.sh deploy/javac.sh
+cd "$(1)" && rm -r docs/internals deploy/wheel deploy/install.mk deploy/ship_pages.py deploy/bundle.sh deploy/librdkafka.sh deploy/javac.sh
 python3 deploy/ship_pages.py "$(1)" "$(2)"
 cp -R client/sdk/python "$(1)"
 find "$(1)/python" "$(1)/examples" -name __pycache__ -prune -exec rm -r {} +
@@ -34,6 +34,12 @@ NEEDS_RDKAFKA = $(if $(filter build-rdkafka/prefix,$(SHIPPED_RDKAFKA)),librdkafk
 librdkafka: ## builds the librdkafka that is shipped, in build-rdkafka/prefix
 	@deploy/librdkafka.sh build-rdkafka
 
+# Copies the programs, their libraries and those libraries' licences into the folder $(1).
+define ship_engine
+install -D -s -t $(1)/bin $(BINARIES)
+RAFT='$(RAFT)' CARQUET='$(CARQUET)' deploy/bundle.sh $(1) $(1)/licences all $(SHIPPED_RDKAFKA)
+endef
+
 # A folder that runs wherever it is unpacked, on a machine whose C library is no older than this one's.
 VERSION := $(shell sed -n 's/.*WEIR_VERSION "\(.*\)"/\1/p' common/base/version.h)
 DIST := weir-$(VERSION)-linux-$(ARCH)
@@ -42,16 +48,25 @@ DIST_GZIP ?= -6
 DIST_TREE = $(DIST_DIR)/dist/$(DIST)
 dist: all $(NEEDS_RDKAFKA) ## a .tar.gz in build/ that needs only the C library
 	rm -rf $(DIST_DIR)/dist
-	mkdir -p $(DIST_TREE)/bin $(DIST_TREE)/completion
-	install -s $(BINARIES) $(DIST_TREE)/bin
+	mkdir -p $(DIST_TREE)/completion
 	$(call ship_completion,bash,$(DIST_TREE)/completion/weir.bash)
 	$(call ship_completion,zsh,$(DIST_TREE)/completion/_weir)
 	$(call ship,$(DIST_TREE),bin/)
 	$(call ship_sdk,$(DIST_TREE))
-	RAFT='$(RAFT)' CARQUET='$(CARQUET)' deploy/bundle.sh $(DIST_TREE) $(DIST_TREE)/licences all $(SHIPPED_RDKAFKA)
+	$(call ship_engine,$(DIST_TREE))
 	chmod -R u=rwX,go=rX $(DIST_TREE)
 	tar --owner=0 --group=0 -C $(DIST_DIR)/dist -I 'gzip $(DIST_GZIP)' -cf $(DIST_DIR)/$(DIST).tar.gz $(DIST)
 	@echo $(DIST_DIR)/$(DIST).tar.gz
+
+# The second copy of the package is for programs that `weir` starts with another interpreter.
+WHEEL_TREE = $(DIST_DIR)/wheel-tree
+wheel: all $(NEEDS_RDKAFKA) ## a .whl in build/ with the Python library, the engine and the commands
+	rm -rf $(WHEEL_TREE)
+	mkdir -p $(WHEEL_TREE)/weir_engine/python
+	$(call ship_engine,$(WHEEL_TREE)/weir_engine)
+	cp -R client/sdk/python/weir $(WHEEL_TREE)
+	cp -R client/sdk/python/weir $(WHEEL_TREE)/weir_engine/python
+	python3 deploy/wheel/wheel_backend.py $(WHEEL_TREE) $(DIST_DIR) $(ARCH) $(DIST_GZIP)
 
 # No installed file names PREFIX, so the tree also runs below DESTDIR, or after it was moved.
 # Some shells leave the ~ of PREFIX=~/.local to us.

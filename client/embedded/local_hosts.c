@@ -1,5 +1,7 @@
 #include "client/embedded/local_hosts.h"
 
+#include "client/command.h"
+#include "client/program.h"
 #include "common/base/assert.h"
 #include "proto/question_codec.h"
 #include "taskmanager/daemon/tm_questions.h"
@@ -43,6 +45,11 @@ struct weir_local_hosts *weir_local_hosts_create(struct weir_config *config)
     struct weir_error err;
     enum weir_rc rc = weir_config_set_pair(config, "functions.code=on", &err);
     weir_assert(rc == WEIR_OK);
+    char *interpreter = weir_strfmt("python.executable=%s", weir_program_default_interpreter());
+    if (weir_config_set_pair(config, interpreter, &err) != WEIR_OK) {
+        weir_print_warning(err.text);
+    }
+    weir_free(interpreter);
     struct weir_local_hosts *hosts = weir_calloc(1, sizeof(*hosts));
     hosts->launcher = weir_launcher_create(config, (struct weir_code_source){.get = find_file, .ctx = hosts}, NULL, NULL);
     return hosts;

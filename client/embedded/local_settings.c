@@ -2,6 +2,7 @@
 
 #include "client/local/local_contract.h"
 #include "client/local/state_folder.h"
+#include "client/program.h"
 #include "common/base/arena.h"
 #include "common/base/mem.h"
 
@@ -66,6 +67,9 @@ static enum weir_rc set_defaults(const struct weir_local_settings *settings, str
         if (set_default(config, rows[i], err) != WEIR_OK) {
             return err->rc;
         }
+    }
+    if (set_default(config, (struct row){WEIR_CFG_PYTHON_EXECUTABLE, weir_program_default_interpreter()}, err) != WEIR_OK) {
+        return err->rc;
     }
     if (settings->state_dir != NULL) {
         return set_default(config, (struct row){WEIR_CFG_CHECKPOINT_INTERVAL, "1 s"}, err);

@@ -1,5 +1,5 @@
 /*
- * The private folder of a command that runs Flink programs. It holds Weir's jar, the session's socket
+ * The private folder of a command that runs Flink or Python programs. It holds Weir's jar, the session's socket
  * and the files that a program writes for its scripts, such as serialized functions. Commands upload
  * those files after the program has ended, so the folder lasts as long as the process. One thread.
  *

@@ -6,6 +6,7 @@
  * RUN_DIR is the folder for temporary files and sockets (run_folder.h), and relative paths begin at
  * BASE_DIR. STATE_DIR is that of --state (state_folder.h), or empty. The rest are settings.
  * For `weir check` and `weir test`, the client becomes the program, and passes its command line on.
+ * The Python library starts the program in the same way (client/sdk/python/weir/_engine.py).
  *
  * [LIFELINE-1] The program writes one byte 0 to the lifeline when it serves the HTTP API. If it cannot
  *     start, it writes the reason instead, and exits.

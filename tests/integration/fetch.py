@@ -23,6 +23,7 @@ import containers
 import flink_programs
 import kafka
 import lake
+import python_library
 import stream_programs
 import test_kafka_4
 import test_kubernetes
@@ -50,6 +51,7 @@ def downloads(soak: bool) -> dict[str, Download]:
         "DuckDB": command(ROOT / "tests/sqlgen/run.sh", "--install"),
         "fastavro": their_avro.library,
         "Iceberg's Java library": lake.java_process,
+        "the Python library's packages": python_library.interpreter,
         "PyIceberg": lake.python_process,
     }
     for runtime in stream_programs.KAFKA_CONNECTORS:

@@ -98,7 +98,7 @@ else
     fi
     lint python3 python3 tests/lint/api_types.py
     wait # tsc reads the generated types
-    lint ruff ruff check --no-cache --quiet tests client/sdk/python examples/code docs/internals/site deploy/container
+    lint ruff ruff check --no-cache --quiet tests client/sdk/python examples/code docs/internals/site deploy/container deploy/wheel
     lint shellcheck shellcheck --external-sources --source-path=SCRIPTDIR "${scripts[@]}"
     lint python3 python3 tests/lint/pipes.py "${scripts[@]}" .ci/run
     lint tsc tsc --project tests/lint/tsconfig.json

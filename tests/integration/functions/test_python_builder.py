@@ -107,6 +107,10 @@ class PythonBuilder(unittest.TestCase):
         self.assertEqual(before, ["cars_filter_speed", "cars_reduce_speed"])
         self.assertEqual(after[2:], before)
 
+    def test_the_symbols_of_rows_and_partials_are_stable(self) -> None:
+        source = "s.filter(lambda row: row.v > row['a b'])\ns.filter(__import__('functools').partial(slow))"
+        self.assertEqual([symbol for _, symbol in self.functions(HEAD + source)], ["filter row:76,612062 __main__.lambda:9:9", "filter partial:0:__main__.slow"])
+
     def test_lambdas_of_one_line_are_told_apart(self) -> None:
         line = "s.filter(lambda x: math.floor(x) > 1).filter(lambda x: math.floor(x) > 1.0).filter(lambda x: any(y for y in x))"
         self.assertEqual([symbol for _, symbol in self.functions(HEAD + line)],

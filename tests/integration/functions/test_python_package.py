@@ -51,6 +51,7 @@ class PythonPackage(unittest.TestCase):
     def test_it_has_the_version_of_weir(self) -> None:
         version = tomllib.loads((SDK / "pyproject.toml").read_text())["project"]["version"]
         self.assertRegex((ROOT / "common/base/version.h").read_text(), f'WEIR_VERSION "{re.escape(version)}"')
+        self.assertIn(f'VERSION = "{version}"', (SDK / "weir/_engine.py").read_text())
 
 
 @soak_only

@@ -163,11 +163,13 @@ class PythonPrograms(unittest.TestCase):
 
     def test_a_value_that_differs_in_the_host_is_refused(self) -> None:
         """test_python_builder.py has the other kinds of values."""
-        (self.folder / "config.py").write_text("import pathlib, sys\nHERE = pathlib.Path(__file__).parent\nLIMIT = len(sys.argv)\n"
+        (self.folder / "config.py").write_text("import pathlib\nHERE = pathlib.Path(__file__).parent\nLIMIT = 1 + pathlib.Path('more').exists()\n"
                                                "def is_small(n: int) -> bool: return n < LIMIT and HERE.is_dir()")
         (self.folder / "job.py").write_text("import config, weir\njob = weir.Job('j')\njob.query('SELECT 0 AS n').filter(config.is_small).print()\njob.run()")
-        result = weir("run", "--local", "job.py", "--", "more", folder=self.folder)
+        (self.folder / "more").touch()
+        result = weir("run", "--local", "job.py", folder=self.folder)
         self.assertRegex(result.stderr, r"job\.py:3: .*'config.LIMIT' has another value here")
+        (self.folder / "more").unlink()
         result = weir("run", "--local", "job.py", folder=self.folder)
         self.assertEqual(final_rows(result.stdout), ["0"], result.stderr)
 

@@ -3,12 +3,16 @@
 A host never reaches the line of a program that uses a function, so the builder writes what that
 line says into the symbol:
 
-    [filter | flat_map | reduce | merge] MODULE.NAME [RETURNS type] [READS [module.]name=checksum,...]
+    [filter | flat_map | reduce | merge] [row:FIELD,...] MODULE.NAME [RETURNS type] [READS [module.]name=checksum,...]
+
+With `row:`, the arguments are passed as one row with these fields, whose names are in hex. _loader.py has the
+symbols that can replace MODULE.NAME.
 """
 
 from __future__ import annotations
 
 import inspect
+from collections.abc import Sequence
 from typing import Any, Callable
 
 from . import _loader
@@ -20,6 +24,7 @@ from ._function import Call, Function, Parameter, bind, place_of, positional, si
 from ._hints import element_of, type_of
 from ._output import row_type
 from ._processes import Process
+from ._row_parameter import bind_row
 from ._types import Type
 from ._wire import Error
 
@@ -36,6 +41,7 @@ def build(call: Call) -> Function:
     symbol, _, reads = call.symbol.partition(" READS ")
     symbol, _, written = symbol.partition(" RETURNS ")
     use, _, symbol = symbol.rpartition(" ")
+    use, _, fields = (word.strip() for word in use.partition("row:"))
     thing = _loader.find(symbol, call.files)
     _loader.compare_variables(reads)
     kind = options_of(thing).kind
@@ -52,7 +58,7 @@ def build(call: Call) -> Function:
         raise Error(f"'{symbol}' is a class; mark it with @weir.aggregate or @weir.process, or wrap it with PyFlink's udf()")
     if not callable(thing):
         raise Error(f"'{symbol}' is not a function, but of the type {type(thing).__name__}")
-    return _plain(thing, call, use, sql.parse(written) if written else call.declared_result)
+    return _plain(thing, call, use, sql.parse(written) if written else call.declared_result, [bytes.fromhex(one).decode() for one in fields.split(",") if one])
 
 
 def result_of(code: Callable[..., Any], returns: Any = None) -> tuple[Any, bool]:
@@ -70,10 +76,13 @@ def result_of(code: Callable[..., Any], returns: Any = None) -> tuple[Any, bool]
     return hint if element is None else element, yields or element is not None or element_of(annotated) is not None
 
 
-def _plain(thing: Callable[..., Any], call: Call, use: str, declared_result: Type | None) -> Function:
+def _plain(thing: Callable[..., Any], call: Call, use: str, declared_result: Type | None, fields: Sequence[str] = ()) -> Function:
     options = options_of(thing)
-    parameters = bind(signature_of(thing), call, [of for _, of in call.declared] if call.declared else None)
-    code = positional(thing, [argument.name for argument in call.arguments])
+    if fields:
+        parameters, code = bind_row(thing, call, fields)
+    else:
+        parameters = bind(signature_of(thing), call, [of for _, of in call.declared] if call.declared else None)
+        code = positional(thing, [argument.name for argument in call.arguments])
     is_async = inspect.iscoroutinefunction(thing) or inspect.isasyncgenfunction(thing)
     if use == "filter":
         result, is_table = Type(sql.BOOLEAN), False

@@ -3,14 +3,17 @@
 from __future__ import annotations
 
 import os
+import re
+import sys
 import traceback
 
 from ._context import Subtask
+from ._loader import PYTHON_VERSION, pickled_sources
 from ._wire import Error, text, u32
 
 _OWN_FOLDERS = tuple(os.path.join(os.path.dirname(os.path.dirname(__file__)), name, "") for name in ("weir", "pyflink"))
 _MESSAGE_MAX = 2000
-_STACK_MAX = 16000
+_STACK_MAX = 2800  # the end of a longer one would be cut from the log
 
 
 def shortened(words: str) -> str:
@@ -19,7 +22,7 @@ def shortened(words: str) -> str:
 
 
 def _is_users(path: str) -> bool:
-    return path.startswith("<function ") or (bool(Subtask.folder) and path.startswith(Subtask.folder))
+    return path.startswith("<function ") or path in pickled_sources or (bool(Subtask.folder) and path.startswith(Subtask.folder))
 
 
 def _hide_own_frames(report: traceback.TracebackException | None) -> None:
@@ -28,8 +31,16 @@ def _hide_own_frames(report: traceback.TracebackException | None) -> None:
         report = report.__cause__ or report.__context__
 
 
+def _foreign_wheel() -> str:
+    """An uploaded wheel with native code for another version of Python."""
+    names = os.listdir(Subtask.folder) if os.path.isdir(Subtask.folder) else []
+    return next((name for name in names if re.search(rf"-cp3\d+-cp3(?!{sys.version_info[1]}\D)\w+-.*\.whl$", name)), "")
+
+
 def _advice(error: BaseException, raised_in: str) -> str:
     own = "a module of your own is uploaded if USING FILE names it, or if a program imports it outside of its functions"
+    if isinstance(error, ImportError) and (wheel := _foreign_wheel()):
+        return f"; {wheel} is not for Python {PYTHON_VERSION}; add \"--python-version {PYTHON_VERSION}\" to the requirements"
     if isinstance(error, ModuleNotFoundError):
         return f"; install it for the TaskManagers' python.executable, or upload it: {own}"
     if isinstance(error, ImportError) and (error.path is None or _is_users(error.path)):

@@ -5,15 +5,20 @@ from __future__ import annotations
 import os
 import re
 import sys
+from collections.abc import Sequence
 from pathlib import Path
-from types import TracebackType
-from typing import Any, NamedTuple
+from types import FrameType, TracebackType
+from typing import TYPE_CHECKING, Any, Callable, NamedTuple
 
 from . import _program
-from ._context import Stop, Subtask, program_path
+from ._context import Stop, Subtask, program_folder
 from ._stream import Stream, literal
 from ._types import quoted
 from ._wire import Error
+
+if TYPE_CHECKING:
+    from ._notebook import Notebook
+    from ._staging import StagedTable
 
 _PACKAGE = os.path.join(os.path.dirname(__file__), "")
 
@@ -31,10 +36,15 @@ def _shown(path: str | Path) -> str:
     return str(path) if relative.startswith("..") else relative
 
 
-def _caller() -> str:
+def _calling_frame() -> FrameType:
     frame = sys._getframe()
     while frame.f_back is not None and frame.f_code.co_filename.startswith(_PACKAGE):
         frame = frame.f_back
+    return frame
+
+
+def _caller() -> str:
+    frame = _calling_frame()
     return f"{_shown(frame.f_code.co_filename)}:{frame.f_lineno}"
 
 
@@ -55,8 +65,8 @@ def _ended(statements: str) -> str:
     return statements if re.search(r";\s*\Z", statements) and "--" not in statements.rstrip().rpartition("\n")[2] else statements + "\n;"
 
 
-def _setting(value: object) -> str:
-    return literal(str(value).lower() if isinstance(value, bool) else str(value))
+def setting_text(value: object) -> str:
+    return str(value).lower() if isinstance(value, bool) else str(value)
 
 
 class _Declaration(NamedTuple):
@@ -68,20 +78,52 @@ class _Declaration(NamedTuple):
     place: str
 
 
-class Job:
-    """Collects tables, streams and outputs. Nothing runs before run(), which hands them to the command `weir`.
+class _Data(NamedTuple):
+    """A table of from_data(), whose file is written when the job runs."""
 
-    Each host runs the program again, up to the line that makes the Job. So functions stand above
+    name: str
+    data: Any
+    time: str
+    place: str
+
+
+def _stage_for_command(data: Any) -> StagedTable:
+    from ._staging import StagedTable
+
+    if "WEIR_FILES" not in os.environ:
+        raise Error("a job that uses from_data() has no script until it runs")
+    table = StagedTable(data, os.environ["WEIR_FILES"])
+    table.add_reader("weir")  # the command removes its folder
+    return table
+
+
+def _code_of(caller: FrameType) -> _program.Program | Notebook:
+    is_program = "WEIR_SCRIPT" in os.environ or _program.is_repeatable(caller)
+    _program.Process.has_used_weir = True
+    if not is_program:
+        from ._notebook import Notebook
+
+        return Notebook(caller)
+    if sys.excepthook is sys.__excepthook__:
+        sys.excepthook = _show_error
+    return _program.Program(caller)
+
+
+class Job:
+    """Collects tables, streams and outputs. Nothing runs before run().
+
+    Each host runs a program in a file again, up to the line that makes the Job. So functions stand above
     that line, and everything with a side effect stands below it.
+
+    `requirements` names the packages that the functions need, as pip does. Their wheels are uploaded.
     """
 
-    def __init__(self, name: str) -> None:
+    def __init__(self, name: str, *, requirements: Sequence[str] = ()) -> None:
         if Subtask.hosted:
             raise Stop
-        if sys.excepthook is sys.__excepthook__:
-            sys.excepthook = _show_error
-        self._program = _program.Program()
-        self._parts: list[str | _Declaration] = []
+        self._program = _code_of(_calling_frame())
+        self._requirements = [requirements] if isinstance(requirements, str) else list(requirements)
+        self._parts: list[str | _Declaration | _Data] = []
         self._functions: dict[str, _Declaration] = {}  # by their names in lower case
         self._inserts: list[str] = []
         self._printed = ""
@@ -94,7 +136,7 @@ class Job:
 
     def sql_file(self, path: str | os.PathLike[str]) -> None:
         """Adds the statements of a file. A relative path begins in the program's folder."""
-        whole = program_path().parent / path
+        whole = program_folder() / path
         try:
             statements = whole.read_text(encoding="utf-8-sig")
         except (OSError, UnicodeError) as error:
@@ -103,7 +145,7 @@ class Job:
 
     def set(self, setting: str, value: object) -> None:
         """Changes a setting of the job, as SET does."""
-        self.sql(f"SET {literal(setting)} = {_setting(value)};")
+        self.sql(f"SET {literal(setting)} = {literal(setting_text(value))};")
 
     def set_parameter(self, name: str, value: object) -> None:
         """Gives the job's functions a value, which they read with weir.parameter()."""
@@ -121,21 +163,49 @@ class Job:
         """The rows of a query. In an f-string, a stream stands for its rows: f"SELECT * FROM {stream}"."""
         return self._view(select.rstrip().rstrip(";"), "query")
 
+    def from_data(self, data: Any, *, time: str = "") -> Stream:
+        """The rows of a list, a DataFrame or an Arrow table. `time` names the column with their event time."""
+        name = f"data_{sum(isinstance(part, _Data) for part in self._parts) + 1}"
+        self._parts.append(_Data(name, data, time, _caller()))
+        return self.table(name)
+
     def script(self) -> str:
-        """The SQL that run() hands over."""
-        files = ", ".join(f"FILE {literal(name)}" for name in _program.files()) if self._functions else ""
-        parts = [part if isinstance(part, str) else self._create(part, files) for part in self._parts]
-        if self._inserts:
-            parts += [f"-- weir:line {_caller()}\nEXECUTE STATEMENT SET BEGIN", *self._inserts, self._marked("END;")]
-        return "\n".join([*parts, self._printed]).rstrip() + "\n"
+        """The job's SQL."""
+        return self._script(Path(os.environ["WEIR_FILES"]) if "WEIR_FILES" in os.environ else None, _stage_for_command)
 
     def run(self) -> None:
-        """Hands the job to the command `weir`, which has started this program, and which runs, plans or releases it."""
-        script = self.script()
-        if "WEIR_SCRIPT" not in os.environ:
-            sys.exit(f"This program is a job for Weir. Start it with `weir run --local {sys.argv[0]}`, or without --local on a cluster.")
-        with open(os.environ["WEIR_SCRIPT"], "w", encoding="utf-8") as file:
-            file.write(script)
+        """Runs the job on the embedded engine until it ends. If the command `weir` has started this program, it gets the job instead."""
+        if "WEIR_SCRIPT" in os.environ:
+            Path(os.environ["WEIR_SCRIPT"]).write_text(self.script(), encoding="utf-8")
+            return
+        from ._connection import connect
+
+        with connect() as connection:
+            connection.run(self)
+
+    def _files(self, generated: Path | None) -> list[str]:
+        files = self._program.files(generated)
+        if self._requirements and generated is not None:
+            from ._requirements import download
+
+            files += [_program.GENERATED + name for name in download(self._requirements, generated)]
+        return files
+
+    def _script(self, generated: Path | None, stage: Callable[[Any], StagedTable], select: str = "") -> str:
+        """Also writes the generated files into that folder. `select` replaces the job's outputs."""
+        files = ", ".join(f"FILE {literal(name)}" for name in self._files(generated)) if self._functions else ""
+        parts = []
+        for part in self._parts:
+            if isinstance(part, _Data):
+                parts.append(f"-- weir:line {part.place}\n{stage(part.data).create(part.name, part.time)}")
+            else:
+                parts.append(part if isinstance(part, str) else self._create(part, files))
+        if self._inserts and not select:
+            parts += [f"-- weir:line {_caller()}\nEXECUTE STATEMENT SET BEGIN", *self._inserts, self._marked("END;")]
+        return "\n".join([*parts, self._marked(select) if select else self._printed]).rstrip() + "\n"
+
+    def _mentions(self, column: str) -> bool:
+        return any(quoted(column) in part for part in self._parts if isinstance(part, str))
 
     def _marked(self, statements: str) -> str:
         return f"-- weir:line {_caller()}\n{_ended(statements)}"

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import ast
+import functools
 import importlib
 import keyword
 import linecache
@@ -11,12 +12,23 @@ import sys
 import textwrap
 import types
 from collections.abc import Sequence
+from pathlib import Path
 from typing import Any
 
 from ._context import Stop, Subtask
 from ._variables import USE_PARAMETER, checksum, checksums_of
 from ._wire import Error
 
+PYTHON_VERSION = "{}.{}".format(*sys.version_info)
+
+# Files and symbols that the builder generates.
+ARGUMENTS_FILE = "weir-arguments"  # the program's arguments, each followed by a zero byte
+PARTIALS_FILE = "weir-partials.pickle"  # a list with the arguments and keywords of each functools.partial
+FUNCTIONS_FILE = "weir-functions.pickle"  # see _notebook.py
+PARTIAL = "partial:"  # followed by an index, a colon and the function's symbol
+PICKLED = "__main__.pickled:"  # followed by an index
+
+pickled_sources: set[str] = set()  # the files or cells in which unpickled functions were written
 _programs: dict[str, types.ModuleType] = {}
 _archives: set[str] = set()
 _at_job: dict[str, str] = {}  # the checksums of the program's variables, before any function could change them
@@ -37,18 +49,32 @@ def compare_variables(reads: str) -> None:
     for key, _, expected in (read.partition("=") for read in reads.split(",") if read):
         if not set(_checksum_of(key).split("/")) & set(expected.split("/")):
             raise Error(f"'{key}' has another value here than where the job was submitted, since a host has neither the program's "
-                        f"arguments nor its environment; {USE_PARAMETER}. A value that may differ can be made in a function with @functools.cache")
+                        f"environment nor its working directory; {USE_PARAMETER}. A value that may differ can be made in a function with @functools.cache")
+
+
+@functools.cache
+def _use_environment() -> bool:
+    """Adds the wheels that the TaskManager has installed, if any, and the import path of an embedding Python."""
+    sys.path += [folder for folder in os.environ.get("WEIR_SYS_PATH", "").split(os.pathsep) if folder and folder not in sys.path]
+    wheels = os.environ.get("WEIR_WHEELS")
+    if wheels:
+        import site
+
+        sys.path.insert(0, wheels)
+        site.addsitedir(wheels)
+    return bool(wheels)
 
 
 def use_files(files: Sequence[tuple[str, str]]) -> None:
     """Makes uploaded files importable. They lie in one folder, each under its name."""
+    archives = ".zip" if _use_environment() else (".zip", ".whl")
     for name, path in reversed(files):
         Subtask.folder = path[: -len(name)].rstrip("/") if path.endswith("/" + name) else os.path.dirname(path)
         for folder in (os.path.dirname(path), Subtask.folder) if name.endswith(".py") else ():
             if folder not in sys.path:
                 # Subfolders come last, so that a file such as lib/types.py hides nothing.
                 sys.path.insert(0 if folder == Subtask.folder else len(sys.path), folder)
-        if name.endswith((".zip", ".whl")) and path not in _archives:
+        if name.endswith(archives) and path not in _archives:
             _archives.add(path)
             sys.path.insert(0, _importable(path))
     importlib.invalidate_caches()
@@ -67,7 +93,32 @@ def _importable(archive: str) -> str:
         return folder
 
 
-def _run(path: str, name: str) -> types.ModuleType:
+def _generated(name: str, files: Sequence[tuple[str, str]]) -> bytes:
+    return b"".join(Path(path).read_bytes() for own, path in files if own == name)
+
+
+def cached(function: Any, parameters: dict[str, Any]) -> Any:
+    """Unpickles a function with @functools.cache. Pickles refer to this name."""
+    return functools.lru_cache(**parameters)(function)
+
+
+@functools.cache
+def _unpickled(path: str) -> Any:
+    import json
+    import pickle
+
+    with open(path, "rb") as file:
+        header, own = json.loads(file.readline()), PYTHON_VERSION
+        if header["python"] != own:
+            raise Error(f"the function was pickled by Python {header['python']}, but the TaskManager runs Python {own}; use the same version "
+                        "on both (python.executable), or put the job in a file, which is uploaded as source")
+        for name, lines in header["lines"].items():
+            pickled_sources.add(name)
+            linecache.cache[name] = (0, None, [lines.get(str(number + 1), "\n") for number in range(max(map(int, lines)))], name)
+        return pickle.load(file)
+
+
+def _run(path: str, name: str, arguments: Sequence[str] = ()) -> types.ModuleType:
     """Runs a file up to the line that makes its Job, or to its end."""
     if path not in _programs:
         module = types.ModuleType(name)
@@ -75,7 +126,7 @@ def _run(path: str, name: str) -> types.ModuleType:
         with open(path, "rb") as file:
             code = compile(file.read(), path, "exec", dont_inherit=True)
         sys.modules[name] = module
-        sys.argv = [path]
+        sys.argv = [path, *arguments]
         try:
             exec(code, vars(module))  # noqa: S102
         except Stop:
@@ -88,7 +139,7 @@ def _run(path: str, name: str) -> types.ModuleType:
 
 def _module(name: str, files: Sequence[tuple[str, str]]) -> types.ModuleType | None:
     if name == "__main__":
-        return _run(files[0][1], name) if files else None
+        return _run(files[0][1], name, os.fsdecode(_generated(ARGUMENTS_FILE, files)).split("\0")[:-1]) if files else None
     own = [path for _, path in files if os.path.basename(path) == name + ".py"]
     if own and getattr(sys.modules.get(name), "__file__", "") not in own:
         if name in sys.modules:
@@ -111,6 +162,15 @@ def find(symbol: str, files: Sequence[tuple[str, str]]) -> Any:
 
     For "__main__:lib.score" the program runs first, since it may prepare the module.
     """
+    if symbol.startswith(PICKLED):
+        return _unpickled(dict(files)[FUNCTIONS_FILE])[int(symbol[len(PICKLED):])]
+    if symbol.startswith(PARTIAL):
+        import pickle
+
+        _, index, inner = symbol.split(":", 2)
+        function = find(inner, files)
+        arguments, keywords = pickle.loads(_generated(PARTIALS_FILE, files))[int(index)]
+        return functools.partial(function, *arguments, **keywords)
     if symbol.startswith("__main__:"):
         _module("__main__", files)
         symbol = symbol.partition(":")[2]

@@ -8,15 +8,23 @@ from __future__ import annotations
 
 import ast
 import dis
+import functools
+import linecache
+import os
+import re
 import sys
 import types
+from pathlib import Path
 from typing import Any
 
-from ._context import files_named, program_path
-from ._loader import lambdas_of, parsed
+from ._context import files_named, is_installed, program_path
+from ._loader import ARGUMENTS_FILE, PARTIAL, PARTIALS_FILE, lambdas_of, parsed
 from ._variables import USE_PARAMETER, Reads, checksum, checksums_of, key_of, own_path
 from ._wire import Error
 
+GENERATED = "program:/"  # begins the path of a file that the builder has written (FLINK-FOLDER-2)
+
+_READS_ARGUMENTS = re.compile(r"\b(argv|parse_\w*args|docopt|click|typer)\b")
 _ABOVE = "above the line that makes the Job"
 
 
@@ -55,10 +63,38 @@ def _position(function: types.FunctionType) -> str:
     return f"lambda:{nodes[0].lineno}:{nodes[0].col_offset}"
 
 
+class Process:
+    has_used_weir = False  # it has made a Job or run a statement
+
+
+def _stack(frame: types.FrameType | None) -> list[types.FrameType]:
+    return [] if frame is None else [frame, *_stack(frame.f_back)]
+
+
+def is_repeatable(caller: types.FrameType) -> bool:
+    """Whether a host that runs the main file again would reach this Job first, without running other jobs or tests."""
+    main = sys.modules["__main__"]
+    path = getattr(main, "__file__", "")
+    if Process.has_used_weir or not path.endswith(".py") or not os.path.isfile(path) or is_installed(path) or getattr(main, "__package__", None):
+        return False
+    modules = [frame.f_globals.get("__name__", "") for frame in _stack(caller)]
+    return all(name.startswith(("importlib.", "_frozen_importlib", "runpy")) or own_path(sys.modules.get(name)) for name in modules)
+
+
+def _needed_arguments(caller: types.FrameType) -> list[str]:
+    """Arguments may be secret, so hosts get them only if the program mentions them above its Job."""
+    # If a function makes the Job, the lines below it may have run too.
+    ends = {caller.f_code.co_filename: caller.f_lineno} if caller.f_code.co_name == "<module>" else {}
+    paths = [module.__file__ or "" for module in list(sys.modules.values()) if own_path(module)] if sys.argv[1:] else []
+    return sys.argv[1:] if any(_READS_ARGUMENTS.search("".join(linecache.getlines(path)[:ends.get(path)])) for path in paths if path.endswith(".py")) else []
+
+
 class Program:
     """The running program, and its global names as they were when it made its Job."""
 
-    def __init__(self) -> None:
+    def __init__(self, caller: types.FrameType) -> None:
+        self._arguments = _needed_arguments(caller)
+        self._partials: list[functools.partial[Any]] = []
         self._now = vars(sys.modules["__main__"])
         self._before = dict(self._now)
         self._checksums = checksums_of(sys.modules.values())
@@ -70,6 +106,10 @@ class Program:
         if names:
             name = own_name if own_name in names else names[0]
             return f"__main__.{name}", name
+        if isinstance(thing, functools.partial):
+            symbol, name = self.locate(thing.func)
+            self._partials += [] if thing in self._partials else [thing]
+            return f"{PARTIAL}{self._partials.index(thing)}:{symbol}", name
         module = getattr(thing, "__module__", None) or ""
         where = module if module == "__main__" else f"__main__:{module}"
         if own_name == "<lambda>":
@@ -107,8 +147,22 @@ class Program:
                 checksums.append(f"{key}={now}")
         return ",".join(checksums)
 
+    def files(self, generated: Path | None) -> list[str]:
+        """The program, its own modules and the files of weir.file() by their paths within its folder, and then the generated files."""
+        contents = {ARGUMENTS_FILE: b"".join(os.fsencode(argument) + b"\0" for argument in self._arguments), PARTIALS_FILE: self._bound_values()}
+        for name, content in contents.items():
+            if content and generated is not None:
+                (generated / name).write_bytes(content)
+        program = program_path().name
+        own = sorted({*files_named, *map(own_path, list(sys.modules.values()))} - {program, ""})
+        return [program, *own, *(GENERATED + name for name, content in contents.items() if content)]
 
-def files() -> list[str]:
-    """The program, its own modules and the files of weir.file(), by their paths within its folder."""
-    program = program_path().name
-    return [program, *sorted({*files_named, *map(own_path, list(sys.modules.values()))} - {program, ""})]
+    def _bound_values(self) -> bytes:
+        if not self._partials:
+            return b""
+        import pickle
+
+        try:
+            return pickle.dumps([(one.args, one.keywords) for one in self._partials], protocol=4)
+        except (pickle.PickleError, TypeError, AttributeError) as error:
+            raise Error(f"an argument of functools.partial cannot be sent to a host: {error}; assign the partial to a name {_ABOVE}") from None

@@ -5,9 +5,10 @@ from __future__ import annotations
 import dataclasses
 import datetime
 import decimal
+import functools
 import math
 from collections.abc import Sequence
-from typing import TYPE_CHECKING, Any, Callable
+from typing import TYPE_CHECKING, Any, Callable, Union
 
 from . import _types as sql
 from ._aggregates import reduced_hint
@@ -17,11 +18,16 @@ from ._function import signature_of
 from ._hints import is_record, record_names, type_of
 from ._output import row_type
 from ._processes import main_output, table_methods
+from ._row_parameter import NAME, RowColumns, row_columns
 from ._types import Type, quoted
 from ._wire import Error
 
 if TYPE_CHECKING:
+    from ._connection import Connection
     from ._job import Job
+    from ._result import Result
+
+Seconds = Union[float, datetime.timedelta]
 
 _WINDOW = ("window_start", "window_end")
 
@@ -40,6 +46,10 @@ def literal(value: Any) -> str:
     raise Error(f"a {type(value).__name__} cannot be a constant; use None, a bool, a finite number, a str or a timedelta")
 
 
+def _seconds(length: Seconds) -> float:
+    return length.total_seconds() if isinstance(length, datetime.timedelta) else length
+
+
 def _interval(seconds: float, is_length: bool = False) -> str:
     if not abs(seconds) < 1e11 or (is_length and seconds < 0.001) or abs(seconds * 1000 - round(seconds * 1000)) > 1e-2:
         raise Error(f"{seconds} seconds are not valid; a length is a whole number of milliseconds, and at least one")
@@ -50,11 +60,18 @@ def _names(names: Sequence[str], prefix: str = "") -> list[str]:
     return [prefix + (name if name == "*" else quoted(name)) for name in names]
 
 
+def _open_parameters(function: Any, is_method: bool = False) -> dict[str, Any]:
+    """Leaves out keyword-only parameters with defaults, such as those that functools.partial has bound."""
+    return {name: one for name, one in signature_of(function, is_method).parameters.items() if one.kind != one.KEYWORD_ONLY or one.default is one.empty}
+
+
 def _columns(function: Any, columns: Sequence[str], is_method: bool = False) -> tuple[str, ...]:
     """The columns that a function reads: those that the step names, or else its parameters."""
     if not callable(function) or isinstance(function, type):
         raise Error(f"this step needs a function, but got {getattr(function, '__name__', 'a ' + type(function).__name__)}")
-    parameters = signature_of(function, is_method).parameters
+    parameters = _open_parameters(function, is_method)
+    if isinstance(function, functools.partial) and any(one.kind == one.KEYWORD_ONLY for one in parameters.values()):
+        raise Error("functools.partial can bind by name only the parameters after the columns; bind earlier ones by position")
     if not columns and any(one.kind not in (one.POSITIONAL_ONLY, one.POSITIONAL_OR_KEYWORD) for one in parameters.values()):
         raise Error("the function's parameters do not name its columns, since they have a star; list the columns after the function")
     return tuple(columns or parameters)
@@ -110,13 +127,20 @@ class Stream:
     def _select(self, items: Sequence[str], rest: str = "") -> Stream:
         return self._job._view(f"SELECT {', '.join(items)} FROM {rest or self._view}", self._origin)
 
+    def _inputs(self, function: Any, listed: Sequence[str]) -> tuple[str, ...]:
+        columns = _columns(function, listed)
+        takes_row = list(_open_parameters(function)) == [NAME] and (listed or not self._job._mentions(NAME))
+        return (row_columns(function, listed) if takes_row else None) or columns
+
     def _call(self, function: Any, columns: Sequence[str], step: str, use: str = "", returns: Type | None = None, name: str = "",
               prefix: str = "") -> str:
+        if isinstance(columns, RowColumns):
+            use = f"{use} row:{','.join(name.encode().hex() for name in columns)}".lstrip()
         declared = self._job._declare(function, use, str(returns or ""), name, "_".join((self._origin, step, *columns)))
         return f"{quoted(declared)}({', '.join(_names(columns, prefix))})"
 
     def _scalar(self, function: Any, columns: Sequence[str], step: str, returns: Any, name: str) -> tuple[str, Type]:
-        columns = _columns(function, columns)
+        columns = self._inputs(function, columns)
         hint, is_table = result_of(function, returns)
         if is_table:
             raise Error("the function gives rows, so it belongs in flat_map()")
@@ -145,7 +169,7 @@ class Stream:
         if not isinstance(condition, str):
             if callable(condition) and result_of(condition, bool)[1]:
                 raise Error("the function gives rows, so it belongs in flat_map()")
-            condition = self._call(condition, _columns(condition, columns), "filter", "filter", name=name)
+            condition = self._call(condition, self._inputs(condition, columns), "filter", "filter", name=name)
         elif columns or name:
             raise Error("a SQL condition names its own columns and needs no name")
         return self._with_rows(self._select(["*"], f"{self._view} WHERE {condition}"))
@@ -167,7 +191,7 @@ class Stream:
         """A row for each that the function yields, behind the columns of `keep`."""
         self._check("flat_map()")
         keep = [keep] if isinstance(keep, str) else keep
-        columns = _columns(function, columns)
+        columns = self._inputs(function, columns)
         hint, is_table = result_of(function, returns)
         if not is_table and returns is None:
             raise Error("the function gives one value, so it belongs in map(); for rows, annotate it as in `-> Iterator[str]`")
@@ -182,19 +206,19 @@ class Stream:
             raise Error("key_by() takes the names of columns; compute a key with add_column() first")
         return dataclasses.replace(self, _keys=columns)
 
-    def _windowed(self, time: str, function: str, *seconds: float) -> Stream:
+    def _windowed(self, time: str, function: str, *seconds: Seconds) -> Stream:
         self._check("a window", "key_by")
-        return dataclasses.replace(self, _time=time, _window=(function, ", ".join(_interval(one, True) for one in seconds)))
+        return dataclasses.replace(self, _time=time, _window=(function, ", ".join(_interval(_seconds(one), True) for one in seconds)))
 
-    def tumble(self, time: str, seconds: float) -> Stream:
+    def tumble(self, time: str, seconds: Seconds) -> Stream:
         """Windows that follow each other without a gap."""
         return self._windowed(time, "TUMBLE", seconds)
 
-    def slide(self, time: str, seconds: float, every_seconds: float) -> Stream:
+    def slide(self, time: str, seconds: Seconds, every_seconds: Seconds) -> Stream:
         """Windows that overlap. SQL calls them HOP."""
         return self._windowed(time, "HOP", every_seconds, seconds)
 
-    def session(self, time: str, gap_seconds: float) -> Stream:
+    def session(self, time: str, gap_seconds: Seconds) -> Stream:
         """Windows that end when their key has had no row for so long."""
         return self._windowed(time, "SESSION", gap_seconds)
 
@@ -283,11 +307,12 @@ class Stream:
         self._check_both(other, "full_join()", "key_by", "window")
         return self._join(other, "FULL JOIN")
 
-    def interval_join(self, other: Stream, from_seconds: float, to_seconds: float) -> Stream:
+    def interval_join(self, other: Stream, from_seconds: Seconds, to_seconds: Seconds) -> Stream:
         """Pairs a row with those of `other` that have its key, and a time so many seconds after its own."""
         self._check_both(other, "interval_join()", "key_by", "order_by")
         if not self._time or not other._time:
             raise Error("interval_join() needs the time of both streams; name it with on_time()")
+        from_seconds, to_seconds = _seconds(from_seconds), _seconds(to_seconds)
         if from_seconds > to_seconds:
             raise Error(f"the interval from {from_seconds} to {to_seconds} seconds is empty")
         time = f"a.{quoted(self._time)}"
@@ -353,7 +378,14 @@ class Stream:
         self._check("into()")
         self._job._output(f"INSERT INTO {table} SELECT * FROM {self._view}", is_print=False)
 
+    def collect(self, connection: Connection | None = None) -> Result:
+        """Runs the job with these rows as its only output, by default on the embedded engine."""
+        from ._connection import collect
+
+        self._check("collect()")
+        return collect(self._job, f"SELECT * FROM {self._view};", connection)
+
     def print(self) -> None:
-        """Shows the rows in the terminal of `weir run`."""
+        """Prints the rows when the job runs."""
         self._check("print()")
         self._job._output(f"SELECT * FROM {self._view}", is_print=True)

@@ -1,6 +1,6 @@
 """Which variables of a program a function reads, and checksums of their values.
 
-A host runs a program without its arguments and its environment, so a variable can get another value
+A host runs a program without its environment, so a variable can get another value
 there. The builder writes the checksums into the function's symbol, and the host compares its own.
 
 The user's own modules are those in the program's folder. Their objects are compared whole. A
@@ -230,7 +230,7 @@ def _check_environment(function: types.FunctionType, names: set[str]) -> None:
         if name.isidentifier() and name in os.environ and name not in _HOSTS_ENVIRONMENT:
             raise Error(f"{function.__name__} reads {name} from the environment, which a host does not have; {USE_PARAMETER}")
     if len(sys.argv) > 1 and (names & {"parse_args", "parse_known_args"} or {"sys", "argv"} <= names):
-        raise Error(f"{function.__name__} reads the program's arguments, which a host does not have; {USE_PARAMETER}")
+        raise Error(f"{function.__name__} reads the program's arguments, which must be parsed above the line that makes the Job")
 
 
 def _is_library_setting(module: types.ModuleType, value: Any) -> bool:

@@ -4,7 +4,7 @@
 #include "common/base/limits.h"
 #include "common/json/json.h"
 
-enum { FLAGS_ALL = 2 * WEIR_FUNCTION_HAS_TRAITS - 1, TRAITS_MAX = 3 * WEIR_COLUMNS_MAX + 1 };
+enum { FLAGS_ALL = 2 * WEIR_FUNCTION_RECOVERS - 1, TRAITS_MAX = 16 * WEIR_COLUMNS_MAX };
 
 /* In the place of a call's language, this byte means Java, and is followed by the name of a Flink runtime. */
 enum { JAVA_WITH_FLINK = 0x80 | WEIR_LANGUAGE_JAVA };
@@ -23,8 +23,8 @@ const char *weir_language_name(enum weir_language language)
 
 const char *weir_function_kind_name(enum weir_function_kind kind)
 {
-    static const char *const names[] = {"",      "scalar", "table", "aggregate", "process", "asynchronous scalar", "asynchronous table",
-                                        "hosted"};
+    static const char *const names[] = {"",       "scalar", "table", "aggregate", "process", "asynchronous scalar", "asynchronous table",
+                                        "hosted", "source", "sink"};
     return names[kind];
 }
 
@@ -133,6 +133,10 @@ void weir_function_put_description(struct weir_buf *out, const struct weir_descr
         weir_buf_put_u8(out, (uint8_t)description->traits[i].kind);
         put_text(out, description->traits[i].name);
         weir_buf_put_u32(out, description->traits[i].value);
+        if (description->traits[i].kind == WEIR_TRAIT_DEFAULT_VALUE) {
+            weir_buf_put_u8(out, description->traits[i].item.is_null);
+            weir_buf_put_bytes(out, description->traits[i].item.bytes);
+        }
     }
 }
 
@@ -300,18 +304,23 @@ static void read_traits(struct reading *in, struct weir_description *description
 {
     struct weir_function_trait *traits = read_list(in, TRAITS_MAX, sizeof(*traits), &description->ntraits);
     for (uint32_t i = 0; i < description->ntraits; i++) {
-        traits[i].kind = read_choice(in, 0, WEIR_TRAIT_HANDLER, "has a trait of an unknown kind");
+        traits[i].kind = read_choice(in, 0, WEIR_TRAIT_MEMBER, "has a trait of an unknown kind");
         traits[i].name = read_text(in);
         traits[i].value = weir_read_u32(in->reader);
+        if (traits[i].kind == WEIR_TRAIT_DEFAULT_VALUE) {
+            traits[i].item.is_null = read_bool(in);
+            traits[i].item.bytes = weir_arena_slice(in->arena, weir_read_bytes(in->reader));
+        }
     }
     description->traits = traits;
 }
 
 static void read_description(struct reading *in, struct weir_description *description)
 {
-    enum weir_function_kind kind = read_choice(in, WEIR_FUNCTION_SCALAR, WEIR_FUNCTION_CHAIN, "has an unknown kind");
+    enum weir_function_kind kind = read_choice(in, WEIR_FUNCTION_SCALAR, WEIR_FUNCTION_SINK, "has an unknown kind");
     *description = (struct weir_description){.kind = kind, .flags = weir_read_u32(in->reader)};
     expect(in, (description->flags & ~(uint32_t)FLAGS_ALL) == 0, "has unknown flags");
+    expect(in, (description->flags & WEIR_FUNCTION_RECOVERS) == 0 || kind >= WEIR_FUNCTION_SOURCE, "has unknown flags");
     description->params = read_fields(in, 0, &description->nparams);
     description->result = read_type(in, 0);
     read_state(in, description);
@@ -408,6 +417,8 @@ enum weir_rc weir_user_call_decode(struct weir_slice bytes, struct weir_arena *a
     if (reader.rest.len > 0) {
         read_description(&in, &call->description);
         expect(&in, call->description.nparams == call->nargs, "has more or fewer arguments than the function has parameters");
+        bool has_table = call->nargs == 1 && args[0].form == WEIR_ARGUMENT_TABLE;
+        expect(&in, call->description.kind < WEIR_FUNCTION_SOURCE || has_table, "is a source or sink without a table");
         expect(&in, reader.rest.len == 0, "has bytes after its end");
     }
     if (finish(&in, "the call of a user's function", err) != WEIR_OK) {

@@ -8,8 +8,9 @@ from typing import Any, Callable
 from . import _types as sql
 from . import _wire as wire
 from ._declare import Options, options_of
-from ._function import AGGREGATE, MERGES, RETRACTS, Call, Function, Inputs, Parameter, bind, parameter_for, place_of, positional, signature_of
-from ._hints import choices, is_record, type_of
+from ._evolution import state_traits
+from ._function import AGGREGATE, MERGES, RETRACTS, Call, Function, Inputs, Parameter, Trait, bind, parameter_for, place_of, positional, signature_of
+from ._hints import choices, is_model, is_record, type_of
 from ._output import Results
 from ._pace import Pace
 from ._state import Field, States, fields_of
@@ -36,6 +37,9 @@ class Aggregate(Function):
 
     def state_description(self) -> bytes:
         return self._states.description()
+
+    def traits(self) -> list[Trait]:
+        return list(state_traits(self._states, 1))
 
     def answer(self, kind: int, reader: Reader, pace: Pace) -> bytes:
         states = self._states.read(reader, pace)
@@ -139,5 +143,5 @@ def reducer(code: Callable[..., Any], call: Call, merges: bool) -> Aggregate:
 
     methods = {"add": lambda state, *values: combine(state, make(*values)), "result": lambda state: state.reduced,
                "merge": merge if merges else None}
-    states = States(type(call.name, (), methods), [Field("reduced", result)])
+    states = States(type(call.name, (), methods), [Field("reduced", result._replace(stored=is_model(result.python)))])
     return Aggregate(states, options_of(code), parameters, result, place_of(code))

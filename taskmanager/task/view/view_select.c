@@ -205,6 +205,14 @@ static enum weir_rc run_stage(struct stage stage, const struct weir_vertex *vert
     return rc;
 }
 
+/* The leader cuts the rows into pages, so they are JSON even if the client prefers Arrow. */
+static enum weir_rc run_graph(struct select *select, struct weir_jobgraph *graph, struct weir_error *err)
+{
+    const struct weir_vertex *last = &graph->vertices[graph->nvertices - 1];
+    weir_graph_set_option(graph, last->ops[last->nops - 1], WEIR_RESULT_ARROW_OPTION, NULL);
+    return run_stage((struct stage){.select = select}, last, err);
+}
+
 enum weir_rc weir_view_query_select(const struct weir_view_query *query, struct weir_slice graph, struct weir_buf *out,
                                     struct weir_error *err)
 {
@@ -235,9 +243,7 @@ enum weir_rc weir_view_query_select(const struct weir_view_query *query, struct 
                                       .state_bytes = &select.gauge,
                                       .effort = &select.effort,
                                       .now_ms = weir_clock_wall_ms(io->clock)};
-    enum weir_rc rc = weir_view_of_direct_query(decoded) != NULL
-                          ? run_stage((struct stage){.select = &select}, &decoded->vertices[decoded->nvertices - 1], err)
-                          : decline(err);
+    enum weir_rc rc = weir_view_of_direct_query(decoded) != NULL ? run_graph(&select, decoded, err) : decline(err);
     weir_mem_uncharge_transit(query->budget, select.charged_bytes);
     weir_collectors_destroy(select.ctx.conn.collectors);
     weir_mem_destroy(select.ctx.conn.mem);

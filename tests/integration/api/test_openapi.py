@@ -102,6 +102,8 @@ class Live(KeyCounts, unittest.TestCase):
         script = f"""CREATE TABLE cluster.default_database.stored (n INT) WITH ('connector' = 'jdbc', 'table-name' = 't',
                      'url' = 'jdbc:postgresql://127.0.0.1:{free_ports(1)[0]}/none', 'username' = 'none'); SHOW JOBS"""
         self.assertEqual(self.ask("POST", "/sql", {"text": script, "requestId": "table"})[0], 200)
+        self.assertEqual(self.ask("POST", "/sql", {"text": "CREATE MATERIALIZED VIEW kept AS SELECT 1 AS n"})[0], 200)
+        wait_for(lambda: self.get("/views")["views"][0]["status"] == "FINISHED", "the view is complete")
         self.select = self.ask("POST", "/sql", {"text": "SELECT 1 AS n"})[1]["results"][0]["resultId"]
         self.assertEqual(self.ask("POST", "/dashboards", DASHBOARD, "application/yaml")[0], 200)
         self.cluster.wait_state(self.running, "RUNNING")
@@ -127,7 +129,7 @@ class Live(KeyCounts, unittest.TestCase):
             "taskmanagerid": self.cluster.get("/taskmanagers")["taskmanagers"][0]["id"], "subtaskindex": 0, "attempt": 1,
             "checkpointid": self.get(f"/jobs/{self.running}/checkpoints")["latest"]["completed"]["id"], "triggerid": TRIGGER,
             "path": self.savepoint, "operator": "count", "resultid": self.select, "object": "stored", "dashboard": "board", "panel": 1,
-            "jarid": "a.jar", "datasetid": TRIGGER, "operatorUid": "count",
+            "jarid": "a.jar", "datasetid": TRIGGER, "operatorUid": "count", "view": "kept",
         }
         for operation in OPERATIONS:
             if operation.method != "GET" and operation.kind not in ("empty", "refused"):

@@ -56,13 +56,24 @@ class RemoteJob:
     def _get(self, rest: str = "") -> Any:
         return self._gateway.call("GET", f"/jobs/{self._id}{rest}")
 
+    def _details(self, rest: str = "") -> Any:
+        """None if the query has read a materialized view without a job, or the token's role cannot see jobs."""
+        try:
+            return self._get(rest)
+        except Refused as error:
+            if error.status not in (403, 404):
+                raise
+        return None
+
     def warn_once(self, message: str) -> None:
         if message not in self._warned:
             self._warned.add(message)
             warn(message)
 
     def report(self, is_final: bool) -> None:
-        job = self._get()
+        job = self._details()
+        if job is None:
+            return
         for message in [*job.get("warnings", ()), *(wait["message"] for wait in job.get("waiting-windows", ()) if not self._warned)]:
             self.warn_once(message)
         for metric, words in _LOSSES.items() if is_final else ():
@@ -84,7 +95,8 @@ class RemoteJob:
 
     def _failure(self) -> str:
         """The newest failure, or an empty text."""
-        for entry in self._get("/exceptions?maxExceptions=1")["exceptionHistory"]["entries"]:
+        failures = self._details("/exceptions?maxExceptions=1")
+        for entry in failures["exceptionHistory"]["entries"] if failures else ():
             is_function = entry["failureLabels"].get("code") == "function" and bool(entry["taskManagerId"])
             return f"{entry['stacktrace']}\n\n{self._traceback(entry['taskManagerId']) if is_function else ''}".rstrip()
         return ""

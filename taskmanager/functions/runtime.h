@@ -28,15 +28,15 @@ struct weir_words {
 struct weir_launch {
     const struct weir_config *config;
     struct weir_arena *arena;
-    const char *lib_dir;    /* an empty folder for Weir's own files, which the host can only read; "" in a probe */
-    const char *work_dir;   /* the host's own, writable folder; NULL in a probe */
-    const char *first_file; /* the path of the first function's first file; NULL if it has none */
+    const char *lib_dir;                 /* an empty folder for Weir's own files, which the host can only read; "" in a probe */
+    const char *work_dir;                /* the host's own, writable folder; NULL in a probe */
+    const char *first_file;              /* the path of the first function's first file; NULL if it has none */
     const struct weir_function_def *def; /* the first function; NULL in a probe */
     const char *const *files;            /* the paths of its files */
     const char *cache_dir;               /* outlives the host; NULL unless the function has wheels */
-    uint64_t memory_bytes;  /* the value of the runtime's memory_setting */
-    bool is_for_describe;   /* the host only answers the planner */
-    _Atomic(char *) *memo;  /* a text that the runtime may set once, and that the launcher frees; may be NULL */
+    uint64_t memory_bytes;               /* the value of the runtime's memory_setting */
+    bool is_for_describe;                /* the host only answers the planner */
+    _Atomic(char *) *memo;               /* a text that the runtime may set once, and that the launcher frees; may be NULL */
 
     struct weir_words argv;     /* the first is the program's absolute path */
     struct weir_words env;      /* "NAME=value", besides WEIR_HOST, HOME, TMPDIR, PATH and LANG */

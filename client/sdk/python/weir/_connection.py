@@ -175,7 +175,7 @@ def connect(url: str | None = None, *, token: str | None = None, ca_file: str | 
         raise Error("token= and ca_file= need the URL of a cluster")
     if url is not None and settings:
         raise Error("settings= configures an embedded engine; on a cluster, use SET or job.set()")
-    cluster = None if url is None else ClusterGateway(url, token, ca_file)
+    cluster = None if url is None or Subtask.hosted else ClusterGateway(url, token, ca_file)  # a host lacks the credentials
     return Connection(cluster, settings or {}, None if shared_dir is None else os.path.abspath(shared_dir))
 
 

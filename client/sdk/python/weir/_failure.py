@@ -46,7 +46,8 @@ def _advice(error: BaseException, raised_in: str) -> str:
     if isinstance(error, ImportError) and (error.path is None or _is_users(error.path)):
         return f"; {own}"
     if isinstance(error, FileNotFoundError) and error.filename and (_is_users(str(error.filename)) or not os.path.isabs(str(error.filename))):
-        return "; a host has only the files of USING FILE, and those that a program names in weir.file() above its Job; weir.file() gives their paths"
+        return ("; a host has only the files of USING FILE, and those of weir.file() above the Job, which gives their paths. "
+                "Read other files below the Job")
     if isinstance(error, PermissionError) and raised_in.endswith("/multiprocessing/synchronize.py"):
         return "; a confined host has no shared memory for multiprocessing, so use threads, or raise the job's parallelism"
     return ""

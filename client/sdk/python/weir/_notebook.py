@@ -51,7 +51,7 @@ def _evaluated(hint: Any, scope: dict[str, Any]) -> Any:
 def _pickler(cloudpickle: Any, output: io.BytesIO, own: set[str], visit: Any) -> Any:
     uploaded = {program_folder() / name: name for name in files_named}
 
-    class Pickler(cloudpickle.CloudPickler):  # type: ignore[misc]
+    class Pickler(cloudpickle.CloudPickler):  # type: ignore[misc,unused-ignore]
         def reducer_override(self, thing: Any) -> Any:
             if isinstance(thing, types.CodeType):  # some versions of cloudpickle drop the name of its file
                 return marshal.loads, (marshal.dumps(thing),)

@@ -38,14 +38,9 @@ def _uses(code: types.CodeType) -> Iterator[str | None]:
         is_load = step.opname == "LOAD_DEREF" or ("LOAD_FAST" in step.opname and NAME not in (*code.co_cellvars, *code.co_freevars))
         if not is_load or NAME not in names:
             continue
-        if NAME in names[:-1]:
-            yield None
-        elif second.opname == "LOAD_ATTR" and "self" not in second.argrepr.replace(second.argval, "", 1):
-            yield second.argval
-        elif second.opname == "LOAD_CONST" and isinstance(second.argval, str) and (third.opname == "BINARY_SUBSCR" or third.argrepr == "[]"):
-            yield second.argval
-        else:
-            yield None
+        is_attribute = second.opname == "LOAD_ATTR" and "self" not in second.argrepr.replace(second.argval, "", 1)  # and no method
+        is_item = second.opname == "LOAD_CONST" and isinstance(second.argval, str) and (third.opname == "BINARY_SUBSCR" or third.argrepr == "[]")
+        yield second.argval if (is_attribute or is_item) and NAME not in names[:-1] else None
     for inner in code.co_consts:
         if isinstance(inner, types.CodeType) and NAME in inner.co_freevars:
             yield from _uses(inner)

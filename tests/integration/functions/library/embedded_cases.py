@@ -9,7 +9,7 @@ import itertools
 import pathlib
 import threading
 from collections.abc import Iterator
-from datetime import date, datetime, time, timedelta, timezone
+from datetime import date, datetime, time, timedelta
 from decimal import Decimal
 from typing import Any
 
@@ -26,7 +26,7 @@ VALUES: list[tuple[Any, list[Any]]] = [
     (pa.large_string(), ["a", "b" * 50]), (pa.string_view(), ["a", "b" * 50]), (pa.binary(), [b"\0\xff", b""]), (pa.binary(2), [b"ab", b"cd"]),
     (pa.dictionary(pa.int8(), pa.string()), ["x", "y"]), (pa.null(), [None, None]), (pa.date32(), [date.min, date.max]),
     (pa.date64(), [date(1969, 1, 1), date.max]), (pa.time32("s"), [time(1, 2, 3), time()]), (pa.time64("ns"), [time.max, time()]),
-    (pa.timestamp("ns"), [NOON.replace(1960, microsecond=1), NOON]), (pa.timestamp("ms", "Asia/Tokyo"), [NOON.replace(tzinfo=timezone.utc)] * 2),
+    (pa.timestamp("ns"), [NOON.replace(1960, microsecond=1), NOON]), (pa.timestamp("ms", "Asia/Tokyo"), [datetime.fromisoformat("2026-03-01 12:00+00:00")] * 2),
     (pa.duration("ms"), [timedelta(-3, 5, 7000), timedelta()]), (pa.list_(pa.int64()), [[2**62 + 1, None], []]), (pa.list_(pa.bool_(), 2), [[True, None]] * 2),
     (pa.large_list(pa.struct({"a": pa.string(), "b": pa.list_(pa.date32())})), [[{"a": "x", "b": [date.max]}, None], [{"a": None, "b": None}]]),
     (pa.map_(pa.string(), pa.float64()), [[("a", 1.0), ("b", None)], []]),

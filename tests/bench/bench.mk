@@ -48,6 +48,11 @@ bench-peers: ## Weir beside Flink and Hazelcast Jet
 	@$(MAKE) --no-print-directory all $(BUILD)/kafka-tool
 	WEIR_BIN_DIR=$(or $(WEIR_BIN_DIR),$(CURDIR)/$(BUILD)) python3 tests/bench/peers_bench.py $(T)
 
+# `make bench-python T="windows --records 200000"` runs one part at another size.
+.PHONY: bench-python
+bench-python: all $(BUILD)/kafka-tool ## the Python library, also beside Bytewax and Quix Streams
+	python3 tests/bench/python_bench.py $(T)
+
 # Users' code beside Flink and PyFlink: `make bench-peers-code T="c java -r 5"`. T=programs runs only Flink programs.
 .PHONY: bench-peers-code
 bench-peers-code: ## jobs with users' code beside Flink and PyFlink

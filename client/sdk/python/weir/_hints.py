@@ -36,6 +36,8 @@ _ITERATORS = (abc.Iterator, abc.Iterable, abc.Generator, abc.AsyncIterator, abc.
 def hints_of(thing: Any) -> dict[str, Any]:
     try:
         return typing.get_type_hints(thing, include_extras=True)
+    except KeyError:  # Python 3.9 looks for the module of a class, which a pickled one may not have
+        return typing.get_type_hints(thing, {}, include_extras=True)
     except (NameError, TypeError) as error:
         raise Error(f"the annotations of {getattr(thing, '__name__', thing)} cannot be evaluated: {error}") from None
 

@@ -77,7 +77,7 @@ class Wheel(unittest.TestCase):
         """The wheel is packed from this build, and a stand-in for make passes it to pip."""
         self.make_repository("deploy", "client/sdk/python", "common/base/version.h")
         self.shell(f"{INSTALL} '{URL}#subdirectory=client/sdk/python'")
-        self.assertIn("has no engine; install the package weir-streams", self.shell("python readme.py", succeeds=False))
+        self.assertIn("has no engine; install the wheel", self.shell("python readme.py", succeeds=False))
         self.shell("pip uninstall -qy weir")
 
         dpkg = self.stand_in("dpkg-query", "/usr/bin/dpkg-query \"$@\" | sed 's/<bison installed>//; s/<patchelf installed>//'")

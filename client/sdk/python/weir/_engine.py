@@ -39,7 +39,7 @@ def _find_program() -> str:
     folders = [root / "weir_engine/bin", *([root / "../bin", root / "../../../build"] if root.name == "python" else [])]
     found = shutil.which("weir-local", path=os.pathsep.join([*map(str, folders), *os.get_exec_path()]))
     if found is None:
-        raise Error("this installation of weir has no engine; install the package weir-streams, put weir-local in PATH, "
+        raise Error("this installation of weir has no engine; install the wheel that `make wheel` builds, put weir-local in PATH, "
                     "or use a cluster with weir.connect(url)")
     return found
 

@@ -88,7 +88,11 @@ def _write_pyarrow(pa: Any, data: Any, file: IO[bytes]) -> None:
     schema = pa.schema([field.with_type(field.type.value_type) if pa.types.is_dictionary(field.type) else field for field in reader.schema])
     with pa.ipc.new_stream(file, schema) as writer:
         for batch in reader:
-            step = min(_BATCH_ROWS, _BATCH_BYTES * len(batch) // (batch.nbytes + 1) + 1)
+            try:
+                size = batch.nbytes
+            except TypeError:  # older versions of PyArrow cannot measure views
+                size = batch.get_total_buffer_size()
+            step = min(_BATCH_ROWS, _BATCH_BYTES * len(batch) // (size + 1) + 1)
             for start in range(0, len(batch), step):
                 part = batch.slice(start, step)
                 writer.write_batch(part if part.schema == schema else part.cast(schema))

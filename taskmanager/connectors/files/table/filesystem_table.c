@@ -83,7 +83,7 @@ static enum weir_rc filesystem_table_check(const struct weir_table_spec *table, 
     }
     if (weir_filesystem_follows(table) && weir_format_makes_files(table)) {
         return weir_error_set(err, WEIR_INVALID, "source.monitor-interval and source.tail are not supported for the "
-                              "format parquet or avro; leave them out to read the files that are there when the job starts");
+                              "format parquet, avro or arrow; leave them out to read the files that are there when the job starts");
     }
     if (weir_connector_flag(table, "source.tail") && weir_s3_holds_table(table)) {
         return weir_error_set(err, WEIR_INVALID, "source.tail is not supported on S3; use source.monitor-interval to read new objects");

@@ -7,11 +7,13 @@ import json
 import time
 
 import kit
+import python_library
 import test_connector_kinesis as kinesis
 import test_connector_pubsub as pubsub
 import views
 from aws_stand_ins import Buckets, Issuer, Stored
 from cluster import wait_for
+from servers import output_of
 from stored_jobs import HERE, START_MS, addresses_to_oneself
 from stored_stories import (
     END,
@@ -272,4 +274,24 @@ class Views(Story):
         return {"copied": copies(END), "newest": copies(END)[-7:]}
 
 
-STORIES = (Folders, Kinesis, PubSub, Spans, Monitored, Views)
+class Arrow(Scanning, WithWeb):
+    """A position in the middle of an Arrow file."""
+
+    name = "arrow"
+    scanned = files("scanned", more={"format": "arrow"})
+
+    def serve(self, is_new: bool) -> dict[str, str]:
+        if is_new:
+            output_of(python_library.interpreter(), "-c", "import json, polars, sys; polars.DataFrame(json.load(sys.stdin)).write_ipc_stream(sys.argv[1])",
+                      self.folder / "scanned", stdin=json.dumps(list(map(row, range(SCANNED)))))
+        return super().serve(is_new)
+
+    def scripts(self) -> dict[str, str]:
+        return {self.name: script(self.name, [LOG, self.names, self.scanned, files("copied"), files("named")], {
+            "copied": "SELECT k, s FROM log", "named": LOOK_UP.format("scanned")})}
+
+    def expected(self) -> dict[str, list[tuple[int, str]]]:
+        return {"copied": copies(END), "named": copies(SCANNED)}
+
+
+STORIES = (Folders, Kinesis, PubSub, Spans, Monitored, Views, Arrow)

@@ -10,6 +10,7 @@
 #include "common/base/local_mode.h"
 #include "common/base/mem.h"
 #include "common/base/source_map.h"
+#include "common/catalog/guarantee.h"
 #include "common/fs/fs_local.h"
 #include "jobmanager/api/jm_api.h"
 #include "jobmanager/jobfile/jobfile.h"
@@ -30,6 +31,7 @@ struct check {
     struct weir_buf session;     /* what the files without a query have defined so far */
     const char *broken_file;     /* the first of those that has problems, or NULL */
     bool is_flink_program;       /* the current file is one, so its code has already run here */
+    bool is_python_program;      /* likewise */
     struct weir_answers answers; /* to the planner's questions about the current file */
 };
 
@@ -39,6 +41,7 @@ struct findings {
     struct weir_buf text;        /* for people: whole lines */
     json_t *problems, *warnings; /* for --json */
     json_t *steps;               /* that a Flink program has reported */
+    json_t *guarantees;          /* of the sinks whose rows come from a user's function, or go to one */
     bool has_more;               /* than these problems */
 };
 
@@ -141,13 +144,26 @@ static void add_planned(struct findings *findings, json_t *list, const struct we
     weir_free(all);
 }
 
+/* A function that cannot be loaded here may work with a cluster's packages and limits, so it stays unchecked. */
+static bool try_python(const struct check *check, struct weir_slice bytes, struct weir_answers *answers)
+{
+    struct weir_answers tried = {0};
+    bool is_given = check->is_python_program && weir_local_hosts_answer(check->hosts, bytes, &tried) &&
+                    weir_answers_find(&tried, bytes)->kind == WEIR_ANSWER_GIVEN;
+    if (is_given) {
+        weir_answers_add(answers, bytes, WEIR_ANSWER_GIVEN, weir_slice_str(weir_answers_find(&tried, bytes)->text));
+    }
+    weir_answers_fini(&tried);
+    return is_given;
+}
+
 /* Only --local says that the script's files are those of this machine, and that its functions may run
  * here. A file that is missing may still be written by the script, so it stays unchecked like the
  * tables of servers. */
 static void answer(const struct check *check, struct weir_slice bytes, struct weir_answers *answers)
 {
     bool runs_code = weir_config_local_mode(check->config) != NULL || check->is_flink_program;
-    if (runs_code && weir_local_hosts_answer(check->hosts, bytes, answers)) {
+    if (runs_code ? weir_local_hosts_answer(check->hosts, bytes, answers) : try_python(check, bytes, answers)) {
         return;
     }
     struct weir_arena *arena = weir_arena_create(0);
@@ -197,6 +213,18 @@ static struct weir_sql_plan *plan_create(struct check *check, struct weir_slice 
     return plan;
 }
 
+static void add_guarantees(struct findings *findings, const struct weir_jobgraph *graph)
+{
+    for (uint32_t i = 0; graph != NULL && i < graph->nvertices; i++) {
+        struct weir_guarantee found;
+        if (weir_guarantee_of_vertex(graph, i, graph->arena, &found)) {
+            weir_buf_put_fmt(&findings->text, "guarantee of `%s`: %s, since %s\n", found.table, found.level, found.reason);
+            (void)json_array_append_new(
+                findings->guarantees, json_pack("{s:s, s:s, s:s}", "table", found.table, "guarantee", found.level, "reason", found.reason));
+        }
+    }
+}
+
 static void check_script(struct check *check, struct weir_slice text, struct findings *findings)
 {
     const struct weir_code_files *code = NULL;
@@ -211,6 +239,7 @@ static void check_script(struct check *check, struct weir_slice text, struct fin
         if (plan->results[i].graph != NULL && check_graph(plan->results[i].graph, &err) != WEIR_OK) {
             weir_sql_problem_of_error(&plan->problems, plan->results[i].pos, &err);
         }
+        add_guarantees(findings, plan->results[i].kind == WEIR_SQL_RESULT_JOB ? plan->results[i].graph : NULL);
     }
     add_planned(findings, findings->warnings, &plan->notices);
     add_planned(findings, findings->problems, &plan->problems);
@@ -256,9 +285,10 @@ static void print_findings(const struct check *check, const struct findings *fin
     size_t problems = json_array_size(findings->problems);
     size_t warnings = json_array_size(findings->warnings);
     if (weir_options_has(check->options, &weir_flag_json)) {
-        weir_print_json_line_take(json_pack("{s:o, s:O, s:O, s:b, s:O*}", "file", weir_json_string_of(weir_slice_str(findings->file)),
+        weir_print_json_line_take(json_pack("{s:o, s:O, s:O, s:b, s:O*, s:O*}", "file", weir_json_string_of(weir_slice_str(findings->file)),
                                             "problems", findings->problems, "notices", findings->warnings, "more", findings->has_more,
-                                            "steps", check->is_flink_program ? findings->steps : NULL));
+                                            "steps", check->is_flink_program ? findings->steps : NULL, "guarantees",
+                                            json_array_size(findings->guarantees) > 0 ? findings->guarantees : NULL));
         return;
     }
     print_steps(findings->steps);
@@ -278,9 +308,12 @@ static void print_findings(const struct check *check, const struct findings *fin
 /* Returns false if the file has problems. */
 static bool check_file(struct check *check, const char *file)
 {
-    struct findings findings = {.file = file, .problems = json_array(), .warnings = json_array(), .steps = json_array()};
+    struct findings findings = {
+        .file = file, .problems = json_array(), .warnings = json_array(), .steps = json_array(), .guarantees = json_array()};
     const struct weir_flink_planner planner = {.plan = check_on_plan, .ctx = check, .steps = findings.steps};
     check->is_flink_program = weir_flink_is_program(file, check->options);
+    const char *ending = strrchr(file, '.');
+    check->is_python_program = ending != NULL && strcmp(ending, ".py") == 0;
     struct weir_buf text = {0};
     struct weir_error err;
     enum weir_rc rc = weir_script_read(check->options, file, &planner, &text, &err);
@@ -298,6 +331,7 @@ static bool check_file(struct check *check, const char *file)
     json_decref(findings.problems);
     json_decref(findings.warnings);
     json_decref(findings.steps);
+    json_decref(findings.guarantees);
     weir_answers_fini(&check->answers);
     check->answers = (struct weir_answers){0};
     weir_buf_fini(&findings.text);

@@ -44,6 +44,10 @@ def build(call: Call) -> Function:
     use, _, fields = (word.strip() for word in use.partition("row:"))
     thing = _loader.find(symbol, call.files)
     _loader.compare_variables(reads)
+    if call.arguments and call.arguments[0].name in ("$source", "$sink"):
+        from . import _sinks, _sources
+
+        return (_sources.Source if call.arguments[0].name == "$source" else _sinks.Sink)(thing, call.arguments[0].type)
     kind = options_of(thing).kind
     if hasattr(thing, "_weir_build") and not isinstance(thing, type):
         function: Function = thing._weir_build(call)

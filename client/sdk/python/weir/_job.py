@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import datetime
 import os
 import re
 import sys
@@ -158,6 +159,12 @@ class Job:
     def table(self, name: str) -> Stream:
         """The rows of a table or view."""
         return Stream(self, name, re.sub(r"\W+", "_", name).strip("_"))
+
+    def source(self, source: Any, *, columns: str = "", time: str = "", delay: datetime.timedelta = datetime.timedelta(0), name: str = "") -> Stream:
+        """The rows of a generator function, or of a class with read(). The watermark follows the column `time` by `delay`."""
+        from ._tables import source_stream
+
+        return source_stream(self, source, columns, time, delay, name)
 
     def query(self, select: str) -> Stream:
         """The rows of a query. In an f-string, a stream stands for its rows: f"SELECT * FROM {stream}"."""

@@ -373,6 +373,12 @@ class Stream:
         """Names the stream for the job's SQL."""
         self._job.sql(f"CREATE TEMPORARY VIEW {name} AS SELECT * FROM {self};")
 
+    def sink(self, sink: Any, *, name: str = "") -> None:
+        """Passes the rows in lists to a function, or to a class with write()."""
+        from ._tables import write_to_sink
+
+        write_to_sink(self, sink, name)
+
     def into(self, table: str) -> None:
         """Writes the rows to a table, whose columns are matched by position."""
         self._check("into()")

@@ -26,7 +26,7 @@ static void encode_example(struct weir_buf *out)
     const struct weir_field state[] = {{"last", type_of("TIMESTAMP(3)")}, {"quiet", type_of("BIGINT")}};
     const enum weir_state_role roles[] = {WEIR_STATE_ROLE_VALUE, WEIR_STATE_ROLE_EVENT_TIMER};
     const struct weir_function_map map = {"seen", WEIR_MAP_SORT_MAP, type_of("STRING"), type_of("INT")};
-    const struct weir_function_trait trait = {WEIR_TRAIT_REQUIRED_COLUMN, "sensor", 0};
+    const struct weir_function_trait trait = {.kind = WEIR_TRAIT_REQUIRED_COLUMN, .name = "sensor"};
     const struct weir_user_call call = {
         .def = {.name = "silence", .language = WEIR_LANGUAGE_C, .symbol = "silence", .files = &file, .nfiles = 1, .body = ""},
         .args = args,

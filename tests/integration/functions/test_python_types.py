@@ -3,6 +3,7 @@
 import datetime
 import importlib
 import json
+import os
 import pathlib
 import random
 import subprocess
@@ -11,7 +12,9 @@ import tempfile
 import unittest
 from typing import Any
 
-from cluster import BUILD, ROOT
+import python_library
+from cluster import DEADLINE_S, ROOT
+from deadlines import stretched
 from host_cases import final_rows, weir
 
 PROGRAMS = pathlib.Path(__file__).parent / "python"
@@ -44,6 +47,41 @@ class Earliest:
     def on_row(self, o: Order) -> Order:
         self.first = self.first or o
         return self.first
+"""
+NOTEBOOK = """
+import enum, typing, pydantic, weir
+
+class Parity(enum.Enum):
+    EVEN = 0
+    ODD = 1
+
+class Number(pydantic.BaseModel):
+    parity: Parity
+    n: int
+
+class Cursor(typing.NamedTuple):
+    n: int
+
+class Sketch:
+    total = 0
+
+def numbers(position) -> typing.Iterator[tuple[Number, Cursor]]:
+    return ((Number(parity=n % 2, n=n), Cursor(n)) for n in range(100))
+
+@weir.process
+class Sum:
+    sketch: weir.Pickled[Sketch]
+
+    def on_row(self, n: int) -> int:
+        self.sketch.total += n
+        return self.sketch.total
+
+def show(rows: list[Number]):
+    print(rows)
+
+job = weir.Job("j")
+job.source(numbers).key_by("parity").process(Sum).filter("f0 = 2500").select("parity", n="f0").sink(show)
+job.run()
 """
 
 
@@ -83,16 +121,17 @@ class PythonTypes(unittest.TestCase):
         self.assertEqual(self.rows("Everything", "SELECT * FROM Everything(TABLE numbers)"), sorted(expected))
 
     def test_pydantic_validates_input_but_not_stored_state(self) -> None:
-        environment = BUILD / "python-pydantic"
-        if not list(environment.glob("lib/*/site-packages/pydantic")):
-            subprocess.run([sys.executable, "-m", "venv", environment], check=True)
-            subprocess.run([environment / "bin/pip", "install", "--quiet", "--no-compile", "pydantic>=2,<3"], check=True)
-        file, options = self.folder / "models.py", ("-D", f"python.executable={environment}/bin/python")
+        file, options = self.folder / "models.py", ("-D", f"python.executable={python_library.interpreter()}")
         file.write_text(MODELS)
         self.assertEqual(self.rows("make Earliest", "SELECT * FROM Earliest((SELECT make(n) AS o FROM numbers))", *options, file=file),
                          ["1, a!!"] * 100)
         invalid = "SELECT * FROM Earliest((SELECT CAST(ROW(0, '') AS ROW<order_id INT, note STRING>) AS o))"
         self.assertIn("validation error for Order", self.run_sql("Earliest", invalid, *options, file=file).stderr)
+
+    def test_classes_that_no_host_can_import(self) -> None:
+        done = subprocess.run([python_library.interpreter(), "-B", "-c", NOTEBOOK], cwd=self.folder, capture_output=True, text=True, check=False,
+                              env={**os.environ, "PYTHONPATH": str(ROOT / "client/sdk/python")}, timeout=stretched(DEADLINE_S))
+        self.assertIn("[Number(parity=<Parity.ODD: 1>, n=2500)]", done.stdout + done.stderr)
 
     def test_the_harness_agrees_with_the_engine(self) -> None:
         for seed in range(3):

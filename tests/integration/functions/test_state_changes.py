@@ -167,12 +167,13 @@ class StateChanges(unittest.TestCase):
 
     def test_a_release_that_cannot_convert_stops_nothing(self) -> None:
         self.start()
-        self.send([(2, "add", 2**53 + 1)])
+        self.send([(1, "see", 2**53 + 1), (2, "add", 2**53 + 1)])
         self.ask("1", 2)
         broken = (*MIGRATED, ("self.total *= 100", "self.total //= 0"))
         for edits, message in [
-            (ORDINARY, "an integer that a DOUBLE would round.*Nothing was stopped"),
-            (broken, r"accounts.py:\d+.*ZeroDivisionError.*the key of the row is \(2\).*Nothing was stopped"),
+            (ORDINARY[1:2], "`amount` holds an integer that a DOUBLE would round.*Nothing was stopped"),
+            (ORDINARY[:1], "`total` holds an integer that a DOUBLE would round.*Nothing was stopped"),
+            (broken, r"accounts.py:\d+.*ZeroDivisionError.*the key of the row is \([12]\).*Nothing was stopped"),
             ([('"open"', '"wide"')], r"`door`.*its new class does not allow.*version=2.*migrate\(\)"),
             ([("high: int = 0", "high: int = 0\n    id: uuid.UUID = dataclasses.field(default_factory=uuid.uuid4)"),
               ("Sums()", "Sums(id=uuid.UUID(int=0))")], "no constant default"),

@@ -11,7 +11,7 @@ SYSTEM_PYTHON = "/usr/bin/python3"  # every user can run it
 FOLDER = ROOT / "build-library"
 WHEELS = FOLDER / "wheels"
 NOTEBOOK_PACKAGES = ["pytest", "ipykernel", "nbclient"]
-PACKAGES = ["nanoarrow", "cloudpickle", "pyarrow", "pandas", "polars", "pytest"]
+PACKAGES = ["nanoarrow", "cloudpickle", "pyarrow", "pandas", "polars", "pydantic", "pytest"]
 OFFLINE = ["--quiet", "--disable-pip-version-check", "--no-compile", "--no-index", "--find-links"]
 
 

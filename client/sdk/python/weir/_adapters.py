@@ -11,8 +11,6 @@ from . import _types as sql
 from ._types import Adapter, Type
 from ._wire import Error
 
-_PICKLE_PROTOCOL = 4  # fixed, so that every supported Python reads the state of every other
-
 
 def _type_of_values(values: Sequence[Any], name: str) -> Type:
     classes = set(map(type, values))
@@ -96,10 +94,6 @@ def json_type() -> Type:
 def pickled_type(names: Sequence[str]) -> Type:
     import pickle
 
-    def dump(value: Any) -> bytes:
-        try:
-            return pickle.dumps(value, _PICKLE_PROTOCOL)
-        except (pickle.PicklingError, TypeError, AttributeError) as error:
-            raise Error(f"this {type(value).__name__} cannot be pickled: {error}") from None
+    from ._stored_pickle import dumps
 
-    return sql.BYTES._replace(adapter=Adapter(pickle.loads, dump, tuple(f"pickle {name}" for name in names), mutable=True))
+    return sql.BYTES._replace(adapter=Adapter(pickle.loads, dumps, tuple(f"pickle {name}" for name in names), mutable=True))

@@ -11,7 +11,6 @@ from ._values import Columns
 from ._wire import Error, u32
 
 LIST, ASSIGN, POLL, START, WRITE, PREPARE, COMMIT = range(1, 8)
-PICKLE_PROTOCOL = 4  # of positions and transactions, which every supported Python must be able to read
 
 
 class Code:

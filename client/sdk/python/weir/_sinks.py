@@ -15,10 +15,11 @@ import re
 from typing import Any, get_args
 
 from . import _types as sql
-from ._connector import COMMIT, PICKLE_PROTOCOL, PREPARE, START, WRITE, Code, Connector
+from ._connector import COMMIT, PREPARE, START, WRITE, Code, Connector
 from ._function import RECOVERS, RETRACTS, SINK
 from ._hints import is_plain_dict, names_no_type, type_of
 from ._pace import Pace
+from ._stored_pickle import dumps
 from ._types import Adapter, Type
 from ._values import Columns, RowCodec
 from ._wire import Error, Reader
@@ -114,7 +115,7 @@ class Sink(Connector):
         self._transactions += 1
         transaction = f"{self._prefix}{self._transactions}"
         prepared = self._call("prepare", transaction)
-        return pickle.dumps((transaction, prepared if self._commit_takes_result() else None), PICKLE_PROTOCOL)
+        return dumps((transaction, prepared if self._commit_takes_result() else None))
 
     def _commit_takes_result(self) -> bool:
         return len(inspect.signature(self._instance.commit).parameters) > 1

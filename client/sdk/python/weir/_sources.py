@@ -14,11 +14,12 @@ from typing import Any, Callable, get_args, get_origin
 
 from . import _types as sql
 from ._calls import each_row
-from ._connector import ASSIGN, LIST, PICKLE_PROTOCOL, Code, Connector
+from ._connector import ASSIGN, LIST, Code, Connector
 from ._function import RECOVERS, SOURCE
 from ._hints import element_of, is_plain_dict, names_no_type
 from ._output import Rows, row_type
 from ._pace import Pace
+from ._stored_pickle import dumps
 from ._types import Type
 from ._values import Columns, Frozen
 from ._wire import COMPLETED, DONE, ROWS_MAX, Channel, Closed, Error, Reader, blob, listed, text, u8, u32
@@ -43,7 +44,7 @@ def annotated_columns(code: Code) -> Type | None:
 
 
 def _frozen(position: Any) -> Frozen:
-    encoded = position if type(position) is Frozen else Frozen(pickle.dumps(position, PICKLE_PROTOCOL))
+    encoded = position if type(position) is Frozen else Frozen(dumps(position))
     if len(encoded) > _POSITION_BYTES_MAX:
         raise Error(f"a position has {len(encoded)} bytes, and the limit is {_POSITION_BYTES_MAX}; use an offset or a cursor")
     return encoded

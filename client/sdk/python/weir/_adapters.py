@@ -8,6 +8,7 @@ from collections.abc import Sequence
 from typing import Any
 
 from . import _types as sql
+from ._row import RowDict
 from ._types import Adapter, Type
 from ._wire import Error
 
@@ -81,7 +82,7 @@ def json_type() -> Type:
     def dump(value: Any) -> str:
         try:
             encoded = encode(_require(value, dict))
-            if type(value) is dict and json.loads(encoded) == value:
+            if type(value) in (dict, RowDict) and json.loads(encoded) == value:
                 return encoded
         except (TypeError, ValueError):
             pass

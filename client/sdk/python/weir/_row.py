@@ -68,3 +68,28 @@ class Row:
     def __repr__(self) -> str:
         named = [f"{name}={value!r}" for name, value in self.as_dict().items()]
         return f"Row({', '.join(named or map(repr, self._values))})"
+
+
+class RowDict(dict[str, Any]):
+    """The ROW of a parameter that is annotated as `dict`. Releases before 0.14.0 passed a Row, so its accessors still work."""
+
+    __slots__ = ()
+
+    def as_dict(self) -> dict[str, Any]:
+        return dict(self)
+
+    def __missing__(self, key: Any) -> Any:
+        if not isinstance(key, int):
+            raise KeyError(key)
+        return list(self.values())[key]
+
+    def __getattr__(self, name: str) -> Any:
+        if name not in self:
+            raise AttributeError(f"the row has no field '{name}'")
+        return self[name]
+
+    def __setattr__(self, name: str, value: Any) -> None:
+        self[name] = value
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return dict, (self.as_dict(),)

@@ -20,7 +20,7 @@ from typing import Any, Callable, NamedTuple
 from . import _types as sql
 from ._adapters import is_uuid
 from ._hints import is_model, record_names
-from ._row import Row
+from ._row import Row, RowDict
 from ._types import Adapter, Type
 from ._wire import Error, Reader, blob, u32
 
@@ -471,7 +471,7 @@ class _Map(Codec):
     def dump(self, value: Any) -> bytes:
         if not isinstance(value, Mapping):
             raise self.wrong(value, "a dict")
-        if self.type.stored and not (type(value) is dict is self._make):
+        if self.type.stored and not (self._make is dict and type(value) in (dict, RowDict)):
             _check_class(value, self._make())
         if self.type.id == sql.MULTISET and not all(isinstance(count, int) and count > 0 for count in value.values()):
             raise BadValue(f"the counts of {self.type} must be above 0; `+counter` drops the others")
@@ -502,14 +502,14 @@ class RowCodec(Codec):
     def __init__(self, of: Type, hashable: bool = False) -> None:
         super().__init__(of)
         self.parts = [codec_of(part, hashable) for part in of.parts]
-        self._wanted = [] if of.python in (None, tuple, dict) else [(name, of.names.index(name)) for name in record_names(of.python)]
+        self._wanted = [] if of.python in (None, tuple, dict, RowDict) else [(name, of.names.index(name)) for name in record_names(of.python)]
         self._construct = _constructor(of)
 
     def make(self, values: Sequence[Any]) -> Any:
         if self.type.python is tuple:
             return tuple(values)
-        if self.type.python is dict:
-            return dict(zip(self.type.names, values))
+        if self.type.python in (dict, RowDict):
+            return self.type.python(zip(self.type.names, values))
         if self.type.python is not None:
             return self._construct(**{name: values[index] for name, index in self._wanted})
         row = Row(*values)

@@ -47,6 +47,10 @@ static enum weir_rc await(struct weir_host_link *link, int fd, short events, str
     if (fds[0].revents == 0 && fds[2].revents != 0) {
         return break_at_end(link, err);
     }
+    if (ready == 0 && link->is_closing) {
+        (void)weir_error_set(err, WEIR_TIMEOUT, "it did not close within %" PRId64 " ms", link->timeout_ms);
+        return weir_host_link_break(link, err);
+    }
     if (ready == 0) {
         bool in_seconds = link->timeout_ms % 1000 == 0;
         (void)weir_error_set(err, WEIR_TIMEOUT, "its process was killed, since it gave no answer for %" PRId64 " %s; %s",

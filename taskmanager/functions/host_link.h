@@ -18,6 +18,7 @@ struct weir_host_link {
     int cancel_fd;      /* borrowed; -1: none */
     int64_t timeout_ms; /* of each later exchange */
     const char *advice; /* ends the message about a missed deadline */
+    bool is_closing;    /* a missed deadline kills nothing, since other tasks may still use the process */
     int64_t deadline_ms;
     struct weir_error broken; /* rc is OK while the link works */
     struct weir_buf out;      /* the caller begins a frame here, and appends its payload */

@@ -415,6 +415,7 @@ static void say_close(struct callee *callee)
     int cancel_fd = link->cancel_fd;
     link->cancel_fd = -1;
     link->timeout_ms = CLOSE_TIMEOUT_MS;
+    link->is_closing = true;
     weir_host_frame_begin(WEIR_USER_CLOSE, &link->out);
     weir_buf_put_u32(&link->out, callee->handle);
     uint32_t frame = 0;
@@ -425,6 +426,7 @@ static void say_close(struct callee *callee)
         rc = weir_host_link_receive(link, true, &frame, &payload, &err);
     }
     link->cancel_fd = cancel_fd;
+    link->is_closing = false;
     if (rc == WEIR_OK && frame == WEIR_USER_FAILED) {
         (void)take_failure(callee, NULL, payload, &err);
     } else if (rc != WEIR_OK) {

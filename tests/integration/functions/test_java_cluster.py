@@ -57,6 +57,27 @@ def expected_of(key: int, events: list[Event]) -> list[str]:
 
 
 class JavaOnACluster(unittest.TestCase):
+    def test_a_task_that_closes_slowly_leaves_the_jvm_to_the_others(self) -> None:
+        cluster = self.enterContext(CodeCluster(slots=2, options=["heartbeat.timeout=30 s"]))
+        build_jar(cluster.folder / "functions.jar", HERE / "Lingering.java")
+        script = cluster.write("job.sql", f"""SET 'restart-strategy.type' = 'none';
+            CREATE FUNCTION lingering AS 'example.Lingering' USING JAR '{cluster.folder}/functions.jar';
+            CREATE TABLE endless (n BIGINT) WITH ('connector' = 'datagen', 'rows-per-second' = '100');
+            CREATE TABLE brief (n BIGINT) WITH ('connector' = 'datagen', 'number-of-rows' = '1');
+            CREATE TABLE nowhere (n BIGINT) WITH ('connector' = 'blackhole');
+            INSERT INTO nowhere SELECT lingering(n) FROM endless UNION ALL SELECT lingering(n + 0 * n) FROM brief""")
+        job = cluster.weir("run", "-d", script).stdout.strip()
+        log = f"/taskmanagers/{cluster.get('/taskmanagers')['taskmanagers'][0]['id']}/log"
+        wait_for(lambda: "function_not_closed" in cluster.http("GET", log)[1], "the brief task has ended")
+
+        def written() -> int:
+            details = cluster.get(f"/jobs/{job}")
+            self.assertEqual(details["state"], "RUNNING")
+            return int(details["vertices"][-1]["metrics"]["read-records"])
+
+        before = written()
+        wait_for(lambda: written() > before + 300, "the other task goes on")
+
     def test_state_outlives_the_jvm(self) -> None:
         cluster = self.enterContext(CodeCluster(slots=2, options=["heartbeat.timeout=30 s"]))
         build_jar(cluster.folder / "functions.jar", HERE / "Ledger.java", HERE / "Aggregates.java")

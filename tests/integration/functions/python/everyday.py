@@ -35,6 +35,11 @@ def successor(value: uuid.UUID) -> uuid.UUID:
     return uuid.UUID(int=value.int + 1)
 
 
+def as_in_earlier_releases(value: dict[str, Any]) -> int:
+    row: Any = value
+    return int(row.a.b + row[0][0] + row.as_dict()["a"]["b"])
+
+
 def tagged(value: dict[str, Any]) -> dict[str, Any]:
     return {**value, "n": len(value)}
 

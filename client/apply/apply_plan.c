@@ -20,7 +20,7 @@
 static struct weir_apply_step *add_step(struct weir_apply_plan *plan)
 {
     plan->steps = weir_vec_grow(plan->steps, &plan->steps_cap, sizeof(*plan->steps), plan->nsteps + 1);
-    plan->steps[plan->nsteps] = (struct weir_apply_step){.name = "", .file = "", .job_id = "", .note = ""};
+    plan->steps[plan->nsteps] = (struct weir_apply_step){.name = "", .file = "", .job_id = "", .note = "", .view_id = ""};
     return &plan->steps[plan->nsteps++];
 }
 
@@ -62,6 +62,8 @@ static enum weir_rc name_script(struct weir_apply_plan *plan, struct weir_apply_
     {
         if (strcmp(weir_json_text(result, "kind"), "JOB") == 0) {
             step->name = weir_arena_strdup(plan->arena, weir_json_text(result, "jobName"));
+            step->view_id = weir_arena_strdup(plan->arena, weir_json_text(result, "viewId"));
+            step->replaces_view = json_is_true(json_object_get(result, "replaces"));
             jobs++;
         } else {
             others += strcmp(weir_json_text(result, "kind"), "DONE") != 0;
@@ -188,7 +190,11 @@ static enum weir_rc plan_release(struct weir_apply_plan *plan, struct weir_apply
     }
     step->action = WEIR_APPLY_RELEASE;
     step->note = step->is_reset ? "starts without state, so rows may be skipped or written twice" : describe_release(plan, preview);
-    if (weir_json_text(preview, "refusal")[0] != '\0') {
+    if (step->view_id[0] != '\0' && !step->is_reset && json_array_size(json_object_get(preview, "changes")) > 0) {
+        rc = weir_error_set(
+            err, WEIR_INVALID,
+            "the query of this materialized view has changed; write CREATE OR REPLACE to rebuild it, or use `weir release` to change only future rows");
+    } else if (weir_json_text(preview, "refusal")[0] != '\0') {
         rc = weir_error_set(err, WEIR_STATE, "%s", weir_json_text(preview, "refusal"));
     } else if (json_is_true(json_object_get(preview, "stopsCheckpoints")) && !weir_options_has(plan->options, &weir_flag_allow_loss)) {
         rc = weir_error_set(err, WEIR_INVALID, WEIR_REMOTE_STOPS_CHECKPOINTS ", or allow this with -n");
@@ -244,6 +250,11 @@ static enum weir_rc choose_action(struct weir_apply_plan *plan, struct weir_appl
         const char *remedy = has_state ? "--restart resumes it from its last state"
                                        : weir_arena_fmt(plan->arena, "--reset %s starts it again without state", step->name);
         step->note = has_ended ? weir_arena_fmt(plan->arena, "it is %s; %s", weir_json_text(job, "state"), remedy) : "";
+        return WEIR_OK;
+    }
+    if (step->replaces_view && !step->is_reset) {
+        step->action = WEIR_APPLY_SUBMIT;
+        step->note = "replaces the materialized view; SHOW MATERIALIZED VIEWS shows the progress";
         return WEIR_OK;
     }
     enum weir_rc rc = plan_release(plan, step, err);
@@ -302,12 +313,36 @@ static enum weir_rc check_project(const struct weir_apply_plan *plan, struct wei
     return WEIR_OK;
 }
 
+/* A rebuild gives a view's job another name, so the newest job is found through the view. NOT_FOUND. */
+static enum weir_rc find_view_job(const struct weir_apply_plan *plan, const char *view_id, json_t **out_job, struct weir_error *err)
+{
+    json_t *listed = NULL, *view, *named = NULL;
+    size_t i;
+    if (weir_gateway_get(plan->gateway, "/views", &listed, err) != WEIR_OK) {
+        return err->rc;
+    }
+    const char *id = "";
+    json_array_foreach(json_object_get(listed, "views"), i, view)
+    {
+        if (strcmp(weir_json_text(view, "id"), view_id) == 0) {
+            id = weir_json_text(view, json_is_string(json_object_get(view, "nextJobId")) ? "nextJobId" : "jobId");
+        }
+    }
+    enum weir_rc rc =
+        id[0] == '\0' ? weir_error_set(err, WEIR_NOT_FOUND, "the view has no job") : weir_remote_job_find(plan->gateway, id, &named, err);
+    rc = rc == WEIR_OK ? find_after_release(plan, weir_json_text(named, "name"), out_job, err) : rc;
+    json_decref(named);
+    json_decref(listed);
+    return rc;
+}
+
 static enum weir_rc compare_job(struct weir_apply_plan *plan, struct weir_apply_step *step, const json_t *assigned, struct weir_error *err)
 {
     json_t *job = NULL;
-    enum weir_rc rc = find_after_release(plan, step->name, &job, err);
+    bool is_view = step->view_id[0] != '\0';
+    enum weir_rc rc = is_view ? find_view_job(plan, step->view_id, &job, err) : find_after_release(plan, step->name, &job, err);
     if (rc == WEIR_NOT_FOUND ||
-        (rc == WEIR_OK && strcmp(weir_json_text(job, "name"), step->name) != 0)) { /* the name may look like an id */
+        (rc == WEIR_OK && !is_view && strcmp(weir_json_text(job, "name"), step->name) != 0)) { /* the name may look like an id */
         step->action = WEIR_APPLY_SUBMIT;
         rc = is_named_for_reset(plan, step->name) ? WEIR_OK : check_new_job(plan, step->name, err);
     } else if (rc == WEIR_OK) {
@@ -375,14 +410,23 @@ static enum weir_rc plan_files(struct weir_apply_plan *plan, const char *dir, co
     return WEIR_OK;
 }
 
+static bool is_listed(const struct weir_apply_plan *plan, const json_t *job)
+{
+    for (size_t i = 0; i < plan->nsteps; i++) {
+        if (strcmp(plan->steps[i].job_id, weir_json_text(job, "jid")) == 0) {
+            return true;
+        }
+    }
+    return find_step(plan, weir_json_text(job, "name")) != NULL;
+}
+
 static void plan_unlisted(struct weir_apply_plan *plan, const json_t *assigned)
 {
     json_t *job;
     size_t i;
     json_array_foreach(assigned, i, job)
     {
-        const struct weir_apply_step *listed = find_step(plan, weir_json_text(job, "name"));
-        if (strcmp(weir_json_text(job, "project"), plan->project) != 0 || listed != NULL) {
+        if (strcmp(weir_json_text(job, "project"), plan->project) != 0 || is_listed(plan, job)) {
             continue;
         }
         struct weir_apply_step *step = add_step(plan);

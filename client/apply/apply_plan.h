@@ -23,6 +23,8 @@ enum weir_apply_action {
 struct weir_apply_step {
     enum weir_apply_action action;
     const char *name, *file, *job_id, *note; /* each may be "" */
+    const char *view_id;                     /* of the materialized view that the job maintains, or "" */
+    bool replaces_view;
     bool is_sql;
     bool is_reset;       /* it is released without its state */
     bool is_assigned;    /* the job belongs to the project already */

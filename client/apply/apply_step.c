@@ -96,6 +96,24 @@ static enum weir_rc assign(struct run *run, const char *project, struct weir_err
     return send_take(run, "PUT", "/project", body, NULL, err) != NULL ? WEIR_OK : err->rc;
 }
 
+/* The new job of a materialized view takes the old one's place in the project. */
+static void follow_view_job(struct run *run, const json_t *answer)
+{
+    struct weir_error ignored; /* the old job would only be reported as unlisted */
+    if (run->step->is_assigned) {
+        (void)assign(run, "", &ignored);
+    }
+    run->step->is_assigned = false;
+    json_t *result;
+    size_t i;
+    json_array_foreach(json_object_get(answer, "results"), i, result)
+    {
+        if (json_object_get(result, "viewId") != NULL) {
+            run->step->job_id = weir_arena_strdup(run->plan->arena, weir_json_text(result, "jobId"));
+        }
+    }
+}
+
 static enum weir_rc submit(struct run *run, struct weir_error *err)
 {
     struct weir_apply_step *step = run->step;
@@ -118,7 +136,9 @@ static enum weir_rc submit(struct run *run, struct weir_error *err)
         rc = weir_gateway_call_json(gateway, &request, &answer, err);
         weir_buf_fini(&path);
     }
-    if (rc == WEIR_OK) {
+    if (rc == WEIR_OK && step->view_id[0] != '\0') {
+        follow_view_job(run, answer);
+    } else if (rc == WEIR_OK) {
         rc = weir_remote_job_find(gateway, step->name, &job, err);
         step->job_id = weir_arena_strdup(run->plan->arena, weir_json_text(job, "jid"));
     }

@@ -1,6 +1,7 @@
 #include "common/layout/state_key.h"
 
 #include "common/base/assert.h"
+#include "common/base/base64.h"
 #include "common/base/hash.h"
 #include "common/data/datetime.h"
 #include "common/data/number.h"
@@ -67,6 +68,13 @@ static bool read_decimal(struct weir_slice text, struct weir_value *value)
     return weir_decimal_read(text, WEIR_DECIMAL_PRECISION_MAX, value->type.scale, &value->u.decimal) == WEIR_OK;
 }
 
+static bool read_base64(struct weir_slice text, struct weir_arena *arena, struct weir_value *value)
+{
+    uint8_t *bytes = weir_arena_alloc(arena, text.len + 1);
+    value->u.str.data = bytes;
+    return weir_base64_read(text, bytes, &value->u.str.len);
+}
+
 static bool is_readable(enum weir_type_id id)
 {
     return id == WEIR_TYPE_BOOLEAN || weir_type_is_numeric(id) || weir_type_is_string(id) || weir_type_is_time(id);
@@ -103,6 +111,7 @@ static bool read_value(struct weir_slice text, struct weir_value *value)
 
 struct parser {
     struct weir_key_columns columns;
+    struct weir_arena *arena;
     struct weir_value *values;   /* of the reading that is being tried */
     struct weir_value *readings; /* the complete ones, one after the other */
     uint32_t nreadings, tries;
@@ -126,7 +135,8 @@ static void try_value(struct parser *parser, uint32_t column, struct weir_slice 
         read_from(parser, column + 1, behind);
     }
     parser->values[column] = (struct weir_value){.type = field->type};
-    if (read_value(text, &parser->values[column])) {
+    bool is_base64 = parser->columns.uses_base64 && field->type.id == WEIR_TYPE_VARBINARY;
+    if (is_base64 ? read_base64(text, parser->arena, &parser->values[column]) : read_value(text, &parser->values[column])) {
         read_from(parser, column + 1, behind);
     } else if (!is_null && (parser->refuser == NULL || parser->refuser < field)) {
         parser->refuser = field;
@@ -227,6 +237,7 @@ enum weir_rc weir_state_key_parse(struct weir_key_columns columns, struct weir_s
         }
     }
     struct parser parser = {.columns = columns,
+                            .arena = arena,
                             .values = weir_arena_alloc(arena, columns.count * sizeof(*parser.values)),
                             .readings = weir_arena_alloc(arena, columns.count * sizeof(*parser.values) * WEIR_STATE_KEY_READINGS_MAX)};
     if (text.data != NULL) {

@@ -19,6 +19,7 @@ struct weir_key_columns {
     const struct weir_field *fields; /* with the names that people know */
     uint32_t count;
     uint32_t nspread; /* the first so many decide which subtask has a key */
+    bool uses_base64; /* BYTES are written as in JSON, and not as they are */
 };
 
 /* True if the operator has states whose entries can be found by a key. */

@@ -21,6 +21,8 @@
 #define WEIR_MARK_VIEW_DEFINITION "$view.definition"
 /* Of a source: an encoded weir_view_snapshot. */
 #define WEIR_MARK_VIEW_SNAPSHOT "$view.snapshot"
+/* Of a generated source in a rebuild: so many rows are due at once, since at its rate it would never catch up. */
+#define WEIR_MARK_VIEW_BACKLOG "$view.backlog"
 
 /* A query that exceeds one of these runs as a job. */
 enum {

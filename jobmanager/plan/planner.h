@@ -96,6 +96,7 @@ struct weir_planner {
     bool runs_in_one_go;
     bool keeps_scans_apart;      /* the rule `rescan` has repeated scans, which `share` must not undo */
     struct weir_bound_chain *chains; /* the calls of HOSTED that were bound (bind_hosted.c) */
+    bool fills_view;             /* the job's sink is a materialized view */
     bool sources_end;            /* all of the job's; known once the job has all its rels */
 };
 

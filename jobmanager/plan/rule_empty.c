@@ -58,10 +58,17 @@ static const struct weir_rel *unite_with_empty(struct weir_planner *planner, con
     return weir_rel_make2(planner, agg, weir_rel_make1(planner, if_empty, copy), (struct weir_rel){.kind = WEIR_REL_UNION, .pos = agg->pos});
 }
 
+/* A materialized view should equal its batch query. But a TTL would expire the join's one row, and a user's
+ * aggregate may be unable to retract. */
+static bool needs_row(const struct weir_planner *planner, const struct weir_rel *agg)
+{
+    return weir_planner_is_batch(planner) || (planner->fills_view && planner->options.state_ttl_ms == 0 && !calls_users_code(agg));
+}
+
 const struct weir_rel *weir__rule_empty(struct weir_pass *pass, const struct weir_rel *rel)
 {
     struct weir_planner *planner = pass->planner;
-    if (!weir_planner_is_batch(planner) || rel->kind != WEIR_REL_AGG || rel->u.agg.keys.count > 0 || rel->u.agg.defaulted) {
+    if (rel->kind != WEIR_REL_AGG || rel->u.agg.keys.count > 0 || rel->u.agg.defaulted || !needs_row(planner, rel)) {
         return rel;
     }
     struct weir_rel draft = *rel;

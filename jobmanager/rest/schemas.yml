@@ -898,10 +898,11 @@ MaterializedViews:
   properties: {views: {type: array, items: {$ref: '#/MaterializedView'}}}
 MaterializedView:
   type: object
-  required: [database, name, status, timestamp, jobId, jobName, next]
+  required: [database, name, status, timestamp, jobId, jobName, next, nextJobId, id]
   properties: {database: {type: string}, name: {type: string}, status: {enum: [STARTING, RUNNING, FINISHED, STOPPED, FAILED]},
                timestamp: {type: [integer, 'null'], description: When the served checkpoint began.},
                jobId: {type: [string, 'null']}, jobName: {type: [string, 'null']},
+               id: {type: string, description: A view that is dropped and created again gets another.}, nextJobId: {type: [string, 'null']},
                next: {type: [string, 'null'], description: A sentence about the job that is to replace the serving one.}}
 ViewRows:
   type: object
@@ -1089,7 +1090,8 @@ SqlResult:
                summary: {type: string}, triggerId: {type: string}, grows: {type: boolean, description: Whether some of the job's state grows without end.},
                checkpoints: {type: boolean, description: Whether the job takes checkpoints.},
                column: {type: integer, description: Where a query begins in its line.},
-               view: {type: string, description: The materialized view that the job maintains.},
+               view: {type: string, description: The materialized view that the job maintains.}, viewId: {type: string},
+               replaces: {type: boolean, description: Whether the view's statement has OR REPLACE.},
                sink: {type: [string, 'null'], description: 'In a preview, the table that would get the rows.'}}
 Column: {type: object, required: [name, type], properties: {name: {type: string}, type: {type: string}, nullable: {type: boolean}}}
 SqlRows:

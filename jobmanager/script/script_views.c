@@ -16,6 +16,8 @@
 #include "jobmanager/script/script_release.h"
 #include "jobmanager/view/rebuild.h"
 
+#include <inttypes.h>
+
 enum { WAIT_MS_MAX = 4000, NAME_ID_BYTES = 8 }; /* after that wait, the client repeats its request */
 
 struct view_run {
@@ -222,6 +224,31 @@ static void submit_renamed(struct view_run *run)
     submit(run);
 }
 
+/* How far the job has read the table, according to its latest samples. */
+static int64_t sum_positions(const struct weir_job_view *job, const char *table)
+{
+    int64_t sum = 0;
+    for (const struct weir_task_view *task = job->tasks; task < job->tasks + job->ntasks; task++) {
+        const struct weir_opspec *op = job->graph->vertices[task->vertex].ops[0];
+        bool reads_table = task->sample != NULL && op->tag == WEIR_OP_SOURCE && strcmp(op->u.io.table->name, table) == 0;
+        for (uint32_t i = 0; reads_table && i < task->sample->nsplits; i++) {
+            sum += task->sample->splits[i].position > 0 ? task->sample->splits[i].position : 0;
+        }
+    }
+    return sum;
+}
+
+static void mark_backlogs(const struct weir_job_view *serving, struct weir_jobgraph *graph)
+{
+    for (uint32_t v = 0; v < graph->nvertices; v++) {
+        const struct weir_opspec *op = graph->vertices[v].ops[0];
+        if (op->tag == WEIR_OP_SOURCE && weir_table_facts(op->u.io.table).makes_up_rows) {
+            const char *rows = weir_arena_fmt(graph->arena, "%" PRId64, sum_positions(serving, op->u.io.table->name));
+            weir_graph_set_option(graph, op, WEIR_MARK_VIEW_BACKLOG, rows);
+        }
+    }
+}
+
 static void replace(struct view_run *run, struct weir_jm_view_jobs_of view)
 {
     const struct weir_jobgraph *graph = run->result->graph;
@@ -229,8 +256,10 @@ static void replace(struct view_run *run, struct weir_jm_view_jobs_of view)
     struct weir_job_view serving = {0};
     (void)weir_jm_job_find(run->jm, weir_slice_str(view.serving->id), &serving);
     bool starts_empty = graph->settings.start.dir == NULL;
+    const struct weir_meta_ckpt *served = weir_meta_ckpt_newest(view.serving);
+    bool has_finished = served == NULL || served->last; /* so its input is read again */
     note_leftovers(run->jm, view.candidate, notices, run->result->pos);
-    if (starts_empty && !graph->bounded && weir_rebuild_is_needless(serving.graph, graph)) {
+    if (starts_empty && !has_finished && weir_rebuild_is_needless(serving.graph, graph)) {
         release(run, &serving);
     } else if (starts_empty && weir_rebuild_check_sources(serving.graph, graph, &run->err) != WEIR_OK) {
         fail(run, run->err.rc);
@@ -241,6 +270,7 @@ static void replace(struct view_run *run, struct weir_jm_view_jobs_of view)
                          "`%s` keeps its present query until the new job has caught up; SHOW MATERIALIZED VIEWS shows the progress",
                          view.entry->name);
         note_leftovers(run->jm, view.serving, notices, run->result->pos);
+        mark_backlogs(&serving, run->result->graph);
         submit_renamed(run);
     }
 }

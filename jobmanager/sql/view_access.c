@@ -59,7 +59,7 @@ bool weir_view_access_prepare(struct weir_sql_session *session, struct weir_plan
         ends &= sinks.items[i]->traits->ends;
         if (weir_view_id(sinks.items[i]->u.sink.table) != 0) {
             prepare_writer(session, planner, sinks.items[i]);
-            writes_view = true;
+            planner->fills_view = writes_view = true;
         }
     }
     struct weir_rels rels = weir_rels_below(planner, sinks);

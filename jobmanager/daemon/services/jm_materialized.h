@@ -28,6 +28,7 @@ struct weir_view_status {
     int64_t as_of_ms;   /* when the served checkpoint began; 0: there is none */
     const char *job_id, *job_name;
     const char *next; /* a sentence about the job that is to replace the serving one */
+    const char *next_job_id;
 };
 
 struct weir_view_status weir_jm_view_status(const struct weir_jm *jm, uint64_t view_id, struct weir_arena *arena);

@@ -67,6 +67,7 @@ struct weir_view_status weir_jm_view_status(const struct weir_jm *jm, uint64_t v
         .as_of_ms = served != NULL ? served->began_ms : 0,
         .job_id = job != NULL ? weir_arena_strdup(arena, job->id) : NULL,
         .job_name = job != NULL ? weir_arena_strdup(arena, job->name) : NULL,
+        .next_job_id = view.serving != NULL && view.candidate != NULL ? weir_arena_strdup(arena, view.candidate->id) : NULL,
         .next = view.serving != NULL && view.candidate != NULL ? describe_candidate(jm, view.candidate, arena) : NULL};
 }
 

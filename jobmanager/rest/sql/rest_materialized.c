@@ -23,10 +23,11 @@ void weir_rest_materialized_list(struct weir_rest_request *request)
             continue;
         }
         struct weir_view_status status = weir_jm_view_status(request->jm, entry->view_id, arena);
-        json_array_append_new(views, json_pack("{s:o, s:o, s:s, s:o, s:s?, s:o, s:o}", "database", text_or_null(entry->database), "name",
-                                               text_or_null(entry->name), "status", status.status, "timestamp",
+        json_array_append_new(views, json_pack("{s:o, s:o, s:s, s:o, s:s?, s:o, s:o, s:s?, s:s}", "database", text_or_null(entry->database),
+                                               "name", text_or_null(entry->name), "status", status.status, "timestamp",
                                                status.as_of_ms != 0 ? json_integer(status.as_of_ms) : json_null(), "jobId", status.job_id,
-                                               "jobName", text_or_null(status.job_name), "next", text_or_null(status.next)));
+                                               "jobName", text_or_null(status.job_name), "next", text_or_null(status.next), "nextJobId",
+                                               status.next_job_id, "id", weir_arena_fmt(arena, "%016" PRIx64, entry->view_id)));
     }
     weir_arena_destroy(arena);
     weir_rest_reply_json_take(request, 200, json_pack("{s:o}", "views", views));

@@ -157,6 +157,8 @@ static json_t *result_of(const struct weir_sql_result *result, const char *job_i
     const struct weir_table_spec *view = result->graph != NULL ? weir_view_of_job(result->graph, NULL) : NULL;
     if (view != NULL) {
         (void)json_object_set_new(object, "view", text_or_null(view->name));
+        (void)json_object_set_new(object, "viewId", text_or_null(weir_table_option(view, WEIR_MARK_VIEW)));
+        (void)json_object_set_new(object, "replaces", json_boolean(result->replaces_view));
     }
     if (result->kind == WEIR_SQL_RESULT_SELECT) {
         (void)json_object_set_new(object, "column", json_integer(result->pos.column));

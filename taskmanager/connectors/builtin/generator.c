@@ -1,7 +1,9 @@
 #include "taskmanager/connectors/builtin/generator.h"
 
 #include "common/base/assert.h"
+#include "common/data/number.h"
 #include "common/plan/samples.h"
+#include "common/plan/view_table.h"
 
 enum { MEM_FULL_WAIT_MS = 10, SPLIT_BYTES = 8 };
 
@@ -58,6 +60,15 @@ static uint64_t split_rows(const struct weir_generator *gen, const struct gen_sp
                                            : (gen->rows_max - split->index - 1) / split->of + 1;
 }
 
+/* The serving job has gone on while this one was starting. */
+static uint64_t backlog_rows(const struct weir_generator *gen)
+{
+    enum { START_S = 10 };
+    const char *text = weir_table_option(gen->ctx->table, WEIR_MARK_VIEW_BACKLOG);
+    int64_t rows = 0;
+    return text != NULL && weir_i64_read(weir_slice_str(text), &rows) == WEIR_OK ? (uint64_t)rows + START_S * gen->rows_per_second : 0;
+}
+
 /* Rows that are due by now, in all; *out_wait_ms: how long until one more is. */
 static uint64_t rows_due(const struct weir_generator *gen, struct gen_split *split, int64_t now_ns, int64_t *out_wait_ms)
 {
@@ -67,7 +78,8 @@ static uint64_t rows_due(const struct weir_generator *gen, struct gen_split *spl
     }
     if (!split->pacing) {
         split->pacing = true;
-        split->paced_from = split->next;
+        uint64_t backlog = backlog_rows(gen) / split->of;
+        split->paced_from = split->next > backlog ? split->next : backlog;
         split->paced_from_ns = now_ns;
     }
     unsigned __int128 elapsed_ns = (unsigned __int128)(now_ns - split->paced_from_ns);

@@ -9,7 +9,7 @@ struct weir_key_columns weir_view_key_columns(const struct weir_table_spec *tabl
         fields[i] = *weir_schema_field(weir_table_physical(table), keys.columns[i]);
         fields[i].type.not_null = false;
     }
-    return (struct weir_key_columns){fields, keys.count, keys.count};
+    return (struct weir_key_columns){.fields = fields, .count = keys.count, .nspread = keys.count};
 }
 
 /* The values that one key column may have. */

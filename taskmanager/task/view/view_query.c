@@ -36,8 +36,9 @@ enum weir_rc weir_view_query_rows(const struct weir_view_query *query, struct we
     if (key.data != NULL && layout->spec.counts_rows) {
         return weir_error_set(err, WEIR_INVALID, "it has no key; declare a PRIMARY KEY, or send a SELECT to /sql");
     }
-    if ((key.data != NULL &&
-         weir_state_key_parse(weir_view_key_columns(&table, layout, query->arena), key, query->arena, &keys, err) != WEIR_OK) ||
+    struct weir_key_columns columns = weir_view_key_columns(&table, layout, query->arena);
+    columns.uses_base64 = true;
+    if ((key.data != NULL && weir_state_key_parse(columns, key, query->arena, &keys, err) != WEIR_OK) ||
         weir_format_find("json")->encoder_create(&table, &encoder, err) != WEIR_OK) {
         return err->rc;
     }

@@ -60,6 +60,7 @@ class Views(unittest.TestCase):
             "by_name": "SELECT SUM(n) AS total, name FROM orders GROUP BY name",
             "by_two": "SELECT id, name, COUNT(*) AS c FROM orders GROUP BY name, id HAVING COUNT(*) % 3 <> 0",
             "whole": "SELECT COUNT(*) AS c, MAX(n) AS most FROM orders",
+            "no_input": "SELECT COUNT(*) AS c, MAX(n) AS most FROM orders WHERE n < 0",
             "repeats": "SELECT name, id % 2 AS odd FROM orders",
             "keyless": "SELECT COUNT(*) % 4 AS c FROM orders GROUP BY id",
             "joined": "SELECT a.id, b.n FROM orders a LEFT JOIN orders b ON a.n = b.id + 900",
@@ -92,6 +93,32 @@ class Views(unittest.TestCase):
         self.assertEqual(self.cluster.get("/overview")["slots-available"], 0)
         join = "SELECT id, total FROM by_two JOIN by_name USING (name)"
         self.assertCountEqual(select(self.cluster, join), oracle.execute(join).fetchall())
+
+    def test_apply_rebuilds_a_changed_view_of_a_paced_table(self) -> None:
+        self.start()
+        folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+
+        def apply(create: str, below: int) -> str:
+            (folder / "few.sql").write_text(numbers(10**9, 50) + f"""SET 'execution.checkpointing.interval' = '100 ms';
+                {create} MATERIALIZED VIEW few AS SELECT ENCODE(CHR(97 + n % 2), 'UTF-8') AS k, COUNT(*) AS c FROM numbers WHERE n < {below}
+                GROUP BY ENCODE(CHR(97 + n % 2), 'UTF-8')""")
+            return str(self.cluster.weir("apply", folder, "--project", "shop", "--prune").stdout)
+
+        self.assertEqual(apply("CREATE", 100), "submitted  few\n")
+        self.await_rows("few", [("YQ==", 50), ("Yg==", 50)])
+        self.assertRegex(apply("CREATE", 10), "^refused .* write CREATE OR REPLACE")
+        for below in (10, 20):
+            self.assertRegex(apply("CREATE OR REPLACE", below), "^submitted  few: replaces.*\n$")
+            self.assertEqual(apply("CREATE OR REPLACE", below), "unchanged  few\n")
+            await_served(self.cluster, "few")
+            self.assertEqual(lookup(self.cluster, "few", "YQ=="), [("YQ==", below // 2)])
+        name = status(self.cluster, "few")["jobName"]
+        self.assertIn("submitted  few", apply("CREATE /* only a release */ OR REPLACE", 20))
+        await_served(self.cluster, "few")
+        self.assertEqual(status(self.cluster, "few")["jobName"], name)
+        run(self.cluster, "DROP MATERIALIZED VIEW few")
+        self.assertIn("submitted  few\n", apply("CREATE", 1))
+        self.await_rows("few", [("YQ==", 1)])
 
     def test_a_large_view_on_disk_is_read_by_key_and_scanned(self) -> None:
         count = 400_000

@@ -133,11 +133,19 @@ struct report {
     int errnum;
 };
 
+/* Linux may give each session an equal share of the CPU, so a hundred of them would starve the daemons.
+ * A host therefore gets its own session only if there may be a terminal to leave. */
+static bool start_group(void)
+{
+    bool has_no_terminal = open("/dev/tty", O_RDONLY | O_NONBLOCK | O_CLOEXEC) < 0 && errno == ENXIO;
+    return has_no_terminal ? setpgid(0, 0) == 0 : setsid() >= 0;
+}
+
 /* The kernel signals the owner of a pipe's reading end when the last writer is gone (CONFINE-1). */
 static bool tie_to_parent(int life_fd)
 {
     pid_t self = (pid_t)syscall(SYS_getpid);
-    return setsid() >= 0 && fcntl(life_fd, F_SETOWN, -self) == 0 && fcntl(life_fd, F_SETSIG, SIGKILL) == 0 &&
+    return start_group() && fcntl(life_fd, F_SETOWN, -self) == 0 && fcntl(life_fd, F_SETSIG, SIGKILL) == 0 &&
            fcntl(life_fd, F_SETFL, O_ASYNC | O_NONBLOCK) == 0;
 }
 

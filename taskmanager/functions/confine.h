@@ -1,7 +1,7 @@
 /*
  * Starts a program so that a fault in it harms little. Every function may block; any thread.
  *
- * [CONFINE-1] The program leads a new session, which neither it nor its children can leave. So one
+ * [CONFINE-1] The program leads a new process group without a terminal, which neither it nor its children can leave. So one
  *     signal to its process group ends them all. The kernel sends that signal when this process dies.
  * [CONFINE-2] It has only the given environment and descriptors, no capabilities and no core files.
  *     It is the first choice of the kernel's OOM killer.

@@ -20,6 +20,7 @@ enum weir_python_command {
     WEIR_PYTHON_WRITE = 5,
     WEIR_PYTHON_PREPARE = 6,
     WEIR_PYTHON_COMMIT = 7,
+    WEIR_PYTHON_FINISH = 8,
 };
 
 struct weir_python_link {

@@ -150,9 +150,17 @@ static enum weir_rc restore(struct weir_sink *sink, uint64_t checkpoint, struct 
     return commit(sink, checkpoint, err);
 }
 
+/* Unlike a failure of CLOSE, one of FINISH fails the task: close() may be what writes the last rows. */
+static enum weir_rc close_sink(struct sink *self, struct weir_error *err)
+{
+    (void)weir__python_begin(&self->link, WEIR_PYTHON_FINISH);
+    return weir__python_call(&self->link, NULL, err);
+}
+
 static enum weir_rc finish(struct weir_sink *sink, struct weir_error *err)
 {
-    return flush_rows((struct sink *)sink, 0, err) == WEIR_OK ? commit(sink, 0, err) : err->rc;
+    struct sink *self = (struct sink *)sink;
+    return flush_rows(self, 0, err) == WEIR_OK && commit(sink, 0, err) == WEIR_OK ? close_sink(self, err) : err->rc;
 }
 
 /* An attempt that only drains is the last one, so it must abort what is left. */
@@ -160,6 +168,9 @@ static enum weir_rc drain(struct weir_sink *sink, struct weir_error *err)
 {
     struct sink *self = (struct sink *)sink;
     const struct weir_conn_ctx *ctx = self->link.ctx;
+    if (self->is_started) {
+        return close_sink(self, err);
+    }
     return ctx->hosts != NULL && (ctx->table->call->description.flags & WEIR_FUNCTION_RECOVERS) != 0 ? start(self, err) : WEIR_OK;
 }
 

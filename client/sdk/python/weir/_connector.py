@@ -10,7 +10,7 @@ from ._types import Type
 from ._values import Columns
 from ._wire import Error, u32
 
-LIST, ASSIGN, POLL, START, WRITE, PREPARE, COMMIT = range(1, 8)
+LIST, ASSIGN, POLL, START, WRITE, PREPARE, COMMIT, FINISH = range(1, 9)
 
 
 class Code:

@@ -15,7 +15,7 @@ import re
 from typing import Any, get_args
 
 from . import _types as sql
-from ._connector import COMMIT, PREPARE, START, WRITE, Code, Connector
+from ._connector import COMMIT, FINISH, PREPARE, START, WRITE, Code, Connector
 from ._function import RECOVERS, RETRACTS, SINK
 from ._hints import is_plain_dict, names_no_type, type_of
 from ._pace import Pace
@@ -74,7 +74,13 @@ class Sink(Connector):
         self._instance: Any = None
         self._loop: Any = None
         self._prefix, self._transactions, self._has_rows = "", 0, False
-        self.on_open, self.on_close = self._open, lambda: self._call("close")
+        self.on_open, self.on_close = self._open, self._close
+
+    def _close(self) -> None:
+        try:
+            self._call("close")
+        finally:
+            self._instance = None
 
     def _open(self) -> None:
         self._instance, self._main = self.code.create()
@@ -130,4 +136,6 @@ class Sink(Connector):
             reply = self._prepare()
         elif command == COMMIT:
             self._call("commit", *pickle.loads(reader.blob())[: 1 + self._commit_takes_result()])
+        elif command == FINISH:
+            self._close()
         return pace.progress(done) + self.no_rows + reply

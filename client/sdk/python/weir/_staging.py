@@ -52,6 +52,7 @@ def _scalar_type(name: str, known: list[Any]) -> Type:
 
 def _infer(name: str, values: Sequence[Any]) -> tuple[Type, Sequence[Any]]:
     """The type that fits all values, and the values with each ROW as a tuple."""
+    values = [None if type(value).__name__ in ("NaTType", "NAType") else value for value in values]  # the NULLs of pandas
     known = [value for value in values if value is not None]
     if not known:
         return sql.STRING, values
@@ -83,8 +84,21 @@ def _write_rows(data: Sequence[Any], file: IO[bytes]) -> None:
     _arrow.write_stream(_arrow.stream_of(batches, _arrow.schema_of(of)), file)
 
 
+def _refuse_column(name: str, of: object) -> Error:
+    return Error(f"the column '{name}' has the type {of}, which SQL lacks; convert it, for example to a string")
+
+
+def _has_extension(pa: Any, of: Any) -> bool:
+    """The values of an extension type, such as a period of pandas, mean something else than what they are stored as."""
+    parts = [of.value_type] if pa.types.is_dictionary(of) else [of.field(index).type for index in range(of.num_fields)]
+    return isinstance(of, pa.BaseExtensionType) or any(_has_extension(pa, part) for part in parts)
+
+
 def _write_pyarrow(pa: Any, data: Any, file: IO[bytes]) -> None:
     reader = pa.RecordBatchReader.from_stream(data)
+    for field in reader.schema:
+        if _has_extension(pa, field.type):
+            raise _refuse_column(field.name, field.type)
     schema = pa.schema([field.with_type(field.type.value_type) if pa.types.is_dictionary(field.type) else field for field in reader.schema])
     with pa.ipc.new_stream(file, schema) as writer:
         for batch in reader:
@@ -100,6 +114,9 @@ def _write_pyarrow(pa: Any, data: Any, file: IO[bytes]) -> None:
 
 def _write_polars(pl: Any, data: Any, file: IO[bytes]) -> None:
     frame = data.lazy().collect()
+    for name, of in frame.schema.items():
+        if of == pl.Object or hasattr(of, "ext_name"):
+            raise _refuse_column(name, of)
     frame = frame.cast({name: pl.String for name, of in frame.schema.items() if of in (pl.Categorical, pl.Enum)})
     step = min(_BATCH_ROWS, _BATCH_BYTES * len(frame) // (frame.estimated_size() + 1) + 1)
     for start in range(0, len(frame) or 1, step):

@@ -192,6 +192,27 @@ def test_failures_have_the_traceback() -> None:
         weir.Job("fails").from_data([1]).filter(lambda f0: held.locked()).collect()
 
 
+def test_columns_without_a_sql_type_are_refused() -> None:
+    for frame in (pd.DataFrame({"c": pd.period_range("2024-01", periods=2, freq="M")}), pd.DataFrame({"c": pd.cut([1], [0, 2])}), pl.DataFrame({"c": [object()]})):
+        with pytest.raises(weir.Error, match="the column 'c' has the type"):
+            weir.sql("SELECT * FROM t", t=frame)
+    assert [row.f0 for row in weir.sql("SELECT * FROM t", t=[pd.Timestamp(NOON), pd.NaT])] == [NOON, None]
+
+
+def test_a_sink_that_cannot_close_fails_its_job() -> None:
+    class Full:
+        def write(self, rows: list[int]) -> None:
+            self.rows = rows
+
+        def close(self) -> None:
+            raise OSError("disk full")
+
+    job = weir.Job("full")
+    job.from_data([1]).sink(Full)
+    with pytest.raises(weir.JobError, match="disk full"):
+        job.run()
+
+
 def test_another_python_is_refused(monkeypatch: Any) -> None:
     stream = weir.Job("old").from_data([1]).filter(lambda f0: True)
     monkeypatch.setattr("weir._notebook.PYTHON_VERSION", "3.1")

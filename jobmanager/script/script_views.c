@@ -68,14 +68,22 @@ static bool try_wait(struct view_run *run)
     return waits;
 }
 
-static void submit(struct view_run *run)
+/* Encodes the graph again, with its marks. False: the statement has failed. */
+static bool try_encode(struct view_run *run)
 {
     struct weir_jobgraph *graph = run->result->graph;
     weir_buf_clear(&run->job->graph);
     if (weir_jm_graph_encode(graph, graph->settings.level, &run->job->graph, &run->err) != WEIR_OK) {
         fail(run, run->err.rc);
-    } else {
-        weir_jm_graph_submit(run->jm, run->job->id, graph, weir_buf_slice(&run->job->graph), run->script->hash, finish, run);
+        return false;
+    }
+    return true;
+}
+
+static void submit(struct view_run *run)
+{
+    if (try_encode(run)) {
+        weir_jm_graph_submit(run->jm, run->job->id, run->result->graph, weir_buf_slice(&run->job->graph), run->script->hash, finish, run);
     }
 }
 
@@ -192,6 +200,9 @@ static void release_on_opened(void *ctx, const struct weir_release_outcome *outc
 static void release(struct view_run *run, const struct weir_job_view *serving)
 {
     struct weir_script *script = run->script;
+    if (!try_encode(run)) {
+        return;
+    }
     weir_script_release_describe(script, (uint32_t)(run->job - script->jobs), script->plan->problems.arena, &run->release);
     run->release.graph = weir_buf_slice(&run->job->graph);
     const struct weir_release_order order = {.user = run->user,
@@ -249,6 +260,34 @@ static void mark_backlogs(const struct weir_job_view *serving, struct weir_jobgr
     }
 }
 
+/* `weir release` may have changed the query for future rows only. Such a job lacks this mark, or has another job's. */
+static const char equals_query_mark[] = WEIR_MARK_VIEW ".job";
+
+static void mark_as_equal_to_query(struct weir_jobgraph *graph, const char *job_id)
+{
+    for (uint32_t v = 0; v < graph->nvertices; v++) {
+        const struct weir_opspec *last = graph->vertices[v].ops[graph->vertices[v].nops - 1];
+        if (last->tag == WEIR_OP_SINK && graph->settings.start.dir == NULL) {
+            weir_graph_set_option(graph, last, equals_query_mark, weir_arena_strdup(graph->arena, job_id));
+        }
+    }
+}
+
+static bool equals_query(const struct weir_job_view *job)
+{
+    const char *marked = weir_table_option(weir_view_of_job(job->graph, NULL), equals_query_mark);
+    return marked != NULL && strcmp(marked, job->id) == 0;
+}
+
+static void note_parallelism(struct view_run *run, const struct weir_job_view *serving)
+{
+    uint32_t before = weir_jobgraph_slots(serving->graph), after = weir_jobgraph_slots(run->result->graph);
+    if (before != after) {
+        weir_sql_problem(&run->script->plan->notices, run->result->pos,
+                         "the view's parallelism changes from %u to %u, which 'parallelism.default' sets", before, after);
+    }
+}
+
 static void replace(struct view_run *run, struct weir_jm_view_jobs_of view)
 {
     const struct weir_jobgraph *graph = run->result->graph;
@@ -259,7 +298,8 @@ static void replace(struct view_run *run, struct weir_jm_view_jobs_of view)
     const struct weir_meta_ckpt *served = weir_meta_ckpt_newest(view.serving);
     bool has_finished = served == NULL || served->last; /* so its input is read again */
     note_leftovers(run->jm, view.candidate, notices, run->result->pos);
-    if (starts_empty && !has_finished && weir_rebuild_is_needless(serving.graph, graph)) {
+    note_parallelism(run, &serving);
+    if (starts_empty && !has_finished && equals_query(&serving) && weir_rebuild_is_needless(serving.graph, graph)) {
         release(run, &serving);
     } else if (starts_empty && weir_rebuild_check_sources(serving.graph, graph, &run->err) != WEIR_OK) {
         fail(run, run->err.rc);
@@ -285,6 +325,9 @@ static void fill_view(struct view_run *run, const struct weir_table_spec *table)
     enum weir_view_role namesake = weir_jm_view_role_of_name(jm, graph->name);
     /* A job that is ending, or that is about to serve after a release. */
     bool is_unsettled = view.serving == NULL ? namesake == WEIR_VIEW_OBSOLETE : namesake == WEIR_VIEW_CANDIDATE;
+    bool is_resuming = view.serving != NULL && view.serving->state != WEIR_META_LIVE && view.candidate != NULL &&
+                       weir_meta_job_may_serve(view.candidate) && strcmp(view.candidate->name, view.serving->name) == 0;
+    mark_as_equal_to_query(run->result->graph, run->job->id);
     if (line != NULL) {
         await_release(run, weir_meta_line_newest(line));
     } else if (view.entry == NULL) {
@@ -294,8 +337,11 @@ static void fill_view(struct view_run *run, const struct weir_table_spec *table)
                                  "the materialized view `%s` exists already; write CREATE OR REPLACE to change its query", table->name));
     } else if (has_job && weir_jm_teams_check_shared(jm, run->user, "replace a materialized view", &run->err) != WEIR_OK) {
         fail(run, run->err.rc);
-    } else if (is_unsettled && try_wait(run)) {
+    } else if ((is_unsettled || is_resuming) && try_wait(run)) {
         return;
+    } else if (is_resuming) {
+        fail(run, weir_error_set(&run->err, WEIR_AGAIN, "the last release of `%s` has no checkpoint yet; wait for it, or cancel the job %s",
+                                 table->name, view.candidate->id));
     } else if (view.serving != NULL) {
         replace(run, view);
     } else {

@@ -100,7 +100,7 @@ static enum weir_rc check_can_ask(const struct weir_jm_query *query, const struc
                               "`weir status` shows one", query->job_id);
     }
     if (weir_jm_tm_count(query->jm) == 0) {
-        return weir_error_set(err, WEIR_STATE, "state is read by a TaskManager, and none is registered; start one");
+        return weir_error_set(err, reads_view ? WEIR_AGAIN : WEIR_STATE, "state is read by a TaskManager, and none is registered; start one");
     }
     return WEIR_OK;
 }

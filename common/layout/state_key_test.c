@@ -27,7 +27,7 @@ static struct parsed parse_spread(const char *types, uint32_t unspread, const ch
         at += len + (at[len] == ';');
     }
     struct weir_state_keys keys = {0};
-    parsed.rc = weir_state_key_parse((struct weir_key_columns){fields, count, count - unspread},
+    parsed.rc = weir_state_key_parse((struct weir_key_columns){fields, count, count - unspread, false},
                                      text == NULL ? weir_slice(NULL, 0) : weir_slice_str(text), arena, &keys, &parsed.err);
     struct weir_buf hex = {0};
     for (uint32_t i = 0; i < keys.count; i++) {

@@ -125,14 +125,15 @@ static const char *expected_phrase(const bool *expected)
 static void put_expected(const struct weir_sql_state *state, const bool *expected, struct weir_buf *out)
 {
     const char *names[TOK_KINDS + 1];
-    int all = 0, count = 0;
+    int all = 0, endings = expected[TOK_END_OF_TEXT], count = 0;
     for (int kind = 0; kind < TOK_KINDS; kind++) {
         all += expected[kind] && is_worth_naming(kind);
+        endings += expected[kind] && ends_a_part(kind);
     }
     if (expected[TOK_SLASH] || expected[TOK_IS]) {
         names[count++] = "an operator";
     }
-    bool shows_all = all + count <= EXPECTED_SHOWN_MAX;
+    bool shows_all = all + count <= EXPECTED_SHOWN_MAX || endings + count == 0;
     for (int kind = TOK_NUMBER; kind < TOK_KINDS; kind++) {
         if (expected[kind] && is_worth_naming(kind) && (shows_all || ends_a_part(kind))) {
             names[count++] = weir__sql_token_name(kind);

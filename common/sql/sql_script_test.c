@@ -243,7 +243,7 @@ START_TEST(problems_show_their_line)
                                   "job.sql:3:9: the byte 0xff is not UTF-8; save the script as UTF-8\n"
                                   "    3 | SELECT '?';\n"
                                   "      |         ^\n"
-                                  "job.sql:4:5: expected TABLE, CATALOG, DATABASE, TEMPORARY, VIEW, MODEL, FUNCTION or SYSTEM, found the end of the text\n"
+                                  "job.sql:4:5: expected TABLE, CATALOG, DATABASE, TEMPORARY, VIEW, MODEL, FUNCTION, SYSTEM or MATERIALIZED, found the end of the text\n"
                                   "    4 | DROP\n"
                                   "      |     ^\n");
 

@@ -63,7 +63,7 @@ START_TEST(a_mistake_is_named_with_its_place)
         {SMALLEST "job: [a, {}]", "f:7:10: `job` needs a text"},
         {SMALLEST "job: [a, b, c, d, e, f, g, h, i]", "f:7:6: `job` may name at most 8"},
         {SMALLEST "- x", "f:7:3: a panel needs the key `title`"},
-        {SMALLEST "- {title: a, draw: map, sql: x}", "f:7:3: a panel needs the key `table`"},
+        {SMALLEST "- {title: a, draw: map}", "f:7:3: a panel needs the key `sql`"},
         {SMALLEST "- {draw: doughnut, title: a, sql: x, table: t}", "f:7:10: unknown drawing `doughnut`; expected figure, "},
         {SMALLEST "  width: 13", "f:7:10: `width` counts"},
         {SMALLEST "  red: a > b", "f:7:8: `red` is"},

@@ -82,12 +82,12 @@ static const struct recorded {
     {"GET", "/dashboards/:name", WEIR_REST_VIEWER},
     {"DELETE", "/dashboards/:name", WEIR_REST_OPERATOR},
     {"GET", "/dashboards/:name/panels/:number", WEIR_REST_VIEWER},
-    {"POST", "/sql", WEIR_REST_OPERATOR},
+    {"POST", "/sql", WEIR_REST_READER},
     {"POST", "/sql/check", WEIR_REST_VIEWER},
     {"POST", "/sql/plan", WEIR_REST_OPERATOR},
     {"GET", "/sql/words", WEIR_REST_VIEWER},
-    {"GET", "/sql/results/:id", WEIR_REST_OPERATOR},
-    {"DELETE", "/sql/results/:id", WEIR_REST_OPERATOR},
+    {"GET", "/sql/results/:id", WEIR_REST_READER},
+    {"DELETE", "/sql/results/:id", WEIR_REST_READER},
     {"GET", "/cluster", WEIR_REST_VIEWER},
     {"GET", "/cluster/decommission", WEIR_REST_VIEWER},
     {"POST", "/cluster/decommission", WEIR_REST_OPERATOR},
@@ -106,7 +106,7 @@ static const struct recorded {
     {"GET", "/jobmanager/environment", WEIR_REST_VIEWER},
     {"GET", "/jobmanager/config", WEIR_REST_VIEWER},
     {"GET", "/jobmanager/leader", WEIR_REST_VIEWER},
-    {"GET", "/whoami", WEIR_REST_VIEWER},
+    {"GET", "/whoami", WEIR_REST_ANY_ROLE},
     {"GET", "/jobmanager/log", WEIR_REST_OPERATOR},
     {"GET", "/jobmanager/metrics", WEIR_REST_VIEWER},
     {"GET", "/metrics", WEIR_REST_VIEWER},
@@ -144,6 +144,21 @@ static const struct recorded {
     {"GET", "/taskmanagers/:id/profiler", WEIR_REST_VIEWER},
     {"POST", "/taskmanagers/:id/profiler", WEIR_REST_OPERATOR},
     {"GET", "/taskmanagers/:id/profiler/:file", WEIR_REST_VIEWER},
+    {"GET", "/views/:name", WEIR_REST_READER},
+    {"GET", "/views", WEIR_REST_ANY_ROLE},
+    {"GET", "/v3/info", WEIR_REST_READER},
+    {"GET", "/v3/api_versions", WEIR_REST_READER},
+    {"POST", "/v3/sessions", WEIR_REST_READER},
+    {"GET", "/v3/sessions/:session", WEIR_REST_READER},
+    {"DELETE", "/v3/sessions/:session", WEIR_REST_READER},
+    {"POST", "/v3/sessions/:session/heartbeat", WEIR_REST_READER},
+    {"POST", "/v3/sessions/:session/configure-session", WEIR_REST_READER},
+    {"GET", "/v3/sessions/:session/complete-statement", WEIR_REST_READER},
+    {"POST", "/v3/sessions/:session/statements", WEIR_REST_READER},
+    {"GET", "/v3/sessions/:session/operations/:operation/status", WEIR_REST_READER},
+    {"GET", "/v3/sessions/:session/operations/:operation/result/:token", WEIR_REST_READER},
+    {"POST", "/v3/sessions/:session/operations/:operation/cancel", WEIR_REST_READER},
+    {"DELETE", "/v3/sessions/:session/operations/:operation/close", WEIR_REST_READER},
 };
 
 enum { RECORDED = sizeof(record) / sizeof(record[0]) };
@@ -178,7 +193,8 @@ START_TEST(no_command_of_the_table_is_a_viewers)
     for (const struct weir_rest_route *route = weir_rest_routes; route->method != NULL; route++) {
         bool only_reads = strcmp(route->method, "GET") == 0 || strcmp(route->pattern, "/sql/check") == 0;
         open += route->role == WEIR_REST_OPEN;
-        ck_assert_msg(route->role != WEIR_REST_VIEWER || only_reads, "%s %s", route->method, route->pattern);
+        ck_assert_msg((route->role != WEIR_REST_VIEWER && route->role != WEIR_REST_ANY_ROLE) || only_reads, "%s %s", route->method,
+                      route->pattern);
     }
     ck_assert_int_eq(open, 1);
 }
@@ -201,7 +217,9 @@ START_TEST(data_is_for_operators)
     static const char *const data[] = {"results", "rows", "records", "state", "stdout", "log", "logs"};
     for (const struct weir_rest_route *route = weir_rest_routes; route->method != NULL; route++) {
         for (size_t i = 0; i < sizeof(data) / sizeof(data[0]); i++) {
-            ck_assert_msg(route->role == WEIR_REST_OPERATOR || !has_segment(route->pattern, data[i]), "%s", route->pattern);
+            bool is_own_result = route->role == WEIR_REST_READER && strcmp(route->pattern, "/sql/results/:id") == 0;
+            ck_assert_msg(route->role == WEIR_REST_OPERATOR || is_own_result || !has_segment(route->pattern, data[i]), "%s",
+                          route->pattern);
         }
     }
 }

@@ -20,7 +20,8 @@ START_TEST(the_catalog_and_the_code_agree)
         if (source != NULL) {
             struct weir_table_spec table = {.name = "t", .connector = desc->name};
             ck_assert(weir_conn_find(desc->name)->source == NULL || strcmp(source->connector, desc->name) == 0);
-            ck_assert(source->bounded(&table) == weir_connector_bounded(&table));
+            bool may_end_unplanned = strcmp(desc->name, "python") == 0; /* only the user's generator knows */
+            ck_assert(source->bounded(&table) == (weir_connector_bounded(&table) || may_end_unplanned));
         }
     }
     ck_assert_uint_ge(sources, 4);

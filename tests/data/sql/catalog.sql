@@ -61,7 +61,6 @@ USE default_database; DROP DATABASE shop;
 --> 5 'a.b.c': this name has 3 parts; expected at most catalog.database
 --> 6 'orders': `orders` exists already; drop it first, or write IF NOT EXISTS
 --> 7 'shop': the database `shop` exists already; write IF NOT EXISTS
---> 8 'doubled': `doubled` is a view, not a table
 --> 9 'orders': `orders` is a table, not a view
 --> 10 'orders': `orders` is temporary; use DROP TEMPORARY TABLE
 --> 11 'doubled': `doubled` is not temporary; use DROP VIEW

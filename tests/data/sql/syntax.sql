@@ -60,7 +60,7 @@ CREATE TABLE t (a INT) WITH ('a' = 'b' 'c' = 'd');
 CREATE TABLE t (a INT) CREATE TABLE u (a INT);
 ALTER TABLE t CHANGE a;
 SELECT * FROM t; -- not reported again
---> 2 'TABEL': expected OR, TABLE, CATALOG, DATABASE, TEMPORARY, VIEW, MODEL, FUNCTION or SYSTEM, found 'TABEL'; did you mean TABLE?
+--> 2 'TABEL': expected OR, TABLE, CATALOG, DATABASE, TEMPORARY, VIEW, MODEL, FUNCTION, SYSTEM or MATERIALIZED, found 'TABEL'; did you mean TABLE?
 --> 3 ')': expected a column, WATERMARK or PRIMARY KEY, found ')'; remove the comma before it
 --> 4 ')': expected the column's type, or AS and an expression, found ')'
 --> 5 'from': expected a column, WATERMARK or PRIMARY KEY, found 'from'; if this reserved word is a name, write `from`

@@ -52,6 +52,7 @@ export const SIGN_IN = {
   signedIn: FRAME.signedIn,
   roles: {
     viewer: "Your role is viewer: you can see jobs and machines, but change nothing.",
+    reader: "Your role is reader, which can only query materialized views. The console needs a viewer or an operator.",
     operator: "Your role is operator: you can also run, release and stop jobs.",
   },
   stay: "Stay signed in",

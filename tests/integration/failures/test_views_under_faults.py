@@ -22,7 +22,11 @@ VIEW = """SET 'parallelism.default' = '{parallelism}'; SET 'execution.checkpoint
 
 
 class ViewsUnderFaults(unittest.TestCase):
-    def check(self, rows: list[Row]) -> None:
+    lengths: collections.Counter[int]
+    factor: int
+
+    def check(self, rows: list[Row]) -> int:
+        """Returns how many records the answer covers."""
         lengths: collections.Counter[int] = collections.Counter()
         for partition, _, seen, _, _ in rows:
             lengths[partition] += seen
@@ -33,6 +37,7 @@ class ViewsUnderFaults(unittest.TestCase):
         self.assertEqual(self.lengths - lengths, {}, "the answer is older than the one before")
         self.assertGreaterEqual(factor, self.factor)
         self.lengths, self.factor = lengths, factor
+        return lengths.total()
 
     def read(self) -> None:
         """A read may fail during a fault, but it must not give a wrong answer."""
@@ -70,7 +75,7 @@ class ViewsUnderFaults(unittest.TestCase):
         self.topic = kafka.broker().topic("events", partitions)
         cluster = self.cluster = self.enterContext(Cluster(taskmanagers=2, slots=parallelism + 2, jobmanagers=3, checkpoints=True,
                                                            options=[SHORT_ELECTION, SHORT_HEARTBEAT]))
-        self.lengths: collections.Counter[int] = collections.Counter()
+        self.lengths = collections.Counter()
         self.answers: collections.Counter[str] = collections.Counter()
         self.factor, self.produced, self.stops = 1, 0, threading.Event()
 
@@ -95,7 +100,7 @@ class ViewsUnderFaults(unittest.TestCase):
                 self.stops.set()
         feeder.result()
         self.reader.result()
-        wait_for(lambda: self.check(lookup(cluster, "sums")) or self.lengths.total() == partitions * self.produced, "the view has all rows")
+        wait_for(lambda: self.check(lookup(cluster, "sums")) == partitions * self.produced, "the view has all rows")
         self.assertEqual(self.factor, 5)
         self.assertTrue(all(self.answers[way] for way in ("route", "direct", "job")), self.answers)
 

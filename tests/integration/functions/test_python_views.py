@@ -27,4 +27,5 @@ class PythonViews(LibraryCase):
 
     def test_on_a_cluster(self) -> None:
         with CodeCluster(slots=2, checkpoints=True) as cluster:
+            self.environment["WEIR_TOKEN_FILE"] = str(cluster.secrets / "operator")
             self.assertEqual(self.script(PROGRAM, f"http://{cluster.address}"), PRINTED)

@@ -197,7 +197,12 @@ class Views(unittest.TestCase):
         self.assertRaisesRegex(Refused, "409.*has no job", lookup, self.cluster, "latest")
         run(self.cluster, self.orders + "INSERT INTO latest SELECT id, n FROM orders")
         await_served(self.cluster, "latest")
-        wait_for(lambda: self.append((1, "", 5), (1, "", 6)) or lookup(self.cluster, "latest", 1) == [(1, 6)], "the key has its last row")
+
+        def has_last_row() -> bool:
+            self.append((1, "", 5), (1, "", 6))
+            return lookup(self.cluster, "latest", 1) == [(1, 6)]
+
+        wait_for(has_last_row, "the key has its last row")
         self.await_rows("latest", [])
 
     def test_a_panel_reads_a_view(self) -> None:

@@ -9,6 +9,12 @@
 
 enum { DIRECT_VERTICES_MAX = 16 };
 
+int64_t weir_view_began_ms(const struct weir_table_spec *table)
+{
+    const char *text = weir_table_option(table, WEIR_MARK_VIEW_BEGAN);
+    return text != NULL ? strtoll(text, NULL, 10) : INT64_MAX;
+}
+
 uint64_t weir_view_id(const struct weir_table_spec *table)
 {
     const char *mark = weir_table_option(table, WEIR_MARK_VIEW);

@@ -21,8 +21,8 @@
 #define WEIR_MARK_VIEW_DEFINITION "$view.definition"
 /* Of a source: an encoded weir_view_snapshot. */
 #define WEIR_MARK_VIEW_SNAPSHOT "$view.snapshot"
-/* Of a generated source in a rebuild: so many rows are due at once, since at its rate it would never catch up. */
-#define WEIR_MARK_VIEW_BACKLOG "$view.backlog"
+/* Of a generated source: the wall time at which the view began. Its rate counts from then, or a rebuild would never catch up. */
+#define WEIR_MARK_VIEW_BEGAN "$view.began"
 
 /* A query that exceeds one of these runs as a job. */
 enum {
@@ -34,6 +34,9 @@ enum {
 
 /* 0 if the table is not a materialized view. */
 uint64_t weir_view_id(const struct weir_table_spec *table);
+
+/* INT64_MAX if the table lacks WEIR_MARK_VIEW_BEGAN. */
+int64_t weir_view_began_ms(const struct weir_table_spec *table);
 
 /* How a job stores a view's rows. */
 struct weir_view_layout {

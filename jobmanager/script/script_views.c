@@ -235,27 +235,18 @@ static void submit_renamed(struct view_run *run)
     submit(run);
 }
 
-/* How far the job has read the table, according to its latest samples. */
-static int64_t sum_positions(const struct weir_job_view *job, const char *table)
+static void mark_generated_sources(struct weir_jm *jm, uint64_t view_id, const struct weir_jobgraph *serving, struct weir_jobgraph *graph)
 {
-    int64_t sum = 0;
-    for (const struct weir_task_view *task = job->tasks; task < job->tasks + job->ntasks; task++) {
-        const struct weir_opspec *op = job->graph->vertices[task->vertex].ops[0];
-        bool reads_table = task->sample != NULL && op->tag == WEIR_OP_SOURCE && strcmp(op->u.io.table->name, table) == 0;
-        for (uint32_t i = 0; reads_table && i < task->sample->nsplits; i++) {
-            sum += task->sample->splits[i].position > 0 ? task->sample->splits[i].position : 0;
-        }
+    int64_t began_ms = weir_jm_view_first_submission_ms(jm, view_id);
+    for (uint32_t v = 0; v < serving->nvertices; v++) {
+        const struct weir_opspec *op = serving->vertices[v].ops[0];
+        int64_t marked_ms = op->tag == WEIR_OP_SOURCE ? weir_view_began_ms(op->u.io.table) : INT64_MAX;
+        began_ms = marked_ms < began_ms ? marked_ms : began_ms;
     }
-    return sum;
-}
-
-static void mark_backlogs(const struct weir_job_view *serving, struct weir_jobgraph *graph)
-{
     for (uint32_t v = 0; v < graph->nvertices; v++) {
         const struct weir_opspec *op = graph->vertices[v].ops[0];
         if (op->tag == WEIR_OP_SOURCE && weir_table_facts(op->u.io.table).makes_up_rows) {
-            const char *rows = weir_arena_fmt(graph->arena, "%" PRId64, sum_positions(serving, op->u.io.table->name));
-            weir_graph_set_option(graph, op, WEIR_MARK_VIEW_BACKLOG, rows);
+            weir_graph_set_option(graph, op, WEIR_MARK_VIEW_BEGAN, weir_arena_fmt(graph->arena, "%" PRId64, began_ms));
         }
     }
 }
@@ -299,6 +290,7 @@ static void replace(struct view_run *run, struct weir_jm_view_jobs_of view)
     bool has_finished = served == NULL || served->last; /* so its input is read again */
     note_leftovers(run->jm, view.candidate, notices, run->result->pos);
     note_parallelism(run, &serving);
+    mark_generated_sources(run->jm, view.entry->view_id, serving.graph, run->result->graph);
     if (starts_empty && !has_finished && equals_query(&serving) && weir_rebuild_is_needless(serving.graph, graph)) {
         release(run, &serving);
     } else if (starts_empty && weir_rebuild_check_sources(serving.graph, graph, &run->err) != WEIR_OK) {
@@ -310,7 +302,6 @@ static void replace(struct view_run *run, struct weir_jm_view_jobs_of view)
                          "`%s` keeps its present query until the new job has caught up; SHOW MATERIALIZED VIEWS shows the progress",
                          view.entry->name);
         note_leftovers(run->jm, view.serving, notices, run->result->pos);
-        mark_backlogs(&serving, run->result->graph);
         submit_renamed(run);
     }
 }

@@ -33,6 +33,9 @@ struct weir_view_status {
 
 struct weir_view_status weir_jm_view_status(const struct weir_jm *jm, uint64_t view_id, struct weir_arena *arena);
 
+/* Among the view's jobs that are still listed; INT64_MAX without any. */
+int64_t weir_jm_view_first_submission_ms(const struct weir_jm *jm, uint64_t view_id);
+
 /* Finds the job to read. AGAIN: its first checkpoint is still to come. STATE: none will come. NOT_FOUND. */
 enum weir_rc weir_jm_view_find_readable(const struct weir_jm *jm, uint64_t view_id, const char *name, const struct weir_meta_job **out_job,
                                         struct weir_error *err) WEIR_CHECKED;

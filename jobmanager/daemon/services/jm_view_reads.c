@@ -71,6 +71,17 @@ struct weir_view_status weir_jm_view_status(const struct weir_jm *jm, uint64_t v
         .next = view.serving != NULL && view.candidate != NULL ? describe_candidate(jm, view.candidate, arena) : NULL};
 }
 
+int64_t weir_jm_view_first_submission_ms(const struct weir_jm *jm, uint64_t view_id)
+{
+    const struct weir_meta *meta = weir_dispatcher_meta(jm->dispatcher);
+    for (uint32_t i = 0; i < weir_meta_job_count(meta); i++) {
+        if (weir_meta_job_at(meta, i)->view_id == view_id) {
+            return weir_meta_job_at(meta, i)->submitted_ms;
+        }
+    }
+    return INT64_MAX;
+}
+
 enum weir_rc weir_jm_view_find_readable(const struct weir_jm *jm, uint64_t view_id, const char *name, const struct weir_meta_job **out_job,
                                         struct weir_error *err)
 {

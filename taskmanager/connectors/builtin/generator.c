@@ -1,7 +1,6 @@
 #include "taskmanager/connectors/builtin/generator.h"
 
 #include "common/base/assert.h"
-#include "common/data/number.h"
 #include "common/plan/samples.h"
 #include "common/plan/view_table.h"
 
@@ -60,13 +59,12 @@ static uint64_t split_rows(const struct weir_generator *gen, const struct gen_sp
                                            : (gen->rows_max - split->index - 1) / split->of + 1;
 }
 
-/* The serving job has gone on while this one was starting. */
+/* The rows that earlier jobs of a materialized view have had the time to generate. */
 static uint64_t backlog_rows(const struct weir_generator *gen)
 {
-    enum { START_S = 10 };
-    const char *text = weir_table_option(gen->ctx->table, WEIR_MARK_VIEW_BACKLOG);
-    int64_t rows = 0;
-    return text != NULL && weir_i64_read(weir_slice_str(text), &rows) == WEIR_OK ? (uint64_t)rows + START_S * gen->rows_per_second : 0;
+    int64_t began_ms = weir_view_began_ms(gen->ctx->table), now_ms = weir_clock_wall_ms(gen->ctx->clock);
+    unsigned __int128 rows = now_ms > began_ms ? (unsigned __int128)(now_ms - began_ms) * gen->rows_per_second / 1000 : 0;
+    return rows < INT64_MAX ? (uint64_t)rows : INT64_MAX;
 }
 
 /* Rows that are due by now, in all; *out_wait_ms: how long until one more is. */

@@ -69,8 +69,8 @@ def repeat(read: Callable[[], None]) -> dict[int, list[float]]:
     return latencies
 
 
-def measure(cluster: Cluster, job: str, label: str, reads: list[Callable[[], None]]) -> float:
-    """Prints one line, and returns the CPU seconds of both daemons per answer. They include the view's job."""
+def measure(cluster: Cluster, job: str, label: str, reads: list[Callable[[], None]], job_cpu_s: float = 0) -> float:
+    """Prints one line, and returns the CPU seconds of both daemons per answer. `job_cpu_s`, the cost of a period without readers, is left out."""
     daemons = [cluster.jobmanager, *cluster.taskmanagers]
     before, began_ms = sum(daemon.cpu_s() for daemon in daemons), time.time() * 1e3
     with concurrent.futures.ThreadPoolExecutor(len(reads)) as pool:
@@ -81,7 +81,7 @@ def measure(cluster: Cluster, job: str, label: str, reads: list[Callable[[], Non
                    if one["status"] == "COMPLETED" and one["trigger_timestamp"] > began_ms]
     answers = ", ".join(f"{len(found)} x {status} in a median of {statistics.median(found) * 1e3:.2f} ms" for status, found in merged.items())
     print(f"{label}: {answers}; {cpu_s:.2f} CPU-s; {len(checkpoints)} checkpoints in a median of {statistics.median(checkpoints)} ms", flush=True)
-    return cpu_s / len(merged[200])
+    return (cpu_s - job_cpu_s) / len(merged[200])
 
 
 def main() -> None:
@@ -96,10 +96,11 @@ def main() -> None:
         views.run(cluster, SCRIPT.format(last=options.keys - 1, rows=options.rows))
         job = views.await_served(cluster, "totals")
         wait_for(lambda: all(views.lookup(cluster, "totals", options.keys - back) for back in range(1, 20)), "the view has all keys", 1200)
-        measure(cluster, job, "no reader", [lambda: time.sleep(PERIOD_S)])
-        print(f"  {1 / measure(cluster, job, 'GET by key', [Reader(cluster, options.keys).get]):.0f} lookups per CPU-s")
-        print(f"  {1 / measure(cluster, job, 'SELECT by key', [Reader(cluster, options.keys).select]):.0f} lookups per CPU-s")
-        print(f"  {measure(cluster, job, 'scan', [scan]) / options.keys * 1e6:.2f} us of CPU per row")
+        measure(cluster, job, "warming up", [Reader(cluster, options.keys).get])
+        job_cpu_s = measure(cluster, job, "no reader", [lambda: time.sleep(PERIOD_S)])
+        print(f"  {1 / measure(cluster, job, 'GET by key', [Reader(cluster, options.keys).get], job_cpu_s):.0f} lookups per CPU-s")
+        print(f"  {1 / measure(cluster, job, 'SELECT by key', [Reader(cluster, options.keys).select], job_cpu_s):.0f} lookups per CPU-s")
+        print(f"  {measure(cluster, job, 'scan', [scan], job_cpu_s) / options.keys * 1e6:.2f} us of CPU per row")
         measure(cluster, job, f"{CROWD} readers", [Reader(cluster, options.keys).get for _ in range(CROWD)])
 
 

@@ -106,6 +106,8 @@ struct weir_table_facts {
     bool connects_jobs;
     /* The rows are the state of a job (view_table.h). */
     bool is_view;
+    /* Its rows are written in the query. */
+    bool is_values;
 
     /* --- the server --- */
 

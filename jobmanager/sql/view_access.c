@@ -92,7 +92,7 @@ void weir_view_access_check(struct weir_sql_session *session, const struct weir_
             const struct weir_opspec *op = vertex->ops[i];
             const struct weir_table_spec *table = op->tag == WEIR_OP_SOURCE ? op->u.io.table : weir_call_table(op);
             sinks += op->tag == WEIR_OP_SINK;
-            uses_others |= table != NULL && weir_view_id(table) == 0 && strcmp(table->connector, WEIR_VALUES_CONNECTOR) != 0;
+            uses_others |= table != NULL && weir_view_id(table) == 0 && !weir_table_facts(table).is_values;
         }
     }
     if (sinks > 1 && weir_view_of_job(graph, NULL) != NULL) {

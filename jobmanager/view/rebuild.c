@@ -118,7 +118,7 @@ enum weir_rc weir_rebuild_compare(struct weir_rebuild_side serving, struct weir_
 {
     for (uint32_t v = 0; v < candidate.graph->nvertices; v++) {
         const struct weir_table_spec *table = source_at(candidate.graph, v);
-        if (table == NULL || strcmp(table->connector, WEIR_VALUES_CONNECTOR) == 0) {
+        if (table == NULL || weir_table_facts(table).is_values) {
             continue;
         }
         bool is_shared = false;

@@ -21,7 +21,7 @@ WEIR_TABLE_HOOKS(COLLECT) = {.facts = collect_facts};
 static struct weir_table_facts values_facts(const struct weir_table_spec *table)
 {
     (void)table;
-    return (struct weir_table_facts){.has_end = true, .can_read_again = true};
+    return (struct weir_table_facts){.has_end = true, .can_read_again = true, .is_values = true};
 }
 
 WEIR_TABLE_HOOKS(VALUES) = {.facts = values_facts};

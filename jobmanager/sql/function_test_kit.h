@@ -1,8 +1,8 @@
 /*
  * Plans scripts with users' functions, and plays their hosts. A function's symbol is its description:
  * "KIND|PARAMETERS|RESULT", as in 'scalar|ROW<a INT>|STRING'. Without PARAMETERS it takes any
- * arguments. An inline function is a scalar one, and any other symbol is not found. A process function
- * may go on with "|FLAGS|STATE", and a field of its state that is named `timer` is one.
+ * arguments. An inline function is a scalar one, and any other symbol is not found. A symbol
+ * may go on with "|FLAGS" or "|FLAGS|STATE", and a field of the state that is named `timer` is one.
  */
 #ifndef WEIR_JOBMANAGER_SQL_FUNCTION_TEST_KIT_H
 #define WEIR_JOBMANAGER_SQL_FUNCTION_TEST_KIT_H
@@ -13,6 +13,7 @@
 #include "proto/question_codec.h"
 
 #include <check.h>
+#include <stdlib.h>
 
 #define FUNCTION_KIT_URI(digit, name) WEIR_CODE_SCHEME digit "000000000000000000000000000000000000000000000000000000000000000/" name
 
@@ -36,12 +37,16 @@ static inline struct weir_type function_kit_type(const char *text)
 
 static inline void function_kit_add_state(const char *text, struct weir_arena *arena, struct weir_description *out)
 {
-    const struct weir_type_parts *fields = function_kit_type(text + 2).parts;
+    char *state = NULL;
+    out->flags = (uint32_t)strtoul(text, &state, 10);
+    if (*state == '\0') {
+        return;
+    }
+    const struct weir_type_parts *fields = function_kit_type(state + 1).parts;
     enum weir_state_role *roles = weir_arena_alloc(arena, fields->count * sizeof(*roles));
     for (uint32_t i = 0; i < fields->count; i++) {
         roles[i] = strcmp(fields->fields[i].name, "timer") == 0 ? WEIR_STATE_ROLE_EVENT_TIMER : WEIR_STATE_ROLE_VALUE;
     }
-    out->flags = (uint32_t)(text[0] - '0');
     out->state = fields->fields;
     out->roles = roles;
     out->nstate = fields->count;

@@ -16,7 +16,7 @@
 #define MARK "--> "
 
 static const char *const transcripts[] = {"syntax", "tables", "catalog", "settings", "jobs", "stored", "calls", "losses",
-                                          "flink_options", "surprises", "functions", "functions_process"};
+                                          "flink_options", "surprises", "functions", "functions_process", "functions_tables", "views"};
 
 static struct weir_sql_plan *plan_request(struct weir_sql_request request)
 {
@@ -75,7 +75,8 @@ static void put_table(const struct weir_opspec *op, struct weir_buf *out)
         weir_buf_put_fmt(out, " key=%s", weir_schema_field(table->schema, table->primary_key[i])->name);
     }
     for (uint32_t i = 0; i < table->noptions; i++) {
-        weir_buf_put_fmt(out, " %s=%s", table->options[i].key, table->options[i].value);
+        const char *value = table->options[i].value;
+        weir_buf_put_fmt(out, " %s=%s", table->options[i].key, strchr(value, '\n') == NULL ? value : "...");
     }
     if (table->has_watermark) {
         weir_buf_put_fmt(out, " watermark=max-%d", (int)table->watermark_delay_ms + 1);
@@ -213,6 +214,15 @@ START_TEST(a_stored_definition_that_is_not_valid_can_be_dropped)
     struct weir_sql_plan *plan = plan_request(request);
     ck_assert(plan->nresults == 1 && plan->results[0].change.count == 1);
     weir_sql_plan_destroy(plan);
+}
+END_TEST
+
+START_TEST(a_reader_may_only_query_views)
+{
+    struct weir_sql_request request = {.text = weir_slice_str("CREATE DATABASE d"), .reads_only_views = true};
+    expect_problem(plan_request(request), "only queries of materialized views are allowed here; this statement needs an operator");
+    request.text = weir_slice_str("SELECT * FROM '/data/orders.csv'");
+    expect_problem(plan_request(request), "only materialized views can be read here");
 }
 END_TEST
 
@@ -399,6 +409,7 @@ Suite *sql_plan_suite(void)
     tcase_add_test(tc, wrong_requests_are_refused);
     tcase_add_test(tc, a_stored_definition_that_is_not_valid_can_be_dropped);
     tcase_add_test(tc, planning_can_run_out_of_time_at_any_point);
+    tcase_add_test(tc, a_reader_may_only_query_views);
     tcase_add_test(tc, functions_have_their_limits);
     tcase_add_test(tc, a_job_gets_its_parameters_and_names_its_code);
     tcase_add_test(tc, settings_reach_a_graph_that_outlives_its_plan);

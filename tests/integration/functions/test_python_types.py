@@ -107,7 +107,8 @@ class PythonTypes(unittest.TestCase):
         found = self.rows("toggle successor tagged", f"""SELECT toggle('open', 2, 'on'), successor('{UUID}'), tagged('{{"a": [1]}}'),
                           tagged(CAST(ROW(ROW(1)) AS ROW<a ROW<b INT>>)), tagged(MAP['a', 1]), toggle(NULL, 1, 'on') IS NULL""")
         self.assertEqual(found, [f'shut, {UUID[:-1]}9, {{"a":[1],"n":1}}, {{"a":{{"b":1}},"n":1}}, {{"a":1,"n":1}}, true'])
-        self.assertEqual(self.rows("as_in_earlier_releases", "SELECT as_in_earlier_releases(CAST(ROW(ROW(1)) AS ROW<a ROW<b INT>>))"), ["3"])
+        arguments = "CAST(ROW(ROW(1)) AS ROW<a ROW<b INT>>), MAP['k', ROW(10, 20)]"
+        self.assertEqual(self.rows("as_in_earlier_releases", f"SELECT as_in_earlier_releases({arguments})"), ["34"])
 
     def test_invalid_values_fail(self) -> None:
         for call, message in [("toggle('ajar', 1, 'on')", "'door'.*not a member of Door"), ("toggle('open', 1, 'x')", "'mode'.*not in Literal"),

@@ -10,6 +10,7 @@ from . import _types as sql
 from ._declare import Options
 from ._hints import choices, hints_of, is_plain_dict, names_no_type, takes_none, type_of
 from ._pace import Pace
+from ._row import RowDict
 from ._types import Type
 from ._values import Batch, Columns
 from ._wire import Error, Reader, blob, i64, listed, text, u8, u32
@@ -77,8 +78,9 @@ def parameter_for(name: str, hint: Any, given: Type) -> Parameter:
     """The parameter that an annotation makes of an argument. `hint` is Any if there is no annotation."""
     written = isinstance(hint, (Type, str))
     if not written and names_no_type(hint):
-        if all(map(is_plain_dict, choices(hint))):
-            return Parameter(name, sql.fit(type_of(dict), given) or given._replace(not_null=False))
+        if all(map(is_plain_dict, choices(hint))) and given.id in (sql.ROW, sql.VARCHAR):
+            # Nested rows stay of the class Row, as in releases before 0.14.0.
+            return Parameter(name, given._replace(not_null=False, python=RowDict) if given.id == sql.ROW else type_of(dict))
         return Parameter(name, sql.STRING if given.id == sql.NULL else given._replace(not_null=False))
     wanted = type_of(hint)._replace(not_null=False)
     fitted = sql.fit(wanted, given)

@@ -5,7 +5,6 @@ from __future__ import annotations
 import re
 from typing import Any, Callable, NamedTuple
 
-from ._row import RowDict
 from ._wire import Error, Reader, listed, text, u32
 
 (NULL, BOOLEAN, TINYINT, SMALLINT, INT, BIGINT, FLOAT, DOUBLE, DECIMAL, VARCHAR, VARBINARY, DATE, TIME, TIMESTAMP,
@@ -189,10 +188,10 @@ def parse(source: str) -> Type:
     return found
 
 
-def with_dicts(of: Type, cls: type = dict) -> Type:
+def with_dicts(of: Type) -> Type:
     """The type with a plain dict for each ROW, except in keys."""
     kept = int(of.id in (MAP, MULTISET))
-    return of._replace(python=cls if of.id == ROW else None, parts=(*of.parts[:kept], *(with_dicts(part, cls) for part in of.parts[kept:])))
+    return of._replace(python=dict if of.id == ROW else None, parts=(*of.parts[:kept], *(with_dicts(part) for part in of.parts[kept:])))
 
 
 def fit(wanted: Type, given: Type) -> Type | None:
@@ -202,7 +201,7 @@ def fit(wanted: Type, given: Type) -> Type | None:
         return wanted
     if wanted.adapter is not None:
         if wanted.id == VARCHAR and wanted.is_mutable and given.id in (ROW, MAP, MULTISET):
-            return with_dicts(given, RowDict)
+            return with_dicts(given)
         plain = fit(wanted._replace(adapter=None), given)
         return None if plain is None else plain._replace(adapter=wanted.adapter)
     if wanted.id >= ROW:

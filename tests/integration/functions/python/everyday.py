@@ -35,9 +35,9 @@ def successor(value: uuid.UUID) -> uuid.UUID:
     return uuid.UUID(int=value.int + 1)
 
 
-def as_in_earlier_releases(value: dict[str, Any]) -> int:
+def as_in_earlier_releases(value: dict, entries: dict) -> int:  # type: ignore[type-arg]
     row: Any = value
-    return int(row.a.b + row[0][0] + row.as_dict()["a"]["b"])
+    return int(row.a.b + row[0][0] + row.as_dict()["a"]["b"] + sum(value["a"]) + sum(entries["k"]))
 
 
 def tagged(value: dict[str, Any]) -> dict[str, Any]:

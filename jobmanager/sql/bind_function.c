@@ -48,12 +48,29 @@ static void add_all_columns(struct weir_scope *scope, struct weir_expr_pos pos, 
     }
 }
 
+static bool has_column(const struct weir_scope *scope, const struct weir_expr *name)
+{
+    for (uint32_t i = 0; weir__is_name(name) && name->name != NULL && i < scope->from.ncolumns; i++) {
+        if (strcmp(scope->from.columns[i].name, name->name) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 void weir__add_call_arg(struct weir_scope *scope, const struct weir_expr *written,
                         const struct weir_expr *(*bind)(struct weir_scope *scope, const struct weir_expr *expr),
                         struct weir_call_args *args)
 {
     if (weir_sql_is_all_columns(written)) {
         add_all_columns(scope, written->pos, args);
+        return;
+    }
+    if (written->kind == WEIR_EXPR_CALL && written->nargs > 1 && strcmp(written->name, "$COLUMN_OR") == 0) {
+        bool exists = has_column(scope, written->args[0]);
+        for (uint32_t i = exists ? 0 : 1; i < (exists ? 1 : written->nargs); i++) {
+            weir__add_call_arg(scope, written->args[i], bind, args);
+        }
         return;
     }
     struct weir_call_arg arg = weir_function_call_written_arg(written);

@@ -17,7 +17,8 @@ struct weir_call_site weir__call_site(const struct weir_binding *binding);
 const struct weir_user_call *weir__describe_call(struct weir_binding *binding, struct weir_sql_function *function,
                                                  const struct weir_argument *args, uint32_t nargs, struct weir_expr_pos pos);
 
-/* Adds a written argument with its value bound by `bind`, or all columns for `*`. */
+/* Adds a written argument with its value bound by `bind`, or all columns for `*`. The job builders, which
+ * know no columns, write `$COLUMN_OR`(a, b, c): that is the argument a if FROM has such a column, and else b and c. */
 void weir__add_call_arg(struct weir_scope *scope, const struct weir_expr *written,
                         const struct weir_expr *(*bind)(struct weir_scope *scope, const struct weir_expr *expr),
                         struct weir_call_args *args);

@@ -24,7 +24,7 @@ from ._function import Call, Function, Parameter, bind, place_of, positional, si
 from ._hints import element_of, type_of
 from ._output import row_type
 from ._processes import Process
-from ._row_parameter import bind_row
+from ._row_parameter import NAME, bind_row
 from ._types import Type
 from ._wire import Error
 
@@ -82,7 +82,7 @@ def result_of(code: Callable[..., Any], returns: Any = None) -> tuple[Any, bool]
 
 def _plain(thing: Callable[..., Any], call: Call, use: str, declared_result: Type | None, fields: Sequence[str] = ()) -> Function:
     options = options_of(thing)
-    if fields:
+    if fields and [argument.column for argument in call.arguments] != [NAME]:
         parameters, code = bind_row(thing, call, fields)
     else:
         parameters = bind(signature_of(thing), call, [of for _, of in call.declared] if call.declared else None)

@@ -211,9 +211,6 @@ class Job:
             parts += [f"-- weir:line {_caller()}\nEXECUTE STATEMENT SET BEGIN", *self._inserts, self._marked("END;")]
         return "\n".join([*parts, self._marked(select) if select else self._printed]).rstrip() + "\n"
 
-    def _mentions(self, column: str) -> bool:
-        return any(quoted(column) in part for part in self._parts if isinstance(part, str))
-
     def _marked(self, statements: str) -> str:
         return f"-- weir:line {_caller()}\n{_ended(statements)}"
 

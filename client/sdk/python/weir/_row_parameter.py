@@ -29,6 +29,12 @@ class RowColumns(tuple[str, ...]):
     __slots__ = ()
 
 
+class InferredColumns(RowColumns):
+    """The step has not listed them, so a column that is called `row` takes their place."""
+
+    __slots__ = ()
+
+
 def _uses(code: types.CodeType) -> Iterator[str | None]:
     """The field of each use of the row, or None for a use of the whole row."""
     steps = [step for step in dis.get_instructions(code) if step.opname != "EXTENDED_ARG"]
@@ -52,12 +58,12 @@ def row_columns(function: Any, listed: Sequence[str]) -> RowColumns | None:
     if listed:
         return RowColumns(listed) if len(listed) > 1 else None
     if is_record(hint):
-        return RowColumns(record_names(hint))
+        return InferredColumns(record_names(hint))
     code = getattr(inspect.unwrap(function.func if isinstance(function, functools.partial) else function), "__code__", None)
     if code is None or hint not in (Any, Row):
         return None
     fields = list(dict.fromkeys(_uses(code)))
-    return RowColumns(filter(None, fields)) if fields and None not in fields else None
+    return InferredColumns(filter(None, fields)) if fields and None not in fields else None
 
 
 def bind_row(function: Callable[..., Any], call: Call, fields: Sequence[str]) -> tuple[list[Parameter], Callable[..., Any]]:

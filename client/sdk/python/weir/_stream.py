@@ -18,7 +18,7 @@ from ._function import signature_of
 from ._hints import is_record, record_names, type_of
 from ._output import row_type
 from ._processes import main_output, table_methods
-from ._row_parameter import NAME, RowColumns, row_columns
+from ._row_parameter import NAME, InferredColumns, RowColumns, row_columns
 from ._types import Type, quoted
 from ._wire import Error
 
@@ -129,15 +129,18 @@ class Stream:
 
     def _inputs(self, function: Any, listed: Sequence[str]) -> tuple[str, ...]:
         columns = _columns(function, listed)
-        takes_row = list(_open_parameters(function)) == [NAME] and (listed or not self._job._mentions(NAME))
+        takes_row = list(_open_parameters(function)) == [NAME]
         return (row_columns(function, listed) if takes_row else None) or columns
 
     def _call(self, function: Any, columns: Sequence[str], step: str, use: str = "", returns: Type | None = None, name: str = "",
               prefix: str = "") -> str:
+        arguments = ", ".join(_names(columns, prefix))
+        if isinstance(columns, InferredColumns):
+            arguments = f"`$COLUMN_OR`({prefix}{quoted(NAME)}, {arguments})"
         if isinstance(columns, RowColumns):
             use = f"{use} row:{','.join(name.encode().hex() for name in columns)}".lstrip()
         declared = self._job._declare(function, use, str(returns or ""), name, "_".join((self._origin, step, *columns)))
-        return f"{quoted(declared)}({', '.join(_names(columns, prefix))})"
+        return f"{quoted(declared)}({arguments})"
 
     def _scalar(self, function: Any, columns: Sequence[str], step: str, returns: Any, name: str) -> tuple[str, Type]:
         columns = self._inputs(function, columns)

@@ -158,7 +158,15 @@ def test_local_functions_rows_and_partials(capsys: Any) -> None:
     rows.filter(lambda row: len(row.as_dict()) == 2, "k", "v").map(functools.partial(scaled, factor=2)).into("shown")
     job.run()
     assert capsys.readouterr().out == "+I[a, 10.0]\n"
-    assert tuples(job.query("SELECT CAST(ROW(3) AS ROW<v INT>) AS `row`").map(lambda row: row.v, returns=int).collect()) == [(3,)]
+
+
+def test_a_column_called_row_has_priority(tmp_path: pathlib.Path) -> None:
+    (tmp_path / "in.json").write_text('{"v": 1, "row": {"v": 3}}')
+    job = weir.Job("rows")
+    for columns, expected in [("*", 3), ("v", 1)]:
+        rows = job.query(f"SELECT {columns} FROM '{tmp_path}/in.json'")
+        assert tuples(rows.map(lambda row: row.v, returns=int).collect()) == [(expected,)]
+        assert tuples(rows.flat_map(lambda row: [row.v], returns=int).collect()) == [(expected,)]
 
 
 def test_windows_and_timers() -> None:

@@ -51,6 +51,7 @@ struct task_hosts {
     struct host *hosts;
     struct callee *callees;
     int64_t timeout_ms, load_timeout_ms;
+    int64_t loading_ns;
     struct weir_function_meters *meters;
 
     struct weir_mutex mutex; /* guards the rest */
@@ -540,12 +541,19 @@ static enum weir_rc open_function(struct weir_hosts *hosts, const struct weir_us
                               .meter = weir_function_meters_get(self->meters, function->def.name, now_ns())};
     self->callees = callee;
     weir_host_decoder_init(&callee->decoder, &function->description, self->spec.mem);
+    int64_t began_ns = now_ns();
     if (say_open(callee, err) != WEIR_OK) {
         close_function(&callee->base);
         return err->rc;
     }
+    self->loading_ns += now_ns() - began_ns;
     *out_callee = &callee->base;
     return WEIR_OK;
+}
+
+int64_t weir_task_hosts_loading_ms(const struct weir_hosts *hosts)
+{
+    return ((const struct task_hosts *)hosts)->loading_ns / 1000000;
 }
 
 /* --- the whole ----------------------------------------------------------------------------- */

@@ -29,6 +29,9 @@ struct weir_task_hosts_spec {
 /* Any thread. */
 struct weir_hosts *weir_task_hosts_create(const struct weir_task_hosts_spec *spec);
 
+/* The total time that opening functions has taken. */
+int64_t weir_task_hosts_loading_ms(const struct weir_hosts *hosts);
+
 /* Closes the functions that are still open, and ends the processes. That takes a few seconds at
  * most. Afterwards callees may only be closed, by any thread. Accepts NULL. */
 void weir_task_hosts_stop(struct weir_hosts *hosts);

@@ -168,6 +168,12 @@ enum weir_rc weir_jm_releases_check_room(struct weir_jm *jm, const struct weir_j
     return weir__jm_check_fits(jm, graph, err);
 }
 
+/* A look that tries conversions of state also loads the new code. */
+static uint32_t look_deadline_ms(const struct errand *errand)
+{
+    return LOOK_DEADLINE_MS + (errand->hold != 0 ? (uint32_t)weir_config_int(errand->jm->options.config, WEIR_CFG_FUNCTIONS_LOAD_TIMEOUT) : 0);
+}
+
 static void look_on_answer(void *ctx, enum weir_rc rc, struct weir_slice finding, const struct weir_error *why)
 {
     const struct errand *errand = ctx;
@@ -176,8 +182,8 @@ static void look_on_answer(void *ctx, enum weir_rc rc, struct weir_slice finding
     if (rc == WEIR_OK && finding.len > 0) {
         (void)weir_error_set(&err, WEIR_STATE, "%.*s", WEIR_SLICE_ARG(finding));
     } else if (rc == WEIR_TIMEOUT) {
-        (void)weir_error_set(&err, WEIR_STATE, "its tables%s could not be checked within %d s", errand->hold != 0 ? " and state" : "",
-                             LOOK_DEADLINE_MS / 1000);
+        (void)weir_error_set(&err, WEIR_STATE, "its tables%s could not be checked within %u s", errand->hold != 0 ? " and state" : "",
+                             look_deadline_ms(errand) / 1000);
     } else if (rc != WEIR_OK) {
         (void)weir_error_set(&err, WEIR_AGAIN, "no TaskManager has checked the new job's tables: %s; repeat the request", why->text);
     }
@@ -221,7 +227,7 @@ void weir_jm_releases_check_tables(struct weir_jm *jm, const struct weir_job_vie
         question.metadata_bytes = ckpt->bytes;
         question.metadata_hash = ckpt->hash;
     }
-    weir__jm_ask_tm(jm, tm_id, WEIR_METHOD_LOOK, &question.base, LOOK_DEADLINE_MS, look_on_answer, errand);
+    weir__jm_ask_tm(jm, tm_id, WEIR_METHOD_LOOK, &question.base, look_deadline_ms(errand), look_on_answer, errand);
     weir_buf_fini(&saved);
 }
 

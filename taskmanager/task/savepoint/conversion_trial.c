@@ -61,13 +61,20 @@ static bool needs_trial(const struct weir_state_fate *fate, struct weir_arena *a
     return rewrites;
 }
 
+/* Each rehearsal loads the code again, and the JobManager waits only one load timeout for all of them. */
+static bool may_begin(const struct weir_conversion_trial *trial, const struct weir_state_rehearsal *rehearsal)
+{
+    int64_t load_timeout_ms = weir_config_int(weir_launcher_config(trial->launcher), WEIR_CFG_FUNCTIONS_LOAD_TIMEOUT);
+    return weir_state_rehearsal_has_time(rehearsal, trial->env.clock) && weir_task_hosts_loading_ms(rehearsal->hosts) < load_timeout_ms / 3;
+}
+
 /* Tries the first of `slices` parts of each operator's keys. */
 static enum weir_rc try_slice(const struct weir_conversion_trial *trial, struct weir_state_rehearsal rehearsal,
                               struct weir_state_match match, uint32_t slices, struct weir_error *err)
 {
     enum weir_rc rc = WEIR_OK;
     for (uint32_t i = 0; rc == WEIR_OK && i < match.count; i++) {
-        if (weir_clock_mono_ms(trial->env.clock) < trial->deadline_ms && needs_trial(&match.items[i], rehearsal.savepoint->arena)) {
+        if (may_begin(trial, &rehearsal) && needs_trial(&match.items[i], rehearsal.savepoint->arena)) {
             rehearsal.fate = &match.items[i];
             rehearsal.slices = slices;
             rc = weir_state_rehearse(&rehearsal, &trial->env, err);

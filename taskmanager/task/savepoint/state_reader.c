@@ -4,6 +4,7 @@
 #include "common/data/rowkey.h"
 #include "common/expr/callee.h"
 #include "common/layout/state_key.h"
+#include "taskmanager/functions/task_hosts.h"
 #include "taskmanager/operators/op_host.h"
 #include "taskmanager/operators/source.h"
 #include "taskmanager/task/savepoint/op_import.h"
@@ -351,6 +352,11 @@ static void rehearse_on_wake(void *ctx)
     (void)ctx; /* the rehearsal never sleeps */
 }
 
+bool weir_state_rehearsal_has_time(const struct weir_state_rehearsal *rehearsal, const struct weir_clock *clock)
+{
+    return weir_clock_mono_ms(clock) - weir_task_hosts_loading_ms(rehearsal->hosts) < rehearsal->deadline_ms;
+}
+
 enum weir_rc weir_state_rehearse(const struct weir_state_rehearsal *rehearsal, const struct weir_state_reader_env *env, struct weir_error *err)
 {
     struct weir_state_reader *reader = reader_create(rehearsal->savepoint->dir, env->mem);
@@ -368,7 +374,7 @@ enum weir_rc weir_state_rehearse(const struct weir_state_rehearsal *rehearsal, c
             effort->step_end = effort->spent + WEIR_PIECE_EFFORT_MAX;
             rc = weir_op_import_step(import, err);
             run_queue(reader);
-        } while (rc == WEIR_AGAIN && weir_clock_mono_ms(env->clock) < rehearsal->deadline_ms);
+        } while (rc == WEIR_AGAIN && weir_state_rehearsal_has_time(rehearsal, env->clock));
         weir_op_import_destroy(import);
     }
     weir_op_close(op);

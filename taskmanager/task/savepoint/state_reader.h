@@ -56,6 +56,9 @@ struct weir_state_rehearsal {
     int64_t deadline_ms;      /* monotonic; what has not failed by then counts as OK */
 };
 
+/* The time for loading code extends the deadline. */
+bool weir_state_rehearsal_has_time(const struct weir_state_rehearsal *rehearsal, const struct weir_clock *clock);
+
 /* Restores and converts the state, and discards it. Blocks; any thread. */
 enum weir_rc weir_state_rehearse(const struct weir_state_rehearsal *rehearsal, const struct weir_state_reader_env *env,
                                  struct weir_error *err) WEIR_CHECKED;

@@ -185,6 +185,14 @@ class StateChanges(unittest.TestCase):
         self.assertIn("ZeroDivisionError", self.submit(broken, "release", "--skip-check", "accounts", fails=True))
         self.assertEqual(self.ask("self.total, self.note", 2), [f"{2**53 + 1}, 'none'"], "the release was rolled back")
 
+    def test_a_slow_load_does_not_shorten_the_trial(self) -> None:
+        """The load outlasts both the trial's own time and the deadline for checking tables."""
+        self.start()
+        self.send([(2, "add", 5)])
+        self.ask("1", 2)
+        slow = ("EVALUATE = eval", "EVALUATE = eval\nimport os, time\ntime.sleep(0 if 'WEIR_SCRIPT' in os.environ else 9.5)")
+        self.assertRegex(self.release(*MIGRATED, ("self.total *= 100", "self.total //= 0"), slow, fails=True), "ZeroDivisionError.*Nothing was stopped")
+
     def test_state_from_before_0_10_is_converted(self) -> None:
         """The savepoint also has timers, and rows that wait for ORDER BY."""
         with stored_process.Watching() as cluster, tarfile.open(ROOT / "tests/data/formats/0.6.0/process.tar.xz") as archive:

@@ -49,7 +49,7 @@ enum {
     STATE_INLINE_BYTES_MAX = 256 << 10, /* a smaller keyed state opens no database */
     POOL_JOBS_MAX = 16384,
     CHANNEL_BYTES = 1 << 20,
-    LINK_OPEN_TIMEOUT_MS = 10000,
+    LINK_OPEN_TIMEOUT_MS = 10000, /* or heartbeat.timeout, if that is longer */
     LEFT_WORK_MS = 1000, /* so long a TaskManager that leaves waits for work on files that no task needs any more */
 };
 
@@ -558,13 +558,14 @@ static enum weir_rc open_network(struct weir_tm *tm, struct weir_error *err)
     }
     weir_address_format("tcp://", host, weir_rpc_server_port(tm->server), tm->rpc_address, sizeof(tm->rpc_address));
     make_id(tm);
+    int64_t silence_ms = weir_config_int(config, WEIR_CFG_HEARTBEAT_TIMEOUT);
     struct weir_links_options links = {
         .host = host,
         .port = (uint16_t)weir_config_int(config, WEIR_CFG_TM_DATA_PORT),
         .cluster_id = cluster_id,
         .name = tm->id,
         .credit_bytes = CHANNEL_BYTES,
-        .open_timeout_ms = LINK_OPEN_TIMEOUT_MS,
+        .open_timeout_ms = silence_ms > LINK_OPEN_TIMEOUT_MS ? silence_ms : LINK_OPEN_TIMEOUT_MS,
         .clock = tm->clock,
         .log = tm->log,
         .tls = tm->tls,

@@ -14,7 +14,8 @@
 
 enum { BACK_OFF_MS = 50, BACK_OFF_MAX_MS = 500, REDIRECTS_MAX = 3, ANSWER_MIN_MS = 100, HTTPS_PROBE_MS = 1000 };
 
-enum { LOADING_MS = 660000 }; /* longer than the largest functions.load-timeout */
+enum { LOADING_MS = 1260000 }; /* a release may wait twice for the largest functions.load-timeout */
+enum { PROBE_INTERVAL_MS = 2000 };
 
 struct weir_gateway {
     bool expects_loading;
@@ -306,6 +307,40 @@ static void reply_fini(struct reply *reply)
     weir_buf_fini(&reply->location);
 }
 
+/* (GATEWAY-4) */
+struct probe {
+    const struct weir_gateway *gateway;
+    const char *address;
+    int64_t due_ms;
+};
+
+static bool is_responsive(void *ctx)
+{
+    struct probe *probe = ctx;
+    const struct weir_gateway *gateway = probe->gateway;
+    if (weir_clock_mono_ms(gateway->clock) < probe->due_ms) {
+        return true;
+    }
+    char *url = weir_strfmt("%s://%s/", weir_gateway_scheme(gateway), probe->address);
+    const struct weir_http_call call = {.method = "HEAD", .url = url, .ca_file = gateway->credentials.ca_file, .socket_path = gateway->socket_path,
+                                        .timeout_ms = gateway->naddresses > 1 ? WEIR_GATEWAY_ANSWER_MS : WEIR_GATEWAY_DEADLINE_MS};
+    struct weir_http_client *client = weir_http_client_create();
+    struct weir_buf body = {0};
+    struct weir_error ignored;
+    unsigned status = 0;
+    bool has_answered = weir_http_call(client, &call, &status, &body, &ignored) == WEIR_OK;
+    weir_buf_fini(&body);
+    weir_http_client_destroy(client);
+    weir_free(url);
+    probe->due_ms = weir_clock_mono_ms(gateway->clock) + PROBE_INTERVAL_MS;
+    return has_answered;
+}
+
+static bool awaits_loading(const struct weir_gateway *gateway, const struct weir_gateway_request *request)
+{
+    return gateway->expects_loading && strcmp(request->method, "POST") == 0;
+}
+
 static struct reply send_once(struct weir_gateway *gateway, uint32_t index, const struct weir_gateway_request *request, int64_t timeout_ms,
                               struct weir_buf *out)
 {
@@ -319,6 +354,13 @@ static struct reply send_once(struct weir_gateway *gateway, uint32_t index, cons
                                   .bearer = reply.had_token ? token : NULL, .ca_file = gateway->credentials.ca_file,
                                   .timeout_ms = (uint32_t)timeout_ms, .answer_header = WEIR_RELEASE_HEADER, .answer_value = &reply.release,
                                   .location = &reply.location, .socket_path = gateway->socket_path};
+    struct probe probe = {gateway, gateway->addresses[index], 0};
+    if (awaits_loading(gateway, request)) {
+        probe.due_ms = weir_clock_mono_ms(gateway->clock) + PROBE_INTERVAL_MS;
+        call.timeout_ms = LOADING_MS;
+        call.keeps_waiting = is_responsive;
+        call.ctx = &probe;
+    }
     reply.rc = weir_http_call(gateway->http, &call, &reply.status, out, &reply.why);
     weir_buf_put_u8(&reply.release, '\0');
     weir_free(url);
@@ -401,7 +443,6 @@ static enum verdict ask(struct weir_gateway *gateway, uint32_t index, const stru
     size_t len = out->len;
     bool brief = gateway->naddresses > 1 && !request->slow && left_ms > WEIR_GATEWAY_ANSWER_MS;
     int64_t timeout_ms = brief ? WEIR_GATEWAY_ANSWER_MS : left_ms > ANSWER_MIN_MS ? left_ms : ANSWER_MIN_MS;
-    timeout_ms = gateway->expects_loading && strcmp(request->method, "POST") == 0 ? LOADING_MS : timeout_ms;
     struct reply reply = send_request(gateway, index, request, timeout_ms, out);
     unsigned status = reply.status;
     enum verdict verdict = ANSWERED;

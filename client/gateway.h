@@ -10,6 +10,8 @@
  *     for one, and a line on stderr says so.
  * [GATEWAY-3] All addresses have one scheme, whatever a redirection says. Where the user gave none,
  *     it is http until a JobManager turns out to serve HTTPS.
+ * [GATEWAY-4] A request that may load code waits for minutes, but only while its JobManager answers
+ *     probes on a second connection.
  *
  * One thread; calls block until the answer or the deadline.
  */

@@ -51,6 +51,13 @@ static size_t on_data(char *data, size_t size, size_t count, void *ctx)
     return bytes;
 }
 
+static int on_progress(void *ctx, curl_off_t to_receive, curl_off_t received, curl_off_t to_send, curl_off_t sent)
+{
+    (void)to_receive, (void)received, (void)to_send, (void)sent;
+    const struct weir_http_call *call = ctx;
+    return !call->keeps_waiting(call->ctx);
+}
+
 static enum weir_rc rc_of_curl(CURLcode code)
 {
     if (code == CURLE_OPERATION_TIMEDOUT) {
@@ -95,6 +102,9 @@ static void set_up(CURL *curl, const struct weir_http_call *call, struct sink *s
     (void)curl_easy_setopt(curl, CURLOPT_TIMEOUT_MS, (long)call->timeout_ms);
     (void)curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, on_data);
     (void)curl_easy_setopt(curl, CURLOPT_WRITEDATA, sink);
+    (void)curl_easy_setopt(curl, CURLOPT_NOPROGRESS, (long)(call->keeps_waiting == NULL));
+    (void)curl_easy_setopt(curl, CURLOPT_XFERINFOFUNCTION, on_progress);
+    (void)curl_easy_setopt(curl, CURLOPT_XFERINFODATA, call);
     if (strcmp(call->method, "HEAD") == 0) {
         (void)curl_easy_setopt(curl, CURLOPT_NOBODY, 1L);
     } else if (call->body.len > 0 || strcmp(call->method, "GET") != 0) {
@@ -147,6 +157,8 @@ enum weir_rc weir_http_call(struct weir_http_client *client, const struct weir_h
     if (sink.full) {
         rc = weir_error_set(err, WEIR_LIMIT, "%s %s: the answer has more than %llu bytes", call->method, call->url,
                             (unsigned long long)sink.bytes_max);
+    } else if (code == CURLE_ABORTED_BY_CALLBACK) {
+        rc = weir_error_set(err, WEIR_TIMEOUT, "%s %s: the server has stopped responding", call->method, call->url);
     } else if (code != CURLE_OK) {
         rc = weir_error_set(err, rc_of_curl(code), "%s %s: %s", call->method, call->url,
                             why[0] != '\0' ? why : curl_easy_strerror(code));

@@ -30,6 +30,8 @@ struct weir_http_call {
     const char *answer_header;        /* gets this header of the answer, if it has one; may be NULL */
     struct weir_buf *answer_value;
     struct weir_buf *location; /* gets the absolute URL that an answer of 3xx points to, when it does; may be NULL */
+    bool (*keeps_waiting)(void *ctx); /* called at least once a second; false ends the call with TIMEOUT; may be NULL */
+    void *ctx;
 };
 
 /* Keeps connections alive between calls. One thread at a time. A proxy that the environment names is never used. */

@@ -11,6 +11,7 @@ import tempfile
 import textwrap
 import unittest
 import zipfile
+from concurrent.futures import ThreadPoolExecutor
 
 import python_library
 from cluster import BUILD, DEADLINE_S, wait_for
@@ -136,8 +137,8 @@ class EmbeddedLibrary(LibraryCase):
 
 
 class ClusterLibrary(LibraryCase):
-    def start(self) -> CodeCluster:
-        cluster: CodeCluster = self.enterContext(CodeCluster([f"python.executable={python_library.SYSTEM_PYTHON}"], slots=4))
+    def start(self, jobmanagers: int = 1) -> CodeCluster:
+        cluster: CodeCluster = self.enterContext(CodeCluster([f"python.executable={python_library.SYSTEM_PYTHON}"], slots=4, jobmanagers=jobmanagers))
         self.environment |= {name: value for name, value in cluster.client_environment().items() if name.startswith("WEIR_") and name != "WEIR_PYTHON"}
         return cluster
 
@@ -189,6 +190,19 @@ class ClusterLibrary(LibraryCase):
             self.assertEqual(link.getresponse().status, 403)
         savepoint = self.script(f"{connect}print(cluster.sql(\"STOP JOB '{job}' WITH SAVEPOINT\").to_list()[0][0])").strip()
         self.assertTrue(os.listdir(savepoint.removeprefix("file:")))
+
+    def test_clients_leave_a_leader_that_hangs_while_code_loads(self) -> None:
+        cluster = self.start(jobmanagers=3)
+        leader = cluster.jobmanagers[cluster.wait_leader()]
+        (self.folder / "model.py").write_text("import time\ntime.sleep(4)\ndef f(n: int) -> int: return n")
+        sql = "CREATE FUNCTION f AS 'model.f' LANGUAGE PYTHON USING FILE 'model.py'; SELECT f(1)"
+        with ThreadPoolExecutor() as pool:
+            command = pool.submit(self.command, "weir", "sql", "-e", sql)
+            library = pool.submit(self.script, f"import os, weir\nprint(*weir.connect(os.environ['WEIR_JOBMANAGERS']).sql({sql!r}).to_list()[0])")
+            wait_for(lambda: descendants(cluster.taskmanagers[0].process.pid), "the code is loading")
+            leader.freeze()
+            self.assertEqual((command.result(), library.result()), ("+I[1]\n", "1\n"))
+        leader.thaw()
 
     def test_https_tokens_and_a_new_leader(self) -> None:
         cluster = self.enterContext(Guarded(https=True, jobmanagers=3))

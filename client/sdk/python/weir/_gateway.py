@@ -14,6 +14,7 @@ import os
 import re
 import socket
 import ssl
+import threading
 import time
 from pathlib import Path
 from typing import Any
@@ -26,6 +27,7 @@ _RELEASE_HEADER = "Weir-Release"
 _CONNECT_S = 5
 _ANSWER_S = 30
 _PLANNING_S = 660  # longer than the largest functions.load-timeout
+_PROBE_INTERVAL_S = 2
 _RETRY_S = 30
 _FIRST_CONTACT_S = 2
 _PART_BYTES = 4 << 20
@@ -177,16 +179,32 @@ class ClusterGateway(Gateway):
             if known == address and self._pid == os.getpid():
                 return link
             link.close()
+        return self._new_link(address)
+
+    def _new_link(self, address: str) -> http.client.HTTPConnection:
         if self._tls is None:
             return http.client.HTTPConnection(address, timeout=_CONNECT_S)
         return http.client.HTTPSConnection(address, timeout=_CONNECT_S, context=self._tls)
 
+    def _probe(self, address: str, waiting: socket.socket, answered: threading.Event) -> None:
+        """Breaks a waiting connection if its JobManager stops responding (GATEWAY-4)."""
+        try:
+            while not answered.wait(_PROBE_INTERVAL_S):
+                with contextlib.closing(self._new_link(address)) as link:
+                    link.request("HEAD", "/")
+                    link.getresponse()
+        except (OSError, http.client.HTTPException):
+            with contextlib.suppress(OSError):
+                socket.socket.shutdown(waiting, socket.SHUT_RDWR)  # SSLSocket's own method is not safe beside a read
+
     def _send(self, method: str, path: str, body: bytes | None) -> Any:
         address, *others = self._addresses
-        link = self._link_to(address)
+        link, answered = self._link_to(address), threading.Event()
         try:
             if link.sock is None:
                 link.connect()
+            if method == "POST":
+                threading.Thread(target=self._probe, args=(address, link.sock, answered), name="weir-probe", daemon=True).start()
             response, data = self._exchange(link, method, path, body, self._token_for(address))
         except ssl.SSLCertVerificationError as error:
             raise Error(f"the certificate of {address} is not trusted: {error.verify_message}; pass the cluster's ca.pem as ca_file=") from None
@@ -194,6 +212,8 @@ class ClusterGateway(Gateway):
             link.close()
             self._addresses = [*others, address]
             raise
+        finally:
+            answered.set()
         self._idle.append((address, link))
         self._has_answered = True
         if response.status == 307 and response.getheader(_RELEASE_HEADER):

@@ -2,19 +2,21 @@
 
     _environment.py CACHE BUDGET_BYTES TARGET SHA256=WHEEL...
 
-Each wheel is unpacked once, into CACHE/SHA256-BYTES, and TARGET gets hard links to its files. So an entry can be
+Each wheel is unpacked once, into CACHE/SHA256-BYTES/files, and TARGET gets hard links to its files. So an entry can be
 evicted while a host uses it, and hosts need no access to the cache. No code of a wheel runs here.
 The answer on descriptor 3 is "ok", or the error.
 """
 
 from __future__ import annotations
 
+import contextlib
 import fcntl
 import os
 import re
 import shutil
 import sys
 import zipfile
+from collections.abc import Iterator
 from pathlib import Path
 
 _ANSWER_FD = 3
@@ -47,25 +49,46 @@ def _link(source: str, target: str) -> None:
             shutil.copy(source, target)
 
 
+@contextlib.contextmanager
+def _locked(folder: Path, mode: int) -> Iterator[None]:
+    descriptor = os.open(folder, os.O_RDONLY)
+    try:
+        fcntl.flock(descriptor, mode)
+        yield
+    finally:
+        os.close(descriptor)
+
+
+def _evict(cache: Path, needed: set[Path], room_bytes: int) -> None:
+    """Removes the least recently used entries, except those that another installation is reading."""
+    trash = cache / "trash"  # an entry is renamed first, so none is ever half removed
+    shutil.rmtree(trash, ignore_errors=True)
+    for entry in sorted(set(cache.glob("*-*")) - needed, key=os.path.getmtime, reverse=True):
+        room_bytes -= _size_of(entry)
+        if room_bytes < 0:
+            with contextlib.suppress(BlockingIOError), _locked(entry, fcntl.LOCK_EX | fcntl.LOCK_NB):
+                shutil.rmtree(entry.rename(trash))
+
+
 def install(cache: Path, budget_bytes: int, target: Path, wheels: dict[str, str]) -> None:
     needed = {cache / f"{digest}-{_disk_bytes(wheel)}": wheel for digest, wheel in wheels.items()}
     used = sum(map(_size_of, needed))
     if used > budget_bytes:
         raise ValueError(f"they need {(used >> 20) + 1} MiB when unpacked; raise python.environment-cache.size")
-    scratch = cache / "scratch"  # entries come and go by renaming, so none is ever incomplete
-    with open(cache / "lock", "w") as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)
-        shutil.rmtree(scratch, ignore_errors=True)
-        for entry in sorted(set(cache.glob("*-*")) - set(needed), key=os.path.getmtime, reverse=True):
-            used += _size_of(entry)
-            if used > budget_bytes:
-                shutil.rmtree(entry.rename(scratch))
+    with contextlib.ExitStack() as held:
+        with _locked(cache, fcntl.LOCK_EX):
+            _evict(cache, set(needed), budget_bytes - used)
+            for entry in needed:
+                (entry / "lock").mkdir(parents=True, exist_ok=True)
+                os.utime(entry)
+                held.enter_context(_locked(entry, fcntl.LOCK_SH))
         for entry, wheel in needed.items():
-            if not entry.exists():
-                _unpack(wheel, scratch)
-                scratch.rename(entry)
-            os.utime(entry)
-            shutil.copytree(entry, target, copy_function=_link, dirs_exist_ok=True)
+            with _locked(entry / "lock", fcntl.LOCK_EX):  # only hosts that need this wheel wait for it
+                if not (entry / "files").exists():
+                    shutil.rmtree(entry / "draft", ignore_errors=True)
+                    _unpack(wheel, entry / "draft")
+                    (entry / "draft").rename(entry / "files")
+            shutil.copytree(entry / "files", target, copy_function=_link, dirs_exist_ok=True)
 
 
 def main() -> None:

@@ -56,3 +56,22 @@ bool weir_secret_name_is(struct weir_slice name, enum weir_secret_handling handl
     }
     return false;
 }
+
+static const char *find_earlier(const char *line, const char *part, const char *first)
+{
+    const char *found = strcasestr(line, part);
+    return found != NULL && (first == NULL || found < first) ? found : first;
+}
+
+const char *weir_secret_name_find_in_code(const char *line)
+{
+    static const char *const further[] = {"pass", "auth", "bearer", "jaas", "header", "_key", "-key", ".key'"};
+    const char *first = NULL;
+    for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+        first = find_earlier(line, names[i].ending, first);
+    }
+    for (size_t i = 0; i < sizeof(further) / sizeof(further[0]); i++) {
+        first = find_earlier(line, further[i], first);
+    }
+    return first;
+}

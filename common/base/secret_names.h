@@ -13,4 +13,8 @@ enum weir_secret_handling {
 /* An option for an HTTP header is HIDDEN unless the header is known to be harmless. */
 bool weir_secret_name_is(struct weir_slice name, enum weir_secret_handling handling);
 
+/* Returns the first place in a line of source code that may be part of a secret's name, or NULL. Programs name their
+ * variables freely, so this matches more than weir_secret_name_is. */
+const char *weir_secret_name_find_in_code(const char *line);
+
 #endif

@@ -1,6 +1,7 @@
 #include "jobmanager/rest/jobs/rest_source.h"
 
 #include "common/base/mem.h"
+#include "common/base/secret_names.h"
 #include "common/expr/spec_function.h"
 #include "jobmanager/api/jm_code.h"
 #include "jobmanager/api/jm_teams.h"
@@ -24,18 +25,11 @@ static const struct weir_function_file *find_program(const struct weir_jobgraph 
 /* Returns where the line's secret may begin, or NULL: at the user of a URL, or after a suspicious name. */
 static const char *find_secret(const char *line)
 {
-    static const char *const words[] = {"pass", "pwd",    "secret", "token", "credential", "auth",  "bearer",
-                                        "jaas", "header", "_key",   "-key",  ".key'",      "apikey"};
     const char *url = strstr(line, "://");
-    const char *first = url != NULL && strchr(url, '@') != NULL ? url + strlen("://") : NULL;
-    for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++) {
-        const char *word = strcasestr(line, words[i]);
-        const char *separator = word != NULL ? strpbrk(word, "=:, ") : NULL;
-        if (separator != NULL && (first == NULL || separator < first)) {
-            first = separator + strspn(separator, "=:, ");
-        }
-    }
-    return first;
+    const char *user = url != NULL && strchr(url, '@') != NULL ? url + strlen("://") : NULL;
+    const char *name = weir_secret_name_find_in_code(line);
+    const char *separator = name != NULL ? strpbrk(name, "=:, ") : NULL;
+    return separator != NULL && (user == NULL || separator < user) ? separator + strspn(separator, "=:, ") : user;
 }
 
 /* Only lines with a string literal are cut. If a name's line ends before its value, the next line is hidden. */

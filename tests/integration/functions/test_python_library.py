@@ -173,7 +173,7 @@ class ClusterLibrary(LibraryCase):
 
     def test_a_job_outlives_its_program_and_shows_its_source(self) -> None:
         cluster = self.start()
-        secrets = "PASSWORD = (\n  'hunter2')\nURL = 'postgresql://me:hunter2@db/'\nDDL = \"WITH ('password' = 'hunter2')\"\n"
+        secrets = "COOKIE = 'hunter2'\nPASSWORD = (\n  'hunter2')\nURL = 'postgresql://me:hunter2@db/'\nDDL = \"WITH ('password' = 'hunter2')\"\n"
         connect = "import os, weir\ncluster = weir.connect(os.environ['WEIR_JOBMANAGERS'])\n"
         job = self.script(f"{ENDLESS}{secrets}{connect}print(cluster.run(job, wait=False).job_id)").strip()
         cluster.wait_state(job, "RUNNING")

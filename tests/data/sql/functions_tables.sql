@@ -10,3 +10,6 @@ INSERT INTO target SELECT 1;
 --> job insert-into_default_catalog.default_database.target, parallelism 1
 -->   reads VALUES
 -->   writes target(a INT) function=store
+
+SELECT store(1);
+--> 1 'store': function `store`: the call of a user's function is a source or sink without a table

@@ -43,10 +43,16 @@ class IncompatibleReleases(unittest.TestCase):
         wait_for(lambda: metric("accumulated-idle-time") > idle_ms, "the source is idle")
         self.assertNotRegex(cluster.must("status", job), "start →|→ discarded")
 
+    def check_same_program_is_unchanged(self, cluster: Totalling, runtime: str) -> None:
+        plan = json.loads(cluster.weir("plan", "--against", "totals", "--json", *cluster.program(runtime), timeout_s=kit.PATIENCE_S).stdout)
+        self.assertEqual(plan["changes"], [])
+        self.assertNotIn("has changed", str(plan))
+
     def test_a_changed_type_is_refused_or_else_rolled_back(self) -> None:
         with Totalling() as cluster:
             job = cluster.begin("1.20")
             self.check_waiting_source(cluster, job)
+            self.check_same_program_is_unchanged(cluster, "1.20")
             done = cluster.weir("release", "totals", *cluster.program("1.20", WIDER_FIELD), timeout_s=kit.PATIENCE_S)
             self.assertEqual(done.returncode, 1, done.stderr)
             self.assertRegex(done.stderr, 'weir: the program cannot read.*step "KeyedProcess": the values of its state "total"')
@@ -63,6 +69,7 @@ class IncompatibleReleases(unittest.TestCase):
         for runtime in ("1.20", "2.2"):
             with self.subTest(runtime), Totalling() as cluster:
                 cluster.await_checkpoints(cluster.begin(runtime))
+                self.check_same_program_is_unchanged(cluster, runtime)
                 self.check_plans(cluster, runtime)
 
     def check_plans(self, cluster: Totalling, runtime: str) -> None:

@@ -47,6 +47,7 @@ final class Translation {
     private final Connectors connectors;
     private final Map<String, Plan.Chain> chains = new TreeMap<>();
     private final Map<JobVertex, String> views = new HashMap<>();
+    private final DataSetIds dataSets = new DataSetIds();
     private final StringBuilder definitions = new StringBuilder();
     /** The INSERT statements of a job, or the SELECTs whose union is the result of a query. */
     private final List<String> outputs = new ArrayList<>();
@@ -97,7 +98,7 @@ final class Translation {
         }
         Plan plan = new Plan(job.getSerializedExecutionConfig(), operatorSettings(),
                 Integer.parseInt(System.getenv().getOrDefault("WEIR_STATE_CACHE_ENTRIES", "0")), JobSettings.copiesState(graph), chains);
-        String function = code.statement(session, session.writeFile(nextPlanName(), InstantiationUtil.serializeObject(plan)));
+        String function = code.statement(session, session.writeFile(nextPlanName(), dataSets.replaceIn(InstantiationUtil.serializeObject(plan))));
         Preflight.run(session, graph, chains, connectors, loader);
         return settings + function + (tableSteps.isEmpty() ? "" : "CREATE DATABASE " + DATABASE + ";\n")
                 + "CREATE TEMPORARY TABLE " + pathOf("discarded") + " (port INT) WITH ('connector' = 'blackhole');\n" + definitions;
@@ -160,7 +161,7 @@ final class Translation {
             arguments.add("state => " + literal(operator.getOperatorID().toHexString() + " " + shorten(stepOf(operator).name())));
         }
         Map<String, Integer> ports = new HashMap<>();
-        vertex.getProducedDataSets().forEach(set -> ports.put(set.getId().toString(), ports.size()));
+        vertex.getProducedDataSets().forEach(set -> ports.put(dataSets.numberOf(set.getId()).toString(), ports.size()));
         Map<Integer, Plan.NativeSink> sinks = addSinks(view, operators, ports.size(), arguments);
         if (ports.isEmpty() && sinks.isEmpty()) {
             // Such a chain emits no row, but only what feeds an output is part of the job.

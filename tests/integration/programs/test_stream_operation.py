@@ -41,7 +41,7 @@ class IncompatibleReleases(unittest.TestCase):
         wait_for(lambda: metric("read-records") == SAVED, "the source's records are counted")
         idle_ms = metric("accumulated-idle-time")
         wait_for(lambda: metric("accumulated-idle-time") > idle_ms, "the source is idle")
-        self.assertNotRegex(cluster.must("status", job), "start →|→ discarded")
+        self.assertNotRegex(cluster.must("status", job), "start →|→ hosted_sinks")
 
     def check_same_program_is_unchanged(self, cluster: Totalling, runtime: str) -> None:
         plan = json.loads(cluster.weir("plan", "--against", "totals", "--json", *cluster.program(runtime), timeout_s=kit.PATIENCE_S).stdout)

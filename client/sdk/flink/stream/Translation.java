@@ -101,7 +101,7 @@ final class Translation {
         String function = code.statement(session, session.writeFile(nextPlanName(), dataSets.replaceIn(InstantiationUtil.serializeObject(plan))));
         Preflight.run(session, graph, chains, connectors, loader);
         return settings + function + (tableSteps.isEmpty() ? "" : "CREATE DATABASE " + DATABASE + ";\n")
-                + "CREATE TEMPORARY TABLE " + pathOf("discarded") + " (port INT) WITH ('connector' = 'blackhole');\n" + definitions;
+                + "CREATE TEMPORARY TABLE " + pathOf("hosted_sinks") + " (port INT) WITH ('connector' = 'blackhole');\n" + definitions;
     }
 
     /** Flink serializes the environment's configuration. The keys for S3 are left out, since the plan is stored beside the checkpoints. */
@@ -165,7 +165,7 @@ final class Translation {
         Map<Integer, Plan.NativeSink> sinks = addSinks(view, operators, ports.size(), arguments);
         if (ports.isEmpty() && sinks.isEmpty()) {
             // Such a chain emits no row, but only what feeds an output is part of the job.
-            outputs.add(isQuery() ? "SELECT data FROM " + view : "INSERT INTO " + pathOf("discarded") + " SELECT port FROM " + view);
+            outputs.add(isQuery() ? "SELECT data FROM " + view : "INSERT INTO " + pathOf("hosted_sinks") + " SELECT port FROM " + view);
         }
         definitions.append("CREATE TEMPORARY VIEW " + view + " AS SELECT * FROM HOSTED(" + String.join(", ", arguments) + ");\n");
         sinks.forEach((id, sink) -> connectTable(view, id, sink));

@@ -5,17 +5,31 @@
 #include "taskmanager/functions/task_hosts.h"
 #include "taskmanager/operators/user/process_migration.h"
 
-enum { SLICE_GROWTH = 16 };
+enum { SLICE_GROWTH = 16, FIRST_SLICE_BYTES = 16 << 20 };
+
+/* Each slice loads the code again, so a small state is tried at once. */
+static uint32_t count_first_slices(const struct weir_ckpt_manifest *manifest)
+{
+    uint64_t bytes = 0;
+    for (const struct weir_ckpt_handle *handle = manifest->handles; handle < manifest->handles + manifest->nhandles; handle++) {
+        bytes += handle->bytes;
+        for (size_t i = 0; i < handle->shared.len; i++) {
+            bytes += handle->shared.items[i].content.bytes;
+        }
+    }
+    return bytes <= FIRST_SLICE_BYTES ? 1 : SLICE_GROWTH * SLICE_GROWTH;
+}
 
 /* Describes the checkpoint as a savepoint, whose files are where the checkpoint has them. */
 static enum weir_rc open_checkpoint(const struct weir_conversion_trial *trial, struct weir_arena *arena,
-                                    struct weir_savepoint **out_savepoint, struct weir_error *err)
+                                    struct weir_savepoint **out_savepoint, uint32_t *out_slices, struct weir_error *err)
 {
     struct weir_ckpt_manifest manifest;
     if (weir_ckpt_read(trial->env.fs, trial->metadata_path, trial->metadata_bytes, trial->metadata_hash, arena, &manifest, err) !=
         WEIR_OK) {
         return err->rc;
     }
+    *out_slices = count_first_slices(&manifest);
     struct weir_saved_file *tasks = weir_arena_alloc(arena, manifest.nhandles * sizeof(*tasks));
     struct weir_slice *inlined = weir_arena_alloc(arena, manifest.nhandles * sizeof(*inlined));
     for (uint32_t i = 0; i < manifest.nhandles; i++) {
@@ -87,7 +101,8 @@ enum weir_rc weir_conversion_trial_run(const struct weir_conversion_trial *trial
 {
     struct weir_arena *arena = weir_arena_create(0);
     struct weir_savepoint *savepoint = NULL;
-    if (open_checkpoint(trial, arena, &savepoint, err) != WEIR_OK) {
+    uint32_t slices = 0;
+    if (open_checkpoint(trial, arena, &savepoint, &slices, err) != WEIR_OK) {
         weir_arena_destroy(arena);
         return WEIR_OK; /* it is unknown whether anything is converted, and a release may be the cure for a damaged checkpoint */
     }
@@ -105,7 +120,7 @@ enum weir_rc weir_conversion_trial_run(const struct weir_conversion_trial *trial
         .savepoint = savepoint, .hosts = weir_task_hosts_create(&spec), .deadline_ms = trial->deadline_ms};
     const struct weir_state_match match = weir_state_match(savepoint->graph, trial->graph, arena);
     enum weir_rc rc = WEIR_OK;
-    for (uint32_t slices = SLICE_GROWTH * SLICE_GROWTH; rc == WEIR_OK && slices > 0; slices /= SLICE_GROWTH) {
+    for (; rc == WEIR_OK && slices > 0; slices /= SLICE_GROWTH) {
         rc = try_slice(trial, rehearsal, match, slices, err);
     }
     weir_task_hosts_destroy(rehearsal.hosts);

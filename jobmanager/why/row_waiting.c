@@ -70,6 +70,14 @@ static void say_restarting(struct weir_why_hearing *hearing, const char *reason)
     weir__why_advise_on_failure(hearing, failure);
 }
 
+/* The newest failure, unless the job has completed a checkpoint after it. */
+static const struct weir_failure_view *unrecovered_failure(const struct weir_job_view *job)
+{
+    const struct weir_failure_view *newest = job->state == WEIR_JOB_RUNNING && job->nfailures > 0 ? &job->failures[job->nfailures - 1] : NULL;
+    const struct weir_ckpt_view *completed = job->checkpoints != NULL ? job->checkpoints->latest_completed : NULL;
+    return newest != NULL && (completed == NULL || completed->began_ms < newest->at_ms) ? newest : NULL;
+}
+
 static void say_starting(struct weir_why_hearing *hearing, const char *reason)
 {
     const struct weir_job_view *job = hearing->job;
@@ -87,7 +95,9 @@ static void say_starting(struct weir_why_hearing *hearing, const char *reason)
         detail = WEIR_WHY_TEXT(hearing, "%u of its %s are running. The others are still opening their tables or restoring their state.", job->ntasks - unready,
                                weir__why_count(hearing, job->ntasks, "task"));
     }
-    weir__why_say(hearing, NULL, WEIR_VERDICT_WAITING, "It is starting", detail);
+    const struct weir_failure_view *failure = unrecovered_failure(job);
+    const char *headline = failure == NULL ? "It is starting" : WEIR_WHY_TEXT(hearing, "It is starting again after a failure: %s", weir__why_gist(hearing, failure->text));
+    weir__why_say(hearing, NULL, WEIR_VERDICT_WAITING, headline, detail);
     hearing->is_fleeting = true;
 }
 

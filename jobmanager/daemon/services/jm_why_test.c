@@ -712,6 +712,18 @@ START_TEST(an_idle_topic_without_windows_is_well)
 }
 END_TEST
 
+START_TEST(a_slow_restart_names_its_failure)
+{
+    struct world w;
+    world_init(&w, live_job, 2);
+    w.failures[0] = (struct weir_failure_view){.at_ms = w.scene.now.wall_ms, .text = "target down", .tm_id = "node-1"};
+    w.job.nfailures = 1;
+    w.tasks[0].is_opening = true;
+    check_says(&w, "waiting: It is starting again after a failure: target down", "still opening");
+    world_fini(&w);
+}
+END_TEST
+
 START_TEST(that_a_job_does_not_run_is_told_at_once)
 {
     static const struct {
@@ -822,6 +834,7 @@ Suite *jm_why_suite(void)
     tcase_add_test(tc, a_backfill_is_told_that_its_state_has_outgrown_memory);
     tcase_add_test(tc, a_backfill_is_told_which_table_holds_rows_for_a_slow_server);
     tcase_add_test(tc, an_idle_topic_without_windows_is_well);
+    tcase_add_test(tc, a_slow_restart_names_its_failure);
     tcase_add_test(tc, that_a_job_does_not_run_is_told_at_once);
     tcase_add_test(tc, a_select_without_rows_gets_the_reason);
     tcase_add_test(tc, one_of_a_thousand_subtasks_is_named);

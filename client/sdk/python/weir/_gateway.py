@@ -203,8 +203,7 @@ class ClusterGateway(Gateway):
         try:
             if link.sock is None:
                 link.connect()
-            if method == "POST":
-                threading.Thread(target=self._probe, args=(address, link.sock, answered), name="weir-probe", daemon=True).start()
+            threading.Thread(target=self._probe, args=(address, link.sock, answered), name="weir-probe", daemon=True).start()
             response, data = self._exchange(link, method, path, body, self._token_for(address))
         except ssl.SSLCertVerificationError as error:
             raise Error(f"the certificate of {address} is not trusted: {error.verify_message}; pass the cluster's ca.pem as ca_file=") from None

@@ -16,11 +16,11 @@ def rows():
 
 
 def unlisted():
-    """Today's files that define a constant *_VERSION, but have no row."""
+    """Today's files that define a constant *_VERSION, but have no row. WEIR_TRAIT_VERSION is a tag, not a version."""
     known = {file for _, file, _ in rows()} | set(FOREIGN)
     return sorted(str(path.relative_to(ROOT)) for folder in FOLDERS for path in (ROOT / folder).rglob("*.[ch]")
                   if path.name not in known and not path.name.endswith("_test.c")
-                  and re.search(r"VERSION = \d", path.read_text(encoding="utf-8")))
+                  and re.search(r"(?<!WEIR_TRAIT_)VERSION = \d", path.read_text(encoding="utf-8")))
 
 
 def read(tree):

@@ -96,7 +96,8 @@ static void say_starting(struct weir_why_hearing *hearing, const char *reason)
                                weir__why_count(hearing, job->ntasks, "task"));
     }
     const struct weir_failure_view *failure = unrecovered_failure(job);
-    const char *headline = failure == NULL ? "It is starting" : WEIR_WHY_TEXT(hearing, "It is starting again after a failure: %s", weir__why_gist(hearing, failure->text));
+    const char *headline = failure == NULL ? "It is starting"
+                                           : WEIR_WHY_TEXT(hearing, "It is starting again after a failure: %s", weir__why_gist(hearing, failure->text));
     weir__why_say(hearing, NULL, WEIR_VERDICT_WAITING, headline, detail);
     hearing->is_fleeting = true;
 }

@@ -44,7 +44,7 @@ class IncompatibleReleases(unittest.TestCase):
         self.assertNotRegex(cluster.must("status", job), "start →|→ hosted_sinks")
 
     def check_same_program_is_unchanged(self, cluster: Totalling, runtime: str) -> None:
-        plan = json.loads(cluster.weir("plan", "--against", "totals", "--json", *cluster.program(runtime), timeout_s=kit.PATIENCE_S).stdout)
+        plan = json.loads(cluster.weir("release", "--dry-run", "totals", "-p", "2", "--json", *cluster.program(runtime), timeout_s=kit.PATIENCE_S).stdout)
         self.assertEqual(plan["changes"], [])
         self.assertNotIn("has changed", str(plan))
 

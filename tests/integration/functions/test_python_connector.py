@@ -53,7 +53,8 @@ class PythonConnector(unittest.TestCase):
         return done
 
     def start_cluster(self, slots: int) -> None:
-        self.cluster = self.enterContext(CodeCluster(options=[f"functions.writable-paths={self.folder}", "heartbeat.timeout=30 s"], slots=slots))
+        options = [f"functions.writable-paths={self.folder}", "heartbeat.timeout=30 s", "taskmanager.memory.size=2 gb"]  # for up to 96 hosts
+        self.cluster = self.enterContext(CodeCluster(options=options, slots=slots))
 
     def must(self, *words: object) -> str:
         done = self.cluster.weir(*map(str, words), timeout_s=300)

@@ -35,7 +35,7 @@ def successor(value: uuid.UUID) -> uuid.UUID:
     return uuid.UUID(int=value.int + 1)
 
 
-def as_in_earlier_releases(value: dict, entries: dict) -> int:  # type: ignore[type-arg]
+def as_in_earlier_releases(value: dict, entries: dict) -> int:
     row: Any = value
     return int(row.a.b + row[0][0] + row.as_dict()["a"]["b"] + sum(value["a"]) + sum(entries["k"]))
 

@@ -203,7 +203,8 @@ class ClusterGateway(Gateway):
         try:
             if link.sock is None:
                 link.connect()
-            threading.Thread(target=self._probe, args=(address, link.sock, answered), name="weir-probe", daemon=True).start()
+            with contextlib.suppress(RuntimeError):  # Python 3.12 starts no thread at exit, when open queries are cancelled
+                threading.Thread(target=self._probe, args=(address, link.sock, answered), name="weir-probe", daemon=True).start()
             response, data = self._exchange(link, method, path, body, self._token_for(address))
         except ssl.SSLCertVerificationError as error:
             raise Error(f"the certificate of {address} is not trusted: {error.verify_message}; pass the cluster's ca.pem as ca_file=") from None

@@ -93,6 +93,15 @@ INTO_TARGET = > $@.$$$$ && { cmp -s $@.$$$$ $@ && rm $@.$$$$ || mv $@.$$$$ $@; }
 .SECONDARY:
 .DELETE_ON_ERROR:
 
+# Without these, make tries its built-in rules on thousands of sources and dependency files, which
+# takes seconds. The flag -r would also reach the builds of libraries.
+.SUFFIXES:
+%:: %,v
+%:: RCS/%,v
+%:: RCS/%
+%:: s.%
+%:: SCCS/s.%
+
 ##@ Build
 all: $(BINARIES) ## the four programs, in build/ (the default)
 

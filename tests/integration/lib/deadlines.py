@@ -93,7 +93,7 @@ def poll(condition: Callable[[], Any], what: str, deadline_s: float, stretch: Ca
             return value
         before, at = at, time.monotonic()
         left_s -= (at - before) / stretch()
-        time.sleep(min(max(0.02, at - asked), 0.25))  # an expensive check must not starve the daemons
+        time.sleep(min(max(0.02, 3 * (at - asked)), 0.25))  # an expensive check must not starve the daemons
     value, read_only_status = _last_check(condition)
     if value:
         return value

@@ -23,6 +23,7 @@ def expected_lines() -> list[str]:
     for key in range(3):
         own = [number for number in numbers if number % 3 == key]
         lines.append(f"total of {key}: {sum(own)} {[(rest, sum(number % 2 == rest for number in own)) for rest in range(2)]}")
+        lines += [f"count of {key}: {count + 1}" for count in range(len(own))]
     return sorted(lines)
 
 
@@ -75,7 +76,7 @@ env.execute()
         options = ["heartbeat.timeout=30 s", f"functions.writable-paths={self.folder}", f"python.executable={python}"]
         cluster = self.enterContext(ProgramCluster(slots=2, options=options))
         job = cluster.submit("run", self.folder / "py_stream.py", "-d", "-p", "2", arguments=[str(out)])
-        wait_for(lambda: committed_lines(out), "the first committed lines", kit.PATIENCE_S)
+        wait_for(lambda: "count of 1: 1" in committed_lines(out), "the first committed count", kit.PATIENCE_S)
         cluster.kill_hosts()
         cluster.wait_state(job, "FINISHED", deadline_s=kit.PATIENCE_S)
         self.assertEqual(committed_lines(out), expected_lines())

@@ -30,6 +30,7 @@ import signal
 import subprocess
 import sysconfig
 import traceback
+from types import SimpleNamespace
 from typing import Any, NoReturn, cast
 
 _LEFT_OUT = ("flink-table-planner", "log4j-slf4j")
@@ -170,6 +171,12 @@ def _pickle_own_modules(folder: str) -> None:
     copyreg.pickle(vars(dataclasses)["_FIELD_BASE"], lambda marker: (getattr, (dataclasses, marker.name)))
 
 
+def _name_reduce_state() -> None:
+    """KeyedStream.reduce appends uuid4() to its state's name whenever it opens, and so would lose that state at each restart.
+    Its module has no other use for `uuid`. The replacement, which returns "", is pickled with the operator."""
+    vars(importlib.import_module("pyflink.datastream.data_stream"))["uuid"] = SimpleNamespace(uuid4=str)
+
+
 def _read_pandas_as_elements() -> None:
     """from_pandas makes a table of Flink's Arrow connector. Only its schema is kept."""
     environment = importlib.import_module("pyflink.table").TableEnvironment
@@ -220,6 +227,7 @@ def main() -> None:
     folder = os.path.dirname(os.path.realpath(program))
     _report_lines()
     _pickle_own_modules(folder)
+    _name_reduce_state()
     _read_pandas_as_elements()
     _export_moved_schemas()
     sys.argv = sys.argv[2:]

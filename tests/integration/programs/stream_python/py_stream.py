@@ -43,7 +43,9 @@ totals = numbers.key_by(lambda number: number % 3).process(Totals(), Types.STRIN
 windows = (numbers.assign_timestamps_and_watermarks(WatermarkStrategy.for_monotonous_timestamps().with_timestamp_assigner(Seconds()))
            .key_by(lambda number: "all").window(TumblingEventTimeWindows.of(Time.seconds(250))).reduce(lambda a, b: a + b)
            .map(lambda total: f"window {total}", Types.STRING()))
-lines = totals.union(windows, numbers.get_side_output(ROUND))
+counts = (numbers.map(lambda number: (number % 3, 1), Types.TUPLE([Types.INT(), Types.INT()])).key_by(lambda pair: pair[0]).sum(1)
+          .map(lambda pair: f"count of {pair[0]}: {pair[1]}", Types.STRING()))
+lines = totals.union(counts, windows, numbers.get_side_output(ROUND))
 if sys.argv[1:]:
     env.enable_checkpointing(500)
     lines.sink_to(FileSink.for_row_format(sys.argv[1], Encoder.simple_string_encoder())

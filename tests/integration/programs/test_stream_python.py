@@ -15,6 +15,27 @@ from servers import soak_only
 from stream_programs import committed_lines, topics_jar
 from test_stream_cluster import ProgramCluster
 
+ENDLESS_PROGRAM = """
+from pyflink.common import Types
+from pyflink.datastream import MapFunction, SourceFunction, StreamExecutionEnvironment
+from pyflink.java_gateway import get_gateway
+from totals import Totals
+
+class Scale(MapFunction):
+    factor = 2
+
+    def map(self, number):
+        return number * self.factor
+
+env = StreamExecutionEnvironment.get_execution_environment()
+env.enable_checkpointing(1000)
+generator = get_gateway().jvm.org.apache.flink.streaming.api.functions.source.datagen
+source = generator.DataGeneratorSource(generator.RandomGenerator.intGenerator(0, 9), 5, None)
+numbers = env.add_source(SourceFunction(source), type_info=Types.INT()).map(Scale(), Types.INT()).filter(lambda number: number > 0)
+numbers.key_by(lambda number: number).sum().key_by(lambda number: number % 3).process(Totals()).print()
+env.execute("numbers")
+"""
+
 
 def expected_lines() -> list[str]:
     numbers = [number for number in range(1000) if number % 100]
@@ -81,3 +102,14 @@ env.execute()
         cluster.wait_state(job, "FINISHED", deadline_s=kit.PATIENCE_S)
         self.assertEqual(committed_lines(out), expected_lines())
         self.assertGreater(cluster.get(f"/jobs/{job}")["restarts"], 0)
+
+    def test_apply_releases_a_program_only_if_it_has_changed(self) -> None:
+        python, program = install_pyflink("1.20"), self.folder / "numbers_job.py"
+        self.enterContext(unittest.mock.patch.dict(os.environ, WEIR_PYTHON=str(python)))
+        cluster = self.enterContext(ProgramCluster(options=[f"python.executable={python}"]))
+        program.write_text(ENDLESS_PROGRAM)
+        self.assertIn("submitted", cluster.must("apply", self.folder))
+        self.assertIn("unchanged", cluster.must("apply", self.folder))
+        cluster.await_checkpoints("numbers")
+        program.write_text(ENDLESS_PROGRAM.replace("factor = 2", "factor = 3"))
+        self.assertIn("released", cluster.must("apply", self.folder))

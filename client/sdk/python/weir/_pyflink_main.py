@@ -17,6 +17,7 @@ import contextlib
 import copyreg
 import dataclasses
 import functools
+import hashlib
 import importlib
 import importlib.machinery
 import importlib.metadata
@@ -150,11 +151,32 @@ class _WithModules:
         return _load_with_modules, (sources, self.pickled)
 
 
+def _replace_class_ids(pickled: bytes, assigned: set[str]) -> bytes:
+    """cloudpickle gives each class a random ID, so an unchanged program would look changed. The new ID is a hash of the first
+    pickle that has the class. A name would not do: loading an old object from state overwrites the class that has its ID."""
+    tracker = importlib.import_module("cloudpickle.cloudpickle")
+    classes = {name.encode(): kind for kind, name in list(tracker._DYNAMIC_CLASS_TRACKER_BY_CLASS.items())
+               if name not in assigned and name.encode() in pickled}
+    content = pickled
+    for random_id in classes:
+        content = content.replace(random_id, b"")
+    for random_id, kind in classes.items():
+        stable_id = hashlib.sha256(b"%d %b" % (len(assigned), content)).hexdigest()[:len(random_id)]
+        assigned.add(stable_id)
+        tracker._lookup_class_or_track(stable_id, kind)
+        pickled = pickled.replace(random_id, stable_id.encode())
+    return pickled
+
+
 def _pickle_own_modules(folder: str) -> None:
     """The cluster lacks the program's other modules. An operator takes their source along, and its worker imports them as in
     Flink. A table's function takes only the objects that it uses, since Weir's host may lack what the modules import."""
     cloudpickle = importlib.import_module("cloudpickle")
-    dumps = cloudpickle.dumps
+    original = cloudpickle.dumps
+    class_ids: set[str] = set()
+
+    def dumps(*arguments: Any, **named: Any) -> bytes:
+        return _replace_class_ids(original(*arguments, **named), class_ids)
 
     def dumps_with_modules(*arguments: Any, **named: Any) -> Any:
         if sys._getframe(1).f_globals["__name__"].startswith("pyflink.datastream."):

@@ -1,5 +1,6 @@
 """A PyFlink DataStream program. A model gives its lines."""
 
+import collections
 import os
 import pathlib
 import shutil
@@ -113,3 +114,22 @@ env.execute()
         cluster.await_checkpoints("numbers")
         program.write_text(ENDLESS_PROGRAM.replace("factor = 2", "factor = 3"))
         self.assertIn("released", cluster.must("apply", self.folder))
+
+    def test_each_kind_of_state_outlives_a_kill_and_a_release(self) -> None:
+        python, program, out = install_pyflink("2.2"), self.folder / "py_states.py", self.folder / "out"
+        self.enterContext(unittest.mock.patch.dict(os.environ, WEIR_PYTHON=str(python)))
+        cluster = self.enterContext(ProgramCluster(slots=2, options=[f"functions.writable-paths={self.folder}", f"python.executable={python}"]))
+        cluster.submit("run", program, "-d", arguments=[str(out), "3"])
+        wait_for(lambda: "running 135" in committed_lines(out), "the first committed window", kit.PATIENCE_S)
+        cluster.kill_hosts()
+        cluster.await_checkpoints("states", 3)
+        cluster.submit("release", program, "states", "-p", "2", arguments=[str(out), "300"])
+        cluster.wait_state("states", "FINISHED", deadline_s=kit.PATIENCE_S)
+        expected: collections.Counter[str] = collections.Counter()
+        for key in range(3):
+            total = sum(range(key, 3000, 3))
+            expected.update({f"states {total}": 3, f"minimum {key}": 1000})
+            expected.update([f"count-window {total}", f"session {total}", f"broadcast {sum(range(3000))}"])
+            expected.update(f"running {sum(range(key, end, 3))}" for end in range(30, 3001, 30))
+        found = collections.Counter(committed_lines(out))
+        self.assertEqual((found - expected, expected - found), ({}, {}))

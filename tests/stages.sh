@@ -69,12 +69,17 @@ required_stage() {
 # processor time that others leave. Linux may share that time among sessions first (sched(7),
 # "autogroup"), and then a nice value counts only within a session. So these stages get a session
 # with a low priority, too.
+#
+# On a busy machine they hardly run until end_beside. So each process is limited by CPU time, and
+# Check's wall-clock timeouts are extended to outlast the foreground stages.
 begin_beside() {
     local script
     script="$(declare -p results stages_script; declare -f "$@")
         set -uo pipefail
         . \"\$stages_script\"
         { echo 19 >/proc/self/autogroup; } 2>/dev/null
+        ulimit -t 1200
+        export CK_TIMEOUT_MULTIPLIER=6
         stage_note=' (in the background)'
         $1"
     setsid nice -n 19 bash -c "$script" >"$results/beside" 2>&1 </dev/null 8>&- &

@@ -20,11 +20,14 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/resource.h>
 #include <sys/time.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
-enum { SEED_TIMEOUT_S = 600, FAILURES_SHOWN = 10, HITS_MAX = 1024, COUNTS_MAX = 13, WORKERS = 2 };
+/* A seed may get almost no CPU for an hour (tests/stages.sh), so only the CPU limit is short. */
+enum { SEED_CPU_MAX_S = 600, SEED_TIMEOUT_S = 7200 };
+enum { FAILURES_SHOWN = 10, HITS_MAX = 1024, COUNTS_MAX = 13, WORKERS = 2 };
 
 struct options {
     uint64_t first, last, step;
@@ -251,6 +254,7 @@ static void begin(struct worker *worker, const struct simulation *simulation, co
     worker->pid = fork();
     weir_assert(worker->pid >= 0);
     if (worker->pid == 0) {
+        (void)setrlimit(RLIMIT_CPU, &(struct rlimit){SEED_CPU_MAX_S, SEED_CPU_MAX_S});
         (void)alarm(SEED_TIMEOUT_S);
         simulation->run(options, seed, trace_fd, worker->outcome);
         _exit(EXIT_SUCCESS);

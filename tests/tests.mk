@@ -31,7 +31,7 @@ test: ## about 10 minutes from a fresh clone; needs no external server or browse
 
 test-quick: test
 
-test-full: ## about 35 more: all other tests that a change must pass
+test-full: ## about 50 more: all other tests that a change must pass
 	@tests/run_full.sh
 
 # The long forms of all tests, in parts that can be run singly: `make soak T=--list`,

@@ -59,7 +59,7 @@ class ShopScenario(Scenario):
     # --- setting up ---
 
     def start_lake(self) -> None:
-        self.s3 = self.start_server("s3proxy", 0)
+        self.s3 = self.start_server("s3proxy", 0, environment={"JAVA_TOOL_OPTIONS": "-XX:TieredStopAtLevel=1"})  # compiling would cost most
         (self.s3.folder / "data" / "lake").mkdir()  # the server keeps each bucket as a folder
         (self.s3.folder / "data" / "lake").chmod(0o777)
         options = {"warehouse": "s3://lake", "io-impl": "org.apache.iceberg.aws.s3.S3FileIO", "s3.endpoint": f"http://{self.s3.address}",

@@ -1,4 +1,4 @@
-"""Each kind of PyFlink state and window, over the numbers from 0 to 2999. The arguments are the output folder and the numbers per second."""
+"""Keyed state, broadcast state and windows, over the numbers from 0 to 2999. The arguments are the output folder and the numbers per second."""
 
 import sys
 from collections.abc import Iterable, Iterator

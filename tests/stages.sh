@@ -71,7 +71,7 @@ required_stage() {
 # with a low priority, too.
 #
 # On a busy machine they hardly run until end_beside. So each process is limited by CPU time, and
-# Check's wall-clock timeouts are extended to outlast the foreground stages.
+# wall-clock timeouts are extended to outlast the foreground stages. end_beside detects a deadlock.
 begin_beside() {
     local script
     script="$(declare -p results stages_script; declare -f "$@")
@@ -86,11 +86,33 @@ begin_beside() {
     beside_pid=$!
 }
 
+# Prints the PID, CPU seconds and command of each background process.
+beside_processes() {
+    ps --sid "$beside_pid" -o pid=,cputimes=,args=
+}
+
+# Waits for the background stages to exit. False if for BLOCKED_S seconds none of their processes
+# starts, exits or uses CPU time.
+wait_beside_unless_blocked() {
+    local previous='' current changed=$SECONDS
+    while grep -qx "$beside_pid" <<<"$(jobs -rp)"; do # not `kill -0`: the PID may have been reused
+        current=$(beside_processes)
+        [ "$current" = "$previous" ] || changed=$SECONDS
+        [ $((SECONDS - changed)) -lt "${BLOCKED_S:-600}" ] || return 1
+        previous=$current
+        sleep 1
+    done
+}
+
 # end_beside: waits for those stages and prints their output.
 end_beside() {
     local began=$SECONDS
     { echo 0 >"/proc/$beside_pid/autogroup"; } 2>/dev/null # other programs must not starve what is waited for
     renice --priority 0 --pgrp "$beside_pid" >/dev/null 2>&1 # where there are no autogroups; only root may
+    if ! wait_beside_unless_blocked; then
+        beside_processes | cut -c 1-200 | sed 's/^ */blocked in the background: /' >>"$results/failures"
+        pkill -KILL --session "$beside_pid" # Check gives each test its own process group
+    fi
     if ! wait "$beside_pid"; then
         echo "the stages in the background were ended early" >>"$results/failures"
         echo "0 1 0" >>"$results/counts"

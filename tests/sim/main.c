@@ -25,8 +25,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-/* A seed may get almost no CPU for an hour (tests/stages.sh), so only the CPU limit is short. */
-enum { SEED_CPU_MAX_S = 600, SEED_TIMEOUT_S = 7200 };
+enum { SEED_CPU_MAX_S = 600, SEED_TIMEOUT_S = 600 };
 enum { FAILURES_SHOWN = 10, HITS_MAX = 1024, COUNTS_MAX = 13, WORKERS = 2 };
 
 struct options {
@@ -245,6 +244,14 @@ static struct outcome *share(void)
     return shared;
 }
 
+/* A background stage may get almost no CPU, so tests/stages.sh extends its timeouts with Check's variable. */
+static unsigned seed_timeout_s(void)
+{
+    const char *text = getenv("CK_TIMEOUT_MULTIPLIER");
+    unsigned long multiplier = text != NULL ? strtoul(text, NULL, 10) : 1;
+    return SEED_TIMEOUT_S * (multiplier > 1 ? (unsigned)multiplier : 1);
+}
+
 static void begin(struct worker *worker, const struct simulation *simulation, const struct options *options, uint64_t seed, int trace_fd)
 {
     worker->seed = seed;
@@ -255,7 +262,7 @@ static void begin(struct worker *worker, const struct simulation *simulation, co
     weir_assert(worker->pid >= 0);
     if (worker->pid == 0) {
         (void)setrlimit(RLIMIT_CPU, &(struct rlimit){SEED_CPU_MAX_S, SEED_CPU_MAX_S});
-        (void)alarm(SEED_TIMEOUT_S);
+        (void)alarm(seed_timeout_s());
         simulation->run(options, seed, trace_fd, worker->outcome);
         _exit(EXIT_SUCCESS);
     }

@@ -1,9 +1,11 @@
 """tests/stages.sh, which sums up `make test`: no failure is lost, in the background either."""
 
+import re
 import subprocess
 import unittest
+from pathlib import Path
 
-from cluster import ROOT
+from cluster import ROOT, wait_for
 
 
 class Stages(unittest.TestCase):
@@ -29,6 +31,14 @@ class Stages(unittest.TestCase):
         with subprocess.Popen(["bash", "-c", script], cwd=ROOT, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as run:
             self.assertTrue(any(line.endswith("running: silent\n") for line in run.stdout))
             run.communicate()
+
+    def test_a_blocked_background_stage_is_named_and_killed(self) -> None:
+        result = self.output_of("""stuck() { stage stuck timeout 600 sleep 599; }; begin_beside stuck
+                                   until pgrep --session $beside_pid -x sleep; do sleep 0.1; done
+                                   BLOCKED_S=2 end_beside""")
+        self.assertEqual((result.returncode, result.stdout.splitlines()[-1]), (1, "0 passed, 1 failed, 0 skipped"))
+        [pid] = re.findall(r"(?m)^blocked in the background: (\d+) +\d+ sleep 599$", result.stdout)
+        wait_for(lambda: not Path(f"/proc/{pid}/exe").exists(), "the blocked process to exit")
 
     def test_sums(self):
         self.assertEqual(self.play("stage a true; stage b echo '2 passed, 0 failed'"), (0, "6 passed, 0 failed, 1 skipped"))

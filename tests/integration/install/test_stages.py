@@ -34,7 +34,7 @@ class Stages(unittest.TestCase):
 
     def test_a_blocked_background_stage_is_named_and_killed(self) -> None:
         result = self.output_of("""stuck() { stage stuck timeout 600 sleep 599; }; begin_beside stuck
-                                   until pgrep --session $beside_pid -x sleep; do sleep 0.1; done
+                                   until pgrep --session $beside_pid -x sleep || [ $SECONDS -gt 300 ]; do sleep 0.1; done
                                    BLOCKED_S=2 end_beside""")
         self.assertEqual((result.returncode, result.stdout.splitlines()[-1]), (1, "0 passed, 1 failed, 0 skipped"))
         [pid] = re.findall(r"(?m)^blocked in the background: (\d+) +\d+ sleep 599$", result.stdout)

@@ -19,12 +19,12 @@ struct weir_clock {
 const struct weir_clock *weir_clock_real(void);
 
 /* A clock that moves only when told. Embed or allocate; init sets both readings. The `clock` member is what to pass on.
- * One thread. */
+ * One thread advances it; any thread may read it after init. */
 struct weir_clock_virtual {
     struct weir_clock clock; /* first member */
-    int64_t mono_ns_now;
-    int64_t wall_ms_now;
-    int64_t suspended_ns; /* so far; the boot clock is the monotonic one and this */
+    _Atomic int64_t mono_ns_now;
+    _Atomic int64_t wall_ms_now;
+    _Atomic int64_t suspended_ns; /* so far; the boot clock is the monotonic one and this */
 };
 
 void weir_clock_virtual_init(struct weir_clock_virtual *clock, int64_t mono_ns, int64_t wall_ms);

@@ -71,7 +71,12 @@ START_TEST(a_folder_is_complete_once_and_on_time)
         for (int look = 0; look < 3; look++) {
             int64_t watermark_ms = INT64_MIN;
             bool by_clock = weir_table_option(&kit.table, COMMIT "trigger") == NULL;
-            *(by_clock ? &clock.wall_ms_now : &watermark_ms) = example->due_ms - (look == 0);
+            int64_t now_ms = example->due_ms - (look == 0);
+            if (by_clock) {
+                clock.wall_ms_now = now_ms;
+            } else {
+                watermark_ms = now_ms;
+            }
             weir__open_folders_complete(folders, watermark_ms, count_file, &files);
             ck_assert_int_eq(files, look > 0);
         }

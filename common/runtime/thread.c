@@ -94,10 +94,11 @@ uint64_t weir_thread_self(void)
     return (uint64_t)pthread_self();
 }
 
-#ifdef __SANITIZE_THREAD__
+#if defined(__SANITIZE_THREAD__) || defined(__SANITIZE_ADDRESS__)
 /*
- * librdkafka makes its threads and locks with C11's <threads.h>, of which TSan (gcc 12) knows nothing: it crashes in such a thread, and sees
- * no order between two of them. Defined here, in the executable, they are found before libc's and are pthread's.
+ * librdkafka uses C11's <threads.h>, which the sanitizers of gcc 12 do not intercept. TSan crashes
+ * in such a thread and ignores its locks. LeakSanitizer does not scan its stack, so it reports live
+ * memory as leaked. These definitions override libc's and forward to pthreads.
  */
 #include <errno.h>
 #include <threads.h>

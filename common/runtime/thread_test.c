@@ -6,6 +6,7 @@
 #include <check.h>
 #include <pthread.h>
 #include <signal.h>
+#include <threads.h>
 
 struct seen {
     char name[32];
@@ -87,6 +88,51 @@ START_TEST(a_stranger_is_caught)
 }
 END_TEST
 
+#ifdef __SANITIZE_ADDRESS__
+int __lsan_do_recoverable_leak_check(void);
+
+struct handover {
+    void *memory;
+    pthread_barrier_t barrier;
+};
+
+static void allocate(void *ctx)
+{
+    struct handover *handover = ctx;
+    handover->memory = weir_calloc(1, 100);
+}
+
+static int hold_on_stack(void *ctx)
+{
+    struct handover *handover = ctx;
+    void *memory = handover->memory;
+    handover->memory = NULL;
+    (void)pthread_barrier_wait(&handover->barrier);
+    (void)pthread_barrier_wait(&handover->barrier);
+    weir_free(memory);
+    return 0;
+}
+
+/* A temporary thread allocates the memory, so that no stale pointer remains on this stack. */
+START_TEST(memory_held_by_a_c11_thread_is_not_a_leak)
+{
+    struct handover handover = {0};
+    struct weir_thread *allocator;
+    struct weir_error err;
+    thrd_t holder;
+    ck_assert_int_eq(pthread_barrier_init(&handover.barrier, NULL, 2), 0);
+    ck_assert_int_eq(weir_thread_start("allocator", allocate, &handover, &allocator, &err), WEIR_OK);
+    weir_thread_join(allocator);
+    ck_assert_int_eq(thrd_create(&holder, hold_on_stack, &handover), thrd_success);
+    (void)pthread_barrier_wait(&handover.barrier);
+    ck_assert_int_eq(__lsan_do_recoverable_leak_check(), 0);
+    (void)pthread_barrier_wait(&handover.barrier);
+    ck_assert_int_eq(thrd_join(holder, NULL), thrd_success);
+    ck_assert_int_eq(pthread_barrier_destroy(&handover.barrier), 0);
+}
+END_TEST
+#endif
+
 Suite *thread_suite(void);
 Suite *thread_suite(void)
 {
@@ -95,6 +141,9 @@ Suite *thread_suite(void)
     tcase_add_test(tc, threads_have_names_and_no_signals);
     tcase_add_test(tc, a_detached_thread_runs_to_its_end);
     tcase_add_test_raise_signal(tc, a_stranger_is_caught, SIGABRT);
+#ifdef __SANITIZE_ADDRESS__
+    tcase_add_test(tc, memory_held_by_a_c11_thread_is_not_a_leak);
+#endif
     suite_add_tcase(suite, tc);
     return suite;
 }

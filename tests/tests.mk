@@ -98,11 +98,12 @@ $(BUILD)/weir-unit: $(UNIT_PARTS)
 	@echo LD $@
 	@$(CC) $(LDFLAGS_ALL) $(UNIT_WRAPS:%=-Wl,--wrap=%) -o $@ $^ -lcheck -lsubunit -lrt $(LIBS_TM) -lraft
 
-# Of one test: it only ends a hang. Check's own 4 s are too few on a busy machine, and five minutes are under a sanitizer.
-TEST_TIMEOUT_S := $(if $(SANITIZE),900,300)
+# Of one test: it only ends a hang. Check's own 4 s are too few on a busy machine.
+# Sanitizers get a multiplier, which also applies to the suites that set their own timeout.
+TEST_TIMEOUTS := CK_DEFAULT_TIMEOUT=300 $(if $(SANITIZE),CK_TIMEOUT_MULTIPLIER=4)
 # `unit` leaves the simulators' suites to `unit-sim`, except under a sanitizer or when T names one.
 WITH_SIMULATORS = $(SANITIZE)$(filter $(T),$(SIM_SUITES))
-RUN_UNITS = CK_DEFAULT_TIMEOUT=$(TEST_TIMEOUT_S) $(if $(T),CK_RUN_SUITE=$(T)) $(BUILD)/weir-unit
+RUN_UNITS = $(TEST_TIMEOUTS) $(if $(T),CK_RUN_SUITE=$(T)) $(BUILD)/weir-unit
 unit: $(BUILD)/weir-unit $(if $(WITH_SIMULATORS),$(BUILD)/weir-sim) ## the unit tests; T=gate runs one suite
 	$(RUN_UNITS) $(if $(WITH_SIMULATORS),,--no-simulators)
 

@@ -178,8 +178,11 @@ START_TEST(each_route_needs_its_recorded_role)
     size_t found = 0;
     for (const struct weir_rest_route *route = weir_rest_routes; route->method != NULL; route++) {
         const struct recorded *recorded = find_recorded(route);
-        found += recorded != NULL;
-        enum weir_rest_role role = recorded != NULL ? recorded->role : WEIR_REST_OPERATOR;
+        enum weir_rest_role role = WEIR_REST_OPERATOR;
+        if (recorded != NULL) {
+            role = recorded->role;
+            found++;
+        }
         ck_assert_msg(route->role == role, "%s %s", route->method, route->pattern);
     }
     ck_assert_uint_eq(found, RECORDED);

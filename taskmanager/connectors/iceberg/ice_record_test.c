@@ -13,6 +13,7 @@ static int sign_of(int order)
 
 START_TEST(records_compare_as_their_bytes_and_are_read_back)
 {
+    struct weir_buf bytes = {0};
     struct weir_rand rand;
     weir_rand_init(&rand, 1);
     for (uint32_t round = 0; round < ROUNDS; round++) {
@@ -25,7 +26,7 @@ START_TEST(records_compare_as_their_bytes_and_are_read_back)
             other[weir_rand_below(&rand, len + 1)] = (uint8_t)weir_rand_below(&rand, 256);
         }
         const struct ice_record record = {weir_slice(one, len), weir_slice(other, round % 3 == 0 ? weir_rand_below(&rand, 20) : len)};
-        struct weir_buf bytes = {0};
+        weir_buf_clear(&bytes);
         weir__ice_record_put(&bytes, record);
         struct weir_reader reader = weir_reader(weir_buf_slice(&bytes));
         struct ice_record found = weir__ice_record_next(&reader);
@@ -34,8 +35,8 @@ START_TEST(records_compare_as_their_bytes_and_are_read_back)
         if (!is_same || sign_of(weir__ice_key_compare(record.key, record.value)) != sign_of(weir_slice_cmp(record.key, record.value))) {
             ck_abort_msg("round %u", round);
         }
-        weir_buf_fini(&bytes);
     }
+    weir_buf_fini(&bytes);
 }
 END_TEST
 

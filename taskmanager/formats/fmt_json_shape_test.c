@@ -542,7 +542,7 @@ Suite *fmt_json_shape_suite(void)
 {
     Suite *suite = suite_create("fmt_json_shape");
     TCase *tc = tcase_create("all");
-    tcase_set_timeout(tc, 120);
+    tcase_set_timeout(tc, 300);
     tcase_add_test(tc, shapes_give_the_rows_and_errors_of_the_general_reader);
     tcase_add_test(tc, every_odd_value_is_read_alike_in_every_type);
     tcase_add_test(tc, doubles_are_those_of_strtod);

@@ -26,7 +26,7 @@ START_TEST(records_compare_as_their_bytes_and_are_read_back)
             other[weir_rand_below(&rand, len + 1)] = (uint8_t)weir_rand_below(&rand, 256);
         }
         const struct ice_record record = {weir_slice(one, len), weir_slice(other, round % 3 == 0 ? weir_rand_below(&rand, 20) : len)};
-        weir_buf_clear(&bytes);
+        weir_buf_fini(&bytes); /* so that every record has to grow the buffer */
         weir__ice_record_put(&bytes, record);
         struct weir_reader reader = weir_reader(weir_buf_slice(&bytes));
         struct ice_record found = weir__ice_record_next(&reader);

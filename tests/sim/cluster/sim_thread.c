@@ -2,7 +2,6 @@
  * common/runtime/thread.h, common/net/keeper.h, common/base/clock.h, jobmanager/ha/dir_lock.h and taskmanager/state/rocks.h as a simulated process has them,
  * and what else a daemon asks of its machine.
  */
-#include "common/base/assert.h"
 #include "common/base/clock.h"
 #include "common/base/mem.h"
 #include "common/net/keeper.h"

@@ -98,7 +98,7 @@ $(BUILD)/weir-unit: $(UNIT_PARTS)
 	@echo LD $@
 	@$(CC) $(LDFLAGS_ALL) $(UNIT_WRAPS:%=-Wl,--wrap=%) -o $@ $^ -lcheck -lsubunit -lrt $(LIBS_TM) -lraft
 
-# Of one test: it only ends a hang. Check's own 4 s are too few on a busy machine.
+# The timeout of each test only detects a hang. Check's default of 4 s is too short under load.
 # Sanitizers get a multiplier, which also applies to the suites that set their own timeout.
 TEST_TIMEOUTS := CK_DEFAULT_TIMEOUT=300 $(if $(SANITIZE),CK_TIMEOUT_MULTIPLIER=4)
 # `unit` leaves the simulators' suites to `unit-sim`, except under a sanitizer or when T names one.

@@ -117,7 +117,7 @@ class Warnings(unittest.TestCase):
                 cluster.start_jobmanager(number=number, build=BUILD)
                 cluster.wait_state("prices", "RUNNING")
                 self.assertEqual(cluster.get("/jobs/prices")["warnings"], texts)
-            wait_for(lambda: cluster.weir("cluster", "upgrade", "--now").returncode == 0 and cluster.get("/cluster")["level"] >= 14, "the level rises")
+            wait_for(lambda: cluster.weir("cluster", "upgrade", "--now").returncode == 0 and cluster.get("/cluster")["level"] >= 15, "the level rises")
             if SOAK:
                 self.push_events_out(cluster)
             cluster.kill_leader()

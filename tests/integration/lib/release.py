@@ -24,7 +24,8 @@ NINTH = "5fb4bf0d"  # 0.9.0; only the soak builds it
 TENTH = "d9aec08f"  # 0.10.0; only the soak builds it
 ELEVENTH = "95241533"  # 0.11.0; only the soak builds it
 TWELFTH = "bd1507d6"  # 0.12.0; only the soak builds it
-PREVIOUS = "b8bd629b"  # 0.13.0, the last release of the previous level
+THIRTEENTH = "b8bd629b"  # 0.13.0; only the soak builds it
+PREVIOUS = "6148eeea"  # 0.14.2, the last release of the previous level
 
 
 def git(*words):

@@ -504,10 +504,11 @@ static void trace_sinks(const struct weir_jobgraph *graph, struct weir_flow flow
 
 struct weir_flow weir_flow_trace(const struct weir_jobgraph *graph, struct weir_arena *arena)
 {
-    return weir_flow_trace_mirrored(graph, NULL, arena);
+    return weir_flow_trace_with(graph, NULL, arena);
 }
 
-struct weir_flow weir_flow_trace_mirrored(const struct weir_jobgraph *graph, const bool *mirrored, struct weir_arena *arena)
+struct weir_flow weir_flow_trace_with(const struct weir_jobgraph *graph, const struct weir_flow_override *overrides,
+                                      struct weir_arena *arena)
 {
     struct weir_flow flow = {0};
     uint32_t *heads = weir_arena_alloc(arena, graph->nvertices * sizeof(*heads));
@@ -521,8 +522,8 @@ struct weir_flow weir_flow_trace_mirrored(const struct weir_jobgraph *graph, con
         for (uint32_t i = 0; i < vertex->nops; i++) {
             struct weir_flow_node *node = &flow.nodes[heads[v] + i];
             *node = (struct weir_flow_node){.op = vertex->ops[i], .vertex = v, .before = heads[v] + i};
-            node->job_name = graph->name;
-            node->is_mirrored = mirrored != NULL && mirrored[node->before];
+            node->graph = graph;
+            node->is_mirrored = overrides != NULL && overrides[node->before].is_mirrored;
             node->op = node->is_mirrored ? weir_join_mirror(node->op, arena) : node->op;
             node->links = weir_arena_alloc(arena, (i == 0 ? vertex->ninputs : 1) * sizeof(*node->links));
             node->behind = flow.count - node->before - 1;
@@ -535,6 +536,9 @@ struct weir_flow weir_flow_trace_mirrored(const struct weir_jobgraph *graph, con
                 connect_nodes(flow, heads[v] + i - 1, node, NULL, arena);
             }
             trace_node(node, arena);
+            if (overrides != NULL && overrides[node->before].outputs != NULL) {
+                node->outputs = overrides[node->before].outputs;
+            }
         }
     }
     trace_sinks(graph, flow, heads);

@@ -26,7 +26,7 @@ struct weir_flow_link {
 /* One operator, with what flows through it. */
 struct weir_flow_node {
     const struct weir_opspec *op;
-    const char *job_name;
+    const struct weir_jobgraph *graph;
     uint32_t vertex;
     uint32_t before, behind;   /* how many nodes stand on either side of this one in the flow's array */
     uint64_t kin;              /* the uid, without the number that tells equal operators apart */
@@ -54,8 +54,15 @@ struct weir_flow {
 
 struct weir_flow weir_flow_trace(const struct weir_jobgraph *graph, struct weir_arena *arena);
 
-/* The same, but the joins whose nodes are marked in `mirrored` are seen with their inputs exchanged. */
-struct weir_flow weir_flow_trace_mirrored(const struct weir_jobgraph *graph, const bool *mirrored, struct weir_arena *arena);
+/* Changes how one node is traced. {0} changes nothing. */
+struct weir_flow_override {
+    bool is_mirrored;        /* the join is seen with its inputs exchanged */
+    const uint64_t *outputs; /* replaces the meanings of the node's output columns */
+};
+
+/* `overrides` has an item for each node. */
+struct weir_flow weir_flow_trace_with(const struct weir_jobgraph *graph, const struct weir_flow_override *overrides,
+                                      struct weir_arena *arena);
 
 /* The columns of an input, or NULL if there is no such input. For an aggregate they are the raw ones. */
 const struct weir_schema *weir_flow_input_schema(const struct weir_opspec *op, uint32_t input);

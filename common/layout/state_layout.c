@@ -633,8 +633,8 @@ static const char *option_text(const struct weir_table_spec *table, const char *
 static const char *compare_inboxes(const struct comparison *comparison)
 {
     const struct weir_table_spec *saved = comparison->saved->op->u.io.table, *table = comparison->node->op->u.io.table;
-    char *was = weir_inbox_id_copy(comparison->saved->job_name, saved);
-    char *is = weir_inbox_id_copy(comparison->node->job_name, table);
+    char *was = weir_inbox_id_copy(comparison->saved->graph->name, saved);
+    char *is = weir_inbox_id_copy(comparison->node->graph->name, table);
     const char *reason = NULL;
     if (strcmp(was, is) != 0) {
         reason = weir_arena_fmt(comparison->arena, "the inbox is now another (set 'inbox.id' = '%s' to keep it)", was);

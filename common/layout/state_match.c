@@ -183,7 +183,7 @@ static bool fits_mirrored(const struct matching *matching, const struct weir_sta
 
 /* Returns true if it has marked a further saved join. A TaskManager below WEIR_LEVEL_0_6 would not
  * exchange the rows. The new graph has no level before it is submitted, and the saved one always has. */
-static bool mark_mirrors(const struct matching *matching, bool *mirrored)
+static bool mark_mirrors(const struct matching *matching, struct weir_flow_override *mirrored)
 {
     uint32_t level = matching->graph->settings.level;
     if (matching->saved_graph->settings.level < WEIR_LEVEL_0_6 || (level != 0 && level < WEIR_LEVEL_0_6)) {
@@ -192,7 +192,7 @@ static bool mark_mirrors(const struct matching *matching, bool *mirrored)
     bool has_marked = false;
     for (uint32_t i = 0; i < matching->flow.count; i++) {
         if (fits_mirrored(matching, &matching->fates[i])) {
-            mirrored[matching->fates[i].saved->before] = has_marked = true;
+            mirrored[matching->fates[i].saved->before].is_mirrored = has_marked = true;
         }
     }
     return has_marked;
@@ -590,7 +590,7 @@ struct weir_state_match weir_state_match(const struct weir_jobgraph *saved, cons
 {
     struct matching matching = {.saved_graph = saved, .graph = graph, .arena = arena};
     struct weir_flow unmirrored = matching.saved = weir_flow_trace(saved, arena);
-    bool *mirrored = weir_arena_zalloc(arena, unmirrored.count * sizeof(*mirrored));
+    struct weir_flow_override *mirrored = weir_arena_zalloc(arena, unmirrored.count * sizeof(*mirrored));
     matching.flow = weir_flow_trace(graph, arena);
     matching.fates = weir_arena_alloc(arena, matching.flow.count * sizeof(*matching.fates));
     matching.pasts = weir_arena_alloc(arena, matching.flow.count * sizeof(*matching.pasts));
@@ -601,7 +601,7 @@ struct weir_state_match weir_state_match(const struct weir_jobgraph *saved, cons
         if (!mark_mirrors(&matching, mirrored)) {
             break;
         }
-        matching.saved = weir_flow_trace_mirrored(saved, mirrored, arena);
+        matching.saved = weir_flow_trace_with(saved, mirrored, arena);
     }
     lose_crossed_sides(&matching);
     lose_other_readings(&matching);

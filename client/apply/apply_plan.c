@@ -141,8 +141,10 @@ static const char *describe_release(struct weir_apply_plan *plan, const json_t *
     {
         has_state |= strcmp(weir_json_text(item, "fate"), "new") != 0;
         if (strcmp(weir_json_text(item, "fate"), "kept") != 0) {
+            const char *why = weir_json_text(item, "why");
             note =
                 weir_arena_fmt(plan->arena, "%s; but that of %s is %s", note, weir_json_text(item, "step"), weir_json_text(item, "fate"));
+            note = why[0] == '\0' ? note : weir_arena_fmt(plan->arena, "%s (%s)", note, why);
         }
     }
     if (!has_state) {

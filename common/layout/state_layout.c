@@ -6,6 +6,7 @@
 #include "common/catalog/connector_desc.h"
 #include "common/catalog/groups/inbox_table.h"
 #include "common/expr/agg.h"
+#include "common/layout/call_uses.h"
 #include "common/layout/user_state.h"
 #include "common/plan/op_class.h"
 #include "common/plan/spec_as_of.h"
@@ -33,6 +34,8 @@ struct comparison {
     struct weir_arena *arena;
     struct weir_buf notes;
     uint32_t *calls;
+    const struct weir_call_uses *saved_uses, *uses; /* by call; NULL until they are needed */
+    const char *restarts;
 };
 
 static const char *text_take(struct weir_buf *text, struct weir_arena *arena)
@@ -354,8 +357,52 @@ static struct weir_type argument_type(const struct weir_agg_call *call)
     return call->expr->nargs == 0 ? call->expr->type : call->expr->args[0]->type;
 }
 
+/* (LAYOUT-6) TaskManagers below this level find accumulators only by meaning. */
+static bool follows_columns(const struct comparison *comparison)
+{
+    uint32_t level = comparison->node->graph->settings.level;
+    return (level == 0 || level >= WEIR_LEVEL_0_15) && !comparison->node->op->u.agg.retracts;
+}
+
+static void find_uses(struct comparison *comparison)
+{
+    if (comparison->uses == NULL) {
+        comparison->saved_uses = weir_call_uses_find(comparison->saved, comparison->arena);
+        comparison->uses = weir_call_uses_find(comparison->node, comparison->arena);
+    }
+}
+
+/* A column that a saved call has fed and that a new call feeds, or NULL. The planner names columns
+ * by position, so those names count only if the saved call has no successor. */
+static const char *shared_column(const struct comparison *comparison, const struct saved_call *saved_calls, uint32_t saved, uint32_t number)
+{
+    const char *column = weir_call_uses_shared_column(comparison->saved_uses[saved], comparison->uses[number]);
+    return column != NULL && strchr(column, '$') != NULL && saved_calls[saved].is_taken ? NULL : column;
+}
+
+/* (LAYOUT-6) The only saved call whose place a new call has taken, if it has the same function. */
+static uint32_t find_edited_call(const struct comparison *comparison, const struct saved_call *saved_calls, uint32_t number)
+{
+    uint32_t found = WEIR_NO_CALL;
+    for (uint32_t i = 0; i < comparison->saved->op->u.agg.ncalls; i++) {
+        if ((!saved_calls[i].is_taken || shared_column(comparison, saved_calls, i, number) != NULL) &&
+            weir_call_uses_agree(comparison->saved_uses[i], comparison->uses[number])) {
+            if (found != WEIR_NO_CALL) {
+                return WEIR_NO_CALL;
+            }
+            found = i;
+        }
+    }
+    const struct weir_expr *saved = found == WEIR_NO_CALL ? NULL : comparison->saved->op->u.agg.calls[found].expr;
+    const struct weir_expr *call = comparison->node->op->u.agg.calls[number].expr;
+    if (saved == NULL || saved->distinct || call->distinct || strcmp(saved->name, call->name) != 0) {
+        return WEIR_NO_CALL;
+    }
+    return (call->user == NULL ? saved->user == NULL : saved->user != NULL && !saved_calls[found].is_taken) ? found : WEIR_NO_CALL;
+}
+
 /* A call of the same meaning is best if its type is the same, too. One that has only kept its name and
- * function is found if its type cannot follow, so that it is refused and does not silently begin anew. */
+ * function is found if its type cannot follow and LAYOUT-6 does not apply, so that it is refused. */
 static uint32_t find_call(const struct comparison *comparison, const struct saved_call *saved_calls, uint32_t number)
 {
     const struct weir_agg_call *call = &comparison->node->op->u.agg.calls[number];
@@ -366,7 +413,7 @@ static uint32_t find_call(const struct comparison *comparison, const struct save
         const struct weir_agg_call *saved = &comparison->saved->op->u.agg.calls[i];
         bool widens = weir_flow_widens(argument_type(saved), argument_type(call));
         bool same_name = alias != NULL && saved_calls[i].alias != NULL && strcmp(saved_calls[i].alias, alias) == 0;
-        uint32_t score = same_name && !widens && strcmp(saved->expr->name, call->expr->name) == 0 &&
+        uint32_t score = !follows_columns(comparison) && same_name && !widens && strcmp(saved->expr->name, call->expr->name) == 0 &&
                          strcmp(call->expr->name, "COUNT") != 0;
         if (saved_calls[i].meaning == meaning) {
             bool is_free = !saved_calls[i].is_taken && !saved_calls[i].stays;
@@ -405,6 +452,15 @@ static bool has_call_text(const struct weir_flow_node *node, const char *text, s
     return false;
 }
 
+/* A sum of decimals has the same accumulator and result for any precision. COALESCE(d, 0) adds
+ * digits, so undoing that edit removes some. */
+static bool differ_only_in_digits(const struct weir_agg_call *saved, const struct weir_agg_call *call)
+{
+    struct weir_type was = argument_type(saved), is = argument_type(call);
+    return was.id == WEIR_TYPE_DECIMAL && is.id == WEIR_TYPE_DECIMAL && was.scale == is.scale && is.precision < was.precision &&
+           weir_flow_widens(saved->expr->type, call->expr->type);
+}
+
 static const char *compare_call(struct comparison *comparison, uint32_t number)
 {
     const struct weir_opspec *saved = comparison->saved->op, *op = comparison->node->op;
@@ -433,9 +489,74 @@ static const char *compare_call(struct comparison *comparison, uint32_t number)
     }
     /* Only the sums and extremes have one accumulator for several types; each type has its own kernels. */
     const struct weir_agg_call *before = &saved->u.agg.calls[from];
+    if (follows_columns(comparison) && !keeps_values && differ_only_in_digits(before, call)) {
+        return NULL;
+    }
     bool is_widest = weir_agg_choose(call->expr, op->u.agg.retracts) != weir_agg_choose(before->expr, op->u.agg.retracts);
     return compare_types(comparison, weir_arena_fmt(arena, "the argument of %s", text), argument_type(before),
                          argument_type(call), keeps_values || !is_widest);
+}
+
+static void pair_calls(struct comparison *comparison, struct saved_call *saved_calls)
+{
+    for (int by_place = 0; by_place <= (int)follows_columns(comparison); by_place++) {
+        for (uint32_t i = 0; i < comparison->node->op->u.agg.ncalls; i++) {
+            if (by_place && comparison->calls[i] != WEIR_NO_CALL) {
+                continue;
+            }
+            comparison->calls[i] = (by_place ? find_edited_call : find_call)(comparison, saved_calls, i);
+            if (comparison->calls[i] == WEIR_NO_CALL) {
+                find_uses(comparison);
+            } else {
+                saved_calls[comparison->calls[i]].is_taken = true;
+            }
+        }
+    }
+}
+
+/* (LAYOUT-7) Why an existing column restarts with a call that has no accumulator, or NULL if its columns are new. */
+static const char *explain_restart(const struct comparison *comparison, const struct saved_call *saved_calls, uint32_t number)
+{
+    for (uint32_t i = 0; i < comparison->saved->op->u.agg.ncalls; i++) {
+        const char *column = shared_column(comparison, saved_calls, i, number);
+        if (column != NULL) {
+            return weir_arena_fmt(comparison->arena, "the column `%s` restarts, since %s cannot continue %s%s", column,
+                                  weir_flow_call_text(comparison->node, number, comparison->arena),
+                                  weir_flow_call_text(comparison->saved, i, comparison->arena),
+                                  follows_columns(comparison) ? "" : " while the cluster is below level 0.15.0");
+        }
+    }
+    return NULL;
+}
+
+/* Takes the accumulator from each call that cannot use it (LAYOUT-7). */
+static const char *compare_pairs(struct comparison *comparison, const struct saved_call *saved_calls)
+{
+    const struct weir_flow_node *node = comparison->node;
+    struct weir_arena *arena = comparison->arena;
+    uint32_t *kept = weir_arena_alloc(arena, node->op->u.agg.ncalls * sizeof(*kept));
+    bool keeps_any = false;
+    for (uint32_t i = 0; i < node->op->u.agg.ncalls; i++) {
+        const char *why = compare_call(comparison, i);
+        if (why != NULL && !follows_columns(comparison)) {
+            return why;
+        }
+        kept[i] = why == NULL ? comparison->calls[i] : WEIR_NO_CALL;
+        keeps_any = keeps_any || kept[i] != WEIR_NO_CALL;
+        if (why != NULL) {
+            weir_buf_put_fmt(next_note(comparison), "%s restarts", call_text(node, i, arena));
+        } else if (kept[i] == WEIR_NO_CALL) {
+            why = explain_restart(comparison, saved_calls, i);
+        } else if (saved_calls[kept[i]].meaning != weir_flow_meaning(node->op->u.agg.calls[i].expr, node->inputs[0])) {
+            weir_buf_put_fmt(next_note(comparison), "%s keeps the accumulator of %s", call_text(node, i, arena),
+                             weir_flow_call_text(comparison->saved, kept[i], arena));
+        }
+        if (why != NULL) {
+            comparison->restarts = comparison->restarts == NULL ? why : weir_arena_fmt(arena, "%.4000s; %s", comparison->restarts, why);
+        }
+    }
+    comparison->calls = kept;
+    return keeps_any || !follows_columns(comparison) ? NULL : comparison->restarts;
 }
 
 static const char *compare_calls(struct comparison *comparison)
@@ -449,17 +570,11 @@ static const char *compare_calls(struct comparison *comparison)
                                saved_calls[i].meaning == weir_flow_meaning(op->u.agg.calls[i].expr, comparison->node->inputs[0]);
     }
     comparison->calls = weir_arena_alloc(comparison->arena, op->u.agg.ncalls * sizeof(*comparison->calls));
+    pair_calls(comparison, saved_calls);
+    const char *obstacle = compare_pairs(comparison, saved_calls);
     bool moved = saved->u.agg.ncalls != op->u.agg.ncalls;
     for (uint32_t i = 0; i < op->u.agg.ncalls; i++) {
-        uint32_t from = comparison->calls[i] = find_call(comparison, saved_calls, i);
-        moved = moved || from != i;
-        if (from != WEIR_NO_CALL) {
-            saved_calls[from].is_taken = true;
-        }
-    }
-    const char *obstacle = NULL;
-    for (uint32_t i = 0; obstacle == NULL && i < op->u.agg.ncalls; i++) {
-        obstacle = compare_call(comparison, i);
+        moved = moved || comparison->calls[i] != i;
     }
     for (uint32_t i = 0; i < saved->u.agg.ncalls; i++) {
         const char *text = saved_calls[i].is_taken ? NULL : call_text(comparison->saved, i, comparison->arena);
@@ -815,6 +930,7 @@ struct weir_layout_change weir_layout_compare(const struct weir_flow_node *saved
     struct comparison comparison = {.saved = saved, .node = node, .arena = arena};
     struct weir_layout_change change = {.obstacle = compare_operators(&comparison)};
     change.calls = comparison.calls;
+    change.restarts = comparison.restarts;
     change.notes = comparison.notes.len == 0 ? NULL : text_take(&comparison.notes, arena);
     weir_buf_fini(&comparison.notes);
     return change;

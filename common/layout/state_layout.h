@@ -11,6 +11,10 @@
  *     removed (USERSTATE-2) and reordered, and their values may widen. So may the columns of the
  *     rows that wait for its ORDER BY.
  * [LAYOUT-5] The columns of a MERGE are found by name, too, and only its key must stay as it is.
+ * [LAYOUT-6] Over insert-only input, an aggregate without DISTINCT keeps its accumulator when its
+ *     argument is edited, if it has the same function and the same place in the output (call_uses.h).
+ * [LAYOUT-7] An existing output column never restarts without the user's consent. Over insert-only
+ *     input, the other aggregates of its operator then keep their accumulators.
  *
  * Pure; any thread.
  */
@@ -25,6 +29,7 @@
 struct weir_layout_change {
     const char *obstacle;  /* why the state cannot be taken over, with the field and both types; or NULL */
     const char *notes;     /* what is converted, for people; NULL if nothing is */
+    const char *restarts;  /* (LAYOUT-7) which existing columns restart, and why; or NULL */
     const uint32_t *calls; /* of an aggregate: for each call the saved one, or WEIR_NO_CALL */
 };
 

@@ -37,6 +37,7 @@ static void lose(struct weir_state_fate *fate, const char *why)
 {
     fate->fate = WEIR_FATE_LOST;
     fate->why = why;
+    fate->restarts = NULL;
 }
 
 /* --- 1. whether each state fits its operator --------------------------------------------------- */
@@ -61,7 +62,8 @@ static struct weir_state_fate judge(const struct matching *matching, const struc
                                       change.notes == NULL ? "" : "; ", change.notes == NULL ? "" : change.notes);
     }
     return (struct weir_state_fate){.fate = change.notes == NULL ? WEIR_FATE_KEPT : WEIR_FATE_CONVERTED, .saved = saved, .node = node,
-                                    .why = change.notes, .calls = change.calls, .swaps_sides = saved->is_mirrored};
+                                    .why = change.notes, .calls = change.calls, .restarts = change.restarts,
+                                    .swaps_sides = saved->is_mirrored};
 }
 
 static void judge_all(struct matching *matching)
@@ -76,6 +78,30 @@ static void judge_all(struct matching *matching)
             lose(&matching->fates[i], "the saved job has read the table several times, and it is not clear which position to take");
         }
     }
+}
+
+/* (LAYOUT-6) An edited aggregate continues the saved one's results, so downstream operators see the
+ * same column. Returns true if the new job must be traced again for that. */
+static bool carry_meanings(const struct matching *matching, struct weir_flow_override *overrides)
+{
+    bool has_changed = false;
+    for (const struct weir_state_fate *fate = matching->fates; fate < matching->fates + matching->flow.count; fate++) {
+        const struct weir_opspec *op = fate->node->op;
+        if (!is_restored(fate) || !weir_flow_is_aggregate(op) || fate->saved->kin != fate->node->kin) {
+            continue;
+        }
+        uint32_t width = weir_schema_count(op->output), first_call = width - op->u.agg.ncalls;
+        uint64_t *outputs = weir_arena_alloc(matching->arena, width * sizeof(*outputs));
+        for (uint32_t i = 0; i < width; i++) {
+            uint32_t call = i < first_call ? WEIR_NO_CALL : fate->calls[i - first_call];
+            outputs[i] = call == WEIR_NO_CALL ? fate->node->outputs[i] : fate->saved->outputs[first_call + call];
+            if (outputs[i] != fate->node->outputs[i]) {
+                overrides[fate->node->before].outputs = outputs;
+                has_changed = true;
+            }
+        }
+    }
+    return has_changed;
 }
 
 /* MATCH-9 */
@@ -564,12 +590,17 @@ static bool has_nothing_to_lose(const struct weir_flow_node *node)
 /* saved: the saved job as it is, without mirrors. */
 static void list_fates(const struct matching *matching, struct weir_flow saved, struct weir_state_match *match)
 {
-    match->items = weir_arena_alloc(matching->arena, (matching->flow.count + matching->saved.count) * sizeof(*match->items));
+    match->items = weir_arena_alloc(matching->arena, (2 * matching->flow.count + matching->saved.count) * sizeof(*match->items));
     for (uint32_t i = 0; i < matching->flow.count; i++) {
         struct weir_state_fate fate = matching->fates[i];
         fate.saved = fate.saved == NULL ? NULL : &saved.nodes[fate.saved->before];
         if (weir_flow_has_state(fate.node->op)) {
             match->items[match->count++] = fate;
+        }
+        if (fate.restarts != NULL) {
+            match->items[match->count++] = (struct weir_state_fate){
+                .fate = WEIR_FATE_LOST, .saved = fate.saved, .node = fate.node, .restarts = fate.restarts,
+                .why = weir_arena_fmt(matching->arena, "%s; the other columns keep their state", fate.restarts)};
         }
     }
     for (uint32_t k = 0; k < matching->saved.count; k++) {
@@ -594,14 +625,18 @@ struct weir_state_match weir_state_match(const struct weir_jobgraph *saved, cons
     matching.flow = weir_flow_trace(graph, arena);
     matching.fates = weir_arena_alloc(arena, matching.flow.count * sizeof(*matching.fates));
     matching.pasts = weir_arena_alloc(arena, matching.flow.count * sizeof(*matching.pasts));
-    for (;;) { /* a mirror changes what the columns behind it mean */
+    struct weir_flow_override *carried = weir_arena_zalloc(arena, matching.flow.count * sizeof(*carried));
+    for (uint32_t carries = 0;;) { /* each override changes what the columns downstream mean */
         matching.pairs = weir_state_pairs_find(matching.saved, matching.flow, arena);
         judge_all(&matching);
         trace_paths(&matching);
-        if (!mark_mirrors(&matching, mirrored)) {
+        if (mark_mirrors(&matching, mirrored)) {
+            matching.saved = weir_flow_trace_with(saved, mirrored, arena);
+        } else if (carries++ < matching.flow.count && carry_meanings(&matching, carried)) {
+            matching.flow = weir_flow_trace_with(graph, carried, arena);
+        } else {
             break;
         }
-        matching.saved = weir_flow_trace_with(saved, mirrored, arena);
     }
     lose_crossed_sides(&matching);
     lose_other_readings(&matching);
@@ -638,6 +673,16 @@ bool weir_state_match_refills(struct weir_state_match match, const struct weir_o
 {
     for (const struct weir_state_fate *fate = match.items; fate != match.items + match.count; fate++) {
         if (fate->refilled != NULL && (fate->refilled == op || weir_repair_serves(op, fate->node->op->uid))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool weir_state_match_loses_operator(struct weir_state_match match)
+{
+    for (uint32_t i = 0; i < match.count; i++) {
+        if (match.items[i].fate == WEIR_FATE_LOST && match.items[i].restarts == NULL) {
             return true;
         }
     }

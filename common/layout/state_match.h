@@ -44,6 +44,7 @@ struct weir_state_fate {
     const struct weir_flow_node *node;  /* NULL if it is LOST and the new job has no such operator */
     const char *why;                    /* CONVERTED and LOST, else NULL */
     const uint32_t *calls;              /* as in weir_layout_change */
+    const char *restarts;               /* likewise. Such a state is CONVERTED, and has a second item that is LOST */
     bool follows;                       /* LOST only because of an operator behind it (MATCH-3) */
     bool swaps_sides;                   /* CONVERTED: the saved join's left rows are this one's right rows */
     bool from_now_on;                   /* CONVERTED, and it differs from what the new job would have built up */
@@ -71,5 +72,8 @@ bool weir_state_match_refills(struct weir_state_match match, const struct weir_o
 
 /* INVALID if a state is lost, with the operator, the reason and the ways out. */
 enum weir_rc weir_state_match_check(struct weir_state_match match, struct weir_error *err) WEIR_CHECKED;
+
+/* True if an operator's whole state is lost. Before WEIR_LEVEL_0_15, only that needed the user's consent. */
+bool weir_state_match_loses_operator(struct weir_state_match match);
 
 #endif

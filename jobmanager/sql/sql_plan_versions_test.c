@@ -27,9 +27,27 @@ static const struct {
     {GROUPS("SUM(a) x"), "SELECT SUM(a) + 1 AS y, k AS j FROM t GROUP BY k", "kk", ""},
     {GROUPS("SUM(a) x"), "SELECT SUM(a) FROM t WHERE b > 0 GROUP BY k", "kc", "the filter (b > 0) is new, which counts from now on"},
     {GROUPS("SUM(a), SUM(b)"), GROUPS("SUM(b), SUM(a)"), "kc", "reordered"},
-    {GROUPS("SUM(a) x"), GROUPS("SUM(b) x"), "kc", "SUM(b) AS x is added and counts from now on; SUM(a) AS x is removed"},
-    {GROUPS("SUM(a)"), GROUPS("SUM(a) FILTER (WHERE b > 0)"), "kc", "is added"},
-    {GROUPS("COUNT(a)"), GROUPS("COUNT(DISTINCT a)"), "kc", "is added"},
+    {GROUPS("SUM(a) x"), GROUPS("SUM(b) x"), "kc", "SUM(b) AS x keeps the accumulator of SUM(a); a key or an argument"},
+    {GROUPS("SUM(a) x"), GROUPS("SUM(b) y"), "kc", "SUM(b) AS y is added and counts from now on; SUM(a) AS x is removed"},
+    {GROUPS("SUM(a)"), GROUPS("SUM(a) FILTER (WHERE b > 0)"), "kc", "keeps the accumulator"},
+    {GROUPS("COUNT(a)"), GROUPS("COUNT(DISTINCT a)"), "kl", "restarts"},
+    /* LAYOUT-6 */
+    {GROUPS("SUM(a) / SUM(b) x"), GROUPS("SUM(a + 1) / SUM(b + 1) x"), "kc", "accumulator of SUM(a); SUM((b + 1)) keeps the accumulator of SUM(b)"},
+    {GROUPS("SUM(a) x"), GROUPS("SUM(a) y, SUM(COALESCE(a, 0)) x"), "kc", "keeps the accumulator of SUM(a)"},
+    {GROUPS("SUM(d) x"), GROUPS("SUM(COALESCE(d, 0)) x"), "kc", "keeps the accumulator"},
+    {GROUPS("SUM(COALESCE(d, 0)) x"), GROUPS("SUM(d) x"), "kc", "keeps the accumulator"},
+    {GROUPS("COUNT(*) n"), GROUPS("COUNT(a) n"), "kc", "keeps the accumulator"},
+    {GROUPS("1") " HAVING SUM(a) > 5", GROUPS("1") " HAVING SUM(COALESCE(a, 0)) > 5", "kc", "keeps the accumulator"},
+    {WINDOWS(TUMBLE("5"), "MAX(a) x"), WINDOWS(TUMBLE("5"), "MAX(ABS(a)) x"), "kc", "keeps the accumulator"},
+    {OF_SUMS("MAX(x) m", ""), "SELECT MAX(x) m FROM (" GROUPS("SUM(COALESCE(a, 0)) x") ")", "kcc", "keeps the accumulator"},
+    {OF_SUMS("MAX(x) m", ""), OF_SUMS("MAX(COALESCE(x, 0)) m", ""), "kll", "cannot be added over rows that are updated"},
+    /* LAYOUT-7 */
+    {GROUPS("COUNT(*), SUM(a) x"), GROUPS("COUNT(*), MAX(a) x"), "kcl", "`x` restarts, since MAX(a) cannot continue SUM(a); the other columns"},
+    {GROUPS("COUNT(*), SUM(a * 100) x"), GROUPS("COUNT(*), SUM(a) * 100 x"), "kcl", "`x` restarts"},
+    {GROUPS("SUM(a) x"), GROUPS("SUM(a) + SUM(b) x"), "kcl", "`x` restarts"},
+    {GROUPS("COUNT(*), AVG(a) x"), GROUPS("COUNT(*), SUM(a) / COUNT(a) x"), "kcl", "`x` restarts"},
+    {GROUPS("COUNT(*), SUM(a) x"), GROUPS("COUNT(*), SUM(d) x"), "kcl", "AS x was INT and is now DECIMAL(9, 2); the other columns"},
+    {GROUPS("COUNT(*), COUNT(DISTINCT a) x"), GROUPS("COUNT(*), COUNT(DISTINCT b) x"), "kcl", "`x` restarts"},
     {GROUPS("SUM(r.x)"), GROUPS("SUM(r.x), COUNT(r) n"), "kc", "COUNT(r) AS n is added and counts from now on|"},
     {GROUPS("MAX(a)"), GROUPS("MAX(CAST(a AS BIGINT))"), "kc", "widens from INT to BIGINT"},
     {GROUPS("SUM(d)"), GROUPS("SUM(CAST(d AS DECIMAL(20, 2)))"), "kc", "widens"},
@@ -43,7 +61,6 @@ static const struct {
     {"SET 'table.exec.state.ttl' = '1 h';" GROUPS("COUNT(*)"), "SET 'table.exec.state.ttl' = '2 h';" GROUPS("COUNT(*)"), "kc", "expire by the old one"},
     {GROUPS("COUNT(*)"), "SET 'pipeline.max-parallelism' = '64';" GROUPS("COUNT(*)"), "kl", "was 1024 and is now 64"},
     {GROUPS("COUNT(*)"), "SET 'pipeline.max-parallelism' = '200';" GROUPS("COUNT(*)"), "kl", "a multiple of 1024"},
-    {GROUPS("COUNT(DISTINCT a)"), "SET 'pipeline.max-parallelism' = '2048';" GROUPS("COUNT(DISTINCT a)"), "kl", "first upgrade the cluster"},
     {GROUPS("COUNT(*)"), "SELECT k FROM t", "kl", "no such operator"},
     {"SELECT k FROM t", GROUPS("COUNT(*)"), "kn", ""},
     {WINDOWS(TUMBLE("5"), "SUM(a)"), WINDOWS(TUMBLE("5"), "MIN(b), SUM(a)"), "kc", "MIN(b) is added"},
@@ -51,7 +68,7 @@ static const struct {
     {DAYS_IN("UTC", "ms"), DAYS_IN("UTC", "ms + 1"), "kl", "the time of the window tumble(l, 86400000 ms) is computed differently"},
     {DAYS_IN("UTC", "ms"), DAYS_IN("Europe/Berlin", "ms"), "kl", "'table.local-time-zone' has changed"},
     {COMPUTED("v AS a + 1") "SELECT k, SUM(v) FROM c GROUP BY k", COMPUTED("v AS a + 2") "SELECT k, SUM(v) FROM c GROUP BY k", "kc",
-     "SUM(v) has its argument computed differently and counts from now on|"},
+     "keeps the accumulator of SUM(v); a key or an argument is computed differently"},
     {WINDOWS(CUMULATE, "SUM(a)"), WINDOWS(CUMULATE, "MIN(b), SUM(a)"), "kl", "CUMULATE"},
     {"SELECT t.a FROM t JOIN u ON t.k = u.k", "SELECT t.a * 2 FROM t JOIN u ON t.k = u.k", "kkk", ""},
     {"SELECT t.a FROM t JOIN u ON t.k = u.k", "SELECT t.b FROM t JOIN u ON t.k = u.k", "kkl", "was `a` INT and is now `b` INT"},
@@ -163,7 +180,7 @@ static const struct {
      "o: the filter (b = 2) takes the place of (b = 1)"},
     {INTO_O(SUMS("")), INTO_O(SUMS("") " HAVING SUM(a) > 5"), "kk", "", "may remain"},
     {"INSERT INTO p " SUMS(""), "INSERT INTO p " SUMS("") " HAVING SUM(a) > 5", "kk", "", "may refer to rows that were never written"},
-    {INTO_O(SUMS("")), INTO_O(GROUPS("SUM(b) x")), "kf", "counts from now on", "`x` is computed differently"},
+    {INTO_O(SUMS("")), INTO_O(GROUPS("SUM(b) x")), "kf", "counts from now on", "an argument is computed differently"},
     {TOTAL(SUMS("")), TOTAL(SUMS("WHERE b > 0")), "kff", "made it|the filter (b > 0) is new", "p: the filter (b > 0) is new"},
     {INTO_O(SUMS("")), INTO_O("SELECT k, SUM(a) FROM (SELECT DISTINCT k, a FROM t) GROUP BY k"), "knf", "DEDUP by (k, a) starts empty",
      "starts empty"},
@@ -191,7 +208,7 @@ static const struct {
      "INSERT INTO p SELECT k, 1 FROM (SELECT k FROM t WHERE b = 2 EXCEPT SELECT k FROM t WHERE b = 1)", "kl", "changed places", "SET_OP"},
     {"INSERT INTO p SELECT i.x, o.x FROM (" SUMS("WHERE b = 1") ") i JOIN (" SUMS("WHERE b = 2") ") o ON i.k = o.k",
      "INSERT INTO p SELECT i.x, o.x FROM (" SUMS("WHERE b = 2") ") o JOIN (" SUMS("WHERE b = 1") ") i ON i.k = o.k", "kkkc", "along", NULL},
-    {THREE("SUM(y.a)"), THREE("SUM(z.a)"), "kkkf", "is added", "`n` is computed"},
+    {THREE("SUM(y.a)"), THREE("SUM(z.a)"), "kkkf", "keeps the accumulator", "an argument is computed differently"},
     {"INSERT INTO p " BOTH("SELECT k, a FROM t WHERE b = 1", "SELECT k, a FROM " T_AGAIN " WHERE b = 2"),
      "INSERT INTO p " BOTH("SELECT k, a FROM " T_AGAIN " WHERE b = 2", "SELECT k, a FROM t WHERE b = 1"), "kk", "", NULL},
     {"INSERT INTO p " BOTH("SELECT k, a FROM t WHERE b = 1", "SELECT k, a FROM " T_AGAIN " WHERE b = 2"),
@@ -234,7 +251,7 @@ static struct weir_sql_plan *plan_after(const struct weir_sql_plan *saved, const
         (struct weir_sql_request){.text = weir_slice_str(text), .file_name = "job.sql", .parallelism = parallelism, .level = level,
                                   .earlier = saved != NULL ? saved->results[saved->nresults - 1].graph : NULL}, defaults);
     ck_assert_msg(plan->problems.count == 0, "%s", plan->problems.items[0].message);
-    plan->results[plan->nresults - 1].graph->settings.level = WEIR_LEVEL_0_6;
+    plan->results[plan->nresults - 1].graph->settings.level = WEIR_LEVEL_NEWEST;
     weir_config_destroy(defaults);
     weir_free(text);
     return plan;
@@ -313,6 +330,30 @@ START_TEST(sides_are_exchanged_only_where_all_daemons_can_do_that)
     struct weir_sql_plan *plans[] = {plan_of(PAIRS("t i JOIN t o", "o.b = 2"), 1), plan_of(PAIRS("t o JOIN t i", "o.b = 2"), 1)};
     plans[_i]->results[plans[_i]->nresults - 1].graph->settings.level = WEIR_LEVEL_0_5;
     check_fates(match_plans(plans[0], plans[1]), "kcnlf", "kl", "changed places");
+    weir_sql_plan_destroy(plans[1]);
+    weir_sql_plan_destroy(plans[0]);
+}
+END_TEST
+
+static const struct {
+    uint32_t level;
+    const char *saved, *changed, *fates, *says;
+} older_levels[] = {
+    {WEIR_LEVEL_0_6, GROUPS("COUNT(DISTINCT a)"), "SET 'pipeline.max-parallelism' = '2048';" GROUPS("COUNT(DISTINCT a)"), "kl",
+     "first upgrade the cluster"},
+    {WEIR_LEVEL_0_14, GROUPS("SUM(a) x"), GROUPS("SUM(b) x"), "kcl", "cannot continue SUM(a) while the cluster is below"},
+    {WEIR_LEVEL_0_14, GROUPS("COUNT(*), SUM(a) x"), GROUPS("COUNT(*), SUM(a * 0.5) x"), "kl", "was INT"},
+};
+
+START_TEST(a_conversion_that_older_daemons_lack_is_a_loss)
+{
+    struct weir_sql_plan *plans[] = {plan_of(older_levels[_i].saved, 1), plan_of(older_levels[_i].changed, 1)};
+    for (uint32_t i = 0; i < 2; i++) {
+        plans[i]->results[plans[i]->nresults - 1].graph->settings.level = older_levels[_i].level;
+    }
+    struct weir_state_match match = match_plans(plans[0], plans[1]);
+    check_fates(match, "kcnlc", older_levels[_i].fates, older_levels[_i].says);
+    ck_assert_int_eq(weir_state_match_loses_operator(match), strchr(older_levels[_i].fates, 'c') == NULL);
     weir_sql_plan_destroy(plans[1]);
     weir_sql_plan_destroy(plans[0]);
 }
@@ -457,6 +498,7 @@ Suite *sql_plan_versions_suite(void)
     tcase_add_loop_test(tcase, a_pair_of_queries_has_its_verdict_at_every_parallelism, 0, (int)(sizeof(verdicts) / sizeof(verdicts[0])));
     tcase_add_loop_test(tcase, an_unchanged_query_keeps_all_at_another_parallelism, 0, (int)(sizeof(verdicts) / sizeof(verdicts[0])));
     tcase_add_loop_test(tcase, sides_are_exchanged_only_where_all_daemons_can_do_that, 0, 2);
+    tcase_add_loop_test(tcase, a_conversion_that_older_daemons_lack_is_a_loss, 0, sizeof(older_levels) / sizeof(older_levels[0]));
     tcase_add_loop_test(tcase, operators_with_equal_keys_find_their_own_states_when_they_swap_places, 0, 3);
     tcase_add_loop_test(tcase, a_job_keeps_the_shape_in_which_its_state_was_built, 0, 6);
     tcase_add_test(tcase, an_edited_job_keeps_its_shape_too);

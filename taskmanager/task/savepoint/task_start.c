@@ -45,7 +45,7 @@ static enum weir_rc open_and_match(const struct weir_jobgraph *graph, struct wei
                               "until the job's first checkpoint", wanted->dir);
     }
     *out_match = weir_state_match((*out_savepoint)->graph, graph, (*out_savepoint)->arena);
-    return wanted->allows_loss ? WEIR_OK : weir_state_match_check(*out_match, err);
+    return wanted->allows_loss || !weir_state_match_loses_operator(*out_match) ? WEIR_OK : weir_state_match_check(*out_match, err);
 }
 
 enum weir_rc weir_task_start_list_splits(const struct weir_jobgraph *graph, uint32_t vertex, struct weir_fs *fs,

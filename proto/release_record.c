@@ -27,6 +27,7 @@ struct ProtobufCMessage *weir_release_record_encode(const struct weir_ha_release
     to->explain = unconst(release->explain);
     to->parallelism = release->parallelism;
     to->graph = weir_pb_bytes(release->graph);
+    to->definitions = weir_pb_bytes(release->definitions);
     to->back_to = release->back_to;
     to->way = release->way;
     to->stop_dir = unconst(release->stop_dir);
@@ -56,6 +57,7 @@ struct weir_ha_release weir_release_record_decode(const struct ProtobufCMessage 
                                              .explain = from->explain,
                                              .parallelism = from->parallelism,
                                              .graph = weir_slice(from->graph.data, from->graph.len),
+                                             .definitions = weir_slice(from->definitions.data, from->definitions.len),
                                              .back_to = from->back_to,
                                              .way = (enum weir_release_way)from->way,
                                              .stop_dir = from->stop_dir,
@@ -77,5 +79,6 @@ struct weir_ha_release weir_release_record_copy(const struct weir_ha_release *re
         *texts[i] = *texts[i] == NULL || (*texts[i])[0] == '\0' ? "" : weir_arena_strdup(arena, *texts[i]);
     }
     copy.graph = copy.graph.len == 0 ? weir_slice(NULL, 0) : weir_arena_slice(arena, copy.graph);
+    copy.definitions = copy.definitions.len == 0 ? weir_slice(NULL, 0) : weir_arena_slice(arena, copy.definitions);
     return copy;
 }

@@ -39,6 +39,7 @@ struct weir_ha_release {
     const char *text, *explain; /* without secrets */
     uint32_t parallelism;       /* as given by -p, or 0 */
     struct weir_slice graph;    /* encoded; empty for a first release until a second one is opened */
+    struct weir_slice definitions; /* jobmanager/release/release_definitions.h; from level 15 on */
     uint32_t back_to;           /* the release whose graph it runs again, or 0 */
     enum weir_release_way way;
     const char *stop_dir;

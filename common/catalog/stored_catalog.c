@@ -68,6 +68,21 @@ void weir_stored_catalog_copy(const struct weir_stored_catalog *catalog, struct 
     out->oldest_version = catalog->oldest_version;
 }
 
+void weir_stored_catalog_override(struct weir_stored_catalog *catalog, struct weir_stored_entry entry)
+{
+    size_t kept = 0;
+    for (size_t i = 0; i < catalog->count; i++) {
+        if (strcmp(catalog->entries[i].name, entry.name) == 0 && strcmp(catalog->entries[i].database, entry.database) == 0) {
+            entry_fini(&catalog->entries[i]);
+        } else {
+            catalog->entries[kept++] = catalog->entries[i];
+        }
+    }
+    catalog->count = kept;
+    entry.since_version = entry.until_version = 0;
+    append(catalog, entry);
+}
+
 void weir_stored_catalog_share(const struct weir_stored_catalog *catalog, struct weir_stored_catalog *out)
 {
     weir_assert(out->entries == NULL);

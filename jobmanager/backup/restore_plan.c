@@ -277,6 +277,7 @@ static bool open_release(struct weir_meta *meta, const struct weir_meta_job *job
         release.language = current->language;
         release.text = current->text;
         release.explain = current->explain;
+        release.definitions = current->definitions;
         release.parallelism = current->parallelism;
     }
     const struct weir_ha_record record = {

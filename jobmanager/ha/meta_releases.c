@@ -79,7 +79,7 @@ const char *weir_meta_line_project(const struct weir_meta_line *line, const char
 
 static size_t bytes_of(const struct weir_ha_release *record)
 {
-    return strlen(record->text) + strlen(record->explain) + record->graph.len;
+    return strlen(record->text) + strlen(record->explain) + record->graph.len + record->definitions.len;
 }
 
 static void unlist(struct weir_meta_line **lines, size_t *count, const struct weir_meta_line *line)

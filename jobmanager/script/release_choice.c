@@ -85,9 +85,32 @@ static void copy_checkpoint(struct release_run *run)
     weir_free(dir);
 }
 
+/* A new plan also depends on what no release keeps, such as an external catalog or the cluster's
+ * settings. A copy is meant to follow its source's tables. */
+static const char *find_change_by_scaling(const struct release_run *run)
+{
+    struct weir_state_match match = run->compared.match;
+    if (!run->only_scales || run->successor.copy.graph != NULL) {
+        return NULL;
+    }
+    for (uint32_t i = 0; i < match.count; i++) {
+        if (match.items[i].fate == WEIR_FATE_LOST || match.items[i].from_now_on) {
+            return match.items[i].why;
+        }
+    }
+    return match.nchanges > 0 ? match.changes[0].why : NULL;
+}
+
 static enum weir_rc check_consent(const struct release_run *run, struct weir_error *err)
 {
     const struct comparison *compared = &run->compared;
+    const char *change = find_change_by_scaling(run);
+    if (change != NULL && !run->order.start.allows_loss) {
+        return weir_error_set(err, WEIR_STATE,
+                              "scaling needs a new plan, but the job's script now means another query: %.230s. Nothing was stopped. "
+                              "Restore the definitions that it uses, or accept the change with `weir release JOB FILE -p N`",
+                              change);
+    }
     if (compared->loss.rc != WEIR_OK && !run->order.start.allows_loss) {
         return weir_error_set(err, WEIR_STATE,
                               "%s. Nothing was stopped. --allow-non-restored-state (REST: \"allowLoss\") starts without that state",

@@ -6,6 +6,7 @@
 #include "jobmanager/api/jm_secrets.h"
 #include "jobmanager/daemon/services/jm_releases.h"
 #include "jobmanager/daemon/services/jm_savepoints.h"
+#include "jobmanager/release/release_definitions.h"
 #include "jobmanager/release/release_parallelism.h"
 #include "jobmanager/release/release_plan.h"
 #include "jobmanager/script/release_draft.h"
@@ -127,7 +128,7 @@ static uint32_t check_statements(const struct release_run *run, struct weir_sql_
     for (uint32_t i = 0; i < plan->nresults; i++) {
         const struct weir_sql_result *result = &plan->results[i];
         bool is_job = result->kind == WEIR_SQL_RESULT_JOB;
-        if (!weir_script_has_stored(result, &run->catalog)) {
+        if (!run->only_scales && !weir_script_has_stored(result, &run->catalog)) {
             weir_sql_problem(&plan->problems, result->pos,
                              "a release does not change the stored catalog; run this statement first, separately");
         } else if (is_job && found < i) {
@@ -171,7 +172,8 @@ static void plan_script(struct release_run *run)
     question.parallelism = run->release.parallelism;
     struct weir_script script = {0};
     struct weir_error err;
-    if (weir_successor_plan(&run->successor, &question, options, &script, &err) != WEIR_OK) {
+    if (weir_release_definitions_restore(run->release.definitions, &run->catalog, &err) != WEIR_OK ||
+        weir_successor_plan(&run->successor, &question, options, &script, &err) != WEIR_OK) {
         if (!weir_inquiry_is_open(&run->inquiry)) {
             report_failure(run, &err);
         }
@@ -249,6 +251,14 @@ static void plan_text(void *ctx)
 
 /* --- 1. drafting --- */
 
+/* The autoscaler, and `weir rescale` and the console of every version, send only the kept text and a parallelism. */
+static bool only_scales(const struct weir_release_order *order, const struct weir_ha_release *current)
+{
+    return order->has_parallelism && !order->has_language && !order->is_from_scratch && order->question.name == NULL &&
+           order->question.session.len == 0 && current->language == WEIR_RELEASE_SQL &&
+           weir_slice_eq(order->question.text, weir_slice_str(current->text));
+}
+
 /* Takes from the line all that planning needs, since the line may change meanwhile. */
 static enum weir_rc draft_release(struct release_run *run, const struct weir_job_view *job, struct weir_error *err)
 {
@@ -258,8 +268,8 @@ static enum weir_rc draft_release(struct release_run *run, const struct weir_job
     draft.request_hash = order->request_hash;
     draft.user = order->user;
     draft.back_to = order->back_to;
+    const struct weir_meta_line *line = weir_jm_releases_line(run->jm, job->id);
     if (order->back_to != 0) {
-        const struct weir_meta_line *line = weir_jm_releases_line(run->jm, job->id);
         const struct weir_ha_release *model = line != NULL ? weir_meta_line_numbered(line, order->back_to) : NULL;
         if (model == NULL || model->graph.len == 0) {
             return weir_error_set(err, WEIR_STATE,
@@ -269,6 +279,7 @@ static enum weir_rc draft_release(struct release_run *run, const struct weir_job
         draft.language = model->language;
         draft.text = model->text;
         draft.explain = model->explain;
+        draft.definitions = model->definitions;
         draft.graph = model->graph;
         draft.parallelism = model->parallelism;
         run->rescaling = weir_jm_releases_rescaling(run->jm, line, order->back_to);
@@ -276,6 +287,10 @@ static enum weir_rc draft_release(struct release_run *run, const struct weir_job
         draft.language = order->planned->language;
         draft.text = order->planned->text;
         draft.explain = order->planned->explain;
+        draft.definitions = order->planned->definitions;
+    } else if (line != NULL && only_scales(order, &draft)) {
+        run->only_scales = true;
+        draft.definitions = weir_meta_line_current(line)->definitions;
     } else if (order->has_language) {
         draft.language = order->language;
     }

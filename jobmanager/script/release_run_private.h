@@ -23,6 +23,7 @@ struct release_run {
     struct weir_jm *jm;
     struct weir_release_order order;
     bool is_reported; /* order.done has been called, so nothing that the order borrows may be used */
+    bool only_scales; /* the job's own script is planned again for another parallelism */
     struct weir_arena *arena;
     struct weir_ha_release release; /* filled step by step */
     struct weir_stored_catalog catalog;

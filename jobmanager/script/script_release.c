@@ -4,6 +4,7 @@
 #include "common/catalog/secret.h"
 #include "common/sql/sql_code_paths.h"
 #include "jobmanager/api/jm_commands.h"
+#include "jobmanager/release/release_definitions.h"
 #include "jobmanager/release/release_text.h"
 
 static bool has_other_jobs(const struct weir_sql_plan *plan, uint32_t statement)
@@ -50,6 +51,8 @@ void weir_script_release_describe(const struct weir_script *script, uint32_t sta
         weir_sql_code_paths_replace(weir_buf_slice(&with_paths), &script->files, &text);
         weir_buf_fini(&with_paths);
     }
+    struct weir_sql_definitions used = script->plan->results[statement].definitions;
+    release->definitions = weir_release_definitions_encode(used.items, used.count, arena);
     release->language = WEIR_RELEASE_SQL;
     release->text = weir_release_text_hide(weir_buf_slice(&text), WEIR_RELEASE_SQL, arena);
     release->explain = weir_release_text_hide(weir_slice_str(script->plan->results[statement].explain), WEIR_RELEASE_SQL, arena);

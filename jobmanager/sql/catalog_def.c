@@ -305,7 +305,7 @@ void weir_catalog_def_drop(struct weir_sql_session *session, const struct weir_s
 void weir_catalog_def_add_stored(struct weir_sql_session *session, const struct weir_stored_entry *entry)
 {
     const char *name = weir_arena_strndup(session->arena, entry->name, weir_stored_outside_name_bytes(entry));
-    (void)add(session, (struct weir_sql_catalog){.name = name, .is_stored = true, .unparsed = entry->text});
+    (void)add(session, (struct weir_sql_catalog){.name = name, .is_stored = true, .unparsed = entry});
 }
 
 bool weir_catalog_def_exists(const struct weir_sql_session *session, const char *name)
@@ -322,7 +322,8 @@ const struct weir_sql_catalog *weir_catalog_def_find(struct weir_sql_session *se
     }
     if (catalog->unparsed != NULL) {
         struct weir_sql_statements statements =
-            weir_sql_script_parse_unplaced(weir_slice_str(catalog->unparsed), session->arena, session->problems);
+            weir_sql_script_parse_unplaced(weir_slice_str(catalog->unparsed->text), session->arena, session->problems);
+        weir__session_note_used(session, *catalog->unparsed);
         catalog->unparsed = NULL;
         if (statements.count == 1 && statements.items[0].kind == WEIR_SQL_CREATE_CATALOG) {
             define(session, catalog, statements.items);

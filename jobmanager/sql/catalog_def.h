@@ -12,7 +12,7 @@
 struct weir_sql_catalog {
     const char *name;
     bool is_stored;
-    const char *unparsed; /* the stored text, which stands for the members below until the catalog is used */
+    const struct weir_stored_entry *unparsed; /* stands for the members below until the catalog is used */
 
     const struct weir_catalog_hooks *hooks; /* NULL: the definition had a problem */
     const char *type, *default_database, *comment;

@@ -113,6 +113,7 @@ static bool parse_stored(struct weir_sql_session *session, struct weir_sql_funct
         struct weir_sql_problems problems = {.arena = session->arena};
         struct weir_sql_statements found =
             weir_sql_script_parse_unplaced(weir_slice_str(function->unparsed->text), session->arena, &problems);
+        weir__session_note_used(session, *function->unparsed);
         function->unparsed = NULL;
         if (found.count == 1 && found.items[0].kind == WEIR_SQL_CREATE_FUNCTION && has_only_uris(&found.items[0].routine) &&
             read_language(&found.items[0].routine, &function->language)) {

@@ -8,6 +8,7 @@
 #include "jobmanager/sql/function_def.h"
 #include "jobmanager/sql/sql_preview.h"
 #include "jobmanager/sql/sql_questions.h"
+#include "jobmanager/sql/sql_result.h"
 #include "jobmanager/sql/sql_settings.h"
 
 enum {
@@ -55,6 +56,7 @@ struct weir_sql_session {
     struct weir_sql_texts jars;               /* the URIs of ADD JAR */
     const struct weir_code_files *code_files; /* the request's; may be NULL */
     struct weir_sql_questions questions;
+    struct weir_sql_definitions definitions; /* as in struct weir_sql_result */
     bool redefined; /* the script has changed, hidden or dropped a table or view */
     bool replaying; /* the statements are those of a saved session, whose views need no check */
     const struct weir_sql_preview *preview; /* NULL: the script is meant as it is written */
@@ -139,6 +141,9 @@ bool weir__session_is_stored(const struct weir_sql_object *object);
 
 /* The catalog is borrowed until the planning ends. */
 void weir__session_add_stored(struct weir_sql_session *session, const struct weir_stored_catalog *catalog, uint64_t version);
+
+/* Notes that the script depends on a stored definition. */
+void weir__session_note_used(struct weir_sql_session *session, struct weir_stored_entry entry);
 
 /* Gives an unparsed object its table or view, or reports a problem at pos. */
 void weir__session_parse_stored(struct weir_sql_session *session, struct weir_sql_object *object, struct weir_expr_pos pos);

@@ -48,6 +48,19 @@ void weir__session_add_stored(struct weir_sql_session *session, const struct wei
     }
 }
 
+/* A materialized view's entry says which job serves it, so it must always be the current one. */
+void weir__session_note_used(struct weir_sql_session *session, struct weir_stored_entry entry)
+{
+    if (entry.kind == WEIR_STORED_DROP || entry.view_id != 0 || (session->settings.level != 0 && session->settings.level < WEIR_LEVEL_0_15)) {
+        return;
+    }
+    const struct weir_stored_entry copy = {.kind = entry.kind,
+                                           .database = weir_arena_strdup(session->arena, entry.database),
+                                           .name = weir_arena_strdup(session->arena, entry.name),
+                                           .text = weir_arena_strdup(session->arena, entry.text)};
+    WEIR_SQL_ADD(session->arena, session->definitions, copy);
+}
+
 void weir__session_parse_stored(struct weir_sql_session *session, struct weir_sql_object *object, struct weir_expr_pos pos)
 {
     weir_assert(object->unparsed != NULL);
@@ -75,6 +88,9 @@ void weir__session_parse_stored(struct weir_sql_session *session, struct weir_sq
     }
     if (session->problems->reported != reported) { /* by a call of a function, whose question may be open */
         return;
+    }
+    if (object->unparsed->database != NULL) { /* else the session has only deferred its own table */
+        weir__session_note_used(session, *object->unparsed);
     }
     object->unparsed = NULL;
     if (object->table == NULL && object->view == NULL && weir_sql_problems_in_time(session->problems)) {
@@ -121,6 +137,7 @@ void weir__session_note_change(struct weir_sql_session *session, struct weir_sto
     entry.origin = session->origin;
     change->entries = weir_sql_list_grow(session->arena, change->entries, change->count, sizeof(entry));
     change->entries[change->count++] = entry;
+    weir__session_note_used(session, entry);
 }
 
 /* A connector refuses its own secrets, but a table need not have a connector that we know. */

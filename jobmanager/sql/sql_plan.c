@@ -225,6 +225,7 @@ static void plan_statements(struct weir_sql_plan *plan, struct weir_sql_session 
         result.pos = statement->pos;
         result.text = statement->text;
         result.change = session->change;
+        result.definitions = session->definitions;
         result.conditional = statement->conditional;
         plan->results[plan->nresults++] = result;
         freed_bytes += weir__session_end_statement(session);

@@ -8,6 +8,8 @@
 #include "common/plan/jobgraph.h"
 #include "common/sql/sql_ast.h"
 
+WEIR_SQL_LIST(weir_sql_definitions, struct weir_stored_entry);
+
 enum weir_sql_result_kind {
     WEIR_SQL_RESULT_DONE,      /* CREATE, ALTER, DROP, USE, SET, RESET */
     WEIR_SQL_RESULT_JOB,       /* INSERT, a statement set, CREATE TABLE AS: graph */
@@ -31,6 +33,7 @@ struct weir_sql_result {
     struct weir_expr_pos pos;
     const char *text; /* the statement as written */
     struct weir_stored_change change; /* for the caller to store before it does anything else */
+    struct weir_sql_definitions definitions; /* of the stored catalog, that the script has read or made up to here */
     bool conditional;                 /* IF [NOT] EXISTS: another client may make the same change first */
     /* The graph borrows nothing from the plan. To keep it, take it and set this member to NULL. */
     struct weir_jobgraph *graph;

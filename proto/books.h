@@ -54,7 +54,15 @@ struct weir_split_books {
     int64_t from, to;      /* the positions [from, to) were read; -1: the connector has no such numbers */
     struct weir_tally read;
     uint64_t skipped;
+    /* Only in the task states of a materialized view, and 0 if unknown. Unlike the others, they include the job's predecessors. */
+    uint64_t first;     /* the position at which reading began */
+    uint64_t inherited; /* the rows that were read or skipped before the job's savepoint */
 };
+
+static inline uint64_t weir_split_books_history(const struct weir_split_books *split)
+{
+    return split->inherited + split->read.rows + split->skipped;
+}
 
 /* {0} is empty. */
 struct weir_books {

@@ -5,12 +5,14 @@
 #include "common/base/mem.h"
 #include "common/layout/input_heir.h"
 #include "common/layout/owed_heir.h"
+#include "common/plan/view_table.h"
 #include "common/plan/watermark_reset.h"
 #include "jobmanager/daemon/services/jm_releases.h"
 #include "jobmanager/daemon/services/jm_savepoints.h"
 #include "jobmanager/release/release_parallelism.h"
 #include "jobmanager/release/release_watermark.h"
 #include "jobmanager/script/release_draft.h"
+#include "jobmanager/script/view_mark.h"
 #include "proto/books.h"
 
 #include <inttypes.h>
@@ -42,6 +44,10 @@ static void open_release(struct release_run *run, const char *start_dir)
     struct weir_error err;
     if (!weir__release_run_find_old_job(run, &old)) {
         return;
+    }
+    if (weir_view_of_job(run->graph, NULL) != NULL &&
+        (start->from == WEIR_RELEASE_FROM_NOTHING || (!start->is_stale && weir_view_mark_carries_over(run->jm, &old, run->graph)))) {
+        weir_view_mark_set(run->graph, release->job_id);
     }
     release->way = start->way;
     run->start.dir = start_dir;

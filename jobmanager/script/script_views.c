@@ -14,6 +14,7 @@
 #include "jobmanager/daemon/services/jm_state_query.h"
 #include "jobmanager/script/release_run.h"
 #include "jobmanager/script/script_release.h"
+#include "jobmanager/script/view_mark.h"
 #include "jobmanager/view/rebuild.h"
 
 #include <inttypes.h>
@@ -251,25 +252,6 @@ static void mark_generated_sources(struct weir_jm *jm, uint64_t view_id, const s
     }
 }
 
-/* `weir release` may have changed the query for future rows only. Such a job lacks this mark, or has another job's. */
-static const char equals_query_mark[] = WEIR_MARK_VIEW ".job";
-
-static void mark_as_equal_to_query(struct weir_jobgraph *graph, const char *job_id)
-{
-    for (uint32_t v = 0; v < graph->nvertices; v++) {
-        const struct weir_opspec *last = graph->vertices[v].ops[graph->vertices[v].nops - 1];
-        if (last->tag == WEIR_OP_SINK && graph->settings.start.dir == NULL) {
-            weir_graph_set_option(graph, last, equals_query_mark, weir_arena_strdup(graph->arena, job_id));
-        }
-    }
-}
-
-static bool equals_query(const struct weir_job_view *job)
-{
-    const char *marked = weir_table_option(weir_view_of_job(job->graph, NULL), equals_query_mark);
-    return marked != NULL && strcmp(marked, job->id) == 0;
-}
-
 static void note_parallelism(struct view_run *run, const struct weir_job_view *serving)
 {
     uint32_t before = weir_jobgraph_slots(serving->graph), after = weir_jobgraph_slots(run->result->graph);
@@ -291,7 +273,7 @@ static void replace(struct view_run *run, struct weir_jm_view_jobs_of view)
     note_leftovers(run->jm, view.candidate, notices, run->result->pos);
     note_parallelism(run, &serving);
     mark_generated_sources(run->jm, view.entry->view_id, serving.graph, run->result->graph);
-    if (starts_empty && !has_finished && equals_query(&serving) && weir_rebuild_is_needless(serving.graph, graph)) {
+    if (starts_empty && !has_finished && weir_view_mark_carries_over(run->jm, &serving, graph)) {
         release(run, &serving);
     } else if (starts_empty && weir_rebuild_check_sources(serving.graph, graph, &run->err) != WEIR_OK) {
         fail(run, run->err.rc);
@@ -318,7 +300,9 @@ static void fill_view(struct view_run *run, const struct weir_table_spec *table)
     bool is_unsettled = view.serving == NULL ? namesake == WEIR_VIEW_OBSOLETE : namesake == WEIR_VIEW_CANDIDATE;
     bool is_resuming = view.serving != NULL && view.serving->state != WEIR_META_LIVE && view.candidate != NULL &&
                        weir_meta_job_may_serve(view.candidate) && strcmp(view.candidate->name, view.serving->name) == 0;
-    mark_as_equal_to_query(run->result->graph, run->job->id);
+    if (graph->settings.start.dir == NULL) {
+        weir_view_mark_set(run->result->graph, run->job->id);
+    }
     if (line != NULL) {
         await_release(run, weir_meta_line_newest(line));
     } else if (view.entry == NULL) {

@@ -71,25 +71,46 @@ enum weir_rc weir_rebuild_check_sources(const struct weir_jobgraph *serving, con
 
 /* --- positions --- */
 
+/* Retention removes the first records of a split. */
+static enum weir_rc compare_starts(const char *table, const struct weir_split_books *old, const struct weir_split_books *new,
+                                   struct weir_error *err)
+{
+    if (new->first > old->first && old->to > (int64_t)old->first) {
+        return weir_error_set(err, WEIR_UNSUPPORTED,
+                              "`%s` no longer has all records that the serving job has read: a split begins at %" PRIu64
+                              " instead of %" PRIu64 ", and a switch loses the earlier records",
+                              table, new->first, old->first);
+    }
+    return WEIR_OK;
+}
+
+/* The positions that gave no row. Compaction adds some, and so do transactions. */
+static int64_t count_gaps(const struct weir_split_books *split)
+{
+    return split->to - (int64_t)split->first - (int64_t)weir_split_books_history(split);
+}
+
 static enum weir_rc compare_split(const char *table, const struct weir_split_books *old, const struct weir_split_books *new,
                                   struct weir_error *err)
 {
-    uint64_t old_rows = old->read.rows + old->skipped, new_rows = new->read.rows + new->skipped;
     if (old->to < 0) {
         return weir_error_set(err, WEIR_UNSUPPORTED, "`%s` has no positions that can be compared", table);
+    }
+    if (compare_starts(table, old, new, err) != WEIR_OK) {
+        return err->rc;
     }
     if (new->to < old->to) {
         return weir_error_set(err, WEIR_AGAIN, "it is at %" PRId64 " of %" PRId64 " in a split of `%s`", new->to, old->to, table);
     }
-    /* Retention or compaction has removed records. A job that began at a savepoint has counted only some. */
-    if (new->from < 0 && new_rows < old_rows) {
+    bool lacks_rows = weir_split_books_history(new) < weir_split_books_history(old) || (count_gaps(old) == 0 && count_gaps(new) > 0);
+    if (new->from < 0 && lacks_rows) { /* a savepoint of an earlier version has no row counts */
         return weir_error_set(err, WEIR_UNSUPPORTED, "`%s` no longer has all records that the serving job has read", table);
     }
     return WEIR_OK;
 }
 
 static enum weir_rc compare_source(const char *table, const struct weir_books *old, uint32_t old_vertex, const struct weir_books *new,
-                                   uint32_t new_vertex, struct weir_error *err)
+                                   uint32_t new_vertex, bool has_finished, struct weir_error *err)
 {
     struct weir_hmap *unmatched = weir_hmap_create(0);
     for (size_t i = 0; i < new->nsplits; i++) {
@@ -106,12 +127,12 @@ static enum weir_rc compare_source(const char *table, const struct weir_books *o
         const struct weir_split_books *twin = weir_hmap_remove(unmatched, old->splits[i].key);
         are_alike &= twin != NULL;
         if (twin != NULL && rc == WEIR_OK) {
-            rc = compare_split(table, &old->splits[i], twin, err);
+            rc = (has_finished ? compare_starts : compare_split)(table, &old->splits[i], twin, err);
         }
     }
     are_alike &= weir_hmap_count(unmatched) == 0;
     weir_hmap_destroy(unmatched);
-    return are_alike ? rc : weir_error_set(err, WEIR_UNSUPPORTED, "the two jobs read different splits of `%s`", table);
+    return are_alike || has_finished ? rc : weir_error_set(err, WEIR_UNSUPPORTED, "the two jobs read different splits of `%s`", table);
 }
 
 enum weir_rc weir_rebuild_compare(struct weir_rebuild_side serving, struct weir_rebuild_side candidate, struct weir_error *err)
@@ -127,11 +148,11 @@ enum weir_rc weir_rebuild_compare(struct weir_rebuild_side serving, struct weir_
                 continue;
             }
             is_shared = true;
-            if (compare_source(table->name, serving.books, old, candidate.books, v, err) != WEIR_OK) {
+            if (compare_source(table->name, serving.books, old, candidate.books, v, candidate.has_finished, err) != WEIR_OK) {
                 return err->rc;
             }
         }
-        if (!is_shared) {
+        if (!is_shared && !candidate.has_finished) {
             return weir_error_set(err, WEIR_UNSUPPORTED, "the serving job does not read `%s`", table->name);
         }
     }

@@ -19,10 +19,11 @@ enum weir_rc weir_rebuild_check_sources(const struct weir_jobgraph *serving, con
 struct weir_rebuild_side {
     const struct weir_jobgraph *graph;
     const struct weir_books *books;
+    bool has_finished; /* the candidate has read all its input, so only its first positions are compared */
 };
 
 /* OK: the candidate has reached the serving job's position in every split that it reads. AGAIN: it is behind.
- * UNSUPPORTED: the positions cannot be compared. Both come with the reason. */
+ * UNSUPPORTED: the positions cannot be compared, or it lacks records that the serving job has read. Both come with the reason. */
 enum weir_rc weir_rebuild_compare(struct weir_rebuild_side serving, struct weir_rebuild_side candidate, struct weir_error *err)
     WEIR_CHECKED;
 

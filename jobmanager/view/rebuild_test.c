@@ -16,7 +16,7 @@ static enum weir_rc compare(const char *new_table, struct weir_split_books old, 
     const struct weir_books serving = {.splits = (struct weir_split_books[]){reached, old}, .nsplits = 2};
     const struct weir_books candidate = {.splits = (struct weir_split_books[]){new, reached}, .nsplits = 2};
     struct weir_error err;
-    return weir_rebuild_compare((struct weir_rebuild_side){&graphs[0], &serving}, (struct weir_rebuild_side){&graphs[1], &candidate}, &err);
+    return weir_rebuild_compare((struct weir_rebuild_side){&graphs[0], &serving, false}, (struct weir_rebuild_side){&graphs[1], &candidate, false}, &err);
 }
 
 static struct weir_split_books split(const char *id, int64_t position, uint64_t rows)
@@ -41,12 +41,27 @@ START_TEST(a_doubt_leaves_the_switch_to_the_user)
 }
 END_TEST
 
+static struct weir_split_books history(uint64_t first, int64_t position, uint64_t inherited)
+{
+    return (struct weir_split_books){.key = weir_slice_str("a"), .from = -1, .to = position, .first = first, .inherited = inherited};
+}
+
+START_TEST(newer_records_do_not_make_up_for_lost_ones)
+{
+    ck_assert_int_eq(compare("orders", history(0, 10, 10), history(4, 30, 26)), WEIR_UNSUPPORTED); /* retention */
+    ck_assert_int_eq(compare("orders", history(0, 10, 10), history(0, 30, 26)), WEIR_UNSUPPORTED); /* compaction */
+    ck_assert_int_eq(compare("orders", history(4, 10, 6), history(4, 30, 26)), WEIR_OK);
+    ck_assert_int_eq(compare("orders", history(0, 10, 8), history(0, 30, 24)), WEIR_OK); /* transactions */
+}
+END_TEST
+
 Suite *rebuild_suite(void)
 {
     Suite *suite = suite_create("rebuild");
     TCase *tc = tcase_create("positions");
     tcase_add_test(tc, every_split_must_be_reached);
     tcase_add_test(tc, a_doubt_leaves_the_switch_to_the_user);
+    tcase_add_test(tc, newer_records_do_not_make_up_for_lost_ones);
     suite_add_tcase(suite, tc);
     return suite;
 }

@@ -5,6 +5,7 @@
 #include "common/base/mem.h"
 #include "common/plan/samples.h"
 #include "common/plan/spec_checksums.h"
+#include "common/plan/view_table.h"
 #include "proto/books.h"
 #include "proto/news_codec.h"
 #include "taskmanager/io/verify/checksum_keeper.h"
@@ -16,6 +17,7 @@ enum { UNEVEN_SPLITS = 8 };
 struct weir_task_books {
     const struct weir_conn_ctx *conn;
     uint64_t restored;
+    bool fills_view;
     struct weir_books earlier; /* before this attempt; its splits have the numbers that the source gave them */
     struct weir_tally received;
     struct weir_books stored, reported; /* of the barrier in the chain; they differ only in their splits */
@@ -36,6 +38,7 @@ struct weir_task_books *weir_task_books_create(struct weir_conn_ctx *conn, uint6
     struct weir_task_books *books = weir_calloc(1, sizeof(*books));
     books->conn = conn;
     books->restored = restored;
+    books->fills_view = weir_view_of_job(conn->graph, NULL) != NULL;
     if (conn->level >= WEIR_LEVEL_0_8) {
         conn->news = &books->heard;
         conn->told_news = &books->reported.news;
@@ -86,13 +89,19 @@ static void begin_split(struct weir_task_books *books, const struct weir_source_
     weir_books_add_step(&books->earlier, &(struct weir_step_books){.vertex = books->conn->vertex, .begun = tally_of_split(id)});
 }
 
-/* The source has appended the splits that it took from this part. */
-static void restore_splits(struct weir_task_books *books, const struct weir_books *part, const struct weir_source_op *source)
+static struct weir_hmap *index_splits(const struct weir_books *part)
 {
     struct weir_hmap *by_id = weir_hmap_create(0);
     for (size_t i = 0; i < part->nsplits; i++) {
         (void)weir_hmap_put(by_id, part->splits[i].key, &part->splits[i]);
     }
+    return by_id;
+}
+
+/* The source has appended the splits that it took from this part. */
+static void restore_splits(struct weir_task_books *books, const struct weir_books *part, const struct weir_source_op *source)
+{
+    struct weir_hmap *by_id = index_splits(part);
     while (books->earlier.nsplits < weir_source_op_split_count(source)) {
         const struct weir_split_books *split = weir_hmap_get(by_id, weir_source_op_split_id(source, (uint32_t)books->earlier.nsplits));
         if (split != NULL) {
@@ -133,13 +142,17 @@ enum weir_rc weir_task_books_restore(struct weir_task_books *books, const struct
     return rc;
 }
 
-void weir_task_books_begin_here(struct weir_task_books *books, const struct weir_source_op *source)
+void weir_task_books_begin_here(struct weir_task_books *books, const struct weir_source_op *source, const struct weir_books *saved)
 {
+    struct weir_hmap *by_id = index_splits(saved);
     for (uint32_t i = 0; books != NULL && source != NULL && i < weir_source_op_split_count(source); i++) {
         struct weir_split_sample sample;
         weir_source_op_describe_split(source, i, &sample);
         begin_split(books, source, sample.position);
+        const struct weir_split_books *before = weir_hmap_get(by_id, weir_source_op_split_id(source, i));
+        books->earlier.splits[i].inherited = before != NULL ? weir_split_books_history(before) : 0;
     }
+    weir_hmap_destroy(by_id);
 }
 
 void weir_task_books_hear_news(struct weir_task_books *books, struct weir_slice bytes)
@@ -182,7 +195,9 @@ static void enter_split(struct weir_task_books *books, const struct weir_source_
     split.to = sample.position;
     enter_step(books, (struct weir_step_books){.vertex = split.vertex, .read = read, .of_splits = split.read,
                                                .held = tally_of_split(split.key), .files_lost = sample.files_lost});
+    split.first = books->fills_view && sample.first > 0 ? (uint64_t)sample.first : 0;
     weir_books_add_split(&books->stored, &split);
+    split.first = split.inherited = 0;
     split.from = sample.first < 0 || split.from < sample.first ? sample.first : split.from;
     split.key = weir_slice_str(sample.name);
     weir_books_add_split(&books->reported, &split);

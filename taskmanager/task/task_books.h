@@ -29,8 +29,9 @@ void weir_task_books_close_checksums(struct weir_task_books *books);
 enum weir_rc weir_task_books_restore(struct weir_task_books *books, const struct weir_snap *snap, const struct weir_source_op *source,
                                      const struct weir_op *sink, struct weir_error *err) WEIR_CHECKED;
 
-/* The source was filled from a savepoint: the ranges of its splits begin where they stand now. */
-void weir_task_books_begin_here(struct weir_task_books *books, const struct weir_source_op *source);
+/* The source was filled from a savepoint: the ranges of its splits begin where they stand now.
+ * They inherit the row counts of the splits in `saved`. */
+void weir_task_books_begin_here(struct weir_task_books *books, const struct weir_source_op *source, const struct weir_books *saved);
 
 /* Takes the encoded news of a committed checkpoint, unless it has newer ones. */
 void weir_task_books_hear_news(struct weir_task_books *books, struct weir_slice bytes);

@@ -191,9 +191,9 @@ static enum weir_rc start_from_savepoint(struct weir_task *task, struct weir_err
     }
     enum weir_rc rc = weir_task_start_step(task->start, err);
     if (rc == WEIR_OK) {
+        weir_task_books_begin_here(task->books, task->source, weir_task_start_saved_splits(task->start));
         weir_task_start_destroy(task->start);
         task->start = NULL;
-        weir_task_books_begin_here(task->books, task->source);
     }
     return rc;
 }

@@ -1,9 +1,8 @@
 /*
  * Makes the candidate of each materialized view serve when it is ready, and cancels obsolete jobs
  * (ha/meta_views.h). A candidate is ready at its first checkpoint if no job serves, or if it continues from
- * the serving job's last checkpoint. It is also ready when it has read all its input. Otherwise it is
- * compared in rounds: each reads the serving job's positions, and then those of a later checkpoint of
- * the candidate.
+ * the serving job's last checkpoint. Otherwise it is compared in rounds: each reads the serving job's
+ * positions, and then those of a later or the final checkpoint of the candidate.
  *
  * [VIEW-6] Answers never go back. After a round that the candidate has passed, readers are kept at one
  *     *frozen* checkpoint, and the switch needs a second round against that one. Only the leader's memory
@@ -37,6 +36,7 @@ struct change {
     enum phase phase;
     struct weir_books target; /* the serving job's positions */
     uint64_t after;           /* the candidate's last checkpoint that began before they were read */
+    bool has_finished;        /* the candidate's positions are those of its final checkpoint */
     struct weir_error obstacle;
     struct weir_meta_ckpt frozen; /* its path is NULL unless readers are kept at it */
     char frozen_job_id[WEIR_JOB_ID_TEXT + 1];
@@ -175,12 +175,12 @@ static void end_round(struct change *change, const struct weir_meta_job *job, co
     struct weir_jm *jm = change->jm;
     const struct weir_meta_job *serving = weir_meta_view(meta_of(jm), change->view_id).serving;
     change->phase = NEEDS_TARGET;
-    change->obstacle.rc = weir_rebuild_compare((struct weir_rebuild_side){graph_of(jm, serving), &change->target},
-                                               (struct weir_rebuild_side){graph_of(jm, job), reached}, &change->obstacle);
+    change->obstacle.rc = weir_rebuild_compare((struct weir_rebuild_side){graph_of(jm, serving), &change->target, false},
+                                               (struct weir_rebuild_side){graph_of(jm, job), reached, change->has_finished}, &change->obstacle);
     if (change->obstacle.rc != WEIR_OK) {
         change->due_ms = change->obstacle.rc == WEIR_AGAIN ? 0 : weir__jm_now(jm).mono_ms + RETRY_MS;
         thaw(change);
-    } else if (change->frozen.path == NULL) {
+    } else if (change->frozen.path == NULL && !change->has_finished) {
         freeze(change, serving);
     } else {
         change->is_busy = true;
@@ -243,15 +243,16 @@ static void step(struct change *change, const struct weir_meta_job *job, int64_t
     change->is_busy = true;
     if (job->view_role == WEIR_VIEW_OBSOLETE) {
         weir_jm_cancel(jm, weir_slice_str(job->id), false, command_on_done, change);
-    } else if (newest != NULL && (serving == NULL || newest->last || change->phase == CONTINUES)) {
+    } else if (newest != NULL && (serving == NULL || (newest->last && serving->nckpts == 0) || change->phase == CONTINUES)) {
         weir_jm_view_switch(jm, job, command_on_done, change);
-    } else if (newest == NULL || (change->phase == AWAITS_CHECKPOINT && newest->id <= change->after)) {
+    } else if (newest == NULL || (change->phase == AWAITS_CHECKPOINT && newest->id <= change->after && !newest->last)) {
         change->is_busy = false;
         hurry(change, job, now_ms);
     } else if (start != NULL) {
         weir_jm_savepoint_open(jm, start, start_on_opened, change);
     } else {
         change->phase = change->phase == CHECKS_START ? NEEDS_TARGET : change->phase;
+        change->has_finished = newest->last;
         const struct weir_jm_view_request request = {.kind = WEIR_STATE_QUERY_POSITIONS,
                                                      .job_id = change->phase == NEEDS_TARGET ? serving->id : job->id};
         weir_jm_state_query_view(jm, &request, positions_on_read, change);

@@ -2,6 +2,8 @@
 
 #include "common/catalog/catalog_hooks.h"
 #include "common/plan/spec_merge.h"
+#include "common/plan/view_table.h"
+#include "proto/books.h"
 #include "taskmanager/io/client/client_warning.h"
 #include "taskmanager/operators/op_host.h"
 #include "taskmanager/operators/repair/repair.h"
@@ -22,6 +24,7 @@ struct weir_task_start {
     struct weir_state_match match;
     uint32_t op; /* the operator of the vertex that is filled next */
     struct weir_saved_parts source_parts;
+    struct weir_books saved_splits;
     struct weir_saved_parts repair_parts;
     bool reads_repair_parts;
     struct weir_op_import *import;
@@ -120,6 +123,7 @@ void weir_task_start_destroy(struct weir_task_start *start)
         weir_op_import_destroy(start->import);
         weir_key_import_destroy(start->keys);
         weir_saved_parts_fini(&start->source_parts);
+        weir_books_fini(&start->saved_splits);
         weir_saved_parts_fini(&start->repair_parts);
         weir_saved_parts_fini(&start->owed_rows.parts);
         weir_saved_parts_fini(&start->input.parts);
@@ -155,6 +159,24 @@ static void forget_lost_members(const struct weir_task_start *start)
     }
 }
 
+const struct weir_books *weir_task_start_saved_splits(const struct weir_task_start *start)
+{
+    return &start->saved_splits;
+}
+
+static enum weir_rc keep_saved_splits(struct weir_task_start *start, struct weir_error *err)
+{
+    struct weir_books part;
+    if (weir_books_decode(start->source_parts.books, &part, err) != WEIR_OK) {
+        return err->rc;
+    }
+    for (size_t i = 0; i < part.nsplits; i++) {
+        weir_books_add_split(&start->saved_splits, &part.splits[i]);
+    }
+    weir_books_fini(&part);
+    return WEIR_OK;
+}
+
 static enum weir_rc fill_source(struct weir_task_start *start, struct weir_error *err)
 {
     const struct weir_task_start_options *task = &start->task;
@@ -167,6 +189,9 @@ static enum weir_rc fill_source(struct weir_task_start *start, struct weir_error
     }
     while (rc == WEIR_OK && (rc = weir_saved_parts_next(&start->source_parts, &task->ctx->conn, err)) == WEIR_OK) {
         rc = weir_source_op_restore(task->source, task->splits, task->nsplits, false, start->source_parts.state, err);
+        if (rc == WEIR_OK && weir_view_of_job(task->graph, NULL) != NULL) {
+            rc = keep_saved_splits(start, err);
+        }
     }
     if (rc != WEIR_END) {
         return rc;

@@ -24,6 +24,7 @@ struct weir_task_start_options {
     const uint32_t *in_flight; /* counts the task's work with the executor */
 };
 
+struct weir_books;
 struct weir_task_start;
 
 /* These three run on the task's thread. destroy accepts NULL, and no work is in flight then. */
@@ -31,6 +32,9 @@ struct weir_task_start *weir_task_start_create(const struct weir_task_start_opti
 void weir_task_start_destroy(struct weir_task_start *start);
 /* OK: the task may run. AGAIN: call again after a wake, or a while. */
 enum weir_rc weir_task_start_step(struct weir_task_start *start, struct weir_error *err) WEIR_CHECKED;
+
+/* The saved books of the source's splits if the job maintains a materialized view, else empty. */
+const struct weir_books *weir_task_start_saved_splits(const struct weir_task_start *start);
 
 /* Lists the saved splits of the source that heads the vertex (START-2). Blocks. END: the source
  * starts with nothing, so its connector lists them. */

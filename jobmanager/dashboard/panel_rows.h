@@ -18,7 +18,8 @@ struct weir_panel_rows {
     bool is_cut;
 };
 
-void weir_panel_rows_begin(struct weir_panel_rows *rows, const struct weir_schema *columns);
+/* `warning` may be NULL. */
+void weir_panel_rows_begin(struct weir_panel_rows *rows, const struct weir_schema *columns, const char *warning);
 /* Adds the objects of a page, which are all inserts, until a limit is reached. */
 void weir_panel_rows_add(struct weir_panel_rows *rows, struct weir_slice page);
 struct weir_slice weir_panel_rows_end(struct weir_panel_rows *rows);

@@ -907,7 +907,8 @@ MaterializedView:
 ViewRows:
   type: object
   required: [timestamp, rows]
-  properties: {timestamp: {type: integer, description: When the served checkpoint began.}, rows: {type: array, items: {}}}
+  properties: {timestamp: {type: integer, description: When the served checkpoint began.}, rows: {type: array, items: {}},
+               warnings: {type: array, items: {type: string}, description: Why the rows may differ from the query's result.}}
 Fate: {enum: [kept, converted, new, lost]}
 FromNowOn: {type: boolean, description: 'The state is taken over, but differs from what the new job would have built up by itself.'}
 TableChanges:
@@ -1166,6 +1167,7 @@ PanelRows:
     columns: {type: array, items: {type: object, required: [name, kind], properties: {name: {type: string}, kind: {enum: [text, number, boolean, time]}}}}
     rows: {type: array, items: {type: array, items: {type: [string, number, boolean, 'null']}}}
     cut: {type: boolean}
+    warning: {type: string}
 
 # --- Flink's SQL Gateway ---------------------------------------------------------------------------
 GatewayInfo: {type: object, required: [productName, version], properties: {productName: {type: string}, version: {type: string}}}

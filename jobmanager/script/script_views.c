@@ -113,12 +113,27 @@ static bool has_free_slot(struct weir_jm *jm)
     return tm.slots_free > 0;
 }
 
+static void warn_reader(struct view_run *run)
+{
+    const struct weir_jobgraph *graph = run->result->graph;
+    for (uint32_t v = 0; v < graph->nvertices; v++) {
+        const struct weir_table_spec *view = weir_view_read_by(&graph->vertices[v]);
+        const char *warning = view != NULL ? weir_jm_view_warning(run->jm, weir_jm_view_jobs(run->jm, weir_view_id(view)).serving->id) : NULL;
+        if (warning != NULL) {
+            weir_sql_problem(&run->script->plan->notices, run->result->pos, "the view `%s` %s", view->name, warning);
+        }
+    }
+}
+
 static void read_views(struct view_run *run)
 {
     struct weir_jobgraph *graph = run->result->graph;
     enum weir_rc rc = weir_jm_view_check_sources(run->jm, graph, &run->err);
     if (rc == WEIR_AGAIN && try_wait(run)) {
         return;
+    }
+    if (rc == WEIR_OK && !run->needs_job) {
+        warn_reader(run);
     }
     const struct weir_table_spec *view = weir_view_of_direct_query(graph);
     if (rc == WEIR_OK && !run->needs_job && view != NULL) {

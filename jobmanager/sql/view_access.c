@@ -2,6 +2,7 @@
 
 #include "common/plan/spec_call.h"
 #include "common/plan/table_facts.h"
+#include "common/plan/view_clock.h"
 #include "common/plan/view_table.h"
 #include "jobmanager/plan/traits.h"
 #include "jobmanager/sql/session_private.h"
@@ -98,6 +99,9 @@ void weir_view_access_check(struct weir_sql_session *session, const struct weir_
     if (sinks > 1 && weir_view_of_job(graph, NULL) != NULL) {
         weir_sql_problem(session->problems, pos,
                          "the job of a materialized view can write no other table, not even one for bad records; use separate jobs");
+    }
+    if (weir_view_reads_clock(graph)) {
+        weir_sql_problem(session->context.notices, pos, "the view `%s` " WEIR_VIEW_CLOCK_WARNING, weir_view_of_job(graph, NULL)->name);
     }
     if (uses_others && session->reads_only_views) {
         weir_sql_problem(session->problems, pos, "only materialized views can be read here");

@@ -46,7 +46,7 @@ export class PanelView {
     if (!this.answer) update(this.body, placeholder(panel.error ? "No answer" : "Reading…"));
     this.age.textContent = panel.error && this.answer ? `${duration(Date.now() - this.readAt)} old` : "";
     const cut = this.answer?.cut ? `The answer was cut after ${plural(this.answer.rows.length, "row")}.` : "";
-    update(this.problem, (showsError && panel.error) || cut);
+    update(this.problem, (showsError && panel.error) || [cut, this.answer?.warning].filter(Boolean).join(" "));
   }
 
   private draw() {

@@ -52,4 +52,5 @@ export interface Rows {
   columns: { name: string; kind: Kind }[];
   rows: Row[];
   cut: boolean;
+  warning?: string;
 }

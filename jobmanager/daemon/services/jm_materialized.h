@@ -40,6 +40,9 @@ int64_t weir_jm_view_first_submission_ms(const struct weir_jm *jm, uint64_t view
 enum weir_rc weir_jm_view_find_readable(const struct weir_jm *jm, uint64_t view_id, const char *name, const struct weir_meta_job **out_job,
                                         struct weir_error *err) WEIR_CHECKED;
 
+/* What every reader must be told, as a static text that follows the view's name; or NULL. */
+const char *weir_jm_view_warning(struct weir_jm *jm, const char *serving_job_id);
+
 /* Checks that all views that the graph reads are readable. STALE: one has other columns by now. */
 enum weir_rc weir_jm_view_check_sources(struct weir_jm *jm, const struct weir_jobgraph *graph, struct weir_error *err) WEIR_CHECKED;
 

@@ -1,4 +1,5 @@
 /* Tells readers where a materialized view stands, and holds its checkpoints for the jobs that scan them. */
+#include "common/plan/view_clock.h"
 #include "common/plan/view_table.h"
 #include "jobmanager/daemon/jm_holds.h"
 #include "jobmanager/daemon/jm_internal.h"
@@ -101,6 +102,12 @@ enum weir_rc weir_jm_view_find_readable(const struct weir_jm *jm, uint64_t view_
     return weir_error_set(err, is_starting ? WEIR_AGAIN : WEIR_STATE,
                           "the view `%s` has no rows, since its job %s its first checkpoint; see `weir why %s`", name,
                           is_starting ? "has not completed" : "ended before", view.candidate->id);
+}
+
+const char *weir_jm_view_warning(struct weir_jm *jm, const char *serving_job_id)
+{
+    struct weir_job_view job;
+    return weir_jm_job_find(jm, weir_slice_str(serving_job_id), &job) && weir_view_reads_clock(job.graph) ? WEIR_VIEW_CLOCK_WARNING : NULL;
 }
 
 /* --- scans --- */

@@ -5,6 +5,8 @@
 #include "common/plan/table_health.h"
 #include "common/plan/table_server.h"
 #include "common/plan/table_status.h"
+#include "common/plan/view_clock.h"
+#include "common/plan/view_table.h"
 #include "common/plan/warning_codes.h"
 #include "jobmanager/why/hidden_output.h"
 #include "jobmanager/release/release_leftovers.h"
@@ -100,6 +102,9 @@ void weir_rest_put_warnings(const struct weir_job_view *job, json_t *document)
             add_planned(records, WEIR_WARN_ABANDONED_ROWS, leftover->table, text);
             weir_free(text);
         }
+    }
+    if (weir_view_reads_clock(job->graph)) {
+        add_planned(records, WEIR_WARN_VIEW_READS_CLOCK, weir_view_of_job(job->graph, NULL)->name, "it " WEIR_VIEW_CLOCK_WARNING);
     }
     const struct weir_table_spec *hidden;
     bool is_live = job->graph != NULL && !weir_job_state_terminal(job->state);

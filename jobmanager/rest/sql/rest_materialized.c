@@ -42,7 +42,12 @@ static void get_on_rows(void *ctx, const struct weir_jm_key_rows *rows, const st
     struct weir_buf text = {0};
     weir_buf_put_fmt(&text, "{\"timestamp\":%" PRId64 ",\"rows\":[", rows->began_ms);
     weir_buf_put_slice(&text, rows->json);
-    weir_buf_put_str(&text, "]}");
+    weir_buf_put_u8(&text, ']');
+    const char *warning = weir_jm_view_warning(((struct weir_rest_request *)ctx)->jm, rows->job_id);
+    if (warning != NULL) {
+        weir_buf_put_fmt(&text, ",\"warnings\":[\"the view %s\"]", warning);
+    }
+    weir_buf_put_u8(&text, '}');
     weir_rest_reply_text(ctx, WEIR_REST_JSON_TYPE, weir_buf_slice(&text));
     weir_buf_fini(&text);
 }

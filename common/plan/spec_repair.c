@@ -1,7 +1,9 @@
 #include "common/plan/spec_repair.h"
 
 #include "common/base/hash.h"
+#include "common/plan/jobgraph.h"
 #include "common/plan/op_class.h"
+#include "common/plan/table_facts.h"
 
 static void repair_members(struct weir_spec_members *members, struct weir_opspec *op)
 {
@@ -51,3 +53,26 @@ const struct weir_op_class weir_repair_class = {
     .check = check_repair,
     .format = format_repair,
 };
+
+static bool has_repair(const struct weir_jobgraph *graph, const char *sink_uid, const char *uid)
+{
+    for (const struct weir_vertex *vertex = graph->vertices; vertex < graph->vertices + graph->nvertices; vertex++) {
+        for (uint32_t i = 0; i < vertex->nops; i++) {
+            if (weir_repair_serves(vertex->ops[i], sink_uid)) {
+                return strcmp(uid, sink_uid) == 0 || strcmp(uid, vertex->ops[i]->uid) == 0;
+            }
+        }
+    }
+    return false;
+}
+
+bool weir_repair_marks_undos(const struct weir_jobgraph *graph, const char *uid)
+{
+    for (uint32_t v = 0; graph != NULL && v < graph->nvertices; v++) {
+        const struct weir_opspec *op = graph->vertices[v].ops[graph->vertices[v].nops - 1];
+        if (op->tag == WEIR_OP_SINK && strncmp(uid, op->uid, strlen(op->uid)) == 0 && has_repair(graph, op->uid, uid)) {
+            return weir_table_facts(op->u.io.table).upserts_partially;
+        }
+    }
+    return false;
+}

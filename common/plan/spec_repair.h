@@ -27,6 +27,12 @@ static inline bool weir_repair_serves(const struct weir_opspec *op, const char *
     return op->tag == WEIR_OP_REPAIR && strncmp(op->uid, sink_uid, len) == 0 && strcmp(op->uid + len, WEIR_REPAIR_SUFFIX) == 0;
 }
 
+struct weir_jobgraph;
+
+/* (REPAIR-5) True if the REPAIR or sink with that uid is one of a pair in which -U undoes a key's first
+ * write. Accepts a NULL graph. */
+bool weir_repair_marks_undos(const struct weir_jobgraph *graph, const char *uid);
+
 /* Names the operator's undo log. Notes mean the same to two operators only if their ids agree. */
 uint64_t weir_repair_log_id(const struct weir_opspec *op, uint32_t max_parallelism);
 

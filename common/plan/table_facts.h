@@ -79,6 +79,8 @@ struct weir_table_facts {
     bool is_result;
     /* Its server cannot store a NUL character in a string; or NaN and the infinities. */
     bool refuses_nul, refuses_nan;
+    /* An upsert leaves the table's other columns as they are, but a delete removes them (REPAIR-5). */
+    bool upserts_partially;
     /* The sink must have exactly one subtask. */
     bool needs_one_writer;
     /* Why this table takes only inserts, although its connector can take updates. May be NULL. */

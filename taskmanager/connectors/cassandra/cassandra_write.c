@@ -7,11 +7,12 @@
 #include "common/catalog/connector_desc.h"
 #include "taskmanager/connectors/cassandra/cassandra.h"
 #include "taskmanager/connectors/cassandra/cql_session.h"
-#include "taskmanager/io/client/table_writer.h"
+#include "taskmanager/io/client/partial_upserts.h"
 
 struct writer {
     struct weir_cql_session session;
     struct weir_cql_statement insert, delete;
+    struct weir_partial_upserts partial;
 };
 
 /* Bad rows are reported only if the rest of their request succeeds, since it is repeated otherwise. */
@@ -44,6 +45,7 @@ static enum weir_rc open_writer(void *state, struct weir_client *client, struct 
         weir__cql_prepare(&writer->session, WEIR_CQL_INSERT, all, &writer->insert, err) != WEIR_OK) {
         return err->rc;
     }
+    writer->partial = weir_partial_upserts_open(client, writer->session.undeclared);
     return weir__cql_prepare(&writer->session, WEIR_CQL_DELETE, key, &writer->delete, err);
 }
 
@@ -66,7 +68,7 @@ static enum weir_rc send_rows(struct writer *writer, const struct weir_rows *row
         bool deletes = weir_rows_is_delete(rows, row);
         call.statement = deletes ? &writer->delete : &writer->insert;
         call.columns = deletes ? session->table->primary_key : NULL;
-        if (weir__cql_queue(session, &call, row, err) != WEIR_OK) {
+        if (!weir_partial_upserts_skip(&writer->partial, rows, row) && weir__cql_queue(session, &call, row, err) != WEIR_OK) {
             refuse(refusals, row, err);
         }
     }

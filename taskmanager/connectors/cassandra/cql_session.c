@@ -230,13 +230,18 @@ static void take_column(struct weir_cql_session *session, struct weir_slice name
     if (is_key) {
         put_name(&session->key_names, session->nkeys++ > 0 ? ", " : "", name);
     }
+    bool is_declared = name.len == 0;
     for (uint32_t i = 0; name.len > 0 && i < weir_schema_count(session->table->schema); i++) {
         const char *ours = weir_schema_field(session->table->schema, i)->name;
         bool is_alike = strlen(ours) == name.len && strncasecmp(ours, (const char *)name.data, name.len) == 0;
         if (is_alike && (session->names[i].len == 0 || weir_slice_eq_str(name, ours))) {
             session->names[i] = weir_arena_slice(session->arena, name);
             session->is_key[i] = is_key;
+            is_declared = true;
         }
+    }
+    if (!is_declared) {
+        session->undeclared = weir_arena_strndup(session->arena, name.data, name.len);
     }
 }
 

@@ -22,6 +22,7 @@ struct weir_cql_session {
     bool *is_key;             /* for each of them */
     uint32_t nkeys;           /* columns of the server's primary key, declared or not */
     struct weir_buf key_names;
+    const char *undeclared; /* a column that only the server's table has, or NULL */
 
     struct weir_buf out, in;
     size_t sent_bytes, taken_bytes;

@@ -8,18 +8,19 @@
 #include "common/catalog/copy_marks.h"
 #include "common/catalog/shadow_name.h"
 #include "common/data/type_parts.h"
-#include "common/plan/spec_repair.h"
 #include "taskmanager/connectors/jdbc/jdbc.h"
 #include "taskmanager/connectors/jdbc/jdbc_cursor.h"
 #include "taskmanager/connectors/jdbc/jdbc_make.h"
 #include "taskmanager/connectors/jdbc/jdbc_shadow.h"
 #include "taskmanager/connectors/jdbc/jdbc_warnings.h"
 #include "taskmanager/io/client/client_warning.h"
+#include "taskmanager/io/client/partial_upserts.h"
 
 struct writer {
     struct weir_jdbc_session session;
     struct weir_jdbc_mapping mapping;
     struct weir_jdbc_cursors cursors;
+    struct weir_partial_upserts partial;
     const struct weir_table_spec *table;
     bool may_meet_others;                 /* as in struct weir_jdbc_rows */
     bool key_has_prefix;                  /* an index on the key has only its beginning */
@@ -106,35 +107,14 @@ static void warn_of_partial_requests(const struct writer *writer)
     }
 }
 
-static bool has_repair(const struct weir_conn_ctx *ctx)
+static const char *find_undeclared_column(const struct weir_jdbc_mapping *mapping)
 {
-    for (uint32_t v = 0; ctx->graph != NULL && v < ctx->graph->nvertices; v++) {
-        for (uint32_t i = 0; i < ctx->graph->vertices[v].nops; i++) {
-            if (weir_repair_serves(ctx->graph->vertices[v].ops[i], ctx->uid)) {
-                return true;
-            }
+    for (uint32_t i = 0; i < mapping->table.ncolumns; i++) {
+        if (!is_declared_column(mapping, &mapping->table.columns[i])) {
+            return mapping->table.columns[i].name;
         }
     }
-    return false;
-}
-
-/* REPAIR undoes a key's first write with a delete, since it cannot know that the row existed before.
- * The rows of a table that the job creates are the job's own. */
-static void warn_of_partial_upserts(const struct writer *writer)
-{
-    const struct weir_jdbc_table *table = &writer->mapping.table;
-    if (weir_table_option(writer->table, WEIR_MARK_MAKE) != NULL || !has_repair(weir_client_ctx(writer->session.client))) {
-        return;
-    }
-    for (uint32_t i = 0; i < table->ncolumns; i++) {
-        if (!is_declared_column(&writer->mapping, &table->columns[i])) {
-            weir_client_warn(writer->session.client, WEIR_WARN_PARTIAL_UPSERT,
-                             "a restart can delete rows of %s.%s, and lose their undeclared columns such as \"%s\". To prevent that, set "
-                             "'sink.delivery-guarantee' = 'exactly-once', or SET 'table.exec.sink.repair' = 'false'",
-                             table->schema, table->name, table->columns[i].name);
-            return;
-        }
-    }
+    return NULL;
 }
 
 static enum weir_rc note_server(struct weir_jdbc_session *session, struct weir_error *err)
@@ -198,7 +178,7 @@ static enum weir_rc open_writer(void *state, struct weir_client *client, struct 
     weir__jdbc_warn_of_table(&writer->session, &writer->mapping, true);
     if (!weir_connector_option_is(writer->table, "sink.delivery-guarantee", "exactly-once")) {
         warn_of_partial_requests(writer);
-        warn_of_partial_upserts(writer);
+        writer->partial = weir_partial_upserts_open(client, find_undeclared_column(&writer->mapping));
         return WEIR_OK;
     }
     return weir__jdbc_cursors_open(&writer->cursors, &writer->session, &writer->mapping.table, err);
@@ -215,7 +195,7 @@ static struct weir_jdbc_rows pick_rows(struct writer *writer, const struct weir_
                                     .key = writer->table->primary_key, .nkey = writer->table->nprimary_key,
                                     .were_written = deletes, .may_meet_others = writer->may_meet_others};
     for (uint32_t row = 0; row < rows->count; row++) {
-        if (weir_rows_is_delete(rows, row) == deletes) {
+        if (weir_rows_is_delete(rows, row) == deletes && !weir_partial_upserts_skip(&writer->partial, rows, row)) {
             writer->picked[picked.count++] = (uint16_t)row;
         }
     }

@@ -3,6 +3,7 @@
 #include "common/catalog/connector_desc.h"
 #include "common/data/rowkey.h"
 #include "common/data/sortkey.h"
+#include "common/plan/spec_repair.h"
 #include "taskmanager/io/client/parcel_order.h"
 #include "taskmanager/io/record_writer.h"
 
@@ -14,6 +15,7 @@ struct weir_parcel {
     const struct weir_table_spec *table;
     struct weir_writer_limits limits;
     struct weir_bad_rows *bad_rows;
+    bool keeps_undos; /* REPAIR-5 */
     bool by_key;
     struct weir_record_writer format;
     struct weir_arena *arena; /* the arrays below */
@@ -106,6 +108,7 @@ enum weir_rc weir_parcel_create(const struct weir_conn_ctx *ctx, struct weir_wri
     struct weir_parcel *parcel = weir_malloc(sizeof(*parcel));
     *parcel = (struct weir_parcel){.table = table, .limits = limits, .bad_rows = bad_rows,
                                    .by_key = weir_parcel_is_by_key(table), .arena = weir_arena_create(0)};
+    parcel->keeps_undos = weir_repair_marks_undos(ctx->graph, ctx->uid);
     if (table->format != NULL && weir__record_writer_init(&parcel->format, ctx, WEIR_RECORD_VALUE, "", err) != WEIR_OK) {
         weir_parcel_destroy(parcel);
         return err->rc;
@@ -163,7 +166,7 @@ static void reduce_by_key(struct weir_parcel *parcel)
     uint32_t count = weir_parcel_order(keys, all->nrows, parcel->arena, rows);
     parcel->batch = weir_batch_repeat(all, rows, count);
     weir_batch_unref(all);
-    for (uint32_t i = 0; parcel->batch->row_kinds != NULL && i < count; i++) {
+    for (uint32_t i = 0; parcel->batch->row_kinds != NULL && !parcel->keeps_undos && i < count; i++) {
         uint8_t *kind = &parcel->batch->row_kinds->data[i];
         *kind = *kind == WEIR_UPDATE_BEFORE ? WEIR_DELETE : *kind;
     }
@@ -427,7 +430,7 @@ static void drop_rest(struct weir_parcel *parcel)
     for (uint32_t i = 0; i < parcel->npending; i++) {
         uint16_t row = parcel->pending[i];
         parcel->pending[kept] = row;
-        kept += !weir_bad_rows_drops(parcel->table, parcel->nbad, kinds != NULL && kinds[row] == WEIR_DELETE);
+        kept += !weir_bad_rows_drops(parcel->table, parcel->nbad, kinds != NULL && (kinds[row] == WEIR_DELETE || kinds[row] == WEIR_UPDATE_BEFORE));
     }
     if (kept < parcel->npending) {
         parcel->npending = kept;

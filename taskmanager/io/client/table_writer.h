@@ -42,7 +42,7 @@ static inline uint64_t weir_rows_position(const struct weir_rows *rows, uint32_t
 static inline bool weir_rows_is_delete(const struct weir_rows *rows, uint32_t row)
 {
     const uint8_t *kinds = weir_batch_kinds(rows->batch);
-    return kinds != NULL && kinds[row] == WEIR_DELETE;
+    return kinds != NULL && (kinds[row] == WEIR_DELETE || kinds[row] == WEIR_UPDATE_BEFORE); /* REPAIR-5 */
 }
 
 /* For servers that answer row by row: this row was not written, and why->rc says whether it is bad,

@@ -109,7 +109,7 @@ static enum weir_rc make_deletes(const struct weir_owed_rows *owed, const struct
     enum weir_rc rc = WEIR_OK;
     for (; rc == WEIR_OK && builder.nrows < count; builder.nrows++) {
         rc = weir_rowkey_decode(keys[builder.nrows], &builder, owed->keys.columns, owed->keys.count, builder.nrows, err);
-        weir_batch_builder_set_kind(&builder, builder.nrows, WEIR_DELETE);
+        weir_batch_builder_set_kind(&builder, builder.nrows, owed->marks_undos ? WEIR_UPDATE_BEFORE : WEIR_DELETE);
     }
     *out_batch = rc == WEIR_OK ? weir_batch_builder_finish(&builder) : NULL;
     weir_batch_builder_fini(&builder);

@@ -23,11 +23,12 @@ void weir_undo_note_put(const struct weir_undo_note *note, struct weir_buf *out)
 /* The note borrows from the reader, which fails if there is none. */
 struct weir_undo_note weir_undo_note_read(struct weir_reader *reader);
 
-/* The caller sets the first three members, and leaves the others zero. */
+/* The caller sets the first four members, and leaves the others zero. */
 struct weir_owed_rows {
     const struct weir_schema *schema;
     struct weir_spec_keys keys;
     struct weir_mem *mem;
+    bool marks_undos;       /* REPAIR-5 */
     struct weir_hmap *rows; /* by key; NULL while nothing is owed */
     struct weir_hmap_iter paid;
     size_t bytes; /* charged to mem */

@@ -67,6 +67,7 @@ static enum weir_rc repair_open(struct weir_op *op, const struct weir_opspec *sp
     self->log = weir_undo_log_create(conn, self->log_id, ((const struct weir_repair_spec *)spec->u.own)->table);
     self->noted.mem = conn->mem;
     self->owed = (struct weir_owed_rows){.schema = spec->output, .keys = self->keys, .mem = conn->mem};
+    self->owed.marks_undos = weir_repair_marks_undos(conn->graph, spec->uid);
     self->arena = weir_arena_create(0);
     op->ctx->wants_ticks = true;
     return WEIR_OK;
@@ -245,6 +246,24 @@ static struct weir_batch *drop_old_rows(struct weir_batch *batch, const struct w
     return weir_batch_select_take(batch, sel, count);
 }
 
+/* (REPAIR-5) Turns each -U into -D. Few batches have one after drop_old_rows. */
+static struct weir_batch *to_deletes_take(struct weir_batch *batch)
+{
+    uint32_t count = weir_batch_rows(batch), row = batch->row_kinds == NULL ? count : 0;
+    while (row < count && kind_of(batch, row) != WEIR_UPDATE_BEFORE) {
+        row++;
+    }
+    if (row == count) {
+        return batch;
+    }
+    struct weir_batch *copy = weir_batch_repeat(batch, weir_batch_sel(batch), count);
+    for (uint8_t *kinds = copy->row_kinds->data; row < count; row++) {
+        kinds[row] = kinds[row] == WEIR_UPDATE_BEFORE ? WEIR_DELETE : kinds[row];
+    }
+    weir_batch_unref(batch);
+    return copy;
+}
+
 static void take_changes(struct repair *self, struct weir_batch *batch)
 {
     struct weir_rowkeys keys;
@@ -255,6 +274,7 @@ static void take_changes(struct repair *self, struct weir_batch *batch)
         write_notes(self, batch, &keys, firsts, nfirsts);
     }
     struct held held = {drop_old_rows(batch, &keys), weir_undo_log_mark(self->log), weir_batch_bytes(batch)};
+    held.batch = self->owed.marks_undos ? to_deletes_take(held.batch) : held.batch;
     self->held = weir_vec_grow(self->held, &self->held_cap, sizeof(*self->held), self->nheld + 1);
     self->held[self->nheld++] = held;
     self->held_bytes += held.bytes;

@@ -11,6 +11,9 @@
  *     table deletes that the replay would take back.
  * [REPAIR-4] What is owed at a barrier is the operator's state. It is paid before the end of input,
  *     and before the barrier behind which a job stops.
+ * [REPAIR-5] A key without a row of the job may still have had a row in the table. So a sink that
+ *     upserts partially gets the repair of such a key as -U, and all other deletes as -D. It can then
+ *     spare rows that have data of others (taskmanager/io/client/partial_upserts.h).
  */
 #ifndef WEIR_TASKMANAGER_OPERATORS_REPAIR_REPAIR_H
 #define WEIR_TASKMANAGER_OPERATORS_REPAIR_REPAIR_H

@@ -71,7 +71,7 @@ class ByKey(Postgres, kit.Stand, unittest.TestCase):
         self.add_taskmanager(slots=2)
         self.await_tables([first for first, _ in SHAPES.values()])
 
-    def test_partial_upserts_are_warned_of_and_both_remedies_keep_existing_rows(self) -> None:
+    def test_partial_upserts_keep_existing_rows_through_a_restart(self) -> None:
         taskmanager = self.start(slots=3)
         log = ChangeLog(self.cluster.folder / "orders.log", ORDERS, "id")
         log.insert(order(1, 1, 10))
@@ -95,11 +95,12 @@ class ByKey(Postgres, kit.Stand, unittest.TestCase):
         log.path.write_bytes(checkpointed)  # the replay does not reach key 2
         log.insert(order(3, 3, 30))
         self.add_taskmanager(slots=3)
-        self.until(lambda: self.pairs(targets[0]) == [(1, 10), (3, 30)], "the repair deletes the row, as the warning says")
-        for job, target in zip(jobs[1:], targets[1:], strict=True):
+        self.until(lambda: "writes-not-undone" in str(self.cluster.get(f"/jobs/{jobs[0]}")), "the repair keeps the row, and warns")
+        log.append([(order(1, 1, 10), None), (order(3, 3, 30), order(4, 3, 30))])
+        for job, target in zip(jobs, targets, strict=True):
             self.job = job
             self.cluster.wait_state(job, "RUNNING")
-            self.until(lambda target=target: self.save() and (3, 30) in self.pairs(target), "the job has recovered")
+            self.until(lambda target=target: self.save() and list(dict(self.pairs(target))) == [2, 4], "the query's own deletes still apply")
             self.assertIn("kept", [row["email"] for row in self.in_server(target)])
 
     def test_undo_logs_go_with_their_checkpoints(self) -> None:

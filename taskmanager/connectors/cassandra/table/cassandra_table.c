@@ -53,4 +53,10 @@ static enum weir_rc cassandra_table_check(const struct weir_table_spec *table, u
     return WEIR_OK;
 }
 
-WEIR_TABLE_HOOKS(CASSANDRA) = {.check = cassandra_table_check};
+static struct weir_table_facts cassandra_facts(const struct weir_table_spec *table)
+{
+    (void)table;
+    return (struct weir_table_facts){.upserts_partially = true};
+}
+
+WEIR_TABLE_HOOKS(CASSANDRA) = {.check = cassandra_table_check, .facts = cassandra_facts};

@@ -1,0 +1,39 @@
+#include "taskmanager/io/client/partial_upserts.h"
+
+#include "common/catalog/catalog_hooks.h"
+#include "common/catalog/copy_marks.h"
+#include "common/plan/spec_repair.h"
+#include "taskmanager/io/client/client_warning.h"
+
+/* A job that has created the table knows all its rows, and so do its successors while they keep that state. */
+static bool knows_all_rows(const struct weir_table_spec *table, const struct weir_conn_ctx *ctx)
+{
+    bool continues = ctx->settings->start.dir != NULL && weir_table_option(table, WEIR_MARK_SWEEP) == NULL;
+    return weir_table_option(table, WEIR_MARK_MAKE) != NULL && (continues || weir_table_option(table, WEIR_MARK_ABSENT) != NULL);
+}
+
+struct weir_partial_upserts weir_partial_upserts_open(struct weir_client *client, const char *undeclared)
+{
+    const struct weir_conn_ctx *ctx = weir_client_ctx(client);
+    if (undeclared == NULL || !weir_repair_marks_undos(ctx->graph, ctx->uid) || knows_all_rows(weir_client_table(client), ctx)) {
+        return (struct weir_partial_upserts){0};
+    }
+    weir_client_warn(client, WEIR_WARN_PARTIAL_UPSERT,
+                     "it has undeclared columns such as \"%s\", so a restart deletes no row, and can leave values that are not part of "
+                     "the result",
+                     undeclared);
+    return (struct weir_partial_upserts){.client = client};
+}
+
+bool weir_partial_upserts_skip(struct weir_partial_upserts *partial, const struct weir_rows *rows, uint32_t row)
+{
+    const uint8_t *kinds = weir_batch_kinds(rows->batch);
+    bool skips = partial->client != NULL && kinds != NULL && kinds[row] == WEIR_UPDATE_BEFORE;
+    if (skips && !partial->has_warned) {
+        partial->has_warned = true;
+        weir_client_warn(partial->client, WEIR_WARN_WRITES_NOT_UNDONE,
+                         "some keys were first written just before a restart, and the replay has not written them again so far. Their "
+                         "rows are kept, since a delete would also remove the undeclared columns");
+    }
+    return skips;
+}

@@ -1,0 +1,23 @@
+/*
+ * Protects a table of which the job writes only some columns. After a restart, REPAIR undoes a key's
+ * first write with a delete (REPAIR-5). That row may be older than the job, or have values of other
+ * writers, so it is kept and the job warns. The client's thread.
+ */
+#ifndef WEIR_TASKMANAGER_IO_CLIENT_PARTIAL_UPSERTS_H
+#define WEIR_TASKMANAGER_IO_CLIENT_PARTIAL_UPSERTS_H
+
+#include "taskmanager/io/client/table_writer.h"
+
+/* {0} skips no row. */
+struct weir_partial_upserts {
+    struct weir_client *client; /* NULL unless rows are protected */
+    bool has_warned;
+};
+
+/* `undeclared` names a column that only the server's table has, or is NULL. */
+struct weir_partial_upserts weir_partial_upserts_open(struct weir_client *client, const char *undeclared);
+
+/* True if the writer must leave this change out. */
+bool weir_partial_upserts_skip(struct weir_partial_upserts *partial, const struct weir_rows *rows, uint32_t row);
+
+#endif

@@ -4,9 +4,11 @@
 #include "common/base/level.h"
 #include "common/catalog/copy_marks.h"
 #include "common/catalog/shadow_name.h"
+#include "common/catalog/table_edit.h"
 #include "common/data/type_widening.h"
 #include "common/layout/row_flow.h"
 #include "common/plan/spec_merge.h"
+#include "common/plan/table_facts.h"
 #include "common/sql/sql_print.h"
 #include "jobmanager/sql/session_private.h"
 
@@ -427,6 +429,36 @@ static void leave_out_generated(struct weir_sql_table *source, const struct weir
     source->columns.count = kept;
 }
 
+static bool has_field(const struct weir_table_spec *table, const char *name)
+{
+    for (uint32_t i = 0; table != NULL && i < weir_schema_count(table->schema); i++) {
+        if (strcasecmp(weir_schema_field(table->schema, i)->name, name) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* (COPY-2) Decides about a column that only the target has. Before level 15, a copy's sink also had columns of other writers. */
+static bool writes_null(const struct weir_copy *copy, const char *table, const char *column)
+{
+    const struct weir_running_copy *running = copy->session->running_copy;
+    uint32_t level = running != NULL ? running->graph->settings.level : 0;
+    if (has_field(find_running(copy, table), column) ||
+        ((level == 0 || level >= WEIR_LEVEL_0_15) && has_field(find_running_sink(copy, table), column))) {
+        return true;
+    }
+    const struct weir_table_spec target = {.connector = weir_table_edit_option(copy->target->options, "connector")->value.text};
+    if (weir_table_facts(&target).upserts_partially) {
+        return false;
+    }
+    weir_sql_problem(copy->session->context.notices, copy->statement->path.pos,
+                     "only the target has the column `%s` of `%s`. This target replaces whole rows, so the column becomes NULL in each "
+                     "row that the copy writes",
+                     column, table);
+    return true;
+}
+
 /* `found` has no columns if the target lacks the table. */
 static struct weir_sql_table declare_target(const struct weir_copy *copy, const struct weir_copied_table *table,
                                             const struct weir_sql_table *found)
@@ -445,7 +477,8 @@ static struct weir_sql_table declare_target(const struct weir_copy *copy, const 
     }
     for (uint32_t i = 0; i < found->columns.count; i++) {
         const char *name = found->columns.items[i].name.text;
-        if (!found->columns.items[i].type.not_null && !fills(&target, found, name) && !is_generated(found, name)) { /* (COPY-2) */
+        if (!found->columns.items[i].type.not_null && !fills(&target, found, name) && !is_generated(found, name) &&
+            writes_null(copy, table->name, name)) {
             WEIR_SQL_ADD(arena, target.columns, found->columns.items[i]);
         }
     }

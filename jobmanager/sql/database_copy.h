@@ -8,7 +8,8 @@
  *
  * [COPY-1] Outside the key, every column of a followed table may be NULL and has no limit of length. So
  *     the job need not change when a column gets longer, or loses its NOT NULL.
- * [COPY-2] A column that only the target has is written as NULL, so a dropped column keeps no old values.
+ * [COPY-2] A column that the source has dropped is written as NULL, so it keeps no old values. Any other
+ *     column that only the target has is left alone, unless the target can only replace whole rows.
  * [COPY-3] The job's text is written anew, with the settings and both catalogs. So planning it again
  *     does not depend on the stored catalog, nor on the rest of the script.
  */

@@ -315,15 +315,14 @@ END_TEST
 
 START_TEST(a_copy_is_one_job)
 {
-    tables[3] = (struct table){"mart", "orders", "CREATE TABLE found (id BIGINT NOT NULL, dropped INT, own DATE NOT NULL)", false};
+    tables[3] = (struct table){"mart", "orders", "CREATE TABLE found (id BIGINT NOT NULL, note INT, own DATE NOT NULL)", false};
     const struct weir_sql_result *result = result_of(BOTH COPY "INCLUDING ALL TABLES EXCLUDING TABLE 'm.*|order'");
     ck_assert_uint_eq(asked, 4);
     ck_assert_str_eq(result->graph->name, "mart.main");
     ck_assert_ptr_null(weir_database_copy_shape(result->graph));
     ck_assert_uint_eq(weir_schema_count(find_table(result->graph, WEIR_OP_SINK, "it's `odd`")->schema), 2);
     const struct weir_schema *orders = find_table(result->graph, WEIR_OP_SINK, "orders")->schema;
-    ck_assert_uint_eq(weir_schema_count(orders), 3);
-    ck_assert_str_eq(weir_schema_field(orders, 2)->name, "dropped"); /* (COPY-2) */
+    ck_assert_uint_eq(weir_schema_count(orders), 2); /* (COPY-2) */
     ASSERT_HAS(result->clash, "has the table `orders` already");
     ck_assert_ptr_null(find_table(result_of(COPY "INCLUDING TABLE 'it.*'")->graph, WEIR_OP_SINK, "orders"));
 }

@@ -93,6 +93,14 @@ class Copying(kit.Stand):
         self.await_copy("items")
         self.assertEqual(self.in_target("SELECT * FROM notes"), [["1"]])
 
+    def test_a_column_that_only_the_target_has_keeps_its_values(self) -> None:
+        self.start()
+        self.copy()
+        self.await_copy("items")
+        self.in_target("ALTER TABLE items ADD COLUMN remark text; UPDATE items SET remark = 'ours'")
+        self.sql("ALTER TABLE items DROP COLUMN word; UPDATE items SET n = n + 1")
+        self.await_copy("items", "id, n, NULL, 'ours'")
+
     @soak_only
     def test_if_not_exists_keeps_no_old_rows_in_silence(self) -> None:
         self.start()

@@ -24,6 +24,17 @@ static bool continues_table(const struct weir_jobgraph *graph, const struct weir
     return false;
 }
 
+static bool creates_table(const struct weir_jobgraph *graph, const char *table)
+{
+    for (const struct weir_vertex *vertex = graph->vertices; vertex < graph->vertices + graph->nvertices; vertex++) {
+        const struct weir_opspec *op = vertex->ops[vertex->nops - 1];
+        if (op->tag == WEIR_OP_SINK && strcmp(op->u.io.table->name, table) == 0) {
+            return weir_table_option(op->u.io.table, WEIR_MARK_ABSENT) != NULL;
+        }
+    }
+    return false;
+}
+
 /* (WARN-5) */
 static bool is_still_written(const struct weir_jobgraph *old, const struct weir_jobgraph *graph, const char *table)
 {
@@ -31,7 +42,7 @@ static bool is_still_written(const struct weir_jobgraph *old, const struct weir_
     for (const struct weir_vertex *vertex = old->vertices; vertex < old->vertices + old->nvertices; vertex++) {
         const struct weir_opspec *op = vertex->ops[vertex->nops - 1];
         if (op->tag == WEIR_OP_SINK && (!is_target || strcmp(op->u.io.table->name, table) == 0) && continues_table(graph, op->u.io.table)) {
-            return true;
+            return !creates_table(graph, table);
         }
     }
     return false;

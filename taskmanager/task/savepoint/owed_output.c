@@ -6,6 +6,7 @@
 #include "common/catalog/log_handover.h"
 #include "common/catalog/secret_keeper.h"
 #include "common/plan/job_warnings.h"
+#include "taskmanager/io/client/client_warning.h"
 #include "taskmanager/io/client/health_board.h"
 #include "taskmanager/io/exactly_once/sink_bundle.h"
 #include "taskmanager/operators/op_host.h"
@@ -195,6 +196,9 @@ static enum weir_rc follow_sink(struct weir_owed_output *owed, enum weir_rc rc, 
     bool is_refused = rc == WEIR_NOT_FOUND || rc == WEIR_INVALID || rc == WEIR_DATA;
     if ((rc == WEIR_CORRUPT || (is_refused && is_left_out_of_copy(owed))) && owed->task_ctx->conn.settings->start.allows_loss) {
         weir_log(owed->ctx.conn.log, WEIR_LOG_WARN, "saved_output_left_out", "sink", last_op(owed)->uid, "why", err->text, NULL);
+        char *text = weir_strfmt("the saved job's pending rows for this table were dropped, since they cannot be published: %s", err->text);
+        weir_task_warn(&owed->task_ctx->conn, WEIR_WARN_PENDING_ROWS_DROPPED, last_op(owed)->u.io.table->name, text);
+        weir_free(text);
         rc = WEIR_OK;
     }
     if (rc == WEIR_OK) {

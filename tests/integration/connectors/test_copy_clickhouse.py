@@ -68,6 +68,8 @@ class IntoClickHouse(Migrating, PostgresCopy, unittest.TestCase):
         self.sql("ALTER TABLE other ADD more int DEFAULT 5; INSERT INTO other VALUES (1)")
         self.until(lambda: self.table_status("other") and self.there("EXISTS ~orders").strip() == "1" and self.has_rows("orders"), "it is copied again")
         self.until(lambda: self.has_rows("other", "id, more"), "the other table continues")
+        self.assertIn("pending rows for this table were dropped", str(self.cluster.get("/events")))
+        self.assertNotIn("pending-rows-dropped", str(self.cluster.get(f"/jobs/{self.job}")), "the new table has all rows")
 
     @soak_only
     def test_a_repair_that_cannot_win_says_why(self) -> None:

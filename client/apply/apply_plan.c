@@ -439,6 +439,22 @@ static void plan_unlisted(struct weir_apply_plan *plan, const json_t *assigned)
     }
 }
 
+/* (RELEASE-6) */
+static void note_pruned(struct weir_apply_plan *plan, const json_t *pruned)
+{
+    json_t *job;
+    size_t i;
+    json_array_foreach(pruned, i, job)
+    {
+        const struct weir_apply_step *step = find_step(plan, weir_json_text(job, "name"));
+        if (step != NULL && step->action == WEIR_APPLY_SUBMIT && step->job_id[0] == '\0') {
+            plan->steps[step - plan->steps].note =
+                weir_arena_fmt(plan->arena, "starts without state, since it was pruned and has expired; `weir run -s %s` would resume it",
+                               weir_json_text(job, "savepoint"));
+        }
+    }
+}
+
 enum weir_rc weir_apply_plan_make(struct weir_apply_plan *plan, const char *dir, struct weir_error *err)
 {
     struct weir_fs *fs = weir_fs_local_create();
@@ -452,6 +468,7 @@ enum weir_rc weir_apply_plan_make(struct weir_apply_plan *plan, const char *dir,
     } else if (find_step(plan, "") == NULL) { /* a file that could not be read may have any of the jobs */
         plan_unlisted(plan, json_object_get(projects, "jobs"));
     }
+    note_pruned(plan, json_object_get(projects, "pruned"));
     json_decref(projects);
     weir_fs_names_fini(&names);
     weir_fs_local_destroy(fs);

@@ -780,7 +780,7 @@ void weir_meta_snapshot(const struct weir_meta *meta, struct weir_buf *out)
     /* SUBMIT, BOUNDS, ATTEMPT, CKPT_BEGIN, CKPT_ABORT, PAST and two states; and its checkpoints, regions and savepoints. */
     enum { PER_JOB_MAX = 8 };
     struct weir_arena *arena = weir_arena_create(0);
-    size_t records_max = SINGLES_MAX + meta->nmembers + meta->dashboards.count + meta->releases.count + PER_JOB_MAX * meta->njobs;
+    size_t records_max = SINGLES_MAX + meta->nmembers + meta->dashboards.count + meta->releases.count + meta->releases.npruned + PER_JOB_MAX * meta->njobs;
     for (size_t i = 0; i < meta->njobs; i++) {
         records_max += meta->jobs[i]->nckpts + meta->jobs[i]->nregions + meta->jobs[i]->savepoints.count;
     }

@@ -142,8 +142,48 @@ static void line_destroy(struct weir_meta_releases *releases, struct weir_meta_l
     weir_free(line);
 }
 
+const struct weir_meta_pruned *weir_meta_releases_pruned(const struct weir_meta_releases *releases, const char *name)
+{
+    for (size_t i = 0; i < releases->npruned; i++) {
+        if (strcmp(releases->pruned[i].name, name) == 0) {
+            return &releases->pruned[i];
+        }
+    }
+    return NULL;
+}
+
+static void forget_pruned(struct weir_meta_releases *releases, size_t at)
+{
+    weir_assert(at < releases->npruned);
+    weir_free(releases->pruned[at].name);
+    weir_free(releases->pruned[at].savepoint);
+    releases->npruned--;
+    memmove(releases->pruned + at, releases->pruned + at + 1, (releases->npruned - at) * sizeof(*releases->pruned));
+}
+
+/* (RELEASE-6) An ASSIGN with a name replaces what is known of that name by its stop_dir, or by nothing. */
+static void note_pruned(struct weir_meta_releases *releases, const struct weir_ha_release *record)
+{
+    const struct weir_meta_pruned *known = record->name != NULL ? weir_meta_releases_pruned(releases, record->name) : NULL;
+    if (known != NULL) {
+        forget_pruned(releases, (size_t)(known - releases->pruned));
+    }
+    if (record->name == NULL || record->stop_dir == NULL || record->stop_dir[0] == '\0') {
+        return;
+    }
+    if (releases->npruned == WEIR_META_PRUNED_MAX) {
+        forget_pruned(releases, 0);
+    }
+    releases->pruned = weir_vec_grow(releases->pruned, &releases->pruned_cap, sizeof(*releases->pruned), releases->npruned + 1);
+    releases->pruned[releases->npruned++] = (struct weir_meta_pruned){weir_strdup(record->name), weir_strdup(record->stop_dir)};
+}
+
 void weir_meta_releases_fini(struct weir_meta_releases *releases)
 {
+    while (releases->npruned > 0) {
+        forget_pruned(releases, releases->npruned - 1);
+    }
+    weir_free(releases->pruned);
     for (size_t i = 0; i < releases->nlines; i++) {
         line_destroy(releases, releases->lines[i]);
     }
@@ -267,7 +307,11 @@ bool weir_meta_releases_apply(struct weir_meta_releases *releases, const struct 
     case WEIR_RELEASE_FAILED:
         return fail_open(releases, record);
     case WEIR_RELEASE_ASSIGN:
-        return assign(releases, record);
+        if (!assign(releases, record)) {
+            return false;
+        }
+        note_pruned(releases, record);
+        return true;
     }
     return false;
 }
@@ -310,10 +354,19 @@ void weir_meta_releases_snapshot(const struct weir_meta_releases *releases, uint
             to->u.release.project = k == 0 ? releases->lines[i]->project : "";
         }
     }
+    for (size_t i = 0; i < releases->npruned; i++) {
+        const struct weir_ha_release pruned = {
+            .status = WEIR_RELEASE_ASSIGN, .name = releases->pruned[i].name, .stop_dir = releases->pruned[i].savepoint};
+        records[(*count)++] = (struct weir_ha_record){.kind = WEIR_HA_RELEASE, .epoch = epoch, .job_id = "", .u.release = pruned};
+    }
 }
 
 bool weir_meta_releases_restore(struct weir_meta_releases *releases, const struct weir_ha_release *record, bool has_job)
 {
+    if (record->status == WEIR_RELEASE_ASSIGN) {
+        note_pruned(releases, record);
+        return true;
+    }
     struct weir_meta_line *line = record->begins_line || releases->nlines == 0 ? NULL : releases->lines[releases->nlines - 1];
     bool fits = record->begins_line || (line != NULL && weir_meta_line_newest(line)->status != WEIR_RELEASE_OPEN &&
                                         weir_meta_line_newest(line)->number < record->number);

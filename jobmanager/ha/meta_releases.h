@@ -15,6 +15,8 @@
  * [RELEASE-4] A line keeps its current release and the newest others. It is forgotten with its last job.
  * [RELEASE-5] A line may belong to a *project*, the set of jobs that `weir apply` deploys together. Its
  *     current job then does not expire. The command would otherwise start it again without its state.
+ * [RELEASE-6] A stopped job that leaves its project is *pruned*. Its name and savepoint outlive it, until a
+ *     job of that name joins a project. That job warns if it has started without state.
  *
  * Pure.
  */
@@ -26,6 +28,7 @@
 /* Other values need a new level. */
 enum {
     WEIR_META_RELEASES_MAX = 10, /* of a line */
+    WEIR_META_PRUNED_MAX = 1000, /* the oldest is forgotten first */
     /* Of all lines. Beyond it a new job keeps no text, and a line that grows forgets all but two releases if need be. */
     WEIR_META_RELEASES_BYTES_MAX = 64 << 20,
 };
@@ -42,6 +45,10 @@ struct weir_meta_line {
     char project[WEIR_RELEASE_PROJECT_MAX + 1]; /* "": none */
 };
 
+struct weir_meta_pruned {
+    char *name, *savepoint;
+};
+
 /* Zeroed when empty. */
 struct weir_meta_releases {
     struct weir_meta_line **lines; /* oldest first */
@@ -50,6 +57,8 @@ struct weir_meta_releases {
     size_t nopen, open_cap;
     struct weir_hmap *by_job; /* the line of each release's job id */
     size_t count, bytes;      /* of all releases */
+    struct weir_meta_pruned *pruned; /* oldest first; from level 15 on */
+    size_t npruned, pruned_cap;
 };
 
 /* What the table of jobs says about the jobs that a record names. */
@@ -68,7 +77,7 @@ bool weir_meta_releases_apply(struct weir_meta_releases *releases, const struct 
                               const struct weir_meta_release_jobs *jobs);
 bool weir_meta_releases_restore(struct weir_meta_releases *releases, const struct weir_ha_release *record, bool has_job);
 
-/* Appends one record for each release, which borrows its texts. */
+/* Appends one record for each release and pruned job, which borrows its texts. */
 void weir_meta_releases_snapshot(const struct weir_meta_releases *releases, uint64_t epoch, struct weir_ha_record *records,
                                  uint32_t *count);
 
@@ -82,6 +91,9 @@ const struct weir_ha_release *weir_meta_releases_of_job(const struct weir_meta_r
 const struct weir_ha_release *weir_meta_line_numbered(const struct weir_meta_line *line, uint32_t number);
 const struct weir_ha_release *weir_meta_line_current(const struct weir_meta_line *line);
 const struct weir_ha_release *weir_meta_line_newest(const struct weir_meta_line *line);
+
+/* (RELEASE-6) */
+const struct weir_meta_pruned *weir_meta_releases_pruned(const struct weir_meta_releases *releases, const char *name);
 
 /* (RELEASE-5) The line's project if the job is its current one, or NULL. Accepts a NULL line. */
 const char *weir_meta_line_project(const struct weir_meta_line *line, const char *job_id);

@@ -441,6 +441,9 @@ paths:
                   jobs:
                     type: array
                     items: {type: object, properties: {jid: {type: string}, name: {type: string}, project: {type: string}}}
+                  pruned:
+                    type: array
+                    items: {type: object, properties: {name: {type: string}, savepoint: {type: string}}}
   /jobs/{jobid}/inboxes:
     parameters: [{$ref: '#/components/parameters/jobid'}]
     get:

@@ -5,9 +5,11 @@
 #include "common/base/cause.h"
 #include "common/base/failpoint.h"
 #include "common/base/mem.h"
+#include "common/plan/warning_codes.h"
 #include "jobmanager/api/jm_teams.h"
 #include "jobmanager/daemon/jm_holds.h"
 #include "jobmanager/daemon/jm_internal.h"
+#include "jobmanager/daemon/services/jm_warnings.h"
 #include "jobmanager/release/release_compare.h"
 #include "jobmanager/release/release_parallelism.h"
 #include "jobmanager/release/release_step.h"
@@ -124,6 +126,31 @@ void weir_jm_releases_keep_text(struct weir_jm *jm, const struct weir_ha_release
     weir_dispatcher_propose(jm->dispatcher, &record, weir__jm_now(jm), done, ctx);
 }
 
+/* (RELEASE-6) The job that serves a view does not expire. */
+static void track_pruning(struct weir_jm *jm, const struct weir_meta_job *job, struct weir_ha_release *assignment)
+{
+    const struct weir_meta_pruned *pruned = weir_meta_releases_pruned(all_releases(jm), job->name);
+    const struct weir_ha_savepoint *stop = weir_meta_savepoints_stop(&job->savepoints);
+    bool is_stopped = stop != NULL && stop->status == WEIR_SAVE_DONE;
+    struct weir_job_view view;
+    assignment->name = job->name;
+    if (assignment->project[0] == '\0') {
+        assignment->stop_dir = is_stopped && job->view_id == 0 ? stop->dir : NULL;
+    } else if (pruned != NULL && !is_stopped && weir_jm_job_find(jm, weir_slice_str(job->id), &view) && view.graph != NULL &&
+               view.graph->settings.start.dir == NULL) {
+        char *text = weir_strfmt("the job has started without state. A pruned job of its name left the savepoint %s", pruned->savepoint);
+        const struct weir_job_warning warning = weir_warning_make(WEIR_WARN_PRUNED_STATE_UNUSED, NULL, NULL, text);
+        weir_jm_warnings_add(jm, job->id, &warning);
+        weir_free(text);
+    }
+}
+
+const struct weir_meta_pruned *weir_jm_releases_pruned(const struct weir_jm *jm, size_t *out_count)
+{
+    *out_count = all_releases(jm)->npruned;
+    return all_releases(jm)->pruned;
+}
+
 void weir_jm_releases_assign(struct weir_jm *jm, const char *job_id, const char *project, weir_jm_done_fn *done, void *ctx)
 {
     weir_assert(weir_meta_level(weir_dispatcher_meta(jm->dispatcher)) >= WEIR_LEVEL_0_11);
@@ -132,8 +159,11 @@ void weir_jm_releases_assign(struct weir_jm *jm, const char *job_id, const char 
         done(ctx, weir_error_set(&err, WEIR_STATE, "the cluster has not kept the text of job %s; `weir release` it once", job_id), &err);
         return;
     }
-    const struct weir_ha_record record = {
+    struct weir_ha_record record = {
         .kind = WEIR_HA_RELEASE, .job_id = job_id, .u.release = {.status = WEIR_RELEASE_ASSIGN, .job_id = job_id, .project = project}};
+    if (weir_meta_level(weir_dispatcher_meta(jm->dispatcher)) >= WEIR_LEVEL_0_15) {
+        track_pruning(jm, weir_jm_releases_job(jm, job_id), &record.u.release);
+    }
     weir_dispatcher_propose(jm->dispatcher, &record, weir__jm_now(jm), done, ctx);
 }
 

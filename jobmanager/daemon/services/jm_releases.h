@@ -41,6 +41,9 @@ enum weir_rc weir_jm_releases_check_room(struct weir_jm *jm, const struct weir_j
 void weir_jm_releases_check_tables(struct weir_jm *jm, const struct weir_job_view *old, struct weir_slice graph, bool tries_state,
                                    weir_jm_done_fn *done, void *ctx);
 
+/* (RELEASE-6) All pruned jobs. */
+const struct weir_meta_pruned *weir_jm_releases_pruned(const struct weir_jm *jm, size_t *out_count);
+
 /* (RELEASE-5) Sets the project of the job's line, or clears it with "". From WEIR_LEVEL_0_11 on. STATE: the job has no line. */
 void weir_jm_releases_assign(struct weir_jm *jm, const char *job_id, const char *project, weir_jm_done_fn *done, void *ctx);
 

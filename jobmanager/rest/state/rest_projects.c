@@ -33,7 +33,14 @@ void weir_rest_projects_get(struct weir_rest_request *request)
             json_array_append_new(jobs, json_pack("{s:s, s:o, s:s}", "jid", id, "name", name, "project", project));
         }
     }
-    weir_rest_reply_json_take(request, 200, json_pack("{s:o}", "jobs", jobs));
+    json_t *savepoints = json_array();
+    size_t count = 0;
+    const struct weir_meta_pruned *pruned = weir_jm_releases_pruned(request->jm, &count);
+    for (size_t i = 0; i < count; i++) {
+        json_array_append_new(savepoints, json_pack("{s:o, s:o}", "name", weir_rest_text(weir_slice_str(pruned[i].name)), "savepoint",
+                                                    weir_rest_text(weir_slice_str(pruned[i].savepoint))));
+    }
+    weir_rest_reply_json_take(request, 200, json_pack("{s:o, s:o}", "jobs", jobs, "pruned", savepoints));
 }
 
 static void assign_on_done(void *ctx, enum weir_rc rc, const struct weir_error *err)

@@ -211,11 +211,17 @@ class Apply(unittest.TestCase):
         self.apply("--project", "shop", a="unchanged", b="unlisted")
         self.apply("--project", "shop", "--prune", a="unchanged", b="pruned")
         self.assertIn("savepoint", self.lines["b"]["note"])
+        savepoint = self.lines["b"]["note"].split()[-1]
         self.cluster.jobmanagers[0].kill()
         self.cluster.options += ["-D", "jobstore.expiration-time=1 s"]
         self.cluster.start_jobmanager()
         wait_for(lambda: self.cluster.http("GET", "/jobs/b")[0] == 404, "the pruned job expires")
         self.apply("--project", "shop", a="unchanged")
         self.apply("--project", "shop", "--restart", a="released")
+        self.write(b=DROP)
+        self.apply("--project", "shop", a="unchanged", b="submitted")
+        self.assertIn(f"`weir run -s {savepoint}` would resume it", self.lines["b"]["note"])
+        self.assertIn("pruned-state-unused", str(self.cluster.get("/jobs/b")))
+        self.assertEqual(self.cluster.get("/projects")["pruned"], [])
         self.cluster.wait_state("bystander", "RUNNING")
         self.check_copies()

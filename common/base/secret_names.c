@@ -3,10 +3,14 @@
 #include <strings.h>
 
 enum {
-    HIDDEN = WEIR_NAME_HIDDEN,
-    STORED = WEIR_NAME_STORED, /* unless the option is a header */
-    REFUSED = WEIR_NAME_REFUSED,
-    STORED_HEADER = 8, /* stored if the option is a header */
+    AS_HEADER = 32,
+    IN_CODE = 64,
+    IN_URL = WEIR_NAME_IN_URL,
+    IN_TEXT = WEIR_NAME_IN_TEXT,
+    HIDDEN = WEIR_NAME_HIDDEN | IN_URL | IN_CODE,
+    STORED = WEIR_NAME_STORED | HIDDEN, /* unless the option is a header */
+    STORED_HEADER = AS_HEADER | HIDDEN, /* stored if the option is a header */
+    REFUSED = WEIR_NAME_REFUSED | HIDDEN,
 };
 
 static const struct {
@@ -48,30 +52,21 @@ bool weir_secret_name_is(struct weir_slice name, enum weir_secret_handling handl
     if (handling == WEIR_NAME_HIDDEN && is_header(name)) {
         return !is_harmless_header(name);
     }
-    unsigned wanted = handling == WEIR_NAME_STORED && is_header(name) ? (unsigned)STORED_HEADER : (unsigned)handling;
+    unsigned wanted = handling == WEIR_NAME_STORED && is_header(name) ? (unsigned)AS_HEADER : (unsigned)handling;
     for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
-        if (((names[i].flags | HIDDEN) & wanted) != 0 && ends_with(name, names[i].ending)) {
+        if ((names[i].flags & wanted) != 0 && ends_with(name, names[i].ending)) {
             return true;
         }
     }
     return false;
 }
 
-static const char *find_earlier(const char *line, const char *part, const char *first)
-{
-    const char *found = strcasestr(line, part);
-    return found != NULL && (first == NULL || found < first) ? found : first;
-}
-
 const char *weir_secret_name_find_in_code(const char *line)
 {
-    static const char *const further[] = {"pass", "auth", "bearer", "jaas", "header", "_key", "-key", ".key'"};
     const char *first = NULL;
     for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
-        first = find_earlier(line, names[i].ending, first);
-    }
-    for (size_t i = 0; i < sizeof(further) / sizeof(further[0]); i++) {
-        first = find_earlier(line, further[i], first);
+        const char *found = (names[i].flags & IN_CODE) != 0 ? strcasestr(line, names[i].ending) : NULL;
+        first = found != NULL && (first == NULL || found < first) ? found : first;
     }
     return first;
 }

@@ -4,6 +4,9 @@
 #include <strings.h>
 
 #define SPACES " \t\r\n\f\v"
+#define JOB_PARAMETER_HEAD "pipeline.global-job-parameters."
+
+enum { URL_BYTES_MAX = 1024 }; /* that are searched in free text */
 
 static bool ends_with(struct weir_slice name, const char *ending)
 {
@@ -38,7 +41,7 @@ static const char *find_any(const char *text, const char *stops)
     return text;
 }
 
-/* The password of USER:PASSWORD@HOST. */
+/* The password of USER:PASSWORD@HOST, or the token of TOKEN@HOST. */
 static bool find_login(const char *authority, struct weir_password *out)
 {
     const char *last_at = NULL;
@@ -46,25 +49,30 @@ static bool find_login(const char *authority, struct weir_password *out)
         last_at = at;
     }
     const char *colon = last_at == NULL ? NULL : find_any(authority, ":@");
-    if (colon == NULL || *colon != ':') {
+    if (colon == NULL || last_at == authority) {
         return false;
+    }
+    if (*colon != ':') {
+        *out = (struct weir_password){.text = weir_slice(authority, (size_t)(last_at - authority)), .suspicion = WEIR_SUSPECTED_IN_URL};
+        return true;
     }
     *out = (struct weir_password){.text = weir_slice(colon + 1, (size_t)(last_at - colon - 1))};
     return true;
 }
 
 /* The value ends before anything that may begin a password, so that it hides none from the search. */
-static bool find_suspected_parameter(struct weir_slice name, const char *value, struct weir_password *out)
+static bool find_suspected_parameter(struct weir_slice name, const char *value, bool is_jdbc, struct weir_password *out)
 {
-    bool is_key = name.len == strlen("key") && (ends_with(name, "key") || ends_with(name, "sig"));
-    if (!is_key && !ends_with(name, "signature") && !weir_secret_name_is(name, WEIR_NAME_HIDDEN)) {
+    if (!weir_secret_name_is(name, WEIR_NAME_IN_URL) && !weir_secret_name_is(name, WEIR_NAME_HIDDEN)) {
         return false;
     }
     const char *end = find_any(value, "&#;?{");
     if (end == value || *end == '{' || memmem(value, (size_t)(end - value), "://", strlen("://")) != NULL) {
         return false;
     }
-    *out = (struct weir_password){.text = weir_slice(value, (size_t)(end - value)), .is_suspected = true};
+    bool is_of_level_11 = !is_jdbc && (name.len == strlen("key") || ends_with(name, "signature") || weir_secret_name_is(name, WEIR_NAME_HIDDEN));
+    *out = (struct weir_password){.text = weir_slice(value, (size_t)(end - value)),
+                                  .suspicion = is_of_level_11 ? WEIR_SUSPECTED_NAME : WEIR_SUSPECTED_IN_URL};
     return true;
 }
 
@@ -77,7 +85,7 @@ static bool find_parameter(const char *name, bool is_jdbc, struct weir_password 
     }
     const char *value = name + len + 1;
     if (!ends_with(weir_slice(name, len), "password")) {
-        return !is_jdbc && find_suspected_parameter(weir_slice(name, len), value, out);
+        return find_suspected_parameter(weir_slice(name, len), value, is_jdbc, out);
     }
     const char *end = find_any(value, name[-1] == ';' ? ";" : is_jdbc ? "&" : "&#");
     *out = (struct weir_password){.text = weir_slice(value, (size_t)(end - value)),
@@ -90,6 +98,8 @@ static bool next_in_url(const char *value, const char *from, struct weir_passwor
     bool is_jdbc = strncasecmp(value, "jdbc:", 5) == 0 || strncmp(value, "${", 2) == 0;
     for (const char *at = find_any(from, ":?&;"); *at != '\0'; at = find_any(at + 1, ":?&;")) {
         if (*at == ':' ? strncmp(at, "://", 3) == 0 && find_login(at + 3, out) : find_parameter(at + 1, is_jdbc, out)) {
+            bool is_decoded = out->suspicion != 0 && *at != ':' && is_jdbc && value[0] != '$';
+            out->form = is_decoded ? WEIR_PASSWORD_URL_ENCODED : out->form;
             return true;
         }
     }
@@ -147,9 +157,17 @@ bool weir_password_next(const char *key, const char *value, struct weir_password
         return next_in_url(value, from, password);
     }
     /* A header such as X-Forwarded-Host selects a server, so it must stay in the seal (SECRET-2). */
-    *password = (struct weir_password){.text = weir_slice_str(value), .is_suspected = true};
-    return is_first && value[0] != '\0' && weir_secret_name_is(weir_slice_str(key), WEIR_NAME_HIDDEN) &&
-           !ends_with(weir_slice_str(key), "host");
+    if (weir_secret_name_is(weir_slice_str(key), WEIR_NAME_HIDDEN) && !ends_with(weir_slice_str(key), "host")) {
+        bool is_named = weir_secret_name_is(weir_slice_str(key), WEIR_NAME_IN_URL);
+        *password = (struct weir_password){.text = weir_slice_str(value), .suspicion = is_named ? WEIR_SUSPECTED_NAME : WEIR_SUSPECTED_HEADER};
+        return is_first && value[0] != '\0';
+    }
+    /* A job parameter of any name may be a URL. Its function gets the text as it was written. */
+    if (strncmp(key, JOB_PARAMETER_HEAD, strlen(JOB_PARAMETER_HEAD)) != 0 || strstr(value, "://") == NULL || !next_in_url(value, from, password)) {
+        return false;
+    }
+    *password = (struct weir_password){.text = password->text, .suspicion = WEIR_SUSPECTED_IN_URL};
+    return true;
 }
 
 bool weir_password_is_literal(struct weir_password password)
@@ -161,4 +179,46 @@ bool weir_password_is_literal(struct weir_password password)
         }
     }
     return true;
+}
+
+/* --- free text --- */
+
+static bool begins_with(struct weir_slice text, const char *word)
+{
+    return text.len >= strlen(word) && strncasecmp((const char *)text.data, word, strlen(word)) == 0;
+}
+
+/* The text begins with "://". */
+static bool url_has_secret(struct weir_slice text)
+{
+    char url[URL_BYTES_MAX + 1] = {0};
+    memcpy(url, text.data, text.len < URL_BYTES_MAX ? text.len : URL_BYTES_MAX);
+    url[strcspn(url, "\n")] = '\0';
+    return next_in_url(url, url, &(struct weir_password){0});
+}
+
+/* A space before the equals sign counts only after a name that no column is likely to have. */
+static bool is_assigned(struct weir_slice name, struct weir_slice rest, enum weir_secret_handling handling)
+{
+    bool is_closed = begins_with(rest, "'") || begins_with(rest, "=");
+    if (handling == WEIR_NAME_HIDDEN && (is_closed || begins_with(rest, "\""))) {
+        return weir_secret_name_is(name, WEIR_NAME_HIDDEN);
+    }
+    return (is_closed || begins_with(rest, " =")) && weir_secret_name_is(name, WEIR_NAME_IN_TEXT);
+}
+
+bool weir_secret_scan_text(struct weir_slice text, enum weir_secret_handling handling)
+{
+    for (size_t start = 0, at = 0; at < text.len; at++) {
+        if (isalnum(text.data[at]) || memchr(".-_", text.data[at], 3) != NULL) {
+            continue;
+        }
+        struct weir_slice name = weir_slice(text.data + start, at - start), rest = weir_slice(text.data + at, text.len - at);
+        bool is_pem = ends_with(name, "private") && begins_with(rest, handling == WEIR_NAME_HIDDEN ? " key" : " key-");
+        if (is_pem || is_assigned(name, rest, handling) || (handling == WEIR_NAME_HIDDEN && begins_with(rest, "://") && url_has_secret(rest))) {
+            return true;
+        }
+        start = at + 1;
+    }
+    return false;
 }

@@ -1,5 +1,7 @@
 /*
- * Where passwords stand in a table's options: in an option whose name says so, in the login or a
+ * The scanner that showing, storing and refusing secrets share.
+ *
+ * It finds where passwords stand in a table's options: in an option whose name says so, in the login or a
  * parameter of a URL, and in Kafka's JAAS text. Tokens and private keys count as passwords. Names
  * decide, so this also works for a connector that Weir lacks. Pure; any thread.
  *
@@ -17,11 +19,19 @@ enum weir_password_form {
     WEIR_PASSWORD_ESCAPED,     /* between quotes in JAAS text */
 };
 
+/* Flags. A stored reference is sealed with the kinds that were stored beside it (SECRET-5), so a form
+ * that is recognized for the first time needs a new kind. */
+enum weir_suspicion {
+    WEIR_SUSPECTED_NAME = 1,   /* its name suggests a secret */
+    WEIR_SUSPECTED_HEADER = 2, /* any other HTTP header */
+    WEIR_SUSPECTED_IN_URL = 4, /* further parts of URLs, from WEIR_LEVEL_0_15 on */
+};
+
 /* The place of a password, or of the reference that stands for it. Zero it before the first search. */
 struct weir_password {
     struct weir_slice text; /* a part of the option's value; it may be empty */
     enum weir_password_form form;
-    bool is_suspected;
+    unsigned suspicion; /* one enum weir_suspicion, or 0 if it is certainly a password */
 };
 
 /* Moves on to the next place in the value. False if there is none. */
@@ -29,5 +39,8 @@ bool weir_password_next(const char *key, const char *value, struct weir_password
 
 /* False if the place has a reference (secret.h), even one that is badly written. */
 bool weir_password_is_literal(struct weir_password password);
+
+/* True if free text may have a secret. With WEIR_NAME_HIDDEN it errs towards true, and with WEIR_NAME_REFUSED towards false. */
+bool weir_secret_scan_text(struct weir_slice text, enum weir_secret_handling handling);
 
 #endif

@@ -37,7 +37,7 @@ static const char *blank(const char *key, const char *value, bool blanks_all_sus
     struct weir_buf out = {0};
     const char *copied = value;
     for (struct weir_password password = {0}; weir_password_next(key, value, &password);) {
-        if (password.is_suspected && !blanks_all_suspected && !has_stored(password.text)) {
+        if (password.suspicion != 0 && !blanks_all_suspected && !has_stored(password.text)) {
             continue;
         }
         weir_buf_put(&out, copied, (size_t)((const char *)password.text.data - copied));
@@ -60,7 +60,7 @@ const char *weir_password_blank(const char *key, const char *value, struct weir_
 static bool has_stored_suspected(const char *key, const char *value)
 {
     for (struct weir_password password = {0}; weir_password_next(key, value, &password);) {
-        if (password.is_suspected && has_stored(password.text)) {
+        if (password.suspicion != 0 && has_stored(password.text)) {
             return true;
         }
     }

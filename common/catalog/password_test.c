@@ -28,12 +28,12 @@ static const struct {
     {"topic", "http://me:x@h", "", "http://me:x@h"},
     {"url", "http://me:a%40b@c@h:80/p@q", "[a%40b@c]", "http://me:*@h:80/p@q"},
     {"url", "http://h:80/p@q?token=x&key=y", "?[x]?[y]", "http://h:80/p@q?token=x&key=y"},
-    {"url", "http://h/?sortkey=a&key={k}&token=a{k}&sig=&X-Amz-Signature=s#f", "?[s]",
+    {"url", "http://h/?sortkey=a&key={k}&token=a{k}&sig=&X-Amz-Signature=s#f", "?[a]?[s]",
      "http://h/?sortkey=a&key={k}&token=a{k}&sig=&X-Amz-Signature=s#f"},
     {"url", "http://h/?api_key=" STORED "&password=p", "?(" STORED ")[p]", "http://h/?api_key=*&password=*"},
     {"url", "http://h/?token=a;password=p", "?[a][p]", "http://h/?token=a;password=*"},
-    {"url", "jdbc:postgresql://h/d?token=t", "", "jdbc:postgresql://h/d?token=t"},
-    {"url", "http://me@h:80/", "", "http://me@h:80/"},
+    {"url", "jdbc:postgresql://h/d?token=t", "?[t]", "jdbc:postgresql://h/d?token=t"},
+    {"url", "http://me@h:80/", "?[me]", "http://me@h:80/"},
     {"url", "http://${env:U}:${file:/a/b}@h", "(${file:/a/b})", "http://${env:U}:*@h"},
     {"url", "http://h/?password={p}", "", "http://h/?password={p}"},
     {"url", "http://h/?password=a+b#c", "[a+b]", "http://h/?password=*#c"},
@@ -56,7 +56,7 @@ START_TEST(passwords_are_found_decoded_and_left_out)
     struct weir_arena *arena = weir_arena_create(0);
     const char *found = "";
     for (struct weir_password password = {0}; weir_password_next(cases[_i].key, cases[_i].value, &password);) {
-        found = weir_arena_fmt(arena, weir_password_is_literal(password) ? "%s%s[%s]" : "%s%s(%s)", found, password.is_suspected ? "?" : "",
+        found = weir_arena_fmt(arena, weir_password_is_literal(password) ? "%s%s[%s]" : "%s%s(%s)", found, password.suspicion != 0 ? "?" : "",
                                weir_password_decode(password, arena));
     }
     ck_assert_str_eq(found, cases[_i].found);

@@ -23,7 +23,7 @@ struct taking {
     struct weir_secret_keeper *keeper;
     struct weir_secret_table table;
     uint8_t address[SHA256_BYTES]; /* of the options that say where and how it connects */
-    bool stores_suspected;         /* (SECRET-5) */
+    unsigned stored_suspicions;    /* (SECRET-5) */
 };
 
 void weir_secret_keeper_init(struct weir_secret_keeper *keeper, const struct weir_config *config, uint32_t level,
@@ -33,8 +33,13 @@ void weir_secret_keeper_init(struct weir_secret_keeper *keeper, const struct wei
                                           .seed = weir_hash_slice(request_id, 0),
                                           .is_refusing = weir_config_bool(config, WEIR_CFG_PASSWORDS_REFUSED),
                                           .is_below_level = level != 0 && level < WEIR_LEVEL_0_6};
-    keeper->stores_suspected =
-        weir_config_bool(config, WEIR_CFG_BACKUP_ENABLED) && !keeper->is_refusing && (level == 0 || level >= WEIR_LEVEL_0_11);
+    bool has_backup = weir_config_bool(config, WEIR_CFG_BACKUP_ENABLED);
+    if (has_backup && !keeper->is_refusing && (level == 0 || level >= WEIR_LEVEL_0_11)) {
+        keeper->stored_suspicions = keeper->counted_suspicions = WEIR_SUSPECTED_NAME | WEIR_SUSPECTED_HEADER;
+    }
+    if (level == 0 || level >= WEIR_LEVEL_0_15) {
+        keeper->stored_suspicions = WEIR_SUSPECTED_NAME | WEIR_SUSPECTED_IN_URL | (has_backup ? WEIR_SUSPECTED_HEADER : 0);
+    }
 }
 
 /* --- seals --- */
@@ -62,7 +67,7 @@ static bool is_stored(struct weir_slice text, struct weir_slice *out_name)
 
 static bool is_literal_to_take(const struct taking *taking, struct weir_password password)
 {
-    return weir_password_is_literal(password) && (!password.is_suspected || taking->stores_suspected);
+    return weir_password_is_literal(password) && (password.suspicion & ~taking->stored_suspicions) == 0;
 }
 
 /* A file or a variable is not left out, since its text could name another host. */
@@ -108,12 +113,15 @@ static void digest_address(struct taking *taking, struct weir_arena *arena)
 
 /* Numbers the passwords of an option. Suspected ones are counted apart, and so change no other seal. */
 struct places {
-    uint32_t certain, suspected;
+    uint32_t certain, suspected, in_url;
 };
 
 static uint32_t next_place(struct places *places, struct weir_password password)
 {
-    return password.is_suspected ? PLACES_MAX + places->suspected++ : places->certain++;
+    if (password.suspicion == WEIR_SUSPECTED_IN_URL) {
+        return 2 * PLACES_MAX + places->in_url++;
+    }
+    return password.suspicion != 0 ? PLACES_MAX + places->suspected++ : places->certain++;
 }
 
 /* (SECRET-2) */
@@ -148,19 +156,19 @@ static bool has_valid_reference(const struct taking *taking)
     return false;
 }
 
-/* (SECRET-5) */
+/* (SECRET-5) Stores as many kinds as the table's references allow. */
 static void choose_seals(struct taking *taking, struct weir_arena *arena)
 {
+    unsigned wanted = taking->keeper->stored_suspicions;
+    for (unsigned kinds = wanted + 1; kinds-- > 0;) {
+        taking->stored_suspicions = kinds & wanted;
+        digest_address(taking, arena);
+        if (has_valid_reference(taking)) {
+            return;
+        }
+    }
+    taking->stored_suspicions = wanted;
     digest_address(taking, arena);
-    if (!taking->keeper->stores_suspected) {
-        return;
-    }
-    struct taking storing = *taking;
-    storing.stores_suspected = true;
-    digest_address(&storing, arena);
-    if (has_valid_reference(&storing) || !has_valid_reference(taking)) {
-        *taking = storing;
-    }
 }
 
 bool weir_secret_has_same_seal(const char *value, const char *other)
@@ -261,7 +269,7 @@ static enum weir_rc put_other(const struct weir_option *option, const char *from
 }
 
 static enum weir_rc put_value(const struct taking *taking, const struct weir_option *option, struct weir_arena *arena, struct weir_buf *out,
-                              struct weir_error *err)
+                              bool *out_has_literal, struct weir_error *err)
 {
     struct weir_secret_keeper *keeper = taking->keeper;
     const char *copied = option->value;
@@ -270,11 +278,16 @@ static enum weir_rc put_value(const struct taking *taking, const struct weir_opt
         struct weir_slice name = {0};
         uint32_t place = next_place(&places, password);
         bool is_literal = is_literal_to_take(taking, password);
-        keeper->literals += is_literal;
-        if (places.certain > PLACES_MAX || (is_literal && places.suspected > PLACES_MAX)) {
+        bool is_left = is_literal && password.suspicion == 0 && (keeper->is_refusing || keeper->is_below_level); /* (SECRET-3) */
+        keeper->literals += is_literal && (password.suspicion & ~keeper->counted_suspicions) == 0;
+        *out_has_literal |= is_literal;
+        if (is_left && keeper->is_refusing && keeper->refused.key == NULL && option->pos.line != 0 && password.text.len > 0) {
+            keeper->refused = (struct weir_option){.key = weir_arena_strdup(keeper->arena, option->key), .pos = option->pos};
+        }
+        if (places.certain > PLACES_MAX || (is_literal && (places.suspected > PLACES_MAX || places.in_url > PLACES_MAX))) {
             return weir_error_set(err, WEIR_LIMIT, "option \"%s\" has more than %d passwords", option->key, PLACES_MAX);
         }
-        if (is_literal ? keeper->is_refusing || keeper->is_below_level : !is_stored(password.text, &name)) {
+        if (is_literal ? is_left : !is_stored(password.text, &name)) {
             continue;
         }
         struct seal seal = make_seal(taking, option, place);
@@ -297,7 +310,7 @@ static void note_literal(struct weir_secret_keeper *keeper, const struct weir_op
     }
     struct weir_option edit = {.key = weir_arena_strdup(keeper->arena, option->key), .pos = option->pos};
     keeper->first = keeper->first.key == NULL ? edit : keeper->first;
-    if (!keeper->is_refusing && !keeper->is_below_level) {
+    if (has_stored(option->value, strlen(option->value))) {
         edit.value = weir_arena_strdup(keeper->arena, option->value);
         WEIR_SQL_ADD(keeper->arena, keeper->edits, edit);
     }
@@ -323,8 +336,8 @@ enum weir_rc weir_secret_keeper_take(struct weir_secret_keeper *keeper, struct w
             has_address = true;
         }
         struct weir_buf value = {0};
-        uint32_t literals_before = keeper->literals;
-        enum weir_rc rc = put_value(&taking, option, arena, &value, err);
+        bool has_literal = false;
+        enum weir_rc rc = put_value(&taking, option, arena, &value, &has_literal, err);
         const char *kept = weir_arena_strndup(arena, weir_buf_slice(&value).data, value.len);
         weir_buf_fini(&value);
         if (rc != WEIR_OK) {
@@ -332,7 +345,7 @@ enum weir_rc weir_secret_keeper_take(struct weir_secret_keeper *keeper, struct w
             return rc;
         }
         option->value = kept;
-        if (keeper->literals != literals_before && option->pos.line != 0) {
+        if (has_literal && option->pos.line != 0) {
             note_literal(keeper, option);
         }
     }
@@ -345,6 +358,7 @@ struct weir_secret_keeper weir_secret_keeper_copy(const struct weir_secret_keepe
     copy.arena = arena;
     copy.secrets = (struct weir_kept_secrets){0};
     copy.edits = (struct weir_secret_edits){0};
+    copy.refused = (struct weir_option){0};
     copy.first.key = keeper->first.key == NULL ? NULL : weir_arena_strdup(arena, keeper->first.key);
     for (uint32_t i = 0; i < keeper->secrets.count; i++) {
         const struct weir_kept_secret *kept = &keeper->secrets.items[i];
@@ -358,7 +372,7 @@ struct weir_secret_keeper weir_secret_keeper_copy(const struct weir_secret_keepe
 
 const char *weir_secret_keeper_warning(const struct weir_secret_keeper *keeper)
 {
-    if (keeper->first.key == NULL || keeper->is_refusing) {
+    if (keeper->first.key == NULL || (keeper->is_refusing && keeper->secrets.count == 0)) {
         return NULL;
     }
     if (keeper->is_below_level) {
@@ -370,4 +384,15 @@ const char *weir_secret_keeper_warning(const struct weir_secret_keeper *keeper)
                           "option \"%s\" has a password written out; the cluster stores it and shows only a reference. To keep passwords "
                           "out of your files too, write ${file:/path} or ${env:NAME}",
                           keeper->first.key);
+}
+
+const char *weir_secret_keeper_refusal(const struct weir_secret_keeper *keeper)
+{
+    if (keeper->refused.key == NULL) {
+        return NULL;
+    }
+    return weir_arena_fmt(keeper->arena,
+                          "option \"%s\" has a password written out, which security.passwords.refuse-literal forbids; write "
+                          "${file:/path} or ${env:NAME}",
+                          keeper->refused.key);
 }

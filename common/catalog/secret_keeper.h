@@ -8,9 +8,11 @@
  * [SECRET-2] The seal is a SHA-256 of the option that holds the reference, and of all options that
  *     say where and how the table connects. A reference is refused in a table that has another
  *     seal. So whoever can read a reference cannot have its password sent to another server.
- * [SECRET-3] A keeper that may not store passwords leaves them, and the connectors refuse them.
- * [SECRET-5] A cluster with a backup also stores suspected passwords, which keeps them out of the
- *     backup. A suspected password that stays literal is part of the seal. So it does stay literal in
+ * [SECRET-3] A keeper that may not store passwords leaves them. The connectors refuse those that they
+ *     know, and weir_secret_keeper_refusal covers the rest.
+ * [SECRET-5] Suspected passwords are stored too, and never refused, since they may be harmless. A header
+ *     of any name is stored only with a backup, and below level 15 so are the others.
+ *     A suspected password that stays literal is part of the seal. So it does stay literal in
  *     a table whose references were sealed that way.
  */
 #ifndef WEIR_COMMON_CATALOG_SECRET_KEEPER_H
@@ -35,11 +37,13 @@ struct weir_secret_keeper {
     struct weir_arena *arena;
     uint64_t seed;
     bool is_refusing, is_below_level; /* (SECRET-3) */
-    bool stores_suspected;            /* (SECRET-5) */
+    unsigned stored_suspicions;       /* (SECRET-5) flags of enum weir_suspicion */
+    unsigned counted_suspicions;      /* those that count as `literals`, which a view's hint must not have */
     struct weir_kept_secrets secrets;
     struct weir_secret_edits edits; /* the options of the text that had a password, with their new values */
     uint32_t literals;              /* counts each time that a password was met */
     struct weir_option first;       /* key and place of the first of them that has a place */
+    struct weir_option refused;     /* likewise, of those that the cluster refuses */
 };
 
 /* `level` is the cluster's, or 0 for the newest. */
@@ -64,6 +68,9 @@ struct weir_secret_keeper weir_secret_keeper_copy(const struct weir_secret_keepe
 
 /* The one warning of a script, which belongs at keeper->first.pos; NULL if it has none. */
 const char *weir_secret_keeper_warning(const struct weir_secret_keeper *keeper);
+
+/* (SECRET-3) The problem of a script that has no other, which belongs at keeper->refused.pos; or NULL. */
+const char *weir_secret_keeper_refusal(const struct weir_secret_keeper *keeper);
 
 /* Whether both values have references with the same seal, so that either may stand for the other. */
 bool weir_secret_has_same_seal(const char *value, const char *other);

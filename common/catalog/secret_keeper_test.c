@@ -138,11 +138,11 @@ START_TEST(below_its_level_a_keeper_leaves_passwords_and_refuses_references)
 }
 END_TEST
 
-START_TEST(suspected_passwords_are_stored_only_with_a_backup)
+START_TEST(suspected_passwords_needed_a_backup_before_level_15)
 {
     struct weir_arena *arena = weir_arena_create(0);
     const char **table = TABLE("url", "http://good/?api_key=one", "scan.header.X-Shop-Key", "two");
-    struct taken without = begin("a", 0, arena);
+    struct taken without = begin("a", WEIR_LEVEL_0_14, arena);
     struct taken older = begin_with_backup("a", WEIR_LEVEL_0_10, arena);
     struct taken with = begin_with_backup("a", 0, arena);
     ck_assert(take(&without, table) == WEIR_OK && without.keeper.secrets.count == 0);
@@ -159,12 +159,26 @@ END_TEST
 START_TEST(a_reference_from_before_the_backup_stays_valid)
 {
     struct weir_arena *arena = weir_arena_create(0);
-    struct taken before = begin("a", 0, arena);
+    struct taken before = begin("a", WEIR_LEVEL_0_14, arena);
     struct taken after = begin_with_backup("b", 0, arena);
     ck_assert_int_eq(take(&before, TABLE("url", "http://good/?api_key=one", "scan.header.Authorization", "two")), WEIR_OK);
     ck_assert_int_eq(take(&after, TABLE("url", before.options[0].value, "scan.header.Authorization", before.options[1].value)), WEIR_OK);
     ck_assert_str_eq(after.options[0].value, "http://good/?api_key=one");
     ck_assert_str_eq(after.options[1].value, before.options[1].value);
+    weir_arena_destroy(arena);
+}
+END_TEST
+
+START_TEST(a_reference_from_before_a_new_form_stays_valid)
+{
+    struct weir_arena *arena = weir_arena_create(0);
+    struct taken before = begin_with_backup("a", WEIR_LEVEL_0_14, arena);
+    struct taken after = begin_with_backup("b", 0, arena);
+    const char **table = TABLE("url", "http://one@good/?access_key=two&token=three");
+    ck_assert(take(&before, table) == WEIR_OK && before.keeper.secrets.count == 1);
+    ck_assert(take(&after, table) == WEIR_OK && after.keeper.secrets.count == 3);
+    ck_assert_int_eq(take(&after, TABLE("url", before.options[0].value)), WEIR_OK);
+    ck_assert_str_eq(after.options[0].value, before.options[0].value);
     weir_arena_destroy(arena);
 }
 END_TEST
@@ -216,8 +230,9 @@ Suite *secret_keeper_suite(void)
     tcase_add_test(tcase, a_file_cannot_stand_in_for_the_login_of_a_sealed_url);
     tcase_add_test(tcase, the_script_that_wrote_a_password_may_lead_it_elsewhere);
     tcase_add_test(tcase, below_its_level_a_keeper_leaves_passwords_and_refuses_references);
-    tcase_add_test(tcase, suspected_passwords_are_stored_only_with_a_backup);
+    tcase_add_test(tcase, suspected_passwords_needed_a_backup_before_level_15);
     tcase_add_test(tcase, a_reference_from_before_the_backup_stays_valid);
+    tcase_add_test(tcase, a_reference_from_before_a_new_form_stays_valid);
     tcase_add_loop_test(tcase, random_values_come_back_whole, 0, 2);
     suite_add_tcase(suite, tcase);
     return suite;

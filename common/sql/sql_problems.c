@@ -2,7 +2,7 @@
 
 #include "common/base/clock.h"
 #include "common/base/config.h"
-#include "common/base/secret_names.h"
+#include "common/base/secret_scan.h"
 #include "common/base/source_map.h"
 #include "common/base/text.h"
 #include "common/sql/sql_token.h"
@@ -166,60 +166,9 @@ static void format_source(struct weir_slice line, struct weir_expr_pos pos, stru
     weir_buf_put_u8(out, '\n');
 }
 
-/* True for ://USER:PASSWORD@ at the front. */
-static bool begins_login(struct weir_slice text)
-{
-    enum { LOGIN_BYTES_MAX = 1024 };
-    bool has_colon = false;
-    for (size_t i = strlen("://"); i < text.len && i < LOGIN_BYTES_MAX && text.data[i] != '/' && text.data[i] != '\n'; i++) {
-        if (text.data[i] == '@' && has_colon) {
-            return true;
-        }
-        has_colon = has_colon || text.data[i] == ':';
-    }
-    return false;
-}
-
-static bool begins_with(struct weir_slice text, const char *word)
-{
-    return text.len >= strlen(word) && tolower(text.data[0]) == word[0] && strncasecmp((const char *)text.data, word, strlen(word)) == 0;
-}
-
-/* True if a secret's name ends before the last byte, which is a quotation mark or an equals sign. */
-static bool closes_secret_name(struct weir_slice text)
-{
-    size_t end = text.len - 1, start = end;
-    if (text.data[end] != '\'' && text.data[end] != '"' && text.data[end] != '=') {
-        return false;
-    }
-    while (start > 0 && (isalnum(text.data[start - 1]) || memchr(".-_", text.data[start - 1], 3) != NULL)) {
-        start--;
-    }
-    return start < end && weir_secret_name_is(weir_slice(text.data + start, end - start), WEIR_NAME_HIDDEN);
-}
-
-/* For secrets whose names are not quoted, as in JAAS text, and for PEM text. */
-static bool begins_secret(struct weir_slice text)
-{
-    static const char *const signs[] = {"password =",      "secret =",    "secret-key =", "secret.key =", "session-token =",
-                                        "session.token =", "jaas.config", "keystore.key", "private key"};
-    for (size_t i = 0; i < sizeof(signs) / sizeof(signs[0]); i++) {
-        if (begins_with(text, signs[i])) {
-            return true;
-        }
-    }
-    return false;
-}
-
 bool weir_sql_may_have_secret(struct weir_slice text)
 {
-    for (size_t i = 0; i < text.len; i++) {
-        struct weir_slice rest = weir_slice(text.data + i, text.len - i);
-        if (begins_with(rest, "://") ? begins_login(rest) : begins_secret(rest) || closes_secret_name(weir_slice(text.data, i + 1))) {
-            return true;
-        }
-    }
-    return false;
+    return weir_secret_scan_text(text, WEIR_NAME_HIDDEN);
 }
 
 /* An option's value may stand on the line behind its name. */

@@ -18,7 +18,7 @@ heartbeat.timeout: 30 s
 jobmanager.raft.election-timeout: 2 s
 
 # Keeps a copy of the jobs and the catalog beside the checkpoints, for `weir cluster restore`.
-#cluster.backup.enabled: true
+cluster.backup.enabled: true
 
 # --- Several machines: see /usr/share/doc/weir/docs/how-to/cluster-of-three.md ---
 

@@ -7,6 +7,7 @@ data:
   weir.yaml: |
     cluster.jobmanagers: weir-jobmanager-0.weir-jobmanager.weir.svc.cluster.local:6123,weir-jobmanager-1.weir-jobmanager.weir.svc.cluster.local:6123,weir-jobmanager-2.weir-jobmanager.weir.svc.cluster.local:6123
     state.checkpoints.dir: /mnt/weir/checkpoints
+    cluster.backup.enabled: true
     security.ssl.internal.enabled: true
     security.ssl.internal.dir: /run/weir/node
 

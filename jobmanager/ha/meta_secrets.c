@@ -98,13 +98,28 @@ static const struct weir_stored_secret *secret_at(const struct weir_meta_secrets
                                                       : weir_meta_secrets_find(secrets, weir_slice(text + head, strcspn(text + head, "}")));
 }
 
-bool weir_meta_secrets_texts_equal(const struct weir_meta_secrets *secrets, const char *text, const char *other)
+/* The bytes at the front of the text that stand for the secret, or 0. */
+static size_t match_secret(const struct weir_meta_secrets *secrets, const char *text, const struct weir_stored_secret *wanted,
+                           const char *placeholder)
 {
-    while (*text == *other && *text != '\0') {
-        const struct weir_stored_secret *secret = secret_at(secrets, text), *other_secret = secret_at(secrets, other);
-        bool are_alike = secret != NULL && other_secret != NULL && strcmp(secret->value, other_secret->value) == 0;
-        text += are_alike ? strcspn(text, "}") : 1;
-        other += are_alike ? strcspn(other, "}") : 1;
+    const struct weir_stored_secret *own = secret_at(secrets, text);
+    if (own != NULL) {
+        return strcmp(own->value, wanted->value) == 0 ? strnlen(text, WEIR_SECRET_REFERENCE_BYTES) : 0;
     }
-    return *text == *other;
+    const char *literal = placeholder != NULL ? placeholder : wanted->value;
+    return strncmp(text, literal, strlen(literal)) == 0 ? strlen(literal) : 0;
+}
+
+bool weir_meta_secrets_texts_equal(const struct weir_meta_secrets *secrets, const char *older, const char *text, const char *placeholder)
+{
+    while (*text != '\0') {
+        const struct weir_stored_secret *secret = secret_at(secrets, text);
+        size_t matched = secret != NULL ? match_secret(secrets, older, secret, placeholder) : *older == *text;
+        if (matched == 0) {
+            return false;
+        }
+        older += matched;
+        text += secret != NULL ? strnlen(text, WEIR_SECRET_REFERENCE_BYTES) : 1;
+    }
+    return *older == '\0';
 }

@@ -27,8 +27,9 @@ bool weir_meta_secrets_apply(struct weir_meta_secrets *secrets, const struct wei
 /* NULL if there is none of that name. */
 const struct weir_stored_secret *weir_meta_secrets_find(const struct weir_meta_secrets *secrets, struct weir_slice name);
 
-/* True if the texts differ only in references to secrets that have the same values. */
-bool weir_meta_secrets_texts_equal(const struct weir_meta_secrets *secrets, const char *text, const char *other);
+/* True if the texts differ only in references to secrets that have the same values.
+ * `older` may be from before a secret was stored. It then has the placeholder there, or the value if that is NULL. */
+bool weir_meta_secrets_texts_equal(const struct weir_meta_secrets *secrets, const char *older, const char *text, const char *placeholder);
 
 /* Sets is_named[i] for each secret i that a reference in the text names. */
 void weir_meta_secrets_mark(const struct weir_meta_secrets *secrets, struct weir_slice text, bool *is_named);

@@ -137,6 +137,11 @@ static void read_file(struct weir_jobfile *jf, const struct weir_yaml *root, uin
     }
     weir__jobfile_read_steps(jf, pipeline);
     weir__jobfile_bind(jf);
+    const char *refusal = weir_secret_keeper_refusal(jf->keeper);
+    if (refusal != NULL && jf->nproblems == 0) {
+        const struct weir_yaml place = {.line = jf->keeper->refused.pos.line, .column = jf->keeper->refused.pos.column};
+        weir__jobfile_problem(jf, &place, "%s", refusal);
+    }
 }
 
 enum weir_rc weir_jobfile_plan_and_keep(struct weir_slice text, const char *file_name, uint32_t parallelism,

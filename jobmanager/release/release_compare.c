@@ -8,7 +8,7 @@ static bool options_equal(const struct weir_meta_secrets *secrets, const struct 
                           uint32_t count)
 {
     for (uint32_t i = 0; i < count; i++) {
-        if (strcmp(options[i].key, others[i].key) != 0 || !weir_meta_secrets_texts_equal(secrets, options[i].value, others[i].value)) {
+        if (strcmp(options[i].key, others[i].key) != 0 || !weir_meta_secrets_texts_equal(secrets, options[i].value, others[i].value, NULL)) {
             return false;
         }
     }
@@ -35,7 +35,7 @@ static bool has_table(const struct weir_meta_secrets *secrets, const struct weir
 {
     for (uint32_t v = 0; v < graph->nvertices; v++) {
         for (uint32_t i = 0; i < graph->vertices[v].nops; i++) {
-            if (tables_equal(secrets, table, table_of(graph->vertices[v].ops[i]))) {
+            if (tables_equal(secrets, table_of(graph->vertices[v].ops[i]), table)) {
                 return true;
             }
         }
@@ -90,9 +90,9 @@ bool weir_release_is_unchanged(const struct weir_meta_secrets *secrets, struct w
 {
     struct weir_buf running_text = {0}, next_text = {0};
     bool is_same_text = weir_meta_secrets_texts_equal(secrets, without_source_marks(running.text, &running_text),
-                                                      without_source_marks(next.text, &next_text));
+                                                      without_source_marks(next.text, &next_text), WEIR_RELEASE_HIDDEN);
     weir_buf_fini(&running_text);
     weir_buf_fini(&next_text);
     return next.text[0] != '\0' && is_same_text &&
-           (strstr(next.text, WEIR_RELEASE_HIDDEN) == NULL || hidden_values_equal(secrets, running.graph, next.graph));
+           (strstr(running.text, WEIR_RELEASE_HIDDEN) == NULL || hidden_values_equal(secrets, running.graph, next.graph));
 }

@@ -1,7 +1,7 @@
 #include "jobmanager/release/release_text.h"
 
 #include "common/base/buf.h"
-#include "common/base/secret_names.h"
+#include "common/base/secret_scan.h"
 #include "common/base/text.h"
 #include "common/base/yaml.h"
 #include "common/catalog/secret.h"
@@ -19,17 +19,6 @@ struct pass {
     uint32_t line;
     struct weir_secret_edits edits; /* YAML */
 };
-
-static bool ends_with_any(struct weir_slice name, const char *const *endings)
-{
-    for (; *endings != NULL; endings++) {
-        size_t len = strlen(*endings);
-        if (name.len >= len && strncasecmp((const char *)name.data + name.len - len, *endings, len) == 0) {
-            return true;
-        }
-    }
-    return false;
-}
 
 static bool is_secret(struct weir_slice name)
 {
@@ -96,34 +85,25 @@ static void put_quoted(const char *value, struct weir_buf *out)
 
 /* --- URLs -------------------------------------------------------------------------------------- */
 
-static void hide_in_url(struct pass *pass, const char *host, const char *end)
+/* Commas and braces at the end belong to the YAML around the URL. */
+static void hide_in_url(struct pass *pass, const char *start, const char *end)
 {
-    static const char *const signatures[] = {"key", "sig", "signature", NULL};
-    const char *path = host;
-    while (path < end && *path != '/' && *path != '?') {
-        path++;
+    while (end[-1] == ',' || end[-1] == '}') {
+        end--;
     }
-    const char *login_end = memrchr(host, '@', (size_t)(path - host));
-    if (login_end != NULL) {
-        const char *colon = memchr(host, ':', (size_t)(login_end - host));
-        hide(pass, colon == NULL || memchr(host, '$', (size_t)(colon - host)) != NULL ? host : colon + 1, login_end);
-    }
-    for (const char *at = host; at < end; at++) {
-        struct weir_slice name = weir_slice(at + 1, *at == '?' || *at == '&' || *at == ';' ? name_length(at + 1) : 0);
-        const char *equals = at + 1 + name.len;
-        if (name.len > 0 && equals[0] == '=' && equals[1] != '{' && (is_secret(name) || ends_with_any(name, signatures))) {
-            at = equals + strcspn(equals + 1, "&;,} \t\r\n'\"");
-            hide(pass, equals + 1, at + 1);
-        }
+    const char *url = weir_arena_strndup(pass->arena, start, (size_t)(end - start));
+    for (struct weir_password password = {0}; weir_password_next("url", url, &password);) {
+        const char *from = start + ((const char *)password.text.data - url);
+        hide(pass, from, from + password.text.len);
     }
 }
 
 static void hide_in_urls(struct pass *pass)
 {
     for (const char *at = strstr(pass->text, "://"); at != NULL; at = strstr(at, "://")) {
-        const char *host = at + strlen("://");
-        at = host + strcspn(host, " \t\r\n'\"");
-        hide_in_url(pass, host, at);
+        const char *start = at;
+        at += strcspn(at, " \t\r\n'\"");
+        hide_in_url(pass, start, at);
     }
     end_pass(pass);
 }

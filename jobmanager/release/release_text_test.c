@@ -69,7 +69,7 @@ START_TEST(every_option_that_a_connector_calls_secret_is_one)
         ck_assert_msg(option->type != WEIR_OPTION_SECRET || weir_secret_name_is(weir_slice_str(option->name), WEIR_NAME_HIDDEN),
                       "%s", option->name);
         struct weir_password password = {0};
-        bool is_password = weir_password_next(option->name, "x", &password) && !password.is_suspected;
+        bool is_password = weir_password_next(option->name, "x", &password) && password.suspicion == 0;
         ck_assert_msg(is_password == (option->type == WEIR_OPTION_SECRET), "%s", option->name);
     }
     ck_assert_uint_gt(count, 5);
@@ -117,8 +117,8 @@ END_TEST
 
 START_TEST(every_secret_name_is_hidden_in_options_hints_and_comments)
 {
-    static const char *const names[] = {
-#define WEIR_SECRET_NAME(ending, flags) "s3." ending,
+    const char *const names[] = {
+#define WEIR_SECRET_NAME(ending, flags) #flags[0] == 'I' ? NULL : "s3." ending, /* not those that are only IN_ some places */
 #include "common/base/secret_names.def"
 #undef WEIR_SECRET_NAME
         "S3.Secret-Access-Key", "properties.basic.auth.user.info", "http.header.X-Anything"};
@@ -135,7 +135,7 @@ START_TEST(every_secret_name_is_hidden_in_options_hints_and_comments)
     };
     struct weir_arena *texts = weir_arena_create(0);
     for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
-        for (size_t k = 0; k < sizeof(places) / sizeof(places[0]); k++) {
+        for (size_t k = 0; names[i] != NULL && k < sizeof(places) / sizeof(places[0]); k++) {
             struct weir_slice text = weir_slice_str(weir_arena_fmt(texts, "%s%s%s", places[k].before, names[i], places[k].after));
             const char *kept = weir_release_text_hide(text, places[k].language, texts);
             ck_assert_msg(strstr(kept, "hunter2") == NULL && strstr(kept, WEIR_RELEASE_HIDDEN) != NULL, "%s", kept);

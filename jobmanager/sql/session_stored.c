@@ -6,7 +6,7 @@
 #include "jobmanager/sql/session_private.h"
 
 #include "common/base/assert.h"
-#include "common/base/secret_names.h"
+#include "common/base/secret_scan.h"
 #include "common/catalog/secret.h"
 #include "common/sql/sql_script.h"
 
@@ -143,16 +143,8 @@ void weir__session_note_change(struct weir_sql_session *session, struct weir_sto
 /* A connector refuses its own secrets, but a table need not have a connector that we know. */
 static bool seems_secret(const struct weir_sql_option *option)
 {
-    if (weir_secret_name_is(weir_slice_str(option->key.text), WEIR_NAME_REFUSED)) {
-        return true;
-    }
-    static const char *const signs[] = {"password'", "password=", "password =", "secret'", "secret=", "jaas.config", "keystore.key", "PRIVATE KEY"};
-    for (size_t i = 0; i < sizeof(signs) / sizeof(signs[0]); i++) {
-        if (strstr(option->value.text, signs[i]) != NULL) {
-            return true;
-        }
-    }
-    return false;
+    return weir_secret_name_is(weir_slice_str(option->key.text), WEIR_NAME_REFUSED) ||
+           weir_secret_scan_text(weir_slice_str(option->value.text), WEIR_NAME_REFUSED);
 }
 
 static void refuse_secrets(struct weir_sql_session *session, struct weir_sql_options options)

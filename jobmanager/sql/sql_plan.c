@@ -322,6 +322,10 @@ static void plan_script(struct weir_sql_plan *plan, const struct weir_sql_reques
     if (warning != NULL) {
         weir_sql_problem(&plan->notices, plan->keeper.first.pos, "%s", warning);
     }
+    const char *refusal = weir_secret_keeper_refusal(&plan->keeper);
+    if (refusal != NULL && plan->problems.count == 0) {
+        weir_sql_problem(&plan->problems, plan->keeper.refused.pos, "%s", refusal);
+    }
     if (session.settings.invalid_since.line != 0) {
         (void)weir_sql_settings_read(&session.settings, &(struct weir_plan_options){0});
     }

@@ -40,7 +40,7 @@ def own_address() -> str:
 
 def defaults(role: str, given: dict[str, str]) -> dict[str, str]:
     settings = {"jobmanager.rpc.address": socket.gethostname(), "rest.bind-address": "0.0.0.0", "jobmanager.data.dir": f"{DATA}/jobmanager",
-                "state.checkpoints.dir": f"{DATA}/checkpoints", "heartbeat.timeout": "30 s"}
+                "state.checkpoints.dir": f"{DATA}/checkpoints", "cluster.backup.enabled": "true", "heartbeat.timeout": "30 s"}
     if "rest.address" in given and given["rest.address"] != "0.0.0.0":
         settings["rest.hosts"] = given["rest.address"]
     if role == "taskmanager" and "taskmanager.host" not in given:

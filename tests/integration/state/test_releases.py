@@ -160,7 +160,7 @@ class Releases(Releasing, unittest.TestCase):
             CREATE TABLE hole (n INT) WITH ('connector' = 'blackhole'); INSERT INTO hole SELECT n FROM ticks""", session)
         await_key(f"sql-{CANARY}")
         shown = self.line("hooked")["releases"][0]["text"]
-        self.assertEqual((shown.count("<hidden-secret>"), re.findall(r"INSERT INTO (\w+)", shown)), (2, ["hook"]))
+        self.assertEqual((shown.count("${secret:"), re.findall(r"INSERT INTO (\w+)", shown)), (2, ["hook"]))
         self.assertEqual(re.findall(r"INSERT INTO (\w+)", self.line("other")["releases"][0]["text"]), ["hole"])
 
         job_file = self.cluster.write("hooked.yaml", f"""

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # What `make test-full` runs: all that a change must pass besides `make test`. It ends as run_quick.sh
-# does. With BESIDE=0 no two stages run at the same time.
+# does. With BESIDE=0 no two stages run at the same time. WEIR_TURN chooses another turn (README.md).
 set -uo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.." || exit 1
 # shellcheck source=stages.sh
@@ -25,9 +25,9 @@ end_side_stages() {
 }
 
 # These stages only compute, and give the same results however slowly they run. They use the time in
-# which the integration and chaos tests wait. The console, the units and the fuzzers run alone.
+# which the integration, chaos and console tests wait. The units and the fuzzers run alone.
 computing_stages() {
-    side_stage fuzz-build make -j"$(nproc)" fuzz-build
+    side_stage asan-conformance make -j"$(nproc)" asan-turn-conformance
     stage unit-sim make -j"$(nproc)" unit-sim
     stage twins make -j"$(nproc)" twins T=user_functions
     side_stage sim make sim SEEDS=1..800 SIM_FLAGS=--ledger T=cluster
@@ -57,23 +57,29 @@ install_packages() {
     deploy/deps.sh --tests && { deploy/deps.sh --lint || true; }
 }
 
+# Exported, so that a commit during the run does not change the turn.
+turn=$(python3 tests/integration/runner/turns.py) || exit 1
+export "${turn% *}" "${turn#* }"
+
 begin_stages
 required_stage packages install_packages
 required_stage tidy make -j"$(nproc)" tidy
-required_stage lint tests/lint/run.sh
 side_stage fetch python3 tests/integration/fetch.py
-required_stage build make -j"$(nproc)" all failpoints released build/weir-unit build/kafka-tool build/sim-taskmanagers chaos-tools build/slow-files.so build/no-links.so
+required_stage lint tests/lint/run.sh --turn
+required_stage build make -j"$(nproc)" all failpoints released build/weir-unit build/weir-slt build/weir-sim build/kafka-tool build/sim-taskmanagers chaos-tools build/slow-files.so build/no-links.so
 end_side_stages
 if [ "${BESIDE:-1}" = 0 ]; then
     computing_stages
 else
     begin_beside computing_stages side_stage end_side_stages
 fi
-stage integration python3 tests/integration/run.py --lanes "${LANES:-3}" --skip-quick --offline
+stage integration python3 tests/integration/run.py --lanes "${LANES:-3}" --turn --offline
 stage chaos python3 tests/chaos/run.py --minutes 2 --seed 1
-[ "${BESIDE:-1}" = 0 ] || end_beside
 stage console tests/console/run.sh --quick
 stage site tests/console/run.sh site/site.test.mjs
+[ "${BESIDE:-1}" = 0 ] || end_beside
+side_stage asan-unit make asan-turn-unit
 long_unit_stages
 stage fuzz make -j"$(nproc)" fuzz SECONDS=4
+echo "=== to repeat this turn: $turn make test-full"
 end_stages

@@ -31,7 +31,7 @@ test: ## about 10 minutes from a fresh clone; needs no external server or browse
 
 test-quick: test
 
-test-full: ## about 50 more: all other tests that a change must pass
+test-full: ## about 30 more: the rest of CI; WEIR_TURN=3 chooses another turn
 	@tests/run_full.sh
 
 # The long forms of all tests, in parts that can be run singly: `make soak T=--list`,
@@ -138,11 +138,11 @@ mutants: $(BUILD)/weir-sim $(BUILD)/weir-unit ## breaks the protocols mechanical
 
 # --- SQL in the harness: `make conformance T=joins`, `make nexmark T="q4 q9"` -----------------------------------------
 .PHONY: conformance twins nexmark sqlgen lives
-$(BUILD)/weir-slt: $(call obj,$(call sources_in,tests/harness) $(wildcard client/embedded/testing/harness_*.c) tests/lib/plain_store.c tests/lib/plain_sst.c) \
-                   $(BUILD)/libjm.a $(BUILD)/libtm.a $(BUILD)/libproto.a $(BUILD)/libcommon.a
+SRC_SLT := $(call sources_in,tests/harness) $(wildcard client/embedded/testing/harness_*.c) tests/lib/plain_store.c tests/lib/plain_sst.c
+SLT_WRAPS := weir_conn_source weir_conn_sink weir_caller_create $(addprefix weir_task_hosts_,create stop destroy are_canceled)
+$(BUILD)/weir-slt: $(call obj,$(SRC_SLT)) $(BUILD)/libjm.a $(BUILD)/libtm.a $(BUILD)/libproto.a $(BUILD)/libcommon.a
 	@echo LD $@
-	@$(CC) $(LDFLAGS_ALL) -Wl,--wrap=weir_conn_source,--wrap=weir_conn_sink,--wrap=weir_caller_create \
-	    $(foreach f,create stop destroy are_canceled,-Xlinker --wrap=weir_task_hosts_$(f)) -o $@ $^ $(LIBS_TM) -lraft
+	@$(CC) $(LDFLAGS_ALL) $(SLT_WRAPS:%=-Wl,--wrap=%) -o $@ $^ $(LIBS_TM) -lraft
 
 # `make conformance lives nexmark sqlgen chaos WIDE=32` runs their parallel jobs at that parallelism.
 export WEIR_SLT_WIDE = $(WIDE)
@@ -301,19 +301,20 @@ PLAIN_BUILD ?= build
 DAEMON_ARCHIVES := libjm.a libtm.a libproto.a libcommon.a
 SRC_DAEMONS := $(SRC_JM) $(SRC_TM) $(SRC_PROTO) $(SRC_COMMON)
 NOT_EXECUTED := $(if $(WHOLE),,$(filter %.c,$(file <tests/fuzz/not_executed.txt)))
+OBJ_FUZZED := $(call obj,$(filter-out $(NOT_EXECUTED),$(SRC_DAEMONS)) $(GEN_COMMON) $(GEN_JM) $(PB_C))
 $(GEN)/not_executed.txt: FORCE
 	@mkdir -p $(@D)
 	@echo $(NOT_EXECUTED) $(INTO_TARGET)
 $(BUILD)/weir-fuzz: $(call obj,$(call sources_in,tests/fuzz) $(CONNECTOR_FUZZERS) $(GEN)/fuzzers.c) \
                     $(call obj,$(addprefix client/embedded/testing/test_,file.c update.c values.c)) \
-                    $(call obj,$(filter-out $(NOT_EXECUTED),$(SRC_DAEMONS)) $(GEN_COMMON) $(GEN_JM) $(PB_C)) \
-                    $(if $(WHOLE),,$(DAEMON_ARCHIVES:%=$(PLAIN_BUILD)/%)) $(GEN)/not_executed.txt
+                    $(OBJ_FUZZED) $(if $(WHOLE),,$(DAEMON_ARCHIVES:%=$(PLAIN_BUILD)/%)) $(GEN)/not_executed.txt
 	@echo LD $@
 	@$(CC) $(LDFLAGS_ALL) -o $@ $(filter-out %.txt,$^) $(LIBS_TM) -lraft
 
+FUZZ_VARIANT = BUILD=build-fuzz PLAIN_BUILD=$(BUILD) OPT='-O1 -g1' DEFINES=-DWEIR_DEBUG \
+               SANITIZE="-fsanitize=address,undefined -fno-sanitize-recover=all -fno-omit-frame-pointer -fsanitize-coverage=trace-pc"
 fuzz-build: $(if $(WHOLE),,$(DAEMON_ARCHIVES:%=$(BUILD)/%))
-	@$(MAKE) BUILD=build-fuzz PLAIN_BUILD=$(BUILD) OPT='-O1 -g1' DEFINES=-DWEIR_DEBUG SANITIZE="-fsanitize=address,undefined \
-	        -fno-sanitize-recover=all -fno-omit-frame-pointer -fsanitize-coverage=trace-pc" build-fuzz/weir-fuzz
+	@$(MAKE) $(FUZZ_VARIANT) build-fuzz/weir-fuzz
 
 # A longer run can reach any function of SQL, and any part of the planner, so those are always instrumented.
 ALWAYS_FUZZED := $(addsuffix /%,$(addprefix common/,base data expr sql json avro protobuf plan) proto jobmanager/sql jobmanager/plan jobmanager/jobfile)
@@ -324,6 +325,39 @@ fuzz-files: ## finds again which files the fuzz targets execute; run it after ad
 
 fuzz: fuzz-build ## decoders and parsers against mutated input: SECONDS=60
 	build-fuzz/weir-fuzz --seconds $(SECONDS) --seed $(SEED) $(T)
+
+# --- the short run under AddressSanitizer and UBSan -------------------------------------------------------------------
+# It reuses the fuzzers' objects, and also instruments the module of each suite in TESTS. All other
+# code comes from the ordinary build, where only leaks and calls of libc are checked.
+.PHONY: asan-turn-build asan-turn-unit asan-turn-conformance
+plain = $(patsubst $(BUILD)/%,$(PLAIN_BUILD)/%,$(1))
+# Every turn has this suite, since its module makes librdkafka's threads visible to LeakSanitizer.
+THREAD_TEST := common/runtime/thread_test.c
+ASAN_PARTS := $(OBJ_FUZZED) $(call obj,$(filter $(TESTS:%_test.c=%.c),$(SRC_DAEMONS))) $(BUILD)/obj/gen/no_coverage.o
+$(GEN)/no_coverage.c:
+	@mkdir -p $(@D)
+	@echo 'void __sanitizer_cov_trace_pc(void) {}' >$@
+$(BUILD)/obj/gen/no_coverage.o: CFLAGS_ALL := $(filter-out -fsanitize-coverage=%,$(CFLAGS_ALL))
+
+ASAN_UNIT_PARTS := $(BUILD)/obj/gen/suites.o $(call obj,$(THREAD_TEST))
+$(BUILD)/asan-unit: $(ASAN_PARTS) $(ASAN_UNIT_PARTS) $(call plain,$(filter-out $(ASAN_UNIT_PARTS),$(UNIT_PARTS)))
+	@echo LD $@
+	@$(CC) $(LDFLAGS_ALL) $(UNIT_WRAPS:%=-Wl,--wrap=%) -o $@ $^ -lcheck -lsubunit -lrt $(LIBS_TM) -lraft
+
+$(BUILD)/asan-slt: $(ASAN_PARTS) $(call plain,$(call obj,$(SRC_SLT))) $(DAEMON_ARCHIVES:%=$(PLAIN_BUILD)/%)
+	@echo LD $@
+	@$(CC) $(LDFLAGS_ALL) $(SLT_WRAPS:%=-Wl,--wrap=%) -o $@ $^ $(LIBS_TM) -lraft
+
+# Committed changes add nothing to the turn, since a few large suites would take minutes here.
+of_this_turn = $(shell echo $(1) | WEIR_BASE=$$(git rev-parse HEAD 2>/dev/null) python3 tests/integration/runner/turns.py 18)
+asan-turn-build: fuzz-build $(BUILD)/weir-unit $(BUILD)/weir-slt
+	@$(MAKE) $(FUZZ_VARIANT) TESTS='$(sort $(THREAD_TEST) $(call of_this_turn,$(filter-out tests/sim/%,$(TESTS))))' build-fuzz/asan-unit build-fuzz/asan-slt
+
+asan-turn-unit: asan-turn-build ## this turn's unit suites, linked with the fuzzers' sanitized objects
+	$(TEST_TIMEOUTS) CK_TIMEOUT_MULTIPLIER=4 WEIR_UNIT_QUICK=1 build-fuzz/asan-unit
+
+asan-turn-conformance: asan-turn-build ## the same for this turn's conformance cases
+	build-fuzz/asan-slt --seed $(SEED) $(sort tests/conformance/found.slt $(call of_this_turn,$(wildcard tests/conformance/*.slt)))
 
 # --- whole runs ------------------------------------------------------------------------------------------------------
 # In three lanes (run.py says how); LANES=1: one test after the other.

@@ -1,13 +1,11 @@
 """`make test-changed`: runs the new and changed integration tests ten times, beside busy loops.
 
-A test has changed if its method differs from the merge base with BASE, uncommitted edits included.
-In a test file, a change to any other member of a class selects all tests of that class and its
-subclasses, and a change to a function or constant selects the file's tests. Those two rules leave out
-the soak's tests, unless WEIR_SOAK=1. Comments and imports do not count.
+It compares with the merge base of BASE, and includes uncommitted edits. It also runs the tests
+whose fixtures or helpers have changed (runner/edited_tests.py), but of those the `soak_only` and
+`large` ones only with WEIR_SOAK=1.
 """
 
 import argparse
-import ast
 import contextlib
 import os
 import pathlib
@@ -19,50 +17,15 @@ import unittest
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path[:0] = map(str, HERE.glob("*/"))
 
-from selection import discover, tier_of
-from servers import SOAK, output_of
+import edited_tests
+from selection import discover, is_import_failure, tier_of
+from servers import SOAK
 
 BUSY_LOOP = "import os, sys\nwhile os.getppid() == int(sys.argv[1]): pass"  # ends with its parent
-Place = tuple[str, str, str]  # module, class and test method; the last two may be empty
 
 
-def definitions(module: str, text: str) -> set[tuple[Place, str]]:
-    """The syntax tree of each statement of the module and of its classes, with its place."""
-    found = set()
-    for node in ast.parse(text).body:
-        if isinstance(node, ast.ClassDef):
-            found.add(((module, node.name, ""), str([ast.dump(part) for part in (*node.bases, *node.decorator_list)])))
-            for member in node.body:
-                name = getattr(member, "name", "")
-                found.add(((module, node.name, name if name.startswith("test") else ""), ast.dump(member)))
-        elif not isinstance(node, (ast.Import, ast.ImportFrom)):
-            found.add(((module, "", ""), ast.dump(node)))
-    return found
-
-
-def changed_places(folder: pathlib.Path, base: str) -> set[Place]:
-    def git(*words: str) -> str:
-        return str(output_of("git", "-C", folder, *words))
-
-    commit = git("merge-base", base, "HEAD").strip()
-    existed = git("ls-tree", "-r", "--name-only", commit).splitlines()
-    names = git("diff", "--name-only", "--relative", "--diff-filter=d", commit) + git("ls-files", "--others", "--exclude-standard")
-    places: set[Place] = set()
-    for name in names.splitlines():
-        path = folder / name
-        if path.suffix == ".py":
-            old = git("show", f"{commit}:./{name}") if name in existed else ""
-            places |= {place for place, _ in definitions(path.stem, old) ^ definitions(path.stem, path.read_text())}
-    return places
-
-
-def is_affected(test: unittest.TestCase, places: set[Place]) -> bool:
-    classes = [(kind.__module__, kind.__name__) for kind in type(test).__mro__]
-    if any((module, name, test._testMethodName) in places for module, name in classes):
-        return True
-    if tier_of(test) == "soak" and not SOAK:
-        return False
-    return any({(module, name, ""), (module, "", "")} & places for module, name in classes if module.startswith("test_"))
+def is_selected(test: unittest.TestCase, edits: edited_tests.Edits) -> bool:
+    return bool(is_import_failure(test) or edits.changes(test) or (edits.affects(test) and (SOAK or tier_of(test) not in ("seldom", "large"))))
 
 
 def run_rounds(names: list[str], arguments: argparse.Namespace, for_runner: list[str]) -> int:
@@ -90,11 +53,10 @@ def main() -> int:
     parser.add_argument("--folder", type=pathlib.Path, default=HERE, help="where the test_*.py are")
     arguments, for_runner = parser.parse_known_args()
     try:
-        places = changed_places(arguments.folder, arguments.base)
-    except AssertionError as error:
-        parser.error(f"cannot compare with {arguments.base}; name another branch or commit with --base. {error}")
-    # unittest stands in for a file that it cannot import with a failing test of its own.
-    names = [test.id() for test in discover(arguments.folder) if is_affected(test, places) or test.id().startswith("unittest.")]
+        edits = edited_tests.since(arguments.folder, arguments.base)
+    except subprocess.CalledProcessError as error:
+        parser.error(f"cannot compare with {arguments.base}; name another branch or commit with --base. {error.stderr}")
+    names = [test.id() for test in discover(arguments.folder) if is_selected(test, edits)]
     print("\n".join(names) or f"no integration test differs from {arguments.base}", flush=True)
     return run_rounds(names, arguments, for_runner) if names and not arguments.list else 0
 

@@ -3,8 +3,8 @@
 fetch.py [--soak]
 
 Debian's packages come from deploy/deps.sh. The tests of `make test` need no download. A test class
-names its server in `server_name`, and another version of it in `release`. A server that no class of
-the tier names must be listed here.
+names its server in `server_name`, and another version of it in `release`. Any other download that only
+some turns need is listed in optional_downloads, and its tests name it with the mark `needs`.
 """
 
 import argparse
@@ -30,7 +30,7 @@ import test_kubernetes
 import test_python_package
 import their_avro
 from cluster import ROOT
-from selection import discover, tier_of
+from selection import discover, of_this_turn
 from servers import output_of
 
 ATTEMPTS = 3
@@ -45,6 +45,17 @@ def server(name: str, **environment: str) -> dict[str, Download]:
     return {" ".join([name, *environment.values()]): command(ROOT / f"tests/servers/{name}.sh", "fetch", **environment)}
 
 
+def optional_downloads() -> dict[str, Download]:
+    return server("schema-registry") | server("rabbitmq", RABBITMQ_VERSION="4.2") | {
+        "PyFlink 1.20": functools.partial(flink_programs.install_pyflink, "1.20"),
+        "PyIceberg's SQL catalog": lake.sql_catalog_packages,
+        "Kafka 4": command(kafka.SCRIPT, "install", KAFKA_VERSION=test_kafka_4.VERSION),
+        "Kubernetes' schemas": test_kubernetes.install_validator,
+        "Compose, Helm and a control plane": containers.tools,
+        "PyArrow and pandas": test_python_package.install_libraries,
+    }
+
+
 def downloads(soak: bool) -> dict[str, Download]:
     found: dict[str, Download] = {
         "Kafka": command(kafka.SCRIPT, "install"),
@@ -53,23 +64,19 @@ def downloads(soak: bool) -> dict[str, Download]:
         "Iceberg's Java library": lake.java_process,
         "the Python library's packages": python_library.interpreter,
         "PyIceberg": lake.python_process,
+        "PyFlink 2.2": functools.partial(flink_programs.install_pyflink, "2.2"),
     }
     for runtime in stream_programs.KAFKA_CONNECTORS:
         found[f"Flink {runtime}'s Kafka connector"] = functools.partial(stream_programs.kafka_connector, runtime)
-    for test in discover():
-        name = getattr(test, "server_name", "")
-        if name and (soak or tier_of(test) != "soak"):
+    optional = optional_downloads()
+    for test in discover() if soak else of_this_turn(discover()):
+        if name := getattr(test, "server_name", ""):
             release = getattr(test, "release", None)
             found |= server(name, **(release if isinstance(release, dict) else {}))
-    if soak:
-        for runtime in flink_programs.VERSIONS:
-            found[f"PyFlink {runtime}"] = functools.partial(flink_programs.install_pyflink, runtime)
-        found |= server("schema-registry") | server("rabbitmq", RABBITMQ_VERSION="4.2")
-        found |= {"Kafka 4": command(kafka.SCRIPT, "install", KAFKA_VERSION=test_kafka_4.VERSION),
-                  "Kubernetes' schemas": test_kubernetes.install_validator,
-                  "Compose, Helm and a control plane": containers.tools,
-                  "PyArrow and pandas": test_python_package.install_libraries}
-    return found
+        for marked in (test, getattr(test, test._testMethodName)):
+            if name := getattr(marked, "needed_download", ""):
+                found[name] = optional[name]
+    return found | optional if soak else found
 
 
 def fetch(name: str, download: Download) -> bool:
@@ -89,7 +96,7 @@ def fetch(name: str, download: Download) -> bool:
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--soak", action="store_true", help="for `make soak`, not only for `make test-full`")
+    parser.add_argument("--soak", action="store_true", help="for `make soak`, not only for this turn of `make test-full`")
     os.environ["CI"] = "true"  # the installers then fail instead of skipping
     fetched = [fetch(name, download) for name, download in downloads(parser.parse_args().soak).items()]
     return 0 if all(fetched) else 1

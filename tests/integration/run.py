@@ -1,7 +1,8 @@
 """Runs the integration tests, in lanes beside each other, and ends with one line: `N passed, N failed, N skipped`.
 
 run.py [OPTION...] [PATTERN...] runs the tests whose names contain a PATTERN, such as `test_first_jobs` or `Slots`; --help lists the options.
-With WEIR_SOAK=1 the tests that are marked `soak_only` run too. Ctrl-C or SIGTERM ends all that it started.
+A test that is marked `soak_only` needs a PATTERN or its turn. With WEIR_SOAK=1 all tests run, also the `large` ones.
+Ctrl-C or SIGTERM ends all that it started.
 
 A test that only missed a deadline (lib/deadlines.py) runs once more at the end, alone. If it passes then, it is reported as flaky.
 
@@ -44,6 +45,7 @@ from selection import (
     CHOSEN_CLIENT,
     discover,
     kafka_client_of,
+    of_this_turn,
     reads_kafka,
     split,
     tier_of,
@@ -293,8 +295,9 @@ def parse_arguments() -> argparse.Namespace:
     parser.add_argument("--patience", type=float, metavar="S", help="a test that takes longer is taken to hang (default: 20 deadlines)")
     tier = parser.add_mutually_exclusive_group()
     tier.add_argument("--quick", action="store_true", help="only the tests of `make test`")
-    tier.add_argument("--skip-quick", action="store_true", help="leave out the tests of `make test`")
+    tier.add_argument("--turn", action="store_true", help="only the tests of `make test-full` at this commit (runner/turns.py)")
     tier.add_argument("--exact", action="store_true", help="each PATTERN is the full name of a test, of any tier")
+    parser.add_argument("--list", action="store_true", help="only name the tests")
     parser.add_argument("--kafka", choices=("only", "without"), help="only the tests with Kafka, or only the others")
     parser.add_argument("--offline", action="store_true", help="fail a test whose server fetch.py has not downloaded")
     parser.add_argument("--no-rerun", action="store_true", help="a missed deadline fails the run")
@@ -313,15 +316,22 @@ def is_chosen(test: unittest.TestCase, arguments: argparse.Namespace) -> bool:
         return False
     if arguments.exact:
         return test.id() in arguments.patterns
-    runs = {"quick": not arguments.skip_quick, "full": not arguments.quick, "soak": SOAK and not arguments.quick}
-    return runs[tier_of(test)] and any(pattern in test.id() for pattern in arguments.patterns)
+    tier = tier_of(test)
+    runs = {"large": SOAK, "seldom": SOAK or arguments.turn or any(arguments.patterns)}.get(tier, True)
+    return (tier == "quick" if arguments.quick else runs) and any(pattern in test.id() for pattern in arguments.patterns)
 
 
 def main():
     arguments = parse_arguments()
     if arguments.offline:
         os.environ["WEIR_TEST_OFFLINE"] = "1"
-    tests = [test for test in discover(arguments.folder) if is_chosen(test, arguments)]
+    tests = discover(arguments.folder)
+    if arguments.turn:
+        tests = of_this_turn(tests, arguments.folder)
+    tests = [test for test in tests if is_chosen(test, arguments)]
+    if arguments.list:
+        print(*(f"{tier_of(test)}\t{test.id()}" for test in tests), sep="\n")
+        return 0
     began = time.monotonic()
     try:
         outcomes = play(tests, arguments.lanes, arguments.patience, arguments.results / "failed")

@@ -4,6 +4,7 @@
 # clang-format and clang-tidy, or mypy.
 #
 #   run.sh                       everything
+#   run.sh --turn                the same, but clang-tidy checks only the changed files and a sixth of the others
 #   run.sh --format [FILE...]    formats the new C files, or these, and then checks the new files
 #
 # A linter that is missing is installed. One that cannot be installed, for want of root or of a
@@ -18,6 +19,8 @@ PATH=$PWD/build-lint/bin:$PATH
 results=$(mktemp -d)
 trap 'rm -rf "$results"' EXIT
 started=0
+choose=(cat)
+[ "${1:-}" != --turn ] || choose=(python3 tests/integration/runner/turns.py 6)
 
 is_installed() {
     local said
@@ -72,7 +75,7 @@ clang_tidy() {
     make -s compile_commands.json || return
     for file; do
         ! grep -qF "\"$(dirname "$file")/" compile_commands.json || echo "$file"
-    done | xargs -r -P "$(nproc)" -n 8 clang-tidy --quiet 2>&1 | sed '/ Processing file /d'
+    done | "${choose[@]}" | xargs -r -P "$(nproc)" -n 8 clang-tidy --quiet 2>&1 | sed '/ Processing file /d'
 }
 
 lint_new_files() {

@@ -52,6 +52,7 @@ install_pyflink() {
     touch "$jars/complete-$1"
 }
 
+exec 9<"$0" && flock -w 3600 9 # the linter and fetch.py may ask for the same jars at once
 name=${1:-}
 case $#:$name in
 3:flink) install_flink "$2" "$3" ;;

@@ -15,7 +15,7 @@ import unittest
 
 import release
 from cluster import BUILD, DEADLINE_S, SHORT_HEARTBEAT, Cluster, free_ports, wait_for
-from servers import soak_only
+from servers import large, soak_only
 from test_first_jobs import datagen_job
 from test_sql_http import post
 from test_tls import TlsCluster, certs
@@ -288,7 +288,7 @@ class Alerts(unittest.TestCase):
         self.cluster.weir("cancel", "grows")
         self.wait_story("memory", ("firing", subject), ("resolved", subject))
 
-    @soak_only
+    @large
     def test_alerts_wait_for_the_end_of_an_upgrade(self):
         previous = release.build(release.THIRD)
         self.start(taskmanagers=0)

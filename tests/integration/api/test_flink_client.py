@@ -8,7 +8,7 @@ import unittest
 
 from cluster import ROOT, Cluster, wait_for
 from key_counts import KeyCounts
-from servers import soak_only
+from servers import large
 from test_first_jobs import datagen_job
 
 JAVA_DEADLINE_S = 600
@@ -21,7 +21,7 @@ client.timeout: 5 min
 """
 
 
-@soak_only
+@large
 class FlinkClient(KeyCounts, unittest.TestCase):
     def run_program(self, *command):
         done = subprocess.run([str(word) for word in command], env={**os.environ, "FLINK_CONF_DIR": str(self.cluster.folder)},

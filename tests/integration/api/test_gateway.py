@@ -11,7 +11,7 @@ from typing import Any
 
 from cluster import ROOT, Cluster, request, wait_for
 from code_cluster import CodeCluster
-from servers import soak_only
+from servers import large
 
 TICKS = "CREATE TABLE ticks (n BIGINT) WITH ('connector' = 'datagen', 'fields.n.kind' = 'sequence', 'fields.n.start' = '0', 'fields.n.end' = '{}')"
 FILES = "CREATE TABLE {0} (n BIGINT) WITH ('connector' = 'filesystem', 'format' = 'csv', 'path' = '{1}/{0}')"
@@ -175,7 +175,7 @@ class Functions(Session):
         self.assertIn("function `f`", self.ask("POST", "/sql/plan", {"text": function})["problems"][0]["text"])
 
 
-@soak_only
+@large
 class FlinksClients(unittest.TestCase):
     def setUp(self) -> None:
         self.cluster = self.enterContext(Cluster(taskmanagers=1, slots=4, checkpoints=True))

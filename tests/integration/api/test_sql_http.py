@@ -5,7 +5,7 @@ import unittest
 
 import release
 from cluster import BUILD, SHORT_HEARTBEAT, Cluster, wait_for
-from servers import soak_only
+from servers import large
 
 NOWHERE = "CREATE TABLE nowhere (n BIGINT) WITH ('connector' = 'blackhole');\n"
 TICKS = "CREATE TABLE ticks (n BIGINT) WITH ('connector' = 'datagen', 'rows-per-second' = '100');\n"
@@ -114,7 +114,7 @@ class Restarts(unittest.TestCase):
                 cluster.wait_state(job, "CANCELED")
                 self.assertEqual(cluster.get(f"/sql/results/{job}")["state"], "CANCELED")
 
-    @soak_only
+    @large
     def test_what_is_new_waits_for_the_end_of_an_upgrade(self):
         with Cluster(taskmanagers=0, build=release.build(release.FIRST)) as cluster:
             self.assertIn("older release", cluster.weir("sql", "-e", "SHOW TABLES").stderr)

@@ -4,7 +4,7 @@ import unittest
 
 import release
 from cluster import BUILD, Cluster, wait_for
-from servers import SOAK, soak_only
+from servers import SOAK, large
 from warning_jobs import (
     await_published,
     codes,
@@ -100,7 +100,7 @@ class Warnings(unittest.TestCase):
     def test_a_rolling_upgrade_keeps_the_warnings(self) -> None:
         self.upgrade_from(release.PREVIOUS, "values-rounded")
 
-    @soak_only
+    @large
     def test_a_rolling_upgrade_keeps_warnings_that_had_no_code(self) -> None:
         self.upgrade_from(release.NINTH, "unclassified")
 

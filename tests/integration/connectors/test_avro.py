@@ -1,4 +1,4 @@
-"""Avro in Kafka: with a stand-in for the registry, and in the soak with a real one and fastavro."""
+"""Avro in Kafka: with a stand-in for the registry, and with a real one and fastavro."""
 
 import base64
 import datetime
@@ -13,7 +13,7 @@ import unittest
 import kafka
 import their_avro
 from cluster import Cluster, request, wait_for
-from servers import Server, soak_only
+from servers import Server, needs, soak_only
 from test_kafka_secure import PASSWORD, make_certificates
 from test_kafka_tables import BOUNDED, Scripts
 
@@ -181,6 +181,7 @@ class Avro(Scripts, unittest.TestCase):
         self.assertIn("incompatible with an earlier schema", changed.stderr)
 
     @soak_only
+    @needs("schema-registry")
     def test_a_real_registry_and_fastavro_agree(self):
         fastavro = their_avro.library()
         server = Server("schema-registry")

@@ -13,7 +13,7 @@ import kit
 from copies import Json, PostgresCopy, Verifying
 from databases import MariaDb
 from pg_changes import FLAGS
-from servers import Server, output_of, psql, soak_only
+from servers import Server, large, output_of, psql, soak_only
 
 ORDERS = "CREATE TABLE orders (id int PRIMARY KEY, note text); INSERT INTO orders SELECT i, 'old' FROM generate_series(1, 100) AS i;"
 ALL_TYPES = r"""
@@ -372,7 +372,7 @@ class Restores(PostgresCopy, unittest.TestCase):
         self.assertTrue(self.is_copied("orders"))
 
 
-@soak_only
+@large
 class Seeded(Restores):
     """Random histories. WEIR_VERIFY_SEEDS=1..200 chooses them; even seeds neither tamper nor restore, and must find no difference."""
 

@@ -6,7 +6,7 @@ from collections.abc import Callable
 
 from cluster import Cluster
 from copies import PostgresCopy
-from servers import soak_only
+from servers import large
 
 ROWS = 200_000
 WRITER = """DO $$ BEGIN LOOP
@@ -14,7 +14,7 @@ WRITER = """DO $$ BEGIN LOOP
 END LOOP; END $$;"""
 
 
-@soak_only
+@large
 class Large(PostgresCopy, unittest.TestCase):
     def fill(self, rows: int) -> None:
         self.sql(f"CREATE TABLE orders (id int PRIMARY KEY, note text); INSERT INTO orders SELECT i, md5(i::text) FROM generate_series(1, {rows}) AS i")

@@ -7,7 +7,7 @@ import unittest
 import kit
 import test_connector_kinesis as kinesis
 import test_connector_pubsub as pubsub
-from servers import soak_only
+from servers import large, soak_only
 
 PROTO = 'syntax = "proto3"; message Reading { int64 k = 1; string s = 2; optional double size = 3; }'
 READINGS = {"k": "BIGINT", "s": "STRING", "size": "DOUBLE"}
@@ -56,6 +56,6 @@ class KinesisFormats(kinesis.Kinesis, Formats, kit.Stand, unittest.TestCase):
     start_position = "TRIM_HORIZON"
 
 
-@soak_only
+@large
 class PubSubFormats(pubsub.PubSub, Formats, kit.Stand, unittest.TestCase):
     pass

@@ -1,4 +1,4 @@
-"""The connector clickhouse against the real engine. Debian does not have it, so only the soak runs these."""
+"""The connector clickhouse against the real engine."""
 
 import json
 import re

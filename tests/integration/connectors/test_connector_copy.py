@@ -9,7 +9,7 @@ import unittest
 from collections.abc import Callable
 
 from cluster import ROOT, Cluster
-from servers import Server, output_of, soak_only
+from servers import Server, large, output_of
 
 CONNECTORS = "taskmanager/connectors"
 
@@ -51,7 +51,7 @@ def add_twin(connectors: pathlib.Path) -> None:
     listing.write_text(listing.read_text().replace(line, line + line.replace("redis", "twin")))
 
 
-@soak_only
+@large
 class CopyOfRedis(unittest.TestCase):
     def test_it_writes_and_looks_up_with_one_added_line(self) -> None:
         tree = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))

@@ -1,4 +1,4 @@
-"""The connector mysql-cdc against MariaDB and MySQL. Debian lacks MySQL, so only the soak runs that."""
+"""The connector mysql-cdc against MariaDB and MySQL."""
 
 import json
 import shutil

@@ -14,7 +14,7 @@ import kit_sink
 import kit_source
 import kit_values
 from cluster import ROOT
-from servers import Server, output_of, soak_only
+from servers import Server, large, output_of
 
 INVALID_ARGUMENT, PERMISSION_DENIED, UNAVAILABLE = 3, 7, 14
 OUTAGES = (1, 2, 4, 8, 10, 13, 14, 15)  # the statuses of gRPC after which a call can still succeed
@@ -119,7 +119,7 @@ class PubSub(kit.Described):
         self.until(lambda: re.search(pattern, self.status()), f"`weir status` says {pattern}")
 
 
-@soak_only
+@large
 class PubSubSource(PubSub, kit_source.Stream, unittest.TestCase):
     reads_or_writes = "subscription"
 
@@ -235,7 +235,7 @@ class PubSubSource(PubSub, kit_source.Stream, unittest.TestCase):
         self.judge()
 
 
-@soak_only
+@large
 class PubSubSink(PubSub, kit_sink.AtLeastOnce, kit_sink.BadRows, unittest.TestCase):
     reads_or_writes = "topic"
 

@@ -12,7 +12,7 @@ import kit
 import kit_sink
 import kit_source
 import kit_values
-from servers import soak_only
+from servers import large, soak_only
 
 COLUMNS = {"k": "BIGINT", "v": "BIGINT"}
 
@@ -296,12 +296,12 @@ class S3Source(S3, kit_source.Scan, unittest.TestCase):
         self.assertIn("was replaced", self.status())
 
 
-@soak_only
+@large
 class VersitySink(S3Sink):
     server_name = "versitygw"
 
 
-@soak_only
+@large
 class VersitySource(S3Source):
     server_name = "versitygw"
 

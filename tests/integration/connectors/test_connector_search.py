@@ -1,4 +1,4 @@
-"""The connectors opensearch and elasticsearch-7 against real servers. Each needs over 1 GB, so only the soak runs them."""
+"""The connectors opensearch and elasticsearch-7 against real servers. Each needs over 1 GB."""
 
 import json
 import re

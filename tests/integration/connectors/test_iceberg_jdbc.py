@@ -12,7 +12,7 @@ from databases import MariaDb, MySql, Postgres
 from iceberg_files import Version
 from iceberg_scripts import Scripts
 from iceberg_writing import COLUMNS
-from servers import Server, soak_only
+from servers import Server, needs, soak_only
 
 
 class InDatabase(kit.Stand, Scripts):
@@ -115,6 +115,7 @@ class InMySql(MySql, Alone):
 
 
 @soak_only
+@needs("PyIceberg's SQL catalog")
 class WithOthers(Postgres, InDatabase):
     def test_three_libraries_write_one_table_at_once(self) -> None:
         """The Java library creates the catalog with the layout V0, and the table. Its JdbcCatalog runs behind the REST server."""

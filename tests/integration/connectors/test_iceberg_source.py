@@ -18,7 +18,7 @@ import kit_values
 import lake
 from lake import Row
 from lake_audit import Audited
-from servers import soak_only
+from servers import large, soak_only
 
 KINDS = {"BOOLEAN": "boolean", "TINYINT": "int", "SMALLINT": "int", "INT": "int", "BIGINT": "long", "FLOAT": "float", "DOUBLE": "double",
          "DECIMAL(38, 10)": "decimal(38, 10)", "STRING": "string", "BYTES": "binary", "DATE": "date", "TIME": "time",
@@ -286,7 +286,7 @@ class OwnTables(Following, unittest.TestCase):
         self.assertEqual(self.everything(), rows)
         self.assertEqual(self.select("SELECT v FROM t WHERE k = 74"), [{"v": 76}])
 
-    @soak_only
+    @large
     def test_a_large_file_is_shared_and_read_once_through_kills_and_rescaling(self) -> None:
         count, columns = 700000, "k BIGINT, s STRING, PRIMARY KEY (k) NOT ENFORCED"
         made = self.declared({"write.parquet.compression-codec": "uncompressed", "write.target-file-size-bytes": 1 << 30, "sink.maintenance": "off"}, columns)

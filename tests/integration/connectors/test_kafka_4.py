@@ -9,7 +9,7 @@ import unittest
 
 import kafka
 from cluster import ROOT, Cluster, Daemon, free_port_row
-from servers import output_of, soak_only
+from servers import large, output_of
 from test_kafka_secure import PASSWORD, READERS, SCRAM_USER, SECURITY, WRONG, login
 from test_kafka_tables import BOUNDED, RESTARTS, Scripts
 
@@ -43,7 +43,7 @@ def librdkafka_of(taskmanager: Daemon) -> int:
     return int(ctypes.CDLL(paths[0]).rd_kafka_version()) >> 8
 
 
-@soak_only
+@large
 class Kafka4(Scripts, unittest.TestCase):
     broker: ScramBroker
 

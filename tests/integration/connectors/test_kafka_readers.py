@@ -11,7 +11,7 @@ import unittest
 import kafka
 from kafka_drivers import CODECS, Brokers, batches_of
 from kafka_ledger import BOUNDED, READERS, SEGMENT_MS, Jobs, Writer, compact
-from servers import soak_only
+from servers import large
 
 RECORDS = int(os.environ.get("WEIR_KAFKA_RECORDS", "10000000"))
 SEED = int(os.environ.get("WEIR_KAFKA_SEED", "1"))
@@ -82,7 +82,7 @@ class Quick(Mixed):
             self.check_finished(job, lambda line: b'"v":null' not in line)  # in JSON a record without value is no row
 
 
-@soak_only
+@large
 class Long(Mixed):
     ROUNDS = 20
 

@@ -12,7 +12,7 @@ import kafka
 import release
 import test_kafka_replaced
 from cluster import BUILD, SHORT_HEARTBEAT, Cluster, read_rows, wait_for
-from servers import soak_only
+from servers import large
 
 JOB = """
 job: {name}
@@ -113,7 +113,7 @@ class ChangingTopics(unittest.TestCase):
             self.assertEqual([int(line[1]) for line in self.broker.tool("committed", self.topic, self.topic)],
                              [125, 125, 100, 100, 100, 50, 25])
 
-    @soak_only
+    @large
     def test_jobs_of_the_old_release_read_added_partitions_once_the_level_has_risen(self):
         old = release.build(release.FIRST)
         with Cluster(build=old, checkpoints=True, options=[SHORT_HEARTBEAT]) as cluster:

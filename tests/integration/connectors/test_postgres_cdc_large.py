@@ -6,7 +6,7 @@ import unittest
 import kit
 from cluster import Daemon, wait_for
 from pg_changes import Changes
-from servers import soak_only
+from servers import large
 
 BUDGET_MB = 128
 BEYOND_MB = 64  # what a TaskManager needs beside its budget: code, stacks, the allocator's reserve
@@ -17,7 +17,7 @@ PATIENCE_S = 1800
 TOTALS = {"id": "INT", "n": "BIGINT", "v": "BIGINT"}
 
 
-@soak_only
+@large
 class Large(Changes, unittest.TestCase):
     def sum_up(self, kind: str, value: str) -> Daemon:
         """The query needs old rows, so MERGE keeps them all."""
@@ -62,7 +62,7 @@ class Large(Changes, unittest.TestCase):
         self.judge(taskmanager, "ascii(v) + length(v)", f"a table of {TABLE_ROWS:,} rows of 1 kB")
 
 
-@soak_only
+@large
 class Many(Changes, unittest.TestCase):
     def test_a_look_at_all_tables_is_one_statement(self) -> None:
         names = [f"t{i}" for i in range(TABLES)]

@@ -15,7 +15,7 @@ import kit
 import kit_source
 import test_connector_rabbitmq
 from kit_source import COLUMNS
-from servers import Server, soak_only
+from servers import Server, needs, soak_only
 
 MESSAGES = 1000
 DELIVER = b"\x00\x3c\x00\x3c\x04weir"  # the method, and the consumer's name
@@ -40,6 +40,7 @@ class Cutter(socketserver.BaseRequestHandler):
 
 
 @soak_only
+@needs("rabbitmq 4.2")
 class RabbitMq4(test_connector_rabbitmq.RabbitMq, kit_source.Stream, unittest.TestCase):
     """All its queues are quorum queues."""
 

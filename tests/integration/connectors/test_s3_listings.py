@@ -7,7 +7,7 @@ from typing import Any
 
 from aws_stand_ins import Answer, Request, Stored
 from cluster import wait_for
-from servers import soak_only
+from servers import large
 from test_aws import AwsCase
 
 LATER = "2026-01-02T00:00:00.000Z"
@@ -41,7 +41,7 @@ class Listings(AwsCase):
         self.assertEqual(self.buckets.fetched, {name_of(n) for n in range(5 * SPAN)})
         self.assertLess(next(pages), 22, "the listing went on where it had failed")
 
-    @soak_only
+    @large
     def test_spans_of_some_partitions_are_read_once_through_a_crash(self) -> None:
         self.buckets.put({name_of(n, f"p={n % 5}/"): row(n) for n in range(COUNT * 5 // 3)})
         self.start({})
@@ -56,7 +56,7 @@ class Listings(AwsCase):
         self.assertEqual(self.cluster.wait_state(job, "FINISHED", "FAILED", deadline_s=1800), "FINISHED")
         self.assertEqual(self.copied(), [{"n": n} for n in range(COUNT * 5 // 3) if n % 5 in (0, 2, 4)])
 
-    @soak_only
+    @large
     def test_a_million_objects_that_take_a_minute_to_list(self) -> None:
         """A request for each of them would take the stand-in too long, so the job is stopped after a few spans."""
         stored = row(1)

@@ -14,7 +14,7 @@ from collections.abc import Callable, Mapping
 
 import kit
 from cluster import BUILD
-from servers import output_of, soak_only
+from servers import large, output_of
 
 Preamble = Callable[[socket.socket], None]
 COLUMNS = {"k": "BIGINT", "v": "BIGINT"}
@@ -113,7 +113,7 @@ class TlsVerification(unittest.TestCase):
         system_store = sink("jdbc", {"url": "jdbc:mysql://@ADDRESS@/d?sslMode=VERIFY_IDENTITY", "table-name": "t"})
         self.assertFalse(self.accepts(system_store, "untrusted", offer_mysql_tls))
 
-    @soak_only
+    @large
     def test_mysql_with_libmariadb_3_4(self) -> None:
         """Debian 12 has 3.3, whose options mean something else."""
         home = pathlib.Path(os.environ.get("RECIPES_CACHE", "/var/tmp/weir-recipes")) / "mariadb-connector-c-3.4.8"

@@ -4,7 +4,7 @@ import contextlib
 import unittest
 from collections.abc import Callable
 
-from servers import soak_only
+from servers import large
 from simulated_cluster import SIMULATOR, SimulatedCluster, Traffic
 
 
@@ -38,6 +38,6 @@ class LargeCluster(unittest.TestCase):
     def test_parallelism_1024(self) -> None:
         self.live(32, 32)
 
-    @soak_only
+    @large
     def test_more_than_1024_taskmanagers(self) -> None:
         self.live(1100, 2)

@@ -16,7 +16,7 @@ from neighbour import (
     topic_table,
     windowed,
 )
-from servers import soak_only
+from servers import large
 
 ROWS = GENERATED | {"number-of-rows": 2000, "fields.s.length": 100}
 ENDLESS = GENERATED | {"rows-per-second": 5000}
@@ -82,7 +82,7 @@ class Mix:
                 self.jobs += 10
 
 
-@soak_only
+@large
 @unittest.skipIf(SANITIZED, "a sanitizer has its own allocator")
 class ResidentMemory(unittest.TestCase):
     def settles(self, daemon, limit_kb, when):

@@ -10,7 +10,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import kafka
 from cluster import SHORT_ELECTION, SHORT_HEARTBEAT, Cluster, wait_for
-from servers import soak_only
+from servers import large
 from views import Refused, Row, await_served, lookup, run, select
 
 BUCKETS = 7
@@ -107,6 +107,6 @@ class ViewsUnderFaults(unittest.TestCase):
     def test_kills_rescaling_and_replacement(self) -> None:
         self.go_through_faults(parallelism=3, partitions=4, backlog=50_000)
 
-    @soak_only
+    @large
     def test_the_same_on_a_wide_cluster(self) -> None:
         self.go_through_faults(parallelism=32, partitions=128, backlog=15_000)

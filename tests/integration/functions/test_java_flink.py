@@ -21,7 +21,7 @@ from java_jars import (
     declarations,
     query_of,
 )
-from servers import soak_only
+from servers import large, soak_only
 
 RECORDED = HERE / "flink_rows.json"
 
@@ -33,7 +33,7 @@ class JavaLikeFlink(unittest.TestCase):
         self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="weir-test-")))
         self.script = declarations(build_jar(self.folder / "functions.jar", *SOURCES))
 
-    @soak_only
+    @large
     def test_flink_gives_the_recorded_rows(self) -> None:
         """With WEIR_RECORD=1 this runs only the cases that the file lacks, and adds them."""
         recorded = json.loads(RECORDED.read_text())

@@ -124,7 +124,7 @@ class RawInState(unittest.TestCase):
 
 @soak_only
 class JavaCases(HostCases, unittest.TestCase):
-    """`make test-full` leaves these out, since test_java_flink.py covers the same with fewer starts of a JVM."""
+    """CI seldom runs these, since test_java_flink.py covers the same with fewer starts of a JVM."""
 
     source = "Shared.java"
     jar: pathlib.Path

@@ -11,7 +11,7 @@ import unittest
 from cluster import ROOT, Cluster, read_rows, wait_for
 from code_cluster import CodeCluster, hosts_of
 from host_cases import final_rows, weir
-from servers import soak_only
+from servers import large
 
 RELAY = pathlib.Path(__file__).parent / "python/relay.py"
 HEAD = """
@@ -188,7 +188,7 @@ def store(rows: list[int]):
     def test_exactly_once_through_kills_and_rescaling(self) -> None:
         self.kill_and_rescale(2, [4, 0, 1, 3])
 
-    @soak_only
+    @large
     def test_exactly_once_at_parallelism_32(self) -> None:
         self.kill_and_rescale(40, [32, 0, 5, 0])
 

@@ -13,7 +13,7 @@ from typing import Any
 from cluster import ROOT
 from fake_engine import SDK, Engine, Failed
 from host_cases import NUMBERS, ROWS, final_rows, weir
-from servers import soak_only
+from servers import large
 from test_python_host import VALUES
 
 ENVIRONMENT = ROOT / "build-python"
@@ -54,7 +54,7 @@ class PythonPackage(unittest.TestCase):
         self.assertIn(f'VERSION = "{version}"', (SDK / "weir/_engine.py").read_text())
 
 
-@soak_only
+@large
 class PythonLibraries(unittest.TestCase):
     engine: Engine
 

@@ -8,7 +8,7 @@ from collections.abc import Iterable
 import stored_process
 from cluster import ROOT, read_rows, wait_for
 from code_cluster import CodeCluster
-from servers import soak_only
+from servers import large
 
 PROGRAM = '''
 import dataclasses, datetime, enum, typing, uuid
@@ -160,7 +160,7 @@ class StateChanges(unittest.TestCase):
         self.start(('PADDING = ""', 'PADDING = "x" * 40_000'), options=["taskmanager.memory.size=120 mb", "taskmanager.state.spill=true"])
         self.edit_and_migrate(2000, 1, is_on_disk=True)
 
-    @soak_only
+    @large
     def test_many_keys_at_parallelism_32(self) -> None:
         self.start(slots=32)
         self.edit_and_migrate(100_000, 32)

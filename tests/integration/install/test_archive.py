@@ -11,7 +11,7 @@ import threading
 import unittest
 
 from cluster import DEADLINE_S, ROOT, read_rows
-from servers import output_of, soak_only
+from servers import large, output_of
 from test_package import bootstrap, run_in
 from test_units import count_vehicles
 
@@ -101,14 +101,14 @@ class Archive(unittest.TestCase):
             server.join()
         self.assertIn(b"caching_sha2_password", b"".join(answers), said)
 
-    @soak_only
+    @large
     def test_debian_12(self) -> None:
         tree = self.unpack_in("bookworm")
         self.check_libraries(tree)
         self.check_job(tree, README_STEPS)
         self.check_mysql_login(tree)
 
-    @soak_only
+    @large
     def test_debian_13_and_the_commands_of_the_container(self) -> None:
         container = (ROOT / "deploy/container/Containerfile").read_text().replace("\\\n", "")
         self.assertIn("FROM debian:13-", container)
@@ -121,7 +121,7 @@ class Archive(unittest.TestCase):
         self.assertIn(f"USER {owner.st_uid}:{owner.st_gid}\n", container)
         self.check_job(tree, IN_THE_CONTAINER)
 
-    @soak_only
+    @large
     def test_the_commands_of_the_container_for_flink_projects(self) -> None:
         """It leaves out the two large downloads: the tree gets this machine's Flink runtimes, and no PyFlink."""
         container = (ROOT / "deploy/container/flink/Containerfile").read_text().replace("\\\n", "")

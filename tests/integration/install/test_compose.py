@@ -8,7 +8,7 @@ from pathlib import Path
 import containers
 import yaml
 from cluster import BUILD, ROOT
-from servers import output_of, soak_only
+from servers import large, output_of
 
 FOLDER = ROOT / "deploy/compose"
 
@@ -23,7 +23,7 @@ class ComposeFile(unittest.TestCase):
         self.assertEqual([port.split(":")[0] for service in services.values() for port in service.get("ports", [])], ["127.0.0.1"])
 
 
-@soak_only
+@large
 class ComposeServices(containers.ContainerTest):
     def start_service(self, name: str, host: str) -> containers.Container:
         service = self.services[name]

@@ -8,7 +8,7 @@ import tempfile
 import unittest
 
 from cluster import ROOT
-from servers import soak_only
+from servers import large
 from test_package import bootstrap, run_in
 
 DEPS = ROOT / "deploy/deps.sh"
@@ -131,7 +131,7 @@ class Deps(unittest.TestCase):
         self.assertEqual(result.returncode, 7)
         self.assertRegex(result.stderr, r"^deps.sh: line \d+: log=\$\(mktemp\) ended with status 7\n$")
 
-    @soak_only
+    @large
     @unittest.skipUnless(shutil.which("mmdebstrap"), "it takes mmdebstrap; run deploy/deps.sh --soak")
     def test_in_a_bare_debian_tree(self) -> None:
         tree = self.programs / "debian"

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import containers
 from cluster import BUILD, ROOT, read_rows, stretched, wait_for
-from servers import output_of, soak_only
+from servers import large, output_of
 
 FOLDER = ROOT / "deploy/container/flink"
 # Stands in for Weir's programs, and prints what it was given. The real `weir` still lists the settings.
@@ -115,7 +115,7 @@ class Commands(unittest.TestCase):
         self.assertIn("FLINK_PROPERTIES, line 2: expected `key: value`", self.call("flink list", "\nsecret").stderr)
 
 
-@soak_only
+@large
 class Services(containers.ContainerTest):
     """The services of a Compose project that was written for Flink."""
 

@@ -5,7 +5,7 @@ from typing import ClassVar
 
 import release
 from cluster import BUILD, Cluster
-from servers import soak_only
+from servers import large
 
 TABLES = """
     CREATE TABLE hits (k INT, s INT, ts AS TO_TIMESTAMP_LTZ(s, 0), p AS PROCTIME(), WATERMARK FOR ts AS ts - INTERVAL '1' MINUTE)
@@ -71,7 +71,7 @@ def final_rows(printed: str) -> list[str]:
     return sorted(rows)
 
 
-@soak_only
+@large
 class HeldLevel(unittest.TestCase):
     cluster: ClassVar[Cluster]
 

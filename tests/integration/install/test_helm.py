@@ -15,7 +15,7 @@ import containers
 import yaml
 from cluster import BUILD, ROOT, wait_for
 from containers import tools
-from servers import output_of, soak_only
+from servers import large, output_of
 from test_local_recovery import restored
 from test_units import make_folder
 
@@ -56,7 +56,7 @@ class ChartFiles(unittest.TestCase):
         self.assertEqual({*derived, *yaml.safe_load((CHART / "values.yaml").read_text())["settings"]} - set(known), set())
 
 
-@soak_only
+@large
 class ChartTemplates(unittest.TestCase):
     def test_invalid_values_are_rejected(self) -> None:
         for values, message in {"ipFamily=IPv4": "exactly one", f"{CLAIM},{S3}": "exactly one", f"{CLAIM},image=": "image is not set",
@@ -80,7 +80,7 @@ class ChartTemplates(unittest.TestCase):
         self.assertEqual([role for role in ROLES if before["StatefulSet", role] != after["StatefulSet", role]], ["taskmanager"])
 
 
-@soak_only
+@large
 class ChartOnControlPlane(unittest.TestCase):
     """The control plane runs on the loopback of its own network namespace. It has no nodes, so pods stay pending."""
 
@@ -145,7 +145,7 @@ class ChartOnControlPlane(unittest.TestCase):
         self.assertEqual(self.get("services", "spec.ipFamilies[*]"), ["IPv6"] * 3)
 
 
-@soak_only
+@large
 class ChartPods(containers.ContainerTest):
     def fill_volume(self, pod: str, volume: Any) -> Path:
         if "persistentVolumeClaim" in volume:

@@ -8,7 +8,7 @@ import unittest
 
 from cluster import BUILD, ROOT, read_rows
 from code_cluster import CodeCluster
-from servers import output_of, soak_only
+from servers import large, output_of, soak_only
 from test_units import calls_in, count_vehicles, make_folder, unit_words
 from users import Machine, copy_programs
 
@@ -54,7 +54,7 @@ class InstalledCode(unittest.TestCase):
         self.make(f"BUILD={self.tmp}/build", "install", f"PREFIX={self.tmp}/opt")
         self.run_both("/tmp/opt", "/tmp/opt/share/weir")
 
-    @soak_only
+    @large
     def test_distribution(self) -> None:
         self.make(f"BUILD={self.tmp}/build", "dist")
         (archive,) = (self.tmp / "build").glob("*.tar.gz")
@@ -62,7 +62,7 @@ class InstalledCode(unittest.TestCase):
         self.user.run(f"cd; mkdir weir; tar -xf /tmp/build/{archive.name} -C weir --strip-components=1")
         self.run_both("/tmp/ann/weir", "/tmp/ann/weir")
 
-    @soak_only
+    @large
     @unittest.skipUnless(shutil.which("dpkg-shlibdeps"), "dpkg-dev is missing; run deploy/deps.sh")
     def test_debian_package(self) -> None:
         self.make("deb", f"DEB_DIR={self.tmp}/deb", "DEB_COMPRESSION=none")

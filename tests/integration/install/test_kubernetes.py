@@ -13,7 +13,7 @@ import unittest
 
 import yaml
 from cluster import BUILD, DEADLINE_S, ROOT, Daemon, free_ports, read_rows, wait_for
-from servers import output_of, soak_only
+from servers import large, output_of, soak_only
 from test_units import count_vehicles, make_folder
 
 FOLDER = ROOT / "deploy/kubernetes"
@@ -57,7 +57,7 @@ class Manifests(unittest.TestCase):
                 role = "taskmanager" if "taskmanager" in name else "jobmanager"
                 self.assertEqual(selector.get("matchLabels", selector), PODS[role]["template"]["metadata"]["labels"], (kind, name))
 
-    @soak_only
+    @large
     def test_the_schemas_accept_them(self):
         """The schemas come with the validator, which asks no server."""
         tools = install_validator()

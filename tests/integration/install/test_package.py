@@ -11,7 +11,7 @@ import tempfile
 import unittest
 
 from cluster import ROOT, read_rows
-from servers import SOAK, output_of, soak_only
+from servers import SOAK, large, output_of
 from test_units import count_vehicles
 
 # Only the soak takes the minute to build the librdkafka of a release.
@@ -120,7 +120,7 @@ class Package(unittest.TestCase):
             if row.startswith("X(") and "WEIR_SCOPE_JOB" not in row:
                 self.assertIn(row.split('"')[1] + " (", settings)
 
-    @soak_only
+    @large
     @unittest.skipUnless(os.geteuid() == 0 and shutil.which("mmdebstrap"), "it takes root and mmdebstrap; run deploy/deps.sh --soak")
     def test_it_installs_runs_the_main_job_and_is_purged_without_a_trace(self):
         tree = self.folder / "debian"

@@ -8,6 +8,7 @@ import subprocess
 import sys
 import tempfile
 import unittest
+from unittest import mock
 
 from cluster import ROOT, free_port_row, wait_for
 
@@ -127,8 +128,9 @@ class Lanes(unittest.TestCase):
         code, out = self.run_tests("--quick")
         self.assertEqual((code, out.splitlines()[-1]), (0, "3 passed, 0 failed, 0 skipped"), out)
 
-    def test_skip_quick_takes_the_others(self) -> None:
-        code, out = self.run_tests("--skip-quick", "Shares.", "Talks")
+    def test_the_turns_take_the_others(self) -> None:
+        self.enterContext(mock.patch.dict(os.environ, WEIR_TURN="all", WEIR_BASE=""))
+        code, out = self.run_tests("--turn", "Shares.", "Talks")
         self.assertEqual((code, out.splitlines()[-1]), (0, "40 passed, 0 failed, 0 skipped"), out)
 
     def test_a_reader_that_goes_away_ends_all(self):

@@ -31,7 +31,7 @@ from cluster import (
     request,
     wait_for,
 )
-from servers import soak_only
+from servers import large
 from stored_console import await_running, has_rates, send, take_checkpoint, text_of
 
 FAULTS = os.environ.get("WEIR_UPGRADE_FAULTS")
@@ -179,72 +179,72 @@ class Upgrade(test_ha.Ha, unittest.TestCase):
         self.assertEqual(found, {place: value for place, value in expected.items() if place[0] <= last})
 
 
-@soak_only
+@large
 class UpgradeFromTheFirstRelease(Upgrade):
     commit = release.FIRST
 
 
-@soak_only
+@large
 class UpgradeFromTheSecondRelease(Upgrade):
     commit = release.SECOND
 
 
-@soak_only
+@large
 class UpgradeFromTheThirdRelease(Upgrade):
     commit = release.THIRD
 
 
-@soak_only
+@large
 class UpgradeFromTheFourthRelease(Upgrade):
     commit = release.FOURTH
 
 
-@soak_only
+@large
 class UpgradeFromTheFifthRelease(Upgrade):
     commit = release.FIFTH
 
 
-@soak_only
+@large
 class UpgradeFromTheSixthRelease(Upgrade):
     commit = release.SIXTH
 
 
-@soak_only
+@large
 class UpgradeFromTheSeventhRelease(Upgrade):
     commit = release.SEVENTH
 
 
-@soak_only
+@large
 class UpgradeFromTheEighthRelease(Upgrade):
     commit = release.EIGHTH
 
 
-@soak_only
+@large
 class UpgradeFromTheNinthRelease(Upgrade):
     commit = release.NINTH
 
 
-@soak_only
+@large
 class UpgradeFromTheTenthRelease(Upgrade):
     commit = release.TENTH
 
 
-@soak_only
+@large
 class UpgradeFromTheEleventhRelease(Upgrade):
     commit = release.ELEVENTH
 
 
-@soak_only
+@large
 class UpgradeFromTheTwelfthRelease(Upgrade):
     commit = release.TWELFTH
 
 
-@soak_only
+@large
 class UpgradeFromTheThirteenthRelease(Upgrade):
     commit = release.THIRTEENTH
 
 
-@soak_only
+@large
 class ConsoleDuringUpgrade(unittest.TestCase):
     """What the console asks for, from 0.3.0 on: in a mixed cluster, before the level rises, after the way back, and at the new level."""
 
@@ -388,7 +388,7 @@ class ConsoleDuringUpgrade(unittest.TestCase):
             stored_console.check_output(self, cluster.folder / name)
 
 
-@soak_only
+@large
 class UpgradeOfRemainders(unittest.TestCase):
     """Up to 0.5.0, the remainder of a whole DECIMAL and an INT was a DECIMAL. Savepoints hold it as one."""
 
@@ -428,7 +428,7 @@ class UpgradeOfKafkaJob(unittest.TestCase):
 
     kafka_client = "weir"
 
-    @soak_only
+    @large
     def test_exactly_once_there_and_back_and_there(self):
         first = release.build(release.FIRST)
         self.play(first, BUILD, first, release.build(release.PREVIOUS), BUILD)

@@ -9,7 +9,7 @@ import unittest
 
 import release
 from cluster import BUILD, ROOT, wait_for
-from servers import soak_only
+from servers import large
 from users import NOBODY, SOMEBODY, Machine, copy_programs
 
 START, STOP = "/tmp/one/deploy/local/start-cluster.sh", "/tmp/one/deploy/local/stop-cluster.sh"
@@ -102,7 +102,7 @@ class Users(unittest.TestCase):
         (self.tmp / "ann/.local/state/weir/jobmanager/checkpoints-dir").write_text("/tmp/an")
         self.assertIn("checkpoints-dir: expected one line", self.ann.fails(f"{WEIR}-jobmanager"))
 
-    @soak_only
+    @large
     def test_a_cluster_of_the_first_release_keeps_its_folders(self):
         build = release.build(release.FIRST)
         self.check_out("old", build.parent, build)

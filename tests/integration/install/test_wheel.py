@@ -8,7 +8,7 @@ import unittest
 
 import python_library
 from cluster import BUILD, ROOT
-from servers import output_of, soak_only
+from servers import large, output_of
 from users import Machine
 
 INSTALL = f"pip install {' '.join(python_library.OFFLINE)} /tmp/wheels"
@@ -90,7 +90,7 @@ class Wheel(unittest.TestCase):
         self.shell(f"{INSTALL} '{URL}#subdirectory=deploy/wheel'")
         self.check_examples()
 
-    @soak_only
+    @large
     def test_pip_builds_the_engine_from_scratch(self) -> None:
         shutil.copytree("/var/lib/dpkg/info", self.tmp / "dpkg/info")
         self.make_repository()

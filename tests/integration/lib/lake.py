@@ -67,14 +67,19 @@ def python_process() -> subprocess.Popen[bytes]:
     return started(folder / "bin/python3", HELPERS / "lake_worker.py")
 
 
-def append_by_sql_catalog(uri: str, name: str, rows: Sequence[Row]) -> None:
-    """By PyIceberg, to a table of the JDBC catalog `lake`. Few tests need its database packages, so these have a folder of their own."""
+def sql_catalog_packages() -> pathlib.Path:
+    """Few tests need PyIceberg's database packages, so these have a folder of their own."""
     folder = CACHE / "iceberg-sql-catalog"
     python_process()
     if not (folder / "installed").exists():
         output_of(CACHE / "iceberg-readers/bin/python3", "-m", "pip", "install", "--quiet", "--target", folder, *SQL_PACKAGES)
         (folder / "installed").touch()
-    ask_python("pyiceberg_append_by_sql", str(folder), uri, name, rows)
+    return folder
+
+
+def append_by_sql_catalog(uri: str, name: str, rows: Sequence[Row]) -> None:
+    """By PyIceberg, to a table of the JDBC catalog `lake`."""
+    ask_python("pyiceberg_append_by_sql", str(sql_catalog_packages()), uri, name, rows)
 
 
 def own_duckdb(*extensions: str) -> Any:

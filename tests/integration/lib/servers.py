@@ -15,9 +15,24 @@ SOAK = os.environ.get("WEIR_SOAK") == "1"
 
 
 def soak_only(test):
-    """Marks a test or a class that run.py takes only with WEIR_SOAK=1, unless tests/guarantees.md names the test."""
-    test.soak_only = True
+    """Marks a test or a class that is slow or a variant of another. Its turn in CI comes less often."""
+    test.is_seldom = True
     return test
+
+
+def large(test):
+    """Marks a test or a class that CI never runs, because of its data, width, build or installation. It needs WEIR_SOAK=1."""
+    test.is_large = True
+    return test
+
+
+def needs(download):
+    """Marks a test or a class that needs one of the optional downloads in fetch.py."""
+    def mark(test):
+        test.needed_download = download
+        return test
+
+    return mark
 
 
 def quick(test):

@@ -13,7 +13,6 @@ CATALOG = f"""USE CATALOG cluster;
 
 class Catalogs(Story):
     name = "catalogs"
-    is_slow = True
 
     def scripts(self) -> dict[str, str]:
         settings = [f"SET '{key}' = '{value}';" for key, value in {**SETTINGS, "pipeline.name": "making"}.items()]

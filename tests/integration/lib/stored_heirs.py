@@ -8,7 +8,6 @@ class Heirs(WithWeb):
     """Requests that have been owed since before the job got its present parallelism."""
 
     name = "heirs"
-    is_slow = True
 
     def scripts(self) -> dict[str, str]:
         owed = kit.create_table("owed", ROW, {"connector": "http-sink", "url": "http://${env:DOWN_WEB}/rows/owed", "format": "json", **ONCE})

@@ -34,7 +34,6 @@ class Binlog(Story):
     That server also has a row that is not in its log, so the sum shows whether the table was loaded again."""
 
     name = "binlog"
-    is_slow = True
 
     def sql(self, text: str) -> None:
         output_of("mariadb", "--no-defaults", "-h", "127.0.0.1", "-P", FIXED_PORT, "-uweir", "-pweir", "weir", stdin=f"SET server_id = 7; {text}")
@@ -94,7 +93,6 @@ class ClickHouse(Story):
     """Inserts that the checkpoint does not know of. The table that takes over has their rows but not their tokens, so only the record tells of them."""
 
     name = "clickhouse"
-    is_slow = True
 
     def sql(self, statement: str) -> str:
         request = urllib.request.Request(f"http://127.0.0.1:{FIXED_PORT}/", statement.encode(), {"Authorization": "Basic d2Vpcjp3ZWly"})

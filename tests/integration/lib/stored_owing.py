@@ -10,7 +10,6 @@ class Owing(WithWeb):
     """The server never answers until the kill. The job is rescaled meanwhile, so its subtasks are in a handover."""
 
     name = "owing"
-    is_slow = True
 
     def serve(self, is_new: bool) -> dict[str, str]:
         environment: dict[str, str] = super().serve(is_new)

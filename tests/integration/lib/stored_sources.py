@@ -43,7 +43,6 @@ class Folders(Story):
     While the job is away, the log is cut, and two shorter files with its head appear. Only the earlier ends tell which of them is its copy."""
 
     name = "folders"
-    is_slow = True
     ends = (80, 90, SAVED)  # in rows; a log's head has about 75
     copy = range(95)
     look_alike = (*range(78), *range(1000, 1017))
@@ -103,7 +102,6 @@ class Kinesis(Story):
     The story plays the stream itself, since kinesis-mock cannot make one again with the same time of creation and sequence numbers."""
 
     name = "kinesis"
-    is_slow = True
     half = kinesis.KEYS // 2
     # The rows, the hash keys and the parents of each shard.
     shards = ((range(50), range(kinesis.KEYS), ()), (range(50, 250), range(half), (0,)), (range(50, 250), range(half, kinesis.KEYS), (0,)),
@@ -164,7 +162,7 @@ class PubSub(Story, pubsub.PubSub):
     """Messages that wait in the inbox with their metadata. A second subscription tells what that should be."""
 
     name = "pubsub"
-    is_slow = True
+    is_large = True
 
     def assertEqual(self, found, expected, text):
         assert found == expected, text
@@ -216,7 +214,6 @@ class Spans(Scanning, WithWeb):
     """Positions in spans of objects on S3 (SPLITS-5), whose long names would not fit into a list."""
 
     name = "spans"
-    is_slow = True
     objects = 11_000
     scanned = files("scanned", more={"path": "s3://public/scanned", "s3.endpoint": f"http://127.0.0.1:{FIXED_PORT}"})
 

@@ -97,7 +97,7 @@ class Story(contextlib.ExitStack):
     """A cluster in a folder, with the story's servers. A subclass gives `name` and the methods that raise here."""
 
     name = ""
-    is_slow = False  # only `make soak` takes it up
+    is_large = False  # only `make soak` runs it
     reads_kafka = False
     compacts_log = False  # the cluster's records are in a snapshot instead of the log
 
@@ -469,7 +469,6 @@ class Parquet(Scanning, WithWeb):
     """A position in a Parquet file, and rows that wait to become one."""
 
     name = "parquet"
-    is_slow = True
     scanned = files("scanned", more={"format": "parquet"})
     archived = files("archived", more={"format": "parquet", "sink.rolling-policy.rollover-interval": "36500 d"})
 
@@ -532,7 +531,6 @@ class Jdbc(Scanning, databases.Postgres):
     """Scans with and without a key, cursors in the database, and updates that are owed."""
 
     name = "jdbc"
-    is_slow = True
     dumped = ("sent", "weir_commits")
 
     def serve(self, is_new):
@@ -617,7 +615,6 @@ class Topics(Story):
     """A source of several topics, and owed records with headers, which are read back."""
 
     name = "topics"
-    is_slow = True
     reads_kafka = True
 
     def serve(self, is_new):

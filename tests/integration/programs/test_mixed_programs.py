@@ -1,7 +1,7 @@
 """Programs that convert between tables and DataStreams print on Weir what they print on Flink."""
 
 import flink_programs
-from servers import soak_only
+from servers import needs, soak_only
 
 
 class MixedPrograms(flink_programs.Comparison):
@@ -22,6 +22,7 @@ class MixedPrograms(flink_programs.Comparison):
         self.compare_java("2.2", self.java_programs())
 
     @soak_only
+    @needs("PyFlink 1.20")
     def test_python_on_flink_1(self) -> None:
         self.compare_python("1.20", "py_mixed")
 

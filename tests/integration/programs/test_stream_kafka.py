@@ -11,7 +11,7 @@ import kafka
 import kit
 from cluster import ROOT
 from flink_programs import HERE, run_weir
-from servers import output_of, soak_only
+from servers import large, output_of
 from stream_programs import build_fat_jar, topics_jar
 from test_stream_cluster import ProgramCluster
 
@@ -71,7 +71,7 @@ class StreamOnKafka(unittest.TestCase):
         run = run_weir(self.folder, "run", "--local", "--flink", "2.2", "-c", "stream.Topics", topics_jar("2.2"), "--", "parse", self.broker.servers, topic)
         self.assertIn(f"{topic} [1] offset 2: java.lang.NumberFormatException", run.stderr)
 
-    @soak_only
+    @large
     def test_the_connectors_of_flink_1_13_can_be_hosted(self) -> None:
         flink = pathlib.Path(output_of(ROOT / "tests/bench/peers/install.sh", "flink-1", "1.13.6").strip())
         jar = build_fat_jar(self.folder / "words.jar", [HERE / "stream_kafka/v1_13/FirstWords.java"], flink.glob("*.jar"))

@@ -8,7 +8,7 @@ import unittest
 import zipfile
 
 from flink_programs import IS_RECORDING, Run, run_weir
-from servers import soak_only
+from servers import large
 from stream_programs import (
     GRAPHS,
     MIXED_CASES,
@@ -54,21 +54,21 @@ class SameAsFlink(InAFolder):
         few = r"restartable\.(all-states|allowed-lateness|interval-join|broadcast-state|union-state|generator)"
         self.assert_lines(self.run_class("Cases", f"cases={few}", parallelism=32), recorded(few))
 
-    @soak_only
+    @large
     def test_tables_between_streams_at_parallelism_32(self) -> None:
         self.assert_lines(self.run_class("Cases", f"cases={MIXED_CASES}", parallelism=32), recorded(MIXED_CASES))
 
     def test_random_graphs_of_several_hundred_subtasks(self) -> None:
         self.assert_lines(self.run_class("Cases", *graph_arguments(1, 20), parallelism=3), recorded_graphs(range(1, 21)))
 
-    @soak_only
+    @large
     def test_all_random_graphs(self) -> None:
         for first in range(1, GRAPHS, 20):
             with self.subTest(first=first):
                 run = self.run_class("Cases", *graph_arguments(first, first + 19), runtime=("1.20", "2.2")[first // 20 % 2], parallelism=first % 3 + 1)
                 self.assert_lines(run, recorded_graphs(range(first, first + 20)))
 
-    @soak_only
+    @large
     def test_the_record_is_what_flink_prints(self) -> None:
         for runtime in ("1.20", "2.2"):
             lines = all_on_flink(runtime)

@@ -12,7 +12,7 @@ import kit
 from cluster import wait_for
 from flink_programs import HERE, install_pyflink, run_weir
 from java_jars import flink_jars
-from servers import soak_only
+from servers import needs, soak_only
 from stream_programs import committed_lines, topics_jar
 from test_stream_cluster import ProgramCluster
 
@@ -83,6 +83,7 @@ env.execute()
             job = cluster.must("run", "-d", "-D", f"pipeline.jars={topics_jar('2.2')}", self.folder / "read.py")
             self.assertIn("Source: words", str(cluster.get(f"/jobs/{job}")["vertices"]))
 
+    @needs("PyFlink 1.20")
     def test_an_exception_names_its_line(self) -> None:
         (self.folder / "wrong.py").write_text("from pyflink.datastream import StreamExecutionEnvironment\n"
                                               "env = StreamExecutionEnvironment.get_execution_environment()\n"
@@ -92,6 +93,7 @@ env.execute()
         self.assertEqual(run.returncode, 1)
         self.assertIn("ZeroDivisionError: division by zero (wrong.py:3)", run.stderr)
 
+    @needs("PyFlink 1.20")
     def test_state_outlives_the_workers_in_a_sandbox(self) -> None:
         python, out = install_pyflink("1.20"), self.folder / "out"
         self.enterContext(unittest.mock.patch.dict(os.environ, WEIR_PYTHON=str(python)))
@@ -104,6 +106,7 @@ env.execute()
         self.assertEqual(committed_lines(out), expected_lines())
         self.assertGreater(cluster.get(f"/jobs/{job}")["restarts"], 0)
 
+    @needs("PyFlink 1.20")
     def test_apply_releases_a_program_only_if_it_has_changed(self) -> None:
         python, program = install_pyflink("1.20"), self.folder / "numbers_job.py"
         self.enterContext(unittest.mock.patch.dict(os.environ, WEIR_PYTHON=str(python)))

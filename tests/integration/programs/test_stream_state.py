@@ -21,7 +21,7 @@ from flink_programs import (
     split_sections,
 )
 from java_jars import JAVA, build_jar, class_path, flink_jars
-from servers import soak_only
+from servers import large, soak_only
 from stream_programs import committed_lines, new_folder
 from test_stream_cluster import ProgramCluster
 
@@ -100,11 +100,11 @@ class StateBeyondTheCache(unittest.TestCase):
     def test_expired_entries_are_removed_from_the_disk(self) -> None:
         self.compare_locally("large_expiry", *LITTLE_MEMORY, cache_entries=1000)
 
-    @soak_only
+    @large
     def test_one_watermark_fires_more_windows_than_the_heap_holds(self) -> None:
         self.compare_locally("million_timers", *LITTLE_MEMORY)
 
-    @soak_only
+    @large
     def test_the_record_is_what_flink_writes(self) -> None:
         flink = next(install_pyflink(RUNTIME).parents[1].glob("lib/python*/site-packages/pyflink/lib"))
         text = ""

@@ -13,7 +13,7 @@ import kafka
 import kit
 from cluster import wait_for
 from java_jars import flink_jars
-from servers import soak_only
+from servers import large, soak_only
 from stored_program import SOURCES
 from stream_programs import build_fat_jar, kafka_connector, new_folder
 from test_stream_cluster import ProgramCluster
@@ -131,7 +131,7 @@ class WideStream(Orders):
         wait_for(lambda: self.width() < 32, "the autoscaler", kit.PATIENCE_S)
         self.check_output("autoscaling")
 
-    @soak_only
+    @large
     def test_the_records_are_exact_and_a_neighbour_never_restarts(self) -> None:
         self.prepare(self.enterContext(contextlib.closing(kafka.Broker())), "2.2", jobmanagers=3, slots=17)
         cluster = self.cluster

@@ -1,7 +1,7 @@
 """Table programs print on Weir what they print on Flink. flink_programs.py says how Flink's output is recorded."""
 
 import flink_programs
-from servers import soak_only
+from servers import needs, soak_only
 
 
 class TablePrograms(flink_programs.Comparison):
@@ -22,6 +22,7 @@ class TablePrograms(flink_programs.Comparison):
         self.compare_java("2.2", self.java_programs())
 
     @soak_only
+    @needs("PyFlink 1.20")
     def test_python_on_flink_1(self) -> None:
         for name in ("py_queries", "py_functions"):
             self.compare_python("1.20", name)

@@ -1,5 +1,7 @@
 """Finds the integration tests, and decides which tier runs each and what it needs."""
 
+import collections
+import fnmatch
 import functools
 import os
 import pathlib
@@ -9,7 +11,9 @@ import unittest
 import zlib
 from collections.abc import Iterable, Iterator
 
+import edited_tests
 import kafka
+import turns
 from cluster import KAFKA_CLIENT, KAFKA_CLIENTS
 
 TOP = pathlib.Path(__file__).resolve().parents[1]
@@ -37,15 +41,44 @@ def has_mark(test: Test, mark: str) -> bool:
 
 @functools.cache
 def guarantees() -> list[tuple[str, str]]:
-    """The rows of tests/guarantees.md: a rule or a sink, and the full name of its test."""
+    """The rows of tests/guarantees.md: a subject, and the full name of its test or a pattern of names."""
     return re.findall(r"^\| (\S+) \|.*\| `(\S+)` \|$", (TOP.parent / "guarantees.md").read_text(), re.MULTILINE)
 
 
+@functools.cache
+def guaranteeing_names() -> re.Pattern[str]:
+    return re.compile("|".join(fnmatch.translate(name) for _, name in guarantees()))
+
+
 def tier_of(test: Test) -> str:
-    """The first tier that runs the test: "quick", "full" or "soak"."""
-    if has_mark(test, "soak_only") and all(test.id() != name for _, name in guarantees()):
-        return "soak"
-    return "quick" if has_mark(test, "quick") else "full"
+    """When CI runs the test: "quick" in `make test`, "large" never, or else a key of turns.PERIODS."""
+    if has_mark(test, "is_large"):
+        return "large"
+    if has_mark(test, "quick"):
+        return "quick"
+    if guaranteeing_names().match(test.id()) or is_import_failure(test):
+        return "always"
+    return "seldom" if has_mark(test, "is_seldom") else "usual"
+
+
+def is_import_failure(test: Test) -> bool:
+    """unittest replaces a file that it cannot import with a failing test."""
+    return test.id().startswith("unittest.")
+
+
+def shares_fixture(kind: type) -> bool:
+    return next(base for base in kind.__mro__ if "setUpClass" in vars(base)) is not unittest.TestCase
+
+
+def of_this_turn(tests: list[Test], folder: pathlib.Path = TOP) -> list[Test]:
+    """The tests that `make test-full` runs at this commit. Prints how they were chosen."""
+    turn = turns.current(folder)
+    edits = edited_tests.since(folder, turn.base) if turn.base else edited_tests.Edits()
+    candidates = [turns.Candidate(test.id(), tier_of(test), shares_fixture(type(test)), edits.changes(test), edits.affects(test)) for test in tests]
+    reasons = turns.choose(candidates, turn.number)
+    counts = ", ".join(f"{count} {reason}" for reason, count in sorted(collections.Counter(reasons.values()).items()))
+    print(f"{turn} selects {len(reasons)} of {len(tests)} integration tests: {counts}", flush=True)
+    return [test for test in tests if test.id() in reasons]
 
 
 def uses_broker(kind: type) -> bool:
@@ -79,7 +112,7 @@ def split(tests: Iterable[Test]) -> list[list[Test]]:
     classes: dict[type, list[Test]] = {}
     for test in tests:
         kind = type(test)
-        if next(base for base in kind.__mro__ if "setUpClass" in vars(base)) is unittest.TestCase:
+        if not shares_fixture(kind):
             units.append([test])
         elif kind in classes:
             classes[kind].append(test)

@@ -13,7 +13,7 @@ import unittest
 import kit
 from cluster import BUILD, Cluster, read_rows
 from s3_front import Front
-from servers import Server, soak_only
+from servers import Server, large, soak_only
 from test_formats import DATA, unpack
 from test_local_recovery import events, restored
 from test_state import flip
@@ -458,7 +458,7 @@ class Faults(OnS3, unittest.TestCase):
         self.end_exact(left=savepoints)
 
 
-@soak_only
+@large
 class VersityQuick(Quick):
     server_name = "versitygw"
 

@@ -30,7 +30,7 @@ import stored_sources
 import stored_stories
 import warning_jobs
 from cluster import ROOT, Cluster, Daemon, read_rows, wait_for
-from servers import SOAK, soak_only
+from servers import SOAK, large
 
 DATA = ROOT / "tests" / "data" / "formats"
 OPTIONS = (*stored.OPTIONS, "jobstore.expiration-time=36500 d")  # jobs that ended in the year of the fixture are listed
@@ -250,7 +250,7 @@ def add_story(story):
             self.go_on(story, has_log)
 
         test.reads_kafka = story.reads_kafka
-        setattr(StoredStories, f"test_{story.name}_{where}", test if has_log and not story.is_slow else soak_only(test))
+        setattr(StoredStories, f"test_{story.name}_{where}", large(test) if story.is_large else test)
 
 
 for each in (stored_stories.STORIES + stored_sources.STORIES + stored_patterns.STORIES + stored_heirs.STORIES + stored_owing.STORIES
@@ -298,7 +298,6 @@ class StoredKafkaJob(unittest.TestCase):
             with self.subTest(release=archive.parent.name):
                 self.go_on(unpack(archive), has_cursors=archive.parent.name != "0.1.0")
 
-    @soak_only
     def test_its_positions_tell_other_records_at_the_same_offsets(self):
         for archive in archives_of("kafka")[2:]:  # positions know their records from 0.3.0 on
             with self.subTest(release=archive.parent.name):

@@ -10,7 +10,7 @@ import unittest
 import sql_state_job
 import stored_jobs as stored
 from cluster import BUILD, ROOT, Cluster, read_rows, wait_for
-from servers import soak_only
+from servers import large
 
 SYSTEMS = {"here": BUILD, "debian13": ROOT / "build-systems/run-debian13", "aarch64": ROOT / "build-systems/run-aarch64"}
 TOUR = ("here", "debian13", "aarch64", "here", "aarch64", "debian13", "here")  # has every move from one to another
@@ -83,11 +83,11 @@ class Moves(unittest.TestCase):
             self.assertTrue(sorted(row["k"] for row in read_rows(cluster.folder / "seen")) == list(range(keys)), "each key once")
         return on_disk
 
-    @soak_only
+    @large
     def test_checkpoints_of_state_in_memory(self) -> None:
         self.assertEqual(max(self.tour(40_000, "1 gb")), 0)
 
-    @soak_only
+    @large
     def test_checkpoints_of_state_on_disk(self) -> None:
         self.assertGreater(max(self.tour(200_000, "32 mb")), 0)
 
@@ -103,13 +103,13 @@ class Moves(unittest.TestCase):
             move(cluster, reader)
             state_job.check(self, cluster, self.weir(cluster, "run", "-d", "-p", 3, "-s", savepoint, cluster.write("job.sql", text)))
 
-    @soak_only
+    @large
     def test_savepoints_of_every_kind_of_state(self) -> None:
         for writer, reader in itertools.pairwise(TOUR):
             with self.subTest(writer=writer, reader=reader):
                 self.stop_and_go_on(writer, reader)
 
-    @soak_only
+    @large
     def test_numbers_have_the_same_digits(self) -> None:
         rows = {}
         for system, build in SYSTEMS.items():

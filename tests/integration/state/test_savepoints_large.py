@@ -9,7 +9,7 @@ import unittest
 import kit
 from cluster import Cluster, wait_for
 from neighbour import Beside
-from servers import output_of, soak_only
+from servers import large, output_of
 from test_full_disk import SmallDisk
 
 KEYS, ROWS = 1_200_000, 2_400_000
@@ -17,7 +17,7 @@ SEEN = "COUNT(*) AS seen, SUM(n) AS total"
 GENERATED = {"connector": "datagen", "fields.n.kind": "sequence", "fields.n.start": 0, "fields.n.end": 10**12}
 
 
-@soak_only
+@large
 class LargeSavepoints(Beside, unittest.TestCase):
     def script(self, rate=100_000, columns=None, calls=SEEN, copy=None, settings=None):
         """Each key gets two rows, and a checksum of all keys is printed. `copy` has the options of a table that gets the rows."""

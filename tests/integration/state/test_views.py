@@ -195,6 +195,9 @@ class Views(unittest.TestCase):
         self.start()
         run(self.cluster, "CREATE TABLE latest (id INT PRIMARY KEY NOT ENFORCED, n BIGINT) WITH ('connector' = 'view', 'retention' = '1 s')")
         self.assertRaisesRegex(Refused, "409.*has no job", lookup, self.cluster, "latest")
+        both = """CREATE TABLE hole (id INT) WITH ('connector' = 'blackhole');
+            EXECUTE STATEMENT SET BEGIN INSERT INTO latest SELECT id, n FROM orders; INSERT INTO hole SELECT id FROM orders; END"""
+        self.assertRaisesRegex(Refused, "can write no other table", run, self.cluster, self.orders + both)
         run(self.cluster, self.orders + "INSERT INTO latest SELECT id, n FROM orders")
         await_served(self.cluster, "latest")
 

@@ -235,6 +235,10 @@ class StoredLocal(unittest.TestCase):
 class StoredStories(unittest.TestCase):
     """The tests are added below: two for each story."""
 
+    @classmethod
+    def setUpClass(cls):
+        """Keeps the stories in one lane. Many use the same fixed port, so other lanes would only wait for it."""
+
     def go_on(self, story_class, has_log):
         for archive in archives_of(story_class.name):
             folder = unpack(archive)

@@ -36,7 +36,7 @@ computing_stages() {
     stage sim-autoscale make sim SEEDS=1..32 SIM_FLAGS=--ledger T=autoscale
     stage nexmark make nexmark
     stage sqlgen make sqlgen
-    stage lives make lives
+    stage harness-lives make harness-lives
     end_side_stages
 }
 
@@ -74,6 +74,7 @@ else
     begin_beside computing_stages side_stage end_side_stages
 fi
 stage integration python3 tests/integration/run.py --lanes "${LANES:-3}" --turn --offline
+stage cluster-lives make cluster-lives
 stage chaos python3 tests/chaos/run.py --minutes 2 --seed 1
 stage console tests/console/run.sh --quick
 stage site tests/console/run.sh site/site.test.mjs

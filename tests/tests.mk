@@ -137,14 +137,14 @@ mutants: $(BUILD)/weir-sim $(BUILD)/weir-unit ## breaks the protocols mechanical
 	        MUTANT_LINK_UNIT='$(call link_mutant,$(UNIT_PARTS),$(UNIT_WRAPS:%=-Wl,--wrap=%)) -lcheck -lsubunit -lrt' nice -n 5 python3 tests/mutants/run.py $(T)
 
 # --- SQL in the harness: `make conformance T=joins`, `make nexmark T="q4 q9"` -----------------------------------------
-.PHONY: conformance twins nexmark sqlgen lives
+.PHONY: conformance twins nexmark sqlgen lives harness-lives cluster-lives
 SRC_SLT := $(call sources_in,tests/harness) $(wildcard client/embedded/testing/harness_*.c) tests/lib/plain_store.c tests/lib/plain_sst.c
 SLT_WRAPS := weir_conn_source weir_conn_sink weir_caller_create $(addprefix weir_task_hosts_,create stop destroy are_canceled)
 $(BUILD)/weir-slt: $(call obj,$(SRC_SLT)) $(BUILD)/libjm.a $(BUILD)/libtm.a $(BUILD)/libproto.a $(BUILD)/libcommon.a
 	@echo LD $@
 	@$(CC) $(LDFLAGS_ALL) $(SLT_WRAPS:%=-Wl,--wrap=%) -o $@ $^ $(LIBS_TM) -lraft
 
-# `make conformance lives nexmark sqlgen chaos WIDE=32` runs their parallel jobs at that parallelism.
+# `make conformance harness-lives nexmark sqlgen chaos WIDE=32` runs their parallel jobs at that parallelism.
 export WEIR_SLT_WIDE = $(WIDE)
 export WEIR_CHAOS_PARALLELISM = $(WIDE)
 conformance: $(BUILD)/weir-slt ## SQL against its cases, with crashes and rescaling
@@ -162,11 +162,16 @@ QUERIES ?= 120
 sqlgen: $(BUILD)/weir-slt ## random queries against DuckDB: QUERIES=2000
 	@tests/sqlgen/run.sh --runner $< --seed $(SEED) --queries $(QUERIES) $(T)
 
-# Random lives of jobs, with crashes and releases, against DuckDB: `make lives LIVES=1..50000 JOBS=4`.
-LIVES ?= 1..300
+# Random lives of jobs: `make lives LIVES=1..500`, `make harness-lives LIVES=1..50000 JOBS=4`.
+LIVES ?=
 JOBS ?= 1
-lives: $(BUILD)/weir-slt ## random jobs with crashes and releases against DuckDB: LIVES=1..2000
-	@tests/sqlgen/run.sh --lives --runner $< --seeds $(LIVES) --jobs $(JOBS) $(T)
+lives: harness-lives cluster-lives ## both kinds of random lives: LIVES=1..500
+
+cluster-lives: all $(BUILD)/kafka-tool ## jobs and views on real daemons, with edits, scaling and expired input
+	python3 tests/sqlgen/cluster_lives.py $(or $(LIVES),1..50)
+
+harness-lives: $(BUILD)/weir-slt ## random jobs with crashes and releases against DuckDB
+	@tests/sqlgen/run.sh --lives --runner $< --seeds $(or $(LIVES),1..300) --jobs $(JOBS) $(T)
 
 ##@ Style and generated files
 # --- tidy: the rules of style that a program can check -----------------------------------------------------------------

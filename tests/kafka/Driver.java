@@ -15,6 +15,7 @@
  *                                       REPLICAS, such as 2,3, are brokers; they take turns to lead
  *   set TOPIC KEY=VALUE ...             changes these settings of the topic
  *   grow TOPIC PARTITIONS               adds partitions
+ *   expire TOPIC PARTITION OFFSET       deletes the records before that offset, as retention does
  *   describe TOPIC PARTITION            answers the leader, or -1, and the replicas that are in sync
  *   lead TOPIC PARTITION BROKER         makes that replica the leader
  *   quota CLIENT BYTES                  limits what a client id may fetch in a second
@@ -45,6 +46,7 @@ import org.apache.kafka.clients.admin.ConfigEntry;
 import org.apache.kafka.clients.admin.NewPartitionReassignment;
 import org.apache.kafka.clients.admin.NewPartitions;
 import org.apache.kafka.clients.admin.NewTopic;
+import org.apache.kafka.clients.admin.RecordsToDelete;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.clients.producer.RecordMetadata;
@@ -100,6 +102,7 @@ public final class Driver {
         case "create": create(words[1], Integer.parseInt(words[2]), words[3], settings(words, 4)); break;
         case "set": set(words[1], settings(words, 2)); break;
         case "grow": admin().createPartitions(Map.of(words[1], NewPartitions.increaseTo(Integer.parseInt(words[2])))).all().get(); break;
+        case "expire": admin().deleteRecords(Map.of(partition(words, 1), RecordsToDelete.beforeOffset(Long.parseLong(words[3])))).all().get(); break;
         case "describe": return describe(partition(words, 1));
         case "lead": lead(partition(words, 1), Integer.parseInt(words[3])); break;
         case "quota": quota(words[1], Double.parseDouble(words[2])); break;

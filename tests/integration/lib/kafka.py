@@ -1,6 +1,7 @@
 """A real Kafka broker for the tests: one for a whole run, started by the first test that asks for it; topics are of one test each."""
 
 import atexit
+import contextlib
 import os
 import pathlib
 import shutil
@@ -73,6 +74,13 @@ class Broker:
 
     def produce(self, topic, lines):
         self.tool("produce", topic, lines=lines)
+
+    def expire(self, topic, partition, before):
+        """Deletes the records before that offset, as retention does."""
+        from kafka_drivers import Driver  # that module imports this one
+
+        with contextlib.closing(Driver("java", self.servers)) as driver:
+            driver.order("expire", topic, partition, before)
 
     def close(self):
         self.run("kill")

@@ -1,0 +1,95 @@
+"""Runs random lives of jobs and materialized views on real daemons with Kafka (README.md).
+
+The lives of a *wave* share a cluster, and take each step at the same time. Once in each wave, a
+daemon is killed between a step and its comparison. A seed always belongs to the same wave.
+"""
+
+import argparse
+import collections
+import concurrent.futures
+import contextlib
+import itertools
+import pathlib
+import signal
+import sys
+import textwrap
+from collections.abc import Callable
+
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "integration/lib"))
+
+import kafka
+from cluster import Cluster
+from cluster_life import JobLife, Life, Topics, ViewLife
+
+WAVE = 50
+STEPS = 6
+SLOTS_PER_LIFE = 8
+OPTIONS = ("taskmanager.memory.size=8 gb", "history.interval=1 s")
+# Each must occur at least once per wave on average, in lives that have passed.
+REQUIRED = ("job: comment", "job: rewrite", "job: new column", "job: rollback", "job: named restart", "job: scale from 1 after a catalog change",
+            "job: autoscaled after a catalog change", "view: rewrite", "view: scale", "view: unchanged after expiry", "view: edited after expiry")
+
+
+def survivors(lives: list[Life], action: Callable[[Life], None]) -> list[Life]:
+    """Runs the action for all lives at once, and reports those that fail."""
+    with concurrent.futures.ThreadPoolExecutor(WAVE) as pool:
+        errors = [future.exception() for future in [pool.submit(action, life) for life in lives]]
+    for life, error in zip(lives, errors, strict=True):
+        if error is not None:
+            print(f"FAIL: the life of a {life.kind}; repeat it with: make cluster-lives LIVES={life.seed}")
+            print(textwrap.indent("\n".join([*life.log, f"{type(error).__name__}: {error}"]), "    "), flush=True)
+    return [life for life, error in zip(lives, errors, strict=True) if error is None]
+
+
+def kill_daemon(cluster: Cluster, wave: int) -> str:
+    if wave % 3 == 2:
+        cluster.jobmanager.kill()
+        cluster.start_jobmanager()
+        cluster.wait_registered(1)
+        return "JobManager"
+    cluster.taskmanagers[-1].kill()
+    cluster.start_taskmanager()
+    return "TaskManager"
+
+
+def run_wave(wave: int, seeds: list[int], topics: Topics) -> list[Life]:
+    with Cluster(slots=SLOTS_PER_LIFE * WAVE, checkpoints=True, options=OPTIONS) as cluster:
+        lives = [(JobLife if seed % 2 else ViewLife)(seed, cluster, topics) for seed in seeds]
+        lives = survivors(survivors(lives, Life.start), Life.compare)
+        for step in range(STEPS):
+            lives = survivors(lives, Life.step)
+            if step == (wave + 2) % (STEPS - 1):
+                killed = kill_daemon(cluster, wave)
+                for life in lives:
+                    life.log.append(f"--- the {killed} is killed")
+            lives = survivors(lives, Life.compare)
+    print(f"seeds {seeds[0]}..{seeds[-1]}: {len(lives)} of {len(seeds)} lives are right", flush=True)
+    return lives
+
+
+def parse_seeds(text: str) -> range:
+    first, _, last = text.partition("..")
+    return range(int(first), int(last or first) + 1)
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("seeds", type=parse_seeds, nargs="+", help="N, or FIRST..LAST")
+    seeds = sorted(set(itertools.chain(*parser.parse_args().seeds)))
+    passed: list[Life] = []
+    with contextlib.closing(kafka.Broker()) as broker, contextlib.closing(Topics(broker)) as topics:
+        for wave, members in itertools.groupby(seeds, lambda seed: (seed - 1) // WAVE):
+            passed += run_wave(wave, list(members), topics)
+    tally: collections.Counter[str] = sum((life.tally for life in passed), collections.Counter())
+    print(*(f"{count:6}  {event}" for event, count in sorted(tally.items())), sep="\n")
+    rare = [event for event in REQUIRED if tally[event] < len(seeds) // WAVE]
+    for event in rare:
+        print(f"FAIL: `{event}` occurred only {tally[event]} times in {len(seeds)} lives")
+    failed = len(seeds) - len(passed) + len(rare)
+    print(f"{len(passed)} passed, {failed} failed, 0 skipped")
+    return 1 if failed or not passed else 0
+
+
+if __name__ == "__main__":
+    signal.signal(signal.SIGTERM, signal.default_int_handler)
+    sys.exit(main())

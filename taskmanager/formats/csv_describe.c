@@ -1,5 +1,5 @@
 /*
- * The steps are: the encoding, the delimiter, the titles, the header, and then the types
+ * The steps are: the encoding, comments, the delimiter, the titles, the header, and then the types
  * (csv_columns.h). The first sample decides all but the first and the last of them.
  */
 #include "taskmanager/formats/csv_describe.h"
@@ -193,6 +193,59 @@ static void find_delimiter(struct recogniser *r)
 
 /* --- titles and the header ---------------------------------------------------------------------- */
 
+static void warn_of_title(struct recogniser *r, uint32_t skipped_lines, struct weir_slice title)
+{
+    weir__findings_warn(r->findings, "%s: the table is read from line %u on, and %s above it is left out; csv.skip-lines decides", r->path,
+                        skipped_lines + 1, weir__findings_show(r->findings, title));
+}
+
+/* A lone # is a usual name for a column of row numbers. */
+static bool may_be_comment(struct weir_slice line, int32_t delimiter)
+{
+    return line.len > 0 && line.data[0] == '#' && (line.len == 1 || line.data[1] != delimiter);
+}
+
+/* Skips the comments above a clear header, whatever delimiters they contain. This does not enable
+ * csv.allow-comments, which would also drop each row whose first value begins with #. */
+static void skip_leading_comments(struct recogniser *r)
+{
+    enum { JUDGED_ROWS = 100 };
+    if (is_given(r, "csv.skip-lines") || is_given(r, "csv.allow-comments")) {
+        return;
+    }
+    struct weir_csv_options csv = r->csv;
+    struct weir_csv_sheet top = weir__csv_sheet_read(&csv, &r->samples[0], 1, r->findings->scratch);
+    if (top.nrows == 0 || top.rows[0].text.data[0] != '#') {
+        return;
+    }
+    csv.comments = true;
+    if (!is_given(r, "csv.field-delimiter")) {
+        csv.delimiter = weir__csv_sheet_find_delimiter(csv, &r->samples[0]);
+    }
+    struct weir_csv_sheet rest = weir__csv_sheet_read(&csv, &r->samples[0], JUDGED_ROWS, r->findings->scratch);
+    if (rest.nrows > 0 && may_be_comment(top.rows[0].text, csv.delimiter) && weir__csv_sheet_judge_first_row(&rest) == WEIR_FIRST_IS_HEADER) {
+        r->csv.skipped_lines = rest.rows[0].line;
+        warn_of_title(r, rest.rows[0].line, top.rows[0].text);
+    }
+}
+
+/* If all rows begin with #, they are values such as colours. */
+static void warn_of_comments(struct recogniser *r)
+{
+    const struct weir_csv_row *first = NULL;
+    uint32_t count = 0;
+    for (uint32_t i = r->first.nrows; i-- > 0;) {
+        if (may_be_comment(r->first.rows[i].text, r->csv.delimiter)) {
+            first = &r->first.rows[i];
+            count++;
+        }
+    }
+    if (first != NULL && count + 1 < r->first.nrows && !is_given(r, "csv.allow-comments")) {
+        weir__findings_warn(r->findings, "%s: line %u, %s, is read as part of the table; if it is a comment, set 'csv.allow-comments' = 'true'",
+                            r->path, first->line + 1, weir__findings_show(r->findings, first->text));
+    }
+}
+
 static enum weir_rc find_start(struct recogniser *r, struct weir_error *err)
 {
     struct weir_csv_sheet sheet = weir__csv_sheet_read(&r->csv, &r->samples[0], ROWS_MAX, r->findings->scratch);
@@ -215,8 +268,7 @@ static enum weir_rc find_start(struct recogniser *r, struct weir_error *err)
         }
     }
     if (titles > 0) {
-        weir__findings_warn(r->findings, "%s: the table is read from line %u on, and %s above it is left out; csv.skip-lines decides",
-                            r->path, start->line + 1, weir__findings_show(r->findings, sheet.rows[0].text));
+        warn_of_title(r, start->line, sheet.rows[0].text);
     }
     if (start->line > 0 && !is_given(r, "csv.skip-lines")) {
         r->csv.skipped_lines = start->line;
@@ -467,10 +519,12 @@ enum weir_rc weir__csv_describe(struct weir_findings *findings, struct weir_erro
     if (read_given_options(&r, err) != WEIR_OK || find_encoding(&r, err) != WEIR_OK || convert_samples(&r, err) != WEIR_OK) {
         return err->rc;
     }
+    skip_leading_comments(&r);
     find_delimiter(&r);
     if (find_start(&r, err) != WEIR_OK || find_header(&r, err) != WEIR_OK || find_names(&r, err) != WEIR_OK) {
         return err->rc;
     }
+    warn_of_comments(&r);
     find_short_rows(&r);
     struct weir_csv_sheets further = {0};
     if (weir__csv_scan(findings, &r.csv, &further, err) != WEIR_OK) {

@@ -236,16 +236,13 @@ static bool bind_array(struct binder *binder, struct weir_arrow_array *array)
     return is_valid;
 }
 
-enum weir_rc weir__arrow_bind(struct weir_arrow_array *root, struct weir_flatbuf *flat, size_t header, struct weir_slice body,
+enum weir_rc weir__arrow_bind(struct weir_arrow_array *root, struct weir_flatbuf *flat, size_t header, struct weir_arrow_body body,
                               struct weir_error *err)
 {
-    if (weir__flatbuf_object(flat, header, ARROW_BATCH_COMPRESSION) != 0) {
-        return weir_error_set(err, WEIR_UNSUPPORTED, "the Arrow file is compressed; write it without compression, or as Parquet");
-    }
     struct binder binder = {.nodes = weir_reader(weir__flatbuf_vector(flat, header, ARROW_BATCH_NODES, ARROW_PAIR_BYTES)),
-                            .buffers = weir_reader(weir__flatbuf_vector(flat, header, ARROW_BATCH_BUFFERS, ARROW_PAIR_BYTES)),
+                            .buffers = weir_reader(body.buffers),
                             .view_counts = weir_reader(weir__flatbuf_vector(flat, header, ARROW_BATCH_VIEW_BUFFERS, 8)),
-                            .body = body};
+                            .body = body.bytes};
     root->length = weir__flatbuf_number(flat, header, ARROW_BATCH_ROWS, 8, 0);
     bool is_valid = true;
     for (uint32_t i = 0; is_valid && i < root->nchildren; i++) {

@@ -35,8 +35,14 @@ struct weir_arrow_array {
 enum weir_rc weir__arrow_read_schema(struct weir_flatbuf *flat, size_t header, struct weir_arena *arena, struct weir_arrow_array *out_root,
                                      struct weir_error *err) WEIR_CHECKED;
 
-/* CORRUPT, UNSUPPORTED. */
-enum weir_rc weir__arrow_bind(struct weir_arrow_array *root, struct weir_flatbuf *flat, size_t header, struct weir_slice body,
+/* The data of a batch. */
+struct weir_arrow_body {
+    struct weir_slice bytes;
+    struct weir_slice buffers; /* the unchecked offset and size in `bytes` of each buffer */
+};
+
+/* The body must not be compressed. CORRUPT. */
+enum weir_rc weir__arrow_bind(struct weir_arrow_array *root, struct weir_flatbuf *flat, size_t header, struct weir_arrow_body body,
                               struct weir_error *err) WEIR_CHECKED;
 
 #endif

@@ -1,23 +1,30 @@
 /*
- * The format "arrow": files with an Arrow IPC stream. Arrow's file format wraps such a stream, so it
- * is read too. A batch belongs to the range in which its message begins.
+ * The format "arrow": Arrow IPC streams and files. A stream is read message by message. A file is read
+ * through its footer, because some writers, such as Polars, put no valid stream in front of it. A
+ * batch belongs to the range in which its message begins.
  */
 #include "common/data/type_parts.h"
 #include "taskmanager/formats/arrow/arrow_decode.h"
+#include "taskmanager/formats/arrow/arrow_decompress.h"
 #include "taskmanager/formats/arrow/arrow_numbers.h"
 #include "taskmanager/formats/bulk_format.h"
 
 #include <inttypes.h>
 
-enum { HEADER_BYTES_MAX = 16 << 20 };
+enum { HEADER_BYTES_MAX = 16 << 20, MAGIC_BYTES = 6 };
+
+static const char magic[] = "ARROW1"; /* begins and ends a file */
 
 struct arrow_reader {
     struct weir_bulk_file file;
     struct weir_bulk_range range;
     uint64_t file_bytes;
     uint64_t next_offset; /* of the next message */
-    struct weir_buf header, body;
-    uint64_t charged_bytes;
+    bool has_footer;
+    struct weir_slice blocks; /* the footer's entries for the batches that are still to be read */
+    struct weir_buf header, body, decompressed;
+    uint64_t body_charge_bytes, decompressed_charge_bytes;
+    uint64_t batch_bytes; /* of the current batch, uncompressed */
     struct weir_arena *arena;
     struct weir_type_scope *types;
     struct weir_arrow_array root;
@@ -76,13 +83,41 @@ static enum weir_rc read_message(struct arrow_reader *reader, uint64_t kind, str
     return WEIR_OK;
 }
 
+static enum weir_rc read_footer(struct arrow_reader *reader, struct weir_error *err)
+{
+    enum { TRAILER_BYTES = 4 + MAGIC_BYTES };
+    uint64_t end = reader->file_bytes > TRAILER_BYTES ? reader->file_bytes - TRAILER_BYTES : 0;
+    if (read_bytes(reader, end, TRAILER_BYTES, &reader->header, err) != WEIR_OK) {
+        return err->rc;
+    }
+    uint32_t bytes = weir_le_get_u32(reader->header.data);
+    if (memcmp(reader->header.data + 4, magic, MAGIC_BYTES) != 0 || bytes > end) {
+        return weir_error_set(err, WEIR_CORRUPT, "the Arrow file has no footer; it is truncated, or its writer has not closed it");
+    }
+    if (bytes > HEADER_BYTES_MAX) {
+        return weir_error_set(err, WEIR_LIMIT, "the footer of the Arrow file exceeds %d MiB; write larger batches", HEADER_BYTES_MAX >> 20);
+    }
+    if (read_bytes(reader, end - bytes, bytes, &reader->header, err) != WEIR_OK) {
+        return err->rc;
+    }
+    struct weir_flatbuf flat = {.bytes = weir_buf_slice(&reader->header)};
+    size_t footer = weir__flatbuf_follow(&flat, 0);
+    size_t schema = weir__flatbuf_object(&flat, footer, ARROW_FOOTER_SCHEMA);
+    flat.failed |= schema == 0;
+    reader->blocks = weir_arena_slice(reader->arena, weir__flatbuf_vector(&flat, footer, ARROW_FOOTER_BATCHES, ARROW_BLOCK_BYTES));
+    return weir__arrow_read_schema(&flat, schema, reader->arena, &reader->root, err);
+}
+
 static enum weir_rc read_schema(struct arrow_reader *reader, struct weir_error *err)
 {
     if (weir_fs_size(reader->file.file, &reader->file_bytes, err) != WEIR_OK ||
         read_bytes(reader, 0, ARROW_PREFIX_BYTES, &reader->header, err) != WEIR_OK) {
         return err->rc;
     }
-    reader->next_offset = memcmp(reader->header.data, "ARROW1", strlen("ARROW1")) == 0 ? ARROW_PREFIX_BYTES : 0;
+    reader->has_footer = memcmp(reader->header.data, magic, MAGIC_BYTES) == 0;
+    if (reader->has_footer) {
+        return read_footer(reader, err);
+    }
     struct message message = {0};
     enum weir_rc rc = read_message(reader, ARROW_HEADER_SCHEMA, &message, err);
     if (rc != WEIR_OK) {
@@ -117,10 +152,11 @@ static enum weir_rc match_columns(struct arrow_reader *reader, struct weir_error
 static void reader_destroy(struct weir_bulk_reader *base)
 {
     struct arrow_reader *reader = (struct arrow_reader *)base;
-    weir_mem_uncharge(reader->file.mem, reader->charged_bytes);
+    weir_mem_uncharge(reader->file.mem, reader->body_charge_bytes + reader->decompressed_charge_bytes);
     weir__arrow_decoder_fini(&reader->decoder);
     weir_buf_fini(&reader->header);
     weir_buf_fini(&reader->body);
+    weir_buf_fini(&reader->decompressed);
     weir_type_scope_destroy(reader->types);
     weir_arena_destroy(reader->arena);
     weir_free(reader);
@@ -146,12 +182,70 @@ static enum weir_rc reader_create(struct weir_bulk_file file, struct weir_bulk_r
     return WEIR_OK;
 }
 
+/* END: the range has no further batch. */
+static enum weir_rc read_batch_header(struct arrow_reader *reader, struct message *message, struct weir_error *err)
+{
+    if (!reader->has_footer) {
+        return reader->next_offset < reader->range.end ? read_message(reader, ARROW_HEADER_BATCH, message, err) : WEIR_END;
+    }
+    if (reader->blocks.len == 0) {
+        return WEIR_END;
+    }
+    uint64_t offset = weir_le_get_u64(reader->blocks.data);
+    bool is_in_order = offset >= reader->next_offset && offset < reader->file_bytes;
+    if (is_in_order && offset >= reader->range.end) {
+        return WEIR_END;
+    }
+    reader->next_offset = offset;
+    reader->blocks = weir_slice(reader->blocks.data + ARROW_BLOCK_BYTES, reader->blocks.len - ARROW_BLOCK_BYTES);
+    enum weir_rc rc = is_in_order ? read_message(reader, ARROW_HEADER_BATCH, message, err) : WEIR_END;
+    if (rc == WEIR_END) {
+        return weir_error_set(err, WEIR_CORRUPT, "the Arrow footer lists a batch at byte %" PRIu64 " that is missing or out of order", offset);
+    }
+    return rc;
+}
+
+/* Raises a buffer's charge to `bytes`. Buffers never shrink. */
+static enum weir_rc raise_charge(struct weir_mem *mem, uint64_t *charge_bytes, uint64_t bytes, struct weir_error *err)
+{
+    if (bytes <= *charge_bytes) {
+        return WEIR_OK;
+    }
+    if (!weir_mem_try_charge(mem, bytes - *charge_bytes)) {
+        return weir_error_set(err, WEIR_LIMIT,
+                              "an Arrow batch of %" PRIu64 " bytes does not fit in memory; write smaller batches, or raise taskmanager.memory.size", bytes);
+    }
+    *charge_bytes = bytes;
+    return WEIR_OK;
+}
+
+static enum weir_rc load_body(struct arrow_reader *reader, struct message *message, struct weir_error *err)
+{
+    if (raise_charge(reader->file.mem, &reader->body_charge_bytes, message->body_bytes, err) != WEIR_OK ||
+        read_bytes(reader, reader->next_offset - message->body_bytes, message->body_bytes, &reader->body, err) != WEIR_OK) {
+        return err->rc;
+    }
+    struct weir_arrow_body body = {.bytes = weir_buf_slice(&reader->body),
+                                   .buffers = weir__flatbuf_vector(&message->flat, message->header, ARROW_BATCH_BUFFERS, ARROW_PAIR_BYTES)};
+    size_t compression = weir__flatbuf_object(&message->flat, message->header, ARROW_BATCH_COMPRESSION);
+    if (compression != 0) {
+        uint64_t bytes = 0;
+        if (weir__arrow_decompressed_bytes(body, &bytes, err) != WEIR_OK ||
+            raise_charge(reader->file.mem, &reader->decompressed_charge_bytes, bytes, err) != WEIR_OK ||
+            weir__arrow_decompress(&message->flat, compression, &body, weir_buf_reserve(&reader->decompressed, bytes + 1), err) != WEIR_OK) {
+            return err->rc;
+        }
+    }
+    reader->batch_bytes = body.bytes.len;
+    return weir__arrow_bind(&reader->root, &message->flat, message->header, body, err);
+}
+
 /* Loads the batch that has the next row. END. */
 static enum weir_rc load_batch(struct arrow_reader *reader, struct weir_error *err)
 {
     struct message message = {0};
     while (reader->row >= reader->batch_end) {
-        enum weir_rc rc = reader->next_offset < reader->range.end ? read_message(reader, ARROW_HEADER_BATCH, &message, err) : WEIR_END;
+        enum weir_rc rc = read_batch_header(reader, &message, err);
         if (rc != WEIR_OK) {
             return rc;
         }
@@ -165,20 +259,8 @@ static enum weir_rc load_batch(struct arrow_reader *reader, struct weir_error *e
             reader->row = reader->batch_end;
         }
     }
-    if (message.body_bytes > reader->charged_bytes) {
-        if (!weir_mem_try_charge(reader->file.mem, message.body_bytes - reader->charged_bytes)) {
-            return weir_error_set(err, WEIR_LIMIT,
-                                  "an Arrow batch of %" PRIu64
-                                  " bytes does not fit in memory; write smaller batches, or raise taskmanager.memory.size",
-                                  message.body_bytes);
-        }
-        reader->charged_bytes = message.body_bytes;
-    }
-    if (read_bytes(reader, reader->next_offset - message.body_bytes, message.body_bytes, &reader->body, err) != WEIR_OK) {
-        return err->rc;
-    }
     reader->is_cautious = false;
-    return weir__arrow_bind(&reader->root, &message.flat, message.header, weir_buf_slice(&reader->body), err);
+    return load_body(reader, &message, err);
 }
 
 /* DATA: the rows before a bad one were added, and the bad one was skipped. */
@@ -209,7 +291,7 @@ static enum weir_rc read_rows(struct weir_bulk_reader *base, struct weir_batch_b
     struct arrow_reader *reader = (struct arrow_reader *)base;
     enum weir_rc rc = reader->row < reader->batch_end ? WEIR_OK : load_batch(reader, err);
     for (bool has_room = true; rc == WEIR_OK && has_room && reader->row < reader->batch_end;) {
-        uint64_t count = reader->is_cautious ? 1 : WEIR_BATCH_BYTES_MAX * reader->root.length / (reader->body.len + 1) + 1;
+        uint64_t count = reader->is_cautious ? 1 : WEIR_BATCH_BYTES_MAX * reader->root.length / (reader->batch_bytes + 1) + 1;
         const uint64_t limits[] = {STEP_ROWS_MAX, reader->batch_end - reader->row, builder->nrows_max - builder->nrows};
         for (size_t i = 0; i < sizeof(limits) / sizeof(limits[0]); i++) {
             count = limits[i] < count ? limits[i] : count;

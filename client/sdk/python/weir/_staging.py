@@ -94,12 +94,30 @@ def _has_extension(pa: Any, of: Any) -> bool:
     return isinstance(of, pa.BaseExtensionType) or any(_has_extension(pa, part) for part in parts)
 
 
+def _staged_field(pa: Any, field: Any) -> Any:
+    """Replaces dictionaries, which the engine does not read, and views, whose every slice would be written with all the strings."""
+    of = field.type
+    if pa.types.is_dictionary(of):
+        return _staged_field(pa, field.with_type(of.value_type))
+    if pa.types.is_struct(of):
+        of = pa.struct([_staged_field(pa, part) for part in of])
+    elif pa.types.is_map(of):
+        of = pa.map_(_staged_field(pa, of.key_field), _staged_field(pa, of.item_field), of.keys_sorted)
+    elif pa.types.is_large_list(of):
+        of = pa.large_list(_staged_field(pa, of.value_field))
+    elif pa.types.is_list(of) or pa.types.is_fixed_size_list(of):
+        of = pa.list_(_staged_field(pa, of.value_field), getattr(of, "list_size", -1))
+    elif str(of) in ("string_view", "binary_view") and int(pa.__version__.partition(".")[0]) >= 18:  # older ones cannot cast views
+        of = pa.large_string() if of == pa.string_view() else pa.large_binary()
+    return field.with_type(of)
+
+
 def _write_pyarrow(pa: Any, data: Any, file: IO[bytes]) -> None:
     reader = pa.RecordBatchReader.from_stream(data)
     for field in reader.schema:
         if _has_extension(pa, field.type):
             raise _refuse_column(field.name, field.type)
-    schema = pa.schema([field.with_type(field.type.value_type) if pa.types.is_dictionary(field.type) else field for field in reader.schema])
+    schema = pa.schema([_staged_field(pa, field) for field in reader.schema])
     with pa.ipc.new_stream(file, schema) as writer:
         for batch in reader:
             try:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import dataclasses
 import functools
 import importlib
+import io
 import itertools
 import pathlib
 import threading
@@ -14,6 +15,7 @@ from decimal import Decimal
 from typing import Any
 
 import weir
+from weir import _staging
 
 pa, pd, pl, pytest = map(importlib.import_module, ["pyarrow", "pandas", "polars", "pytest"])
 
@@ -96,15 +98,40 @@ def test_arrow_files(tmp_path: pathlib.Path, monkeypatch: Any) -> None:
         with pa.ipc.new_file(f"{name}.arrow", table.schema, options=pa.ipc.IpcWriteOptions(compression=compression)) as writer:
             writer.write_table(table, 10_000)
     (tmp_path / "cut.arrow").write_bytes((tmp_path / "plain.arrow").read_bytes()[:100_000])
+    (tmp_path / "damaged.arrow").write_bytes((tmp_path / "packed.arrow").read_bytes().replace(b"\x28\xb5\x2f\xfd", b"junk"))
     weir.sql("SET 'parallelism.default' = '3'; CREATE TABLE small (n SMALLINT) WITH ('connector' = 'filesystem', 'format' = 'arrow', 'path' = 'plain.arrow')")
-    assert tuples(weir.sql("SELECT COUNT(*), SUM(n) FROM 'plain.arrow'")) == [(400_000, sum(range(400_000)))]
+    for name in ("plain", "packed"):
+        assert tuples(weir.sql(f"SELECT COUNT(*), SUM(n) FROM '{name}.arrow'")) == [(400_000, sum(range(400_000)))]
     assert tuples(weir.sql("SELECT COUNT(*), SUM(n) FROM t", t=pa.concat_tables([table] * 22))) == [(8_800_000, 22 * sum(range(400_000)))]  # several splits
     with pytest.warns(UserWarning, match="digits"):
         weir.sql("SELECT MAX(ts) FROM 'plain.arrow'").wait()
-    for statement, message in [("SELECT * FROM 'packed.arrow'", "compressed"), ("SELECT * FROM 'cut.arrow'", "truncated"),
+    for statement, message in [("SELECT * FROM 'damaged.arrow'", "compressed buffer.*damaged"), ("SELECT * FROM 'cut.arrow'", "truncated"),
                                ("SELECT * FROM small", "row 32769.*out of the range"), ("INSERT INTO small SELECT * FROM small", "only be read")]:
         with pytest.raises(weir.Error, match=message):
             weir.sql(statement).wait()
+
+
+def test_arrow_files_of_dataframes(tmp_path: pathlib.Path) -> None:
+    columns: dict[str, list[Any]] = {"n": list(range(5000)), "s": [f"the item with the number {n}" if n % 7 else None for n in range(5000)]}
+    pd.DataFrame(columns).to_feather(tmp_path / "pandas.feather")
+    pl.DataFrame(columns).write_ipc_stream(tmp_path / "stream.arrow", compression="lz4")
+    for compression in ("uncompressed", "lz4", "zstd"):
+        pl.DataFrame(columns).write_ipc(tmp_path / f"{compression}.arrow", compression=compression)
+    for path in tmp_path.iterdir():
+        assert tuples(weir.sql(f"SELECT * FROM '{path}' ORDER BY n")) == list(zip(*columns.values())), path
+    pl.DataFrame(columns).clear().write_ipc(tmp_path / "empty.arrow")
+    assert tuples(weir.sql(f"SELECT n FROM '{tmp_path}/empty.arrow'")) == []
+
+
+def test_string_views_are_staged_once() -> None:
+    views = pa.array([f"{n:0100}" for n in range(70_000)], pa.string_view())
+    offsets = pa.array(range(len(views) + 1), pa.int32())
+    for column in (views, pa.ListArray.from_arrays(offsets, views), pa.StructArray.from_arrays([views], ["s"]),
+                   pa.FixedSizeListArray.from_arrays(views, 1), pa.MapArray.from_arrays(offsets, offsets[1:], views)):
+        file = io.BytesIO()
+        _staging._write(pa.table({"c": column}), file)
+        assert file.tell() < 130 * len(views), column.type
+        assert pa.ipc.open_stream(file.getvalue()).read_all()["c"][-1].as_py() == column[-1].as_py()
 
 
 def test_an_endless_result_streams_until_the_loop_is_left() -> None:

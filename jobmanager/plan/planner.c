@@ -1,6 +1,7 @@
 #include "jobmanager/plan/planner.h"
 
 #include "common/base/assert.h"
+#include "common/base/level.h"
 
 _Static_assert(WEIR_RULES_COUNT <= 32, "rules_off has a bit for each rule");
 
@@ -79,4 +80,21 @@ bool weir_planner_may_reshape(struct weir_planner *planner, enum weir_rule rule,
     }
     reshaping->wanted[rule] |= UINT64_C(1) << place;
     return (reshaping->denied[rule] >> place & 1) == 0;
+}
+
+/* Until the upgrade is complete, an older JobManager may have to plan the job's next release. */
+bool weir_planner_may_correct(struct weir_planner *planner, struct weir_expr_pos pos, const char *fault)
+{
+    struct weir_corrections *corrections = planner->options.corrections;
+    if (corrections == NULL) {
+        return true;
+    }
+    if (!corrections->are_off && weir_planner_has_level(planner, WEIR_LEVEL_0_15)) {
+        corrections->were_applied = true;
+        return true;
+    }
+    weir_sql_problem(corrections->notices, pos, "%s. This fault of Weir 0.14 remains because %s", fault,
+                     corrections->are_off ? "the job's state depends on it; to correct it, start the job from scratch, which loses that state"
+                                          : "the cluster's upgrade to 0.15.0 is not complete");
+    return false;
 }

@@ -44,6 +44,14 @@ struct weir_size_oracle {
 struct weir_config;
 
 /* plan_options.h fills this from a configuration. Apart from `settings`, zeros are the defaults. */
+/* A correction fixes a result that release 0.14.2 got wrong, by a plan that may need other state. A
+ * script is planned without corrections if only that plan fits the state of its earlier job. */
+struct weir_corrections {
+    bool are_off;
+    bool were_applied;
+    struct weir_sql_problems *notices;
+};
+
 struct weir_plan_options {
     struct weir_job_settings settings;
     struct weir_expr_options exprs;    /* set by a SQL session */
@@ -54,6 +62,7 @@ struct weir_plan_options {
     bool gets_state;                   /* set by a SQL session: the job may be given a savepoint after planning */
     const struct weir_jobgraph *earlier; /* set by a SQL session: the job whose state is restored, or NULL */
     struct weir_sql_problems *notices; /* set by a SQL session; may be NULL */
+    struct weir_corrections *corrections; /* set by a SQL session; NULL: all apply */
     uint32_t distinct_buckets;         /* set by a SQL session: table.optimizer.distinct-agg.split.*; 0: no split */
     enum weir_runtime_mode mode;       /* execution.runtime-mode */
     int64_t state_ttl_ms;              /* table.exec.state.ttl; 0: for ever */
@@ -125,6 +134,9 @@ static inline bool weir_planner_uses(const struct weir_planner *planner, enum we
 
 /* A rule asks this before it changes the shape of an operator's state. */
 bool weir_planner_may_reshape(struct weir_planner *planner, enum weir_rule rule, struct weir_expr_pos pos);
+
+/* The binder or a rule asks this before a correction. If the answer is no, a notice reports `fault`. */
+bool weir_planner_may_correct(struct weir_planner *planner, struct weir_expr_pos pos, const char *fault);
 
 /* Whether the plan may use what came with this level. Without settings.level, all may be used. */
 static inline bool weir_planner_has_level(const struct weir_planner *planner, uint32_t level)

@@ -48,6 +48,7 @@ struct weir_planner *weir__session_planner(struct weir_sql_session *session)
     }
     options.exprs.database = session->database.name;
     options.sizes = (struct weir_size_oracle){weir_sql_questions_ask_size, &session->questions};
+    options.corrections = session->corrections;
     options.has_functions = session->functions.count > 0;
     if (options.has_functions && options.exprs.zone != NULL) { /* hosts find the time zone there */
         struct weir_given_setting *given = weir_arena_alloc(session->arena, (options.settings.ngiven + 1) * sizeof(*given));

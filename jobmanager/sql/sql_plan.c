@@ -2,9 +2,11 @@
 
 #include "common/base/assert.h"
 #include "common/base/clock.h"
+#include "common/base/level.h"
 #include "common/base/text.h"
 #include "common/catalog/changelog_table.h"
 #include "common/data/type_parts.h"
+#include "common/layout/state_match.h"
 #include "common/sql/sql_script.h"
 #include "jobmanager/sql/database_copy.h"
 #include "jobmanager/sql/ddl.h"
@@ -289,7 +291,7 @@ static bool open_catalog(struct weir_sql_session *session, const struct weir_sql
     return true;
 }
 
-static void plan_script(struct weir_sql_plan *plan, const struct weir_sql_request *request)
+static void plan_script(struct weir_sql_plan *plan, const struct weir_sql_request *request, struct weir_corrections *corrections)
 {
     struct weir_table_context context = {.owner = plan->owner, .problems = &plan->problems, .notices = &plan->notices,
                                          .local = weir_config_local_mode(request->defaults), .lists_all = request->lists_all};
@@ -305,6 +307,8 @@ static void plan_script(struct weir_sql_plan *plan, const struct weir_sql_reques
     session.reads_only_views = session.questions.are_forbidden = request->reads_only_views;
     session.code_files = request->files;
     session.earlier = request->earlier;
+    session.corrections = corrections;
+    corrections->notices = &plan->notices;
     session.running_copy = request->running_copy;
     if (restore_session(plan, &session) && open_catalog(&session, request)) {
         struct weir_sql_statements statements = weir_sql_script_parse(plan->problems.text, session.arena, &plan->problems);
@@ -340,7 +344,7 @@ static void plan_script(struct weir_sql_plan *plan, const struct weir_sql_reques
     weir__session_fini(&session);
 }
 
-struct weir_sql_plan *weir_sql_plan_create(const struct weir_sql_request *request)
+static struct weir_sql_plan *create_plan(const struct weir_sql_request *request, struct weir_corrections *corrections)
 {
     weir_assert(request->defaults != NULL);
     struct weir_buf text = {0};
@@ -366,10 +370,50 @@ struct weir_sql_plan *weir_sql_plan_create(const struct weir_sql_request *reques
                          WEIR_PARALLELISM_MAX);
     } else {
         owner->types = weir_type_scope_begin();
-        plan_script(plan, request);
+        plan_script(plan, request, corrections);
         weir_type_scope_end(owner->types);
     }
     return plan;
+}
+
+/* How badly the script's closest job fits the earlier job's state: 0 if no state is lost or starts
+ * empty, and UINT64_MAX if there is no job. Lost state weighs most. */
+static uint64_t state_mismatch(const struct weir_sql_plan *plan, const struct weir_jobgraph *earlier)
+{
+    uint64_t least = UINT64_MAX;
+    for (uint32_t i = 0; i < plan->nresults; i++) {
+        if (plan->results[i].graph == NULL) {
+            continue;
+        }
+        struct weir_arena *arena = weir_arena_create(0);
+        struct weir_state_match match = weir_state_match(earlier, plan->results[i].graph, arena);
+        uint64_t mismatch = 0;
+        for (uint32_t k = 0; k < match.count; k++) {
+            mismatch += match.items[k].fate == WEIR_FATE_LOST ? UINT64_C(1) << 32 : match.items[k].fate == WEIR_FATE_NEW;
+        }
+        weir_arena_destroy(arena);
+        least = mismatch < least ? mismatch : least;
+    }
+    return least;
+}
+
+struct weir_sql_plan *weir_sql_plan_create(const struct weir_sql_request *request)
+{
+    const struct weir_jobgraph *earlier = request->earlier;
+    struct weir_corrections corrections = {0};
+    struct weir_sql_plan *corrected = create_plan(request, &corrections);
+    /* A refusal stands unless the earlier job predates it, since an edit may have added the refused construct. */
+    if (!corrections.were_applied || earlier == NULL || (corrected->problems.count > 0 && earlier->settings.level >= WEIR_LEVEL_0_15)) {
+        return corrected;
+    }
+    uint64_t mismatch = state_mismatch(corrected, earlier);
+    if (mismatch == 0) {
+        return corrected;
+    }
+    struct weir_sql_plan *uncorrected = create_plan(request, &(struct weir_corrections){.are_off = true});
+    bool fits_better = state_mismatch(uncorrected, earlier) < mismatch;
+    weir_sql_plan_destroy(fits_better ? corrected : uncorrected);
+    return fits_better ? uncorrected : corrected;
 }
 
 void weir_sql_plan_destroy(struct weir_sql_plan *plan)

@@ -235,19 +235,66 @@ static bool find_in(const struct weir_scope *scope, const struct weir_expr *name
     return match.has_table;
 }
 
+/* Whether the name begins with a table of the scope. With `needs_column`, one of that table's columns,
+ * or a field of one, must follow. */
+static bool begins_with_table(const struct weir_scope *scope, const struct weir_expr *name, bool needs_column)
+{
+    for (; qualifier_of(name) != NULL; name = qualifier_of(name)) {
+        for (uint32_t i = 0; i < scope->from.ncolumns; i++) {
+            const struct weir_scope_column *column = &scope->from.columns[i];
+            if (weir__scope_qualifies(qualifier_of(name), column) &&
+                (!needs_column || strcmp(column->name, name->name) == 0 || has_field(column, name->name))) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+static bool begins_with_column(const struct weir_scope *scope, const struct weir_expr *name)
+{
+    while (qualifier_of(name) != NULL) {
+        name = qualifier_of(name);
+    }
+    for (uint32_t i = 0; i < scope->from.ncolumns; i++) {
+        if (strcmp(scope->from.columns[i].name, name->name) == 0 || has_field(&scope->from.columns[i], name->name)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* In `a.b`, the closest table `a` comes before a column `a` of any scope inside it. */
+static const struct weir_scope *first_scope_to_search(const struct weir_scope *scope, const struct weir_expr *name)
+{
+    weir_assert(scope != NULL);
+    bool is_hidden = false;
+    for (const struct weir_scope *at = scope; qualifier_of(name) != NULL && at != NULL && !at->from.incomplete; at = at->outer) {
+        if (begins_with_table(at, name, false)) {
+            bool skips = is_hidden && begins_with_table(at, name, true) &&
+                         weir_planner_may_correct(scope->binding->planner, name->pos, "a column hides the outer table of the same name");
+            return skips ? at : scope;
+        }
+        is_hidden = is_hidden || begins_with_column(at, name);
+    }
+    return scope;
+}
+
 const struct weir_expr *weir__scope_resolve(const struct weir_scope *scope, const struct weir_expr *name,
                                             bool before_dot)
 {
     weir_assert(weir__is_name(name));
     const struct weir_expr *value = NULL;
-    if (find_alias(scope, name, &value) || find_in(scope, name, &value)) {
+    if (find_alias(scope, name, &value)) {
         return value;
     }
-    for (const struct weir_scope *at = scope->outer; at != NULL; at = at->outer) {
+    const struct weir_scope *at = first_scope_to_search(scope, name);
+    do {
         if (find_in(at, name, &value)) {
-            return weir__scope_regroup(at, value);
+            return at == scope ? value : weir__scope_regroup(at, value);
         }
-    }
+        at = at->outer;
+    } while (at != NULL);
     if (name->kind == WEIR_EXPR_COLUMN && !before_dot && strcasecmp(name->name, "PI") == 0) {
         return weir_bound_call(scope->binding->planner, "PI", (struct weir_exprs){0}, name->pos);
     }

@@ -1,6 +1,6 @@
 /*
  * A scope says what names mean at one place of a query. Scopes form a chain from a subquery outwards,
- * and the first one that knows a name decides.
+ * and the first one that knows a name decides. Only a table can hide an outer table.
  */
 #ifndef WEIR_JOBMANAGER_SQL_SCOPE_H
 #define WEIR_JOBMANAGER_SQL_SCOPE_H

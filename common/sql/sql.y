@@ -481,7 +481,8 @@ join_kind: %empty { $$ = WEIR_SQL_JOIN_INNER; }
 outer: %empty | OUTER;
 
 table_ref: table_source
-    | table_source as IDENT column_names { $$ = $1; $$->alias = $IDENT; $$->columns = $column_names; }
+    | table_source as IDENT column_names
+        { $$ = $1; $$->alias = $IDENT; $$->columns = $column_names; $$->alias_is_join_word = weir__sql_is_join_word(state, @IDENT.first); }
     | "(" join ")" { $$ = $join; };
 table_source: named_table | lateral_source | LATERAL lateral_source { $$ = $2; $$->lateral = true; }
     | table_source MATCH_RECOGNIZE "(" recognize ")" { $$ = FROM(RECOGNIZE, @2, .left = $1, .recognize = $recognize); };

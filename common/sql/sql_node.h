@@ -126,6 +126,8 @@ struct weir_sql_limit {
 
 /* These two copy the node into the arena and check its depth. */
 struct weir_sql_query *weir__sql_query(struct weir_sql_state *state, const struct weir_sql_query *query);
+/* Whether the table alias at this token was probably meant as a kind of join, as in `a ANTI JOIN b`. */
+bool weir__sql_is_join_word(const struct weir_sql_state *state, uint32_t at);
 struct weir_sql_from *weir__sql_from(struct weir_sql_state *state, const struct weir_sql_from *from);
 
 uint32_t weir__sql_over_depth(const struct weir_sql_over *over);

@@ -1,3 +1,4 @@
+#include "common/sql/sql.tab.h"
 #include "common/sql/sql_node.h"
 #include "common/sql/sql_pattern.h"
 
@@ -95,6 +96,37 @@ struct weir_sql_from *weir__sql_from(struct weir_sql_state *state, const struct 
     struct weir_sql_from *made = memcpy(weir_arena_alloc(state->arena, sizeof(*from)), from, sizeof(*from));
     made->depth = one_deeper(state, from->pos, depth);
     return made;
+}
+
+static bool spells_any(const struct weir_sql_token *token, const char *const *words_until_null)
+{
+    while (*words_until_null != NULL && !weir__sql_spells(token, *words_until_null)) {
+        words_until_null++;
+    }
+    return *words_until_null != NULL;
+}
+
+/* Whether the statement has the word before a dot, or in a hint. */
+static bool uses_alias(const struct weir_sql_token *token, struct weir_slice word)
+{
+    for (bool in_hint = false; token->kind != TOK_END_OF_TEXT; token++) {
+        in_hint = token->kind == TOK_HINT_OPEN || (in_hint && token->kind != TOK_HINT_CLOSE);
+        bool is_quoted = (token->kind == TOK_IDENT || token->kind == TOK_STRING) && token->text.len >= 2;
+        struct weir_slice name = is_quoted ? weir_slice(token->text.data + 1, token->text.len - 2) : token->text;
+        if ((in_hint || token[1].kind == TOK_DOT) && weir_slice_eq(name, word)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool weir__sql_is_join_word(const struct weir_sql_state *state, uint32_t at)
+{
+    static const char *const words[] = {"ANTI", "SEMI", "ASOF", NULL};
+    static const char *const joins[] = {"JOIN", "INNER", "LEFT", "RIGHT", "FULL", NULL};
+    const struct weir_sql_token *alias = &state->tokens[at];
+    return spells_any(alias, words) && spells_any(alias + 1, joins) && !weir__sql_spells(alias - 1, "AS") &&
+           !uses_alias(state->tokens, alias->text);
 }
 
 struct weir_sql_query *weir__sql_select_all(struct weir_sql_state *state, struct weir_sql_from *from)

@@ -6,6 +6,8 @@
 #include "jobmanager/sql/bind_stream.h"
 #include "jobmanager/sql/inferred_table.h"
 
+#include <strings.h>
+
 const char *weir__from_name(const struct weir_sql_from *from)
 {
     return from->alias.text != NULL ? from->alias.text : from->kind == WEIR_SQL_FROM_TABLE ? from->path.name : NULL;
@@ -238,12 +240,25 @@ static struct weir_selection bind_function_of_tables(const struct weir_scope *sc
     return strcmp(from->function.text, "ML_PREDICT") == 0 ? weir__bind_predict(scope, from) : weir__bind_window_table(scope, from);
 }
 
+static void refuse_join_word(struct weir_binding *binding, struct weir_sql_name word)
+{
+    const char *instead = strcasecmp(word.text, "ANTI") == 0   ? "WHERE NOT EXISTS"
+                          : strcasecmp(word.text, "SEMI") == 0 ? "WHERE EXISTS"
+                                                               : "FOR SYSTEM_TIME AS OF";
+    if (weir_planner_may_correct(binding->planner, word.pos, "this word is read as an alias, not as a kind of join; write AS if you mean that")) {
+        weir__problem(binding, word.pos, "%s JOIN is not supported; use %s, or write AS %s for an alias", word.text, instead, word.text);
+    }
+}
+
 struct weir_scope_tables weir__bind_from(const struct weir_scope *scope, const struct weir_sql_from *from)
 {
     struct weir_binding *binding = scope->binding;
     struct weir_scope_tables tables = {.incomplete = true};
     if (!weir__enter(binding, WEIR_BIND_NODE)) {
         return tables;
+    }
+    if (from->alias_is_join_word) {
+        refuse_join_word(binding, from->alias);
     }
     switch (weir__is_unnest(scope, from) ? WEIR_SQL_FROM_UNNEST : from->kind) {
     case WEIR_SQL_FROM_TABLE:

@@ -1,8 +1,10 @@
 #include "jobmanager/plan/broadcast.h"
 
 #include "common/base/hash.h"
+#include "common/base/mem.h"
 #include "common/plan/spec_bucket.h"
 #include "jobmanager/plan/estimates.h"
+#include "jobmanager/plan/join_parts.h"
 
 static const double SMALL_ROWS_MAX = 100000;
 static const double BUILD_COST = 4; /* of indexing a row, relative to shuffling one */
@@ -22,10 +24,51 @@ static uint32_t count_buckets(const struct weir_planner *planner)
     return planner->options.settings.parallelism;
 }
 
+/* Whether the rel's column is a copy of a stable column of its input. `stable` is indexed by rel id. */
+static bool copies_stable_column(const struct weir_rel *rel, uint32_t column, const struct weir_column_set *stable)
+{
+    uint32_t side = 0;
+    if (rel->kind == WEIR_REL_JOIN) {
+        side = column >= weir_rel_width(rel->inputs.items[0]);
+        column = weir__join_pads(rel->u.join.kind, side) ? WEIR_NOWHERE : column - weir__join_first_column(rel, side);
+    } else if (rel->kind == WEIR_REL_PROJECT) {
+        const struct weir_expr *expr = rel->u.project.exprs.items[column];
+        column = expr->kind == WEIR_EXPR_COLUMN ? expr->column : WEIR_NOWHERE;
+    } else {
+        column = rel->inputs.count == 1 ? rel->traits->columns[column].filters_as : WEIR_NOWHERE;
+    }
+    return column != WEIR_NOWHERE && weir_column_set_has(&stable[rel->inputs.items[side]->id], column);
+}
+
+/* The columns that no update of a row changes: its upsert key, or what is left of its inputs' keys.
+ * Partitioning by them keeps the changes of a row in order. */
+static struct weir_column_set stable_columns(struct weir_planner *planner, const struct weir_rel *rows)
+{
+    struct weir_rels rels = weir_rels_below(planner, (struct weir_rels){.items = &rows, .count = 1});
+    struct weir_column_set *stable = weir_calloc(planner->nrels, sizeof(*stable));
+    for (uint32_t i = 0; i < rels.count; i++) {
+        const struct weir_rel *rel = rels.items[i];
+        for (uint32_t column = 0; column < weir_rel_width(rel); column++) {
+            if (rel->traits->has_key ? weir_column_set_has(&rel->traits->key, column) : copies_stable_column(rel, column, stable)) {
+                weir_column_set_add(&stable[rel->id], column);
+            }
+        }
+    }
+    struct weir_column_set found = stable[rows->id];
+    weir_free(stable);
+    return found;
+}
+
+static bool may_keep_order(const struct weir_physical *physical)
+{
+    return weir_planner_may_correct(physical->planner, physical->rel->pos, "the BROADCAST hint can reorder the updates of a row");
+}
+
 /* Why this input cannot be broadcast, or NULL. */
-static const char *find_obstacle(const struct weir_planner *planner, struct weir_node *const *inputs, const struct weir_join_spec *spec,
+static const char *find_obstacle(const struct weir_physical *physical, struct weir_node *const *inputs, const struct weir_join_spec *spec,
                                  uint32_t side)
 {
+    struct weir_planner *planner = physical->planner;
     if (weir_join_emits_unmatched(spec->kind, side) || (side == 0 && !weir_join_emits_pairs(spec->kind))) {
         return "each subtask would emit its own copy of the table's rows; an outer join can broadcast only its nullable side";
     }
@@ -35,6 +78,10 @@ static const char *find_obstacle(const struct weir_planner *planner, struct weir
     if (spec->sides[side].keys.count == WEIR_JOIN_KEYS_MAX ||
         weir_schema_count(inputs[0]->op.output) + weir_schema_count(inputs[1]->op.output) + 2 > WEIR_COLUMNS_MAX) {
         return "the join has too many keys or columns";
+    }
+    const struct weir_rel *large = physical->rel->inputs.items[1 - side];
+    if (large->traits->updates != NULL && weir_column_set_is_empty(stable_columns(planner, large)) && may_keep_order(physical)) {
+        return "the updates of the join's other input would be reordered; select a column of that input's key";
     }
     return NULL;
 }
@@ -51,7 +98,7 @@ static uint32_t choose_by_size(struct weir_physical *physical, struct weir_node 
     bool pays = sizes[0]->is_known && sizes[1]->is_known && sizes[small]->rows <= SMALL_ROWS_MAX &&
                 sizes[small]->rows * planner->options.settings.parallelism * BUILD_COST <= sizes[1 - small]->rows &&
                 !weir__node_is_spread_by(physical, inputs[1 - small], (struct weir_columns){keys.columns, keys.nspread});
-    return pays && find_obstacle(planner, inputs, spec, small) == NULL ? small : WEIR_NOWHERE;
+    return pays && find_obstacle(physical, inputs, spec, small) == NULL ? small : WEIR_NOWHERE;
 }
 
 uint32_t weir__broadcast_side(struct weir_physical *physical, struct weir_node *const *inputs, const struct weir_join_spec *spec)
@@ -64,7 +111,7 @@ uint32_t weir__broadcast_side(struct weir_physical *physical, struct weir_node *
     const char *obstacle = NULL;
     for (uint32_t side = 2; side-- > 0;) {
         if (physical->rel->u.join.broadcasts[side]) {
-            obstacle = find_obstacle(planner, inputs, spec, side);
+            obstacle = find_obstacle(physical, inputs, spec, side);
             if (obstacle == NULL) {
                 return spec->is_batch || weir_planner_may_reshape(planner, WEIR_RULE_OF_BROADCAST, physical->rel->pos) ? side
                                                                                                                        : WEIR_NOWHERE;
@@ -77,21 +124,24 @@ uint32_t weir__broadcast_side(struct weir_physical *physical, struct weir_node *
     return spec->is_batch ? choose_by_size(physical, inputs, spec) : WEIR_NOWHERE;
 }
 
-/* Columns that a retraction shares with its row. An upsert key also keeps the changes of a row in order. */
-static struct weir_columns identifying_columns(struct weir_planner *planner, const struct weir_rel *rows)
+/* The columns that select a row's bucket. A retraction shares them with its row. */
+static struct weir_columns identifying_columns(struct weir_physical *physical, const struct weir_rel *rows)
 {
     if (rows->traits->updates == NULL) {
         return (struct weir_columns){0};
     }
-    bool has_key = rows->traits->has_key && !weir_column_set_is_empty(rows->traits->key);
-    return has_key ? weir_column_set_list(planner, rows->traits->key) : weir_columns_range(planner, 0, weir_rel_width(rows));
+    struct weir_column_set stable = stable_columns(physical->planner, rows);
+    if (!weir_column_set_is_empty(stable) && (rows->traits->has_key || may_keep_order(physical))) {
+        return weir_column_set_list(physical->planner, stable);
+    }
+    return weir_columns_range(physical->planner, 0, weir_rel_width(rows));
 }
 
 /* The uid says how rows are assigned, so that the join's state fits only a plan that assigns them alike. */
 static struct weir_node *add_bucket(struct weir_physical *physical, const struct weir_rel *rows, struct weir_node *input, bool replicates)
 {
     struct weir_planner *planner = physical->planner;
-    struct weir_columns keys = replicates ? (struct weir_columns){0} : identifying_columns(planner, rows);
+    struct weir_columns keys = replicates ? (struct weir_columns){0} : identifying_columns(physical, rows);
     struct weir_bucket_spec *spec = weir_arena_alloc(planner->arena, sizeof(*spec));
     *spec = (struct weir_bucket_spec){count_buckets(planner), replicates, {keys.items, keys.count, 0}};
     uint32_t width = weir_schema_count(input->op.output);

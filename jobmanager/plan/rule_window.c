@@ -7,6 +7,7 @@
 #include "jobmanager/plan/local_window.h"
 #include "jobmanager/plan/rel_class.h"
 #include "jobmanager/plan/rule.h"
+#include "jobmanager/plan/session_filters.h"
 
 static bool is_calc(const struct weir_rel *rel)
 {
@@ -168,5 +169,7 @@ const struct weir_rel *weir__rule_window_sets(struct weir_pass *pass, const stru
 const struct weir_rel *weir__rule_session(struct weir_pass *pass, const struct weir_rel *rel)
 {
     const struct weir_rel *window = find_window(pass->planner, rel, false);
-    return window != NULL && window->u.window.kind == WEIR_REL_SESSION ? take_window_in(pass->planner, rel, window) : rel;
+    bool is_session = window != NULL && window->u.window.kind == WEIR_REL_SESSION;
+    const struct weir_rel *fused = is_session ? take_window_in(pass->planner, rel, window) : rel;
+    return fused == rel ? weir__session_filters_push(pass->planner, rel) : fused;
 }

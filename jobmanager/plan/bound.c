@@ -421,6 +421,13 @@ const struct weir_expr *weir_bound_rewrite(struct weir_planner *planner, const s
     return replacement != NULL ? replacement : rewrite_operands(planner, expr, replace, ctx);
 }
 
+const struct weir_expr *weir_bound_with_filter(struct weir_planner *planner, const struct weir_expr *call, const struct weir_expr *filter)
+{
+    struct weir_expr node = *call;
+    node.filter = as_operand(filter);
+    return filter != NULL ? copy_node(planner, node) : NULL;
+}
+
 struct move {
     struct weir_planner *planner;
     const uint32_t *places; /* NULL: `by` applies */

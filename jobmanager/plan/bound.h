@@ -124,4 +124,7 @@ const struct weir_expr *weir_bound_inline(struct weir_planner *planner, const st
 /* Computes the parts that are constant. */
 const struct weir_expr *weir_bound_fold(struct weir_planner *planner, const struct weir_expr *expr);
 
+/* The aggregate call with this FILTER in place of its own. */
+const struct weir_expr *weir_bound_with_filter(struct weir_planner *planner, const struct weir_expr *call, const struct weir_expr *filter);
+
 #endif

@@ -90,6 +90,7 @@ struct weir_rel_agg {
     struct weir_rel_window window; /* WINDOW_AGG */
     bool with_time;                /* WINDOW_AGG: window_time follows window_end */
     bool merges_buckets;           /* it is the second phase of the rule `split_distinct` */
+    struct weir_exprs empty_sets;  /* the literal numbers of the grouping sets (); the last key is the set's number */
     bool defaulted;                /* the rule `empty` has seen to the result over no rows */
     struct weir_group_expiry expiry; /* AGG of inserts without a window; a TTL overrides it */
     bool could_expire;               /* it would have an expiry if the settings allowed that */

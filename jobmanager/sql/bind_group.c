@@ -7,6 +7,7 @@
  */
 #include "common/expr/expr_facts.h"
 #include "common/expr/spec_function.h"
+#include "jobmanager/plan/traits.h"
 #include "jobmanager/sql/bind_parts.h"
 
 /* Bit i of a set stands for grouping.optional.items[i]. No sets at all: there were too many. */
@@ -187,6 +188,83 @@ static void expand(struct grouping *grouping, struct weir_exprs key_variables)
     grouping->set_number = added.items[count];
 }
 
+/* --- the set () over no rows --- */
+
+/* Whether () is among the sets of a written item of GROUP BY. */
+static bool has_empty_set(const struct weir_expr *item)
+{
+    bool is_row = weir_bound_is_call(item, "ROW");
+    if (!is_row && !weir_bound_is_call(item, "GROUPING SETS")) {
+        return makes_sets(item);
+    }
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < item->nargs; i++) {
+        count += has_empty_set(item->args[i]);
+    }
+    return is_row ? count == item->nargs : count > 0;
+}
+
+static bool sees_outer_columns(const struct weir_scope *scope)
+{
+    do {
+        scope = scope->outer;
+    } while (scope != NULL && scope->from.ncolumns == 0);
+    return scope != NULL;
+}
+
+/* A subquery needs a total for each outer row, which the rule `empty` cannot add. So an outer row without
+ * rows gets a row of NULLs here. Returns the condition that a row is real, or NULL if none is added. */
+static const struct weir_expr *pad_for_totals(struct weir_scope *scope)
+{
+    struct weir_binding *binding = scope->binding;
+    struct weir_planner *planner = binding->planner;
+    struct weir_relation *rows = &scope->from.rows;
+    struct weir_sql_list items = scope->select->groups;
+    bool has_sets = false, has_total = true;
+    for (uint32_t i = 0; i < items.count; i++) {
+        has_sets = has_sets || makes_sets(items.items[i]);
+        has_total = has_total && has_empty_set(items.items[i]);
+    }
+    bool is_batch = rows->rel != NULL && rows->rel->traits->ends && planner->options.mode != WEIR_RUNTIME_STREAMING;
+    if (!has_sets || !has_total || !is_batch || !sees_outer_columns(scope) ||
+        !weir_planner_may_correct(planner, items.items[0]->pos, "the grouping set () has no row for empty input")) {
+        return NULL;
+    }
+    const struct weir_expr *mark = weir__relation_compute(binding, rows, weir__list_of(binding, weir_bound_bool(planner, true))).items[0];
+    weir__relation_pad(binding, rows);
+    return weir_bound_call1(planner, "IS NOT NULL", weir__read(binding, mark, items.items[0]->pos));
+}
+
+static struct weir_exprs number_empty_sets(const struct grouping *grouping)
+{
+    struct weir_planner *planner = grouping->scope->binding->planner;
+    struct weir_exprs numbers = {0};
+    for (uint32_t i = 0; grouping->set_number != NULL && i < grouping->sets.count; i++) {
+        if (grouping->sets.items[i] == 0 && grouping->fixed.count == 0 && grouping->window == NULL) {
+            weir_exprs_add(planner, &numbers, weir_bound_bigint(planner, i));
+        }
+    }
+    return numbers;
+}
+
+/* Keeps the added rows out of all sets but (), and out of all aggregate calls. */
+static void exclude_padding(const struct grouping *grouping, const struct weir_expr *is_real, struct weir_exprs calls)
+{
+    struct weir_binding *binding = grouping->scope->binding;
+    struct weir_planner *planner = binding->planner;
+    struct weir_exprs test = weir__concat(binding, weir__list_of(binding, grouping->set_number), number_empty_sets(grouping));
+    if (test.count > 1) {
+        const struct weir_expr *is_total = weir_bound_call(planner, "IN", test, is_real->pos);
+        weir__relation_filter(binding, &grouping->scope->from.rows, weir_bound_call2(planner, "OR", is_real, is_total));
+    }
+    for (uint32_t i = 0; i < calls.count; i++) {
+        const struct weir_expr *call = calls.items[i];
+        if (call != NULL) {
+            calls.items[i] = weir_bound_with_filter(planner, call, call->filter == NULL ? is_real : weir_bound_call2(planner, "AND", is_real, call->filter));
+        }
+    }
+}
+
 /* --- GROUPING, GROUPING_ID and GROUP_ID --- */
 
 /* The expression that gives values[i] in the rows of set i. */
@@ -345,9 +423,10 @@ static struct weir_exprs fill_in_empty(struct weir_scope *scope, struct weir_exp
 }
 
 /* Groups by `keys`. `bound` has the aggregate for each written call, or NULL. */
-static void aggregate(struct weir_scope *scope, struct weir_exprs keys, struct weir_exprs written,
+static void aggregate(const struct grouping *grouping, struct weir_exprs keys, struct weir_exprs written,
                       struct weir_exprs bound, bool sparse)
 {
+    struct weir_scope *scope = grouping->scope;
     struct weir_binding *binding = scope->binding;
     struct weir_planner *planner = binding->planner;
     struct weir_relation *rows = &scope->from.rows;
@@ -363,6 +442,7 @@ static void aggregate(struct weir_scope *scope, struct weir_exprs keys, struct w
     }
     struct weir_rel draft = {.pos = scope->select->groups.count > 0 ? scope->select->groups.items[0]->pos
                                                                     : scope->select->pos};
+    draft.u.agg.empty_sets = sees_outer_columns(scope) ? (struct weir_exprs){0} : number_empty_sets(grouping);
     weir__apply_ttl_hint(scope, scope->select->from, 0, &draft);
     struct weir_exprs results = weir__relation_group(binding, rows, keys, calls, draft);
 
@@ -399,6 +479,7 @@ bool weir__bind_grouping(struct weir_scope *scope, bool sparse)
     if (written.count == 0 && !grouped) {
         return false;
     }
+    const struct weir_expr *is_real = pad_for_totals(scope);
     struct weir_exprs bound = {0};
     for (uint32_t i = 0; i < written.count; i++) {
         grouped = grouped || !weir__is_window_property(written.items[i]);
@@ -415,6 +496,9 @@ bool weir__bind_grouping(struct weir_scope *scope, bool sparse)
         expand(&grouping, keys);
         keys = weir__concat(binding, keys, weir__list_of(binding, grouping.set_number));
     }
+    if (is_real != NULL) {
+        exclude_padding(&grouping, is_real, bound);
+    }
     keys = weir__concat(binding, weir__bind_group_window(scope, grouping.window, keys, written), keys);
     for (uint32_t i = 0; i < written.count; i++) {
         if (is_set_function(written.items[i])) {
@@ -423,7 +507,7 @@ bool weir__bind_grouping(struct weir_scope *scope, bool sparse)
     }
     sparse = sparse && grouped && !any_has_own_empty(bound);
     if (grouped) {
-        aggregate(scope, keys, written, bound, sparse);
+        aggregate(&grouping, keys, written, bound, sparse);
         scope->grouped = true;
     }
     return sparse;

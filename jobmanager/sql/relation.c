@@ -240,7 +240,7 @@ struct weir_exprs weir__relation_group(struct weir_binding *binding, struct weir
     keys = weir__relation_keys(binding, rows, keys);
     struct weir_exprs results = variables_for(binding, calls, NULL);
     draft.kind = WEIR_REL_AGG;
-    draft.u.agg = (struct weir_rel_agg){.keys = weir__relation_places(binding, rows, keys)};
+    draft.u.agg = (struct weir_rel_agg){.keys = weir__relation_places(binding, rows, keys), .empty_sets = draft.u.agg.empty_sets};
     draft.u.agg.calls = weir__relation_lower(binding, rows, calls);
     set_rel(binding, rows, weir_rel_make1(binding->planner, rows->rel, draft), weir__concat(binding, keys, results));
     return results;

@@ -66,7 +66,7 @@ struct weir_exprs weir__relation_project(struct weir_binding *binding, struct we
 void weir__relation_keep(struct weir_binding *binding, struct weir_relation *rows, struct weir_exprs variables);
 
 /* Groups by the variables `keys`, which stay, and returns the variables of the aggregate calls. The
- * draft gives place and hints. An outer row for which there are no rows gets no group. */
+ * draft gives place, hints and empty sets. An outer row for which there are no rows gets no group. */
 struct weir_exprs weir__relation_group(struct weir_binding *binding, struct weir_relation *rows, struct weir_exprs keys,
                                        struct weir_exprs calls, struct weir_rel draft);
 

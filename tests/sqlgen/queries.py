@@ -172,8 +172,8 @@ def grouped(dice, scope, types):
     groups = rows.reading(results)
     ranked = groups.reading(results + dice.maybe(0.08, lambda: [call_by_value(dice, groups.plain(), types[0])], []))
     having = dice.maybe(0.25, lambda: condition(dice, groups))
-    # In Flink, an input without rows gives no row for the set ().
-    having = differs(clause("HAVING", [having]), clause("HAVING", [having, sets and "COUNT(*) > 0"], " AND "))
+    # Only batch mode gives the set () a row for empty input, and all modes must agree.
+    having = clause("HAVING", [having, sets and "COUNT(*) > 0"], " AND ")
     return f"SELECT {select_list(dice, ranked, types)} {rest} GROUP BY {sets or ', '.join(texts(keys))}{having}"
 
 

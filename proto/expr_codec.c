@@ -1,6 +1,8 @@
 #include "proto/expr_codec.h"
 
 #include "common/base/assert.h"
+#include "common/base/level.h"
+#include "common/expr/random_calls.h"
 #include "common/expr/spec_function.h"
 #include "common/sql/expr_limits.h"
 #include "proto/pb.h"
@@ -15,7 +17,7 @@ static size_t count_nodes(const struct weir_expr *expr)
     return expr->filter == NULL ? count : count + count_nodes(expr->filter);
 }
 
-static void encode_node(const struct weir_expr *expr, struct weir_arena *arena, Weir__Plan__Expr *message)
+static void encode_node(const struct weir_expr *expr, struct weir_random_calls repeated, struct weir_arena *arena, Weir__Plan__Expr *message)
 {
     Weir__Plan__ExprNode *node = weir_arena_alloc(arena, sizeof(*node));
     weir__plan__expr_node__init(node);
@@ -36,6 +38,7 @@ static void encode_node(const struct weir_expr *expr, struct weir_arena *arena, 
         node->user_call = weir_pb_bytes(expr->user->bytes);
     }
     node->column_index = expr->kind == WEIR_EXPR_COLUMN || expr->kind == WEIR_EXPR_FIELD ? expr->column : 0;
+    node->origin = weir_random_calls_number(repeated, expr);
     node->nargs = expr->nargs;
     node->safe = expr->safe;
     node->distinct = expr->distinct;
@@ -43,20 +46,21 @@ static void encode_node(const struct weir_expr *expr, struct weir_arena *arena, 
     node->has_filter = expr->filter != NULL;
     message->nodes[message->n_nodes++] = node;
     for (uint32_t i = 0; i < expr->nargs; i++) {
-        encode_node(expr->args[i], arena, message);
+        encode_node(expr->args[i], repeated, arena, message);
     }
     if (expr->filter != NULL) {
-        encode_node(expr->filter, arena, message);
+        encode_node(expr->filter, repeated, arena, message);
     }
 }
 
-Weir__Plan__Expr *weir_expr_encode(const struct weir_expr *expr, struct weir_arena *arena)
+Weir__Plan__Expr *weir_expr_encode(const struct weir_expr *expr, uint32_t level, struct weir_arena *arena)
 {
     Weir__Plan__Expr *message = weir_arena_alloc(arena, sizeof(*message));
     weir__plan__expr__init(message);
     size_t count = count_nodes(expr);
     message->nodes = weir_arena_alloc(arena, count * sizeof(*message->nodes));
-    encode_node(expr, arena, message);
+    bool has_origins = level == 0 || level >= WEIR_LEVEL_0_15;
+    encode_node(expr, has_origins ? weir_random_calls_repeated(expr, arena) : (struct weir_random_calls){0}, arena, message);
     weir_assert(message->n_nodes == count);
     return message;
 }
@@ -126,6 +130,7 @@ static enum weir_rc decode_node(struct decoder *decoder, uint32_t depth, struct 
     expr->name = node->name[0] == '\0' ? NULL : weir_arena_strdup(decoder->arena, node->name);
     expr->zone = node->zone[0] == '\0' ? NULL : weir_arena_strdup(decoder->arena, node->zone);
     expr->column = node->column_index;
+    expr->origin = node->origin;
     expr->safe = node->safe != 0;
     expr->distinct = node->distinct != 0;
     expr->star = node->star != 0;

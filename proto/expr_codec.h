@@ -8,8 +8,8 @@
 
 #include "proto/plan.pb-c.h"
 
-/* The message lies in the arena; names are borrowed from expr. */
-Weir__Plan__Expr *weir_expr_encode(const struct weir_expr *expr, struct weir_arena *arena);
+/* The message lies in the arena; names are borrowed from expr. Level 0 means the newest. */
+Weir__Plan__Expr *weir_expr_encode(const struct weir_expr *expr, uint32_t level, struct weir_arena *arena);
 
 /* A tree in the arena, not yet resolved. CORRUPT: not one tree; LIMIT: too deep or too large. */
 enum weir_rc weir_expr_decode(const Weir__Plan__Expr *message, struct weir_arena *arena, struct weir_expr **out_expr,

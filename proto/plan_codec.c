@@ -83,7 +83,7 @@ static Weir__Plan__Expr **encode_exprs(struct encoder *encoder, const struct wei
 {
     Weir__Plan__Expr **messages = weir_arena_alloc(encoder->arena, count * sizeof(*messages));
     for (size_t i = 0; i < count; i++) {
-        messages[i] = weir_expr_encode(exprs[i], encoder->arena);
+        messages[i] = weir_expr_encode(exprs[i], encoder->level, encoder->arena);
     }
     return messages;
 }
@@ -112,7 +112,7 @@ static void encode_table_columns(struct encoder *encoder, const struct weir_tabl
     /* Below that level the job reads all partitions, since an older daemon would not know that it has skipped some.
      * The filter is an expression over the physical columns. Encoding version 1. */
     if (table->partition_filter != NULL && (encoder->level == 0 || encoder->level >= WEIR_LEVEL_0_3)) {
-        message->partition_filter = weir_expr_encode(table->partition_filter, encoder->arena);
+        message->partition_filter = weir_expr_encode(table->partition_filter, encoder->level, encoder->arena);
     }
 }
 
@@ -166,7 +166,7 @@ static void encode_agg(struct encoder *encoder, const struct weir_opspec *op, We
         Weir__Plan__AggCall *call = weir_arena_alloc(encoder->arena, sizeof(*call));
         weir__plan__agg_call__init(call);
         call->name = weir_proto_text(op->u.agg.calls[i].name);
-        call->expr = weir_expr_encode(op->u.agg.calls[i].expr, encoder->arena);
+        call->expr = weir_expr_encode(op->u.agg.calls[i].expr, encoder->level, encoder->arena);
         message->calls[i] = call;
     }
     Weir__Plan__Window *window = weir_arena_alloc(encoder->arena, sizeof(*window));
@@ -183,13 +183,13 @@ static void encode_agg(struct encoder *encoder, const struct weir_opspec *op, We
 static void encode_calc(struct encoder *encoder, const struct weir_opspec *op, Weir__Plan__Op *message)
 {
     if (op->u.calc.filter != NULL) {
-        message->filter = weir_expr_encode(op->u.calc.filter, encoder->arena);
+        message->filter = weir_expr_encode(op->u.calc.filter, encoder->level, encoder->arena);
     }
     message->has_exprs = op->u.calc.exprs != NULL;
     message->n_exprs = op->u.calc.nexprs;
     message->exprs = weir_arena_alloc(encoder->arena, op->u.calc.nexprs * sizeof(*message->exprs));
     for (uint32_t i = 0; i < op->u.calc.nexprs; i++) {
-        message->exprs[i] = weir_expr_encode(op->u.calc.exprs[i], encoder->arena);
+        message->exprs[i] = weir_expr_encode(op->u.calc.exprs[i], encoder->level, encoder->arena);
     }
 }
 
@@ -212,7 +212,7 @@ static void encode_members(struct encoder *encoder, const struct weir_opspec *op
         message->member_schema_refs[message->n_member_schema_refs++] = schema_ref(encoder, members.schemas.items[i].schema);
     }
     for (size_t i = 0; i < members.exprs.count; i++) {
-        message->member_exprs[message->n_member_exprs++] = weir_expr_encode(members.exprs.items[i].expr, arena);
+        message->member_exprs[message->n_member_exprs++] = weir_expr_encode(members.exprs.items[i].expr, encoder->level, arena);
     }
     message->member_user_calls = weir_arena_alloc(arena, members.user_calls.count * sizeof(*message->member_user_calls));
     for (size_t i = 0; i < members.user_calls.count; i++) {

@@ -10,6 +10,7 @@
 #include "common/expr/agg_basic.h"
 #include "common/expr/expr_facts.h"
 #include "common/expr/fn_nested.h"
+#include "common/expr/random_calls.h"
 #include "common/expr/rewrite.h"
 #include "common/expr/spec_function.h"
 #include "common/sql/expr_limits.h"
@@ -520,7 +521,11 @@ static enum weir_rc bind_call(struct binder *binder, const struct weir_expr *exp
     if (rc != WEIR_OK || *out != NULL) {
         return rc;
     }
-    return make_call(binder, expr->name, expr->pos, args, expr->nargs, out);
+    rc = make_call(binder, expr->name, expr->pos, args, expr->nargs, out);
+    if (rc == WEIR_OK && weir_expr_node_is_random(*out) && (*out)->origin == 0) {
+        (*out)->origin = expr->origin;
+    }
+    return rc;
 }
 
 /* Types a node over its bound operands. `args` has room for one more. */
@@ -734,6 +739,7 @@ static enum weir_rc make_user_call(struct binder *binder, const struct weir_expr
     node->type = description->result;
     node->type.not_null = node->type.not_null && expr->kind != WEIR_EXPR_AGG; /* the planner takes NOT NULL for a count */
     node->fn = (description->flags & WEIR_FUNCTION_DETERMINISTIC) != 0 ? WEIR_FN_USER : WEIR_FN_USER_VOLATILE;
+    node->origin = weir_expr_node_is_random(node) ? expr->origin : 0;
     node->distinct = expr->distinct;
     node->star = expr->kind == WEIR_EXPR_AGG && expr->nargs == 0;
     node->filter = filter;

@@ -8,6 +8,7 @@
 
 #include "common/expr/fn_nested.h"
 #include "common/expr/prog.h"
+#include "common/expr/random_calls.h"
 #include "common/expr/spec_function.h"
 
 enum { PROGRAM_SLOTS_MAX = WEIR_EXPR_NODES_MAX }; /* columns of intermediate values that a program holds at once */
@@ -34,6 +35,8 @@ struct compiler {
     uint32_t nknown, known_cap;
     uint32_t scope_depth; /* of branches: what is known is forgotten when its branch ends */
     uint32_t *column_regs; /* by column, UINT32_MAX: not used yet */
+    struct weir_random_calls repeated; /* of the output being compiled */
+    uint32_t *repeated_regs;           /* their values; NULL in the rows for which no copy was evaluated yet */
 };
 
 static uint32_t compile(struct compiler *c, const struct weir_expr *expr, uint32_t level);
@@ -363,7 +366,7 @@ static uint32_t compile_concat(struct compiler *c, const struct weir_expr *expr,
     return call(c, &flat, weir__fn_concat, expr->fn, weir__fns[expr->fn].flags, args, level);
 }
 
-static uint32_t compile(struct compiler *c, const struct weir_expr *expr, uint32_t level)
+static uint32_t compile_node(struct compiler *c, const struct weir_expr *expr, uint32_t level)
 {
     switch (expr->kind) {
     case WEIR_EXPR_LITERAL:
@@ -408,6 +411,38 @@ static uint32_t compile(struct compiler *c, const struct weir_expr *expr, uint32
         return call(c, expr, kernel, expr->type.id, expr->safe ? WEIR_FN_MAKES_NULL : 0, args, level);
     }
     return call(c, expr, kernel, expr->fn, weir__fns[expr->fn].flags, args, level);
+}
+
+/* (RANDOM-1) The copies of a random call may be in different branches. Each evaluates the call for those of
+ * its rows that have no value yet. */
+static uint32_t compile(struct compiler *c, const struct weir_expr *expr, uint32_t level)
+{
+    uint32_t number = expr->user == NULL ? weir_random_calls_number(c->repeated, expr) : 0;
+    if (number == 0) {
+        return compile_node(c, expr, level);
+    }
+    uint32_t out = c->repeated_regs[number - 1];
+    uint32_t skips = add_narrow(c, level, level + 1, WEIR_TEST_NULL, out, 0);
+    enter(c);
+    uint32_t value = compile_node(c, expr, level + 1);
+    (void)add_step(c, WEIR_OP_COPY, level + 1, out, &value, 1);
+    leave(c);
+    patch_skips(c, skips);
+    return out;
+}
+
+static uint32_t compile_output(struct compiler *c, const struct weir_expr *expr)
+{
+    c->repeated = weir_random_calls_repeated(expr, c->prog->arena);
+    c->repeated_regs = weir_arena_alloc(c->prog->arena, c->repeated.count * sizeof(uint32_t));
+    for (uint32_t i = 0; i < c->repeated.count; i++) {
+        struct weir_type type = c->repeated.items[i]->type;
+        uint32_t null = constant(c, &(struct weir_expr){.type = type, .value.is_null = true});
+        c->repeated_regs[i] = add_reg(c, WEIR_REG_TEMP, type);
+        (void)add_step(c, WEIR_OP_BEGIN, 0, c->repeated_regs[i], NULL, 0);
+        (void)add_step(c, WEIR_OP_COPY, 0, c->repeated_regs[i], &null, 1);
+    }
+    return compile(c, expr, 0);
 }
 
 /* A column of plain values lies in the batch; only its validity needs room here. */
@@ -479,7 +514,7 @@ enum weir_rc weir__prog_create(const struct weir_expr *const *exprs, uint32_t co
             weir_expr_prog_destroy(prog);
             return weir_error_set(err, WEIR_INVALID, "%s is an aggregate; only its argument can be computed row by row", exprs[i]->name);
         }
-        prog->outputs[i] = compile(&c, exprs[i], 0);
+        prog->outputs[i] = compile_output(&c, exprs[i]);
         prog->output_types[i] = exprs[i]->type;
     }
     for (uint32_t i = 0; i < count; i++) { /* outputs live to the end */

@@ -51,6 +51,9 @@ struct weir_expr {
     enum weir_expr_kind kind;
     struct weir_type type; /* set by binding; by parsing only for CAST's target and literals */
     struct weir_expr_pos pos;
+    /* Identifies the written node among its copies, or is 0. Of bound nodes only random calls keep it
+     * (common/expr/random_calls.h). Its value differs from one parse to the next. */
+    uint64_t origin;
     /* LITERAL */
     struct weir_value value;
     /* COLUMN, FIELD: the name as written, and after binding the index in the input or the ROW */

@@ -87,7 +87,10 @@ struct weir_expr *weir__sql_node(struct weir_sql_state *state, struct weir_expr 
     if (node.filter != NULL) {
         add_part(state, &node, node.filter);
     }
-    return memcpy(weir_arena_alloc(state->arena, sizeof(node)), &node, sizeof(node));
+    struct weir_expr *made = weir_arena_alloc(state->arena, sizeof(*made));
+    *made = node;
+    made->origin = (uintptr_t)made;
+    return made;
 }
 
 struct weir_expr *weir__sql_call(struct weir_sql_state *state, struct weir_expr_pos pos, const char *name,

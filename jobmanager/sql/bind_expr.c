@@ -1,4 +1,5 @@
 /* Expressions: the scope resolves their names, and common/expr types all other nodes. */
+#include "common/expr/random_calls.h"
 #include "jobmanager/sql/bind_function.h"
 
 static const struct weir_expr *bind_tree(struct weir_scope *scope, const struct weir_expr *expr, bool in_choice);
@@ -63,8 +64,18 @@ static const struct weir_expr *bind_node(struct weir_scope *scope, const struct 
     if (weir__is_name(expr)) {
         return weir__scope_resolve(scope, expr, false);
     }
+    for (uint32_t i = 0; i < scope->pinned.count; i++) {
+        if (scope->pinned.items[i]->origin == expr->origin && weir__may_evaluate_once(binding, expr->pos)) {
+            return scope->pinned_values.items[i];
+        }
+    }
     if (expr->kind == WEIR_EXPR_SUBQUERY) {
-        return weir__bind_subquery(scope, expr);
+        uint32_t random_before = binding->random_exprs;
+        const struct weir_expr *value = weir__bind_subquery(scope, expr);
+        if (value != NULL && binding->random_exprs > random_before) {
+            weir__scope_pin(scope, expr, value);
+        }
+        return value;
     }
     struct weir_sql_function *function = weir__function_of(scope, expr);
     if (function != NULL && expr->kind == WEIR_EXPR_CALL) {
@@ -110,7 +121,9 @@ static const struct weir_expr *bind_tree(struct weir_scope *scope, const struct 
 const struct weir_expr *weir__bind_expr(struct weir_scope *scope, const struct weir_expr *expr)
 {
     weir_assert(scope->clause != NULL);
-    return weir_function_call_check_once(scope->binding->session, expr, weir__scope_regroup(scope, bind_tree(scope, expr, false)));
+    const struct weir_expr *bound = weir__scope_regroup(scope, bind_tree(scope, expr, false));
+    scope->binding->random_exprs += weir_expr_is_random(bound);
+    return weir_function_call_check_once(scope->binding->session, bound);
 }
 
 struct weir_exprs weir__bind_args(struct weir_scope *scope, const struct weir_expr *call)
@@ -145,6 +158,12 @@ const struct weir_expr *weir__bind_aggregate(struct weir_scope *scope, const str
     struct weir_call_args user_args = function != NULL ? bind_call_args(scope, call) : (struct weir_call_args){0};
     scope->clause = "FILTER";
     const struct weir_expr *filter = call->filter == NULL ? NULL : weir__bind_condition(scope, call->filter);
+    if (filter != NULL && args.count == 1 && args.items[0] != NULL && weir_random_calls_overlap(args.items[0], filter)) {
+        /* IGNORE NULLS has copied the argument into the filter. */
+        args.items[0] = weir__relation_compute_random(scope->binding, &scope->from.rows, args.items[0]);
+        weir__scope_pin(scope, call->args[0], args.items[0]);
+        filter = weir__bind_condition(scope, call->filter);
+    }
     return function != NULL ? weir__typed_call(scope->binding, function, call, user_args, filter)
                             : weir__typed_node(scope->binding, call, args, filter);
 }

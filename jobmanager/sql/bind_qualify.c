@@ -1,5 +1,6 @@
 #include "jobmanager/sql/bind_qualify.h"
 
+#include "common/expr/random_calls.h"
 #include "jobmanager/sql/session_private.h"
 
 struct expansion {
@@ -98,6 +99,38 @@ const struct weir_sql_query *weir__qualify_expand(struct weir_binding *binding, 
     struct weir_sql_query *copy = copy_of(&expansion, query, 1, sizeof(*copy));
     copy->qualify = expand(&expansion, query->qualify, false);
     return copy;
+}
+
+static bool mentions(const struct weir_expr *expr, const char *alias)
+{
+    bool found = expr->kind == WEIR_EXPR_COLUMN && strcmp(expr->name, alias) == 0;
+    for (uint32_t i = 0; !found && i < expr->nargs; i++) {
+        found = mentions(expr->args[i], alias);
+    }
+    for (uint32_t i = 0; !found && expr->kind == WEIR_EXPR_OVER && i < expr->over->partition.count; i++) {
+        found = mentions(expr->over->partition.items[i], alias);
+    }
+    for (uint32_t i = 0; !found && expr->kind == WEIR_EXPR_OVER && i < expr->over->order.count; i++) {
+        found = mentions(expr->over->order.items[i].expr, alias);
+    }
+    return found;
+}
+
+void weir__qualify_pin_items(struct weir_scope *scope, const struct weir_expr *qualify, bool with_over)
+{
+    for (uint32_t i = 0; qualify != NULL && i < scope->select->items.count; i++) {
+        const struct weir_sql_item *item = &scope->select->items.items[i];
+        if (item->alias.text == NULL || weir__contains(item->expr, WEIR_EXPR_OVER) != with_over || !mentions(qualify, item->alias.text)) {
+            continue;
+        }
+        struct weir_scope trial = *scope; /* binding a subquery changes the scope's rows */
+        trial.clause = "the select list";
+        const struct weir_expr *value = weir__bind_expr(&trial, item->expr);
+        if (weir_expr_is_random(value) && weir__may_evaluate_once(scope->binding, value->pos)) {
+            *scope = trial;
+            weir__scope_pin(scope, item->expr, weir__relation_compute_random(scope->binding, &scope->from.rows, value));
+        }
+    }
 }
 
 void weir__bind_qualify(struct weir_scope *scope, const struct weir_selection *selection)

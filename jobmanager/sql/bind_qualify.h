@@ -12,6 +12,10 @@
 const struct weir_sql_query *weir__qualify_expand(struct weir_binding *binding, const struct weir_sql_query *query,
                                                   const struct weir_scope_tables *from);
 
+/* Computes the random items of the select list whose aliases the written QUALIFY reads, so that it tests
+ * the values that are selected. `with_over` chooses the items that contain OVER, or the others. */
+void weir__qualify_pin_items(struct weir_scope *scope, const struct weir_expr *qualify, bool with_over);
+
 /* Filters the scope's rows, after the select list was bound. */
 void weir__bind_qualify(struct weir_scope *scope, const struct weir_selection *selection);
 

@@ -83,6 +83,7 @@ static bool add_fields(struct select_list *list, const struct weir_sql_item *ite
         weir__problem(binding, item->expr->pos, "`.*` of ROW<> has no columns; leave it out");
         return false;
     }
+    row = weir__relation_compute_random(binding, &list->scope->from.rows, row);
     for (uint32_t i = 0; row != NULL && i < row->type.parts->count; i++) {
         struct weir_expr field = {
             .kind = WEIR_EXPR_FIELD, .name = row->type.parts->fields[i].name, .nargs = 1, .pos = item->pos};
@@ -218,7 +219,9 @@ struct weir_selection weir__bind_select(const struct weir_scope *outer, const st
     scope.select = weir__mark_aggregates(&scope);
     sparse = weir__bind_grouping(&scope, sparse);
     weir__bind_filter(&scope, scope.select->having, "HAVING");
+    weir__qualify_pin_items(&scope, query->qualify, false);
     weir__bind_overs(&scope);
+    weir__qualify_pin_items(&scope, query->qualify, true);
     struct weir_selection selection = bind_items(&scope);
     weir__bind_qualify(&scope, &selection);
     struct weir_exprs order = weir__bind_order(&scope, scope.select, &selection);

@@ -6,8 +6,8 @@
  * SOME is TRUE if a comparison is TRUE, else NULL if a comparison is NULL, else FALSE.
  */
 #include "jobmanager/plan/traits.h"
-#include "jobmanager/sql/function_call.h"
 #include "jobmanager/sql/bind_parts.h"
+#include "jobmanager/sql/session_private.h"
 
 struct subquery {
     struct weir_binding *binding;
@@ -268,13 +268,39 @@ static void filter_with_subquery(struct weir_scope *scope, const struct weir_exp
     }
 }
 
+static bool calls_random_built_in(const struct weir_expr *written)
+{
+    bool calls = weir_bound_is_call(written, "RAND") || weir_bound_is_call(written, "RAND_INTEGER") || weir_bound_is_call(written, "UUID");
+    for (uint32_t i = 0; !calls && i < written->nargs; i++) {
+        calls = calls_random_built_in(written->args[i]);
+    }
+    return calls;
+}
+
+/* Whether two parts of a written AND are one BETWEEN whose operand may be random. They must be bound
+ * together (RANDOM-2). */
+static bool may_repeat_random(struct weir_binding *binding, const struct weir_expr *parts)
+{
+    for (uint32_t i = 1; i < parts->nargs; i++) {
+        const struct weir_expr *low = parts->args[i - 1], *high = parts->args[i];
+        if (low->nargs == 0 || high->nargs == 0 || low->args[0]->origin != high->args[0]->origin || low->args[0]->kind == WEIR_EXPR_COLUMN) {
+            continue;
+        }
+        bool may_call_user = binding->session->functions.count > 0 && low->args[0] == high->args[0];
+        if (may_call_user || (calls_random_built_in(low->args[0]) && weir__may_evaluate_once(binding, low->pos))) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Binds the parts of an AND that have no subquery, and lists the others as they are written. */
 static void split_conjuncts(struct weir_scope *scope, const struct weir_expr *condition, struct weir_exprs *plain,
                             struct weir_exprs *others)
 {
     if (!weir__contains(condition, WEIR_EXPR_SUBQUERY)) {
         weir_exprs_add(scope->binding->planner, plain, weir__bind_condition(scope, condition));
-    } else if (!weir_bound_is_call(condition, "AND") || weir_function_call_may_repeat(scope->binding->session, condition)) {
+    } else if (!weir_bound_is_call(condition, "AND") || may_repeat_random(scope->binding, condition)) {
         weir_exprs_add(scope->binding->planner, others, condition);
     } else {
         for (uint32_t i = 0; i < condition->nargs; i++) {

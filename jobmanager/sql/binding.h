@@ -43,6 +43,7 @@ struct weir_binding {
     bool looks_up;                /* the right side of a lookup join is being bound */
     bool in_pattern;              /* a call within MATCH_RECOGNIZE is being typed */
     uint32_t nodes, terms;
+    uint32_t random_exprs; /* counts the random expressions that were bound */
     uint32_t depths[WEIR_BIND_PARTS]; /* how many parts of each kind are being bound */
     bool exhausted;           /* a limit was reached; nothing more is bound or reported */
     struct weir_expr_pos pos; /* of the statement */
@@ -65,6 +66,9 @@ const char *weir__suggest(struct weir_binding *binding, const char *name, const 
 /* A type without NOT NULL, and "1 column" or "2 columns", for messages. */
 const char *weir__type_words(struct weir_binding *binding, struct weir_type type);
 const char *weir__count_words(struct weir_binding *binding, uint32_t count, const char *noun);
+
+/* Asks for a correction (planner.h) that gives the copies of a random expression one value (RANDOM-2). */
+bool weir__may_evaluate_once(struct weir_binding *binding, struct weir_expr_pos pos);
 
 /* --- variables --- */
 

@@ -1,9 +1,10 @@
 #include "jobmanager/sql/function_call.h"
 
 #include "common/base/base64.h"
+#include "common/base/hash.h"
 #include "common/data/type_parts.h"
 #include "common/expr/bind.h"
-#include "common/expr/expr_facts.h"
+#include "common/expr/random_calls.h"
 #include "common/sql/sql_calls.h"
 #include "jobmanager/sql/session_private.h"
 
@@ -297,77 +298,27 @@ struct body {
     const struct weir_schema *input; /* of a computed column; the names in a body are parameters */
     struct weir_call_args args;
     uint32_t *reads; /* of each argument */
+    uint64_t origin; /* of the function's call */
 };
 
-/* The time does not move within a batch, so a call such as NOW() may be repeated. */
-static bool is_random(const struct weir_expr *bound)
-{
-    bool random = weir_expr_node_is_volatile(bound) && (bound->user != NULL || !weir_type_is_time(bound->type.id));
-    for (uint32_t i = 0; !random && i < bound->nargs; i++) {
-        random = is_random(bound->args[i]);
-    }
-    return random;
-}
-
-WEIR_SQL_LIST(nodes, const struct weir_expr *);
-
-static void list_calls(const struct weir_expr *expr, bool only_random, struct weir_arena *arena, struct nodes *calls)
-{
-    if (only_random ? expr->user != NULL && weir_expr_node_is_volatile(expr) : expr->kind == WEIR_EXPR_CALL) {
-        WEIR_SQL_ADD(arena, *calls, expr);
-    }
-    for (uint32_t i = 0; i < expr->nargs; i++) {
-        list_calls(expr->args[i], only_random, arena, calls);
-    }
-}
-
-static const struct weir_expr *find_repeated(struct nodes calls, bool by_place)
-{
-    for (uint32_t i = 0; i < calls.count; i++) {
-        for (uint32_t k = 0; k < i; k++) {
-            const struct weir_expr *a = calls.items[i], *b = calls.items[k];
-            if (a == b || (by_place && a->pos.line == b->pos.line && a->pos.column == b->pos.column && strcmp(a->name, b->name) == 0)) {
-                return a;
-            }
-        }
-    }
-    return NULL;
-}
-
-/* A rewrite such as that of NULLIF repeats a bound node. The parser, as for BETWEEN, repeats a written
- * one, which is then bound twice. Two calls of one SQL body have the same place too, and are fine. */
-const struct weir_expr *weir_function_call_check_once(struct weir_sql_session *session, const struct weir_expr *written,
-                                                      const struct weir_expr *bound)
+const struct weir_expr *weir_function_call_check_once(struct weir_sql_session *session, const struct weir_expr *bound)
 {
     if (bound == NULL || session->functions.count == 0) {
         return bound;
     }
     struct weir_arena *arena = weir_arena_create(0);
-    struct nodes random = {0}, calls = {0};
-    list_calls(bound, true, arena, &random);
-    if (random.count > 1) {
-        list_calls(written, false, arena, &calls);
-    }
-    const struct weir_expr *repeated = find_repeated(random, find_repeated(calls, true) != NULL);
-    weir_arena_destroy(arena);
-    if (repeated != NULL) {
-        weir_sql_problem(session->problems, repeated->pos,
-                         "%s is not deterministic, and appears where an operand is computed more than once, as in BETWEEN, IN, NULLIF "
-                         "and CASE x WHEN; compute it in a subquery",
-                         repeated->user->def.name);
-    }
-    return repeated == NULL ? bound : NULL;
-}
-
-bool weir_function_call_may_repeat(const struct weir_sql_session *session, const struct weir_expr *parts)
-{
-    for (uint32_t i = 1; session->functions.count > 0 && i < parts->nargs; i++) {
-        const struct weir_expr *low = parts->args[i - 1], *high = parts->args[i];
-        if (low->nargs > 0 && high->nargs > 0 && low->args[0] == high->args[0] && low->args[0]->kind != WEIR_EXPR_COLUMN) {
-            return true;
+    struct weir_random_calls repeated = weir_random_calls_repeated(bound, arena);
+    for (uint32_t i = 0; bound != NULL && i < repeated.count; i++) {
+        if (repeated.items[i]->user != NULL) {
+            weir_sql_problem(session->problems, repeated.items[i]->pos,
+                             "%s is not deterministic, and appears where an operand is computed more than once, as in BETWEEN, IN, NULLIF "
+                             "and CASE x WHEN; compute it in a subquery",
+                             repeated.items[i]->user->def.name);
+            bound = NULL;
         }
     }
-    return false;
+    weir_arena_destroy(arena);
+    return bound;
 }
 
 static const struct weir_expr *read_parameter(const struct body *body, const struct weir_expr *name)
@@ -379,7 +330,7 @@ static const struct weir_expr *read_parameter(const struct body *body, const str
         return NULL;
     }
     const struct weir_expr *value = body->args.items[place].value;
-    if (++body->reads[place] == 2 && is_random(value)) {
+    if (++body->reads[place] == 2 && weir_expr_is_random(value)) {
         weir_sql_problem(body->site.session->problems, value->pos,
                          "%s reads `%s` twice, and this argument may give another value each time; compute it in a subquery",
                          function->name, name->name);
@@ -421,14 +372,16 @@ static const struct weir_expr *bind_body_part(const struct body *body, const str
         args.items[i] = weir_function_call_written_arg(written->args[i]);
         args.items[i].value = values[i] = bind_body_part(body, args.items[i].value);
     }
+    struct weir_expr node = *written;
+    node.origin = weir_hash_u64(written->origin, weir_hash_u64(body->origin, 0)); /* each call of a body has its own random values */
     if (function != NULL) {
-        return weir_function_call_bind(site, function, written, args, NULL);
+        return weir_function_call_bind(site, function, &node, args, NULL);
     }
-    return all_bound(args) ? bind_node(site, written, values, NULL) : NULL;
+    return all_bound(args) ? bind_node(site, &node, values, NULL) : NULL;
 }
 
 static const struct weir_expr *bind_body(const struct weir_call_site *site, const struct weir_sql_function *function,
-                                         struct weir_call_args args, struct weir_expr_pos pos)
+                                         struct weir_call_args args, struct weir_expr_pos pos, uint64_t origin)
 {
     struct weir_sql_session *session = site->session;
     uint32_t depth = 0;
@@ -444,11 +397,11 @@ static const struct weir_expr *bind_body(const struct weir_call_site *site, cons
         return NULL;
     }
     struct body body = {.site = *site, .args = args, .reads = weir_arena_zalloc(site->arena, (args.count + 1) * sizeof(uint32_t))};
+    body.origin = origin;
     body.database = function->database;
     body.site.function = function;
     body.site.outer = site;
-    const struct weir_expr *value =
-        weir_function_call_check_once(session, function->routine->expr, bind_body_part(&body, function->routine->expr));
+    const struct weir_expr *value = weir_function_call_check_once(session, bind_body_part(&body, function->routine->expr));
     if (!function->routine->has_result) {
         return value;
     }
@@ -475,7 +428,7 @@ bool weir_function_call_bind_columns(void *session_ctx, const struct weir_expr *
     const struct body body = {.site = {.session = session, .arena = session->arena, .options = &session->context.exprs},
                               .database = session->table_database,
                               .input = input};
-    *out_bound = weir_function_call_check_once(session, written, bind_body_part(&body, written));
+    *out_bound = weir_function_call_check_once(session, bind_body_part(&body, written));
     if (*out_bound != NULL && (*out_bound)->type.id == WEIR_TYPE_NULL) {
         weir_sql_problem(session->problems, written->pos, "this is NULL of no type; CAST it");
         *out_bound = NULL;
@@ -499,7 +452,7 @@ bool weir_function_call_check_body(struct weir_sql_session *session, const struc
     }
     const struct weir_call_site site = {
         .session = session, .arena = planner->arena, .options = &planner->options.exprs, .takes_async = true};
-    return bind_body(&site, function, args, function->routine->code.pos) != NULL;
+    return bind_body(&site, function, args, function->routine->code.pos, 0) != NULL;
 }
 
 /* --- any function --- */
@@ -511,7 +464,7 @@ const struct weir_expr *weir_function_call_bind(const struct weir_call_site *sit
         return NULL;
     }
     if (function->language == 0 && written->kind == WEIR_EXPR_CALL) {
-        return arrange(site, function, args, written->pos) ? bind_body(site, function, args, written->pos) : NULL;
+        return arrange(site, function, args, written->pos) ? bind_body(site, function, args, written->pos, written->origin) : NULL;
     }
     const struct weir_user_call *call = weir_function_call_fit(site, function, args, written->pos);
     if (call == NULL || !check_kind(site, call, written)) {
@@ -522,6 +475,6 @@ const struct weir_expr *weir_function_call_bind(const struct weir_call_site *sit
         values[i] = args.items[i].value;
     }
     const struct weir_expr node = {
-        .kind = written->kind, .pos = written->pos, .nargs = args.count, .distinct = written->distinct, .user = call};
+        .kind = written->kind, .pos = written->pos, .origin = written->origin, .nargs = args.count, .distinct = written->distinct, .user = call};
     return bind_node(site, &node, values, filter);
 }

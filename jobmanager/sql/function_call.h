@@ -53,14 +53,9 @@ const struct weir_expr *weir_function_call_bind(const struct weir_call_site *sit
  * Returns false then. */
 bool weir_function_call_check_built_in(struct weir_sql_session *session, const struct weir_expr *written);
 
-/* Returns `bound`, which was made of `written` and may be NULL. But if one call of a user's function
- * that is not deterministic has become several, it reports that and returns NULL. */
-const struct weir_expr *weir_function_call_check_once(struct weir_sql_session *session, const struct weir_expr *written,
-                                                      const struct weir_expr *bound);
-
-/* Whether two parts of a written AND are one BETWEEN whose operand may call a user's function. They
- * must be bound together, or the check above would see only one copy. */
-bool weir_function_call_may_repeat(const struct weir_sql_session *session, const struct weir_expr *parts);
+/* Returns `bound`, which may be NULL. But if one call of a user's function that is not deterministic
+ * has become several, it reports that and returns NULL (RANDOM-1). */
+const struct weir_expr *weir_function_call_check_once(struct weir_sql_session *session, const struct weir_expr *bound);
 
 /* The hook of weir_table_context for computed columns and watermarks. Names of functions are looked
  * up in the database of the table that the session is working on. */

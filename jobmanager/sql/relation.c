@@ -1,5 +1,6 @@
 #include "jobmanager/sql/relation.h"
 
+#include "common/expr/random_calls.h"
 #include "jobmanager/plan/traits.h"
 
 /* Every rel goes through here, which keeps the lists of a failed relation within the limits, too. */
@@ -142,6 +143,20 @@ struct weir_exprs weir__relation_append(struct weir_binding *binding, struct wei
     return added;
 }
 
+/* Moves the local conditions that share a random call with a link to the links (RANDOM-2). Returns the others. */
+static struct weir_exprs link_random_copies(struct weir_binding *binding, struct weir_exprs local, struct weir_exprs *links)
+{
+    struct weir_exprs staying = {0};
+    for (uint32_t i = 0; i < local.count; i++) {
+        bool is_random = weir_expr_is_random(local.items[i]), shares = false;
+        for (uint32_t k = 0; is_random && !shares && k < links->count; k++) {
+            shares = weir_random_calls_overlap(local.items[i], links->items[k]);
+        }
+        weir_exprs_add(binding->planner, shares && weir__may_evaluate_once(binding, local.items[i]->pos) ? links : &staying, local.items[i]);
+    }
+    return staying;
+}
+
 /* Adds the conditions that read outer variables to the links, and returns the AND of the others. */
 static const struct weir_expr *split_off_links(struct weir_binding *binding, struct weir_relation *rows,
                                                struct weir_exprs conditions)
@@ -152,6 +167,7 @@ static const struct weir_expr *split_off_links(struct weir_binding *binding, str
         bool is_link = weir__relation_outer(binding, rows, weir__list_of(binding, conditions.items[i])).count > 0;
         weir_exprs_add(binding->planner, is_link ? &links : &local, conditions.items[i]);
     }
+    local = link_random_copies(binding, local, &links);
     rows->links = weir__concat(binding, rows->links, links);
     return weir_bound_and(binding->planner, local);
 }
@@ -195,6 +211,14 @@ struct weir_exprs weir__relation_compute(struct weir_binding *binding, struct we
                 weir__concat(binding, rows->variables, added));
     }
     return results;
+}
+
+const struct weir_expr *weir__relation_compute_random(struct weir_binding *binding, struct weir_relation *rows, const struct weir_expr *expr)
+{
+    if (!weir_expr_is_random(expr) || !weir__may_evaluate_once(binding, expr->pos)) {
+        return expr;
+    }
+    return weir__read(binding, weir__relation_compute(binding, rows, weir__list_of(binding, expr)).items[0], expr->pos);
 }
 
 struct weir_exprs weir__relation_project(struct weir_binding *binding, struct weir_relation *rows,

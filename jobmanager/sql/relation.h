@@ -57,6 +57,10 @@ void weir__relation_filter(struct weir_binding *binding, struct weir_relation *r
 struct weir_exprs weir__relation_compute(struct weir_binding *binding, struct weir_relation *rows,
                                          struct weir_exprs exprs);
 
+/* For an expression that will be used in several others: if it is random, this computes it as a column
+ * and returns its variable (RANDOM-2). Any other expression is returned as it is. */
+const struct weir_expr *weir__relation_compute_random(struct weir_binding *binding, struct weir_relation *rows, const struct weir_expr *expr);
+
 /* Makes the expressions the relation's first columns, with new variables, which are returned. Other
  * columns are dropped (CORR-1). `names` may be NULL. */
 struct weir_exprs weir__relation_project(struct weir_binding *binding, struct weir_relation *rows,

@@ -356,3 +356,9 @@ void weir__scope_add_call(struct weir_scope *scope, const struct weir_expr *writ
     *call = (struct weir_scope_call){.written = written, .value = value, .next = scope->calls};
     scope->calls = call;
 }
+
+void weir__scope_pin(struct weir_scope *scope, const struct weir_expr *written, const struct weir_expr *value)
+{
+    weir_exprs_add(scope->binding->planner, &scope->pinned, written);
+    weir_exprs_add(scope->binding->planner, &scope->pinned_values, value);
+}

@@ -52,6 +52,9 @@ struct weir_scope {
     struct weir_exprs keys, key_variables;
     const struct weir_scope_call *calls;
 
+    /* Written expressions whose copies must not be bound again, because their values are random. */
+    struct weir_exprs pinned, pinned_values;
+
     /* Directly around the VALUES of an INSERT: the table, and its column for each value of a row. */
     const struct weir_schema *target;
     struct weir_columns target_columns;
@@ -82,5 +85,8 @@ bool weir__scope_qualifies(const struct weir_expr *qualifier, const struct weir_
 const struct weir_expr *weir__scope_regroup(const struct weir_scope *scope, const struct weir_expr *expr);
 
 void weir__scope_add_call(struct weir_scope *scope, const struct weir_expr *written, const struct weir_expr *value);
+
+/* From now on, the written expression and its copies are bound to this value. */
+void weir__scope_pin(struct weir_scope *scope, const struct weir_expr *written, const struct weir_expr *value);
 
 #endif

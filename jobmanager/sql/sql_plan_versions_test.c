@@ -489,6 +489,46 @@ START_TEST(moving_the_hint_of_a_self_join_is_refused)
 }
 END_TEST
 
+#define BATCH "SET 'execution.runtime-mode' = 'batch'; SET 'execution.checkpointing.interval' = '1 s';"
+#define UPDATED "(SELECT k AS id, MAX(a) AS a, MAX(b) AS b FROM t GROUP BY k)"
+#define VISITS(column)                                                                                               \
+    "SELECT k, " column " FROM (SELECT k, COUNT(*) AS n, MAX(TIMESTAMPDIFF(SECOND, window_start, ts)) AS lasted FROM " \
+    "SESSION(TABLE t PARTITION BY k, DESCRIPTOR(ts), INTERVAL '5' SECOND) WHERE a > 0 GROUP BY k, window_start, window_end)"
+
+static const struct {
+    const char *query;
+    const char *fault; /* that remains; NULL if the corrected plan fits the state */
+} corrections[] = {
+    {"SELECT x FROM u r (x) WHERE EXISTS (SELECT 1 FROM t WHERE t.r.x = r.x)", "hides the outer table"},
+    {"SELECT /*+ BROADCAST(v) */ id, b FROM " UPDATED " JOIN u ON a = u.k JOIN u v ON b = v.k", "can reorder"},
+    {"SELECT /*+ BROADCAST(u) */ a, b FROM " UPDATED " JOIN u ON a = u.k", "can reorder"},
+    {"SELECT /*+ BROADCAST(u) */ id, b FROM " UPDATED " JOIN u ON a = u.k", NULL},
+    {VISITS("lasted"), "extend these sessions"},
+    {VISITS("n"), NULL},
+    {"SELECT a FROM t ANTI JOIN u ON a = u.k", "read as an alias"},
+    {BATCH "INSERT INTO p SELECT k, COUNT(*) FROM t GROUP BY ROLLUP (k)", "no row for empty input"},
+    {"SELECT c, COUNT(*) FROM (SELECT NULLIF(RAND_INTEGER(3), a) AS c FROM " UPDATED ") GROUP BY c", NULL},
+    {"SELECT a FROM t WHERE (SELECT MAX(RAND() * k) FROM u) BETWEEN a AND b", "more than once"},
+};
+
+START_TEST(a_correction_never_costs_a_job_its_state)
+{
+    const char *query = corrections[_i].query, *fault = corrections[_i].fault;
+    struct weir_sql_plan *saved = plan_after(NULL, query, 2, WEIR_LEVEL_0_14), *next = plan_after(saved, query, 2, 0);
+    struct weir_state_match match = match_plans(saved, next);
+    for (uint32_t i = 0; i < match.count; i++) {
+        ck_assert_msg(match.items[i].fate == WEIR_FATE_KEPT, "%s", match.items[i].why);
+    }
+    bool is_reported = false;
+    for (uint32_t i = 0; i < next->notices.count; i++) {
+        is_reported |= strstr(next->notices.items[i].message, fault != NULL ? fault : "fault") != NULL;
+    }
+    ck_assert_int_eq(is_reported, fault != NULL);
+    weir_sql_plan_destroy(next);
+    weir_sql_plan_destroy(saved);
+}
+END_TEST
+
 Suite *sql_plan_versions_suite(void);
 Suite *sql_plan_versions_suite(void)
 {
@@ -505,6 +545,7 @@ Suite *sql_plan_versions_suite(void)
     tcase_add_loop_test(tcase, a_broadcast_join_keeps_its_buckets_at_any_parallelism, 0, 4);
     tcase_add_loop_test(tcase, each_join_keeps_its_own_shape, 0, 2);
     tcase_add_test(tcase, moving_the_hint_of_a_self_join_is_refused);
+    tcase_add_loop_test(tcase, a_correction_never_costs_a_job_its_state, 0, (int)(sizeof(corrections) / sizeof(corrections[0])));
     suite_add_tcase(suite, tcase);
     return suite;
 }

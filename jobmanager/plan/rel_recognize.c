@@ -1,6 +1,7 @@
 /* RECOGNIZE finds a pattern in the rows of each partition. An operator in front of it orders the rows. */
 #include "common/base/hash.h"
 #include "common/plan/spec_recognize.h"
+#include "jobmanager/plan/random_copies.h"
 #include "jobmanager/plan/rel_class.h"
 #include "jobmanager/plan/rel_rank.h"
 
@@ -189,7 +190,8 @@ static void split_condition(struct weir_planner *planner, const struct weir_rel 
     struct weir_exprs conjuncts = variable->of_match == NULL ? (struct weir_exprs){0} : weir_bound_conjuncts(planner, variable->of_match);
     for (uint32_t i = 0; i < conjuncts.count; i++) {
         const struct weir_expr *conjunct = conjuncts.items[i];
-        if (weir_column_set_within(weir_bound_reads(conjunct), of_row) && (match_parts.count == 0 || !weir_bound_may_fail(conjunct))) {
+        if (weir_column_set_within(weir_bound_reads(conjunct), of_row) && (match_parts.count == 0 || !weir_bound_may_fail(conjunct)) &&
+            !weir_random_is_shared(planner, conjunct, conjuncts, i)) {
             weir_exprs_add(planner, &row_parts, weir_bound_substitute(planner, conjunct, columns));
         } else {
             weir_exprs_add(planner, &match_parts, conjunct);

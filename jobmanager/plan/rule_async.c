@@ -7,6 +7,7 @@
  */
 #include "common/expr/expr_facts.h"
 #include "common/expr/spec_function.h"
+#include "jobmanager/plan/random_copies.h"
 #include "jobmanager/plan/rel_class.h"
 #include "jobmanager/plan/rule.h"
 
@@ -166,16 +167,29 @@ static const struct weir_rel *add_result(const struct taking *taking, const stru
     return weir_rel_select(planner, weir_rel_make1(planner, weir_rel_make1(planner, rows, async), matches), kept);
 }
 
+static const struct weir_rel *refuse_random_operand(struct weir_planner *planner, const struct weir_expr *call)
+{
+    weir_sql_problem(planner->problems, call->pos,
+                     "%s is asynchronous, so a random operand here would be evaluated more than once; compute that operand in a subquery",
+                     call->user->def.name);
+    return NULL;
+}
+
 /* Applies the conjuncts in front of the first call to the input (REL-4). */
 static const struct weir_rel *filter_before(struct weir_planner *planner, const struct weir_rel *input, struct weir_rel *draft)
 {
     struct weir_exprs conjuncts = weir_bound_conjuncts(planner, draft->u.filter);
     uint32_t first = 0;
-    while (find_async(conjuncts.items[first]) == NULL) {
-        first++;
+    const struct weir_expr *call = find_async(conjuncts.items[0]);
+    while (call == NULL) {
+        call = find_async(conjuncts.items[++first]);
+    }
+    struct weir_exprs before = {.items = conjuncts.items, .count = first};
+    if (weir_random_is_shared(planner, conjuncts.items[first], before, WEIR_NOWHERE)) {
+        return refuse_random_operand(planner, call);
     }
     draft->u.filter = weir_bound_and(planner, (struct weir_exprs){.items = conjuncts.items + first, .count = conjuncts.count - first});
-    return weir_rel_filter(planner, input, weir_bound_and(planner, (struct weir_exprs){.items = conjuncts.items, .count = first}));
+    return weir_rel_filter(planner, input, weir_bound_and(planner, before));
 }
 
 static const struct weir_expr *find_in_rel(struct weir_planner *planner, const struct weir_rel *rel)
@@ -214,6 +228,9 @@ const struct weir_rel *weir__rule_async(struct weir_pass *pass, const struct wei
         weir__rel_map(planner, &draft, take_from_ref, &taking);
         if (taking.guards.count == 0) {
             weir__rel_map(planner, &draft, replace_twins, &taking);
+        }
+        if (weir_random_is_shared(planner, taking.call, weir__rel_refs(planner, &draft), WEIR_NOWHERE)) {
+            return refuse_random_operand(planner, taking.call);
         }
         input = add_result(&taking, input);
     }

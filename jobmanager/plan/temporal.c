@@ -4,6 +4,7 @@
 #include "common/catalog/connector_desc.h"
 #include "common/expr/bind.h"
 #include "common/expr/expr_facts.h"
+#include "jobmanager/plan/random_copies.h"
 #include "jobmanager/plan/rel_normalize.h"
 #include "jobmanager/plan/rule.h"
 
@@ -224,7 +225,8 @@ static struct weir_exprs split_conjuncts(struct making *making)
     making->searched = weir_planner_array(making->planner, making->width, sizeof(*making->searched));
     for (uint32_t i = 0; i < making->conjuncts.count; i++) {
         const struct weir_expr *conjunct = making->conjuncts.items[i];
-        if (!reads_match(making, conjunct) && (guards.count == i || !weir_bound_may_fail(conjunct))) {
+        if (!reads_match(making, conjunct) && (guards.count == i || !weir_bound_may_fail(conjunct)) &&
+            !weir_random_is_shared(making->planner, conjunct, making->conjuncts, i)) {
             weir_exprs_add(making->planner, &guards, conjunct);
         } else if (!weir_bound_is_call(conjunct, "=") || !(take_key(making, conjunct->args[0], conjunct->args[1]) ||
                                                            take_key(making, conjunct->args[1], conjunct->args[0]))) {
@@ -382,6 +384,20 @@ static bool add_join_condition(struct making *making)
     return substitute_all(making, weir_bound_conjuncts(planner, making->join.u.join.condition), columns, &making->conjuncts);
 }
 
+/* The right side's columns are computed for the condition, and again for the result. */
+static bool check_random_columns(const struct making *making)
+{
+    for (uint32_t i = 0; i < making->values.count; i++) {
+        if (weir_random_is_shared(making->planner, making->values.items[i], making->conjuncts, WEIR_NOWHERE) ||
+            weir_random_is_shared(making->planner, making->values.items[i], making->values, i)) {
+            weir_sql_problem(making->planner->problems, making->join.pos, "a join with FOR SYSTEM_TIME AS OF would evaluate a random "
+                             "column of `%s` more than once; compute it after the join", making->how->name);
+            return false;
+        }
+    }
+    return true;
+}
+
 const struct weir_rel *weir_temporal_join(struct weir_planner *planner, const struct weir_rel *left,
                                           const struct weir_rel *right, struct weir_rel join, const struct weir_temporal *how)
 {
@@ -397,7 +413,7 @@ const struct weir_rel *weir_temporal_join(struct weir_planner *planner, const st
         return NULL;
     }
     struct making making = {.planner = planner, .how = how, .join = join, .left = left};
-    if (!use_right_side(&making, right) || !add_join_condition(&making)) {
+    if (!use_right_side(&making, right) || !add_join_condition(&making) || !check_random_columns(&making)) {
         return NULL;
     }
     struct weir_exprs guards = split_conjuncts(&making);

@@ -1,5 +1,6 @@
 /* Expressions: the scope resolves their names, and common/expr types all other nodes. */
 #include "common/expr/random_calls.h"
+#include "jobmanager/plan/random_copies.h"
 #include "jobmanager/sql/bind_function.h"
 
 static const struct weir_expr *bind_tree(struct weir_scope *scope, const struct weir_expr *expr, bool in_choice);
@@ -65,7 +66,7 @@ static const struct weir_expr *bind_node(struct weir_scope *scope, const struct 
         return weir__scope_resolve(scope, expr, false);
     }
     for (uint32_t i = 0; i < scope->pinned.count; i++) {
-        if (scope->pinned.items[i]->origin == expr->origin && weir__may_evaluate_once(binding, expr->pos)) {
+        if (scope->pinned.items[i]->origin == expr->origin && weir_random_may_correct(binding->planner, expr->pos)) {
             return scope->pinned_values.items[i];
         }
     }

@@ -1,6 +1,7 @@
 #include "jobmanager/sql/bind_qualify.h"
 
 #include "common/expr/random_calls.h"
+#include "jobmanager/plan/random_copies.h"
 #include "jobmanager/sql/session_private.h"
 
 struct expansion {
@@ -126,7 +127,7 @@ void weir__qualify_pin_items(struct weir_scope *scope, const struct weir_expr *q
         struct weir_scope trial = *scope; /* binding a subquery changes the scope's rows */
         trial.clause = "the select list";
         const struct weir_expr *value = weir__bind_expr(&trial, item->expr);
-        if (weir_expr_is_random(value) && weir__may_evaluate_once(scope->binding, value->pos)) {
+        if (weir_expr_is_random(value) && weir_random_may_correct(scope->binding->planner, value->pos)) {
             *scope = trial;
             weir__scope_pin(scope, item->expr, weir__relation_compute_random(scope->binding, &scope->from.rows, value));
         }

@@ -5,6 +5,7 @@
  * IN, SOME and ALL are one case. `x IN q` is `x = SOME q`, and `x < ALL q` is `NOT (x >= SOME q)`.
  * SOME is TRUE if a comparison is TRUE, else NULL if a comparison is NULL, else FALSE.
  */
+#include "jobmanager/plan/random_copies.h"
 #include "jobmanager/plan/traits.h"
 #include "jobmanager/sql/bind_parts.h"
 #include "jobmanager/sql/session_private.h"
@@ -287,7 +288,7 @@ static bool may_repeat_random(struct weir_binding *binding, const struct weir_ex
             continue;
         }
         bool may_call_user = binding->session->functions.count > 0 && low->args[0] == high->args[0];
-        if (may_call_user || (calls_random_built_in(low->args[0]) && weir__may_evaluate_once(binding, low->pos))) {
+        if (may_call_user || (calls_random_built_in(low->args[0]) && weir_random_may_correct(binding->planner, low->pos))) {
             return true;
         }
     }

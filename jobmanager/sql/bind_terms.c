@@ -1,6 +1,8 @@
 /* As in Flink, LAST(A.x + 1) means LAST(A.x) + 1: FIRST and LAST only say in which row columns are read. */
 #include "jobmanager/sql/bind_terms.h"
 
+#include "common/expr/random_calls.h"
+#include "jobmanager/plan/random_copies.h"
 #include "jobmanager/sql/bind_function.h"
 
 #include "jobmanager/sql/bind_parts.h"
@@ -173,6 +175,18 @@ static const struct weir_expr *bind_user_call(struct weir_term_scope *scope, str
     return typed;
 }
 
+/* Refuses copies of a user's random call (RANDOM-1). Accepts NULL. */
+static const struct weir_expr *check_once(struct weir_binding *binding, const struct weir_expr *bound)
+{
+    struct weir_random_calls repeated = bound != NULL ? weir_random_calls_repeated(bound, binding->planner->arena) : (struct weir_random_calls){0};
+    for (uint32_t i = 0; i < repeated.count; i++) {
+        if (repeated.items[i]->user != NULL && weir_random_may_correct(binding->planner, repeated.items[i]->pos)) {
+            return weir_function_call_check_once(binding->session, bound);
+        }
+    }
+    return bound;
+}
+
 static const struct weir_expr *bind_aggregate(struct weir_term_scope *scope, const struct weir_expr *call)
 {
     struct weir_binding *binding = scope->input->binding;
@@ -185,6 +199,11 @@ static const struct weir_expr *bind_aggregate(struct weir_term_scope *scope, con
     struct weir_exprs args = bind_args(scope, call, &within);
     const struct weir_expr *bound =
         weir__typed_node(binding, call, args, call->filter == NULL ? NULL : bind_part(scope, call->filter, &within));
+    bound = check_once(binding, bound);
+    if (bound != NULL && weir_random_is_shared(binding->planner, bound->filter, args, WEIR_NOWHERE)) {
+        weir__problem(binding, call->pos, "IGNORE NULLS of a random value is not supported in MATCH_RECOGNIZE; compute the value in its input");
+        return NULL;
+    }
     struct weir_pattern_term term = {WEIR_TERM_AGGREGATE, within.variable == WEIR_NOWHERE ? WEIR_PATTERN_ANY : within.variable,
                                      .aggregate = bound};
     return bound == NULL ? NULL : read_term(scope, term, bound->type, call->pos);
@@ -315,5 +334,5 @@ static const struct weir_expr *bind_part(struct weir_term_scope *scope, const st
 
 const struct weir_expr *weir__bind_terms(struct weir_term_scope *scope, const struct weir_expr *written)
 {
-    return weir__storable(scope->input->binding, bind_part(scope, written, NULL));
+    return weir__storable(scope->input->binding, check_once(scope->input->binding, bind_part(scope, written, NULL)));
 }

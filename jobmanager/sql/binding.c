@@ -85,11 +85,6 @@ const char *weir__count_words(struct weir_binding *binding, uint32_t count, cons
     return weir_arena_fmt(binding->planner->arena, "%u %s%s", count, noun, count == 1 ? "" : "s");
 }
 
-bool weir__may_evaluate_once(struct weir_binding *binding, struct weir_expr_pos pos)
-{
-    return weir_planner_may_correct(binding->planner, pos, "this random expression is evaluated more than once for a row");
-}
-
 /* --- variables --- */
 
 static struct weir_expr *copy_node(struct weir_binding *binding, const struct weir_expr *node)

@@ -67,9 +67,6 @@ const char *weir__suggest(struct weir_binding *binding, const char *name, const 
 const char *weir__type_words(struct weir_binding *binding, struct weir_type type);
 const char *weir__count_words(struct weir_binding *binding, uint32_t count, const char *noun);
 
-/* Asks for a correction (planner.h) that gives the copies of a random expression one value (RANDOM-2). */
-bool weir__may_evaluate_once(struct weir_binding *binding, struct weir_expr_pos pos);
-
 /* --- variables --- */
 
 const struct weir_expr *weir__variable(struct weir_binding *binding, const char *name, struct weir_type type);

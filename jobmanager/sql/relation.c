@@ -1,6 +1,7 @@
 #include "jobmanager/sql/relation.h"
 
 #include "common/expr/random_calls.h"
+#include "jobmanager/plan/random_copies.h"
 #include "jobmanager/plan/traits.h"
 
 /* Every rel goes through here, which keeps the lists of a failed relation within the limits, too. */
@@ -148,11 +149,8 @@ static struct weir_exprs link_random_copies(struct weir_binding *binding, struct
 {
     struct weir_exprs staying = {0};
     for (uint32_t i = 0; i < local.count; i++) {
-        bool is_random = weir_expr_is_random(local.items[i]), shares = false;
-        for (uint32_t k = 0; is_random && !shares && k < links->count; k++) {
-            shares = weir_random_calls_overlap(local.items[i], links->items[k]);
-        }
-        weir_exprs_add(binding->planner, shares && weir__may_evaluate_once(binding, local.items[i]->pos) ? links : &staying, local.items[i]);
+        bool is_shared = weir_random_is_shared(binding->planner, local.items[i], *links, WEIR_NOWHERE);
+        weir_exprs_add(binding->planner, is_shared ? links : &staying, local.items[i]);
     }
     return staying;
 }
@@ -215,7 +213,7 @@ struct weir_exprs weir__relation_compute(struct weir_binding *binding, struct we
 
 const struct weir_expr *weir__relation_compute_random(struct weir_binding *binding, struct weir_relation *rows, const struct weir_expr *expr)
 {
-    if (!weir_expr_is_random(expr) || !weir__may_evaluate_once(binding, expr->pos)) {
+    if (!weir_expr_is_random(expr) || !weir_random_may_correct(binding->planner, expr->pos)) {
         return expr;
     }
     return weir__read(binding, weir__relation_compute(binding, rows, weir__list_of(binding, expr)).items[0], expr->pos);

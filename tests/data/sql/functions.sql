@@ -353,6 +353,16 @@ SET 'table.exec.async-table.max-concurrent-operations' = '0'; SET 'table.exec.as
 --> 7 ''0'': table.exec.async-table.max-concurrent-operations is out of range; expected a number from 1 to 1000000
 --> 7 ''soon'': table.exec.async-scalar.timeout is out of range; expected a duration from 1 ms to 1 day
 
+SELECT n FROM t WHERE RAND() BETWEEN 0.5 AND rate(n);
+SELECT IF(n > 0, NULLIF(rate(RAND_INTEGER(3)), 0), 0) FROM t;
+CREATE FUNCTION toss AS 'scalar||INT' LANGUAGE JAVA NOT DETERMINISTIC;
+SELECT * FROM t MATCH_RECOGNIZE (ORDER BY ts MEASURES NULLIF(toss(A.n), 0) AS m PATTERN (A));
+SELECT * FROM t MATCH_RECOGNIZE (ORDER BY ts MEASURES ARRAY_AGG(RAND() + A.n IGNORE NULLS) AS m PATTERN (A));
+--> 1 'rate': rate is asynchronous, so a random operand here would be evaluated more than once; compute that operand in a subquery
+--> 2 'rate': rate is asynchronous, so a random operand here would be evaluated more than once; compute that operand in a subquery
+--> 4 'toss': toss is not deterministic, and appears where an operand is computed more than once, as in BETWEEN, IN, NULLIF and CASE x WHEN; compute it in a subquery
+--> 5 'ARRAY_AGG': IGNORE NULLS of a random value is not supported in MATCH_RECOGNIZE; compute the value in its input
+
 CREATE TEMPORARY FUNCTION anything AS 'scalar||INT' USING JAR '/lib/money.jar';
 SELECT anything(CAST(NULL AS ROW<>));
 --> 2 'anything': anything: ROW<> cannot be passed to or from a user-defined function; leave that column out

@@ -54,7 +54,8 @@ uint32_t weir_random_calls_number(struct weir_random_calls calls, const struct w
     return 0;
 }
 
-static void collect(const struct weir_expr *expr, struct weir_arena *arena, struct weir_random_calls *seen, struct weir_random_calls *repeated)
+static void collect(const struct weir_expr *expr, struct weir_arena *arena, struct weir_random_calls *seen,
+                    struct weir_random_calls *repeated)
 {
     if (expr->origin != 0 && weir_expr_node_is_random(expr) && weir_random_calls_number(*repeated, expr) == 0) {
         struct weir_random_calls *list = weir_random_calls_number(*seen, expr) == 0 ? seen : repeated;

@@ -80,7 +80,8 @@ static const struct weir_rel *build_above(const struct split *split, const struc
     if (rel->kind == WEIR_REL_FILTER) {
         return build_above(split, rel->inputs.items[0]);
     }
-    const struct weir_rel *input = rel == split->window ? weir_rel_make1(planner, split->below, *rel) : build_above(split, rel->inputs.items[0]);
+    const struct weir_rel *input =
+        rel == split->window ? weir_rel_make1(planner, split->below, *rel) : build_above(split, rel->inputs.items[0]);
     if (input == NULL) {
         return NULL;
     }

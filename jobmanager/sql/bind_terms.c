@@ -178,7 +178,8 @@ static const struct weir_expr *bind_user_call(struct weir_term_scope *scope, str
 /* Refuses copies of a user's random call (RANDOM-1). Accepts NULL. */
 static const struct weir_expr *check_once(struct weir_binding *binding, const struct weir_expr *bound)
 {
-    struct weir_random_calls repeated = bound != NULL ? weir_random_calls_repeated(bound, binding->planner->arena) : (struct weir_random_calls){0};
+    struct weir_random_calls repeated =
+        bound != NULL ? weir_random_calls_repeated(bound, binding->planner->arena) : (struct weir_random_calls){0};
     for (uint32_t i = 0; i < repeated.count; i++) {
         if (repeated.items[i]->user != NULL && weir_random_may_correct(binding->planner, repeated.items[i]->pos)) {
             return weir_function_call_check_once(binding->session, bound);
@@ -201,7 +202,8 @@ static const struct weir_expr *bind_aggregate(struct weir_term_scope *scope, con
         weir__typed_node(binding, call, args, call->filter == NULL ? NULL : bind_part(scope, call->filter, &within));
     bound = check_once(binding, bound);
     if (bound != NULL && weir_random_is_shared(binding->planner, bound->filter, args, WEIR_NOWHERE)) {
-        weir__problem(binding, call->pos, "IGNORE NULLS of a random value is not supported in MATCH_RECOGNIZE; compute the value in its input");
+        weir__problem(binding, call->pos,
+                      "IGNORE NULLS of a random value is not supported in MATCH_RECOGNIZE; compute the value in its input");
         return NULL;
     }
     struct weir_pattern_term term = {WEIR_TERM_AGGREGATE, within.variable == WEIR_NOWHERE ? WEIR_PATTERN_ANY : within.variable,

@@ -474,7 +474,11 @@ const struct weir_expr *weir_function_call_bind(const struct weir_call_site *sit
     for (uint32_t i = 0; i < args.count; i++) {
         values[i] = args.items[i].value;
     }
-    const struct weir_expr node = {
-        .kind = written->kind, .pos = written->pos, .origin = written->origin, .nargs = args.count, .distinct = written->distinct, .user = call};
+    const struct weir_expr node = {.kind = written->kind,
+                                   .pos = written->pos,
+                                   .origin = written->origin,
+                                   .nargs = args.count,
+                                   .distinct = written->distinct,
+                                   .user = call};
     return bind_node(site, &node, values, filter);
 }

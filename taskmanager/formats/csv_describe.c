@@ -223,7 +223,8 @@ static void skip_leading_comments(struct recogniser *r)
         csv.delimiter = weir__csv_sheet_find_delimiter(csv, &r->samples[0]);
     }
     struct weir_csv_sheet rest = weir__csv_sheet_read(&csv, &r->samples[0], JUDGED_ROWS, r->findings->scratch);
-    if (rest.nrows > 0 && may_be_comment(top.rows[0].text, csv.delimiter) && weir__csv_sheet_judge_first_row(&rest) == WEIR_FIRST_IS_HEADER) {
+    if (rest.nrows > 0 && may_be_comment(top.rows[0].text, csv.delimiter) &&
+        weir__csv_sheet_judge_first_row(&rest) == WEIR_FIRST_IS_HEADER) {
         r->csv.skipped_lines = rest.rows[0].line;
         warn_of_title(r, rest.rows[0].line, top.rows[0].text);
     }
@@ -241,8 +242,9 @@ static void warn_of_comments(struct recogniser *r)
         }
     }
     if (first != NULL && count + 1 < r->first.nrows && !is_given(r, "csv.allow-comments")) {
-        weir__findings_warn(r->findings, "%s: line %u, %s, is read as part of the table; if it is a comment, set 'csv.allow-comments' = 'true'",
-                            r->path, first->line + 1, weir__findings_show(r->findings, first->text));
+        weir__findings_warn(r->findings,
+                            "%s: line %u, %s, is read as part of the table; if it is a comment, set 'csv.allow-comments' = 'true'", r->path,
+                            first->line + 1, weir__findings_show(r->findings, first->text));
     }
 }
 

@@ -24,9 +24,9 @@ static const char *format_by_ending(const char *path)
 {
     static const struct {
         const char *ending, *format;
-    } known[] = {{".parquet", "parquet"}, {".parq", "parquet"}, {".csv", "csv"},   {".tsv", "csv"},     {".json", "json"},
-                 {".jsonl", "json"},      {".ndjson", "json"},  {".avro", "avro"}, {".arrow", "arrow"}, {".arrows", "arrow"},
-                 {".feather", "arrow"}};
+    } known[] = {{".parquet", "parquet"}, {".parq", "parquet"}, {".csv", "csv"},      {".tsv", "csv"},
+                 {".json", "json"},       {".jsonl", "json"},   {".ndjson", "json"},  {".avro", "avro"},
+                 {".arrow", "arrow"},     {".arrows", "arrow"}, {".feather", "arrow"}};
     size_t len = weir__unpack_knows(path) ? (size_t)(strrchr(path, '.') - path) : strlen(path);
     for (size_t i = 0; i < sizeof(known) / sizeof(known[0]); i++) {
         size_t ending_len = strlen(known[i].ending);

@@ -200,7 +200,8 @@ static enum weir_rc read_batch_header(struct arrow_reader *reader, struct messag
     reader->blocks = weir_slice(reader->blocks.data + ARROW_BLOCK_BYTES, reader->blocks.len - ARROW_BLOCK_BYTES);
     enum weir_rc rc = is_in_order ? read_message(reader, ARROW_HEADER_BATCH, message, err) : WEIR_END;
     if (rc == WEIR_END) {
-        return weir_error_set(err, WEIR_CORRUPT, "the Arrow footer lists a batch at byte %" PRIu64 " that is missing or out of order", offset);
+        return weir_error_set(err, WEIR_CORRUPT, "the Arrow footer lists a batch at byte %" PRIu64 " that is missing or out of order",
+                              offset);
     }
     return rc;
 }
@@ -212,8 +213,9 @@ static enum weir_rc raise_charge(struct weir_mem *mem, uint64_t *charge_bytes, u
         return WEIR_OK;
     }
     if (!weir_mem_try_charge(mem, bytes - *charge_bytes)) {
-        return weir_error_set(err, WEIR_LIMIT,
-                              "an Arrow batch of %" PRIu64 " bytes does not fit in memory; write smaller batches, or raise taskmanager.memory.size", bytes);
+        return weir_error_set(
+            err, WEIR_LIMIT,
+            "an Arrow batch of %" PRIu64 " bytes does not fit in memory; write smaller batches, or raise taskmanager.memory.size", bytes);
     }
     *charge_bytes = bytes;
     return WEIR_OK;
@@ -232,7 +234,8 @@ static enum weir_rc load_body(struct arrow_reader *reader, struct message *messa
         uint64_t bytes = 0;
         if (weir__arrow_decompressed_bytes(body, &bytes, err) != WEIR_OK ||
             raise_charge(reader->file.mem, &reader->decompressed_charge_bytes, bytes, err) != WEIR_OK ||
-            weir__arrow_decompress(&message->flat, compression, &body, weir_buf_reserve(&reader->decompressed, bytes + 1), err) != WEIR_OK) {
+            weir__arrow_decompress(&message->flat, compression, &body, weir_buf_reserve(&reader->decompressed, bytes + 1), err) !=
+                WEIR_OK) {
             return err->rc;
         }
     }

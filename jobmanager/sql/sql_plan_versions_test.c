@@ -514,7 +514,9 @@ static const struct {
 START_TEST(a_correction_never_costs_a_job_its_state)
 {
     const char *query = corrections[_i].query, *fault = corrections[_i].fault;
-    struct weir_sql_plan *saved = plan_after(NULL, query, 2, WEIR_LEVEL_0_14), *next = plan_after(saved, query, 2, 0);
+    struct weir_sql_plan *saved = plan_after(NULL, query, 2, WEIR_LEVEL_0_14);
+    saved->results[saved->nresults - 1].graph->settings.level = WEIR_LEVEL_0_14;
+    struct weir_sql_plan *next = plan_after(saved, query, 2, 0);
     struct weir_state_match match = match_plans(saved, next);
     for (uint32_t i = 0; i < match.count; i++) {
         ck_assert_msg(match.items[i].fate == WEIR_FATE_KEPT, "%s", match.items[i].why);

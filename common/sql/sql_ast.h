@@ -132,7 +132,7 @@ struct weir_sql_from {
     struct weir_sql_name alias;    /* AS alias (columns); a JOIN has none */
     struct weir_sql_names columns;
     bool lateral;
-    bool alias_is_join_word; /* the alias is an otherwise unused ANTI, SEMI or ASOF before JOIN */
+    bool alias_is_join_word; /* the alias is an otherwise unused word such as ANTI before JOIN */
     /* TABLE */
     struct weir_sql_path path;
     struct weir_sql_hints hints;

@@ -122,7 +122,7 @@ static bool uses_alias(const struct weir_sql_token *token, struct weir_slice wor
 
 bool weir__sql_is_join_word(const struct weir_sql_state *state, uint32_t at)
 {
-    static const char *const words[] = {"ANTI", "SEMI", "ASOF", NULL};
+    static const char *const words[] = {"ANTI", "SEMI", "ASOF", "OUTER", "ANY", NULL};
     static const char *const joins[] = {"JOIN", "INNER", "LEFT", "RIGHT", "FULL", NULL};
     const struct weir_sql_token *alias = &state->tokens[at];
     return spells_any(alias, words) && spells_any(alias + 1, joins) && !weir__sql_spells(alias - 1, "AS") &&

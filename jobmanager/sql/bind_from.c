@@ -242,9 +242,10 @@ static struct weir_selection bind_function_of_tables(const struct weir_scope *sc
 
 static void refuse_join_word(struct weir_binding *binding, struct weir_sql_name word)
 {
-    const char *instead = strcasecmp(word.text, "ANTI") == 0   ? "WHERE NOT EXISTS"
-                          : strcasecmp(word.text, "SEMI") == 0 ? "WHERE EXISTS"
-                                                               : "FOR SYSTEM_TIME AS OF";
+    const char *instead = strcasecmp(word.text, "ANTI") == 0    ? "WHERE NOT EXISTS"
+                          : strcasecmp(word.text, "ASOF") == 0  ? "FOR SYSTEM_TIME AS OF"
+                          : strcasecmp(word.text, "OUTER") == 0 ? "LEFT, RIGHT or FULL JOIN"
+                                                                : "WHERE EXISTS";
     if (weir_planner_may_correct(binding->planner, word.pos, "this word is read as an alias, not as a kind of join; write AS if you mean that")) {
         weir__problem(binding, word.pos, "%s JOIN is not supported; use %s, or write AS %s for an alias", word.text, instead, word.text);
     }

@@ -70,7 +70,8 @@ static bool find_suspected_parameter(struct weir_slice name, const char *value, 
     if (end == value || *end == '{' || memmem(value, (size_t)(end - value), "://", strlen("://")) != NULL) {
         return false;
     }
-    bool is_of_level_11 = !is_jdbc && (name.len == strlen("key") || ends_with(name, "signature") || weir_secret_name_is(name, WEIR_NAME_HIDDEN));
+    bool is_of_level_11 =
+        !is_jdbc && (name.len == strlen("key") || ends_with(name, "signature") || weir_secret_name_is(name, WEIR_NAME_HIDDEN));
     *out = (struct weir_password){.text = weir_slice(value, (size_t)(end - value)),
                                   .suspicion = is_of_level_11 ? WEIR_SUSPECTED_NAME : WEIR_SUSPECTED_IN_URL};
     return true;
@@ -159,11 +160,13 @@ bool weir_password_next(const char *key, const char *value, struct weir_password
     /* A header such as X-Forwarded-Host selects a server, so it must stay in the seal (SECRET-2). */
     if (weir_secret_name_is(weir_slice_str(key), WEIR_NAME_HIDDEN) && !ends_with(weir_slice_str(key), "host")) {
         bool is_named = weir_secret_name_is(weir_slice_str(key), WEIR_NAME_IN_URL);
-        *password = (struct weir_password){.text = weir_slice_str(value), .suspicion = is_named ? WEIR_SUSPECTED_NAME : WEIR_SUSPECTED_HEADER};
+        *password =
+            (struct weir_password){.text = weir_slice_str(value), .suspicion = is_named ? WEIR_SUSPECTED_NAME : WEIR_SUSPECTED_HEADER};
         return is_first && value[0] != '\0';
     }
     /* A job parameter of any name may be a URL. Its function gets the text as it was written. */
-    if (strncmp(key, JOB_PARAMETER_HEAD, strlen(JOB_PARAMETER_HEAD)) != 0 || strstr(value, "://") == NULL || !next_in_url(value, from, password)) {
+    if (strncmp(key, JOB_PARAMETER_HEAD, strlen(JOB_PARAMETER_HEAD)) != 0 || strstr(value, "://") == NULL ||
+        !next_in_url(value, from, password)) {
         return false;
     }
     *password = (struct weir_password){.text = password->text, .suspicion = WEIR_SUSPECTED_IN_URL};
@@ -210,12 +213,13 @@ static bool is_assigned(struct weir_slice name, struct weir_slice rest, enum wei
 bool weir_secret_scan_text(struct weir_slice text, enum weir_secret_handling handling)
 {
     for (size_t start = 0, at = 0; at < text.len; at++) {
-        if (isalnum(text.data[at]) || memchr(".-_", text.data[at], 3) != NULL) {
+        if (isalnum(text.data[at]) || text.data[at] == '.' || text.data[at] == '-' || text.data[at] == '_') {
             continue;
         }
         struct weir_slice name = weir_slice(text.data + start, at - start), rest = weir_slice(text.data + at, text.len - at);
         bool is_pem = ends_with(name, "private") && begins_with(rest, handling == WEIR_NAME_HIDDEN ? " key" : " key-");
-        if (is_pem || is_assigned(name, rest, handling) || (handling == WEIR_NAME_HIDDEN && begins_with(rest, "://") && url_has_secret(rest))) {
+        if (is_pem || is_assigned(name, rest, handling) ||
+            (handling == WEIR_NAME_HIDDEN && begins_with(rest, "://") && url_has_secret(rest))) {
             return true;
         }
         start = at + 1;

@@ -56,8 +56,8 @@ START_TEST(passwords_are_found_decoded_and_left_out)
     struct weir_arena *arena = weir_arena_create(0);
     const char *found = "";
     for (struct weir_password password = {0}; weir_password_next(cases[_i].key, cases[_i].value, &password);) {
-        found = weir_arena_fmt(arena, weir_password_is_literal(password) ? "%s%s[%s]" : "%s%s(%s)", found, password.suspicion != 0 ? "?" : "",
-                               weir_password_decode(password, arena));
+        found = weir_arena_fmt(arena, weir_password_is_literal(password) ? "%s%s[%s]" : "%s%s(%s)", found,
+                               password.suspicion != 0 ? "?" : "", weir_password_decode(password, arena));
     }
     ck_assert_str_eq(found, cases[_i].found);
     ck_assert_str_eq(weir_password_blank(cases[_i].key, cases[_i].value, arena), cases[_i].blank);

@@ -8,7 +8,8 @@ static bool options_equal(const struct weir_meta_secrets *secrets, const struct 
                           uint32_t count)
 {
     for (uint32_t i = 0; i < count; i++) {
-        if (strcmp(options[i].key, others[i].key) != 0 || !weir_meta_secrets_texts_equal(secrets, options[i].value, others[i].value, NULL)) {
+        if (strcmp(options[i].key, others[i].key) != 0 ||
+            !weir_meta_secrets_texts_equal(secrets, options[i].value, others[i].value, NULL)) {
             return false;
         }
     }

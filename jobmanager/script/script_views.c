@@ -118,7 +118,8 @@ static void warn_reader(struct view_run *run)
     const struct weir_jobgraph *graph = run->result->graph;
     for (uint32_t v = 0; v < graph->nvertices; v++) {
         const struct weir_table_spec *view = weir_view_read_by(&graph->vertices[v]);
-        const char *warning = view != NULL ? weir_jm_view_warning(run->jm, weir_jm_view_jobs(run->jm, weir_view_id(view)).serving->id) : NULL;
+        const char *warning =
+            view != NULL ? weir_jm_view_warning(run->jm, weir_jm_view_jobs(run->jm, weir_view_id(view)).serving->id) : NULL;
         if (warning != NULL) {
             weir_sql_problem(&run->script->plan->notices, run->result->pos, "the view `%s` %s", view->name, warning);
         }

@@ -16,7 +16,8 @@ static enum weir_rc compare(const char *new_table, struct weir_split_books old, 
     const struct weir_books serving = {.splits = (struct weir_split_books[]){reached, old}, .nsplits = 2};
     const struct weir_books candidate = {.splits = (struct weir_split_books[]){new, reached}, .nsplits = 2};
     struct weir_error err;
-    return weir_rebuild_compare((struct weir_rebuild_side){&graphs[0], &serving, false}, (struct weir_rebuild_side){&graphs[1], &candidate, false}, &err);
+    return weir_rebuild_compare((struct weir_rebuild_side){&graphs[0], &serving, false},
+                                (struct weir_rebuild_side){&graphs[1], &candidate, false}, &err);
 }
 
 static struct weir_split_books split(const char *id, int64_t position, uint64_t rows)

@@ -111,7 +111,8 @@ static void script_on_done(void *ctx, const struct weir_script_outcome *outcome)
         (void)weir_error_set(&query->err, WEIR_INVALID, "expected one SELECT from materialized views");
     } else {
         memcpy(query->result_id, outcome->script->jobs[0].id, sizeof(query->result_id));
-        weir_panel_rows_begin(&query->rows, plan->results[0].schema, plan->notices.count > 0 ? plan->notices.items[plan->notices.count - 1].message : NULL);
+        weir_panel_rows_begin(&query->rows, plan->results[0].schema,
+                              plan->notices.count > 0 ? plan->notices.items[plan->notices.count - 1].message : NULL);
     }
     if (!weir_jm_post(query->jm, script_on_mail, script_on_dropped, NULL, query)) {
         script_on_dropped(query);

@@ -175,8 +175,9 @@ static void end_round(struct change *change, const struct weir_meta_job *job, co
     struct weir_jm *jm = change->jm;
     const struct weir_meta_job *serving = weir_meta_view(meta_of(jm), change->view_id).serving;
     change->phase = NEEDS_TARGET;
-    change->obstacle.rc = weir_rebuild_compare((struct weir_rebuild_side){graph_of(jm, serving), &change->target, false},
-                                               (struct weir_rebuild_side){graph_of(jm, job), reached, change->has_finished}, &change->obstacle);
+    change->obstacle.rc =
+        weir_rebuild_compare((struct weir_rebuild_side){graph_of(jm, serving), &change->target, false},
+                             (struct weir_rebuild_side){graph_of(jm, job), reached, change->has_finished}, &change->obstacle);
     if (change->obstacle.rc != WEIR_OK) {
         change->due_ms = change->obstacle.rc == WEIR_AGAIN ? 0 : weir__jm_now(jm).mono_ms + RETRY_MS;
         thaw(change);

@@ -47,3 +47,5 @@ CREATE MATERIALIZED VIEW elsewhere WITH ('connector' = 'print') AS SELECT 1 AS a
 
 DROP MATERIALIZED VIEW totals; DROP MATERIALIZED VIEW IF EXISTS totals;
 --> drops default_database.totals
+
+CREATE MATERIALIZED VIEW recent AS SELECT amount FROM orders WHERE amount > UNIX_TIMESTAMP() - 3600;

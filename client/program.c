@@ -3,6 +3,7 @@
 #include "client/flink/flink_folder.h"
 #include "client/submission.h"
 #include "common/base/arena.h"
+#include "common/base/mem.h"
 #include "common/base/source_map.h"
 
 #include <errno.h>
@@ -200,4 +201,18 @@ enum weir_rc weir_program_run(const char *path, const struct weir_options *optio
     (void)close(fd);
     weir_arena_destroy(arena);
     return rc;
+}
+
+bool weir_program_read_earlier(const char *path, uint32_t number, struct weir_buf *out_script)
+{
+    const struct weir_run_folder *folder = NULL;
+    struct weir_error ignored;
+    if (!is_python(path) || weir_flink_folder_open(&folder, &ignored) != WEIR_OK) {
+        return false;
+    }
+    const char *slash = strrchr(path, '/');
+    char *script = weir_strfmt("%s/%s.earlier-%u", folder->path, slash != NULL ? slash + 1 : path, number);
+    bool is_read = read_script(path, script, out_script, &ignored) == WEIR_OK;
+    weir_free(script);
+    return is_read;
 }

@@ -18,6 +18,10 @@ bool weir_program_is(const char *path);
 enum weir_rc weir_program_run(const char *path, const struct weir_options *options, struct weir_buf *out_script, struct weir_error *err)
     WEIR_CHECKED;
 
+/* After that run, reads one of the scripts that earlier releases wrote for the same program, if they
+ * differ from today's. `number` counts from 1. False if there are no more. */
+bool weir_program_read_earlier(const char *path, uint32_t number, struct weir_buf *out_script);
+
 /* WEIR_PYTHON, or else python3. It runs programs, and also their hosts where no cluster is involved. */
 const char *weir_program_default_interpreter(void);
 

@@ -164,6 +164,23 @@ static const char *describe_release(struct weir_apply_plan *plan, const json_t *
     return twice[0] == '\0' ? note : weir_arena_fmt(plan->arena, "%s; %s", note, twice);
 }
 
+/* True if the job runs a script that an earlier release wrote for the step's program. Overwrites the request's text. */
+static bool runs_earlier_script(const struct weir_apply_plan *plan, const struct weir_apply_step *step, json_t *request)
+{
+    struct weir_buf text = {0};
+    bool runs = false;
+    for (uint32_t number = 1; !runs && weir_script_read_earlier(plan->options, step->file, number, &text); number++) {
+        json_t *preview = NULL;
+        struct weir_error ignored; /* a program that needs a later release has no valid script in that form */
+        (void)json_object_set_new(request, "text", weir_json_string_of(weir_buf_slice(&text)));
+        runs = weir_remote_release_post(plan->gateway, step->job_id, request, true, &preview, &ignored) == WEIR_OK &&
+               json_is_true(json_object_get(preview, "unchanged"));
+        json_decref(preview);
+    }
+    weir_buf_fini(&text);
+    return runs;
+}
+
 /* These dry runs open no table, so an outage does not concern an unchanged job. A job that has no state
  * to take over, such as a cancelled one, has only a dry run from scratch. */
 static enum weir_rc compare_text(const struct weir_apply_plan *plan, const struct weir_apply_step *step, bool *out_is_unchanged,
@@ -177,7 +194,7 @@ static enum weir_rc compare_text(const struct weir_apply_plan *plan, const struc
         (void)json_object_set_new(request, "from", json_string("scratch"));
         rc = weir_remote_release_post(plan->gateway, step->job_id, request, true, &preview, err);
     }
-    *out_is_unchanged = json_is_true(json_object_get(preview, "unchanged"));
+    *out_is_unchanged = rc == WEIR_OK && (json_is_true(json_object_get(preview, "unchanged")) || runs_earlier_script(plan, step, request));
     json_decref(request);
     json_decref(preview);
     return rc;

@@ -164,8 +164,9 @@ static enum weir_rc run_command(const struct weir_options *options, struct weir_
     bool is_sql = weir_submission_is_sql(options->operands[1], weir_buf_slice(&text));
     struct weir_local_cluster *local = NULL;
     if (rc == WEIR_OK) {
-        const struct weir_local_work work = {
+        struct weir_local_work work = {
             .texts = {weir_buf_slice(&text)}, .names = {options->operands[1]}, .files = &files, .is_sql = is_sql, .savepoint = savepoint};
+        weir_local_restore_script(options, &work, &text);
         rc = weir_local_choose(options, &work, gateway, &local, out_exit, err);
     }
     json_t *changes = NULL;

@@ -1,5 +1,6 @@
 #include "client/local/local_choice.h"
 
+#include "client/local/state_folder.h"
 #include "client/sql/script_code.h"
 #include "common/base/arena.h"
 #include "common/catalog/stored_catalog.h"
@@ -91,6 +92,25 @@ static void describe_command(const struct weir_options *options, const struct we
         }
     }
     weir_buf_put_fmt(out, "%u %s", weir_options_number(options, &weir_flag_parallelism), work->savepoint != NULL ? work->savepoint : "");
+}
+
+void weir_local_restore_script(const struct weir_options *options, struct weir_local_work *work, struct weir_buf *script)
+{
+    const char *state_dir = weir_options_text(options, &weir_flag_state);
+    struct weir_buf earlier = {0}, command = {0};
+    for (uint32_t number = 1; state_dir != NULL && weir_script_read_earlier(options, work->names[0], number, &earlier); number++) {
+        work->texts[0] = weir_buf_slice(&earlier);
+        weir_buf_clear(&command);
+        describe_command(options, work, &command);
+        if (weir_state_folder_has_command(state_dir, weir_buf_slice(&command))) {
+            weir_buf_clear(script);
+            weir_buf_put_slice(script, weir_buf_slice(&earlier));
+            break;
+        }
+    }
+    work->texts[0] = weir_buf_slice(script);
+    weir_buf_fini(&command);
+    weir_buf_fini(&earlier);
 }
 
 enum weir_rc weir_local_choose(const struct weir_options *options, const struct weir_local_work *work, struct weir_gateway *gateway,

@@ -27,6 +27,10 @@ struct weir_local_work {
 enum weir_rc weir_local_choose(const struct weir_options *options, const struct weir_local_work *work, struct weir_gateway *gateway,
                                struct weir_local_cluster **out_local, enum weir_exit *out_exit, struct weir_error *err) WEIR_CHECKED;
 
+/* `script` has the work's first text. If an earlier release made the folder of --state for the same
+ * program, this replaces both by the script that it wrote, so that the same requests are sent again. */
+void weir_local_restore_script(const struct weir_options *options, struct weir_local_work *work, struct weir_buf *script);
+
 /* True if the script changes or asks for something that outlasts its session. Pure. */
 bool weir_local_script_needs_cluster(struct weir_slice text);
 

@@ -122,7 +122,7 @@ static enum weir_rc resume(struct weir_state_folder *folder, char *record, const
     if (strcmp(command, digest) != 0) {
         return weir_error_set(err, WEIR_EXISTS,
                               "the folder has the state of another script, or of other --var, -p or -s. Run that command as it was, or "
-                              "remove the folder to start from scratch, which writes all rows again");
+                              "remove the folder to start from scratch, which loses the state and writes all rows again");
     }
     memcpy(folder->id, id, sizeof(folder->id));
     weir_free(folder->base_dir);
@@ -131,12 +131,17 @@ static enum weir_rc resume(struct weir_state_folder *folder, char *record, const
     return WEIR_OK;
 }
 
+static char *digest_copy(struct weir_slice command)
+{
+    return weir_strfmt("%016" PRIx64 "%016" PRIx64, weir_hash_slice(command, 0), weir_hash_slice(command, 1));
+}
+
 static enum weir_rc begin_or_resume(struct weir_state_folder *folder, struct weir_fs *fs, struct weir_slice command, struct weir_error *err)
 {
     if (strchr(folder->path, '\n') != NULL || strchr(folder->base_dir, '\n') != NULL) {
         return weir_error_set(err, WEIR_INVALID, "its path or that of the working directory has a line break; use other folders");
     }
-    char *digest = weir_strfmt("%016" PRIx64 "%016" PRIx64, weir_hash_slice(command, 0), weir_hash_slice(command, 1));
+    char *digest = digest_copy(command);
     char *record_path = weir_strfmt("%s/" WEIR_STATE_RECORD, folder->path);
     struct weir_buf record = {0};
     enum weir_rc rc = weir_fs_read_sealed(fs, record_path, RECORD_BYTES_MAX, &record, err);
@@ -164,6 +169,24 @@ enum weir_rc weir_state_folder_open(struct weir_state_folder *folder, const char
     }
     weir_fs_local_destroy(fs);
     return rc == WEIR_OK ? WEIR_OK : weir_error_prefix(err, "--state %s", path);
+}
+
+bool weir_state_folder_has_command(const char *path, struct weir_slice command)
+{
+    struct weir_fs *fs = weir_fs_local_create();
+    char *digest = digest_copy(command);
+    char *line = weir_strfmt("\ncommand %s\n", digest);
+    char *record_path = weir_strfmt("%s/" WEIR_STATE_RECORD, path);
+    struct weir_buf record = {0};
+    struct weir_error ignored;
+    bool has_command = weir_fs_read_sealed(fs, record_path, RECORD_BYTES_MAX, &record, &ignored) == WEIR_OK && record.len > 0 &&
+                       memmem(record.data, record.len, line, strlen(line)) != NULL;
+    weir_buf_fini(&record);
+    weir_free(record_path);
+    weir_free(line);
+    weir_free(digest);
+    weir_fs_local_destroy(fs);
+    return has_command;
 }
 
 void weir_state_folder_close(struct weir_state_folder *folder)

@@ -35,4 +35,7 @@ enum weir_rc weir_state_folder_open(struct weir_state_folder *folder, const char
                                     struct weir_error *err) WEIR_CHECKED;
 void weir_state_folder_close(struct weir_state_folder *folder); /* accepts {0} */
 
+/* True if this command has made the folder. It takes no lock, and leaves errors to open. */
+bool weir_state_folder_has_command(const char *path, struct weir_slice command);
+
 #endif

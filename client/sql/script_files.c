@@ -128,6 +128,13 @@ enum weir_rc weir_script_files_read(struct weir_script_files *files, const struc
     return rc;
 }
 
+bool weir_script_read_earlier(const struct weir_options *options, const char *name, uint32_t number, struct weir_buf *out)
+{
+    struct weir_error ignored;
+    weir_buf_clear(out);
+    return weir_program_read_earlier(name, number, out) && weir_script_fill_variables(options, name, true, out, &ignored) == WEIR_OK;
+}
+
 uint32_t weir_script_files_locate(const struct weir_script_files *files, uint32_t *line)
 {
     uint32_t idx = 0;

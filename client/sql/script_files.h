@@ -30,6 +30,9 @@ enum weir_rc weir_script_read(const struct weir_options *options, const char *na
 enum weir_rc weir_script_files_read(struct weir_script_files *files, const struct weir_options *options,
                                     const struct weir_flink_planner *planner, struct weir_buf *out, struct weir_error *err) WEIR_CHECKED;
 
+/* As weir_program_read_earlier, but it replaces the buffer's content, and fills in the variables. */
+bool weir_script_read_earlier(const struct weir_options *options, const char *name, uint32_t number, struct weir_buf *out);
+
 /* Turns a line of the joined text into the line of its file, and returns that file's index. */
 uint32_t weir_script_files_locate(const struct weir_script_files *files, uint32_t *line);
 

@@ -3,9 +3,17 @@
 #include "common/layout/row_flow.h"
 #include "common/plan/op_class.h"
 
+/* Omits the checksums that the Python library appends. They follow from the files, and their form depends on the release. */
+static struct weir_slice symbol_of(const struct weir_function_def *def)
+{
+    const char *checksums = def->language == WEIR_LANGUAGE_PYTHON ? strstr(def->symbol, " READS ") : NULL;
+    return checksums != NULL ? weir_slice(def->symbol, (size_t)(checksums - def->symbol)) : weir_slice_str(def->symbol);
+}
+
 bool weir_code_change_is_same(const struct weir_function_def *a, const struct weir_function_def *b)
 {
-    bool same = a->language == b->language && strcmp(a->symbol, b->symbol) == 0 && strcmp(a->body, b->body) == 0 && a->nfiles == b->nfiles;
+    bool same =
+        a->language == b->language && weir_slice_eq(symbol_of(a), symbol_of(b)) && strcmp(a->body, b->body) == 0 && a->nfiles == b->nfiles;
     same = same && (a->has_flink ? a->flink : WEIR_FLINK_2_2) == (b->has_flink ? b->flink : WEIR_FLINK_2_2);
     for (uint32_t i = 0; same && i < a->nfiles; i++) {
         same = strcmp(a->files[i].uri, b->files[i].uri) == 0;

@@ -142,7 +142,7 @@ class Connection:
             return tables[-1]
 
         with tempfile.TemporaryDirectory(prefix="weir-", dir=gateway.engine.folder if gateway.engine else None) as generated:
-            text = job._script(Path(generated), stage, select)
+            text = job._script(job._files(Path(generated)), stage, select)
             request = {"text": text, "session": self._session, "files": _upload_code(gateway, text, program_folder(), Path(generated))}
         results = _execute(gateway, request, returns_rows and _has_nanoarrow())[0]
         if not any(result.job_id or result.columns for result in results):

@@ -39,6 +39,8 @@ Pickled = Annotated[T, PICKLED]
 
 
 class Options(NamedTuple):
+    """Stored checksums and pickles depend on these fields. Only append, and change no default."""
+
     kind: str = "function"
     returns: Any = None
     deterministic: bool = True

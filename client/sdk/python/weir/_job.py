@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import datetime
 import os
 import re
@@ -12,9 +13,11 @@ from types import FrameType, TracebackType
 from typing import TYPE_CHECKING, Any, Callable, NamedTuple
 
 from . import _program
-from ._context import Stop, Subtask, program_folder
-from ._stream import Stream, literal
+from ._context import Stop, Subtask, program_folder, program_path
+from ._loader import ARGUMENTS_FILE
+from ._stream import CallSite, Stream, literal
 from ._types import quoted
+from ._variables import Edition
 from ._wire import Error
 
 if TYPE_CHECKING:
@@ -88,6 +91,37 @@ class _Data(NamedTuple):
     place: str
 
 
+class _Draft:
+    """The statements of a script, up to its outputs."""
+
+    def __init__(self) -> None:
+        self.parts: list[str | _Declaration | _Data] = []
+        self.functions: dict[str, _Declaration] = {}  # by their names in lower case
+
+    def declare(self, thing: Any, symbol: str, own_name: str, name: str, step_name: str) -> str:
+        wanted = name or own_name or re.sub(r"\W+", "_", step_name).strip("_")
+        if not wanted:
+            raise Error("a lambda needs a name here; pass name=...")
+        if step_name and not name and _RESERVED.fullmatch(wanted):
+            wanted += "_"
+        chosen, number = wanted, 1
+        while chosen.lower() in self.functions and self.functions[chosen.lower()].symbol != symbol:
+            # A number depends on the order of the program's lines, so a function with state never gets one.
+            if name or symbol.startswith(("reduce ", "merge ")) or isinstance(thing, type):
+                raise Error(f"the name {wanted} is taken by the function of {self.functions[chosen.lower()].place}; "
+                            f"{'rename one of them' if isinstance(thing, type) else 'choose another with name=...'}")
+            number += 1
+            chosen = f"{wanted}_{number}"
+        if chosen.lower() not in self.functions:
+            self.functions[chosen.lower()] = _Declaration(chosen, symbol, thing, _caller())
+            self.parts.append(self.functions[chosen.lower()])
+        return chosen
+
+
+def _command_folder() -> Path | None:
+    return Path(os.environ["WEIR_FILES"]) if "WEIR_FILES" in os.environ else None
+
+
 def _stage_for_command(data: Any) -> StagedTable:
     from ._staging import StagedTable
 
@@ -124,8 +158,9 @@ class Job:
             raise Stop
         self._program = _code_of(_calling_frame())
         self._requirements = [requirements] if isinstance(requirements, str) else list(requirements)
-        self._parts: list[str | _Declaration | _Data] = []
-        self._functions: dict[str, _Declaration] = {}  # by their names in lower case
+        self._draft = _Draft()
+        self._draft_0_6 = _Draft()  # in that edition a parameter `row` is one column, which changes calls and function names
+        self._calls_0_6: dict[str, str] = {}  # for each call in the next view, its text in that edition
         self._inserts: list[str] = []
         self._printed = ""
         self._views = 0
@@ -133,7 +168,7 @@ class Job:
 
     def sql(self, statements: str) -> None:
         """Adds SQL statements, such as CREATE TABLE."""
-        self._parts.append(self._marked(statements))
+        self._add(self._marked(statements))
 
     def sql_file(self, path: str | os.PathLike[str]) -> None:
         """Adds the statements of a file. A relative path begins in the program's folder."""
@@ -142,7 +177,7 @@ class Job:
             statements = whole.read_text(encoding="utf-8-sig")
         except (OSError, UnicodeError) as error:
             raise Error(f"cannot read {_shown(whole)}: {getattr(error, 'strerror', error)}") from None
-        self._parts.append(f"-- weir:file {_shown(whole)}\n{_ended(statements)}")
+        self._add(f"-- weir:file {_shown(whole)}\n{_ended(statements)}")
 
     def set(self, setting: str, value: object) -> None:
         """Changes a setting of the job, as SET does."""
@@ -172,25 +207,40 @@ class Job:
 
     def from_data(self, data: Any, *, time: str = "") -> Stream:
         """The rows of a list, a DataFrame or an Arrow table. `time` names the column with their event time."""
-        name = f"data_{sum(isinstance(part, _Data) for part in self._parts) + 1}"
-        self._parts.append(_Data(name, data, time, _caller()))
+        name = f"data_{sum(isinstance(part, _Data) for part in self._draft.parts) + 1}"
+        self._draft.parts.append(_Data(name, data, time, _caller()))
         return self.table(name)
 
     def script(self) -> str:
         """The job's SQL."""
-        return self._script(Path(os.environ["WEIR_FILES"]) if "WEIR_FILES" in os.environ else None, _stage_for_command)
+        return self._script(self._files(_command_folder()), _stage_for_command)
 
     def run(self) -> None:
         """Runs the job on the embedded engine until it ends. If the command `weir` has started this program, it gets the job instead."""
         if "WEIR_SCRIPT" in os.environ:
-            Path(os.environ["WEIR_SCRIPT"]).write_text(self.script(), encoding="utf-8")
+            self._hand_over()
             return
         from ._connection import connect
 
         with connect() as connection:
             connection.run(self)
 
+    def _hand_over(self) -> None:
+        """Also writes the scripts of earlier releases, by which the command recognizes the jobs and --state folders that they made."""
+        folder = _command_folder()
+        files = self._files(folder)
+        script = self._script(files, _stage_for_command)
+        Path(os.environ["WEIR_SCRIPT"]).write_text(script, encoding="utf-8")
+        if folder is None or any(isinstance(part, _Data) for part in self._draft.parts):  # such a script differs in every run
+            return
+        earlier = (self._script(files, _stage_for_command, edition=edition) for edition in Edition if edition is not Edition.CURRENT)
+        for number, text in enumerate(dict.fromkeys(text for text in earlier if text != script), 1):
+            (folder / f"{program_path().name}.earlier-{number}").write_text(text, encoding="utf-8")
+
     def _files(self, generated: Path | None) -> list[str]:
+        """The functions' files. The generated ones are written into that folder."""
+        if not self._draft.functions:
+            return []
         files = self._program.files(generated)
         if self._requirements and generated is not None:
             from ._requirements import download
@@ -198,18 +248,27 @@ class Job:
             files += [_program.GENERATED + name for name in download(self._requirements, generated)]
         return files
 
-    def _script(self, generated: Path | None, stage: Callable[[Any], StagedTable], select: str = "") -> str:
-        """Also writes the generated files into that folder. `select` replaces the job's outputs."""
-        files = ", ".join(f"FILE {literal(name)}" for name in self._files(generated)) if self._functions else ""
+    def _script(self, paths: list[str], stage: Callable[[Any], StagedTable], select: str = "", edition: Edition = Edition.CURRENT) -> str:
+        """`paths` is the result of _files(). `select` replaces the job's outputs."""
+        draft = self._draft
+        if edition is Edition.V0_6:
+            draft, paths = self._draft_0_6, [path for path in paths if path != _program.GENERATED + ARGUMENTS_FILE]
+        files = ", ".join(f"FILE {literal(path)}" for path in paths)
         parts = []
-        for part in self._parts:
+        for part in draft.parts:
             if isinstance(part, _Data):
                 parts.append(f"-- weir:line {part.place}\n{stage(part.data).create(part.name, part.time)}")
             else:
-                parts.append(part if isinstance(part, str) else self._create(part, files))
+                parts.append(part if isinstance(part, str) else self._create(part, files, edition))
         if self._inserts and not select:
             parts += [f"-- weir:line {_caller()}\nEXECUTE STATEMENT SET BEGIN", *self._inserts, self._marked("END;")]
         return "\n".join([*parts, self._marked(select) if select else self._printed]).rstrip() + "\n"
+
+    def _add(self, statements: str) -> None:
+        self._draft.parts.append(statements)
+        while self._calls_0_6:
+            statements = statements.replace(*self._calls_0_6.popitem())
+        self._draft_0_6.parts.append(statements)
 
     def _marked(self, statements: str) -> str:
         return f"-- weir:line {_caller()}\n{_ended(statements)}"
@@ -233,29 +292,27 @@ class Job:
 
         `step_name` describes the step that uses the function, and becomes the name of a lambda.
         """
+        call = CallSite(use, step_name, "")
+        return self._declare_in_drafts(thing, returns, name, call, call)[0]
+
+    def _call(self, thing: Any, returns: str, name: str, call: CallSite, call_0_6: CallSite) -> str:
+        """Declares a function, and returns its call for the next view."""
+        chosen, chosen_0_6 = self._declare_in_drafts(thing, returns, name, call, call_0_6)
+        text = f"{quoted(chosen)}({call.arguments})"
+        self._calls_0_6[text] = f"{quoted(chosen_0_6)}({call_0_6.arguments})"
+        return text
+
+    def _declare_in_drafts(self, thing: Any, returns: str, name: str, call: CallSite, call_0_6: CallSite) -> tuple[str, str]:
         symbol, own_name = self._program.locate(thing)
         self._program.reads(thing)
-        symbol = f"{use} {symbol}".lstrip() + (f" RETURNS {returns}" if returns else "")
-        wanted = name or own_name or re.sub(r"\W+", "_", step_name).strip("_")
-        if not wanted:
-            raise Error("a lambda needs a name here; pass name=...")
-        if step_name and not name and _RESERVED.fullmatch(wanted):
-            wanted += "_"
-        chosen, number = wanted, 1
-        while chosen.lower() in self._functions and self._functions[chosen.lower()].symbol != symbol:
-            # A number depends on the order of the program's lines, so a function with state never gets one.
-            if name or use in ("reduce", "merge") or isinstance(thing, type):
-                raise Error(f"the name {wanted} is taken by the function of {self._functions[chosen.lower()].place}; "
-                            f"{'rename one of them' if isinstance(thing, type) else 'choose another with name=...'}")
-            number += 1
-            chosen = f"{wanted}_{number}"
-        if chosen.lower() not in self._functions:
-            self._functions[chosen.lower()] = _Declaration(chosen, symbol, thing, _caller())
-            self._parts.append(self._functions[chosen.lower()])
-        return chosen
+        symbol += f" RETURNS {returns}" if returns else ""
+        chosen = chosen_0_6 = self._draft.declare(thing, f"{call.use} {symbol}".lstrip(), own_name, name, call.step_name)
+        with contextlib.suppress(Error):  # then no release of that edition has run this program
+            chosen_0_6 = self._draft_0_6.declare(thing, f"{call_0_6.use} {symbol}".lstrip(), own_name, name, call_0_6.step_name)
+        return chosen, chosen_0_6
 
-    def _create(self, function: _Declaration, files: str) -> str:
-        reads = self._program.reads(function.thing)
+    def _create(self, function: _Declaration, files: str, edition: Edition) -> str:
+        reads = self._program.reads(function.thing, edition)
         symbol = function.symbol + (f" READS {reads}" if reads else "")
         return (f"-- weir:line {function.place}\n"
                 f"CREATE TEMPORARY FUNCTION {quoted(function.name)} AS {literal(symbol)} LANGUAGE PYTHON USING {files};")

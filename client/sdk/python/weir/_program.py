@@ -19,7 +19,7 @@ from typing import Any
 
 from ._context import files_named, is_installed, program_path
 from ._loader import ARGUMENTS_FILE, PARTIAL, PARTIALS_FILE, lambdas_of, parsed
-from ._variables import USE_PARAMETER, Reads, checksum, checksums_of, key_of, own_path
+from ._variables import USE_PARAMETER, Checksum, Edition, Reads, checksums_of, key_of, own_path
 from ._wire import Error
 
 GENERATED = "program:/"  # begins the path of a file that the builder has written (FLINK-FOLDER-2)
@@ -98,6 +98,7 @@ class Program:
         self._now = vars(sys.modules["__main__"])
         self._before = dict(self._now)
         self._checksums = checksums_of(sys.modules.values())
+        self._read: dict[int, dict[str, Checksum]] = {}  # by the id of a function
 
     def locate(self, thing: Any) -> tuple[str, str]:
         """The symbol of a function or class, and its name, which is empty for a lambda."""
@@ -128,24 +129,30 @@ class Program:
                         f"define it at the top level, {USE_PARAMETER}")
         raise Error(f"a host could not find {own_name or 'this ' + type(thing).__name__}; define it at the top level, {_ABOVE}")
 
-    def reads(self, thing: Any) -> str:
+    def reads(self, thing: Any, edition: Edition = Edition.CURRENT) -> str:
+        """The checksums for a function's symbol. An earlier edition has the values of the last call for the current one."""
+        if edition is Edition.CURRENT:
+            self._read[id(thing)] = self._check_variables(thing)
+        return ",".join(f"{key}={checksum.text(edition)}" for key, checksum in self._read[id(thing)].items())
+
+    def _check_variables(self, thing: Any) -> dict[str, Checksum]:
         """Checks the variables that a function reads. Returns the checksums by which a host compares their values."""
         variables = Reads(thing).variables
         module = getattr(thing, "__module__", None) or ""
         for owner, scope in {module: getattr(sys.modules.get(module), "__dict__", {}), "__main__": self._before}.items():
             variables.update({(owner, name): value for name, value in scope.items() if value is thing and key_of(owner, name) in self._checksums})
         reader = "the lambda" if getattr(thing, "__name__", "") == "<lambda>" else getattr(thing, "__name__", "the function")
-        checksums = []
+        checksums = {}
         for owner, name in sorted(variables):
             key, value = key_of(owner, name), variables[owner, name]
-            now = checksum(value)
+            now = Checksum(value)
             if owner == "__main__" and name not in self._before:
                 raise Error(f"{reader} reads '{name}', which a host would not know; define it {_ABOVE}, or {USE_PARAMETER}")
-            if self._checksums.get(key, now) != now or (owner == "__main__" and self._before[name] is not self._now.get(name)):
+            if self._checksums.get(key, now.text()) != now.text() or (owner == "__main__" and self._before[name] is not self._now.get(name)):
                 raise Error(f"{reader} reads '{key}', which has changed since the Job was made; a host knows only its value {_ABOVE}")
             if type(value) is not types.ModuleType or (own_path(value) and value.__name__ != key):
-                checksums.append(f"{key}={now}")
-        return ",".join(checksums)
+                checksums[key] = now
+        return checksums
 
     def files(self, generated: Path | None) -> list[str]:
         """The program, its own modules and the files of weir.file() by their paths within its folder, and then the generated files."""

@@ -8,7 +8,7 @@ import decimal
 import functools
 import math
 from collections.abc import Sequence
-from typing import TYPE_CHECKING, Any, Callable, Union
+from typing import TYPE_CHECKING, Any, Callable, NamedTuple, Union
 
 from . import _types as sql
 from ._aggregates import reduced_hint
@@ -28,6 +28,14 @@ if TYPE_CHECKING:
     from ._result import Result
 
 Seconds = Union[float, datetime.timedelta]
+
+
+class CallSite(NamedTuple):
+    """How a step calls a function."""
+
+    use: str  # the beginning of the function's symbol (_build.py)
+    step_name: str
+    arguments: str
 
 _WINDOW = ("window_start", "window_end")
 
@@ -134,13 +142,17 @@ class Stream:
 
     def _call(self, function: Any, columns: Sequence[str], step: str, use: str = "", returns: Type | None = None, name: str = "",
               prefix: str = "") -> str:
+        columns_0_6 = (NAME,) if isinstance(columns, InferredColumns) else columns
+        calls = (self._call_site(one, step, use, prefix) for one in (columns, columns_0_6))
+        return self._job._call(function, str(returns or ""), name, *calls)
+
+    def _call_site(self, columns: Sequence[str], step: str, use: str, prefix: str) -> CallSite:
         arguments = ", ".join(_names(columns, prefix))
         if isinstance(columns, InferredColumns):
             arguments = f"`$COLUMN_OR`({prefix}{quoted(NAME)}, {arguments})"
         if isinstance(columns, RowColumns):
             use = f"{use} row:{','.join(name.encode().hex() for name in columns)}".lstrip()
-        declared = self._job._declare(function, use, str(returns or ""), name, "_".join((self._origin, step, *columns)))
-        return f"{quoted(declared)}({arguments})"
+        return CallSite(use, "_".join((self._origin, step, *columns)), arguments)
 
     def _scalar(self, function: Any, columns: Sequence[str], step: str, returns: Any, name: str) -> tuple[str, Type]:
         columns = self._inputs(function, columns)

@@ -5,6 +5,9 @@ there. The builder writes the checksums into the function's symbol, and the host
 
 The user's own modules are those in the program's folder. Their objects are compared whole. A
 library's object is compared by its public settings, since the rest differs between two processes.
+
+Plans and --state folders store the checksums, so a value's checksum must never change. Of Weir's own
+objects, only what the user wrote may count.
 """
 
 from __future__ import annotations
@@ -24,6 +27,7 @@ from pathlib import Path, PurePath
 from typing import Any
 
 from ._context import program_path
+from ._declare import Options
 from ._wire import Error
 
 USE_PARAMETER = "pass the value with job.set_parameter(), and read it with weir.parameter()"
@@ -37,6 +41,24 @@ _MODULES_OF_RESOURCES = ("logging", "threading", "multiprocessing", "concurrent"
 _COLLECTIONS = (list, tuple, set, frozenset, dict, collections.deque, types.MappingProxyType)
 _READS_BY_TEXT = {"getattr", "vars", "globals", "eval", "__dict__"}
 _HOSTS_ENVIRONMENT = ("HOME", "TMPDIR", "PATH", "LANG")
+
+
+class Edition(enum.Enum):
+    """A form in which releases have written the script of a program."""
+
+    CURRENT = enum.auto()
+    V0_14 = enum.auto()
+    V0_6 = enum.auto()
+
+
+# How many of a decorator's options count even if they have their defaults. A script has a checksum for
+# each number of its edition, so the hosts of all releases accept the current one.
+_FIXED_OPTIONS = {Edition.CURRENT: (7, 8), Edition.V0_14: (8,), Edition.V0_6: (7,)}
+
+
+def _options_as_written(options: Options, fixed: int) -> list[Any]:
+    later = list(options._asdict().items())[fixed:]
+    return [*options[:fixed], *((name, value) for name, value in later if value != Options._field_defaults[name])]
 
 
 @functools.cache
@@ -158,8 +180,10 @@ def _parts(value: Any) -> tuple[str, list[Any], list[list[Any]]]:
 class _Summer:
     """With `folders`, a path into the program's folder counts from there, since a host has the program elsewhere."""
 
-    def __init__(self, folders: tuple[str, ...]) -> None:
+    def __init__(self, folders: tuple[str, ...], fixed_options: int) -> None:
         self.folders = folders
+        self.fixed_options = fixed_options
+        self.has_options = False
         self.shortened = False
         self._visits = 0
         self._known: dict[tuple[int, int], tuple[Any, str]] = {}  # it holds each value, so that no id is used again
@@ -178,6 +202,9 @@ class _Summer:
             return hex(value) if kind is int else repr(value)
         if depth == 0:
             return ""
+        if kind is Options:
+            self.has_options = True
+            return self.text(_options_as_written(value, self.fixed_options), depth)
         if (id(value), depth) in self._known:
             return self._known[id(value), depth][1]
         before = self._visits
@@ -192,14 +219,27 @@ class _Summer:
         return whole
 
 
+class Checksum:
+    """Its text has several parts if the value has a decorator's options, or a path into the program's folder. Any part may match."""
+
+    def __init__(self, value: Any) -> None:
+        folder = program_path().parent
+        self._parts: dict[int, str] = {}  # by the number of fixed options
+        summer = None
+        for fixed in _FIXED_OPTIONS[Edition.CURRENT]:
+            if summer is None or summer.has_options:
+                summer = _Summer(tuple(sorted({str(folder), str(folder.resolve())}, key=len, reverse=True)), fixed)
+                texts = [summer.text(value, _DEPTH_MAX)]
+                if summer.shortened:
+                    texts.append(_Summer((), fixed).text(value, _DEPTH_MAX))
+            self._parts[fixed] = "/".join(f"{zlib.crc32(text.encode()):08x}" for text in texts)
+
+    def text(self, edition: Edition = Edition.CURRENT) -> str:
+        return "/".join(dict.fromkeys(self._parts[fixed] for fixed in _FIXED_OPTIONS[edition]))
+
+
 def checksum(value: Any) -> str:
-    """It has two parts if the value has a path into the program's folder. Either part may match."""
-    folder = program_path().parent
-    summer = _Summer(tuple(sorted({str(folder), str(folder.resolve())}, key=len, reverse=True)))
-    texts = [summer.text(value, _DEPTH_MAX)]
-    if summer.shortened:
-        texts.append(_Summer(()).text(value, _DEPTH_MAX))
-    return "/".join(f"{zlib.crc32(text.encode()):08x}" for text in texts)
+    return Checksum(value).text()
 
 
 def _variables(module: types.ModuleType) -> dict[str, Any]:

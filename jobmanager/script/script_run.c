@@ -2,12 +2,14 @@
 
 #include "common/base/assert.h"
 #include "common/base/clock.h"
+#include "common/base/local_mode.h"
 #include "common/base/mem.h"
 #include "jobmanager/api/jm_code.h"
 #include "jobmanager/api/jm_commands.h"
 #include "jobmanager/api/jm_questions.h"
 #include "jobmanager/api/jm_secrets.h"
 #include "jobmanager/api/jm_teams.h"
+#include "jobmanager/daemon/services/jm_releases.h"
 #include "jobmanager/daemon/services/jm_savepoints.h"
 #include "jobmanager/script/script_previews.h"
 #include "jobmanager/script/script_release.h"
@@ -234,6 +236,16 @@ static bool is_order_due(const struct execution *execution, const struct weir_sq
     return result->order.len > 0 && !(result->drops_table && (execution->script.resumes || has_come_so_far(execution, execution->at)));
 }
 
+/* With --state the client has checked that the program is the same, but another release may have translated it differently. */
+static bool is_of_earlier_release(const struct execution *execution, const char *job_id)
+{
+    const struct weir_local_mode *local = weir_config_local_mode(weir_jm_config(execution->jm));
+    const struct weir_meta_job *stored = local != NULL && local->keeps_state ? weir_jm_releases_job(execution->jm, job_id) : NULL;
+    struct weir_job_view job;
+    return stored != NULL && stored->text_hash[1] != execution->script.hash[1] &&
+           weir_jm_job_find(execution->jm, weir_slice_str(job_id), &job) && job.graph != NULL && job.graph->settings.level < WEIR_LEVEL_NEWEST;
+}
+
 /* Begins the next statement that needs the cluster, whose end calls this again. */
 static void run_statements(struct execution *execution)
 {
@@ -278,6 +290,11 @@ static void run_statements(struct execution *execution)
             return;
         case WEIR_SQL_RESULT_JOB:
         case WEIR_SQL_RESULT_SELECT:
+            if (is_of_earlier_release(execution, job->id)) {
+                weir_sql_problem(&script->plan->notices, result->pos,
+                                 "an earlier release of Weir started this job, which continues with the plan and code that it had then");
+                break;
+            }
             weir_jm_graph_submit(jm, job->id, result->graph, weir_buf_slice(&job->graph), script->hash, submit_on_done, execution);
             return;
         }

@@ -140,11 +140,29 @@ void weir_function_put_description(struct weir_buf *out, const struct weir_descr
     }
 }
 
+/* Omits the lengths of strings, which do not affect how an argument is sent. For a Python parameter
+ * with the annotation `dict`, they depend on the release that has described it. */
+static void put_without_lengths(struct weir_buf *out, const struct weir_field *fields, uint32_t count)
+{
+    weir_buf_put_u32(out, count);
+    for (uint32_t i = 0; i < count; i++) {
+        struct weir_type type = fields[i].type;
+        const uint8_t head[] = {(uint8_t)type.id, type.not_null, type.precision, type.scale};
+        put_text(out, fields[i].name);
+        weir_buf_put(out, head, sizeof(head));
+        if (weir_type_is_nested(type.id)) {
+            put_without_lengths(out, type.parts->fields, type.parts->count);
+        }
+    }
+}
+
 bool weir_description_same(const struct weir_description *a, const struct weir_description *b)
 {
     struct weir_description sides[] = {*a, *b};
     struct weir_buf bytes[2] = {{0}, {0}};
     for (size_t i = 0; i < 2; i++) {
+        put_without_lengths(&bytes[i], sides[i].params, sides[i].nparams);
+        sides[i].nparams = 0;
         sides[i].place = "";
         sides[i].flags |= WEIR_FUNCTION_DETERMINISTIC;
         sides[i].flags &= ~(uint32_t)WEIR_FUNCTION_HAS_TRAITS;

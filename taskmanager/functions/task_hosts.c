@@ -4,6 +4,7 @@
 #include "common/base/clock.h"
 #include "common/catalog/secret.h"
 #include "common/data/type_parts.h"
+#include "common/plan/dict_annotation.h"
 #include "common/runtime/sync.h"
 #include "taskmanager/functions/call_pace.h"
 #include "taskmanager/functions/function_meters.h"
@@ -483,9 +484,15 @@ static enum weir_rc resolve_parameter(const char *text, char **out_value, struct
 }
 
 /* Secrets are resolved here, so that no plan holds them. */
-static enum weir_rc put_parameters(const struct weir_job_settings *settings, struct weir_buf *out, struct weir_error *err)
+static enum weir_rc put_parameters(const struct weir_jobgraph *graph, struct weir_buf *out, struct weir_error *err)
 {
-    weir_buf_put_u32(out, settings->nparameters);
+    const struct weir_job_settings *settings = &graph->settings;
+    bool ignores_dict = weir_dict_annotation_is_ignored_by_level(graph);
+    weir_buf_put_u32(out, settings->nparameters + ignores_dict);
+    if (ignores_dict) {
+        weir_buf_put_bytes(out, weir_slice_str(WEIR_DICT_PARAMETER));
+        weir_buf_put_bytes(out, weir_slice_str(WEIR_DICT_IGNORE));
+    }
     for (uint32_t i = 0; i < settings->nparameters; i++) {
         char *value = NULL;
         if (resolve_parameter(settings->parameters[i].value, &value, err) != WEIR_OK) {
@@ -512,7 +519,7 @@ static enum weir_rc say_open(struct callee *callee, struct weir_error *err)
     put_job(&self->spec, &link->out);
     uint32_t frame = 0;
     struct weir_slice payload = {0};
-    if (put_parameters(&self->spec.graph->settings, &link->out, err) != WEIR_OK || exchange(link, &frame, &payload, err) != WEIR_OK) {
+    if (put_parameters(self->spec.graph, &link->out, err) != WEIR_OK || exchange(link, &frame, &payload, err) != WEIR_OK) {
         return fail(callee, NULL, WEIR_USER_NONE, err);
     }
     link->advice = call_advice;

@@ -15,7 +15,7 @@ from . import _wire as wire
 from ._build import build
 from ._context import Subtask
 from ._failure import failure, shortened
-from ._function import Function, read_call
+from ._function import DictAnnotation, Function, read_call
 from ._pace import Pace
 from ._wire import Channel, Closed, Error, Reader, text, u32
 
@@ -74,10 +74,14 @@ class Host:
         return self._current.answer(kind, reader, self._pace)
 
     def _open(self, reader: Reader) -> bytes:
-        function = self._current = build(read_call(reader))
-        Subtask.job, Subtask.index, Subtask.parallelism = reader.text(), reader.u32(), reader.u32()
+        call = read_call(reader)
+        subtask = reader.text(), reader.u32(), reader.u32()
         reader.text()  # the time zone; instants reach Python in UTC
-        Subtask.parameters = dict(reader.listed(lambda: (reader.text(), reader.text())))
+        parameters = dict(reader.listed(lambda: (reader.text(), reader.text())))
+        DictAnnotation.configure(parameters)
+        function = self._current = build(call)
+        Subtask.job, Subtask.index, Subtask.parallelism = subtask
+        Subtask.parameters = parameters
         function.on_open()
         self._handles += 1
         self._functions[self._handles] = function

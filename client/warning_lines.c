@@ -57,3 +57,12 @@ void weir_warning_lines_put(const json_t *job, bool with_details, struct weir_bu
         weir_buf_put_str(out, "          add --details for the consequences and what to do\n");
     }
 }
+
+void weir_warning_lines_put_planned(const json_t *plan, struct weir_buf *out)
+{
+    const json_t *warnings = json_object_get(plan, "warnings");
+    for (size_t i = 0; i < json_array_size(warnings); i++) {
+        const json_t *warning = json_array_get(warnings, i);
+        weir_buf_put_fmt(out, "warning: %s [%s]\n", weir_json_text(warning, "text"), weir_json_text(warning, "code"));
+    }
+}

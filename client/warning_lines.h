@@ -20,4 +20,7 @@ bool weir_warning_lines_repeats(const struct json_t *job, const char *text, cons
 /* Appends the warnings as lines of `weir status`. */
 void weir_warning_lines_put(const struct json_t *job, bool with_details, struct weir_buf *out);
 
+/* Appends a line for each warning of a release's dry run. */
+void weir_warning_lines_put_planned(const struct json_t *plan, struct weir_buf *out);
+
 #endif

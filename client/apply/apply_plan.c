@@ -6,6 +6,7 @@
 #include "client/remote_savepoint.h"
 #include "client/sql/script_code.h"
 #include "client/submission.h"
+#include "client/warning_lines.h"
 #include "common/base/mem.h"
 #include "common/base/vec.h"
 #include "common/base/yaml.h"
@@ -152,6 +153,7 @@ static const char *describe_release(struct weir_apply_plan *plan, const json_t *
     }
     struct weir_buf changes = {0};
     weir_remote_plan_put_changes(preview, false, &changes);
+    weir_warning_lines_put_planned(preview, &changes);
     if (changes.len > 0) {
         note = weir_arena_fmt(plan->arena, "%s; %.*s", note, (int)changes.len - 1, (const char *)changes.data);
     }

@@ -10,6 +10,7 @@
 #include "client/sql/script_code.h"
 #include "client/sql/script_files.h"
 #include "client/submission.h"
+#include "client/warning_lines.h"
 #include "common/base/cause.h"
 #include "common/base/mem.h"
 
@@ -103,6 +104,7 @@ static void put_plan(const json_t *plan, bool with_details, struct weir_buf *out
     if (weir_json_text(plan, "watermark")[0] != '\0') {
         weir_buf_put_fmt(out, "%s\n", weir_json_text(plan, "watermark"));
     }
+    weir_warning_lines_put_planned(plan, out);
     if (weir_json_text(plan, "passwords")[0] != '\0') {
         weir_buf_put_fmt(out, "warning: %s\n", weir_json_text(plan, "passwords"));
     }

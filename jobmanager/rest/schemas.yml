@@ -1032,6 +1032,8 @@ ReleasePlan:
     twice: {type: [string, 'null'], description: Which results would be written twice.}
     watermark: {type: string, description: What resetWatermark means for the results.}
     passwords: {type: string, description: The warning that the text has a password written out.}
+    warnings: {type: array, description: Warnings that the new job would start with. Missing if there are none.,
+               items: {type: object, required: [code, text], properties: {code: {type: string}, text: {type: string}}}}
     notices: {type: array, items: {$ref: '#/Problem'}, description: As in the answer of POST /sql.}
     refusal: {type: [string, 'null'], description: Why the release would be refused.}
     unchanged: {type: boolean, description: The job runs this text already.}

@@ -14,6 +14,7 @@
 #include "jobmanager/script/release_draft.h"
 #include "jobmanager/script/view_mark.h"
 #include "proto/books.h"
+#include "proto/warnings_codec.h"
 
 #include <inttypes.h>
 
@@ -55,6 +56,12 @@ static void open_release(struct release_run *run, const char *start_dir)
     if (run->level >= WEIR_LEVEL_0_6) {
         run->start.leftovers = run->compared.leftovers.items;
         run->start.nleftovers = run->compared.leftovers.count;
+    }
+    if (run->untried.code[0] != '\0') {
+        struct weir_buf warnings = {0};
+        weir_warnings_encode(&(struct weir_job_warnings){.items = &run->untried, .count = 1}, &warnings);
+        run->start.warnings = weir_arena_slice(run->arena, weir_buf_slice(&warnings));
+        weir_buf_fini(&warnings);
     }
     run->graph->settings.start = run->start;
     if (weir_release_draft_open(run->jm, &old, *release, run->graph, start->from == WEIR_RELEASE_FROM_STOP, open_on_done, run, &err) !=
@@ -188,6 +195,7 @@ static void conclude(struct release_run *run)
                                                          weir_jm_releases_runs_text(run->jm, &old, run->release.text, run->graph),
                                                      .stops_checkpoints = stops_checkpoints,
                                                      .notices = &run->notices,
+                                                     .untried = run->untried.code[0] != '\0' ? &run->untried : NULL,
                                                      .watermark = explain_reset(run, inherits_reset),
                                                      .passwords = weir_secret_keeper_warning(&run->keeper)};
         weir__release_run_accept(run, &run->release, &preview);

@@ -95,7 +95,7 @@ static void code_on_claimed(void *ctx, enum weir_rc rc, const struct weir_error 
         weir__release_choose_start(run);
     } else if (weir__release_run_find_old_job(run, &old)) {
         bool tries_state = !run->order.is_from_scratch && run->graph->nuser_calls > 0;
-        weir_jm_releases_check_tables(run->jm, &old, weir_buf_slice(&run->encoded), tries_state, tables_on_checked, run);
+        weir_jm_releases_check_tables(run->jm, &old, weir_buf_slice(&run->encoded), tries_state, &run->untried, tables_on_checked, run);
     }
 }
 

@@ -7,6 +7,7 @@
 #define WEIR_JOBMANAGER_SCRIPT_RELEASE_RUN_H
 
 #include "common/layout/state_match.h"
+#include "common/plan/job_warnings.h"
 #include "jobmanager/script/script.h"
 #include "proto/release_record.h"
 
@@ -17,6 +18,7 @@ struct weir_release_preview {
     const char *reads, *twice;    /* as in struct weir_release_start */
     const char *refusal;          /* why the release would be refused */
     const char *watermark, *passwords;
+    const struct weir_job_warning *untried;  /* or NULL */
     const struct weir_sql_problems *notices; /* the planner's; never NULL */
     bool is_unchanged;                       /* the job runs this text already */
     bool stops_checkpoints;                  /* the job takes checkpoints, and its successor would not */

@@ -43,6 +43,7 @@ struct release_run {
     struct weir_error unread;           /* the error of the first savepoint that could not be read */
     struct weir_buf encoded;            /* the graph, without its savepoint */
     struct weir_error unfit;            /* what the check of its tables has found */
+    struct weir_job_warning untried;    /* that check's warning; its code is "" if there is none */
     struct weir_sql_texts unchecked;    /* tables of the way back (rollback_targets.h) */
     struct weir_ha_bounds rescaling;    /* which the way back is to keep */
     const char *rescaling_note;         /* as in the outcome */

@@ -109,6 +109,10 @@ static void inherit_warnings(struct weir_successor *successor, const struct weir
 {
     struct weir_job_warnings inherited = {0};
     struct weir_buf bytes = {0};
+    struct weir_error ignored;
+    if (weir_warnings_decode(graph->settings.start.warnings, &inherited, &ignored) != WEIR_OK) { /* those that its release has raised */
+        weir_job_warnings_fini(&inherited);
+    }
     weir_successor_inherit_warnings(successor->earlier, graph, false, successor->warnings, &inherited);
     if (inherited.count + inherited.nomitted > 0) {
         weir_warnings_encode(&inherited, &bytes);

@@ -1,10 +1,10 @@
 #include "taskmanager/daemon/tm_look.h"
 
 #include "common/base/mem.h"
-#include "proto/control.pb-c.h"
 #include "proto/pb.h"
 #include "proto/plan_codec.h"
 #include "proto/release.pb-c.h"
+#include "proto/savepoint.pb-c.h"
 #include "taskmanager/io/first_look.h"
 
 struct look {
@@ -15,7 +15,7 @@ struct look {
     struct weir_error err; /* why there is no reply */
 };
 
-static enum weir_rc try_conversions(struct look *look, const struct weir_jobgraph *graph, struct weir_error *err)
+static enum weir_rc try_conversions(struct look *look, const struct weir_jobgraph *graph, struct weir_buf *out_untried, struct weir_error *err)
 {
     const Weir__Release__LookRequest *asked = look->asked;
     if (asked->saved_job.len == 0) {
@@ -26,7 +26,19 @@ static enum weir_rc try_conversions(struct look *look, const struct weir_jobgrap
     look->trial.metadata_path = asked->metadata_path;
     look->trial.metadata_bytes = asked->metadata_bytes;
     look->trial.metadata_hash = asked->metadata_hash;
-    return weir_conversion_trial_run(&look->trial, err);
+    Weir__Savepoint__Job *job = NULL;
+    if (weir_pb_decode(&weir__savepoint__job__descriptor, look->trial.saved_job, &job, err) != WEIR_OK) {
+        return err->rc;
+    }
+    struct weir_jobgraph *saved = NULL;
+    enum weir_rc rc = weir_plan_decode(weir_slice(job->graph.data, job->graph.len), &saved, err);
+    if (rc == WEIR_OK) {
+        look->trial.saved = saved;
+        rc = weir_conversion_trial_run(&look->trial, out_untried, err);
+    }
+    weir_jobgraph_destroy(saved);
+    weir_pb_free(job);
+    return rc;
 }
 
 static void look_at_tables(void *ctx)
@@ -34,13 +46,17 @@ static void look_at_tables(void *ctx)
     struct look *look = ctx;
     struct weir_jobgraph *graph = NULL;
     struct weir_error finding;
-    Weir__Control__LogsReply reply = WEIR__CONTROL__LOGS_REPLY__INIT;
+    struct weir_buf untried = {0};
+    Weir__Release__LookReply reply = WEIR__RELEASE__LOOK_REPLY__INIT;
     if (weir_plan_decode(weir_slice(look->asked->graph.data, look->asked->graph.len), &graph, &finding) != WEIR_OK ||
         weir_first_look_strictly(graph, look->trial.env.fs, look->asked->patience_ms, &finding) != WEIR_OK ||
-        try_conversions(look, graph, &finding) != WEIR_OK) {
+        try_conversions(look, graph, &untried, &finding) != WEIR_OK) {
         reply.text = weir_pb_bytes(weir_slice_str(finding.text));
+    } else if (graph->settings.level >= WEIR_LEVEL_0_15) {
+        reply.untried = weir_pb_bytes(weir_buf_slice(&untried));
     }
     weir_pb_encode(&reply.base, &look->reply);
+    weir_buf_fini(&untried);
     look->err.rc = WEIR_OK;
     weir_jobgraph_destroy(graph);
 }

@@ -47,6 +47,7 @@ struct errand {
     uint64_t request_hash;
     bool skip_drain;
     uint64_t hold; /* on the checkpoint that a look reads, or 0 */
+    struct weir_job_warning *untried; /* where a look reports the conversions that it has skipped */
     weir_jm_done_fn *done;
     void *ctx;
 };
@@ -204,17 +205,35 @@ static uint32_t look_deadline_ms(const struct errand *errand)
     return LOOK_DEADLINE_MS + (errand->hold != 0 ? (uint32_t)weir_config_int(errand->jm->options.config, WEIR_CFG_FUNCTIONS_LOAD_TIMEOUT) : 0);
 }
 
-static void look_on_answer(void *ctx, enum weir_rc rc, struct weir_slice finding, const struct weir_error *why)
+/* STATE: the look has found something wrong. */
+static enum weir_rc read_look_reply(struct weir_slice body, struct weir_job_warning *out_untried, struct weir_error *err)
+{
+    Weir__Release__LookReply *reply = NULL;
+    if (weir_pb_decode(&weir__release__look_reply__descriptor, body, &reply, err) != WEIR_OK) {
+        return err->rc;
+    }
+    if (reply->untried.len > 0) {
+        char *text = weir_strndup(reply->untried.data, reply->untried.len);
+        *out_untried = weir_warning_make(WEIR_WARN_MIGRATION_UNTRIED, NULL, NULL, text);
+        weir_free(text);
+    }
+    struct weir_slice finding = weir_slice(reply->text.data, reply->text.len);
+    enum weir_rc rc = finding.len > 0 ? weir_error_set(err, WEIR_STATE, "%.*s", WEIR_SLICE_ARG(finding)) : WEIR_OK;
+    weir_pb_free(reply);
+    return rc;
+}
+
+static void look_on_answer(void *ctx, enum weir_rc rc, struct weir_slice body, const struct weir_error *why)
 {
     const struct errand *errand = ctx;
     weir__jm_release_hold(errand->jm, errand->hold);
     struct weir_error err = {0};
-    if (rc == WEIR_OK && finding.len > 0) {
-        (void)weir_error_set(&err, WEIR_STATE, "%.*s", WEIR_SLICE_ARG(finding));
+    if (rc == WEIR_OK) {
+        err.rc = read_look_reply(body, errand->untried, &err);
     } else if (rc == WEIR_TIMEOUT) {
         (void)weir_error_set(&err, WEIR_STATE, "its tables%s could not be checked within %u s", errand->hold != 0 ? " and state" : "",
                              look_deadline_ms(errand) / 1000);
-    } else if (rc != WEIR_OK) {
+    } else {
         (void)weir_error_set(&err, WEIR_AGAIN, "no TaskManager has checked the new job's tables: %s; repeat the request", why->text);
     }
     errand_end(ctx, err.rc, &err);
@@ -234,7 +253,7 @@ static const char *choose_looker(struct weir_jm *jm, const struct weir_job_view 
 }
 
 void weir_jm_releases_check_tables(struct weir_jm *jm, const struct weir_job_view *old, struct weir_slice graph, bool tries_state,
-                                   weir_jm_done_fn *done, void *ctx)
+                                   struct weir_job_warning *out_untried, weir_jm_done_fn *done, void *ctx)
 {
     const char *tm_id = choose_looker(jm, old);
     if (tm_id == NULL || weir_meta_level(weir_dispatcher_meta(jm->dispatcher)) < WEIR_LEVEL_0_6) {
@@ -242,6 +261,7 @@ void weir_jm_releases_check_tables(struct weir_jm *jm, const struct weir_job_vie
         return;
     }
     struct errand *errand = errand_create(jm, &(struct weir_ha_release){.job_id = "", .old_job_id = old->id}, done, ctx);
+    errand->untried = out_untried;
     Weir__Release__LookRequest question = WEIR__RELEASE__LOOK_REQUEST__INIT;
     question.job_id = errand->old_job_id;
     question.graph = weir_pb_bytes(graph);
@@ -252,11 +272,13 @@ void weir_jm_releases_check_tables(struct weir_jm *jm, const struct weir_job_vie
     if (ckpt != NULL && weir_meta_level(weir_dispatcher_meta(jm->dispatcher)) >= WEIR_LEVEL_0_14) {
         weir_saved_job_encode(&(struct weir_saved_job){job->graph, NULL, 0, ckpt->parallelism_max, ckpt->run, ckpt->pins}, &saved);
         errand->hold = weir__jm_hold(jm, old->id, ckpt->id);
-        question.saved_job = weir_pb_bytes(weir_buf_slice(&saved));
         question.metadata_path = ckpt->path;
         question.metadata_bytes = ckpt->bytes;
         question.metadata_hash = ckpt->hash;
+    } else if (job != NULL && weir_meta_level(weir_dispatcher_meta(jm->dispatcher)) >= WEIR_LEVEL_0_15) {
+        weir_saved_job_encode(&(struct weir_saved_job){.graph = job->graph}, &saved);
     }
+    question.saved_job = weir_pb_bytes(weir_buf_slice(&saved));
     weir__jm_ask_tm(jm, tm_id, WEIR_METHOD_LOOK, &question.base, look_deadline_ms(errand), look_on_answer, errand);
     weir_buf_fini(&saved);
 }

@@ -6,6 +6,7 @@
 #ifndef WEIR_JOBMANAGER_DAEMON_SERVICES_JM_RELEASES_H
 #define WEIR_JOBMANAGER_DAEMON_SERVICES_JM_RELEASES_H
 
+#include "common/plan/job_warnings.h"
 #include "jobmanager/api/jm_commands.h"
 #include "jobmanager/ha/meta.h"
 
@@ -37,9 +38,10 @@ enum weir_rc weir_jm_releases_check_room(struct weir_jm *jm, const struct weir_j
 /* Has a TaskManager open and close the tables of the job that is to replace `old`; it takes less than
  * the ten seconds for which a standby waits. done gets OK, also if no TaskManager can be asked.
  * With `tries_state` it also converts the functions' state in the newest checkpoint, as the new job will.
+ * If it cannot try them all, it sets *out_untried, which must live until done is called.
  * STATE: a table is wrong, its server cannot be reached, or a conversion fails. AGAIN: the TaskManager is gone. */
 void weir_jm_releases_check_tables(struct weir_jm *jm, const struct weir_job_view *old, struct weir_slice graph, bool tries_state,
-                                   weir_jm_done_fn *done, void *ctx);
+                                   struct weir_job_warning *out_untried, weir_jm_done_fn *done, void *ctx);
 
 /* (RELEASE-6) All pruned jobs. */
 const struct weir_meta_pruned *weir_jm_releases_pruned(const struct weir_jm *jm, size_t *out_count);

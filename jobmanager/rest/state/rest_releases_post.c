@@ -55,11 +55,13 @@ static json_t *describe_states(const struct weir_release_preview *preview, struc
 static json_t *describe_preview(const struct weir_release_outcome *outcome, struct weir_arena *arena)
 {
     const struct weir_release_preview *preview = outcome->preview;
-    return json_pack("{s:I, s:o, s:o, s:o, s:o, s:s*, s:o, s:s*, s:s*, s:o, s:b, s:b, s:I}", "number", (json_int_t)outcome->release->number,
+    const struct weir_job_warning *untried = preview->untried;
+    json_t *warnings = untried != NULL ? json_pack("[{s:s, s:s}]", "code", untried->code, "text", untried->text) : NULL;
+    return json_pack("{s:I, s:o, s:o, s:o, s:o, s:s*, s:o, s:s*, s:s*, s:o*, s:o, s:b, s:b, s:I}", "number", (json_int_t)outcome->release->number,
                      "reads", text_or_null(preview->reads), "state", describe_states(preview, arena), "twice", text_or_null(preview->twice),
                      "refusal", text_or_null(preview->refusal), "rescaling", outcome->rescaling,
                      "changes", weir_rest_state_changes((struct weir_table_changes){preview->match.changes, preview->match.nchanges}),
-                     "watermark", preview->watermark, "passwords", preview->passwords,
+                     "watermark", preview->watermark, "passwords", preview->passwords, "warnings", warnings,
                      "notices", weir_script_json_places(preview->notices), "unchanged", preview->is_unchanged,
                      "stopsCheckpoints", preview->stops_checkpoints, "parallelism", (json_int_t)outcome->release->parallelism);
 }

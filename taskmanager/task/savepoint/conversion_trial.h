@@ -14,13 +14,16 @@ struct weir_conversion_trial {
     struct weir_launcher *launcher;
     const struct weir_log *log;
     const struct weir_jobgraph *graph; /* of the new job */
+    const struct weir_jobgraph *saved; /* of the old job */
     struct weir_slice saved_job;       /* an encoded weir_saved_job */
-    const char *metadata_path;         /* of the checkpoint */
+    const char *metadata_path;         /* of the checkpoint; "" if there is none */
     uint64_t metadata_bytes, metadata_hash;
     int64_t deadline_ms; /* monotonic */
 };
 
-/* Fails if a conversion does, or if the state that needs one cannot be read. Blocks; any thread. */
-enum weir_rc weir_conversion_trial_run(const struct weir_conversion_trial *trial, struct weir_error *err) WEIR_CHECKED;
+/* Fails if a conversion does, or if the state that needs one cannot be read. If some functions were not
+ * tried even on one whole slice, it appends a warning's text to `out_untried`. Blocks; any thread. */
+enum weir_rc weir_conversion_trial_run(const struct weir_conversion_trial *trial, struct weir_buf *out_untried, struct weir_error *err)
+    WEIR_CHECKED;
 
 #endif

@@ -165,6 +165,19 @@ class StateChanges(unittest.TestCase):
         self.start(slots=32)
         self.edit_and_migrate(100_000, 32)
 
+    def test_a_migration_that_was_not_tried_raises_a_warning(self) -> None:
+        self.start(("'200 ms'", "'1 h'"), options=["functions.load-timeout=12 s"])
+        self.cluster.wait_state("accounts", "RUNNING")
+        said = self.release(("'1 h'", "'200 ms'"), *ORDINARY[:2])
+        self.assertRegex(said, r"migration of (account, summed|summed, account) was not checked.* had no checkpoint.*migration-untried")
+        self.assertIn("migration-untried", [warning["code"] for warning in self.cluster.get("/jobs/accounts")["warning-records"]])
+        self.send([(1, "add", 1)])
+        self.ask("1", 1)
+        # The planner's hosts load at once. In the trial, the first function's host uses up a third of the timeout.
+        slow = ("EVALUATE = eval", "EVALUATE = eval\nimport time, traceback\ntime.sleep(4 * any(one.name == '_open' for one in traceback.extract_stack()))")
+        said = self.submit([slow, ORDINARY[2], *MIGRATED], "release", "--dry-run", "accounts")
+        self.assertRegex(said, r"migration of summed was not checked.*functions.load-timeout.*migration-untried")
+
     def test_a_release_that_cannot_convert_stops_nothing(self) -> None:
         self.start()
         self.send([(1, "see", 2**53 + 1), (2, "add", 2**53 + 1)])

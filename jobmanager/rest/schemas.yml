@@ -1096,7 +1096,8 @@ SqlResult:
                view: {type: string, description: The materialized view that the job maintains.}, viewId: {type: string},
                replaces: {type: boolean, description: Whether the view's statement has OR REPLACE.},
                sink: {type: [string, 'null'], description: 'In a preview, the table that would get the rows.'}}
-Column: {type: object, required: [name, type], properties: {name: {type: string}, type: {type: string}, nullable: {type: boolean}}}
+Column: {type: object, required: [name, type], properties: {name: {type: string}, type: {type: string}, nullable: {type: boolean},
+         originalName: {type: string, description: "The name in the query, if a result has renamed the column."}}}
 SqlRows:
   type: object
   required: [next, state, waitingFor, failure, rows]

@@ -3,6 +3,7 @@
 #include "common/base/assert.h"
 #include "common/base/clock.h"
 #include "common/data/datetime.h"
+#include "common/data/type_parts.h"
 #include "common/plan/preview.h"
 #include "common/plan/result_table.h"
 #include "common/plan/table_facts.h"
@@ -126,6 +127,31 @@ static void warn_reader(struct view_run *run)
     }
 }
 
+/* JSON has intervals in milliseconds. The keys of its maps are text, in which NULL equals 'null'. */
+static bool json_may_alter(struct weir_type type)
+{
+    bool may_alter = type.id == WEIR_TYPE_INTERVAL_DAY;
+    if (weir_type_is_map(type.id)) {
+        struct weir_type key = type.parts->fields[0].type;
+        may_alter = weir_type_is_nested(key.id) || (weir_type_is_string(key.id) && !key.not_null);
+    }
+    for (uint32_t i = 0; weir_type_is_nested(type.id) && i < type.parts->count; i++) {
+        may_alter |= json_may_alter(type.parts->fields[i].type);
+    }
+    return may_alter;
+}
+
+/* A direct query returns JSON, so a client that has asked for Arrow may need a job to get exact values. */
+static bool needs_arrow(const struct weir_sql_result *result)
+{
+    for (uint32_t i = 0; weir_result_table_is_arrow(result->graph) && i < weir_schema_count(result->schema); i++) {
+        if (json_may_alter(weir_schema_field(result->schema, i)->type)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void read_views(struct view_run *run)
 {
     struct weir_jobgraph *graph = run->result->graph;
@@ -137,7 +163,7 @@ static void read_views(struct view_run *run)
         warn_reader(run);
     }
     const struct weir_table_spec *view = weir_view_of_direct_query(graph);
-    if (rc == WEIR_OK && !run->needs_job && view != NULL) {
+    if (rc == WEIR_OK && !run->needs_job && view != NULL && !needs_arrow(run->result)) {
         const struct weir_meta_job *serving = weir_jm_view_jobs(run->jm, weir_view_id(view)).serving;
         const struct weir_jm_view_request request = {WEIR_STATE_QUERY_VIEW_SELECT, serving->id,
                                                      .select_graph = weir_buf_slice(&run->job->graph)};

@@ -66,7 +66,9 @@ static json_t *select_columns(const struct weir_schema *columns)
         const struct weir_field *field = weir_schema_field(schema, i);
         struct weir_buf type = {0};
         weir_type_format(field->type, &type);
-        json_array_append_new(list, json_pack("{s:o, s:o}", "name", text_or_null(field->name), "type", text_take(&type)));
+        const char *original = weir_schema_field(columns, i)->name;
+        json_array_append_new(list, json_pack("{s:o, s:o, s:s*}", "name", text_or_null(field->name), "type", text_take(&type),
+                                              "originalName", strcmp(original, field->name) != 0 ? original : NULL));
     }
     weir_schema_unref(schema);
     return list;

@@ -36,7 +36,7 @@ class Routes(unittest.TestCase):
     def test_rows_can_be_fetched_again_until_they_are_confirmed(self):
         session = post(self.cluster, numbers(3))["session"]
         (result,) = post(self.cluster, "SELECT n AS op FROM numbers", session=session)["results"]
-        self.assertEqual(result["columns"], [{"name": "op0", "type": "BIGINT"}])
+        self.assertEqual(result["columns"], [{"name": "op0", "type": "BIGINT", "originalName": "op"}])
         path = f"/sql/results/{result['resultId']}"
         wait_for(lambda: self.cluster.get(path)["next"] == 3, "all rows are ready")
         for _ in range(2):

@@ -7,12 +7,14 @@ import datetime
 import itertools
 import json
 import re
+import struct
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from decimal import Decimal
 from typing import Any
 
 from . import _types as sql
+from ._remote_job import warn
 from ._row import Row
 from ._types import Type
 
@@ -41,7 +43,7 @@ class _ColumnParser(sql._Parser):
 
 
 def row_type(columns: Iterable[dict[str, str]]) -> Type:
-    return sql.row_of([(column["name"], _ColumnParser(column["type"]).type()) for column in columns])
+    return sql.row_of([(column.get("originalName", column["name"]), _ColumnParser(column["type"]).type()) for column in columns])
 
 
 def make_row(names: Sequence[str], values: Iterable[Any]) -> Row:
@@ -62,7 +64,8 @@ def _iso(text: str) -> str:
 
 _FROM_JSON: dict[int, Any] = {
     **dict.fromkeys(sql.INTEGER_DIGITS, int), sql.BOOLEAN: lambda value: value in (True, "true", "TRUE"),
-    sql.FLOAT: float, sql.DOUBLE: float, sql.DECIMAL: Decimal, sql.VARCHAR: str, sql.VARBINARY: base64.b64decode,
+    sql.FLOAT: lambda text: struct.unpack("f", struct.pack("f", float(text)))[0],
+    sql.DOUBLE: float, sql.VARCHAR: str, sql.VARBINARY: base64.b64decode,
     sql.DATE: datetime.date.fromisoformat, sql.TIME: lambda text: datetime.time.fromisoformat(_iso(text)),
     sql.TIMESTAMP: lambda text: datetime.datetime.fromisoformat(_iso(text)),
     sql.TIMESTAMP_LTZ: lambda text: datetime.datetime.fromisoformat(_iso(text) + "+00:00"),
@@ -79,9 +82,27 @@ def _from_json(value: Any, of: Type) -> Any:
         return [_from_json(element, of.parts[0]) for element in value]
     if of.parts:
         is_text = of.parts[0].id == sql.VARCHAR or of.parts[0].id >= sql.ROW  # JSON has only texts as keys
+        if of.parts[0].id == sql.VARCHAR and "null" in value:
+            _warn_of_json("the map keys NULL and 'null' are the same")
         keys = value if is_text else (None if key == "null" else _from_json(key, of.parts[0]) for key in value)
         return make_map(of._replace(parts=(sql.STRING,)), keys, (_from_json(part, of.parts[1]) for part in value.values()))
+    if of.id == sql.DECIMAL:
+        return Decimal(_text(value, of))  # JSON omits trailing zeros
     return _FROM_JSON[of.id](value)
+
+
+def _json_losses(of: Type) -> Iterator[str]:
+    """How JSON can alter values of this type."""
+    if of.id == sql.INTERVAL_DAY:
+        yield "durations are truncated to milliseconds"
+    elif of.id > sql.ARRAY and of.parts[0].id >= sql.ROW:
+        yield "nested map keys become text"
+    for part in of.parts:
+        yield from _json_losses(part)
+
+
+def _warn_of_json(loss: str) -> None:
+    warn(f"this result arrives as JSON, in which {loss}; for exact values, install nanoarrow, and use a cluster of 0.15.0 or later")
 
 
 def _text(value: Any, of: Type, is_nested: bool = False) -> str:
@@ -116,17 +137,21 @@ class Page:
 
 
 class JsonPage(Page):
-    def __init__(self, objects: list[dict[str, Any]], of: Type) -> None:
+    def __init__(self, objects: list[dict[str, Any]], of: Type, members: Sequence[str]) -> None:
+        """`members` has each column's name in the objects, where "op" is the row kind."""
         self._objects = objects
+        self._members = members
         self._type = of
         self.rows = len(objects)
         self.bytes = 100 * len(objects) * len(of.parts)  # an estimate
 
     def _printed(self) -> Iterator[Change]:
-        names = self._type.names
+        names = self._members
         return (("+I" if "op" in names else row.get("op", "+I"), [row.get(name) for name in names]) for row in self._objects)
 
     def changes(self) -> Iterator[Change]:
+        for loss in set(_json_losses(self._type)) if self.rows else ():
+            _warn_of_json(loss)
         return ((kind, tuple(map(_from_json, values, self._type.parts))) for kind, values in self._printed())
 
 

@@ -58,6 +58,7 @@ class Result:
         self._kind: str = described["kind"]
         self._type = row_type(described.get("columns", ()))
         self.columns: list[str] = list(self._type.names)
+        self._members = [column["name"] for column in described.get("columns", ())]
         self.job_id: str | None = described.get("jobId")
         self._is_updating: bool = described.get("updating", False)
         self._is_bounded: bool = described.get("bounded", True)
@@ -65,7 +66,7 @@ class Result:
         self._cursor = _Cursor(gateway, described["resultId"]) if described.get("resultId") else None
         self._is_running = self._job is not None or self._cursor is not None
         self._is_awaited = self._cursor is None and bool(described.get("wait") or described.get("bounded"))
-        self._unread: collections.deque[Page] = collections.deque([JsonPage(described.get("rows", []), self._type)])
+        self._unread: collections.deque[Page] = collections.deque([JsonPage(described.get("rows", []), self._type, self._members)])
         self._is_consumed = False
         self._error: Error | None = None
         self._tables: Sequence[StagedTable] = ()
@@ -210,7 +211,7 @@ class Result:
                 self._finish(answer["state"], answer["failure"])
             if answer["rows"] or not self._is_running or elapsed > _IDLE_S:
                 break
-        return JsonPage(answer["rows"], self._type)
+        return JsonPage(answer["rows"], self._type, self._members)
 
     def _pages(self, keep: bool) -> Iterator[Page]:
         if self._is_consumed:

@@ -57,8 +57,19 @@ def test_rows_are_the_same_without_nanoarrow(monkeypatch: Any) -> None:
     arrow = weir.sql(query, t=all_types(1))
     monkeypatch.setattr("weir._connection._has_nanoarrow", lambda: False)
     json = weir.sql(query)
-    assert json.to_list() == arrow.to_list()
-    assert json.to_arrow() == arrow.to_arrow()
+    with pytest.warns(match="durations are truncated"):
+        assert json.to_list() == arrow.to_list()
+        assert json.to_arrow() == arrow.to_arrow()
+
+
+def test_a_view_keeps_names_and_values() -> None:
+    row = {"op": "read", "op0": 1, "took": timedelta(microseconds=250), "price": Decimal("100.00")}
+    with weir.connect() as engine:
+        engine.sql("CREATE MATERIALIZED VIEW kept AS SELECT * FROM calls", calls=[row])
+        assert [found.as_dict() for found in engine.sql("SELECT * FROM kept")] == [row]
+        for columns in ("op, op0, price, CAST(0.1 AS FLOAT)", "ARRAY[took]", "MAP[ARRAY[op0], op]"):
+            direct, of_view = (engine.sql(f"SELECT {columns} FROM {table}").to_list() for table in ("calls", "kept"))
+            assert repr(of_view) == repr(direct)
 
 
 def test_pandas_and_polars() -> None:

@@ -43,5 +43,5 @@ else
         check "$flink_1" -Xlint:-serial,-deprecation,-try "$programs"/{stream_operated,stream_state}/*.java \
         "$programs"/stream_kafka/{.,v1_13,v1_20}/*.java examples/flink/*.java
     # Flink's functions are Serializable, but hardly any declares a version.
-    check "$flink" -Xlint:-serial tests/integration/functions/java/*.java examples/code/java/*.java tests/bench/code/*.java
+    check "$flink" -Xlint:-serial tests/integration/functions/java/*.java examples/code/java/*.java tests/bench/code/*.java tests/integration/install/upgrade/*.java
 fi

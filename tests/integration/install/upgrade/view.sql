@@ -1,0 +1,1 @@
+CREATE MATERIALIZED VIEW `view` AS SELECT k, SUM(n) AS total FROM numbers WHERE n > 0 GROUP BY k;

@@ -59,7 +59,7 @@ static void note_defaults(const struct weir_user_call *saved, const struct weir_
     if (names.len > 0) {
         weir_buf_put_fmt(notes,
                          "%sthe default of %.*s in the function %s %s changed: keys without stored state take the new one, "
-                         "and before 0.10.0 no key was stored while its fields equalled their defaults",
+                         "and a job from before 0.10.0 stores no key whose fields equal their defaults",
                          notes->len > 0 ? "; " : "", WEIR_SLICE_ARG(weir_buf_slice(&names)), call->def.name,
                          is_certain ? "has" : "may have");
     }

@@ -1,7 +1,7 @@
 #include "jobmanager/release/release_compare.h"
 
 #include "common/base/source_map.h"
-#include "common/plan/dict_annotation.h"
+#include "common/plan/python_behavior.h"
 #include "common/plan/spec_call.h"
 #include "jobmanager/release/release_text.h"
 
@@ -67,8 +67,8 @@ static bool hidden_values_equal(const struct weir_meta_secrets *secrets, const s
             }
         }
     }
-    uint32_t nparameters = weir_dict_annotation_own_parameters(&next->settings);
-    return weir_dict_annotation_own_parameters(&running->settings) == nparameters &&
+    uint32_t nparameters = weir_python_behavior_own_parameters(&next->settings);
+    return weir_python_behavior_own_parameters(&running->settings) == nparameters &&
            options_equal(secrets, running->settings.parameters, next->settings.parameters, nparameters);
 }
 

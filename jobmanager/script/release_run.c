@@ -2,7 +2,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/mem.h"
-#include "common/plan/dict_annotation.h"
+#include "common/plan/python_behavior.h"
 #include "jobmanager/api/jm_code.h"
 #include "jobmanager/api/jm_secrets.h"
 #include "jobmanager/daemon/services/jm_releases.h"
@@ -203,7 +203,7 @@ static enum weir_rc restore_plan(struct release_run *run, struct weir_error *err
     if (weir_release_plan_decode(run->release.graph, &run->graph, err) != WEIR_OK) {
         return err->rc;
     }
-    weir_dict_annotation_pin(run->graph);
+    weir_python_behavior_pin(run->graph);
     if (parallelism != 0 && weir_release_parallelism_set(run->graph, parallelism, err) == WEIR_OK) {
         run->release.parallelism = parallelism;
     } else if (asked != 0) {

@@ -243,7 +243,8 @@ static bool is_of_earlier_release(const struct execution *execution, const char 
     const struct weir_meta_job *stored = local != NULL && local->keeps_state ? weir_jm_releases_job(execution->jm, job_id) : NULL;
     struct weir_job_view job;
     return stored != NULL && stored->text_hash[1] != execution->script.hash[1] &&
-           weir_jm_job_find(execution->jm, weir_slice_str(job_id), &job) && job.graph != NULL && job.graph->settings.level < WEIR_LEVEL_NEWEST;
+           weir_jm_job_find(execution->jm, weir_slice_str(job_id), &job) && job.graph != NULL &&
+           job.graph->settings.level < WEIR_LEVEL_NEWEST;
 }
 
 /* Begins the next statement that needs the cluster, whose end calls this again. */

@@ -1,7 +1,7 @@
 #include "jobmanager/script/successor.h"
 
 #include "common/layout/key_group_change.h"
-#include "common/plan/dict_annotation.h"
+#include "common/plan/python_behavior.h"
 #include "jobmanager/script/successor_warnings.h"
 #include "jobmanager/sql/database_copy.h"
 #include "proto/warnings_codec.h"
@@ -125,7 +125,7 @@ static void inherit_warnings(struct weir_successor *successor, const struct weir
 void weir_successor_compare(struct weir_successor *successor, struct weir_jobgraph *graph)
 {
     weir_key_groups_inherit(graph, successor->earlier);
-    weir_dict_annotation_inherit(graph, successor->earlier);
+    weir_python_behavior_inherit(graph, successor->earlier);
     successor->match = weir_state_match(successor->earlier, graph, successor->arena);
     find_losses(successor, graph);
     explain_troubles(successor);

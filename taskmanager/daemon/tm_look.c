@@ -15,7 +15,8 @@ struct look {
     struct weir_error err; /* why there is no reply */
 };
 
-static enum weir_rc try_conversions(struct look *look, const struct weir_jobgraph *graph, struct weir_buf *out_untried, struct weir_error *err)
+static enum weir_rc try_conversions(struct look *look, const struct weir_jobgraph *graph, struct weir_buf *out_untried,
+                                    struct weir_error *err)
 {
     const Weir__Release__LookRequest *asked = look->asked;
     if (asked->saved_job.len == 0) {

@@ -4,7 +4,7 @@
 #include "common/base/clock.h"
 #include "common/catalog/secret.h"
 #include "common/data/type_parts.h"
-#include "common/plan/dict_annotation.h"
+#include "common/plan/python_behavior.h"
 #include "common/runtime/sync.h"
 #include "taskmanager/functions/call_pace.h"
 #include "taskmanager/functions/function_meters.h"
@@ -487,11 +487,12 @@ static enum weir_rc resolve_parameter(const char *text, char **out_value, struct
 static enum weir_rc put_parameters(const struct weir_jobgraph *graph, struct weir_buf *out, struct weir_error *err)
 {
     const struct weir_job_settings *settings = &graph->settings;
-    bool ignores_dict = weir_dict_annotation_is_ignored_by_level(graph);
-    weir_buf_put_u32(out, settings->nparameters + ignores_dict);
-    if (ignores_dict) {
-        weir_buf_put_bytes(out, weir_slice_str(WEIR_DICT_PARAMETER));
-        weir_buf_put_bytes(out, weir_slice_str(WEIR_DICT_IGNORE));
+    struct weir_option implied[WEIR_PYTHON_BEHAVIORS];
+    uint32_t nimplied = weir_python_behavior_implied(graph, implied);
+    weir_buf_put_u32(out, settings->nparameters + nimplied);
+    for (uint32_t i = 0; i < nimplied; i++) {
+        weir_buf_put_bytes(out, weir_slice_str(implied[i].key));
+        weir_buf_put_bytes(out, weir_slice_str(implied[i].value));
     }
     for (uint32_t i = 0; i < settings->nparameters; i++) {
         char *value = NULL;

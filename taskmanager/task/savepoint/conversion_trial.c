@@ -90,7 +90,8 @@ static const char *converted_functions(const struct weir_state_fate *fate, struc
 }
 
 /* `is_tried` has a flag for each fate. It is NULL if nothing was tried. */
-static void put_untried(struct weir_state_match match, const bool *is_tried, const char *why, struct weir_arena *arena, struct weir_buf *out)
+static void put_untried(struct weir_state_match match, const bool *is_tried, const char *why, struct weir_arena *arena,
+                        struct weir_buf *out)
 {
     const char *names = NULL;
     for (uint32_t i = 0; i < match.count; i++) {
@@ -99,7 +100,9 @@ static void put_untried(struct weir_state_match match, const bool *is_tried, con
         }
     }
     if (names != NULL) {
-        weir_buf_put_fmt(out, "the state migration of %.200s was not checked in advance, because %.250s. If it fails, the release is rolled back", names, why);
+        weir_buf_put_fmt(
+            out, "the state migration of %.200s was not checked in advance, because %.250s. If it fails, the release is rolled back", names,
+            why);
     }
 }
 
@@ -133,7 +136,8 @@ enum weir_rc weir_conversion_trial_run(const struct weir_conversion_trial *trial
     uint32_t slices = 0;
     bool has_checkpoint = trial->metadata_path[0] != '\0';
     if (!has_checkpoint || open_checkpoint(trial, arena, &savepoint, &slices, err) != WEIR_OK) {
-        const char *why = has_checkpoint ? weir_arena_fmt(arena, "the old job's checkpoint could not be read (%.200s)", err->text) : "the old job had no checkpoint";
+        const char *why = has_checkpoint ? weir_arena_fmt(arena, "the old job's checkpoint could not be read (%.200s)", err->text)
+                                         : "the old job had no checkpoint";
         put_untried(weir_state_match(trial->saved, trial->graph, arena), NULL, why, arena, out_untried);
         weir_arena_destroy(arena);
         return WEIR_OK; /* a release may be the cure for a damaged checkpoint */
@@ -157,7 +161,9 @@ enum weir_rc weir_conversion_trial_run(const struct weir_conversion_trial *trial
         rc = try_slice(trial, rehearsal, match, slices, is_tried, err);
     }
     if (rc == WEIR_OK) {
-        const char *why = weir_state_rehearsal_has_time(&rehearsal, trial->env.clock) ? "loading the code took a third of functions.load-timeout" : "the trial ran out of time";
+        const char *why = weir_state_rehearsal_has_time(&rehearsal, trial->env.clock)
+                              ? "loading the code took a third of functions.load-timeout"
+                              : "the trial ran out of time";
         put_untried(match, is_tried, why, arena, out_untried);
     }
     weir_task_hosts_destroy(rehearsal.hosts);

@@ -62,6 +62,14 @@ class ProcessReleases(unittest.TestCase):
         after = self.pay(("one batch", 10), ("two batches", 10), ("cleared", 10), ("only read", 10))
         self.assertEqual(dict(after - before), {"one batch": 13, "two batches": 13, "cleared": 110, "only read": 110, "clock": 100})
 
+    def test_a_job_keeps_dropping_keys_that_have_their_defaults(self) -> None:
+        """As in 0.9.0. The second release inherits the parameter, and the third shows that the key was not stored."""
+        self.weir(0, PROGRAM.replace("job.run()", "job.set_parameter('weir.python.default-state', 'drop'); job.run()"), "release", "accounts")
+        self.weir(0, PROGRAM, "release", "accounts")
+        self.pay(("reset", 1), ("reset", -1))
+        self.weir(0, PROGRAM.replace("int = 3", "int = 100"), "release", "accounts")
+        self.assertIn(("reset", 110), self.pay(("reset", 10)))
+
     def test_a_new_column_under_order_by_must_be_optional(self) -> None:
         self.pay(("x", 1))
         said = self.weir(1, PROGRAM.replace("amount: int", "amount: int, fee: int"), "release", "accounts")

@@ -22,6 +22,24 @@ class Stop(BaseException):
     """Ends a program in a host at the line that makes its Job."""
 
 
+class Behavior:
+    """What differs for the jobs of earlier releases (common/plan/python_behavior.h)."""
+
+    stores_default_state = True  # a key stays stored when its fields equal their defaults
+    converts_dicts = True  # the argument of a parameter that is annotated as a bare `dict`
+
+    @classmethod
+    def configure(cls, job_parameters: dict[str, str]) -> None:
+        def is_current(name: str, current: str, earlier: str) -> bool:
+            value = job_parameters.get(name, current)
+            if value not in (current, earlier):
+                raise Error(f"the job parameter {name} is '{value}'; use '{current}' or '{earlier}'")
+            return value == current
+
+        cls.stores_default_state = is_current("weir.python.default-state", "store", "drop")
+        cls.converts_dicts = is_current("weir.python.dict", "convert", "ignore")
+
+
 class Subtask:
     """The task that this process serves. Its fields are empty in a program that the client runs."""
 

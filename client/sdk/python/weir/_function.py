@@ -7,6 +7,7 @@ from collections.abc import Sequence
 from typing import Any, Callable, NamedTuple
 
 from . import _types as sql
+from ._context import Behavior
 from ._declare import Options
 from ._hints import choices, hints_of, is_plain_dict, names_no_type, takes_none, type_of
 from ._pace import Pace
@@ -74,24 +75,11 @@ class Parameter(NamedTuple):
     strict: bool = False  # True if its annotation does not allow None
 
 
-class DictAnnotation:
-    """What a bare `dict` on a parameter means in this host's job (common/plan/dict_annotation.h)."""
-
-    converts = True
-
-    @classmethod
-    def configure(cls, job_parameters: dict[str, str]) -> None:
-        value = job_parameters.get("weir.python.dict", "convert")
-        if value not in ("convert", "ignore"):
-            raise Error(f"the job parameter weir.python.dict is '{value}'; use 'convert' or 'ignore'")
-        cls.converts = value == "convert"
-
-
 def parameter_for(name: str, hint: Any, given: Type) -> Parameter:
     """The parameter that an annotation makes of an argument. `hint` is Any if there is no annotation."""
     written = isinstance(hint, (Type, str))
     if not written and names_no_type(hint):
-        if DictAnnotation.converts and all(map(is_plain_dict, choices(hint))) and given.id in (sql.ROW, sql.VARCHAR):
+        if Behavior.converts_dicts and all(map(is_plain_dict, choices(hint))) and given.id in (sql.ROW, sql.VARCHAR):
             # Nested rows stay of the class Row, as in releases before 0.14.0.
             return Parameter(name, given._replace(not_null=False, python=RowDict) if given.id == sql.ROW else type_of(dict))
         return Parameter(name, sql.STRING if given.id == sql.NULL else given._replace(not_null=False))

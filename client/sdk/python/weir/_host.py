@@ -13,9 +13,9 @@ import sys
 
 from . import _wire as wire
 from ._build import build
-from ._context import Subtask
+from ._context import Behavior, Subtask
 from ._failure import failure, shortened
-from ._function import DictAnnotation, Function, read_call
+from ._function import Function, read_call
 from ._pace import Pace
 from ._wire import Channel, Closed, Error, Reader, text, u32
 
@@ -78,7 +78,7 @@ class Host:
         subtask = reader.text(), reader.u32(), reader.u32()
         reader.text()  # the time zone; instants reach Python in UTC
         parameters = dict(reader.listed(lambda: (reader.text(), reader.text())))
-        DictAnnotation.configure(parameters)
+        Behavior.configure(parameters)
         function = self._current = build(call)
         Subtask.job, Subtask.index, Subtask.parallelism = subtask
         Subtask.parameters = parameters

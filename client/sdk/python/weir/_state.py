@@ -14,7 +14,7 @@ from itertools import compress, repeat
 from typing import Any, Callable, ClassVar, NamedTuple, get_args, get_origin
 
 from . import _types as sql
-from ._context import PROCESSING_TIME, milliseconds
+from ._context import PROCESSING_TIME, Behavior, milliseconds
 from ._declare import CONSTANT, PICKLED, Role, has_own_init
 from ._hints import choices, hints_of, is_plain_dict, marks, takes_none, type_of
 from ._maps import BROADCAST_SORT, LIST_SORT, MAP_SORT, Broadcast, List, Map, MapField
@@ -171,7 +171,7 @@ class States:
         self._defaults = [self._encoded_default(field) for field in self.values]
         # A value that equals its default is still stored, because the next release may have another default.
         valued = {field.name for field in self.values if field.default and not _is_absent(field.default())}
-        self._unassigned = _unassigned_class(cls, valued) if drops_unused and valued else None
+        self._unassigned = _unassigned_class(cls, valued) if drops_unused and valued and Behavior.stores_default_state else None
         self.states: list[Any] = []
         self._views: list[list[Any]] = []  # for each map, the Map or List of each state
         self._shared: list[Broadcast[Any, Any]] = []

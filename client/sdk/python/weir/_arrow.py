@@ -51,6 +51,8 @@ def _children(of: Type, values: Sequence[Any]) -> list[Any]:
         return [array_of(of.parts[0], list(chain.from_iterable(filter(None, values))))]
     if of.id != sql.ROW:
         pairs = [pair for value in filter(None, values) for pair in value.items()]
+        if any(key is None for key, _ in pairs):
+            raise Error("a map has the key NULL, which Arrow cannot hold; replace that key in the query")
         entries = _children(of._replace(id=sql.ROW, names=("key", "value")), pairs)
         return [na.c_array_from_buffers(schema_of(of).child(0), len(pairs), [None], children=entries)]
     children = []

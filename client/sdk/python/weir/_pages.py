@@ -52,8 +52,12 @@ def make_row(names: Sequence[str], values: Iterable[Any]) -> Row:
     return row
 
 
+def _as_tuples(value: Any) -> Any:
+    return tuple(map(_as_tuples, value)) if isinstance(value, list) else value
+
+
 def make_map(of: Type, keys: Iterable[Any], values: Iterable[Any]) -> dict[Any, Any]:
-    entries = dict(zip(map(tuple, keys) if of.parts[0].id == sql.ARRAY else keys, values))
+    entries = dict(zip(map(_as_tuples, keys) if of.parts[0].id == sql.ARRAY else keys, values))
     return Counter(entries) if of.id == sql.MULTISET else entries
 
 
@@ -82,7 +86,7 @@ def _from_json(value: Any, of: Type) -> Any:
         return [_from_json(element, of.parts[0]) for element in value]
     if of.parts:
         is_text = of.parts[0].id == sql.VARCHAR or of.parts[0].id >= sql.ROW  # JSON has only texts as keys
-        if of.parts[0].id == sql.VARCHAR and "null" in value:
+        if of.parts[0].id in (sql.VARCHAR, sql.VARBINARY) and "null" in value:
             _warn_of_json("the map keys NULL and 'null' are the same")
         keys = value if is_text else (None if key == "null" else _from_json(key, of.parts[0]) for key in value)
         return make_map(of._replace(parts=(sql.STRING,)), keys, (_from_json(part, of.parts[1]) for part in value.values()))

@@ -44,6 +44,8 @@ def _scalar_type(name: str, known: list[Any]) -> Type:
     hint = next((hint for bases, hint in _CLASSES if all(issubclass(one, bases) for one in classes)), None)
     if hint is None:
         raise Error(f"no SQL type fits the values of '{name}', which are {' and '.join(sorted(one.__name__ for one in classes))}; convert them")
+    if hint is datetime.timedelta and any(getattr(value, "nanoseconds", 0) for value in known):  # of pandas
+        raise Error(f"a duration in '{name}' has nanoseconds; round it to microseconds")
     if hint is Decimal:
         exponents = (Decimal(value).as_tuple().exponent for value in known)
         return Type(sql.DECIMAL, 38, min(38, max([0, *(-one for one in exponents if isinstance(one, int))])))
@@ -63,7 +65,10 @@ def _infer(name: str, values: Sequence[Any]) -> tuple[Type, Sequence[Any]]:
     if any(_fields(value) is None for value in known):
         return _scalar_type(name, known), values
     records = [_fields(value) or {} for value in values]
-    columns = {str(key): _infer(str(key), [record.get(key) for record in records]) for key in dict.fromkeys(chain.from_iterable(records))}
+    keys = dict.fromkeys(chain.from_iterable(records))
+    columns = {str(key): _infer(str(key), [record.get(key) for record in records]) for key in keys}
+    if len(columns) < len(keys):
+        raise Error(f"the values of '{name}' have different keys with the same text, such as 1 and '1'; use only strings")
     if not columns:
         raise Error(f"the values of '{name}' have no fields")
     rows = zip(*(column for _, column in columns.values()))

@@ -60,6 +60,8 @@ def test_rows_are_the_same_without_nanoarrow(monkeypatch: Any) -> None:
     with pytest.warns(match="durations are truncated"):
         assert json.to_list() == arrow.to_list()
         assert json.to_arrow() == arrow.to_arrow()
+    with pytest.raises(weir.Error, match="key NULL"):
+        weir.sql("SELECT MAP[CAST(NULL AS INT), 1]").to_arrow()
 
 
 def test_a_view_keeps_names_and_values() -> None:
@@ -67,7 +69,7 @@ def test_a_view_keeps_names_and_values() -> None:
     with weir.connect() as engine:
         engine.sql("CREATE MATERIALIZED VIEW kept AS SELECT * FROM calls", calls=[row])
         assert [found.as_dict() for found in engine.sql("SELECT * FROM kept")] == [row]
-        for columns in ("op, op0, price, CAST(0.1 AS FLOAT)", "ARRAY[took]", "MAP[ARRAY[op0], op]"):
+        for columns in ("op, op0, price, CAST(0.1 AS FLOAT)", "ARRAY[took]", "MAP[ARRAY[ARRAY[op0]], op]"):
             direct, of_view = (engine.sql(f"SELECT {columns} FROM {table}").to_list() for table in ("calls", "kept"))
             assert repr(of_view) == repr(direct)
 
@@ -93,7 +95,8 @@ def test_lists() -> None:
     rows = [{"a": 1, "b": [{"c": Decimal("1.25")}, None], "d": NOON}, {"a": 2.5, "it's": "x"}]
     assert weir.sql("SELECT * FROM t", t=rows).to_arrow().to_pylist() == [{**rows[0], "it's": None}, {**rows[1], "b": None, "d": None}]
     assert tuples(weir.sql("SELECT k, SUM(v * f0) FROM t, u GROUP BY k", t=[Reading("a", 2.0)], u=range(10_000))) == [("a", 99_990_000)]
-    for data, message in [([1, "x"], "int and str"), ([], "empty list"), ([2**70], "out of the range"), ("text", "cannot be a table")]:
+    for data, message in [([1, "x"], "int and str"), ([], "empty list"), ([2**70], "out of the range"), ("text", "cannot be a table"),
+                          ([pd.Timedelta(1)], "nanoseconds"), ([{1: "a", "1": "b"}], "same text")]:
         with pytest.raises(weir.Error, match=message):
             weir.sql("SELECT * FROM t", t=data)
 

@@ -848,6 +848,8 @@ static void publish_progress(struct weir_task *task, struct weir_source_stats st
         atomic_store_explicit(&task->counts.watermark_ms, progress->watermark_ms, memory_order_relaxed);
         if (weir_hosted_source_in(task->vertex) != WEIR_HOSTED_NO_SOURCE) {
             atomic_store_explicit(&task->counts.records_in, progress->records, memory_order_relaxed);
+            /* A spare subtask waits for the checkpoint that begins when all sources have ended (CKPT-5). */
+            atomic_store_explicit(&task->counts.ended, task->end_seen || progress->is_spare, memory_order_relaxed);
         }
         if (task->source == NULL || !task->vertex->ops[0]->u.io.table->has_watermark) {
             stats.quiet_partitions = progress->quiet_partitions;

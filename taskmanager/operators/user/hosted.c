@@ -7,8 +7,10 @@
  * host asks for a POLL when its source has rows, a timer is due, or an asynchronous call has completed.
  */
 #include "common/base/assert.h"
+#include "common/base/level.h"
 #include "common/data/batch_slice.h"
 #include "common/expr/callee.h"
+#include "common/plan/ckpt_news.h"
 #include "common/plan/spec_hosted.h"
 #include "taskmanager/io/client/chain_reports.h"
 #include "taskmanager/io/client/health_board.h"
@@ -17,6 +19,7 @@
 #include "taskmanager/operators/source.h"
 #include "taskmanager/operators/user/hosted_progress.h"
 #include "taskmanager/operators/user/hosted_store.h"
+#include "taskmanager/operators/user/hosted_topology.h"
 
 /* The numbers are on the wire. */
 enum command {
@@ -97,6 +100,28 @@ const struct weir_hosted_progress *weir_hosted_progress_of(const struct weir_op 
     return &((const struct hosted *)op)->progress;
 }
 
+/* --- spare subtasks --- */
+
+/* At each barrier after its end, a source's first subtask leaves a note for the others. */
+static void announce_end(const struct hosted *self)
+{
+    const struct weir_conn_ctx *conn = &self->op.ctx->conn;
+    bool has_ended = self->spec->source != WEIR_HOSTED_NO_SOURCE && self->backlog.fill == WEIR_BACKLOG_EMPTY;
+    if (has_ended && conn->subtask == 0 && conn->parallelism > 1 && conn->told_news != NULL) {
+        weir_news_add_note(conn->told_news, (struct weir_source_note){.vertex = conn->vertex, .data = weir_slice_str("ended")});
+    }
+}
+
+/* A source's spare subtask runs until it gets that note, because a global committer needs each checkpoint
+ * from all subtasks. No note comes without checkpoints, or from a TaskManager before 0.15.0. */
+static bool must_finish_spare(const struct hosted *self)
+{
+    const struct weir_conn_ctx *conn = &self->op.ctx->conn;
+    bool gets_note = conn->settings->checkpoint_interval_ms > 0 && conn->level >= WEIR_LEVEL_0_15 && conn->news != NULL;
+    return self->progress.is_spare && self->backlog.fill == WEIR_BACKLOG_OPEN &&
+           (!gets_note || weir_news_note(conn->news, conn->vertex, 0) != NULL);
+}
+
 /* --- commands --- */
 
 static void put_edges(struct hosted *self, struct weir_buf *out)
@@ -130,6 +155,7 @@ static void put_start(struct hosted *self, struct weir_buf *out)
     weir_buf_put_u8(out, conn->settings->checkpoint_interval_ms > 0);
     weir_buf_put_u8(out, conn->drain_only);
     put_edges(self, out);
+    weir_hosted_topology_put(conn->graph, out);
     weir_hosted_store_take_parts(&self->store, out);
 }
 
@@ -186,6 +212,8 @@ static enum weir_rc send_command(struct hosted *self, struct weir_error *err)
         put_splits(self, &self->message);
     } else if (self->open == COMMAND_SNAPSHOT || self->open == COMMAND_NOTIFY) {
         weir_buf_put_u64(&self->message, self->checkpoint);
+    } else if (self->open == COMMAND_POLL) {
+        weir_buf_put_u8(&self->message, must_finish_spare(self));
     } else if (self->open == COMMAND_ROWS) {
         weir_buf_put_u32(&self->message, self->input);
         uint32_t count = rows_to_send(self);
@@ -263,13 +291,15 @@ static void take_status(struct hosted *self, struct weir_reader *in)
     }
     self->wants_poll = weir_read_u8(in) != 0;
     self->backlog.fill = weir_read_u8(in) != 0 ? WEIR_BACKLOG_OPEN : WEIR_BACKLOG_EMPTY;
+    self->progress.is_spare = weir_read_u8(in) != 0;
     *self->op.ctx->late_dropped += weir_read_u32(in);
-    self->progress.watermark_ms = self->backlog.watermark_ms;
+    self->progress.watermark_ms = self->progress.is_spare ? WEIR_WATERMARK_MAX : self->backlog.watermark_ms; /* it holds none back */
     weir_hosted_progress_read(&self->progress, native_source(self), in);
     weir_opening_end(&self->opening);
     if (self->open == COMMAND_SNAPSHOT) {
         weir_buf_clear(&self->store.part);
         weir_buf_put_slice(&self->store.part, weir_read_bytes(in));
+        announce_end(self);
     }
     if (self->open == COMMAND_START || self->open == COMMAND_SNAPSHOT || self->open == COMMAND_FINISH) {
         keep_report(self, weir_read_bytes(in));
@@ -386,7 +416,8 @@ static enum weir_rc hosted_poll(struct weir_op *op, bool *out_any, struct weir_e
         return WEIR_OK;
     }
     const struct weir_user_answer *wake_up = NULL;
-    enum weir_rc rc = self->wants_poll || has_new_splits(self) ? WEIR_OK : weir_callee_poll(self->callee, &wake_up, err);
+    bool is_due = self->wants_poll || has_new_splits(self) || must_finish_spare(self);
+    enum weir_rc rc = is_due ? WEIR_OK : weir_callee_poll(self->callee, &wake_up, err);
     if (rc != WEIR_OK) {
         return rc == WEIR_AGAIN ? WEIR_OK : rc;
     }

@@ -11,6 +11,7 @@
 struct weir_hosted_progress {
     uint64_t records; /* that the first operator has emitted in this attempt */
     int64_t watermark_ms;
+    bool is_spare; /* the subtask can get no record, since a hosted Source reads only in its first one */
     /* With a source, the watermark of the split that is furthest ahead. Without one, the
      * watermark that fires the chain's next timer. 0: there is none. */
     int64_t leading_watermark_ms;

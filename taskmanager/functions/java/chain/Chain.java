@@ -45,6 +45,7 @@ final class Chain {
     final ClassLoader loader;
     final ChainEnvironment environment;
     final ChainTask task;
+    final Topology.Spare spare;
 
     private final Plan.Chain planned;
     private final OperatorStates states;
@@ -53,6 +54,7 @@ final class Chain {
     /** Each operator comes before those that it feeds. */
     private final LinkedList<Link> links = new LinkedList<>();
     private final List<RoutedOutput> routedOutputs = new ArrayList<>();
+    private final List<SpareOutput> spareOutputs = new ArrayList<>();
     /** The outputs of the operators that feed no other operator. */
     private final List<Fanout> lastOutputs = new ArrayList<>();
     private final List<Counter> lateCounters = new ArrayList<>();
@@ -65,7 +67,9 @@ final class Chain {
     private boolean isFinished;
     private boolean isClosed;
 
-    Chain(Plan plan, Plan.Chain planned, Subtask subtask, OperatorStates states, Engine engine, ClassLoader loader) throws Exception {
+    Chain(Plan plan, Plan.Chain planned, Subtask subtask, Topology.Spare spare, OperatorStates states, Engine engine, ClassLoader loader)
+            throws Exception {
+        this.spare = spare;
         this.planned = planned;
         this.subtask = subtask;
         this.states = states;
@@ -116,6 +120,11 @@ final class Chain {
                 lateCounters.add(counter);
             }
         }
+        if (spare == Topology.Spare.ALL) {
+            for (SpareOutput output : spareOutputs) {
+                output.stayIdle();
+            }
+        }
         head.start();
     }
 
@@ -135,6 +144,7 @@ final class Chain {
         }
         StreamOperatorFactory<Object> factory = factoryOf(config);
         if (factory instanceof SourceOperatorFactory<Object> source) {
+            hadFinished |= subtask.index() == 0 && states.hadFirstFinished(); // the spare subtasks finish a checkpoint later
             return new SplitSource(this, config, source, output, states.restoredHead());
         }
         if (planned.inputs().isEmpty()) {
@@ -179,7 +189,7 @@ final class Chain {
             RoutedOutput routed = new RoutedOutput(engine, subtask, planned.ports().get(edge.getDataSetId().toString()),
                     (StreamPartitioner<Object>) edge.getPartitioner(), serializerOf(config, edge.getOutputTag()));
             routedOutputs.add(routed);
-            branches.add(new Fanout.Branch(edge.getOutputTag(), null, routed));
+            branches.add(new Fanout.Branch(edge.getOutputTag(), null, guardTime(routed)));
         }
         boolean feedsOperator = false;
         for (StreamEdge edge : config.getChainedOutputs(loader)) {
@@ -205,7 +215,16 @@ final class Chain {
         if (sink.files() != null) {
             return new BucketOutput(this, sink);
         }
-        return sink.table() != null ? new TableOutput(this, sink) : new NativeOutput(this, sink);
+        return sink.table() != null ? guardTime(new TableOutput(this, sink)) : new NativeOutput(this, sink);
+    }
+
+    private Receiver guardTime(Receiver output) {
+        if (spare == Topology.Spare.NONE) {
+            return output;
+        }
+        SpareOutput guarded = new SpareOutput(output);
+        spareOutputs.add(guarded);
+        return guarded;
     }
 
     TypeSerializer<Object> serializerOf(StreamConfig config, OutputTag<?> tag) {
@@ -244,8 +263,8 @@ final class Chain {
         lateRowsTold += lateRows;
         // To the engine the maximal watermark means that no row follows, but finish() may still emit some.
         long told = isFinished ? Long.MAX_VALUE : watermark == Long.MAX_VALUE ? Long.MIN_VALUE : watermark;
-        return new Engine.Status(told, !isClosed && (task.hasMail() || head.hasWork()), head.isRunning(), (int) lateRows,
-                progress.report(watermark, lastOutputs));
+        return new Engine.Status(told, !isClosed && (task.hasMail() || head.hasWork()), head.isRunning(), spare == Topology.Spare.ALL,
+                (int) lateRows, progress.report(watermark, lastOutputs));
     }
 
     // --- checkpoints ---

@@ -23,7 +23,7 @@ final class Engine {
     });
 
     /** What DONE says about the chain. */
-    record Status(long watermark, boolean hasWork, boolean sourceRuns, int lateRows, Out progress) {}
+    record Status(long watermark, boolean hasWork, boolean sourceRuns, boolean isSpare, int lateRows, Out progress) {}
 
     private final Frames frames;
     private final Printed printed = new Printed(this::wake);
@@ -93,7 +93,8 @@ final class Engine {
             if (isWoken) {
                 backPressure.markStart();
             }
-            frame.i64(status.watermark()).flag(isWoken).flag(status.sourceRuns()).i32(status.lateRows()).raw(status.progress());
+            frame.i64(status.watermark()).flag(isWoken).flag(status.sourceRuns()).flag(status.isSpare());
+            frame.i32(status.lateRows()).raw(status.progress());
             // The engine ignores a wake-up that arrives before DONE, so none may overtake it.
             frames.send(Frames.DONE, result == null ? frame : frame.raw(result));
         }

@@ -104,7 +104,7 @@ final class FunctionSource implements Head {
     }
 
     @Override
-    public void poll(long startNs) throws Exception {
+    public void poll(long startNs, boolean finishesSpare) throws Exception {
         while (!hasReturned && Clock.hasTime(startNs) && (!taken.isEmpty() || queue.drainTo(taken) > 0)) {
             deliver(taken.remove());
             chain.afterRecord();

@@ -18,8 +18,8 @@ interface Head {
     /** The engine's input has ended. */
     default void endInput() throws Exception {}
 
-    /** Emits what a hosted source has. */
-    default void poll(long startNs) throws Exception {}
+    /** Emits what a hosted source has. The engine decides when a spare subtask finishes. */
+    default void poll(long startNs, boolean finishesSpare) throws Exception {}
 
     /** True if a poll would find something to do. Otherwise the head wakes the engine when that changes. */
     default boolean hasWork() {

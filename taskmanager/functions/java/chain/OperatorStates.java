@@ -58,6 +58,7 @@ final class OperatorStates {
     /** Flink's sinks need checkpoint ids that keep rising, but a job from a savepoint counts from 1 again. */
     private long idOffset;
     private boolean hadFinished;
+    private boolean hadFirstFinished;
 
     OperatorStates(Subtask subtask, List<Subtask.Part> parts) {
         this.subtask = subtask;
@@ -81,6 +82,7 @@ final class OperatorStates {
         if (part.parallelism() != subtask.parallelism() || part.subtask() == subtask.index()) {
             hadFinished &= isFinished;
         }
+        hadFirstFinished |= part.subtask() == 0 && isFinished;
         byte[] head = in.item();
         restoredHead = part.subtask() == 0 ? head : restoredHead;
         serializers.read(in);
@@ -105,6 +107,10 @@ final class OperatorStates {
 
     boolean hadFinished() {
         return hadFinished;
+    }
+
+    boolean hadFirstFinished() {
+        return hadFirstFinished;
     }
 
     Serializers serializers() {

@@ -111,12 +111,16 @@ final class RoutedInput implements Head {
         if (--gate.openChannels > 0) {
             return;
         }
+        boolean isLast = gates.stream().allMatch(other -> other.openChannels == 0);
+        if (isLast && chain.spare != Topology.Spare.NONE) { // spare producers send no final watermark
+            gates.stream().map(each -> each.marks).filter(marks -> marks.watermark() < Long.MAX_VALUE).forEach(Fanout::emitFinalWatermark);
+        }
         if (!chain.hadFinished() && operator instanceof BoundedOneInput bounded) {
             bounded.endInput();
         } else if (!chain.hadFinished() && operator instanceof BoundedMultiInput bounded) {
             bounded.endInput(gates.indexOf(gate) + 1);
         }
-        if (gates.stream().allMatch(other -> other.openChannels == 0)) {
+        if (isLast) {
             chain.finish();
         }
     }

@@ -39,7 +39,7 @@ import weir.plan.Fields;
 
 /**
  * Runs a Source with its enumerator and one reader in the first subtask, so that they need no
- * coordinator. Both take the source's parallelism to be 1. The other subtasks finish at once.
+ * coordinator. Both take the source's parallelism to be 1. The others are spare ({@link Topology}).
  */
 final class SplitSource implements Head {
     private final Chain chain;
@@ -121,7 +121,10 @@ final class SplitSource implements Head {
     }
 
     @Override
-    public void poll(long startNs) throws Exception {
+    public void poll(long startNs, boolean finishesSpare) throws Exception {
+        if (reader == null && !finishesSpare) {
+            return;
+        }
         DataInputStatus status = enumerator == null ? DataInputStatus.END_OF_DATA : DataInputStatus.MORE_AVAILABLE;
         while (isRunning && status == DataInputStatus.MORE_AVAILABLE && Clock.hasTime(startNs)) {
             deliverEvents();
@@ -138,7 +141,7 @@ final class SplitSource implements Head {
     @Override
     public boolean hasWork() {
         if (!isRunning || enumerator == null || !events.isEmpty()) {
-            return isRunning;
+            return isRunning && reader != null;
         }
         CompletableFuture<?> available = reader.getAvailableFuture();
         if (available != awaited && !available.isDone()) {

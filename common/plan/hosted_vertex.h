@@ -22,6 +22,16 @@ static inline const struct weir_hosted_spec *weir_hosted_in(const struct weir_ve
     return i < vertex->nops ? weir_hosted_of(vertex->ops[i]) : NULL;
 }
 
+static inline bool weir_hosted_in_job(const struct weir_jobgraph *graph)
+{
+    for (uint32_t v = 0; v < graph->nvertices; v++) {
+        if (weir_hosted_in(&graph->vertices[v]) != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* The kind of the program's own source in the vertex. The vertex then begins with a SOURCE that has no rows. */
 static inline enum weir_hosted_source weir_hosted_source_in(const struct weir_vertex *vertex)
 {

@@ -320,6 +320,7 @@ static void send_notify(struct weir_jm *jm, struct call *call, const struct weir
     order.checkpoint_id = call->checkpoint_id;
     order.completed = effect->completed;
     order.last = effect->last;
+    order.stops = effect->stops;
     struct commit_facts facts = effect->completed ? read_commit_facts(jm, call->job_id, call->checkpoint_id) : (struct commit_facts){0};
     order.has_input = facts.has_input;
     order.owes_rows = facts.owed.rows > 0;

@@ -60,6 +60,7 @@ static struct weir_task_report report_of(const Weir__Control__TaskStatus *status
 {
     struct weir_task_report report = {
         .job_id = weir_slice_str(""), .state = task_state(status->state), .failure_rc = WEIR_EXTERNAL, .ended = status->ended != 0,
+        .stopped = status->stopped != 0,
         .is_opening = status->opening != 0};
     if (status->task != NULL) {
         report.job_id = weir_slice_str(status->task->job_id);

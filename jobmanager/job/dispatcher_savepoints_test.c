@@ -147,6 +147,54 @@ START_TEST(only_the_newest_requests_are_remembered)
 }
 END_TEST
 
+static struct sim *stopping_program(enum weir_task_state close_fate)
+{
+    struct sim *sim = running_sim("hosted", 2);
+    weir_dispatcher_raise_level(sim->d, WEIR_LEVEL_0_15, sim->now, NULL, NULL);
+    drain_effects(sim);
+    commit_all(sim);
+    sim->close_fate = close_fate;
+    ask(sim, "a", WEIR_SAVE_THEN_FINISH);
+    return sim;
+}
+
+START_TEST(any_leader_reports_whether_chains_have_closed) /* STOP-1, STOP-2 */
+{
+    for (int variant = 0; variant < 2 * STEPS; variant++) {
+        bool fails = variant % 2 == 1;
+        struct sim *sim = stopping_program(fails ? WEIR_TASK_FAILED : WEIR_TASK_CANCELED);
+        for (int i = 0; i < 1000 && !is_settled(sim); i++) {
+            if (i == variant / 2) {
+                new_leader(sim);
+            }
+            step_doubtful(sim, 0, STEP_MS);
+        }
+        ck_assert_int_eq(request_of(sim, "a")->status, WEIR_SAVE_DONE);
+        ck_assert_msg(meta_of(sim)->state == (fails ? WEIR_META_FAILED : WEIR_META_FINISHED), "%d: %s", variant, meta_of(sim)->text);
+        ck_assert_int_eq(strstr(meta_of(sim)->text, "boom") != NULL, fails);
+        ck_assert_int_eq(sim->drain_deploys > 0, fails);
+        sim_destroy(sim);
+    }
+}
+END_TEST
+
+START_TEST(the_wait_for_chains_has_a_limit) /* STOP-3 */
+{
+    static const char *const reasons[] = {"took too long", "--now", "was lost"};
+    struct sim *sim = stopping_program(WEIR_TASK_RUNNING);
+    run_quietly(sim, 600);
+    ck_assert_int_eq(state_of(sim, 0), WEIR_JOB_CANCELLING);
+    if (_i > 0) {
+        disturb(sim, _i == 1 ? CANCEL_NOW : TMS_REPLACED);
+    }
+    run_quietly(sim, _i == 0 ? 6000 : 100);
+    ck_assert_int_eq(state_of(sim, 0), _i == 1 ? WEIR_JOB_CANCELED : WEIR_JOB_FAILED);
+    ck_assert_ptr_nonnull(strstr(meta_of(sim)->past.failures[0].text, reasons[_i]));
+    ck_assert_int_eq(request_of(sim, "a")->status, WEIR_SAVE_DONE);
+    sim_destroy(sim);
+}
+END_TEST
+
 Suite *dispatcher_savepoints_suite(void);
 
 Suite *dispatcher_savepoints_suite(void)
@@ -157,6 +205,8 @@ Suite *dispatcher_savepoints_suite(void)
     tcase_add_test(tcase, a_folder_that_fails_costs_no_restart_and_no_state);
     tcase_add_test(tcase, a_request_ends_when_the_job_does_not_run_in_time);
     tcase_add_test(tcase, only_the_newest_requests_are_remembered);
+    tcase_add_test(tcase, any_leader_reports_whether_chains_have_closed);
+    tcase_add_loop_test(tcase, the_wait_for_chains_has_a_limit, 0, 3);
     suite_add_tcase(suite, tcase);
     return suite;
 }

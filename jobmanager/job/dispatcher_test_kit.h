@@ -5,6 +5,7 @@
 #ifndef WEIR_JOBMANAGER_JOB_DISPATCHER_TEST_KIT_H
 #define WEIR_JOBMANAGER_JOB_DISPATCHER_TEST_KIT_H
 
+#include "common/plan/spec_hosted.h"
 #include "jobmanager/job/dispatcher.h"
 #include "jobmanager/job/job_drain.h"
 
@@ -26,6 +27,7 @@ struct fake_task {
     bool owes; /* its vertex does after a checkpoint */
     bool drains;
     bool tells_groups;
+    bool stopped;
     enum weir_rc rc; /* FAILED */
 };
 
@@ -79,6 +81,7 @@ struct sim {
     uint32_t tm_slots;
     uint32_t sink_finished[JOBS][4]; /* by subtask: the newest attempt whose sink task ended by FINISHED */
     bool never_declines;             /* else a task declines one checkpoint in thirty */
+    enum weir_task_state close_fate; /* of a task that is told to close: CANCELED, FAILED, or else it hangs */
     bool input_ended;                /* of every task */
     struct weir_adaptive_settings adaptive; /* of the leaders to come */
     uint32_t jobs_max;                      /* of the leaders to come */
@@ -138,6 +141,14 @@ static const struct weir_vertex printed_vertices[] = {
     {.id = "v0", .name = "read", .parallelism = 2, .max_parallelism = 128, .ops = source_ops, .nops = 1},
     {.id = "v1", .name = "write", .parallelism = 2, .max_parallelism = 128, .ops = print_ops, .nops = 1}};
 
+static const struct weir_user_call chain_call = {.def.name = "program"};
+static const struct weir_hosted_spec chain_spec = {.call = &chain_call, .commits = true};
+static const struct weir_opspec chain_op = {.tag = WEIR_OP_HOSTED, .uid = "chain", .name = "chain", .u.own = &chain_spec};
+static const struct weir_opspec *const chain_ops[] = {&chain_op};
+static const struct weir_vertex hosted_vertices[] = {
+    {.id = "v0", .name = "read", .parallelism = 2, .max_parallelism = 128, .ops = source_ops, .nops = 1},
+    {.id = "v1", .name = "chain", .parallelism = 1, .max_parallelism = 128, .ops = chain_ops, .nops = 1}};
+
 struct test_graph {
     const char *name;
     const struct weir_vertex *vertices;
@@ -157,6 +168,7 @@ static const struct test_graph test_graphs[] = {{"plain", vertices, 2, shuffles,
                                                 {"growing-frail", wide_vertices, 2, shuffles, 1, true, false},
                                                 {"printed", printed_vertices, 2, shuffles, 1, true, true},
                                                 {"printed-pairs", printed_vertices, 2, &forward, 1, true, true},
+                                                {"hosted", hosted_vertices, 2, shuffles, 1, true, true},
                                                 {"both", both_vertices, 2, shuffles, 1, true, true},
                                                 {"group", group_vertices, 2, shuffles, 1, true, true}};
 
@@ -326,7 +338,8 @@ static inline void check_drained(struct sim *sim, uint32_t i, const struct weir_
         /* Sinks behind FORWARD are in regions of their own. */
         drained = drained && sim->sink_finished[i][s] == weir_meta_region_attempt(job, graph->edges == &forward ? s : 0);
     }
-    if (weir_meta_terminal(job->state) && weir_meta_ckpt_newest(job) != NULL && !drained && graph->vertices != printed_vertices) {
+    if (weir_meta_terminal(job->state) && weir_meta_ckpt_newest(job) != NULL && !drained && graph->vertices != printed_vertices &&
+        graph->vertices != hosted_vertices) {
         ck_assert(job->skip_drain || job->state == WEIR_META_FAILED);
         ck_assert_ptr_nonnull(strstr(job->text, owing_vertex(graph) == 1 ? "sink write (results), checkpoint "
                                                                          : "offsets of group g for source read (orders), checkpoint "));
@@ -528,6 +541,7 @@ static inline struct weir_task_report report_of(const struct fake_task *task, bo
                                      .state = task->state,
                                      .failure_rc = task->rc,
                                      .failure_text = "boom",
+                                     .stopped = task->stopped,
                                      .ended = ended};
 }
 
@@ -771,6 +785,13 @@ static inline void do_ckpt(struct sim *sim, struct weir_effect *order, struct fa
     } else if (order->kind == WEIR_EFFECT_TRIGGER || order->kind == WEIR_EFFECT_NOTIFY) {
         if (tm != NULL && order->kind == WEIR_EFFECT_TRIGGER) {
             take_trigger(sim, tm, order);
+        }
+        for (uint32_t i = 0; tm != NULL && order->stops && weir_task_state_terminal(sim->close_fate) && i < tm->ntasks; i++) {
+            if (tm->tasks[i].state == WEIR_TASK_RUNNING && tm->tasks[i].attempt <= order->attempt) {
+                end_task(sim, &tm->tasks[i], sim->close_fate);
+                tm->tasks[i].stopped = sim->close_fate == WEIR_TASK_CANCELED;
+                sim->sink_drained[0][0] = tm->tasks[i].stopped && tm->tasks[i].owes ? order->checkpoint_id : sim->sink_drained[0][0];
+            }
         }
         weir_dispatcher_ckpt_told(sim->d, job, order->attempt, order->checkpoint_id, order->kind == WEIR_EFFECT_TRIGGER,
                                   tm == NULL ? WEIR_CLOSED : WEIR_OK, "closed", sim->now);

@@ -43,6 +43,7 @@ struct weir_effect {
     uint64_t checkpoint_id;
     bool completed, last;
     bool saves, halts, is_urgent; /* TRIGGER */
+    bool stops;                   /* NOTIFY: the tasks are to close (job_stop.h) */
     bool is_planned;              /* TM_LOST: it was out of service, and no job was on it */
     uint32_t origin; /* enum weir_savepoint_origin */
     char *path; /* owned */

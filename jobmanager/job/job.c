@@ -797,6 +797,7 @@ enum weir_rc weir_job_report(struct weir_job *job, const char *tm_id, const stru
         return WEIR_OK; /* late, or twice */
     }
     job->modified_ms = now.wall_ms;
+    weir__job_note_stop_report(job, index, report, now);
     if (report->state == WEIR_TASK_FAILED) {
         const char *text = report->failure_text == NULL || report->failure_text[0] == '\0' ? weir_rc_text(report->failure_rc) : report->failure_text;
         struct weir_error words;
@@ -925,6 +926,7 @@ static void reconcile_over(struct weir_job *job, struct weir_now now)
 static void cancel_again(struct weir_job *job, struct weir_now now)
 {
     job->cancel_repeat_ms = now.mono_ms + WEIR_JOB_CANCEL_REPEAT_MS;
+    weir__job_update_stop(job, now);
     weir__job_send_cancels(job, NULL, false);
     if (job->cancel_deadline_ms <= now.mono_ms && job->exec != NULL && !weir_execgraph_gone(job->exec, job->ending, NULL)) {
         weir_job_tell_stuck(job, now.mono_ms - job->cancel_deadline_ms + WEIR_JOB_CANCEL_TIMEOUT_MS, now);

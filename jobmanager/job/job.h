@@ -129,6 +129,7 @@ struct weir_task_report {
     const char *failure_text;
     struct weir_error_detail failure_detail;
     bool ended; /* RUNNING only: all its input has ended */
+    bool stopped; /* CANCELED only: it has closed its hosted chains (job_stop.h) */
     bool is_opening; /* RUNNING only: a connector has not been open yet */
     bool has_counters;
     struct weir_task_counters counters;
@@ -227,6 +228,8 @@ enum weir_job_state weir_job_state(const struct weir_job *job);
 const struct weir_execgraph *weir_job_exec(const struct weir_job *job); /* NULL when the graph is unreadable */
 /* NULL: it takes no checkpoints. For declines and the answers of orders and of the disk. */
 struct weir_ckpt_coordinator *weir_job_checkpoints(const struct weir_job *job);
+/* Why the job's hosted chains have not closed at its stop (STOP-1), or NULL. Borrowed until the next event. */
+const char *weir_job_stop_failure(const struct weir_job *job);
 /* JOB-13, for the next checkpoint unless that is a savepoint. */
 bool weir_job_may_store_input(const struct weir_job *job);
 /* What the present attempt leaves out if it drains (JOB-6, JOB-9). */

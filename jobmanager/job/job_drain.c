@@ -33,14 +33,14 @@ static bool tells_position(const struct weir_opspec *op)
     return group_told(op) != NULL || weir_inbox_table(op) != NULL || weir_pipeline_is_read_by(op);
 }
 
-bool weir_job_drain_vertices(const struct weir_jobgraph *graph, bool *out_drains, bool *out_sinks)
+bool weir_job_drain_vertices(const struct weir_jobgraph *graph, bool with_chains, bool *out_drains, bool *out_sinks)
 {
     bool any = false;
     *out_sinks = false;
     for (uint32_t v = 0; v < graph->nvertices; v++) {
         out_drains[v] = false;
         for (uint32_t i = 0; i < graph->vertices[v].nops; i++) {
-            bool sink = draining_table(graph->vertices[v].ops[i]) != NULL || is_committing_chain(graph->vertices[v].ops[i]);
+            bool sink = draining_table(graph->vertices[v].ops[i]) != NULL || (with_chains && is_committing_chain(graph->vertices[v].ops[i]));
             *out_sinks = *out_sinks || sink;
             out_drains[v] = out_drains[v] || sink || tells_position(graph->vertices[v].ops[i]);
         }

@@ -11,8 +11,8 @@
 #include "jobmanager/job/execgraph.h"
 
 /* By vertex: whether its chain holds a sink that drains, or a source with a consumer group. Returns whether any does; *out_sinks: whether there is
- * such a sink. */
-bool weir_job_drain_vertices(const struct weir_jobgraph *graph, bool *out_drains, bool *out_sinks);
+ * such a sink. With `with_chains`, a hosted chain that commits counts as one. */
+bool weir_job_drain_vertices(const struct weir_jobgraph *graph, bool with_chains, bool *out_drains, bool *out_sinks);
 
 /* Sets out_owes for each vertex whose sink may owe rows in that checkpoint, and returns whether there is
  * one. books: the job's newest, encoded. If they are another checkpoint's, any sink with a server may owe. */

@@ -9,6 +9,7 @@
 #include "jobmanager/job/job_ckpt.h"
 #include "jobmanager/job/job_relocation.h"
 #include "jobmanager/job/job_savepoint.h"
+#include "jobmanager/job/job_stop.h"
 #include "jobmanager/job/repeats.h"
 #include "jobmanager/job/restart_strategy.h"
 
@@ -130,6 +131,7 @@ struct weir_job {
         int64_t spent_ms[WEIR_RESCALE_TIMED_STEPS]; /* before step_since_ms */
     } rescale;
     struct weir_relocation relocation;
+    struct weir_job_stop stop;
     uint32_t deploy_tries;
     bool claim_has_lapsed;       /* (CLAIM-4) until the job runs again */
     int64_t slots_deadline_ms;   /* of waiting for slots; INT64_MAX: not waiting */

@@ -186,6 +186,8 @@ bool weir__job_end_stop(struct weir_job *job)
                                  "of checkpoint %" PRIu64 ", which is kept", stop->failure, job->id, stop->checkpoint_id);
         weir__job_propose_state(job, WEIR_META_FAILED, text);
         weir_free(text);
+    } else if (stop != NULL && weir_job_stop_failure(job) != NULL) { /* STOP-1 */
+        weir__job_propose_state(job, WEIR_META_FAILED, weir_job_stop_failure(job));
     } else if (stop != NULL) {
         weir__job_propose_state(job, stop->then == WEIR_SAVE_THEN_FINISH ? WEIR_META_FINISHED : WEIR_META_CANCELED, "");
     }

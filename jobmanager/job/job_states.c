@@ -95,7 +95,10 @@ void weir__job_cancel_all(struct weir_job *job, const char *only, bool all)
     for (uint32_t t = 0; job->exec != NULL && job->exec->attempt > 0 && t < job->exec->ntms; t++) {
         const char *tm_id = job->exec->tm_ids[t];
         bool asked = only == NULL || strcmp(only, tm_id) == 0;
-        if (asked && (all || !weir_execgraph_gone(job->exec, NULL, tm_id)) && job->env->tm_registered(job->env->ctx, tm_id)) {
+        asked = asked && (all || !weir_execgraph_gone(job->exec, NULL, tm_id)) && job->env->tm_registered(job->env->ctx, tm_id);
+        if (asked && job->stop.is_closing) {
+            weir__job_order_close(job, tm_id);
+        } else if (asked) {
             weir_effects_add_order(job->env->effects, WEIR_EFFECT_CANCEL, tm_id, job->id, job->exec->attempt)->region = WEIR_REGION_ALL;
         }
     }
@@ -194,7 +197,7 @@ void weir__job_choose_draining(struct weir_job *job, const struct weir_meta_job 
 {
     weir_free(job->drains);
     job->drains = weir_calloc(job->graph->nvertices, sizeof(*job->drains));
-    bool drains = weir_job_drain_vertices(job->graph, job->drains, &job->sinks_drain);
+    bool drains = weir_job_drain_vertices(job->graph, !weir__job_has_closed_chains(job), job->drains, &job->sinks_drain);
     job->has_stored_input = weir_job_drain_has_input(job->newest_ckpt_id, weir_buf_slice(&meta->past.books));
     job->sinks_owe = weir_job_drain_find_owing(job->graph, job->newest_ckpt_id, weir_buf_slice(&meta->past.books), job->owes);
     for (uint32_t v = 0; v < job->graph->nvertices; v++) {
@@ -330,6 +333,7 @@ void weir__job_check_gone(struct weir_job *job, struct weir_now now)
         return;
     }
     if (job->state == WEIR_JOB_CANCELLING) {
+        weir__job_judge_stop(job, now);
         if (!drain(job, now)) {
             propose_end(job, job->drain.state == WEIR_DRAIN_HOPELESS && !job->cancel_now ? WEIR_META_FAILED : WEIR_META_CANCELED, "", now);
         }
@@ -398,6 +402,7 @@ void weir__job_end_tasks(struct weir_job *job, const bool *regions, struct weir_
     weir_drain_move(&job->drain, WEIR_DRAIN_ON_STOPPED, now.mono_ms);
     job->cancel_repeat_ms = now.mono_ms + WEIR_JOB_CANCEL_REPEAT_MS;
     job->cancel_deadline_ms = now.mono_ms + WEIR_JOB_CANCEL_TIMEOUT_MS;
+    weir__job_update_stop(job, now);
     weir__job_send_cancels(job, NULL, false);
     for (uint32_t i = 0; job->exec != NULL && job->exec->attempt > 0 && i < job->exec->ntasks; i++) {
         if (job->ending[job->exec->regions->of[i]]) {

@@ -203,6 +203,7 @@ static enum weir_rc notify(struct weir_tm *tm, const void *message, struct weir_
     const Weir__Control__NotifyRequest *order = message;
     enum weir_ckpt_outcome outcome = !order->completed  ? WEIR_CKPT_ABORTED
                                      : order->last      ? WEIR_CKPT_LAST
+                                     : order->stops     ? WEIR_CKPT_STOPS
                                      : order->has_input ? WEIR_CKPT_WITH_INPUT
                                      : order->owes_rows ? WEIR_CKPT_OWING
                                                         : WEIR_CKPT_COMMITTED;

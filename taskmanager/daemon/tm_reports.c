@@ -44,6 +44,7 @@ Weir__Control__TaskStatus *weir_tm_reports_status(const struct weir_tm_status *s
     weir__control__task_metrics__init(&m->metrics);
     weir_tm_reports_ref(status, arena, &m->ref);
     m->status.ended = atomic_load_explicit(&status->counts->ended, memory_order_relaxed);
+    m->status.stopped = status->counts->stopped;
     const struct weir_task_counts *counts = status->counts;
     m->metrics.records_in = atomic_load_explicit(&counts->records_in, memory_order_relaxed);
     m->metrics.records_out = atomic_load_explicit(&counts->records_out, memory_order_relaxed);

@@ -295,7 +295,7 @@ static void capture_snapshot(struct weir_task *task, bool *out_any)
 
 static bool is_halted(const struct weir_task *task)
 {
-    return task->halts_behind != 0 && task->begun == task->halts_behind && task->chain != NULL &&
+    return task->halts_behind != 0 && task->begun == task->halts_behind && task->last == 0 && task->chain != NULL &&
            weir_chain_clear(task->chain);
 }
 
@@ -325,9 +325,10 @@ static enum weir_rc checkpoint_work(struct weir_task *task, bool *out_any, int64
         weir_chain_set_urgency(task->chain, weir__task_barrier_urgency(task));
     }
     if (task->notifying != 0) { /* the chain has dealt with it */
-        task->last_committed = task->last_committed || (task->last != 0 && task->notifying >= task->last);
+        task->last_notified = task->last_notified || (task->last != 0 && task->notifying >= task->last);
         task->notifying = 0;
     }
+    task->last_committed = task->last_committed || (task->last_notified && weir__task_pass_final_barrier(task));
     if (task->to_notify != 0) {
         *out_any = true;
         task->notifying = task->to_notify;
@@ -501,7 +502,8 @@ static enum weir_rc take_from_gate(struct weir_task *task, bool *out_any, struct
     case WEIR_GATE_END:
         return push_or_hold(task, WEIR_CHAIN_END, 0, err);
     case WEIR_GATE_BARRIER:
-        return begin_snapshot(task, event.checkpoint, err);
+        task->has_final_barrier = event.checkpoint == WEIR_FINAL_BARRIER;
+        return task->has_final_barrier ? WEIR_OK : begin_snapshot(task, event.checkpoint, err);
     }
     weir_assert(false);
 }
@@ -838,6 +840,19 @@ static enum weir_task_wait run(struct weir_task *task, int64_t *out_wait_ms)
     return wait;
 }
 
+static enum weir_task_wait stop(struct weir_task *task, int64_t *out_wait_ms)
+{
+    struct weir_error err;
+    enum weir_rc rc = weir__task_step_stop(task, &err);
+    if (rc == WEIR_END) {
+        task->phase = WEIR_TASK_PHASE_CANCELING;
+    } else if (rc != WEIR_OK && rc != WEIR_AGAIN) {
+        fail(task, &err);
+    }
+    *out_wait_ms = LOOK_AGAIN_MS;
+    return rc == WEIR_AGAIN ? WEIR_TASK_BLOCKED : WEIR_TASK_RAN;
+}
+
 static void publish_progress(struct weir_task *task, struct weir_source_stats stats)
 {
     uint32_t position = weir_hosted_position(task->vertex);
@@ -906,7 +921,7 @@ enum weir_task_wait weir_task_step(struct weir_task *task, int64_t *out_wait_ms)
     switch (task->phase) {
     case WEIR_TASK_PHASE_INITIALIZING:
     case WEIR_TASK_PHASE_RUNNING:
-        wait = task->failing ? wind_up(task) : run(task, out_wait_ms);
+        wait = task->failing ? wind_up(task) : task->stops ? stop(task, out_wait_ms) : run(task, out_wait_ms);
         break;
     case WEIR_TASK_PHASE_CANCELING:
         wait = wind_up(task);

@@ -42,6 +42,7 @@ enum weir_ckpt_outcome {
     WEIR_CKPT_LAST,  /* committed, and every task took it after the end of its input, so tasks may finish */
     WEIR_CKPT_OWING, /* committed, but a sink owes rows */
     WEIR_CKPT_WITH_INPUT, /* committed with an operator's pending input, so sources must not publish its positions */
+    WEIR_CKPT_STOPS, /* committed, and the job stops: the task closes its hosted chains, and is CANCELED (task_end.c) */
 };
 
 /* Whether a checkpoint may store pending input (CHAIN-10). ALWAYS is for simulated clocks, by which nothing is slow. */
@@ -132,6 +133,7 @@ struct weir_task_counts {
     _Atomic int64_t pending_records; /* -1: unknown */
     _Atomic int64_t leading_watermark_ms;
     _Atomic bool ended; /* all input has ended; only the last checkpoint is waited for */
+    _Atomic bool stopped; /* it has done all that WEIR_CKPT_STOPS asks for */
 };
 
 enum weir_task_wait {

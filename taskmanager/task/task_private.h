@@ -11,6 +11,7 @@
 #include "taskmanager/functions/task_hosts.h"
 #include "taskmanager/operators/newest_rows.h"
 #include "taskmanager/operators/source.h"
+#include "taskmanager/operators/user/hosted.h"
 #include "taskmanager/task/chain.h"
 #include "taskmanager/task/mux.h"
 #include "taskmanager/task/overtake.h"
@@ -26,6 +27,9 @@ enum snapping {
     SNAP_CAPTURE, /* it is through; the states of operators are being completed behind it */
     SNAP_WRITING, /* all is in the file that is being written */
 };
+
+/* The id of the barrier that follows all rows of a job with hosted chains (task_end.c). */
+#define WEIR_FINAL_BARRIER INT64_MAX
 
 /* What other threads may read of a task, beyond its counters. */
 struct task_board {
@@ -80,7 +84,11 @@ struct weir_task {
     uint64_t aligning;        /* the checkpoint the gate was last seen aligning */
     int64_t aligning_since_ms;
     uint64_t last;           /* the job's last checkpoint, once it is committed; 0 = not yet */
-    bool last_committed;     /* and the chain has been told */
+    bool last_notified;      /* the chain has been told of it */
+    bool last_committed;     /* and no row follows that notification any more */
+    bool stops;              /* the checkpoint `begun` has ended as WEIR_CKPT_STOPS */
+    enum weir_hosted_stop stop; /* what its hosted chains were told last */
+    bool has_final_barrier, has_sent_final_barrier;
     bool draining;           /* DRAIN has been pushed into the chain */
     struct weir_task_part *parts; /* INITIALIZING: what is to be restored, copies, in arena */
     struct weir_arena *inlined_parts; /* their inlined contents; NULL once they are restored */
@@ -130,6 +138,11 @@ int64_t weir__task_overdue_in_ms(const struct weir_task *task);
 enum weir_barrier_urgency weir__task_barrier_urgency(const struct weir_task *task);
 /* True if a sink in or behind the task has the sources pause, in a job whose sinks may owe rows. */
 bool weir__task_pauses_for_sink(const struct weir_task *task);
+
+/* task_end.c. The chain is clear, and knows of the job's last checkpoint. Returns false while rows may still arrive. */
+bool weir__task_pass_final_barrier(struct weir_task *task);
+/* A step of a task that stops. OK: it has progressed. AGAIN: it waits. END: it has stopped. */
+enum weir_rc weir__task_step_stop(struct weir_task *task, struct weir_error *err) WEIR_CHECKED;
 
 /* task_exchange.c. Called after each step; may shorten the wait. */
 void weir__task_wake_neighbors(struct weir_task *task, enum weir_task_wait wait, int64_t *out_wait_ms);

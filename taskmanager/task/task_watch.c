@@ -39,6 +39,11 @@ void weir_task_notify(struct weir_task *task, struct weir_ckpt_notice notice)
 {
     uint64_t checkpoint = notice.checkpoint;
     task->watch.decided = checkpoint > task->watch.decided ? checkpoint : task->watch.decided;
+    if (notice.outcome == WEIR_CKPT_STOPS) {
+        task->stops = task->phase == WEIR_TASK_PHASE_RUNNING && task->begun == checkpoint;
+        weir_task_books_hear_news(task->books, notice.news);
+        return;
+    }
     if (notice.outcome != WEIR_CKPT_ABORTED) {
         weir_task_books_hear_news(task->books, notice.news);
         task->last = notice.outcome == WEIR_CKPT_LAST ? checkpoint : task->last;

@@ -5,6 +5,7 @@
 #include "common/base/mem.h"
 #include "common/fs/ckpt_layout.h"
 #include "common/layout/state_match.h"
+#include "common/plan/warning_codes.h"
 #include "common/store/code_store.h"
 #include "jobmanager/checkpoint/remade_columns.h"
 #include "jobmanager/checkpoint/remade_tables.h"
@@ -231,6 +232,16 @@ static void tell_job(struct errand *errand)
     finish(errand);
 }
 
+/* (STOP-1) The job that starts from the savepoint inherits this warning. */
+static void warn_if_not_closed(struct weir_jm *jm, const char *job_id)
+{
+    const struct weir_job *job = weir_dispatcher_job(jm->dispatcher, weir_slice_str(job_id));
+    if (job != NULL && weir_job_stop_failure(job) != NULL) {
+        const struct weir_job_warning warning = weir_warning_make(WEIR_WARN_PROGRAM_NOT_CLOSED, NULL, NULL, weir_job_stop_failure(job));
+        weir_jm_warnings_add(jm, job_id, &warning);
+    }
+}
+
 void weir__jm_savepoint_disk(struct weir_jm *jm, const struct weir_effect *effect)
 {
     struct errand *errand = errand_create(jm, NULL, NULL);
@@ -240,6 +251,7 @@ void weir__jm_savepoint_disk(struct weir_jm *jm, const struct weir_effect *effec
     errand->dir = weir_arena_strdup(errand->arena, effect->path);
     errand->checkpoint_dir = text_take(errand, weir_ckpt_dir_copy(root, effect->job_id, effect->checkpoint_id));
     errand->seal = (struct weir_savepoint_seal){.checkpoint_id = effect->checkpoint_id, .origin = effect->origin};
+    warn_if_not_closed(jm, effect->job_id);
     errand->seal.warnings = weir_arena_slice(errand->arena, weir_jm_warnings_encoded(jm, effect->job_id));
     if (effect->kind == WEIR_EFFECT_SAVE_PRECOPY) {
         errand->hold = weir__jm_hold(jm, effect->job_id, effect->checkpoint_id);

@@ -6,6 +6,8 @@
  * task's input waits for that source, and the chain decides the output's watermark. Between events, the
  * host asks for a POLL when its source has rows, a timer is due, or an asynchronous call has completed.
  */
+#include "taskmanager/operators/user/hosted.h"
+
 #include "common/base/assert.h"
 #include "common/base/level.h"
 #include "common/data/batch_slice.h"
@@ -32,6 +34,7 @@ enum command {
     COMMAND_NOTIFY = 6,
     COMMAND_END = 7,
     COMMAND_FINISH = 8,
+    COMMAND_STOP = 9,
 };
 
 struct hosted {
@@ -48,6 +51,7 @@ struct hosted {
     uint32_t splits_told;
     bool completeness_told;
     bool wants_poll;
+    enum weir_hosted_stop stop;
 
     /* The event that the operator is working on. */
     enum command wanted;
@@ -98,6 +102,11 @@ static void hosted_close(struct weir_op *op)
 const struct weir_hosted_progress *weir_hosted_progress_of(const struct weir_op *op)
 {
     return &((const struct hosted *)op)->progress;
+}
+
+void weir_hosted_set_stop(struct weir_op *op, enum weir_hosted_stop stop)
+{
+    ((struct hosted *)op)->stop = stop;
 }
 
 /* --- spare subtasks --- */
@@ -210,7 +219,7 @@ static enum weir_rc send_command(struct hosted *self, struct weir_error *err)
         put_start(self, &self->message);
     } else if (self->open == COMMAND_SPLITS) {
         put_splits(self, &self->message);
-    } else if (self->open == COMMAND_SNAPSHOT || self->open == COMMAND_NOTIFY) {
+    } else if (self->open == COMMAND_SNAPSHOT || self->open == COMMAND_NOTIFY || self->open == COMMAND_STOP) {
         weir_buf_put_u64(&self->message, self->checkpoint);
     } else if (self->open == COMMAND_POLL) {
         weir_buf_put_u8(&self->message, must_finish_spare(self));
@@ -230,7 +239,7 @@ static enum weir_rc send_command(struct hosted *self, struct weir_error *err)
 static enum weir_rc emit_output(struct hosted *self, struct weir_error *err)
 {
     const struct weir_user_rows *output = &self->answer->output;
-    if (output->count == 0 || self->op.ctx->conn.drain_only) {
+    if (output->count == 0 || self->op.ctx->conn.drain_only || self->stop == WEIR_HOSTED_CLOSES) {
         return WEIR_OK;
     }
     for (uint32_t i = 0; i < WEIR_HOSTED_FIXED_COLUMNS; i++) {
@@ -438,7 +447,14 @@ static enum weir_rc hosted_end_input(struct weir_op *op, struct weir_error *err)
 
 static enum weir_rc hosted_notify(struct weir_op *op, uint64_t checkpoint, struct weir_error *err)
 {
-    return begin_event(op, COMMAND_NOTIFY, checkpoint, err);
+    const struct hosted *self = (struct hosted *)op;
+    if (self->stop != WEIR_HOSTED_RUNS) {
+        return begin_event(op, self->stop == WEIR_HOSTED_STOPS ? COMMAND_STOP : COMMAND_FINISH, checkpoint, err);
+    }
+    /* NOTIFY would let timers and a SourceFunction emit rows after the barrier at which the task has halted.
+     * STOP, a restore or a later checkpoint takes its place. */
+    bool is_halted = op->ctx->halts_behind != NULL && *op->ctx->halts_behind == checkpoint && self->backlog.watermark_ms != WEIR_WATERMARK_MAX;
+    return is_halted ? WEIR_OK : begin_event(op, COMMAND_NOTIFY, checkpoint, err);
 }
 
 static enum weir_rc hosted_drain(struct weir_op *op, struct weir_error *err)

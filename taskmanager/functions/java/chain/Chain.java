@@ -63,8 +63,10 @@ final class Chain {
     /** The operator that the head drives, or null if it has none. */
     private Link first;
     private long lateRowsTold;
+    private long notifiedCheckpoint;
     private boolean hadFinished;
     private boolean isFinished;
+    private boolean isStopped;
     private boolean isClosed;
 
     Chain(Plan plan, Plan.Chain planned, Subtask subtask, Topology.Spare spare, OperatorStates states, Engine engine, ClassLoader loader)
@@ -235,7 +237,7 @@ final class Chain {
 
     /** No operator holds a reference to a state here, so the cache may be evicted. */
     void afterRecord() throws Exception {
-        if (task.hasMail() && !isFinished) {
+        if (task.hasMail() && !isFinished && !isStopped) {
             task.runOneMail();
         }
         keyed.afterRecord();
@@ -243,7 +245,7 @@ final class Chain {
     }
 
     void runMails(long startNs) throws Exception {
-        boolean hasRun = !isClosed;
+        boolean hasRun = !isClosed && !isStopped;
         while (hasRun) {
             hasRun = task.runOneMail() && Clock.hasTime(startNs);
             keyed.afterRecord();
@@ -289,6 +291,10 @@ final class Chain {
 
     void notifyComplete(long engineCheckpoint) throws Exception {
         long checkpoint = states.checkpointOf(engineCheckpoint);
+        if (checkpoint <= notifiedCheckpoint) {
+            return;
+        }
+        notifiedCheckpoint = checkpoint;
         for (Link link : (Iterable<Link>) links::descendingIterator) {
             if (link == first) {
                 head.whilePaused(() -> link.operator.notifyCheckpointComplete(checkpoint));
@@ -300,6 +306,17 @@ final class Chain {
     }
 
     // --- ending ---
+
+    /** The job ends with this checkpoint. Only what its notification emits still flows, and only to other chains. */
+    void stop(long engineCheckpoint) throws Exception {
+        isStopped = true;
+        engine.dropNativeRows();
+        notifyComplete(engineCheckpoint);
+    }
+
+    boolean isStopped() {
+        return isStopped;
+    }
 
     /** True if the operators had finished before the restored checkpoint, and must not do so again. */
     boolean hadFinished() {

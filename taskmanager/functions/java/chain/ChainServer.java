@@ -20,6 +20,7 @@ final class ChainServer {
     private static final int NOTIFY = 6;
     private static final int END = 7;
     private static final int FINISH = 8;
+    private static final int STOP = 9;
 
     private static final Map<String, Plan> PLANS = new HashMap<>();
 
@@ -90,6 +91,7 @@ final class ChainServer {
             case POLL -> chain.head().poll(startNs, request.u8() != 0);
             case SNAPSHOT -> result = new Out().bytes(chain.snapshot(request.i64())).bytes(states.report(null));
             case NOTIFY -> chain.notifyComplete(request.i64());
+            case STOP -> chain.stop(request.i64());
             case END -> chain.head().endInput();
             case FINISH -> {
                 chain.close();

@@ -37,6 +37,7 @@ final class Engine {
     private int rows;
     private int bytes;
     private int editCount;
+    private boolean dropsNativeRows;
     /** When the engine's time limit last began. */
     private long heardNs;
     private TimerGauge backPressure = new TimerGauge();
@@ -118,7 +119,13 @@ final class Engine {
 
     /** Adds a row for a native sink. */
     void emitNative(int port, int output, Out row) {
-        addRow(port, ALL, 1 + output, row.data, row.size);
+        if (!dropsNativeRows) {
+            addRow(port, ALL, 1 + output, row.data, row.size);
+        }
+    }
+
+    void dropNativeRows() {
+        dropsNativeRows = true;
     }
 
     private void addRow(int port, int target, int column, byte[] data, int length) {

@@ -160,7 +160,9 @@ final class FunctionSource implements Head {
                 }
                 return;
             }
-            deliver(element);
+            if (!chain.isStopped()) { // a job from the savepoint emits these elements again
+                deliver(element);
+            }
         }
     }
 

@@ -1,0 +1,19 @@
+/*
+ * What a task tells a hosted chain, beyond the events of op.h. `op` is a HOSTED or HOSTED_HEAD whose
+ * chain of operators is clear. The task's thread.
+ */
+#ifndef WEIR_TASKMANAGER_OPERATORS_USER_HOSTED_H
+#define WEIR_TASKMANAGER_OPERATORS_USER_HOSTED_H
+
+#include "taskmanager/operators/op.h"
+
+/* How far a stop with a savepoint is. It decides what the next notification of that checkpoint does. */
+enum weir_hosted_stop {
+    WEIR_HOSTED_RUNS,
+    WEIR_HOSTED_STOPS,  /* the program's sources and timers stop, and its operators are notified */
+    WEIR_HOSTED_CLOSES, /* the operators are closed */
+};
+
+void weir_hosted_set_stop(struct weir_op *op, enum weir_hosted_stop stop);
+
+#endif

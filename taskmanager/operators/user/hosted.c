@@ -52,6 +52,7 @@ struct hosted {
     bool completeness_told;
     bool wants_poll;
     enum weir_hosted_stop stop;
+    uint64_t id_offset; /* 0 unless the task starts from a savepoint */
 
     /* The event that the operator is working on. */
     enum command wanted;
@@ -107,6 +108,11 @@ const struct weir_hosted_progress *weir_hosted_progress_of(const struct weir_op 
 void weir_hosted_set_stop(struct weir_op *op, enum weir_hosted_stop stop)
 {
     ((struct hosted *)op)->stop = stop;
+}
+
+void weir_hosted_set_id_offset(struct weir_op *op, uint64_t offset)
+{
+    ((struct hosted *)op)->id_offset = offset;
 }
 
 /* --- spare subtasks --- */
@@ -165,6 +171,7 @@ static void put_start(struct hosted *self, struct weir_buf *out)
     weir_buf_put_u8(out, conn->drain_only);
     put_edges(self, out);
     weir_hosted_topology_put(conn->graph, out);
+    weir_buf_put_u64(out, self->id_offset);
     weir_hosted_store_take_parts(&self->store, out);
 }
 

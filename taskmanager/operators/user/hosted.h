@@ -16,4 +16,7 @@ enum weir_hosted_stop {
 
 void weir_hosted_set_stop(struct weir_op *op, enum weir_hosted_stop stop);
 
+/* Before a chain starts from a savepoint: the program sees each checkpoint's id raised by `offset`. */
+void weir_hosted_set_id_offset(struct weir_op *op, uint64_t offset);
+
 #endif

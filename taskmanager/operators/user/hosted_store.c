@@ -55,6 +55,17 @@ void weir_hosted_store_take_parts(struct weir_hosted_store *store, struct weir_b
     store->nrestored = 0;
 }
 
+/* A chain declares no watermark, so its stored state begins with what encode_part has written. */
+uint64_t weir_hosted_store_checkpoint_of(struct weir_slice state)
+{
+    struct weir_reader whole = weir_reader(state);
+    struct weir_reader part = weir_reader(weir_read_bytes(&whole));
+    (void)weir_read_u8(&part);    /* version */
+    (void)weir_read_bytes(&part); /* job id */
+    (void)weir_read_u64(&part);   /* offset */
+    return weir_read_u64(&part);
+}
+
 /* --- entries --- */
 
 struct keys {

@@ -1,6 +1,6 @@
 /*
- * The state of a hosted chain, which the engine keeps and the host caches. The engine reads none of
- * it. docs/internals/hosted-chains.md has the bytes of the host's requests.
+ * The state of a hosted chain, which the engine keeps and the host caches. The engine reads only its
+ * checkpoint id. docs/internals/hosted-chains.md has the bytes of the host's requests.
  *
  * [HOSTEDSTORE-1] Keyed state is one VALUE, and timers are one MAP (hosted_timers.h). Each of Flink's states
  *     has its own space, and each entry names its key group, by which a restore assigns it to a subtask.
@@ -34,6 +34,9 @@ void weir_hosted_store_fini(struct weir_hosted_store *store);
 
 /* Appends the list of restored parts, and frees them. */
 void weir_hosted_store_take_parts(struct weir_hosted_store *store, struct weir_buf *out);
+
+/* The id under which the program has seen the checkpoint of this stored state of a chain. 0 if it has no part. */
+uint64_t weir_hosted_store_checkpoint_of(struct weir_slice state);
 
 /* Applies a list of edits. CORRUPT, RESOURCE. */
 enum weir_rc weir_hosted_store_edit(struct weir_hosted_store *store, struct weir_reader *in, struct weir_error *err) WEIR_CHECKED;

@@ -1,6 +1,7 @@
 #include "taskmanager/task/savepoint/task_start.h"
 
 #include "common/catalog/catalog_hooks.h"
+#include "common/plan/spec_hosted.h"
 #include "common/plan/spec_merge.h"
 #include "common/plan/view_table.h"
 #include "proto/books.h"
@@ -8,7 +9,9 @@
 #include "taskmanager/operators/op_host.h"
 #include "taskmanager/operators/repair/repair.h"
 #include "taskmanager/operators/sink.h"
+#include "taskmanager/operators/user/hosted.h"
 #include "taskmanager/task/savepoint/checksum_import.h"
+#include "taskmanager/task/savepoint/id_offset.h"
 #include "taskmanager/task/savepoint/input_import.h"
 #include "taskmanager/task/savepoint/key_import.h"
 #include "taskmanager/task/savepoint/op_import.h"
@@ -33,6 +36,7 @@ struct weir_task_start {
     struct weir_owed_import owed_rows;
     struct weir_input_import input;
     struct weir_checksum_import checksums;
+    struct weir_id_offset id_offset;
 };
 
 /* *out_savepoint is the caller's after an error, too. */
@@ -128,6 +132,7 @@ void weir_task_start_destroy(struct weir_task_start *start)
         weir_saved_parts_fini(&start->owed_rows.parts);
         weir_saved_parts_fini(&start->input.parts);
         weir_saved_parts_fini(&start->checksums.parts);
+        weir_saved_parts_fini(&start->id_offset.parts);
         weir_savepoint_destroy(start->savepoint);
         weir_free(start);
     }
@@ -264,6 +269,13 @@ static enum weir_rc adopt_keys(struct weir_task_start *start, struct weir_op *op
 static enum weir_rc fill_operator(struct weir_task_start *start, struct weir_error *err)
 {
     struct weir_op *op = weir_chain_op(start->task.chain, start->op - (start->task.source != NULL));
+    if (weir_hosted_of(op->spec) != NULL) {
+        enum weir_rc rc = weir_id_offset_step(&start->id_offset, start->savepoint, &start->task.ctx->conn, err);
+        if (rc != WEIR_OK) {
+            return rc;
+        }
+        weir_hosted_set_id_offset(op, start->id_offset.value);
+    }
     if (op->spec->tag == WEIR_OP_REPAIR) {
         return weir_state_match_refills(start->match, op->spec) ? WEIR_OK : fill_repair(start, op, err);
     }

@@ -113,7 +113,7 @@ final class ChainServer {
         }
         engine = new Engine(frames, planned.sinks().size());
         Topology.Spare spare = new Topology(request, plan, call.loader()).of(subtask.uid(), subtask.index());
-        states = new OperatorStates(subtask, Subtask.Part.readAll(request));
+        states = new OperatorStates(subtask, request.i64(), Subtask.Part.readAll(request));
         chain = new Chain(plan, planned, subtask, spare, states, engine, call.loader());
     }
 

@@ -60,7 +60,9 @@ final class OperatorStates {
     private boolean hadFinished;
     private boolean hadFirstFinished;
 
-    OperatorStates(Subtask subtask, List<Subtask.Part> parts) {
+    /** The engine gives the offset when the job starts from a savepoint. Afterwards the parts have it. */
+    OperatorStates(Subtask subtask, long idOffset, List<Subtask.Part> parts) {
+        this.idOffset = idOffset;
         this.subtask = subtask;
         this.parts = parts;
         hadFinished = !parts.isEmpty();
@@ -77,7 +79,7 @@ final class OperatorStates {
         boolean isOfThisJob = in.text().equals(subtask.jobId());
         long offset = in.i64();
         restoredCheckpoint = in.i64();
-        idOffset = isOfThisJob ? offset : restoredCheckpoint;
+        idOffset = Math.max(idOffset, isOfThisJob ? offset : restoredCheckpoint);
         boolean isFinished = in.u8() != 0;
         if (part.parallelism() != subtask.parallelism() || part.subtask() == subtask.index()) {
             hadFinished &= isFinished;

@@ -157,9 +157,10 @@ static bool names_variable(const char *pattern, const char *variable)
 static void add_allowed_variables(struct weir_launch *launch)
 {
     struct weir_words patterns = {0};
+    weir_launch_add(launch, &patterns, "TZ");
     add_listed(launch, WEIR_CFG_FUNCTIONS_ENVIRONMENT, &patterns);
     uint32_t nown = launch->env.count;
-    for (char **variable = environ; patterns.count > 0 && *variable != NULL; variable++) {
+    for (char **variable = environ; *variable != NULL; variable++) {
         bool is_allowed = false;
         for (uint32_t i = 0; i < patterns.count; i++) {
             is_allowed = is_allowed || names_variable(patterns.items[i], *variable);

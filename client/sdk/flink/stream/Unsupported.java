@@ -11,6 +11,7 @@ import org.apache.flink.runtime.jobgraph.JobType;
 import org.apache.flink.streaming.api.graph.StreamGraph;
 import org.apache.flink.streaming.api.graph.StreamNode;
 import org.apache.flink.streaming.api.operators.CoordinatedOperatorFactory;
+import org.apache.flink.streaming.api.operators.InputSelectable;
 import weir.flink.Refusal;
 import weir.flink.Session;
 
@@ -52,6 +53,12 @@ final class Unsupported {
         return !step.is("BatchGroupedReduceOperator") || graph.getStreamNodes().stream().map(Step::new).anyMatch(Step::mayAssignTimestamps);
     }
 
+    /** Flink asks only operators with several inputs. */
+    private static boolean selectsInput(Step step) {
+        return step.node().getTypeSerializersIn().length > 1
+                && InputSelectable.class.isAssignableFrom(step.factory().getStreamOperatorClass(Thread.currentThread().getContextClassLoader()));
+    }
+
     /** Null if Weir can run the step. */
     private static String faultOf(Step step, StreamGraph graph) {
         String operator = step.operator().getClass().getName();
@@ -67,6 +74,9 @@ final class Unsupported {
         }
         if (step.node().getJobVertexClass().getSimpleName().equals("MultipleInputStreamTask")) {
             return "operators with more than two inputs are not supported; use union() or connect()";
+        }
+        if (selectsInput(step)) {
+            return "InputSelectable is not supported; keep the records of the input that must wait in state";
         }
         if (step.node().getConsumeClusterDatasetId() != null || step.name().equals("CacheWrite")) {
             return "cache() is not supported; remove the call";

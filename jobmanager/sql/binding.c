@@ -4,6 +4,7 @@
 #include "common/expr/bind.h"
 #include "common/expr/expr_facts.h"
 #include "common/sql/expr_limits.h"
+#include "jobmanager/sql/bind_raw.h"
 
 enum { LISTED_NAMES_MAX = 12 };
 
@@ -250,6 +251,15 @@ const struct weir_expr *weir__typed_node(struct weir_binding *binding, const str
     weir_assert(args.count == node->nargs);
     if (binding->exhausted || !weir__all_bound(args) || (node->filter != NULL && filter == NULL)) {
         return NULL;
+    }
+    if (node->kind == WEIR_EXPR_CAST) {
+        const struct weir_call_site site = {
+            .session = binding->session, .arena = binding->planner->arena, .options = &binding->planner->options.exprs};
+        const struct weir_expr *operand = weir__raw_cast_operand(&site, node, args.items[0]);
+        if (operand == NULL) {
+            return NULL;
+        }
+        args = operand == args.items[0] ? args : weir__list_of(binding, operand);
     }
     const struct weir_expr *typed = NULL;
     struct weir_error err;

@@ -7,6 +7,7 @@ import java.io.InputStream;
 import org.apache.flink.table.functions.UserDefinedFunction;
 import org.apache.flink.table.functions.UserDefinedFunctionHelper;
 import org.apache.flink.util.InstantiationUtil;
+import weir.plan.Plan;
 
 /** Makes a new instance of a call's function: from its serialized object if it has one, or else with its constructor. */
 final class Instances {
@@ -28,6 +29,9 @@ final class Instances {
         }
         Call.File file = call.objects().get(0);
         Object object = read(file, call.loader());
+        if (object instanceof Plan plan && call.arguments().size() == 1) {
+            return new RawText(plan, call.arguments().get(0).type().length());
+        }
         if (!functionClass.isInstance(object)) {
             throw new Refusal("%s holds %s, expected an instance of %s", file.name(),
                     object == null ? "null" : "an instance of " + object.getClass().getName(), call.className());

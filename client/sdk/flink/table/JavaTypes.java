@@ -8,6 +8,7 @@ import org.apache.flink.table.types.logical.LogicalType;
 import org.apache.flink.table.types.logical.LogicalTypeRoot;
 import org.apache.flink.table.types.utils.DataTypeUtils;
 import weir.flink.Session;
+import weir.host.RawFormat;
 import weir.plan.RecordType;
 
 /**
@@ -15,9 +16,6 @@ import weir.plan.RecordType;
  * and a RAW value is binary. Each RAW type gets a maximal length of its own, which no value can reach.
  */
 final class JavaTypes {
-    private static final int RAW_LENGTH_MIN = 1 << 30;
-    private static final int RAW_LENGTH_MASK = (1 << 29) - 1;
-
     /** By their type in SQL. */
     private static final Map<String, DataType> KNOWN = new ConcurrentHashMap<>();
     /** For a ROW type that several POJOs have, one whose class is not the known one. */
@@ -25,9 +23,8 @@ final class JavaTypes {
 
     private JavaTypes() {}
 
-    /** The length depends only on the class, since it may be a part of a state's type. */
     static String ofRaw(LogicalType raw) {
-        String text = "VARBINARY(" + (RAW_LENGTH_MIN + (raw.getDefaultConversion().getName().hashCode() & RAW_LENGTH_MASK)) + ")";
+        String text = "VARBINARY(" + RawFormat.lengthOf(raw) + ")";
         Class<?> known = KNOWN.computeIfAbsent(text, key -> DataTypes.of(raw)).getConversionClass();
         if (known != raw.getDefaultConversion()) {
             throw Errors.unsupported("a program with RAW fields of both " + known.getName() + " and " + raw.getDefaultConversion().getName(),

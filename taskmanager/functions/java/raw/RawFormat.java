@@ -10,6 +10,7 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.lang.reflect.Field;
 import java.lang.reflect.Modifier;
+import java.nio.ByteBuffer;
 import java.util.Arrays;
 import java.util.Comparator;
 import java.util.HashSet;
@@ -38,6 +39,8 @@ import weir.plan.Fields;
  */
 public final class RawFormat {
     private static final int MARK_BYTES = 4;
+    private static final int LENGTH_MIN = 1 << 30;
+    private static final int LENGTH_MASK = (1 << 29) - 1;
 
     private final TypeSerializer<Object> serializer;
     private final int mark;
@@ -51,6 +54,15 @@ public final class RawFormat {
         if (serializer instanceof KryoSerializer<?> kryo) {
             markObjects(kryo.getKryo(), logical.getDefaultConversion());
         }
+    }
+
+    /** The maximal length of the VARBINARY of a DataStream's RAW field. It depends only on the class, since it may be in a state's type. */
+    public static int lengthOf(LogicalType raw) {
+        return LENGTH_MIN + (raw.getDefaultConversion().getName().hashCode() & LENGTH_MASK);
+    }
+
+    boolean hasWritten(byte[] value) {
+        return value.length >= MARK_BYTES && ByteBuffer.wrap(value).getInt() == mark;
     }
 
     public Object read(byte[] data, int at, int length) {

@@ -1,0 +1,45 @@
+#include "jobmanager/sql/bind_raw.h"
+
+#include "common/base/level.h"
+#include "common/data/type_parts.h"
+#include "jobmanager/sql/session_private.h"
+
+/* As in RawFormat.java and Code.java. */
+enum { RAW_LENGTH_MIN = 1 << 30, RAW_LENGTHS = 1 << 29 };
+#define PROGRAM_FUNCTION "WEIR__PROGRAM"
+
+static bool is_raw(struct weir_type type)
+{
+    return type.id == WEIR_TYPE_VARBINARY && type.length >= RAW_LENGTH_MIN && type.length < RAW_LENGTH_MIN + RAW_LENGTHS;
+}
+
+static bool prints_raw(struct weir_type from, struct weir_type to)
+{
+    bool prints = is_raw(from) && to.id == WEIR_TYPE_VARCHAR;
+    for (uint32_t i = 0; weir_type_is_nested(from.id) && i < from.parts->count; i++) {
+        bool has_part = weir_type_is_nested(to.id) && i < to.parts->count;
+        prints = prints || prints_raw(from.parts->fields[i].type, has_part ? to.parts->fields[i].type : to);
+    }
+    return prints;
+}
+
+/* The program's function is defined only for its job's statement. Until then only the cast's type matters. */
+const struct weir_expr *weir__raw_cast_operand(const struct weir_call_site *site, const struct weir_expr *cast,
+                                               const struct weir_expr *operand)
+{
+    struct weir_sql_function *program =
+        prints_raw(operand->type, cast->type) ? weir_function_def_find(site->session, PROGRAM_FUNCTION, NULL) : NULL;
+    if (program == NULL) {
+        return operand;
+    }
+    uint32_t level = site->session->settings.level;
+    if (!is_raw(operand->type) || (level != 0 && level < WEIR_LEVEL_0_15)) {
+        weir_sql_problem(site->session->problems, cast->pos, "%s",
+                         is_raw(operand->type) ? "the CAST of a RAW value to a string needs Weir 0.15.0; finish upgrading the cluster"
+                                               : "a nested RAW value cannot be cast to a string; cast that field or element itself");
+        return NULL;
+    }
+    struct weir_call_arg arg = {.value = operand};
+    const struct weir_expr call = {.kind = WEIR_EXPR_CALL, .pos = cast->pos};
+    return weir_function_call_bind(site, program, &call, (struct weir_call_args){.items = &arg, .count = 1}, NULL);
+}

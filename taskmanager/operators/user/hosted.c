@@ -15,6 +15,7 @@
 #include "common/plan/ckpt_news.h"
 #include "common/plan/spec_hosted.h"
 #include "taskmanager/io/client/chain_reports.h"
+#include "taskmanager/io/client/client_warning.h"
 #include "taskmanager/io/client/health_board.h"
 #include "taskmanager/io/opening.h"
 #include "taskmanager/io/std_writer.h"
@@ -298,6 +299,18 @@ static bool feeds_only_chains(const struct hosted *self)
     return vertex->ops[vertex->nops - 1] == self->op.spec;
 }
 
+static void take_warnings(const struct hosted *self, struct weir_reader *in)
+{
+    for (uint32_t left = weir_read_u32(in); left > 0 && !in->failed; left--) {
+        struct weir_slice bytes = weir_read_bytes(in);
+        if (bytes.len > 0) {
+            char *text = weir_strndup(bytes.data, bytes.len);
+            weir_task_warn(&self->op.ctx->conn, WEIR_WARN_STATE_RENAMED, NULL, text);
+            weir_free(text);
+        }
+    }
+}
+
 static void take_status(struct hosted *self, struct weir_reader *in)
 {
     int64_t watermark_ms = weir_read_i64(in);
@@ -311,6 +324,7 @@ static void take_status(struct hosted *self, struct weir_reader *in)
     *self->op.ctx->late_dropped += weir_read_u32(in);
     self->progress.watermark_ms = self->progress.is_spare ? WEIR_WATERMARK_MAX : self->backlog.watermark_ms; /* it holds none back */
     weir_hosted_progress_read(&self->progress, native_source(self), in);
+    take_warnings(self, in);
     weir_opening_end(&self->opening);
     if (self->open == COMMAND_SNAPSHOT) {
         weir_buf_clear(&self->store.part);

@@ -38,7 +38,7 @@ import weir.plan.Plan;
 final class Chain {
     private static final long QUIESCE_WAIT_NS = 200_000;
 
-    private record Link(StreamOperator<?> operator, OperatorID id, Optional<ProcessingTimeService> timers) {}
+    private record Link(StreamOperator<?> operator, OperatorID id, String name, Optional<ProcessingTimeService> timers) {}
 
     final Subtask subtask;
     final Engine engine;
@@ -59,6 +59,8 @@ final class Chain {
     private final List<Fanout> lastOutputs = new ArrayList<>();
     private final List<Counter> lateCounters = new ArrayList<>();
     private final Progress progress = new Progress();
+    private final RenamedStates renamed = new RenamedStates();
+    private final List<String> warnings = new ArrayList<>();
     private Head head = new Head() {};
     /** The operator that the head drives, or null if it has none. */
     private Link first;
@@ -115,6 +117,7 @@ final class Chain {
             if (isPython) {
                 PythonOperators.chooseInterpreter(link.operator);
             }
+            renamed.watch(link.operator, states.savedNames(link.id));
             link.operator.initializeState(new StreamTaskStateInitializerImpl(task.getEnvironment(), keyed.backendOf(link.id, isPython)));
             link.operator.open();
             progress.watch(link.operator);
@@ -126,6 +129,9 @@ final class Chain {
             for (SpareOutput output : spareOutputs) {
                 output.stayIdle();
             }
+        }
+        if (!subtask.takesCheckpoints()) {
+            checkStateNames();
         }
         head.start();
     }
@@ -179,7 +185,7 @@ final class Chain {
             StreamConfig config, StreamOperatorFactory<Object> factory, Fanout output, OperatorEventDispatcher events) {
         Tuple2<StreamOperator<Object>, Optional<ProcessingTimeService>> created =
                 StreamOperatorFactoryUtil.createOperator(factory, task, config, output, events);
-        links.addFirst(new Link(created.f0, config.getOperatorID(), created.f1));
+        links.addFirst(new Link(created.f0, config.getOperatorID(), config.getOperatorName(), created.f1));
         return created.f0;
     }
 
@@ -259,14 +265,20 @@ final class Chain {
         }
     }
 
+    private void checkStateNames() {
+        links.forEach(link -> renamed.check(link.operator, link.name, warnings));
+    }
+
     Engine.Status status() {
+        List<String> newWarnings = List.copyOf(warnings);
+        warnings.clear();
         long watermark = lastOutputs.stream().mapToLong(Fanout::watermark).min().orElse(Long.MIN_VALUE);
         long lateRows = lateCounters.stream().mapToLong(Counter::getCount).sum() - lateRowsTold;
         lateRowsTold += lateRows;
         // To the engine the maximal watermark means that no row follows, but finish() may still emit some.
         long told = isFinished ? Long.MAX_VALUE : watermark == Long.MAX_VALUE ? Long.MIN_VALUE : watermark;
         return new Engine.Status(told, !isClosed && (task.hasMail() || head.hasWork()), head.isRunning(), spare == Topology.Spare.ALL,
-                (int) lateRows, progress.report(watermark, lastOutputs));
+                (int) lateRows, progress.report(watermark, lastOutputs), newWarnings);
     }
 
     // --- checkpoints ---
@@ -286,6 +298,7 @@ final class Chain {
             }
         }
         keyed.flush();
+        checkStateNames();
         return snapshot.finish(isFinished, head.snapshot(snapshot.checkpoint()));
     }
 
@@ -340,6 +353,7 @@ final class Chain {
             }
         }
         isFinished = true;
+        checkStateNames();
         for (RoutedOutput output : routedOutputs) {
             output.end();
         }

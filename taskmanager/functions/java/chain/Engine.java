@@ -1,5 +1,6 @@
 package weir.host;
 
+import java.util.List;
 import java.util.concurrent.Executor;
 import java.util.concurrent.Executors;
 import java.util.function.Consumer;
@@ -23,7 +24,7 @@ final class Engine {
     });
 
     /** What DONE says about the chain. */
-    record Status(long watermark, boolean hasWork, boolean sourceRuns, boolean isSpare, int lateRows, Out progress) {}
+    record Status(long watermark, boolean hasWork, boolean sourceRuns, boolean isSpare, int lateRows, Out progress, List<String> warnings) {}
 
     private final Frames frames;
     private final Printed printed = new Printed(this::wake);
@@ -95,7 +96,8 @@ final class Engine {
                 backPressure.markStart();
             }
             frame.i64(status.watermark()).flag(isWoken).flag(status.sourceRuns()).flag(status.isSpare());
-            frame.i32(status.lateRows()).raw(status.progress());
+            frame.i32(status.lateRows()).raw(status.progress()).i32(status.warnings().size());
+            status.warnings().forEach(frame::text);
             // The engine ignores a wake-up that arrives before DONE, so none may overtake it.
             frames.send(Frames.DONE, result == null ? frame : frame.raw(result));
         }

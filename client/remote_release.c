@@ -39,16 +39,33 @@ static enum weir_rc fail_by_job(int64_t number, const char *job_id, const char *
                           "`weir release JOB --back N` goes back; `weir releases JOB` lists the numbers", number, job_id, failure);
 }
 
-bool weir_remote_release_is_incompatible(const json_t *exceptions)
+static const json_t *find_failure(const json_t *exceptions, enum weir_cause cause)
 {
     json_t *entry;
     size_t i;
     json_array_foreach (json_object_get(json_object_get(exceptions, "exceptionHistory"), "entries"), i, entry) {
-        if (weir_remote_failure_cause(json_object_get(entry, "failureLabels"), "code", "") == WEIR_CAUSE_INCOMPATIBLE_STATE) {
-            return true;
+        if (weir_remote_failure_cause(json_object_get(entry, "failureLabels"), "code", "") == cause) {
+            return entry;
         }
     }
-    return false;
+    return NULL;
+}
+
+bool weir_remote_release_is_incompatible(const json_t *exceptions)
+{
+    return find_failure(exceptions, WEIR_CAUSE_INCOMPATIBLE_STATE) != NULL;
+}
+
+void weir_remote_release_warn_if_not_closed(struct weir_gateway *gateway, const char *job_id)
+{
+    json_t *exceptions = NULL;
+    struct weir_error ignored;
+    bool is_known = weir_remote_job_get(gateway, job_id, "/exceptions", &exceptions, &ignored) == WEIR_OK;
+    const json_t *failure = is_known ? find_failure(exceptions, WEIR_CAUSE_NOT_CLOSED) : NULL;
+    if (failure != NULL) {
+        weir_print_warning(weir_json_text(failure, "stacktrace"));
+    }
+    json_decref(exceptions);
 }
 
 static bool is_rolled_back(struct weir_gateway *gateway, const json_t *release)
@@ -116,6 +133,9 @@ enum weir_rc weir_remote_release_await(struct weir_gateway *gateway, const char 
             was_deployed = accepts_outage && job_id != old_job_id && is_deployed(gateway, job_id);
         }
         json_decref(line);
+    }
+    if (rc == WEIR_OK) {
+        weir_remote_release_warn_if_not_closed(gateway, old_job_id);
     }
     weir_free(told);
     return rc;

@@ -13,6 +13,9 @@
 /* True if the document of GET /jobs/ID/exceptions has a failure for which the cluster does that. */
 bool weir_remote_release_is_incompatible(const struct json_t *exceptions);
 
+/* Prints a warning if the job's Flink program has failed to close when it was stopped. */
+void weir_remote_release_warn_if_not_closed(struct weir_gateway *gateway, const char *job_id);
+
 /* Borrowed from the document of GET /jobs/ID/releases; NULL if it has no such release. */
 struct json_t *weir_remote_release_find(const struct json_t *line, int64_t number);
 

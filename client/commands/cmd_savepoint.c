@@ -4,6 +4,7 @@
 #include "client/flink/remote_planner.h"
 #include "client/interrupt.h"
 #include "client/remote_job.h"
+#include "client/remote_release.h"
 #include "client/remote_savepoint.h"
 #include "client/render.h"
 #include "client/sql/script_files.h"
@@ -59,6 +60,9 @@ static bool check_finished(struct weir_gateway *gateway, const char *job_id, boo
     struct weir_error err;
     const char *state = weir_remote_job_get(gateway, job_id, "", &job, &err) == WEIR_OK ? weir_json_text(job, "state") : NULL;
     bool finished = state == NULL || strcmp(state, "FINISHED") == 0;
+    if (!finished) {
+        weir_remote_release_warn_if_not_closed(gateway, job_id);
+    }
     if (!finished && may_owe && strcmp(state, "CANCELED") == 0) {
         weir_printf(stderr, "a job that starts from the savepoint publishes what is undrained: %s\n", weir_json_text(job, "undrained"));
         finished = true;

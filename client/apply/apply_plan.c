@@ -103,8 +103,8 @@ static enum weir_rc read_job(struct weir_apply_plan *plan, struct weir_apply_ste
 {
     struct weir_buf text = {0};
     step->state_check.gateway = plan->gateway;
-    bool skips_check = weir_options_has(plan->options, &weir_flag_skip_check);
-    const struct weir_flink_planner planner = weir_flink_planner_remote(plan->gateway, skips_check ? NULL : &step->state_check);
+    step->state_check.skips_types = weir_options_has(plan->options, &weir_flag_skip_check);
+    const struct weir_flink_planner planner = weir_flink_planner_remote(plan->gateway, &step->state_check);
     enum weir_rc rc = weir_script_files_read(files, sources, &planner, &text, err);
     if (rc == WEIR_OK) {
         step->is_sql = weir_submission_is_sql(step->file, weir_buf_slice(&text));

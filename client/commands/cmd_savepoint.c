@@ -296,8 +296,8 @@ static enum weir_rc plan_command(const struct weir_options *options, struct weir
     char *against = weir_remote_job_or_path_copy(gateway, weir_options_text(options, &flag_against));
     struct weir_script_files files;
     bool is_savepoint = against[0] == '/' || strncmp(against, "file:", 5) == 0 || weir_s3_names_path(against);
-    struct weir_state_check check = {.gateway = gateway, .job = against};
-    const struct weir_flink_planner planner = weir_flink_planner_remote(gateway, is_savepoint ? NULL : &check);
+    struct weir_state_check check = {.gateway = gateway, .job = against, .skips_types = is_savepoint};
+    const struct weir_flink_planner planner = weir_flink_planner_remote(gateway, &check);
     enum weir_rc rc = weir_script_files_read(&files, options, &planner, &text, err);
     if (rc == WEIR_OK) {
         rc = weir_remote_savepoint_plan(gateway, options, against, &files, weir_buf_slice(&text), &plan, err);

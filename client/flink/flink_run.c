@@ -2,6 +2,7 @@
 
 #include "client/flink/flink_launch.h"
 #include "client/flink/flink_session.h"
+#include "client/flink/state_check.h"
 #include "client/interrupt.h"
 #include "client/job_watch.h"
 #include "client/local/local_choice.h"
@@ -206,6 +207,21 @@ static enum weir_flink_verdict forward(const struct run *run, const json_t *requ
     return rc == WEIR_OK ? WEIR_FLINK_ANSWERED : WEIR_FLINK_REFUSED;
 }
 
+/* A job continues the savepoint of -s, or under --state the job of its name. */
+static enum weir_flink_verdict describe_predecessor(const struct run *run, const json_t *request, struct weir_buf *answer,
+                                                    struct weir_error *err)
+{
+    struct weir_state_check check = {.gateway = run->client.gateway, .job = run->savepoint, .skips_types = true};
+    bool has_state = weir_options_has(run->client.options, &weir_flag_state);
+    json_t *resumed = NULL;
+    if (has_state && weir_remote_job_find(check.gateway, weir_json_text(request, "name"), &resumed, err) == WEIR_OK) {
+        check.job = weir_json_text(resumed, "jid");
+    }
+    enum weir_flink_verdict verdict = weir_state_check_serve(check.job != NULL ? &check : NULL, request, answer, err);
+    json_decref(resumed);
+    return verdict;
+}
+
 static enum weir_flink_verdict run_on_request(void *ctx, const json_t *request, struct weir_buf *answer, struct weir_error *err)
 {
     struct run *run = ctx;
@@ -215,6 +231,9 @@ static enum weir_flink_verdict run_on_request(void *ctx, const json_t *request, 
     }
     if (weir_flink_request_is(request, "http")) {
         return forward(run, request, answer, err);
+    }
+    if (weir_flink_request_is(request, "predecessor")) {
+        return describe_predecessor(run, request, answer, err);
     }
     if (weir_flink_request_is(request, "leave")) {
         return WEIR_FLINK_STOP;

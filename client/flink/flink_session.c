@@ -1,6 +1,7 @@
 #include "client/flink/flink_session.h"
 
 #include "client/command.h"
+#include "client/flink/client_properties.h"
 #include "client/flink/flink_folder.h"
 #include "client/flink/flink_launch.h"
 #include "client/flink/statement_outline.h"
@@ -89,6 +90,9 @@ static enum weir_flink_verdict dispatch(struct session *session, const json_t *r
     }
     if (weir_flink_request_is(request, "outline")) {
         return weir_flink_answer_take(answer, weir_statement_outline(weir_flink_request_text(request)));
+    }
+    if (weir_flink_request_is(request, "properties")) {
+        return weir_flink_answer_take(answer, weir_client_properties_judge(request));
     }
     if (weir_flink_request_is(request, "notice")) {
         weir_print_warning(weir_json_text(request, "text"));

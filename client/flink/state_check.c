@@ -2,6 +2,7 @@
 
 #include "client/command.h"
 #include "client/remote_job.h"
+#include "client/remote_savepoint.h"
 
 #include <jansson.h>
 
@@ -11,10 +12,25 @@ void weir_state_check_fini(struct weir_state_check *check)
     json_decref(check->findings);
 }
 
+/* The name of a new job may look like a path, which is then not valid. A wrong savepoint is reported at the submission. */
+static enum weir_flink_verdict describe_predecessor(const struct weir_state_check *check, const json_t *request, struct weir_buf *answer,
+                                                    struct weir_error *err)
+{
+    json_t *steps = NULL;
+    enum weir_rc rc = weir_remote_savepoint_steps(check->gateway, check->job != NULL ? check->job : weir_json_text(request, "name"), &steps, err);
+    if (rc != WEIR_OK && rc != WEIR_NOT_FOUND && rc != WEIR_INVALID) {
+        return WEIR_FLINK_REFUSED;
+    }
+    return weir_flink_answer_take(answer, rc == WEIR_OK ? steps : json_object());
+}
+
 enum weir_flink_verdict weir_state_check_serve(struct weir_state_check *check, const json_t *request, struct weir_buf *answer,
                                                struct weir_error *err)
 {
-    if (check == NULL) {
+    if (check != NULL && weir_flink_request_is(request, "predecessor")) {
+        return describe_predecessor(check, request, answer, err);
+    }
+    if (check == NULL || check->skips_types) {
         return weir_flink_answer_take(answer, json_object());
     }
     if (weir_flink_request_is(request, "incompatible")) {

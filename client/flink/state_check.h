@@ -11,9 +11,10 @@
 #include "client/gateway.h"
 
 struct weir_state_check {
-    /* The caller sets these two, and zeroes the rest. */
+    /* The caller sets these three, and zeroes the rest. */
     struct weir_gateway *gateway;
     const char *job; /* the id or name of the replaced job; NULL: the name that the program gives its job */
+    bool skips_types; /* only "predecessor" is answered, and `job` may be the path of a savepoint */
 
     struct json_t *found;    /* that job's document, or NULL */
     struct json_t *findings; /* for the uid of each chain that cannot read its state, the reason; or NULL */
@@ -21,7 +22,7 @@ struct weir_state_check {
 
 void weir_state_check_fini(struct weir_state_check *check);
 
-/* Serves the requests "replaced" and "incompatible". If `check` is NULL, no job is replaced. */
+/* Serves the requests "predecessor", "replaced" and "incompatible". If `check` is NULL, no job is replaced. */
 enum weir_flink_verdict weir_state_check_serve(struct weir_state_check *check, const struct json_t *request, struct weir_buf *answer,
                                                struct weir_error *err);
 

@@ -782,6 +782,12 @@ paths:
       summary: The job and the operators of a savepoint.
       parameters: [{name: path, in: query, required: true, schema: {type: string}}]
       responses: {'200': {description: OK, content: {application/json: {schema: {$ref: 'schemas.yml#/SavedState'}}}}}
+  /state/steps:
+    get:
+      x-weir: own
+      summary: The hosted stateful operators and the native tables of a job or savepoint, for a Flink program that continues it.
+      parameters: [{name: against, in: query, required: true, description: A job or a savepoint's path., schema: {type: string}}]
+      responses: {'200': {description: OK, content: {application/json: {schema: {$ref: 'schemas.yml#/ProgramSteps'}}}}}
   /state/rows:
     get:
       x-weir: own

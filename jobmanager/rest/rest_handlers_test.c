@@ -74,6 +74,7 @@ static const struct recorded {
     {"GET", "/savepoint-disposal/:triggerid", WEIR_REST_VIEWER},
     {"GET", "/state", WEIR_REST_OPERATOR},
     {"GET", "/state/rows", WEIR_REST_OPERATOR},
+    {"GET", "/state/steps", WEIR_REST_OPERATOR},
     {"POST", "/state/plan", WEIR_REST_OPERATOR},
     {"GET", "/catalog", WEIR_REST_VIEWER},
     {"GET", "/catalog/:name", WEIR_REST_VIEWER},

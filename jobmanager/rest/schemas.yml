@@ -700,6 +700,12 @@ SubtasksAccumulators:
         required: [subtask, attempt, host, endpoint, user-accumulators]
         properties: {subtask: {type: integer}, attempt: {type: integer}, host: {type: string}, endpoint: {type: string},
                      user-accumulators: {type: array, items: {}}}
+ProgramSteps:
+  type: object
+  required: [hosted, tables]
+  properties:
+    hosted: {type: array, items: {type: object, required: [id, name], properties: {id: {type: string}, name: {type: string}}}}
+    tables: {type: array, items: {type: string}}
 ChainReports:
   type: object
   required: [tasks, serialized]

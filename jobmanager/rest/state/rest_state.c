@@ -4,6 +4,7 @@
 #include "common/base/mem.h"
 #include "common/layout/state_match.h"
 #include "common/net/http_server.h"
+#include "common/plan/spec_hosted.h"
 #include "jobmanager/daemon/services/jm_savepoints.h"
 #include "jobmanager/rest/sql/rest_script_body.h"
 #include "jobmanager/rest/sql/rest_script_json.h"
@@ -252,7 +253,10 @@ static void plan_on_opened(void *ctx, struct weir_savepoint *savepoint, const st
     weir_savepoint_destroy(savepoint);
 }
 
-void weir_rest_state_plan(struct weir_rest_request *request)
+/* Finds the job or opens the savepoint that the parameter "against" names. */
+static void find_against(struct weir_rest_request *request,
+                         void (*on_job)(struct weir_rest_request *request, const struct weir_jobgraph *graph, const struct weir_job_view *job),
+                         void (*on_opened)(void *ctx, struct weir_savepoint *savepoint, const struct weir_error *err))
 {
     const char *against = needed_query(request, "against");
     struct weir_job_view job;
@@ -261,11 +265,53 @@ void weir_rest_state_plan(struct weir_rest_request *request)
         return;
     }
     if (weir_jm_job_find(request->jm, weir_slice_str(against), &job) && job.graph != NULL) {
-        begin_comparing(request, job.graph, &job);
+        on_job(request, job.graph, &job);
     } else if (strchr(against, '/') != NULL) {
-        weir_jm_savepoint_open(request->jm, against, plan_on_opened, request);
+        weir_jm_savepoint_open(request->jm, against, on_opened, request);
     } else {
         (void)weir_error_set(&err, WEIR_NOT_FOUND, "there is no job %s", against);
         weir_rest_reply_failure(request, &err);
     }
+}
+
+void weir_rest_state_plan(struct weir_rest_request *request)
+{
+    find_against(request, begin_comparing, plan_on_opened);
+}
+
+/* --- the steps of a Flink program -------------------------------------------------------------- */
+
+static void reply_steps(struct weir_rest_request *request, const struct weir_jobgraph *graph, const struct weir_job_view *job)
+{
+    (void)job;
+    json_t *hosted = json_array(), *tables = json_array();
+    for (const struct weir_vertex *vertex = graph->vertices; vertex < graph->vertices + graph->nvertices; vertex++) {
+        for (uint32_t i = 0; i < vertex->nops; i++) {
+            const struct weir_opspec *op = vertex->ops[i];
+            const struct weir_hosted_spec *chain = weir_hosted_of(op);
+            for (uint32_t k = 0; chain != NULL && k < chain->nstates; k++) {
+                (void)json_array_append_new(hosted, json_pack("{s:o, s:o}", "id", text_or_null(chain->states[k].id),
+                                                              "name", text_or_null(chain->states[k].name)));
+            }
+            if (op->tag == WEIR_OP_SOURCE || op->tag == WEIR_OP_SINK) {
+                (void)json_array_append_new(tables, text_or_null(op->u.io.table->name));
+            }
+        }
+    }
+    weir_rest_reply_json_take(request, 200, json_pack("{s:o, s:o}", "hosted", hosted, "tables", tables));
+}
+
+static void steps_on_opened(void *ctx, struct weir_savepoint *savepoint, const struct weir_error *err)
+{
+    if (savepoint == NULL) {
+        weir_rest_reply_failure(ctx, err);
+    } else {
+        reply_steps(ctx, savepoint->graph, NULL);
+    }
+    weir_savepoint_destroy(savepoint);
+}
+
+void weir_rest_state_get_steps(struct weir_rest_request *request)
+{
+    find_against(request, reply_steps, steps_on_opened);
 }

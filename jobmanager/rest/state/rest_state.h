@@ -7,6 +7,7 @@
 
 void weir_rest_state_get(struct weir_rest_request *request);
 void weir_rest_state_get_rows(struct weir_rest_request *request);
+void weir_rest_state_get_steps(struct weir_rest_request *request);
 void weir_rest_state_plan(struct weir_rest_request *request);
 
 /* The member "changes" of a plan, as a new reference. */

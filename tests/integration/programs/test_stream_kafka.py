@@ -6,6 +6,7 @@ import pathlib
 import random
 import tempfile
 import unittest
+from unittest import mock
 
 import kafka
 import kit
@@ -79,6 +80,19 @@ class StreamOnKafka(unittest.TestCase):
                        environment={**os.environ, "WEIR_CONNECTORS": "hosted"})
         run.assert_ran_on_weir()
         self.assertEqual(run.stdout, "[a, b, c]\n")
+
+    def test_a_hosted_connector_is_announced_and_stays_hosted(self) -> None:
+        cluster = self.enterContext(ProgramCluster())
+        source, sink = self.broker.topic("events", 1), self.broker.topic("sums", 1)
+        program = ["--flink", "1.20", "-c", "stream.Topics", str(topics_jar("1.20")), "--", "sums", self.broker.servers, source, sink]
+        with mock.patch.dict(os.environ, DNS_LOOKUP="resolve_canonical_bootstrap_servers_only"):
+            started = cluster.weir("run", "-d", *program, timeout_s=kit.PATIENCE_S)
+        self.assertRegex(started.stderr, 'step "Source: events" is hosted.*in one subtask.*client.dns.lookup')
+        cluster.await_checkpoints(started.stdout.strip())
+        steps = cluster.get("/state/steps?against=sums")
+        cluster.must("release", "--dry-run", "--skip-check", "sums", *program)
+        resumed = cluster.must("run", "-d", "-s", cluster.must("stop", "sums"), *program)
+        self.assertEqual(cluster.get(f"/state/steps?against={resumed}"), steps)
 
     def check_sums(self, runtime: str, main_class: str, connectors: str) -> None:
         cluster = self.enterContext(ProgramCluster(taskmanagers=2, slots=2, options=["heartbeat.timeout=30 s"]))

@@ -11,6 +11,7 @@ import java.util.Set;
 import org.apache.flink.api.common.serialization.TypeInformationSerializationSchema;
 import org.apache.flink.api.common.typeinfo.Types;
 import org.apache.flink.api.common.typeutils.TypeSerializer;
+import org.apache.flink.api.connector.source.Source;
 import org.apache.flink.streaming.api.graph.StreamEdge;
 import org.apache.flink.streaming.api.graph.StreamGraph;
 import org.apache.flink.streaming.api.graph.StreamNode;
@@ -24,6 +25,7 @@ import weir.plan.Fields;
 final class Connectors {
     static final boolean HOSTS_ALL = "hosted".equals(System.getenv("WEIR_CONNECTORS"));
 
+    private static final boolean KEEPS_HOSTED = !"native".equals(System.getenv("WEIR_CONNECTORS"));
     private static final int NAME_LENGTH_MAX = 60;
 
     /** These three are by the id of the operator's node. */
@@ -34,8 +36,9 @@ final class Connectors {
     private final StreamGraph graph;
     private final Set<String> usedNames = new HashSet<>();
     private final boolean isQuery;
+    private final Predecessor predecessor;
 
-    Connectors(Session session, StreamGraph graph) throws IOException {
+    Connectors(Session session, StreamGraph graph, String jobName) throws IOException {
         this.graph = graph;
         List<Step> steps = graph.getStreamNodes().stream().sorted(Comparator.comparing(StreamNode::getId)).map(Step::new).toList();
         long collectors = steps.stream().filter(step -> step.is("CollectSinkOperator")).count();
@@ -43,6 +46,7 @@ final class Connectors {
             throw new Refusal("a job can collect only one stream; combine them with union()");
         }
         isQuery = collectors == 1;
+        predecessor = new Predecessor(isQuery ? null : jobName);
         List<String> faults = new ArrayList<>();
         for (Step step : steps) {
             try {
@@ -54,6 +58,10 @@ final class Connectors {
                 session.step(step.name(), isRefused ? Placement.REFUSED : Placement.HOSTED, unfit.getMessage());
                 if (isRefused) {
                     faults.add("step \"" + step.name() + "\": " + unfit.getMessage());
+                } else if (isKafka(step) && !HOSTS_ALL && !session.isRecording()) {
+                    boolean hasOneReader = step.code() instanceof Source;
+                    session.notice("step \"" + step.name() + "\" is hosted, and uses the program's Kafka client"
+                            + (hasOneReader ? " in one subtask: " : ": ") + unfit.getMessage());
                 }
             }
         }
@@ -71,6 +79,10 @@ final class Connectors {
         return !tableNames.containsKey(id) && TableSteps.roleOf(graph.getStreamNode(id)) == null;
     }
 
+    private static boolean isKafka(Step step) {
+        return KafkaSources.isOne(step) || KafkaSinks.isOne(step);
+    }
+
     private boolean replace(Step step) throws Unfit, IOException {
         int id = step.node().getId();
         if (!isHosted(id)) {
@@ -83,7 +95,7 @@ final class Connectors {
             return true;
         }
         boolean hasFiles = !FilePaths.of(step).isEmpty();
-        if (!hasFiles && !KafkaSources.isOne(step) && !KafkaSinks.isOne(step)) {
+        if (!hasFiles && !isKafka(step)) {
             return false;
         }
         NativeTable.require(!HOSTS_ALL, "WEIR_CONNECTORS is hosted");
@@ -91,26 +103,30 @@ final class Connectors {
         if (step.isSource()) {
             NativeSource source = hasFiles ? FileSources.replace(step, graph) : KafkaSources.replace(step, graph);
             Step reader = FileSources.isLister(step) ? removeLister(step.node()) : step;
-            sources.put(reader.node().getId(), source);
             name(reader, "from_", source.table());
+            sources.put(reader.node().getId(), source);
         } else {
             NativeTable.require(!isQuery, "the job also collects a stream" + (hasFiles ? "; write to S3 in a separate job" : ""));
-            sinks.put(id, hasFiles ? FileSinks.replace(step) : KafkaSinks.replace(step, graph));
-            name(step, "to_", sinks.get(id).table());
+            NativeSink sink = hasFiles ? FileSinks.replace(step) : KafkaSinks.replace(step, graph);
+            name(step, "to_", sink.table());
+            sinks.put(id, sink);
             removeConsumers(step.node());
         }
         return true;
     }
 
     /** A table's state belongs to its name, which therefore must not depend on the rest of the graph. */
-    private void name(Step step, String prefix, NativeTable table) {
+    private void name(Step step, String prefix, NativeTable table) throws Unfit {
         String uid = step.node().getTransformationUID();
         String name = (prefix + (uid != null ? uid : table.subject())).replaceAll("[^A-Za-z0-9_]", "_");
         name = name.substring(0, Math.min(name.length(), NAME_LENGTH_MAX));
         String unique = name;
-        for (int number = 2; !usedNames.add(unique); number++) {
+        for (int number = 2; usedNames.contains(unique); number++) {
             unique = name + "_" + number;
         }
+        NativeTable.require(!(KEEPS_HOSTED && isKafka(step) && predecessor.hosts(step, graph, unique)),
+                "the state that it continues is that of a hosted connector");
+        usedNames.add(unique);
         tableNames.put(step.node().getId(), unique);
     }
 

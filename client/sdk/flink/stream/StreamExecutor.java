@@ -36,7 +36,7 @@ public final class StreamExecutor implements PipelineExecutorFactory, PipelineEx
         if (!(pipeline instanceof StreamGraph graph)) {
             throw new Refusal("the DataSet API is not supported; use the Table API in batch mode");
         }
-        Job job = new Translation(session, graph, configuration).submit();
+        Job job = new Translation(session, graph, configuration, JobSettings.nameOf(graph)).submit();
         job.expectAccumulators(Thread.currentThread().getContextClassLoader());
         return CompletableFuture.completedFuture(job);
     }

@@ -87,11 +87,11 @@ public final class TableSteps {
     }
 
     /** The definitions that a job of the Table API needs to read these outputs. */
-    public static String define(StreamExecutionEnvironment environment, List<Transformation<Long>> outputs) {
+    public static String define(StreamExecutionEnvironment environment, List<Transformation<Long>> outputs, String jobName) {
         StreamGraph graph = environment.generateStreamGraph(new ArrayList<>(outputs));
         Configuration configuration = (Configuration) environment.getConfiguration();
         try {
-            return new Translation(Session.get(), graph, configuration).definitions();
+            return new Translation(Session.get(), graph, configuration, jobName).definitions();
         } catch (IOException | ClassNotFoundException | URISyntaxException failure) {
             throw new IllegalStateException("the DataStream part of the job cannot be prepared", failure);
         }

@@ -41,6 +41,7 @@ final class Translation {
     private final Session session;
     private final StreamGraph graph;
     private final List<TableSteps.Role> tableSteps;
+    private final String jobName;
     private final String settings;
     private final Code code;
     private final ClassLoader loader;
@@ -52,7 +53,10 @@ final class Translation {
     /** The INSERT statements of a job, or the SELECTs whose union is the result of a query. */
     private final List<String> outputs = new ArrayList<>();
 
-    Translation(Session session, StreamGraph graph, Configuration configuration) throws IOException, ClassNotFoundException, URISyntaxException {
+    /** The name is null for a query of the Table API. */
+    Translation(Session session, StreamGraph graph, Configuration configuration, String jobName)
+            throws IOException, ClassNotFoundException, URISyntaxException {
+        this.jobName = jobName;
         this.session = session;
         this.graph = graph;
         tableSteps = TableSteps.cut(graph);
@@ -60,12 +64,12 @@ final class Translation {
         settings = JobSettings.of(graph, configuration);
         code = Code.of(session, configuration);
         loader = code.loader();
-        connectors = new Connectors(session, graph);
+        connectors = new Connectors(session, graph, jobName);
     }
 
     /** Starts the job of a StreamExecutionEnvironment. */
     Job submit() throws IOException {
-        String head = definitions() + "SET 'pipeline.name' = " + literal(JobSettings.nameOf(graph)) + ";\n";
+        String head = definitions() + "SET 'pipeline.name' = " + literal(jobName) + ";\n";
         for (TableSteps.Role role : tableSteps) {
             if (role instanceof TableSteps.Inserts inserts) {
                 if (isQuery()) {
@@ -234,7 +238,7 @@ final class Translation {
         return new Step(graph.getStreamNode(operator.getVertexID()));
     }
 
-    private static String shorten(String name) {
+    static String shorten(String name) {
         String shown = name.isBlank() ? "unnamed" : name.replaceAll("\\p{Cntrl}", " ").replace("${", "$ {");
         while (shown.getBytes(UTF_8).length > NAME_BYTES_MAX) {
             shown = shown.substring(0, shown.offsetByCodePoints(Math.min(shown.length(), NAME_BYTES_MAX), -4)) + "...";

@@ -84,7 +84,7 @@ final class SqlSession {
         String stem = wantedSettings().getOrDefault(JOB_NAME, sinks.toString());
         synchronized (JOB_NAMES) {
             List<String> earlier = JOB_NAMES.computeIfAbsent(stem, key -> new ArrayList<>());
-            numberedName = earlier.isEmpty() ? null : earlier.get(0) + "-" + (earlier.size() + 1);
+            numberedName = earlier.isEmpty() ? null : nextJobName(sinks, null);
             try {
                 Json result = run(definitions, statement, Session.Starts.JOB);
                 earlier.add(result.get("jobName").text());
@@ -92,6 +92,15 @@ final class SqlSession {
             } finally {
                 numberedName = null;
             }
+        }
+    }
+
+    /** The name that runJob would give a job with these sinks. */
+    synchronized String nextJobName(List<String> sinks, String byDefault) {
+        Map<String, String> wanted = wantedSettings();
+        synchronized (JOB_NAMES) {
+            List<String> earlier = JOB_NAMES.getOrDefault(wanted.getOrDefault(JOB_NAME, sinks.toString()), List.of());
+            return earlier.isEmpty() ? wanted.getOrDefault(JOB_NAME, byDefault) : earlier.get(0) + "-" + (earlier.size() + 1);
         }
     }
 

@@ -93,13 +93,13 @@ final class Streams implements TableSteps.Tables {
     }
 
     /** What a statement needs before it can run as a job. Empty if it reads no stream. */
-    String definitionsFor(String statement) {
+    String definitionsFor(String statement, Supplier<String> jobName) {
         List<Transformation<Long>> read = readsAny() ? outputsIn(statement) : List.of();
         if (read.isEmpty()) {
             return "";
         }
         environment().configure(context.getTableConfig().getConfiguration());
-        return TableSteps.define(environment(), read);
+        return TableSteps.define(environment(), read, jobName.get());
     }
 
     private List<Transformation<Long>> outputsIn(String statement) {

@@ -92,7 +92,7 @@ public final class WeirPlanner implements Planner {
         JsonRows.check(type.getLogicalType());
         ZoneId zone = context.getTableConfig().getLocalTimeZone();
         String query = new JsonRows(zone).keepInstants(queries.write(collect.getChild()), collect.getChild().getResolvedSchema());
-        String definitions = streams.definitionsFor(query);
+        String definitions = streams.definitionsFor(query, () -> null);
         Session.get().step("SELECT", Session.Placement.NATIVE, "");
         Job job = new Job(Session.get(), sql.runQuery(definitions, query, !isCalledBy("collectAsPandasDataFrame")));
         collect.setConsumedDataType(type);
@@ -100,14 +100,25 @@ public final class WeirPlanner implements Planner {
         return job;
     }
 
-    /** Returns their names. */
-    private static List<String> reportSinks(List<ModifyOperation> operations) {
+    /** The name that Flink and Weir give a job without pipeline.name. */
+    private String defaultNameOf(List<ModifyOperation> operations) {
+        return "insert-into_" + String.join(",", operations.stream().map(operation -> ((SinkModifyOperation) operation).getContextResolvedTable())
+                .map(sink -> sink.isAnonymous() ? queries.tables().nameOf(sink).replace("`", "") : sink.getIdentifier().asSummaryString()).toList());
+    }
+
+    private static List<String> sinksOf(List<ModifyOperation> operations) {
         List<String> sinks = new ArrayList<>();
         for (ModifyOperation operation : operations) {
             ContextResolvedTable sink = ((SinkModifyOperation) operation).getContextResolvedTable();
             sinks.add(sink.isAnonymous() ? "a " + sink.getTable().getOptions().get("connector") + " table"
                     : sink.getIdentifier().getObjectName());
         }
+        return sinks;
+    }
+
+    /** Returns their names. */
+    private static List<String> reportSinks(List<ModifyOperation> operations) {
+        List<String> sinks = sinksOf(operations);
         sinks.forEach(sink -> Session.get().step("INSERT INTO " + sink, Session.Placement.NATIVE, ""));
         return sinks;
     }
@@ -119,7 +130,8 @@ public final class WeirPlanner implements Planner {
                 && insert.outline.get("kind").text().equals("CREATE_TABLE")) {
             throw Errors.unsupported("CREATE TABLE AS in an environment that reads a DataStream", "create the table, and then INSERT INTO it");
         }
-        Json result = sql.runJob(streams.definitionsFor(statement), statement, reportSinks(operations));
+        String definitions = streams.definitionsFor(statement, () -> sql.nextJobName(sinksOf(operations), defaultNameOf(operations)));
+        Json result = sql.runJob(definitions, statement, reportSinks(operations));
         if (operations.get(0) instanceof WeirParser.SqlInsert insert) {
             statements.mirror(insert.outline); // CREATE TEMPORARY TABLE AS
         }

@@ -60,6 +60,7 @@ public final class Topics {
 
     private static <T> KafkaSourceBuilder<T> source(String servers, String topic) {
         return KafkaSource.<T>builder().setBootstrapServers(servers).setTopics(topic).setGroupId(topic)
+                .setProperty("client.dns.lookup", System.getenv().getOrDefault("DNS_LOOKUP", "use_all_dns_ips"))
                 .setStartingOffsets(OffsetsInitializer.earliest());
     }
 

@@ -1,0 +1,84 @@
+"""What Flink's operators may rely on from their start to their end: event time, checkpoint ids, notifications and close()."""
+
+import os
+import unittest
+from unittest import mock
+
+import kit
+from cluster import wait_for
+from flink_programs import run_weir
+from java_jars import build_jar, flink_jars
+from servers import soak_only
+from stream_programs import new_folder, sources_of
+from test_stream_cluster import ProgramCluster
+
+
+class ProgramLifecycle(unittest.TestCase):
+    def setUp(self) -> None:
+        self.folder = new_folder()
+
+    def program(self, runtime: str, name: str) -> list[str]:
+        jar = build_jar(self.folder / "job.jar", *sources_of("stream_lifecycle", runtime), libraries=flink_jars(runtime))
+        return ["-p", "2", "--flink", runtime, "-c", f"lifecycle.{name}", str(jar)]
+
+    def lines(self, name: str) -> list[str]:
+        return (self.folder / name).read_text().splitlines() if (self.folder / name).exists() else []
+
+    def arrive(self, seconds: range) -> None:
+        (self.folder / "in").mkdir(exist_ok=True)
+        (self.folder / "next").write_text("".join(f"{second}\n" for second in seconds))
+        (self.folder / "next").rename(self.folder / f"in/{seconds.start}")
+
+    def await_windows(self, count: int) -> None:
+        wait_for(lambda: all(self.lines(name) == ["10"] * count for name in ("idling", "forwarded", "queried")), "the windows", kit.PATIENCE_S)
+
+    def check_endless(self, runtime: str) -> None:
+        self.enterContext(mock.patch.dict(os.environ, TZ="Asia/Shanghai"))
+        cluster = self.enterContext(ProgramCluster(taskmanagers=2, slots=1, options=[f"functions.writable-paths={self.folder}"]))
+        program = [*self.program(runtime, "Endless"), "--", str(self.folder)]
+        self.arrive(range(15))
+        job = cluster.must("run", "-d", *program, "old")
+        self.await_windows(1)
+        wait_for(lambda: self.lines("idling.idle")[-2:] == ["true", "true"], "the reader is idle")
+        self.arrive(range(15, 31))
+        self.await_windows(3)
+        wait_for(lambda: self.lines("journal"), "a global commit")
+        self.assertEqual(set(self.lines("zone")), {"Asia/Shanghai"})
+
+        savepoint = cluster.must("stop", job)
+        last = cluster.get(f"/state?path={savepoint}")["checkpoint"]
+        self.assertEqual(self.lines("closed"), [str(second) for second in range(31)])
+        for name in ("journal.staged", "journal", "idling.notified"):
+            self.assertEqual(self.lines(name).count(str(last)), 2, name)
+
+        job = cluster.must("run", "-d", "-s", savepoint, *program, "new")
+        self.assertGreater(int(wait_for(lambda: self.lines("added.notified"), "a checkpoint", kit.PATIENCE_S)[0]), last)
+        stopped = cluster.weir("stop", job, timeout_s=kit.PATIENCE_S)
+        self.assertEqual(stopped.returncode, 1)
+        self.assertRegex(stopped.stderr, "did not close.*the last batch was rejected")
+        last += cluster.get(f"/state?path={stopped.stdout.strip()}")["checkpoint"]
+        for name in ("journal", "added.notified"):
+            self.assertEqual(max(map(int, self.lines(name))), last, name)
+        ended = cluster.get(f"/jobs/{job}")
+        self.assertEqual([warning["code"] for warning in ended["warning-records"]], ["state-renamed", "state-renamed", "program-not-closed"])
+        self.assertRegex(" ".join(sorted(ended["warnings"])), '"ids".*"new-list" starts empty.*"old-list".*"keyed".*"new" starts empty.*"old"')
+
+    def check_bounded(self, runtime: str) -> None:
+        run = run_weir(self.folder, "run", "--local", *self.program(runtime, "Bounded"))
+        self.assertEqual(self.lines("journal"), ["+I[null, [0, 9]]", "+I[MON, [1, 9]]"], run.stderr)
+        self.assertIn("a nested RAW value cannot be cast", run.stdout)
+        self.assertIn('step "choosy": InputSelectable is not supported', run.stderr)
+
+    def test_a_job_idles_stops_and_continues_on_flink_1(self) -> None:
+        self.check_endless("1.20")
+
+    def test_a_bounded_job_commits_its_last_rows_on_flink_2(self) -> None:
+        self.check_bounded("2.2")
+
+    @soak_only
+    def test_a_job_idles_stops_and_continues_on_flink_2(self) -> None:
+        self.check_endless("2.2")
+
+    @soak_only
+    def test_a_bounded_job_commits_its_last_rows_on_flink_1(self) -> None:
+        self.check_bounded("1.20")

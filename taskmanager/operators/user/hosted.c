@@ -129,13 +129,15 @@ static void announce_end(const struct hosted *self)
 }
 
 /* A source's spare subtask runs until it gets that note, because a global committer needs each checkpoint
- * from all subtasks. No note comes without checkpoints, or from a TaskManager before 0.15.0. */
+ * from all subtasks. No note comes without checkpoints. Nor does one come from a TaskManager before
+ * 0.15.0, which must not keep a bounded job from ending. */
 static bool must_finish_spare(const struct hosted *self)
 {
     const struct weir_conn_ctx *conn = &self->op.ctx->conn;
-    bool gets_note = conn->settings->checkpoint_interval_ms > 0 && conn->level >= WEIR_LEVEL_0_15 && conn->news != NULL;
+    bool waits = conn->settings->checkpoint_interval_ms > 0 && conn->news != NULL &&
+                 (conn->level >= WEIR_LEVEL_0_15 || self->spec->source == WEIR_HOSTED_UNBOUNDED_SOURCE);
     return self->progress.is_spare && self->backlog.fill == WEIR_BACKLOG_OPEN &&
-           (!gets_note || weir_news_note(conn->news, conn->vertex, 0) != NULL);
+           (!waits || weir_news_note(conn->news, conn->vertex, 0) != NULL);
 }
 
 /* --- commands --- */

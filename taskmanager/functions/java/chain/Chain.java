@@ -314,6 +314,7 @@ final class Chain {
             } else {
                 link.operator.notifyCheckpointComplete(checkpoint);
             }
+            GlobalCommits.skipMissingReports(link.operator);
         }
         head.notifyComplete(checkpoint);
     }

@@ -34,7 +34,7 @@ public final class Bounded {
         StreamTableEnvironment tables = StreamTableEnvironment.create(env);
         tables.createTemporaryView("shifts", env.fromSequence(0, 2).map(Bounded::shiftOf));
         tables.toDataStream(tables.sqlQuery("SELECT CAST(weekday AS CHAR(3)), TRY_CAST(staff AS STRING) FROM shifts "
-                + "WHERE CAST(weekday AS STRING) IS DISTINCT FROM 'TUESDAY'")).map(row -> row.toString()).sinkTo(new Journal("journal"));
+                + "WHERE CAST(weekday AS STRING) IS DISTINCT FROM 'TUESDAY'")).map(row -> row.toString()).sinkTo(new Journal("journal", false));
         env.execute();
         try {
             tables.executeSql("SELECT CAST(ARRAY[weekday] AS STRING) FROM shifts").print();

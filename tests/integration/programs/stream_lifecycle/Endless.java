@@ -41,7 +41,7 @@ public final class Endless {
         count(tables.toDataStream(tables.fromDataStream(seconds), String.class).assignTimestampsAndWatermarks(times), folder, "queried");
 
         DataStream<String> ids = seconds.transform("ids", Types.STRING, new Ids(folder, version)).uid("ids");
-        ids.sinkTo(new Journal(folder + "journal")).uid("journal");
+        ids.sinkTo(new Journal(folder + "journal", true)).uid("journal");
         if (version.equals("new")) {
             ids.rebalance().transform("added", Types.STRING, new Spy(folder + "added", "state")).uid("added");
         }

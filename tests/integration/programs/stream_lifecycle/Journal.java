@@ -19,8 +19,9 @@ import org.apache.flink.streaming.api.connector.sink2.StandardSinkTopologies;
 import org.apache.flink.streaming.api.connector.sink2.SupportsPostCommitTopology;
 import org.apache.flink.streaming.api.datastream.DataStream;
 
-/** A sink whose global committer appends the records to a file. */
-record Journal(String file) implements PlainSink, SupportsCommitter<String>, SupportsPostCommitTopology<String> {
+/** A sink whose global committer appends the records to a file. Its second subtask may omit a checkpoint, as spare ones did in 0.14.2. */
+record Journal(String file, boolean skipsFirstReport)
+        implements PlainSink, SupportsCommitter<String>, SupportsPostCommitTopology<String> {
     static String append(String file, Object line) throws IOException {
         Files.writeString(Path.of(file), line + "\n", StandardOpenOption.CREATE, StandardOpenOption.APPEND);
         return line.toString();
@@ -42,11 +43,14 @@ record Journal(String file) implements PlainSink, SupportsCommitter<String>, Sup
     }
 
     @Override
+    @SuppressWarnings({"deprecation", "removal"})
     public void addPostCommitTopology(DataStream<CommittableMessage<String>> committed) {
-        StandardSinkTopologies.addGlobalCommitter(committed, () -> new Appender(file), Utf8::new);
+        DataStream<CommittableMessage<String>> reported = !skipsFirstReport ? committed
+                : committed.filter(message -> message.getSubtaskId() == 0 || message.getCheckpointIdOrEOI() > 1).uid("reported");
+        StandardSinkTopologies.addGlobalCommitter(reported, () -> new Appender(file), Utf8::new);
     }
 
-    static class Buffer implements CommittingSinkWriter<String, String> {
+    private static final class Buffer implements CommittingSinkWriter<String, String> {
         final List<String> lines = new ArrayList<>();
 
         @Override
@@ -65,7 +69,7 @@ record Journal(String file) implements PlainSink, SupportsCommitter<String>, Sup
         public void flush(boolean isEnd) {}
 
         @Override
-        public void close() throws IOException {}
+        public void close() {}
     }
 
     private record Appender(String file) implements Committer<String> {

@@ -106,13 +106,6 @@ enum weir_rc weir_remote_savepoint_get(struct weir_gateway *gateway, const char 
     return call_take(gateway, (struct weir_gateway_request){.method = "GET"}, &url, out_savepoint, err);
 }
 
-enum weir_rc weir_remote_savepoint_steps(struct weir_gateway *gateway, const char *against, json_t **out_steps, struct weir_error *err)
-{
-    struct weir_buf url = {0};
-    put_query(&url, "/state/steps?against=", against);
-    return call_take(gateway, (struct weir_gateway_request){.method = "GET"}, &url, out_steps, err);
-}
-
 json_t *weir_remote_savepoint_operator(const json_t *savepoint, const char *uid)
 {
     const json_t *operators = json_object_get(savepoint, "operators");

@@ -22,10 +22,6 @@ char *weir_remote_job_or_path_copy(struct weir_gateway *gateway, const char *ope
 enum weir_rc weir_remote_savepoint_await(struct weir_gateway *gateway, const char *job_id, const char *request_id,
                                          char **out_path, struct weir_error *err) WEIR_CHECKED;
 
-/* Gets the document of GET /state/steps for a job or an absolute path, as a new reference. */
-enum weir_rc weir_remote_savepoint_steps(struct weir_gateway *gateway, const char *against, struct json_t **out_steps,
-                                         struct weir_error *err) WEIR_CHECKED;
-
 /* Gets the document of GET /state, as a new reference. */
 enum weir_rc weir_remote_savepoint_get(struct weir_gateway *gateway, const char *path, struct json_t **out_savepoint,
                                        struct weir_error *err) WEIR_CHECKED;

@@ -40,8 +40,9 @@ static enum weir_rc make_question(const struct weir_options *options, struct wei
     memmove(of_files.operands, of_files.operands + 1, of_files.noperands * sizeof(of_files.operands[0]));
     enum weir_rc rc = weir_submission_make_id(id, err);
     if (rc == WEIR_OK && back == 0) {
+        check->is_new = weir_options_has(options, &flag_scratch);
         check->skips_types = weir_options_has(options, &weir_flag_skip_check);
-        const struct weir_flink_planner planner = weir_flink_planner_remote(gateway, weir_options_has(options, &flag_scratch) ? NULL : check);
+        const struct weir_flink_planner planner = weir_flink_planner_remote(gateway, check);
         rc = weir_script_files_read(files, &of_files, &planner, &text, err);
         files->names = options->operands + 2;
     }

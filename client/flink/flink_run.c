@@ -217,7 +217,8 @@ static enum weir_flink_verdict describe_predecessor(const struct run *run, const
     if (has_state && weir_remote_job_find(check.gateway, weir_json_text(request, "name"), &resumed, err) == WEIR_OK) {
         check.job = weir_json_text(resumed, "jid");
     }
-    enum weir_flink_verdict verdict = weir_state_check_serve(check.job != NULL ? &check : NULL, request, answer, err);
+    check.is_new = check.job == NULL;
+    enum weir_flink_verdict verdict = weir_state_check_serve(&check, request, answer, err);
     json_decref(resumed);
     return verdict;
 }

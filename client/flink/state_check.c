@@ -2,7 +2,7 @@
 
 #include "client/command.h"
 #include "client/remote_job.h"
-#include "client/remote_savepoint.h"
+#include "common/net/address.h"
 
 #include <jansson.h>
 
@@ -16,12 +16,22 @@ void weir_state_check_fini(struct weir_state_check *check)
 static enum weir_flink_verdict describe_predecessor(const struct weir_state_check *check, const json_t *request, struct weir_buf *answer,
                                                     struct weir_error *err)
 {
-    json_t *steps = NULL;
-    enum weir_rc rc = weir_remote_savepoint_steps(check->gateway, check->job != NULL ? check->job : weir_json_text(request, "name"), &steps, err);
-    if (rc != WEIR_OK && rc != WEIR_NOT_FOUND && rc != WEIR_INVALID) {
-        return WEIR_FLINK_REFUSED;
+    struct weir_buf path = {0};
+    weir_buf_put_str(&path, "/state/steps");
+    if (!check->is_new) { /* otherwise the request only tells whether the cluster has this route */
+        weir_buf_put_str(&path, "?against=");
+        weir_url_put_encoded(&path, check->job != NULL ? check->job : weir_json_text(request, "name"), "");
     }
-    return weir_flink_answer_take(answer, rc == WEIR_OK ? steps : json_object());
+    weir_buf_put_u8(&path, 0);
+    json_t *steps = NULL;
+    const struct weir_gateway_request call = {.method = "GET", .path = (const char *)path.data, .slow = true};
+    enum weir_rc rc = weir_gateway_call_json(check->gateway, &call, &steps, err);
+    weir_buf_fini(&path);
+    if (rc == WEIR_OK) {
+        return weir_flink_answer_take(answer, steps);
+    }
+    bool has_none = check->is_new || rc == WEIR_NOT_FOUND || rc == WEIR_INVALID || rc == WEIR_UNSUPPORTED;
+    return has_none ? weir_flink_answer_take(answer, json_pack("{s:b}", "oldCluster", rc == WEIR_UNSUPPORTED)) : WEIR_FLINK_REFUSED;
 }
 
 enum weir_flink_verdict weir_state_check_serve(struct weir_state_check *check, const json_t *request, struct weir_buf *answer,
@@ -30,7 +40,7 @@ enum weir_flink_verdict weir_state_check_serve(struct weir_state_check *check, c
     if (check != NULL && weir_flink_request_is(request, "predecessor")) {
         return describe_predecessor(check, request, answer, err);
     }
-    if (check == NULL || check->skips_types) {
+    if (check == NULL || check->skips_types || check->is_new) {
         return weir_flink_answer_take(answer, json_object());
     }
     if (weir_flink_request_is(request, "incompatible")) {

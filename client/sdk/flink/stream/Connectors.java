@@ -124,8 +124,9 @@ final class Connectors {
         for (int number = 2; usedNames.contains(unique); number++) {
             unique = name + "_" + number;
         }
-        NativeTable.require(!(KEEPS_HOSTED && isKafka(step) && predecessor.hosts(step, graph, unique)),
-                "the state that it continues is that of a hosted connector");
+        if (KEEPS_HOSTED && isKafka(step)) {
+            predecessor.checkNative(step, graph, table, unique);
+        }
         usedNames.add(unique);
         tableNames.put(step.node().getId(), unique);
     }

@@ -9,6 +9,8 @@ import weir.flink.Session;
 
 /** The job or savepoint that a new job continues, if any. A connector that was hosted there must stay hosted to keep its state. */
 final class Predecessor {
+    private static final String NATIVE_SINCE_0_15 = "properties\\.(client\\.dns|sasl\\.(oauthbearer|login|client|kerberos))\\..*";
+
     private final String jobName;
     /** Null until it is needed. */
     private Json steps;
@@ -18,17 +20,23 @@ final class Predecessor {
         this.jobName = jobName;
     }
 
-    /**
-     * Without a uid, an operator's id depends on which connectors are replaced, so its name must do.
-     * `table` is the name that the connector would have as a native one.
-     */
-    boolean hosts(Step step, StreamGraph graph, String table) {
+    /** Throws if a Kafka connector must not become this table of that name. */
+    void checkNative(Step step, StreamGraph graph, NativeTable table, String name) throws NativeTable.Unfit {
         if (jobName == null) {
-            return false;
+            return;
         }
         if (steps == null) {
             steps = Session.get().call("predecessor", Map.of("name", jobName));
         }
+        // An older cluster cannot tell how a job runs its connectors, so there they run as its own client would choose.
+        boolean wasNative = table.options().keySet().stream().noneMatch(key -> key.matches(NATIVE_SINCE_0_15))
+                && !table.options().getOrDefault("properties.sasl.mechanism", "").equals("AWS_MSK_IAM");
+        NativeTable.require(wasNative || !steps.get("oldCluster").isTrue(), "its properties need a cluster of Weir 0.15.0");
+        NativeTable.require(!hosts(step, graph, name), "the state that it continues is that of a hosted connector");
+    }
+
+    /** Without a uid, an operator's id depends on which connectors are replaced, so its name must do. */
+    private boolean hosts(Step step, StreamGraph graph, String table) {
         if (steps.get("hosted").items().isEmpty()) {
             return false;
         }

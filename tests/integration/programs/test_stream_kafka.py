@@ -1,6 +1,7 @@
 """DataStream programs on real Kafka, with Weir's connectors and with their own. A model in Python gives the records."""
 
 import collections
+import json
 import os
 import pathlib
 import random
@@ -83,16 +84,16 @@ class StreamOnKafka(unittest.TestCase):
 
     def test_a_hosted_connector_is_announced_and_stays_hosted(self) -> None:
         cluster = self.enterContext(ProgramCluster())
-        source, sink = self.broker.topic("events", 1), self.broker.topic("sums", 1)
+        source, sink = self.broker.topic("groupless", 1), self.broker.topic("sums", 1)
         program = ["--flink", "1.20", "-c", "stream.Topics", str(topics_jar("1.20")), "--", "sums", self.broker.servers, source, sink]
         with mock.patch.dict(os.environ, DNS_LOOKUP="resolve_canonical_bootstrap_servers_only"):
             started = cluster.weir("run", "-d", *program, timeout_s=kit.PATIENCE_S)
         self.assertRegex(started.stderr, 'step "Source: events" is hosted.*in one subtask.*client.dns.lookup')
         cluster.await_checkpoints(started.stdout.strip())
         steps = cluster.get("/state/steps?against=sums")
-        cluster.must("release", "--dry-run", "--skip-check", "sums", *program)
         resumed = cluster.must("run", "-d", "-s", cluster.must("stop", "sums"), *program)
         self.assertEqual(cluster.get(f"/state/steps?against={resumed}"), steps)
+        self.assertTrue(json.loads(cluster.must("release", "--dry-run", "--skip-check", "--json", "sums", *program))["unchanged"])
 
     def check_sums(self, runtime: str, main_class: str, connectors: str) -> None:
         cluster = self.enterContext(ProgramCluster(taskmanagers=2, slots=2, options=["heartbeat.timeout=30 s"]))

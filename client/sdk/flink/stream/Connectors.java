@@ -49,6 +49,7 @@ final class Connectors {
         predecessor = new Predecessor(isQuery ? null : jobName);
         List<String> faults = new ArrayList<>();
         for (Step step : steps) {
+            KafkaSources.replaceRandomClientId(step);
             try {
                 if (graph.getStreamNode(step.node().getId()) != null) {
                     session.step(step.name(), replace(step) ? Placement.NATIVE : Placement.HOSTED, "");

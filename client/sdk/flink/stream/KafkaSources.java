@@ -6,6 +6,7 @@ import static weir.flink.stream.Step.flinkNameOf;
 import java.io.IOException;
 import java.util.List;
 import java.util.Map;
+import java.util.Properties;
 import java.util.regex.Pattern;
 import org.apache.flink.api.common.eventtime.WatermarkStrategy;
 import org.apache.flink.streaming.api.graph.StreamGraph;
@@ -40,6 +41,14 @@ final class KafkaSources {
 
     static boolean isOne(Step step) {
         return flinkNameOf(step.code()).matches("KafkaSource|FlinkKafkaConsumer");
+    }
+
+    /** Without a group, Flink's builder draws a client id, with which an unchanged program would never have the same plan twice. */
+    static void replaceRandomClientId(Step step) {
+        if (isOne(step) && Fields.getOrNull(step.code(), "props") instanceof Properties given && !given.containsKey("group.id")
+                && given.getProperty("client.id.prefix", "").matches("KafkaSource--?\\d{10,}")) {
+            given.setProperty("client.id.prefix", "KafkaSource-" + step.node().getId());
+        }
     }
 
     static NativeSource replace(Step step, StreamGraph graph) throws Unfit, IOException {

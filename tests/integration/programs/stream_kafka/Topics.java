@@ -59,7 +59,8 @@ public final class Topics {
     }
 
     private static <T> KafkaSourceBuilder<T> source(String servers, String topic) {
-        return KafkaSource.<T>builder().setBootstrapServers(servers).setTopics(topic).setGroupId(topic)
+        KafkaSourceBuilder<T> builder = KafkaSource.<T>builder().setBootstrapServers(servers).setTopics(topic);
+        return (topic.contains("groupless") ? builder : builder.setGroupId(topic))
                 .setProperty("client.dns.lookup", System.getenv().getOrDefault("DNS_LOOKUP", "use_all_dns_ips"))
                 .setStartingOffsets(OffsetsInitializer.earliest());
     }

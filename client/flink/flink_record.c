@@ -50,7 +50,8 @@ static enum weir_flink_verdict recording_on_request(void *ctx, const json_t *req
         (void)json_array_append(recording->planner->steps, json_object_get(request, "step"));
         return weir_flink_answer_take(answer, json_object());
     }
-    if (weir_flink_request_is(request, "predecessor") || weir_flink_request_is(request, "replaced") || weir_flink_request_is(request, "incompatible")) {
+    if (weir_flink_request_is(request, "predecessor") || weir_flink_request_is(request, "replaced") ||
+        weir_flink_request_is(request, "incompatible")) {
         return weir_state_check_serve(recording->planner->state_check, request, answer, err);
     }
     if (!weir_flink_request_is(request, "sql")) {

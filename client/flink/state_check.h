@@ -13,9 +13,9 @@
 struct weir_state_check {
     /* The caller sets these four, and zeroes the rest. */
     struct weir_gateway *gateway;
-    const char *job; /* the id or name of the replaced job; NULL: the name that the program gives its job */
+    const char *job;  /* the id or name of the replaced job; NULL: the name that the program gives its job */
     bool skips_types; /* only "predecessor" is answered, and `job` may be the path of a savepoint */
-    bool is_new; /* the job continues nothing */
+    bool is_new;      /* the job continues nothing */
 
     struct json_t *found;    /* that job's document, or NULL */
     struct json_t *findings; /* for the uid of each chain that cannot read its state, the reason; or NULL */

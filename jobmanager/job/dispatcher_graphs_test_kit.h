@@ -15,8 +15,9 @@ static const struct weir_table_spec sink_table = {.name = "results", .connector 
 static const struct weir_opspec sink_op = {.tag = WEIR_OP_SINK, .uid = "write", .name = "write", .u.io.table = &sink_table};
 static const struct weir_opspec *const source_ops[] = {&source_op};
 static const struct weir_opspec *const sink_ops[] = {&sink_op};
-static const struct weir_vertex vertices[] = {{.id = "v0", .name = "read", .parallelism = 2, .max_parallelism = 128, .ops = source_ops, .nops = 1},
-                                              {.id = "v1", .name = "write", .parallelism = 1, .max_parallelism = 128, .ops = sink_ops, .nops = 1}};
+static const struct weir_vertex vertices[] = {
+    {.id = "v0", .name = "read", .parallelism = 2, .max_parallelism = 128, .ops = source_ops, .nops = 1},
+    {.id = "v1", .name = "write", .parallelism = 1, .max_parallelism = 128, .ops = sink_ops, .nops = 1}};
 
 static const struct weir_vertex wide_vertices[] = {
     {.id = "v0", .name = "read", .parallelism = 2, .max_parallelism = 128, .ops = source_ops, .nops = 1},
@@ -33,7 +34,8 @@ static const struct weir_vertex two_vertices[] = {
     {.id = "v1", .name = "write", .parallelism = 2, .max_parallelism = 128, .ops = sink_ops, .nops = 1},
     {.id = "v2", .name = "read", .parallelism = 2, .max_parallelism = 128, .ops = source_ops, .nops = 1},
     {.id = "v3", .name = "write", .parallelism = 1, .max_parallelism = 128, .ops = sink_ops, .nops = 1}};
-static const struct weir_edge shuffles[] = {{.from = 0, .to = 1, .exchange = WEIR_EXCHANGE_HASH}, {.from = 2, .to = 3, .exchange = WEIR_EXCHANGE_HASH}};
+static const struct weir_edge shuffles[] = {{.from = 0, .to = 1, .exchange = WEIR_EXCHANGE_HASH},
+                                            {.from = 2, .to = 3, .exchange = WEIR_EXCHANGE_HASH}};
 static const struct weir_edge forward = {.from = 0, .to = 1, .exchange = WEIR_EXCHANGE_FORWARD};
 
 /* "group": what is owed after a checkpoint is not the sink's, but the source's: the offsets of its consumer group. */
@@ -59,7 +61,8 @@ static const struct weir_vertex printed_vertices[] = {
     {.id = "v0", .name = "read", .parallelism = 2, .max_parallelism = 128, .ops = source_ops, .nops = 1},
     {.id = "v1", .name = "write", .parallelism = 2, .max_parallelism = 128, .ops = print_ops, .nops = 1}};
 
-static const struct weir_user_call chain_call = {.def.name = "program"};
+static const struct weir_user_call chain_call = {.def = {.name = "program", .language = WEIR_LANGUAGE_JAVA},
+                                                 .description = {.kind = WEIR_FUNCTION_CHAIN}};
 static const struct weir_hosted_spec chain_spec = {.call = &chain_call, .commits = true};
 static const struct weir_opspec chain_op = {.tag = WEIR_OP_HOSTED, .uid = "chain", .name = "chain", .u.own = &chain_spec};
 static const struct weir_opspec *const chain_ops[] = {&chain_op};
@@ -76,10 +79,14 @@ struct test_graph {
     bool checkpoints, restarts;
 };
 
-static const struct test_graph test_graphs[] = {{"plain", vertices, 2, shuffles, 1, false, false},      {"restart", vertices, 2, shuffles, 1, false, true},
-                                                {"checkpoints", vertices, 2, shuffles, 1, true, true},  {"wide", wide_vertices, 2, shuffles, 1, true, true},
-                                                {"pairs", wide_vertices, 2, &forward, 1, true, true},   {"pairs-bare", wide_vertices, 2, &forward, 1, false, true},
-                                                {"trio", trio_vertices, 2, &forward, 1, true, true},    {"two", two_vertices, 4, shuffles, 2, false, true},
+static const struct test_graph test_graphs[] = {{"plain", vertices, 2, shuffles, 1, false, false},
+                                                {"restart", vertices, 2, shuffles, 1, false, true},
+                                                {"checkpoints", vertices, 2, shuffles, 1, true, true},
+                                                {"wide", wide_vertices, 2, shuffles, 1, true, true},
+                                                {"pairs", wide_vertices, 2, &forward, 1, true, true},
+                                                {"pairs-bare", wide_vertices, 2, &forward, 1, false, true},
+                                                {"trio", trio_vertices, 2, &forward, 1, true, true},
+                                                {"two", two_vertices, 4, shuffles, 2, false, true},
                                                 {"quad", quad_vertices, 2, shuffles, 1, true, true},
                                                 {"growing", wide_vertices, 2, shuffles, 1, true, true},
                                                 {"growing-pairs", wide_vertices, 2, &forward, 1, true, true},

@@ -476,7 +476,8 @@ static enum weir_rc hosted_notify(struct weir_op *op, uint64_t checkpoint, struc
     }
     /* NOTIFY would let timers and a SourceFunction emit rows after the barrier at which the task has halted.
      * STOP, a restore or a later checkpoint takes its place. */
-    bool is_halted = op->ctx->halts_behind != NULL && *op->ctx->halts_behind == checkpoint && self->backlog.watermark_ms != WEIR_WATERMARK_MAX;
+    bool is_halted =
+        op->ctx->halts_behind != NULL && *op->ctx->halts_behind == checkpoint && self->backlog.watermark_ms != WEIR_WATERMARK_MAX;
     return is_halted ? WEIR_OK : begin_event(op, COMMAND_NOTIFY, checkpoint, err);
 }
 

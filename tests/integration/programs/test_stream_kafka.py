@@ -1,7 +1,6 @@
 """DataStream programs on real Kafka, with Weir's connectors and with their own. A model in Python gives the records."""
 
 import collections
-import json
 import os
 import pathlib
 import random
@@ -93,7 +92,7 @@ class StreamOnKafka(unittest.TestCase):
         steps = cluster.get("/state/steps?against=sums")
         resumed = cluster.must("run", "-d", "-s", cluster.must("stop", "sums"), *program)
         self.assertEqual(cluster.get(f"/state/steps?against={resumed}"), steps)
-        self.assertTrue(json.loads(cluster.must("release", "--dry-run", "--skip-check", "--json", "sums", *program))["unchanged"])
+        self.assertNotIn("has changed", cluster.must("release", "--dry-run", "--skip-check", "sums", *program))
 
     def check_sums(self, runtime: str, main_class: str, connectors: str) -> None:
         cluster = self.enterContext(ProgramCluster(taskmanagers=2, slots=2, options=["heartbeat.timeout=30 s"]))

@@ -111,6 +111,7 @@ final class Connectors {
             NativeSink sink = hasFiles ? FileSinks.replace(step) : KafkaSinks.replace(step, graph);
             name(step, "to_", sink.table());
             sinks.put(id, sink);
+            KafkaSinks.fillTopicCache(step);
             removeConsumers(step.node());
         }
         return true;

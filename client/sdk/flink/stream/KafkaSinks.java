@@ -26,18 +26,25 @@ final class KafkaSinks {
         return flinkNameOf(sink).equals("KafkaSink") ? readSink(sink, takesCheckpoints) : readProducer(sink, takesCheckpoints);
     }
 
+    /** The sink's cache of topics is serialized into the plan. To match the plans of running jobs, it must be filled only for a native sink. */
+    static void fillTopicCache(Step step) {
+        if (flinkNameOf(step.code()).equals("KafkaSink")) {
+            Fields.<Function<Object, String>>get(Fields.get(step.code(), "recordSerializer"), "topicSelector").apply(null);
+        }
+    }
+
     private static NativeSink readSink(Object sink, boolean takesCheckpoints) throws Unfit {
         Object schema = Fields.get(sink, "recordSerializer");
         require(flinkNameOf(schema).equals("KafkaRecordSerializationSchemaWrapper"), OWN_SCHEMA);
         require(Fields.get(schema, "partitioner") == null, "it has a partitioner");
         require(Fields.getOrNull(schema, "headerProvider") == null, "it writes headers");
         Function<Object, String> topics = Fields.get(schema, "topicSelector");
-        Object selector = Fields.has(topics, "topicSelector") ? Fields.get(topics, "topicSelector") : topics;
+        Function<Object, String> selector = Fields.has(topics, "topicSelector") ? Fields.get(topics, "topicSelector") : topics;
         require(flinkNameOf(selector).matches("ConstantTopicSelector|KafkaRecordSerializationSchemaBuilder\\$\\$Lambda.*"),
                 "it chooses a topic for each record");
         Map<String, String> options = new KafkaProperties(Fields.get(sink, "kafkaProducerConfig")).options(false);
         addGuarantee(options, Fields.get(sink, "deliveryGuarantee"), Fields.get(sink, "transactionalIdPrefix"), takesCheckpoints);
-        return NativeSink.ofSchemas(table(topics.apply(null), options), Fields.get(schema, "keySerializationSchema"),
+        return NativeSink.ofSchemas(table(selector.apply(null), options), Fields.get(schema, "keySerializationSchema"),
                 Fields.get(schema, "valueSerializationSchema"), true);
     }
 

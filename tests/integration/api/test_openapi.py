@@ -129,7 +129,7 @@ class Live(KeyCounts, unittest.TestCase):
             "taskmanagerid": self.cluster.get("/taskmanagers")["taskmanagers"][0]["id"], "subtaskindex": 0, "attempt": 1,
             "checkpointid": self.get(f"/jobs/{self.running}/checkpoints")["latest"]["completed"]["id"], "triggerid": TRIGGER,
             "path": self.savepoint, "operator": "count", "resultid": self.select, "object": "stored", "dashboard": "board", "panel": 1,
-            "jarid": "a.jar", "datasetid": TRIGGER, "operatorUid": "count", "view": "kept",
+            "jarid": "a.jar", "datasetid": TRIGGER, "operatorUid": "count", "view": "kept", "against": self.savepoint,
         }
         for operation in OPERATIONS:
             if operation.method != "GET" and operation.kind not in ("empty", "refused"):

@@ -129,6 +129,7 @@ env.execute()
         cluster.await_checkpoints("states", 3)
         cluster.submit("release", program, "states", "-p", "2", arguments=[str(out), "300"])
         cluster.wait_state("states", "FINISHED", deadline_s=kit.PATIENCE_S)
+        self.assertEqual(cluster.get("/jobs/states").get("warnings", []), [])
         expected: collections.Counter[str] = collections.Counter()
         for key in range(3):
             total = sum(range(key, 3000, 3))

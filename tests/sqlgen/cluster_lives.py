@@ -54,7 +54,7 @@ def kill_daemon(cluster: Cluster, wave: int) -> str:
 
 def run_wave(wave: int, seeds: list[int], topics: Topics) -> list[Life]:
     with Cluster(slots=SLOTS_PER_LIFE * WAVE, checkpoints=True, options=OPTIONS) as cluster:
-        lives = [(JobLife if seed % 2 else ViewLife)(seed, cluster, topics) for seed in seeds]
+        lives: list[Life] = [(JobLife if seed % 2 else ViewLife)(seed, cluster, topics) for seed in seeds]
         lives = survivors(survivors(lives, Life.start), Life.compare)
         for step in range(STEPS):
             lives = survivors(lives, Life.step)

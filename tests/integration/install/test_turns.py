@@ -61,10 +61,10 @@ class Choice(unittest.TestCase):
 class History(unittest.TestCase):
     def test_only_a_new_day_or_version_advances_the_turn(self) -> None:
         history = [("first", 0)]
-        number = turns.turn_of(history, 1).number
-        self.assertEqual(turns.turn_of([("fix", 3600), *history], 1).number, number)
-        self.assertEqual(turns.turn_of([("later", 6 * turns.DAY_S), *history], 1).number, number + 1)
-        self.assertEqual(turns.turn_of(history, 2).number, number + 1)
+        self.assertEqual(turns.turn_of(history, 1).number, 2)
+        self.assertEqual(turns.turn_of([("fix", 3600), *history], 1).number, 2)
+        self.assertEqual(turns.turn_of([("later", 6 * turns.DAY_S), *history], 1).number, 3)
+        self.assertEqual(turns.turn_of(history, 2).number, 3)
 
     def test_the_base_precedes_the_last_commits_and_hours(self) -> None:
         for step_s, base in ((turns.DAY_S, "20"), (600, "73"), (1, "99")):

@@ -19,6 +19,9 @@ class Aggregate(NamedTuple):
     compute: Callable[[list[int]], int]  # from the values that are not NULL
     spellings: tuple[str, ...]  # equivalent, since each group gets a value in each batch
 
+    def functions(self) -> set[str]:
+        return {sql.partition("(")[0] for sql in self.spellings}
+
 
 AGGREGATES = (
     Aggregate(sum, ("SUM(x)", "SUM(COALESCE(x, 0))", "SUM(CASE WHEN x IS NULL THEN 0 ELSE x END)", "-SUM(-x)")),
@@ -76,10 +79,13 @@ class Editor:
     def __init__(self, dice: random.Random) -> None:
         self.dice = dice
         self.unused = dice.sample(AGGREGATES, len(AGGREGATES))
+        self.functions: dict[str, set[str]] = {}  # that each column has ever had
 
-    def new_column(self) -> tuple[str, Column]:
+    def new_column(self, name: str = "") -> tuple[str, Column]:
         aggregate = self.unused.pop()
-        return f"c{len(self.unused)}", Column(aggregate, self.dice.choice(aggregate.spellings[:2]))
+        name = name or f"c{len(self.unused)}"
+        self.functions.setdefault(name, set()).update(aggregate.functions())
+        return name, Column(aggregate, self.dice.choice(aggregate.spellings[:2]))
 
     def edit(self, kind: str, columns: dict[str, Column]) -> dict[str, Column]:
         """Returns equal columns for a comment, and for an edit that is not possible."""
@@ -90,8 +96,8 @@ class Editor:
             items[at] = name, column._replace(sql=self.dice.choice([sql for sql in column.aggregate.spellings if sql != column.sql]))
         elif kind == "new column" and self.unused:
             items.insert(self.dice.randint(0, len(items)), self.new_column())
-        elif kind == "new function" and self.unused:
-            items[at] = name, self.new_column()[1]
+        elif kind == "new function" and self.unused and not self.functions[name] & self.unused[-1].functions():
+            items[at] = self.new_column(name)  # the same function would rightly keep its accumulator
         elif kind == "dropped column" and len(items) > 1:
             del items[at]
         return dict(items)

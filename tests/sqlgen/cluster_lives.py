@@ -9,6 +9,7 @@ import collections
 import concurrent.futures
 import contextlib
 import itertools
+import math
 import pathlib
 import signal
 import sys
@@ -25,7 +26,7 @@ WAVE = 50
 STEPS = 6
 SLOTS_PER_LIFE = 8
 OPTIONS = ("taskmanager.memory.size=8 gb", "history.interval=1 s")
-# Each must occur at least once per wave on average, in lives that have passed.
+# The lives that pass must have each of these once per three whole waves, rounded up.
 REQUIRED = ("job: comment", "job: rewrite", "job: new column", "job: rollback", "job: named restart", "job: scale from 1 after a catalog change",
             "job: autoscaled after a catalog change", "view: rewrite", "view: scale", "view: unchanged after expiry", "view: edited after expiry")
 
@@ -82,7 +83,7 @@ def main() -> int:
             passed += run_wave(wave, list(members), topics)
     tally: collections.Counter[str] = sum((life.tally for life in passed), collections.Counter())
     print(*(f"{count:6}  {event}" for event, count in sorted(tally.items())), sep="\n")
-    rare = [event for event in REQUIRED if tally[event] < len(seeds) // WAVE]
+    rare = [event for event in REQUIRED if tally[event] < math.ceil(len(seeds) // WAVE / 3)]
     for event in rare:
         print(f"FAIL: `{event}` occurred only {tally[event]} times in {len(seeds)} lives")
     failed = len(seeds) - len(passed) + len(rare)

@@ -49,3 +49,8 @@ DROP MATERIALIZED VIEW totals; DROP MATERIALIZED VIEW IF EXISTS totals;
 --> drops default_database.totals
 
 CREATE MATERIALIZED VIEW recent AS SELECT amount FROM orders WHERE amount > UNIX_TIMESTAMP() - 3600;
+--> notice 1 'CREATE': the view `recent` reads the clock, as in NOW(), only when a row arrives, so its rows do not expire or change as time passes; compare with the clock in the query that reads the view
+--> stores default_database.recent
+--> job recent, parallelism 1
+-->   reads orders clock=wall seed=1
+-->   writes recent(amount INT) $view=67563657491b2a29 $view.definition=...

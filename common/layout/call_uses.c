@@ -3,6 +3,8 @@
 #include "common/base/assert.h"
 #include "common/plan/spec_process.h"
 
+#include <strings.h>
+
 /* Traces the graph as if the call `marked` had one result, and all others had another. */
 static struct weir_flow trace_marked(const struct weir_flow_node *aggregate, uint32_t marked, struct weir_arena *arena)
 {
@@ -69,7 +71,7 @@ static bool has_use(struct weir_call_uses uses, struct weir_call_use wanted, boo
 {
     for (uint32_t i = 0; i < uses.count; i++) {
         const char *column = uses.items[i].column;
-        bool is_same_column = column == NULL || wanted.column == NULL ? column == wanted.column : strcmp(column, wanted.column) == 0;
+        bool is_same_column = column == NULL || wanted.column == NULL ? column == wanted.column : strcasecmp(column, wanted.column) == 0;
         if (is_same_column && (!needs_context || uses.items[i].context == wanted.context)) {
             return true;
         }
@@ -85,6 +87,12 @@ const char *weir_call_uses_shared_column(struct weir_call_uses saved, struct wei
         }
     }
     return NULL;
+}
+
+bool weir_call_uses_share_filter(struct weir_call_uses saved, struct weir_call_uses now)
+{
+    const struct weir_call_use filter = {0};
+    return has_use(saved, filter, false) && has_use(now, filter, false);
 }
 
 bool weir_call_uses_agree(struct weir_call_uses saved, struct weir_call_uses now)

@@ -27,6 +27,8 @@ const struct weir_call_uses *weir_call_uses_find(const struct weir_flow_node *ag
 /* The name of a column that depends on both calls, or NULL. */
 const char *weir_call_uses_shared_column(struct weir_call_uses saved, struct weir_call_uses now);
 
+bool weir_call_uses_share_filter(struct weir_call_uses saved, struct weir_call_uses now);
+
 /* True if the new call has exactly the saved one's place in all columns that they share. Calls that
  * share no column must have the same place in a filter. */
 bool weir_call_uses_agree(struct weir_call_uses saved, struct weir_call_uses now);

@@ -623,3 +623,30 @@ const char *weir_flow_call_text(const struct weir_flow_node *node, uint32_t call
     shown.filter = as_written(node, shown.filter, arena);
     return weir_flow_expression_text(&shown, arena);
 }
+
+static bool reads_column(const struct weir_expr *expr)
+{
+    bool reads = expr->kind == WEIR_EXPR_COLUMN;
+    for (uint32_t i = 0; !reads && i < expr->nargs; i++) {
+        reads = reads_column(expr->args[i]);
+    }
+    return reads;
+}
+
+/* Several arguments arrive as one ROW. If its fields cannot be told apart, the whole ROW counts. */
+uint64_t weir_flow_call_parameters(const struct weir_flow_node *node, uint32_t call, struct weir_arena *arena)
+{
+    const struct weir_expr *expr = node->op->u.agg.calls[call].expr;
+    if (expr->nargs == 0 || expr->args[0]->type.id != WEIR_TYPE_ROW) {
+        return 0;
+    }
+    const struct weir_expr *row = as_written(node, expr->args[0], arena);
+    if (row->kind != WEIR_EXPR_CALL || row->nargs != expr->args[0]->type.parts->count) {
+        return weir_flow_meaning(expr->args[0], node->inputs[0]);
+    }
+    uint64_t hash = 0;
+    for (uint32_t i = 0; i < row->nargs; i++) {
+        hash = weir_hash_combine(hash, reads_column(row->args[i]) ? 0 : weir_flow_meaning(row->args[i], NULL));
+    }
+    return hash;
+}

@@ -80,6 +80,9 @@ const char *weir_flow_expression_text(const struct weir_expr *expr, struct weir_
 const char *weir_flow_call_alias(const struct weir_flow_node *node, uint32_t call);
 const char *weir_flow_call_text(const struct weir_flow_node *node, uint32_t call, struct weir_arena *arena);
 
+/* A hash of the constants among a call's several arguments, such as a percentile's fraction. An accumulator may store them. */
+uint64_t weir_flow_call_parameters(const struct weir_flow_node *node, uint32_t call, struct weir_arena *arena);
+
 /* True if the operator keeps anything that a later version of the job could need. */
 bool weir_flow_has_state(const struct weir_opspec *op);
 

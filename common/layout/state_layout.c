@@ -395,7 +395,8 @@ static uint32_t find_edited_call(const struct comparison *comparison, const stru
     }
     const struct weir_expr *saved = found == WEIR_NO_CALL ? NULL : comparison->saved->op->u.agg.calls[found].expr;
     const struct weir_expr *call = comparison->node->op->u.agg.calls[number].expr;
-    if (saved == NULL || saved->distinct || call->distinct || strcmp(saved->name, call->name) != 0) {
+    if (saved == NULL || saved->distinct || call->distinct || strcmp(saved->name, call->name) != 0 ||
+        weir_flow_call_parameters(comparison->saved, found, comparison->arena) != weir_flow_call_parameters(comparison->node, number, comparison->arena)) {
         return WEIR_NO_CALL;
     }
     return (call->user == NULL ? saved->user == NULL : saved->user != NULL && !saved_calls[found].is_taken) ? found : WEIR_NO_CALL;
@@ -519,8 +520,9 @@ static const char *explain_restart(const struct comparison *comparison, const st
 {
     for (uint32_t i = 0; i < comparison->saved->op->u.agg.ncalls; i++) {
         const char *column = shared_column(comparison, saved_calls, i, number);
-        if (column != NULL) {
-            return weir_arena_fmt(comparison->arena, "the column `%s` restarts, since %s cannot continue %s%s", column,
+        if (column != NULL || (!saved_calls[i].is_taken && weir_call_uses_share_filter(comparison->saved_uses[i], comparison->uses[number]))) {
+            return weir_arena_fmt(comparison->arena, "%s restarts, since %s cannot continue %s%s",
+                                  column != NULL ? weir_arena_fmt(comparison->arena, "the column `%s`", column) : "a filter's aggregate",
                                   weir_flow_call_text(comparison->node, number, comparison->arena),
                                   weir_flow_call_text(comparison->saved, i, comparison->arena),
                                   follows_columns(comparison) ? "" : " while the cluster is below level 0.15.0");

@@ -41,7 +41,13 @@ static const struct {
     {WINDOWS(TUMBLE("5"), "MAX(a) x"), WINDOWS(TUMBLE("5"), "MAX(ABS(a)) x"), "kc", "keeps the accumulator"},
     {OF_SUMS("MAX(x) m", ""), "SELECT MAX(x) m FROM (" GROUPS("SUM(COALESCE(a, 0)) x") ")", "kcc", "keeps the accumulator"},
     {OF_SUMS("MAX(x) m", ""), OF_SUMS("MAX(COALESCE(x, 0)) m", ""), "kll", "cannot be added over rows that are updated"},
+    {GROUPS("SUM(a) x"), GROUPS("SUM(b) X"), "kc", "keeps the accumulator"},
+    {GROUPS("PERCENTILE(a, 0.5) x"), GROUPS("PERCENTILE(ABS(a), 0.5) x"), "kc", "keeps the accumulator"},
     /* LAYOUT-7 */
+    {GROUPS("PERCENTILE(a, 0.5) x"), GROUPS("PERCENTILE(a, 0.9) x"), "kl", "`x` restarts"},
+    {GROUPS("PERCENTILE(a, ARRAY[0.5]) x"), GROUPS("PERCENTILE(a, ARRAY[0.1, 0.5]) x"), "kl", "`x` restarts"},
+    {GROUPS("LISTAGG(BIN(a), ';') x"), GROUPS("LISTAGG(BIN(a), '|') x"), "kl", "`x` restarts"},
+    {GROUPS("COUNT(*)") " HAVING SUM(a) > 5", GROUPS("COUNT(*)") " HAVING SUM(ABS(a)) >= 6", "kcl", "a filter's aggregate restarts"},
     {GROUPS("COUNT(*), SUM(a) x"), GROUPS("COUNT(*), MAX(a) x"), "kcl", "`x` restarts, since MAX(a) cannot continue SUM(a); the other columns"},
     {GROUPS("COUNT(*), SUM(a * 100) x"), GROUPS("COUNT(*), SUM(a) * 100 x"), "kcl", "`x` restarts"},
     {GROUPS("SUM(a) x"), GROUPS("SUM(a) + SUM(b) x"), "kcl", "`x` restarts"},

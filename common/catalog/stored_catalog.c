@@ -80,7 +80,9 @@ void weir_stored_catalog_override(struct weir_stored_catalog *catalog, struct we
     }
     catalog->count = kept;
     entry.since_version = entry.until_version = 0;
-    append(catalog, entry);
+    if (entry.kind != WEIR_STORED_DROP) {
+        append(catalog, entry);
+    }
 }
 
 void weir_stored_catalog_share(const struct weir_stored_catalog *catalog, struct weir_stored_catalog *out)

@@ -108,7 +108,7 @@ const struct weir_stored_entry *weir_stored_catalog_find(const struct weir_store
 /* NULL if no materialized view has that id. */
 const struct weir_stored_entry *weir_stored_catalog_find_view(const struct weir_stored_catalog *catalog, uint64_t view_id);
 
-/* Replaces the object of that name in all versions, without checks. Only for a planner's private copy. */
+/* Replaces or drops the object of that name in all versions, without checks. Only for a planner's private copy. */
 void weir_stored_catalog_override(struct weir_stored_catalog *catalog, struct weir_stored_entry entry);
 
 /* (CATALOG-4) The view exists. */

@@ -27,7 +27,7 @@ enum weir_rc weir_release_definitions_restore(struct weir_slice encoded, struct 
     }
     for (size_t i = 0; rc == WEIR_OK && i < record.u.catalog.count; i++) {
         const struct weir_stored_entry entry = record.u.catalog.entries[i];
-        if (strcmp(entry.database, WEIR_DEFAULT_DATABASE) != 0) {
+        if (entry.kind != WEIR_STORED_DROP && strcmp(entry.database, WEIR_DEFAULT_DATABASE) != 0) {
             weir_stored_catalog_override(
                 catalog, (struct weir_stored_entry){.kind = WEIR_STORED_DATABASE, .database = entry.database, .name = "", .text = ""});
         }

@@ -129,7 +129,8 @@ static uint32_t check_statements(const struct release_run *run, struct weir_sql_
     for (uint32_t i = 0; i < plan->nresults; i++) {
         const struct weir_sql_result *result = &plan->results[i];
         bool is_job = result->kind == WEIR_SQL_RESULT_JOB;
-        if (!run->only_scales && !weir_script_has_stored(result, &run->catalog)) {
+        bool repeats_change = run->only_scales && result->change.count > 0 && result->change.entries[0].view_id == 0;
+        if (!repeats_change && !weir_script_has_stored(result, &run->catalog)) {
             weir_sql_problem(&plan->problems, result->pos,
                              "a release does not change the stored catalog; run this statement first, separately");
         } else if (is_job && found < i) {

@@ -51,7 +51,8 @@ void weir_script_release_describe(const struct weir_script *script, uint32_t sta
         weir_sql_code_paths_replace(weir_buf_slice(&with_paths), &script->files, &text);
         weir_buf_fini(&with_paths);
     }
-    struct weir_sql_definitions used = script->plan->results[statement].definitions;
+    const struct weir_sql_result *result = &script->plan->results[statement];
+    struct weir_sql_definitions used = has_other_jobs(script->plan, statement) ? result->left : result->found; /* see put_script */
     release->definitions = weir_release_definitions_encode(used.items, used.count, arena);
     release->language = WEIR_RELEASE_SQL;
     release->text = weir_release_text_hide(weir_buf_slice(&text), WEIR_RELEASE_SQL, arena);

@@ -21,6 +21,7 @@ bool weir__session_is_stored(const struct weir_sql_object *object)
 
 void weir__session_add_stored(struct weir_sql_session *session, const struct weir_stored_catalog *catalog, uint64_t version)
 {
+    session->catalog = catalog;
     for (size_t i = 0; i < catalog->count; i++) {
         const struct weir_stored_entry *entry = &catalog->entries[i];
         bool is_hidden = session->reads_only_views && entry->view_id == 0 && entry->kind != WEIR_STORED_DATABASE;
@@ -49,16 +50,34 @@ void weir__session_add_stored(struct weir_sql_session *session, const struct wei
 }
 
 /* A materialized view's entry says which job serves it, so it must always be the current one. */
-void weir__session_note_used(struct weir_sql_session *session, struct weir_stored_entry entry)
+static void add_definition(struct weir_sql_session *session, struct weir_sql_definitions *list, struct weir_stored_entry entry)
 {
-    if (entry.kind == WEIR_STORED_DROP || entry.view_id != 0 || (session->settings.level != 0 && session->settings.level < WEIR_LEVEL_0_15)) {
+    if (entry.view_id != 0 || (session->settings.level != 0 && session->settings.level < WEIR_LEVEL_0_15)) {
         return;
     }
     const struct weir_stored_entry copy = {.kind = entry.kind,
                                            .database = weir_arena_strdup(session->arena, entry.database),
                                            .name = weir_arena_strdup(session->arena, entry.name),
                                            .text = weir_arena_strdup(session->arena, entry.text)};
-    WEIR_SQL_ADD(session->arena, session->definitions, copy);
+    WEIR_SQL_ADD(session->arena, *list, copy);
+}
+
+void weir__session_note_used(struct weir_sql_session *session, struct weir_stored_entry entry)
+{
+    add_definition(session, &session->found, entry);
+    add_definition(session, &session->left, entry);
+}
+
+static struct weir_stored_entry find_before_change(const struct weir_sql_session *session, struct weir_stored_entry change)
+{
+    for (size_t i = 0; session->catalog != NULL && i < session->catalog->count; i++) {
+        const struct weir_stored_entry *entry = &session->catalog->entries[i];
+        if (weir_stored_entry_is_in(entry, session->origin.planned_version) && strcmp(entry->name, change.name) == 0 &&
+            strcmp(entry->database, change.database) == 0) {
+            return *entry;
+        }
+    }
+    return (struct weir_stored_entry){.kind = WEIR_STORED_DROP, .database = change.database, .name = change.name, .text = "", .view_id = change.view_id};
 }
 
 void weir__session_parse_stored(struct weir_sql_session *session, struct weir_sql_object *object, struct weir_expr_pos pos)
@@ -137,7 +156,11 @@ void weir__session_note_change(struct weir_sql_session *session, struct weir_sto
     entry.origin = session->origin;
     change->entries = weir_sql_list_grow(session->arena, change->entries, change->count, sizeof(entry));
     change->entries[change->count++] = entry;
-    weir__session_note_used(session, entry);
+    struct weir_stored_entry before = find_before_change(session, entry);
+    add_definition(session, &session->found, before);
+    if (before.view_id == 0) {
+        add_definition(session, &session->left, entry);
+    }
 }
 
 /* A connector refuses its own secrets, but a table need not have a connector that we know. */

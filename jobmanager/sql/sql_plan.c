@@ -227,7 +227,8 @@ static void plan_statements(struct weir_sql_plan *plan, struct weir_sql_session 
         result.pos = statement->pos;
         result.text = statement->text;
         result.change = session->change;
-        result.definitions = session->definitions;
+        result.found = session->found;
+        result.left = session->left;
         result.conditional = statement->conditional;
         plan->results[plan->nresults++] = result;
         freed_bytes += weir__session_end_statement(session);

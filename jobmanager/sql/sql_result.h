@@ -33,7 +33,9 @@ struct weir_sql_result {
     struct weir_expr_pos pos;
     const char *text; /* the statement as written */
     struct weir_stored_change change; /* for the caller to store before it does anything else */
-    struct weir_sql_definitions definitions; /* of the stored catalog, that the script has read or made up to here */
+    /* The stored definitions that the script has read or changed up to here: as it found them, with DROP for
+     * absent ones, and as it has left them. */
+    struct weir_sql_definitions found, left;
     bool conditional;                 /* IF [NOT] EXISTS: another client may make the same change first */
     /* The graph borrows nothing from the plan. To keep it, take it and set this member to NULL. */
     struct weir_jobgraph *graph;

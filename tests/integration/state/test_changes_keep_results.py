@@ -77,6 +77,14 @@ class OverAFile(Changing):
         self.pay((1, 1))
         self.await_rows((1, 2))
 
+    def test_a_script_that_changes_the_catalog_can_be_scaled_up(self) -> None:
+        run(self.cluster, """USE CATALOG cluster; CREATE DATABASE shop; ALTER TABLE payments ADD (y AS x * 2);
+            CREATE VIEW shop.doubled AS SELECT y FROM payments; CREATE MATERIALIZED VIEW totals AS SELECT y, COUNT(*) AS n FROM shop.doubled GROUP BY y""")
+        self.await_rows()
+        self.weir("rescale", "totals", "-p", "2")
+        self.pay((1, 3))
+        self.await_rows((6, 1))
+
     def test_a_scale_up_is_refused_if_a_definition_has_changed_that_was_too_large_to_keep(self) -> None:
         run(self.cluster, f"USE CATALOG cluster; CREATE VIEW billable COMMENT '{'x' * 600_000}' AS SELECT k, x FROM payments")
         self.weir("run", "-d", self.script("SELECT k, SUM(x) AS total FROM billable GROUP BY k"))

@@ -192,7 +192,7 @@ static Weir__Books__Split *encode_split(const struct weir_split_books *split, st
     to->rows = split->read.rows;
     to->digest = split->read.digest;
     to->skipped = split->skipped;
-    to->first = split->first;
+    to->first = split->has_first ? split->first + 1 : 0;
     to->inherited = split->inherited;
     return to;
 }
@@ -262,7 +262,8 @@ enum weir_rc weir_books_decode(struct weir_slice bytes, struct weir_books *out_b
     for (size_t i = 0; i < message->n_splits; i++) {
         const Weir__Books__Split *from = message->splits[i];
         weir_books_add_split(&books, &(struct weir_split_books){.vertex = from->vertex, .key = weir_slice(from->key.data, from->key.len),
-                                                                .from = from->from, .to = from->to, .first = from->first, .inherited = from->inherited,
+                                                                .from = from->from, .to = from->to, .inherited = from->inherited,
+                                                                .has_first = from->first > 0, .first = from->first - (from->first > 0),
                                                                 .read = {from->rows, from->digest}, .skipped = from->skipped});
     }
     enum weir_rc rc = is_sorted ? weir_news_decode(weir_slice(message->news.data, message->news.len), &books.news, err)

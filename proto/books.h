@@ -55,6 +55,7 @@ struct weir_split_books {
     struct weir_tally read;
     uint64_t skipped;
     /* Only in the task states of a materialized view, and 0 if unknown. Unlike the others, they include the job's predecessors. */
+    bool has_first;
     uint64_t first;     /* the position at which reading began */
     uint64_t inherited; /* the rows that were read or skipped before the job's savepoint */
 };

@@ -75,7 +75,10 @@ enum weir_rc weir_rebuild_check_sources(const struct weir_jobgraph *serving, con
 static enum weir_rc compare_starts(const char *table, const struct weir_split_books *old, const struct weir_split_books *new,
                                    struct weir_error *err)
 {
-    if (new->first > old->first && old->to > (int64_t)old->first) {
+    /* A checkpoint of an earlier version has only row counts. They are complete unless its job began at a savepoint. */
+    bool counts_agree = !old->has_first && old->from < 0 && (int64_t)(new->first + weir_split_books_history(old)) <= old->to &&
+                        weir_split_books_history(new) >= weir_split_books_history(old);
+    if (new->first > old->first && old->to > (int64_t)old->first && !counts_agree) {
         return weir_error_set(err, WEIR_UNSUPPORTED,
                               "`%s` no longer has all records that the serving job has read: a split begins at %" PRIu64
                               " instead of %" PRIu64 ", and a switch loses the earlier records",
@@ -109,9 +112,16 @@ static enum weir_rc compare_split(const char *table, const struct weir_split_boo
     return WEIR_OK;
 }
 
-static enum weir_rc compare_source(const char *table, const struct weir_books *old, uint32_t old_vertex, const struct weir_books *new,
-                                   uint32_t new_vertex, bool has_finished, struct weir_error *err)
+/* One snapshot replaces another, so its tables may have other files by now. */
+static bool is_refresh(struct weir_rebuild_side serving, struct weir_rebuild_side candidate)
 {
+    return serving.has_finished && candidate.has_finished;
+}
+
+static enum weir_rc compare_source(const char *table, struct weir_rebuild_side serving, uint32_t old_vertex, struct weir_rebuild_side candidate,
+                                   uint32_t new_vertex, struct weir_error *err)
+{
+    const struct weir_books *old = serving.books, *new = candidate.books;
     struct weir_hmap *unmatched = weir_hmap_create(0);
     for (size_t i = 0; i < new->nsplits; i++) {
         if (new->splits[i].vertex == new_vertex) {
@@ -127,12 +137,12 @@ static enum weir_rc compare_source(const char *table, const struct weir_books *o
         const struct weir_split_books *twin = weir_hmap_remove(unmatched, old->splits[i].key);
         are_alike &= twin != NULL;
         if (twin != NULL && rc == WEIR_OK) {
-            rc = (has_finished ? compare_starts : compare_split)(table, &old->splits[i], twin, err);
+            rc = (candidate.has_finished ? compare_starts : compare_split)(table, &old->splits[i], twin, err);
         }
     }
-    are_alike &= weir_hmap_count(unmatched) == 0;
+    are_alike &= weir_hmap_count(unmatched) == 0 || candidate.has_finished;
     weir_hmap_destroy(unmatched);
-    return are_alike || has_finished ? rc : weir_error_set(err, WEIR_UNSUPPORTED, "the two jobs read different splits of `%s`", table);
+    return are_alike || is_refresh(serving, candidate) ? rc : weir_error_set(err, WEIR_UNSUPPORTED, "the two jobs read different splits of `%s`", table);
 }
 
 enum weir_rc weir_rebuild_compare(struct weir_rebuild_side serving, struct weir_rebuild_side candidate, struct weir_error *err)
@@ -144,15 +154,16 @@ enum weir_rc weir_rebuild_compare(struct weir_rebuild_side serving, struct weir_
         }
         bool is_shared = false;
         for (uint32_t old = 0; old < serving.graph->nvertices; old++) {
-            if (!is_same_table(table, source_at(serving.graph, old))) {
+            const struct weir_table_spec *read = source_at(serving.graph, old);
+            if (!is_same_table(table, read) && !(read != NULL && is_refresh(serving, candidate) && weir_table_keeps_identity(read, table))) {
                 continue;
             }
             is_shared = true;
-            if (compare_source(table->name, serving.books, old, candidate.books, v, candidate.has_finished, err) != WEIR_OK) {
+            if (compare_source(table->name, serving, old, candidate, v, err) != WEIR_OK) {
                 return err->rc;
             }
         }
-        if (!is_shared && !candidate.has_finished) {
+        if (!is_shared && !is_refresh(serving, candidate)) {
             return weir_error_set(err, WEIR_UNSUPPORTED, "the serving job does not read `%s`", table->name);
         }
     }

@@ -19,7 +19,7 @@ enum weir_rc weir_rebuild_check_sources(const struct weir_jobgraph *serving, con
 struct weir_rebuild_side {
     const struct weir_jobgraph *graph;
     const struct weir_books *books;
-    bool has_finished; /* the candidate has read all its input, so only its first positions are compared */
+    bool has_finished; /* it has read all its input; of such a candidate only the first positions are compared */
 };
 
 /* OK: the candidate has reached the serving job's position in every split that it reads. AGAIN: it is behind.

@@ -44,7 +44,7 @@ END_TEST
 
 static struct weir_split_books history(uint64_t first, int64_t position, uint64_t inherited)
 {
-    return (struct weir_split_books){.key = weir_slice_str("a"), .from = -1, .to = position, .first = first, .inherited = inherited};
+    return (struct weir_split_books){.key = weir_slice_str("a"), .from = -1, .to = position, .has_first = true, .first = first, .inherited = inherited};
 }
 
 START_TEST(newer_records_do_not_make_up_for_lost_ones)
@@ -53,6 +53,8 @@ START_TEST(newer_records_do_not_make_up_for_lost_ones)
     ck_assert_int_eq(compare("orders", history(0, 10, 10), history(0, 30, 26)), WEIR_UNSUPPORTED); /* compaction */
     ck_assert_int_eq(compare("orders", history(4, 10, 6), history(4, 30, 26)), WEIR_OK);
     ck_assert_int_eq(compare("orders", history(0, 10, 8), history(0, 30, 24)), WEIR_OK); /* transactions */
+    ck_assert_int_eq(compare("orders", split("a", 10, 6), history(4, 30, 26)), WEIR_OK); /* a checkpoint of 0.14 */
+    ck_assert_int_eq(compare("orders", split("a", 10, 7), history(4, 30, 26)), WEIR_UNSUPPORTED);
 }
 END_TEST
 

@@ -195,9 +195,11 @@ static void enter_split(struct weir_task_books *books, const struct weir_source_
     split.to = sample.position;
     enter_step(books, (struct weir_step_books){.vertex = split.vertex, .read = read, .of_splits = split.read,
                                                .held = tally_of_split(split.key), .files_lost = sample.files_lost});
-    split.first = books->fills_view && sample.first > 0 ? (uint64_t)sample.first : 0;
+    split.has_first = books->fills_view && sample.first >= 0;
+    split.first = split.has_first ? (uint64_t)sample.first : 0;
     weir_books_add_split(&books->stored, &split);
-    split.first = split.inherited = 0;
+    split.has_first = false;
+    split.inherited = 0;
     split.from = sample.first < 0 || split.from < sample.first ? sample.first : split.from;
     split.key = weir_slice_str(sample.name);
     weir_books_add_split(&books->reported, &split);

@@ -170,13 +170,18 @@ static void start_on_opened(void *ctx, struct weir_savepoint *savepoint_take, co
     weir_savepoint_destroy(savepoint_take);
 }
 
+static bool has_finished(const struct weir_meta_job *job)
+{
+    return weir_meta_ckpt_newest(job) != NULL && weir_meta_ckpt_newest(job)->last;
+}
+
 static void end_round(struct change *change, const struct weir_meta_job *job, const struct weir_books *reached)
 {
     struct weir_jm *jm = change->jm;
     const struct weir_meta_job *serving = weir_meta_view(meta_of(jm), change->view_id).serving;
     change->phase = NEEDS_TARGET;
     change->obstacle.rc =
-        weir_rebuild_compare((struct weir_rebuild_side){graph_of(jm, serving), &change->target, false},
+        weir_rebuild_compare((struct weir_rebuild_side){graph_of(jm, serving), &change->target, has_finished(serving)},
                              (struct weir_rebuild_side){graph_of(jm, job), reached, change->has_finished}, &change->obstacle);
     if (change->obstacle.rc != WEIR_OK) {
         change->due_ms = change->obstacle.rc == WEIR_AGAIN ? 0 : weir__jm_now(jm).mono_ms + RETRY_MS;
@@ -200,7 +205,8 @@ static void positions_on_read(void *ctx, const struct weir_jm_key_rows *answer, 
         return;
     }
     if (answer == NULL || weir_books_decode(answer->json, &books, &err) != WEIR_OK) {
-        (void)weir_error_set(&change->obstacle, WEIR_AGAIN, "%s", answer == NULL ? failure->text : err.text);
+        bool may_pass = answer == NULL && (failure->rc == WEIR_AGAIN || failure->rc == WEIR_TIMEOUT);
+        (void)weir_error_set(&change->obstacle, may_pass || change->phase != NEEDS_TARGET ? WEIR_AGAIN : WEIR_UNSUPPORTED, "%s", answer == NULL ? failure->text : err.text);
         change->due_ms = weir__jm_now(change->jm).mono_ms + RETRY_MS;
         thaw(change);
     } else if (change->phase == NEEDS_TARGET) {

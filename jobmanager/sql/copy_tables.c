@@ -439,17 +439,35 @@ static bool has_field(const struct weir_table_spec *table, const char *name)
     return false;
 }
 
-/* (COPY-2) Decides about a column that only the target has. Before level 15, a copy's sink also had columns of other writers. */
+static bool upserts_partially(const struct weir_copy *copy)
+{
+    const struct weir_table_spec target = {.connector = weir_table_edit_option(copy->target->options, "connector")->value.text};
+    return weir_table_facts(&target).upserts_partially;
+}
+
+static bool clears_only_own_columns(const struct weir_copy *copy)
+{
+    return weir_copy_setting(copy->session->running_copy->graph, WEIR_SETTING_OWN_COLUMNS) != NULL;
+}
+
+bool weir_copy_tables_may_clear_others(const struct weir_copy *copy)
+{
+    const struct weir_table_spec *source = running_source(copy);
+    bool clears = false;
+    for (uint32_t i = 0; source != NULL && i < source->nmembers; i++) {
+        const struct weir_table_spec *sink = find_running_sink(copy, source->members[i]->name);
+        clears |= sink != NULL && weir_schema_count(sink->schema) > weir_schema_count(source->members[i]->schema);
+    }
+    return clears && upserts_partially(copy) && !clears_only_own_columns(copy);
+}
+
+/* (COPY-2) Decides about a column that only the target has. */
 static bool writes_null(const struct weir_copy *copy, const char *table, const char *column)
 {
-    const struct weir_running_copy *running = copy->session->running_copy;
-    uint32_t level = running != NULL ? running->graph->settings.level : 0;
-    if (has_field(find_running(copy, table), column) ||
-        ((level == 0 || level >= WEIR_LEVEL_0_15) && has_field(find_running_sink(copy, table), column))) {
+    if (has_field(find_running(copy, table), column) || (has_field(find_running_sink(copy, table), column) && clears_only_own_columns(copy))) {
         return true;
     }
-    const struct weir_table_spec target = {.connector = weir_table_edit_option(copy->target->options, "connector")->value.text};
-    if (weir_table_facts(&target).upserts_partially) {
+    if (upserts_partially(copy)) {
         return false;
     }
     weir_sql_problem(copy->session->context.notices, copy->statement->path.pos,

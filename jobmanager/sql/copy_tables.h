@@ -81,6 +81,12 @@ bool weir_copy_tables_read_choice(struct weir_copy *copy);
 bool weir_copy_tables_choose(struct weir_copy *copy);
 bool weir_copy_tables_fit(struct weir_copy *copy);
 
+/* (COPY-2) A setting that no user gives. A copy that was planned before 0.15.0 lacks it. */
+#define WEIR_SETTING_OWN_COLUMNS "$own-columns"
+
+/* True if the running copy may write NULL into columns of other writers, which a new plan would end. */
+bool weir_copy_tables_may_clear_others(const struct weir_copy *copy);
+
 /* True if the cluster's level allows common/catalog/copy_marks.h. */
 bool weir_copy_tables_may_mark(const struct weir_copy *copy);
 

@@ -1,21 +1,14 @@
 #include "taskmanager/io/client/partial_upserts.h"
 
 #include "common/catalog/catalog_hooks.h"
-#include "common/catalog/copy_marks.h"
 #include "common/plan/spec_repair.h"
 #include "taskmanager/io/client/client_warning.h"
-
-/* A job that has created the table knows all its rows, and so do its successors while they keep that state. */
-static bool knows_all_rows(const struct weir_table_spec *table, const struct weir_conn_ctx *ctx)
-{
-    bool continues = ctx->settings->start.dir != NULL && weir_table_option(table, WEIR_MARK_SWEEP) == NULL;
-    return weir_table_option(table, WEIR_MARK_MAKE) != NULL && (continues || weir_table_option(table, WEIR_MARK_ABSENT) != NULL);
-}
 
 struct weir_partial_upserts weir_partial_upserts_open(struct weir_client *client, const char *undeclared)
 {
     const struct weir_conn_ctx *ctx = weir_client_ctx(client);
-    if (undeclared == NULL || !weir_repair_marks_undos(ctx->graph, ctx->uid) || knows_all_rows(weir_client_table(client), ctx)) {
+    bool has_created_table = weir_table_option(weir_client_table(client), WEIR_MARK_ABSENT) != NULL;
+    if (undeclared == NULL || !weir_repair_marks_undos(ctx->graph, ctx->uid) || has_created_table) {
         return (struct weir_partial_upserts){0};
     }
     weir_client_warn(client, WEIR_WARN_PARTIAL_UPSERT,

@@ -3,7 +3,8 @@
 #include <strings.h>
 
 enum {
-    AS_HEADER = 32,
+    AS_HEADER = 128,
+    IN_PARAMETER = WEIR_NAME_IN_PARAMETER,
     IN_CODE = 64,
     IN_URL = WEIR_NAME_IN_URL,
     IN_TEXT = WEIR_NAME_IN_TEXT,

@@ -10,6 +10,7 @@ enum weir_secret_handling {
     WEIR_NAME_REFUSED = 4,  /* the stored catalog refuses the value unless it has a reference */
     WEIR_NAME_IN_URL = 8,   /* as a URL's parameter, it is suspected to be a secret */
     WEIR_NAME_IN_TEXT = 16, /* it names a secret even within free text */
+    WEIR_NAME_IN_PARAMETER = 32, /* as a job parameter, it is suspected to be a secret */
 };
 
 /* An option for an HTTP header is HIDDEN unless the header is known to be harmless. */

@@ -42,10 +42,10 @@ static const char *find_any(const char *text, const char *stops)
 }
 
 /* The password of USER:PASSWORD@HOST, or the token of TOKEN@HOST. */
-static bool find_login(const char *authority, struct weir_password *out)
+static bool find_login(const char *authority, const char *stops, struct weir_password *out)
 {
     const char *last_at = NULL;
-    for (const char *at = find_any(authority, "@/?#"); *at == '@'; at = find_any(at + 1, "@/?#")) {
+    for (const char *at = find_any(authority, stops); *at == '@'; at = find_any(at + 1, stops)) {
         last_at = at;
     }
     const char *colon = last_at == NULL ? NULL : find_any(authority, ":@");
@@ -98,9 +98,31 @@ static bool next_in_url(const char *value, const char *from, struct weir_passwor
 {
     bool is_jdbc = strncasecmp(value, "jdbc:", 5) == 0 || strncmp(value, "${", 2) == 0;
     for (const char *at = find_any(from, ":?&;"); *at != '\0'; at = find_any(at + 1, ":?&;")) {
-        if (*at == ':' ? strncmp(at, "://", 3) == 0 && find_login(at + 3, out) : find_parameter(at + 1, is_jdbc, out)) {
+        if (*at == ':' ? strncmp(at, "://", 3) == 0 && find_login(at + 3, "@/?#", out) : find_parameter(at + 1, is_jdbc, out)) {
             bool is_decoded = out->suspicion != 0 && *at != ':' && is_jdbc && value[0] != '$';
             out->form = is_decoded ? WEIR_PASSWORD_URL_ENCODED : out->form;
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool find_any_parameter(const char *name, struct weir_password *out)
+{
+    size_t len = strcspn(name, "=?&;");
+    if (name[len] != '=' || name[len + 1] == '{' || !weir_secret_name_is(weir_slice(name, len), WEIR_NAME_IN_URL)) {
+        return false;
+    }
+    out->text = weir_slice(name + len + 1, (size_t)(find_any(name + len + 1, "&;") - (name + len + 1)));
+    return out->text.len > 0;
+}
+
+bool weir_password_next_in_any_url(const char *url, struct weir_password *password)
+{
+    const char *from = password->text.data == NULL ? url : (const char *)password->text.data + password->text.len;
+    for (const char *at = find_any(from, ":?&;"); *at != '\0'; at = find_any(at + 1, ":?&;")) {
+        if (*at == ':' ? strncmp(at, "://", 3) == 0 && find_login(at + 3, "@/?", password) : find_any_parameter(at + 1, password)) {
+            *password = (struct weir_password){.text = password->text, .suspicion = WEIR_SUSPECTED_IN_URL};
             return true;
         }
     }
@@ -164,13 +186,14 @@ bool weir_password_next(const char *key, const char *value, struct weir_password
             (struct weir_password){.text = weir_slice_str(value), .suspicion = is_named ? WEIR_SUSPECTED_NAME : WEIR_SUSPECTED_HEADER};
         return is_first && value[0] != '\0';
     }
-    /* A job parameter of any name may be a URL. Its function gets the text as it was written. */
-    if (strncmp(key, JOB_PARAMETER_HEAD, strlen(JOB_PARAMETER_HEAD)) != 0 || strstr(value, "://") == NULL ||
-        !next_in_url(value, from, password)) {
+    if (strncmp(key, JOB_PARAMETER_HEAD, strlen(JOB_PARAMETER_HEAD)) != 0) {
         return false;
     }
-    *password = (struct weir_password){.text = password->text, .suspicion = WEIR_SUSPECTED_IN_URL};
-    return true;
+    if (weir_secret_name_is(weir_slice_str(key), WEIR_NAME_IN_PARAMETER)) {
+        *password = (struct weir_password){.text = weir_slice_str(value), .suspicion = WEIR_SUSPECTED_IN_URL};
+        return is_first && value[0] != '\0';
+    }
+    return strstr(value, "://") != NULL && weir_password_next_in_any_url(value, password);
 }
 
 bool weir_password_is_literal(struct weir_password password)
@@ -197,7 +220,7 @@ static bool url_has_secret(struct weir_slice text)
     char url[URL_BYTES_MAX + 1] = {0};
     memcpy(url, text.data, text.len < URL_BYTES_MAX ? text.len : URL_BYTES_MAX);
     url[strcspn(url, "\n")] = '\0';
-    return next_in_url(url, url, &(struct weir_password){0});
+    return weir_password_next_in_any_url(url, &(struct weir_password){0});
 }
 
 /* A space before the equals sign counts only after a name that no column is likely to have. */

@@ -24,7 +24,7 @@ enum weir_password_form {
 enum weir_suspicion {
     WEIR_SUSPECTED_NAME = 1,   /* its name suggests a secret */
     WEIR_SUSPECTED_HEADER = 2, /* any other HTTP header */
-    WEIR_SUSPECTED_IN_URL = 4, /* further parts of URLs, from WEIR_LEVEL_0_15 on */
+    WEIR_SUSPECTED_IN_URL = 4, /* further parts of URLs and job parameters, from WEIR_LEVEL_0_15 on */
 };
 
 /* The place of a password, or of the reference that stands for it. Zero it before the first search. */
@@ -36,6 +36,9 @@ struct weir_password {
 
 /* Moves on to the next place in the value. False if there is none. */
 bool weir_password_next(const char *key, const char *value, struct weir_password *password);
+
+/* The same for a URL that no connector parses, as in a comment. Its secrets may have any character, such as a #. */
+bool weir_password_next_in_any_url(const char *url, struct weir_password *password);
 
 /* False if the place has a reference (secret.h), even one that is badly written. */
 bool weir_password_is_literal(struct weir_password password);

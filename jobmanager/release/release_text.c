@@ -92,7 +92,7 @@ static void hide_in_url(struct pass *pass, const char *start, const char *end)
         end--;
     }
     const char *url = weir_arena_strndup(pass->arena, start, (size_t)(end - start));
-    for (struct weir_password password = {0}; weir_password_next("url", url, &password);) {
+    for (struct weir_password password = {0}; weir_password_next_in_any_url(url, &password);) {
         const char *from = start + ((const char *)password.text.data - url);
         hide(pass, from, from + password.text.len);
     }

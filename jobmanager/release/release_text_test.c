@@ -22,6 +22,7 @@ static const struct example scripts[] = {
     {"'url' = 'https://me:pw@host/a?x=1&api_key=k&y=2'", "'url' = 'https://me:" H "@host/a?x=1&api_key=" H "&y=2'"},
     {"'url' = 'https://tok@host:80/a@b'", "'url' = 'https://" H "@host:80/a@b'"},
     {"set fs.oss.accessKeySecret=a b;SET x.token = 'c;d'; SET y = e; SET z.password =", "set fs.oss.accessKeySecret=" H ";SET x.token = '" H "'; SET y = e; SET z.password ="},
+    {"-- pg://me:a#b@db/x?pwd=c#d&token=e{f}g", "-- pg://me:" H "@db/x?pwd=" H "&token=" H},
     {"'password' = 'never closed", "'password' = '" H},
     {"'password' = '${file:/run/pw}', 'scan.header.Authorization' = 'Bearer ${env:T}'", NULL},
     {"'url' = 'amqp://me:${file:/run/pw}@host?token=${env:T}&key={{id}}'", NULL},

@@ -12,7 +12,8 @@ CANARY = "zq7planted"
 CERTAIN = [{"login": "me:{}@"}, {"query": "?password={}"}, {"header": "Authorization"}, {"header": "Cookie"}, {"header": "Private-Token"},
            {"setting": "'pipeline.global-job-parameters.db.password' = '{}'"}]
 SUSPECTED = [{"login": "{}@"}, *({"query": f"?a=1&{name}={{}}"} for name in ("access_key", "api_key", "token", "sig", "X-Amz-Signature")),
-             {"header": "X-Shop-Key"}, {"setting": "'pipeline.global-job-parameters.db' = 'postgres://me:{}@db/shop'"}]
+             {"header": "X-Shop-Key"}, {"setting": "'pipeline.global-job-parameters.db' = 'postgres://me:a#{}@db/shop'"},
+             {"setting": "'pipeline.global-job-parameters.aws_secret_access_key' = '{}'"}]
 ANY_HEADER = {"header": "X-Tenant"}
 SCRIPT = """-- was: https://host/?access_key={secret}
     SET 'pipeline.name' = '{name}'; SET 'execution.checkpointing.interval' = '200 ms'; {setting}

@@ -13,6 +13,7 @@
 
 struct weir_call_use {
     const char *column; /* NULL: a filter uses the call, as in HAVING */
+    uint64_t output;    /* the kin of the column's operator; 0 if only one graph has it, as after a rename */
     uint64_t context;   /* a hash of the expression around the call */
 };
 
@@ -21,16 +22,19 @@ struct weir_call_uses {
     uint32_t count;
 };
 
-/* Returns an item for each call. It traces the graph once per call. */
-const struct weir_call_uses *weir_call_uses_find(const struct weir_flow_node *aggregate, struct weir_arena *arena);
+/* Returns an item for each call. `other` is a node of the graph to compare with. It traces the graph once per call. */
+struct weir_call_uses *weir_call_uses_find(const struct weir_flow_node *aggregate, const struct weir_flow_node *other, struct weir_arena *arena);
+
+/* Removes the uses that the call's successor still has, because no other call can take those places. */
+void weir_call_uses_remove(struct weir_call_uses *saved, struct weir_call_uses continued);
 
 /* The name of a column that depends on both calls, or NULL. */
 const char *weir_call_uses_shared_column(struct weir_call_uses saved, struct weir_call_uses now);
 
 bool weir_call_uses_share_filter(struct weir_call_uses saved, struct weir_call_uses now);
 
-/* True if the new call has exactly the saved one's place in all columns that they share. Calls that
- * share no column must have the same place in a filter. */
+/* True if the new call has exactly the saved one's place in all columns that they share, of which one
+ * belongs to an output of both graphs. A call that feeds no column must have the same place in a filter. */
 bool weir_call_uses_agree(struct weir_call_uses saved, struct weir_call_uses now);
 
 #endif

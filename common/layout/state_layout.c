@@ -34,7 +34,7 @@ struct comparison {
     struct weir_arena *arena;
     struct weir_buf notes;
     uint32_t *calls;
-    const struct weir_call_uses *saved_uses, *uses; /* by call; NULL until they are needed */
+    struct weir_call_uses *saved_uses, *uses; /* by call; NULL until they are needed */
     const char *restarts;
 };
 
@@ -366,9 +366,12 @@ static bool follows_columns(const struct comparison *comparison)
 
 static void find_uses(struct comparison *comparison)
 {
-    if (comparison->uses == NULL) {
-        comparison->saved_uses = weir_call_uses_find(comparison->saved, comparison->arena);
-        comparison->uses = weir_call_uses_find(comparison->node, comparison->arena);
+    comparison->saved_uses = weir_call_uses_find(comparison->saved, comparison->node, comparison->arena);
+    comparison->uses = weir_call_uses_find(comparison->node, comparison->saved, comparison->arena);
+    for (uint32_t i = 0; i < comparison->node->op->u.agg.ncalls; i++) {
+        if (comparison->calls[i] != WEIR_NO_CALL) {
+            weir_call_uses_remove(&comparison->saved_uses[comparison->calls[i]], comparison->uses[i]);
+        }
     }
 }
 
@@ -498,19 +501,29 @@ static const char *compare_call(struct comparison *comparison, uint32_t number)
                          argument_type(call), keeps_values || !is_widest);
 }
 
+static bool pair_call(struct comparison *comparison, struct saved_call *saved_calls, uint32_t number, uint32_t saved)
+{
+    comparison->calls[number] = saved;
+    if (saved != WEIR_NO_CALL) {
+        saved_calls[saved].is_taken = true;
+    }
+    return saved != WEIR_NO_CALL;
+}
+
+/* Pairs calls by meaning, and the rest by their places. */
 static void pair_calls(struct comparison *comparison, struct saved_call *saved_calls)
 {
-    for (int by_place = 0; by_place <= (int)follows_columns(comparison); by_place++) {
-        for (uint32_t i = 0; i < comparison->node->op->u.agg.ncalls; i++) {
-            if (by_place && comparison->calls[i] != WEIR_NO_CALL) {
-                continue;
-            }
-            comparison->calls[i] = (by_place ? find_edited_call : find_call)(comparison, saved_calls, i);
-            if (comparison->calls[i] == WEIR_NO_CALL) {
-                find_uses(comparison);
-            } else {
-                saved_calls[comparison->calls[i]].is_taken = true;
-            }
+    uint32_t ncalls = comparison->node->op->u.agg.ncalls;
+    bool are_all_paired = true;
+    for (uint32_t i = 0; i < ncalls; i++) {
+        are_all_paired &= pair_call(comparison, saved_calls, i, find_call(comparison, saved_calls, i));
+    }
+    if (!are_all_paired) {
+        find_uses(comparison);
+    }
+    for (uint32_t i = 0; follows_columns(comparison) && i < ncalls; i++) {
+        if (comparison->calls[i] == WEIR_NO_CALL) {
+            pair_call(comparison, saved_calls, i, find_edited_call(comparison, saved_calls, i));
         }
     }
 }

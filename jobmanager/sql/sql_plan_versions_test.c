@@ -13,6 +13,9 @@
 #define LOOKED_UP(results) "SELECT t.k, " results " FROM t JOIN l FOR SYSTEM_TIME AS OF t.now ON t.a = l.id GROUP BY t.k"
 #define TWO(first, second) "EXECUTE STATEMENT SET BEGIN " first "; " second "; END"
 #define COUNT_INTO(sink, filter) "INSERT INTO " sink " SELECT k, COUNT(*) FROM t WHERE " filter " GROUP BY k"
+#define TOTALS(results) \
+    "CREATE TABLE one (total BIGINT) WITH ('connector' = 'print'); CREATE TABLE two LIKE one; CREATE VIEW v AS " GROUPS(results) ";"
+#define X_INTO_ONE "INSERT INTO one SELECT x FROM v"
 #define COMPUTED(columns) \
     "CREATE TABLE c (k INT, a INT, ms BIGINT, " columns ") WITH ('connector' = 'filesystem', 'path' = '/c', 'format' = 'json');"
 #define DAYS_IN(zone, time) \
@@ -43,7 +46,12 @@ static const struct {
     {OF_SUMS("MAX(x) m", ""), OF_SUMS("MAX(COALESCE(x, 0)) m", ""), "kll", "cannot be added over rows that are updated"},
     {GROUPS("SUM(a) x"), GROUPS("SUM(b) X"), "kc", "keeps the accumulator"},
     {GROUPS("PERCENTILE(a, 0.5) x"), GROUPS("PERCENTILE(ABS(a), 0.5) x"), "kc", "keeps the accumulator"},
+    {TOTALS("SUM(a) x") X_INTO_ONE, TOTALS("SUM(a) x, SUM(b) y") TWO(X_INTO_ONE, "INSERT INTO two SELECT y FROM v"), "kc", "is added"},
+    {TOTALS("SUM(a) x") X_INTO_ONE, TOTALS("SUM(a) x, MAX(b) y") TWO(X_INTO_ONE, "INSERT INTO two SELECT y FROM v"), "kc", "is added"},
+    {TOTALS("SUM(a) x") "SELECT x FROM v", TOTALS("SUM(a) x, SUM(b) y") "SELECT x FROM v UNION ALL SELECT y FROM v", "kc", "is added"},
     /* LAYOUT-7 */
+    {TOTALS("SUM(a) x") X_INTO_ONE, TOTALS("SUM(b) x") "INSERT INTO two SELECT x FROM v", "kl", "`total` restarts"},
+    {GROUPS("SUM(a) x") " HAVING SUM(a) > 5", GROUPS("SUM(b) y") " HAVING SUM(b) > 5", "kl", "a filter's aggregate restarts"},
     {GROUPS("PERCENTILE(a, 0.5) x"), GROUPS("PERCENTILE(a, 0.9) x"), "kl", "`x` restarts"},
     {GROUPS("PERCENTILE(a, ARRAY[0.5]) x"), GROUPS("PERCENTILE(a, ARRAY[0.1, 0.5]) x"), "kl", "`x` restarts"},
     {GROUPS("LISTAGG(BIN(a), ';') x"), GROUPS("LISTAGG(BIN(a), '|') x"), "kl", "`x` restarts"},

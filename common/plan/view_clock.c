@@ -14,7 +14,7 @@ static bool reads_clock(const struct weir_expr *expr)
     for (uint32_t i = 0; !reads && i < expr->nargs; i++) {
         reads = reads_clock(expr->args[i]);
     }
-    return reads;
+    return reads || reads_clock(expr->filter);
 }
 
 /* A column that is only PROCTIME() is meant to be the time of arrival. */
@@ -41,6 +41,10 @@ static bool source_reads_clock(const struct weir_table_spec *table)
 static bool op_reads_clock(const struct weir_opspec *op, struct weir_arena *arena)
 {
     bool reads = op->tag == WEIR_OP_CALC ? calc_reads_clock(op) : op->tag == WEIR_OP_SOURCE && source_reads_clock(op->u.io.table);
+    bool is_aggregate = op->tag == WEIR_OP_GROUP_AGG || op->tag == WEIR_OP_WINDOW_AGG || op->tag == WEIR_OP_SESSION_AGG;
+    for (uint32_t i = 0; is_aggregate && i < op->u.agg.ncalls; i++) {
+        reads |= reads_clock(op->u.agg.calls[i].expr);
+    }
     struct weir_spec_members members = {.arena = arena};
     weir_members_write(&members, op, weir_op_class(op->tag)->members);
     for (size_t i = 0; i < members.exprs.count; i++) {

@@ -97,6 +97,9 @@ class OverAFile(Changing):
         self.assertIn(warning, self.weir("run", "-d", self.script("SELECT k FROM payments WHERE ts > NOW() - INTERVAL '1' HOUR")))
         self.assertNotIn(warning, run(self.cluster, """USE CATALOG cluster; CREATE MATERIALIZED VIEW plain AS SELECT COUNT(*) AS n
             FROM (SELECT PROCTIME() AS pt FROM payments) GROUP BY TUMBLE(pt, INTERVAL '1' HOUR)"""))
+        for name, call_text in (("recent", "COUNT(*) FILTER (WHERE ts > NOW())"), ("age", "MAX(TIMESTAMPDIFF(DAY, ts, NOW()))")):
+            statement = f"CREATE MATERIALIZED VIEW {name} AS SELECT {call_text} AS n FROM payments"
+            self.assertIn(warning, self.weir("sql", "-e", "USE CATALOG cluster;" + statement))
         self.await_rows()
         self.assertIn(warning, self.cluster.get("/views/totals")["warnings"][0])
         self.assertIn("view-reads-clock", str(self.cluster.get("/jobs/totals")))

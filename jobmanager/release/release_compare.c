@@ -1,5 +1,6 @@
 #include "jobmanager/release/release_compare.h"
 
+#include "common/base/secret_scan.h"
 #include "common/base/source_map.h"
 #include "common/plan/python_behavior.h"
 #include "common/plan/spec_call.h"
@@ -33,11 +34,14 @@ static const struct weir_table_spec *table_of(const struct weir_opspec *op)
     return op->tag == WEIR_OP_SOURCE || op->tag == WEIR_OP_SINK ? op->u.io.table : weir_call_table(op);
 }
 
-static bool has_table(const struct weir_meta_secrets *secrets, const struct weir_jobgraph *graph, const struct weir_table_spec *table)
+typedef bool table_test_fn(const struct weir_meta_secrets *secrets, const struct weir_table_spec *older, const struct weir_table_spec *table);
+
+static bool has_table(const struct weir_meta_secrets *secrets, const struct weir_jobgraph *graph, const struct weir_table_spec *table,
+                      table_test_fn *matches)
 {
     for (uint32_t v = 0; v < graph->nvertices; v++) {
         for (uint32_t i = 0; i < graph->vertices[v].nops; i++) {
-            if (tables_equal(secrets, table_of(graph->vertices[v].ops[i]), table)) {
+            if (matches(secrets, table_of(graph->vertices[v].ops[i]), table)) {
                 return true;
             }
         }
@@ -62,7 +66,7 @@ static bool hidden_values_equal(const struct weir_meta_secrets *secrets, const s
     for (uint32_t v = 0; v < next->nvertices; v++) {
         for (uint32_t i = 0; i < next->vertices[v].nops; i++) {
             const struct weir_table_spec *table = table_of(next->vertices[v].ops[i]);
-            if (table != NULL ? !has_table(secrets, running, table) : has_url_in_expression(next->vertices[v].ops[i])) {
+            if (table != NULL ? !has_table(secrets, running, table, tables_equal) : has_url_in_expression(next->vertices[v].ops[i])) {
                 return false;
             }
         }
@@ -98,4 +102,39 @@ bool weir_release_is_unchanged(const struct weir_meta_secrets *secrets, struct w
     weir_buf_fini(&next_text);
     return next.text[0] != '\0' && is_same_text &&
            (strstr(running.text, WEIR_RELEASE_HIDDEN) == NULL || hidden_values_equal(secrets, running.graph, next.graph));
+}
+
+/* True if the option has a stored value that may select data, such as `?model_key=` or a header X-Tenant. */
+static bool is_ambiguous(const struct weir_option *option)
+{
+    for (struct weir_password password = {0}; weir_password_next(option->key, option->value, &password);) {
+        if ((password.suspicion & ~(unsigned)WEIR_SUSPECTED_NAME) != 0 && !weir_password_is_literal(password)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool ambiguous_options_equal(const struct weir_meta_secrets *secrets, const struct weir_table_spec *older, const struct weir_table_spec *table)
+{
+    for (const struct weir_option *option = table->options; option < table->options + table->noptions; option++) {
+        const char *value = older != NULL ? weir_table_option(older, option->key) : NULL;
+        if (is_ambiguous(option) && (value == NULL || !weir_meta_secrets_texts_equal(secrets, value, option->value, NULL))) {
+            return false;
+        }
+    }
+    return true;
+}
+
+bool weir_release_keeps_ambiguous_values(const struct weir_meta_secrets *secrets, const struct weir_jobgraph *running, const struct weir_jobgraph *next)
+{
+    for (uint32_t v = 0; v < next->nvertices; v++) {
+        for (uint32_t i = 0; i < next->vertices[v].nops; i++) {
+            const struct weir_table_spec *table = table_of(next->vertices[v].ops[i]);
+            if (table != NULL && !has_table(secrets, running, table, ambiguous_options_equal)) {
+                return false;
+            }
+        }
+    }
+    return true;
 }

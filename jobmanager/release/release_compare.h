@@ -14,4 +14,8 @@ struct weir_release_version {
 bool weir_release_is_unchanged(const struct weir_meta_secrets *secrets, struct weir_release_version running,
                                struct weir_release_version next);
 
+/* Comparisons of state ignore stored passwords. This compares those that may be ordinary values. */
+bool weir_release_keeps_ambiguous_values(const struct weir_meta_secrets *secrets, const struct weir_jobgraph *running,
+                                         const struct weir_jobgraph *next);
+
 #endif

@@ -24,9 +24,15 @@ static bool is_marked(const struct weir_jobgraph *graph, const char *job_id)
     return marked != NULL && strcmp(marked, job_id) == 0;
 }
 
-/* The restore of a cluster sets no mark, and neither did a release before 0.15.0. */
-static bool continues_marked_job(const struct weir_meta_line *line, const struct weir_job_view *job)
+static bool computes_same_rows(const struct weir_jm *jm, const struct weir_jobgraph *earlier, const struct weir_jobgraph *graph)
 {
+    return weir_rebuild_is_needless(earlier, graph) && weir_jm_releases_keep_values(jm, earlier, graph);
+}
+
+/* The restore of a cluster sets no mark, and neither did a release before 0.15.0. */
+static bool continues_marked_job(struct weir_jm *jm, const struct weir_job_view *job)
+{
+    const struct weir_meta_line *line = weir_jm_releases_line(jm, job->id);
     const char *wanted = job->id;
     for (size_t i = line != NULL ? line->count : 0; i-- > 0;) {
         const struct weir_ha_release *release = &line->items[i].record;
@@ -38,7 +44,7 @@ static bool continues_marked_job(const struct weir_meta_line *line, const struct
         if (release->graph.len == 0 || weir_release_plan_decode(release->graph, &earlier, &ignored) != WEIR_OK) {
             return false;
         }
-        bool is_same_query = weir_rebuild_is_needless(earlier, job->graph), has_mark = is_marked(earlier, wanted);
+        bool is_same_query = computes_same_rows(jm, earlier, job->graph), has_mark = is_marked(earlier, wanted);
         weir_jobgraph_destroy(earlier);
         if (!is_same_query || has_mark) {
             return is_same_query;
@@ -50,6 +56,6 @@ static bool continues_marked_job(const struct weir_meta_line *line, const struct
 
 bool weir_view_mark_carries_over(struct weir_jm *jm, const struct weir_job_view *job, const struct weir_jobgraph *graph)
 {
-    return weir_rebuild_is_needless(job->graph, graph) &&
-           (is_marked(job->graph, job->id) || continues_marked_job(weir_jm_releases_line(jm, job->id), job));
+    return computes_same_rows(jm, job->graph, graph) &&
+           (is_marked(job->graph, job->id) || continues_marked_job(jm, job));
 }

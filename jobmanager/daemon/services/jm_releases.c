@@ -175,6 +175,11 @@ bool weir_jm_releases_runs_text(const struct weir_jm *jm, const struct weir_job_
                                                         (struct weir_release_version){release->text, job->graph}, (struct weir_release_version){text, graph});
 }
 
+bool weir_jm_releases_keep_values(const struct weir_jm *jm, const struct weir_jobgraph *running, const struct weir_jobgraph *next)
+{
+    return weir_release_keeps_ambiguous_values(weir_meta_secrets(weir_dispatcher_meta(jm->dispatcher)), running, next);
+}
+
 enum weir_rc weir_jm_releases_check_room(struct weir_jm *jm, const struct weir_job_view *old, const struct weir_jobgraph *graph,
                                          struct weir_error *err)
 {

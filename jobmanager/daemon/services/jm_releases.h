@@ -52,6 +52,9 @@ void weir_jm_releases_assign(struct weir_jm *jm, const char *job_id, const char 
 /* True if the job is known to run this text, which was planned as `graph` (release/release_compare.h). */
 bool weir_jm_releases_runs_text(const struct weir_jm *jm, const struct weir_job_view *job, const char *text, const struct weir_jobgraph *graph);
 
+/* weir_release_keeps_ambiguous_values, with the cluster's secrets. */
+bool weir_jm_releases_keep_values(const struct weir_jm *jm, const struct weir_jobgraph *running, const struct weir_jobgraph *next);
+
 /* See weir_release_parallelism_find. */
 struct weir_ha_bounds weir_jm_releases_rescaling(const struct weir_jm *jm, const struct weir_meta_line *line, uint32_t number);
 

@@ -92,6 +92,19 @@ class OverAFile(Changing):
         run(self.cluster, "USE CATALOG cluster; ALTER VIEW billable AS SELECT k, x FROM payments WHERE x > 5")
         self.assertIn("now means another query", self.weir("rescale", "totals", "-p", "2", succeeds=False))
 
+    def test_a_stored_url_parameter_that_changes_rebuilds_the_view(self) -> None:
+        def replace(key: int) -> str:
+            output = self.weir("sql", "-e", f"""USE CATALOG cluster; CREATE TEMPORARY MODEL m INPUT (k INT) OUTPUT (y INT) WITH (
+                'provider' = 'http', 'endpoint' = 'http://{self.cluster.address}/unused?model_key={key}');
+                CREATE OR REPLACE MATERIALIZED VIEW totals AS SELECT k, SUM(y) AS total
+                FROM ML_PREDICT(TABLE payments, MODEL m, DESCRIPTOR(k)) GROUP BY k""")
+            self.await_rows()
+            return output
+
+        replace(1)
+        self.assertNotIn("keeps its present query", replace(1))
+        self.assertIn("keeps its present query", replace(2))
+
     def test_a_view_that_reads_the_clock_says_so_to_every_reader(self) -> None:
         warning = "reads the clock"
         self.assertIn(warning, self.weir("run", "-d", self.script("SELECT k FROM payments WHERE ts > NOW() - INTERVAL '1' HOUR")))

@@ -21,9 +21,14 @@ mkdir -p "$out"
 rm -f "$out"/*.{js,css,html,txt,gz,inc}
 licence_name=sql-licence-$(md5sum <"$licence" | cut -c1-8).txt
 cp "$licence" "$out/$licence_name"
+# The help page needs only the strings of these tables.
+mkdir -p "$out/tables"
+for table in base/causes.def plan/warnings.def; do
+    sed -nE 's/^WEIR_[^"]*("[^"]*")[^"]*/(\1,/p; s/^ +"/"/p' "$source/../../common/$table" | tr -d '\n' | sed 's/")("/")\n("/g' >"$out/tables/${table#*/}"
+done
 common=(--bundle --minify --log-level=warning '--entry-names=[name]-[hash]' "--outdir=$out")
 esbuild "$source/look.css" "${common[@]}"
-NODE_PATH=$libraries esbuild "$source/app.ts" "${common[@]}" --format=esm --target=es2022 --splitting '--chunk-names=[name]-[hash]' \
+NODE_PATH=$libraries:$out esbuild "$source/app.ts" "${common[@]}" --format=esm --target=es2022 --splitting '--chunk-names=[name]-[hash]' \
     --loader:.css=text --loader:.def=text "--define:RELEASE=$release" "--define:EDITOR_LICENCE=\"console/$licence_name\""
 sed "s/@LOOK@/$(basename "$out"/look-*.css)/; s/@APP@/$(basename "$out"/app-*.js)/; s/@SHARED@/$(basename "$out"/chunk-*.js)/" \
     "$source/index.html" >"$out/index.html"

@@ -1,8 +1,8 @@
 // Explains one code of a warning or a failure. The texts come from the tables that also generate the
 // manual's page, so they match this release and need no internet access.
 
-import causes from "../../../common/base/causes.def";
-import warnings from "../../../common/plan/warnings.def";
+import causes from "tables/causes.def";
+import warnings from "tables/warnings.def";
 import { headline, name, panel } from "../parts/basic";
 import type { Page } from "../route";
 import { HELP as T } from "../text/pages";
@@ -10,8 +10,8 @@ import { type Child, h } from "../view";
 
 const STRING = /"(?:[^"\\]|\\.)*"/g, ADJACENT_STRINGS = new RegExp(`(?:${STRING.source}\\s*)+`, "g");
 
-// The string arguments of each row: its code, its meaning and its remedy.
-const rowsOf = (table: string): string[][] => table.match(/^WEIR_\w+\(.*?"\)$/gms)!.map(row =>
+// bundle.sh leaves a line for each row, with its code, its meaning and its remedy.
+const rowsOf = (table: string): string[][] => table.match(/.+/g)!.map(row =>
   row.match(ADJACENT_STRINGS)!.map(strings => strings.match(STRING)!.map(part => JSON.parse(part)).join("")));
 
 const paragraph = (text: string): Child => h("p.pad", null, text.split("`").map((part, i) => i % 2 ? h("code", null, part) : part));

@@ -319,6 +319,27 @@ START_TEST(a_line_of_large_releases_keeps_fewer)
 }
 END_TEST
 
+/* RELEASE-6 */
+START_TEST(the_newest_pruned_jobs_survive_a_snapshot)
+{
+    struct world world = begin(WEIR_LEVEL_0_15);
+    ck_assert(open_release(&world, 2, "old", "new", WEIR_RELEASE_BY_STOP));
+    ck_assert(apply(&world, weir_release_step_failing(release_of(&world, "new"), "no")));
+    for (uint32_t i = 0; i <= WEIR_META_PRUNED_MAX; i++) {
+        char name[16];
+        (void)snprintf(name, sizeof(name), "job-%u", i);
+        const struct weir_ha_release joining = {.status = WEIR_RELEASE_ASSIGN, .job_id = "old", .project = "shop"};
+        ck_assert(apply(&world, (struct weir_ha_record){.kind = WEIR_HA_RELEASE, .job_id = "old", .u.release = joining}));
+        const struct weir_ha_release pruning = {.status = WEIR_RELEASE_ASSIGN, .job_id = "old", .project = "", .name = name, .stop_dir = "/s"};
+        ck_assert(apply(&world, (struct weir_ha_record){.kind = WEIR_HA_RELEASE, .job_id = "old", .u.release = pruning}));
+    }
+    change_leader(&world);
+    ck_assert_ptr_null(weir_meta_releases_pruned(weir_meta_releases(world.meta), "job-0"));
+    ck_assert_str_eq(weir_meta_releases_pruned(weir_meta_releases(world.meta), "job-1")->savepoint, "/s");
+    weir_meta_destroy(world.meta);
+}
+END_TEST
+
 enum after_copy { ENDS_WELL, CHECKPOINTS_AGAIN, CANNOT_DRAIN, AFTER_COPY_COUNT };
 
 START_TEST(the_copy_of_a_checkpoint_counts_only_if_it_is_the_last_and_was_drained)
@@ -358,6 +379,7 @@ Suite *release_step_suite(void)
     tcase_add_test(tcase, a_line_keeps_its_current_release_and_ends_with_its_last_job);
     tcase_add_test(tcase, a_release_whose_old_job_is_forgotten_fails_and_leaves_nothing);
     tcase_add_test(tcase, a_line_of_large_releases_keeps_fewer);
+    tcase_add_test(tcase, the_newest_pruned_jobs_survive_a_snapshot);
     suite_add_tcase(suite, tcase);
     return suite;
 }

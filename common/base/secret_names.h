@@ -5,11 +5,11 @@
 #include "common/base/slice.h"
 
 enum weir_secret_handling {
-    WEIR_NAME_HIDDEN = 1,   /* the value is left out of kept texts and messages */
-    WEIR_NAME_STORED = 2,   /* the value is a password, which the cluster stores and replaces by a reference */
-    WEIR_NAME_REFUSED = 4,  /* the stored catalog refuses the value unless it has a reference */
-    WEIR_NAME_IN_URL = 8,   /* as a URL's parameter, it is suspected to be a secret */
-    WEIR_NAME_IN_TEXT = 16, /* it names a secret even within free text */
+    WEIR_NAME_HIDDEN = 1,        /* the value is left out of kept texts and messages */
+    WEIR_NAME_STORED = 2,        /* the value is a password, which the cluster stores and replaces by a reference */
+    WEIR_NAME_REFUSED = 4,       /* the stored catalog refuses the value unless it has a reference */
+    WEIR_NAME_IN_URL = 8,        /* as a URL's parameter, it is suspected to be a secret */
+    WEIR_NAME_IN_TEXT = 16,      /* it names a secret even within free text */
     WEIR_NAME_IN_PARAMETER = 32, /* as a job parameter, it is suspected to be a secret */
 };
 

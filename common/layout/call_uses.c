@@ -46,7 +46,8 @@ static void put_differences(const struct weir_flow_node *plain, const struct wei
         for (uint32_t i = 0; schema != NULL && i < weir_schema_count(schema); i++) {
             uint64_t context = marked->inputs[input][i] - plain->inputs[input][i];
             if (context != 0) {
-                const struct weir_call_use use = {weir_schema_field(schema, i)->name, flow_has_kin(other, plain->kin) ? plain->kin : 0, context};
+                const struct weir_call_use use = {weir_schema_field(schema, i)->name, flow_has_kin(other, plain->kin) ? plain->kin : 0,
+                                                  context};
                 weir_buf_put(uses, &use, sizeof(use));
             }
         }
@@ -57,7 +58,8 @@ static void put_differences(const struct weir_flow_node *plain, const struct wei
     }
 }
 
-struct weir_call_uses *weir_call_uses_find(const struct weir_flow_node *aggregate, const struct weir_flow_node *other, struct weir_arena *arena)
+struct weir_call_uses *weir_call_uses_find(const struct weir_flow_node *aggregate, const struct weir_flow_node *other,
+                                           struct weir_arena *arena)
 {
     weir_assert(weir_flow_is_aggregate(aggregate->op));
     uint32_t ncalls = aggregate->op->u.agg.ncalls;

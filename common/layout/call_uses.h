@@ -23,7 +23,8 @@ struct weir_call_uses {
 };
 
 /* Returns an item for each call. `other` is a node of the graph to compare with. It traces the graph once per call. */
-struct weir_call_uses *weir_call_uses_find(const struct weir_flow_node *aggregate, const struct weir_flow_node *other, struct weir_arena *arena);
+struct weir_call_uses *weir_call_uses_find(const struct weir_flow_node *aggregate, const struct weir_flow_node *other,
+                                           struct weir_arena *arena);
 
 /* Removes the uses that the call's successor still has, because no other call can take those places. */
 void weir_call_uses_remove(struct weir_call_uses *saved, struct weir_call_uses continued);

@@ -34,7 +34,8 @@ static const struct weir_table_spec *table_of(const struct weir_opspec *op)
     return op->tag == WEIR_OP_SOURCE || op->tag == WEIR_OP_SINK ? op->u.io.table : weir_call_table(op);
 }
 
-typedef bool table_test_fn(const struct weir_meta_secrets *secrets, const struct weir_table_spec *older, const struct weir_table_spec *table);
+typedef bool table_test_fn(const struct weir_meta_secrets *secrets, const struct weir_table_spec *older,
+                           const struct weir_table_spec *table);
 
 static bool has_table(const struct weir_meta_secrets *secrets, const struct weir_jobgraph *graph, const struct weir_table_spec *table,
                       table_test_fn *matches)
@@ -115,7 +116,8 @@ static bool is_ambiguous(const struct weir_option *option)
     return false;
 }
 
-static bool ambiguous_options_equal(const struct weir_meta_secrets *secrets, const struct weir_table_spec *older, const struct weir_table_spec *table)
+static bool ambiguous_options_equal(const struct weir_meta_secrets *secrets, const struct weir_table_spec *older,
+                                    const struct weir_table_spec *table)
 {
     for (const struct weir_option *option = table->options; option < table->options + table->noptions; option++) {
         const char *value = older != NULL ? weir_table_option(older, option->key) : NULL;
@@ -126,7 +128,8 @@ static bool ambiguous_options_equal(const struct weir_meta_secrets *secrets, con
     return true;
 }
 
-bool weir_release_keeps_ambiguous_values(const struct weir_meta_secrets *secrets, const struct weir_jobgraph *running, const struct weir_jobgraph *next)
+bool weir_release_keeps_ambiguous_values(const struct weir_meta_secrets *secrets, const struct weir_jobgraph *running,
+                                         const struct weir_jobgraph *next)
 {
     for (uint32_t v = 0; v < next->nvertices; v++) {
         for (uint32_t i = 0; i < next->vertices[v].nops; i++) {

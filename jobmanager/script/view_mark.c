@@ -56,6 +56,5 @@ static bool continues_marked_job(struct weir_jm *jm, const struct weir_job_view 
 
 bool weir_view_mark_carries_over(struct weir_jm *jm, const struct weir_job_view *job, const struct weir_jobgraph *graph)
 {
-    return computes_same_rows(jm, job->graph, graph) &&
-           (is_marked(job->graph, job->id) || continues_marked_job(jm, job));
+    return computes_same_rows(jm, job->graph, graph) && (is_marked(job->graph, job->id) || continues_marked_job(jm, job));
 }

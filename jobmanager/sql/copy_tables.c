@@ -464,7 +464,8 @@ bool weir_copy_tables_may_clear_others(const struct weir_copy *copy)
 /* (COPY-2) Decides about a column that only the target has. */
 static bool writes_null(const struct weir_copy *copy, const char *table, const char *column)
 {
-    if (has_field(find_running(copy, table), column) || (has_field(find_running_sink(copy, table), column) && clears_only_own_columns(copy))) {
+    if (has_field(find_running(copy, table), column) ||
+        (has_field(find_running_sink(copy, table), column) && clears_only_own_columns(copy))) {
         return true;
     }
     if (upserts_partially(copy)) {

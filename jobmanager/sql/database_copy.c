@@ -266,8 +266,8 @@ static bool find_catalogs(struct weir_copy *copy)
 static bool has_running_shape(const struct weir_copy *copy)
 {
     const struct weir_running_copy *running = copy->session->running_copy;
-    return running != NULL && !running->is_replaced && strcmp(weir_copy_tables_shape(copy), weir_database_copy_shape(running->graph)) == 0 &&
-           !weir_copy_tables_may_clear_others(copy);
+    return running != NULL && !running->is_replaced &&
+           strcmp(weir_copy_tables_shape(copy), weir_database_copy_shape(running->graph)) == 0 && !weir_copy_tables_may_clear_others(copy);
 }
 
 struct weir_sql_result weir_database_copy_plan(struct weir_sql_session *session, const struct weir_sql_statement *statement)

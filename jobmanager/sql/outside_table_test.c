@@ -325,10 +325,12 @@ START_TEST(a_copy_is_one_job)
     ck_assert_uint_eq(weir_schema_count(orders), 2); /* (COPY-2) */
     ASSERT_HAS(result->clash, "has the table `orders` already");
     ck_assert_ptr_null(find_table(result_of(COPY "INCLUDING TABLE 'it.*'")->graph, WEIR_OP_SINK, "orders"));
-    result = result_of(ICEBERG("'catalog-type' = 'rest', 'uri' = 'http://mart'") ";CREATE DATABASE c.main AS DATABASE shop.main INCLUDING TABLE 'orders'");
+    result = result_of(
+        ICEBERG("'catalog-type' = 'rest', 'uri' = 'http://mart'") ";CREATE DATABASE c.main AS DATABASE shop.main INCLUDING TABLE 'orders'");
     ck_assert_uint_eq(weir_schema_count(find_table(result->graph, WEIR_OP_SINK, "orders")->schema), 3);
-    ck_assert_str_eq(plan->notices.items[0].message, "only the target has the column `remark` of `orders`. This target replaces whole rows, "
-                                                     "so the column becomes NULL in each row that the copy writes");
+    ck_assert_str_eq(plan->notices.items[0].message,
+                     "only the target has the column `remark` of `orders`. This target replaces whole rows, "
+                     "so the column becomes NULL in each row that the copy writes");
 }
 END_TEST
 

@@ -118,8 +118,8 @@ static bool is_refresh(struct weir_rebuild_side serving, struct weir_rebuild_sid
     return serving.has_finished && candidate.has_finished;
 }
 
-static enum weir_rc compare_source(const char *table, struct weir_rebuild_side serving, uint32_t old_vertex, struct weir_rebuild_side candidate,
-                                   uint32_t new_vertex, struct weir_error *err)
+static enum weir_rc compare_source(const char *table, struct weir_rebuild_side serving, uint32_t old_vertex,
+                                   struct weir_rebuild_side candidate, uint32_t new_vertex, struct weir_error *err)
 {
     const struct weir_books *old = serving.books, *new = candidate.books;
     struct weir_hmap *unmatched = weir_hmap_create(0);
@@ -142,7 +142,9 @@ static enum weir_rc compare_source(const char *table, struct weir_rebuild_side s
     }
     are_alike &= weir_hmap_count(unmatched) == 0 || candidate.has_finished;
     weir_hmap_destroy(unmatched);
-    return are_alike || is_refresh(serving, candidate) ? rc : weir_error_set(err, WEIR_UNSUPPORTED, "the two jobs read different splits of `%s`", table);
+    return are_alike || is_refresh(serving, candidate)
+               ? rc
+               : weir_error_set(err, WEIR_UNSUPPORTED, "the two jobs read different splits of `%s`", table);
 }
 
 enum weir_rc weir_rebuild_compare(struct weir_rebuild_side serving, struct weir_rebuild_side candidate, struct weir_error *err)
@@ -155,7 +157,8 @@ enum weir_rc weir_rebuild_compare(struct weir_rebuild_side serving, struct weir_
         bool is_shared = false;
         for (uint32_t old = 0; old < serving.graph->nvertices; old++) {
             const struct weir_table_spec *read = source_at(serving.graph, old);
-            if (!is_same_table(table, read) && !(read != NULL && is_refresh(serving, candidate) && weir_table_keeps_identity(read, table))) {
+            if (!is_same_table(table, read) &&
+                !(read != NULL && is_refresh(serving, candidate) && weir_table_keeps_identity(read, table))) {
                 continue;
             }
             is_shared = true;

@@ -44,7 +44,8 @@ END_TEST
 
 static struct weir_split_books history(uint64_t first, int64_t position, uint64_t inherited)
 {
-    return (struct weir_split_books){.key = weir_slice_str("a"), .from = -1, .to = position, .has_first = true, .first = first, .inherited = inherited};
+    return (struct weir_split_books){
+        .key = weir_slice_str("a"), .from = -1, .to = position, .has_first = true, .first = first, .inherited = inherited};
 }
 
 START_TEST(newer_records_do_not_make_up_for_lost_ones)

@@ -206,7 +206,8 @@ static void positions_on_read(void *ctx, const struct weir_jm_key_rows *answer, 
     }
     if (answer == NULL || weir_books_decode(answer->json, &books, &err) != WEIR_OK) {
         bool may_pass = answer == NULL && (failure->rc == WEIR_AGAIN || failure->rc == WEIR_TIMEOUT);
-        (void)weir_error_set(&change->obstacle, may_pass || change->phase != NEEDS_TARGET ? WEIR_AGAIN : WEIR_UNSUPPORTED, "%s", answer == NULL ? failure->text : err.text);
+        (void)weir_error_set(&change->obstacle, may_pass || change->phase != NEEDS_TARGET ? WEIR_AGAIN : WEIR_UNSUPPORTED, "%s",
+                             answer == NULL ? failure->text : err.text);
         change->due_ms = weir__jm_now(change->jm).mono_ms + RETRY_MS;
         thaw(change);
     } else if (change->phase == NEEDS_TARGET) {

@@ -27,4 +27,4 @@ $(SDK_C)/lib/pkgconfig/weir.pc: client/sdk/c/weir.pc.in common/base/version.h
 	@sed "s/@VERSION@/$$(sed -n 's/^#define WEIR_VERSION "\(.*\)"/\1/p' common/base/version.h)/" $< > $@
 
 # The linters compile these files as they do all others.
-$(addprefix $(BUILD)/,obj/client/sdk/%.o headers/client/sdk/%.ok obj/tests/integration/functions/%.o obj/tests/bench/code/%.o): CFLAGS_ALL += -Iclient/sdk/c
+$(addprefix $(BUILD)/,obj/client/sdk/%.o headers/client/sdk/%.ok obj/tests/integration/%.o obj/tests/bench/code/%.o): CFLAGS_ALL += -Iclient/sdk/c

@@ -185,7 +185,7 @@ static bool runs_earlier_script(const struct weir_apply_plan *plan, const struct
 
 /* These dry runs open no table, so an outage does not concern an unchanged job. A job that has no state
  * to take over, such as a cancelled one, has only a dry run from scratch. */
-static enum weir_rc compare_text(const struct weir_apply_plan *plan, const struct weir_apply_step *step, bool *out_is_unchanged,
+static enum weir_rc compare_text(const struct weir_apply_plan *plan, struct weir_apply_step *step, bool *out_is_unchanged,
                                  bool *out_has_state, struct weir_error *err)
 {
     json_t *request = weir_apply_release_request(plan, step), *preview = NULL;
@@ -196,6 +196,7 @@ static enum weir_rc compare_text(const struct weir_apply_plan *plan, const struc
         (void)json_object_set_new(request, "from", json_string("scratch"));
         rc = weir_remote_release_post(plan->gateway, step->job_id, request, true, &preview, err);
     }
+    step->kept_parallelism = weir_json_int(preview, "parallelism");
     *out_is_unchanged = rc == WEIR_OK && (json_is_true(json_object_get(preview, "unchanged")) || runs_earlier_script(plan, step, request));
     json_decref(request);
     json_decref(preview);
@@ -276,6 +277,10 @@ static enum weir_rc choose_action(struct weir_apply_plan *plan, struct weir_appl
     if (step->replaces_view && !step->is_reset) {
         step->action = WEIR_APPLY_SUBMIT;
         step->note = "replaces the materialized view; SHOW MATERIALIZED VIEWS shows the progress";
+        if (step->kept_parallelism > 0) {
+            (void)json_object_set_new(step->body, "parallelism", json_integer(step->kept_parallelism));
+            step->note = weir_arena_fmt(plan->arena, "%s; its parallelism stays %lld", step->note, (long long)step->kept_parallelism);
+        }
         return WEIR_OK;
     }
     enum weir_rc rc = plan_release(plan, step, err);

@@ -92,17 +92,32 @@ class OverAFile(Changing):
         run(self.cluster, "USE CATALOG cluster; ALTER VIEW billable AS SELECT k, x FROM payments WHERE x > 5")
         self.assertIn("now means another query", self.weir("rescale", "totals", "-p", "2", succeeds=False))
 
+    def test_apply_keeps_the_parallelism_of_a_rescaled_view(self) -> None:
+        folder = self.input.parent / "jobs"
+        folder.mkdir()
+        text = self.script("SELECT k, SUM(x) AS total FROM payments GROUP BY k").read_text().replace("CREATE", "CREATE OR REPLACE")
+        (folder / "totals.sql").write_text(text)
+        self.pay((1, 1))
+        self.weir("apply", folder)
+        self.await_rows((1, 1))
+        self.weir("rescale", "totals", "-p", "3")
+        self.await_rows((1, 1))
+        (folder / "totals.sql").write_text("-- a comment\n" + text)
+        self.assertIn("its parallelism stays 3", self.weir("apply", folder))
+        self.await_rows((1, 1))
+        self.assertEqual(self.cluster.get("/jobs/totals")["vertices"][-1]["parallelism"], 3)
+
     def test_a_stored_url_parameter_that_changes_rebuilds_the_view(self) -> None:
         def replace(key: int) -> str:
-            output = self.weir("sql", "-e", f"""USE CATALOG cluster; CREATE TEMPORARY MODEL m INPUT (k INT) OUTPUT (y INT) WITH (
+            return self.weir("sql", "-e", f"""USE CATALOG cluster; CREATE TEMPORARY MODEL m INPUT (k INT) OUTPUT (y INT) WITH (
                 'provider' = 'http', 'endpoint' = 'http://{self.cluster.address}/unused?model_key={key}');
                 CREATE OR REPLACE MATERIALIZED VIEW totals AS SELECT k, SUM(y) AS total
                 FROM ML_PREDICT(TABLE payments, MODEL m, DESCRIPTOR(k)) GROUP BY k""")
-            self.await_rows()
-            return output
 
         replace(1)
+        self.await_rows()
         self.assertNotIn("keeps its present query", replace(1))
+        self.await_rows()
         self.assertIn("keeps its present query", replace(2))
 
     def test_a_view_that_reads_the_clock_says_so_to_every_reader(self) -> None:
@@ -135,13 +150,13 @@ class OverKafka(Changing):
                   'properties.bootstrap.servers' = '{broker.servers}', 'scan.startup.mode' = 'earliest-offset'{options});
                 CREATE OR REPLACE MATERIALIZED VIEW totals AS SELECT {result} AS total FROM orders""")
 
-        broker.produce(topic, ['0\t{"x": 1}'] * 10)
+        broker.produce(topic, [(0, '{"x": 1}')] * 10)
         define("SUM(x)")
         self.await_rows((10,))
         self.weir("rescale", "totals", "-p", "2")
         broker.expire(topic, 0, 8)
         define("/* a comment */ SUM(x)")
-        broker.produce(topic, ['0\t{"x": 1}'])
+        broker.produce(topic, [(0, '{"x": 1}')])
         self.await_rows((11,))
         for options in ("", ", 'scan.bounded.mode' = 'latest-offset'"):
             define("SUM(COALESCE(x, 0))", options)

@@ -179,6 +179,8 @@ struct weir_callee {
     /* The operator may set these, so that an error can show the row of a SUBMIT. The function gets
      * the low bits of the row's number, and returns that row or none. */
     struct weir_user_rows (*find_submitted)(void *ctx, uint32_t number);
+    /* A hosted chain sets this. It is called if the chain's operators have not closed in time. */
+    void (*on_not_closed)(void *ctx, const struct weir_error *why);
     void *ctx;
 };
 

@@ -47,7 +47,7 @@ static enum weir_rc await(struct weir_host_link *link, int fd, short events, str
     if (fds[0].revents == 0 && fds[2].revents != 0) {
         return break_at_end(link, err);
     }
-    if (ready == 0 && link->is_closing) {
+    if ((ready == 0 || left_ms < 0) && link->is_closing) {
         (void)weir_error_set(err, WEIR_TIMEOUT, "it did not close within %" PRId64 " ms", link->timeout_ms);
         return weir_host_link_break(link, err);
     }
@@ -192,6 +192,22 @@ enum weir_rc weir_host_link_open(struct weir_host_link *link, struct weir_host_s
     }
     link->alarm.fd = link->fd;
     return say_hello(link, err);
+}
+
+enum weir_rc weir_host_link_hang_up(struct weir_host_link *link, int64_t timeout_ms, struct weir_error *err)
+{
+    (void)shutdown(link->fd, SHUT_WR);
+    link->cancel_fd = -1;
+    link->is_closing = true;
+    link->timeout_ms = timeout_ms;
+    link->deadline_ms = now_ms() + timeout_ms;
+    do {
+        link->taken_bytes = link->in.len;
+        if (await(link, link->fd, POLLIN, err) != WEIR_OK) {
+            return err->rc;
+        }
+    } while (fill(link) != WEIR_END);
+    return WEIR_OK;
 }
 
 void weir_host_link_close(struct weir_host_link *link)

@@ -32,6 +32,9 @@ struct weir_host_link {
 enum weir_rc weir_host_link_open(struct weir_host_link *link, struct weir_host_start start, const char *owner, struct weir_error *err)
     WEIR_CHECKED;
 
+/* Ends the host's input, even in the middle of a request, and discards its output until it has hung up too. */
+enum weir_rc weir_host_link_hang_up(struct weir_host_link *link, int64_t timeout_ms, struct weir_error *err) WEIR_CHECKED;
+
 /* A host whose link works gets a moment to exit by itself. */
 void weir_host_link_close(struct weir_host_link *link);
 

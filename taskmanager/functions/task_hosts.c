@@ -19,6 +19,7 @@
 enum {
     PROGRAM_TIMEOUT_MS = 600000,
     CLOSE_TIMEOUT_MS = 2000,
+    CHAIN_CLOSE_TIMEOUT_MS = 8000, /* less than a TaskManager that exits waits for its tasks */
     STACK_BYTES_MAX = 3000,
 };
 
@@ -410,13 +411,21 @@ static void explain(struct weir_callee *base, struct weir_user_rows rows, struct
     weir_host_add_row(((struct callee *)base)->call, rows, err);
 }
 
+static void report_not_closed(const struct callee *callee, const struct weir_error *why)
+{
+    weir_log(callee->hosts->spec.log, WEIR_LOG_WARN, "function_not_closed", "function", callee->call->def.name, "error", why->text, NULL);
+    if (callee->base.on_not_closed != NULL && why->rc == WEIR_TIMEOUT) {
+        callee->base.on_not_closed(callee->base.ctx, why);
+    }
+}
+
 /* The task's rows are final by now, so a failure of CLOSE is only logged. */
 static void say_close(struct callee *callee)
 {
     struct weir_host_link *link = &callee->host->link;
     int cancel_fd = link->cancel_fd;
     link->cancel_fd = -1;
-    link->timeout_ms = CLOSE_TIMEOUT_MS;
+    link->timeout_ms = callee->base.on_not_closed != NULL ? CHAIN_CLOSE_TIMEOUT_MS : CLOSE_TIMEOUT_MS;
     link->is_closing = true;
     weir_host_frame_begin(WEIR_USER_CLOSE, &link->out);
     weir_buf_put_u32(&link->out, callee->handle);
@@ -432,8 +441,18 @@ static void say_close(struct callee *callee)
     if (rc == WEIR_OK && frame == WEIR_USER_FAILED) {
         (void)take_failure(callee, NULL, payload, &err);
     } else if (rc != WEIR_OK) {
-        weir_log(callee->hosts->spec.log, WEIR_LOG_WARN, "function_not_closed", "function", callee->call->def.name, "error", err.text,
-                 NULL);
+        report_not_closed(callee, &err);
+    }
+}
+
+/* A chain cannot be sent CLOSE during a request, but it closes its operators when its input ends. */
+static void close_interrupted_chain(const struct callee *callee)
+{
+    struct weir_host_link *link = &callee->host->link;
+    struct weir_error err;
+    if ((link->broken.rc == WEIR_OK || link->broken.rc == WEIR_CANCELED) &&
+        weir_host_link_hang_up(link, CHAIN_CLOSE_TIMEOUT_MS, &err) != WEIR_OK) {
+        report_not_closed(callee, &err);
     }
 }
 
@@ -442,6 +461,8 @@ static void leave_host(struct callee *callee)
     struct host *host = callee->host;
     if (host != NULL && host->link.broken.rc == WEIR_OK && !host->is_busy) {
         say_close(callee);
+    } else if (host != NULL && callee->base.on_not_closed != NULL) {
+        close_interrupted_chain(callee);
     }
     if (host != NULL && host->code == NULL) {
         close_host(callee->hosts, host);

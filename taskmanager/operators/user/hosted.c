@@ -215,11 +215,21 @@ static uint32_t rows_to_send(const struct hosted *self)
     return fitting > least ? fitting : least;
 }
 
+static void warn_not_closed(void *ctx, const struct weir_error *why)
+{
+    const struct hosted *self = ctx;
+    char *text = weir_strfmt("rows that the program's sinks had buffered may be missing, since a task was cancelled and %s", why->text);
+    weir_task_warn(&self->op.ctx->conn, WEIR_WARN_PROGRAM_NOT_CLOSED, NULL, text);
+    weir_free(text);
+}
+
 static enum weir_rc send_command(struct hosted *self, struct weir_error *err)
 {
     if (self->callee == NULL && weir_hosts_open(self->op.ctx->conn.hosts, self->spec->call, &self->callee, err) != WEIR_OK) {
         return err->rc;
     }
+    self->callee->on_not_closed = warn_not_closed;
+    self->callee->ctx = self;
     self->open = !self->is_started ? COMMAND_START : has_new_splits(self) ? COMMAND_SPLITS : self->wanted;
     self->is_started = true;
     struct weir_user_request request = {.frame = WEIR_USER_COMMAND};

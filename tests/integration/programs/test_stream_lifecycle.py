@@ -72,6 +72,22 @@ class ProgramLifecycle(unittest.TestCase):
     def test_a_job_idles_stops_and_continues_on_flink_1(self) -> None:
         self.check_endless("1.20")
 
+    def test_a_cancelled_task_closes_its_operators_or_warns(self) -> None:
+        cluster = self.enterContext(ProgramCluster(taskmanagers=1, slots=2, options=[f"functions.writable-paths={self.folder}"]))
+        program = [*self.program("1.20", "Endless"), "--", str(self.folder)]
+        self.arrive(range(1))
+        job = cluster.must("run", "-d", *program, "busy")
+        wait_for(lambda: self.lines("busy"), "an operator is in the middle of a row", kit.PATIENCE_S)
+        cluster.must("cancel", job)
+        cluster.wait_state(job, "CANCELED")
+        self.assertEqual(self.lines("closed"), ["0"])
+
+        commits = len(self.lines("journal"))
+        job = cluster.must("run", "-d", *program, "stuck")
+        wait_for(lambda: len(self.lines("journal")) > commits, "the job runs", kit.PATIENCE_S)
+        cluster.must("rescale", job, "-p", "1")
+        wait_for(lambda: "program-not-closed" in str(cluster.get(f"/jobs/{job}")), "the warning", kit.PATIENCE_S)
+
     def test_a_bounded_job_commits_its_last_rows_on_flink_2(self) -> None:
         self.check_bounded("2.2")
 

@@ -107,8 +107,12 @@ public final class Endless {
         }
 
         @Override
-        public void processElement(StreamRecord<String> record) {
+        public void processElement(StreamRecord<String> record) throws Exception {
             buffered.add(record.getValue());
+            if (version.equals("busy")) {
+                Journal.append(folder + "busy", record.getValue());
+                Thread.sleep(CLOSE_MS);
+            }
         }
 
         @Override
@@ -121,7 +125,7 @@ public final class Endless {
             if (version.equals("new")) {
                 throw new IllegalStateException("the last batch was rejected");
             }
-            Thread.sleep(CLOSE_MS);
+            Thread.sleep(version.equals("stuck") ? Long.MAX_VALUE : CLOSE_MS);
             for (String line : buffered) {
                 Journal.append(folder + "closed", line);
             }

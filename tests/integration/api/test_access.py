@@ -375,8 +375,8 @@ class Viewers(unittest.TestCase):
             answer = cluster.ask("/sql/check", cluster.viewer, "POST", json.dumps({"text": f"USE CATALOG cluster; {text}"}))
             self.assertEqual(answer.status, 200)
             self.assertNotIn(SECRET, answer.body.decode(), text)
-        for job in ("script", "file"):
-            self.assertIn("<hidden-secret>", cluster.ask(f"/jobs/{job}/releases", cluster.viewer).json["releases"][0]["text"])
+        for job, placeholder in (("script", "<hidden-secret>"), ("file", "?token=${secret:")):
+            self.assertIn(placeholder, cluster.ask(f"/jobs/{job}/releases", cluster.viewer).json["releases"][0]["text"])
         self.assertIn("line 1: bad record", cluster.ask("/jobs/unread/exceptions", cluster.viewer).json["root-exception"])
         self.assertIn(RECORD, cluster.get("/jobs/script/rejected")["records"][0]["bytes"])
 

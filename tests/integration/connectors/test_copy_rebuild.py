@@ -18,8 +18,9 @@ ROWS = "SELECT id, price, at, code FROM {} ORDER BY id"
 
 class IntoPostgres(Migrating, PostgresCopy, unittest.TestCase):
     def pad(self) -> None:
-        self.in_target("ALTER TABLE orders ADD IF NOT EXISTS pad text, ALTER pad SET STORAGE EXTERNAL; UPDATE orders SET pad = repeat('x', (260 << 20) / "
-                       "(SELECT count(*)::int FROM orders)); UPDATE orders SET pad = NULL")
+        """A dropped column keeps its space. One that stayed would be the user's data, which prevents a rebuild."""
+        self.in_target("ALTER TABLE orders ADD pad text, ALTER pad SET STORAGE EXTERNAL; UPDATE orders SET pad = repeat('x', (260 << 20) / "
+                       "(SELECT count(*)::int FROM orders)); ALTER TABLE orders DROP pad")
 
     def start_copy(self, condition: str = "", additions: str = "") -> None:
         self.sql(ORDERS + OTHER)
@@ -49,7 +50,8 @@ class IntoPostgres(Migrating, PostgresCopy, unittest.TestCase):
                            COMMENT ON TABLE orders IS 'it''s ours'""")
         definition = """SELECT relowner::regrole, reloptions, relreplident, obj_description(oid, 'pg_class') FROM pg_class WHERE oid = 'orders'::regclass;
                         SELECT unnest(relacl)::text FROM pg_class WHERE oid = 'orders'::regclass ORDER BY 1;
-                        SELECT attname, attacl, attgenerated, attstattarget FROM pg_attribute WHERE attrelid = 'orders'::regclass AND attnum > 0 ORDER BY attnum;
+                        SELECT attname, attacl, attgenerated, attstattarget FROM pg_attribute
+                            WHERE attrelid = 'orders'::regclass AND attnum > 0 AND NOT attisdropped ORDER BY attnum;
                         SELECT indexdef FROM pg_indexes WHERE tablename = 'orders' ORDER BY 1;
                         SELECT indexrelid::regclass FROM pg_index WHERE indrelid = 'orders'::regclass AND indisclustered;
                         SELECT conname FROM pg_constraint WHERE conrelid = 'orders'::regclass ORDER BY 1"""
@@ -113,7 +115,8 @@ class IntoPostgres(Migrating, PostgresCopy, unittest.TestCase):
         self.pad()
         self.sql(WIDEN_KEY)
         self.await_swapped("_weir_old2_orders")
-        self.await_said("DROP TABLE .*_weir_old_orders.*DROP TABLE .*_weir_old2_orders")
+        self.await_said("DROP TABLE .*_weir_old2_orders")
+        self.assertRegex(self.said(), "DROP TABLE .*_weir_old_orders")
 
     def test_a_table_with_the_shadows_name_is_left_alone(self) -> None:
         self.start_copy(additions="; CREATE TABLE _weir_new_orders (LIKE orders INCLUDING ALL); INSERT INTO _weir_new_orders (id) VALUES (77)")
@@ -278,6 +281,8 @@ class IntoMariaDb(Migrating, MariaDb, kit.Stand, unittest.TestCase):
         self.sql(f"DROP TRIGGER {mirror}.own")
         self.await_said("since this user lacks the ALTER, CREATE, DROP or INSERT privilege")
         self.sql(f"GRANT DROP ON {mirror}.* TO builder")
+        self.await_said("the job does not write its column .pad")
+        self.sql(f"SET sql_log_bin = 0; ALTER TABLE {mirror}.{name} DROP pad, ALGORITHM = INSTANT")
         self.until(lambda: self.sql(f"SHOW TABLES FROM {mirror} LIKE '_weir_old_orders_with%'"), "the tables are swapped")
         self.sql(f"DELETE FROM {name} WHERE id = 3")
         self.await_said("DROP TABLE .*_old_orders_with")

@@ -219,7 +219,7 @@ class Copying(kit.Stand):
     @soak_only
     def test_a_column_that_the_target_has_lost_is_not_added_again_in_silence(self) -> None:
         self.start()
-        self.copy()
+        self.copy(more=", 'scan.verify.interval' = '0 s'")  # a repair would write to the table while it lacks a column
         self.await_copy("items")
         savepoint = self.cluster.weir("stop", self.job).stdout.strip().splitlines()[0]
         self.in_target("ALTER TABLE items DROP COLUMN word")

@@ -344,7 +344,7 @@ class IntoKafka(Interrupting, unittest.TestCase):
     def test_a_broken_release_and_the_way_back(self):
         self.start()
         self.run_job("-p", 2, self.script())
-        self.weir("release", "numbers", self.broken_script(), status=1)
+        self.assertIn("has replaced", self.weir("release", "numbers", "--skip-check", self.broken_script(), status=1))
         self.check_exact(self.weir("release", "numbers", "--back", 1))
 
 

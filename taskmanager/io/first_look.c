@@ -14,7 +14,7 @@
 
 #include <stdlib.h>
 
-enum { TABLE_MS = 1000, ALL_TABLES_MS = 2000 };
+enum { TABLE_MS = 1000, ALL_TABLES_MS = 2000, ATTEMPTS = 3 };
 
 static const struct weir_client_vtable *client_of(const struct weir_opspec *op, const struct weir_connector *connector)
 {
@@ -109,12 +109,25 @@ static enum weir_rc look_at(const struct weir_opspec *op, struct weir_fs *fs, in
     return connector->look != NULL ? connector->look(table, op->tag == WEIR_OP_SINK, fs, left_ms, err) : WEIR_OK;
 }
 
+/* The job would retry a transient error, such as S3's status 500, so a single one must not refuse its release. */
+static enum weir_rc look_with_retries(const struct weir_opspec *op, struct weir_fs *fs, int64_t deadline_ms, struct weir_error *err)
+{
+    for (uint32_t attempt = 1;; attempt++) {
+        int64_t began_ms = weir_clock_mono_ms(weir_clock_real());
+        enum weir_rc rc = look_at(op, fs, deadline_ms - began_ms, err);
+        int64_t now_ms = weir_clock_mono_ms(weir_clock_real());
+        if (rc == WEIR_OK || !weir_rc_retryable(rc) || attempt == ATTEMPTS || deadline_ms - now_ms < now_ms - began_ms + TABLE_MS) {
+            return rc;
+        }
+    }
+}
+
 enum weir_rc weir_first_look_strictly(const struct weir_jobgraph *graph, struct weir_fs *fs, int64_t patience_ms, struct weir_error *err)
 {
     int64_t deadline_ms = weir_clock_mono_ms(weir_clock_real()) + patience_ms;
     for (const struct weir_vertex *vertex = graph->vertices; vertex < graph->vertices + graph->nvertices; vertex++) {
         for (uint32_t i = 0; i < vertex->nops; i++) {
-            enum weir_rc rc = look_at(vertex->ops[i], fs, deadline_ms - weir_clock_mono_ms(weir_clock_real()), err);
+            enum weir_rc rc = look_with_retries(vertex->ops[i], fs, deadline_ms, err);
             if (rc != WEIR_OK) {
                 return rc;
             }

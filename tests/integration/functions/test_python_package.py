@@ -102,8 +102,7 @@ class PythonLibraries(unittest.TestCase):
             CREATE TABLE shown (most BIGINT, total BIGINT) WITH ('connector' = 'print');
             INSERT INTO shown SELECT MAX(rows_of_call(n)), SUM(n) FROM (
                 SELECT n, ROW_NUMBER() OVER (PARTITION BY n ORDER BY PROCTIME()) AS place FROM numbers) WHERE place = 1;""")
-        done = weir("run", "--local", "-D", f"python.executable={ENVIRONMENT}/bin/python", "-D", f"state.checkpoints.dir={folder}/checkpoints",
-                    "job.sql", folder=folder)
+        done = weir("run", "--local", "-D", f"python.executable={ENVIRONMENT}/bin/python", "job.sql", folder=folder)
         self.assertEqual(done.returncode, 0, done.stderr)
         most, total = map(int, final_rows(done.stdout)[0].split(","))
         self.assertEqual(total, sum(range(ROWS)))

@@ -30,6 +30,7 @@ common=(--bundle --minify --log-level=warning '--entry-names=[name]-[hash]' "--o
 esbuild "$source/look.css" "${common[@]}"
 NODE_PATH=$libraries:$out esbuild "$source/app.ts" "${common[@]}" --format=esm --target=es2022 --splitting '--chunk-names=[name]-[hash]' \
     --loader:.css=text --loader:.def=text "--define:RELEASE=$release" "--define:EDITOR_LICENCE=\"console/$licence_name\""
+rm -r "$out/tables"
 sed "s/@LOOK@/$(basename "$out"/look-*.css)/; s/@APP@/$(basename "$out"/app-*.js)/; s/@SHARED@/$(basename "$out"/chunk-*.js)/" \
     "$source/index.html" >"$out/index.html"
 

@@ -322,7 +322,7 @@ static void read_traits(struct reading *in, struct weir_description *description
 {
     struct weir_function_trait *traits = read_list(in, TRAITS_MAX, sizeof(*traits), &description->ntraits);
     for (uint32_t i = 0; i < description->ntraits; i++) {
-        traits[i].kind = read_choice(in, 0, WEIR_TRAIT_MEMBER, "has a trait of an unknown kind");
+        traits[i].kind = read_choice(in, 0, WEIR_TRAIT_RAW_RESULT, "has a trait of an unknown kind");
         traits[i].name = read_text(in);
         traits[i].value = weir_read_u32(in->reader);
         if (traits[i].kind == WEIR_TRAIT_DEFAULT_VALUE) {

@@ -107,7 +107,7 @@ struct weir_function_map {
     struct weir_type key, value;
 };
 
-/* What only a release needs to know of a process function. The numbers are on the wire. */
+/* What only the planner or a release needs to know of a function. The numbers are on the wire. */
 enum weir_trait_kind {
     WEIR_TRAIT_REQUIRED_COLUMN = 0, /* a NULL in the column fails the function; `value` is the number of its argument */
     WEIR_TRAIT_DEFAULT = 1,         /* a field of the state has a default; `value` is a hash of it */
@@ -116,6 +116,7 @@ enum weir_trait_kind {
     WEIR_TRAIT_VERSION = 3,       /* `value` is the version of the state, from 1 */
     WEIR_TRAIT_DEFAULT_VALUE = 4, /* `item` is a field's default; `value` is 0 if a stored NULL stands for it */
     WEIR_TRAIT_MEMBER = 5,        /* only some values are valid, as in an enum; `value` is a hash of one of them */
+    WEIR_TRAIT_RAW_RESULT = 6,    /* the result has a RAW value of Java; from WEIR_LEVEL_0_15 on */
 };
 
 struct weir_function_trait {

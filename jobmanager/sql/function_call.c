@@ -4,6 +4,7 @@
 #include "common/base/hash.h"
 #include "common/data/type_parts.h"
 #include "common/expr/bind.h"
+#include "common/expr/conversion.h"
 #include "common/expr/random_calls.h"
 #include "common/sql/sql_calls.h"
 #include "jobmanager/sql/session_private.h"
@@ -266,6 +267,9 @@ const struct weir_user_call *weir_function_call_fit(const struct weir_call_site 
             args.items[i].value = cut_as_flink(site, args.items[i].value, call->description.params[i].type, what);
         }
         args.items[i].value = weir_function_call_cast(site, args.items[i].value, call->description.params[i].type, what, pos);
+    }
+    if (call != NULL && weir_conversion_find_trait(&call->description, WEIR_TRAIT_RAW_RESULT, "") != NULL) {
+        site->session->raw_function = weir_arena_strdup(site->session->arena, function->name);
     }
     return all_bound(args) ? call : NULL;
 }

@@ -59,6 +59,7 @@ struct weir_sql_session {
     struct weir_sql_questions questions;
     struct weir_sql_definitions found, left; /* as in struct weir_sql_result */
     const struct weir_stored_catalog *catalog; /* the request's; may be NULL */
+    const char *raw_function;                  /* a function that the script calls and that returns a RAW value, or NULL */
     bool redefined; /* the script has changed, hidden or dropped a table or view */
     bool replaying; /* the statements are those of a saved session, whose views need no check */
     const struct weir_sql_preview *preview; /* NULL: the script is meant as it is written */

@@ -52,7 +52,7 @@ static enum weir_rc measure_table(struct weir_inference *inference, struct weir_
     return connector->measure(inference, out, err);
 }
 
-/* Daemons below WEIR_LEVEL_0_10 cannot read a description's traits, and those below WEIR_LEVEL_0_14 only some. */
+/* Daemons below WEIR_LEVEL_0_10 cannot read a description's traits, and those below WEIR_LEVEL_0_15 only some. */
 static enum weir_rc remove_traits(struct weir_buf *bytes, uint32_t level, struct weir_arena *arena, struct weir_error *err)
 {
     struct weir_reader reader = weir_reader(weir_buf_slice(bytes));
@@ -64,18 +64,18 @@ static enum weir_rc remove_traits(struct weir_buf *bytes, uint32_t level, struct
     uint32_t count = 0;
     for (uint32_t i = 0; i < description.ntraits; i++) {
         const struct weir_function_trait *trait = &description.traits[i];
-        if (trait->kind == WEIR_TRAIT_MEMBER || (trait->kind == WEIR_TRAIT_VERSION && trait->value > 1)) {
+        if (level < WEIR_LEVEL_0_14 && (trait->kind == WEIR_TRAIT_MEMBER || (trait->kind == WEIR_TRAIT_VERSION && trait->value > 1))) {
             return weir_error_set(err, WEIR_UNSUPPORTED,
                                   "the version or the classes of its state need level 0.14.0; complete the cluster's upgrade first");
         }
         known[count] = *trait;
-        count += trait->kind < WEIR_TRAIT_VERSION;
+        count += trait->kind < (level < WEIR_LEVEL_0_14 ? WEIR_TRAIT_VERSION : WEIR_TRAIT_RAW_RESULT);
+    }
+    if (level < WEIR_LEVEL_0_10 || (count == 0 && description.ntraits > 0)) {
+        description.flags &= ~(uint32_t)WEIR_FUNCTION_HAS_TRAITS;
     }
     description.traits = known;
     description.ntraits = count;
-    if (level < WEIR_LEVEL_0_10 || count == 0) {
-        description.flags &= ~(uint32_t)WEIR_FUNCTION_HAS_TRAITS;
-    }
     weir_buf_clear(bytes);
     weir_function_put_description(bytes, &description);
     return WEIR_OK;
@@ -91,7 +91,7 @@ static enum weir_rc describe_call(struct weir_launcher *launcher, const struct w
     if (rc == WEIR_OK) {
         rc = weir_host_describe(launcher, call, &description, err);
     }
-    if (rc == WEIR_OK && question->table.level < WEIR_LEVEL_0_14) {
+    if (rc == WEIR_OK && question->table.level < WEIR_LEVEL_0_15) {
         rc = remove_traits(&description, question->table.level, arena, err);
     }
     size_t text_bytes = (description.len + 2) / 3 * 4;

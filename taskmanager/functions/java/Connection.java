@@ -5,7 +5,7 @@ import java.util.List;
 
 /** One host in the sense of the protocol. It answers the requests of one task, one after the other. */
 final class Connection implements Runnable {
-    private static final int VERSION = 1;
+    private static final int VERSION = 2;
 
     private final Frames frames;
     private final Out answer = new Out();

@@ -8,6 +8,8 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.stream.Collectors;
 import org.apache.flink.table.types.DataType;
+import org.apache.flink.table.types.logical.LogicalTypeRoot;
+import org.apache.flink.table.types.logical.utils.LogicalTypeChecks;
 
 /**
  * Runs one call of a function for one task. There is a subclass for each kind of function. Making a
@@ -17,6 +19,8 @@ abstract class Runner {
     static final int DETERMINISTIC = 1;
     static final int MERGES = 2;
     static final int RETRACTS = 4;
+    private static final int HAS_TRAITS = 32;
+    private static final int TRAIT_RAW_RESULT = 6;
 
     /** A call stops early when its results have this size, so that they fit into a frame. */
     static final int RESULT_BYTES_MAX = 8 << 20;
@@ -67,7 +71,8 @@ abstract class Runner {
 
     final void writeDescription(Out out) {
         Description description = describe();
-        out.u8(description.kind).i32(description.flags | (binding.function.isDeterministic() ? DETERMINISTIC : 0));
+        boolean returnsRaw = LogicalTypeChecks.hasNested(binding.result.getLogicalType(), type -> type.is(LogicalTypeRoot.RAW));
+        out.u8(description.kind).i32(description.flags | (returnsRaw ? HAS_TRAITS : 0) | (binding.function.isDeterministic() ? DETERMINISTIC : 0));
         List<SqlType.Field> parameters = parameters();
         out.i32(parameters.size());
         parameters.forEach(parameter -> parameter.write(out));
@@ -83,6 +88,9 @@ abstract class Runner {
             map.value.write(out);
         }
         out.i64(description.ttlMs).text(binding.call.className());
+        if (returnsRaw) {
+            out.i32(1).u8(TRAIT_RAW_RESULT).text("").i32(0);
+        }
     }
 
     void open(TaskContext taskContext) throws Exception {

@@ -89,6 +89,12 @@ class JavaLikeFlink(unittest.TestCase):
                          {case: recorded[case] for case, rows in found.items() if rows != recorded[case]})
 
     @soak_only
+    def test_a_raw_result_is_not_silently_cast_to_a_string(self) -> None:
+        refused = self.run_in_weir("SELECT CAST(j_bits(1) AS STRING)")
+        self.assertEqual(refused.returncode, 1)
+        self.assertIn("the RAW result of j_bits cannot be cast", refused.stderr)
+        self.assertIn("gives its serialized bytes", self.run_in_weir("SELECT CAST(b AS STRING) IS NULL FROM (SELECT j_bits(1) AS b)").stderr)
+
     def test_weir_refuses_what_flink_refuses(self) -> None:
         for case, rows in json.loads(RECORDED.read_text()).items():
             if rows is None:

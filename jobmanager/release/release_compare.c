@@ -6,6 +6,8 @@
 #include "common/plan/spec_call.h"
 #include "jobmanager/release/release_text.h"
 
+#include <strings.h>
+
 static bool options_equal(const struct weir_meta_secrets *secrets, const struct weir_option *options, const struct weir_option *others,
                           uint32_t count)
 {
@@ -34,20 +36,34 @@ static const struct weir_table_spec *table_of(const struct weir_opspec *op)
     return op->tag == WEIR_OP_SOURCE || op->tag == WEIR_OP_SINK ? op->u.io.table : weir_call_table(op);
 }
 
-typedef bool table_test_fn(const struct weir_meta_secrets *secrets, const struct weir_table_spec *older,
-                           const struct weir_table_spec *table);
+/* A graph's tables in order. */
+struct table_cursor {
+    const struct weir_jobgraph *graph;
+    uint32_t vertex, op;
+};
 
-static bool has_table(const struct weir_meta_secrets *secrets, const struct weir_jobgraph *graph, const struct weir_table_spec *table,
-                      table_test_fn *matches)
+/* The next table with this name, or with any name for NULL. */
+static const struct weir_table_spec *next_table(struct table_cursor *at, const char *name)
 {
-    for (uint32_t v = 0; v < graph->nvertices; v++) {
-        for (uint32_t i = 0; i < graph->vertices[v].nops; i++) {
-            if (matches(secrets, table_of(graph->vertices[v].ops[i]), table)) {
-                return true;
+    for (; at->vertex < at->graph->nvertices; at->vertex++, at->op = 0) {
+        while (at->op < at->graph->vertices[at->vertex].nops) {
+            const struct weir_table_spec *table = table_of(at->graph->vertices[at->vertex].ops[at->op++]);
+            if (table != NULL && (name == NULL || strcmp(table->name, name) == 0)) {
+                return table;
             }
         }
     }
-    return false;
+    return NULL;
+}
+
+static bool has_table(const struct weir_meta_secrets *secrets, const struct weir_jobgraph *graph, const struct weir_table_spec *table)
+{
+    struct table_cursor at = {.graph = graph};
+    const struct weir_table_spec *found = next_table(&at, table->name);
+    while (found != NULL && !tables_equal(secrets, found, table)) {
+        found = next_table(&at, table->name);
+    }
+    return found != NULL;
 }
 
 /* A URL in an expression may have a hidden part, which is not compared. */
@@ -67,7 +83,7 @@ static bool hidden_values_equal(const struct weir_meta_secrets *secrets, const s
     for (uint32_t v = 0; v < next->nvertices; v++) {
         for (uint32_t i = 0; i < next->vertices[v].nops; i++) {
             const struct weir_table_spec *table = table_of(next->vertices[v].ops[i]);
-            if (table != NULL ? !has_table(secrets, running, table, tables_equal) : has_url_in_expression(next->vertices[v].ops[i])) {
+            if (table != NULL ? !has_table(secrets, running, table) : has_url_in_expression(next->vertices[v].ops[i])) {
                 return false;
             }
         }
@@ -105,11 +121,19 @@ bool weir_release_is_unchanged(const struct weir_meta_secrets *secrets, struct w
            (strstr(running.text, WEIR_RELEASE_HIDDEN) == NULL || hidden_values_equal(secrets, running.graph, next.graph));
 }
 
-/* True if the option has a stored value that may select data, such as `?model_key=` or a header X-Tenant. */
+static bool follows_bare_key(const char *value, struct weir_password password)
+{
+    const char *start = (const char *)password.text.data;
+    size_t len = strlen("key=");
+    return (size_t)(start - value) > len && strchr("?&;", *(start - len - 1)) != NULL && strncasecmp(start - len, "key=", len) == 0;
+}
+
+/* True if the option has a stored value that may select data, such as `?key=`, `?model_key=` or a header X-Tenant. */
 static bool is_ambiguous(const struct weir_option *option)
 {
     for (struct weir_password password = {0}; weir_password_next(option->key, option->value, &password);) {
-        if ((password.suspicion & ~(unsigned)WEIR_SUSPECTED_NAME) != 0 && !weir_password_is_literal(password)) {
+        bool may_select = (password.suspicion & ~(unsigned)WEIR_SUSPECTED_NAME) != 0 || follows_bare_key(option->value, password);
+        if (may_select && !weir_password_is_literal(password)) {
             return true;
         }
     }
@@ -128,15 +152,24 @@ static bool ambiguous_options_equal(const struct weir_meta_secrets *secrets, con
     return true;
 }
 
+/* Hints can give each use of a table other options, so the uses are compared in order. */
+static bool uses_keep_values(const struct weir_meta_secrets *secrets, struct table_cursor running, struct table_cursor next, const char *name)
+{
+    for (const struct weir_table_spec *table = next_table(&next, name); table != NULL; table = next_table(&next, name)) {
+        if (!ambiguous_options_equal(secrets, next_table(&running, name), table)) {
+            return false;
+        }
+    }
+    return true;
+}
+
 bool weir_release_keeps_ambiguous_values(const struct weir_meta_secrets *secrets, const struct weir_jobgraph *running,
                                          const struct weir_jobgraph *next)
 {
-    for (uint32_t v = 0; v < next->nvertices; v++) {
-        for (uint32_t i = 0; i < next->vertices[v].nops; i++) {
-            const struct weir_table_spec *table = table_of(next->vertices[v].ops[i]);
-            if (table != NULL && !has_table(secrets, running, table, ambiguous_options_equal)) {
-                return false;
-            }
+    struct table_cursor at = {.graph = next};
+    for (const struct weir_table_spec *table = next_table(&at, NULL); table != NULL; table = next_table(&at, NULL)) {
+        if (!uses_keep_values(secrets, (struct table_cursor){.graph = running}, (struct table_cursor){.graph = next}, table->name)) {
+            return false;
         }
     }
     return true;

@@ -29,6 +29,18 @@ static bool computes_same_rows(const struct weir_jm *jm, const struct weir_jobgr
     return weir_rebuild_is_needless(earlier, graph) && weir_jm_releases_keep_values(jm, earlier, graph);
 }
 
+/* The job whose state a release has started from. A stale savepoint belongs to an earlier release's job. */
+static const char *state_owner(const struct weir_meta_line *line, const struct weir_ha_release *release)
+{
+    for (size_t i = 0; release->start_dir[0] != '\0' && i < line->count; i++) {
+        const struct weir_ha_release *earlier = &line->items[i].record;
+        if (strcmp(earlier->stop_dir, release->start_dir) == 0 || strcmp(earlier->start_dir, release->start_dir) == 0) {
+            return earlier->old_job_id;
+        }
+    }
+    return release->old_job_id;
+}
+
 /* The restore of a cluster sets no mark, and neither did a release before 0.15.0. */
 static bool continues_marked_job(struct weir_jm *jm, const struct weir_job_view *job)
 {
@@ -49,7 +61,7 @@ static bool continues_marked_job(struct weir_jm *jm, const struct weir_job_view 
         if (!is_same_query || has_mark) {
             return is_same_query;
         }
-        wanted = release->old_job_id;
+        wanted = state_owner(line, release);
     }
     return false;
 }

@@ -107,18 +107,34 @@ class OverAFile(Changing):
         self.await_rows((1, 1))
         self.assertEqual(self.cluster.get("/jobs/totals")["vertices"][-1]["parallelism"], 3)
 
-    def test_a_stored_url_parameter_that_changes_rebuilds_the_view(self) -> None:
-        def replace(key: int) -> str:
-            return self.weir("sql", "-e", f"""USE CATALOG cluster; CREATE TEMPORARY MODEL m INPUT (k INT) OUTPUT (y INT) WITH (
-                'provider' = 'http', 'endpoint' = 'http://{self.cluster.address}/unused?model_key={key}');
-                CREATE OR REPLACE MATERIALIZED VIEW totals AS SELECT k, SUM(y) AS total
-                FROM ML_PREDICT(TABLE payments, MODEL m, DESCRIPTOR(k)) GROUP BY k""")
+    def check_swapped_values_rebuild(self, parameter: str) -> None:
+        def replace(*keys: int) -> str:
+            models = "".join(f"""CREATE TEMPORARY MODEL {name} INPUT (k INT) OUTPUT ({name} INT) WITH ('provider' = 'http',
+                'endpoint' = 'http://{self.cluster.address}/unused?{parameter}={key}');""" for name, key in zip("yz", keys, strict=True))
+            return self.weir("sql", "-e", f"""USE CATALOG cluster; {models}
+                CREATE TEMPORARY VIEW scored AS SELECT * FROM ML_PREDICT(TABLE payments, MODEL y, DESCRIPTOR(k));
+                CREATE OR REPLACE MATERIALIZED VIEW totals AS SELECT k, SUM(y - z) AS total
+                FROM ML_PREDICT(TABLE scored, MODEL z, DESCRIPTOR(k)) GROUP BY k""")
 
-        replace(1)
+        replace(1, 2)
         self.await_rows()
-        self.assertNotIn("keeps its present query", replace(1))
+        self.assertNotIn("keeps its present query", replace(1, 2))
         self.await_rows()
-        self.assertIn("keeps its present query", replace(2))
+        self.assertIn("keeps its present query", replace(2, 1))
+
+    def test_a_stored_url_parameter_that_changes_rebuilds_the_view(self) -> None:
+        self.check_swapped_values_rebuild("model_key")
+
+    def test_a_parameter_named_key_may_select_data(self) -> None:
+        self.check_swapped_values_rebuild("key")
+
+    def test_a_finished_view_says_that_it_is_computed_again(self) -> None:
+        statement = """USE CATALOG cluster; CREATE OR REPLACE MATERIALIZED VIEW totals AS
+            SELECT k FROM payments /*+ OPTIONS('source.tail' = 'false') */"""
+        self.pay((1, 1))
+        self.assertNotIn("computed again", self.weir("sql", "-e", statement))
+        self.cluster.wait_state("totals", "FINISHED")
+        self.assertIn("loses the rows of any file that is gone", self.weir("sql", "-e", statement))
 
     def test_a_view_that_reads_the_clock_says_so_to_every_reader(self) -> None:
         warning = "reads the clock"

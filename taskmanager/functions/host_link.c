@@ -133,7 +133,7 @@ enum weir_rc weir_host_link_receive(struct weir_host_link *link, bool waits, uin
         }
         enum weir_rc rc = fill(link);
         if (rc == WEIR_END) {
-            return break_at_end(link, err);
+            return link->has_hung_up ? WEIR_END : break_at_end(link, err);
         }
         if (rc == WEIR_AGAIN && !waits) {
             return weir_host_process_has_ended(link->process) && fill(link) != WEIR_OK ? break_at_end(link, err) : WEIR_AGAIN;
@@ -194,20 +194,12 @@ enum weir_rc weir_host_link_open(struct weir_host_link *link, struct weir_host_s
     return say_hello(link, err);
 }
 
-enum weir_rc weir_host_link_hang_up(struct weir_host_link *link, int64_t timeout_ms, struct weir_error *err)
+void weir_host_link_hang_up(struct weir_host_link *link)
 {
     (void)shutdown(link->fd, SHUT_WR);
-    link->cancel_fd = -1;
-    link->is_closing = true;
-    link->timeout_ms = timeout_ms;
-    link->deadline_ms = now_ms() + timeout_ms;
-    do {
-        link->taken_bytes = link->in.len;
-        if (await(link, link->fd, POLLIN, err) != WEIR_OK) {
-            return err->rc;
-        }
-    } while (fill(link) != WEIR_END);
-    return WEIR_OK;
+    link->broken.rc = WEIR_OK;
+    link->has_hung_up = true;
+    link->deadline_ms = now_ms() + link->timeout_ms;
 }
 
 void weir_host_link_close(struct weir_host_link *link)

@@ -19,6 +19,7 @@ struct weir_host_link {
     int64_t timeout_ms; /* of each later exchange */
     const char *advice; /* ends the message about a missed deadline */
     bool is_closing;    /* a missed deadline kills nothing, since other tasks may still use the process */
+    bool has_hung_up;
     int64_t deadline_ms;
     struct weir_error broken; /* rc is OK while the link works */
     struct weir_buf out;      /* the caller begins a frame here, and appends its payload */
@@ -32,8 +33,9 @@ struct weir_host_link {
 enum weir_rc weir_host_link_open(struct weir_host_link *link, struct weir_host_start start, const char *owner, struct weir_error *err)
     WEIR_CHECKED;
 
-/* Ends the host's input, even in the middle of a request, and discards its output until it has hung up too. */
-enum weir_rc weir_host_link_hang_up(struct weir_host_link *link, int64_t timeout_ms, struct weir_error *err) WEIR_CHECKED;
+/* Ends the host's input, even in the middle of a request, or after a cancellation. Its remaining frames can
+ * be received until `timeout_ms` has passed, and END follows them. */
+void weir_host_link_hang_up(struct weir_host_link *link);
 
 /* A host whose link works gets a moment to exit by itself. */
 void weir_host_link_close(struct weir_host_link *link);

@@ -19,7 +19,8 @@
 enum {
     PROGRAM_TIMEOUT_MS = 600000,
     CLOSE_TIMEOUT_MS = 2000,
-    CHAIN_CLOSE_TIMEOUT_MS = 8000, /* less than a TaskManager that exits waits for its tasks */
+    CLOSE_TIMEOUT_MIN_MS = 200,
+    TASK_CLOSE_TIMEOUT_MS = 8000, /* for all its functions; less than a TaskManager that exits waits for its tasks */
     STACK_BYTES_MAX = 3000,
 };
 
@@ -53,7 +54,7 @@ struct task_hosts {
     struct host *hosts;
     struct callee *callees;
     int64_t timeout_ms, load_timeout_ms;
-    int64_t loading_ns;
+    int64_t loading_ns, closing_ns;
     struct weir_function_meters *meters;
 
     struct weir_mutex mutex; /* guards the rest */
@@ -414,55 +415,70 @@ static void explain(struct weir_callee *base, struct weir_user_rows rows, struct
 static void report_not_closed(const struct callee *callee, const struct weir_error *why)
 {
     weir_log(callee->hosts->spec.log, WEIR_LOG_WARN, "function_not_closed", "function", callee->call->def.name, "error", why->text, NULL);
-    if (callee->base.on_not_closed != NULL && why->rc == WEIR_TIMEOUT) {
+    if (callee->base.on_not_closed != NULL) {
         callee->base.on_not_closed(callee->base.ctx, why);
     }
 }
 
-/* The task's rows are final by now, so a failure of CLOSE is only logged. */
-static void say_close(struct callee *callee)
+static enum weir_rc say_close(struct callee *callee, struct weir_error *err)
 {
     struct weir_host_link *link = &callee->host->link;
-    int cancel_fd = link->cancel_fd;
-    link->cancel_fd = -1;
-    link->timeout_ms = callee->base.on_not_closed != NULL ? CHAIN_CLOSE_TIMEOUT_MS : CLOSE_TIMEOUT_MS;
-    link->is_closing = true;
     weir_host_frame_begin(WEIR_USER_CLOSE, &link->out);
     weir_buf_put_u32(&link->out, callee->handle);
     uint32_t frame = 0;
     struct weir_slice payload = {0};
-    struct weir_error err;
-    enum weir_rc rc = exchange(link, &frame, &payload, &err);
+    enum weir_rc rc = exchange(link, &frame, &payload, err);
     while (rc == WEIR_OK && frame == WEIR_USER_COMPLETED && now_ns() / 1000000 < link->deadline_ms) {
-        rc = weir_host_link_receive(link, true, &frame, &payload, &err);
+        rc = weir_host_link_receive(link, true, &frame, &payload, err);
     }
-    link->cancel_fd = cancel_fd;
-    link->is_closing = false;
-    if (rc == WEIR_OK && frame == WEIR_USER_FAILED) {
-        (void)take_failure(callee, NULL, payload, &err);
-    } else if (rc != WEIR_OK) {
-        report_not_closed(callee, &err);
-    }
+    return rc == WEIR_OK && frame == WEIR_USER_FAILED ? take_failure(callee, NULL, payload, err) : rc;
 }
 
 /* A chain cannot be sent CLOSE during a request, but it closes its operators when its input ends. */
-static void close_interrupted_chain(const struct callee *callee)
+static enum weir_rc close_interrupted_chain(struct callee *callee, struct weir_error *err)
 {
     struct weir_host_link *link = &callee->host->link;
+    weir_host_link_hang_up(link);
+    uint32_t frame = 0;
+    struct weir_slice payload = {0};
+    enum weir_rc rc = WEIR_OK;
+    while (rc == WEIR_OK && frame != WEIR_USER_FAILED) {
+        rc = weir_host_link_receive(link, true, &frame, &payload, err);
+    }
+    if (rc == WEIR_END) {
+        (void)weir_error_set(&link->broken, WEIR_CANCELED, "its task was cancelled");
+        return WEIR_OK;
+    }
+    return rc == WEIR_OK ? take_failure(callee, NULL, payload, err) : rc;
+}
+
+/* The task's rows are final by now, so a failure is only reported. */
+static void close_in_host(struct callee *callee, enum weir_rc (*close_it)(struct callee *callee, struct weir_error *err))
+{
+    struct weir_host_link *link = &callee->host->link;
+    int cancel_fd = link->cancel_fd;
+    int64_t began_ns = now_ns(), left_ms = TASK_CLOSE_TIMEOUT_MS - callee->hosts->closing_ns / 1000000;
+    left_ms = callee->base.on_not_closed != NULL || left_ms < CLOSE_TIMEOUT_MS ? left_ms : CLOSE_TIMEOUT_MS;
+    link->timeout_ms = left_ms > CLOSE_TIMEOUT_MIN_MS ? left_ms : CLOSE_TIMEOUT_MIN_MS;
+    link->cancel_fd = -1;
+    link->is_closing = true;
     struct weir_error err;
-    if ((link->broken.rc == WEIR_OK || link->broken.rc == WEIR_CANCELED) &&
-        weir_host_link_hang_up(link, CHAIN_CLOSE_TIMEOUT_MS, &err) != WEIR_OK) {
+    if (close_it(callee, &err) != WEIR_OK) {
         report_not_closed(callee, &err);
     }
+    link->cancel_fd = cancel_fd;
+    link->is_closing = false;
+    callee->hosts->closing_ns += now_ns() - began_ns;
 }
 
 static void leave_host(struct callee *callee)
 {
     struct host *host = callee->host;
-    if (host != NULL && host->link.broken.rc == WEIR_OK && !host->is_busy) {
-        say_close(callee);
-    } else if (host != NULL && callee->base.on_not_closed != NULL) {
-        close_interrupted_chain(callee);
+    enum weir_rc broken = host != NULL ? host->link.broken.rc : WEIR_END;
+    if (broken == WEIR_OK && !host->is_busy) {
+        close_in_host(callee, say_close);
+    } else if ((broken == WEIR_OK || broken == WEIR_CANCELED) && callee->base.on_not_closed != NULL) {
+        close_in_host(callee, close_interrupted_chain);
     }
     if (host != NULL && host->code == NULL) {
         close_host(callee->hosts, host);

@@ -1,5 +1,6 @@
 """What Flink's operators may rely on from their start to their end: event time, checkpoint ids, notifications and close()."""
 
+import functools
 import os
 import unittest
 from unittest import mock
@@ -81,6 +82,15 @@ class ProgramLifecycle(unittest.TestCase):
         cluster.must("cancel", job)
         cluster.wait_state(job, "CANCELED")
         self.assertEqual(self.lines("closed"), ["0"])
+        self.assertEqual(cluster.get(f"/jobs/{job}").get("warnings", []), [])
+
+        for version, sign in (("busy-rejecting", "busy"), ("rejecting", "journal")):
+            (self.folder / sign).unlink(missing_ok=True)
+            job = cluster.must("run", "-d", *program, version)
+            wait_for(functools.partial(self.lines, sign), "the job runs", kit.PATIENCE_S)
+            cluster.must("cancel", job)
+            cluster.wait_state(job, "CANCELED")
+            self.assertRegex(str(cluster.get(f"/jobs/{job}")["warnings"]), "did not close.*the last batch was rejected")
 
         commits = len(self.lines("journal"))
         job = cluster.must("run", "-d", *program, "stuck")

@@ -5,6 +5,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.Optional;
 import org.apache.flink.types.NullFieldException;
 import org.apache.flink.util.ExceptionUtils;
 import org.apache.flink.util.InstantiationUtil;
@@ -58,8 +59,9 @@ final class ChainServer {
                 run(request);
             }
         } catch (Throwable fault) {
-            abort(fault);
-            throw Faults.<Exception>rethrow(unwrap(fault));
+            Optional<Frames.Ended> cancellation = ExceptionUtils.findThrowable(fault, Frames.Ended.class);
+            abort(cancellation.isPresent() ? null : fault);
+            throw Faults.<Exception>rethrow(cancellation.isPresent() ? cancellation.get() : unwrap(fault));
         }
         abort(null);
     }

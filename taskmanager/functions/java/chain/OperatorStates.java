@@ -57,7 +57,6 @@ final class OperatorStates {
     private long restoredCheckpoint;
     /** Flink's sinks need checkpoint ids that keep rising, but a job from a savepoint counts from 1 again. */
     private long idOffset;
-    private boolean isFromSavepoint;
     private boolean hadFinished;
     private boolean hadFirstFinished;
 
@@ -78,7 +77,6 @@ final class OperatorStates {
             throw new Refusal("its state was written by a newer release of Weir");
         }
         boolean isOfThisJob = in.text().equals(subtask.jobId());
-        isFromSavepoint = !isOfThisJob;
         long offset = in.i64();
         restoredCheckpoint = in.i64();
         idOffset = Math.max(idOffset, isOfThisJob ? offset : restoredCheckpoint);
@@ -130,11 +128,11 @@ final class OperatorStates {
         return engineCheckpoint + idOffset;
     }
 
-    /** The names of an operator's states in the savepoint that the task starts from, if any. Call it before the operator is restored. */
+    /** The names of an operator's restored states, if the job began at a savepoint. Call it before the operator is restored. */
     Set<String> savedNames(OperatorID operator) {
         Set<String> names = new TreeSet<>();
         Restored found = restored.get(operator.toHexString());
-        if (isFromSavepoint && found != null) {
+        if (idOffset > 0 && found != null) {
             names.addAll(serializers.namesBetween(operator.toHexString() + "/state/", "/key"));
             Arrays.stream(found.handles).filter(Objects::nonNull).forEach(handle -> names.addAll(handle.getStateNameToPartitionOffsets().keySet()));
         }

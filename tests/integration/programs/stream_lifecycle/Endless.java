@@ -109,7 +109,7 @@ public final class Endless {
         @Override
         public void processElement(StreamRecord<String> record) throws Exception {
             buffered.add(record.getValue());
-            if (version.equals("busy")) {
+            if (version.startsWith("busy")) {
                 Journal.append(folder + "busy", record.getValue());
                 Thread.sleep(CLOSE_MS);
             }
@@ -122,7 +122,7 @@ public final class Endless {
 
         @Override
         public void close() throws Exception {
-            if (version.equals("new")) {
+            if (version.equals("new") || version.endsWith("rejecting")) {
                 throw new IllegalStateException("the last batch was rejected");
             }
             Thread.sleep(version.equals("stuck") ? Long.MAX_VALUE : CLOSE_MS);

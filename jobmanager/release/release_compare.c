@@ -153,7 +153,8 @@ static bool ambiguous_options_equal(const struct weir_meta_secrets *secrets, con
 }
 
 /* Hints can give each use of a table other options, so the uses are compared in order. */
-static bool uses_keep_values(const struct weir_meta_secrets *secrets, struct table_cursor running, struct table_cursor next, const char *name)
+static bool uses_keep_values(const struct weir_meta_secrets *secrets, struct table_cursor running, struct table_cursor next,
+                             const char *name)
 {
     for (const struct weir_table_spec *table = next_table(&next, name); table != NULL; table = next_table(&next, name)) {
         if (!ambiguous_options_equal(secrets, next_table(&running, name), table)) {

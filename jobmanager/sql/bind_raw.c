@@ -38,7 +38,8 @@ static bool check_function_result(struct weir_sql_session *session, const struct
         return true;
     }
     if (operand->user != NULL && weir_conversion_find_trait(&operand->user->description, WEIR_TRAIT_RAW_RESULT, "") != NULL) {
-        weir_sql_problem(session->problems, cast->pos, "the RAW result of %s cannot be cast to a string; %s", operand->user->def.name, advice);
+        weir_sql_problem(session->problems, cast->pos, "the RAW result of %s cannot be cast to a string; %s", operand->user->def.name,
+                         advice);
         return false;
     }
     weir_sql_problem(session->context.notices, cast->pos, "if this is the RAW result of %s, the CAST gives its serialized bytes; %s",

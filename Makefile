@@ -35,7 +35,8 @@ CFLAGS_ALL := -std=gnu11 -g $(OPT) $(MARCH:%=-march=%) $(SAME_RESULTS) -fno-stri
 LDFLAGS_ALL := -pthread -pie -Wl,-z,relro,-z,now $(SANITIZE)
 # Only what links: which file may include which of these is written in tests/tidy/layers.txt.
 # A connector adds its own libraries in its build.mk.
-LIBS_COMMON := -lyaml -ljansson -lmicrohttpd -lgnutls -lcurl -lnng -lmbedtls -lmbedx509 -lmbedcrypto -lprotobuf-c -lxxhash -lpcre2-8 -lunistring -lm
+LIBS_COMMON := -lyaml -ljansson -lmicrohttpd -lgnutls -lcurl -lnng -lmbedtls -lmbedx509 -lmbedcrypto -lprotobuf-c -lxxhash -lpcre2-8 -lunistring -lm \
+               -l:libstdc++.so.6
 LIBS_CLIENT := $(LIBS_COMMON) -ledit
 LIBS_JM := $(LIBS_COMMON) -lraft -lz -lzstd
 LIBS_TM := $(LIBS_COMMON) -lrocksdb -lz -lbz2 -llzma -lzstd -llz4 -lsnappy

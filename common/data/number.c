@@ -65,10 +65,12 @@ uint32_t weir_decimal_write(__int128 unscaled, uint8_t scale, char out[WEIR_NUMB
     char digits[40]; /* 2^128 has 39 */
     uint32_t count = 0;
     unsigned __int128 rest = unscaled < 0 ? 0 - (unsigned __int128)unscaled : (unsigned __int128)unscaled;
-    do {
+    for (; rest > UINT64_MAX; rest /= 10) { /* a wide division is a call */
         digits[count++] = (char)('0' + (int)(rest % 10));
-        rest /= 10;
-    } while (rest > 0);
+    }
+    for (uint64_t low = (uint64_t)rest; low > 0; low /= 10) {
+        digits[count++] = (char)('0' + low % 10);
+    }
     char *to = out;
     if (unscaled < 0) {
         *to++ = '-';
@@ -188,6 +190,34 @@ static void digits_by_trial(struct decimal_digits *digits, double value, int fro
     digits_from_printf(digits, text);
 }
 
+/* libstdc++'s std::to_chars, which is Ryu. The C++ ABI fixes these names, and passes such plain types as C does. */
+enum { CHARS_FORMAT_SCIENTIFIC = 1 };
+struct to_chars_result {
+    char *end;
+    int error;
+};
+extern struct to_chars_result double_to_chars(char *first, char *last, double value, int format) __asm__("_ZSt8to_charsPcS_dSt12chars_format");
+extern struct to_chars_result float_to_chars(char *first, char *last, float value, int format) __asm__("_ZSt8to_charsPcS_fSt12chars_format");
+
+/* Ryu has fewer digits for some powers of two and subnormal numbers. Those keep their text, which may be a key in state. */
+static void shortest_digits(struct decimal_digits *digits, double value, bool is_float)
+{
+    int exponent;
+    bool is_subnormal = value < (is_float ? 0x1p-126 : 0x1p-1022);
+    if (is_subnormal || frexp(value, &exponent) == 0.5) {
+        /* 15 digits of a normal double are unique: if they read back, what is left without their zeros is the shortest. */
+        digits_by_trial(digits, value, is_subnormal ? 2 : is_float ? 6 : 15, is_float ? FLOAT_DIGITS_MAX : DOUBLE_DIGITS_MAX, is_float);
+        return;
+    }
+    char text[40];
+    char *last = text + sizeof(text) - 1;
+    struct to_chars_result result = is_float ? float_to_chars(text, last, (float)value, CHARS_FORMAT_SCIENTIFIC)
+                                             : double_to_chars(text, last, value, CHARS_FORMAT_SCIENTIFIC);
+    weir_assert(result.error == 0);
+    *result.end = '\0';
+    digits_from_printf(digits, text);
+}
+
 /*
  * Most doubles of this world are short decimals: m / 10^k with m < 10^15. The smallest k for which m = round(value * 10^k)
  * divided by 10^k gives value is the answer: the division of two exact doubles is correctly rounded, so it is what reading the
@@ -218,14 +248,13 @@ uint32_t weir_f64_write(double value, char out[WEIR_NUMBER_TEXT_MAX])
     struct decimal_digits digits;
     double magnitude = fabs(value);
     if (!short_double_digits(&digits, magnitude)) {
-        /* 15 digits of a normal double are unique: if they read back, what is left without their zeros is the shortest. */
-        digits_by_trial(&digits, magnitude, magnitude < 0x1p-1022 ? 2 : 15, DOUBLE_DIGITS_MAX, false);
+        shortest_digits(&digits, magnitude, false);
     }
     return put_java(&digits, value < 0, out);
 }
 
 /* The same for floats of plain notation, where value * 10^k is exact in double precision (24 + 28 bits), so m is the nearest.
- * A decimal clearly within half a unit in the last place reads back, one clearly beyond does not; in between trial decides, not a
+ * A decimal clearly within half a unit in the last place reads back, one clearly beyond does not; in between Ryu decides, not a
  * second rounding. The gap below a power of two is half as wide. */
 static bool short_float_digits(struct decimal_digits *digits, float value)
 {
@@ -256,7 +285,7 @@ uint32_t weir_f32_write(float value, char out[WEIR_NUMBER_TEXT_MAX])
     struct decimal_digits digits;
     float magnitude = fabsf(value);
     if (magnitude < 1e-3f || magnitude >= 1e7f || !short_float_digits(&digits, magnitude)) {
-        digits_by_trial(&digits, (double)magnitude, magnitude < 0x1p-126f ? 2 : 6, FLOAT_DIGITS_MAX, true);
+        shortest_digits(&digits, (double)magnitude, true);
     }
     return put_java(&digits, value < 0, out);
 }

@@ -68,7 +68,7 @@ TUMBLED_MAX = 54  # rows of the first nine of ten minutes
 
 LIBRARIES = ["-lyaml", "-ljansson", "-lmicrohttpd", "-lcurl", "-lnng", "-lmbedtls", "-lmbedx509", "-lmbedcrypto",
              "-lprotobuf-c", "-lxxhash", "-lm", "-lrdkafka", "-lrocksdb", "-lraft", "-lz", "-lbz2", "-llzma", "-lzstd",
-             "-lpcre2-8", "-lunistring", "-llz4", "-lsnappy", "-lhiredis", "-lmaxminddb", "-lpq", "-lmariadb"]
+             "-lpcre2-8", "-lunistring", "-l:libstdc++.so.6", "-llz4", "-lsnappy", "-lhiredis", "-lmaxminddb", "-lpq", "-lmariadb"]
 PLANS = ("vehicles", "group-aggregate", "hop", "on-error-table", "union", "upsert-kafka")
 
 SHORT = """

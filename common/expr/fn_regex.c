@@ -1,50 +1,69 @@
 /*
- * The functions that take regular expressions. A call keeps its last pattern compiled, so a
- * constant is compiled once.
+ * The functions that take regular expressions. A call keeps its patterns compiled, since those of a
+ * column mostly come from a table of rules.
  */
+#include "common/base/hmap.h"
 #include "common/base/text.h"
 #include "common/expr/fn_row.h"
 #include "common/expr/regex.h"
 
-enum { COMPILE_EFFORT = 2000, COMPILE_BYTE_EFFORT = 100 };
+enum { COMPILE_EFFORT = 2000, COMPILE_BYTE_EFFORT = 100, CACHED_BYTES_MAX = 512 << 10, ENTRY_BYTES = 512 };
 
+/* The patterns of one argument. A full cache starts over. */
 struct patterns {
-    struct weir_buf texts[2]; /* of the arguments 1 and 2 */
-    struct weir_regex *compiled[2];
+    struct weir_hmap *compiled; /* by text; may be NULL */
+    struct weir_regex *last;    /* may be NULL */
+    size_t bytes;
 };
 
-static void patterns_fini(void *data)
+static void forget_patterns(struct patterns *patterns)
 {
-    struct patterns *patterns = data;
-    for (uint32_t i = 0; i < 2; i++) {
-        weir_buf_fini(&patterns->texts[i]);
-        weir__regex_destroy(patterns->compiled[i]);
+    for (struct weir_hmap_iter it = {0}; patterns->compiled != NULL && weir_hmap_next(patterns->compiled, &it);) {
+        weir__regex_destroy(it.value);
     }
+    weir_hmap_destroy(patterns->compiled);
+    *patterns = (struct patterns){0};
 }
 
-/* Compiles the pattern that argument `arg` stands for. If `tolerant`, a wrong pattern that comes
+static void memo_fini(void *data)
+{
+    forget_patterns(data);
+    forget_patterns((struct patterns *)data + 1);
+}
+
+static void remember(struct patterns *patterns, struct weir_slice pattern, struct weir_regex *regex)
+{
+    if (patterns->compiled == NULL || patterns->bytes > CACHED_BYTES_MAX) {
+        forget_patterns(patterns);
+        patterns->compiled = weir_hmap_create(0);
+    }
+    (void)weir_hmap_put(patterns->compiled, pattern, regex);
+    patterns->bytes += ENTRY_BYTES + pattern.len + weir__regex_code_bytes(regex);
+    patterns->last = regex;
+}
+
+/* Compiles the pattern that argument 1 or 2 stands for. If `tolerant`, a wrong pattern that comes
  * from the data gives NULL and does not fail the job, as in Flink. */
 static enum weir_rc compile(struct weir_fn_row *row, uint32_t arg, struct weir_slice pattern, bool tolerant,
                             struct weir_regex **out_regex)
 {
-    struct patterns *patterns = weir__fn_memo(row->call, sizeof(*patterns), patterns_fini);
-    struct weir_regex **compiled = &patterns->compiled[arg - 1];
-    struct weir_buf *text = &patterns->texts[arg - 1];
-    if (*compiled != NULL && weir_slice_eq(weir_buf_slice(text), pattern)) {
-        *out_regex = *compiled;
+    struct patterns *patterns = (struct patterns *)weir__fn_memo(row->call, 2 * sizeof(*patterns), memo_fini) + (arg - 1);
+    *out_regex = patterns->compiled != NULL ? weir_hmap_get(patterns->compiled, pattern) : NULL;
+    if (patterns->last != NULL && patterns->last != *out_regex) {
+        weir__regex_trim(patterns->last);
+    }
+    patterns->last = *out_regex;
+    if (*out_regex != NULL) {
         return WEIR_OK;
     }
-    weir__regex_destroy(*compiled);
-    *compiled = NULL;
     struct weir_error err;
-    enum weir_rc rc = weir__regex_create(pattern, compiled, &err);
-    if (rc != WEIR_OK && !(tolerant && rc == WEIR_INVALID && row->call->args[arg].mask != 0)) {
+    enum weir_rc rc = weir__regex_create(pattern, out_regex, &err);
+    if (rc == WEIR_OK) {
+        remember(patterns, pattern, *out_regex);
+    } else if (!(tolerant && rc == WEIR_INVALID && row->call->args[arg].mask != 0)) {
         (void)weir_error_prefix(&err, "is not %s", rc == WEIR_INVALID ? "valid" : "supported");
         return weir__fn_refuse(row->call, weir__row_text(row, arg), err.text);
     }
-    weir_buf_clear(text);
-    weir_buf_put_slice(text, pattern);
-    *out_regex = *compiled;
     return weir__fn_spend(row->call, COMPILE_EFFORT + pattern.len * COMPILE_BYTE_EFFORT);
 }
 

@@ -7,7 +7,7 @@
 #include <pcre2.h>
 
 enum {
-    QUICK_TEXT_BYTES = 256,
+    SAMPLED_BYTES = 256, /* of text count as one search */
     QUICK_STEPS = 300,
     SEARCHES_BEFORE_JIT = 64, /* machine code does not pay for a constant, or for a pattern that changes */
     SEARCH_EFFORT = 50,
@@ -20,7 +20,10 @@ struct weir_regex {
     pcre2_code *quick, *counted;
     pcre2_match_context *context;
     pcre2_match_data *match;
-    uint64_t searches, quick_searches;
+    uint64_t searches;
+    int64_t until_sample;             /* quick searches */
+    bool has_jit;
+    bool may_hold_frames;             /* the interpreter keeps its memory in `match` */
     uint64_t quick_effort;            /* of one search, by the dearest of the recent samples */
     struct weir_regex_search *search; /* the one that runs */
     size_t place;                     /* of its last step */
@@ -112,12 +115,37 @@ const char *weir__regex_named_group(const struct weir_regex *regex, uint32_t idx
     return (const char *)entry + 2;
 }
 
+size_t weir__regex_code_bytes(const struct weir_regex *regex)
+{
+    size_t bytes = 0;
+    (void)pcre2_pattern_info(regex->counted, PCRE2_INFO_SIZE, &bytes);
+    return bytes;
+}
+
+void weir__regex_trim(struct weir_regex *regex)
+{
+    if (regex->may_hold_frames) {
+        regex->may_hold_frames = false;
+        pcre2_match_data_free(regex->match);
+        regex->match = pcre2_match_data_create_from_pattern(regex->quick, NULL);
+        weir_assert(regex->match != NULL);
+    }
+}
+
+/* Each starting place may take so many steps, and each step may pass the rest of the text. */
+static uint32_t quick_steps(struct weir_slice text)
+{
+    uint64_t square = (uint64_t)text.len * text.len;
+    return square <= WEIR_REGEX_EFFORT_MAX / QUICK_STEPS ? QUICK_STEPS : (uint32_t)(WEIR_REGEX_EFFORT_MAX / square);
+}
+
 static int run(struct weir_regex_search *search, const pcre2_code *code, uint32_t options)
 {
     struct weir_regex *regex = search->regex;
     regex->search = search;
     regex->place = search->next;
-    (void)pcre2_set_match_limit(regex->context, code == regex->quick ? QUICK_STEPS : UINT32_MAX);
+    (void)pcre2_set_match_limit(regex->context, code == regex->quick ? quick_steps(search->text) : UINT32_MAX);
+    regex->may_hold_frames |= !regex->has_jit || options == PCRE2_NO_JIT;
     return pcre2_match(code, search->text.data, search->text.len, search->next, options | PCRE2_NO_UTF_CHECK,
                        regex->match, regex->context);
 }
@@ -125,7 +153,9 @@ static int run(struct weir_regex_search *search, const pcre2_code *code, uint32_
 static int run_quickly(struct weir_regex_search *search)
 {
     struct weir_regex *regex = search->regex;
-    if (regex->quick_searches++ % SEARCHES_PER_SAMPLE == 0) {
+    regex->until_sample -= 1 + (int64_t)(search->text.len / SAMPLED_BYTES);
+    if (regex->until_sample < 0) {
+        regex->until_sample += SEARCHES_PER_SAMPLE;
         struct weir_regex_search sample = {
             .regex = regex, .text = search->text, .next = search->next, .effort_max = SAMPLE_EFFORT_MAX};
         (void)run(&sample, regex->counted, 0);
@@ -143,10 +173,12 @@ bool weir__regex_next(struct weir_regex_search *search)
         return false;
     }
     if (++regex->searches == SEARCHES_BEFORE_JIT) { /* where that is forbidden, the interpreter goes on */
-        (void)pcre2_jit_compile(regex->quick, PCRE2_JIT_COMPLETE);
-        (void)pcre2_jit_compile(regex->counted, PCRE2_JIT_COMPLETE);
+        regex->has_jit = pcre2_jit_compile(regex->quick, PCRE2_JIT_COMPLETE) == 0 && pcre2_jit_compile(regex->counted, PCRE2_JIT_COMPLETE) == 0;
     }
-    int found = search->text.len <= QUICK_TEXT_BYTES ? run_quickly(search) : PCRE2_ERROR_MATCHLIMIT;
+    /* A longer text is trusted only to a pattern whose samples were cheap. */
+    bool is_quick = search->text.len <= SAMPLED_BYTES ||
+                    (regex->has_jit && quick_steps(search->text) > 0 && regex->quick_effort < SAMPLE_EFFORT_MAX / 16);
+    int found = is_quick ? run_quickly(search) : PCRE2_ERROR_MATCHLIMIT;
     if (found == PCRE2_ERROR_MATCHLIMIT) {
         found = run(search, regex->counted, 0);
     }

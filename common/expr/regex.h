@@ -2,7 +2,7 @@
  * Regular expressions in Java's syntax, matched by PCRE2 with bounded work. Internal to common/expr.
  *
  * PCRE2's own limit holds for each starting place, so it does not bound a search in a long text.
- * Only short texts are searched that way, under a low limit. All other searches run a second
+ * Texts of a few KiB are searched that way, under a limit that falls with their length. Others run a second
  * compilation of the pattern, which reports each of its steps. A short text can still take
  * milliseconds, so samples of the short ones are counted that way, too.
  */
@@ -24,6 +24,12 @@ struct weir_regex; /* one thread at a time */
 enum weir_rc weir__regex_create(struct weir_slice pattern, struct weir_regex **out_regex, struct weir_error *err)
     WEIR_CHECKED;
 void weir__regex_destroy(struct weir_regex *regex); /* accepts NULL */
+
+/* For a cache: the size of the compiled pattern, to which its machine code is proportional. */
+size_t weir__regex_code_bytes(const struct weir_regex *regex);
+
+/* Frees the memory that searches have kept. The last match is lost. */
+void weir__regex_trim(struct weir_regex *regex);
 
 /* The name and the number of each named group, by an index from 0; NULL behind the last. */
 const char *weir__regex_named_group(const struct weir_regex *regex, uint32_t idx, uint32_t *out_group);

@@ -2,7 +2,7 @@
 
 #include "common/base/assert.h"
 #include "common/data/number.h"
-#include "common/json/json_bytes.h"
+#include "common/json/json_plain.h"
 
 #include <math.h>
 
@@ -203,7 +203,7 @@ static uint8_t short_escape(uint8_t letter)
     }
 }
 
-bool weir_json_string(struct weir_json *json, struct weir_json_string *out_string)
+__attribute__((noinline)) static bool read_any_string(struct weir_json *json, struct weir_json_string *out_string)
 {
     if (json->at >= json->end || *json->at != '"') {
         return fail(json, json->at, "expected a string");
@@ -250,6 +250,18 @@ bool weir_json_string(struct weir_json *json, struct weir_json_string *out_strin
     out_string->text_len = out_string->raw.len - saved;
     out_string->escaped = saved != 0;
     json->at = at + 1;
+    return true;
+}
+
+bool weir_json_string(struct weir_json *json, struct weir_json_string *out_string)
+{
+    const uint8_t *after = weir_json_plain_string_end(json->at, json->end);
+    if (after == NULL) {
+        return read_any_string(json, out_string);
+    }
+    size_t len = (size_t)(after - json->at) - 2;
+    *out_string = (struct weir_json_string){.raw = weir_slice(json->at + 1, len), .text_len = len};
+    json->at = after;
     return true;
 }
 
@@ -513,8 +525,19 @@ enum weir_rc weir_json_number_decimal(const struct weir_json_number *number, uin
 
 /* --- skipping -------------------------------------------------------------------------------------------------------- */
 
+/* Passes a key and its colon. Before that it passes all plain members, except the object's last. */
 static bool skip_key(struct weir_json *json)
 {
+    const uint8_t *end = json->end;
+    for (const uint8_t *at = json->at; (at = weir_json_plain_string_end(at, end)) != NULL && end - at > 1 && *at == ':'; json->at = at) {
+        const uint8_t *value = at + (at[1] == ' ' ? 2 : 1);
+        at = weir_json_plain_scalar_end(value, end);
+        if (at == NULL || end - at < 2 || *at != ',') {
+            json->at = value;
+            return true;
+        }
+        at += at[1] == ' ' ? 2 : 1;
+    }
     struct weir_json_string key;
     weir_json_skip_blank(json);
     if (!weir_json_string(json, &key)) {
@@ -528,9 +551,14 @@ static bool skip_scalar(struct weir_json *json)
 {
     struct weir_json_string string;
     struct weir_json_number number;
+    const uint8_t *after = weir_json_plain_scalar_end(json->at, json->end);
+    if (after != NULL) {
+        json->at = after;
+        return true;
+    }
     uint8_t first = json->at < json->end ? *json->at : 0;
     if (first == '"') {
-        return weir_json_string(json, &string);
+        return read_any_string(json, &string);
     }
     if (weir_json_accept_non_finite(json, &(double){0})) {
         return true;
@@ -550,6 +578,7 @@ static bool skip_closers(struct weir_json *json, uint64_t *objects, uint32_t *op
         bool object = (*objects & 1) != 0;
         weir_json_skip_blank(json);
         if (weir_json_accept(json, ',')) {
+            weir_json_skip_blank(json);
             *out_more = true;
             return true;
         }

@@ -14,6 +14,9 @@ static inline uint32_t weir_json_bytes_high(const uint8_t *at);
 /* One bit for each quote, backslash and control character. */
 static inline uint32_t weir_json_bytes_stops(const uint8_t *at);
 
+/* One bit for each decimal digit. */
+static inline uint32_t weir_json_bytes_digits(const uint8_t *at);
+
 #if defined(__SSE2__) && !defined(WEIR_PLAIN_LOOPS)
 
 #include <emmintrin.h>
@@ -29,6 +32,13 @@ static inline uint32_t weir_json_bytes_stops(const uint8_t *at)
     __m128i quotes = _mm_or_si128(_mm_cmpeq_epi8(text, _mm_set1_epi8('"')), _mm_cmpeq_epi8(text, _mm_set1_epi8('\\')));
     __m128i controls = _mm_cmpeq_epi8(_mm_min_epu8(text, _mm_set1_epi8(0x1f)), text);
     return (uint32_t)_mm_movemask_epi8(_mm_or_si128(quotes, controls));
+}
+
+static inline uint32_t weir_json_bytes_digits(const uint8_t *at)
+{
+    /* The addition makes the digits the ten greatest signed bytes. */
+    __m128i moved = _mm_add_epi8(_mm_loadu_si128((const void *)at), _mm_set1_epi8(INT8_MAX - '9'));
+    return (uint32_t)_mm_movemask_epi8(_mm_cmpgt_epi8(moved, _mm_set1_epi8(INT8_MAX - 10)));
 }
 
 #elif defined(__aarch64__) && !defined(WEIR_PLAIN_LOOPS)
@@ -57,6 +67,11 @@ static inline uint32_t weir_json_bytes_stops(const uint8_t *at)
     return weir_json_bytes_bits(vorrq_u8(quotes, vcltq_u8(text, vdupq_n_u8(0x20))));
 }
 
+static inline uint32_t weir_json_bytes_digits(const uint8_t *at)
+{
+    return weir_json_bytes_bits(vcltq_u8(vsubq_u8(vld1q_u8(at), vdupq_n_u8('0')), vdupq_n_u8(10)));
+}
+
 #else
 
 static inline uint32_t weir_json_bytes_high(const uint8_t *at)
@@ -73,6 +88,15 @@ static inline uint32_t weir_json_bytes_stops(const uint8_t *at)
     uint32_t bits = 0;
     for (uint32_t i = 0; i < 16; i++) {
         bits |= (uint32_t)(at[i] < 0x20 || at[i] == '"' || at[i] == '\\') << i;
+    }
+    return bits;
+}
+
+static inline uint32_t weir_json_bytes_digits(const uint8_t *at)
+{
+    uint32_t bits = 0;
+    for (uint32_t i = 0; i < 16; i++) {
+        bits |= (uint32_t)(at[i] >= '0' && at[i] <= '9') << i;
     }
     return bits;
 }

@@ -157,7 +157,7 @@ static void random_value(struct weir_rand *rand, struct weir_buf *out, int depth
     switch (weir_rand_below(rand, depth >= 5 ? 4 : 6)) {
     case 0: random_text(rand, out); break;
     case 1: weir_buf_put_fmt(out, "%d", (int)weir_rand_below(rand, 2000) - 1000); break;
-    case 2: weir_buf_put_fmt(out, "%.17g", weir_rand_double(rand) * 1e6); break;
+    case 2: weir_buf_put_fmt(out, "%.*g", 1 + (int)weir_rand_below(rand, 17), weir_rand_double(rand) * 1e6); break;
     case 3: weir_buf_put_str(out, weir_rand_below(rand, 2) != 0 ? "true" : "null"); break;
     case 4:
         weir_buf_put_str(out, "[ ");
@@ -170,7 +170,8 @@ static void random_value(struct weir_rand *rand, struct weir_buf *out, int depth
     default:
         weir_buf_put_str(out, "{");
         for (uint64_t n = weir_rand_below(rand, 4), i = 0; i < n; i++) {
-            weir_buf_put_fmt(out, "%s\"k%llu\":", i > 0 ? ",\n" : "", (unsigned long long)i);
+            weir_buf_put_fmt(out, "%s\"k%llu\":", i > 0 ? (const char *[]){",\n", ",", ", "}[weir_rand_below(rand, 3)] : "",
+                             (unsigned long long)i);
             random_value(rand, out, depth + 1);
         }
         weir_buf_put_u8(out, '}');

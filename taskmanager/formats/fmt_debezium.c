@@ -7,6 +7,7 @@
 #include "taskmanager/formats/fmt_debezium_values.h"
 #include "taskmanager/formats/fmt_envelope.h"
 #include "taskmanager/formats/fmt_json.h"
+#include "taskmanager/formats/fmt_json_shape.h"
 
 const struct change_complaints weir__debezium_complaints = {
     .no_deleted_row = "a delete lacks \"before\"; in PostgreSQL, set REPLICA IDENTITY FULL",
@@ -49,6 +50,7 @@ static void forget_meanings(struct json_object *object)
 {
     for (uint32_t i = 0; i < object->count; i++) {
         object->members[i].meaning = DEBEZIUM_UNKNOWN;
+        object->members[i].has_coded_text = false;
         forget_meanings(&object->members[i].parts);
     }
 }
@@ -87,6 +89,7 @@ static void describe_member(struct debezium_decoder *decoder, struct json_member
         struct weir_slice type = find_member(decoder, schema, "type");
         type = begins_with(type, '"') ? weir_slice(type.data + 1, type.len - 2) : type;
         weir__debezium_values_describe(member, text_of(decoder, find_member(decoder, schema, "name")), type);
+        member->has_coded_text = member->meaning == DEBEZIUM_DECIMAL;
     }
 }
 
@@ -99,6 +102,8 @@ static void take_schema(struct debezium_decoder *decoder, struct weir_slice sche
     weir_buf_clear(&decoder->schema);
     weir_buf_put_slice(&decoder->schema, schema);
     forget_meanings(&decoder->values.json->record);
+    weir__json_shapes_destroy(decoder->values.json->shapes);
+    decoder->values.json->shapes = NULL;
     struct weir_json fields = members_of(find_member(decoder, schema, "fields")).json;
     for (struct weir_slice field; weir__envelope_next_element(&fields, &field);) {
         if (weir_slice_eq_str(find_member(decoder, field, "field"), "\"after\"")) {
@@ -142,12 +147,12 @@ static enum weir_rc decoder_create(const struct weir_table_spec *table, struct w
     return WEIR_OK;
 }
 
-static bool read_envelope(struct weir_slice object, struct envelope *envelope)
+static bool read_envelope(struct json_members members, struct envelope *envelope)
 {
     static const char *const names[] = {"\"before\"", "\"after\"", "\"op\"", "\"source\"", "\"ts_ms\"", "\"schema\"", "\"payload\""};
     struct weir_slice *const places[] = {&envelope->before, &envelope->after,  &envelope->op,     &envelope->source,
                                          &envelope->ts_ms,  &envelope->schema, &envelope->payload};
-    return weir__envelope_read(object, names, places, sizeof(names) / sizeof(names[0]));
+    return weir__envelope_read(members, names, places, sizeof(names) / sizeof(names[0]));
 }
 
 const char *weir__debezium_read_op(struct weir_slice letter, enum change_op *out_op)
@@ -174,6 +179,22 @@ static const char *list_changes(struct debezium_decoder *decoder)
     return problem != NULL ? problem : weir__changes_add(&decoder->changes, event);
 }
 
+/* A record's schema is several times as long as its change, and need not be checked twice. */
+static struct json_members pass_known_schema(struct debezium_decoder *decoder, struct weir_slice record)
+{
+    struct weir_slice known = weir_buf_slice(&decoder->schema);
+    struct json_members members = members_of(record);
+    struct weir_json *json = &members.json;
+    if (!begins_with(known, '{') || !weir_json_accept_word(json, "{\"schema\":") || (size_t)(json->end - json->at) < known.len ||
+        memcmp(json->at, known.data, known.len) != 0) {
+        return members_of(record);
+    }
+    decoder->envelope.schema = weir_slice(json->at, known.len);
+    json->at += known.len;
+    members.has_begun = true;
+    return members;
+}
+
 static const char *read_record(struct debezium_decoder *decoder, struct weir_slice record)
 {
     struct envelope *envelope = &decoder->envelope;
@@ -181,7 +202,7 @@ static const char *read_record(struct debezium_decoder *decoder, struct weir_sli
     if (is_tombstone(record)) {
         return NULL;
     }
-    if (!read_envelope(record, envelope)) {
+    if (!read_envelope(pass_known_schema(decoder, record), envelope)) {
         return "expected one JSON object with \"op\", \"before\" and \"after\"";
     }
     if (!decoder->has_payload) {
@@ -192,7 +213,7 @@ static const char *read_record(struct debezium_decoder *decoder, struct weir_sli
         return envelope->payload.data != NULL ? NULL : "it has no \"payload\"; set debezium-json.schema-include to false";
     }
     take_schema(decoder, envelope->schema);
-    return read_envelope(envelope->payload, envelope) ? list_changes(decoder) : "expected a change as \"payload\"";
+    return read_envelope(members_of(envelope->payload), envelope) ? list_changes(decoder) : "expected a change as \"payload\"";
 }
 
 /* (DEBEZIUM-3) Returns NULL, or what is wrong with the row. */

@@ -1,6 +1,7 @@
 #include "taskmanager/formats/fmt_debezium_gaps.h"
 
 #include "common/base/base64.h"
+#include "common/base/bitmap.h"
 #include "common/expr/fn_row.h"
 #include "common/json/json.h"
 #include "common/plan/warning_codes.h"
@@ -12,6 +13,13 @@
 
 enum { BLANK_NULL = 1, BLANK_ZERO = 2 };
 enum { KEY_COLUMNS_MAX = 4 }; /* (DEBEZIUM-4) an old row with more values is taken to be whole */
+
+enum { WORD_BYTES = 4, LONG_TRACE_BYTES = 24 };
+
+static uint32_t hash_word(const uint8_t *at)
+{
+    return weir_le_get_u32(at) * 0x9e3779b1U >> (32 - DEBEZIUM_WORD_BITS);
+}
 
 /* Moves the buffer's text into the arena. */
 static const char *keep(struct debezium_gaps *gaps, struct weir_buf *text)
@@ -72,7 +80,12 @@ void weir__debezium_gaps_init(struct debezium_gaps *gaps, const char *placeholde
     };
     bool lacks_uuid = strcmp(placeholder, USUAL_PLACEHOLDER) != 0;
     memcpy(gaps->forms, forms, sizeof(forms));
-    memcpy(gaps->traces, traces, sizeof(traces));
+    for (uint32_t i = 0; i < DEBEZIUM_TRACES_MAX; i++) {
+        gaps->traces[i] = weir_slice_str(traces[i]);
+        for (size_t at = 0; at + WORD_BYTES <= gaps->traces[i].len; at++) {
+            weir_bitmap_set(gaps->words, hash_word(gaps->traces[i].data + at));
+        }
+    }
     gaps->nforms = DEBEZIUM_FORMS_MAX - lacks_uuid;
     gaps->ntraces = DEBEZIUM_TRACES_MAX - lacks_uuid;
     weir_buf_fini(&buf);
@@ -85,8 +98,14 @@ void weir__debezium_gaps_fini(struct debezium_gaps *gaps)
 
 bool weir__debezium_gaps_may_have_placeholder(const struct debezium_gaps *gaps, struct weir_slice row)
 {
-    for (uint32_t i = 0; i < gaps->ntraces; i++) {
-        if (memmem(row.data, row.len, gaps->traces[i], strlen(gaps->traces[i])) != NULL) {
+    bool may_have_long = false; /* each long trace covers one of the sampled words */
+    for (size_t at = 0; at + WORD_BYTES <= row.len; at += LONG_TRACE_BYTES - WORD_BYTES + 1) {
+        may_have_long |= weir_bitmap_get(gaps->words, hash_word(row.data + at));
+    }
+    for (uint32_t i = 0; row.len > 0 && i < gaps->ntraces; i++) {
+        struct weir_slice trace = gaps->traces[i];
+        bool may_have = trace.len >= LONG_TRACE_BYTES ? may_have_long : memchr(row.data, trace.data[0], row.len) != NULL;
+        if (may_have && memmem(row.data, row.len, trace.data, trace.len) != NULL) {
             return true;
         }
     }

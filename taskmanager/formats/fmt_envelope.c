@@ -1,7 +1,10 @@
 #include "taskmanager/formats/fmt_envelope.h"
 
+#include "common/json/json_plain.h"
 #include "taskmanager/formats/fmt_changes.h"
 #include "taskmanager/formats/fmt_json.h"
+#include "taskmanager/formats/fmt_json_read.h"
+#include "taskmanager/formats/fmt_json_shape.h"
 
 struct envelope_encoder {
     struct weir_encoder base;
@@ -17,7 +20,10 @@ static bool take_value(struct weir_json *json, struct weir_slice *out_value)
 {
     weir_json_skip_blank(json);
     const uint8_t *start = json->at;
-    if (!weir_json_skip(json, 1)) {
+    const uint8_t *after = weir_json_plain_scalar_end(start, json->end);
+    if (after != NULL) {
+        json->at = after;
+    } else if (!weir_json_skip(json, 1)) {
         return false;
     }
     *out_value = weir_slice(start, *start == 'n' ? 0 : (size_t)(json->at - start));
@@ -68,12 +74,11 @@ struct weir_slice weir__envelope_find(struct weir_buf *scratch, struct weir_slic
     return weir_slice(NULL, 0);
 }
 
-bool weir__envelope_read(struct weir_slice object, const char *const *names, struct weir_slice *const *places, size_t count)
+bool weir__envelope_read(struct json_members members, const char *const *names, struct weir_slice *const *places, size_t count)
 {
-    struct json_members members = members_of(object);
     while (weir__envelope_next_member(&members)) {
         for (size_t i = 0; i < count; i++) {
-            if (weir_slice_eq_str(members.name, names[i])) {
+            if (members.name.data[1] == (uint8_t)names[i][1] && weir_slice_eq_str(members.name, names[i])) {
                 *places[i] = members.value;
             }
         }
@@ -102,10 +107,25 @@ void weir__envelope_read_time(struct weir_slice number, int64_t unit_ms, struct 
     weir__changes_put_time(is_known, count, unit_ms, value);
 }
 
+/* Unlike the format's own `decode`, this takes the row however many bytes the builder has. */
+static enum weir_rc decode_by_shape(struct json_decoder *json, struct weir_slice row, struct weir_batch_builder *builder, struct weir_error *err)
+{
+    uint32_t nrows = builder->nrows;
+    json->shapes = json->shapes != NULL ? json->shapes : weir__json_shapes_create(json);
+    if (weir__json_shapes_read(json->shapes, &row, 1, builder) == 1) {
+        return WEIR_OK;
+    }
+    enum weir_rc rc = weir__fmt_json_decode_row(&json->base, row, builder, err);
+    if (builder->nrows > nrows) {
+        weir__json_shapes_learn(json->shapes, row);
+    }
+    return rc;
+}
+
 enum weir_rc weir__envelope_decode_row(struct weir_decoder *outer, struct weir_decoder *json, struct weir_slice row,
                                        struct weir_batch_builder *builder, struct weir_error *err)
 {
-    enum weir_rc rc = weir__fmt_json_decode_row(json, row, builder, err);
+    enum weir_rc rc = decode_by_shape((struct json_decoder *)json, row, builder, err);
     outer->ignored += json->ignored;
     json->ignored = 0;
     if (json->warning != NULL) {

@@ -25,7 +25,10 @@ static inline bool lanes_match(const uint8_t *at, const struct lanes_literal *li
 static inline uint32_t lanes_string_stops(const uint8_t *at);
 
 /* One bit for each byte that is no digit. The bits from 16 on are all set. */
-static inline uint32_t lanes_non_digits(const uint8_t *at);
+static inline uint32_t lanes_non_digits(const uint8_t *at)
+{
+    return ~weir_json_bytes_digits(at);
+}
 
 /* The value of `len` bytes that are digits. Unless `fraction` is 0, they have a decimal point in
  * front of their last `fraction` digits, which is left out. */
@@ -63,13 +66,6 @@ static inline uint32_t lanes_string_stops(const uint8_t *at)
      * is signed, so it also finds the bytes from 0x80 on. */
     __m128i low = _mm_cmpgt_epi8(_mm_set1_epi8(0x21), _mm_xor_si128(text, _mm_set1_epi8(2)));
     return (uint32_t)_mm_movemask_epi8(_mm_or_si128(low, _mm_cmpeq_epi8(text, _mm_set1_epi8('\\'))));
-}
-
-static inline uint32_t lanes_non_digits(const uint8_t *at)
-{
-    /* The addition makes the digits the ten greatest signed bytes. */
-    __m128i moved = _mm_add_epi8(lanes_load(at), _mm_set1_epi8(INT8_MAX - '9'));
-    return ~(uint32_t)_mm_movemask_epi8(_mm_cmpgt_epi8(moved, _mm_set1_epi8(INT8_MAX - 10)));
 }
 
 static inline uint64_t lanes_digits_value(const uint8_t *at, uint32_t len, uint32_t fraction)
@@ -117,11 +113,6 @@ static inline uint32_t lanes_string_stops(const uint8_t *at)
     return weir_json_bytes_bits(vorrq_u8(low, vceqq_u8(text, vdupq_n_u8('\\'))));
 }
 
-static inline uint32_t lanes_non_digits(const uint8_t *at)
-{
-    return ~weir_json_bytes_bits(vcltq_u8(vsubq_u8(vld1q_u8(at), vdupq_n_u8('0')), vdupq_n_u8(10)));
-}
-
 static inline uint64_t lanes_digits_value(const uint8_t *at, uint32_t len, uint32_t fraction)
 {
     /* The digits move to the last lanes. A lane whose place is negative becomes 0. */
@@ -157,15 +148,6 @@ static inline bool lanes_match(const uint8_t *at, const struct lanes_literal *li
 static inline uint32_t lanes_string_stops(const uint8_t *at)
 {
     return weir_json_bytes_stops(at) | weir_json_bytes_high(at);
-}
-
-static inline uint32_t lanes_non_digits(const uint8_t *at)
-{
-    uint32_t digits = 0;
-    for (uint32_t i = 0; i < LANES; i++) {
-        digits |= (uint32_t)(at[i] >= '0' && at[i] <= '9') << i;
-    }
-    return ~digits;
 }
 
 static inline uint64_t lanes_digits_value(const uint8_t *at, uint32_t len, uint32_t fraction)

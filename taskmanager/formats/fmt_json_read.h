@@ -58,6 +58,7 @@ struct json_member {
     bool is_rounded; /* a value has lost digits, and the decoder's losses say so */
     bool is_shifted; /* likewise, a value has lost its offset from UTC */
     /* For the decoder's `translate`. */
+    bool has_coded_text; /* a string for this STRING is translated. The shapes must be forgotten if that changes */
     uint8_t meaning;
     int32_t scale, unit_ns;
 };
@@ -93,7 +94,8 @@ struct json_decoder {
     struct weir_buf scratch;    /* unescaped text */
     struct weir_buffer *number; /* the values of a column of one row */
     /* For a format that writes scalars in its own way; else NULL. It either leaves the next value
-     * alone, or reads it and puts JSON without escapes into `out`, which is read in its place. */
+     * alone, or reads it and puts JSON without escapes into `out`, which is read in its place.
+     * It must leave the numbers of numeric columns alone. */
     enum outcome (*translate)(void *ctx, struct weir_json *json, const struct json_member *member, struct weir_buf *out);
     void *translate_ctx;
     struct weir_buf translated;

@@ -692,7 +692,9 @@ static struct step value_step(struct json_member *member)
         return (struct step){.action = ACTION_SKIP, .depth = 1};
     }
     struct step step = {.action = ACTION_GENERAL, .member = member, .column_at = member->column * (uint32_t)sizeof(struct weir_column_builder)};
-    for (size_t i = 0; member->use == JSON_SCALAR && i < sizeof(actions) / sizeof(actions[0]); i++) {
+    bool is_never_translated = weir_type_is_numeric(member->type.id) || (member->type.id == WEIR_TYPE_VARCHAR && !member->has_coded_text);
+    bool is_plain = member->use == JSON_SCALAR || (member->use == JSON_TRANSLATED && is_never_translated);
+    for (size_t i = 0; is_plain && i < sizeof(actions) / sizeof(actions[0]); i++) {
         step.action = actions[i].id == member->type.id ? actions[i].action : step.action;
     }
     return step;

@@ -96,6 +96,27 @@ static struct weir_step *add_step(struct compiler *c, enum weir_op op, uint32_t 
     return step;
 }
 
+static bool is_same_constant(const struct weir_vec *a, const struct weir_vec *b)
+{
+    return weir_type_same(a->type, b->type) && (a->valid == NULL) == (b->valid == NULL) &&
+           (a->phys == WEIR_PHYS_STR ? weir__str_eq(WEIR_VEC(a, struct weir_str, 0), WEIR_VEC(b, struct weir_str, 0))
+                                     : memcmp(a->values, b->values, weir__phys_width(a->phys)) == 0);
+}
+
+/* Replaces the newest register by an equal constant nearby, so that calls with constants are computed once, too. */
+static uint32_t share_constant(struct weir_expr_prog *prog)
+{
+    enum { SEARCHED_REGS = 256 };
+    uint32_t newest = prog->nregs - 1;
+    for (uint32_t i = newest > SEARCHED_REGS ? newest - SEARCHED_REGS : 0; i < newest; i++) {
+        if (prog->regs[i].kind == WEIR_REG_CONSTANT && is_same_constant(&prog->regs[i].vec, &prog->regs[newest].vec)) {
+            prog->regs[--prog->nregs] = (struct weir_reg){0};
+            return i;
+        }
+    }
+    return newest;
+}
+
 static uint32_t constant(struct compiler *c, const struct weir_expr *expr)
 {
     struct weir_expr_prog *prog = c->prog;
@@ -104,7 +125,7 @@ static uint32_t constant(struct compiler *c, const struct weir_expr *expr)
     vec->values = weir_arena_zalloc(prog->arena, weir__phys_width(vec->phys));
     if (expr->value.is_null) {
         vec->valid = weir_arena_zalloc(prog->arena, 1);
-        return reg;
+        return share_constant(prog);
     }
     struct weir_value value = expr->value;
     value.type = expr->type;
@@ -112,7 +133,7 @@ static uint32_t constant(struct compiler *c, const struct weir_expr *expr)
         value.u.str = weir_arena_slice(prog->arena, value.u.str);
     }
     weir__vec_store(vec->phys, vec->values, 0, &value);
-    return reg;
+    return share_constant(prog);
 }
 
 static uint32_t column(struct compiler *c, const struct weir_expr *expr, bool only_valid)
@@ -135,6 +156,9 @@ static void estimate_effort(const struct weir_expr *expr, struct weir_step *step
     step->row_effort = (slow ? SLOW_ROW : 0) + PLAIN_ROW * step->nargs;
     if (step->kernel == weir__fn_is_null || step->kernel == weir__fn_is_not_null) {
         return; /* the argument's values may not be loaded */
+    }
+    if ((step->flags & WEIR_FN_PARSES) != 0) {
+        return;
     }
     if (step->kernel == weir__fn_field) {
         return; /* it reads none of the other fields */

@@ -64,6 +64,8 @@ struct weir_fn_call {
     struct weir_arena *arena; /* strings that live as long as the evaluation */
     const void *state;        /* what the function's prepare made, or NULL */
     struct weir_fn_memo *memo;  /* see weir__fn_memo */
+    /* With WEIR_FN_PARSES: what the evaluation's calls have made of each row of this first argument, or NULL. */
+    const void **parsed;
     struct weir_effort *effort; /* see weir__fn_spend */
     struct weir_hosts *hosts;   /* of users' functions; may be NULL */
     int64_t now_ms;
@@ -179,6 +181,7 @@ enum {
     WEIR_FN_LAZY = 64,      /* no kernel call with all arguments: the program evaluates them one by one */
     WEIR_FN_PROBED = 128,   /* binding tries its constant arguments, and reports what weir__fn_refuse says */
     WEIR_FN_ZONED = 256,    /* its result may depend on the time zone */
+    WEIR_FN_PARSES = 512,   /* it shares the parsed JSON of its first argument, and counts that effort itself */
 };
 
 struct weir_fn {

@@ -7,7 +7,7 @@
 #include "common/base/base64.h"
 #include "common/data/datetime.h"
 #include "common/expr/fn_row.h"
-#include "common/expr/json_path.h"
+#include "common/expr/json_index.h"
 #include "common/expr/scan.h"
 
 #include <math.h>
@@ -50,7 +50,7 @@ static bool says(const struct weir_fn_row *row, uint32_t arg, const char *choice
 
 static bool is_scalar(struct weir_slice value)
 {
-    return value.len > 0 && !weir__scan_sees(value, "[{");
+    return value.len > 0 && value.data[0] != '[' && value.data[0] != '{';
 }
 
 /* The last word of the function's name says which kind of value is wanted. */
@@ -83,10 +83,19 @@ static enum weir_rc find(struct weir_fn_row *row, struct finding *out)
                                                 "[2], [1:3], [*], .length() and filters such as [?(@.a > 1 && @.b == 'x')]");
     }
     memo->path_is_constant = row->call->args[1].mask == 0;
-    struct weir_slice document = weir__json_value(weir__row_text(row, 0));
-    if (document.len > 0) {
-        *out = (struct finding){weir__json_find(&memo->walk, &memo->path, document), true, memo->path.lax};
-        out->value.len = weir__scan_sees(out->value, "n") ? 0 : out->value.len;
+    memo->walk.bytes += path.len;
+    const void **parsed = &row->call->parsed[row->index];
+    if (*parsed == NULL) {
+        *parsed = weir__json_index_make(weir__row_text(row, 0), row->call->arena);
+        if (weir__fn_spend(row->call, weir__row_text(row, 0).len * WALK_BYTE_EFFORT) != WEIR_OK) {
+            return WEIR_LIMIT;
+        }
+    }
+    const struct weir_json_index *index = *parsed;
+    if (index->document.len > 0) {
+        *out = (struct finding){weir__json_index_find(index, &memo->walk, &memo->path), true, memo->path.lax};
+        out->value.len = out->value.len > 0 && out->value.data[0] == 'n' ? 0 : out->value.len;
+        memo->walk.bytes += out->value.len;
     }
     return walk_end(row, &memo->walk);
 }
@@ -146,6 +155,14 @@ static bool give_default(struct weir_fn_row *row, uint32_t choice)
     return !says(row, choice, "ERROR") && give_cast(row, value);
 }
 
+/* True if the value is a string without escapes that lies in the document itself. */
+static bool is_verbatim_string(const struct weir_fn_row *row, struct weir_slice value)
+{
+    struct weir_slice document = weir__row_text(row, 0);
+    return value.len > 0 && value.data[0] == '"' && (uintptr_t)value.data - (uintptr_t)document.data < document.len &&
+           memchr(value.data, '\\', value.len) == NULL;
+}
+
 WEIR_ROW_KERNEL(json_value, WEIR_NULL_IF_FIRST)
 {
     enum { ON_EMPTY = 3, ON_ERROR = 5 };
@@ -153,6 +170,10 @@ WEIR_ROW_KERNEL(json_value, WEIR_NULL_IF_FIRST)
     enum weir_rc rc = find(row, &finding);
     if (rc != WEIR_OK) {
         return rc;
+    }
+    struct weir_type type = row->call->out.type;
+    if (type.id == WEIR_TYPE_VARCHAR && type.length >= finding.value.len && is_verbatim_string(row, finding.value)) {
+        return weir__row_give_part(row, weir_slice(finding.value.data + 1, finding.value.len - 2));
     }
     bool given = false;
     if (is_scalar(finding.value)) {

@@ -198,10 +198,10 @@ static bool follow(struct weir_json_walk *walk, const struct weir_json_path *pat
     return leads_on || step->at_any_depth || step->kind != WEIR_JSON_MEMBER;
 }
 
-struct weir_slice weir__json_find(struct weir_json_walk *walk, const struct weir_json_path *path, struct weir_slice value)
+struct weir_slice weir__json_find(struct weir_json_walk *walk, const struct weir_json_path *path, uint32_t first_step, struct weir_slice value)
 {
     weir_buf_clear(&walk->found);
-    bool leads_on = follow(walk, path, 0, value);
+    bool leads_on = follow(walk, path, first_step, value);
     if (walk->found.len == 0) {
         return weir_slice_str(path->gives_list && (leads_on || path->lax) ? "[]" : "");
     }

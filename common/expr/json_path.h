@@ -41,8 +41,8 @@ void weir__json_walk_fini(struct weir_json_walk *walk);
 /* The value that a text consists of, without the blanks around it. Empty if the text is not JSON. */
 struct weir_slice weir__json_value(struct weir_slice text);
 
-/* What the path finds in a value, valid until the next call. Empty if there is nothing. */
-struct weir_slice weir__json_find(struct weir_json_walk *walk, const struct weir_json_path *path, struct weir_slice value);
+/* What the path finds in a value from a step on, valid until the next call. Empty if there is nothing. */
+struct weir_slice weir__json_find(struct weir_json_walk *walk, const struct weir_json_path *path, uint32_t first_step, struct weir_slice value);
 
 /* Takes the next element or member off `rest`, which is an array or object at first. False at the
  * end. A member's name is a JSON string; an element's is empty. */

@@ -58,6 +58,7 @@ struct weir_reg {
     uint32_t slot;        /* WEIR_NO_SLOT: none */
     bool loaded;          /* columns, in this evaluation: values and validity */
     bool valid_loaded;
+    const void **parsed; /* in this evaluation; see struct weir_fn_call */
 };
 
 enum { WEIR_NO_SLOT = UINT32_MAX };

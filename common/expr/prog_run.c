@@ -341,6 +341,11 @@ static enum weir_rc call(const struct run *run, struct weir_step *step)
     if (rc != WEIR_OK) {
         return rc;
     }
+    if ((step->flags & WEIR_FN_PARSES) != 0) {
+        struct weir_reg *text = &prog->regs[prog->args[step->first_arg]];
+        text->parsed = text->parsed != NULL ? text->parsed : weir_arena_zalloc(prog->scratch, run->nrows * sizeof(void *));
+        call.parsed = text->parsed;
+    }
     uint8_t *array = prog->slots[out->slot].valid;
     call.out = out->vec;
     call.out.values = prog->slots[out->slot].values;
@@ -479,6 +484,7 @@ enum weir_rc weir__prog_run(struct weir_expr_prog *prog, const struct weir_batch
     for (uint32_t i = 0; i < prog->nregs; i++) {
         prog->regs[i].loaded = false;
         prog->regs[i].valid_loaded = false;
+        prog->regs[i].parsed = NULL;
     }
     enum weir_rc rc = WEIR_OK;
     for (uint32_t i = 0; rc == WEIR_OK && i < prog->nsteps;) {

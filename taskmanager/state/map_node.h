@@ -65,6 +65,12 @@ static inline struct weir_map_entry weir_map_node_entry(const struct weir_map_no
     return entry;
 }
 
+/* The node expires, and `until` is no lower than before. */
+static inline void weir_map_node_renew(struct weir_map_node *node, uint32_t index, int64_t until)
+{
+    memcpy(node->blob.data + weir_map_node_offset(node, index) + WEIR_MAP_ENTRY_HEAD_BYTES, &until, 8);
+}
+
 /* As weir_slice_cmp. Most orders differ within their first two words, which takes no call. */
 static inline int weir_map_order_cmp(struct weir_slice a, struct weir_slice b)
 {

@@ -222,6 +222,14 @@ void weir_state_scan_begin(struct weir_state_scan *scan, struct weir_state *stat
 /* False at the end. The item's bytes are borrowed until the state's next edit or drop, or the end of
  * the event. */
 bool weir_state_scan_next(struct weir_state_scan *scan, struct weir_state_item *out_item);
+
+/* Two ways to pass entries of a forward scan that are several times as fast as reading them. This one stops at
+ * the order `end`, unless its data is NULL. It returns the sum of the positive counts, which is at most weight_max. */
+int64_t weir_state_scan_skip(struct weir_state_scan *scan, struct weir_slice end, int64_t weight_max);
+
+/* Restarts the TTL of the next entries, about 2 KiB of them. False if none were left before `end`. */
+bool weir_state_scan_renew(struct weir_state_scan *scan, struct weir_slice end);
+
 void weir_state_scan_fini(struct weir_state_scan *scan);
 
 /* --- spaces, of a VALUE or a MAP --------------------------------------------------------------- */

@@ -14,7 +14,7 @@
 
 #include "common/base/assert.h"
 
-enum { ROOT = 0, LOAD_ROWS = 32, RUN_ENTRIES = 64, NODE_EFFORT = 128, ENTRY_EFFORT = 16, CACHE_LINE_BYTES = 64 };
+enum { ROOT = 0, LOAD_ROWS = 32, RUN_ENTRIES = 64, NODE_EFFORT = 128, ENTRY_EFFORT = 16, PASSED_ENTRY_EFFORT = 2, CACHE_LINE_BYTES = 64 };
 enum { PREFETCHED_LEVELS = 3, PREFETCHED_KEY_BYTES_MAX = 60 };
 enum { SPARE_BYTES_MAX = 256 }; /* that a full leaf keeps unused */
 
@@ -695,6 +695,65 @@ bool weir_state_scan_next(struct weir_state_scan *scan, struct weir_state_item *
     }
     scan->priv.ended = true;
     return false;
+}
+
+/* Moves to the leaf of the scan's next entry, and returns how many of that leaf's entries are before `end`. */
+static uint32_t find_stop(struct weir_state_scan *scan, struct weir_slice end)
+{
+    weir_assert(!scan->priv.backwards && !scan->priv.has_to);
+    scan->priv.ended = scan->priv.ended || !has_entry(scan);
+    bool found;
+    return scan->priv.ended ? 0 : end.data == NULL ? scan->priv.leaf->count : weir_map_node_search(scan->priv.leaf, end, &found);
+}
+
+/* Moves forward within the leaf. False if the index is not ahead. */
+static bool pass_to(struct weir_state_scan *scan, uint32_t index)
+{
+    if (index <= scan->priv.index) {
+        return false;
+    }
+    scan->priv.state->env->effort->spent += (uint64_t)(index - scan->priv.index) * PASSED_ENTRY_EFFORT;
+    keep_copy(&scan->priv.from, weir_map_node_entry(scan->priv.leaf, index - 1).order);
+    scan->priv.index = index;
+    scan->priv.began = true;
+    return true;
+}
+
+int64_t weir_state_scan_skip(struct weir_state_scan *scan, struct weir_slice end, int64_t weight_max)
+{
+    int64_t weight = 0;
+    uint32_t index;
+    do {
+        uint32_t stop = find_stop(scan, end);
+        for (index = scan->priv.index; index < stop; index++) {
+            struct weir_map_entry entry = weir_map_node_entry(scan->priv.leaf, index);
+            int64_t count = entry.count > 0 && entry.until >= scan->priv.state->floor ? entry.count : 0;
+            if (count > weight_max - weight) {
+                break;
+            }
+            weight += count;
+        }
+    } while (pass_to(scan, index) && index == scan->priv.leaf->count);
+    return weight;
+}
+
+bool weir_state_scan_renew(struct weir_state_scan *scan, struct weir_slice end)
+{
+    struct weir_state *state = scan->priv.state;
+    weir_assert(state->desc.ttl_ms != 0);
+    uint32_t stop = find_stop(scan, end);
+    if (stop <= scan->priv.index) {
+        return false;
+    }
+    struct weir_map_node *leaf = writable(&(struct tree){.state = state, .space = scan->priv.space}, scan->priv.leaf);
+    int64_t until = ttl_until(state);
+    for (uint32_t index = scan->priv.index; index < stop; index++) {
+        int64_t before = weir_map_node_entry(leaf, index).until;
+        if (before >= state->floor && before < until) {
+            weir_map_node_renew(leaf, index, until);
+        }
+    }
+    return pass_to(scan, stop);
 }
 
 void weir_state_scan_fini(struct weir_state_scan *scan)

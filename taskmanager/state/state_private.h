@@ -114,15 +114,17 @@ static inline void note_until(struct weir_state *state, int64_t until)
     state->pass_least_until = until < state->pass_least_until ? until : state->pass_least_until;
 }
 
+/* The `until` of what is written now into a state with a TTL. */
+static inline int64_t ttl_until(const struct weir_state *state)
+{
+    int64_t until;
+    return __builtin_add_overflow(state->floor, state->desc.ttl_ms - 1, &until) ? INT64_MAX : until;
+}
+
 /* The `until` of what a row writes over something that had `before`. */
 static inline int64_t renewed_until(struct weir_state *state, const struct weir_state_rows *rows, uint32_t row, int64_t before)
 {
-    int64_t until;
-    if (state->desc.has_floor) {
-        until = rows->until[row];
-    } else if (__builtin_add_overflow(state->floor, state->desc.ttl_ms - 1, &until)) {
-        until = INT64_MAX;
-    }
+    int64_t until = state->desc.has_floor ? rows->until[row] : ttl_until(state);
     until = until > before ? until : before;
     note_until(state, until);
     return until;

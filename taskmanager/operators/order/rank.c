@@ -16,6 +16,9 @@
 #include <stdlib.h>
 
 enum { SHORT_RANKING_ROWS = 32 }; /* reading so many entries is cheaper than counting them in a state */
+enum { SKIPPED_ROWS_MIN = 8, SKIPPED_ROWS_MAX = 1 << 20 }; /* skipping needs a seek, and cannot pause */
+
+enum tidying { NOT_TIDYING, RENEWING, ERASING };
 
 /* A partition that the present batch has rows of. */
 struct touched {
@@ -34,14 +37,13 @@ struct rank {
     struct weir_watermark *watermark;
     struct weir_rank_diff diff;
     struct weir_state_scan scan;
-    struct weir_buf order;
     /* The present batch. */
     struct weir_row_groups groups;
     struct touched *touched;
     bool *has_entries;
     uint8_t **size_payloads;
     uint32_t next_group;
-    bool is_tidying; /* `scan` is in the group before next_group */
+    enum tidying tidying; /* `scan` is in the group before next_group */
     /* The space that is being emitted. */
     int64_t space;
     struct weir_state_walk walk;
@@ -63,6 +65,11 @@ static const char *entries_shape(const struct rank *rank)
     return shape;
 }
 
+static bool needs_ranks(const struct weir_rank_spec *spec)
+{
+    return spec->emit == WEIR_RANK_CHANGES && (spec->number || spec->first > 1);
+}
+
 static enum weir_rc rank_open(struct weir_op *op, const struct weir_opspec *opspec, struct weir_error *err)
 {
     (void)err;
@@ -72,8 +79,7 @@ static enum weir_rc rank_open(struct weir_op *op, const struct weir_opspec *opsp
     rank->ttl_ms = spec->emit == WEIR_RANK_CHANGES ? opspec->state_ttl_ms[0] : 0;
     struct weir_state_desc entries = {.name = "rows", .shape = entries_shape(rank), .kind = WEIR_STATE_MAP, .ttl_ms = rank->ttl_ms};
     rank->entries = weir_op_keyed_declare_by_key(&rank->keyed, 0, entries);
-    bool needs_ranks = spec->emit == WEIR_RANK_CHANGES && (spec->number || spec->first > 1);
-    if (spec->inserts && spec->kind == WEIR_RANK_ROW_NUMBER && spec->last > SHORT_RANKING_ROWS && !needs_ranks &&
+    if (spec->inserts && spec->kind == WEIR_RANK_ROW_NUMBER && spec->last > SHORT_RANKING_ROWS && !needs_ranks(spec) &&
         rank->ttl_ms == 0) {
         struct weir_state_desc sizes = {.name = "sizes", .payload_bytes = sizeof(int64_t)};
         rank->sizes = weir_op_keyed_declare_by_key(&rank->keyed, 0, sizes);
@@ -88,7 +94,6 @@ static void rank_close(struct weir_op *op)
 {
     struct rank *rank = (struct rank *)op;
     weir_state_walk_fini(&rank->walk);
-    weir_buf_fini(&rank->order);
     weir_state_scan_fini(&rank->scan);
     weir_rank_diff_fini(&rank->diff);
     weir_op_keyed_close(op);
@@ -101,37 +106,34 @@ static bool is_cut_off(const struct touched *touched, struct weir_slice order)
     return touched->cut.order.data != NULL && weir_slice_cmp(order, touched->cut.order) >= 0;
 }
 
-/* Begins to scan the entries that are to be erased (RANK-1) or renewed (RANK-2), if there are any. */
-static bool begin_tidying(struct rank *rank, uint32_t group)
+/* Begins to renew the entries before the cut (RANK-2), or to erase those from there on (RANK-1). */
+static enum tidying begin_tidying(struct rank *rank, uint32_t group, bool may_renew)
 {
     struct weir_rank_cut cut = rank->touched[group].cut;
-    bool erases = rank->spec->inserts && cut.has_stored;
-    bool renews = rank->ttl_ms != 0 && rank->has_entries[group];
-    if (erases || renews) {
-        struct weir_slice open = {0};
-        struct weir_state_range range = {.low = renews ? open : cut.order, .high = erases ? open : cut.order};
-        weir_state_scan_begin(&rank->scan, rank->entries, &rank->groups.keys, group, &range);
+    if (may_renew && rank->ttl_ms != 0 && rank->has_entries[group]) {
+        weir_state_scan_begin(&rank->scan, rank->entries, &rank->groups.keys, group, NULL);
+        return RENEWING;
     }
-    return erases || renews;
+    if (rank->spec->inserts && cut.has_stored) {
+        weir_state_scan_begin(&rank->scan, rank->entries, &rank->groups.keys, group, &(struct weir_state_range){.low = cut.order});
+        return ERASING;
+    }
+    return NOT_TIDYING;
 }
 
-static enum weir_rc tidy_entry(struct rank *rank, uint32_t group, struct weir_slice order, struct weir_error *err)
+static enum weir_rc tidy_some(struct rank *rank, uint32_t group, struct weir_error *err)
 {
+    struct weir_state_item entry;
+    if (rank->tidying == RENEWING) {
+        rank->tidying = weir_state_scan_renew(&rank->scan, rank->touched[group].cut.order) ? RENEWING : begin_tidying(rank, group, false);
+        return WEIR_OK;
+    }
+    if (!weir_state_scan_next(&rank->scan, &entry)) {
+        rank->tidying = NOT_TIDYING;
+        return WEIR_OK;
+    }
     struct weir_state_rows key = weir_op_keyed_one(&rank->groups.keys, group);
-    if (is_cut_off(&rank->touched[group], order)) {
-        struct weir_state_edit erase = {.kind = WEIR_STATE_ERASE, .order = order};
-        return rank->spec->inserts ? weir_state_edit(rank->entries, &key, &erase, err) : WEIR_OK;
-    }
-    /* Only a change of its count postpones an entry's expiry. */
-    weir_buf_clear(&rank->order);
-    weir_buf_put_slice(&rank->order, order);
-    struct weir_state_edit renew = {.kind = WEIR_STATE_ADD, .order = weir_buf_slice(&rank->order), .add = 1};
-    enum weir_rc rc = weir_state_edit(rank->entries, &key, &renew, err);
-    if (rc != WEIR_OK) {
-        return rc;
-    }
-    renew.add = -1;
-    return weir_state_edit(rank->entries, &key, &renew, err);
+    return weir_state_edit(rank->entries, &key, &(struct weir_state_edit){.kind = WEIR_STATE_ERASE, .order = entry.order}, err);
 }
 
 static enum weir_rc tidy_partitions(struct weir_op_keyed *keyed, struct weir_error *err)
@@ -139,12 +141,10 @@ static enum weir_rc tidy_partitions(struct weir_op_keyed *keyed, struct weir_err
     struct rank *rank = (struct rank *)keyed;
     enum weir_rc rc = WEIR_OK;
     while (rc == WEIR_OK && weir_op_keyed_turn(keyed)) {
-        struct weir_state_item entry;
-        rank->is_tidying = rank->is_tidying && weir_state_scan_next(&rank->scan, &entry);
-        if (rank->is_tidying) {
-            rc = tidy_entry(rank, rank->next_group - 1, entry.order, err);
+        if (rank->tidying != NOT_TIDYING) {
+            rc = tidy_some(rank, rank->next_group - 1, err);
         } else if (rank->next_group < rank->groups.keys.count) {
-            rank->is_tidying = begin_tidying(rank, rank->next_group++);
+            rank->tidying = begin_tidying(rank, rank->next_group++, true);
         } else {
             return weir_op_keyed_then(keyed, NULL);
         }
@@ -203,6 +203,21 @@ static void skip_safe_rows(struct rank *rank, int64_t *size, struct weir_rank_pa
     *size = *size <= safe ? *size + partition->nfresh : rank->spec->last;
 }
 
+/* Without a stored size, the rows that stay are counted: those before the batch's first entry, and the safe ones. */
+static void skip_unaffected_rows(struct rank *rank, struct weir_rank_partition *partition)
+{
+    int64_t last = rank->spec->last < SKIPPED_ROWS_MAX ? rank->spec->last : SKIPPED_ROWS_MAX;
+    weir_state_scan_begin(&rank->scan, rank->entries, &partition->key, 0, NULL);
+    partition->skipped = weir_state_scan_skip(&rank->scan, partition->fresh->order, last);
+    int64_t safe = last - partition->nfresh - partition->skipped;
+    if (rank->spec->inserts && !needs_ranks(rank->spec) && safe > 0) {
+        partition->skipped += weir_state_scan_skip(&rank->scan, (struct weir_slice){0}, safe);
+    }
+    struct weir_state_item entry = {0};
+    partition->reads_state = weir_state_scan_next(&rank->scan, &entry);
+    partition->from = entry.order;
+}
+
 static void begin_comparison(struct rank *rank, uint32_t group)
 {
     struct weir_rank_partition partition = {
@@ -214,6 +229,8 @@ static void begin_comparison(struct rank *rank, uint32_t group)
     };
     if (rank->sizes != NULL) {
         skip_safe_rows(rank, (int64_t *)(void *)rank->size_payloads[group], &partition);
+    } else if (partition.reads_state && rank->spec->kind == WEIR_RANK_ROW_NUMBER && rank->spec->last >= SKIPPED_ROWS_MIN) {
+        skip_unaffected_rows(rank, &partition);
     }
     weir_rank_diff_begin(&rank->diff, &partition);
 }

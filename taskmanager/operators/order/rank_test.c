@@ -60,7 +60,7 @@ static struct weir_rank_spec random_spec(struct trial *trial, enum weir_rank_emi
     spec.inserts = trial_coin(trial);
     spec.newest_first = spec.inserts && trial_coin(trial);
     spec.first = trial_coin(trial) ? 1 : 1 + trial_below(trial, 3);
-    spec.last = spec.first + (int[]){0, 2, 34}[trial_below(trial, 3)];
+    spec.last = spec.first + (int[]){0, 2, 8, 34}[trial_below(trial, 4)];
     spec.last = !spec.number && trial_below(trial, 8) == 0 ? INT64_MAX : spec.last;
     spec.upserts = trial->upserts = trial->keys.count == 1 && trial_coin(trial);
     trial->spec.output = spec.number ? trial->numbered : trial->single;

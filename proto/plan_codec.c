@@ -381,6 +381,7 @@ static Weir__Plan__Settings *encode_settings(struct encoder *encoder, const stru
     message->checkpoint_timeout_ms = settings->checkpoint_timeout_ms;
     message->checkpoint_min_pause_ms = settings->checkpoint_min_pause_ms;
     message->checkpoint_failures_max = settings->checkpoint_failures_max;
+    message->plan_version = settings->plan_version;
     message->level = settings->level == WEIR_LEVEL_0_1 ? 0 : settings->level; /* byte for byte what 0.1.0 wrote */
     return message;
 }
@@ -905,6 +906,7 @@ static enum weir_rc decode_graph(struct decoder *decoder)
         .retains_on_cancel = settings->retains_on_cancel != 0,
         .sinks_may_owe = settings->sinks_may_owe != 0,
         .aligned_timeout_ms = settings->aligned_timeout_ms,
+        .plan_version = settings->plan_version,
         .level = weir_level_from_wire(settings->level),
     };
     struct weir_vertex *vertices = weir_arena_zalloc(graph->arena, (message->n_vertices + 1) * sizeof(*vertices));

@@ -131,6 +131,7 @@ struct weir_job_settings {
     uint32_t ngiven;
     const struct weir_option *parameters; /* `pipeline.global-job-parameters`, which users' functions read */
     uint32_t nparameters;
+    uint32_t plan_version; /* the level whose plans it uses (jobmanager/plan/plan_version.h); 0: those up to release 0.14 */
     uint32_t level; /* of the cluster when the job was submitted (common/base/level.h): what a job writes outside keeps the form it began with */
 };
 

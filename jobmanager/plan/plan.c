@@ -126,7 +126,7 @@ struct shape_search {
     uint32_t variants;
 };
 
-static void toggle_rules(struct weir_reshaping *reshaping, uint32_t rules, uint64_t places)
+static void toggle_rules(struct weir_reshaping *reshaping, uint64_t rules, uint64_t places)
 {
     for (enum weir_rule rule = 0; rule < WEIR_RULES_COUNT; rule++) {
         if ((rules >> rule & 1U) != 0) {
@@ -138,11 +138,11 @@ static void toggle_rules(struct weir_reshaping *reshaping, uint32_t rules, uint6
 /* Tries every combination of the rules that apply at these places, and keeps the best one. */
 static void vary_places(struct weir_planner *planner, struct shape_search *search, uint64_t places)
 {
-    uint32_t rules = 0, best = 0;
+    uint64_t rules = 0, best = 0;
     for (enum weir_rule rule = 0; rule < WEIR_RULES_COUNT; rule++) {
-        rules |= (uint32_t)((planner->reshaping.wanted[rule] & places) != 0) << rule;
+        rules |= (uint64_t)((planner->reshaping.wanted[rule] & places) != 0) << rule;
     }
-    for (uint32_t subset = -rules & rules; subset != 0 && search->damage > 0; subset = (subset - rules) & rules) { /* in ascending order */
+    for (uint64_t subset = -rules & rules; subset != 0 && search->damage > 0; subset = (subset - rules) & rules) { /* in ascending order */
         toggle_rules(&planner->reshaping, subset, places);
         const struct weir_plan *variant = make_variant(planner, search->best->graph.name, search->best->written);
         toggle_rules(&planner->reshaping, subset, places);
@@ -198,7 +198,7 @@ const struct weir_plan *weir_plan_make(struct weir_planner *planner, const char 
     planner->runs_in_one_go = runs_in_one_go(planner, sinks);
     bool is_upgraded = weir_planner_has_level(planner, WEIR_LEVEL_0_10);
     if (!is_upgraded) { /* an older JobManager may have to plan the job's next release */
-        toggle_rules(&planner->reshaping, UINT32_MAX, UINT64_MAX);
+        toggle_rules(&planner->reshaping, UINT64_MAX, UINT64_MAX);
     }
     const struct weir_plan *plan = make_variant(planner, job_name, sinks);
     report_denied(plan, "the cluster's upgrade to 0.10.0 is not complete");

@@ -193,13 +193,13 @@ static uint32_t read_choice(const struct reading *reading, enum weir_config_key 
     return 0;
 }
 
-static uint32_t bit_of_rule(const struct reading *reading, struct weir_slice name)
+static uint64_t bit_of_rule(const struct reading *reading, struct weir_slice name)
 {
     struct weir_buf known = {0};
-    uint32_t bit = 0;
+    uint64_t bit = 0;
     for (enum weir_rule rule = 0; rule < WEIR_RULES_COUNT; rule++) {
         if (weir_rule_is_optional(rule)) {
-            bit = weir_slice_eq_str(name, weir_rule_name(rule)) ? 1U << rule : bit;
+            bit = weir_slice_eq_str(name, weir_rule_name(rule)) ? UINT64_C(1) << rule : bit;
             weir_buf_put_fmt(&known, "%s%s", known.len == 0 ? "" : ", ", weir_rule_name(rule));
         }
     }

@@ -3,7 +3,7 @@
 #include "common/base/assert.h"
 #include "common/base/level.h"
 
-_Static_assert(WEIR_RULES_COUNT <= 32, "rules_off has a bit for each rule");
+_Static_assert(WEIR_RULES_COUNT <= 64, "rules_off has a bit for each rule");
 
 static const struct {
     const char *name;
@@ -65,6 +65,19 @@ bool weir_rule_is_optional(enum weir_rule rule)
 {
     weir_assert(rule < WEIR_RULES_COUNT);
     return !rules[rule].required;
+}
+
+bool weir_planner_has_version(struct weir_planner *planner, uint32_t level, struct weir_expr_pos pos)
+{
+    if (planner->options.settings.plan_version >= level) {
+        return true;
+    }
+    if (planner->options.notices != NULL && !planner->has_reported_version && weir_planner_has_level(planner, level)) {
+        planner->has_reported_version = true;
+        weir_sql_problem(planner->options.notices, pos, "Weir %s has a cheaper plan for this, but the job keeps the plan that its state "
+                         "was built with; `weir release --scratch` uses the new one, and loses that state", weir_level_release(level));
+    }
+    return false;
 }
 
 bool weir_planner_may_reshape(struct weir_planner *planner, enum weir_rule rule, struct weir_expr_pos pos)

@@ -70,7 +70,7 @@ struct weir_plan_options {
     enum weir_materialize materialize; /* table.exec.sink.upsert-materialize */
     bool drop_nulls;                   /* table.exec.sink.not-null-enforcer is DROP */
     bool omits_repair;                 /* table.exec.sink.repair is false */
-    uint32_t rules_off;                /* table.optimizer.rules-off: a bit for each row of rules.def */
+    uint64_t rules_off;                /* table.optimizer.rules-off: a bit for each row of rules.def */
     const struct weir_config *config;  /* borrowed, for the connectors' part of EXPLAIN; may be NULL */
     bool reads_tables_apart;           /* set by a SQL session, for tests: each table has a source of its own, and no MERGE */
     bool as_written;                   /* for job files: no rule applies, and each rel has a uid */
@@ -105,6 +105,7 @@ struct weir_planner {
     bool runs_in_one_go;
     bool keeps_scans_apart;      /* the rule `rescan` has repeated scans, which `share` must not undo */
     struct weir_bound_chain *chains; /* the calls of HOSTED that were bound (bind_hosted.c) */
+    bool has_reported_version;   /* a notice has said that the job keeps older plans */
     bool fills_view;             /* the job's sink is a materialized view */
     bool sources_end;            /* all of the job's; known once the job has all its rels */
 };
@@ -129,10 +130,15 @@ bool weir_rule_is_optional(enum weir_rule rule);
 
 static inline bool weir_planner_uses(const struct weir_planner *planner, enum weir_rule rule)
 {
-    return !planner->options.as_written && (planner->options.rules_off & (1U << rule)) == 0;
+    return !planner->options.as_written && (planner->options.rules_off & (UINT64_C(1) << rule)) == 0;
 }
 
-/* A rule asks this before it changes the shape of an operator's state. */
+/* Whether the job gets the plans that came with this level (plan_version.h). Rules and lowering ask
+ * this last, when they would use such a plan, since a refusal causes a notice. The binder cannot ask. */
+bool weir_planner_has_version(struct weir_planner *planner, uint32_t level, struct weir_expr_pos pos);
+
+/* A rule that changes the shape of state asks this if an edit that would keep the state, such as a
+ * new hint, can make the rule apply. */
 bool weir_planner_may_reshape(struct weir_planner *planner, enum weir_rule rule, struct weir_expr_pos pos);
 
 /* The binder or a rule asks this before a correction. If the answer is no, a notice reports `fault`. */

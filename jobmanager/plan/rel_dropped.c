@@ -4,11 +4,11 @@
 #include "jobmanager/plan/rel_class.h"
 
 /* Without these rules a record could be read twice, and a row be late once for each of its windows. */
-static const uint32_t rules_needed = 1U << WEIR_RULE_OF_SHARE | 1U << WEIR_RULE_OF_WINDOW;
+static const uint64_t rules_needed = 1ULL << WEIR_RULE_OF_SHARE | 1ULL << WEIR_RULE_OF_WINDOW;
 
 /* These rules would take columns from a late row, or copy it, drop it or add it to others, before it is found late. */
-static const uint32_t rules_that_change_late_rows = 1U << WEIR_RULE_OF_PRUNE | 1U << WEIR_RULE_OF_FIELDS | 1U << WEIR_RULE_OF_LOCAL |
-                                                    1U << WEIR_RULE_OF_LOCAL_RANK | 1U << WEIR_RULE_OF_BROADCAST;
+static const uint64_t rules_that_change_late_rows = 1ULL << WEIR_RULE_OF_PRUNE | 1ULL << WEIR_RULE_OF_FIELDS | 1ULL << WEIR_RULE_OF_LOCAL |
+                                                    1ULL << WEIR_RULE_OF_LOCAL_RANK | 1ULL << WEIR_RULE_OF_BROADCAST;
 
 bool weir__dropped_prepare(struct weir_planner *planner, struct weir_rels rels)
 {

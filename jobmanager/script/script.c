@@ -243,6 +243,7 @@ enum weir_rc weir_script_init(struct weir_script *script, const struct weir_scri
                                                                    .request_id = request_id,
                                                                    .from = options->only_checks ? 0 : question->from,
                                                                    .earlier = options->earlier,
+                                                                   .predecessors = options->predecessors,
                                                                    .running_copy = options->running_copy,
                                                                    .ends_part = ends_request,
                                                                    .reads_only_views = options->reads_only_views,

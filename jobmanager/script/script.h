@@ -71,6 +71,7 @@ struct weir_script_options {
     struct weir_inquiry *inquiry; /* NULL: nobody answers the planner's questions */
     const struct weir_jobgraph *earlier;    /* these two as in struct weir_sql_request; successor.h sets them */
     struct weir_running_copy *running_copy;
+    const struct weir_predecessors *predecessors; /* as in struct weir_sql_request */
 };
 
 /* STATE: a cluster at that level runs no SQL, so weir_script_init must not be called. */

@@ -4,13 +4,16 @@
 #include "common/base/clock.h"
 #include "common/base/local_mode.h"
 #include "common/base/mem.h"
+#include "common/plan/view_table.h"
 #include "jobmanager/api/jm_code.h"
 #include "jobmanager/api/jm_commands.h"
 #include "jobmanager/api/jm_questions.h"
 #include "jobmanager/api/jm_secrets.h"
 #include "jobmanager/api/jm_teams.h"
+#include "jobmanager/daemon/services/jm_materialized.h"
 #include "jobmanager/daemon/services/jm_releases.h"
 #include "jobmanager/daemon/services/jm_savepoints.h"
+#include "jobmanager/plan/plan_version.h"
 #include "jobmanager/script/script_previews.h"
 #include "jobmanager/script/script_release.h"
 #include "jobmanager/script/script_views.h"
@@ -32,9 +35,11 @@ struct execution {
     struct weir_script_options options;
     struct weir_stored_catalog catalog; /* a copy to plan with */
     struct weir_inquiry inquiry;
-    bool is_read;                     /* order.read has been called */
-    char *savepoint_dir;              /* that the script's job starts from, once that is known */
-    struct weir_savepoint *savepoint; /* NULL until it is open, and if it cannot be opened */
+    bool is_read;                          /* order.read has been called */
+    char *savepoint_dir;                   /* that the script's job starts from, once that is known */
+    struct weir_savepoint *savepoint;      /* NULL until it is open, and if it cannot be opened */
+    struct weir_predecessors predecessors; /* of views, and of the jobs of a script that has several */
+    bool has_older_predecessor;            /* so the script must be planned again */
     struct weir_script script;
     uint32_t at;                                 /* the statement that is checked or run next */
     uint32_t turn_statements;                    /* since it last gave way */
@@ -69,6 +74,7 @@ static void execution_destroy(void *ctx)
     weir_script_fini(&execution->script);
     weir_stored_catalog_fini(&execution->catalog);
     weir_savepoint_destroy(execution->savepoint);
+    weir_predecessors_fini(&execution->predecessors);
     weir_free(execution->savepoint_dir);
     weir_free(execution);
 }
@@ -455,6 +461,54 @@ static void savepoint_on_opened(void *ctx, struct weir_savepoint *savepoint_take
     }
 }
 
+/* Corrects the version of the predecessor that was added last. */
+static void inherit_plan_version(struct execution *execution, const struct weir_jobgraph *earlier)
+{
+    struct weir_predecessor *predecessor = &execution->predecessors.items[execution->predecessors.count - 1];
+    execution->has_older_predecessor |= earlier->settings.plan_version < predecessor->plan_version;
+    predecessor->plan_version = earlier->settings.plan_version;
+}
+
+static void predecessor_on_opened(void *ctx, struct weir_savepoint *savepoint_take, const struct weir_error *err)
+{
+    struct execution *execution = ctx;
+    if (savepoint_take != NULL) {
+        inherit_plan_version(execution, savepoint_take->graph);
+        weir_savepoint_destroy(savepoint_take);
+    }
+    if (err->rc == WEIR_UNKNOWN || err->rc == WEIR_AGAIN || !weir_jm_leads(execution->jm)) {
+        execution_destroy(execution);
+    } else {
+        plan_script_on_done(execution);
+    }
+}
+
+/* (PLANVERSION-2) Only the plan shows which views and savepoints the script's jobs continue. Returns a
+ * savepoint that must be opened to learn its version, or NULL. */
+static const char *find_predecessors(struct execution *execution)
+{
+    const struct weir_script *script = &execution->script;
+    for (uint32_t i = script->from; i < script->end && execution->savepoint_dir == NULL && !execution->order.reads_only_views; i++) {
+        const struct weir_jobgraph *graph = script->plan->results[i].graph;
+        const struct weir_table_spec *view = graph != NULL ? weir_view_of_job(graph, NULL) : NULL;
+        const char *dir = graph != NULL ? graph->settings.start.dir : NULL;
+        uint64_t view_id = view != NULL ? weir_view_id(view) : 0;
+        if ((dir == NULL && view_id == 0) || weir_predecessors_find(&execution->predecessors, dir, view_id) != NULL) {
+            continue;
+        }
+        weir_predecessors_add(&execution->predecessors, dir, view_id, graph->settings.plan_version);
+        if (dir != NULL) {
+            return dir;
+        }
+        const struct weir_meta_job *serving = weir_jm_view_jobs(execution->jm, view_id).serving;
+        struct weir_job_view job;
+        if (serving != NULL && weir_jm_job_find(execution->jm, weir_slice_str(serving->id), &job) && job.graph != NULL) {
+            inherit_plan_version(execution, job.graph);
+        }
+    }
+    return NULL;
+}
+
 static void plan_script_on_done(void *ctx)
 {
     struct execution *execution = ctx;
@@ -466,7 +520,17 @@ static void plan_script_on_done(void *ctx)
         weir_jm_savepoint_open(execution->jm, execution->savepoint_dir, savepoint_on_opened, execution);
         return;
     }
-    weir_jm_secrets_store(execution->jm, &execution->script.plan->keeper, secrets_on_stored, execution);
+    const char *dir = weir_jm_leads(execution->jm) ? find_predecessors(execution) : NULL;
+    if (dir != NULL) {
+        weir_jm_savepoint_open(execution->jm, dir, predecessor_on_opened, execution);
+    } else if (execution->has_older_predecessor) {
+        execution->has_older_predecessor = false;
+        if (!weir_inquiry_plan(&execution->inquiry, execution->jm, plan_script, plan_script_on_done, execution_destroy, execution)) {
+            execution_destroy(execution);
+        }
+    } else {
+        weir_jm_secrets_store(execution->jm, &execution->script.plan->keeper, secrets_on_stored, execution);
+    }
 }
 
 void weir_script_run(struct weir_jm *jm, const struct weir_script_order *order)
@@ -483,6 +547,7 @@ void weir_script_run(struct weir_jm *jm, const struct weir_script_order *order)
                                                       .request_id = execution->request_id,
                                                       .clock = clock,
                                                       .catalog = &execution->catalog,
+                                                      .predecessors = &execution->predecessors,
                                                       .user = order->user,
                                                       .only_checks = order->only_checks,
                                                       .reads_only_views = order->reads_only_views,

@@ -51,6 +51,7 @@ struct weir_sql_session {
     struct weir_sql_objects dropped_tables; /* that this request will drop there; they have only a database and a name */
     bool keeps_tables;                      /* the script drops none (DROP-1) */
     const struct weir_jobgraph *earlier;    /* the request's */
+    const struct weir_predecessors *predecessors; /* the request's */
     struct weir_corrections *corrections;   /* may be NULL */
     struct weir_running_copy *running_copy; /* the request's */
     struct weir_sql_functions functions;

@@ -8,6 +8,7 @@
 #include "common/plan/table_facts.h"
 #include "common/plan/view_table.h"
 #include "jobmanager/plan/plan.h"
+#include "jobmanager/plan/plan_version.h"
 #include "jobmanager/plan/rel_window.h"
 #include "jobmanager/plan/traits.h"
 #include "jobmanager/sql/binder.h"
@@ -247,6 +248,9 @@ static const struct weir_plan *make_plan(struct weir_sql_session *session, const
     if (session->earlier != NULL && weir_key_groups_are_inherited(settings, session->earlier)) {
         settings->max_parallelism = session->earlier->settings.max_parallelism;
     }
+    const struct weir_rel *sink = sinks.items[0];
+    uint64_t view_id = sink != NULL && sink->kind == WEIR_REL_SINK ? weir_view_id(sink->u.sink.table) : 0;
+    settings->plan_version = weir_plan_version_choose(settings, view_id, session->earlier, session->predecessors);
     planner->options.notices = session->context.notices;
     return weir_plan_make(planner, name_job(session, statement->inserts), sinks);
 }

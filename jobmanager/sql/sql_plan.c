@@ -308,6 +308,7 @@ static void plan_script(struct weir_sql_plan *plan, const struct weir_sql_reques
     session.reads_only_views = session.questions.are_forbidden = request->reads_only_views;
     session.code_files = request->files;
     session.earlier = request->earlier;
+    session.predecessors = request->predecessors;
     session.corrections = corrections;
     corrections->notices = &plan->notices;
     session.running_copy = request->running_copy;

@@ -39,7 +39,8 @@ struct weir_sql_request {
     bool reads_only_views;   /* the script may only query materialized views (view_access.h) */
     bool lists_all; /* for `weir check`: also finds the problems that those of a table would hide */
     const struct weir_jobgraph *earlier;    /* whose state the script's job takes over; may be NULL */
-    struct weir_running_copy *running_copy; /* that job, if the rules of a running copy apply (copy_tables.h); may be NULL */
+    const struct weir_predecessors *predecessors; /* of the jobs of a script without `earlier`; may be NULL */
+    struct weir_running_copy *running_copy; /* `earlier`, if the rules of a running copy apply (copy_tables.h); may be NULL */
 };
 
 struct weir_sql_plan {

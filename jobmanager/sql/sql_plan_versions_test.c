@@ -442,6 +442,19 @@ START_TEST(a_job_keeps_the_shape_in_which_its_state_was_built)
 }
 END_TEST
 
+START_TEST(a_job_inherits_its_plan_version_through_every_release)
+{
+    struct weir_sql_plan *plan = plan_after(NULL, ROLLED_UP, 1, (uint32_t)_i);
+    for (uint32_t release = 0; release < 3; release++) {
+        ck_assert_uint_eq(plan->results[plan->nresults - 1].graph->settings.plan_version, _i < WEIR_LEVEL_0_15 ? 0 : (uint32_t)_i);
+        struct weir_sql_plan *next = plan_after(plan, ROLLED_UP_WHERE("b > 0"), 2, WEIR_LEVEL_NEWEST);
+        weir_sql_plan_destroy(plan);
+        plan = next;
+    }
+    weir_sql_plan_destroy(plan);
+}
+END_TEST
+
 START_TEST(an_edited_job_keeps_its_shape_too)
 {
     struct weir_sql_plan *saved = plan_after(NULL, ROLLED_UP, 1, WEIR_LEVEL_0_9), *next = plan_after(saved, ROLLED_UP_WHERE("b > 0"), 1, 0);
@@ -557,6 +570,7 @@ Suite *sql_plan_versions_suite(void)
     tcase_add_loop_test(tcase, a_conversion_that_older_daemons_lack_is_a_loss, 0, sizeof(older_levels) / sizeof(older_levels[0]));
     tcase_add_loop_test(tcase, operators_with_equal_keys_find_their_own_states_when_they_swap_places, 0, 3);
     tcase_add_loop_test(tcase, a_job_keeps_the_shape_in_which_its_state_was_built, 0, 6);
+    tcase_add_loop_test(tcase, a_job_inherits_its_plan_version_through_every_release, WEIR_LEVEL_0_14, WEIR_LEVEL_NEWEST + 1);
     tcase_add_test(tcase, an_edited_job_keeps_its_shape_too);
     tcase_add_loop_test(tcase, a_broadcast_join_keeps_its_buckets_at_any_parallelism, 0, 4);
     tcase_add_loop_test(tcase, each_join_keeps_its_own_shape, 0, 2);

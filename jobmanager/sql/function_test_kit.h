@@ -3,6 +3,7 @@
  * "KIND|PARAMETERS|RESULT", as in 'scalar|ROW<a INT>|STRING'. Without PARAMETERS it takes any
  * arguments. An inline function is a scalar one, and any other symbol is not found. A symbol
  * may go on with "|FLAGS" or "|FLAGS|STATE", and a field of the state that is named `timer` is one.
+ * With the flag for traits, the result is RAW.
  */
 #ifndef WEIR_JOBMANAGER_SQL_FUNCTION_TEST_KIT_H
 #define WEIR_JOBMANAGER_SQL_FUNCTION_TEST_KIT_H
@@ -39,6 +40,9 @@ static inline void function_kit_add_state(const char *text, struct weir_arena *a
 {
     char *state = NULL;
     out->flags = (uint32_t)strtoul(text, &state, 10);
+    static const struct weir_function_trait raw = {.kind = WEIR_TRAIT_RAW_RESULT, .name = ""};
+    out->traits = &raw;
+    out->ntraits = (out->flags & WEIR_FUNCTION_HAS_TRAITS) != 0;
     if (*state == '\0') {
         return;
     }

@@ -366,3 +366,9 @@ SELECT * FROM t MATCH_RECOGNIZE (ORDER BY ts MEASURES ARRAY_AGG(RAND() + A.n IGN
 CREATE TEMPORARY FUNCTION anything AS 'scalar||INT' USING JAR '/lib/money.jar';
 SELECT anything(CAST(NULL AS ROW<>));
 --> 2 'anything': anything: ROW<> cannot be passed to or from a user-defined function; leave that column out
+
+CREATE TEMPORARY FUNCTION bits AS 'scalar||BYTES|33' USING JAR '/lib/money.jar';
+SELECT CAST(bits(n) AS STRING) FROM t;
+
+CREATE TEMPORARY FUNCTION bits AS 'scalar||BYTES|33' USING JAR '/lib/money.jar';
+CREATE TEMPORARY VIEW shown AS SELECT CAST(b AS STRING) AS s FROM (SELECT bits(n) AS b FROM t);

@@ -21,10 +21,10 @@ static bool can_expire(const struct weir_opspec *op)
            expiry.offset_ms < INT64_MAX / 2;
 }
 
-static bool merges_accumulators(const struct weir_opspec *op)
+static bool merges_accumulators(const struct weir_opspec *op, const struct weir_expr *call)
 {
     return op->tag == WEIR_OP_LOCAL_AGG || op->tag == WEIR_OP_SESSION_AGG || op->u.agg.partial ||
-           op->u.agg.window.kind == WEIR_WINDOW_HOP;
+           (op->u.agg.window.kind == WEIR_WINDOW_HOP && (op->u.agg.retracts || !weir_window_counts_distinct(&op->u.agg.window, call)));
 }
 
 static enum weir_rc check_window(const struct weir_opspec *op, struct weir_error *err)
@@ -93,7 +93,7 @@ static enum weir_rc check_agg(const struct weir_opspec *op, struct weir_error *e
             return weir_opspec_invalid(op, "one of its aggregates is not an aggregate", err);
         }
         if (weir_agg_keeps_values(call->expr, op->u.agg.retracts) &&
-            (merges_accumulators(op) || call->expr->nargs == 0 || call->expr->args[0]->kind != WEIR_EXPR_COLUMN)) {
+            (merges_accumulators(op, call->expr) || call->expr->nargs == 0 || call->expr->args[0]->kind != WEIR_EXPR_COLUMN)) {
             return weir_opspec_invalid(op, "it cannot keep the values that one of its aggregates needs", err);
         }
     }

@@ -60,3 +60,9 @@ const struct weir_op_class weir_window_class = {
     .check = check_window,
     .format = format_window,
 };
+
+bool weir_window_counts_distinct(const struct weir_window_spec *window, const struct weir_expr *call)
+{
+    int64_t windows = window->kind == WEIR_WINDOW_HOP && window->slide_ms > 0 ? window->size_ms / window->slide_ms : 0;
+    return windows >= 1 && windows <= WEIR_HOP_COUNTED_WINDOWS_MAX && call->distinct && call->user == NULL && strcmp(call->name, "COUNT") == 0;
+}

@@ -19,4 +19,9 @@ static inline bool weir_window_length_is_valid(int64_t length_ms)
 /* Appends " hop(ts, 10000 ms every 2000 ms)". */
 void weir_window_spec_format(const struct weir_window_spec *window, const struct weir_schema *input, struct weir_buf *out);
 
+enum { WEIR_HOP_COUNTED_WINDOWS_MAX = 4096 }; /* size / slide */
+
+/* True if the call is a COUNT(DISTINCT) that hopping windows over inserts compute without a copy of each row per window. */
+bool weir_window_counts_distinct(const struct weir_window_spec *window, const struct weir_expr *call);
+
 #endif

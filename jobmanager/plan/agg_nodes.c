@@ -1,9 +1,11 @@
 #include "jobmanager/plan/agg_nodes.h"
 
 #include "common/base/hash.h"
+#include "common/base/level.h"
 #include "common/expr/agg.h"
 #include "common/expr/spec_function.h"
 #include "common/plan/agg_partial.h"
+#include "common/plan/spec_window.h"
 #include "jobmanager/plan/calc_nodes.h"
 
 enum { WINDOW_COLUMNS = 2 };
@@ -67,12 +69,22 @@ struct weir_agg_plan weir__agg_plan(const struct weir_rel *rel, uint64_t window_
     return (struct weir_agg_plan){rel->u.agg.keys, rel->u.agg.calls, .meaning = weir_hash_combine(window_meaning, keys_meaning)};
 }
 
+/* True if COUNT(DISTINCT) is all that needs values, and hopping windows can keep them. */
+static bool hop_keeps_values(const struct weir_physical *physical, const struct weir_agg_plan *plan)
+{
+    bool keeps = !input_retracts(physical) && !physical->planner->options.as_written;
+    for (uint32_t i = 0; i < plan->calls.count; i++) {
+        keeps = keeps && (!plan->calls.items[i]->distinct || weir_window_counts_distinct(&plan->window, plan->calls.items[i]));
+    }
+    return keeps && weir_planner_has_version(physical->planner, WEIR_LEVEL_0_15, physical->rel->pos);
+}
+
 bool weir__agg_fits_window(const struct weir_physical *physical, const struct weir_agg_plan *plan)
 {
     struct needs needs = needs_of(physical, plan->calls);
     switch (plan->window.kind) {
     case WEIR_WINDOW_HOP:
-        return !needs.values && !needs.order && !needs.whole;
+        return !needs.order && !needs.whole && (!needs.values || hop_keeps_values(physical, plan));
     case WEIR_WINDOW_CUMULATE:
         return !needs.order && !needs.whole;
     case WEIR_WINDOW_SESSION:

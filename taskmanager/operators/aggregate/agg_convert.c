@@ -31,7 +31,8 @@ static struct piece *pieces_create(const struct weir_opspec *spec)
         struct weir_error err;
         enum weir_rc rc = weir_user_agg_create(expr, false, NULL, NULL, &pieces[i].user, &err);
         weir_assert(rc == WEIR_OK); /* its operator has opened with the same call */
-        pieces[i].extension_bytes = expr->distinct && weir_layout_first_distinct(spec, i) == i ? WEIR_AGG_DISTINCT_GROUP_BYTES : 0;
+        bool has_serial = expr->distinct && spec->u.agg.window.kind != WEIR_WINDOW_HOP;
+        pieces[i].extension_bytes = has_serial && weir_layout_first_distinct(spec, i) == i ? WEIR_AGG_DISTINCT_GROUP_BYTES : 0;
     }
     return pieces;
 }

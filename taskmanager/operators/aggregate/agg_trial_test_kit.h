@@ -137,4 +137,14 @@ static inline void trial_watermark(struct trial *trial, int watermark_ms)
     trial_fold(trial);
 }
 
+/* Only the first subtask gets the watermark, and then fewer subtasks take over (WINDOW-5). */
+static inline void rescale_with_uneven_watermarks(struct trial *trial, int watermark_ms)
+{
+    struct weir_op *op = op_kit_flush(&trial->kit, 0);
+    op_kit_finish(&trial->kit, op, op->vtable->watermark(op, watermark_ms, &trial->kit.err));
+    trial_fold(trial);
+    op_kit_checkpoint(&trial->kit);
+    op_kit_restore(&trial->kit, 1 + trial->kit.parallelism / 3);
+}
+
 #endif

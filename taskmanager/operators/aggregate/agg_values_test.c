@@ -84,16 +84,6 @@ START_TEST(changes_fold_to_the_aggregates_of_the_table)
 }
 END_TEST
 
-/* Only the first subtask gets the watermark, and then fewer subtasks take over (WINDOW-5). */
-static void rescale_with_uneven_watermarks(struct trial *trial, int watermark_ms)
-{
-    struct weir_op *op = op_kit_flush(&trial->kit, 0);
-    op_kit_finish(&trial->kit, op, op->vtable->watermark(op, watermark_ms, &trial->kit.err));
-    trial_fold(trial);
-    op_kit_checkpoint(&trial->kit);
-    op_kit_restore(&trial->kit, 1 + trial->kit.parallelism / 3);
-}
-
 /* WINDOW-6 */
 START_TEST(a_window_has_the_rows_that_came_before_it_fired)
 {

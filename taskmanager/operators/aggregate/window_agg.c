@@ -29,6 +29,7 @@
 #include "taskmanager/operators/aggregate/agg_set.h"
 #include "taskmanager/operators/aggregate/agg_state.h"
 #include "taskmanager/operators/aggregate/agg_values.h"
+#include "taskmanager/operators/aggregate/hop_distinct.h"
 #include "taskmanager/operators/aggregate/window_early.h"
 #include "taskmanager/operators/aggregate/window_merge.h"
 #include "taskmanager/operators/aggregate/window_output.h"
@@ -47,6 +48,7 @@ struct window_agg {
     struct weir_agg_state_options state_options;
     struct weir_state *state;
     struct weir_agg_values *values;
+    struct weir_hop_distinct *distinct; /* instead of `values`, for HOP */
     struct weir_early_rows early;
     struct weir_arena *arena; /* one batch's */
     struct weir_watermark *watermark;
@@ -100,7 +102,11 @@ static enum weir_rc window_open(struct weir_op *op, const struct weir_opspec *sp
     }
     window->layout = weir_agg_partial_layout(spec->u.agg.nkeys, true);
     window->arena = weir_arena_create(0);
-    window->values = weir_agg_values_create(op, window->set);
+    if (sliced.kind == WEIR_WINDOW_HOP) {
+        window->distinct = weir_hop_distinct_create(op, window->set, window->slices);
+    } else {
+        window->values = weir_agg_values_create(op, window->set);
+    }
     window->merged = weir_calloc(1, weir_agg_set_payload_bytes(window->set));
     window->merge = weir_window_merge_create(op->ctx->effort);
     weir_agg_set_join_task(window->set, op->ctx->effort, op->ctx->conn.hosts);
@@ -124,6 +130,7 @@ static void window_close(struct weir_op *op)
     weir_window_stacks_destroy(window->stacks);
     weir_window_output_fini(&window->output);
     weir_early_rows_fini(&window->early);
+    weir_hop_distinct_destroy(window->distinct);
     weir_agg_values_destroy(window->values);
     weir_agg_set_destroy(window->set);
     weir_arena_destroy(window->arena);
@@ -174,6 +181,9 @@ static enum weir_rc add_rows(struct window_agg *window, struct weir_agg_rows *ro
     }
     if (rc == WEIR_OK) {
         rc = weir_agg_values_update(window->values, rows, window->arena, err);
+    }
+    if (rc == WEIR_OK) {
+        rc = weir_hop_distinct_add(window->distinct, rows, window->fired_ms, window->arena, err);
     }
     if (rc != WEIR_OK) {
         return rc;
@@ -316,6 +326,7 @@ static enum weir_rc begin_walk(struct window_agg *window, struct weir_error *err
     }
     window->walking = true;
     window->keys_given = 0;
+    weir_hop_distinct_begin_window(window->distinct, window->window_end_ms);
     window->from_stacks = !cumulates(window) && weir_window_stacks_begin(window->stacks, window->window_end_ms);
     if (!window->from_stacks) {
         begin_merge(window);
@@ -329,7 +340,8 @@ static bool end_window(struct window_agg *window)
     window->from_stacks = false; /* so that a firing which is resumed finds no more keys */
     weir_window_merge_clear(window->merge);
     int64_t last_ms = weir_slices_late_through(&window->slices, window->window_end_ms - 1);
-    if (!weir_state_drop(window->state, last_ms) || !weir_agg_values_drop(window->values, last_ms)) {
+    if (!weir_state_drop(window->state, last_ms) || !weir_agg_values_drop(window->values, last_ms) ||
+        !weir_hop_distinct_end_window(window->distinct, window->window_end_ms)) {
         return false;
     }
     if (weir_state_spaces(window->state) == 0 && !weir_window_stacks_clear(window->stacks)) {
@@ -423,7 +435,8 @@ static enum weir_rc go_on_window(struct window_agg *window, struct weir_error *e
         }
         ctx->effort->spent += key_effort;
         if (rc == WEIR_OK && count_key(window, &entry)) {
-            struct weir_window_row row = {window->last_slice_ms - window->slices.size_ms, window->window_end_ms, entry.key, entry.payload};
+            struct weir_window_row row = {window->last_slice_ms - window->slices.size_ms, window->window_end_ms, entry.key, entry.payload,
+                                          weir_hop_distinct_read(window->distinct, &entry)};
             rc = weir_window_output_add(&window->output, &row, err);
         }
         if (rc == WEIR_OK && entry.payload == window->merged) {

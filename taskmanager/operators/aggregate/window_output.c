@@ -56,6 +56,10 @@ enum weir_rc weir_window_output_add(struct weir_window_output *output, const str
     if (rc == WEIR_OK) {
         rc = weir_agg_set_results(output->set, row->payload, builder, FIRST_KEY + spec->u.agg.nkeys, at, err);
     }
+    for (uint32_t i = 0; i < row->counts.count; i++) {
+        struct weir_window_count count = row->counts.items[i];
+        ((int64_t *)(void *)builder->cols[FIRST_KEY + spec->u.agg.nkeys + count.call].values)[at] = count.value;
+    }
     return rc == WEIR_OK && is_full(output) ? weir_window_output_flush(output, err) : rc;
 }
 

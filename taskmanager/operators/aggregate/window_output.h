@@ -15,10 +15,22 @@ struct weir_window_output {
     bool building; /* rows wait in the builder */
 };
 
+/* The result of a COUNT that is not in the payload. */
+struct weir_window_count {
+    uint32_t call;
+    int64_t value;
+};
+
+struct weir_window_counts {
+    const struct weir_window_count *items;
+    uint32_t count;
+};
+
 struct weir_window_row {
     int64_t start_ms, end_ms;
     struct weir_slice key;
     const uint8_t *payload;
+    struct weir_window_counts counts;
 };
 
 void weir_window_output_init(struct weir_window_output *output, struct weir_op *op, const struct weir_agg_set *set,

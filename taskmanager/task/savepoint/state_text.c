@@ -252,6 +252,9 @@ static void put_aggregates(struct weir_state_text *text, const struct weir_shown
     const struct weir_opspec *op = text->op;
     const struct weir_agg_state_options *options = entry->desc->codec.ctx;
     for (uint32_t i = 0; weir_agg_payload_rows(entry->payload) > 0 && i < op->u.agg.ncalls; i++) {
+        if (op->u.agg.window.kind == WEIR_WINDOW_HOP && op->u.agg.calls[i].expr->distinct) {
+            continue; /* a slice has no such count (hop_distinct.h) */
+        }
         struct weir_batch *shown = NULL;
         struct weir_error err;
         if (weir_agg_set_show(options->set, entry->payload, i, &shown, &err) != WEIR_OK) {

@@ -1,6 +1,7 @@
 #include "common/data/sortkey.h"
 
 #include "common/base/assert.h"
+#include "common/data/nested.h"
 
 #include <math.h>
 
@@ -52,14 +53,12 @@ static uint8_t *put_double(uint8_t *to, double value, uint8_t flip)
     return put_word(to, value < 0 ? ~bits : bits | (1ULL << 63), flip);
 }
 
-static uint8_t *put_integer(uint8_t *to, const struct weir_column *col, uint32_t row, uint8_t flip)
+static uint8_t *put_integer(uint8_t *to, const uint8_t *value, size_t width, uint8_t flip)
 {
-    uint32_t width = weir_type_width(col->type.id);
     if (width == 8) {
-        return put_word(to, WEIR_COLUMN_VALUES(col, const uint64_t)[row] ^ (1ULL << 63), flip);
+        return put_word(to, weir_le_get_u64(value) ^ (1ULL << 63), flip);
     }
-    const uint8_t *value = col->values->data + (size_t)row * width;
-    for (uint32_t i = 0; i < width; i++) {
+    for (size_t i = 0; i < width; i++) {
         to[i] = value[width - 1 - i] ^ flip;
     }
     to[0] ^= 0x80;
@@ -87,7 +86,24 @@ static uint8_t *put_value(uint8_t *to, const struct weir_column *col, uint32_t r
         *to = (uint8_t)(weir_column_bool(col, row) ^ flip);
         return to + 1;
     }
-    return put_integer(to, col, row, flip);
+    size_t width = weir_type_width(col->type.id);
+    return put_integer(to, col->values->data + row * width, width, flip);
+}
+
+void weir_sortkey_put_value(struct weir_buf *out, const struct weir_value *value, struct weir_sort_key key)
+{
+    weir_buf_put_u8(out, !value->is_null ? TAG_VALUE : key.nulls_last ? TAG_NULL_LAST : TAG_NULL_FIRST);
+    if (value->is_null) {
+        return;
+    }
+    struct weir_item_room room;
+    struct weir_slice bytes = weir_item_of(value, &room).bytes;
+    enum weir_type_id id = value->type.id;
+    uint8_t flip = key.descending ? 0xff : 0, *to = weir_buf_reserve(out, 2 * bytes.len + 2);
+    uint8_t *end = weir_type_is_view(id)                             ? put_string(to, bytes, flip)
+                   : id == WEIR_TYPE_DOUBLE || id == WEIR_TYPE_FLOAT ? put_double(to, value->u.f64, flip)
+                                                                     : put_integer(to, bytes.data, bytes.len, flip);
+    out->len += (size_t)(end - to);
 }
 
 struct weir_slice *weir_sortkeys_make(const struct weir_batch *batch, const struct weir_sort_key *keys, uint32_t nkeys,

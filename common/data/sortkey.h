@@ -26,6 +26,11 @@ struct weir_sort_key {
 struct weir_slice *weir_sortkeys_make(const struct weir_batch *batch, const struct weir_sort_key *keys, uint32_t nkeys,
                                       struct weir_arena *arena);
 
+struct weir_value;
+
+/* Appends the key of one value; key.column is ignored. A nested value is ordered by its bytes, which only breaks ties. */
+void weir_sortkey_put_value(struct weir_buf *out, const struct weir_value *value, struct weir_sort_key key);
+
 enum { WEIR_SORTKEY_I64_BYTES = 8 };
 
 /* Writes a number, such as a time or a count of arrivals, so that memcmp orders it. */

@@ -39,6 +39,10 @@ static const struct function {
     {"JSON_OBJECTAGG", AS_STRING, WEIR_LEVEL_0_2, &weir__agg_json_object},
     {"PERCENTILE", AS_PERCENTILE, WEIR_LEVEL_0_3, &weir__agg_percentile},
     {"APPROX_PERCENTILE", AS_PERCENTILE, WEIR_LEVEL_0_3, &weir__agg_approx_percentile},
+    {"ARG_MIN", AS_ARGUMENT, WEIR_LEVEL_0_15, &weir__agg_arg_min},
+    {"ARG_MAX", AS_ARGUMENT, WEIR_LEVEL_0_15, &weir__agg_arg_max},
+    {"SORTED_LISTAGG", AS_STRING, WEIR_LEVEL_0_15, &weir__agg_sorted_listagg},
+    {"SORTED_ARRAY_AGG", AS_ARRAY, WEIR_LEVEL_0_15, &weir__agg_sorted_array_agg},
 };
 
 static const struct function *find_function(const char *name)
@@ -96,6 +100,12 @@ enum weir_rc weir_agg_result_type(const char *name, bool star, struct weir_type 
     }
     if (star && function->typing != AS_COUNT) {
         return weir_error_set(err, WEIR_INVALID, "%s(*) does not exist, only COUNT(*)", name);
+    }
+    if (function->agg != NULL && function->agg->has_sort_key) {
+        if (arg.id != WEIR_TYPE_ROW || arg.parts->count < 2 || arg.parts->fields[0].type.id != WEIR_TYPE_VARBINARY) {
+            return require(false, name, arg, "a sort key and a value", err);
+        }
+        arg = arg.parts->fields[1].type;
     }
     arg.not_null = false;
     struct weir_type type = arg;

@@ -42,6 +42,7 @@ struct weir_agg {
     bool uses_heap;
     bool takes_nulls; /* NULL counts as a value */
     bool is_ordered;  /* the result depends on the order of rows; merge puts `from` behind `into` */
+    bool has_sort_key; /* the argument is ROW(BYTES, value, ...), and equal bytes mean equal values */
     bool grows;       /* the accumulator grows with its values, so aggregating early saves little */
     enum weir_agg_reads reads;
 

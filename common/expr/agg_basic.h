@@ -32,6 +32,7 @@ extern const struct weir_agg weir__agg_var_pop, weir__agg_var_samp, weir__agg_st
 extern const struct weir_agg weir__agg_first_value, weir__agg_last_value, weir__agg_single_value;
 extern const struct weir_agg weir__agg_listagg, weir__agg_array_agg, weir__agg_collect;
 extern const struct weir_agg weir__agg_json_array, weir__agg_json_object;
+extern const struct weir_agg weir__agg_arg_min, weir__agg_arg_max, weir__agg_sorted_listagg, weir__agg_sorted_array_agg;
 
 /* Ends the writer, and writes its value as a result. DATA: the value is too long. */
 struct weir_nested_writer;

@@ -1,11 +1,11 @@
 /*
  * The aggregates that keep values of any type: FIRST_VALUE, LAST_VALUE, SINGLE_VALUE, LISTAGG,
- * ARRAY_AGG, COLLECT and those of JSON. Each has a list of entries in the heap, which is also its
- * stored form:
+ * ARRAY_AGG, COLLECT, ARG_MIN, ARG_MAX and those of JSON. Each has a list of entries in the heap, which
+ * is also its stored form:
  *
  *     i32 weight | u32 length, or all ones for NULL | the bytes of an item (nested.h)
  *
- * A value has the weight 1, except in COLLECT. That adds up equal entries whenever its list has
+ * A value has the weight 1, except in COLLECT and with ORDER BY. These add up equal entries whenever a list has
  * doubled, so its size follows the number of different values.
  */
 #include "common/expr/agg_basic.h"
@@ -282,6 +282,69 @@ static enum weir_rc put_multiset(struct weir_reader reader, struct weir_column_b
     return rc == WEIR_OK ? weir__agg_put_nested(&writer, col, row, err) : rc;
 }
 
+/* --- ARG_MIN, ARG_MAX, and lists with ORDER BY ------------------------------------------------- */
+
+/* A ROW begins with the bytes of its first field, and no sort key is the beginning of another (SORTKEY-2). So the
+ * bytes of these entries are in the order of their keys. */
+enum { VALUE_FIELD = 1, SEPARATOR_FIELD = 2 };
+
+static struct weir_item field_of(struct entry entry, uint32_t field)
+{
+    struct weir_nested fields = weir_nested_open(entry.item.bytes);
+    return weir_nested_item(&fields, field);
+}
+
+static enum weir_rc add_least(struct list *list, struct entry entry, struct weir_agg_heap *heap, struct weir_error *err)
+{
+    struct weir_reader reader = open_list(list, heap);
+    struct entry kept;
+    return !next_entry(&reader, &kept) || compare_entries(&entry, &kept) < 0 ? add_last(list, entry, heap, err) : WEIR_OK;
+}
+
+static enum weir_rc add_greatest(struct list *list, struct entry entry, struct weir_agg_heap *heap, struct weir_error *err)
+{
+    struct weir_reader reader = open_list(list, heap);
+    struct entry kept;
+    return !next_entry(&reader, &kept) || compare_entries(&entry, &kept) > 0 ? add_last(list, entry, heap, err) : WEIR_OK;
+}
+
+static enum weir_rc put_chosen(struct weir_reader reader, struct weir_column_builder *col, uint32_t row, struct weir_error *err)
+{
+    (void)err;
+    struct entry entry;
+    struct weir_item item = next_entry(&reader, &entry) ? field_of(entry, VALUE_FIELD) : (struct weir_item){.is_null = true};
+    struct weir_value value = weir_item_value(item, col->type);
+    weir_value_put(&value, col, row);
+    return WEIR_OK;
+}
+
+static enum weir_rc put_sorted(struct weir_reader reader, struct weir_column_builder *col, uint32_t row, struct weir_error *err)
+{
+    struct entries sums = {0};
+    struct weir_nested_writer array = {0};
+    struct weir_buf text = {0};
+    bool is_array = col->type.id == WEIR_TYPE_ARRAY, any = false;
+    enum weir_rc rc = sum_entries(reader, &sums, err);
+    for (size_t i = 0; rc == WEIR_OK && i < sums.count; i++) {
+        struct weir_item value = field_of(sums.items[i], VALUE_FIELD), given = field_of(sums.items[i], SEPARATOR_FIELD);
+        struct weir_slice separator = given.is_null ? weir_slice_str(",") : given.bytes;
+        for (int64_t copy = 0; copy < sums.items[i].weight && !array.too_large && text.len <= WEIR_RECORD_BYTES_MAX; copy++, any = true) {
+            if (is_array) {
+                weir_nested_add(&array, value);
+            } else {
+                weir_buf_put(&text, separator.data, any ? separator.len : 0);
+                weir_buf_put_slice(&text, value.bytes);
+            }
+        }
+    }
+    weir_free(sums.items);
+    if (!any) {
+        weir_column_builder_put_null(col, row);
+        return rc;
+    }
+    return is_array ? weir__agg_put_nested(&array, col, row, err) : put_text(&text, col, row, err);
+}
+
 /* --- JSON_ARRAYAGG, JSON_OBJECTAGG ------------------------------------------------------------ */
 
 /* A value is the text of an array or object with one member, or with none. */
@@ -390,3 +453,7 @@ LIST_AGG(array_agg, append, put_array, .name = "ARRAY_AGG", .is_ordered = true, 
 LIST_AGG(collect, add_counted, put_multiset, .name = "COLLECT", .retractable = true, .grows = true);
 LIST_AGG(json_array, add_member, put_json_array, .name = "JSON_ARRAYAGG", .is_ordered = true, .grows = true);
 LIST_AGG(json_object, add_member, put_json_object, .name = "JSON_OBJECTAGG", .grows = true);
+LIST_AGG(arg_min, add_least, put_chosen, .name = "ARG_MIN", .has_sort_key = true, .reads = WEIR_AGG_READS_MIN);
+LIST_AGG(arg_max, add_greatest, put_chosen, .name = "ARG_MAX", .has_sort_key = true, .reads = WEIR_AGG_READS_MAX);
+LIST_AGG(sorted_listagg, add_counted, put_sorted, .name = "LISTAGG", .has_sort_key = true, .retractable = true, .grows = true);
+LIST_AGG(sorted_array_agg, add_counted, put_sorted, .name = "ARRAY_AGG", .has_sort_key = true, .retractable = true, .grows = true);

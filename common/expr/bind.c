@@ -14,6 +14,7 @@
 #include "common/expr/rewrite.h"
 #include "common/expr/spec_function.h"
 #include "common/sql/expr_limits.h"
+#include "common/sql/sql_calls.h"
 
 struct binder {
     const struct weir_schema *input;
@@ -675,6 +676,69 @@ static enum weir_rc make_percentile_argument(struct binder *binder, const struct
     return rc == WEIR_OK ? make_call(binder, "ROW", expr->pos, args, expr->nargs, out) : rc;
 }
 
+static enum weir_rc check_separator(struct binder *binder, const struct weir_expr *expr, struct weir_expr **args, uint32_t nargs)
+{
+    bool fits = nargs == 1 || (nargs == 2 && args[1]->type.id == WEIR_TYPE_VARCHAR && args[1]->kind == WEIR_EXPR_LITERAL && !args[1]->value.is_null);
+    return fits && args[0]->type.id == WEIR_TYPE_VARCHAR ? WEIR_OK : fail(binder, expr, "LISTAGG takes a string, and a string literal as the separator");
+}
+
+/* Makes ROW(sort key, value [, separator]), as agg_list.c reads it. That is NULL where `required` is, if it is given. */
+static enum weir_rc pack_sorted(struct binder *binder, struct weir_expr **fields, uint32_t count, struct weir_expr *required, struct weir_expr **out)
+{
+    const struct weir_expr *key = fields[0];
+    for (uint32_t i = 1; i + 1 < key->nargs; i++) {
+        if (weir_type_is_nested(key->args[i]->type.id)) {
+            return fail(binder, key, "an aggregate cannot be ordered by a nested value; use one of its fields");
+        }
+    }
+    fields[1] = typed(binder, fields[1]);
+    struct weir_expr *arms[] = {NULL, NULL, literal(binder, key->pos, (struct weir_value){.type = weir_type_of(WEIR_TYPE_NULL), .is_null = true})};
+    enum weir_rc rc = make_call(binder, "ROW", key->pos, fields, count, required != NULL ? &arms[1] : out);
+    if (rc != WEIR_OK || required == NULL) {
+        return rc;
+    }
+    rc = make_call(binder, "IS NOT NULL", key->pos, &required, 1, &arms[0]);
+    return rc == WEIR_OK ? make_case(binder, key->pos, arms, 3, out) : rc;
+}
+
+static enum weir_rc make_sorted_list(struct binder *binder, const struct weir_expr *expr, struct weir_expr **args, struct weir_expr *agg)
+{
+    bool is_listagg = strcmp(expr->name, "LISTAGG") == 0;
+    if (is_listagg && check_separator(binder, expr, args, expr->nargs - 1) != WEIR_OK) {
+        return binder->err->rc;
+    }
+    if (!is_listagg && expr->nargs != 2) {
+        return fail(binder, expr, "an aggregate takes one argument");
+    }
+    agg->name = weir_arena_fmt(binder->arena, "SORTED_%s", expr->name);
+    return pack_sorted(binder, (struct weir_expr *[]){args[expr->nargs - 1], args[0], args[1]}, expr->nargs, is_listagg ? args[0] : NULL, agg->args);
+}
+
+/* ARG_MIN, ARG_MAX and their synonyms. */
+static enum weir_rc make_arg_extreme(struct binder *binder, const struct weir_expr *expr, struct weir_expr **args, struct weir_expr *agg)
+{
+    if (expr->nargs != 2) {
+        return fail(binder, expr, "this aggregate takes a value, and the key by which it is chosen");
+    }
+    agg->name = strstr(expr->name, "MIN") != NULL ? "ARG_MIN" : "ARG_MAX";
+    agg->distinct = false;
+    const struct weir_value ascending = {.type = weir_type_of(WEIR_TYPE_VARCHAR), .u.str = weir_slice_str("0")};
+    struct weir_expr *parts[] = {literal(binder, expr->pos, ascending), args[1], args[0]}, *fields[] = {NULL, args[0]};
+    enum weir_rc rc = make_call(binder, WEIR_SQL_SORT_KEY, expr->pos, parts, 3, &fields[0]);
+    return rc == WEIR_OK ? pack_sorted(binder, fields, 2, args[1], agg->args) : rc;
+}
+
+static enum weir_rc make_bool_extreme(struct binder *binder, const struct weir_expr *expr, struct weir_expr **args, struct weir_expr *agg)
+{
+    if (expr->nargs != 1 || typed(binder, args[0])->type.id != WEIR_TYPE_BOOLEAN) {
+        return fail(binder, expr, "BOOL_AND and BOOL_OR take one BOOLEAN");
+    }
+    agg->name = strcmp(expr->name, "BOOL_AND") == 0 ? "MIN" : "MAX";
+    agg->distinct = false;
+    agg->args[0] = typed(binder, args[0]);
+    return WEIR_OK;
+}
+
 static enum weir_rc make_agg_argument(struct binder *binder, const struct weir_expr *expr, struct weir_expr **args,
                                       struct weir_expr **out)
 {
@@ -683,9 +747,8 @@ static enum weir_rc make_agg_argument(struct binder *binder, const struct weir_e
         *out = typed(binder, as_operand(weir_expr_unnarrowed(args[0])));
         return WEIR_OK;
     }
-    if (is_listagg && (expr->nargs != 2 || args[0]->type.id != WEIR_TYPE_VARCHAR || args[1]->type.id != WEIR_TYPE_VARCHAR ||
-                       args[1]->kind != WEIR_EXPR_LITERAL || args[1]->value.is_null)) {
-        return fail(binder, expr, "LISTAGG takes a string, and a string literal as the separator");
+    if (is_listagg && check_separator(binder, expr, args, expr->nargs) != WEIR_OK) {
+        return binder->err->rc;
     }
     if (expr->nargs == 0 || !(is_listagg || strcmp(expr->name, "COUNT") == 0)) {
         return fail(binder, expr, "an aggregate takes one argument");
@@ -709,6 +772,12 @@ static enum weir_rc make_agg(struct binder *binder, const struct weir_expr *expr
         rc = make_json_argument(binder, expr, args, node);
     } else if (strstr(expr->name, "PERCENTILE") != NULL && !expr->star) {
         rc = make_percentile_argument(binder, expr, args, &node->args[0]);
+    } else if (weir_sql_has_order(expr)) {
+        rc = make_sorted_list(binder, expr, args, node);
+    } else if (strstr(expr->name, "BOOL_") != NULL) {
+        rc = make_bool_extreme(binder, expr, args, node);
+    } else if (strstr(expr->name, "ARG_") != NULL || strstr(expr->name, "_BY") != NULL) {
+        rc = make_arg_extreme(binder, expr, args, node);
     } else if (!expr->star) {
         rc = make_agg_argument(binder, expr, args, &node->args[0]);
     }

@@ -354,7 +354,7 @@ static const char *nearest_function(const char *name)
     static const char *const known_as[][2] = {
         {"LENGTH", "CHAR_LENGTH"},      {"LEN", "CHAR_LENGTH"},          {"NVL", "COALESCE"},
         {"POW", "POWER"},               {"RANDOM", "RAND"},              {"SIZE", "CARDINALITY"},
-        {"SPLIT_PART", "SPLIT_INDEX"},  {"REGEXP_LIKE", "REGEXP"},       {"REGEXP_SUBSTR", "REGEXP_EXTRACT"},
+        {"SPLIT_PART", "SPLIT_INDEX"},  {"REGEXP_LIKE", "REGEXP"},
         {"DATE_ADD", "TIMESTAMPADD"},   {"DATE_SUB", "TIMESTAMPADD"},    {"DATEDIFF", "TIMESTAMPDIFF"},
         {"TO_CHAR", "DATE_FORMAT"},     {"DAY", "DAYOFMONTH"},           {"DATE_TRUNC", "FLOOR(t TO unit)"},
         {"JSON_EXTRACT", "JSON_QUERY"}, {"GET_JSON_OBJECT", "JSON_VALUE"},

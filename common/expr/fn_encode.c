@@ -2,8 +2,10 @@
  * Other notations for texts and numbers: digits, base64, character sets.
  */
 #include "common/base/base64.h"
+#include "common/data/sortkey.h"
 #include "common/expr/fn_row.h"
 #include "common/expr/scan.h"
+#include "common/sql/sql_calls.h"
 
 void weir__put_hex(struct weir_buf *out, struct weir_slice bytes, bool upper)
 {
@@ -152,6 +154,32 @@ WEIR_ROW_KERNEL(decode, WEIR_NULL_IF_ANY)
     while (rest.len > 0) {
         uint32_t code = charset->utf16 ? scan_utf16(&rest, little_endian) : weir__scan_bytes(&rest, 1).data[0];
         weir_text_encode(&row->scratch, charset->utf16 || code <= charset->byte_max ? code : WEIR_REPLACEMENT_CHAR);
+    }
+    return weir__row_give_scratch(row);
+}
+
+WEIR_ROW_KERNEL(unhex, WEIR_NULL_IF_ANY)
+{
+    for (struct weir_slice rest = weir__row_text(row, 0); rest.len > 0;) {
+        bool is_odd = rest.len % 2 == 1;
+        int32_t byte = weir__scan_hex(&rest, is_odd ? 1 : 2);
+        if (byte < 0) {
+            return weir__row_give_null(row);
+        }
+        weir_buf_put_u8(&row->scratch, is_odd ? 0 : (uint8_t)byte);
+    }
+    return weir__row_give_scratch(row);
+}
+
+/* See WEIR_SQL_SORT_KEY. */
+WEIR_ROW_KERNEL(sort_key, WEIR_NULL_IF_ANY)
+{
+    struct weir_slice directions = weir__row_text_or_empty(row, 0);
+    for (uint32_t i = 0; i + 1 < row->call->nargs; i++) {
+        int flags = i < directions.len ? directions.data[i] - '0' : 0;
+        const struct weir_sort_key key = {.descending = (flags & WEIR_SQL_SORT_DESCENDING) != 0, .nulls_last = (flags & WEIR_SQL_SORT_NULLS_LAST) != 0};
+        struct weir_value value = weir__row_value(row, i + 1);
+        weir_sortkey_put_value(&row->scratch, &value, key);
     }
     return weir__row_give_scratch(row);
 }

@@ -134,3 +134,36 @@ WEIR_ROW_KERNEL(is_digit, WEIR_NULL_IF_ANY)
 {
     return give_whether_all(row, UC_CATEGORY_MASK_Nd);
 }
+
+static void put_translation(uint32_t code, struct weir_slice from, struct weir_slice to, struct weir_buf *out)
+{
+    while (from.len > 0) {
+        const uint8_t *replacement = to.data;
+        if (to.len > 0) {
+            (void)weir__scan_char(&to);
+        }
+        if (weir__scan_char(&from) == code) {
+            weir_buf_put(out, replacement, (size_t)(to.data - replacement));
+            return;
+        }
+    }
+    weir_text_encode(out, code);
+}
+
+WEIR_ROW_KERNEL(translate, WEIR_NULL_IF_FIRST)
+{
+    enum { FROM_BYTES_MAX = 4096 };
+    struct weir_slice text = weir__row_text(row, 0), from = weir__row_text_or_empty(row, 1);
+    if (from.len > FROM_BYTES_MAX) {
+        return weir__fn_fail(row->call, "the characters to replace have more than %d bytes", FROM_BYTES_MAX);
+    }
+    enum weir_rc rc = weir__fn_spend(row->call, text.len * from.len);
+    while (rc == WEIR_OK && text.len > 0) {
+        if (text.data[0] < 0x80 && memchr(from.data, text.data[0], from.len) == NULL) {
+            weir_buf_put_u8(&row->scratch, *weir__scan_bytes(&text, 1).data);
+        } else {
+            put_translation(weir__scan_char(&text), from, weir__row_text_or_empty(row, 2), &row->scratch);
+        }
+    }
+    return rc == WEIR_OK ? weir__row_give_scratch(row) : rc;
+}

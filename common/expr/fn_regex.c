@@ -118,37 +118,78 @@ WEIR_ROW_KERNEL(similar, WEIR_NULL_IF_ANY)
     return give_whether_found(row, weir_buf_slice(&row->scratch), false);
 }
 
-WEIR_ROW_KERNEL(regexp_extract, WEIR_NULL_IF_ANY)
+/* For the functions that give NULL for a wrong pattern. */
+static enum weir_rc search_with(struct weir_fn_row *row, enum weir_rc (*give)(struct weir_fn_row *row, struct weir_regex_search *search))
 {
     struct weir_regex_search search = search_begin(row);
     enum weir_rc rc = compile(row, 1, weir__row_text(row, 1), true, &search.regex);
     if (rc == WEIR_OK) {
-        struct weir_slice group;
-        bool found = search.regex != NULL && weir__regex_next(&search) &&
-                     weir__regex_group(&search, weir__row_integer(row, 2, 0), &group);
-        rc = found ? weir__row_give_part(row, group) : weir__row_give_null(row);
+        rc = search.regex != NULL ? give(row, &search) : weir__row_give_null(row);
     }
     return rc == WEIR_OK ? search_end(row, &search) : rc;
 }
 
-/* The replacement is plain text, as in Flink: $1 is not a group. */
-WEIR_ROW_KERNEL(regexp_replace, WEIR_NULL_IF_ANY)
+/* Defines such a kernel. The body that follows gives the result of `search` for `row`. */
+#define SEARCH_KERNEL(name)                                                                     \
+    static enum weir_rc name##_give(struct weir_fn_row *row, struct weir_regex_search *search); \
+    WEIR_ROW_KERNEL(name, WEIR_NULL_IF_ANY)                                                     \
+    {                                                                                           \
+        return search_with(row, name##_give);                                                   \
+    }                                                                                           \
+    static enum weir_rc name##_give(struct weir_fn_row *row, struct weir_regex_search *search)
+
+SEARCH_KERNEL(regexp_extract)
 {
-    struct weir_regex_search search = search_begin(row);
-    enum weir_rc rc = compile(row, 1, weir__row_text(row, 1), true, &search.regex);
-    if (rc == WEIR_OK && search.regex == NULL) {
+    struct weir_slice group;
+    bool found = weir__regex_next(search) && weir__regex_group(search, weir__row_integer(row, 2, 0), &group);
+    return found ? weir__row_give_part(row, group) : weir__row_give_null(row);
+}
+
+SEARCH_KERNEL(regexp_all)
+{
+    int64_t group = weir__row_integer(row, 2, 1);
+    if (group < 0 || group >= weir__regex_groups(search->regex)) {
         return weir__row_give_null(row);
     }
-    for (size_t done = 0; rc == WEIR_OK && weir__regex_next(&search); done = search.end) {
-        weir_buf_put(&row->scratch, search.text.data + done, search.start - done);
+    while (weir__regex_next(search)) {
+        struct weir_item item = {0};
+        item.is_null = !weir__regex_group(search, group, &item.bytes);
+        weir_nested_add(&row->result, item);
+    }
+    return weir__row_give_result(row);
+}
+
+SEARCH_KERNEL(regexp_count)
+{
+    int64_t count = 0;
+    while (weir__regex_next(search)) {
+        count++;
+    }
+    return weir__row_give_integer(row, count);
+}
+
+SEARCH_KERNEL(regexp_instr)
+{
+    int64_t position = weir__regex_next(search);
+    for (size_t i = 0; i < search->start; i++) {
+        position += (search->text.data[i] & 0xc0) != 0x80;
+    }
+    return weir__row_give_integer(row, position);
+}
+
+/* The replacement is plain text, as in Flink: $1 is not a group. */
+SEARCH_KERNEL(regexp_replace)
+{
+    for (size_t done = 0; weir__regex_next(search); done = search->end) {
+        weir_buf_put(&row->scratch, search->text.data + done, search->start - done);
         weir_buf_put_slice(&row->scratch, weir__row_text(row, 2));
-        rc = weir__row_check_scratch(row);
+        enum weir_rc rc = weir__row_check_scratch(row);
+        if (rc != WEIR_OK) {
+            return rc;
+        }
     }
-    if (rc == WEIR_OK) {
-        weir_buf_put(&row->scratch, search.text.data + search.end, search.text.len - search.end);
-        rc = weir__row_give_scratch(row);
-    }
-    return rc == WEIR_OK ? search_end(row, &search) : rc;
+    weir_buf_put(&row->scratch, search->text.data + search->end, search->text.len - search->end);
+    return weir__row_give_scratch(row);
 }
 
 /* Finds the text before the next delimiter, or else the rest, for which it returns false. An empty

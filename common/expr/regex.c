@@ -115,6 +115,11 @@ const char *weir__regex_named_group(const struct weir_regex *regex, uint32_t idx
     return (const char *)entry + 2;
 }
 
+uint32_t weir__regex_groups(const struct weir_regex *regex)
+{
+    return pcre2_get_ovector_count(regex->match);
+}
+
 size_t weir__regex_code_bytes(const struct weir_regex *regex)
 {
     size_t bytes = 0;

@@ -31,6 +31,9 @@ size_t weir__regex_code_bytes(const struct weir_regex *regex);
 /* Frees the memory that searches have kept. The last match is lost. */
 void weir__regex_trim(struct weir_regex *regex);
 
+/* With group 0, the whole match. */
+uint32_t weir__regex_groups(const struct weir_regex *regex);
+
 /* The name and the number of each named group, by an index from 0; NULL behind the last. */
 const char *weir__regex_named_group(const struct weir_regex *regex, uint32_t idx, uint32_t *out_group);
 

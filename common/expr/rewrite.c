@@ -81,6 +81,17 @@ static const struct weir_expr *rewrite_nullif(struct rewrite *r)
     return make(r, (struct weir_expr){.kind = WEIR_EXPR_CASE, .nargs = 3}, parts);
 }
 
+static const struct weir_expr *rewrite_elt(struct rewrite *r)
+{
+    uint32_t count = r->written->nargs - 1;
+    const struct weir_expr **arms = weir_arena_alloc(r->arena, 2 * count * sizeof(*arms));
+    for (uint32_t i = 0; i < count; i++) {
+        arms[2 * i] = call(r, "=", r->args[0], integer(r, (int32_t)i + 1));
+        arms[2 * i + 1] = r->args[i + 1];
+    }
+    return make(r, (struct weir_expr){.kind = WEIR_EXPR_CASE, .nargs = 2 * count}, arms);
+}
+
 static const struct weir_expr *rewrite_is_decimal(struct rewrite *r)
 {
     struct weir_expr number = {.kind = WEIR_EXPR_CAST, .type = weir_type_of(WEIR_TYPE_DOUBLE), .nargs = 1, .safe = true};

@@ -635,8 +635,15 @@ whens: WHEN exprs THEN expr { $$ = LIST(weir__sql_choices(state, $exprs), $expr)
 otherwise: %empty { $$ = NULL; } | ELSE expr { $$ = $expr; };
 
 call: word "(" call_args ")" filter { $3.filter = $filter; $$ = weir__sql_function(state, $word, &$3); }
-    | word "(" call_args ignore_nulls ")" filter
+    | word "(" call_args ORDER BY orders ")" filter
         {
+            weir__sql_order_call(state, $word, &$3, $orders);
+            $3.filter = $filter;
+            $$ = weir__sql_function(state, $word, &$3);
+        }
+    | word "(" call_args ignore_nulls order_by ")" filter
+        {
+            weir__sql_order_call(state, $word, &$3, $order_by);
             $3.filter = $filter;
             $$ = weir__sql_treat_nulls(state, POS(@4), weir__sql_function(state, $word, &$3), $ignore_nulls);
         }

@@ -25,6 +25,8 @@ const char *weir_sql_aggregate_at(uint32_t idx)
         "STDDEV", "STDDEV_POP", "STDDEV_SAMP", "VARIANCE", "VAR_POP", "VAR_SAMP", "APPROX_COUNT_DISTINCT",
         "SUM0", "SINGLE_VALUE", "JSON_OBJECTAGG_NULL_ON_NULL", "JSON_OBJECTAGG_ABSENT_ON_NULL",
         "JSON_ARRAYAGG_NULL_ON_NULL", "JSON_ARRAYAGG_ABSENT_ON_NULL", "PERCENTILE", "APPROX_PERCENTILE",
+        /* Each further one must be hideable. */
+        "ARG_MIN", "ARG_MAX", "MIN_BY", "MAX_BY", "BOOL_AND", "BOOL_OR",
     };
     return idx < sizeof(names) / sizeof(names[0]) ? names[idx] : NULL;
 }
@@ -37,6 +39,41 @@ bool weir_sql_is_aggregate(const char *name)
         }
     }
     return false;
+}
+
+bool weir_sql_is_hideable_aggregate(const char *name)
+{
+    return is_listed(name, "ARG_MIN, ARG_MAX, MIN_BY, MAX_BY, BOOL_AND, BOOL_OR");
+}
+
+bool weir_sql_has_order(const struct weir_expr *written)
+{
+    const struct weir_expr *last = written->nargs > 1 && written->args != NULL ? written->args[written->nargs - 1] : NULL;
+    return last != NULL && last->kind == WEIR_EXPR_CALL && strcmp(last->name, WEIR_SQL_SORT_KEY) == 0;
+}
+
+void weir__sql_order_call(struct weir_sql_state *state, struct weir_sql_name name, struct weir_sql_call *call, struct weir_sql_orders order)
+{
+    if (order.count == 0) {
+        return;
+    }
+    struct weir_expr_pos pos = order.items[0].expr->pos;
+    if (!is_listed(name.text, "ARRAY_AGG, LISTAGG") || call->args.count == 0) {
+        weir__sql_fail(state, pos, WEIR_INVALID, "only ARRAY_AGG(x) and LISTAGG(s) take ORDER BY; ARG_MIN and ARG_MAX give the first or last value");
+        return;
+    }
+    char *directions = weir_arena_zalloc(state->arena, order.count + 1);
+    for (uint32_t i = 0; i < order.count; i++) {
+        struct weir_sql_order key = order.items[i];
+        bool nulls_last = key.nulls == WEIR_SQL_NULLS_DEFAULT ? key.descending : key.nulls == WEIR_SQL_NULLS_LAST;
+        directions[i] = (char)('0' + (key.descending ? WEIR_SQL_SORT_DESCENDING : 0) + (nulls_last ? WEIR_SQL_SORT_NULLS_LAST : 0));
+    }
+    struct weir_sql_list args = {0};
+    WEIR_SQL_ADD(state->arena, args, weir__sql_string(state, (struct weir_sql_name){directions, pos}));
+    for (uint32_t i = 0; i <= order.count; i++) {
+        WEIR_SQL_ADD(state->arena, args, i < order.count ? order.items[i].expr : call->args.items[0]);
+    }
+    WEIR_SQL_ADD(state->arena, call->args, weir__sql_call(state, pos, WEIR_SQL_SORT_KEY, args));
 }
 
 /* The clauses of the JSON functions, in the order of the arguments that they become. */
@@ -173,7 +210,7 @@ struct weir_expr *weir__sql_function(struct weir_sql_state *state, struct weir_s
     bool aggregate = weir_sql_is_aggregate(called);
     if (names_an_operator(called, call->args.count)) {
         weir__sql_fail(state, name.pos, WEIR_INVALID, "`%s` is not the name of a function", called);
-    } else if (!aggregate && state->statement != NULL) {
+    } else if ((!aggregate || weir_sql_is_hideable_aggregate(called)) && state->statement != NULL) {
         return any_function(state, (struct weir_sql_name){called, name.pos}, call);
     } else if (!aggregate && (call->distinct || call->star || call->filter != NULL)) {
         weir__sql_fail(state, name.pos, WEIR_INVALID, "%s is not an aggregate: %s belongs to aggregates such as COUNT",
@@ -189,9 +226,9 @@ struct weir_expr *weir__sql_function(struct weir_sql_state *state, struct weir_s
 struct weir_expr *weir__sql_treat_nulls(struct weir_sql_state *state, struct weir_expr_pos pos, struct weir_expr *call,
                                         bool ignore)
 {
-    if (ignore && strcmp(call->name, "ARRAY_AGG") == 0 && call->nargs == 1) {
-        struct weir_sql_list args = {call->args, 1};
-        struct weir_expr *known = weir__sql_call(state, pos, "IS NOT NULL", args);
+    if (ignore && strcmp(call->name, "ARRAY_AGG") == 0 && call->nargs == (weir_sql_has_order(call) ? 2 : 1)) {
+        struct weir_sql_list args = {call->args, call->nargs};
+        struct weir_expr *known = weir__sql_call(state, pos, "IS NOT NULL", (struct weir_sql_list){call->args, 1});
         call->filter = call->filter == NULL ? known : weir__sql_chain(state, pos, "AND", call->filter, known);
         return weir__sql_node(state, *call, args);
     }

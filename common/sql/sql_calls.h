@@ -20,6 +20,7 @@
  *   (a - b) DAY; (a - b) MONTH             "TIME SINCE"(a, b); "MONTHS SINCE"(a, b)
  *   FLOOR(t TO unit), CEIL, CEILING        "FLOOR TO"(t, unit), "CEIL TO"(t, unit)
  *   ARRAY_AGG(x IGNORE NULLS)              ARRAY_AGG(x) FILTER (WHERE x IS NOT NULL)
+ *   ARRAY_AGG(x ORDER BY k DESC); LISTAGG  ARRAY_AGG(x, $SORT_KEY('3', k, x))
  *   s IS JSON [kind]                       "IS JSON VALUE"(s), or SCALAR, ARRAY, OBJECT
  *
  * In a script, any other name may be a user's function, which only the binder can know.
@@ -45,7 +46,19 @@
 
 #include "common/sql/expr_tree.h"
 
-/* True if a call of this name, in upper case, is parsed as WEIR_EXPR_AGG. Functions that exist only
+/* $SORT_KEY(directions, key, ..., value) gives bytes in the order of the keys, and then of the value. `directions`
+ * has a digit for each key, which is a sum of these flags. */
+#define WEIR_SQL_SORT_KEY "$SORT_KEY"
+enum { WEIR_SQL_SORT_DESCENDING = 1, WEIR_SQL_SORT_NULLS_LAST = 2 };
+
+/* True if the written aggregate has an ORDER BY, which is its last argument. */
+bool weir_sql_has_order(const struct weir_expr *written);
+
+/* True for the aggregates that are newer than users' functions, and so may be hidden by one. In a script,
+ * they are parsed as any other name. */
+bool weir_sql_is_hideable_aggregate(const char *name);
+
+/* True if this name, in upper case, is that of a built-in aggregate. Functions that exist only
  * before OVER, such as RANK and LAG, are plain calls. */
 bool weir_sql_is_aggregate(const char *name);
 

@@ -50,7 +50,7 @@ static const struct {
     {"ASOF JOIN", 0, "; use FOR SYSTEM_TIME AS OF"},
     {"CROSS APPLY", 1, "; use CROSS JOIN"},
     {"OUTER APPLY", 1, "; use LEFT JOIN ... ON TRUE"},
-    {"WITHIN GROUP", 2, ""},
+    {"WITHIN GROUP", 2, "; write LISTAGG(s ORDER BY k)"},
     {"IGNORE NULLS", 1, " after a call; it belongs inside the parentheses"},
     {"RESPECT NULLS", 1, " after a call; it belongs inside the parentheses"},
     {"ON CONFLICT", 0, ""},

@@ -107,6 +107,8 @@ struct weir_sql_call {
 };
 
 struct weir_expr *weir__sql_function(struct weir_sql_state *state, struct weir_sql_name name, struct weir_sql_call *call);
+/* Adds the argument that stands for an ORDER BY within the call, if it has one. */
+void weir__sql_order_call(struct weir_sql_state *state, struct weir_sql_name name, struct weir_sql_call *call, struct weir_sql_orders order);
 /* database.name(...), where the parser has taken the qualifier for an expression */
 struct weir_expr *weir__sql_qualified_function(struct weir_sql_state *state, const struct weir_expr *qualifier, struct weir_sql_name name,
                                                struct weir_sql_call *call);

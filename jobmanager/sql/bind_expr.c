@@ -1,5 +1,6 @@
 /* Expressions: the scope resolves their names, and common/expr types all other nodes. */
 #include "common/expr/random_calls.h"
+#include "common/sql/sql_calls.h"
 #include "jobmanager/plan/random_copies.h"
 #include "jobmanager/sql/bind_function.h"
 
@@ -147,6 +148,18 @@ const struct weir_expr *weir__bind_condition(struct weir_scope *scope, const str
     return bound;
 }
 
+/* With DISTINCT, a value must have only one place in the order. */
+static bool check_distinct_order(struct weir_scope *scope, const struct weir_expr *sort_key)
+{
+    for (uint32_t i = 1; sort_key != NULL && i + 1 < sort_key->nargs; i++) {
+        if (!weir_bound_equal(sort_key->args[i], sort_key->args[sort_key->nargs - 1])) {
+            weir__problem(scope->binding, sort_key->pos, "an aggregate with DISTINCT can be ordered only by its argument");
+            return false;
+        }
+    }
+    return true;
+}
+
 const struct weir_expr *weir__bind_aggregate(struct weir_scope *scope, const struct weir_expr *call)
 {
     weir_assert(call->kind == WEIR_EXPR_AGG);
@@ -157,12 +170,16 @@ const struct weir_expr *weir__bind_aggregate(struct weir_scope *scope, const str
     }
     struct weir_exprs args = function == NULL ? weir__bind_args(scope, call) : (struct weir_exprs){0};
     struct weir_call_args user_args = function != NULL ? bind_call_args(scope, call) : (struct weir_call_args){0};
+    if (args.count > 0 && call->distinct && weir_sql_has_order(call) && !check_distinct_order(scope, args.items[args.count - 1])) {
+        return NULL;
+    }
     scope->clause = "FILTER";
     const struct weir_expr *filter = call->filter == NULL ? NULL : weir__bind_condition(scope, call->filter);
-    if (filter != NULL && args.count == 1 && args.items[0] != NULL && weir_random_calls_overlap(args.items[0], filter)) {
+    if (filter != NULL && args.count > 0 && args.items[0] != NULL && weir_random_calls_overlap(args.items[0], filter)) {
         /* IGNORE NULLS has copied the argument into the filter. */
         args.items[0] = weir__relation_compute_random(scope->binding, &scope->from.rows, args.items[0]);
         weir__scope_pin(scope, call->args[0], args.items[0]);
+        args = weir_sql_has_order(call) ? weir__bind_args(scope, call) : args;
         filter = weir__bind_condition(scope, call->filter);
     }
     return function != NULL ? weir__typed_call(scope->binding, function, call, user_args, filter)

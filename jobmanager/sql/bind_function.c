@@ -211,6 +211,11 @@ static bool is_aggregate(const struct weir_scope *scope, struct weir_sql_functio
     return described != NULL && described->description.kind == WEIR_FUNCTION_AGGREGATE;
 }
 
+static bool may_be_built_in_aggregate(const struct weir_expr *written)
+{
+    return written->kind == WEIR_EXPR_CALL && weir_sql_is_hideable_aggregate(written->name);
+}
+
 static void *copy_of(const struct weir_scope *scope, const void *items, size_t count, size_t item_bytes)
 {
     void *copy = weir_planner_array(scope->binding->planner, count, item_bytes);
@@ -254,15 +259,37 @@ static struct weir_expr *mark(const struct weir_scope *scope, struct weir_expr *
         copy->over = over;
     }
     struct weir_sql_function *function = written->kind == WEIR_EXPR_CALL ? weir__function_of(scope, written) : NULL;
-    if (function != NULL && (before_over || is_aggregate(scope, function, copy))) {
+    if (function != NULL ? before_over || is_aggregate(scope, function, copy) : may_be_built_in_aggregate(written)) {
         copy->kind = WEIR_EXPR_AGG;
     }
     return copy;
 }
 
+/* The expressions of a window are not searched, so any window counts. */
+static bool may_need_mark(const struct weir_expr *written)
+{
+    bool may = written != NULL && (written->kind == WEIR_EXPR_OVER || may_be_built_in_aggregate(written));
+    for (uint32_t i = 0; written != NULL && !may && i < written->nargs; i++) {
+        may = may_need_mark(written->args[i]);
+    }
+    return may;
+}
+
+static bool may_need_marks(const struct weir_sql_query *query)
+{
+    bool may = may_need_mark(query->having) || may_need_mark(query->qualify);
+    for (uint32_t i = 0; !may && i < query->items.count; i++) {
+        may = may_need_mark(query->items.items[i].expr);
+    }
+    for (uint32_t i = 0; !may && i < query->order.count; i++) {
+        may = may_need_mark(query->order.items[i].expr);
+    }
+    return may;
+}
+
 const struct weir_sql_query *weir__mark_aggregates(const struct weir_scope *scope)
 {
-    if (!weir_sql_session_has_functions(scope->binding->session)) {
+    if (!weir_sql_session_has_functions(scope->binding->session) && !may_need_marks(scope->select)) {
         return scope->select;
     }
     struct weir_sql_query *query = copy_of(scope, scope->select, 1, sizeof(*query));

@@ -32,6 +32,10 @@ bool weir_function_call_check_built_in(struct weir_sql_session *session, const s
                          written->name);
         return false;
     }
+    if (written->kind == WEIR_EXPR_CALL && weir_sql_is_hideable_aggregate(written->name)) {
+        weir_sql_problem(session->problems, written->pos, "%s is an aggregate, which can appear in a select list or HAVING", written->name);
+        return false;
+    }
     bool has_star = written->nargs == 1 && weir_sql_is_all_columns(written->args[0]);
     if (has_star || (written->kind == WEIR_EXPR_AGG && !weir_sql_is_aggregate(written->name))) {
         const char *part = written->distinct ? "DISTINCT" : has_star ? "*" : "FILTER";

@@ -283,7 +283,7 @@ static bool is_syntax(const char *name)
     }
     for (uint32_t i = 0; weir_sql_aggregate_at(i) != NULL; i++) {
         if (strcasecmp(weir_sql_aggregate_at(i), name) == 0) {
-            return true;
+            return !weir_sql_is_hideable_aggregate(weir_sql_aggregate_at(i));
         }
     }
     return false;

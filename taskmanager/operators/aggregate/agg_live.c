@@ -2,6 +2,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/hash.h"
+#include "common/data/nested.h"
 #include "common/data/sortkey.h"
 #include "common/expr/agg.h"
 #include "taskmanager/operators/op_keyed.h"
@@ -102,13 +103,28 @@ static enum weir_rc erase_retired(struct weir_agg_live *live, const struct weir_
     return rc;
 }
 
+static const struct weir_slice *make_orders(const struct weir_agg_live *live, const struct weir_agg_feed *feed)
+{
+    const struct weir_batch *batch = feed->rows->batch;
+    if (!live->agg->has_sort_key) {
+        return weir_sortkeys_make(batch, &(struct weir_sort_key){.column = live->column}, 1, feed->arena);
+    }
+    struct weir_slice *orders = weir_agg_feed_array(feed, sizeof(*orders));
+    for (uint32_t row = 0; row < feed->rows->keys.count; row++) {
+        if (!weir_column_is_null(&batch->cols[live->column], feed->physical[row])) {
+            struct weir_nested fields = weir_nested_open(weir_column_slice(&batch->cols[live->column], feed->physical[row]));
+            orders[row] = weir_nested_item(&fields, 0).bytes;
+        }
+    }
+    return orders;
+}
+
 enum weir_rc weir_agg_live_apply(struct weir_agg_live *live, const struct weir_agg_feed *feed,
                                  struct weir_agg_picks *out_lost, struct weir_error *err)
 {
     const struct weir_batch *batch = feed->rows->batch;
     const struct weir_slice *values = weir_rowkeys_encode(batch, &live->column, 1, feed->arena);
-    const struct weir_slice *orders =
-        is_sorted(live) ? weir_sortkeys_make(batch, &(struct weir_sort_key){.column = live->column}, 1, feed->arena) : NULL;
+    const struct weir_slice *orders = is_sorted(live) ? make_orders(live, feed) : NULL;
     struct weir_state_rows groups = weir_agg_rows_groups(feed->rows);
     struct weir_agg_picks given = feed->picks[live->call];
     struct weir_agg_picks added = {.rows = given.rows}, lost = {.rows = weir_agg_feed_array(feed, sizeof(uint16_t))};

@@ -369,6 +369,22 @@ SELECT anything(CAST(NULL AS ROW<>));
 
 CREATE TEMPORARY FUNCTION bits AS 'scalar||BYTES|33' USING JAR '/lib/money.jar';
 SELECT CAST(bits(n) AS STRING) FROM t;
+--> 2 'CAST': the RAW result of bits cannot be cast to a string; call a function that returns the text
 
 CREATE TEMPORARY FUNCTION bits AS 'scalar||BYTES|33' USING JAR '/lib/money.jar';
 CREATE TEMPORARY VIEW shown AS SELECT CAST(b AS STRING) AS s FROM (SELECT bits(n) AS b FROM t);
+--> notice 2 'CAST': if this is the RAW result of bits, the CAST gives its serialized bytes; call a function that returns the text
+
+SELECT ARG_MAX(n) FROM t;
+SELECT ARG_MAX(n, ARRAY[n]) FROM t;
+SELECT BOOL_OR(n) FROM t;
+SELECT n FROM t WHERE BOOL_OR(n > 0);
+SELECT LISTAGG(DISTINCT k ORDER BY n) FROM t;
+--> 1 'ARG_MAX': this aggregate takes a value, and the key by which it is chosen
+--> 2 'ARG_MAX': an aggregate cannot be ordered by a nested value; use one of its fields
+--> 3 'BOOL_OR': BOOL_AND and BOOL_OR take one BOOLEAN
+--> 4 'BOOL_OR': BOOL_OR is an aggregate, which can appear in a select list or HAVING
+--> 5 'n': an aggregate with DISTINCT can be ordered only by its argument
+
+SELECT FIRST_VALUE(k ORDER BY n) FROM t;
+--> 1 'n': only ARRAY_AGG(x) and LISTAGG(s) take ORDER BY; ARG_MIN and ARG_MAX give the first or last value

@@ -12,6 +12,14 @@ bench-nexmark: ## Nexmark's queries beside Flink and DuckDB
 	@$(MAKE) --no-print-directory all $(BUILD)/kafka-tool
 	WEIR_BIN_DIR=$(or $(WEIR_BIN_DIR),$(CURDIR)/$(BUILD)) python3 tests/bench/nexmark_peers_bench.py $(T)
 
+# Takes up to 15 minutes. Less: T="q3 hop -s 0.5 --no-flink". See T=--help.
+.PHONY: bench-everyday
+bench-everyday: ## everyday jobs with real Kafka and PostgreSQL, beside Flink
+	deploy/deps.sh --tests
+	$(if $(filter --no-flink,$(T)),,deploy/deps.sh --peers)
+	@$(MAKE) --no-print-directory all $(BUILD)/kafka-tool
+	WEIR_BIN_DIR=$(or $(WEIR_BIN_DIR),$(CURDIR)/$(BUILD)) python3 tests/bench/everyday_bench.py $(T)
+
 # Takes about half an hour, and six hours with T=--all. Less: T="q4 q9 -p 2 -p 32 -t 1 --source files", or T="--part shuffle -t 4". See T=--help.
 bench-width: ## CPU and latency at parallelism 2 to 128, beside Flink
 	$(if $(filter --no-flink,$(T)),,deploy/deps.sh --peers)

@@ -114,10 +114,12 @@ class Flink(Engine):
         self.pids = [process.pid for process in self.cluster.processes]
         self.rest()
 
-    def execute(self, script: str) -> Rows:
+    def execute(self, script: str, is_detached: bool = False) -> Rows:
+        """A detached job keeps running, and the only row holds its id."""
         path = self.cluster.folder / "job.sql"
         path.write_text(script)
-        answer: Rows | str = json.loads(self.cluster.ask(self.cluster.client, path, deadline_s=JOB_DEADLINE_S))
+        words, deadline_s = ([path, "detached"], peers_engines.ANSWER_DEADLINE_S) if is_detached else ([path], JOB_DEADLINE_S)
+        answer: Rows | str = json.loads(self.cluster.ask(self.cluster.client, *words, deadline_s=deadline_s))
         if isinstance(answer, str):
             raise AssertionError("\n".join(line for line in answer.splitlines() if not line.startswith("\t"))[-2000:])  # noqa: TRY004
         return answer

@@ -7,6 +7,8 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import org.apache.flink.configuration.GlobalConfiguration;
 import org.apache.flink.shaded.jackson2.com.fasterxml.jackson.databind.ObjectMapper;
 import org.apache.flink.table.api.TableEnvironment;
@@ -21,17 +23,21 @@ import org.apache.flink.util.ExceptionUtils;
  *
  * <p>The argument is the folder with the cluster's config.yaml. Each line of the input is the path
  * of a script that ends with an INSERT or a query. It is answered with one line of JSON: the list of
- * the query's final rows, or a string that says why the script has failed.
+ * the query's final rows, or a string that says why the script has failed. If a tab and the word
+ * "detached" follow the path, the job keeps running, and the only row holds its id.
  */
 public final class FlinkQueries {
+    private static final Pattern SET = Pattern.compile("SET '([^']*)' = '([^']*)'");
+
     private FlinkQueries() {}
 
     public static void main(String[] arguments) throws IOException {
         var input = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8));
-        for (String path = input.readLine(); path != null; path = input.readLine()) {
+        for (String line = input.readLine(); line != null; line = input.readLine()) {
             Object answer;
             try {
-                answer = run(TableEnvironment.create(GlobalConfiguration.loadConfiguration(arguments[0])), Files.readString(Path.of(path)));
+                String script = Files.readString(Path.of(line.split("\t")[0]));
+                answer = run(TableEnvironment.create(GlobalConfiguration.loadConfiguration(arguments[0])), script, line.endsWith("\tdetached"));
             } catch (Exception failure) {
                 answer = ExceptionUtils.stringifyException(failure);
             }
@@ -39,11 +45,19 @@ public final class FlinkQueries {
         }
     }
 
-    private static List<List<String>> run(TableEnvironment tables, String script) throws Exception {
+    private static List<List<String>> run(TableEnvironment tables, String script, boolean isDetached) throws Exception {
         String[] statements = script.strip().split(";\n");
         TableResult result = null;
         for (String statement : statements) {
-            result = tables.executeSql(statement);
+            Matcher setting = SET.matcher(statement);
+            if (setting.matches()) {
+                tables.getConfig().set(setting.group(1), setting.group(2));
+            } else {
+                result = tables.executeSql(statement);
+            }
+        }
+        if (isDetached) {
+            return List.of(List.of(result.getJobClient().orElseThrow().getJobID().toString()));
         }
         if (statements[statements.length - 1].startsWith("INSERT")) {
             result.await();

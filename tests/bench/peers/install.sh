@@ -7,6 +7,7 @@
 #   install.sh pyflink VERSION                        a Python environment, in build-pyflink
 #   install.sh flink-parquet VERSION                  the format, with the classes of Hadoop that it needs
 #   install.sh flink-lake CDC FLINK ICEBERG           postgres-cdc and Iceberg's sink in these versions, with Hadoop's classes
+#   install.sh flink-everyday FLINK JDBC              the Avro format, and the JDBC connector for PostgreSQL
 #   install.sh flink-1 VERSION                        an old Flink with its Kafka connector and Jackson, for `make demo-flink`
 #   install.sh flink-kafka VERSION                    the Kafka connector and its libraries, for the tests
 #   install.sh flink-jdbc|flink-sql-client VERSION    the clients of the SQL Gateway, for the tests
@@ -66,13 +67,17 @@ case $#:$name in
     jars "org.apache.flink:flink-sql-connector-postgres-cdc:$2" "org.apache.iceberg:iceberg-flink-runtime-$3:$4" \
         org.apache.hadoop:hadoop-client-runtime:3.4.3
     ;;
+3:flink-everyday)
+    name=$name-$3
+    jars "org.apache.flink:flink-avro:$2" "org.apache.flink:flink-connector-jdbc-"{core,postgres}":$3" org.postgresql:postgresql:42.7.7
+    ;;
 2:pyflink) install_pyflink "$2" ;;
 2:jet)
     jars "com.hazelcast:hazelcast:$2" "com.hazelcast.jet:hazelcast-jet-kafka:$2" \
         com.fasterxml.jackson.core:jackson-core:2.19.2 org.slf4j:slf4j-nop:1.7.36
     ;;
 *)
-    echo "usage: $0 flink VERSION CONNECTOR_VERSION | flink-lake CDC FLINK ICEBERG | jet|pyflink|flink-parquet|flink-1|flink-kafka|flink-jdbc|flink-sql-client VERSION" >&2
+    echo "usage: $0 flink VERSION CONNECTOR_VERSION | flink-lake CDC FLINK ICEBERG | flink-everyday FLINK JDBC | jet|pyflink|flink-parquet|flink-1|flink-kafka|flink-jdbc|flink-sql-client VERSION" >&2
     exit 2
     ;;
 esac

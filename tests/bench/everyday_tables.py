@@ -226,7 +226,7 @@ class ParquetSink(Sink):
     def __init__(self, name: str, data: Input) -> None:
         super().__init__(name, data)
         self.options = {"connector": "filesystem", "path": f"file://{self.path}", "format": "parquet", "parquet.compression": "SNAPPY",
-                        "sink.rolling-policy.rollover-interval": "1 ms", "sink.rolling-policy.check-interval": "1 min"}
+                        "sink.rolling-policy.rollover-interval": "1 ms"}
 
     def position(self) -> int:
         return int(duck.ask(f"SELECT count(*) {self.export()}")[0][0]) if any(self.path.glob("part-*")) else 0

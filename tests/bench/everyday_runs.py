@@ -163,16 +163,17 @@ class Run:
             raise AssertionError(f"the job is {status}: {' '.join(line for line in trace.splitlines() if line[:1].strip())[-1500:]}")
         return status
 
-    def wait(self, condition: Callable[[], object], what: str, pause_s: float = 0.1) -> None:
+    def wait(self, condition: Callable[[], object], what: str, pause_s: float = 0.1) -> Any:
         """Requests cost the engine CPU, so the job's status is checked only every few seconds."""
         checked = time.monotonic()
-        while not condition():
+        while not (value := condition()):
             if time.monotonic() > self.deadline:
                 raise AssertionError(f"after {self.arguments.timeout:g} s, the run was still waiting until {what}; --timeout allows more")
             if time.monotonic() > checked + 3:
                 checked = time.monotonic()
                 self.status()
             time.sleep(pause_s)
+        return value
 
     def is_quiet(self) -> bool:
         """An idle job still polls its topics, with a consumer for each source subtask."""
@@ -192,19 +193,21 @@ class Run:
             position = self.sink.position()
             return self.is_quiet() and self.sink.position() == position
 
-        def is_covered() -> bool:
+        def try_checkpoint() -> Any:
             self.wait(self.is_quiet, f"the {part} input is processed", 0)
             self.checkpoint()
             self.wait(is_written, "the sink is written", 0)
-            # A consumer commits between two fetches, and an idle fetch takes half a second.
-            for _ in range(4):
-                if self.sources.is_committed(part):
-                    return True
-                time.sleep(QUIET_S)
-            return False
+            statistics = self.get("/checkpoints")
+            return statistics if self.covers(statistics["latest"]["completed"], part) else None
 
-        self.wait(is_covered, f"a checkpoint covers the {part} input", 0)
-        return self.get("/checkpoints")
+        return self.wait(try_checkpoint, f"a checkpoint covers the {part} input", 0)
+
+    def covers(self, checkpoint: Any, part: str) -> bool:
+        if not checkpoint:
+            return False
+        if self.contender.build:
+            return self.sources.is_committed(part)
+        return self.sources.is_in_flink_checkpoint(part, pathlib.Path(checkpoint["external_path"].removeprefix("file:")))
 
     def measure(self) -> Figures:
         engine, is_steady = self.contender.engine, self.data.job.is_steady

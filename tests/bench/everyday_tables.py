@@ -5,6 +5,7 @@ import contextlib
 import functools
 import itertools
 import pathlib
+import struct
 import subprocess
 from collections.abc import Callable, Iterable, Mapping
 from concurrent.futures import ThreadPoolExecutor
@@ -124,12 +125,22 @@ class Sources:
         concurrently(produce, self.topics)
 
     def is_committed(self, part: str) -> bool:
-        """Both engines commit their offsets when a checkpoint has completed."""
+        """Whether the consumer group is at the end of the part. Weir commits right after each checkpoint."""
         def has_reached(table: str) -> bool:
             committed = {int(partition): max(int(offset), 0) for partition, offset, _ in self.broker.tool("committed", self.topics[table], self.name)}
             return committed == dict(enumerate(self.data.offsets_after(table, part)))
 
         return all(concurrently(has_reached, self.topics))
+
+    def is_in_flink_checkpoint(self, part: str, folder: pathlib.Path) -> bool:
+        """An idle Flink commits its offsets up to 10 s late, so this looks in the checkpoint itself.
+        Its metadata has each split as a topic, a partition and the next offset."""
+        try:
+            metadata = (folder / "_metadata").read_bytes()
+        except FileNotFoundError:  # a newer checkpoint has replaced it
+            return False
+        return all(topic.encode() + struct.pack(">iq", partition, offset) in metadata
+                   for table, topic in self.topics.items() for partition, offset in enumerate(self.data.offsets_after(table, part)) if offset)
 
 
 class Sink:

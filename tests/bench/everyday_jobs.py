@@ -99,7 +99,9 @@ JOBS = [
         """SELECT s.id, p.name, cents, ms
         FROM (SELECT * FROM (SELECT *, ROW_NUMBER() OVER (PARTITION BY id ORDER BY arrived) AS n FROM sales) WHERE n = 1) s
         LEFT JOIN products FOR SYSTEM_TIME AS OF s.arrived AS p ON s.product = p.id""",
-        "id STRING, name STRING, cents BIGINT, ms BIGINT", format="avro", has_lookup=True, settings=TTL),
+        "id STRING, name STRING, cents BIGINT, ms BIGINT", format="avro", has_lookup=True,
+        # With mini-batch, Flink plans this deduplication as updating, which the kafka sink refuses.
+        settings={**TTL, "table.exec.mini-batch.enabled": "false"}),
     dataclasses.replace(CLEAN, name="clean-steady", title="Cleaning JSON at a steady rate", warm_up=30_000, records=20_000, is_steady=True),
     Job("group-steady", "GROUP BY at a steady rate, to upsert-kafka", inputs.sales, 100_000, 50_000, SALES,
         "SELECT shop, COUNT(*), SUM(cents), MAX(cents) FROM sales GROUP BY shop",

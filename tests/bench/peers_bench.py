@@ -1,7 +1,6 @@
 """Weir beside Flink and Hazelcast Jet: the same job on the same topic and the same file, in turns.
 
-The tables for docs/reference/benchmarks.md, which describes the method, go to standard output. The figures of
-each run go to build/bench/peers.json.
+The tables go to standard output. The figures of each run go to build/bench/peers.json.
 """
 
 import argparse

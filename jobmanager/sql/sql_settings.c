@@ -1,6 +1,7 @@
 #include "jobmanager/sql/sql_settings.h"
 
 #include "common/base/assert.h"
+#include "common/base/secret_scan.h"
 #include "common/base/slip.h"
 #include "common/catalog/secret_keeper.h"
 #include "common/catalog/table_edit.h"
@@ -282,6 +283,24 @@ static void read_parameters(const struct weir_sql_settings *settings, struct wei
     job->nparameters = settings->level == 0 || settings->level >= WEIR_LEVEL_0_6 ? pairs.count : 0;
 }
 
+/* Only a parameter with a key of its own can be replaced by a stored password. */
+static bool check_parameter_list(struct weir_sql_settings *settings, struct weir_sql_name list)
+{
+    struct weir_sql_options pairs = {0};
+    if (!read_pairs(settings->problems, list.text, &pairs)) {
+        weir_sql_problem(settings->problems, list.pos, "%s: expected 'name:value,name:value'; or set each as %s.NAME", PARAMETERS, PARAMETERS);
+        return false;
+    }
+    for (uint32_t i = 0; i < pairs.count; i++) {
+        const char *key = weir_arena_fmt(settings->problems->arena, PARAMETERS ".%s", pairs.items[i].key.text);
+        struct weir_password password = {0};
+        if (weir_password_next(key, pairs.items[i].value.text, &password) && weir_password_is_literal(password)) {
+            weir_sql_problem(settings->notices, list.pos, "a secret in this list stays in clear text in checkpoints and the backup; set it as '%.200s'", key);
+        }
+    }
+    return true;
+}
+
 /* True if the value is to be kept. */
 static bool set_other_key(struct weir_sql_settings *settings, struct weir_sql_option option)
 {
@@ -295,8 +314,8 @@ static bool set_other_key(struct weir_sql_settings *settings, struct weir_sql_op
                          strchr(row->detail, ',') != NULL ? "one of " : "", row->detail);
     } else if (strcmp(row->key, "pipeline.name") == 0 && !weir_sql_settings_is_job_name(option.value.text)) {
         weir_sql_problem(settings->problems, option.value.pos, "pipeline.name: expected 1 to %d bytes on one line", WEIR_NAME_MAX);
-    } else if (strcmp(row->key, PARAMETERS) == 0 && !read_pairs(settings->problems, option.value.text, &(struct weir_sql_options){0})) {
-        weir_sql_problem(settings->problems, option.value.pos, "%s: expected 'name:value,name:value'; or set each as %s.NAME", PARAMETERS, PARAMETERS);
+    } else if (strcmp(row->key, PARAMETERS) == 0) {
+        return check_parameter_list(settings, option.value);
     } else if ((strncmp(row->key, ASYNC, strlen(ASYNC)) == 0 || strcmp(row->key, SPLIT "bucket-num") == 0) &&
                read_limit(row->key, option.value.text) == 0) {
         weir_sql_problem(settings->problems, option.value.pos, "%s is out of range; expected %s", row->key,

@@ -388,3 +388,6 @@ SELECT LISTAGG(DISTINCT k ORDER BY n) FROM t;
 
 SELECT FIRST_VALUE(k ORDER BY n) FROM t;
 --> 1 'n': only ARRAY_AGG(x) and LISTAGG(s) take ORDER BY; ARG_MIN and ARG_MAX give the first or last value
+
+SET 'pipeline.global-job-parameters' = 'limit:5,db.password:x';
+--> notice 1 ''limit:5,db.password:x'': a secret in this list stays in clear text in checkpoints and the backup; set it as 'pipeline.global-job-parameters.db.password'

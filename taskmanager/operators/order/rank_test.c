@@ -167,6 +167,33 @@ START_TEST(a_partition_expires_as_a_whole)
 }
 END_TEST
 
+/* RANK-2, for a ranking of many leaves. If one had expired, there would be room for the last row. */
+START_TEST(a_row_that_does_not_enter_renews_a_long_ranking_cheaply)
+{
+    enum { LIMIT = 2000 };
+    struct trial trial;
+    trial_init(&trial, WEIR_OP_RANK, 0, 1);
+    struct weir_rank_spec spec = {.first = 1, .last = LIMIT, .inserts = true};
+    trial.spec.state_ttl_ms[0] = 1000;
+    trial_open(&trial, &spec);
+    struct change changes[LIMIT] = {0};
+    trial_send(&trial, 0, changes, LIMIT);
+    weir_buf_clear(&trial.log);
+    for (int i = 0; i < 3; i++) {
+        op_kit_checkpoint(&trial.kit);
+        op_kit_restore(&trial.kit, 1);
+        trial.kit.now_ms += 700;
+        uint64_t spent = trial.kit.effort.spent;
+        trial_send_one(&trial, 0, WEIR_INSERT, 4);
+        ck_assert_uint_lt(trial.kit.effort.spent - spent, 100 * LIMIT);
+    }
+    trial.kit.now_ms += 1400;
+    trial_send_one(&trial, 0, WEIR_INSERT, 5);
+    trial_expect_log(&trial, "+I(5)");
+    trial_close(&trial);
+}
+END_TEST
+
 START_TEST(an_update_that_changes_nothing_keeps_its_row_alive)
 {
     struct trial trial;
@@ -224,6 +251,7 @@ Suite *rank_suite(void)
     tcase_add_test(tc, a_ranking_that_waits_is_emitted_once);
     tcase_add_test(tc, a_long_limit_keeps_only_its_rows_and_reads_few_of_them);
     tcase_add_test(tc, a_partition_expires_as_a_whole);
+    tcase_add_test(tc, a_row_that_does_not_enter_renews_a_long_ranking_cheaply);
     tcase_add_test(tc, an_update_that_changes_nothing_keeps_its_row_alive);
     tcase_add_test(tc, each_key_group_keeps_its_watermark_through_rescales);
     suite_add_tcase(suite, tc);

@@ -119,3 +119,15 @@ uint32_t weir_expr_level(const struct weir_expr *expr)
     }
     return level;
 }
+
+const struct weir_expr *weir_expr_find_node(const struct weir_expr *expr, bool (*test)(const struct weir_expr *node))
+{
+    if (expr == NULL || test(expr)) {
+        return expr;
+    }
+    const struct weir_expr *found = weir_expr_find_node(expr->filter, test);
+    for (uint32_t i = 0; found == NULL && i < expr->nargs; i++) {
+        found = weir_expr_find_node(expr->args[i], test);
+    }
+    return found;
+}

@@ -7,6 +7,9 @@
 /* Whether the same operands may give another value. */
 bool weir_expr_node_is_volatile(const struct weir_expr *node);
 
+/* The first node of a whole tree that passes the test, or NULL. Takes NULL. */
+const struct weir_expr *weir_expr_find_node(const struct weir_expr *expr, bool (*test)(const struct weir_expr *node));
+
 /* False only if no values of the operands make it fail. */
 bool weir_expr_node_may_fail(const struct weir_expr *node);
 

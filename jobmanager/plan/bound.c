@@ -273,26 +273,14 @@ struct weir_column_set weir_bound_reads(const struct weir_expr *expr)
     return reads;
 }
 
-static const struct weir_expr *find_node(const struct weir_expr *expr, bool (*test)(const struct weir_expr *node))
-{
-    if (expr == NULL || test(expr)) {
-        return expr;
-    }
-    const struct weir_expr *found = find_node(expr->filter, test);
-    for (uint32_t i = 0; found == NULL && i < expr->nargs; i++) {
-        found = find_node(expr->args[i], test);
-    }
-    return found;
-}
-
 const struct weir_expr *weir_bound_find_volatile(const struct weir_expr *expr)
 {
-    return find_node(expr, weir_expr_node_is_volatile);
+    return weir_expr_find_node(expr, weir_expr_node_is_volatile);
 }
 
 bool weir_bound_may_fail(const struct weir_expr *expr)
 {
-    return find_node(expr, weir_expr_node_may_fail) != NULL;
+    return weir_expr_find_node(expr, weir_expr_node_may_fail) != NULL;
 }
 
 bool weir_bound_is_identity(struct weir_exprs exprs)

@@ -17,6 +17,7 @@
  *     result stands, and rows that still come for it are dropped as late.
  */
 #include "common/base/assert.h"
+#include "common/data/batch_slice.h"
 #include "common/plan/agg_partial.h"
 #include "taskmanager/operators/aggregate/agg_state.h"
 #include "taskmanager/operators/aggregate/agg_values.h"
@@ -188,26 +189,10 @@ static void gather_keys(struct group_agg *group, const struct output *output, co
     }
 }
 
-static bool same_value(const struct weir_column *col, uint32_t a, uint32_t b)
-{
-    bool null = weir_column_is_null(col, a);
-    if (null || weir_column_is_null(col, b)) {
-        return null && weir_column_is_null(col, b);
-    }
-    if (col->type.id == WEIR_TYPE_BOOLEAN) {
-        return weir_column_bool(col, a) == weir_column_bool(col, b);
-    }
-    if (weir_type_is_view(col->type.id)) {
-        return weir_slice_eq(weir_column_slice(col, a), weir_column_slice(col, b));
-    }
-    uint32_t width = weir_type_width(col->type.id);
-    return memcmp(col->values->data + (size_t)a * width, col->values->data + (size_t)b * width, width) == 0;
-}
-
 static bool same_result(const struct group_agg *group, const struct weir_batch *batch, uint32_t before_row)
 {
     for (uint32_t i = group->op.spec->u.agg.nkeys; i < batch->ncols; i++) {
-        if (!same_value(&batch->cols[i], before_row, before_row + 1)) {
+        if (!weir_column_rows_equal(&batch->cols[i], before_row, before_row + 1)) {
             return false;
         }
     }

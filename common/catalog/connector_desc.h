@@ -79,6 +79,7 @@ struct weir_option_desc {
     uint32_t roles;     /* of enum weir_table_role */
     const char *help;
     uint32_t level; /* the first level that has it; 0: its owner's */
+    bool was_ignored; /* SQL accepted any value below that level, so it ignores one that it cannot use */
 };
 
 struct weir_format_desc {

@@ -541,13 +541,28 @@ static bool is_about_computed_column(const struct draft *draft, const char *key)
     return false;
 }
 
+/* Why an option that earlier releases ignored is still ignored, or NULL. */
+static const char *why_still_ignored(struct draft *draft, const struct weir_connector_desc *connector, struct weir_sql_option given)
+{
+    const struct weir_option_desc *desc = weir_connector_find_option(connector, NULL, given.key.text);
+    if (desc == NULL || !desc->was_ignored) {
+        return NULL;
+    }
+    if (draft->context->level != 0 && draft->context->level < desc->level) {
+        return weir_arena_fmt(draft->arena, "release the job again when the cluster's upgrade to %s is complete", weir_level_release(desc->level));
+    }
+    struct weir_option option = {.key = given.key.text, .value = given.value.text};
+    struct weir_error err;
+    return weir_connector_check_option(connector, NULL, draft->physical, &option, &err) == WEIR_OK ? NULL : "its value is not valid";
+}
+
 /* True if the option has no effect, which the user is told. Whether one option needs another is told
  * only where the table is used, since a hint may still add that other one. */
 static bool passes_over(struct draft *draft, const struct weir_connector_desc *connector, struct weir_sql_options options,
                         struct weir_sql_option option)
 {
     const struct weir_lacking_option *lacking = weir_connector_lacking_option(connector, option.key.text);
-    const char *why = lacking != NULL && has_no_effect(lacking, option.value.text) ? lacking->advice : NULL;
+    const char *why = lacking != NULL && has_no_effect(lacking, option.value.text) ? lacking->advice : why_still_ignored(draft, connector, option);
     if (why == NULL && (lacking == NULL || lacking->connector[0] != '\0') && connector->hooks->why_unused != NULL) {
         why = connector->hooks->why_unused(&options, option.key.text, draft->arena);
     }

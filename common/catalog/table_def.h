@@ -41,6 +41,7 @@ struct weir_table_context {
      * problem *out_bound is NULL. It may be NULL: then there are only built-in functions. */
     bool (*bind_user_calls)(void *ctx, const struct weir_expr *written, const struct weir_schema *input, const struct weir_expr **out_bound);
     void *ctx;
+    uint32_t level; /* of the cluster; 0: the newest */
     bool lists_all; /* a table with wrong options is defined all the same, so that its uses are checked */
 };
 

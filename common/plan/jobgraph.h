@@ -111,6 +111,7 @@ struct weir_job_settings {
     int64_t alignment_threshold_bytes; /* 0 = only tables with a max-drift are aligned; kept from WEIR_LEVEL_0_6 on */
     bool aligns_by_default;            /* nobody has set that threshold; below WEIR_LEVEL_0_7 it then counts as 0 */
     int64_t buffer_timeout_ms;
+    int64_t mini_batch_ms, mini_batch_keys; /* table.exec.mini-batch.*, if above 0; kept from WEIR_LEVEL_0_15 on */
     int64_t checkpoint_interval_ms; /* 0 = no checkpoints */
     int64_t checkpoint_timeout_ms;  /* 0 = none */
     int64_t checkpoint_min_pause_ms;

@@ -81,6 +81,11 @@ struct weir_table_facts {
     bool refuses_nul, refuses_nan;
     /* An upsert leaves the table's other columns as they are, but a delete removes them (REPAIR-5). */
     bool upserts_partially;
+    /* A row expires this long after it was last written. 0: never; INT64_MAX: only the server knows. */
+    int64_t expiry_ms;
+    /* The sink wants only the last change of each key within this time, or until so many keys have
+     * changed. 0 ms: it wants all changes; 0 keys: no limit. */
+    int64_t buffer_ms, buffer_keys;
     /* The sink must have exactly one subtask. */
     bool needs_one_writer;
     /* Why this table takes only inserts, although its connector can take updates. May be NULL. */

@@ -153,6 +153,10 @@ static void read_settings(const struct reading *reading, uint32_t parallelism, s
     settings->aligned_timeout_ms = weir_config_int(config, WEIR_CFG_ALIGNED_TIMEOUT);
     settings->record_bytes_max = weir_config_int(config, WEIR_CFG_RECORD_BYTES_MAX);
     settings->emits_every_update = weir_config_bool(config, WEIR_CFG_EVERY_UPDATE);
+    if (weir_config_bool(config, WEIR_CFG_MINI_BATCH)) {
+        settings->mini_batch_ms = weir_config_int(config, WEIR_CFG_MINI_BATCH_LATENCY);
+        settings->mini_batch_keys = weir_config_int(config, WEIR_CFG_MINI_BATCH_SIZE);
+    }
     settings->keeps_digests = weir_config_bool(config, WEIR_CFG_AUDIT_DIGESTS);
     settings->functions.timeout_ms = read_if_set(config, WEIR_CFG_FUNCTIONS_TIMEOUT);
     settings->functions.memory_bytes = read_if_set(config, WEIR_CFG_FUNCTIONS_MEMORY);

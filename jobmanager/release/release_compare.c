@@ -2,6 +2,7 @@
 
 #include "common/base/secret_scan.h"
 #include "common/base/source_map.h"
+#include "common/catalog/connector_desc.h"
 #include "common/plan/python_behavior.h"
 #include "common/plan/spec_call.h"
 #include "jobmanager/release/release_text.h"
@@ -20,11 +21,34 @@ static bool options_equal(const struct weir_meta_secrets *secrets, const struct 
     return true;
 }
 
+/* The graph of an earlier release lacks the options that it ignored. None of them is ever hidden. */
+static const struct weir_option *next_compared(const struct weir_table_spec *table, uint32_t *idx)
+{
+    const struct weir_connector_desc *connector = weir_connector_desc_find(weir_slice_str(table->connector));
+    while (*idx < table->noptions) {
+        const struct weir_option *option = &table->options[(*idx)++];
+        const struct weir_option_desc *desc = connector != NULL ? weir_connector_find_option(connector, NULL, option->key) : NULL;
+        if (desc == NULL || !desc->was_ignored) {
+            return option;
+        }
+    }
+    return NULL;
+}
+
+static bool table_options_equal(const struct weir_meta_secrets *secrets, const struct weir_table_spec *table, const struct weir_table_spec *other)
+{
+    for (uint32_t i = 0, k = 0;;) {
+        const struct weir_option *option = next_compared(table, &i), *other_option = next_compared(other, &k);
+        if (option == NULL || other_option == NULL || !options_equal(secrets, option, other_option, 1)) {
+            return option == NULL && other_option == NULL;
+        }
+    }
+}
+
 static bool tables_equal(const struct weir_meta_secrets *secrets, const struct weir_table_spec *table, const struct weir_table_spec *other)
 {
     for (; table != NULL && other != NULL; table = table->error_table, other = other->error_table) {
-        if (strcmp(table->name, other->name) != 0 || table->noptions != other->noptions ||
-            !options_equal(secrets, table->options, other->options, table->noptions)) {
+        if (strcmp(table->name, other->name) != 0 || !table_options_equal(secrets, table, other)) {
             return false;
         }
     }

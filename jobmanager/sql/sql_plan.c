@@ -298,6 +298,7 @@ static void plan_script(struct weir_sql_plan *plan, const struct weir_sql_reques
                                          .local = weir_config_local_mode(request->defaults), .lists_all = request->lists_all};
     struct weir_sql_session session;
     context.keeper = &plan->keeper;
+    context.level = request->level;
     weir_secret_keeper_init(&plan->keeper, request->defaults, request->level, request->request_id, plan->owner->arena);
     weir__session_init(&session, context, request->defaults, request->parallelism);
     session.settings.keeper = &plan->keeper;

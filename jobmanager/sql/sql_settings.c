@@ -16,6 +16,7 @@
 #define ASYNC "table.exec.async-"
 #define SPLIT "table.optimizer.distinct-agg.split."
 #define AUTOSCALER "job.autoscaler."
+#define MINI_BATCH "table.exec.mini-batch."
 #define EMIT "table.exec.emit."
 
 enum { DISTINCT_BUCKETS_DEFAULT = 1024 };
@@ -148,6 +149,13 @@ static const char *restart_strategy(const char *value)
     return value;
 }
 
+/* True if an earlier release ignored the setting, and so accepted any value. */
+static bool was_ignored(enum weir_config_key key)
+{
+    const char *name = weir_config_name(key);
+    return strncmp(name, AUTOSCALER, strlen(AUTOSCALER)) == 0 || strncmp(name, MINI_BATCH, strlen(MINI_BATCH)) == 0;
+}
+
 static bool set_job_key(struct weir_sql_settings *settings, enum weir_config_key key, struct weir_sql_name value)
 {
     struct weir_slice text = weir_slice_str(key == WEIR_CFG_RESTART_TYPE ? restart_strategy(value.text) : value.text);
@@ -158,7 +166,7 @@ static bool set_job_key(struct weir_sql_settings *settings, enum weir_config_key
     }
     struct weir_error err;
     if (weir_config_set(settings->config, weir_slice_str(weir_config_name(key)), text, ORIGIN, WEIR_SCOPE_JOB, &err) != WEIR_OK) {
-        if (strncmp(weir_config_name(key), AUTOSCALER, strlen(AUTOSCALER)) == 0) { /* release 0.10.0 accepts any value */
+        if (was_ignored(key)) {
             weir_sql_problem(settings->notices, value.pos, "this value has no effect: %s", err.text + strlen(ORIGIN ": "));
             return true;
         }
@@ -168,9 +176,10 @@ static bool set_job_key(struct weir_sql_settings *settings, enum weir_config_key
     if (weir_config_key_type(key) == WEIR_CONFIG_DURATION && value.pos.line != 0 && weir_slip_bare_duration(text).text[0] != '\0') {
         weir_sql_problem(settings->notices, value.pos, "%s: %s", weir_config_name(key), weir_slip_bare_duration(text).text);
     }
-    if (key == WEIR_CFG_AUTOSCALER_ENABLED && settings->level != 0 && settings->level < WEIR_LEVEL_0_11) {
-        weir_sql_problem(settings->notices, value.pos, "%s has no effect until the cluster's upgrade to 0.11.0 is complete; release the job "
-                         "again after that", weir_config_name(key));
+    uint32_t level = key == WEIR_CFG_AUTOSCALER_ENABLED ? WEIR_LEVEL_0_11 : key == WEIR_CFG_MINI_BATCH_LATENCY ? WEIR_LEVEL_0_15 : 0;
+    if (settings->level != 0 && settings->level < level) {
+        weir_sql_problem(settings->notices, value.pos, "%s has no effect until the cluster's upgrade to %s is complete; release the job "
+                         "again after that", weir_config_name(key), weir_level_release(level));
     }
     if (key == WEIR_CFG_CHECKPOINT_RETENTION && settings->level != 0 && settings->level < WEIR_LEVEL_0_10) {
         weir_sql_problem(settings->notices, value.pos, "%s has no effect until the cluster's upgrade to 0.10.0 is complete: cancelling this "

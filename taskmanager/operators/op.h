@@ -97,6 +97,8 @@ struct weir_op_ctx {
     uint32_t held_inputs;         /* set by a task's first operator: a bit for each input that is to wait (GATE-10) */
     bool barrier_is_next;         /* while `flush` runs: a snapshot follows */
     uint64_t next_checkpoint;     /* of that snapshot */
+    bool idle_is_next;            /* while `flush` runs: other tasks are about to be told that this one is idle */
+    struct weir_op *recall;       /* the RECALL that directly follows in the chain, or NULL; set after `open` */
     struct weir_source_op *const *source; /* where the task keeps its source, if it has one; may be NULL */
     uint64_t barriers;            /* how many have reached the operator in this attempt */
     const uint64_t *halts_behind; /* the checkpoint behind which the job stops, once the task knows; may be NULL */

@@ -6,6 +6,7 @@
 #include "common/expr/callee.h"
 #include "common/layout/input_heir.h"
 #include "taskmanager/io/conn_registry.h"
+#include "taskmanager/operators/changelog/combine.h"
 #include "taskmanager/operators/op_host.h"
 #include "taskmanager/operators/sink.h"
 #include "taskmanager/task/late_rows.h"
@@ -53,21 +54,24 @@ static bool chain_output_ready(void *emit_ctx)
     return !weir_effort_step_is_over(chain->effort) && (chain->writer == NULL || weir_writer_ready(chain->writer));
 }
 
-static enum weir_rc open_link(struct weir_chain *chain, uint32_t index, const struct weir_opspec *spec, const struct weir_op_ctx *ctx,
-                              struct weir_error *err)
+static enum weir_rc add_link(struct weir_chain *chain, const struct weir_op_vtable *vtable, const struct weir_opspec *spec,
+                             const struct weir_op_ctx *ctx, struct weir_error *err)
 {
-    const struct weir_op_vtable *vtable = weir_op_find_for_rows(spec);
     if (vtable == NULL) {
         return weir_error_set(err, WEIR_UNSUPPORTED, "%s: this TaskManager has no operator for tag %u", spec->uid, (unsigned)spec->tag);
     }
-    struct link *link = &chain->links[index];
+    struct link *link = &chain->links[chain->nlinks];
     link->chain = chain;
-    link->index = index;
+    link->index = chain->nlinks++;
+    link->hold.wait_ms = -1;
+    if (vtable != &weir_combine_op) {
+        chain->graph_links[chain->ngraph_links++] = link;
+    }
     link->passed_ms = WEIR_WATERMARK_MIN;
     link->piece_rows = WEIR_BATCH_ROWS_MAX;
     weir_row_backlog_init(&link->gathered, WEIR_BATCH_ROWS_MAX, ctx->conn.mem);
     weir_pending_input_init(&link->pending);
-    link->may_defer = weir_op_may_store_input(spec) && vtable != &weir_batch_join_op && index + 1 < WEIR_STORED_INPUT_OPS_MAX;
+    link->may_defer = weir_op_may_store_input(spec) && vtable != &weir_batch_join_op && chain->ngraph_links < WEIR_STORED_INPUT_OPS_MAX;
     link->ctx = *ctx;
     link->ctx.conn.table = spec->tag == WEIR_OP_SINK ? spec->u.io.table : NULL;
     link->ctx.conn.uid = spec->uid;
@@ -77,27 +81,36 @@ static enum weir_rc open_link(struct weir_chain *chain, uint32_t index, const st
     if (chain->writer != NULL && weir_writer_side_schema(chain->writer, WEIR_SIDE_LATE_ROWS) != NULL) {
         link->ctx.late_marks = weir_calloc(WEIR_BATCH_ROWS_MAX, sizeof(bool));
     }
-    return weir_op_open(vtable, spec, &link->ctx, &link->op, err);
+    if (weir_op_open(vtable, spec, &link->ctx, &link->op, err) != WEIR_OK) {
+        return err->rc;
+    }
+    chain->needs_ticks = chain->needs_ticks || weir_op_needs_ticks(link->op);
+    chain->backlogs_end = link->ctx.backlog != NULL ? chain->nlinks : chain->backlogs_end;
+    if (spec->tag == WEIR_OP_RECALL && link->index > 0) {
+        chain->links[link->index - 1].ctx.recall = link->op;
+    }
+    return WEIR_OK;
 }
 
-enum weir_rc weir_chain_open(const struct weir_opspec *const *ops, uint32_t nops, const struct weir_op_ctx *ctx, struct weir_writer *writer,
+enum weir_rc weir_chain_open(struct weir_chain_ops ops, const struct weir_op_ctx *ctx, struct weir_writer *writer,
                              struct weir_chain **out_chain, struct weir_error *err)
 {
+    uint32_t nlinks = ops.count;
+    for (uint32_t i = 0; ops.combines != NULL && i <= ops.count; i++) {
+        nlinks += ops.combines[i] != NULL;
+    }
     struct weir_chain *chain = weir_calloc(1, sizeof(*chain));
-    chain->links = weir_calloc(nops, sizeof(*chain->links));
-    chain->nlinks = nops;
+    chain->links = weir_calloc(nlinks, sizeof(*chain->links));
+    chain->graph_links = weir_calloc(ops.count, sizeof(*chain->graph_links));
     chain->writer = writer;
-    chain->ends_in_sink = nops > 0 && ops[nops - 1]->tag == WEIR_OP_SINK;
+    chain->ends_in_sink = ops.count > 0 && ops.items[ops.count - 1]->tag == WEIR_OP_SINK;
     chain->effort = ctx->effort;
-    for (uint32_t i = 0; i < nops; i++) {
-        enum weir_rc rc = open_link(chain, i, ops[i], ctx, err);
-        if (rc != WEIR_OK) {
+    for (uint32_t i = 0; i <= ops.count; i++) {
+        if ((ops.combines != NULL && ops.combines[i] != NULL && add_link(chain, &weir_combine_op, ops.combines[i], ctx, err) != WEIR_OK) ||
+            (i < ops.count && add_link(chain, weir_op_find_for_rows(ops.items[i]), ops.items[i], ctx, err) != WEIR_OK)) {
             weir_chain_close(chain);
-            return rc;
+            return err->rc;
         }
-        chain->links[i].hold.wait_ms = -1;
-        chain->needs_ticks = chain->needs_ticks || weir_op_needs_ticks(chain->links[i].op);
-        chain->backlogs_end = chain->links[i].ctx.backlog != NULL ? i + 1 : chain->backlogs_end;
     }
     *out_chain = chain;
     return WEIR_OK;
@@ -144,6 +157,7 @@ void weir_chain_close(struct weir_chain *chain)
         weir_pending_input_fini(&link->pending);
         weir_buf_fini(&link->stored_input);
     }
+    weir_free(chain->graph_links);
     weir_free(chain->links);
     weir_free(chain);
 }
@@ -414,6 +428,7 @@ static enum weir_rc control_hook(struct weir_chain *chain, struct link *link, st
                    chain->control != WEIR_CHAIN_DRAIN;
     if (chain->step == STEP_FLUSH) {
         link->ctx.barrier_is_next = chain->control == WEIR_CHAIN_BARRIER;
+        link->ctx.idle_is_next = chain->control == WEIR_CHAIN_IDLE && !chain->ends_in_sink;
         link->ctx.next_checkpoint = link->ctx.barrier_is_next ? (uint64_t)chain->value : 0;
         enum weir_rc rc = flushes ? weir_op_advance(link->op, chain->now_ms, err) : WEIR_OK;
         return settle(chain, link, rc != WEIR_OK || vtable->flush == NULL || !flushes ? rc : vtable->flush(link->op, err), err);
@@ -823,6 +838,17 @@ int64_t weir_chain_gather_ms(const struct weir_chain *chain)
     return wait_ms;
 }
 
+int64_t weir_chain_combine_ms(const struct weir_chain *chain)
+{
+    int64_t wait_ms = -1;
+    for (const struct link *link = chain->links; link < chain->links + chain->nlinks; link++) {
+        if (link->op->vtable == &weir_combine_op) {
+            wait_ms = weir_shorter_wait_ms(wait_ms, weir_combine_op_wait_ms(link->op));
+        }
+    }
+    return wait_ms;
+}
+
 bool weir_chain_clear(const struct weir_chain *chain)
 {
     if (chain->control != WEIR_CHAIN_NONE) {
@@ -853,8 +879,8 @@ enum weir_rc weir_chain_set_restore(struct weir_chain *chain, const struct weir_
                                     struct weir_error *err)
 {
     uint32_t wanted = 0;
-    for (uint32_t i = 0; i < chain->nlinks; i++) {
-        struct link *link = &chain->links[i];
+    for (uint32_t i = 0; i < chain->ngraph_links; i++) {
+        struct link *link = chain->graph_links[i];
         link->ctx.part = *part;
         uint32_t k = 0;
         while (k < nops && !weir_slice_eq_str(ops[k].uid, link->op->spec->uid)) {
@@ -885,8 +911,8 @@ enum weir_rc weir_chain_set_restore(struct weir_chain *chain, const struct weir_
 
 struct weir_op *weir_chain_op(const struct weir_chain *chain, uint32_t idx)
 {
-    weir_assert(idx < chain->nlinks);
-    return chain->links[idx].op;
+    weir_assert(idx < chain->ngraph_links);
+    return chain->graph_links[idx]->op;
 }
 
 const struct weir_op *weir_chain_sink(const struct weir_chain *chain)

@@ -24,6 +24,8 @@
  * [CHAIN-10] A barrier passes pending rows only if they would take long, and then the checkpoint stores
  *     them. A restore processes them before any other input, in the same subtask.
  * [CHAIN-11] No control event passes between the two rows of an update.
+ * [CHAIN-12] The chain may have COMBINE operators that the graph lacks (combine_plan.h). They have no
+ *     state, and the indices in this interface do not count them.
  */
 #ifndef WEIR_TASKMANAGER_TASK_CHAIN_H
 #define WEIR_TASKMANAGER_TASK_CHAIN_H
@@ -51,9 +53,16 @@ enum weir_chain_control {
 
 struct weir_chain;
 
-/* Opens the operators ops[0..nops) (no SOURCE). ctx is a template that is copied for each operator, table, emit and output_ready set by the
- * chain. writer may be NULL when the last operator is a sink; it and the specs outlive the chain. nops may be 0: all goes to the writer. */
-enum weir_rc weir_chain_open(const struct weir_opspec *const *ops, uint32_t nops, const struct weir_op_ctx *ctx, struct weir_writer *writer,
+struct weir_chain_ops {
+    const struct weir_opspec *const *items; /* no SOURCE */
+    uint32_t count;
+    /* CHAIN-12. For each operator and for the writer, the COMBINE before it or NULL. May be NULL. */
+    const struct weir_opspec *const *combines;
+};
+
+/* Opens the operators. ctx is a template that is copied for each operator, table, emit and output_ready set by the
+ * chain. writer may be NULL when the last operator is a sink; it and the specs outlive the chain. Without operators, all goes to the writer. */
+enum weir_rc weir_chain_open(struct weir_chain_ops ops, const struct weir_op_ctx *ctx, struct weir_writer *writer,
                              struct weir_chain **out_chain, struct weir_error *err) WEIR_CHECKED;
 void weir_chain_close(struct weir_chain *chain); /* accepts NULL; none of its work is in flight */
 
@@ -149,6 +158,9 @@ enum weir_rc weir_chain_notify_stalled(struct weir_chain *chain, uint64_t checkp
 
 /* For how much longer the rows that gather should wait for more (CHAIN-8). -1: no rows gather. */
 int64_t weir_chain_gather_ms(const struct weir_chain *chain);
+
+/* The time until a COMBINE needs a FLUSH (CHAIN-12). -1: none holds rows. */
+int64_t weir_chain_combine_ms(const struct weir_chain *chain);
 
 /* Whether everything pushed has been dealt with, or gathers. */
 bool weir_chain_clear(const struct weir_chain *chain);

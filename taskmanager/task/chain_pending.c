@@ -223,9 +223,9 @@ void weir__chain_store_pending(struct link *link)
 struct weir_stored_input weir_chain_stored_input(const struct weir_chain *chain, uint32_t first_op)
 {
     struct weir_stored_input stored = {0};
-    for (uint32_t i = 0; i < chain->nlinks; i++) {
-        if (chain->links[i].stored_rows > 0) {
-            stored.rows += chain->links[i].stored_rows;
+    for (uint32_t i = 0; i < chain->ngraph_links; i++) {
+        if (chain->graph_links[i]->stored_rows > 0) {
+            stored.rows += chain->graph_links[i]->stored_rows;
             stored.ops |= UINT64_C(1) << (first_op + i);
         }
     }
@@ -234,8 +234,8 @@ struct weir_stored_input weir_chain_stored_input(const struct weir_chain *chain,
 
 enum weir_rc weir_chain_restore_input(struct weir_chain *chain, uint32_t idx, struct weir_slice stored, struct weir_error *err)
 {
-    weir_assert(idx < chain->nlinks);
-    struct link *link = &chain->links[idx];
+    weir_assert(idx < chain->ngraph_links);
+    struct link *link = chain->graph_links[idx];
     if (stored.len == 0 || link->ctx.conn.drain_only) {
         return WEIR_OK;
     }

@@ -54,6 +54,8 @@ enum control_step { STEP_FLUSH, STEP_HOOK, STEP_PASS };
 struct weir_chain {
     struct link *links;
     uint32_t nlinks;
+    struct link **graph_links; /* all but those of COMBINE (CHAIN-12) */
+    uint32_t ngraph_links;
     struct weir_writer *writer;
     void (*output_take)(void *ctx, struct weir_batch *batch); /* instead of a writer; may be NULL */
     void *output_ctx;

@@ -614,6 +614,7 @@ static enum weir_rc flush(struct weir_task *task, bool *out_any, struct weir_err
  * that is held back while the source is fetching (SOURCE-13). */
 static enum weir_rc flush_or_wait(struct weir_task *task, bool *out_any, int64_t *out_wait_ms, struct weir_error *err)
 {
+    *out_wait_ms = weir_shorter_wait_ms(*out_wait_ms, weir_chain_combine_ms(task->chain));
     int64_t wait_ms = gather_ms(task);
     if (wait_ms < 0 && !task->flushed && task->source != NULL && weir_source_op_is_fetching(task->source)) {
         wait_ms = task->spec.graph->settings.buffer_timeout_ms - (now_ms(task) - task->unflushed_since_ms);
@@ -734,7 +735,7 @@ static enum weir_rc run_once(struct weir_task *task, enum weir_task_wait *out_wa
         *out_wait = captured ? WEIR_TASK_RAN : WEIR_TASK_BLOCKED;
         return WEIR_OK;
     }
-    if (flush_is_due(task)) {
+    if (flush_is_due(task) || weir_chain_combine_ms(task->chain) == 0) {
         rc = flush(task, &any, err);
     } else {
         rc = take_event_or_tick(task, &any, out_wait_ms, err);

@@ -7,6 +7,7 @@
 #include "common/catalog/groups/pipeline_table.h"
 #include "taskmanager/operators/op_host.h"
 #include "taskmanager/operators/sink.h"
+#include "taskmanager/task/combine_plan.h"
 
 #include <stddef.h>
 
@@ -32,7 +33,9 @@ static enum weir_rc open_source(struct weir_task *task, struct weir_error *err)
 static enum weir_rc open_all(struct weir_task *task, struct weir_error *err)
 {
     uint32_t first = is_source(task) ? 1 : 0;
-    enum weir_rc rc = weir_chain_open(task->vertex->ops + first, task->vertex->nops - first, &task->ctx, task->writer, &task->chain, err);
+    const struct weir_opspec *const *combines = weir_combine_plan(task->spec.graph, task->spec.vertex, !task->spec.is_unaligned, task->arena);
+    const struct weir_chain_ops ops = {task->vertex->ops + first, task->vertex->nops - first, combines + first};
+    enum weir_rc rc = weir_chain_open(ops, &task->ctx, task->writer, &task->chain, err);
     bool reads = is_source(task) && !task->spec.drain_only;
     bool settles = is_source(task) && (weir_connector_source_group(task->vertex->ops[0]->u.io.table) != NULL ||
                                        weir_inbox_table(task->vertex->ops[0]) != NULL ||

@@ -179,8 +179,8 @@ static const struct weir_opspec *const *operators_of(const struct weir_vertex *v
 static enum weir_rc run_stage(struct stage stage, const struct weir_vertex *vertex, struct weir_error *err)
 {
     const struct weir_jobgraph *graph = stage.select->ctx.conn.graph;
-    if (weir_chain_open(operators_of(vertex, stage.select->query->arena), vertex->nops, &stage.select->ctx, NULL, &stage.chain, err) !=
-        WEIR_OK) {
+    const struct weir_chain_ops ops = {.items = operators_of(vertex, stage.select->query->arena), .count = vertex->nops};
+    if (weir_chain_open(ops, &stage.select->ctx, NULL, &stage.chain, err) != WEIR_OK) {
         return err->rc;
     }
     if (stage.consumer != NULL) {

@@ -186,7 +186,7 @@ final class SqlSession {
             wanted.put(TIME_ZONE, zone.getId()); // Flink's default is the zone of the program's machine
         }
         if (programSeesUpdates && config.get(ExecutionOptions.RUNTIME_MODE) == RuntimeExecutionMode.STREAMING) {
-            boolean hasMiniBatch = Boolean.parseBoolean(wanted.remove(ExecutionConfigOptions.TABLE_EXEC_MINIBATCH_ENABLED.key()));
+            boolean hasMiniBatch = Boolean.parseBoolean(wanted.get(ExecutionConfigOptions.TABLE_EXEC_MINIBATCH_ENABLED.key()));
             wanted.putIfAbsent(EVERY_UPDATE, String.valueOf(!hasMiniBatch));
         }
         if (numberedName != null) {

@@ -56,7 +56,7 @@ static enum weir_rc cassandra_table_check(const struct weir_table_spec *table, u
 static struct weir_table_facts cassandra_facts(const struct weir_table_spec *table)
 {
     (void)table;
-    return (struct weir_table_facts){.upserts_partially = true};
+    return (struct weir_table_facts){.upserts_partially = true, .expiry_ms = INT64_MAX /* default_time_to_live */};
 }
 
 WEIR_TABLE_HOOKS(CASSANDRA) = {.check = cassandra_table_check, .facts = cassandra_facts};

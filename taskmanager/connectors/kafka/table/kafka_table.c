@@ -307,6 +307,14 @@ static struct weir_table_facts upsert_kafka_facts(const struct weir_table_spec *
 {
     struct weir_table_facts facts = shared_facts(table);
     facts.has_upsert_records = true;
+    enum { UNSET = -1, INTERVAL_DEFAULT_MS = 1000 };
+    int64_t interval_ms = UNSET, keys = UNSET;
+    struct weir_error err;
+    if (weir_connector_number(table, "sink.buffer-flush.interval", &interval_ms, &err) == WEIR_OK &&
+        weir_connector_number(table, "sink.buffer-flush.max-rows", &keys, &err) == WEIR_OK && keys != 0 && (interval_ms > 0 || keys > 0)) {
+        facts.buffer_ms = interval_ms == UNSET ? INTERVAL_DEFAULT_MS : interval_ms;
+        facts.buffer_keys = keys == UNSET ? 0 : keys;
+    }
     return facts;
 }
 

@@ -68,4 +68,12 @@ static enum weir_rc redis_table_check(const struct weir_table_spec *table, uint3
     return rc;
 }
 
-WEIR_TABLE_HOOKS(REDIS) = {.check = redis_table_check, .keys_by_first_column = weir__redis_keys_by_first_column, .translate = weir__redis_translate};
+static struct weir_table_facts redis_facts(const struct weir_table_spec *table)
+{
+    int64_t ttl_ms = 0;
+    struct weir_error err;
+    return (struct weir_table_facts){.expiry_ms = weir_connector_number(table, "ttl", &ttl_ms, &err) == WEIR_OK ? ttl_ms : 0};
+}
+
+WEIR_TABLE_HOOKS(REDIS) = {.check = redis_table_check, .facts = redis_facts,
+                           .keys_by_first_column = weir__redis_keys_by_first_column, .translate = weir__redis_translate};

@@ -1,0 +1,25 @@
+/*
+ * Decides where a task combines updates (operators/changelog/combine.h). Each task derives that from
+ * the job graph, so plans, state and stored bytes do not depend on it. Pure.
+ *
+ * [COMBINEPLAN-1] Changes are combined or dropped only if all downstream operators depend on nothing
+ *     but their sum. A temporal join, a window or a process function gets each of them, as does any
+ *     operator that this module does not list.
+ * [COMBINEPLAN-2] A buffer follows each operator that turns its input into updates of a known key. An
+ *     upsert sink gets another one if its changes do not come straight from such a buffer.
+ * [COMBINEPLAN-3] An update that changes nothing is kept if it renews a TTL, refreshes a lookup or a
+ *     volatile value, or repairs a table.
+ * [COMBINEPLAN-4] A delay lets downstream state expire early. So before a TTL, changes do not wait for
+ *     a barrier, and mini-batch waits for at most half of the TTL.
+ */
+#ifndef WEIR_TASKMANAGER_TASK_COMBINE_PLAN_H
+#define WEIR_TASKMANAGER_TASK_COMBINE_PLAN_H
+
+#include "common/plan/jobgraph.h"
+
+/* For each operator of the vertex and for its output, the COMBINE before it or NULL; in the arena.
+ * Unless may_delay is set, they only drop updates that change nothing. */
+const struct weir_opspec *const *weir_combine_plan(const struct weir_jobgraph *graph, uint32_t vertex, bool may_delay,
+                                                   struct weir_arena *arena);
+
+#endif

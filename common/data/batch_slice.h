@@ -10,6 +10,27 @@ struct weir_batch *weir_batch_slice(struct weir_batch *batch, uint32_t first, ui
 /* True if the row is an UPDATE_BEFORE, so that the next row belongs to it. */
 bool weir_batch_begins_update(const struct weir_batch *batch, uint32_t row);
 
+static inline uint32_t weir_batch_physical(const struct weir_batch *batch, uint32_t row)
+{
+    return batch->sel == NULL ? row : weir_batch_sel(batch)[row];
+}
+
+static inline enum weir_row_kind weir_batch_kind(const struct weir_batch *batch, uint32_t row)
+{
+    return batch->row_kinds == NULL ? WEIR_INSERT : (enum weir_row_kind)batch->row_kinds->data[weir_batch_physical(batch, row)];
+}
+
+static inline bool weir_batch_retracts(const struct weir_batch *batch, uint32_t row)
+{
+    return weir_batch_kind(batch, row) == WEIR_UPDATE_BEFORE || weir_batch_kind(batch, row) == WEIR_DELETE;
+}
+
+/* True if the row is an UPDATE_AFTER that directly follows an UPDATE_BEFORE. */
+static inline bool weir_batch_ends_update(const struct weir_batch *batch, uint32_t row)
+{
+    return row > 0 && weir_batch_kind(batch, row) == WEIR_UPDATE_AFTER && weir_batch_kind(batch, row - 1) == WEIR_UPDATE_BEFORE;
+}
+
 /* True if two physical rows, such as those of an update, have the same bits in the column. */
 static inline bool weir_column_rows_equal(const struct weir_column *col, uint32_t a, uint32_t b)
 {

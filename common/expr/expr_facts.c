@@ -131,3 +131,18 @@ const struct weir_expr *weir_expr_find_node(const struct weir_expr *expr, bool (
     }
     return found;
 }
+
+static bool is_column(const struct weir_expr *node)
+{
+    return node->kind == WEIR_EXPR_COLUMN;
+}
+
+static bool is_always_new(const struct weir_expr *node)
+{
+    return weir_expr_node_is_volatile(node) && (node->fn != WEIR_FN_USER_VOLATILE || weir_expr_find_node(node, is_column) == NULL);
+}
+
+bool weir_expr_is_reusable(const struct weir_expr *expr)
+{
+    return weir_expr_find_node(expr, weir_expr_node_is_volatile) != NULL && weir_expr_find_node(expr, is_always_new) == NULL;
+}

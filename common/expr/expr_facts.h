@@ -10,6 +10,10 @@ bool weir_expr_node_is_volatile(const struct weir_expr *node);
 /* The first node of a whole tree that passes the test, or NULL. Takes NULL. */
 const struct weir_expr *weir_expr_find_node(const struct weir_expr *expr, bool (*test)(const struct weir_expr *node));
 
+/* True if a whole tree is volatile only by users' functions, each of which reads a column. An update
+ * keeps such a value unless one of the tree's columns changes. */
+bool weir_expr_is_reusable(const struct weir_expr *expr);
+
 /* False only if no values of the operands make it fail. */
 bool weir_expr_node_may_fail(const struct weir_expr *node);
 

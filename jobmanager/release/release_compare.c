@@ -35,7 +35,8 @@ static const struct weir_option *next_compared(const struct weir_table_spec *tab
     return NULL;
 }
 
-static bool table_options_equal(const struct weir_meta_secrets *secrets, const struct weir_table_spec *table, const struct weir_table_spec *other)
+static bool table_options_equal(const struct weir_meta_secrets *secrets, const struct weir_table_spec *table,
+                                const struct weir_table_spec *other)
 {
     for (uint32_t i = 0, k = 0;;) {
         const struct weir_option *option = next_compared(table, &i), *other_option = next_compared(other, &k);

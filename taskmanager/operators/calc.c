@@ -4,7 +4,7 @@
  */
 #include "common/base/assert.h"
 #include "common/expr/expr_prog.h"
-#include "taskmanager/operators/op.h"
+#include "taskmanager/operators/reusing_projection.h"
 
 struct calc {
     struct weir_op op;
@@ -12,6 +12,8 @@ struct calc {
     struct weir_expr_prog *project; /* NULL: all columns */
     struct weir_column *cols;       /* scratch, one per output column */
     int64_t watermark_ms;
+    struct weir_reusing_projection *reusing; /* replaces `project`; may be NULL */
+    bool has_projected;
 };
 
 static enum weir_rc calc_open(struct weir_op *op, const struct weir_opspec *spec, struct weir_error *err)
@@ -44,6 +46,7 @@ static void calc_close(struct weir_op *op)
     struct calc *calc = (struct calc *)op;
     weir_expr_prog_destroy(calc->filter);
     weir_expr_prog_destroy(calc->project);
+    weir_reusing_projection_destroy(calc->reusing);
     weir_free(calc->cols);
 }
 
@@ -70,7 +73,13 @@ static enum weir_rc apply_filter(struct calc *calc, struct weir_batch *batch, st
 static enum weir_rc apply_project(struct calc *calc, const struct weir_batch *batch, struct weir_batch **out_batch, struct weir_error *err)
 {
     struct weir_mem *mem = calc->op.ctx->conn.mem;
-    enum weir_rc rc = weir_expr_prog_eval(calc->project, batch, calc->op.ctx->now_ms, mem, calc->cols, err);
+    if (!calc->has_projected && calc->op.ctx->recall != NULL &&
+        weir_reusing_projection_create(&calc->op, &calc->watermark_ms, &calc->reusing, err) != WEIR_OK) {
+        return err->rc;
+    }
+    calc->has_projected = true;
+    enum weir_rc rc = calc->reusing != NULL ? weir_reusing_projection_eval(calc->reusing, batch, calc->cols, err)
+                                            : weir_expr_prog_eval(calc->project, batch, calc->op.ctx->now_ms, mem, calc->cols, err);
     if (rc != WEIR_OK) {
         return rc;
     }

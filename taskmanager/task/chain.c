@@ -197,7 +197,9 @@ static struct weir_batch *next_piece(const struct link *link)
     }
     uint32_t left = weir_batch_rows(batch) - link->rows_done;
     bool takes_rest = left < link->piece_rows * (has_high_fixed_cost(link) ? 2 : 1); /* a small rest would cost a call of its own */
-    return weir_batch_slice(batch, link->rows_done, takes_rest ? left : link->piece_rows);
+    uint32_t rows = takes_rest ? left : link->piece_rows;
+    rows += link->ctx.recall != NULL && rows < left && weir_batch_ends_update(batch, link->rows_done + rows); /* RECALL-2 */
+    return weir_batch_slice(batch, link->rows_done, rows);
 }
 
 static void remove_from_inbox(struct link *link, uint32_t rows)
@@ -260,13 +262,14 @@ static enum weir_rc process_piece(struct weir_chain *chain, struct link *link, s
     uint32_t rows = weir_batch_rows(piece);
     effort->spent += batch_effort(piece);
     uint64_t began = effort->spent;
-    effort->piece_end = rows > 1 ? began + WEIR_PIECE_EFFORT_MAX : UINT64_MAX;
+    bool may_split = rows > 2 || (rows == 2 && !(link->ctx.recall != NULL && weir_batch_ends_update(piece, 1)));
+    effort->piece_end = may_split ? began + WEIR_PIECE_EFFORT_MAX : UINT64_MAX;
     if (link->ctx.late_marks != NULL) {
         memset(link->ctx.late_marks, false, piece->nrows);
     }
     weir__chain_begin_piece(link);
     rc = process_and_meter(link, piece, err);
-    if (rc == WEIR_LIMIT && rows > 1 && link->op->vtable->takes_pieces) {
+    if (rc == WEIR_LIMIT && may_split && link->op->vtable->takes_pieces) {
         link->piece_rows = rows / 2;
         weir_batch_unref(piece);
         return WEIR_OK;
@@ -283,6 +286,13 @@ static enum weir_rc process_piece(struct weir_chain *chain, struct link *link, s
     return finish_piece_take(link, piece, err);
 }
 
+/* RECALL-2. An operator without a backlog reads the RECALL's state as it processes rows. */
+static bool waits_for_recall(const struct link *link)
+{
+    const struct link *next = link + 1;
+    return link->ctx.recall != NULL && link->ctx.backlog == NULL && (next->busy || next->inbox_head < next->inbox_len);
+}
+
 /* Feeds an operator its inbox until it is busy, has nothing left, or the step is over. The pieces
  * of a batch wait for room, since their output together can be of any size. */
 static enum weir_rc feed(struct weir_chain *chain, struct link *link, struct weir_error *err)
@@ -290,7 +300,7 @@ static enum weir_rc feed(struct weir_chain *chain, struct link *link, struct wei
     enum weir_rc rc = WEIR_OK;
     while (rc == WEIR_OK && !link->busy && link->inbox_head < link->inbox_len) {
         if (weir_effort_step_is_over(chain->effort) || (link->rows_done > 0 && !chain_output_ready(link)) ||
-            weir_states_lack_room(link->ctx.states)) {
+            weir_states_lack_room(link->ctx.states) || waits_for_recall(link)) {
             break;
         }
         rc = process_piece(chain, link, err);

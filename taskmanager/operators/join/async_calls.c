@@ -185,6 +185,23 @@ struct weir_ticket *weir_async_calls_ask(struct weir_async_calls *calls, struct 
     return ticket;
 }
 
+struct weir_ticket *weir_async_calls_answered(struct weir_async_calls *calls, struct weir_slice matches)
+{
+    struct weir_ticket *ticket = weir_malloc(sizeof(*ticket) + matches.len);
+    *ticket = (struct weir_ticket){.is_answered = true, .priv.refs = 1};
+    ticket->matches = weir_slice(matches.len > 0 ? memcpy(ticket + 1, matches.data, matches.len) : NULL, matches.len);
+    calls->counts.bytes += ticket_bytes(ticket);
+    return ticket;
+}
+
+struct weir_ticket *weir_async_calls_share(struct weir_ticket *ticket)
+{
+    if (ticket != NULL) {
+        ticket->priv.refs++;
+    }
+    return ticket;
+}
+
 /* Makes the missed tickets unsent whose delay is over. Returns the time until the next one, or -1. */
 static int64_t revive_missed(struct weir_async_calls *calls, int64_t now_ms)
 {

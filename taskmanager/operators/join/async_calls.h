@@ -59,8 +59,10 @@ struct weir_async_calls;
 struct weir_async_calls *weir_async_calls_create(const struct weir_async_options *options);
 void weir_async_calls_destroy(struct weir_async_calls *calls); /* accepts NULL; all tickets were released */
 
-/* Returns the ticket for one row, which the caller releases. */
+/* These return the ticket for one row, which the caller releases. */
 struct weir_ticket *weir_async_calls_ask(struct weir_async_calls *calls, struct weir_slice key, int64_t now_ms);
+struct weir_ticket *weir_async_calls_answered(struct weir_async_calls *calls, struct weir_slice matches); /* is never sent; copies */
+struct weir_ticket *weir_async_calls_share(struct weir_ticket *ticket);                                   /* accepts NULL */
 void weir_async_calls_release(struct weir_async_calls *calls, struct weir_ticket *ticket); /* accepts NULL */
 
 /* The next request to send, which is valid until it is answered. NULL: there is none before an answer

@@ -1,10 +1,13 @@
 #include "taskmanager/operators/join/waiting_rows.h"
 
 #include "common/base/assert.h"
+#include "common/base/hmap.h"
+#include "common/data/batch_slice.h"
 #include "common/data/batch_wire.h"
 #include "common/data/rowbytes.h"
 #include "common/data/rowkey.h"
 #include "common/plan/spec_async_function.h"
+#include "taskmanager/operators/recall.h"
 #include "taskmanager/operators/join/matches.h"
 
 enum {
@@ -68,7 +71,7 @@ static void free_parcel(struct weir_waiting_rows *waiting, struct parcel *parcel
 
 void weir_waiting_rows_init(struct weir_waiting_rows *waiting, struct weir_op *op, struct weir_async_calls *calls)
 {
-    *waiting = (struct weir_waiting_rows){.priv = {.op = op, .calls = calls, .scratch = weir_arena_create(0)}};
+    *waiting = (struct weir_waiting_rows){.priv = {.op = op, .calls = calls, .added = weir_hmap_create(0), .scratch = weir_arena_create(0)}};
     weir_list_init(&waiting->priv.parcels);
 }
 
@@ -77,6 +80,7 @@ void weir_waiting_rows_fini(struct weir_waiting_rows *waiting)
     while (weir_list_linked(&waiting->priv.parcels)) {
         free_parcel(waiting, parcel_of(waiting->priv.parcels.next));
     }
+    weir_hmap_destroy(waiting->priv.added);
     weir_arena_destroy(waiting->priv.scratch);
     if (waiting->priv.charged_bytes > 0) {
         weir_mem_uncharge(waiting->priv.op->ctx->conn.mem, waiting->priv.charged_bytes);
@@ -172,19 +176,69 @@ static const struct weir_slice *encode_arguments(const struct weir_waiting_rows 
     return weir_rowbytes_encode(&view, parcel->rows, parcel->count, arena);
 }
 
+/* The RECALL whose answers may be reused, or NULL. */
+static struct weir_op *recall_of(const struct weir_waiting_rows *waiting)
+{
+    const struct weir_op *op = waiting->priv.op;
+    return op->spec->tag != WEIR_OP_LOOKUP && spec_of(waiting)->narguments > 0 ? op->ctx->recall : NULL;
+}
+
+/* The ticket of the row that a retraction names, or NULL. That row is still waiting, or is stored. */
+static struct weir_ticket *recall_ticket(struct weir_waiting_rows *waiting, struct weir_slice key, struct weir_slice stored)
+{
+    struct weir_ticket *ticket = weir_hmap_remove(waiting->priv.added, key);
+    if (ticket != NULL || stored.len == 0) {
+        return weir_async_calls_share(ticket);
+    }
+    const struct weir_schema *schema = waiting->priv.op->spec->output;
+    return weir_async_calls_answered(waiting->priv.calls, weir_rowbytes_item(schema, stored, weir_schema_count(schema) - 1).bytes);
+}
+
+/* A model that has fallen back to NULL gets another try. */
+static bool is_reusable(const struct weir_opspec *op, const struct weir_ticket *ticket)
+{
+    return ticket != NULL && !(op->tag == WEIR_OP_PREDICT && ticket->is_answered && ticket->matches.len == 0);
+}
+
+static void get_tickets(struct weir_waiting_rows *waiting, struct parcel *parcel, int64_t now_ms)
+{
+    const struct weir_opspec *op = waiting->priv.op->spec;
+    const struct weir_batch *batch = parcel->batch;
+    struct weir_op *recall = recall_of(waiting);
+    const struct weir_slice *arguments = encode_arguments(waiting, parcel);
+    const struct weir_slice *keys = recall != NULL ? weir_recall_keys(recall, batch, waiting->priv.scratch) : NULL;
+    const struct weir_slice *stored = recall != NULL ? weir_recall_find(recall, batch, waiting->priv.scratch) : NULL;
+    struct weir_ticket **tickets = parcel->tickets = weir_calloc(parcel->count, sizeof(struct weir_ticket *));
+    for (uint32_t i = 0; i < parcel->count; i++) {
+        if (matches_nothing(op, batch, parcel->rows[i])) {
+            continue;
+        }
+        if (recall != NULL && weir_batch_retracts(batch, i)) { /* WAITING-4 */
+            tickets[i] = recall_ticket(waiting, keys[i], stored[i]);
+        } else if (recall != NULL && weir_batch_ends_update(batch, i) && is_reusable(op, tickets[i - 1]) &&
+                   weir_slice_eq(arguments[i - 1], arguments[i])) {
+            tickets[i] = weir_async_calls_share(tickets[i - 1]);
+        }
+        if (tickets[i] == NULL) {
+            tickets[i] = weir_async_calls_ask(waiting->priv.calls, arguments[i], now_ms);
+        }
+        if (recall != NULL && !weir_batch_retracts(batch, i)) {
+            (void)weir_hmap_put(waiting->priv.added, keys[i], tickets[i]);
+        }
+    }
+}
+
 void weir_waiting_rows_ask(struct weir_waiting_rows *waiting, int64_t now_ms)
 {
     const struct weir_op *op = waiting->priv.op;
     const struct weir_call_spec *spec = spec_of(waiting);
+    if (recall_of(waiting) != NULL && !op->ctx->output_ready(op->ctx->emit_ctx)) {
+        return; /* the RECALL may not have stored the last answers yet */
+    }
     while (waiting->priv.unasked != NULL && waiting->priv.asked_rows < spec->options.capacity &&
            !weir_effort_step_is_over(op->ctx->effort)) {
         struct parcel *parcel = parcel_of(waiting->priv.unasked);
-        const struct weir_slice *keys = encode_arguments(waiting, parcel);
-        parcel->tickets = weir_malloc(parcel->count * sizeof(struct weir_ticket *));
-        for (uint32_t i = 0; i < parcel->count; i++) {
-            bool asks = !matches_nothing(op->spec, parcel->batch, parcel->rows[i]);
-            parcel->tickets[i] = asks ? weir_async_calls_ask(waiting->priv.calls, keys[i], now_ms) : NULL;
-        }
+        get_tickets(waiting, parcel, now_ms);
         op->ctx->effort->spent += (uint64_t)parcel->count * ASK_EFFORT + weir_arena_used_bytes(waiting->priv.scratch);
         weir_arena_reset(waiting->priv.scratch);
         waiting->priv.asked_rows += parcel->count;
@@ -207,10 +261,23 @@ static bool is_answered(const struct weir_ticket *ticket)
     return ticket == NULL || ticket->is_answered;
 }
 
+static bool ends_update(const struct parcel *parcel, uint32_t i)
+{
+    const uint8_t *kinds = weir_batch_kinds(parcel->batch);
+    return kinds != NULL && i > 0 && i < parcel->count && kinds[parcel->rows[i - 1]] == WEIR_UPDATE_BEFORE &&
+           kinds[parcel->rows[i]] == WEIR_UPDATE_AFTER;
+}
+
+/* WAITING-5 */
+static bool may_leave(const struct parcel *parcel, uint32_t i)
+{
+    return is_answered(parcel->tickets[i]) && (!ends_update(parcel, i + 1) || is_answered(parcel->tickets[i + 1]));
+}
+
 static bool has_answered_row(const struct parcel *parcel, bool unordered)
 {
     for (uint32_t i = 0; i < (unordered ? parcel->count : 1); i++) {
-        if (is_answered(parcel->tickets[i])) {
+        if (may_leave(parcel, i)) {
             return true;
         }
     }
@@ -226,7 +293,7 @@ static struct leaving take_answered_rows(struct parcel *parcel, bool unordered, 
     size_t bytes = 0;
     for (uint32_t i = 0; i < parcel->count; i++) {
         struct weir_ticket *ticket = parcel->tickets[i];
-        if ((unordered || kept == 0) && bytes < WEIR_BATCH_BYTES_MAX && is_answered(ticket)) {
+        if ((unordered || kept == 0) && (bytes < WEIR_BATCH_BYTES_MAX || ends_update(parcel, i)) && may_leave(parcel, i)) {
             leaving.rows[leaving.count] = parcel->rows[i];
             leaving.tickets[leaving.count] = ticket;
             leaving.matches[leaving.count] = ticket != NULL ? ticket->matches : (struct weir_slice){0};
@@ -240,14 +307,25 @@ static struct leaving take_answered_rows(struct parcel *parcel, bool unordered, 
     return leaving;
 }
 
+static void forget_added(struct weir_waiting_rows *waiting, struct weir_slice key, const struct weir_ticket *ticket)
+{
+    if (weir_hmap_get(waiting->priv.added, key) == ticket) {
+        (void)weir_hmap_remove(waiting->priv.added, key);
+    }
+}
+
 static struct weir_batch *pop_from(struct weir_waiting_rows *waiting, struct parcel *parcel)
 {
     struct leaving leaving = take_answered_rows(parcel, spec_of(waiting)->options.unordered, waiting->priv.scratch);
     weir_assert(leaving.count > 0);
     struct weir_batch *rows = weir_matches_pick(parcel->batch, leaving.rows, leaving.count);
     struct weir_batch *output = weir_matches_append(waiting->priv.op, rows, leaving.matches);
+    const struct weir_slice *keys = recall_of(waiting) != NULL ? weir_recall_keys(recall_of(waiting), rows, waiting->priv.scratch) : NULL;
     weir_batch_unref(rows);
     for (uint32_t i = 0; i < leaving.count; i++) {
+        if (keys != NULL && !weir_batch_retracts(output, i)) {
+            forget_added(waiting, keys[i], leaving.tickets[i]);
+        }
         weir_async_calls_release(waiting->priv.calls, leaving.tickets[i]);
     }
     weir_arena_reset(waiting->priv.scratch);

@@ -8,6 +8,9 @@
  *     are asked for again, and stand in front of the watermarks that the sources repeat.
  * [WAITING-3] After rescaling, a row of a hashed input goes to the subtask that has its key group.
  *     Other rows stay together.
+ * [WAITING-4] Before a RECALL, a retraction takes the answer that a model or function gave its row, and so
+ *     does the new row of an update with the same arguments (RECALL-2). A table is looked up again.
+ * [WAITING-5] The two rows of an update leave together, or a sink would delete the row in between.
  *
  * In a checkpoint: u8 version | u32 batches | each: u32 length, bytes of common/data/batch_wire.h.
  * Pure; one thread.
@@ -31,6 +34,7 @@ struct weir_waiting_rows {
         struct weir_list parcels;
         struct weir_list *unasked; /* the first parcel without tickets, or NULL */
         uint64_t asked_rows;
+        struct weir_hmap *added; /* WAITING-4: the tickets of waiting +I and +U, by the RECALL's key */
         uint64_t charged_bytes, counted_bytes; /* in the job's budget, and in the gauge of state */
         struct weir_arena *scratch;
     } priv;

@@ -1,5 +1,6 @@
 """Calls of users' functions in each place of a query, and functions in the catalog and in releases."""
 
+import json
 import pathlib
 import tempfile
 import unittest
@@ -92,6 +93,21 @@ class Calls(unittest.TestCase):
             CREATE TABLE t (n BIGINT) WITH ('connector' = 'datagen', 'rows-per-second' = '0', 'number-of-rows' = '30000');
             SELECT r.* FROM (SELECT dice(c) AS r FROM (SELECT COUNT(*) AS c FROM t GROUP BY MOD(ABS(n / 2), 3)))""")
         self.assertEqual([len(set(row.split(", "))) for row in rows], [1, 1, 1])
+
+    def test_an_update_calls_such_a_function_only_if_its_arguments_change(self) -> None:
+        """Each call returns its number. All rows have the same text, which changes once, and the updates fill several batches."""
+        (self.folder / "counter.py").write_text("import itertools\nCALLS = itertools.count(1)\n"
+                                                "def direct(text: str) -> str:\n    return f'{text} {next(CALLS)}'\n"
+                                                "async def awaited(text: str) -> str:\n    return direct(text)\n")
+        rows = [{"id": n % 3, "body": "the first text" if n < 3000 else "the second text", "seen": n // 3} for n in range(9000)]
+        (self.folder / "log.json").write_text("".join(json.dumps({"op": "c", "after": row}) + "\n" for row in rows))
+        for function in ("direct", "awaited"):
+            found = self.rows(f"""
+                CREATE FUNCTION numbered AS 'counter.{function}' LANGUAGE PYTHON NOT DETERMINISTIC USING FILE 'counter.py';
+                CREATE TABLE t (id INT PRIMARY KEY NOT ENFORCED, body STRING, seen INT)
+                WITH ('connector' = 'filesystem', 'path' = 'log.json', 'format' = 'debezium-json');
+                SELECT id, seen, numbered(body) FROM t""")
+            self.assertEqual(sorted(found), [f"{key}, 2999, the second text {4 + key}" for key in range(3)], function)
 
 
 class OnACluster(unittest.TestCase):

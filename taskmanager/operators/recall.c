@@ -4,6 +4,10 @@
  * [RECALL-1] All rows of a key have weights of one sign. A change of the other sign cancels one of
  *     them, and takes its values. So an insert also matches a retraction that has overtaken it.
  */
+#include "taskmanager/operators/recall.h"
+
+#include "common/data/batch_slice.h"
+#include "common/data/rowkey.h"
 #include "common/plan/spec_recall.h"
 #include "taskmanager/operators/op_keyed.h"
 
@@ -86,6 +90,34 @@ static enum weir_rc recall_process(struct weir_op *op, uint32_t input, struct we
     recall->next_row = 0;
     weir_state_load(recall->weights, &recall->keyed.rows, NULL);
     return weir_op_keyed_run(&recall->keyed, pass_changes, err);
+}
+
+const struct weir_slice *weir_recall_keys(const struct weir_op *op, const struct weir_batch *batch, struct weir_arena *arena)
+{
+    const struct weir_recall_spec *spec = op->spec->u.own;
+    return weir_rowkeys_encode(batch, spec->keys.columns, spec->keys.count, arena);
+}
+
+const struct weir_slice *weir_recall_find(struct weir_op *op, const struct weir_batch *batch, struct weir_arena *arena)
+{
+    struct recall *recall = (struct recall *)op;
+    weir_assert(recall->keyed.batch == NULL);
+    uint32_t count = weir_batch_rows(batch);
+    struct weir_slice *found = weir_arena_zalloc(arena, count * sizeof(*found));
+    uint64_t *hashes = weir_arena_alloc(arena, count * sizeof(*hashes));
+    weir_rowkeys_hash(batch, recall->keyed.keys[0].columns, recall->keyed.keys[0].nspread, arena, hashes);
+    const struct weir_state_rows keys = {.hashes = hashes, .keys = weir_recall_keys(op, batch, arena), .count = count};
+    for (uint32_t i = 0; i < count; i++) {
+        if (!weir_batch_retracts(batch, i)) {
+            continue;
+        }
+        struct weir_state_item kept, other;
+        weir_state_scan_begin(&recall->scan, recall->weights, &keys, i, NULL);
+        if (weir_state_scan_next(&recall->scan, &kept) && kept.count > 0 && !weir_state_scan_next(&recall->scan, &other)) {
+            found[i] = weir_arena_slice(arena, kept.order);
+        }
+    }
+    return found;
 }
 
 const struct weir_op_vtable weir_recall_op = {

@@ -19,12 +19,12 @@
 
 /* What some operator downstream of a place needs. */
 enum need {
-    NEEDS_ALL = 1,       /* COMBINEPLAN-1 */
-    NEEDS_UNCHANGED = 2, /* COMBINEPLAN-3 */
-    NEEDS_ORDER = 4,     /* of the changes of different keys */
-    NEEDS_REPLAY = 8,    /* a sink has no REPAIR, so only the replay overwrites the rows of a lost attempt */
+    NEEDS_ALL = 1,         /* COMBINEPLAN-1 */
+    NEEDS_UNCHANGED = 2,   /* COMBINEPLAN-3 */
+    NEEDS_ORDER = 4,       /* of the changes of different keys */
+    NEEDS_REPLAY = 8,      /* a sink has no REPAIR, so only the replay overwrites the rows of a lost attempt */
     NEEDS_PROMPTNESS = 16, /* a sink shows changes between checkpoints */
-    NEEDS_COPY = 32,     /* a sink gets the rows without a join or an aggregate in between */
+    NEEDS_COPY = 32,       /* a sink gets the rows without a join or an aggregate in between */
 };
 
 struct downstream {
@@ -35,9 +35,9 @@ struct downstream {
 /* What holds for some of the rows that reach a place. */
 enum trait {
     HAS_UPDATES = 1,
-    HAS_UNBUFFERED = 2,    /* updates that do not come straight from a buffer */
-    HAS_FALSE_INSERTS = 4, /* a +I may replace a row that an operator has forgotten, or has never seen */
-    HAS_FALSE_OLD_ROWS = 8, /* a retraction may have other volatile values than its row had */
+    HAS_UNBUFFERED = 2,      /* updates that do not come straight from a buffer */
+    HAS_FALSE_INSERTS = 4,   /* a +I may replace a row that an operator has forgotten, or has never seen */
+    HAS_FALSE_OLD_ROWS = 8,  /* a retraction may have other volatile values than its row had */
     HAS_SOURCE_CHANGES = 16, /* a source's own changes, with which it may repair its copy (CDC-15, VERIFY-4) */
     HAS_REPAIR = 32,
 };
@@ -96,13 +96,20 @@ static bool makes_updates(const struct weir_opspec *op)
 {
     const struct weir_dedup_spec *dedup = op->u.own;
     switch ((int)op->tag) {
-    case WEIR_OP_GROUP_AGG: return op->u.agg.ncalls > 0 || op->u.agg.retracts;
-    case WEIR_OP_DEDUP: return !dedup->final && (dedup->keep_last || dedup->by_time);
-    case WEIR_OP_RANK: return ((const struct weir_rank_spec *)op->u.own)->emit == WEIR_RANK_CHANGES;
-    case WEIR_OP_NORMALIZE: return !is_view(op) && !weir_flow_copies_table(op);
-    case WEIR_OP_MERGE: return !weir_merge_of(op)->gives_history;
-    case WEIR_OP_SET_OP: return true;
-    default: return false;
+    case WEIR_OP_GROUP_AGG:
+        return op->u.agg.ncalls > 0 || op->u.agg.retracts;
+    case WEIR_OP_DEDUP:
+        return !dedup->final && (dedup->keep_last || dedup->by_time);
+    case WEIR_OP_RANK:
+        return ((const struct weir_rank_spec *)op->u.own)->emit == WEIR_RANK_CHANGES;
+    case WEIR_OP_NORMALIZE:
+        return !is_view(op) && !weir_flow_copies_table(op);
+    case WEIR_OP_MERGE:
+        return !weir_merge_of(op)->gives_history;
+    case WEIR_OP_SET_OP:
+        return true;
+    default:
+        return false;
     }
 }
 
@@ -138,12 +145,18 @@ static struct weir_netting netting_of_output(const struct weir_opspec *op, struc
 {
     const struct weir_dedup_spec *dedup = op->u.own;
     switch ((int)op->tag) {
-    case WEIR_OP_GROUP_AGG: return netting_of_groups(op, arena);
-    case WEIR_OP_DEDUP: return by_keys(dedup->keys, dedup->upserts);
-    case WEIR_OP_RANK: return netting_of_rank(op, arena);
-    case WEIR_OP_NORMALIZE: return by_keys(((const struct weir_normalize_spec *)op->u.own)->keys, false);
-    case WEIR_OP_MERGE: return by_keys(weir_merge_of(op)->keys, weir_merge_of(op)->upserts);
-    default: return (struct weir_netting){.form = WEIR_NET_COUNTS};
+    case WEIR_OP_GROUP_AGG:
+        return netting_of_groups(op, arena);
+    case WEIR_OP_DEDUP:
+        return by_keys(dedup->keys, dedup->upserts);
+    case WEIR_OP_RANK:
+        return netting_of_rank(op, arena);
+    case WEIR_OP_NORMALIZE:
+        return by_keys(((const struct weir_normalize_spec *)op->u.own)->keys, false);
+    case WEIR_OP_MERGE:
+        return by_keys(weir_merge_of(op)->keys, weir_merge_of(op)->upserts);
+    default:
+        return (struct weir_netting){.form = WEIR_NET_COUNTS};
     }
 }
 
@@ -195,25 +208,34 @@ static unsigned needs_of(const struct weir_opspec *op)
 {
     const struct weir_join_spec *join = op->u.own;
     switch ((int)op->tag) {
-    case WEIR_OP_CALC: return (computes(op, reads_watermark) ? NEEDS_ALL : 0) | (computes(op, weir_expr_node_is_volatile) ? NEEDS_UNCHANGED : 0);
-    case WEIR_OP_GROUP_AGG: return needs_of_aggregate(op);
-    case WEIR_OP_JOIN: return join->sides[0].expiry != NULL || join->sides[1].expiry != NULL || join->is_batch ? NEEDS_ALL : 0;
-    case WEIR_OP_RANK: return makes_updates(op) ? 0 : NEEDS_ALL;
-    case WEIR_OP_MATERIALIZE: return ((const struct weir_materialize_spec *)op->u.own)->at_end ? NEEDS_ALL : 0;
-    case WEIR_OP_NORMALIZE: return is_view(op) ? 0 : NEEDS_UNCHANGED; /* it may not know the key yet */
+    case WEIR_OP_CALC:
+        return (computes(op, reads_watermark) ? NEEDS_ALL : 0) | (computes(op, weir_expr_node_is_volatile) ? NEEDS_UNCHANGED : 0);
+    case WEIR_OP_GROUP_AGG:
+        return needs_of_aggregate(op);
+    case WEIR_OP_JOIN:
+        return join->sides[0].expiry != NULL || join->sides[1].expiry != NULL || join->is_batch ? NEEDS_ALL : 0;
+    case WEIR_OP_RANK:
+        return makes_updates(op) ? 0 : NEEDS_ALL;
+    case WEIR_OP_MATERIALIZE:
+        return ((const struct weir_materialize_spec *)op->u.own)->at_end ? NEEDS_ALL : 0;
+    case WEIR_OP_NORMALIZE:
+        return is_view(op) ? 0 : NEEDS_UNCHANGED; /* it may not know the key yet */
     case WEIR_OP_LOOKUP:
     case WEIR_OP_PREDICT:
     case WEIR_OP_ASYNC_FUNCTION:
     case WEIR_OP_TABLE_CALL:
-    case WEIR_OP_RECALL: return NEEDS_UNCHANGED;
+    case WEIR_OP_RECALL:
+        return NEEDS_UNCHANGED;
     case WEIR_OP_LOCAL_AGG:
     case WEIR_OP_UNION_ALL:
     case WEIR_OP_SET_OP:
     case WEIR_OP_UNNEST:
     case WEIR_OP_EXPAND:
     case WEIR_OP_MATCHES:
-    case WEIR_OP_REPAIR: return 0;
-    default: return NEEDS_ALL;
+    case WEIR_OP_REPAIR:
+        return 0;
+    default:
+        return NEEDS_ALL;
     }
 }
 
@@ -406,7 +428,8 @@ static struct weir_combine_spec plan_buffer(const struct place *place, struct we
         spec.stage--;
     }
     spec.netting.keeps_unchanged = keeps_unchanged(place);
-    spec.netting.keeps_deletes = needs(place, NEEDS_REPLAY) || has(place, HAS_FALSE_INSERTS) || (!follows_updater && needs(place, NEEDS_ORDER));
+    spec.netting.keeps_deletes =
+        needs(place, NEEDS_REPLAY) || has(place, HAS_FALSE_INSERTS) || (!follows_updater && needs(place, NEEDS_ORDER));
     if (spec.netting.form == WEIR_NET_COUNTS && spec.netting.keeps_unchanged) {
         return spec;
     }

@@ -2,6 +2,7 @@
 
 #include "common/base/hmap.h"
 #include "common/base/vec.h"
+#include "common/catalog/changelog_table.h"
 
 const struct weir_sink_vtable *__wrap_weir_conn_sink(const char *connector);
 
@@ -83,6 +84,7 @@ void weir_change_log_append(struct weir_change_log *changes, const struct weir_t
             .kind = kinds == NULL ? WEIR_INSERT : (enum weir_row_kind)kinds[row],
             .row = row_text(changes->arena, batch, row, NULL, batch->ncols),
             .key = table->nprimary_key == 0 ? NULL : row_text(changes->arena, batch, row, table->primary_key, table->nprimary_key),
+            .is_upsert = weir_changelog_written(table) == WEIR_SINK_UPSERTS,
             .sink = sink,
         };
     }
@@ -187,4 +189,40 @@ struct weir_lines weir_change_log_fold(const struct weir_change_log *changes)
     }
     weir_hmap_destroy(by_key);
     return lines;
+}
+
+static bool adds_row(const struct weir_recorded_change *change)
+{
+    return change != NULL && (change->kind == WEIR_INSERT || change->kind == WEIR_UPDATE_AFTER);
+}
+
+/* A filter may remove either row of an update, so a +U fits anywhere. */
+static bool may_follow(const struct weir_recorded_change *change, const struct weir_recorded_change *last)
+{
+    if (adds_row(change)) {
+        return change->kind == WEIR_UPDATE_AFTER || !adds_row(last);
+    }
+    return adds_row(last) && ((change->is_upsert && change->kind == WEIR_DELETE) || strcmp(change->row, last->row) == 0);
+}
+
+void weir_change_log_check_order(const struct weir_change_log *changes, bool is_serial, struct weir_buf *report)
+{
+    struct weir_hmap *lasts = weir_hmap_create(0), *weights = weir_hmap_create(0);
+    for (size_t i = 0; i < changes->count && report->len == 0; i++) {
+        struct weir_recorded_change *change = &changes->items[i];
+        bool fits = true;
+        if (change->key != NULL) {
+            fits = may_follow(change, weir_hmap_put(lasts, weir_slice_str(change->key), change));
+        } else if (is_serial && !change->is_upsert) {
+            int64_t *weight = weir_arena_alloc(changes->arena, sizeof(*weight));
+            const int64_t *before = weir_hmap_put(weights, weir_slice_str(change->row), weight);
+            *weight = (before != NULL ? *before : 0) + (adds_row(change) ? 1 : -1);
+            fits = *weight >= 0;
+        }
+        if (!fits) {
+            weir_buf_put_fmt(report, "a change does not fit the changes before it: %s\n", weir_change_log_lines(changes).items[i]);
+        }
+    }
+    weir_hmap_destroy(lasts);
+    weir_hmap_destroy(weights);
 }

@@ -15,6 +15,7 @@ struct weir_recorded_change {
     enum weir_row_kind kind;
     const char *row;
     const char *key;     /* the values of the table's primary key, or NULL */
+    bool is_upsert;      /* the table needs only the key of a -D */
     const void *sink;    /* which subtask wrote it */
     uint64_t checkpoint; /* the first that covers it; 0: none yet */
 };
@@ -46,6 +47,10 @@ void weir_change_log_roll_back(struct weir_change_log *changes, uint64_t checkpo
 
 /* Each change with its kind in front, such as "-U a | 1". The lines lie in the arena. */
 struct weir_lines weir_change_log_lines(const struct weir_change_log *changes);
+
+/* Reports the first change that does not fit those before it: a retraction of a row that is not live,
+ * or a +I of a live key. Rows without a key count only if `is_serial`, since a shuffle may reorder them. */
+void weir_change_log_check_order(const struct weir_change_log *changes, bool is_serial, struct weir_buf *report);
 
 /* The table that the changes describe, in the order in which its rows came. With a primary key the
  * last change of each key counts. A row that was retracted too often appears as "retracted: row". */

@@ -161,6 +161,9 @@ static struct weir_lines run_graph(struct check *check, const struct mode *mode,
     } else if (options.crash_every == 0) {
         check->source_rows = counts.source_rows;
     }
+    if (weir_slt_has(check->record, "strict")) {
+        weir_change_log_check_order(&changes, mode->parallelism == 1, check->report);
+    }
     bool folded = !weir_slt_has(check->record, "changes");
     struct weir_lines lines = folded ? weir_change_log_fold(&changes) : weir_change_log_lines(&changes);
     weir_change_log_fini(&changes);

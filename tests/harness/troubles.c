@@ -10,6 +10,7 @@ enum {
     QUIET_ROUNDS = 12,         /* after so many without any work, the job has settled */
     ENDING_ROUNDS_MAX = 100000,
     IDLE_STEPS = 3,
+    DEBLOAT_MS = 50,
     REPAIR_MS_MAX = 30000, /* after a restart, a table by key is right again within this time */
 };
 
@@ -215,6 +216,7 @@ static void begin_attempt(struct run *run, uint32_t parallelism)
     run->is_recovering = job->attempt > 0;
     run->committed_covers_all = false;
     weir_database_roll_back(run->troubles->database, job->committed.id);
+    job->debloat_ms = job->attempt % 3 == 1 ? DEBLOAT_MS : 0;
     weir_harness_job_begin_attempt(job, parallelism);
     run->feed.rows = run->read_at_committed;
     if (run->is_recovering && below(run, 2) == 0) {

@@ -10,6 +10,11 @@ class NoVerdict(Exception):
     """The statement makes no case. This is decided before Weir sees it."""
 
 
+def is_strict(script):
+    """With a TTL, an upsert sink gets deletes of keys that it may have only if the job has forgotten them."""
+    return "state.ttl" not in script or "'connector'" not in script or "'print'" in script
+
+
 class Judge:
     def __init__(self):
         self.database = duckdb.connect(config={"threads": 1, "memory_limit": "1GB", "enable_external_access": False,
@@ -45,6 +50,7 @@ class Judge:
         """The statement as records of an .slt file: two if batch mode has other rows, else one."""
         self.load(tables)
         head = "query ordered" if statement.ordered else "query"
+        head += " strict" * is_strict(statement.before)
         script = statement.before + for_weir(statement.sql)
         streamed = self.lines(statement, batch=False)
         batched = self.lines(statement, batch=True) if IS_BATCH in statement.sql else streamed

@@ -24,6 +24,7 @@ from life_query import (
     random_root,
     random_second_query,
 )
+from statements import MINI_BATCH
 from tables import text_of
 
 ROWS_MAX = 2000
@@ -35,7 +36,9 @@ SINKS = {
     "upsert-kafka": "'connector' = 'upsert-kafka', 'topic' = '{}', 'properties.bootstrap.servers' = 'localhost:9092', "
                     "'key.format' = 'json', 'value.format' = 'json'",
 }
-SETTINGS = ["", "", "", "SET 'table.exec.state.ttl' = '100 d';\n", "SET 'table.exec.sink.upsert-materialize' = 'FORCE';\n"]
+SINKS["buffered upsert-kafka"] = SINKS["upsert-kafka"] + ", 'sink.buffer-flush.interval' = '20 ms', 'sink.buffer-flush.max-rows' = '6'"
+SETTINGS = [other + mini_batch for mini_batch in ("", "", "", MINI_BATCH("10 s", 1000), MINI_BATCH("8 ms", 4))
+            for other in ("", "", "", "SET 'table.exec.state.ttl' = '100 d';\n", "SET 'table.exec.sink.upsert-materialize' = 'FORCE';\n")]
 # Edits by what a release may say to them. Those of the first kind must be kept, and those of the
 # second may be, since they change no row.
 SAME, REWORDED, CHANGING = "same", "reworded", "changing"

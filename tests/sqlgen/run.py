@@ -7,6 +7,7 @@ import sys
 from collections import Counter
 from pathlib import Path
 
+from changelog_queries import random_case
 from dialect import for_judge, for_weir
 from dice import Dice
 from judge import Judge, NoVerdict
@@ -15,6 +16,7 @@ from statements import statement
 from tables import random_tables
 
 QUERIES_PER_TABLES = 20
+CHANGELOG_EVERY = 4  # one in so many queries is that of a life
 DRAWS_MAX = 100
 QUERY_CHARACTERS_MAX = 2500
 EMPTY_RESULTS_KEPT = 0.2
@@ -77,11 +79,14 @@ class Run:
 
     def passes(self, number):
         tables = random_tables(random.Random(f"tables {self.options.seed} {number // QUERIES_PER_TABLES}"))
-        choices, records = self.draw(number, tables)
+        if self.options.changelogs or number % CHANGELOG_EVERY == CHANGELOG_EVERY - 1:
+            tables, choices, records = [], None, random_case(random.Random(f"changelog {self.options.seed} {number}"), self.judge)
+        else:
+            choices, records = self.draw(number, tables)
         path = self.folder / f"{self.options.seed}-{number}.slt"
         report = self.report(path, tables, records)
         if report:
-            print(report if self.options.no_shrink else self.shrink(path, tables, choices, report), end="", flush=True)
+            print(report if self.options.no_shrink or choices is None else self.shrink(path, tables, choices, report), end="", flush=True)
         else:
             path.unlink()
         return not report
@@ -95,6 +100,7 @@ def main():
     parser.add_argument("--queries", type=int, default=200)
     parser.add_argument("--failures", type=int, default=3, help="skip the rest after this many failures")
     parser.add_argument("--twins", choices=("sync", "async"), help="call users' functions in place of built-in ones; a query without any passes")
+    parser.add_argument("--changelogs", action="store_true", help="run only the queries of lives, which read changelogs")
     parser.add_argument("--no-shrink", action="store_true")
     options = parser.parse_args()
     run = Run(options)

@@ -9,11 +9,15 @@ from expressions import aggregate, order_by, some_types
 from scope import Scope, numbered
 from tables import INT, WITH_UNIQUE_TIMES
 
+MINI_BATCH = ("SET 'table.exec.mini-batch.enabled' = 'true';\nSET 'table.exec.mini-batch.allow-latency' = '{}';\n"
+              "SET 'table.exec.mini-batch.size' = '{}';\n").format
 # None of these may change a result, since no row is late.
 SETTINGS = {
     "": 12,
     "SET 'table.exec.expire-by-watermark' = 'all';\n": 4,
     "SET 'table.exec.state.ttl' = '100 d';\n": 2,
+    MINI_BATCH("1 h", 1000): 2,
+    MINI_BATCH("5 ms", 3): 2,
 }
 
 

@@ -187,7 +187,13 @@ static void make_task(struct weir_harness_job *job, uint32_t vertex, uint32_t su
         .step_effort = job->attempt % 2 == 0 ? (uint64_t)SHORT_STEP_EFFORT >> weir_rand_below(&job->rand, 6) : 0,
         .on_snapshot = on_snapshot,
         .on_snapshot_ctx = slot,
-        .env = {.mem = job->mem, .executor = &slot->executor, .fs = job->fs, .clock = &job->clock.clock, .wake = wake, .wake_ctx = slot},
+        .env = {.mem = job->mem,
+                .executor = &slot->executor,
+                .fs = job->fs,
+                .clock = &job->clock.clock,
+                .wake = wake,
+                .wake_ctx = slot,
+                .debloat_ms = job->debloat_ms},
     };
     struct weir_split splits[SPLITS_MAX];
     add_splits(job, splits, &spec);

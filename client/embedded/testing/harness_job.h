@@ -39,6 +39,7 @@ struct weir_harness_job {
     struct weir_ha_source *sources;
     uint32_t nsources;
     uint32_t work_delay; /* the mean number of turns for which work waits in a task's executor */
+    int64_t debloat_ms;  /* the target of debloating in the next attempt; 0: it is off */
     bool holds_clock;    /* rounds take no time, so only the caller moves the clock */
     bool stores_input;   /* in the next checkpoints, as if all operators were slow */
     uint64_t wakes;      /* how often a task was woken */

@@ -138,7 +138,6 @@ void weir_change_buffer_add(struct weir_change_buffer *buffer, const struct weir
 {
     const struct weir_netting *netting = buffer->netting;
     const uint16_t *sel = weir_batch_sel(batch);
-    const uint8_t *kinds = weir_batch_kinds(batch);
     struct weir_arena *scratch = weir_arena_create(0);
     const struct weir_slice *rows = weir_rowbytes_encode(batch, sel, weir_batch_rows(batch), scratch);
     struct weir_rowkeys keys = {.key = rows};
@@ -146,8 +145,7 @@ void weir_change_buffer_add(struct weir_change_buffer *buffer, const struct weir
         weir_rowkeys_make(batch, netting->keys, netting->nkeys, scratch, &keys);
     }
     for (uint32_t i = 0; i < weir_batch_rows(batch); i++) {
-        uint32_t row = sel == NULL ? i : sel[i];
-        add_change(buffer, &(struct change){.kind = kinds == NULL ? WEIR_INSERT : (enum weir_row_kind)kinds[row],
+        add_change(buffer, &(struct change){.kind = weir_batch_kind(batch, i),
                                             .hash = keys.hash != NULL ? keys.hash[i] : weir_hash_slice(rows[i], 0),
                                             .key = keys.key[i],
                                             .row = rows[i]});
@@ -207,9 +205,10 @@ bool weir_change_buffer_take(struct weir_change_buffer *buffer, uint64_t keys_ma
 /* --- within one batch --- */
 
 /* Keys tend to come first, so the comparison begins at the end. */
-static bool is_unchanged(const struct weir_batch *batch, uint32_t before, uint32_t after)
+static bool ends_unchanged_update(const struct weir_batch *batch, uint32_t row)
 {
-    bool is_same = weir_batch_kinds(batch)[before] == WEIR_UPDATE_BEFORE && weir_batch_kinds(batch)[after] == WEIR_UPDATE_AFTER;
+    uint32_t before = weir_batch_physical(batch, row - 1), after = weir_batch_physical(batch, row);
+    bool is_same = weir_batch_ends_update(batch, row);
     for (uint32_t i = batch->ncols; is_same && i > 0; i--) {
         is_same = weir_column_rows_equal(&batch->cols[i - 1], before, after);
     }
@@ -221,15 +220,13 @@ struct weir_batch *weir_changes_drop_unchanged(struct weir_batch *batch)
     if (batch->row_kinds == NULL) {
         return weir_batch_ref(batch);
     }
-    const uint16_t *sel = weir_batch_sel(batch);
     uint16_t kept[WEIR_BATCH_ROWS_MAX];
     uint32_t count = 0, rows = weir_batch_rows(batch);
     for (uint32_t i = 0; i < rows; i++) {
-        uint32_t row = sel == NULL ? i : sel[i];
-        if (i + 1 < rows && is_unchanged(batch, row, sel == NULL ? i + 1 : sel[i + 1])) {
+        if (i + 1 < rows && ends_unchanged_update(batch, i + 1)) {
             i++;
         } else {
-            kept[count++] = (uint16_t)row;
+            kept[count++] = (uint16_t)weir_batch_physical(batch, i);
         }
     }
     if (count == 0 || count == rows) {

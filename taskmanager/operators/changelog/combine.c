@@ -1,5 +1,7 @@
 #include "taskmanager/operators/changelog/combine.h"
 
+#include "common/data/batch_slice.h"
+
 enum {
     ROW_EFFORT = 100,
     STAGE_DELAY_PARTS = 10, /* of the interval */
@@ -223,10 +225,8 @@ static bool charge_memory(struct combine *self)
 static enum weir_rc buffer_take(struct combine *self, struct weir_batch *batch, struct weir_error *err)
 {
     struct round *round = &self->round;
-    const uint16_t *sel = weir_batch_sel(batch);
-    const uint8_t *kinds = weir_batch_kinds(batch);
     for (uint32_t i = 0; i < weir_batch_rows(batch); i++) {
-        round->changes += kinds == NULL || kinds[sel == NULL ? i : sel[i]] != WEIR_UPDATE_BEFORE;
+        round->changes += weir_batch_kind(batch, i) != WEIR_UPDATE_BEFORE;
     }
     weir_change_buffer_add(self->buffer, batch);
     self->op.ctx->effort->spent += (uint64_t)weir_batch_rows(batch) * ROW_EFFORT;

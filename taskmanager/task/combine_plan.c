@@ -25,6 +25,7 @@ enum need {
     NEEDS_REPLAY = 8,      /* a sink has no REPAIR, so only the replay overwrites the rows of a lost attempt */
     NEEDS_PROMPTNESS = 16, /* a sink shows changes between checkpoints */
     NEEDS_COPY = 32,       /* a sink gets the rows without a join or an aggregate in between */
+    NEEDS_SAME_REPLAY = 64, /* COMBINEPLAN-5 */
 };
 
 struct downstream {
@@ -94,6 +95,7 @@ static bool combines_batches(const struct weir_opspec *op)
 /* COMBINEPLAN-2 */
 static bool makes_updates(const struct weir_opspec *op)
 {
+    const struct weir_rank_spec *rank = op->u.own;
     const struct weir_dedup_spec *dedup = op->u.own;
     switch ((int)op->tag) {
     case WEIR_OP_GROUP_AGG:
@@ -101,7 +103,7 @@ static bool makes_updates(const struct weir_opspec *op)
     case WEIR_OP_DEDUP:
         return !dedup->final && (dedup->keep_last || dedup->by_time);
     case WEIR_OP_RANK:
-        return ((const struct weir_rank_spec *)op->u.own)->emit == WEIR_RANK_CHANGES;
+        return rank->emit == WEIR_RANK_CHANGES && (!rank->inserts || rank->order.count > 0 || rank->newest_first);
     case WEIR_OP_NORMALIZE:
         return !is_view(op) && !weir_flow_copies_table(op);
     case WEIR_OP_MERGE:
@@ -182,14 +184,16 @@ static bool omits_materialize(const struct weir_job_settings *settings)
 static struct downstream needs_of_sink(const struct weir_job_settings *settings, const struct weir_table_spec *table)
 {
     if (weir_connector_desc_find(weir_slice_str(table->connector)) == NULL || weir_changelog_written(table) == WEIR_SINK_INSERTS ||
-        weir_connector_deletes_by_values(table)) {
+        weir_connector_deletes_by_values(table) || weir_table_facts(table).why_only_inserts != NULL) {
         return (struct downstream){.needs = NEEDS_ALL};
     }
     struct weir_table_facts facts = weir_table_facts(table);
     bool may_replay = settings->checkpoint_interval_ms > 0 || settings->restart.type != WEIR_RESTART_NONE;
     unsigned needs = NEEDS_COPY;
     needs |= facts.is_view || facts.publishes_at_marks ? 0 : NEEDS_PROMPTNESS;
-    needs |= may_replay && weir_connector_overwrites(table) ? NEEDS_REPLAY : 0;
+    needs |= may_replay && weir_connector_overwrites(table) ? NEEDS_REPLAY | NEEDS_SAME_REPLAY : 0;
+    bool writes_changelog = weir_changelog_in_format(table) || facts.function != NULL;
+    needs |= may_replay && writes_changelog && !weir_connector_sink_drains(table) ? NEEDS_SAME_REPLAY : 0;
     needs |= omits_materialize(settings) ? NEEDS_ORDER : 0;
     return add_needs((struct downstream){0}, needs, facts.expiry_ms);
 }
@@ -245,7 +249,9 @@ static struct downstream before_op(const struct weir_jobgraph *graph, const stru
         return needs_of_sink(&graph->settings, op->u.io.table);
     }
     if (op->tag == WEIR_OP_REPAIR) {
-        down.needs &= ~(unsigned)NEEDS_REPLAY;
+        down.needs &= ~(unsigned)(NEEDS_REPLAY | NEEDS_SAME_REPLAY);
+    } else if (makes_updates(op) && combines_batches(op)) {
+        down.needs &= ~(unsigned)(NEEDS_COPY | NEEDS_SAME_REPLAY);
     } else if (op->tag == WEIR_OP_MATERIALIZE) {
         down = add_needs(down, 0, ((const struct weir_materialize_spec *)op->u.own)->input_ttl_ms);
     } else if (!forwards(op)) {
@@ -429,8 +435,9 @@ static struct weir_combine_spec plan_buffer(const struct place *place, struct we
     }
     spec.netting.keeps_unchanged = keeps_unchanged(place);
     spec.netting.keeps_deletes =
-        needs(place, NEEDS_REPLAY) || has(place, HAS_FALSE_INSERTS) || (!follows_updater && needs(place, NEEDS_ORDER));
-    if (spec.netting.form == WEIR_NET_COUNTS && spec.netting.keeps_unchanged) {
+        needs(place, NEEDS_REPLAY) || has(place, HAS_FALSE_INSERTS | HAS_SOURCE_CHANGES) || (!follows_updater && needs(place, NEEDS_ORDER));
+    bool alters_replay = follows_updater && !combines_batches(place->from) && spec.netting.form != WEIR_NET_UPSERTS;
+    if ((spec.netting.form == WEIR_NET_COUNTS && spec.netting.keeps_unchanged) || (alters_replay && needs(place, NEEDS_SAME_REPLAY))) {
         return spec;
     }
     if (settings->mini_batch_ms > 0) {

@@ -11,6 +11,8 @@
  *     volatile value, or repairs a table.
  * [COMBINEPLAN-4] A delay lets downstream state expire early. So before a TTL, changes do not wait for
  *     a barrier, and mini-batch waits for at most half of the TTL.
+ * [COMBINEPLAN-5] A source's changes stay as they are if they reach an at-least-once sink that has no
+ *     REPAIR. The replay must repeat them, or it might never retract a row that a lost attempt wrote.
  */
 #ifndef WEIR_TASKMANAGER_TASK_COMBINE_PLAN_H
 #define WEIR_TASKMANAGER_TASK_COMBINE_PLAN_H

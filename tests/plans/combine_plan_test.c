@@ -20,6 +20,7 @@ static const char tables[] =
     "CREATE TABLE p (k INT, n INT) WITH ('connector' = 'print');"
     "CREATE TABLE topic" KEYED "'upsert-kafka', 'topic' = 't', 'properties.bootstrap.servers' = 'localhost:9092', 'key.format' = 'json',"
     " 'value.format' = 'json');"
+    "CREATE TABLE changes" KEYED "'kafka', 'topic' = 'c', 'properties.bootstrap.servers' = 'localhost:9092', 'format' = 'debezium-json');"
     "CREATE TABLE lake" KEYED "'iceberg', 'catalog-type' = 'hadoop', 'warehouse' = '/w');"
     "CREATE TABLE expiring" KEYED "'redis', 'url' = 'redis://localhost', 'ttl' = '2 s');"
     "SET 'execution.checkpointing.interval' = '1 s';";
@@ -47,6 +48,9 @@ static const struct {
     {BUFFERED("3 s") "SELECT k, n FROM t", "interval3000=- ", false, 0},
     {BUFFERED("3 s") "SELECT k, n FROM t", "", false, WEIR_LEVEL_0_14},
     {BUFFERED("soon") "SELECT k, n FROM t", "", false, 0},
+    {MINI_BATCH "INSERT INTO p SELECT * FROM topic /*+ OPTIONS('sink.buffer-flush.interval' = '1 s') */ WHERE n > 0", "mini5000 ", true, 0},
+    {MINI_BATCH "INSERT INTO changes SELECT * FROM topic WHERE n > 0", "", true, 0},
+    {MINI_BATCH "INSERT INTO p SELECT k, n FROM t LIMIT 3", "", false, 0},
     {BUFFERED("0") "SELECT k, n FROM t", "", false, 0},
 };
 

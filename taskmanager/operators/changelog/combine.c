@@ -29,6 +29,7 @@ struct round {
     int64_t began_ms, due_ms;
     uint64_t changes; /* an update counts once */
     uint64_t keys;
+    int64_t batch_rows_max; /* of the input. Smaller output batches would cost more than no buffer */
     bool is_full;
 };
 
@@ -139,7 +140,7 @@ static void combine_hold_input(struct weir_op *op, struct weir_op_backlog *hold)
 static enum weir_rc combine_resume(struct weir_op *op, struct weir_error *err)
 {
     struct combine *self = (struct combine *)op;
-    uint64_t piece_keys = (uint64_t)lesser(self->drainable_keys / PIECES, WEIR_BATCH_ROWS_MAX / 2);
+    uint64_t piece_keys = (uint64_t)lesser(greater(self->drainable_keys / PIECES, self->round.batch_rows_max), WEIR_BATCH_ROWS_MAX / 2);
     while (!weir_row_queue_is_empty(&self->queue) || weir_change_buffer_take(self->buffer, piece_keys, &self->queue)) {
         if (weir_row_queue_is_empty(&self->queue)) {
             continue;
@@ -228,6 +229,7 @@ static enum weir_rc buffer_take(struct combine *self, struct weir_batch *batch, 
     for (uint32_t i = 0; i < weir_batch_rows(batch); i++) {
         round->changes += weir_batch_kind(batch, i) != WEIR_UPDATE_BEFORE;
     }
+    round->batch_rows_max = greater(round->batch_rows_max, weir_batch_rows(batch));
     weir_change_buffer_add(self->buffer, batch);
     self->op.ctx->effort->spent += (uint64_t)weir_batch_rows(batch) * ROW_EFFORT;
     weir_batch_unref(batch);

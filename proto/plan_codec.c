@@ -336,10 +336,8 @@ static Weir__Plan__Settings *encode_settings(struct encoder *encoder, const stru
     message->watermark_interval_ms = settings->watermark_interval_ms;
     message->idle_timeout_ms = settings->idle_timeout_ms;
     message->buffer_timeout_ms = settings->buffer_timeout_ms;
-    if (settings->level == 0 || settings->level >= WEIR_LEVEL_0_15) {
-        message->mini_batch_ms = settings->mini_batch_ms;
-        message->mini_batch_keys = settings->mini_batch_keys;
-    }
+    message->mini_batch_ms = settings->mini_batch_ms;
+    message->mini_batch_keys = settings->mini_batch_keys;
     message->checkpoint_interval_ms = settings->checkpoint_interval_ms;
     message->record_bytes_max = settings->record_bytes_max;
     message->emits_every_update = settings->emits_every_update;
@@ -886,9 +884,7 @@ static enum weir_rc decode_graph(struct decoder *decoder)
         .idle_timeout_ms = settings->idle_timeout_ms,
         .alignment_threshold_bytes = settings->alignment_threshold_bytes,
         .aligns_by_default = settings->aligns_by_default,
-        .buffer_timeout_ms = settings->buffer_timeout_ms,
-        .mini_batch_ms = settings->mini_batch_ms,
-        .mini_batch_keys = settings->mini_batch_keys,
+        .buffer_timeout_ms = settings->buffer_timeout_ms, .mini_batch_ms = settings->mini_batch_ms, .mini_batch_keys = settings->mini_batch_keys,
         .checkpoint_interval_ms = settings->checkpoint_interval_ms,
         .record_bytes_max = settings->record_bytes_max,
         .emits_every_update = settings->emits_every_update != 0,

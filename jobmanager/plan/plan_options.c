@@ -153,7 +153,7 @@ static void read_settings(const struct reading *reading, uint32_t parallelism, s
     settings->aligned_timeout_ms = weir_config_int(config, WEIR_CFG_ALIGNED_TIMEOUT);
     settings->record_bytes_max = weir_config_int(config, WEIR_CFG_RECORD_BYTES_MAX);
     settings->emits_every_update = weir_config_bool(config, WEIR_CFG_EVERY_UPDATE);
-    if (weir_config_bool(config, WEIR_CFG_MINI_BATCH)) {
+    if (weir_config_bool(config, WEIR_CFG_MINI_BATCH) && (settings->level == 0 || settings->level >= WEIR_LEVEL_0_15)) {
         settings->mini_batch_ms = weir_config_int(config, WEIR_CFG_MINI_BATCH_LATENCY);
         settings->mini_batch_keys = weir_config_int(config, WEIR_CFG_MINI_BATCH_SIZE);
     }

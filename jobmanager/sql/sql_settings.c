@@ -168,7 +168,7 @@ static bool set_job_key(struct weir_sql_settings *settings, enum weir_config_key
     if (weir_config_set(settings->config, weir_slice_str(weir_config_name(key)), text, ORIGIN, WEIR_SCOPE_JOB, &err) != WEIR_OK) {
         if (was_ignored(key)) {
             weir_sql_problem(settings->notices, value.pos, "this value has no effect: %s", err.text + strlen(ORIGIN ": "));
-            return true;
+            return strncmp(weir_config_name(key), AUTOSCALER, strlen(AUTOSCALER)) == 0;
         }
         weir_sql_problem(settings->problems, value.pos, "%s", err.text + strlen(ORIGIN ": "));
         return false;

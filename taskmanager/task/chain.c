@@ -687,10 +687,15 @@ enum weir_rc weir_chain_poll(struct weir_chain *chain, bool awaits_barrier, bool
 {
     *out_any |= chain->backlogs_end > 0 && awaits_barrier && !chain->awaits_barrier; /* a firing may go on now */
     chain->awaits_barrier = awaits_barrier;
-    for (struct link *link = chain->links; link < chain->links + chain->nlinks; link++) {
+    bool is_paused = chain->writer != NULL && weir_writer_is_paused(chain->writer);
+    for (uint32_t i = chain->nlinks; i-- > 0;) {
+        struct link *link = &chain->links[i];
         if (link->op->vtable->hold_input != NULL) {
             link->op->vtable->hold_input(link->op, &link->hold);
+        } else if (link->op->vtable == &weir_combine_op) {
+            link->hold.wait_ms = weir_combine_op_watch_output(link->op, is_paused);
         }
+        is_paused = is_paused || link->pending.rows > 0 || link->hold.fill >= WEIR_BACKLOG_FULL;
     }
     enum weir_rc rc = WEIR_OK;
     for (uint32_t i = chain->backlogs_end; rc == WEIR_OK && i-- > 0;) {

@@ -19,12 +19,12 @@
 
 /* What some operator downstream of a place needs. */
 enum need {
-    NEEDS_ALL = 1,         /* COMBINEPLAN-1 */
-    NEEDS_UNCHANGED = 2,   /* COMBINEPLAN-3 */
-    NEEDS_ORDER = 4,       /* of the changes of different keys */
-    NEEDS_REPLAY = 8,      /* a sink has no REPAIR, so only the replay overwrites the rows of a lost attempt */
-    NEEDS_PROMPTNESS = 16, /* a sink shows changes between checkpoints */
-    NEEDS_COPY = 32,       /* a sink gets the rows without a join or an aggregate in between */
+    NEEDS_ALL = 1,          /* COMBINEPLAN-1 */
+    NEEDS_UNCHANGED = 2,    /* COMBINEPLAN-3 */
+    NEEDS_ORDER = 4,        /* of the changes of different keys */
+    NEEDS_REPLAY = 8,       /* a sink has no REPAIR, so only the replay overwrites the rows of a lost attempt */
+    NEEDS_PROMPTNESS = 16,  /* a sink shows changes between checkpoints */
+    NEEDS_COPY = 32,        /* a sink gets the rows without a join or an aggregate in between */
     NEEDS_SAME_REPLAY = 64, /* COMBINEPLAN-5 */
 };
 
@@ -484,7 +484,8 @@ static const struct weir_opspec *make_opspec(const struct place *place, const st
     }
     const struct weir_schema *schema = place->from != NULL ? place->from->output : place->to->input;
     struct weir_opspec *op = weir_arena_alloc(arena, sizeof(*op));
-    *op = (struct weir_opspec){.uid = "[combine]", .name = "COMBINE", .input = schema, .output = schema, .u.own = spec};
+    /* COMBINE has no tag of its own, and borrows that of an operator without state or members. */
+    *op = (struct weir_opspec){.tag = WEIR_OP_UNION_ALL, .uid = "[combine]", .name = "COMBINE", .input = schema, .output = schema, .u.own = spec};
     return op;
 }
 

@@ -42,7 +42,9 @@ struct combine {
     uint64_t charged_bytes;
     int64_t drainable_keys, drain_ms_max; /* COMBINE-3 */
     bool is_timing;                       /* the output has not been ready since output_began_ms */
+    bool is_paused;
     int64_t output_began_ms;
+    struct round timed; /* the sum of the rounds that were flushed since then */
     int64_t behind_until_ms, bypass_until_ms;
     bool has_ended; /* a hosted chain may emit rows after the end of input */
 };
@@ -101,7 +103,7 @@ static void combine_close(struct weir_op *op)
 /* COMBINE-3. A quick flush of few keys may have gone into an empty channel, and so proves little. */
 static void adapt_keys(struct combine *self, int64_t took_ms)
 {
-    int64_t keys = (int64_t)self->round.keys, fitting = keys * self->drain_ms_max / greater(took_ms, 1);
+    int64_t keys = (int64_t)self->timed.keys, fitting = keys * self->drain_ms_max / greater(took_ms, 1);
     if (took_ms <= self->drain_ms_max) {
         self->drainable_keys = greater(self->drainable_keys, lesser(fitting, GROWTH_MAX * keys));
     } else if (keys >= KEYS_MIN) {
@@ -109,9 +111,21 @@ static void adapt_keys(struct combine *self, int64_t took_ms)
     }
 }
 
+static void time_output(struct combine *self, const struct round *round)
+{
+    if (!self->is_timing) {
+        self->is_timing = true;
+        self->output_began_ms = now_ms(self);
+        self->timed = (struct round){.began_ms = round->began_ms};
+    }
+    self->timed.keys += round->keys;
+    self->timed.changes += round->changes;
+    self->timed.is_full |= round->is_full;
+}
+
 static void end_timing(struct combine *self)
 {
-    const struct round *round = &self->round;
+    const struct round *round = &self->timed;
     int64_t now = now_ms(self), took_ms = now - self->output_began_ms, keys_before = self->drainable_keys;
     if (self->op.ctx->conn.debloat_ms > 0) {
         adapt_keys(self, took_ms);
@@ -121,18 +135,17 @@ static void end_timing(struct combine *self)
     if (!is_asked_for(self->spec) && is_at_limit && 8 * round->keys > 7 * round->changes) { /* COMBINE-5 */
         self->bypass_until_ms = now + lesser(BYPASS_FACTOR * (now - round->began_ms), BYPASS_MS_MAX);
     }
-    self->round = (struct round){0};
     self->is_timing = false;
 }
 
-/* The chain calls this between all events, also while its output is blocked. */
-static void combine_hold_input(struct weir_op *op, struct weir_op_backlog *hold)
+int64_t weir_combine_op_watch_output(struct weir_op *op, bool is_paused)
 {
     struct combine *self = (struct combine *)op;
-    if (self->is_timing && op->ctx->output_ready(op->ctx->emit_ctx)) {
+    self->is_paused = is_paused;
+    if (self->is_timing && !is_paused && weir_row_queue_is_empty(&self->queue) && op->ctx->output_ready(op->ctx->emit_ctx)) {
         end_timing(self);
     }
-    hold->wait_ms = self->is_timing ? TIMING_MS : -1;
+    return self->is_timing ? TIMING_MS : -1;
 }
 
 /* --- flushing --- */
@@ -155,7 +168,6 @@ static enum weir_rc combine_resume(struct weir_op *op, struct weir_error *err)
         weir_op_emit(op, batch);
     }
     free_buffer(self);
-    self->is_timing = true;
     return WEIR_OK;
 }
 
@@ -164,7 +176,7 @@ static enum weir_rc begin_flush(struct combine *self, struct weir_error *err)
     if (self->buffer == NULL) {
         return WEIR_OK;
     }
-    self->output_began_ms = now_ms(self);
+    time_output(self, &self->round);
     return combine_resume(&self->op, err);
 }
 
@@ -242,7 +254,7 @@ static enum weir_rc buffer_take(struct combine *self, struct weir_batch *batch, 
 /* Begins a round, unless the batch is to pass at once. Large batches show that debloating has done no harm. */
 static void choose_to_buffer(struct combine *self, const struct weir_batch *batch)
 {
-    if (self->is_timing) {
+    if (self->is_timing && !self->is_paused) {
         end_timing(self);
     }
     int64_t now = now_ms(self), due = due_ms(self, now);
@@ -250,8 +262,7 @@ static void choose_to_buffer(struct combine *self, const struct weir_batch *batc
         self->buffer = weir_change_buffer_create(&self->spec->netting);
         self->round = (struct round){.began_ms = now, .due_ms = due};
     } else {
-        self->output_began_ms = now;
-        self->is_timing = true;
+        time_output(self, &(struct round){.began_ms = now});
     }
 }
 
@@ -279,7 +290,6 @@ const struct weir_op_vtable weir_combine_op = {
     .open = combine_open,
     .close = combine_close,
     .process = combine_process,
-    .hold_input = combine_hold_input,
     .flush = combine_flush,
     .end_input = combine_end_input,
     .resume = combine_resume,

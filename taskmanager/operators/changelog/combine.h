@@ -42,6 +42,10 @@ struct weir_combine_spec {
 
 extern const struct weir_op_vtable weir_combine_op;
 
+/* Times the output. Called between all events, also while the output is blocked. is_paused: rows are
+ * pending downstream (CHAIN-9, OWE-2). Returns the time until the next call is due, or -1. */
+int64_t weir_combine_op_watch_output(struct weir_op *op, bool is_paused);
+
 /* The time until the `flush` hook is due; -1 if the buffer is empty. */
 int64_t weir_combine_op_wait_ms(const struct weir_op *op);
 

@@ -12,6 +12,7 @@ struct rig {
     struct weir_combine_spec own;
     struct weir_job_settings settings;
     int64_t row_ms;
+    bool is_paused;
     struct weir_opspec spec;
     struct weir_op_ctx ctx;
     struct weir_clock_virtual clock;
@@ -55,7 +56,7 @@ static void open_rig(struct rig *rig, int64_t debloat_ms)
     weir_clock_virtual_init(&rig->clock, 1000000000, 1700000000000);
     rig->own.netting.keys = &key;
     rig->own.netting.nkeys = rig->own.memory_part = 1;
-    rig->spec = (struct weir_opspec){.uid = "combine", .input = schema, .output = schema, .u.own = &rig->own};
+    rig->spec = (struct weir_opspec){.tag = WEIR_OP_UNION_ALL, .uid = "combine", .input = schema, .output = schema, .u.own = &rig->own};
     rig->ctx =
         (struct weir_op_ctx){.effort = &rig->effort, .emit = emit, .emit_ctx = rig, .output_ready = output_ready, .max_parallelism = 1};
     rig->ctx.conn = (struct weir_conn_ctx){.mem = weir_mem_create("test", 2 << 20, NULL),
@@ -80,8 +81,8 @@ static void finish(struct rig *rig, enum weir_rc rc)
         rc = weir_combine_op.resume(rig->op, &rig->err);
     }
     weir_assert(rc == WEIR_OK);
-    for (struct weir_op_backlog hold = {0}; hold.wait_ms >= 0;) {
-        weir_combine_op.hold_input(rig->op, &hold);
+    for (int i = 0; i < 2; i++) {
+        (void)weir_combine_op_watch_output(rig->op, rig->is_paused);
     }
 }
 
@@ -224,6 +225,26 @@ START_TEST(a_buffer_that_saves_nothing_is_bypassed_for_a_while)
 }
 END_TEST
 
+START_TEST(rows_that_a_checkpoint_has_stored_count_toward_the_drain_time)
+{
+    struct rig rig = {.own = {.hold = WEIR_HOLD_FOR_INTERVAL, .interval_ms = 1000, .netting.form = WEIR_NET_UPSERTS},
+                      .settings.sinks_may_owe = true, .is_paused = true};
+    open_rig(&rig, 1000);
+    for (int i = 0; i < 1000; i++) {
+        send_upsert(&rig, i);
+        flush(&rig, i == 899 || i == 999);
+    }
+    wait_ms(&rig, 10000);
+    rig.is_paused = false;
+    flush(&rig, false);
+    for (int i = 0; i < 150; i++) {
+        send_upsert(&rig, i);
+    }
+    ck_assert_uint_eq(rig.emitted, 1100);
+    close_rig(&rig);
+}
+END_TEST
+
 Suite *combine_suite(void);
 Suite *combine_suite(void)
 {
@@ -234,6 +255,7 @@ Suite *combine_suite(void)
     tcase_add_loop_test(tcase, only_a_slow_output_gets_fewer_changes, 0, 2);
     tcase_add_loop_test(tcase, the_buffer_grows_only_to_its_drain_time_and_its_memory, 0, 2);
     tcase_add_test(tcase, a_buffer_that_saves_nothing_is_bypassed_for_a_while);
+    tcase_add_test(tcase, rows_that_a_checkpoint_has_stored_count_toward_the_drain_time);
     suite_add_tcase(suite, tcase);
     return suite;
 }

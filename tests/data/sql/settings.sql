@@ -6,7 +6,7 @@ SET 'state.backend.type' = 'rocksdb';
 SET 'pipeline.object-reuse' = 'true';
 ADD JAR '/opt/kafka.jar';
 --> notice 3 ''5000'': execution.checkpointing.interval: 5000 has no unit and means 5000 milliseconds; write "5000 ms", or "5000 s" for seconds
---> notice 4 ''many'': this value has no effect: X
+--> notice 4 ''many'': this value has no effect: table.exec.mini-batch.size: "many" is not a whole number
 --> notice 5 ''state.backend.type'': state.backend.type has no effect: Weir has one state backend, which keeps state in memory and can spill it to disk
 --> notice 6 ''pipeline.object-reuse'': pipeline.object-reuse has no effect: Weir does not have this Flink tuning option
 --> notice 7 'ADD': ADD JAR has no effect: connectors and formats are built in, and functions.code is off

@@ -1,6 +1,5 @@
 #include "jobmanager/plan/recall_nodes.h"
 
-#include "common/expr/expr_facts.h"
 #include "common/plan/spec_recall.h"
 #include "jobmanager/plan/calc_nodes.h"
 
@@ -9,22 +8,6 @@ bool weir__recall_is_needed(const struct weir_physical *physical)
     const struct weir_rel *rel = physical->rel;
     return rel->traits->unrepeatable != NULL && !physical->planner->options.as_written &&
            (rel->kind != WEIR_REL_PROJECT || physical->old_values_read[rel->id]);
-}
-
-bool weir__recall_saves_calls(struct weir_physical *physical, const struct weir_node *from)
-{
-    const struct weir_rel *rel = physical->rel;
-    const struct weir_traits *rows = rel->inputs.items[0]->traits;
-    bool reuses = false;
-    for (uint32_t i = 0; i < rel->u.project.exprs.count; i++) {
-        reuses = reuses || weir_expr_is_reusable(rel->u.project.exprs.items[i]);
-    }
-    if (!reuses || rel->traits->unrepeatable == NULL || !rows->has_key) {
-        return false;
-    }
-    struct weir_columns order, keys = weir_column_set_list(physical->planner, rows->key);
-    bool is_chained = weir__node_is_spread_by(physical, from, keys) || weir__node_match_spread(physical, from, keys, &order) > 0;
-    return is_chained && weir_planner_has_version(physical->planner, WEIR_LEVEL_0_15, rel->pos);
 }
 
 struct weir_node *weir__recall_by(struct weir_physical *physical, struct weir_node *from, const struct weir_rel *rows,

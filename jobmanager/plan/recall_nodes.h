@@ -10,9 +10,6 @@
 /* Whether the rel that is being lowered has such values, and something depends on their matching. */
 bool weir__recall_is_needed(const struct weir_physical *physical);
 
-/* Whether a RECALL after `from` would spare the updates of the PROJECT that is being lowered calls of users' functions. */
-bool weir__recall_saves_calls(struct weir_physical *physical, const struct weir_node *from);
-
 /* Gives the columns of `from`, which is the rel's input, and behind them the volatile expressions
  * of `exprs`. In `exprs`, these are replaced by their columns. NULL after a reported problem. */
 struct weir_node *weir__recall_append(struct weir_physical *physical, struct weir_node *from, struct weir_exprs *exprs);

@@ -79,8 +79,7 @@ static struct weir_node *project_lower(struct weir_physical *physical, const str
                                        struct weir_node **inputs)
 {
     struct weir_exprs exprs = rel->u.project.exprs;
-    bool recalls = weir__recall_is_needed(physical) || weir__recall_saves_calls(physical, inputs[0]);
-    struct weir_node *from = recalls ? weir__recall_append(physical, inputs[0], &exprs) : inputs[0];
+    struct weir_node *from = weir__recall_is_needed(physical) ? weir__recall_append(physical, inputs[0], &exprs) : inputs[0];
     return weir__calc_project(physical, from, exprs, rel->schema);
 }
 

@@ -485,7 +485,8 @@ static const struct weir_opspec *make_opspec(const struct place *place, const st
     const struct weir_schema *schema = place->from != NULL ? place->from->output : place->to->input;
     struct weir_opspec *op = weir_arena_alloc(arena, sizeof(*op));
     /* COMBINE has no tag of its own, and borrows that of an operator without state or members. */
-    *op = (struct weir_opspec){.tag = WEIR_OP_UNION_ALL, .uid = "[combine]", .name = "COMBINE", .input = schema, .output = schema, .u.own = spec};
+    *op = (struct weir_opspec){
+        .tag = WEIR_OP_UNION_ALL, .uid = "[combine]", .name = "COMBINE", .input = schema, .output = schema, .u.own = spec};
     return op;
 }
 

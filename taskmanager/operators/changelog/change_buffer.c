@@ -5,7 +5,7 @@
 #include "common/data/batch_slice.h"
 #include "common/data/rowkey.h"
 
-enum { BUCKETS_MIN = 64 };
+enum { BUCKETS_MIN = 64, PREFETCH_ROWS = 8 };
 
 struct entry {
     struct weir_list link; /* the first member */
@@ -134,6 +134,14 @@ static void add_change(struct weir_change_buffer *buffer, const struct change *c
     weir_list_push_back(&buffer->entries, &entry->link);
 }
 
+static void prefetch(const struct weir_change_buffer *buffer, const struct weir_rowkeys *keys, uint32_t row)
+{
+    if (keys->hash != NULL && buffer->buckets != NULL && row + (2 * PREFETCH_ROWS) < keys->count) {
+        __builtin_prefetch((const void *)&buffer->buckets[keys->hash[row + (2 * PREFETCH_ROWS)] & (buffer->nbuckets - 1)]);
+        __builtin_prefetch(buffer->buckets[keys->hash[row + PREFETCH_ROWS] & (buffer->nbuckets - 1)]);
+    }
+}
+
 void weir_change_buffer_add(struct weir_change_buffer *buffer, const struct weir_batch *batch)
 {
     const struct weir_netting *netting = buffer->netting;
@@ -145,6 +153,7 @@ void weir_change_buffer_add(struct weir_change_buffer *buffer, const struct weir
         weir_rowkeys_make(batch, netting->keys, netting->nkeys, scratch, &keys);
     }
     for (uint32_t i = 0; i < weir_batch_rows(batch); i++) {
+        prefetch(buffer, &keys, i);
         add_change(buffer, &(struct change){.kind = weir_batch_kind(batch, i),
                                             .hash = keys.hash != NULL ? keys.hash[i] : weir_hash_slice(rows[i], 0),
                                             .key = keys.key[i],

@@ -228,7 +228,8 @@ END_TEST
 START_TEST(rows_that_a_checkpoint_has_stored_count_toward_the_drain_time)
 {
     struct rig rig = {.own = {.hold = WEIR_HOLD_FOR_INTERVAL, .interval_ms = 1000, .netting.form = WEIR_NET_UPSERTS},
-                      .settings.sinks_may_owe = true, .is_paused = true};
+                      .settings.sinks_may_owe = true,
+                      .is_paused = true};
     open_rig(&rig, 1000);
     for (int i = 0; i < 1000; i++) {
         send_upsert(&rig, i);

@@ -52,17 +52,19 @@ class CombinedUpdates(unittest.TestCase):
     def rows_read(self, job: str) -> int:
         return int(self.cluster.get(f"/jobs/{job}")["vertices"][0]["metrics"]["read-records"])
 
-    def test_a_key_is_written_once_for_each_stop_or_interval(self) -> None:
+    def test_a_key_is_written_once_for_each_barrier_or_interval(self) -> None:
         self.start(Cluster(checkpoints=True))
         start: list[str] = []
+        barriers = 0
         for settings, options, waits in ((MINI_BATCH("24 d"), "", True), ("", BUFFER("1 d"), True), (MINI_BATCH("100 ms"), BUFFER("100 ms"), False)):
             script = self.cluster.write("job.sql", f"{settings}{self.tables('1 h', options)}INSERT INTO totals {SUMS}")
-            job = self.weir("run", "-d", *start, script).strip()
+            job = self.weir("run", "-d", "-p", "1", *start, script).strip()
             self.feed()
             if waits:
                 wait_for(lambda job=job: self.rows_read(job) >= KEYS * UPDATES, "the file is read")
                 start = ["-s", self.weir("stop", job, self.cluster.folder / "savepoints").strip()]
-                self.assertEqual(self.await_totals(), self.files * KEYS)
+                barriers += self.cluster.get(f"/jobs/{job}/checkpoints")["counts"]["total"]
+                self.assertLessEqual(self.await_totals(), barriers * KEYS)
         self.await_totals()
 
     def feed_job_and_view(self) -> None:
@@ -101,6 +103,7 @@ class CombinedUpdates(unittest.TestCase):
         for build in (BUILD, older, BUILD):  # the old TaskManager holds the level
             self.replace_jobmanager(build)
             self.expect_unchanged()
+        self.assertNotEqual(self.cluster.weir("cluster", "upgrade", "--now").returncode, 0)
         self.cluster.taskmanagers[0].stop()
         self.cluster.start_taskmanager()
         wait_for(lambda: self.cluster.weir("cluster", "upgrade", "--now").returncode == 0, "the level has risen")

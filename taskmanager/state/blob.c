@@ -6,7 +6,7 @@
 
 /* The allocator hands out multiples of 16 bytes, of which it keeps 8 for itself. */
 enum { GRAIN_BYTES = 16, OVERHEAD_BYTES = 8, BLOCK_BYTES_MIN = 32 };
-enum { SLABS_FROM_BYTES = 8 << 20 };
+enum { SLABS_FROM_BYTES = 8 << 20, FITTED_BYTES_MAX = 1024 };
 
 static size_t block_bytes(size_t len, bool grows)
 {
@@ -92,6 +92,9 @@ void weir_blob_fit(struct weir_blob *blob, size_t cap, struct weir_blobs *blobs)
 
 void weir_blob_set(struct weir_blob *blob, struct weir_slice bytes, struct weir_blobs *blobs)
 {
+    if (blob->cap > 0 && bytes.len > blob->cap && bytes.len < FITTED_BYTES_MAX) {
+        free_blob(blob, blobs); /* all bytes are copied anyway, so spare room would save little */
+    }
     weir_blob_resize(blob, bytes.len, blobs);
     if (bytes.len > 0) {
         memcpy(blob->data, bytes.data, bytes.len);

@@ -1,6 +1,6 @@
 /*
  * Bytes of any length that a slot of keyed state owns. The first allocation fits exactly, since most
- * never grow. Later ones go by size classes, two for each power of two.
+ * never grow. Later ones go by size classes, two for each power of two, unless a small value is replaced whole.
  */
 #ifndef WEIR_TASKMANAGER_STATE_BLOB_H
 #define WEIR_TASKMANAGER_STATE_BLOB_H

@@ -10,6 +10,7 @@
 #include "common/layout/user_state.h"
 #include "common/plan/op_class.h"
 #include "common/plan/spec_as_of.h"
+#include "common/plan/spec_assemble.h"
 #include "common/plan/spec_async_function.h"
 #include "common/plan/spec_dedup.h"
 #include "common/plan/spec_fire.h"
@@ -91,6 +92,8 @@ struct weir_layout_input weir_layout_input(const struct weir_opspec *op, uint32_
         rows.schema = op->output;
     } else if (op->tag == WEIR_OP_JOIN) {
         rows.keys = ((const struct weir_join_spec *)op->u.own)->sides[input].keys;
+    } else if (op->tag == WEIR_OP_ASSEMBLE) {
+        rows.keys = ((const struct weir_assemble_spec *)op->u.own)->keys[input];
     } else if (op->tag == WEIR_OP_AS_OF) {
         rows.keys = ((const struct weir_as_of_spec *)op->u.own)->keys[input];
     } else if (weir_op_is_process(op)) {
@@ -211,7 +214,7 @@ static const char *accumulator_text(const struct weir_user_call *call, struct we
 }
 
 /* All that an operator is told besides its inputs, the length of its TTL, the conditions of a pattern,
- * and how a Top-N or a MATERIALIZE emits its changes. */
+ * and how it emits its changes. */
 static uint64_t hash_members(const struct weir_opspec *op, struct weir_arena *arena)
 {
     struct weir_opspec timeless = *op;
@@ -230,6 +233,12 @@ static uint64_t hash_members(const struct weir_opspec *op, struct weir_arena *ar
         const struct weir_materialize_spec *given = op->u.own;
         materialize = (struct weir_materialize_spec){.keys = given->keys, .at_end = given->at_end};
         timeless.u.own = &materialize;
+    }
+    struct weir_assemble_spec assemble;
+    if (op->tag == WEIR_OP_ASSEMBLE) {
+        assemble = *(const struct weir_assemble_spec *)op->u.own;
+        assemble.upserts = false;
+        timeless.u.own = &assemble;
     }
     struct weir_fire_spec fire;
     if (op->tag == WEIR_OP_FIRE) { /* a held change keeps the delay that it got */

@@ -17,6 +17,16 @@ uint32_t weir__join_side_of(const struct weir_rel *join, const struct weir_expr 
 
 /* --- keys ------------------------------------------------------------------------------------- */
 
+void weir__join_add_key_column(struct weir_column_set *columns, const struct weir_expr *key)
+{
+    while (weir_expr_node_is_widening(key)) {
+        key = key->args[0];
+    }
+    if (key->kind == WEIR_EXPR_COLUMN) {
+        weir_column_set_add(columns, key->column);
+    }
+}
+
 /* If the conjunct equates a value of each side, gives these in types of the same encoding. */
 static bool split_equality(struct weir_planner *planner, const struct weir_rel *join, const struct weir_expr *conjunct,
                            const struct weir_expr *out_values[2])

@@ -27,6 +27,9 @@ struct weir_join_parts weir__join_parts(struct weir_planner *planner, const stru
 /* The side (0: left) whose columns the expression reads, or WEIR_NOWHERE if it reads both or none. */
 uint32_t weir__join_side_of(const struct weir_rel *join, const struct weir_expr *expr);
 
+/* Adds the column whose value this key determines, if there is one. */
+void weir__join_add_key_column(struct weir_column_set *columns, const struct weir_expr *key);
+
 /* The number that a side's first column has in the condition. */
 static inline uint32_t weir__join_first_column(const struct weir_rel *join, uint32_t side)
 {

@@ -113,8 +113,9 @@ static void report_denied(const struct weir_plan *plan, const char *reason)
     for (enum weir_rule rule = 0; planner->options.notices != NULL && rule < WEIR_RULES_COUNT; rule++) {
         for (uint32_t place = 0; place < reshaping->nplaces; place++) {
             if (((plan->wanted[rule] & reshaping->denied[rule]) >> place & 1) != 0) {
-                weir_sql_problem(planner->options.notices, reshaping->places[place], "the optimizer rule %s is not applied, since %s",
-                                 weir_rule_name(rule), reason);
+                bool is_forced = (reshaping->inverted[rule] >> place & 1) != 0;
+                weir_sql_problem(planner->options.notices, reshaping->places[place], "the optimizer rule %s is %s applied, since %s",
+                                 weir_rule_name(rule), is_forced ? "still" : "not", is_forced ? "the job's state was built with it" : reason);
             }
         }
     }

@@ -80,9 +80,9 @@ bool weir_planner_has_version(struct weir_planner *planner, uint32_t level, stru
     return false;
 }
 
-bool weir_planner_may_reshape(struct weir_planner *planner, enum weir_rule rule, struct weir_expr_pos pos)
+/* Returns the place's bit. */
+static uint64_t add_place(struct weir_reshaping *reshaping, enum weir_rule rule, struct weir_expr_pos pos)
 {
-    struct weir_reshaping *reshaping = &planner->reshaping;
     uint32_t place = 0, last = sizeof(reshaping->places) / sizeof(pos) - 1;
     while (place < reshaping->nplaces && place < last &&
            (reshaping->places[place].line != pos.line || reshaping->places[place].column != pos.column)) {
@@ -92,7 +92,18 @@ bool weir_planner_may_reshape(struct weir_planner *planner, enum weir_rule rule,
         reshaping->places[reshaping->nplaces++] = pos;
     }
     reshaping->wanted[rule] |= UINT64_C(1) << place;
-    return (reshaping->denied[rule] >> place & 1) == 0;
+    return UINT64_C(1) << place;
+}
+
+bool weir_planner_may_reshape(struct weir_planner *planner, enum weir_rule rule, struct weir_expr_pos pos)
+{
+    return (add_place(&planner->reshaping, rule, pos) & planner->reshaping.denied[rule]) == 0;
+}
+
+bool weir_planner_must_reshape(struct weir_planner *planner, enum weir_rule rule, struct weir_expr_pos pos)
+{
+    planner->reshaping.inverted[rule] |= add_place(&planner->reshaping, rule, pos);
+    return !weir_planner_may_reshape(planner, rule, pos);
 }
 
 /* Until the upgrade is complete, an older JobManager may have to plan the job's next release. */

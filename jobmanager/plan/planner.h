@@ -90,6 +90,7 @@ struct weir_reshaping {
     uint32_t nplaces;
     uint64_t wanted[WEIR_RULES_COUNT];
     uint64_t denied[WEIR_RULES_COUNT];
+    uint64_t inverted[WEIR_RULES_COUNT]; /* where a denial makes the rule apply (weir_planner_must_reshape) */
 };
 
 struct weir_planner {
@@ -140,6 +141,9 @@ bool weir_planner_has_version(struct weir_planner *planner, uint32_t level, stru
 /* A rule that changes the shape of state asks this if an edit that would keep the state, such as a
  * new hint, can make the rule apply. */
 bool weir_planner_may_reshape(struct weir_planner *planner, enum weir_rule rule, struct weir_expr_pos pos);
+
+/* The converse, for a place where the rule could apply but does not pay off: true only if the earlier job's state needs it. */
+bool weir_planner_must_reshape(struct weir_planner *planner, enum weir_rule rule, struct weir_expr_pos pos);
 
 /* The binder or a rule asks this before a correction. If the answer is no, a notice reports `fault`. */
 bool weir_planner_may_correct(struct weir_planner *planner, struct weir_expr_pos pos, const char *fault);

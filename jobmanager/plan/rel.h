@@ -224,6 +224,7 @@ struct weir_rel {
         struct weir_rel_window window;
         struct weir_rel_agg agg; /* AGG, WINDOW_AGG */
         struct weir_rel_join join;
+        const struct weir_assemble_spec *assemble; /* common/plan/spec_assemble.h; lowering orders its keys */
         struct weir_rel_call call; /* LOOKUP, PREDICT */
         struct weir_rel_async_function async_function;
         struct weir_rel_as_of as_of;

@@ -172,6 +172,7 @@ static struct doubts doubt_rel(const struct weir_planner *planner, const struct 
     case WEIR_REL_PREDICT:
     case WEIR_REL_ASYNC_FUNCTION:
     case WEIR_REL_AS_OF:
+    case WEIR_REL_ASSEMBLE:
     case WEIR_REL_MATCHES:
     case WEIR_REL_DROPPED:
         doubt_range(&doubts, rel->kind == WEIR_REL_DROPPED ? 0 : passed, width, false);

@@ -16,6 +16,7 @@ static const struct rule rules[] = {
 #define WHOLE_JOB(name) .whole_job = weir__rule_##name
 #define AT_LAST(name) WHOLE_JOB(name), .is_last = true, .needs_one_go = true
 #define EACH_REL_AT_LAST(name) EACH_REL(name), .is_last = true
+#define WHOLE_JOB_AT_LAST(name) WHOLE_JOB(name), .is_last = true
 #define WHEN_LOWERING 0
 #define X(tag, name, required, function) {function},
 #include "jobmanager/plan/rules.def"

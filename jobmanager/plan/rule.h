@@ -7,7 +7,7 @@
  * - WHOLE_JOB gets all rels, inputs first, and sets replacements[id] for each SINK at least.
  * - AT_LAST is like WHOLE_JOB, but runs once, when the others have nothing left to do. They then run again.
  *   It runs only for a job that runs in one go (planner.h).
- * - EACH_REL_AT_LAST is like EACH_REL, but runs once at that same point, for any job.
+ * - EACH_REL_AT_LAST and WHOLE_JOB_AT_LAST run once at that same point, for any job.
  *
  * NULL in place of a rel means that a problem was reported. WHEN_LOWERING has no function: the
  * classes of rels ask weir_planner_uses.
@@ -33,11 +33,13 @@ struct weir_pass {
 #define WHOLE_JOB(name) weir_job_rule weir__rule_##name;
 #define AT_LAST(name) WHOLE_JOB(name)
 #define EACH_REL_AT_LAST(name) EACH_REL(name)
+#define WHOLE_JOB_AT_LAST(name) WHOLE_JOB(name)
 #define WHEN_LOWERING
 #define X(tag, name, required, function) function
 #include "jobmanager/plan/rules.def"
 #undef X
 #undef WHEN_LOWERING
+#undef WHOLE_JOB_AT_LAST
 #undef EACH_REL_AT_LAST
 #undef AT_LAST
 #undef WHOLE_JOB

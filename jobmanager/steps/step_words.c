@@ -160,6 +160,7 @@ static const char *plain_word(const struct weir_opspec *op, int *out_weight)
         [WEIR_OP_NORMALIZE] = "newest rows", [WEIR_OP_MATERIALIZE] = "newest rows", [WEIR_OP_WINDOW] = "into windows",
         [WEIR_OP_MERGE] = "newest rows",     [WEIR_OP_BUCKET] = "into buckets",     [WEIR_OP_KEY_FILTER] = "join keys",
         [WEIR_OP_UNION_ALL] = "union",       [WEIR_OP_UNNEST] = "unnest",           [WEIR_OP_EXPAND] = "grouping sets",
+        [WEIR_OP_ASSEMBLE] = "joined rows",
     };
     if ((size_t)op->tag < sizeof(words) / sizeof(words[0]) && words[op->tag] != NULL) {
         *out_weight = 2;

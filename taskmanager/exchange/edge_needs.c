@@ -43,7 +43,7 @@ static bool ignores_watermarks(const struct weir_opspec *op)
     }
     return only_reshapes_rows(op) || op->tag == WEIR_OP_LOCAL_AGG || op->tag == WEIR_OP_LOCAL_RANK || op->tag == WEIR_OP_SET_OP ||
            op->tag == WEIR_OP_MATERIALIZE || op->tag == WEIR_OP_REPAIR || (op->tag == WEIR_OP_GROUP_AGG && !op->u.agg.expiry.applies) ||
-           (op->tag == WEIR_OP_DEDUP && !((const struct weir_dedup_spec *)op->u.own)->by_time) ||
+           op->tag == WEIR_OP_ASSEMBLE || (op->tag == WEIR_OP_DEDUP && !((const struct weir_dedup_spec *)op->u.own)->by_time) ||
            (op->tag == WEIR_OP_RANK && ((const struct weir_rank_spec *)op->u.own)->emit != WEIR_RANK_AT_WINDOW_END);
 }
 

@@ -8,6 +8,7 @@
 #include "common/plan/spec_join.h"
 #include "common/plan/spec_rank.h"
 #include "taskmanager/operators/aggregate/agg_state.h"
+#include "taskmanager/operators/join/assembly.h"
 #include "taskmanager/operators/pattern/matcher.h"
 #include "taskmanager/operators/user/process.h"
 #include "taskmanager/operators/user/process_firing.h"
@@ -394,6 +395,29 @@ static void put_items(struct weir_state_text *text, const struct weir_schema *sc
     }
 }
 
+/* Lists the parts by their source, since their stored order differs between two runs. */
+static bool put_assembly(struct weir_state_text *text, struct weir_slice bytes)
+{
+    struct weir_assembly assembly = {.spec = text->op->u.own};
+    bool is_read = weir_assembly_decode(&assembly, bytes);
+    for (uint32_t source = 0; is_read && source <= assembly.spec->narms; source++) {
+        weir_arena_reset(text->entry_arena);
+        put_name(text, source == 0 ? "$rows" : weir_arena_fmt(text->entry_arena, "$join%u", source - 1));
+        weir_buf_put_u8(&text->row, '[');
+        for (size_t i = 0, shown = 0; i < assembly.count; i++) {
+            if (assembly.parts[i].source == source) {
+                weir_buf_put_str(&text->row, shown++ == 0 ? "{" : ",{");
+                put_items(text, source == 0 ? text->op->input : assembly.spec->arms[source - 1].values, assembly.parts[i].row);
+                put_number(text, "$count", assembly.parts[i].weight);
+                weir_buf_put_u8(&text->row, '}');
+            }
+        }
+        weir_buf_put_u8(&text->row, ']');
+    }
+    weir_assembly_fini(&assembly);
+    return is_read;
+}
+
 static bool is_map_entry(const struct weir_shown_entry *entry)
 {
     return is_named(entry, "entries") || is_named(entry, "broadcast");
@@ -479,6 +503,9 @@ static void put_value(struct weir_state_text *text, const struct weir_shown_entr
         return;
     }
     if (weir_op_is_process(text->op) && put_process_entry(text, entry)) {
+        return;
+    }
+    if (text->op->tag == WEIR_OP_ASSEMBLE && put_assembly(text, entry->item.value)) {
         return;
     }
     if (!put_row(text, entry)) {

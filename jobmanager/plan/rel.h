@@ -101,6 +101,7 @@ struct weir_rel_join {
     enum weir_join_kind kind;
     const struct weir_expr *condition; /* TRUE for a cross join */
     bool broadcasts[2];                /* the hint BROADCAST names this input */
+    struct weir_columns kept;          /* the rule `prune` leaves these, even if nothing reads them */
 };
 
 /* LOOKUP and PREDICT give the input's columns, then the matches that a table or model answers. */

@@ -24,6 +24,7 @@ static const struct {
 static void join_refs(struct weir_rel *draft, struct weir_refs *refs)
 {
     draft->u.join.condition = weir__refs_expr(refs, draft->u.join.condition);
+    draft->u.join.kept = weir__refs_columns(refs, draft->u.join.kept);
 }
 
 static bool both_expire(const struct weir_join_parts *parts)

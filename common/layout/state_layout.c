@@ -222,6 +222,12 @@ static uint64_t hash_members(const struct weir_opspec *op, struct weir_arena *ar
     if (op->tag == WEIR_OP_RECOGNIZE) {
         timeless.u.own = without_conditions(op->u.own, arena);
     }
+    struct weir_join_spec join;
+    if (op->tag == WEIR_OP_JOIN) {
+        join = *(const struct weir_join_spec *)op->u.own;
+        join.sides[0].range.is_dynamic_filter = join.sides[1].range.is_dynamic_filter = false;
+        timeless.u.own = &join;
+    }
     struct weir_rank_spec rank;
     if (op->tag == WEIR_OP_RANK) {
         rank = *(const struct weir_rank_spec *)op->u.own;

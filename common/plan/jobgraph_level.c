@@ -67,6 +67,9 @@ static uint32_t raise_for_materialize(uint32_t level, const struct weir_opspec *
 static uint32_t raise_for_join(uint32_t level, const struct weir_opspec *op)
 {
     const struct weir_join_spec *spec = op->tag == WEIR_OP_JOIN ? op->u.own : NULL;
+    if (spec != NULL && (weir_join_is_ordered(&spec->sides[0].range) || weir_join_is_ordered(&spec->sides[1].range)) && level < WEIR_LEVEL_0_15) {
+        return WEIR_LEVEL_0_15;
+    }
     if (spec != NULL && spec->is_broadcast && level < WEIR_LEVEL_0_10) {
         return WEIR_LEVEL_0_10;
     }

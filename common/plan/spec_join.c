@@ -25,6 +25,25 @@ static void join_members(struct weir_spec_members *members, struct weir_opspec *
         spec->sides[i].may_wait = weir_members_bool(members, spec->sides[i].may_wait);
     }
     spec->is_broadcast = weir_members_bool(members, spec->is_broadcast);
+    for (uint32_t i = 0; i < 2; i++) {
+        struct weir_join_range *range = &spec->sides[i].range;
+        range->column = weir_members_u32(members, range->column, WEIR_COLUMNS_MAX);
+        range->bounds[0] = weir_members_expr(members, range->bounds[0], i == 0 ? op->right_input : op->input);
+        range->bounds[1] = weir_members_expr(members, range->bounds[1], i == 0 ? op->right_input : op->input);
+        range->is_dynamic_filter = weir_members_bool(members, range->is_dynamic_filter);
+    }
+}
+
+static bool range_fits(const struct weir_join_spec *spec, uint32_t side, const struct weir_schema *input)
+{
+    const struct weir_join_range *range = &spec->sides[side].range;
+    if (!weir_join_is_ordered(range)) {
+        return !range->is_dynamic_filter;
+    }
+    return spec->rest != NULL && !spec->is_batch && spec->sides[0].expiry == NULL && spec->sides[1].expiry == NULL &&
+           range->column < weir_schema_count(input) && weir_join_can_order(weir_schema_field(input, range->column)->type.id) &&
+           (range->bounds[0] == NULL || weir_join_can_order(range->bounds[0]->type.id)) &&
+           (range->bounds[1] == NULL || weir_join_can_order(range->bounds[1]->type.id));
 }
 
 static bool expiry_fits(const struct weir_join_spec *spec, uint32_t side)
@@ -57,6 +76,9 @@ static enum weir_rc check_join(const struct weir_opspec *op, struct weir_error *
     if (!expiry_fits(spec, 0) || !expiry_fits(spec, 1) || spec->watermark_lag_ms < 0) {
         return weir_opspec_invalid(op, "its rows cannot expire in this way", err);
     }
+    if (!range_fits(spec, 0, op->input) || !range_fits(spec, 1, op->right_input)) {
+        return weir_opspec_invalid(op, "its rows cannot be ordered in this way", err);
+    }
     if (spec->is_batch && (!spec->sides[0].inserts || !spec->sides[1].inserts || spec->is_interval || spec->drops_late)) {
         return weir_opspec_invalid(op, "its inputs are not those of batch mode", err);
     }
@@ -75,6 +97,14 @@ static void format_expiry(const char *name, const struct weir_join_side *side, s
     }
 }
 
+static void format_range(const char *name, const struct weir_join_range *range, const struct weir_schema *input, struct weir_buf *out)
+{
+    if (weir_join_is_ordered(range)) {
+        weir_buf_put_fmt(out, ", %s ordered by %s%s", name, weir_schema_field(input, range->column)->name,
+                         range->is_dynamic_filter ? " as a dynamic filter" : "");
+    }
+}
+
 static void format_join(const struct weir_opspec *op, struct weir_buf *out)
 {
     static const char *const kinds[] = {"inner", "left", "right", "full", "semi", "anti"};
@@ -90,6 +120,8 @@ static void format_join(const struct weir_opspec *op, struct weir_buf *out)
         weir_buf_put_str(out, " where ");
         weir_expr_format(spec->rest, out);
     }
+    format_range("left", &spec->sides[0].range, op->input, out);
+    format_range("right", &spec->sides[1].range, op->right_input, out);
     format_expiry("left", &spec->sides[0], out);
     format_expiry("right", &spec->sides[1], out);
 }

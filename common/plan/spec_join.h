@@ -26,6 +26,29 @@ enum weir_join_kind {
     WEIR_JOIN_ANTI = 5, /* the left rows that have none */
 };
 
+/* Orders the stored rows of a side by a column that `rest` compares with the other side. A row of the
+ * other side then reads only the rows within its bounds. From WEIR_LEVEL_0_15 on. */
+struct weir_join_range {
+    uint32_t column;
+    /* Over the other side's columns: no row below the first or above the second matches. Either may
+     * be NULL. If both are, the side is not ordered. */
+    const struct weir_expr *bounds[2];
+    /* Nothing but the bounds and keys reads the other side's columns, in `rest` or downstream. An update
+     * of the other side then emits only the rows that start or stop matching, and reads only those
+     * between its old and its new bounds. The state is the same with and without this member. */
+    bool is_dynamic_filter;
+};
+
+static inline bool weir_join_is_ordered(const struct weir_join_range *range)
+{
+    return range->bounds[0] != NULL || range->bounds[1] != NULL;
+}
+
+static inline bool weir_join_can_order(enum weir_type_id id)
+{
+    return weir_type_is_numeric(id) || weir_type_is_time(id);
+}
+
 struct weir_join_side {
     struct weir_spec_keys keys; /* pairwise of the same encoding as the other side's; maybe none */
     bool inserts;               /* the input has no retractions */
@@ -35,6 +58,7 @@ struct weir_join_side {
     const struct weir_expr *expiry;
     int64_t expiry_offset_ms;
     bool may_wait; /* with is_batch: the other input gets on while this one is not read */
+    struct weir_join_range range; /* not with an expiry or is_batch */
 };
 
 struct weir_join_spec {

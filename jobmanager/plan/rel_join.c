@@ -5,6 +5,7 @@
 #include "jobmanager/plan/broadcast.h"
 #include "jobmanager/plan/calc_nodes.h"
 #include "jobmanager/plan/join_parts.h"
+#include "jobmanager/plan/join_ranges.h"
 #include "jobmanager/plan/local_window.h"
 #include "jobmanager/plan/rel_class.h"
 #include "jobmanager/plan/runtime_filters.h"
@@ -229,7 +230,10 @@ static void describe(struct weir_physical *physical, const struct weir_join_part
         }
     }
     if (parts->keys[0].count == 0 && node->parallelism == 1) {
-        weir_buf_put_fmt(&note, "%swithout equal keys, one subtask compares all pairs of rows", note.len == 0 ? "" : "; ");
+        const struct weir_join_spec *spec = node->op.u.own;
+        bool is_ordered = weir_join_is_ordered(&spec->sides[0].range) || weir_join_is_ordered(&spec->sides[1].range);
+        weir_buf_put_fmt(&note, "%swithout equal keys, one subtask %s", note.len == 0 ? "" : "; ",
+                         is_ordered ? "joins all rows" : "compares all pairs of rows");
     }
     node->state = "all rows";
     node->lifetime = weir_planner_text_take(physical->planner, &lifetime);
@@ -318,6 +322,7 @@ static struct weir_node *join_lower(struct weir_physical *physical, const struct
         spec->rest = weir_bound_substitute(planner, weir_bound_guard(planner, weir_bound_and(planner, parts.rest)), columns);
     }
     set_time(physical, inputs, &parts, spec);
+    weir__join_ranges_set(physical, &parts, spec);
     columns.count = weir_rel_width(rel);
     return weir__calc_project(physical, add_join(physical, inputs, &parts, spec, small), columns, rel->schema);
 }

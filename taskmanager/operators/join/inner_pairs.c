@@ -26,6 +26,7 @@ struct weir_inner_pairs {
     const struct weir_join_table *other;
     const struct weir_row_groups *groups;
     const bool *may_match;
+    const struct weir_join_span *spans;
     const struct weir_join_row *rows;
     struct partners *partners; /* for each group */
     uint32_t next_row, end_row;
@@ -65,6 +66,7 @@ void weir_inner_pairs_begin(struct weir_inner_pairs *pairs, const struct weir_jo
     pairs->other = other;
     pairs->groups = &batch->groups;
     pairs->rows = batch->rows;
+    pairs->spans = batch->spans;
     pairs->may_match = may_match;
     pairs->partners = weir_arena_zalloc(arena, batch->groups.keys.count * sizeof(*pairs->partners));
     pairs->next_row = 0;
@@ -96,15 +98,15 @@ static void scan_on(struct weir_inner_pairs *pairs, struct partners *partners)
 {
     struct round *round = &pairs->round;
     if (!pairs->is_scanning) {
-        weir_join_table_seek(pairs->other, pairs->next_row, &pairs->scan);
+        weir_join_table_seek(pairs->other, pairs->next_row, pairs->spans != NULL ? &pairs->spans[pairs->next_row] : NULL, &pairs->scan);
         pairs->scanned = (struct partners){.round = round->number, .first = (uint16_t)round->nstored};
     }
     struct weir_state_item entry;
     pairs->is_scanning = weir_state_scan_next(&pairs->scan, &entry);
     if (!pairs->is_scanning) {
-        /* In an interval join, each row has a range of its own. */
+        /* In an interval or range join, each row has a range of its own. */
         const struct weir_join_spec *spec = pairs->keyed->op.spec->u.own;
-        *partners = spec->is_interval ? (struct partners){0} : pairs->scanned;
+        *partners = spec->is_interval || pairs->spans != NULL ? (struct partners){0} : pairs->scanned;
         pairs->next_row++;
     } else if (entry.count > 0) {
         struct partners one = {.first = (uint16_t)round->nstored, .count = 1, .bytes = (uint32_t)entry.value.len};

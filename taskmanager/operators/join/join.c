@@ -50,6 +50,7 @@ struct join {
     const struct weir_join_spec *spec;
     struct weir_join_table tables[2];
     struct weir_expr_prog *expiry[2];
+    struct weir_expr_prog *bounds[2][2]; /* by input, of the other side's range */
     struct weir_expr_prog *rest;
     bool *rest_reads; /* for each column of spec->pairs */
     struct weir_watermark *watermark;
@@ -64,6 +65,8 @@ struct join {
     const struct probe *next_to_scan, *next_to_finish;
     struct weir_state_scan scan;
     bool is_scanning; /* `scan` is in the key of next_to_scan */
+    struct weir_join_span spans[2]; /* those that this probe has yet to scan */
+    uint32_t nspans;
     /* The present round. */
     struct weir_arena *round;
     struct candidate *candidates;
@@ -112,6 +115,9 @@ static enum weir_rc join_open(struct weir_op *op, const struct weir_opspec *opsp
         weir_join_table_init(&join->tables[side], &join->keyed, side);
         const struct weir_schema *input = side == 0 ? opspec->input : opspec->right_input;
         enum weir_rc rc = compile(join, spec->sides[side].expiry, input, &join->expiry[side], err);
+        for (uint32_t end = 0; rc == WEIR_OK && end < 2; end++) {
+            rc = compile(join, spec->sides[1 - side].range.bounds[end], input, &join->bounds[side][end], err);
+        }
         if (rc != WEIR_OK) {
             return rc;
         }
@@ -130,6 +136,8 @@ static void join_close(struct weir_op *op)
     struct join *join = (struct join *)op;
     for (uint32_t side = 0; side < 2; side++) {
         weir_expr_prog_destroy(join->expiry[side]);
+        weir_expr_prog_destroy(join->bounds[side][0]);
+        weir_expr_prog_destroy(join->bounds[side][1]);
         weir_join_table_fini(&join->tables[side]);
     }
     weir_inner_pairs_destroy(join->inner_pairs);
@@ -168,6 +176,11 @@ static void queue_stored(struct join *join, const struct weir_join_stored *store
     weir_row_queue_add(&join->keyed.queue, &change);
 }
 
+static bool filters_other_side(const struct join *join)
+{
+    return join->other->range != NULL && join->other->range->is_dynamic_filter;
+}
+
 static enum weir_rc queue_candidate(struct join *join, const struct candidate *candidate, struct weir_error *err)
 {
     const struct probe *probe = candidate->probe;
@@ -193,7 +206,7 @@ static enum weir_rc queue_candidate(struct join *join, const struct candidate *c
     if (changes_alone && !appears_alone) {
         queue_stored(join, stored, WEIR_DELETE);
     }
-    if (weir_join_emits_pairs(join->spec->kind)) {
+    if (weir_join_emits_pairs(join->spec->kind) && (change != 0 || !filters_other_side(join))) {
         struct weir_row_queue *queue = &join->keyed.queue;
         struct weir_slice bytes = join->other->counts_matches ? weir_row_queue_keep(queue, stored->bytes) : stored->bytes;
         queue_probe(join, probe, candidate->matches, bytes, stored->weight);
@@ -323,7 +336,8 @@ static size_t add_candidate(struct join *join, const struct probe *probe, struct
 {
     if (join->other->counts_matches) { /* counting edits the state, which moves its bytes */
         stored.order = weir_arena_slice(join->round, stored.order);
-        stored.bytes = join->other->form == WEIR_JOIN_BY_ROW ? stored.order : weir_arena_slice(join->round, stored.bytes);
+        stored.bytes = join->other->form == WEIR_JOIN_BY_ROW ? weir_slice(stored.order.data + stored.order.len - stored.bytes.len, stored.bytes.len)
+                                                             : weir_arena_slice(join->round, stored.bytes);
     }
     struct candidate *candidate = &join->candidates[join->ncandidates++];
     *candidate = (struct candidate){.probe = probe, .stored = stored};
@@ -333,6 +347,29 @@ static size_t add_candidate(struct join *join, const struct probe *probe, struct
         bytes += probe->rows[age] == NULL ? 0 : probe->rows[age]->bytes.len + stored.bytes.len;
     }
     return bytes;
+}
+
+static struct weir_join_span span_of(const struct join *join, const struct weir_join_row *row)
+{
+    return row != NULL ? join->batch.spans[row - join->batch.rows] : WEIR_JOIN_SPAN_NONE;
+}
+
+/* As find_candidate, in an ordered table. */
+static size_t find_candidate_in_spans(struct join *join, const struct probe *probe)
+{
+    struct weir_state_item entry;
+    if (!join->is_scanning) {
+        join->nspans = weir_join_spans_of_update(span_of(join, probe->rows[OLD]), span_of(join, probe->rows[NEW]), filters_other_side(join), join->spans);
+    } else if (weir_state_scan_next(&join->scan, &entry)) {
+        return entry.count > 0 ? add_candidate(join, probe, weir_join_table_read(join->other, &entry)) : 0;
+    }
+    join->is_scanning = join->nspans > 0;
+    if (join->is_scanning) {
+        weir_join_table_seek(join->other, probe->key, &join->spans[--join->nspans], &join->scan);
+    } else {
+        join->next_to_scan++;
+    }
+    return 0;
 }
 
 /* Adds the next candidate of a probe, or goes to the next probe. Returns the bytes that it adds. */
@@ -345,8 +382,11 @@ static size_t find_candidate(struct join *join)
         join->next_to_scan++;
         return partners->is_single ? add_candidate(join, probe, partners->last) : 0;
     }
+    if (join->batch.spans != NULL) {
+        return find_candidate_in_spans(join, probe);
+    }
     if (!join->is_scanning) {
-        weir_join_table_seek(join->other, probe->key, &join->scan);
+        weir_join_table_seek(join->other, probe->key, NULL, &join->scan);
         partners->count = 0;
     }
     struct weir_state_item entry;
@@ -447,6 +487,33 @@ static void make_probes(struct join *join)
     }
 }
 
+/* Returns NULL if a bound cannot be computed. The condition then reports that, but only for a row that has a candidate. */
+static const struct weir_join_span *find_spans(const struct join *join)
+{
+    const struct weir_op_keyed *keyed = &join->keyed;
+    const struct weir_op_ctx *ctx = keyed->op.ctx;
+    struct weir_join_span *spans = weir_op_keyed_array(keyed, sizeof(*spans));
+    for (uint32_t i = 0; i < keyed->rows.count; i++) {
+        spans[i] = WEIR_JOIN_SPAN_ALL;
+    }
+    for (uint32_t end = 0; end < 2; end++) {
+        struct weir_column bound;
+        struct weir_error ignored;
+        if (join->bounds[keyed->input][end] == NULL) {
+            continue;
+        }
+        ctx->effort->piece_end = ctx->effort->spent + WEIR_PIECE_EFFORT_MAX;
+        if (weir_expr_prog_eval(join->bounds[keyed->input][end], keyed->batch, ctx->now_ms, ctx->conn.mem, &bound, &ignored) != WEIR_OK) {
+            return NULL;
+        }
+        for (uint32_t i = 0; i < keyed->rows.count; i++) {
+            weir_join_span_limit(&spans[i], end, weir_join_position(&bound, weir_op_keyed_physical(keyed, i)));
+        }
+        weir_column_unref(&bound);
+    }
+    return spans;
+}
+
 static enum weir_rc prepare_batch(struct weir_op_keyed *keyed, struct weir_error *err)
 {
     struct join *join = (struct join *)keyed;
@@ -471,6 +538,7 @@ static enum weir_rc prepare_batch(struct weir_op_keyed *keyed, struct weir_error
     join->batch.groups = weir_op_keyed_group(keyed);
     weir_state_load(join->other->entries, &join->batch.groups.keys, join->may_match);
     exclude_null_keys(join);
+    join->batch.spans = join->other->range != NULL ? find_spans(join) : NULL;
     if (join->inner_pairs != NULL) {
         weir_inner_pairs_begin(join->inner_pairs, join->other, &join->batch, join->may_match);
         return weir_op_keyed_then(keyed, make_inner_pairs);

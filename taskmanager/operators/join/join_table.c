@@ -15,11 +15,12 @@ void weir_join_table_init(struct weir_join_table *table, struct weir_op_keyed *k
         .form = only_keys ? WEIR_JOIN_BY_KEY : spec->sides[side].inserts ? WEIR_JOIN_BY_ARRIVAL : WEIR_JOIN_BY_ROW,
         .counts_matches = weir_join_emits_unmatched(spec->kind, side) || (side == 0 && spec->kind == WEIR_JOIN_SEMI),
         .has_expiry = spec->sides[side].expiry != NULL,
+        .range = weir_join_is_ordered(&spec->sides[side].range) ? &spec->sides[side].range : NULL,
     };
     struct weir_state_desc entries = {
         .name = side == 0 ? "left" : "right",
         .shape = weir_arena_fmt(keyed->arena, "kind %d, %s%s", (int)spec->kind, forms[table->form],
-                                table->has_expiry ? ", expiring" : ""),
+                                table->has_expiry ? ", expiring" : table->range != NULL ? ", ordered" : ""),
         .kind = WEIR_STATE_MAP,
         .ttl_ms = table->has_expiry ? 0 : keyed->op.spec->state_ttl_ms[side],
         .has_floor = table->has_expiry && !has_timers,
@@ -61,6 +62,16 @@ static struct weir_slice numbered_order(struct weir_join_table *table, uint32_t 
     return weir_slice(room, len);
 }
 
+/* JOINTABLE-4 */
+static struct weir_slice prepend_position(const struct weir_join_table *table, uint32_t row, struct weir_slice order)
+{
+    const struct weir_op_keyed *keyed = table->keyed;
+    uint8_t *bytes = weir_arena_alloc(keyed->arena, NUMBER_BYTES + order.len);
+    weir_sortkey_put_i64(bytes, weir_join_position(&keyed->batch->cols[table->range->column], weir_op_keyed_physical(keyed, row)));
+    memcpy(bytes + NUMBER_BYTES, order.data, order.len);
+    return weir_slice(bytes, NUMBER_BYTES + order.len);
+}
+
 static struct edits make_edits(struct weir_join_table *table, const struct weir_join_batch *batch)
 {
     const struct weir_op_keyed *keyed = table->keyed;
@@ -78,6 +89,7 @@ static struct edits make_edits(struct weir_join_table *table, const struct weir_
         uint32_t i = batch->groups.members[member];
         if (rows[i].is_kept && rows[i].has_effect) {
             struct weir_slice order = table->form == WEIR_JOIN_BY_ROW ? rows[i].bytes : numbered_order(table, i, orders[count]);
+            order = table->range != NULL ? prepend_position(table, i, order) : order;
             edits.items[count] = (struct weir_state_edit){.kind = WEIR_STATE_ADD, .order = order};
             hashes[count] = keyed->rows.hashes[i];
             keys[count] = batch->groups.keys.keys[batch->groups.of_row[i]]; /* the same address tells that a key is repeated */
@@ -179,22 +191,30 @@ static void scan_by_expiry(const struct weir_join_table *table, const struct wei
     weir_state_scan_begin(scan, table->entries, key, 0, &range);
 }
 
-void weir_join_table_seek(const struct weir_join_table *table, uint32_t row, struct weir_state_scan *scan)
+void weir_join_table_seek(const struct weir_join_table *table, uint32_t row, const struct weir_join_span *span, struct weir_state_scan *scan)
 {
     const struct weir_op_keyed *keyed = table->keyed;
     const struct weir_join_spec *spec = keyed->op.spec->u.own;
+    if (span != NULL) { /* an order is longer than its position, so it is greater */
+        uint8_t low[NUMBER_BYTES], high[NUMBER_BYTES];
+        weir_sortkey_put_i64(low, span->ends[0]);
+        weir_sortkey_put_i64(high, span->ends[1] + (span->ends[1] < INT64_MAX));
+        struct weir_state_range range = {.low = weir_slice(low, sizeof(low)), .high = weir_slice(high, sizeof(high))};
+        weir_state_scan_begin(scan, table->entries, &keyed->rows, row, &range);
+        return;
+    }
     if (!spec->is_interval) {
         weir_state_scan_begin(scan, table->entries, &keyed->rows, row, NULL);
         return;
     }
     struct weir_state_rows key = weir_op_keyed_one(&keyed->rows, row);
     int64_t until = keyed->rows.until[row];
-    struct span span = {.first_ms = until, .last_ms = until};
+    struct span interval = {.first_ms = until, .last_ms = until};
     if (until != INT64_MIN) { /* the row's time is not NULL */
-        span.first_ms -= spec->sides[keyed->input].expiry_offset_ms;
-        span.last_ms += spec->sides[1 - keyed->input].expiry_offset_ms;
+        interval.first_ms -= spec->sides[keyed->input].expiry_offset_ms;
+        interval.last_ms += spec->sides[1 - keyed->input].expiry_offset_ms;
     }
-    scan_by_expiry(table, &key, span, scan);
+    scan_by_expiry(table, &key, interval, scan);
 }
 
 static int64_t entry_matches(const struct weir_join_table *table, const struct weir_state_item *entry)
@@ -207,9 +227,10 @@ static int64_t entry_matches(const struct weir_join_table *table, const struct w
 
 struct weir_join_stored weir_join_table_read(const struct weir_join_table *table, const struct weir_state_item *entry)
 {
+    size_t skipped = table->range != NULL && entry->order.len >= NUMBER_BYTES ? NUMBER_BYTES : 0;
     return (struct weir_join_stored){
         .order = entry->order,
-        .bytes = table->form == WEIR_JOIN_BY_ROW ? entry->order : entry->value,
+        .bytes = table->form == WEIR_JOIN_BY_ROW ? weir_slice(entry->order.data + skipped, entry->order.len - skipped) : entry->value,
         .weight = seen_weight(table, entry->count),
         .was_matched = entry_matches(table, entry) > 0,
     };

@@ -8,11 +8,13 @@
  *     emitted when they expire are removed by timers, and all others by the state's floor.
  * [JOINTABLE-3] With a TTL, the retraction of an unknown row is that of a row which has expired. It
  *     has all its values, so the join retracts its pairs with the partners that it still knows.
+ * [JOINTABLE-4] On an ordered side, the order of an entry begins with the row's position (join_spans.h).
  */
 #ifndef WEIR_TASKMANAGER_OPERATORS_JOIN_JOIN_TABLE_H
 #define WEIR_TASKMANAGER_OPERATORS_JOIN_JOIN_TABLE_H
 
 #include "common/plan/spec_join.h"
+#include "taskmanager/operators/join/join_spans.h"
 #include "taskmanager/operators/op_keyed.h"
 
 enum weir_join_form {
@@ -30,6 +32,7 @@ struct weir_join_table {
     enum weir_join_form form;
     bool counts_matches;
     bool has_expiry;
+    const struct weir_join_range *range; /* NULL unless the side is ordered */
     struct weir_state *entries;
     struct weir_state *timers; /* NULL unless unmatched rows are emitted when they expire */
     int64_t arrivals;          /* with WEIR_JOIN_INCOMPLETE, or INT64_MAX once the rows were dropped */
@@ -51,6 +54,7 @@ struct weir_join_row {
 struct weir_join_batch {
     struct weir_join_row *rows;
     struct weir_row_groups groups;
+    const struct weir_join_span *spans; /* of each row, in the other table; NULL: it reads all rows of its key */
     uint32_t end; /* the rows from here on were given up, and `store` takes them out again */
 };
 
@@ -71,8 +75,8 @@ enum weir_rc weir_join_table_weigh(struct weir_join_table *table, const struct w
 enum weir_rc weir_join_table_store(struct weir_join_table *table, const struct weir_join_batch *batch, struct weir_error *err)
     WEIR_CHECKED;
 
-/* Begins to scan the entries that may match a row of keyed->batch, which is of the other side. */
-void weir_join_table_seek(const struct weir_join_table *table, uint32_t row, struct weir_state_scan *scan);
+/* Begins to scan the entries that may match a row of keyed->batch, which is of the other side. `span` may be NULL. */
+void weir_join_table_seek(const struct weir_join_table *table, uint32_t row, const struct weir_join_span *span, struct weir_state_scan *scan);
 
 /* The row of an entry. Its bytes are borrowed as the entry's are. */
 struct weir_join_stored weir_join_table_read(const struct weir_join_table *table, const struct weir_state_item *entry);

@@ -119,6 +119,32 @@ START_TEST(changes_add_up_to_the_join_of_the_inputs)
 }
 END_TEST
 
+/* JOINTABLE-4 */
+START_TEST(ordered_sides_give_the_same_join)
+{
+    for (uint32_t seed = 0; seed < 6 * 2 * 4; seed++) {
+        struct join_trial join;
+        struct trial *trial = join_init(&join, seed % 6, seed / 6 % 2, seed);
+        add_rest(&join);
+        for (uint32_t side = 0; side < 2; side++) {
+            static const char *const bounds[] = {"t - INTERVAL '0.001' SECOND", "t", "t + INTERVAL '0.001' SECOND"};
+            join.spec.sides[side].inserts = (seed / 12 >> side & 1) != 0;
+            join.spec.sides[side].range.column = COL_T;
+            for (uint32_t end = 0; end < 2; end++) {
+                join.spec.sides[side].range.bounds[end] = trial_below(trial, 4) > 0 ? bound(&join, bounds[side + end], trial->single) : NULL;
+            }
+        }
+        trial_open(trial, &join.spec);
+        for (int round = 0; round < 16; round++) {
+            uint32_t side = trial_coin(trial);
+            trial_send_random(trial, side, join.spec.sides[side].inserts, 0);
+            expect_nested_loop_join(&join);
+        }
+        join_close(&join);
+    }
+}
+END_TEST
+
 /* JOINTABLE-2. With two keys it is a window join, and else an interval join. */
 START_TEST(expiry_changes_no_result_of_rows_in_time)
 {
@@ -447,6 +473,7 @@ Suite *join_suite(void)
     Suite *suite = suite_create("join");
     TCase *tc = tcase_create("all");
     tcase_add_test(tc, changes_add_up_to_the_join_of_the_inputs);
+    tcase_add_test(tc, ordered_sides_give_the_same_join);
     tcase_add_test(tc, expiry_changes_no_result_of_rows_in_time);
     tcase_add_test(tc, a_batch_join_gives_the_join_whenever_it_hands_its_rows_over);
     tcase_add_test(tc, a_batch_join_holds_the_input_back_that_is_ahead_but_not_for_ever);

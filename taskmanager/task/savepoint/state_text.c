@@ -319,7 +319,8 @@ static struct weir_slice find_row(const struct weir_state_text *text, const stru
     const struct weir_opspec *op = text->op;
     struct weir_state_item item = entry->item;
     if (op->tag == WEIR_OP_JOIN) {
-        return ((const struct weir_join_spec *)op->u.own)->sides[input_of(text, entry)].inserts ? item.value : item.order;
+        const struct weir_join_side *side = &((const struct weir_join_spec *)op->u.own)->sides[input_of(text, entry)];
+        return side->inserts ? item.value : last_bytes(item.order, item.order.len - (weir_join_is_ordered(&side->range) ? sizeof(int64_t) : 0));
     }
     if (op->tag == WEIR_OP_RANK && !((const struct weir_rank_spec *)op->u.own)->inserts && item.value.len == sizeof(uint32_t)) {
         return last_bytes(item.order, item.order.len - weir_le_get_u32(item.value.data));

@@ -558,6 +558,43 @@ START_TEST(a_correction_never_costs_a_job_its_state)
 }
 END_TEST
 
+#define FIRSTS(filter) "(SELECT DISTINCT k FROM u WHERE " filter ")"
+#define STAR(columns, filter) "SELECT id, " columns " FROM " UPDATED " LEFT JOIN " FIRSTS(filter) " x ON a = x.k LEFT JOIN " FIRSTS("k > 1") " y ON b = y.k"
+#define HINTED_STAR "SELECT /*+ BROADCAST(y) */ id, x.k FROM " UPDATED " LEFT JOIN " FIRSTS("TRUE") " x ON a = x.k LEFT JOIN " FIRSTS("k > 1") " y ON b = y.k"
+#define TRIANGLE(columns) "SELECT " columns " FROM " UPDATED " x, " UPDATED " y, t WHERE x.a = y.a AND t.a = x.id AND t.b = y.id"
+#define ABOVE(columns) "SELECT " columns " FROM t, (SELECT MAX(k) AS m FROM u) WHERE a > m"
+
+static const char *const join_edits[][2] = {
+    {STAR("x.k", "TRUE"), STAR("x.k, y.k, b + 1", "TRUE")},
+    {STAR("x.k", "TRUE"), STAR("x.k", "k > 5")},
+    {STAR("x.k", "TRUE"), STAR("x.k", "TRUE") " WHERE y.k IS NULL"},
+    {STAR("x.k", "TRUE"), HINTED_STAR},
+    {STAR("x.k", "TRUE"), "SET 'table.exec.emit.every-update' = 'true';" STAR("x.k", "TRUE")},
+    {"INSERT INTO o " STAR("x.k", "TRUE"), "SET 'execution.checkpointing.interval' = '1 s'; INSERT INTO o " STAR("x.k", "k > 5")},
+    {"INSERT INTO o SELECT id, x.k FROM " UPDATED " JOIN " FIRSTS("TRUE") " x ON a = x.k",
+     "INSERT INTO o SELECT id, x.k FROM " FIRSTS("TRUE") " x JOIN " UPDATED " ON a = x.k"},
+    {TRIANGLE("k"), TRIANGLE("k, x.id, t.a")},
+    {TRIANGLE("k"), TRIANGLE("k") " AND d > 0"},
+    {ABOVE("b"), ABOVE("b, m")},
+    {ABOVE("b"), ABOVE("b") " AND d > 0"},
+    {ABOVE("b"), "SELECT b FROM (SELECT MAX(k) AS m FROM u), t WHERE a > m"},
+};
+
+START_TEST(an_edit_of_a_join_keeps_its_state_in_every_plan_version)
+{
+    struct weir_error err;
+    struct weir_sql_plan *saved[] = {plan_after(NULL, join_edits[_i][0], 1, WEIR_LEVEL_0_14), plan_of(join_edits[_i][0], 1)};
+    ck_assert_uint_le(weir_jobgraph_level(saved[0]->results[saved[0]->nresults - 1].graph), WEIR_LEVEL_0_14);
+    ck_assert_int_eq(weir_state_match_check(match_plans(saved[0], saved[1]), &err), WEIR_INVALID);
+    for (uint32_t version = 0; version < 2; version++) {
+        struct weir_sql_plan *edited = plan_after(saved[version], join_edits[_i][1], 3, 0);
+        ck_assert_msg(weir_state_match_check(match_plans(saved[version], edited), &err) == WEIR_OK, "version %u: %s", version, err.text);
+        weir_sql_plan_destroy(edited);
+        weir_sql_plan_destroy(saved[version]);
+    }
+}
+END_TEST
+
 Suite *sql_plan_versions_suite(void);
 Suite *sql_plan_versions_suite(void)
 {
@@ -571,6 +608,7 @@ Suite *sql_plan_versions_suite(void)
     tcase_add_loop_test(tcase, operators_with_equal_keys_find_their_own_states_when_they_swap_places, 0, 3);
     tcase_add_loop_test(tcase, a_job_keeps_the_shape_in_which_its_state_was_built, 0, 6);
     tcase_add_loop_test(tcase, a_job_inherits_its_plan_version_through_every_release, WEIR_LEVEL_0_14, WEIR_LEVEL_NEWEST + 1);
+    tcase_add_loop_test(tcase, an_edit_of_a_join_keeps_its_state_in_every_plan_version, 0, sizeof(join_edits) / sizeof(join_edits[0]));
     tcase_add_test(tcase, an_edited_job_keeps_its_shape_too);
     tcase_add_loop_test(tcase, a_broadcast_join_keeps_its_buckets_at_any_parallelism, 0, 4);
     tcase_add_loop_test(tcase, each_join_keeps_its_own_shape, 0, 2);

@@ -1,5 +1,6 @@
-"""A story (stored_stories.py) of what came with level 7."""
+"""Stories (stored_stories.py) of the joins that came with levels 7 and 15."""
 
+import re
 import unittest
 from pathlib import Path
 
@@ -8,6 +9,7 @@ from stored_stories import (
     END,
     LOG,
     LOOK_UP,
+    ROW,
     SCANNED,
     Story,
     WithWeb,
@@ -57,4 +59,30 @@ class Joins(WithWeb):
         return savepoint
 
 
-STORIES = (Joins,)
+class Stars(Story):
+    """The states of ASSEMBLE and of ordered joins. The last rows of the input make them print all stored rows."""
+
+    name = "stars"
+    printed = ("assembled", "by_arrival", "by_row")
+
+    def scripts(self) -> dict[str, str]:
+        sinks = [kit.create_table(name, ROW, {"connector": "print", "print-identifier": name}) for name in self.printed]
+        keyed = """CREATE VIEW facts AS SELECT k, MAX(s) AS s, MAX(k % 7) AS r FROM log GROUP BY k;
+            CREATE VIEW by_text AS SELECT s, MAX(k) / 100 AS part FROM log GROUP BY s;
+            CREATE VIEW by_rest AS SELECT k % 7 AS r, MAX(s) AS s FROM log GROUP BY k % 7;"""
+        below = f"WHERE k < (SELECT (MAX(k) - {END - 2}) * {END} FROM log)"
+        return {self.name: script(self.name, [LOG, files("copied"), *sinks, keyed], {
+            "copied": "SELECT k, s FROM log", "by_arrival": f"SELECT k, s FROM log {below}", "by_row": f"SELECT k, s FROM facts {below}",
+            "assembled": "SELECT k, IF(part = 2, b.s, '') FROM facts f LEFT JOIN by_text a ON f.s = a.s JOIN by_rest b ON f.r = b.r"})}
+
+    def read(self, output: str) -> list[tuple[int, str]]:
+        if output not in self.printed:
+            return list(super().read(output))
+        text = "".join(daemon.out_path.read_text() for daemon in self.cluster.taskmanagers)
+        return sorted({(int(k), s) for k, s in re.findall(rf"{output}[:\d]*> \+.\[(\d+), (s\d)\]", text)})
+
+    def expected(self) -> dict[str, list[tuple[int, str]]]:
+        return {name: copies(END) for name in ("copied", *self.printed)}
+
+
+STORIES = (Joins, Stars)

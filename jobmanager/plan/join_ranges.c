@@ -1,6 +1,8 @@
 #include "jobmanager/plan/join_ranges.h"
 
 #include "common/expr/expr_facts.h"
+#include "common/plan/table_facts.h"
+#include "common/plan/view_table.h"
 
 static bool is_exact(enum weir_type_id id)
 {
@@ -18,14 +20,9 @@ static bool keeps_position(const struct weir_expr *node)
            (is_exact(from.id) && to.id == WEIR_TYPE_DECIMAL && to.scale >= from.scale);
 }
 
-/* The depth of the recursion is that of a checked expression. */
-static bool calls_users_code(const struct weir_expr *expr)
+static bool is_unrepeatable(const struct weir_expr *node)
 {
-    bool calls = expr->user != NULL;
-    for (uint32_t i = 0; !calls && i < expr->nargs; i++) {
-        calls = calls_users_code(expr->args[i]);
-    }
-    return calls;
+    return node->user != NULL || weir_expr_node_is_volatile(node);
 }
 
 /* Adds the conjunct to the side's range, if it gives its column a bound that is still missing. */
@@ -39,7 +36,7 @@ static bool add_bound(struct weir_planner *planner, const struct weir_rel *join,
     bool is_first = weir__join_side_of(join, conjunct->args[0]) == side;
     const struct weir_expr *value = conjunct->args[!is_first], *bound = conjunct->args[is_first];
     if (value->type.id != bound->type.id || !weir_join_can_order(bound->type.id) || weir__join_side_of(join, value) != side ||
-        weir__join_side_of(join, bound) != 1 - side || weir_bound_find_volatile(bound) != NULL || calls_users_code(bound)) {
+        weir__join_side_of(join, bound) != 1 - side || weir_expr_find_node(bound, is_unrepeatable) != NULL) {
         return false;
     }
     while (keeps_position(value)) {
@@ -75,6 +72,19 @@ static bool are_dropped(const struct weir_physical *physical, struct weir_column
     return true;
 }
 
+/* Whether any state or sink of the job forgets rows that are not written again. */
+static bool has_ttl(const struct weir_physical *physical)
+{
+    bool has = physical->planner->options.state_ttl_ms > 0;
+    for (uint32_t i = 0; !has && i < physical->rels.count; i++) {
+        const struct weir_rel *rel = physical->rels.items[i];
+        const struct weir_table_spec *table = rel->kind == WEIR_REL_SINK ? rel->u.sink.table : NULL;
+        has = rel->ttl[0].ms > 0 || rel->ttl[1].ms > 0 ||
+              (table != NULL && (weir_table_facts(table).expiry_ms != 0 || weir_table_option(table, WEIR_VIEW_RETENTION) != NULL));
+    }
+    return has;
+}
+
 /* Whether the output need not show an update of this input for the rows that match before and after it.
  * With a TTL, it renews them, or emits those that came while the old row had expired. */
 static bool may_hide_updates(const struct weir_physical *physical, const struct weir_join_spec *spec, uint32_t input,
@@ -86,8 +96,8 @@ static bool may_hide_updates(const struct weir_physical *physical, const struct 
     if (!weir_join_emits_pairs(spec->kind)) {
         return input == 1;
     }
-    return !weir_join_emits_unmatched(spec->kind, input) && weir__physical_ttl_ms(physical, input) == 0 &&
-           !physical->planner->options.settings.emits_every_update && are_dropped(physical, columns);
+    return !weir_join_emits_unmatched(spec->kind, input) && !has_ttl(physical) && !physical->planner->options.settings.emits_every_update &&
+           are_dropped(physical, columns);
 }
 
 static struct weir_join_range find_range(const struct weir_physical *physical, const struct weir_join_parts *parts,

@@ -233,6 +233,7 @@ static unsigned needs_of(const struct weir_opspec *op)
     case WEIR_OP_LOCAL_AGG:
     case WEIR_OP_UNION_ALL:
     case WEIR_OP_SET_OP:
+    case WEIR_OP_ASSEMBLE:
     case WEIR_OP_UNNEST:
     case WEIR_OP_EXPAND:
     case WEIR_OP_MATCHES:

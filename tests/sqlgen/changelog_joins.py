@@ -48,7 +48,7 @@ def conformance_file(seed: int) -> str:
         query = make(tables.random)
         ttl = "SET 'table.exec.state.ttl' = '100 d';\n" if tables.random.random() < 0.15 else ""
         rows = "".join(" | ".join("NULL" if value is None else str(value) for value in row) + "\n" for row in tables.answer(query))
-        records.append(f"query\n{ttl}{query}\n----\n{rows}")
+        records.append(f"query strict\n{ttl}{query}\n----\n{rows}")
     return "\n".join(records)
 
 

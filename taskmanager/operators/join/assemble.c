@@ -251,7 +251,6 @@ static enum weir_rc assemble_process(struct weir_op *op, uint32_t input, struct 
 const struct weir_op_vtable weir_assemble_op = {
     .name = "assemble",
     .op_bytes = sizeof(struct assemble),
-    .combines_updates = true,
     .open = assemble_open,
     .close = assemble_close,
     .process = assemble_process,

@@ -160,8 +160,8 @@ nexmark: $(BUILD)/weir-slt ## Nexmark's queries against Flink's rows
 # Random queries against DuckDB: `make sqlgen QUERIES=2000 SEED=7`.
 QUERIES ?= 120
 sqlgen: $(BUILD)/weir-slt ## random queries against DuckDB: QUERIES=2000
-	@tests/sqlgen/run.sh --runner $< --seed $(SEED) --queries $(QUERIES) $(T)
 	$(if $(T),,@python3 tests/sqlgen/changelog_joins.py --runner $< --seed $(SEED) --files $$(($(QUERIES) / 20)))
+	@tests/sqlgen/run.sh --runner $< --seed $(SEED) --queries $(QUERIES) $(T)
 
 # Random lives of jobs: `make lives LIVES=1..500`, `make harness-lives LIVES=1..50000 JOBS=4`.
 LIVES ?=

@@ -5,6 +5,7 @@
 #include "common/catalog/changelog_table.h"
 #include "common/catalog/password.h"
 #include "common/data/type_widening.h"
+#include "common/expr/agg.h"
 #include "common/layout/join_mirror.h"
 #include "common/plan/column_ranges.h"
 #include "common/plan/spec_async_function.h"
@@ -21,6 +22,7 @@
 #include "common/plan/spec_stream.h"
 #include "common/plan/spec_table_call.h"
 #include "common/plan/spec_unnest.h"
+#include "common/sql/sql_calls.h"
 
 enum { UID_DIGITS = 8, WINDOW_BOUNDS = 2 };
 
@@ -87,8 +89,10 @@ uint64_t weir_flow_meaning(const struct weir_expr *expr, const uint64_t *columns
         meaning = weir_hash_slice(weir_buf_slice(&text), meaning);
         weir_buf_fini(&text);
     }
+    bool is_sort_key = expr->kind == WEIR_EXPR_CALL && strcmp(expr->name, WEIR_SQL_SORT_KEY) == 0; /* its bytes depend on the types */
     for (uint32_t i = 0; i < expr->nargs; i++) {
         meaning = weir_hash_combine(meaning, weir_flow_meaning(expr->args[i], columns));
+        meaning = is_sort_key ? weir_hash_combine(meaning, (uint64_t)expr->args[i]->type.id << 8 | expr->args[i]->type.scale) : meaning;
     }
     return expr->filter == NULL ? meaning : weir_hash_combine(~meaning, weir_flow_meaning(expr->filter, columns));
 }
@@ -633,7 +637,7 @@ static bool reads_column(const struct weir_expr *expr)
     return reads;
 }
 
-/* Several arguments arrive as one ROW. If its fields cannot be told apart, the whole ROW counts. */
+/* Several arguments arrive as one ROW. If its fields cannot be told apart, or one is a sort key, the whole ROW counts. */
 uint64_t weir_flow_call_parameters(const struct weir_flow_node *node, uint32_t call, struct weir_arena *arena)
 {
     const struct weir_expr *expr = node->op->u.agg.calls[call].expr;
@@ -641,7 +645,7 @@ uint64_t weir_flow_call_parameters(const struct weir_flow_node *node, uint32_t c
         return 0;
     }
     const struct weir_expr *row = as_written(node, expr->args[0], arena);
-    if (row->kind != WEIR_EXPR_CALL || row->nargs != expr->args[0]->type.parts->count) {
+    if (row->kind != WEIR_EXPR_CALL || row->nargs != expr->args[0]->type.parts->count || weir_agg_choose(expr, false)->has_sort_key) {
         return weir_flow_meaning(expr->args[0], node->inputs[0]);
     }
     uint64_t hash = 0;

@@ -295,16 +295,14 @@ struct weir_window_counts weir_hop_distinct_read(struct weir_hop_distinct *hop, 
     return (struct weir_window_counts){hop->results, hop->ncalls};
 }
 
-bool weir_hop_distinct_end_window(struct weir_hop_distinct *hop, int64_t end_ms)
+void weir_hop_distinct_drop(struct weir_hop_distinct *hop, int64_t end_ms)
 {
     for (uint32_t i = 0; hop != NULL && i < hop->ncalls; i++) {
         struct counted_call *call = &hop->calls[i];
         weir_state_walk_fini(&call->walk);
         call->walk = (struct weir_state_walk){0};
         call->has_entry = false;
-        if (!weir_state_drop(call->values, end_ms) || !weir_state_drop(call->counts, end_ms)) {
-            return false;
-        }
+        bool is_done = weir_state_drop(call->values, end_ms) && weir_state_drop(call->counts, end_ms);
+        weir_assert(is_done); /* the payloads own nothing */
     }
-    return true;
 }

@@ -30,7 +30,7 @@ enum weir_rc weir_hop_distinct_add(struct weir_hop_distinct *hop, const struct w
 void weir_hop_distinct_begin_window(struct weir_hop_distinct *hop, int64_t end_ms);
 struct weir_window_counts weir_hop_distinct_read(struct weir_hop_distinct *hop, const struct weir_state_entry *group);
 
-/* Also drops the blocks that have fired. False as for weir_state_drop. */
-bool weir_hop_distinct_end_window(struct weir_hop_distinct *hop, int64_t end_ms) WEIR_CHECKED;
+/* Ends the reading, if any, and drops the blocks whose windows all end up to end_ms. */
+void weir_hop_distinct_drop(struct weir_hop_distinct *hop, int64_t end_ms);
 
 #endif

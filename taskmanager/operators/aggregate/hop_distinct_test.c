@@ -58,12 +58,32 @@ START_TEST(a_window_counts_the_values_that_came_before_it_fired)
 }
 END_TEST
 
+/* WINDOW-8 */
+START_TEST(a_watermark_that_is_set_back_finds_no_values_of_fired_windows)
+{
+    struct trial trial = {.spec = {.tag = WEIR_OP_WINDOW_AGG, .u.agg.window = {WEIR_WINDOW_HOP, .size_ms = 4, .slide_ms = 1}}};
+    trial_open(&trial, (const char *[]){"COUNT(DISTINCT v)", NULL});
+    trial_send(&trial, &(struct change){.t = 5, .v = 1, .sign = 1}, 1);
+    trial_watermark(&trial, 20);
+    op_kit_checkpoint(&trial.kit);
+    op_kit_restore(&trial.kit, 1);
+    struct weir_op *op = op_kit_flush(&trial.kit, 0);
+    op->vtable->reset_watermark(op, (struct weir_watermark_reset){.now_ms = -WEIR_AHEAD_MS_MIN, .to_ms = INT64_MIN});
+    memset(trial.results, 0, sizeof(trial.results));
+    trial_send(&trial, &(struct change){.t = 5, .v = 2, .sign = 1}, 1);
+    trial_watermark(&trial, 21);
+    trial_expect(&trial, 9, 0, "5 1 ");
+    trial_close(&trial);
+}
+END_TEST
+
 Suite *hop_distinct_suite(void);
 Suite *hop_distinct_suite(void)
 {
     Suite *suite = suite_create("hop_distinct");
     TCase *tc = tcase_create("all");
     tcase_add_loop_test(tc, a_window_counts_the_values_that_came_before_it_fired, 0, 36);
+    tcase_add_test(tc, a_watermark_that_is_set_back_finds_no_values_of_fired_windows);
     suite_add_tcase(suite, tc);
     return suite;
 }

@@ -339,9 +339,9 @@ static bool end_window(struct window_agg *window)
 {
     window->from_stacks = false; /* so that a firing which is resumed finds no more keys */
     weir_window_merge_clear(window->merge);
+    weir_hop_distinct_drop(window->distinct, window->window_end_ms);
     int64_t last_ms = weir_slices_late_through(&window->slices, window->window_end_ms - 1);
-    if (!weir_state_drop(window->state, last_ms) || !weir_agg_values_drop(window->values, last_ms) ||
-        !weir_hop_distinct_end_window(window->distinct, window->window_end_ms)) {
+    if (!weir_state_drop(window->state, last_ms) || !weir_agg_values_drop(window->values, last_ms)) {
         return false;
     }
     if (weir_state_spaces(window->state) == 0 && !weir_window_stacks_clear(window->stacks)) {
@@ -465,6 +465,7 @@ static enum weir_rc go_on(struct weir_op *op, struct weir_error *err)
     }
     enum weir_rc rc = weir_window_output_flush(&window->output, err);
     window->fired_ms = fired_through(window->watermark->ms);
+    weir_hop_distinct_drop(window->distinct, window->fired_ms); /* a block's last windows may be empty */
     return rc;
 }
 

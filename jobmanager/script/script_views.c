@@ -326,8 +326,8 @@ static void replace(struct view_run *run, struct weir_jm_view_jobs_of view)
                          "`%s` keeps its present query until the new job has caught up; SHOW MATERIALIZED VIEWS shows the progress",
                          view.entry->name);
         if (starts_empty && served != NULL && served->last) {
-            weir_sql_problem(notices, run->result->pos, "`%s` has finished, so it is computed again, and loses the rows of any file that is gone",
-                             view.entry->name);
+            weir_sql_problem(notices, run->result->pos,
+                             "`%s` has finished, so it is computed again, and loses the rows of any file that is gone", view.entry->name);
         }
         note_leftovers(run->jm, view.serving, notices, run->result->pos);
         submit_renamed(run);

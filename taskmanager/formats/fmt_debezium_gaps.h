@@ -17,9 +17,9 @@ enum { DEBEZIUM_FORMS_MAX = 10, DEBEZIUM_TRACES_MAX = 6, DEBEZIUM_WORD_BITS = 13
 
 struct debezium_gaps {
     struct weir_arena *arena;
-    const char *forms[DEBEZIUM_FORMS_MAX];   /* the placeholder as JSON, for each type of column */
+    const char *forms[DEBEZIUM_FORMS_MAX];         /* the placeholder as JSON, for each type of column */
     struct weir_slice traces[DEBEZIUM_TRACES_MAX]; /* each form contains one of these */
-    uint8_t words[(1 << DEBEZIUM_WORD_BITS) / 8]; /* a Bloom filter of any four consecutive bytes of a trace */
+    uint8_t words[(1 << DEBEZIUM_WORD_BITS) / 8];  /* a Bloom filter of any four consecutive bytes of a trace */
     uint32_t nforms, ntraces;
     uint8_t *blanks;                    /* for each column, the kinds of blank that new rows have had; NULL before the first */
     struct weir_error problem, warning; /* texts that name a column */

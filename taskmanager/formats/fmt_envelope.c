@@ -108,7 +108,8 @@ void weir__envelope_read_time(struct weir_slice number, int64_t unit_ms, struct 
 }
 
 /* Unlike the format's own `decode`, this takes the row however many bytes the builder has. */
-static enum weir_rc decode_by_shape(struct json_decoder *json, struct weir_slice row, struct weir_batch_builder *builder, struct weir_error *err)
+static enum weir_rc decode_by_shape(struct json_decoder *json, struct weir_slice row, struct weir_batch_builder *builder,
+                                    struct weir_error *err)
 {
     uint32_t nrows = builder->nrows;
     json->shapes = json->shapes != NULL ? json->shapes : weir__json_shapes_create(json);

@@ -218,7 +218,8 @@ static uint32_t rows_to_send(const struct hosted *self)
 static void warn_not_closed(void *ctx, const struct weir_error *why)
 {
     const struct hosted *self = ctx;
-    char *text = weir_strfmt("rows that the program's sinks had buffered may be missing, since a cancelled task did not close: %s", why->text);
+    char *text =
+        weir_strfmt("rows that the program's sinks had buffered may be missing, since a cancelled task did not close: %s", why->text);
     weir_task_warn(&self->op.ctx->conn, WEIR_WARN_PROGRAM_NOT_CLOSED, NULL, text);
     weir_free(text);
 }

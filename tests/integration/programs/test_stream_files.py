@@ -84,9 +84,10 @@ class StreamOnS3(unittest.TestCase):
         self.upload(folder, {name: "\n".join(lines).encode() for name, lines in files.items()})
         return [line for lines in files.values() for line in lines]
 
-    def weir(self, command: str, program: str, runtime: str = "2.2", main_class: str = "Buckets", root: str = "") -> Run:
-        return run_weir(self.folder, *command.split(), "--flink", runtime, "-p", 2, *self.settings[:2], "-c", main_class, buckets_jar(runtime),
-                        "--", program, root or f"s3p://{self.root}", "weir", SECRET)
+    def weir(self, command: str, program: str, runtime: str = "2.2", main_class: str = "Buckets", root: str = "",
+             parallelism: int = 2) -> Run:
+        return run_weir(self.folder, *command.split(), "--flink", runtime, "-p", parallelism, *self.settings[:2], "-c", main_class,
+                        buckets_jar(runtime), "--", program, root or f"s3p://{self.root}", "weir", SECRET)
 
     def start(self, program: str) -> tuple[ProgramCluster, str]:
         cluster = self.enterContext(ProgramCluster(taskmanagers=1, slots=3, options=["heartbeat.timeout=30 s"]))
@@ -147,7 +148,8 @@ class StreamOnS3(unittest.TestCase):
     @soak_only
     def test_a_late_record_of_a_single_file_is_dropped(self) -> None:
         self.upload("", {"in": b"1\n1001\n2\n"})
-        self.weir("run --local", "count").assert_ran_on_weir()
+        # A second subtask would hold the watermark back until it has found that it has no file.
+        self.weir("run --local", "count", parallelism=1).assert_ran_on_weir()
         self.assertEqual(sorted(records_in(self.output).elements()), [("1999", "1"), ("999", "1")])
 
     @soak_only

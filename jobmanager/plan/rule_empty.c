@@ -117,6 +117,11 @@ const struct weir_rel *weir__rule_empty(struct weir_pass *pass, const struct wei
         weir_planner_may_correct(planner, rel->pos, "the grouping set () has no row for empty input")) {
         return add_empty_totals(planner, rel);
     }
+    if (rel->kind == WEIR_REL_AGG && rel->u.agg.empty_sets.count > 0 && planner->fills_view && !weir_planner_is_batch(planner) &&
+        planner->options.notices != NULL) {
+        weir_sql_problem(planner->options.notices, rel->pos,
+                         "the view has no grand total while its input is empty; for one, use UNION ALL with an aggregate without GROUP BY");
+    }
     if (rel->kind != WEIR_REL_AGG || rel->u.agg.keys.count > 0 || rel->u.agg.defaulted || !needs_row(planner, rel)) {
         return rel;
     }

@@ -17,8 +17,8 @@ struct weir_materialize_spec {
     /* The shortest TTL of the operators in front, or 0. These may forget a row without retracting it,
      * so a row that is older than this is dropped when its key changes. */
     int64_t input_ttl_ms;
-    /* With input_ttl_ms: a key has at most one true row. So when it changes, a row from before the
-     * last barrier is dropped, however young. */
+    /* A key has at most one true row. So with input_ttl_ms, a change drops a row from before the last
+     * barrier, however young. Without a TTL, only plans of WEIR_LEVEL_0_15 set this. */
     bool is_unique;
 };
 

@@ -2,6 +2,14 @@
 
 #include "common/expr/bind.h"
 #include "common/expr/expr_facts.h"
+#include "common/plan/table_facts.h"
+#include "common/plan/view_table.h"
+
+bool weir__join_sink_expires(const struct weir_rel *rel)
+{
+    const struct weir_table_spec *table = rel->kind == WEIR_REL_SINK ? rel->u.sink.table : NULL;
+    return table != NULL && (weir_table_facts(table).expiry_ms != 0 || weir_table_option(table, WEIR_VIEW_RETENTION) != NULL);
+}
 
 uint32_t weir__join_side_of(const struct weir_rel *join, const struct weir_expr *expr)
 {

@@ -30,6 +30,9 @@ uint32_t weir__join_side_of(const struct weir_rel *join, const struct weir_expr 
 /* Adds the column whose value this key determines, if there is one. */
 void weir__join_add_key_column(struct weir_column_set *columns, const struct weir_expr *key);
 
+/* Whether this is a sink that forgets rows unless they are written again. A join must then pass on every update. */
+bool weir__join_sink_expires(const struct weir_rel *rel);
+
 /* The number that a side's first column has in the condition. */
 static inline uint32_t weir__join_first_column(const struct weir_rel *join, uint32_t side)
 {

@@ -1,8 +1,6 @@
 #include "jobmanager/plan/join_ranges.h"
 
 #include "common/expr/expr_facts.h"
-#include "common/plan/table_facts.h"
-#include "common/plan/view_table.h"
 
 static bool is_exact(enum weir_type_id id)
 {
@@ -78,9 +76,7 @@ static bool has_ttl(const struct weir_physical *physical)
     bool has = physical->planner->options.state_ttl_ms > 0;
     for (uint32_t i = 0; !has && i < physical->rels.count; i++) {
         const struct weir_rel *rel = physical->rels.items[i];
-        const struct weir_table_spec *table = rel->kind == WEIR_REL_SINK ? rel->u.sink.table : NULL;
-        has = rel->ttl[0].ms > 0 || rel->ttl[1].ms > 0 ||
-              (table != NULL && (weir_table_facts(table).expiry_ms != 0 || weir_table_option(table, WEIR_VIEW_RETENTION) != NULL));
+        has = rel->ttl[0].ms > 0 || rel->ttl[1].ms > 0 || weir__join_sink_expires(rel);
     }
     return has;
 }

@@ -128,7 +128,7 @@ static struct weir_node *materialize(struct weir_physical *physical, struct weir
     struct weir_materialize_spec *spec = weir_arena_zalloc(physical->planner->arena, sizeof(*spec));
     spec->retracts = retracts;
     spec->input_ttl_ms = weir_planner_has_level(physical->planner, WEIR_LEVEL_0_6) ? shortest_ttl_ms(physical, input) : 0;
-    spec->is_unique = spec->input_ttl_ms > 0 &&
+    spec->is_unique = (spec->input_ttl_ms > 0 || physical->planner->options.settings.plan_version >= WEIR_LEVEL_0_15) &&
                       weir__rows_are_unique(physical->planner, rel->inputs.items[0], weir_column_set_of(primary_key_of(rel)));
     const char *uid = weir__physical_uid(physical, "materialize", weir__meaning_of_keys(rel, primary_key_of(rel)));
     struct weir_node *node = weir__node_add_keyed(physical, WEIR_OP_MATERIALIZE, uid, input, primary_key_of(rel), &spec->keys);

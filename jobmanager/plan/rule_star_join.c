@@ -22,8 +22,9 @@ enum { JOINS_MAX = WEIR_ASSEMBLE_ARMS_MAX, STAR_COLUMNS_MAX = WEIR_COLUMNS_MAX /
 struct chain {
     bool has_ttl;    /* here or upstream */
     bool feeds_sink; /* only through filters and projections */
-    bool is_inside;  /* a longer chain has replaced it */
-    bool has_key;    /* it is a base table, or has all key columns of one */
+    bool sink_has_key, sink_expires;
+    bool is_inside; /* a longer chain has replaced it */
+    bool has_key;   /* it is a base table, or has all key columns of one */
     bool has_hint;
     struct weir_column_set key;
     struct weir_column_set sink_key; /* the columns that become the primary key of such a sink */
@@ -327,7 +328,7 @@ static bool has_assemble(const struct weir_jobgraph *graph)
 }
 
 /* ASSEMBLE stores the result, which pays off for a sink but hardly for an aggregate. It also combines
- * the updates of a row that waits for its arms. None of these reasons may cost a job its state. */
+ * the updates of a row that waits for its arms. Neither reason may cost a job its state. */
 static bool is_wanted(struct weir_planner *planner, const struct weir_rel *top, const struct chain *chain)
 {
     if (top->kind != WEIR_REL_JOIN || chain->is_inside || chain->njoins == 0) {
@@ -337,8 +338,12 @@ static bool is_wanted(struct weir_planner *planner, const struct weir_rel *top, 
     if (chain->njoins == 1 && looks_up(planner, top, 1 - chain->side)) {
         return false;
     }
-    bool replaces_materialize =
-        planner->options.materialize == WEIR_MATERIALIZE_AUTO && weir_column_set_within(chain->key, chain->sink_key);
+    /* ASSEMBLE drops unchanged rows. They would renew a sink's row, or become the newest of its primary key. */
+    bool keys_sink = weir_column_set_within(chain->key, chain->sink_key);
+    if (chain->sink_expires || (chain->sink_has_key && !keys_sink)) {
+        return false;
+    }
+    bool replaces_materialize = planner->options.materialize == WEIR_MATERIALIZE_AUTO && keys_sink;
     bool pays_off = chain->feeds_sink && (chain->njoins > 1 || replaces_materialize) && !chain->has_hint &&
                     !planner->options.settings.emits_every_update;
     if (!pays_off) {
@@ -361,6 +366,8 @@ static void note_sink(const struct weir_rel *rel, const struct chain *chain, str
         }
     }
     input->feeds_sink = true;
+    input->sink_has_key |= chain->sink_has_key || (rel->kind == WEIR_REL_SINK && rel->u.sink.table->nprimary_key > 0);
+    input->sink_expires |= chain->sink_expires || weir__join_sink_expires(rel);
     input->sink_key = weir_column_set_union(input->sink_key, key);
 }
 

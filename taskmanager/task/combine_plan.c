@@ -41,6 +41,7 @@ enum trait {
     HAS_FALSE_OLD_ROWS = 8,  /* a retraction may have other volatile values than its row had */
     HAS_SOURCE_CHANGES = 16, /* a source's own changes, with which it may repair its copy (CDC-15, VERIFY-4) */
     HAS_REPAIR = 32,
+    HAS_NORMALIZED_CHANGES = 64, /* a source's changes after NORMALIZE */
 };
 
 struct upstream {
@@ -194,7 +195,7 @@ static struct downstream needs_of_sink(const struct weir_job_settings *settings,
     needs |= may_replay && weir_connector_overwrites(table) ? NEEDS_REPLAY | NEEDS_SAME_REPLAY : 0;
     bool writes_changelog = weir_changelog_in_format(table) || facts.function != NULL;
     needs |= may_replay && writes_changelog && !weir_connector_sink_drains(table) ? NEEDS_SAME_REPLAY : 0;
-    needs |= omits_materialize(settings) ? NEEDS_ORDER : 0;
+    needs |= omits_materialize(settings) ? NEEDS_ORDER | NEEDS_UNCHANGED : 0;
     return add_needs((struct downstream){0}, needs, facts.expiry_ms);
 }
 
@@ -204,6 +205,7 @@ static unsigned needs_of_aggregate(const struct weir_opspec *op)
     for (uint32_t i = 0; i < op->u.agg.ncalls; i++) {
         const struct weir_expr *call = op->u.agg.calls[i].expr;
         needs |= call->user != NULL || weir_agg_choose(call, op->u.agg.retracts)->is_ordered ? NEEDS_ORDER | NEEDS_UNCHANGED : 0;
+        needs |= strcmp(call->name, "SINGLE_VALUE") == 0 ? NEEDS_ORDER : 0;
     }
     return needs;
 }
@@ -211,6 +213,7 @@ static unsigned needs_of_aggregate(const struct weir_opspec *op)
 static unsigned needs_of(const struct weir_opspec *op)
 {
     const struct weir_join_spec *join = op->u.own;
+    const struct weir_materialize_spec *materialize = op->u.own;
     switch ((int)op->tag) {
     case WEIR_OP_CALC:
         return (computes(op, reads_watermark) ? NEEDS_ALL : 0) | (computes(op, weir_expr_node_is_volatile) ? NEEDS_UNCHANGED : 0);
@@ -221,7 +224,7 @@ static unsigned needs_of(const struct weir_opspec *op)
     case WEIR_OP_RANK:
         return makes_updates(op) ? 0 : NEEDS_ALL;
     case WEIR_OP_MATERIALIZE:
-        return ((const struct weir_materialize_spec *)op->u.own)->at_end ? NEEDS_ALL : 0;
+        return (materialize->at_end ? NEEDS_ALL : 0) | (materialize->is_unique ? 0 : NEEDS_UNCHANGED);
     case WEIR_OP_NORMALIZE:
         return is_view(op) ? 0 : NEEDS_UNCHANGED; /* it may not know the key yet */
     case WEIR_OP_LOOKUP:
@@ -272,7 +275,9 @@ static bool retracts_matches(const struct weir_opspec *op)
 static struct upstream after_op(const struct weir_opspec *op, struct upstream up)
 {
     if (!forwards(op) && op->tag != WEIR_OP_MATERIALIZE) {
-        up.traits &= ~(unsigned)HAS_SOURCE_CHANGES;
+        bool normalizes_source = op->tag == WEIR_OP_NORMALIZE && (up.traits & (HAS_SOURCE_CHANGES | HAS_NORMALIZED_CHANGES)) != 0;
+        up.traits &= ~(unsigned)(HAS_SOURCE_CHANGES | HAS_NORMALIZED_CHANGES);
+        up.traits |= normalizes_source ? HAS_NORMALIZED_CHANGES : 0;
     }
     if (makes_updates(op)) {
         up.traits = (up.traits | HAS_UPDATES) & ~(unsigned)HAS_UNBUFFERED;
@@ -437,6 +442,12 @@ static struct weir_combine_spec plan_buffer(const struct place *place, struct we
     spec.netting.keeps_unchanged = keeps_unchanged(place);
     spec.netting.keeps_deletes =
         needs(place, NEEDS_REPLAY) || has(place, HAS_FALSE_INSERTS | HAS_SOURCE_CHANGES) || (!follows_updater && needs(place, NEEDS_ORDER));
+    if (has(place, HAS_NORMALIZED_CHANGES) && needs(place, NEEDS_COPY)) {
+        spec.netting.keeps_unchanged = spec.netting.keeps_deletes = true; /* COMBINEPLAN-7 */
+    }
+    if (follows_updater && needs(place, NEEDS_ORDER) && spec.netting.form != WEIR_NET_UPSERTS) {
+        return spec; /* COMBINEPLAN-6 */
+    }
     bool alters_replay = follows_updater && !combines_batches(place->from) && spec.netting.form != WEIR_NET_UPSERTS;
     if ((spec.netting.form == WEIR_NET_COUNTS && spec.netting.keeps_unchanged) || (alters_replay && needs(place, NEEDS_SAME_REPLAY))) {
         return spec;

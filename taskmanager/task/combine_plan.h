@@ -8,11 +8,15 @@
  * [COMBINEPLAN-2] A buffer follows each operator that turns its input into updates of a known key. An
  *     upsert sink gets another one if its changes do not come straight from such a buffer.
  * [COMBINEPLAN-3] An update that changes nothing is kept if it renews a TTL, refreshes a lookup or a
- *     volatile value, or repairs a table.
+ *     volatile value, repairs a table, or makes its row the newest of several with one primary key.
  * [COMBINEPLAN-4] A delay lets downstream state expire early. So before a TTL, changes do not wait for
  *     a barrier, and mini-batch waits for at most half of the TTL.
  * [COMBINEPLAN-5] A source's changes stay as they are if they reach an at-least-once sink that has no
  *     REPAIR. The replay must repeat them, or it might never retract a row that a lost attempt wrote.
+ * [COMBINEPLAN-6] A buffer can move a retraction after another key's insert. So there is none if that
+ *     order matters: before a scalar subquery, an ordered aggregate or a sink without its MATERIALIZE.
+ * [COMBINEPLAN-7] A copy of a changelog writes the last change of each key, even if the net effect is
+ *     nothing. It may be replaying into a table that holds an intermediate row.
  */
 #ifndef WEIR_TASKMANAGER_TASK_COMBINE_PLAN_H
 #define WEIR_TASKMANAGER_TASK_COMBINE_PLAN_H

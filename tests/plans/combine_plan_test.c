@@ -12,11 +12,12 @@
 #define TTL "SET 'table.exec.state.ttl' = '4 s';"
 #define BUFFERED(interval) "INSERT INTO topic /*+ OPTIONS('sink.buffer-flush.interval' = '" interval "') */ "
 #define SUMS "SELECT k, SUM(n) FROM t GROUP BY k"
-#define JOINED "SELECT t.k, latest.n FROM t JOIN latest ON t.n = latest.k"
+#define JOINED "SELECT t.k, latest.n FROM earliest t JOIN latest ON t.n = latest.k"
 
 static const char tables[] =
     "CREATE TABLE t (k INT NOT NULL, n INT, ts TIMESTAMP(3), WATERMARK FOR ts AS ts) WITH ('connector' = 'datagen');"
     "CREATE VIEW latest AS SELECT * FROM t QUALIFY ROW_NUMBER() OVER (PARTITION BY k ORDER BY ts DESC) = 1;"
+    "CREATE VIEW earliest AS SELECT * FROM t QUALIFY ROW_NUMBER() OVER (PARTITION BY k ORDER BY PROCTIME()) = 1;"
     "CREATE TABLE p (k INT, n INT) WITH ('connector' = 'print');"
     "CREATE TABLE topic" KEYED "'upsert-kafka', 'topic' = 't', 'properties.bootstrap.servers' = 'localhost:9092', 'key.format' = 'json',"
     " 'value.format' = 'json');"
@@ -36,7 +37,7 @@ static const struct {
     {ENABLED "INSERT INTO p " JOINED, "behind ", true, 0},
     {ENABLED "SET 'table.exec.mini-batch.allow-latency' = 'soon'; INSERT INTO p " JOINED, "behind ", true, 0},
     {MINI_BATCH "INSERT INTO topic " JOINED, "mini5000 mini5000 ", true, 0},
-    {MINI_BATCH "INSERT INTO topic " JOINED, "behind ", true, WEIR_LEVEL_0_14},
+    {MINI_BATCH "INSERT INTO topic " JOINED, "behind= ", false, WEIR_LEVEL_0_14},
     {MINI_BATCH TTL "INSERT INTO topic " JOINED, "mini2000=- mini5000- ", false, 0},
     {MINI_BATCH "INSERT INTO expiring " SUMS, "mini1000= ", false, 0},
     {MINI_BATCH "SET 'table.exec.sink.repair' = 'false'; INSERT INTO topic " SUMS, "mini5000=- ", false, 0},
@@ -48,9 +49,14 @@ static const struct {
     {BUFFERED("3 s") "SELECT k, n FROM t", "interval3000=- ", false, 0},
     {BUFFERED("3 s") "SELECT k, n FROM t", "", false, WEIR_LEVEL_0_14},
     {BUFFERED("soon") "SELECT k, n FROM t", "", false, 0},
-    {MINI_BATCH "INSERT INTO p SELECT * FROM topic /*+ OPTIONS('sink.buffer-flush.interval' = '1 s') */ WHERE n > 0", "mini5000 ", true, 0},
+    {MINI_BATCH "INSERT INTO p SELECT * FROM topic /*+ OPTIONS('sink.buffer-flush.interval' = '1 s') */ WHERE n > 0", "mini5000=- ", true,
+     0},
     {MINI_BATCH "INSERT INTO changes SELECT * FROM topic WHERE n > 0", "", true, 0},
     {MINI_BATCH "INSERT INTO p SELECT k, n FROM t LIMIT 3", "", false, 0},
+    {MINI_BATCH "INSERT INTO topic SELECT n, k FROM latest", "mini5000= mini5000 ", false, 0},
+    {MINI_BATCH "SET 'table.exec.sink.upsert-materialize' = 'none'; INSERT INTO topic SELECT n, k FROM latest", "", false, 0},
+    {MINI_BATCH "INSERT INTO p SELECT k, (SELECT k FROM latest WHERE n = 1) FROM t", "mini5000 ", true, 0},
+    {"INSERT INTO lake SELECT * FROM changes /*+ OPTIONS('properties.group.id' = 'g') */", "barrier=- ", false, 0},
     {BUFFERED("0") "SELECT k, n FROM t", "", false, 0},
 };
 

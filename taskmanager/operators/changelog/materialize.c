@@ -132,7 +132,7 @@ static void note_time(struct materialize *materialize)
     const struct weir_op_ctx *ctx = materialize->keyed.op.ctx;
     const struct weir_materialize_spec *spec = materialize->spec;
     int64_t now = ctx->now_ms > 0 && ctx->now_ms < INT64_MAX >> (ARRIVAL_TIME_SHIFT + 1) ? ctx->now_ms : 0;
-    if (spec->is_unique && (!materialize->has_begun || ctx->barriers != materialize->barriers_seen)) {
+    if (spec->is_unique && spec->input_ttl_ms > 0 && (!materialize->has_begun || ctx->barriers != materialize->barriers_seen)) {
         materialize->stale_up_to = materialize->arrivals;
     }
     if (spec->input_ttl_ms > 0 && now > spec->input_ttl_ms) {

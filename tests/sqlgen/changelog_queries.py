@@ -16,6 +16,12 @@ MODEL = ("file /namer.json\n" + "".join(f'{{"x": "{x}", "y": "{x}"}}\n' for x in
 PREDICTION = ("CREATE VIEW asked AS {};\n", "SELECT i, j, k, n, IF(s IN ('a', 'b', 'c'), y, s) FROM ML_PREDICT(TABLE asked, MODEL namer, DESCRIPTOR(s))")
 
 
+def is_buffered_copy(script: str) -> bool:
+    """Such a job also deletes a key whose insert it left out, since the table may have it from an earlier run (COMBINEPLAN-7)."""
+    is_buffered = "'iceberg'" in script or ("'blackhole'" in script and "mini-batch" in script)
+    return is_buffered and not any(word in script for word in ("JOIN", "GROUP BY", "OVER", "DISTINCT", "ML_PREDICT"))
+
+
 def random_case(rng: random.Random, judge: Judge) -> str:
     """Returns the text of an .slt file."""
     while True:
@@ -34,4 +40,5 @@ def random_case(rng: random.Random, judge: Judge) -> str:
         if sink := rng.choice(SINKS):
             before += f"CREATE TABLE sink ({COLUMNS}, PRIMARY KEY ({life.key}) NOT ENFORCED) WITH ({sink});\nINSERT INTO sink\n"
         tables = "".join(table.records() for table in life.inputs_read())
-        return f"{tables}{MODEL}query no-batch{' strict' * is_strict(before)}\n{before}{select}\n----\n{rows}"
+        strict = is_strict(before) and not is_buffered_copy(before + select)
+        return f"{tables}{MODEL}query no-batch{' strict' * strict}\n{before}{select}\n----\n{rows}"

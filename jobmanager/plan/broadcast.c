@@ -5,6 +5,7 @@
 #include "common/plan/spec_bucket.h"
 #include "jobmanager/plan/estimates.h"
 #include "jobmanager/plan/join_parts.h"
+#include "jobmanager/plan/plan_version.h"
 
 static const double SMALL_ROWS_MAX = 100000;
 static const double BUILD_COST = 4; /* of indexing a row, relative to shuffling one */
@@ -12,16 +13,8 @@ static const double BUILD_COST = 4; /* of indexing a row, relative to shuffling 
 /* Restored state determines the number. */
 static uint32_t count_buckets(const struct weir_planner *planner)
 {
-    const struct weir_jobgraph *earlier = planner->options.earlier;
-    for (uint32_t v = 0; earlier != NULL && v < earlier->nvertices; v++) {
-        for (uint32_t i = 0; i < earlier->vertices[v].nops; i++) {
-            const struct weir_opspec *op = earlier->vertices[v].ops[i];
-            if (op->tag == WEIR_OP_BUCKET) {
-                return ((const struct weir_bucket_spec *)op->u.own)->count;
-            }
-        }
-    }
-    return planner->options.settings.parallelism;
+    uint32_t inherited = planner->options.buckets;
+    return weir_plan_buckets(planner->options.earlier, inherited != 0 ? inherited : planner->options.settings.parallelism);
 }
 
 /* Whether the rel's column is a copy of a stable column of its input. `stable` is indexed by rel id. */
@@ -104,13 +97,19 @@ static uint32_t choose_by_size(struct weir_physical *physical, struct weir_node 
 uint32_t weir__broadcast_side(struct weir_physical *physical, struct weir_node *const *inputs, const struct weir_join_spec *spec)
 {
     struct weir_planner *planner = physical->planner;
+    const bool *has_hint = physical->rel->u.join.broadcasts;
+    if (planner->options.buckets == 1 && (has_hint[0] || has_hint[1]) && planner->options.notices != NULL) {
+        weir_sql_problem(planner->options.notices, physical->rel->pos,
+                         "the BROADCAST hint is not applied, since the view's state was built without it; "
+                         "`weir release --scratch` applies it, and loses that state");
+    }
     if (!weir_planner_uses(planner, WEIR_RULE_OF_BROADCAST) || count_buckets(planner) == 1 ||
         (spec->is_batch && !weir_planner_has_level(planner, WEIR_LEVEL_0_10))) {
         return WEIR_NOWHERE;
     }
     const char *obstacle = NULL;
     for (uint32_t side = 2; side-- > 0;) {
-        if (physical->rel->u.join.broadcasts[side]) {
+        if (has_hint[side]) {
             obstacle = find_obstacle(physical, inputs, spec, side);
             if (obstacle == NULL) {
                 return spec->is_batch || weir_planner_may_reshape(planner, WEIR_RULE_OF_BROADCAST, physical->rel->pos) ? side

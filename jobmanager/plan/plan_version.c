@@ -2,18 +2,19 @@
 
 #include "common/base/mem.h"
 #include "common/base/vec.h"
+#include "common/plan/spec_bucket.h"
 
 void weir_predecessors_add(struct weir_predecessors *list, const char *savepoint_dir, uint64_t view_id, uint32_t plan_version)
 {
     list->items = weir_vec_grow(list->items, &list->cap, sizeof(*list->items), list->count + 1);
     list->items[list->count++] =
-        (struct weir_predecessor){savepoint_dir != NULL ? weir_strdup(savepoint_dir) : NULL, view_id, plan_version};
+        (struct weir_predecessor){savepoint_dir != NULL ? weir_strdup(savepoint_dir) : NULL, view_id, plan_version, 0};
 }
 
-const struct weir_predecessor *weir_predecessors_find(const struct weir_predecessors *list, const char *savepoint_dir, uint64_t view_id)
+struct weir_predecessor *weir_predecessors_find(const struct weir_predecessors *list, const char *savepoint_dir, uint64_t view_id)
 {
     for (size_t i = 0; list != NULL && i < list->count; i++) {
-        const struct weir_predecessor *item = &list->items[i];
+        struct weir_predecessor *item = &list->items[i];
         if (item->savepoint_dir == NULL ? savepoint_dir == NULL && item->view_id == view_id
                                         : savepoint_dir != NULL && strcmp(item->savepoint_dir, savepoint_dir) == 0) {
             return item;
@@ -42,4 +43,17 @@ uint32_t weir_plan_version_choose(const struct weir_job_settings *settings, uint
     }
     const struct weir_predecessor *predecessor = weir_predecessors_find(others, settings->start.dir, view_id);
     return predecessor != NULL ? predecessor->plan_version : level;
+}
+
+uint32_t weir_plan_buckets(const struct weir_jobgraph *graph, uint32_t otherwise)
+{
+    for (uint32_t v = 0; graph != NULL && v < graph->nvertices; v++) {
+        for (uint32_t i = 0; i < graph->vertices[v].nops; i++) {
+            const struct weir_opspec *op = graph->vertices[v].ops[i];
+            if (op->tag == WEIR_OP_BUCKET) {
+                return ((const struct weir_bucket_spec *)op->u.own)->count;
+            }
+        }
+    }
+    return otherwise;
 }

@@ -6,6 +6,8 @@
  *     WEIR_LEVEL_0_15 the version is 0, as it is in the graphs of older releases and of job files.
  * [PLANVERSION-2] A job that takes over state inherits the version, however its script was edited.
  *     An edit therefore keeps the state that it would have kept before the upgrade.
+ *
+ * A view with an unchanged query also inherits the buckets of its broadcast joins, which otherwise follow the parallelism.
  */
 #ifndef WEIR_JOBMANAGER_PLAN_PLAN_VERSION_H
 #define WEIR_JOBMANAGER_PLAN_PLAN_VERSION_H
@@ -17,6 +19,7 @@ struct weir_predecessor {
     char *savepoint_dir; /* NULL for a view */
     uint64_t view_id;
     uint32_t plan_version;
+    uint32_t buckets; /* 0 unless a view inherits them */
 };
 
 /* Zeros are the empty list. */
@@ -27,11 +30,14 @@ struct weir_predecessors {
 
 /* In these two, view_id counts only if savepoint_dir is NULL. `add` copies the path. `find` accepts a NULL list. */
 void weir_predecessors_add(struct weir_predecessors *list, const char *savepoint_dir, uint64_t view_id, uint32_t plan_version);
-const struct weir_predecessor *weir_predecessors_find(const struct weir_predecessors *list, const char *savepoint_dir, uint64_t view_id);
+struct weir_predecessor *weir_predecessors_find(const struct weir_predecessors *list, const char *savepoint_dir, uint64_t view_id);
 void weir_predecessors_fini(struct weir_predecessors *list);
 
 /* The version of a job with these settings. `earlier` and `others` may be NULL, and view_id may be 0. */
 uint32_t weir_plan_version_choose(const struct weir_job_settings *settings, uint64_t view_id, const struct weir_jobgraph *earlier,
                                   const struct weir_predecessors *others);
+
+/* The number of buckets of the graph's broadcast joins, or `otherwise` if it has none or is NULL. */
+uint32_t weir_plan_buckets(const struct weir_jobgraph *graph, uint32_t otherwise);
 
 #endif

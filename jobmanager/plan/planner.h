@@ -61,6 +61,7 @@ struct weir_plan_options {
     struct weir_size_oracle sizes;     /* set by a SQL session */
     bool gets_state;                   /* set by a SQL session: the job may be given a savepoint after planning */
     const struct weir_jobgraph *earlier; /* set by a SQL session: the job whose state is restored, or NULL */
+    uint32_t buckets;                  /* set by a SQL session: those of an unchanged view's broadcast joins, or 0 */
     struct weir_sql_problems *notices; /* set by a SQL session; may be NULL */
     struct weir_corrections *corrections; /* set by a SQL session; NULL: all apply */
     uint32_t distinct_buckets;         /* set by a SQL session: table.optimizer.distinct-agg.split.*; 0: no split */

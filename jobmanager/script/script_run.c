@@ -18,6 +18,7 @@
 #include "jobmanager/script/script_release.h"
 #include "jobmanager/script/script_views.h"
 #include "jobmanager/script/successor.h"
+#include "jobmanager/view/rebuild.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -39,7 +40,7 @@ struct execution {
     char *savepoint_dir;                   /* that the script's job starts from, once that is known */
     struct weir_savepoint *savepoint;      /* NULL until it is open, and if it cannot be opened */
     struct weir_predecessors predecessors; /* of views, and of the jobs of a script that has several */
-    bool has_older_predecessor;            /* so the script must be planned again */
+    bool needs_replan;                     /* a predecessor changes the plan */
     struct weir_script script;
     uint32_t at;                                 /* the statement that is checked or run next */
     uint32_t turn_statements;                    /* since it last gave way */
@@ -465,7 +466,7 @@ static void savepoint_on_opened(void *ctx, struct weir_savepoint *savepoint_take
 static void inherit_plan_version(struct execution *execution, const struct weir_jobgraph *earlier)
 {
     struct weir_predecessor *predecessor = &execution->predecessors.items[execution->predecessors.count - 1];
-    execution->has_older_predecessor |= earlier->settings.plan_version < predecessor->plan_version;
+    execution->needs_replan |= earlier->settings.plan_version < predecessor->plan_version;
     predecessor->plan_version = earlier->settings.plan_version;
 }
 
@@ -483,6 +484,37 @@ static void predecessor_on_opened(void *ctx, struct weir_savepoint *savepoint_ta
     }
 }
 
+static const struct weir_jobgraph *serving_graph(struct weir_jm *jm, uint64_t view_id)
+{
+    const struct weir_meta_job *serving = weir_jm_view_jobs(jm, view_id).serving;
+    struct weir_job_view job;
+    return serving != NULL && weir_jm_job_find(jm, weir_slice_str(serving->id), &job) ? job.graph : NULL;
+}
+
+/* Only a plan with the serving job's buckets shows whether the query has changed. */
+static void inherit_from_view(struct execution *execution, const struct weir_jobgraph *graph)
+{
+    struct weir_predecessor *view = &execution->predecessors.items[execution->predecessors.count - 1];
+    const struct weir_jobgraph *serving = serving_graph(execution->jm, view->view_id);
+    if (serving == NULL) {
+        return;
+    }
+    inherit_plan_version(execution, serving);
+    if (weir_plan_buckets(serving, 1) != weir_plan_buckets(graph, 1)) {
+        view->buckets = weir_plan_buckets(serving, 1);
+        execution->needs_replan = true;
+    }
+}
+
+static void reset_buckets_if_rebuilt(struct execution *execution, struct weir_predecessor *view, const struct weir_jobgraph *graph)
+{
+    const struct weir_jobgraph *serving = serving_graph(execution->jm, view->view_id);
+    if (serving == NULL || !weir_rebuild_is_needless(serving, graph)) {
+        view->buckets = 0;
+        execution->needs_replan = true;
+    }
+}
+
 /* (PLANVERSION-2) Only the plan shows which views and savepoints the script's jobs continue. Returns a
  * savepoint that must be opened to learn its version, or NULL. */
 static const char *find_predecessors(struct execution *execution)
@@ -493,18 +525,18 @@ static const char *find_predecessors(struct execution *execution)
         const struct weir_table_spec *view = graph != NULL ? weir_view_of_job(graph, NULL) : NULL;
         const char *dir = graph != NULL ? graph->settings.start.dir : NULL;
         uint64_t view_id = view != NULL ? weir_view_id(view) : 0;
-        if ((dir == NULL && view_id == 0) || weir_predecessors_find(&execution->predecessors, dir, view_id) != NULL) {
+        struct weir_predecessor *known = weir_predecessors_find(&execution->predecessors, dir, view_id);
+        if (known != NULL && known->buckets != 0 && !execution->needs_replan) {
+            reset_buckets_if_rebuilt(execution, known, graph);
+        }
+        if ((dir == NULL && view_id == 0) || known != NULL) {
             continue;
         }
         weir_predecessors_add(&execution->predecessors, dir, view_id, graph->settings.plan_version);
         if (dir != NULL) {
             return dir;
         }
-        const struct weir_meta_job *serving = weir_jm_view_jobs(execution->jm, view_id).serving;
-        struct weir_job_view job;
-        if (serving != NULL && weir_jm_job_find(execution->jm, weir_slice_str(serving->id), &job) && job.graph != NULL) {
-            inherit_plan_version(execution, job.graph);
-        }
+        inherit_from_view(execution, graph);
     }
     return NULL;
 }
@@ -523,8 +555,8 @@ static void plan_script_on_done(void *ctx)
     const char *dir = weir_jm_leads(execution->jm) ? find_predecessors(execution) : NULL;
     if (dir != NULL) {
         weir_jm_savepoint_open(execution->jm, dir, predecessor_on_opened, execution);
-    } else if (execution->has_older_predecessor) {
-        execution->has_older_predecessor = false;
+    } else if (execution->needs_replan) {
+        execution->needs_replan = false;
         if (!weir_inquiry_plan(&execution->inquiry, execution->jm, plan_script, plan_script_on_done, execution_destroy, execution)) {
             execution_destroy(execution);
         }

@@ -251,6 +251,8 @@ static const struct weir_plan *make_plan(struct weir_sql_session *session, const
     const struct weir_rel *sink = sinks.items[0];
     uint64_t view_id = sink != NULL && sink->kind == WEIR_REL_SINK ? weir_view_id(sink->u.sink.table) : 0;
     settings->plan_version = weir_plan_version_choose(settings, view_id, session->earlier, session->predecessors);
+    const struct weir_predecessor *view = weir_predecessors_find(session->predecessors, NULL, view_id);
+    planner->options.buckets = view != NULL ? view->buckets : 0;
     planner->options.notices = session->context.notices;
     return weir_plan_make(planner, name_job(session, statement->inserts), sinks);
 }

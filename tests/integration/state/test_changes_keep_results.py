@@ -107,6 +107,26 @@ class OverAFile(Changing):
         self.await_rows((1, 1))
         self.assertEqual(self.cluster.get("/jobs/totals")["vertices"][-1]["parallelism"], 3)
 
+    def check_broadcast_view_is_kept(self, *parallelisms: int) -> None:
+        def replace(parallelism: int, total: str) -> str:
+            return self.weir("sql", "-e", f"""USE CATALOG cluster; SET 'parallelism.default' = '{parallelism}';
+                CREATE OR REPLACE MATERIALIZED VIEW totals AS SELECT /*+ BROADCAST(b) */ a.k, {total} AS total
+                FROM payments a JOIN payments b ON a.k = b.k GROUP BY a.k""")
+
+        for paid, parallelism in enumerate(parallelisms, 1):
+            self.assertNotIn("keeps its present query", replace(parallelism, "SUM(b.x)"))
+            self.pay((1, 1))
+            self.await_rows((1, paid * paid))
+        edited = replace(3, "SUM(b.x + 1)")
+        self.assertIn("keeps its present query", edited)
+        self.assertNotIn("not applied", edited)
+
+    def test_a_broadcast_view_is_not_rebuilt_for_another_parallelism(self) -> None:
+        self.check_broadcast_view_is_kept(2, 3, 1)
+
+    def test_a_broadcast_view_is_not_rebuilt_when_it_leaves_parallelism_1(self) -> None:
+        self.check_broadcast_view_is_kept(1, 2, 3)
+
     def check_swapped_values_rebuild(self, parameter: str) -> None:
         def replace(*keys: int) -> str:
             models = "".join(f"""CREATE TEMPORARY MODEL {name} INPUT (k INT) OUTPUT ({name} INT) WITH ('provider' = 'http',

@@ -60,15 +60,15 @@ class IntoClickHouse(Migrating, PostgresCopy, unittest.TestCase):
         self.assertEqual(self.there("SELECT id FROM ~_weir_old_orders FINAL ORDER BY id").split(), ["1", "2", "3", "4", "5"])
 
     def test_a_dropped_table_with_pending_rows_is_copied_again(self) -> None:
-        """The release for another table's migration finds rows that it cannot publish."""
+        """The release for another table's migration finds rows that it cannot publish. They fail the old job, whose successor drops them."""
         self.start_copy()
         self.there("DROP TABLE ~orders SYNC")
         self.sql("UPDATE orders SET code = 7")
         self.await_said("5 rows held")
         self.sql("ALTER TABLE other ADD more int DEFAULT 5; INSERT INTO other VALUES (1)")
+        self.until(lambda: "pending rows for this table were dropped" in str(self.cluster.get("/events")), "the successor drops the rows")
         self.until(lambda: self.table_status("other") and self.there("EXISTS ~orders").strip() == "1" and self.has_rows("orders"), "it is copied again")
         self.until(lambda: self.has_rows("other", "id, more"), "the other table continues")
-        self.assertIn("pending rows for this table were dropped", str(self.cluster.get("/events")))
         self.assertNotIn("pending-rows-dropped", str(self.cluster.get(f"/jobs/{self.job}")), "the new table has all rows")
 
     @soak_only

@@ -8,6 +8,7 @@
 #include "taskmanager/connectors/kafka/fetch_link.h"
 #include "taskmanager/connectors/kafka/fetch_plan.h"
 #include "taskmanager/io/client/client_adapter.h"
+#include "taskmanager/io/read_interval.h"
 
 enum {
     RESERVE_BYTES_MAX = 16 << 20,
@@ -638,6 +639,14 @@ static struct shared *create_shared(struct weir_client *client, struct weir_fetc
     return shared;
 }
 
+/* A table that sets how long a fetch waits has made its own choice between latency and cost. */
+static int64_t choose_interval_ms(const struct weir_conn_ctx *ctx)
+{
+    bool is_tuned = weir_table_option(ctx->table, "properties.fetch.min.bytes") != NULL ||
+                    weir_table_option(ctx->table, "properties.fetch.max.wait.ms") != NULL;
+    return is_tuned || ctx->graph == NULL ? 0 : weir_read_interval_ms(ctx->graph, ctx->vertex);
+}
+
 enum weir_rc weir__fetch_feed_create(const struct weir_conn_ctx *ctx, const rd_kafka_conf_t *conf, uint64_t prefetch_bytes,
                                      struct weir_kafka_feed **out_feed, struct weir_error *err)
 {
@@ -653,6 +662,7 @@ enum weir_rc weir__fetch_feed_create(const struct weir_conn_ctx *ctx, const rd_k
         weir__fetch_settings_destroy(settings);
         return err->rc;
     }
+    settings->interval_ms = choose_interval_ms(ctx);
     struct fetch_feed *feed = weir_malloc(sizeof(*feed));
     *feed = (struct fetch_feed){.base.vtable = &vtable, .client = client, .shared = create_shared(client, settings, prefetch_bytes),
                                 .batches = weir__fetch_batches_create(ctx->mem, settings->checks_crcs)};

@@ -667,6 +667,22 @@ static const struct weir_kafka_answer *find_answer(const struct weir_kafka_respo
     return NULL;
 }
 
+/* PLAN-10 */
+static int64_t rest_of_interval_ms(const struct weir_fetch_plan *plan, uint32_t peer)
+{
+    int64_t interval_ms = plan->settings->interval_ms;
+    if (interval_ms == 0) {
+        return 0;
+    }
+    for (const struct partition *partition = plan->partitions; partition != plan->partitions + plan->npartitions; partition++) {
+        if (partition->peer == peer && partition->need != NEEDS_NOTHING && (partition->end < 0 || partition->at.offset < partition->end)) {
+            return 0;
+        }
+    }
+    int64_t next_ms = (earlier(plan->brokers.peers[peer].asked_ms, plan->now_ms) / interval_ms + 1) * interval_ms;
+    return next_ms > plan->now_ms ? next_ms - plan->now_ms : 0;
+}
+
 static void take_response(struct weir_fetch_plan *plan, uint32_t peer, const struct weir_kafka_response *response,
                           struct weir_arena *arena)
 {
@@ -700,7 +716,7 @@ static void take_response(struct weir_fetch_plan *plan, uint32_t peer, const str
     }
     errand->ends_ms = plan->now_ms;
     bool is_stuck = harvest.is_hungry && !harvest.has_moved && plan->now_ms < plan->brokers.peers[peer].asked_ms + RETRY_MIN_MS;
-    pause_peer(plan, peer, harvest.is_throttled ? response->throttle_ms : is_stuck ? RETRY_MIN_MS : 0);
+    pause_peer(plan, peer, harvest.is_throttled ? response->throttle_ms : is_stuck ? RETRY_MIN_MS : rest_of_interval_ms(plan, peer));
 }
 
 enum weir_rc weir__fetch_plan_answer(struct weir_fetch_plan *plan, uint32_t peer, struct weir_slice body, struct weir_arena *arena,

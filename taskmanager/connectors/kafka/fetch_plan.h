@@ -19,6 +19,8 @@
  * [PLAN-8] The reader stays with the cluster that answered first. An address that has come to belong
  *     to another one counts as broken.
  * [PLAN-9] A paused partition is left out of fetches, unless only a fetch can show that its stall is over.
+ * [PLAN-10] A broker whose partitions are read to their ends is not asked again in the same interval
+ *     (io/read_interval.h). Intervals follow the clock, so a job's readers deliver their records together.
  */
 #ifndef WEIR_TASKMANAGER_CONNECTORS_KAFKA_FETCH_PLAN_H
 #define WEIR_TASKMANAGER_CONNECTORS_KAFKA_FETCH_PLAN_H

@@ -624,6 +624,25 @@ START_TEST(all_is_read_once_whatever_happens)
 }
 END_TEST
 
+START_TEST(only_a_reader_that_has_caught_up_keeps_its_interval) /* PLAN-10 */
+{
+    struct world world;
+    world_init(&world, 2, 100, 1 << 20);
+    world.settings.interval_ms = 100;
+    run_for(&world, 50);
+    ck_assert_int_eq(world.told[0].next, world.logs[0].end);
+    ck_assert_int_eq(world.told[1].next, world.logs[1].end);
+    world.calls[WEIR_KAFKA_FETCH] = 0;
+    for (int i = 0; i < 40; i++) {
+        append(&world.logs[0], 1);
+        run_for(&world, 25);
+        ck_assert_int_ge(world.told[0].next, world.logs[0].end - 4 * BATCH_RECORDS);
+    }
+    ck_assert_int_eq(world.calls[WEIR_KAFKA_FETCH], 10);
+    world_fini(&world);
+}
+END_TEST
+
 Suite *fetch_plan_suite(void);
 Suite *fetch_plan_suite(void)
 {
@@ -640,6 +659,7 @@ Suite *fetch_plan_suite(void)
     tcase_add_loop_test(tc, a_lasting_error_is_told_and_asked_about_slowly, 0, 2);
     tcase_add_test(tc, without_room_only_the_ends_are_asked_for);
     tcase_add_test(tc, a_paused_partition_is_not_fetched_and_is_no_stall);
+    tcase_add_test(tc, only_a_reader_that_has_caught_up_keeps_its_interval);
     tcase_add_loop_test(tc, all_is_read_once_whatever_happens, 0, 20);
     suite_add_tcase(suite, tc);
     return suite;

@@ -18,6 +18,7 @@ struct weir_fetch_settings {
     const char *client_id;
     bool read_committed, checks_crcs;
     int32_t wait_ms, min_bytes, max_bytes, partition_max_bytes;
+    int64_t interval_ms; /* PLAN-10; 0: none. The feed sets it */
     int64_t connect_timeout_ms, request_timeout_ms, idle_ms; /* idle_ms 0: no limit */
     int64_t metadata_age_ms, retry_backoff_ms, reconnect_backoff_ms, reconnect_backoff_max_ms;
     int32_t receive_buffer_bytes, send_buffer_bytes; /* 0: the system's */

@@ -89,7 +89,7 @@ void weir_free(void *memory)
 
 enum {
     ARENAS_PER_CORE = 8, /* glibc's own rule, which knows of no container's quota */
-    ARENA_SPARE_BYTES = 2 << 20,
+    ARENA_SPARE_BYTES = 5 << 20, /* librdkafka makes a zstd context of 4 MB for each batch */
     ARENA_PAD_BYTES = 128 << 10, /* glibc's default */
     MAPPED_BYTES_MIN = 32 << 20,
     TRIMMING_BLOCK_BYTES = 64 << 10, /* freeing a smaller block never shortens an arena */

@@ -8,6 +8,7 @@
 #include "taskmanager/connectors/kafka/kafka_age.h"
 #include "taskmanager/connectors/kafka/kafka_end.h"
 #include "taskmanager/connectors/kafka/kafka_record.h"
+#include "taskmanager/connectors/kafka/kafka_spin.h"
 #include "taskmanager/connectors/kafka/kafka_token.h"
 #include "taskmanager/connectors/kafka/table/kafka_props.h"
 #include "taskmanager/io/client/key_store.h"
@@ -429,6 +430,9 @@ enum weir_rc weir__kafka_client_create(const struct weir_log *log, const char *t
     rd_kafka_conf_set_opaque(conf_take, client);
     rd_kafka_conf_set_log_cb(conf_take, client_on_log);
     rd_kafka_conf_set_error_cb(conf_take, client_on_error);
+    if (role == WEIR_KAFKA_PRODUCER) {
+        weir__kafka_spin_prevent(conf_take);
+    }
     bool has_tokens = needs_tokens(conf_take);
     if (has_tokens) {
         rd_kafka_conf_set_oauthbearer_token_refresh_cb(conf_take, client_on_token);

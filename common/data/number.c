@@ -48,14 +48,11 @@ static char *put_digits_back(char *end, uint64_t value)
 
 uint32_t weir_i64_write(int64_t value, char out[WEIR_NUMBER_TEXT_MAX])
 {
-    char text[24];
-    char *end = text + sizeof(text);
-    char *begin = put_digits_back(end, value < 0 ? 0 - (uint64_t)value : (uint64_t)value);
-    if (value < 0) {
-        *--begin = '-';
-    }
-    uint32_t len = (uint32_t)(end - begin);
-    memcpy(out, begin, len);
+    uint64_t magnitude = value < 0 ? 0 - (uint64_t)value : (uint64_t)value;
+    uint32_t power = (uint32_t)(64 - __builtin_clzll(magnitude | 1)) * 1233 >> 12; /* 1233 / 2^12 is log10(2) */
+    uint32_t len = power + ((magnitude | 1) >= (uint64_t)pow10_exact[power]) + (value < 0);
+    out[0] = '-';
+    (void)put_digits_back(out + len, magnitude);
     return len;
 }
 

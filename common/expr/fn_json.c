@@ -9,6 +9,7 @@
 #include "common/expr/fn_row.h"
 #include "common/expr/json_index.h"
 #include "common/expr/scan.h"
+#include "common/json/json.h"
 
 #include <math.h>
 
@@ -155,12 +156,20 @@ static bool give_default(struct weir_fn_row *row, uint32_t choice)
     return !says(row, choice, "ERROR") && give_cast(row, value);
 }
 
-/* True if the value is a string without escapes that lies in the document itself. */
-static bool is_verbatim_string(const struct weir_fn_row *row, struct weir_slice value)
+/* True if the value's text lies in the document itself, as that of an integer or of a string without escapes. */
+static bool find_verbatim_text(const struct weir_fn_row *row, struct weir_slice value, struct weir_slice *out_text)
 {
     struct weir_slice document = weir__row_text(row, 0);
-    return value.len > 0 && value.data[0] == '"' && (uintptr_t)value.data - (uintptr_t)document.data < document.len &&
-           memchr(value.data, '\\', value.len) == NULL;
+    if (value.len == 0 || (uintptr_t)value.data - (uintptr_t)document.data >= document.len) {
+        return false;
+    }
+    if (value.data[0] == '"') {
+        *out_text = weir_slice(value.data + 1, value.len - 2);
+        return memchr(value.data, '\\', value.len) == NULL;
+    }
+    struct weir_json json = weir_json(value);
+    *out_text = value;
+    return weir_json_plain_integer(&json, &(int64_t){0});
 }
 
 WEIR_ROW_KERNEL(json_value, WEIR_NULL_IF_FIRST)
@@ -172,8 +181,9 @@ WEIR_ROW_KERNEL(json_value, WEIR_NULL_IF_FIRST)
         return rc;
     }
     struct weir_type type = row->call->out.type;
-    if (type.id == WEIR_TYPE_VARCHAR && type.length >= finding.value.len && is_verbatim_string(row, finding.value)) {
-        return weir__row_give_part(row, weir_slice(finding.value.data + 1, finding.value.len - 2));
+    struct weir_slice verbatim;
+    if (type.id == WEIR_TYPE_VARCHAR && type.length >= finding.value.len && find_verbatim_text(row, finding.value, &verbatim)) {
+        return weir__row_give_part(row, verbatim);
     }
     bool given = false;
     if (is_scalar(finding.value)) {

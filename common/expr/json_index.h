@@ -1,6 +1,6 @@
 /*
  * Lists the members of a document's objects, in the same pass that checks it. All paths into one
- * document share this index. Objects within arrays are not listed. Internal to common/expr.
+ * document share this index. Large arrays are not listed. Internal to common/expr.
  */
 #ifndef WEIR_COMMON_EXPR_JSON_INDEX_H
 #define WEIR_COMMON_EXPR_JSON_INDEX_H

@@ -28,8 +28,9 @@ static void put_value(struct weir_rand *rand, uint32_t depth, struct weir_buf *o
 
 static void expect_same_as_walk(struct weir_slice text, struct weir_arena *arena)
 {
-    static const char *const paths[] = {"$",        "$.a",     "$.ab.a",       "$.a.b.ab",     "$['']", "$.a[0].b",
-                                        "$.b.a[*]", "$.ab..a", "$.a.length()", "lax $.b.a[*]", "$[0].a"};
+    static const char *const paths[] = {"$",       "$.a",          "$.ab.a",       "$.a.b.ab", "$['']",  "$.a[0].b", "$.b.a[*]",
+                                        "$.ab..a", "$.a.length()", "lax $.b.a[*]", "$[0].a",   "$[1]",   "$[-1]",    "$[1][2]",
+                                        "$[0:1]",  "$[1].a[*]",    "$.a[2].ab",    "$.a['']",  "$.b[99]"};
     const struct weir_json_index *index = weir__json_index_make(text, arena);
     bool is_same = weir_slice_eq(index->document, weir__json_value(text));
     struct weir_json_walk walk = {.bytes_max = UINT64_MAX};
@@ -71,9 +72,15 @@ START_TEST(documents_at_the_limits_are_read_alike)
     }
     weir_buf_put_str(&wide, "}");
     expect_same_as_walk(weir_buf_slice(&wide), arena);
+    weir_buf_clear(&wide);
+    for (int i = 0; i < 100; i++) {
+        weir_buf_put_fmt(&wide, "%s[%d]", i == 0 ? "{\"b\":[" : ",", i);
+    }
+    weir_buf_put_str(&wide, "],\"a\":[{\"b\":1}]}");
+    expect_same_as_walk(weir_buf_slice(&wide), arena);
     const char *deep = "1";
     for (int i = 0; i < WEIR_JSON_DEPTH_MAX + _i; i++) {
-        deep = weir_arena_fmt(arena, "{\"a\":%s}", deep);
+        deep = weir_arena_fmt(arena, i % 3 == 1 ? "[%s]" : "{\"a\":%s}", deep);
     }
     expect_same_as_walk(weir_slice_str(deep), arena);
     weir_buf_fini(&wide);

@@ -190,17 +190,36 @@ static uint8_t *utf8_put(uint8_t *to, int32_t code)
 /* What a one-letter escape stands for, 0 when it is none. */
 static uint8_t short_escape(uint8_t letter)
 {
-    switch (letter) {
-    case '"':
-    case '\\':
-    case '/': return letter;
-    case 'b': return '\b';
-    case 'f': return '\f';
-    case 'n': return '\n';
-    case 'r': return '\r';
-    case 't': return '\t';
-    default: return 0;
+    static const uint8_t bytes[256] = {['"'] = '"', ['\\'] = '\\', ['/'] = '/', ['b'] = '\b', ['f'] = '\f', ['n'] = '\n', ['r'] = '\r', ['t'] = '\t'};
+    return bytes[letter];
+}
+
+/* A document within a string has an escape every few bytes, so escapes are found a block at a time. */
+enum { BLOCK_BYTES = 64 };
+
+static inline uint64_t block_stops(const uint8_t *at)
+{
+    return weir_json_bytes_stops(at) | (uint64_t)weir_json_bytes_stops(at + 16) << 16 | (uint64_t)weir_json_bytes_stops(at + 32) << 32 |
+           (uint64_t)weir_json_bytes_stops(at + 48) << 48;
+}
+
+/* Like scan_plain, but it also passes and counts one-letter escapes. It may stop early, and set *high needlessly. */
+static const uint8_t *scan_blocks(const uint8_t *at, const uint8_t *end, bool *high, size_t *escapes)
+{
+    while (end - at > BLOCK_BYTES) {
+        const uint8_t *block = at;
+        *high |= (weir_json_bytes_high(at) | weir_json_bytes_high(at + 16) | weir_json_bytes_high(at + 32) | weir_json_bytes_high(at + 48)) != 0;
+        for (uint64_t stops = block_stops(block); stops != 0; stops &= ~((stops & (0 - stops)) * 3)) {
+            at = block + __builtin_ctzll(stops);
+            if (at[0] != '\\' || short_escape(at[1]) == 0) {
+                return at;
+            }
+            at += 2;
+            (*escapes)++;
+        }
+        at = at > block + BLOCK_BYTES ? at : block + BLOCK_BYTES;
     }
+    return at;
 }
 
 __attribute__((noinline)) static bool read_any_string(struct weir_json *json, struct weir_json_string *out_string)
@@ -228,8 +247,8 @@ __attribute__((noinline)) static bool read_any_string(struct weir_json *json, st
             return fail(json, at, "a control character appears in a string; it must be escaped");
         }
         if (json->end - at >= 2 && short_escape(at[1]) != 0) {
-            at += 2;
             saved += 1;
+            at = scan_blocks(at + 2, json->end, &high, &saved);
             continue;
         }
         uint32_t len = 0;
@@ -265,6 +284,41 @@ bool weir_json_string(struct weir_json *json, struct weir_json_string *out_strin
     return true;
 }
 
+/* Reads and writes up to 16 bytes more. */
+static inline uint8_t *copy_widely(uint8_t *to, const uint8_t *from, const uint8_t *until)
+{
+    memcpy(to, from, 16);
+    for (ptrdiff_t done = 16; done < until - from; done += 16) {
+        memcpy(to + done, from + done, 16);
+    }
+    return to + (until - from);
+}
+
+/* Unescapes from *from on, until the text nears its end or has anything but one-letter escapes. */
+static uint8_t *unescape_blocks(const uint8_t **from, uint8_t *to, const uint8_t *text_end)
+{
+    const uint8_t *at = *from;
+    while (text_end - to >= BLOCK_BYTES + 16) { /* the raw text is at least as long */
+        const uint8_t *block = at;
+        for (uint64_t stops = block_stops(block); stops != 0; stops &= ~((stops & (0 - stops)) * 3)) {
+            const uint8_t *stop = block + __builtin_ctzll(stops);
+            if (stop[0] != '\\' || stop[1] == 'u') {
+                *from = at;
+                return to;
+            }
+            to = copy_widely(to, at, stop);
+            *to++ = short_escape(stop[1]);
+            at = stop + 2;
+        }
+        if (at < block + BLOCK_BYTES) {
+            to = copy_widely(to, at, block + BLOCK_BYTES);
+            at = block + BLOCK_BYTES;
+        }
+    }
+    *from = at;
+    return to;
+}
+
 void weir_json_unescape(const struct weir_json_string *string, uint8_t *out)
 {
     const uint8_t *at = string->raw.data;
@@ -286,6 +340,7 @@ void weir_json_unescape(const struct weir_json_string *string, uint8_t *out)
             *to++ = short_escape(next[1]);
         }
         at = next + len;
+        to = len == 2 ? unescape_blocks(&at, to, out + string->text_len) : to;
     }
     weir_assert((size_t)(to - out) == string->text_len);
 }
@@ -659,18 +714,49 @@ static uint8_t *copy_checked(const uint8_t *at, const uint8_t *end, uint8_t *to)
     return to;
 }
 
+static inline bool is_plain_word(uint64_t word)
+{
+    const uint64_t ones = 0x0101010101010101u;
+    return ((word | (word - ones * ' ') | ((word ^ ones * '"') - ones) | ((word ^ ones * '\\') - ones)) & ones * 0x80) == 0;
+}
+
+/* Copies a prefix that is ASCII and needs no escapes, mostly the whole text, and returns its length.
+ * The last load overlaps the one before, so there is no loop over bytes. */
+static inline size_t copy_plain(struct weir_slice text, uint8_t *to)
+{
+    const uint8_t *from = text.data;
+    size_t len = text.len;
+    if (len >= 16) {
+        for (size_t done = 0; done < len; done += 16) {
+            size_t at = done + 16 <= len ? done : len - 16;
+            if ((weir_json_bytes_stops(from + at) | weir_json_bytes_high(from + at)) != 0) {
+                return done;
+            }
+            memcpy(to + at, from + at, 16);
+        }
+        return len;
+    }
+    if (len >= 4) {
+        size_t second = len / 8 * 4;
+        const size_t places[] = {0, second, len - 4 - second, len - 4};
+        uint32_t words[4];
+#pragma GCC unroll 4
+        for (int i = 0; i < 4; i++) {
+            memcpy(&words[i], from + places[i], 4);
+            memcpy(to + places[i], &words[i], 4);
+        }
+        return is_plain_word(words[0] | (uint64_t)words[1] << 32) && is_plain_word(words[2] | (uint64_t)words[3] << 32) ? len : 0;
+    }
+    size_t done = 0;
+    for (; done < len && is_plain_word(from[done] * 0x0101010101010101u); done++) {
+        to[done] = from[done];
+    }
+    return done;
+}
+
 /* What stands between the quotes. */
 static uint8_t *write_text(const uint8_t *at, const uint8_t *end, uint8_t *to)
 {
-    /* Most text is plain ASCII: copied while it is looked at. */
-    while (end - at >= 16) {
-        if ((weir_json_bytes_stops(at) | weir_json_bytes_high(at)) != 0) {
-            break;
-        }
-        memcpy(to, at, 16);
-        at += 16;
-        to += 16;
-    }
     while (at < end) {
         bool high = false;
         const uint8_t *stop = scan_plain(at, end, &high);
@@ -693,7 +779,8 @@ static uint8_t *write_text(const uint8_t *at, const uint8_t *end, uint8_t *to)
 uint8_t *weir_json_write_string(struct weir_slice text, uint8_t *to)
 {
     *to++ = '"';
-    to = text.len == 0 ? to : write_text(text.data, text.data + text.len, to);
+    size_t plain = copy_plain(text, to);
+    to = plain == text.len ? to + plain : write_text(text.data + plain, text.data + text.len, to + plain);
     *to++ = '"';
     return to;
 }
@@ -722,11 +809,8 @@ static uint8_t *write_unit(uint32_t unit, uint8_t *to)
     return to;
 }
 
-uint8_t *weir_json_write_string_pairs(struct weir_slice text, uint8_t *to)
+__attribute__((noinline)) static uint8_t *write_text_with_pairs(const uint8_t *at, const uint8_t *end, uint8_t *to)
 {
-    const uint8_t *at = text.data;
-    const uint8_t *end = text.len == 0 ? at : at + text.len;
-    *to++ = '"';
     while (at < end) {
         const uint8_t *pair = first_pair(at, end);
         to = write_text(at, pair, to);
@@ -738,6 +822,14 @@ uint8_t *weir_json_write_string_pairs(struct weir_slice text, uint8_t *to)
             at += 4;
         }
     }
+    return to;
+}
+
+uint8_t *weir_json_write_string_pairs(struct weir_slice text, uint8_t *to)
+{
+    *to++ = '"';
+    size_t plain = copy_plain(text, to);
+    to = plain == text.len ? to + plain : write_text_with_pairs(text.data + plain, text.data + text.len, to + plain);
     *to++ = '"';
     return to;
 }

@@ -245,6 +245,52 @@ START_TEST(strings_unescape_as_by_jansson_and_write_back)
 }
 END_TEST
 
+/* The buffers have exact sizes, so that a sanitizer sees a wide access that goes too far. */
+static bool survives_writing_and_reading(struct weir_slice text, bool pairs)
+{
+    uint8_t *input = memcpy(weir_malloc(text.len), text.data, text.len), *output = weir_malloc(text.len);
+    uint8_t *written = weir_malloc(WEIR_JSON_STRING_BYTES_MAX(text.len));
+    size_t len = (size_t)((pairs ? weir_json_write_string_pairs : weir_json_write_string)(weir_slice(input, text.len), written) - written);
+    written = weir_realloc(written, len);
+    json_t *theirs = json_loadb((const char *)written, len, JSON_DECODE_ANY, NULL);
+    struct weir_json json = weir_json(weir_slice(written, len));
+    struct weir_json_string ours;
+    bool is_same = theirs != NULL && weir_slice_eq_str(text, json_string_value(theirs)) && weir_json_string(&json, &ours) &&
+                   json.at == json.end && ours.text_len == text.len;
+    if (is_same) {
+        weir_json_unescape(&ours, output);
+        is_same = weir_slice_eq(text, weir_slice(output, text.len)) && !skip_all(weir_slice(written, len - 1));
+    }
+    json_decref(theirs);
+    weir_free(input);
+    weir_free(output);
+    weir_free(written);
+    return is_same;
+}
+
+START_TEST(escapes_may_stand_anywhere_in_strings_of_any_length)
+{
+    static const char *const odd[] = {"\"", "\\", "\n", "u", "\x1f", "\xc3\xa9", "\xf0\x9f\x99\x82"};
+    struct weir_rand rand;
+    struct weir_buf text = {0};
+    weir_rand_init(&rand, 1);
+    for (int i = 0; i < 20000; i++) {
+        uint64_t len = 1 + weir_rand_below(&rand, i % 3 == 0 ? 400 : 40), rarity = 1u << weir_rand_below(&rand, 8);
+        for (weir_buf_clear(&text); text.len < len;) {
+            if (weir_rand_below(&rand, rarity) == 0) {
+                weir_buf_put_str(&text, odd[weir_rand_below(&rand, i % 5 < 3 ? 4 : 7)]);
+            } else {
+                weir_buf_put_u8(&text, (uint8_t)(' ' + weir_rand_below(&rand, 96)));
+            }
+        }
+        if (!survives_writing_and_reading(weir_buf_slice(&text), i % 2 == 0)) {
+            ck_abort_msg("%.*s", WEIR_SLICE_ARG(weir_buf_slice(&text)));
+        }
+    }
+    weir_buf_fini(&text);
+}
+END_TEST
+
 START_TEST(every_truncation_is_refused)
 {
     static const char text[] = "{\"k\\u00e9y\":[1,-2.5e3,\"caf\xc3\xa9 \\ud83d\\ude00\",true,false,null,{\"x\":{}}]}";
@@ -310,6 +356,7 @@ Suite *json_suite(void)
     tcase_add_test(tc, decimals_round_and_overflow);
     tcase_add_test(tc, documents_are_judged_as_by_jansson);
     tcase_add_test(tc, strings_unescape_as_by_jansson_and_write_back);
+    tcase_add_test(tc, escapes_may_stand_anywhere_in_strings_of_any_length);
     tcase_add_test(tc, every_truncation_is_refused);
     tcase_add_test(tc, written_text_is_always_json);
     tcase_add_test(tc, utf8_is_judged_strictly);

@@ -268,7 +268,7 @@ static bool read_envelope(struct binlog_decoder *decoder, struct weir_slice reco
         "\"type\"", "\"data\"", "\"old\"", "\"database\"", "\"table\"", "\"ts\"", "\"es\"", "\"sqlType\"", decoder->dialect->key_member};
     struct weir_slice *const places[] = {&envelope->type, &envelope->data, &envelope->old,       &envelope->names[0], &envelope->names[1],
                                          &envelope->ts,   &envelope->es,   &envelope->sql_types, &envelope->key};
-    return weir__envelope_read(members_of(record), names, places, sizeof(names) / sizeof(names[0]));
+    return weir__envelope_read(decoder->json, members_of(record), &(struct json_places){names, places, sizeof(names) / sizeof(names[0])});
 }
 
 /* Returns NULL, or what is wrong with the record. */

@@ -147,12 +147,13 @@ static enum weir_rc decoder_create(const struct weir_table_spec *table, struct w
     return WEIR_OK;
 }
 
-static bool read_envelope(struct json_members members, struct envelope *envelope)
+static bool read_envelope(struct debezium_decoder *decoder, struct json_members members)
 {
+    struct envelope *envelope = &decoder->envelope;
     static const char *const names[] = {"\"before\"", "\"after\"", "\"op\"", "\"source\"", "\"ts_ms\"", "\"schema\"", "\"payload\""};
     struct weir_slice *const places[] = {&envelope->before, &envelope->after,  &envelope->op,     &envelope->source,
                                          &envelope->ts_ms,  &envelope->schema, &envelope->payload};
-    return weir__envelope_read(members, names, places, sizeof(names) / sizeof(names[0]));
+    return weir__envelope_read(decoder->values.json, members, &(struct json_places){names, places, sizeof(names) / sizeof(names[0])});
 }
 
 const char *weir__debezium_read_op(struct weir_slice letter, enum change_op *out_op)
@@ -202,7 +203,7 @@ static const char *read_record(struct debezium_decoder *decoder, struct weir_sli
     if (is_tombstone(record)) {
         return NULL;
     }
-    if (!read_envelope(pass_known_schema(decoder, record), envelope)) {
+    if (!read_envelope(decoder, pass_known_schema(decoder, record))) {
         return "expected one JSON object with \"op\", \"before\" and \"after\"";
     }
     if (!decoder->has_payload) {
@@ -213,7 +214,7 @@ static const char *read_record(struct debezium_decoder *decoder, struct weir_sli
         return envelope->payload.data != NULL ? NULL : "it has no \"payload\"; set debezium-json.schema-include to false";
     }
     take_schema(decoder, envelope->schema);
-    return read_envelope(members_of(envelope->payload), envelope) ? list_changes(decoder) : "expected a change as \"payload\"";
+    return read_envelope(decoder, members_of(envelope->payload)) ? list_changes(decoder) : "expected a change as \"payload\"";
 }
 
 /* (DEBEZIUM-3) Returns NULL, or what is wrong with the row. */

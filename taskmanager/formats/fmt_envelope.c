@@ -74,16 +74,30 @@ struct weir_slice weir__envelope_find(struct weir_buf *scratch, struct weir_slic
     return weir_slice(NULL, 0);
 }
 
-bool weir__envelope_read(struct json_members members, const char *const *names, struct weir_slice *const *places, size_t count)
+static struct json_shapes *shapes_of(struct json_decoder *json)
 {
+    json->shapes = json->shapes != NULL ? json->shapes : weir__json_shapes_create(json);
+    return json->shapes;
+}
+
+bool weir__envelope_read(struct json_decoder *json, struct json_members members, const struct json_places *places)
+{
+    struct weir_slice whole = weir_slice(members.json.at, members.has_begun ? 0 : (size_t)(members.json.end - members.json.at));
+    if (weir__json_shapes_split(shapes_of(json), whole, places)) {
+        return true;
+    }
     while (weir__envelope_next_member(&members)) {
-        for (size_t i = 0; i < count; i++) {
-            if (members.name.data[1] == (uint8_t)names[i][1] && weir_slice_eq_str(members.name, names[i])) {
-                *places[i] = members.value;
+        for (size_t i = 0; i < places->count; i++) {
+            if (members.name.data[1] == (uint8_t)places->names[i][1] && weir_slice_eq_str(members.name, places->names[i])) {
+                *places->values[i] = members.value;
             }
         }
     }
-    return members.has_ended && members.json.at == members.json.end;
+    bool is_valid = members.has_ended && members.json.at == members.json.end;
+    if (is_valid && whole.len > 0) {
+        weir__json_shapes_learn_envelope(json->shapes, whole, places);
+    }
+    return is_valid;
 }
 
 bool weir__envelope_changes_key(struct weir_buf *scratch, const struct weir_table_spec *table, struct weir_slice before,
@@ -112,8 +126,7 @@ static enum weir_rc decode_by_shape(struct json_decoder *json, struct weir_slice
                                     struct weir_error *err)
 {
     uint32_t nrows = builder->nrows;
-    json->shapes = json->shapes != NULL ? json->shapes : weir__json_shapes_create(json);
-    if (weir__json_shapes_read(json->shapes, &row, 1, builder) == 1) {
+    if (weir__json_shapes_read(shapes_of(json), &row, 1, builder) == 1) {
         return WEIR_OK;
     }
     enum weir_rc rc = weir__fmt_json_decode_row(&json->base, row, builder, err);

@@ -7,6 +7,7 @@
 
 #include "common/data/nested.h"
 #include "common/json/json.h"
+#include "taskmanager/formats/fmt_json_shape.h"
 #include "taskmanager/formats/format.h"
 
 struct json_members {
@@ -51,8 +52,8 @@ struct weir_slice weir__envelope_text(struct weir_buf *scratch, struct weir_slic
 /* The data is NULL if the object lacks the member. */
 struct weir_slice weir__envelope_find(struct weir_buf *scratch, struct weir_slice object, const char *name);
 
-/* Puts the remaining members whose names, in quotes, are listed into their places. False: this is not one object. */
-bool weir__envelope_read(struct json_members members, const char *const *names, struct weir_slice *const *places, size_t count);
+/* Puts the remaining members into their places. `json` keeps the envelopes' shapes. False: this is not one object. */
+bool weir__envelope_read(struct json_decoder *json, struct json_members members, const struct json_places *places);
 
 /* True if `before` has a column of the table's primary key with another value than `after`. */
 bool weir__envelope_changes_key(struct weir_buf *scratch, const struct weir_table_spec *table, struct weir_slice before,

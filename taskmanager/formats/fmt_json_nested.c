@@ -2,7 +2,10 @@
  * Builds ROWs, MAPs and MULTISETs from JSON objects, and ARRAYs from JSON arrays. The recursion
  * follows the type, so its depth does not depend on the record.
  */
+#include "common/json/json_plain.h"
 #include "taskmanager/formats/fmt_json_read.h"
+
+#include <float.h>
 
 /* Reads one member of a ROW's object. *before is the field that was read last. */
 static enum outcome read_field(struct json_decoder *decoder, struct weir_json *json, struct json_object *row, uint32_t *before,
@@ -91,8 +94,35 @@ static enum outcome read_contents(struct json_decoder *decoder, struct weir_json
     return row ? add_fields(decoder, json, member, failure) : FINE;
 }
 
-enum outcome weir__json_read_item(struct json_decoder *decoder, struct weir_json *json, struct json_member *member,
-                                  struct failure *failure)
+/* Reads the usual spellings of the usual scalars. False, with nothing read, for all others. */
+static inline bool read_plain_item(struct weir_json *json, const struct json_member *member)
+{
+    struct json_value *value = member->value;
+    struct weir_json rest = *json;
+    enum weir_type_id id = member->type.id;
+    struct weir_json_number number;
+    int64_t integer;
+    double real;
+    if (id == WEIR_TYPE_VARCHAR && !member->has_coded_text && (rest.at = weir_json_plain_string_end(json->at, json->end)) != NULL) {
+        value->item.bytes = weir_slice(json->at + 1, (size_t)(rest.at - json->at) - 2);
+    } else if ((id == WEIR_TYPE_BIGINT || id == WEIR_TYPE_INT) && weir_json_plain_integer(&rest, &integer) &&
+               (id == WEIR_TYPE_BIGINT || integer == (int32_t)integer)) {
+        weir_le_put_u64(value->room.bytes, (uint64_t)integer);
+        value->item.bytes = weir_slice(value->room.bytes, id == WEIR_TYPE_BIGINT ? sizeof(int64_t) : sizeof(int32_t));
+    } else if (id == WEIR_TYPE_DOUBLE && weir_json_number(&rest, &number) && number.text.len <= DBL_DIG &&
+               weir_json_number_f64(&number, &real) == WEIR_OK) {
+        real += 0.0; /* NESTED-1 */
+        value->item.bytes = weir_slice(memcpy(value->room.bytes, &real, sizeof(real)), sizeof(real));
+    } else {
+        return false;
+    }
+    value->item.is_null = false;
+    json->at = rest.at;
+    return true;
+}
+
+__attribute__((noinline)) static enum outcome read_any_item(struct json_decoder *decoder, struct weir_json *json, struct json_member *member,
+                                                            struct failure *failure)
 {
     const uint8_t *start = json->at;
     struct weir_item *item = &member->value->item;
@@ -121,4 +151,10 @@ enum outcome weir__json_read_item(struct json_decoder *decoder, struct weir_json
     }
     *item = (struct weir_item){.is_null = true};
     return weir__json_reject(decoder, json, member, start, outcome, failure);
+}
+
+enum outcome weir__json_read_item(struct json_decoder *decoder, struct weir_json *json, struct json_member *member,
+                                  struct failure *failure)
+{
+    return read_plain_item(json, member) ? FINE : read_any_item(decoder, json, member, failure);
 }

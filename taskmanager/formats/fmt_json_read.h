@@ -78,6 +78,7 @@ struct json_decoder {
     struct json_shapes *shapes; /* made by the first `decode` */
     uint64_t shaped;            /* records that were read by their shape; tests look at it */
     uint64_t shaped_objects;    /* likewise, objects that were skipped by their shape */
+    uint64_t keyed;             /* likewise, records that were read by their keys (SHAPE-5) */
     bool fail_on_missing;
     bool ignore_errors;
     bool allows_nan;

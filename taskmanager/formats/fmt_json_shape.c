@@ -23,6 +23,10 @@ enum {
     ROUND_RECORDS = 1024,
     ROUND_REFUSALS_MAX = 8,
     PAUSE_RECORDS = 32 * ROUND_RECORDS,
+    /* SHAPE-5 */
+    KEYS_MAX = 64,
+    UNKNOWN_KEY = KEYS_MAX - 1,
+    KEY_SLOT_BITS = 10,
 };
 
 enum action {
@@ -54,6 +58,7 @@ struct step {
     enum action action;
     uint8_t depth;   /* ACTION_SKIP: for weir_json_skip */
     uint8_t lessons; /* ACTION_SKIP: the objects that it has tried to learn */
+    uint8_t place;   /* in an envelope: the number of the member's name, from 1; 0 if it is not wanted */
 };
 
 struct step_pool {
@@ -61,9 +66,20 @@ struct step_pool {
     struct step steps[STEPS_MAX];
 };
 
+/* SHAPE-5. Each member has a number, which is that of its bit and its step. */
+struct key_table {
+    uint64_t used, required;
+    uint32_t count;
+    uint32_t patience; /* how many more records it may try in vain */
+    uint8_t first_part[KEYS_MAX]; /* of an opened ROW; else 0 */
+    uint8_t slots[1 << KEY_SLOT_BITS]; /* open addressing: member + 1; 0 is free */
+    struct step steps[KEYS_MAX];
+};
+
 struct json_shapes {
     struct json_decoder *decoder;
     struct step *root;
+    struct step envelope; /* its `objects` are the shapes of envelopes */
     /* The byte behind each record: 0, or a line break once lines are read where they lie. */
     uint8_t terminator;
     const uint8_t *end; /* of the record at hand; for a line, it may still be that of an earlier one */
@@ -74,6 +90,7 @@ struct json_shapes {
     struct lanes_literal date; /* of the latest timestamp, with the byte behind it */
     int64_t date_micros;
     struct step_pool record_steps, object_steps;
+    struct key_table keys; /* valid while paused */
     uint8_t copies[2][COPY_BYTES];
 };
 
@@ -360,7 +377,8 @@ static inline struct step *match_step(struct step *step, const uint8_t *at)
 }
 
 static const uint8_t *skip_other(struct json_shapes *shapes, struct step *step, const uint8_t *at);
-static void learn_skipped(struct json_shapes *shapes, struct step *step, const uint8_t *at, const uint8_t *behind);
+static void learn_skipped(struct json_shapes *shapes, struct step *step, struct weir_slice object, const struct json_places *places);
+static struct step value_step(struct json_member *member);
 
 static inline const uint8_t *skip_object(struct json_shapes *shapes, struct step *step, const uint8_t *at)
 {
@@ -394,7 +412,7 @@ static const uint8_t *skip_other(struct json_shapes *shapes, struct step *step, 
     }
     if (*at == '{' && step->lessons < OBJECT_LESSONS_MAX) {
         step->lessons++;
-        learn_skipped(shapes, step, at, json.at);
+        learn_skipped(shapes, step, weir_slice(at, (size_t)(json.at - at)), &(struct json_places){0});
     }
     return json.at;
 }
@@ -423,6 +441,33 @@ static inline void put_nulls(uint64_t nulls, struct weir_column_builder *first, 
     }
 }
 
+/* Does what the step says, once its literal is passed. Returns where it has stopped reading, or NULL. */
+static inline const uint8_t *act(struct json_shapes *shapes, struct step *step, const uint8_t *at, struct weir_batch_builder *builder,
+                                 struct weir_column_builder *cols, uint32_t row)
+{
+    struct weir_column_builder *column = (void *)((uint8_t *)cols + step->column_at);
+    const uint8_t *behind = NULL;
+    switch (step->action) {
+    case ACTION_NONE:
+    case ACTION_END: return at;
+    case ACTION_NULLS: put_nulls(step->nulls, column, row); return at;
+    case ACTION_SKIP: behind = skip_value(at); break;
+    case ACTION_GENERAL: break;
+    case ACTION_STRING: behind = put_string(at, column, row); break;
+    case ACTION_INT: behind = put_int(at, column, row); break;
+    case ACTION_BIGINT: behind = read_integer(at, VALUES(column, int64_t) + row); break;
+    case ACTION_DOUBLE: behind = read_double(at, VALUES(column, double) + row); break;
+    case ACTION_FLOAT: behind = put_float(at, column, row); break;
+    case ACTION_DECIMAL: behind = put_decimal(at, column, row); break;
+    case ACTION_BOOLEAN: behind = put_boolean(at, column, row); break;
+    case ACTION_TIMESTAMP: behind = put_timestamp(shapes, at, step->member, column, row); break;
+    }
+    if (__builtin_expect(behind == NULL, 0)) {
+        behind = step->action == ACTION_SKIP ? skip_other(shapes, step, at) : read_generally(shapes, step->member, at, builder);
+    }
+    return behind;
+}
+
 /* Writes the builder's next row from padded text, and returns the place behind the terminator.
  * NULL: the row may be half written. */
 static inline const uint8_t *read_row(struct json_shapes *shapes, const uint8_t *at, struct weir_batch_builder *builder)
@@ -430,38 +475,99 @@ static inline const uint8_t *read_row(struct json_shapes *shapes, const uint8_t 
     struct weir_column_builder *cols = builder->cols;
     uint32_t row = builder->nrows;
     for (struct step *step = shapes->root; (step = match_step(step, at)) != NULL; step = step->next) {
-        at += step->literal_bytes;
-        struct weir_column_builder *column = (void *)((uint8_t *)cols + step->column_at);
-        const uint8_t *behind = NULL;
-        switch (step->action) {
-        case ACTION_NONE: continue;
-        case ACTION_END: return at;
-        case ACTION_NULLS: put_nulls(step->nulls, column, row); continue;
-        case ACTION_SKIP: behind = skip_value(at); break;
-        case ACTION_GENERAL: break;
-        case ACTION_STRING: behind = put_string(at, column, row); break;
-        case ACTION_INT: behind = put_int(at, column, row); break;
-        case ACTION_BIGINT: behind = read_integer(at, VALUES(column, int64_t) + row); break;
-        case ACTION_DOUBLE: behind = read_double(at, VALUES(column, double) + row); break;
-        case ACTION_FLOAT: behind = put_float(at, column, row); break;
-        case ACTION_DECIMAL: behind = put_decimal(at, column, row); break;
-        case ACTION_BOOLEAN: behind = put_boolean(at, column, row); break;
-        case ACTION_TIMESTAMP: behind = put_timestamp(shapes, at, step->member, column, row); break;
+        bool is_last = step->action == ACTION_END;
+        at = act(shapes, step, at + step->literal_bytes, builder, cols, row);
+        if (is_last || at == NULL) {
+            return at;
         }
-        if (__builtin_expect(behind == NULL, 0)) {
-            behind = step->action == ACTION_SKIP ? skip_other(shapes, step, at) : read_generally(shapes, step->member, at, builder);
-            if (behind == NULL) {
-                return NULL;
-            }
-        }
-        at = behind;
     }
     return NULL;
+}
+
+/* `key` has its quotes and its colon, and is followed by padding. */
+static inline uint32_t home_of_key(const uint8_t *key, size_t len)
+{
+    size_t word_bytes = len < sizeof(uint64_t) ? len : sizeof(uint64_t);
+    uint64_t words = weir_le_get_u64(key) * 30 + weir_le_get_u64(key + len - word_bytes);
+    return (uint32_t)((words & UINT64_MAX >> (64 - 8 * word_bytes)) * 0x9e3779b97f4a7c15u >> (64 - KEY_SLOT_BITS));
+}
+
+/* Adds the object's members, and those of the ROWs that are opened. False: they are too many. */
+static bool list_keys(const struct json_decoder *decoder, const struct json_object *object, struct key_table *keys)
+{
+    uint32_t first = keys->count;
+    keys->count += object->count;
+    for (uint32_t i = first; keys->count < KEYS_MAX && i < first + object->count; i++) {
+        struct json_member *member = &object->members[i - first];
+        keys->steps[i] = value_step(member);
+        keys->steps[i].lessons = OBJECT_LESSONS_MAX;
+        keys->used |= (uint64_t)(member->use != JSON_UNUSED) << i;
+        keys->required |= (uint64_t)(member->type.not_null || decoder->fail_on_missing) << i;
+        if (member->key_words != NULL) {
+            const uint8_t *key = (const uint8_t *)member->key_words;
+            uint32_t slot = home_of_key(key, member->key_bytes);
+            while (keys->slots[slot] != 0) {
+                slot = (slot + 1) % sizeof(keys->slots);
+            }
+            keys->slots[slot] = (uint8_t)(i + 1);
+            keys->steps[i].literal = literal_of(key, member->key_bytes < LANES ? member->key_bytes : LANES);
+        }
+        if (member->use == JSON_OPENED) {
+            keys->first_part[i] = (uint8_t)keys->count;
+            (void)list_keys(decoder, &member->parts, keys);
+        }
+    }
+    return keys->count < KEYS_MAX;
+}
+
+/* The number of the object's member with that key, or else UNKNOWN_KEY. Its members have the numbers from `first` on. */
+static inline uint32_t find_key(const struct key_table *keys, const struct json_object *object, uint32_t first, struct weir_slice key)
+{
+    for (uint32_t slot = home_of_key(key.data, key.len); keys->slots[slot] != 0; slot = (slot + 1) % sizeof(keys->slots)) {
+        uint32_t i = keys->slots[slot] - 1u;
+        if (i - first < object->count && lanes_match(key.data, &keys->steps[i].literal) &&
+            (key.len <= LANES || weir_slice_eq(key, weir_slice(object->members[i - first].key_words, object->members[i - first].key_bytes)))) {
+            return i;
+        }
+    }
+    return UNKNOWN_KEY;
+}
+
+/* (SHAPE-5) Reads from the object's opening brace on. Returns the place after its closing one, or NULL. */
+__attribute__((noinline, flatten))
+static const uint8_t *read_by_keys(struct json_shapes *shapes, const struct json_object *object, uint32_t first, const uint8_t *at,
+                                   struct weir_batch_builder *builder)
+{
+    struct key_table *keys = &shapes->keys;
+    uint64_t all = ((1ull << object->count) - 1) << first, missing = all;
+    do {
+        at += 1 + (at[1] == ' ');
+        const uint8_t *colon = *at == '"' ? skip_string(at) : NULL;
+        if (colon == NULL || *colon != ':') {
+            return NULL;
+        }
+        uint32_t i = find_key(keys, object, first, weir_slice(at, (size_t)(colon + 1 - at)));
+        at = colon + 1 + (colon[1] == ' ');
+        if (*at <= ' ' || (i == UNKNOWN_KEY ? shapes->decoder->exact : (missing >> i & 1) == 0)) {
+            return NULL;
+        }
+        missing &= ~(1ull << i);
+        at = keys->first_part[i] > 0 && *at == '{' ? read_by_keys(shapes, &keys->steps[i].member->parts, keys->first_part[i], at, builder)
+                                                   : act(shapes, &keys->steps[i], at, builder, builder->cols, builder->nrows);
+    } while (at != NULL && *at == ',');
+    if (at == NULL || *at != '}' || missing == all || (missing & keys->used & keys->required) != 0) {
+        return NULL;
+    }
+    for (missing &= keys->used; missing != 0; missing &= missing - 1) {
+        weir__json_put_nulls(keys->steps[__builtin_ctzll(missing)].member, builder);
+    }
+    return at + 1;
 }
 
 static void forget_shapes(struct json_shapes *shapes)
 {
     shapes->root = NULL;
+    shapes->envelope = (struct step){0};
     shapes->record_steps.count = shapes->object_steps.count = 0;
 }
 
@@ -475,6 +581,8 @@ static void count_records(struct json_shapes *shapes, uint32_t hits, uint32_t mi
     }
     if (shapes->misses > shapes->hits) {
         forget_shapes(shapes);
+        shapes->keys = (struct key_table){.steps[UNKNOWN_KEY] = {.action = ACTION_SKIP, .depth = 1, .lessons = OBJECT_LESSONS_MAX}};
+        shapes->keys.patience = list_keys(shapes->decoder, &shapes->decoder->record, &shapes->keys) ? 4 * ROUND_RECORDS : 0;
         shapes->paused = PAUSE_RECORDS;
     }
     shapes->hits = shapes->misses = shapes->refusals = 0;
@@ -486,12 +594,9 @@ uint32_t weir__json_shapes_read(struct json_shapes *shapes, const struct weir_sl
 {
     weir_assert(count > 0);
     weir_assert(count <= builder->nrows_max - builder->nrows);
-    if (shapes->paused > 0) {
-        shapes->paused--;
-        return 0;
-    }
+    bool is_paused = shapes->paused > 0;
     uint32_t done = 0;
-    if (shapes->root != NULL) {
+    if (is_paused ? shapes->keys.patience > 0 : shapes->root != NULL) {
         copy_padded(shapes, shapes->copies[0], records[0]);
         for (; done < count && records[done].len > 0 && records[done].len <= RECORD_BYTES_MAX; done++) {
             /* The next record is copied early, because loads that straddle fresh stores would stall. */
@@ -500,16 +605,51 @@ uint32_t weir__json_shapes_read(struct json_shapes *shapes, const struct weir_sl
             }
             const uint8_t *copy = shapes->copies[done % 2];
             shapes->end = copy + records[done].len;
-            if (read_row(shapes, copy, builder) != copy + records[done].len + 1) {
+            if (is_paused ? *copy != '{' || read_by_keys(shapes, &shapes->decoder->record, 0, copy, builder) != copy + records[done].len
+                          : read_row(shapes, copy, builder) != copy + records[done].len + 1) {
                 weir_batch_builder_undo_row(builder, builder->nrows);
                 break;
             }
             builder->nrows++;
         }
     }
+    if (is_paused) {
+        uint32_t tried = done + (done < count);
+        shapes->paused -= tried < shapes->paused ? tried : shapes->paused;
+        shapes->keys.patience -= done < count && shapes->keys.patience > 0;
+        shapes->decoder->keyed += done;
+        return done;
+    }
     shapes->decoder->shaped += done;
     count_records(shapes, done, done < count);
     return done;
+}
+
+__attribute__((flatten))
+bool weir__json_shapes_split(struct json_shapes *shapes, struct weir_slice envelope, const struct json_places *places)
+{
+    const uint8_t *copy = shapes->copies[1], *at = copy;
+    if (shapes->envelope.objects == NULL || envelope.len == 0 || envelope.len > RECORD_BYTES_MAX) {
+        return false;
+    }
+    copy_padded(shapes, shapes->copies[1], envelope);
+    shapes->end = copy + envelope.len;
+    for (struct step *step = shapes->envelope.objects; (step = match_step(step, at)) != NULL; step = step->next) {
+        at += step->literal_bytes;
+        if (step->action == ACTION_END) {
+            return at == shapes->end;
+        }
+        if (step->action == ACTION_SKIP) {
+            const uint8_t *value = at;
+            if ((at = skip_value(value)) == NULL && (*value <= ' ' || (at = skip_other(shapes, step, value)) == NULL)) {
+                return false;
+            }
+            if (step->place > 0) {
+                *places->values[step->place - 1] = weir_slice(envelope.data + (value - copy), *value == 'n' ? 0 : (size_t)(at - value));
+            }
+        }
+    }
+    return false;
 }
 
 /* Reads up to `count` lines that begin within CHECK_BYTES, and takes them off the text. */
@@ -642,10 +782,11 @@ static bool end_lesson(struct lesson *lesson)
     return true;
 }
 
-/* Gives `step` the shape of the object from `at` to `behind`, which the general reader has accepted. */
+/* Gives `step` the shape of an object that the general reader has accepted. */
 __attribute__((noinline))
-static void learn_skipped(struct json_shapes *shapes, struct step *step, const uint8_t *at, const uint8_t *behind)
+static void learn_skipped(struct json_shapes *shapes, struct step *step, struct weir_slice object, const struct json_places *places)
 {
+    const uint8_t *at = object.data, *behind = at + object.len;
     struct lesson lesson = {
         .shapes = shapes,
         .pool = &shapes->object_steps,
@@ -656,12 +797,18 @@ static void learn_skipped(struct json_shapes *shapes, struct step *step, const u
     };
     struct weir_json *json = &lesson.json;
     struct step value = {.action = ACTION_SKIP, .depth = (uint8_t)(step->depth + 1)};
-    if (!may_be_literal(shapes, weir_slice(at, (size_t)(behind - at)))) {
+    if (!may_be_literal(shapes, object)) {
         return;
     }
     weir_json_skip_blank(json);
     for (bool more = !next_is(json, '}'); more; more = weir_json_accept(json, ',')) {
+        weir_json_skip_blank(json);
+        const uint8_t *key = json->at;
         bool has_key = weir_json_skip(json, value.depth);
+        value.place = (uint8_t)places->count;
+        while (value.place > 0 && !weir_slice_eq_str(weir_slice(key, (size_t)(json->at - key)), places->names[value.place - 1])) {
+            value.place--;
+        }
         weir_json_skip_blank(json);
         if (!has_key || !weir_json_accept(json, ':')) {
             return;
@@ -809,5 +956,14 @@ void weir__json_shapes_learn(struct json_shapes *shapes, struct weir_slice recor
     weir_assert(record.len > 0);
     if (shapes->paused == 0 && shapes->refusals < ROUND_REFUSALS_MAX && !learn_record(shapes, record)) {
         shapes->refusals++;
+    }
+}
+
+void weir__json_shapes_learn_envelope(struct json_shapes *shapes, struct weir_slice envelope, const struct json_places *places)
+{
+    if (shapes->envelope.lessons < OBJECT_LESSONS_MAX && envelope.len <= RECORD_BYTES_MAX && envelope.data[0] == '{' &&
+        envelope.data[envelope.len - 1] == '}') {
+        shapes->envelope.lessons++;
+        learn_skipped(shapes, &shapes->envelope, envelope, places);
     }
 }

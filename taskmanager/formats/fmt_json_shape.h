@@ -11,6 +11,8 @@
  *     Only the lines of a file are read where they lie, since the caller vouches for the padding.
  * [SHAPE-4] Memory is fixed. When most records have no known shape, all shapes are forgotten and
  *     none is tried for a while, so such input costs little more than the general reader alone.
+ * [SHAPE-5] Meanwhile a table of up to 63 columns and fields looks each key up, and reads its value as a shape
+ *     would. That serves records whose keys are shuffled or optional. SHAPE-1 to SHAPE-3 hold for it too.
  */
 #ifndef WEIR_TASKMANAGER_FORMATS_FMT_JSON_SHAPE_H
 #define WEIR_TASKMANAGER_FORMATS_FMT_JSON_SHAPE_H
@@ -35,5 +37,18 @@ uint32_t weir__json_shapes_decode_lines(struct weir_decoder *base, struct weir_s
 
 /* Takes the record at which weir__json_shapes_read has stopped, if the general reader made a row of it. */
 void weir__json_shapes_learn(struct json_shapes *shapes, struct weir_slice record);
+
+/* The members that are wanted of an envelope (fmt_envelope.h). A decoder always gives the same names. */
+struct json_places {
+    const char *const *names; /* in quotes */
+    struct weir_slice *const *values;
+    size_t count;
+};
+
+/* Does what weir__envelope_read does. False if the shape is unknown; some values may be set then. */
+bool weir__json_shapes_split(struct json_shapes *shapes, struct weir_slice envelope, const struct json_places *places);
+
+/* Takes an envelope that was not split, and has proved valid. */
+void weir__json_shapes_learn_envelope(struct json_shapes *shapes, struct weir_slice envelope, const struct json_places *places);
 
 #endif

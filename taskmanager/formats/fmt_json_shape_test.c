@@ -1,6 +1,7 @@
 #include "taskmanager/formats/fmt_json_shape.h"
 
 #include "common/base/rand.h"
+#include "taskmanager/formats/fmt_envelope.h"
 #include "taskmanager/formats/fmt_json_read.h"
 #include "taskmanager/formats/fmt_json_test_kit.h"
 
@@ -347,6 +348,18 @@ static void put_random_record(struct pair *pair, uint64_t shape_seed)
     end_record(pair);
 }
 
+static void open_random_table(struct pair *pair, uint64_t seed)
+{
+    pair_init(pair, seed);
+    uint32_t nfields = seed % 50 == 1 ? FIELDS_MAX : 1 + below(pair, 6);
+    for (uint32_t i = 0; i < nfields; i++) {
+        const char *name = weir_arena_fmt(pair->arena, "%.*s%u", 1 + (int)below(pair, 30), "a name that is longer than 16 bytes", i);
+        declare(pair, name, seed % 4 == 1 ? row_types[below(pair, COUNT(row_types))] : types[below(pair, COUNT(types))]);
+    }
+    pair->option = options[seed % COUNT(options)];
+    pair_open(pair, seed % 3 > 0);
+}
+
 /* --- tests ----------------------------------------------------------------------------------------------------------- */
 
 START_TEST(shapes_give_the_rows_and_errors_of_the_general_reader)
@@ -355,14 +368,7 @@ START_TEST(shapes_give_the_rows_and_errors_of_the_general_reader)
     uint64_t shaped = 0, objects = 0;
     for (uint64_t seed = 0; seed < TABLES; seed++) {
         struct pair pair;
-        pair_init(&pair, seed);
-        uint32_t nfields = seed % 50 == 1 ? FIELDS_MAX : 1 + below(&pair, 6);
-        for (uint32_t i = 0; i < nfields; i++) {
-            const char *name = weir_arena_fmt(pair.arena, "%.*s%u", 1 + (int)below(&pair, 30), "a name that is longer than 16 bytes", i);
-            declare(&pair, name, seed % 4 == 1 ? row_types[below(&pair, COUNT(row_types))] : types[below(&pair, COUNT(types))]);
-        }
-        pair.option = options[seed % COUNT(options)];
-        pair_open(&pair, seed % 3 > 0);
+        open_random_table(&pair, seed);
         uint32_t nshapes = 1 + below(&pair, 12);
         for (uint32_t i = 0; i < RECORDS; i++) {
             put_random_record(&pair, 100 * seed + below(&pair, nshapes));
@@ -452,6 +458,70 @@ START_TEST(each_shape_is_learned_from_its_first_record)
     ck_assert_uint_eq(take_shaped(&pair), 5000 - COUNT(records));
     ck_assert_uint_eq(((struct json_decoder *)pair.lined)->shaped, 5000 - COUNT(records));
     pair_fini(&pair);
+}
+END_TEST
+
+START_TEST(keys_in_any_order_give_the_rows_and_errors_of_the_general_reader) /* SHAPE-5 */
+{
+    enum { TABLES = 100, SHAPELESS = 1024, RECORDS = 900 };
+    uint64_t keyed = 0;
+    for (uint64_t seed = 0; seed < TABLES; seed++) {
+        struct pair pair;
+        open_random_table(&pair, seed);
+        for (uint32_t i = 0; i < SHAPELESS; i++) {
+            put(&pair, "null");
+            end_record(&pair);
+        }
+        for (uint32_t i = 0; i < RECORDS; i++) {
+            put_random_record(&pair, RECORDS * seed + i);
+        }
+        ck_assert_uint_eq(take_shaped(&pair), 0);
+        keyed += ((struct json_decoder *)pair.shaped)->keyed;
+        pair_fini(&pair);
+    }
+    ck_assert_uint_gt(keyed, TABLES * RECORDS / 5);
+}
+END_TEST
+
+/* Returns whether the envelope had a known shape. The general decoder forgets its shapes each time. */
+static bool split_alike(struct pair *pair, const char *const *names)
+{
+    struct json_decoder *shaped = (struct json_decoder *)pair->shaped, *general = (struct json_decoder *)pair->general;
+    struct weir_slice text = weir_buf_slice(&pair->text), ours[2] = {0}, expected[2] = {0};
+    const struct json_places our_places = {names, (struct weir_slice *[]){&ours[0], &ours[1]}, 2};
+    const struct json_places expected_places = {names, (struct weir_slice *[]){&expected[0], &expected[1]}, 2};
+    bool is_known = shaped->shapes != NULL && weir__json_shapes_split(shaped->shapes, text, &our_places);
+    bool is_valid = weir__envelope_read(general, members_of(text), &expected_places);
+    if (weir__envelope_read(shaped, members_of(text), &our_places) != is_valid || (is_valid && memcmp(ours, expected, sizeof(ours)) != 0)) {
+        ck_abort_msg("%.*s", WEIR_SLICE_ARG(text));
+    }
+    weir__json_shapes_destroy(general->shapes);
+    general->shapes = NULL;
+    return is_known;
+}
+
+START_TEST(envelopes_are_split_alike_with_and_without_their_shape)
+{
+    enum { TABLES = 60, RECORDS = 200 };
+    uint64_t known = 0;
+    for (uint64_t seed = 0; seed < TABLES; seed++) {
+        struct pair pair;
+        open_random_table(&pair, seed);
+        const char *names[] = {weir_arena_fmt(pair.arena, "\"%s\"", pair.fields[0].name),
+                               weir_arena_fmt(pair.arena, "\"%s\"", pair.nfields > 2 ? pair.fields[2].name : "absent")};
+        for (uint32_t i = 0; i < RECORDS; i++) {
+            struct weir_rand shape;
+            weir_rand_init(&shape, 100 * seed + below(&pair, 4));
+            put_object(&pair, pair.fields, pair.nfields, &shape);
+            if (below(&pair, 4) == 0) {
+                damage(&pair, 0);
+            }
+            known += split_alike(&pair, names);
+            weir_buf_clear(&pair.text);
+        }
+        pair_fini(&pair);
+    }
+    ck_assert_uint_gt(known, TABLES * RECORDS / 2);
 }
 END_TEST
 
@@ -547,6 +617,8 @@ Suite *fmt_json_shape_suite(void)
     tcase_add_test(tc, every_odd_value_is_read_alike_in_every_type);
     tcase_add_test(tc, doubles_are_those_of_strtod);
     tcase_add_test(tc, each_shape_is_learned_from_its_first_record);
+    tcase_add_test(tc, keys_in_any_order_give_the_rows_and_errors_of_the_general_reader);
+    tcase_add_test(tc, envelopes_are_split_alike_with_and_without_their_shape);
     tcase_add_test(tc, keys_that_never_repeat_fill_the_tree_only_for_a_while);
     tcase_add_test(tc, skipped_objects_do_not_multiply_the_shapes);
     tcase_add_test(tc, skipped_objects_count_towards_the_depth);

@@ -2,6 +2,7 @@
 
 #include "common/plan/spec_recall.h"
 #include "jobmanager/plan/calc_nodes.h"
+#include "jobmanager/plan/replay_keys.h"
 
 bool weir__recall_is_needed(const struct weir_physical *physical)
 {
@@ -23,6 +24,39 @@ struct weir_node *weir__recall_by(struct weir_physical *physical, struct weir_no
     node->state = "the live rows";
     node->note = weir_arena_fmt(planner->arena, "a retraction needs the value that %s had for its row", origin);
     return node;
+}
+
+/* Some of the rel's columns that identify its rows, or else `otherwise`. */
+static struct weir_columns find_identity(struct weir_planner *planner, const struct weir_rel *rel, struct weir_columns otherwise)
+{
+    struct weir_columns kept = {0};
+    if (!weir__rows_are_unique(planner, rel, weir_column_set_range(0, weir_rel_width(rel)))) {
+        return otherwise;
+    }
+    for (uint32_t column = weir_rel_width(rel); column-- > 0;) {
+        struct weir_column_set others = weir_column_set_range(0, column);
+        for (uint32_t i = 0; i < kept.count; i++) {
+            weir_column_set_add(&others, kept.items[i]);
+        }
+        if (!weir__rows_are_unique(planner, rel, others)) {
+            weir_columns_add(planner, &kept, column);
+        }
+    }
+    return weir_column_set_list(planner, weir_column_set_of(kept));
+}
+
+struct weir_node *weir__recall_add_caller(struct weir_physical *physical, enum weir_op_tag tag, const char *uid, struct weir_node *from,
+                                          struct weir_columns arguments)
+{
+    struct weir_planner *planner = physical->planner;
+    const struct weir_rel *input = physical->rel->inputs.items[0];
+    struct weir_columns order, spread = {0};
+    if (input->traits->updates != NULL && planner->options.settings.plan_version >= WEIR_LEVEL_0_15 &&
+        weir__node_match_spread(physical, from, weir_columns_range(planner, 0, weir_rel_width(input)), &order) == 0) {
+        spread = find_identity(planner, input, weir_column_set_list(planner, weir_column_set_of(arguments)));
+    }
+    return spread.count > 0 ? weir__node_add_keyed(physical, tag, uid, from, spread, &(struct weir_spec_keys){0})
+                            : weir__node_add_stateless(physical, tag, uid, from);
 }
 
 static struct weir_node *add_recall(struct weir_physical *physical, struct weir_node *from, bool by_key, const char *origin)

@@ -14,6 +14,12 @@ bool weir__recall_is_needed(const struct weir_physical *physical);
  * of `exprs`. In `exprs`, these are replaced by their columns. NULL after a reported problem. */
 struct weir_node *weir__recall_append(struct weir_physical *physical, struct weir_node *from, struct weir_exprs *exprs);
 
+/* Adds the operator that weir__recall_answers will follow if the rel's input is updated. A shuffle of whole rows
+ * between the two would separate the halves of an update. So the input is shuffled instead, by columns that
+ * an update is likely to keep: a unique key, or else the call's arguments. */
+struct weir_node *weir__recall_add_caller(struct weir_physical *physical, enum weir_op_tag tag, const char *uid, struct weir_node *from,
+                                          struct weir_columns arguments);
+
 /* Adds a RECALL behind `from`, which gives the rel's input and what the table or model `name` answered. */
 struct weir_node *weir__recall_answers(struct weir_physical *physical, struct weir_node *from, const char *name);
 

@@ -40,12 +40,12 @@ static struct weir_node *async_function_lower(struct weir_physical *physical, co
     const struct weir_rel_async_function *async = &rel->u.async_function;
     const struct weir_user_call *function = async->call->user;
     const char *uid = weir__physical_uid(physical, "async", meaning_of(rel));
-    struct weir_node *node = weir__node_add_stateless(physical, WEIR_OP_ASYNC_FUNCTION, uid, inputs[0]);
-    struct weir_columns spread = node->spreads[node->spreads[0].count > 0 ? 0 : 1];
     struct weir_columns arguments = {0};
     for (uint32_t i = 0; i < async->call->nargs; i++) {
         weir_columns_add(planner, &arguments, async->call->args[i]->column);
     }
+    struct weir_node *node = weir__recall_add_caller(physical, WEIR_OP_ASYNC_FUNCTION, uid, inputs[0], arguments);
+    struct weir_columns spread = node->spreads[node->spreads[0].count > 0 ? 0 : 1];
     struct weir_async_limit limit = planner->options.async[function->description.kind == WEIR_FUNCTION_ASYNC_TABLE];
     struct weir_async_function_spec *spec = weir_arena_alloc(planner->arena, sizeof(*spec));
     *spec = (struct weir_async_function_spec){.call = async->call, .guard = async->guard, .row = async->row};

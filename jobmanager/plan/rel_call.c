@@ -56,7 +56,7 @@ static struct weir_node *call_lower(struct weir_physical *physical, const struct
     const char *uid = weir__physical_uid(physical, predicts ? "predict" : "lookup", meaning_of(rel));
     struct weir_spec_keys keys;
     struct weir_node *node = call->shuffles ? weir__node_add_keyed(physical, tag, uid, inputs[0], call->arguments, &keys)
-                                            : weir__node_add_stateless(physical, tag, uid, inputs[0]);
+                                            : weir__recall_add_caller(physical, tag, uid, inputs[0], call->arguments);
     struct weir_columns spread = node->spreads[node->spreads[0].count > 0 ? 0 : 1];
     struct weir_call_spec *spec = weir_arena_alloc(physical->planner->arena, sizeof(*spec));
     *spec = (struct weir_call_spec){

@@ -9,6 +9,7 @@
  */
 #include "common/catalog/changelog_table.h"
 #include "common/catalog/connector_desc.h"
+#include "common/catalog/formats/record_part.h"
 #include "common/catalog/groups/pipeline_table.h"
 #include "common/plan/op_class.h"
 #include "common/plan/spec_materialize.h"
@@ -205,6 +206,26 @@ static enum repair choose_repair(struct weir_physical *physical, const struct we
     return rows->traits->updates == NULL && weir__rows_are_unique(planner, rows, key) ? REPAIR_AS_RETRACTED : REPAIR_AS_REMEMBERED;
 }
 
+/* The reader of a keyed changelog may keep only the last record of each key. */
+static void note_unordered_records(struct weir_physical *physical, const struct weir_node *input)
+{
+    const struct weir_rel *rel = physical->rel;
+    const struct weir_table_spec *table = rel->u.sink.table;
+    const struct weir_traits *rows = rel->inputs.items[0]->traits;
+    if (physical->planner->options.notices == NULL || rows->updates == NULL || rows->has_key || table->nprimary_key > 0 ||
+        !weir_changelog_in_format(table) || !weir_record_has_key(table)) {
+        return;
+    }
+    while (input->nlinks == 1 && input->links[0].exchange == WEIR_EXCHANGE_FORWARD && input->op.tag != WEIR_OP_RECALL) {
+        input = input->links[0].from;
+    }
+    if (input->nlinks > 0) {
+        weir_sql_problem(physical->planner->options.notices, rel->pos, "at a parallelism above 1, table `%s` may get an update's new row "
+                         "before the delete of its old row; if its readers keep the last record of each key, declare its key.fields "
+                         "as PRIMARY KEY", table->name);
+    }
+}
+
 /* Returns the node whose changes the table can take, or NULL after a reported problem. */
 static struct weir_node *adapt_changes(struct weir_physical *physical, struct weir_node *input, bool retracts)
 {
@@ -226,6 +247,7 @@ static struct weir_node *adapt_changes(struct weir_physical *physical, struct we
         return weir__physical_refuse(physical, "table `%s` needs PRIMARY KEY (...) NOT ENFORCED, since %s in line %u updates rows",
                                      table->name, rows->updates, rows->updates_pos.line);
     }
+    note_unordered_records(physical, input);
     bool materializes = needs_materialize(planner, rel);
     input = weir__calc_rename(physical, enforce_not_null(physical, input), table->schema);
     return input != NULL && materializes ? materialize(physical, input, retracts) : input;

@@ -50,10 +50,14 @@ struct weir_node *weir__recall_add_caller(struct weir_physical *physical, enum w
 {
     struct weir_planner *planner = physical->planner;
     const struct weir_rel *input = physical->rel->inputs.items[0];
-    struct weir_columns order, spread = {0};
-    if (input->traits->updates != NULL && planner->options.settings.plan_version >= WEIR_LEVEL_0_15 &&
-        weir__node_match_spread(physical, from, weir_columns_range(planner, 0, weir_rel_width(input)), &order) == 0) {
-        spread = find_identity(planner, input, weir_column_set_list(planner, weir_column_set_of(arguments)));
+    struct weir_columns all = weir_columns_range(planner, 0, weir_rel_width(input)), order, spread = {0};
+    bool needs_shuffle = input->traits->updates != NULL && weir__node_match_spread(physical, from, all, &order) == 0;
+    if (needs_shuffle && planner->options.settings.plan_version >= WEIR_LEVEL_0_15) {
+        spread = find_identity(planner, input, arguments.count > 0 ? weir_column_set_list(planner, weir_column_set_of(arguments)) : all);
+    } else if (needs_shuffle && planner->options.state_ttl_ms > 0 && planner->options.notices != NULL) {
+        weir_sql_problem(planner->options.notices, physical->rel->pos, "the job keeps a plan from before 0.15.0, in which rescaling while "
+                         "rows wait for this call can leave a deleted row in the sink; rescale only while none wait, or use "
+                         "`weir release --scratch` after the upgrade, which loses the job's state");
     }
     return spread.count > 0 ? weir__node_add_keyed(physical, tag, uid, from, spread, &(struct weir_spec_keys){0})
                             : weir__node_add_stateless(physical, tag, uid, from);

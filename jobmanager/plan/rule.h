@@ -72,6 +72,9 @@ bool weir__rule_is_movable_join(const struct weir_rel *rel);
 /* Whether the rel is a projection that computes nothing. */
 bool weir__rule_only_picks_columns(const struct weir_rel *rel);
 
+/* A left join of one row with the rel, whose columns follow that row's only column. */
+const struct weir_rel *weir__rule_join_to_one_row(struct weir_planner *planner, const struct weir_rel *rel);
+
 /* A projection of `input` whose columns are named as those of `like`. */
 const struct weir_rel *weir__rule_project_like(struct weir_planner *planner, const struct weir_rel *input,
                                                struct weir_exprs exprs, const struct weir_rel *like);

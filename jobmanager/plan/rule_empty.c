@@ -25,7 +25,7 @@ static bool calls_users_code(const struct weir_rel *agg)
     return false;
 }
 
-static const struct weir_rel *join_to_one_row(struct weir_planner *planner, const struct weir_rel *rel)
+const struct weir_rel *weir__rule_join_to_one_row(struct weir_planner *planner, const struct weir_rel *rel)
 {
     struct weir_rel left_join = {.kind = WEIR_REL_JOIN, .u.join = {.kind = WEIR_JOIN_LEFT, .condition = weir_bound_bool(planner, true)}};
     return rel == NULL ? NULL : weir_rel_make2(planner, one_row(planner, rel->pos), rel, left_join);
@@ -59,7 +59,7 @@ static const struct weir_rel *unite_with_empty(struct weir_planner *planner, con
 {
     struct weir_exprs mark = {0};
     weir_exprs_add(planner, &mark, weir_bound_bool(planner, true));
-    const struct weir_rel *join = join_to_one_row(planner, weir_rel_project(planner, agg, mark, NULL));
+    const struct weir_rel *join = weir__rule_join_to_one_row(planner, weir_rel_project(planner, agg, mark, NULL));
     if (join == NULL) {
         return NULL;
     }
@@ -131,7 +131,7 @@ const struct weir_rel *weir__rule_empty(struct weir_pass *pass, const struct wei
     if (agg != NULL && calls_users_code(agg)) {
         return unite_with_empty(planner, agg);
     }
-    const struct weir_rel *join = join_to_one_row(planner, agg);
+    const struct weir_rel *join = weir__rule_join_to_one_row(planner, agg);
     struct weir_exprs results = {0};
     for (uint32_t i = 0; join != NULL && i < weir_rel_width(rel); i++) {
         struct weir_type type = weir_schema_field(rel->schema, i)->type;

@@ -4,6 +4,7 @@
 #include "common/base/hash.h"
 #include "common/base/hmap.h"
 #include "common/layout/state_match.h"
+#include "common/plan/spec_join.h"
 #include "common/plan/spec_repair.h"
 #include "proto/plan_codec.h"
 #include "tests/harness/stored_job.h"
@@ -37,6 +38,7 @@ struct life {
     struct weir_hmap *excused; /* the names of the tables that a release has said may differ */
     bool has_store;            /* for keyed state; a job needs one if its predecessor had one */
     bool is_compared;          /* a promised table should have rows */
+    uint32_t retractions_checked;
     struct weir_trouble_counts counts;
     struct weir_buf story;
 };
@@ -167,13 +169,19 @@ static bool must_hide_restarts(const struct life *life, struct weir_slice table)
     return is_always_repaired || is_promised(life, table);
 }
 
+/* The row has the form "table: row". */
+static struct weir_slice table_of(const char *row)
+{
+    return weir_slice(row, strcspn(row, ":"));
+}
+
 /* Of rows in the form "table: row", those of the tables for which `counts` holds. */
 static struct weir_lines rows_of(const struct life *life, struct weir_lines rows,
                                  bool (*counts)(const struct life *life, struct weir_slice table))
 {
     struct weir_lines chosen = {.items = weir_arena_alloc(life->arena, rows.count * sizeof(*rows.items))};
     for (size_t i = 0; i < rows.count; i++) {
-        if (counts(life, weir_slice(rows.items[i], strcspn(rows.items[i], ":")))) {
+        if (counts(life, table_of(rows.items[i]))) {
             chosen.items[chosen.count++] = rows.items[i];
         }
     }
@@ -233,10 +241,29 @@ static void remove_files(struct life *life)
     }
 }
 
+/* Checks the promised tables' changes as one sequence, across all restarts and releases. */
+static void check_order(struct life *life, const struct weir_change_log *changes)
+{
+    struct weir_change_log promised = {.arena = life->arena};
+    promised.items = weir_arena_alloc(life->arena, changes->count * sizeof(*changes->items));
+    for (size_t i = 0; i < changes->count; i++) {
+        const struct weir_recorded_change *change = &changes->items[i];
+        if (is_promised(life, table_of(change->row))) {
+            promised.items[promised.count++] = *change;
+            life->retractions_checked += change->kind == WEIR_UPDATE_BEFORE || change->kind == WEIR_DELETE;
+        }
+    }
+    weir_change_log_check_order(&promised, false, life->report);
+}
+
 static void compare_tables(struct life *life, const struct weir_database *database)
 {
     const struct weir_slt_record *last = life->versions[life->last].record;
-    struct weir_lines got = weir_change_log_fold(&database->arrived), exact = weir_change_log_fold(&database->exact);
+    const struct weir_change_log *visible = weir_slt_has(life->record, "exactly-once") ? &database->exact : &database->arrived;
+    if (weir_slt_has(life->record, "strict")) {
+        check_order(life, visible);
+    }
+    struct weir_lines got = weir_change_log_fold(visible), exact = weir_change_log_fold(&database->exact);
     if (!weir_slt_has(last, "any-rows")) {
         struct weir_lines expected = rows_of(life, last->expected, is_promised);
         life->is_compared = expected.count > 0;
@@ -274,6 +301,24 @@ static void live_once(struct life *life, uint64_t seed)
     weir_database_close(&database);
 }
 
+/* Counts the operators that only an optimization adds, since a query does not show whether it gets them. */
+static void put_plan_tally(const struct weir_jobgraph *graph, struct weir_buf *out)
+{
+    uint32_t stars = 0, ranges = 0, filters = 0;
+    for (const struct weir_vertex *vertex = graph->vertices; vertex < graph->vertices + graph->nvertices; vertex++) {
+        for (uint32_t i = 0; i < vertex->nops; i++) {
+            const struct weir_opspec *op = vertex->ops[i];
+            stars += op->tag == WEIR_OP_ASSEMBLE;
+            if (op->tag == WEIR_OP_JOIN) {
+                const struct weir_join_side *sides = ((const struct weir_join_spec *)op->u.own)->sides;
+                ranges += weir_join_is_ordered(&sides[0].range) || weir_join_is_ordered(&sides[1].range);
+                filters += sides[0].range.is_dynamic_filter || sides[1].range.is_dynamic_filter;
+            }
+        }
+    }
+    weir_buf_put_fmt(out, " star-joins=%u range-joins=%u dynamic-filters=%u", stars, ranges, filters);
+}
+
 static void put_tally(const struct life *life, struct weir_buf *out)
 {
     const struct weir_trouble_counts *counts = &life->counts;
@@ -281,7 +326,10 @@ static void put_tally(const struct life *life, struct weir_buf *out)
                      counts->checkpoints, counts->aborts, counts->rescalings, counts->outages, counts->crashes);
     weir_buf_put_fmt(out, " crashes-with-writes=%u crashes-in-recovery=%u crashes-in-checkpoint=%u crashes-in-file-call=%u",
                      counts->crashes_with_writes, counts->crashes_in_recovery, counts->crashes_in_checkpoint, counts->crashes_in_file_call);
-    weir_buf_put_fmt(out, " checkpoints-with-input=%u", counts->checkpoints_with_input);
+    weir_buf_put_fmt(out, " checkpoints-with-input=%u retractions-checked=%u", counts->checkpoints_with_input, life->retractions_checked);
+    if (life->is_compared) {
+        put_plan_tally(life->versions[life->last].graph, out);
+    }
     for (uint32_t i = 1; i < life->nversions; i++) {
         const struct version *version = &life->versions[i];
         bool is_forced = version->loses_state && version->verdict != VERDICT_REFUSED;

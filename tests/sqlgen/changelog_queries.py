@@ -4,7 +4,7 @@ from dataclasses import replace
 
 from dialect import for_weir
 from judge import Judge, NoVerdict, is_strict
-from life import random_life
+from life import deletes_only_live_keys, random_life
 from life_inputs import COLUMNS
 from life_query import query_text
 
@@ -14,12 +14,6 @@ SINKS = [None, "'connector' = 'print'", "'connector' = 'blackhole'", "'connector
 MODEL = ("file /namer.json\n" + "".join(f'{{"x": "{x}", "y": "{x}"}}\n' for x in "abc") + "\nstatement\n"
          "CREATE MODEL namer INPUT (x STRING) OUTPUT (y STRING) WITH ('provider' = 'http', 'endpoint' = 'http://localhost/unused')\n\n")
 PREDICTION = ("CREATE VIEW asked AS {};\n", "SELECT i, j, k, n, IF(s IN ('a', 'b', 'c'), y, s) FROM ML_PREDICT(TABLE asked, MODEL namer, DESCRIPTOR(s))")
-
-
-def is_buffered_copy(script: str) -> bool:
-    """Such a job also deletes a key whose insert it left out, since the table may have it from an earlier run (COMBINEPLAN-7)."""
-    is_buffered = "'iceberg'" in script or ("'blackhole'" in script and "mini-batch" in script)
-    return is_buffered and not any(word in script for word in ("JOIN", "GROUP BY", "OVER", "DISTINCT", "ML_PREDICT"))
 
 
 def random_case(rng: random.Random, judge: Judge) -> str:
@@ -40,5 +34,5 @@ def random_case(rng: random.Random, judge: Judge) -> str:
         if sink := rng.choice(SINKS):
             before += f"CREATE TABLE sink ({COLUMNS}, PRIMARY KEY ({life.key}) NOT ENFORCED) WITH ({sink});\nINSERT INTO sink\n"
         tables = "".join(table.records() for table in life.inputs_read())
-        strict = is_strict(before) and not is_buffered_copy(before + select)
+        strict = is_strict(before) if "ML_PREDICT" in select else deletes_only_live_keys(before, query)
         return f"{tables}{MODEL}query no-batch{' strict' * strict}\n{before}{select}\n----\n{rows}"

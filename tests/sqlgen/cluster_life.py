@@ -20,6 +20,8 @@ COMMAND_S = 120
 STEP_WEIGHTS = {"comment": 3, "rewrite": 4, "new column": 2, "new function": 1, "dropped column": 1, "redefine": 3, "scale": 4, "rollback": 2, "expire": 3}
 SETTINGS = {"parallelism.default": 1, "execution.checkpointing.interval": "1 s", "restart-strategy.type": "fixed-delay",
             "restart-strategy.fixed-delay.attempts": 10, "restart-strategy.fixed-delay.delay": "100 ms"}
+MINI_BATCH = {"table.exec.mini-batch.enabled": "true", "table.exec.mini-batch.allow-latency": "5 s", "table.exec.mini-batch.size": 1000}
+SINK_BUFFER = "'sink.buffer-flush.interval' = '5 s', 'sink.buffer-flush.max-rows' = '3', "
 AUTOSCALER = {"job.autoscaler.enabled": "true", "job.autoscaler.stabilization.interval": "3 s", "job.autoscaler.metrics.window": "2 s",
               "job.autoscaler.vertex.min-parallelism": 2, "job.autoscaler.vertex.max-parallelism": 2}
 RESTARTS = re.compile(r"`(c\d+)` restarts")
@@ -33,6 +35,7 @@ class Topics:
         self.output = broker.topic("results")
         self.reader = kafka.Reader(broker, self.output, broker.folder)
         self.results: dict[int, Result] = collections.defaultdict(dict)  # by seed
+        self.disorder: dict[int, str] = {}  # each seed's first change that deletes a row or goes back to an older one
         self.driver = Driver("java", broker.servers)
         self.lock = threading.Lock()
         self.order("open", "lives")
@@ -45,8 +48,13 @@ class Topics:
         with self.lock:
             for *_, key, value in self.reader.records():
                 fields = json.loads(key)
-                self.results[fields["seed"]][fields["k"]] = {"k": fields["k"], **json.loads(value or "{}")}
+                rows, row = self.results[fields["seed"]], {"k": fields["k"], **json.loads(value or "{}")}
+                before = rows.get(row["k"], {})
+                if not value or row["n"] < before.get("n", 0):
+                    self.disorder.setdefault(fields["seed"], f"{row} follows {before}")
+                rows[row["k"]] = row
             self.reader.read.clear()
+            assert seed not in self.disorder, f"changes are out of order: {self.disorder[seed]}"
             return dict(self.results[seed])
 
     def order(self, *words: object, lines: Sequence[str] = ()) -> None:
@@ -120,6 +128,8 @@ class Life(abc.ABC):
         lines = [] if self.is_stored else [self.create_table(), self.create_view()]
         lines.append(self.statement(query, source))
         self.log += [*lines[1:-1], lines[-1].splitlines()[-1]]
+        if self.seed % 3 == 0:
+            settings = {**settings, **MINI_BATCH}
         head = [f"SET '{key}' = '{value}';" for key, value in settings.items()]
         return self.cluster.write(f"{self.name}/job.sql", "\n".join([*head, f"-- revision {len(self.log)}", *lines]))
 
@@ -238,7 +248,7 @@ class JobLife(Life):
         return (f"SET 'pipeline.name' = '{self.name}'; CREATE TABLE sink (seed BIGINT, k INT, {columns}, PRIMARY KEY (seed, k) NOT ENFORCED) WITH ("
                 f"'connector' = 'upsert-kafka', 'topic' = '{self.topics.output}', 'properties.bootstrap.servers' = '{self.topics.servers}', "
                 "'key.format' = 'json', 'value.format' = 'json', 'value.fields-include' = 'EXCEPT_KEY', "
-                f"'sink.delivery-guarantee' = 'exactly-once', 'sink.transactional-id-prefix' = '{self.name}');\n"
+                f"{SINK_BUFFER if self.seed % 4 == 1 else ''}'sink.delivery-guarantee' = 'exactly-once', 'sink.transactional-id-prefix' = '{self.name}');\n"
                 f"INSERT INTO sink SELECT {self.seed}, * FROM ({query.sql(source)});")
 
     def job_id(self) -> str:

@@ -1,4 +1,5 @@
 """Typed random expressions, aggregate calls and orders. None of them can fail or overflow."""
+from aggregate_forms import arg_extreme, collected_count, ordered_element, ordered_listagg, quartile
 from dialect import differs
 from dice import part
 from scope import Scope, Value
@@ -62,8 +63,11 @@ FORMS = {
     TIMESTAMP: [("({0} + INTERVAL '1' SECOND)", TIMESTAMP), ("({0} - INTERVAL '2' SECOND)", TIMESTAMP)],
 }
 
-# {0} is the argument with its DISTINCT, and {1} is the FILTER or OVER behind the call.
+# {0} is the argument with its DISTINCT, and {1} is the FILTER or OVER behind the call. {2} is the
+# argument without DISTINCT, and {3} is a key to order by, whose type follows the argument's.
 AGGREGATES_OF_ALL_TYPES = [("MIN({0}){1}", SAME), ("MAX({0}){1}", SAME)]
+ORDERED_AGGREGATES = [*[(arg_extreme(name, "{2}", "{3}", "{1}"), SAME, ANY) for name in ("ARG_MIN", "ARG_MAX", "MIN_BY", "MAX_BY")],
+                      *[(ordered_element("{2}", "{3}", descends, "{1}"), SAME, INT) for descends in (False, True)]]
 AGGREGATES = {
     # Flink's average of integers is an integer.
     INT: [("COUNT(*){1}", INT), ("COUNT({0}){1}", ANY), ("SUM({0}){1}", INT),
@@ -71,7 +75,10 @@ AGGREGATES = {
           # Of lists, only what does not depend on the order of arrival.
           ("CHAR_LENGTH(LISTAGG({0}, '--'){1})", STRING),
           (differs("ARRAY_MAX(ARRAY_AGG({0}){1})", "MAX({0}){1}"), INT),
-          (differs("COALESCE(CARDINALITY(COLLECT({0}){1}), 0)", "COALESCE(list_unique(list({0}){1}), 0)"), ANY)],
+          (differs("COALESCE(CARDINALITY(COLLECT({0}){1}), 0)", "COALESCE(list_unique(list({0}){1}), 0)"), ANY),
+          (collected_count("{2}", "{1}"), STRING), (quartile("{0}", 0.25, "{1}"), INT)],
+    STRING: [(ordered_listagg("{2}", "{3}", descends, "{1}"), STRING, INT) for descends in (False, True)],
+    BOOLEAN: [("BOOL_AND({0}){1}", BOOLEAN), ("BOOL_OR({0}){1}", BOOLEAN)],
     DECIMAL: [("SUM({0}){1}", DECIMAL)],
     DOUBLE: [("SUM({0}){1}", DOUBLE), ("FLOOR(AVG({0}){1} * 8)", DOUBLE)],
 }
@@ -128,10 +135,10 @@ def link(dice, left, right):
 @part
 def aggregate(dice, scope, type_, over=""):
     scope = scope.uncorrelated()
-    text, wanted = dice.pick(AGGREGATES.get(type_, []) + AGGREGATES_OF_ALL_TYPES)
-    argument = expression(dice, scope, {SAME: type_, ANY: type_in(dice, scope)}.get(wanted, wanted))
+    text, *types = dice.pick(ORDERED_AGGREGATES if dice.chance(0.15) else AGGREGATES.get(type_, []) + AGGREGATES_OF_ALL_TYPES)
+    arguments = [expression(dice, scope, {SAME: type_, ANY: type_in(dice, scope)}.get(wanted, wanted)) for wanted in types]
     behind = over or dice.maybe(0.15, lambda: f" FILTER (WHERE {condition(dice, scope)})")
-    return Value(text.format(dice.weighted({"": 5, "DISTINCT ": 1}) + argument, behind), type_)
+    return Value(text.format(dice.weighted({"": 5, "DISTINCT ": 1}) + arguments[0], behind, *arguments), type_)
 
 
 @part

@@ -6,7 +6,7 @@ from dataclasses import dataclass, replace
 from typing import Any
 
 from dialect import for_judge, for_weir
-from judge import Judge, NoVerdict
+from judge import Judge, NoVerdict, is_strict
 from life_inputs import APPENDED, CHANGED, COLUMNS, Input, random_input
 from life_query import (
     Aggregate,
@@ -33,15 +33,29 @@ SINKS = {
     "jdbc": "'connector' = 'jdbc', 'url' = 'jdbc:postgresql://localhost/unused', 'table-name' = '{}'",
     "jdbc in two subtasks": "'connector' = 'jdbc', 'url' = 'jdbc:postgresql://localhost/unused', 'table-name' = '{}', "
                             "'sink.parallelism' = '2'",
-    "upsert-kafka": "'connector' = 'upsert-kafka', 'topic' = '{}', 'properties.bootstrap.servers' = 'localhost:9092', "
+    "upsert-kafka": "'connector' = 'upsert-kafka', 'topic' = '{0}', 'properties.bootstrap.servers' = 'localhost:9092', "
                     "'key.format' = 'json', 'value.format' = 'json'",
 }
 SINKS["buffered upsert-kafka"] = SINKS["upsert-kafka"] + ", 'sink.buffer-flush.interval' = '20 ms', 'sink.buffer-flush.max-rows' = '6'"
+# These get no REPAIR, and the model discards what no checkpoint covers. Only `print` gets the old row of an update.
+EXACT_SINKS = {
+    "print": "'connector' = 'print'",
+    "transactional": SINKS["upsert-kafka"] + ", 'sink.delivery-guarantee' = 'exactly-once', 'sink.transactional-id-prefix' = '{0}'",
+    "iceberg": "'connector' = 'iceberg', 'catalog-type' = 'hadoop', 'warehouse' = '/unused'",
+}
 SETTINGS = [other + mini_batch for mini_batch in ("", "", "", MINI_BATCH("10 s", 1000), MINI_BATCH("8 ms", 4))
             for other in ("", "", "", "SET 'table.exec.state.ttl' = '100 d';\n", "SET 'table.exec.sink.upsert-materialize' = 'FORCE';\n")]
 # Edits by what a release may say to them. Those of the first kind must be kept, and those of the
 # second may be, since they change no row.
 SAME, REWORDED, CHANGING = "same", "reworded", "changing"
+
+
+def deletes_only_live_keys(options: str, query: Node) -> bool:
+    """A buffered copy also deletes a key whose insert it left out, since the table may have it from an earlier run (COMBINEPLAN-7)."""
+    is_upsert = "'connector'" in options and "'print'" not in options
+    is_buffered = is_upsert and ("'iceberg'" in options or "mini-batch" in options)
+    is_copy = all(isinstance(node, Scan | Filter | Project | Union) for _, node in query.walk())
+    return is_strict(options) and not (is_buffered and is_copy)
 
 
 @dataclass(frozen=True)
@@ -70,6 +84,14 @@ class Life:
     may_be_endless: bool  # the input has no end, unless the query needs one
     calm: bool = False  # it has releases, but no troubles
     mislabelled: bool = False  # as in tests/harness/slt_life.c
+    shows_replays: bool = False  # even one of EXACT_SINKS keeps the changes of lost attempts
+
+    def sink_options(self) -> str:
+        return (SINKS | EXACT_SINKS)[self.sink]
+
+    def checks_order(self) -> bool:
+        queries = (query for version in self.versions for query in version.root.inserts().values())
+        return self.sink in EXACT_SINKS and all(deletes_only_live_keys(self.setting + self.sink_options(), query) for query in queries)
 
     def nodes(self) -> Iterator[Node]:
         return (node for version in self.versions for _, node in version.root.walk())
@@ -99,7 +121,7 @@ class Life:
         expected = {query: self.expected(judge, query) for query in {query for _, query in inserts}}
         text = "".join(table.records() for table in self.inputs_read()) + f"statement\n{self.setting}"
         for name in dict(inserts):
-            text += f"CREATE TABLE {name} ({COLUMNS}, PRIMARY KEY ({self.key}) NOT ENFORCED)\nWITH ({SINKS[self.sink].format(name)});\n"
+            text += f"CREATE TABLE {name} ({COLUMNS}, PRIMARY KEY ({self.key}) NOT ENFORCED)\nWITH ({self.sink_options().format(name)});\n"
         # Releases multiply the key groups, except after a failure: an undo log is valid only for its own groups.
         regroups = not self.mislabelled and not any(version.follows_failure for version in self.versions[1:])
         key_groups = int(os.environ.get("WEIR_SLT_WIDE") or 1)
@@ -114,6 +136,7 @@ class Life:
         is_endless = self.may_be_endless and not any(node.reads_streams for node in self.nodes())
         steps = sum(len(table.steps) for table in self.inputs_read())
         flags = " endless" * is_endless + " calm" * self.calm + " mislabelled" * self.mislabelled
+        flags += " exactly-once" * (self.sink in EXACT_SINKS and not self.shows_replays) + " strict" * self.checks_order()
         return f"{text}\nlife seed={self.seed} times={times} rows={steps}{flags}\n"
 
 
@@ -196,13 +219,26 @@ def random_release(rng: random.Random, before: Version) -> Version:
                            follows_failure=rng.random() < 0.25)
 
 
+def random_sink(rng: random.Random, versions: list[Version]) -> str:
+    root = versions[0].root
+    reads_changes = any(isinstance(node, Scan) and node.table in CHANGED for _, node in root.walk())
+    if root.is_volatile or rng.random() >= (0.5 if reads_changes else 0.2):
+        return rng.choice(list(SINKS))
+    if any(version.follows_failure for version in versions):  # the model has no sink log for the next job to publish
+        return "print"
+    return rng.choice(["print", *EXACT_SINKS])
+
+
 def random_life(rng: random.Random) -> Life:
-    versions = [Version(random_root(rng), rng.choice([1, 2, 2, 3]))]
+    root = random_root(rng)
+    while not root.is_valid():
+        root = random_root(rng)
+    versions = [Version(root, rng.choice([1, 2, 2, 3]))]
     for _ in range(rng.choice([0, 1, 1, 1, 2])):
         versions.append(random_release(rng, versions[-1]))
     is_narrow = all(version.root.is_narrow() for version in versions)
     return Life(inputs=tuple(random_input(rng, name) for name in (*APPENDED, *CHANGED)), versions=tuple(versions),
-                key="i" if is_narrow and rng.random() < 0.8 else "i, j", sink=rng.choice(list(SINKS)),
+                key="i" if is_narrow and rng.random() < 0.8 else "i, j", sink=random_sink(rng, versions),
                 setting=rng.choice(SETTINGS), seed=rng.randrange(10**9), may_be_endless=rng.random() < 0.5)
 
 

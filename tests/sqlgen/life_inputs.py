@@ -1,4 +1,4 @@
-"""The tables that a life reads: two to which rows are only added, and two changelogs.
+"""The tables that a life reads: two to which rows are only added, and three changelogs.
 
 All have the columns i, j, k, n and s. The column i tells the rows of a table apart, and j is 0.
 The other values are few, so that joins match, groups fill, and changes often cancel each other out.
@@ -12,7 +12,8 @@ from tables import literal_of
 Row = dict[str, int | str | None]
 
 APPENDED = ("events", "clicks")
-CHANGED = ("keyed", "keyless")  # only the first declares its PRIMARY KEY
+KEYED = ("keyed", "upserts")  # these declare their PRIMARY KEY
+CHANGED = (*KEYED, "keyless")
 COLUMNS = "i BIGINT NOT NULL, j BIGINT NOT NULL, k BIGINT, n BIGINT, s STRING"
 VALUES: dict[str, list[int | str | None]] = {
     "k": [0, 1, 1, 2, 2, 3, None], "n": [0, 1, 1, 2, 3, 5, -1, None], "s": ["a", "a", "b", "b", "c", None]}
@@ -36,6 +37,8 @@ class Input:
         return [change for change in changes if change != (None, None)]
 
     def files(self) -> dict[str, list[object]]:
+        if self.name == "upserts":  # it has no old rows, and also deletes keys that do not exist
+            return {"log": [{"after": step, "op": "u"} if len(step) > 1 else {"before": {**step, "j": 0}, "op": "d"} for step in self.steps]}
         if self.name in CHANGED:
             return {"log": [{"before": old, "after": new, "op": "u" if old and new else "c" if new else "d"}
                             for old, new in self.changes()]}
@@ -48,7 +51,7 @@ class Input:
         """The records of an .slt file that make the table."""
         files = "".join(f"file /{self.name}/{name}\n" + "".join(json.dumps(line) + "\n" for line in lines) + "\n"
                         for name, lines in self.files().items())
-        more = {"keyed": ", PRIMARY KEY (i) NOT ENFORCED", "keyless": ""}.get(
+        more = {**dict.fromkeys(KEYED, ", PRIMARY KEY (i) NOT ENFORCED"), "keyless": ""}.get(
             self.name, f", ts TIMESTAMP(3), WATERMARK FOR ts AS ts - INTERVAL '{DELAY_MS // 1000}' SECOND")
         format_ = "debezium-json" if self.name in CHANGED else "json"
         return (f"{files}statement\nCREATE TABLE {self.name} ({COLUMNS}{more})\n"
@@ -86,7 +89,7 @@ def random_changelog(rng: random.Random, count: int) -> list[Row]:
         earlier = [{"i": step["i"]}, *(other for other in steps if other["i"] == step["i"])]
         now, fresh = earlier[-1], random_row(rng, step["i"])
         column = rng.choice(list(VALUES))
-        options = [fresh] if len(now) == 1 else [fresh, {**now, column: fresh[column]}, earlier[0], earlier[-2]]
+        options = [fresh, fresh, fresh, now] if len(now) == 1 else [fresh, {**now, column: fresh[column]}, earlier[0], earlier[-2]]
         steps.append(rng.choice(options))
     return steps
 

@@ -10,15 +10,21 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field, fields, replace
 from typing import Any, ClassVar
 
-from dialect import differs, interval
-from life_inputs import APPENDED, CHANGED
+from aggregate_forms import arg_extreme, collected_count, ordered_element, ordered_listagg, quartile
+from dialect import clause, differs, interval
+from life_inputs import APPENDED, CHANGED, KEYED
 from streams import WINDOW_LENGTHS_MS, window_function
 
 CONDITIONS = ["s = 'a'", "s = 'b'", "n > 1", "n > 0", "n <= 2", "k <> 1", "k IS NOT NULL", "s <> 'c'", "MOD(i, 2) = 0",
               "(n > 2 OR s = 'b')"]
 NUMBERS = ["n", "k", "n + 1", "n + k", "n * 2", "COALESCE(n, 0)", "CASE WHEN s = 'a' THEN n ELSE k END"]
-CALLS = ["COUNT(*)", "SUM(n)", "MAX(n)", "MIN(n)", "SUM(k)", "COUNT(n)", "COUNT(DISTINCT n)", "COUNT(*) FILTER (WHERE s = 'a')",
-         "MAX(k)"]
+# In a call, {0} is the place for OVER. Plain calls are more frequent, since one of the others can prevent pre-aggregation.
+PLAIN_CALLS = ["COUNT(*){0}", "SUM(n){0}", "MAX(n){0}", "MIN(n){0}", "SUM(k){0}", "COUNT(n){0}", "COUNT(DISTINCT n){0}",
+               "COUNT(*) FILTER (WHERE s = 'a'){0}", "MAX(k){0}"]
+CALLS = [*PLAIN_CALLS, *PLAIN_CALLS, arg_extreme("ARG_MIN", "n", "s", "{0}"), arg_extreme("ARG_MAX", "k", "n", "{0}"),
+         "CAST(BOOL_AND(n > 0){0} AS BIGINT)", "CAST(BOOL_OR(s = 'a'){0} AS BIGINT)", ordered_element("n", "k", True, "{0}"),
+         quartile("n", 0.5, "{0}"), quartile("n", 0.75, "{0}"), collected_count("s", "{0}"), "CHAR_LENGTH(LISTAGG(s, '--'){0})"]
+TEXT_CALLS = [*["'a'", "MIN(s){0}", "MAX(s){0}"] * 2, arg_extreme("ARG_MAX", "s", "n", "{0}"), ordered_listagg("s", "n", False, "{0}")]
 GROUPS = ["COALESCE(k, -9)", "COALESCE(n, -9)", "MOD(i, 3)"]
 ORDERS = ["n DESC NULLS LAST", "n ASC NULLS FIRST", "s ASC NULLS FIRST, n DESC NULLS LAST"]
 SINK_NAMES = ("sink", "other")
@@ -140,11 +146,11 @@ class Aggregate(Node):
     subgroup: str = one_of("", "", "CASE WHEN s = 'a' THEN 1 ELSE 0 END")
     k: str = one_of(*CALLS)
     n: str = one_of(*CALLS)
-    s: str = one_of("'a'", "MIN(s)", "MAX(s)")
+    s: str = one_of(*TEXT_CALLS)
     reversed: bool = wording(False, True)
 
-    def calls(self) -> str:
-        return ", ".join([f"{self.k} AS k", f"{self.n} AS n", f"{self.s} AS s"][::-1 if self.reversed else 1])
+    def calls(self, over: str = "") -> str:
+        return ", ".join([f"{self.k} AS k", f"{self.n} AS n", f"{self.s} AS s"][::-1 if self.reversed else 1]).format(over)
 
     def sql(self, writer: Writer, *inputs: str) -> str:
         rows = f"SELECT {self.group} AS g, {self.subgroup or 0} AS h, i, k, n, s FROM {inputs[0]}"
@@ -181,6 +187,28 @@ class Window(Aggregate):
 
     def is_narrow(self) -> bool:
         return False
+
+
+@dataclass(frozen=True)
+class DistinctHop(Window):
+    """The planner slices such a window, instead of copying each row into all of its windows."""
+    shape: tuple[str, tuple[int, ...]] = one_of(*(("HOP", lengths) for lengths in ((1000, 2000), (2000, 6000), (2000, 3000), (1000, 8000))))
+    k: str = one_of("COUNT(DISTINCT n)", "COUNT(DISTINCT s)", "COUNT(DISTINCT s) FILTER (WHERE n > 0)")
+    n: str = one_of(*PLAIN_CALLS)
+    s: str = one_of(*TEXT_CALLS[:3])
+
+
+@dataclass(frozen=True)
+class Over(Aggregate):
+    frame: str = one_of(*(f"RANGE BETWEEN {reach}" for reach in (interval(3000), interval(8000), "UNBOUNDED")),
+                        "ROWS BETWEEN 1", "ROWS BETWEEN 4")
+    group: str = one_of("", "k", "s")
+    subgroup: str = ""
+    reads_streams = True
+
+    def sql(self, writer: Writer, *inputs: str) -> str:
+        over = f" OVER ({clause('PARTITION BY', [self.group])} ORDER BY ts {self.frame} PRECEDING AND CURRENT ROW)"
+        return f"SELECT i, j, {self.calls(over)} FROM {inputs[0]}"
 
 
 @dataclass(frozen=True)
@@ -248,6 +276,66 @@ class IntervalJoin(Join):
 
     def condition(self) -> str:
         return f"{self.on} AND {{b}}.ts BETWEEN {{a}}.ts - {interval(self.before_ms)} AND {{a}}.ts + {interval(self.after_ms)}"
+
+
+@dataclass(frozen=True)
+class RangeJoin(Join):
+    on: str = one_of("{a}.n < {b}.n", "{a}.n >= {b}.k + 1", "{a}.n BETWEEN {b}.k AND {b}.n",
+                     "{a}.s = {b}.s AND {b}.n > {a}.n - 2 AND {b}.n <= {a}.n")
+
+
+@dataclass(frozen=True)
+class Threshold(Node):
+    """A comparison with a scalar subquery, which becomes a dynamic filter."""
+    comparison: str = one_of(">", ">=", "<", "<=")
+    limit: str = one_of("MAX(k)", "MIN(n) + 1", "MOD(SUM(n), 4)", "MOD(COUNT(*), 6) * 0.5")
+    is_correlated: bool = one_of(False, False, True)
+    ninputs = 2
+
+    def sql(self, writer: Writer, *inputs: str) -> str:
+        a, b = f"{writer.prefix}a", f"{writer.prefix}b"
+        limit = f"SELECT {self.limit} FROM {inputs[1]} {b}" + f" WHERE {b}.s = {a}.s" * self.is_correlated
+        return f"SELECT i, j, k, n, s FROM {inputs[0]} {a} WHERE n {self.comparison} ({limit})"
+
+
+@dataclass(frozen=True)
+class Enrichment(Node):
+    """Joins a table {a} with two others, {b} and {c}, by their keys."""
+    foreign_key: str = one_of("{a}.n", "{b}.k", "{a}.k")
+    n: str = one_of("{b}.n", "{a}.n + {c}.n")
+    s: str = one_of("{c}.s", "{a}.s", "{a}.s || {b}.s")
+    ninputs = 3
+
+    def joins(self) -> str:
+        raise NotImplementedError
+
+    def sql(self, writer: Writer, *inputs: str) -> str:
+        text = f"SELECT {{a}}.i, {{a}}.j, {{c}}.k, {self.n} AS n, {self.s} AS s FROM {self.joins()}"
+        return text.format(*inputs, **{name: writer.prefix + name for name in "abc"})
+
+    def is_valid(self) -> bool:
+        return super().is_valid() and all(child.is_narrow() for child in self.inputs[1:])
+
+
+@dataclass(frozen=True)
+class Star(Enrichment):
+    first: str = one_of("LEFT", "LEFT", "INNER")
+    second: str = one_of("LEFT", "LEFT", "INNER")
+    further: str = one_of("", "", " AND {c}.n <= {a}.n")
+
+    def joins(self) -> str:
+        return (f"{{0}} {{a}} {self.first} JOIN {{1}} {{b}} ON {{a}}.k = {{b}}.i "
+                f"{self.second} JOIN {{2}} {{c}} ON {self.foreign_key} = {{c}}.i{self.further}")
+
+
+@dataclass(frozen=True)
+class UnluckyOrder(Enrichment):
+    """Most of its orders begin with a many-to-many join, which the rule join_keys avoids."""
+    foreign_key: str = one_of("{a}.n", "{a}.i")
+    tables: str = wording("{1} {b}, {2} {c}, {0} {a}", "{2} {c}, {1} {b}, {0} {a}", "{0} {a}, {1} {b}, {2} {c}")
+
+    def joins(self) -> str:
+        return f"{self.tables} WHERE {{b}}.j = {{c}}.j AND {{a}}.k = {{b}}.i AND {self.foreign_key} = {{c}}.i"
 
 
 @dataclass(frozen=True)
@@ -328,8 +416,8 @@ class Clocked(Volatile):
         return self.query.format(f"{writer.prefix}_clocked")
 
 
-WEIGHTS: dict[type[Node], int] = {Filter: 4, Project: 2, Aggregate: 5, Window: 2, TopN: 3, Deduplicate: 2, Join: 5,
-                                  Total: 1, IntervalJoin: 1, Exists: 1, Union: 1}
+WEIGHTS: dict[type[Node], int] = {Filter: 4, Project: 2, Aggregate: 6, Window: 2, TopN: 3, Deduplicate: 2, Join: 5,
+                                  Total: 1, IntervalJoin: 1, Exists: 1, Union: 1, DistinctHop: 1, Over: 2, RangeJoin: 1, Threshold: 1}
 
 
 def options_of(node: Node | type[Node], is_wording: bool | None = None) -> dict[str, tuple]:
@@ -347,6 +435,15 @@ def random_stream(rng: random.Random) -> Node:
     return random_fields(rng, Filter, scan) if rng.random() < 0.3 else scan
 
 
+def random_keyed(rng: random.Random) -> Node:
+    """Updating rows whose key the planner knows."""
+    node: Node = Scan(table=rng.choice(KEYED))
+    steps: list[list[type[Node]]] = [[], [], [Filter], [Project], [Filter, Project], [Project, Filter], [Aggregate]]
+    for kind in rng.choice(steps):
+        node = random_fields(rng, kind, node)
+    return node
+
+
 def random_twins(rng: random.Random, depth: int) -> Node:
     """Two branches that differ only in a filter. Their states look alike, so a release can mix them up."""
     kind = rng.choice([None, None, Aggregate, TopN, Deduplicate, Window])
@@ -362,7 +459,9 @@ def random_twins(rng: random.Random, depth: int) -> Node:
 
 def random_node(rng: random.Random, depth: int) -> Node:
     if depth == 0 or rng.random() < 0.08:
-        return Scan(table=rng.choice([*APPENDED, *CHANGED, *CHANGED]))
+        return Scan(table=rng.choice([*APPENDED, *CHANGED, "keyless"]))
+    if rng.random() < 0.06:
+        return random_keyed(rng)
     if rng.random() < 0.15:
         return random_twins(rng, depth)
     kind = rng.choices(list(WEIGHTS), list(WEIGHTS.values()))[0]
@@ -375,7 +474,12 @@ def random_node(rng: random.Random, depth: int) -> Node:
 def random_root(rng: random.Random) -> Node:
     if rng.random() < 0.15:
         return rng.choice([random_fields(rng, Volatile, random_node(rng, rng.randint(0, 2))), random_fields(rng, Clocked, random_stream(rng))])
-    root = random_node(rng, rng.choice([1, 1, 2, 2, 2, 3]))
+    if rng.random() < 0.18:  # a star join is planned only right before the sink
+        root = random_fields(rng, rng.choice([Star, Star, UnluckyOrder]), *(random_keyed(rng) for _ in range(3)))
+    elif rng.random() < 0.07:
+        root = random_fields(rng, Threshold, random_keyed(rng), random_node(rng, 0))
+    else:
+        root = random_node(rng, rng.choice([1, 1, 2, 2, 2, 3]))
     if isinstance(root, Union) and rng.random() < 0.6:
         return Both(root.inputs)
     return Both((root, random_second_query(rng, root))) if rng.random() < 0.1 else root

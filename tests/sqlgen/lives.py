@@ -23,11 +23,13 @@ SHRINKING_TIMES = 40  # a smaller life needs other troubles to fail
 SHRINKING_TRIES_MAX = 400
 EMPTY_RESULTS_KEPT = 0.2
 CANARY_LIVES_MAX = 200
+PHANTOM_RETRACTION = "a change does not fit the changes before it: -"
 # A run of at least so many lives fails if it has less of something than this share of its lives.
 SHARES_FROM_LIVES = 300
 SHARES_MIN = {"compared": 0.5, f"{SAME} kept": 0.12, f"{REWORDED} kept": 0.06, "crashes-with-writes": 1.0,
               "crashes-in-recovery": 1.0, "crashes-in-checkpoint": 0.3, "crashes-in-file-call": 0.3, "aborts": 0.5,
-              "rescalings": 0.5, "outages": 0.5, "checkpoints-with-input": 0.3}
+              "rescalings": 0.5, "outages": 0.5, "checkpoints-with-input": 0.3, "retractions-checked": 1.0,
+              "star-joins": 0.01, "range-joins": 0.02, "dynamic-filters": 0.005}
 
 
 @dataclass
@@ -170,15 +172,21 @@ def with_wrong_state(life: Life) -> Life | None:
     return replace(life, versions=(first, swapped), mislabelled=True, calm=True)
 
 
-CANARIES = {"without-repair": without_repair, "wrong-state": with_wrong_state}
+def with_replays(life: Life) -> Life | None:
+    """The table keeps the changes of lost attempts, so a replay retracts rows a second time."""
+    return replace(life, shows_replays=True, versions=life.versions[:1]) if life.checks_order() else None
+
+
+CANARIES = {"without-repair": without_repair, "wrong-state": with_wrong_state, "replayed-changes": with_replays}
 
 
 def canary_is_found(runner: Path, name: str) -> bool:
-    for outcome in outcomes(Setup(runner, TIMES_DEFAULT, name), range(1, CANARY_LIVES_MAX + 1), jobs=1):
-        if symptom(outcome.report) == "rows":
+    for seed in range(1, CANARY_LIVES_MAX + 1):
+        (outcome,) = run_seeds(Setup(runner, TIMES_DEFAULT, name), range(seed, seed + 1))
+        if outcome.report.startswith(PHANTOM_RETRACTION) if name == "replayed-changes" else symptom(outcome.report) == "rows":
             print(f"canary {name}: found with seed {outcome.seed}")
             return True
-    print(f"FAIL: canary {name}: none of {CANARY_LIVES_MAX} lives ends with wrong rows, so the test has gone blind")
+    print(f"FAIL: canary {name}: none of {CANARY_LIVES_MAX} lives shows the fault, so the test has gone blind")
     return False
 
 

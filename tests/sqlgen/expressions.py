@@ -1,5 +1,11 @@
 """Typed random expressions, aggregate calls and orders. None of them can fail or overflow."""
-from aggregate_forms import arg_extreme, collected_count, ordered_element, ordered_listagg, quartile
+from aggregate_forms import (
+    arg_extreme,
+    collected_count,
+    ordered_element,
+    ordered_listagg,
+    quartile,
+)
 from dialect import differs
 from dice import part
 from scope import Scope, Value

@@ -10,7 +10,13 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field, fields, replace
 from typing import Any, ClassVar
 
-from aggregate_forms import arg_extreme, collected_count, ordered_element, ordered_listagg, quartile
+from aggregate_forms import (
+    arg_extreme,
+    collected_count,
+    ordered_element,
+    ordered_listagg,
+    quartile,
+)
 from dialect import clause, differs, interval
 from life_inputs import APPENDED, CHANGED, KEYED
 from streams import WINDOW_LENGTHS_MS, window_function

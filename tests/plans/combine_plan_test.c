@@ -22,6 +22,7 @@ static const char tables[] =
     "CREATE TABLE topic" KEYED "'upsert-kafka', 'topic' = 't', 'properties.bootstrap.servers' = 'localhost:9092', 'key.format' = 'json',"
     " 'value.format' = 'json');"
     "CREATE TABLE changes" KEYED "'kafka', 'topic' = 'c', 'properties.bootstrap.servers' = 'localhost:9092', 'format' = 'debezium-json');"
+    "CREATE TABLE db" KEYED "'jdbc', 'url' = 'jdbc:postgresql://localhost/d', 'table-name' = 't', 'sink.buffer-flush.interval' = '2 s');"
     "CREATE TABLE lake" KEYED "'iceberg', 'catalog-type' = 'hadoop', 'warehouse' = '/w');"
     "CREATE TABLE expiring" KEYED "'redis', 'url' = 'redis://localhost', 'ttl' = '2 s');"
     "SET 'execution.checkpointing.interval' = '1 s';";
@@ -48,6 +49,8 @@ static const struct {
     {TTL "INSERT INTO lake " JOINED, "behind=- barrier- ", false, 0},
     {BUFFERED("3 s") "SELECT k, n FROM t", "interval3000=- ", false, 0},
     {BUFFERED("3 s") "SELECT k, n FROM t", "", false, WEIR_LEVEL_0_14},
+    {"INSERT INTO db SELECT k, n FROM t", "interval2000=- ", false, WEIR_LEVEL_0_15},
+    {"INSERT INTO db SELECT k, n FROM t", "", false, WEIR_LEVEL_0_14},
     {BUFFERED("soon") "SELECT k, n FROM t", "", false, 0},
     {MINI_BATCH "INSERT INTO p SELECT * FROM topic /*+ OPTIONS('sink.buffer-flush.interval' = '1 s') */ WHERE n > 0", "mini5000=- ", true,
      0},

@@ -1,5 +1,6 @@
 #include "taskmanager/connectors/jdbc/table/jdbc_table.h"
 
+#include "common/base/level.h"
 #include "common/catalog/catalog_hooks.h"
 #include "common/catalog/table_hooks.h"
 #include "common/data/datetime.h"
@@ -94,7 +95,13 @@ static struct weir_table_facts jdbc_facts(const struct weir_table_spec *table)
     static const char postgres[] = "jdbc:postgresql:", mysql[] = "jdbc:mysql:", mariadb[] = "jdbc:mariadb:";
     const char *url = weir_table_option(table, "url");
     url = url != NULL ? url : "";
+    int64_t interval_ms = 0, keys = 0;
+    struct weir_error err;
+    bool buffers = table->level >= WEIR_LEVEL_0_15 && table->nprimary_key > 0 && weir_table_option(table, "sink.buffer-flush.interval") != NULL &&
+                   weir_connector_number(table, "sink.buffer-flush.interval", &interval_ms, &err) == WEIR_OK &&
+                   weir_connector_number(table, "sink.buffer-flush.max-rows", &keys, &err) == WEIR_OK && keys != 1;
     return (struct weir_table_facts){.has_end = true, .can_read_again = true, .answers_queries = true, .upserts_partially = true,
+                                     .buffer_ms = buffers ? interval_ms : 0, .buffer_keys = keys,
                                      .refuses_nul = strncmp(url, postgres, strlen(postgres)) == 0,
                                      .refuses_nan = strncmp(url, mysql, strlen(mysql)) == 0 || strncmp(url, mariadb, strlen(mariadb)) == 0};
 }

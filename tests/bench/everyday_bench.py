@@ -38,6 +38,7 @@ class Outcome:
     figures: dict[str, runs.Figures] = dataclasses.field(default_factory=dict)  # by engine; one that failed is missing
     equal: list[tuple[str, str]] = dataclasses.field(default_factory=list)  # the pairs of engines with the same final rows
     problems: list[str] = dataclasses.field(default_factory=list)
+    remarks: list[str] = dataclasses.field(default_factory=list)
 
     @contextlib.contextmanager
     def attempt(self, what: str) -> Iterator[None]:
@@ -75,9 +76,14 @@ def run_job(job: Job, contenders: list[runs.Contender], postgres: tables.Postgre
                 figures = outcome.figures[contender.name] = runs.measure(contender, postgres, data)
                 say(f"{job.name}, {contender.name}: {cost(figures)} CPU-µs a record, {figures.written:,} written, {figures.rows:,} final rows; "
                     f"took {time.monotonic() - began:.0f} s")
-        for ours, theirs in pairs(list(outcome.figures)):
+        sinks = {engine: figures.sink for engine, figures in outcome.figures.items()}
+        if job.has_oracle and FLINK in sinks:
+            sinks[FLINK] = tables.compute_expected(data)
+            if difference := tables.difference(outcome.figures[FLINK].sink, sinks[FLINK]):
+                outcome.remarks.append(f"{job.name}: Weir was compared with DuckDB, against which Flink has {difference}")
+        for ours, theirs in pairs(list(sinks)):
             with outcome.attempt(f"{ours} against {theirs}"):
-                if difference := tables.difference(outcome.figures[ours].sink, outcome.figures[theirs].sink):
+                if difference := tables.difference(sinks[ours], sinks[theirs]):
                     raise AssertionError(difference)
                 outcome.equal.append((ours, theirs))
         for (table,) in duck.ask("SHOW TABLES"):
@@ -121,7 +127,7 @@ def report(outcomes: list[Outcome], engines: list[str], arguments: argparse.Name
     state = f", {arguments.state_memory} MB of memory for state" if arguments.state_memory else ""
     conditions = (f"One run of {seconds / 60:.1f} minutes at parallelism {arguments.parallelism} and scale {arguments.scale:g}{state}, "
                   f"on {len(os.sched_getaffinity(0))} cores at a load of {min(loads):.1f} to {max(loads):.1f}.")
-    verdict = "\n".join(f"- {problem}" for outcome in outcomes for problem in outcome.problems)
+    verdict = "\n".join(f"- {problem}" for outcome in outcomes for problem in outcome.problems + outcome.remarks)
     verdict = verdict or ("All results were equal." if len(engines) > 1 else "With one engine, no results were compared.")
     return f"{cpu_table(outcomes, engines)}\n\n{volume_table(outcomes, engines)}\n\n{conditions}\n{verdict}\n"
 

@@ -26,6 +26,7 @@ class Job:
     is_steady: bool = False  # at scale 1, the records arrive over STEADY_S seconds
     is_in_mean: bool = True
     has_lookup: bool = False
+    has_oracle: bool = False  # Flink can leave stale rows, so DuckDB gives the expected ones. All sources are changelogs
     settings: dict[str, str] = dataclasses.field(default_factory=dict)
 
 
@@ -109,7 +110,7 @@ JOBS = [
     Job("above-average", "Accounts far above the average, at a steady rate", inputs.balances, 2 * inputs.ACCOUNTS, 5000,
         {"accounts": f"{ID}, balance DECIMAL(12, 2)"},
         "SELECT id, balance FROM accounts WHERE balance > (SELECT 10 * AVG(balance) FROM accounts)",
-        "id BIGINT, balance DECIMAL(12, 2)", key="id", is_steady=True, is_in_mean=False),
+        "id BIGINT, balance DECIMAL(12, 2)", key="id", is_steady=True, is_in_mean=False, has_oracle=True),
     Job("top", "Top 100 of counts with a TTL, at a steady rate", inputs.sales, 40_000, 10_000, SALES,
         """SELECT product, sales FROM (SELECT *, ROW_NUMBER() OVER (ORDER BY sales DESC, product) AS place
         FROM (SELECT product, COUNT(*) AS sales FROM sales GROUP BY product)) WHERE place <= 100""",

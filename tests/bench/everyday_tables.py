@@ -4,6 +4,7 @@ import collections
 import contextlib
 import functools
 import itertools
+import json
 import pathlib
 import struct
 import subprocess
@@ -250,6 +251,18 @@ def create_sink(stack: contextlib.ExitStack, postgres: Postgres, name: str, data
     if data.job.sink == "postgres":
         return PostgresSink(postgres, name, data)
     return ParquetSink(name, data) if data.job.sink == "parquet" else TopicSink(stack, name, data)
+
+
+def compute_expected(data: Input) -> str:
+    """Runs the job's query in DuckDB over the final rows of its changelogs, and returns the name of the result."""
+    for table, columns in data.job.sources.items():
+        changes = (json.loads(line.split(b"\t")[1]) for part in PARTS for line in data.path(table, part).read_bytes().splitlines())
+        rows = {(change["after"] or change["before"])["id"]: change["after"] for change in changes}
+        path = data.folder / f"{table}.json"
+        path.write_text(json.dumps(list(filter(None, rows.values()))))
+        duck.ask(f"CREATE TABLE {table} ({columns.replace(' NOT ENFORCED', '')}); INSERT INTO {table} BY NAME FROM '{path}'")
+    duck.ask(f"CREATE TABLE expected AS {data.job.query}")
+    return "expected"
 
 
 def difference(ours: str, theirs: str) -> str:

@@ -19,25 +19,29 @@ void weir_buf_clear(struct weir_buf *buf)
     buf->len = 0;
 }
 
-uint8_t *weir_buf_reserve(struct weir_buf *buf, size_t bytes)
+__attribute__((noinline, cold)) static uint8_t *grow(struct weir_buf *buf, size_t bytes)
 {
     weir_assert(bytes <= SIZE_MAX / 4 - buf->len);
-    if (buf->cap - buf->len < bytes) {
-        size_t cap = buf->cap == 0 ? CAP_FIRST : buf->cap;
-        while (cap - buf->len < bytes) {
-            cap *= 2;
-        }
-        buf->data = weir_realloc(buf->data, cap);
-        buf->cap = cap;
+    size_t cap = buf->cap == 0 ? CAP_FIRST : buf->cap;
+    while (cap - buf->len < bytes) {
+        cap *= 2;
     }
+    buf->data = weir_realloc(buf->data, cap);
+    buf->cap = cap;
     return buf->data + buf->len;
+}
+
+uint8_t *weir_buf_reserve(struct weir_buf *buf, size_t bytes)
+{
+    return buf->cap - buf->len >= bytes ? buf->data + buf->len : grow(buf, bytes);
 }
 
 void weir_buf_put(struct weir_buf *buf, const void *data, size_t len)
 {
     if (len != 0) {
-        memcpy(buf->cap - buf->len >= len ? buf->data + buf->len : weir_buf_reserve(buf, len), data, len);
+        uint8_t *to = weir_buf_reserve(buf, len);
         buf->len += len;
+        memcpy(to, data, len);
     }
 }
 
@@ -67,7 +71,7 @@ void weir_buf_put_fmt(struct weir_buf *buf, const char *format, ...)
 
 void weir_buf_put_u8(struct weir_buf *buf, uint8_t value)
 {
-    *(buf->len < buf->cap ? buf->data + buf->len : weir_buf_reserve(buf, 1)) = value;
+    *weir_buf_reserve(buf, 1) = value;
     buf->len++;
 }
 

@@ -530,3 +530,16 @@ const struct weir_opspec *const *weir_combine_plan(const struct weir_jobgraph *g
     }
     return ops;
 }
+
+bool weir_combine_plan_renews_rows(const struct weir_jobgraph *graph, uint32_t vertex, struct weir_arena *arena)
+{
+    const struct weir_vertex *own = &graph->vertices[vertex];
+    for (uint32_t i = own->nops; i > 0; i--) {
+        if (own->ops[i - 1]->tag == WEIR_OP_MATERIALIZE) {
+            struct place *places = weir_arena_zalloc(arena, (own->nops + 1) * sizeof(*places));
+            trace_downstream(graph, vertex, find_related(graph, vertex, arena), places);
+            return places[i].down.ttl_ms != 0;
+        }
+    }
+    return false;
+}

@@ -28,4 +28,7 @@
 const struct weir_opspec *const *weir_combine_plan(const struct weir_jobgraph *graph, uint32_t vertex, bool may_delay,
                                                    struct weir_arena *arena);
 
+/* True if a MATERIALIZE of the vertex is followed by a TTL, a retention or a sink's expiry (COMBINEPLAN-3). */
+bool weir_combine_plan_renews_rows(const struct weir_jobgraph *graph, uint32_t vertex, struct weir_arena *arena);
+
 #endif

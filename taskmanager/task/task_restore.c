@@ -35,6 +35,7 @@ static enum weir_rc open_all(struct weir_task *task, struct weir_error *err)
     uint32_t first = is_source(task) ? 1 : 0;
     const struct weir_opspec *const *combines = weir_combine_plan(task->spec.graph, task->spec.vertex, !task->spec.is_unaligned, task->arena);
     const struct weir_chain_ops ops = {task->vertex->ops + first, task->vertex->nops - first, combines + first};
+    task->ctx.renews_rows = weir_combine_plan_renews_rows(task->spec.graph, task->spec.vertex, task->arena);
     enum weir_rc rc = weir_chain_open(ops, &task->ctx, task->writer, &task->chain, err);
     bool reads = is_source(task) && !task->spec.drain_only;
     bool settles = is_source(task) && (weir_connector_source_group(task->vertex->ops[0]->u.io.table) != NULL ||

@@ -40,6 +40,7 @@ static const struct {
     {MINI_BATCH "INSERT INTO topic " JOINED, "mini5000 mini5000 ", true, 0},
     {MINI_BATCH "INSERT INTO topic " JOINED, "behind= ", false, WEIR_LEVEL_0_14},
     {MINI_BATCH TTL "INSERT INTO topic " JOINED, "mini2000=- mini5000- ", false, 0},
+    {"INSERT INTO expiring " JOINED, "behind= renews ", false, 0},
     {MINI_BATCH "INSERT INTO expiring " SUMS, "mini1000= ", false, 0},
     {MINI_BATCH "SET 'table.exec.sink.repair' = 'false'; INSERT INTO topic " SUMS, "mini5000=- ", false, 0},
     {MINI_BATCH "SET 'table.exec.emit.every-update' = 'true'; INSERT INTO lake " JOINED, "", false, 0},
@@ -78,6 +79,7 @@ static bool describe(const struct weir_jobgraph *graph, struct weir_buf *out)
                                  spec->netting.keeps_deletes ? "-" : "");
             }
         }
+        weir_buf_put_str(out, weir_combine_plan_renews_rows(graph, v, graph->arena) ? "renews " : "");
     }
     weir_buf_put_u8(out, 0);
     return drops;

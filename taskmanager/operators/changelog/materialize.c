@@ -6,6 +6,7 @@
  *     here, and would come back when its successor is deleted. So a change that may replace a key's
  *     row ends the key's stale rows (spec_materialize.h says which these are). They keep their
  *     weights, since their retractions may still be on the way.
+ * [MATERIALIZE-2] A row that arrives again unchanged is emitted only if that renews it downstream.
  */
 #include "common/plan/spec_materialize.h"
 #include "taskmanager/operators/op_keyed.h"
@@ -154,6 +155,7 @@ static enum weir_rc update_key(struct materialize *materialize, uint32_t group, 
     if (had_row) {
         weir_buf_put_slice(&materialize->emitted, newest.value);
     }
+    int64_t last_arrival = materialize->arrivals;
     materialize->may_replace = false;
     materialize->forgotten = (struct weir_slice){0};
     for (uint32_t i = materialize->groups.starts[group]; i < materialize->groups.starts[group + 1]; i++) {
@@ -167,7 +169,8 @@ static enum weir_rc update_key(struct materialize *materialize, uint32_t group, 
     }
     struct weir_slice emitted = had_row ? weir_buf_slice(&materialize->emitted) : materialize->forgotten;
     bool has_row = find_newest(materialize, group, &newest);
-    if (has_row && !(had_row && weir_slice_eq(emitted, newest.value))) {
+    bool renews = has_row && materialize->keyed.op.ctx->renews_rows && materialize->arrivals > last_arrival; /* MATERIALIZE-2 */
+    if (renews || (has_row && !(had_row && weir_slice_eq(emitted, newest.value)))) {
         if (had_row && materialize->spec->retracts) {
             weir_row_queue_add_row(queue, WEIR_UPDATE_BEFORE, weir_row_queue_keep(queue, emitted), 1);
         }

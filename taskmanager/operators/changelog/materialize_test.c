@@ -76,6 +76,23 @@ START_TEST(a_stale_row_that_comes_again_outlives_its_old_retraction)
 }
 END_TEST
 
+/* MATERIALIZE-2 */
+START_TEST(an_unchanged_row_is_emitted_only_to_renew_it)
+{
+    struct trial trial;
+    trial_init(&trial, WEIR_OP_MATERIALIZE, 1, 2);
+    struct weir_materialize_spec spec = {.keys = trial.keys, .retracts = true};
+    trial_open(&trial, &spec);
+    trial_send_one(&trial, 0, WEIR_INSERT, 12);
+    for (uint32_t i = 0; i < trial.kit.parallelism; i++) {
+        trial.kit.subtasks[i].op->ctx->renews_rows = _i == 1;
+    }
+    trial_send(&trial, 0, (struct change[]){{WEIR_UPDATE_BEFORE, 12}, {WEIR_UPDATE_AFTER, 12}}, 2);
+    trial_expect_log(&trial, _i == 1 ? "+I(12) -U(12) +U(12)" : "+I(12)");
+    trial_close(&trial);
+}
+END_TEST
+
 START_TEST(the_live_rows_are_emitted_once_at_the_end)
 {
     for (uint32_t seed = 0; seed < 12; seed++) {
@@ -109,6 +126,7 @@ Suite *materialize_suite(void)
     tcase_add_test(tc, each_key_has_its_newest_live_row);
     tcase_add_loop_test(tc, a_delete_brings_no_stale_row_back, 0, 4);
     tcase_add_test(tc, a_stale_row_that_comes_again_outlives_its_old_retraction);
+    tcase_add_loop_test(tc, an_unchanged_row_is_emitted_only_to_renew_it, 0, 2);
     tcase_add_test(tc, the_live_rows_are_emitted_once_at_the_end);
     suite_add_tcase(suite, tc);
     return suite;

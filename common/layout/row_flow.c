@@ -618,6 +618,39 @@ static struct weir_expr *as_written(const struct weir_flow_node *node, struct we
     return written == NULL ? operand : memcpy(weir_arena_alloc(arena, sizeof(*written)), written, sizeof(*written));
 }
 
+/* Finds the ROW of sort key, value and separator in the argument of an ordered aggregate. */
+static const struct weir_expr *find_sorted_row(const struct weir_expr *argument)
+{
+    for (uint32_t i = 0; i <= argument->nargs; i++) {
+        const struct weir_expr *row = i == 0 ? argument : argument->args[i - 1];
+        if (row->nargs >= 2 && row->args[0]->kind == WEIR_EXPR_CALL && strcmp(row->args[0]->name, WEIR_SQL_SORT_KEY) == 0 &&
+            row->args[0]->args[0]->kind == WEIR_EXPR_LITERAL) {
+            return row;
+        }
+    }
+    return NULL;
+}
+
+static const char *ordered_call_text(const struct weir_expr *call, const struct weir_expr *row, struct weir_arena *arena)
+{
+    static const char *const words[] = {"", " DESC NULLS FIRST", " NULLS LAST", " DESC"};
+    static const char sorted[] = "SORTED_";
+    bool is_list = strncmp(call->name, sorted, strlen(sorted)) == 0;
+    const char *text = weir_arena_fmt(arena, "%s(%s", call->name + (is_list ? strlen(sorted) : 0), call->distinct ? "DISTINCT " : "");
+    for (uint32_t i = 1; i < row->nargs; i++) {
+        text = weir_arena_fmt(arena, "%s%s%s", text, i > 1 ? ", " : "", weir_flow_expression_text(row->args[i], arena));
+    }
+    const struct weir_expr *key = row->args[0];
+    struct weir_slice directions = key->args[0]->value.u.str;
+    for (uint32_t i = 0; i < directions.len && i + 1 < key->nargs; i++) {
+        text = weir_arena_fmt(arena, "%s%s%s%s", text, i == 0 && is_list ? " ORDER BY " : ", ",
+                              weir_flow_expression_text(key->args[i + 1], arena),
+                              words[directions.data[i] & (WEIR_SQL_SORT_DESCENDING | WEIR_SQL_SORT_NULLS_LAST)]);
+    }
+    return call->filter == NULL ? weir_arena_fmt(arena, "%s)", text)
+                                : weir_arena_fmt(arena, "%s) FILTER (WHERE %s)", text, weir_flow_expression_text(call->filter, arena));
+}
+
 const char *weir_flow_call_text(const struct weir_flow_node *node, uint32_t call, struct weir_arena *arena)
 {
     struct weir_expr shown = *node->op->u.agg.calls[call].expr;
@@ -625,7 +658,8 @@ const char *weir_flow_call_text(const struct weir_flow_node *node, uint32_t call
     struct weir_expr *argument = shown.nargs == 0 ? NULL : as_written(node, shown.args[0], arena);
     shown.args = &argument;
     shown.filter = as_written(node, shown.filter, arena);
-    return weir_flow_expression_text(&shown, arena);
+    const struct weir_expr *row = argument == NULL ? NULL : find_sorted_row(argument);
+    return row != NULL ? ordered_call_text(&shown, row, arena) : weir_flow_expression_text(&shown, arena);
 }
 
 static bool reads_column(const struct weir_expr *expr)

@@ -36,8 +36,9 @@ static const struct {
     {GROUPS("COUNT(a)"), GROUPS("COUNT(DISTINCT a)"), "kl", "restarts"},
     /* Sort keys of other types or directions cannot be compared with the stored ones. */
     {GROUPS("ARG_MAX(b, a) x"), GROUPS("SUM(a) y, MAX_BY(b, a) x"), "kc", "is added"},
-    {GROUPS("ARG_MAX(b, a) x"), GROUPS("ARG_MAX(b, CAST(a AS DOUBLE)) x"), "kl", "restarts"},
-    {GROUPS("ARRAY_AGG(b ORDER BY a) x"), GROUPS("ARRAY_AGG(b ORDER BY a DESC) x"), "kl", "restarts"},
+    {GROUPS("ARG_MAX(b, a) x"), GROUPS("ARG_MAX(b, CAST(a AS DOUBLE)) x"), "kl", "cannot continue ARG_MAX(b, a)"},
+    {GROUPS("ARRAY_AGG(b ORDER BY a) x"), GROUPS("ARRAY_AGG(b ORDER BY a DESC) x"), "kl", "restarts, since ARRAY_AGG(b ORDER BY a DESC) cannot"},
+    {OF_SUMS("MAX(x), LISTAGG(BIN(x), ';' ORDER BY k NULLS LAST, x)", ""), OF_SUMS("MAX(x)", ""), "kkc", "';' ORDER BY k NULLS LAST, x) is removed"},
     /* LAYOUT-6 */
     {GROUPS("SUM(a) / SUM(b) x"), GROUPS("SUM(a + 1) / SUM(b + 1) x"), "kc", "accumulator of SUM(a); SUM((b + 1)) keeps the accumulator of SUM(b)"},
     {GROUPS("SUM(a) x"), GROUPS("SUM(a) y, SUM(COALESCE(a, 0)) x"), "kc", "keeps the accumulator of SUM(a)"},

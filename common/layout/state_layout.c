@@ -497,6 +497,9 @@ static const char *compare_call(struct comparison *comparison, uint32_t number)
                                      "have changed", text);
     }
     bool keeps_values = weir_agg_keeps_values(call->expr, op->u.agg.retracts);
+    if (keeps_values && saved->u.agg.packs_values != op->u.agg.packs_values) {
+        return weir_arena_fmt(arena, "the values of %s were stored by a plan of another Weir version", text);
+    }
     if (call->expr->user != NULL) {
         const char *obstacle = weir_user_state_compare(saved->u.agg.calls[from].expr->user, call->expr->user, &comparison->notes, arena);
         if (obstacle != NULL || !keeps_values) {

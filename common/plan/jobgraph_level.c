@@ -127,6 +127,9 @@ static uint32_t raise_for_aggregates(uint32_t level, const struct weir_opspec *o
     for (uint32_t i = 0; groups && i < op->u.agg.ncalls; i++) {
         level = raise_for_aggregate(level, op->u.agg.calls[i].expr);
     }
+    if (groups && op->u.agg.packs_values && level < WEIR_LEVEL_0_15) {
+        level = WEIR_LEVEL_0_15;
+    }
     if (groups && op->u.agg.expiry.applies && op->u.agg.retracts && level < WEIR_LEVEL_0_6) {
         level = WEIR_LEVEL_0_6;
     }

@@ -76,6 +76,7 @@ struct weir_opspec {
             bool partial;
             bool retracts; /* the raw rows may be -U and -D */
             bool upserts;  /* GROUP_AGG emits no -U */
+            bool packs_values; /* MIN and MAX keep their values compactly (agg_live.h); from WEIR_LEVEL_0_15 on */
             struct weir_group_expiry expiry; /* GROUP_AGG of raw rows, without a TTL */
         } agg;
     } u;

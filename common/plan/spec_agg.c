@@ -11,6 +11,7 @@ static void agg_members(struct weir_spec_members *members, struct weir_opspec *o
     op->u.agg.expiry.applies = weir_members_bool(members, op->u.agg.expiry.applies);
     op->u.agg.expiry.column = weir_members_u32(members, op->u.agg.expiry.column, WEIR_COLUMNS_MAX);
     op->u.agg.expiry.offset_ms = weir_members_i64(members, op->u.agg.expiry.offset_ms);
+    op->u.agg.packs_values = weir_members_bool(members, op->u.agg.packs_values);
 }
 
 static bool can_expire(const struct weir_opspec *op)

@@ -277,6 +277,7 @@ struct weir_node *weir__agg_nodes(struct weir_physical *physical, struct weir_no
         return NULL;
     }
     op.u.agg.raw_input = input->op.output;
+    op.u.agg.packs_values = op.u.agg.retracts && needs.values && planner->options.settings.plan_version >= WEIR_LEVEL_0_15;
     if (!set_calls(physical, &plan, &op)) {
         return NULL;
     }

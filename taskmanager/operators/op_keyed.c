@@ -241,21 +241,26 @@ static const int64_t *pick_numbers(const int64_t *numbers, const uint16_t *picke
     return result;
 }
 
-struct weir_state_rows weir_op_keyed_pick(const struct weir_op_keyed *keyed, const uint16_t *picked, uint32_t count)
+struct weir_state_rows weir_state_rows_pick(const struct weir_state_rows *rows, const uint16_t *picked, uint32_t count, struct weir_arena *arena)
 {
-    uint64_t *hashes = weir_arena_alloc(keyed->arena, count * sizeof(*hashes));
-    struct weir_slice *keys = weir_arena_alloc(keyed->arena, count * sizeof(*keys));
+    uint64_t *hashes = weir_arena_alloc(arena, count * sizeof(*hashes));
+    struct weir_slice *keys = weir_arena_alloc(arena, count * sizeof(*keys));
     for (uint32_t i = 0; i < count; i++) {
-        hashes[i] = keyed->rows.hashes[picked[i]];
-        keys[i] = keyed->rows.keys[picked[i]];
+        hashes[i] = rows->hashes[picked[i]];
+        keys[i] = rows->keys[picked[i]];
     }
     return (struct weir_state_rows){
         .hashes = hashes,
         .keys = keys,
-        .spaces = pick_numbers(keyed->rows.spaces, picked, count, keyed->arena),
-        .until = pick_numbers(keyed->rows.until, picked, count, keyed->arena),
+        .spaces = pick_numbers(rows->spaces, picked, count, arena),
+        .until = pick_numbers(rows->until, picked, count, arena),
         .count = count,
     };
+}
+
+struct weir_state_rows weir_op_keyed_pick(const struct weir_op_keyed *keyed, const uint16_t *picked, uint32_t count)
+{
+    return weir_state_rows_pick(&keyed->rows, picked, count, keyed->arena);
 }
 
 /* True if two words, which may overlap, cover the key. Such keys are hashed and compared without a call. */
@@ -344,18 +349,8 @@ enum weir_rc weir_op_keyed_add_weights(const struct weir_op_keyed *keyed, struct
                                        const struct weir_state_rows *rows, struct weir_state_edit *edits,
                                        struct weir_error *err)
 {
-    if (keyed->op.spec->state_ttl_ms[keyed->input] == 0 || keyed->batch->row_kinds == NULL) {
-        return weir_state_edit(state, rows, edits, err);
+    for (uint32_t i = 0; keyed->op.spec->state_ttl_ms[keyed->input] != 0 && i < rows->count; i++) {
+        edits[i].stops_at_zero = true;
     }
-    enum weir_rc rc = WEIR_OK;
-    for (uint32_t i = 0; rc == WEIR_OK && i < rows->count; i++) {
-        struct weir_state_rows row = weir_op_keyed_one(rows, i);
-        rc = weir_state_edit(state, &row, &edits[i], err);
-        if (rc == WEIR_OK && edits[i].after < 0) {
-            struct weir_state_edit erase = {.kind = WEIR_STATE_ERASE, .order = edits[i].order};
-            edits[i].after = 0;
-            rc = weir_state_edit(state, &row, &erase, err);
-        }
-    }
-    return rc;
+    return weir_state_edit(state, rows, edits, err);
 }

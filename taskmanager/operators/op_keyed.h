@@ -150,6 +150,7 @@ void weir_op_keyed_drop_late(struct weir_op_keyed *keyed, int64_t *times_ms, con
 
 /* The rows picked[0..count) of keyed->rows. */
 struct weir_state_rows weir_op_keyed_pick(const struct weir_op_keyed *keyed, const uint16_t *picked, uint32_t count);
+struct weir_state_rows weir_state_rows_pick(const struct weir_state_rows *rows, const uint16_t *picked, uint32_t count, struct weir_arena *arena);
 
 /* The rows by key. Group g has the rows members[starts[g]..starts[g + 1]), in ascending order. */
 struct weir_row_groups {

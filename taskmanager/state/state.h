@@ -179,6 +179,7 @@ enum weir_state_edit_kind {
 
 struct weir_state_edit {
     enum weir_state_edit_kind kind;
+    bool stops_at_zero; /* an entry whose count would become negative is removed */
     struct weir_slice order, value;
     int64_t add;
     int64_t before, after; /* results: the entry's count, 0 for absent */

@@ -339,6 +339,7 @@ static void apply_edit(const struct tree *tree, struct path *path, bool has_key,
     bool adds = edit->kind == WEIR_STATE_ADD;
     edit->before = entry.count;
     edit->after = adds ? (int64_t)((uint64_t)entry.count + (uint64_t)edit->add) : edit->kind == WEIR_STATE_PUT;
+    edit->after = edit->after < 0 && edit->stops_at_zero ? 0 : edit->after;
     if (edit->after == 0 && path->found) {
         state->version++;
         weir_map_node_remove(writable(tree, step->node), step->index, &state->blobs);
@@ -376,7 +377,7 @@ static inline bool repeats_key(const struct weir_state_rows *rows, uint32_t row)
 /* True if the edit makes a small entry where there is none. */
 static inline bool can_append(const struct weir_state_edit *edit)
 {
-    return edit->kind == WEIR_STATE_ADD && edit->add != 0 && edit->order.len + edit->value.len < WEIR_MAP_NODE_BYTES;
+    return edit->kind == WEIR_STATE_ADD && edit->add > 0 && edit->order.len + edit->value.len < WEIR_MAP_NODE_BYTES;
 }
 
 /* The edits of one key, from `first` to before `end`. */

@@ -9,6 +9,9 @@
  *     others:     'A' | arrival          -> the value
  *                 'V' | value | arrival  -> nothing; a retraction removes the first of these
  *                 'V' | value            -> nothing, with the weight of retractions that came early
+ *
+ * With packs_values, MIN and MAX of one column share a state. An integer, decimal or time is then stored
+ * only as its order: 0x80 + n, or 0x7f - n if it is negative, and its n significant bytes in big endian.
  */
 #ifndef WEIR_TASKMANAGER_OPERATORS_AGGREGATE_AGG_LIVE_H
 #define WEIR_TASKMANAGER_OPERATORS_AGGREGATE_AGG_LIVE_H
@@ -20,18 +23,24 @@ struct weir_agg_live {
     uint32_t call, column;
     const struct weir_agg *agg;
     struct weir_state *state;
+    const struct weir_agg_live *owner; /* the earlier call whose state this is, or NULL */
+    uint32_t packed_width;             /* of a value that is stored only as its order, or 0 */
+    struct weir_agg_picks added, lost; /* of the present batch */
     int64_t arrivals;
     struct weir_schema *schema; /* of the value alone */
     struct weir_state_scan scan;
     struct weir_buf order;
 };
 
-/* Declares the state, in `open`. `live` must not move afterwards. */
-void weir_agg_live_init(struct weir_agg_live *live, const struct weir_op *op, uint32_t call);
+/* The first call that shares its values with this one, which may be the call itself. */
+uint32_t weir_agg_live_owner(const struct weir_opspec *spec, uint32_t call);
+
+/* Declares the state in `open`, unless an owner is given. `live` must not move afterwards. */
+void weir_agg_live_init(struct weir_agg_live *live, const struct weir_op *op, uint32_t call, const struct weir_agg_live *owner);
 void weir_agg_live_fini(struct weir_agg_live *live); /* accepts zeroed */
 
 /* Applies the call's picks to the state and narrows them to the values that were added. out_lost
- * gets the rows by which a group has lost one. RESOURCE, CORRUPT. */
+ * gets the rows by which a group has lost one. An owner comes first. RESOURCE, CORRUPT. */
 enum weir_rc weir_agg_live_apply(struct weir_agg_live *live, const struct weir_agg_feed *feed,
                                  struct weir_agg_picks *out_lost, struct weir_error *err) WEIR_CHECKED;
 

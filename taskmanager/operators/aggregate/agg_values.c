@@ -40,7 +40,11 @@ struct weir_agg_values *weir_agg_values_create(const struct weir_op *op, struct 
             weir_agg_distinct_init(&call->distinct, op, i, set, values->arena);
         }
         if (spec->u.agg.retracts && !weir_agg_choose(expr, true)->retractable) {
-            weir_agg_live_init(&call->live, op, i);
+            const struct kept_call *owner = values->calls;
+            for (uint32_t number = weir_agg_live_owner(spec, i); owner->number != number;) {
+                owner++;
+            }
+            weir_agg_live_init(&call->live, op, i, owner == call ? NULL : &owner->live);
         }
     }
     if (values->ncalls == 0) {

@@ -69,6 +69,7 @@ START_TEST(changes_fold_to_the_aggregates_of_the_table)
 {
     for (uint32_t seed = 0; seed < 16; seed++) {
         struct trial trial = {.seed = seed, .spec = {.tag = WEIR_OP_GROUP_AGG, .u.agg = {.retracts = seed >= 4, .upserts = seed % 4 < 2}}};
+        trial.spec.u.agg.packs_values = seed >= 8;
         trial_open(&trial, all_calls);
         struct table table = {0};
         for (int round = 0; round < 16; round++) {
@@ -92,6 +93,7 @@ START_TEST(a_window_has_the_rows_that_came_before_it_fired)
         int step = seed < 4 ? PERIOD : 2;
         struct weir_window_spec window = {seed < 4 ? WEIR_WINDOW_TUMBLE : WEIR_WINDOW_CUMULATE, .size_ms = PERIOD, .slide_ms = step};
         struct trial trial = {.seed = seed, .spec = {.tag = WEIR_OP_WINDOW_AGG, .u.agg = {.window = window, .retracts = seed % 4 < 3}}};
+        trial.spec.u.agg.packs_values = seed % 2 == 0;
         trial_open(&trial, all_calls);
         struct table table = {0};
         for (int fired = 0, next; fired < TIMES - 2 * PERIOD; fired = next) {
@@ -135,6 +137,23 @@ START_TEST(a_retraction_removes_the_oldest_equal_value)
     expect_after(&trial, (int[]){-4, -4, 0}, "");
     expect_after(&trial, (int[]){4, 5, 4, 0}, "0 2 5 [2, 1, 5] [1, 2, 5] ");
     expect_after(&trial, (int[]){-1, -2, -5, 4, 0}, "0 4 4 [4] [4] ");
+    trial_close(&trial);
+}
+END_TEST
+
+START_TEST(packed_numbers_keep_their_order_and_value)
+{
+    static const int numbers[] = {INT32_MIN, -65537, -257, -256, -255, -129, -128, -2, -1, 0, 1, 127, 128, 255, 256, 65536, 1 << 24, INT32_MAX};
+    int count = (int)(sizeof(numbers) / sizeof(numbers[0]));
+    struct trial trial = {.spec = {.tag = WEIR_OP_GROUP_AGG, .u.agg = {.retracts = true, .packs_values = true}}};
+    trial_open(&trial, (const char *[]){"MAX(v) FILTER (WHERE v < 0)", "MIN(v)", "MAX(v)", NULL});
+    for (int i = 0; i < count; i++) {
+        trial_send(&trial, &(struct change){.v = numbers[i], .sign = 1}, 1);
+    }
+    for (int low = 0, high = count - 1; low + 1 < high; low++, high--) {
+        trial_send(&trial, (struct change[]){{.v = numbers[low], .sign = -1}, {.v = numbers[high], .sign = -1}}, 2);
+        trial_expect(&trial, 0, 0, weir_arena_fmt(trial.arena, "0 -1 %d %d ", numbers[low + 1], numbers[high - 1]));
+    }
     trial_close(&trial);
 }
 END_TEST
@@ -279,6 +298,7 @@ Suite *agg_values_suite(void)
     tcase_add_test(tc, changes_fold_to_the_aggregates_of_the_table);
     tcase_add_test(tc, a_window_has_the_rows_that_came_before_it_fired);
     tcase_add_loop_test(tc, a_retraction_removes_the_oldest_equal_value, 0, 4);
+    tcase_add_test(tc, packed_numbers_keep_their_order_and_value);
     tcase_add_test(tc, the_retraction_of_an_expired_row_is_ignored);
     tcase_add_test(tc, a_group_without_rows_leaves_no_state);
     tcase_add_test(tc, a_long_list_of_one_key_is_checkpointed_in_the_background);

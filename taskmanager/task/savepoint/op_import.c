@@ -6,6 +6,7 @@
 #include "proto/books.h"
 #include "taskmanager/io/target_watch.h"
 #include "taskmanager/operators/aggregate/agg_convert.h"
+#include "taskmanager/operators/aggregate/agg_live.h"
 #include "taskmanager/operators/op_host.h"
 #include "taskmanager/operators/sink.h"
 #include "taskmanager/operators/user/process.h"
@@ -64,8 +65,14 @@ static enum weir_rc open_saved(struct weir_op_import *import, struct weir_error 
                                              .key_groups = import->savepoint->graph->vertices[import->fate->saved->vertex].max_parallelism,
                                              .converts = import->parts.part.convert != NULL};
     weir_states_set_origin(import->op->ctx->states, &origin);
-    return weir_states_import_from(import->op->ctx->states, import->saved_ctx.states, import->fate->calls,
-                                   import->fate->swaps_sides, err);
+    const uint32_t *calls = import->fate->calls;
+    uint32_t *owners = calls == NULL ? NULL : weir_calloc(import->op->spec->u.agg.ncalls + 1, sizeof(*owners));
+    for (uint32_t i = 0; calls != NULL && i < import->op->spec->u.agg.ncalls; i++) {
+        owners[i] = calls[i] == WEIR_NO_CALL ? WEIR_NO_CALL : weir_agg_live_owner(import->saved->spec, calls[i]);
+    }
+    enum weir_rc rc = weir_states_import_from(import->op->ctx->states, import->saved_ctx.states, owners, import->fate->swaps_sides, err);
+    weir_free(owners);
+    return rc;
 }
 
 static enum weir_rc inherit_sink_part(struct weir_op_import *import, struct weir_error *err)

@@ -38,6 +38,8 @@ static inline void copy_cell(uint8_t *to, const uint8_t *from, uint32_t width)
         memcpy(to, from, 8);
     } else if (width == 4) {
         memcpy(to, from, 4);
+    } else if (width == 16) {
+        memcpy(to, from, 16);
     } else {
         memcpy(to, from, width);
     }

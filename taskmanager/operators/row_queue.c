@@ -46,14 +46,9 @@ static size_t change_bytes(const struct weir_row_change *change)
     return change->parts[0].len + change->parts[1].len;
 }
 
-void weir_row_queue_add(struct weir_row_queue *queue, const struct weir_row_change *change)
+void weir__row_queue_grow(struct weir_row_queue *queue)
 {
-    weir_assert(change->times > 0);
-    if (queue->priv.count == queue->priv.cap) {
-        queue->priv.changes = weir_vec_grow(queue->priv.changes, &queue->priv.cap, sizeof(*change), queue->priv.count + 1);
-    }
-    queue->priv.changes[queue->priv.count++] = *change;
-    queue->priv.bytes += change_bytes(change);
+    queue->priv.changes = weir_vec_grow(queue->priv.changes, &queue->priv.cap, sizeof(*queue->priv.changes), queue->priv.count + 1);
 }
 
 struct weir_slice weir_row_queue_keep(struct weir_row_queue *queue, struct weir_slice bytes)

@@ -8,6 +8,7 @@
 #ifndef WEIR_TASKMANAGER_OPERATORS_ROW_QUEUE_H
 #define WEIR_TASKMANAGER_OPERATORS_ROW_QUEUE_H
 
+#include "common/base/assert.h"
 #include "common/data/rowbytes.h"
 
 /* An output row consists of one or two rows as bytes, and maybe a number. The bytes are borrowed
@@ -49,8 +50,24 @@ enum weir_rc weir_row_parts_decode(const struct weir_row_layout *layout, const s
 void weir_row_queue_init(struct weir_row_queue *queue, struct weir_row_layout layout, struct weir_mem *mem);
 void weir_row_queue_fini(struct weir_row_queue *queue); /* accepts zeroed */
 
+void weir__row_queue_grow(struct weir_row_queue *queue);
+
 /* Adds a change. A -U must be followed by a +U with the same `times`. */
-void weir_row_queue_add(struct weir_row_queue *queue, const struct weir_row_change *change);
+static inline void weir_row_queue_add(struct weir_row_queue *queue, const struct weir_row_change *change)
+{
+    weir_assert(change->times > 0);
+    if (queue->priv.count == queue->priv.cap) {
+        weir__row_queue_grow(queue);
+    }
+    /* Copied as a whole, the change would be built on the stack and read back in wider words, which stalls. */
+    struct weir_row_change *added = &queue->priv.changes[queue->priv.count++];
+    added->kind = change->kind;
+    added->parts[0] = weir_slice(change->parts[0].data, change->parts[0].len);
+    added->parts[1] = weir_slice(change->parts[1].data, change->parts[1].len);
+    added->number = change->number;
+    added->times = change->times;
+    queue->priv.bytes += change->parts[0].len + change->parts[1].len;
+}
 
 /* Adds a change of a row that has one part. */
 static inline void weir_row_queue_add_row(struct weir_row_queue *queue, enum weir_row_kind kind, struct weir_slice row,

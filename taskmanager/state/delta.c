@@ -27,6 +27,7 @@ struct weir_delta *weir_delta_create(const struct weir_delta_options *options)
     struct weir_delta *delta = weir_calloc(1, sizeof(*delta));
     delta->mem = options->mem;
     delta->overdraw = options->overdraw;
+    delta->pointer_end = options->pointer_end;
     delta->inline_bytes = round8(options->inline_key_bytes < WEIR_DELTA_INLINE_DEFAULT ? WEIR_DELTA_INLINE_DEFAULT
                                                                                      : options->inline_key_bytes);
     delta->payload_at = (uint32_t)sizeof(struct slot) + delta->inline_bytes;
@@ -89,6 +90,20 @@ static uint8_t *map_slots(size_t bytes, bool huge)
     return pages + before;
 }
 
+void weir__delta_start_segment(struct weir_delta *delta, struct segment *segment, uint32_t depth)
+{
+    weir_free(segment->zones);
+    segment->depth = depth;
+    segment->zones = depth > 0 ? weir_calloc((segment->bytes / ZONE_BYTES) + 1, sizeof(*segment->zones)) : NULL;
+    segment->captured_in = delta->freeze.number; /* what comes into it has been captured, or is newer */
+    segment->captured = segment->nslots;
+    segment->limit = segment->range / 4 * 3;
+    if (segment->nslots == delta->segment_slots_max) {
+        uint64_t fraction = (delta->stagger++ * 2654435769u) & 0xffffffffu; /* the golden ratio spreads evenly */
+        segment->limit = segment->range / 2 + (uint32_t)((segment->range / 4 * fraction) >> 32);
+    }
+}
+
 /* An empty segment, or NULL when the budget has no room. */
 static struct segment *segment_create(struct weir_delta *delta, uint32_t nslots, uint32_t depth)
 {
@@ -114,15 +129,7 @@ static struct segment *segment_create(struct weir_delta *delta, uint32_t nslots,
     segment->bytes = bytes;
     segment->nslots = nslots;
     segment->range = segment_range(nslots);
-    segment->depth = depth;
-    segment->zones = depth > 0 ? weir_calloc((bytes / ZONE_BYTES) + 1, sizeof(*segment->zones)) : NULL;
-    segment->captured_in = delta->freeze.number; /* what comes into it has been captured, or is newer */
-    segment->captured = nslots;
-    segment->limit = segment->range / 4 * 3;
-    if (nslots == delta->segment_slots_max) {
-        uint64_t fraction = (delta->stagger++ * 2654435769u) & 0xffffffffu; /* the golden ratio spreads evenly */
-        segment->limit = segment->range / 2 + (uint32_t)((segment->range / 4 * fraction) >> 32);
-    }
+    weir__delta_start_segment(delta, segment, depth);
     return segment;
 }
 
@@ -197,14 +204,6 @@ static inline struct slot *probe(const struct weir_delta *delta, struct slot *sl
     return slot;
 }
 
-static inline void raise_zone(const struct segment *segment, const struct slot *slot)
-{
-    if (segment->zones != NULL) {
-        uint32_t *zone = &segment->zones[(size_t)((const uint8_t *)slot - segment->slots) / ZONE_BYTES];
-        *zone = slot->period > *zone ? slot->period : *zone;
-    }
-}
-
 static inline void mark_written(struct weir_delta *delta, const struct weir_delta_table *table, struct slot *slot)
 {
     slot->period = delta->period;
@@ -229,39 +228,6 @@ static inline void touch(struct weir_delta *delta, struct weir_delta_table *tabl
 }
 
 /* --- growth ---------------------------------------------------------------------------------------------------------- */
-
-/* Copies an entry behind what is there. False: only the last slot is left. */
-static bool place(const struct weir_delta *delta, struct segment *segment, const struct slot *from)
-{
-    struct slot *slot = home_slot(delta, segment, position_of(delta, from->hash));
-    while (slot->meta != 0) {
-        slot = slot_next(delta, slot);
-    }
-    if (slot == slot_at(delta, segment, segment->nslots - 1)) {
-        return false;
-    }
-    memcpy(slot, from, delta->slot_bytes);
-    raise_zone(segment, slot);
-    segment->used++;
-    segment->live++;
-    return true;
-}
-
-/* Moves the live entries of `from` to `low`, or by their next bit to low and high when high is not NULL. */
-static bool redistribute(const struct weir_delta *delta, const struct segment *from, struct segment *low, struct segment *high)
-{
-    for (uint32_t i = 0; i < from->nslots; i++) {
-        const struct slot *slot = slot_at(delta, from, i);
-        if ((slot->meta & SLOT_STATE_MASK) != SLOT_LIVE) {
-            continue;
-        }
-        bool up = high != NULL && ((position_of(delta, slot->hash) << from->depth) >> 63) != 0;
-        if (!place(delta, up ? high : low, slot)) {
-            return false;
-        }
-    }
-    return true;
-}
 
 /* Twice as many directory places. */
 static bool grow_directory(struct weir_delta *delta, struct weir_delta_table *table)
@@ -299,6 +265,21 @@ static void replace_segment(struct weir_delta *delta, struct weir_delta_table *t
     delta->moves++;
 }
 
+static bool split_in_place(struct weir_delta *delta, struct weir_delta_table *table, uint64_t index)
+{
+    struct segment *low = table->directory[index], *high = segment_create(delta, low->nslots, low->depth + 1);
+    if (high == NULL || !weir__delta_split_in_place(delta, low, high)) {
+        segment_destroy(delta, high);
+        return false;
+    }
+    uint64_t span = 1ULL << (table->depth - high->depth);
+    for (uint64_t i = 0; i < span; i++) {
+        table->directory[((index | span) & ~(span - 1)) + i] = high;
+    }
+    delta->moves++;
+    return true;
+}
+
 bool weir__delta_rebuild(struct weir_delta *delta, struct weir_delta_table *table, uint64_t position, uint32_t nslots, bool split)
 {
     struct segment *old = table->directory[directory_index(table, position)];
@@ -306,11 +287,14 @@ bool weir__delta_rebuild(struct weir_delta *delta, struct weir_delta_table *tabl
     if (split && old->depth == table->depth && !grow_directory(delta, table)) {
         return false;
     }
+    if (split && nslots == old->nslots && !delta->spilling.on && split_in_place(delta, table, directory_index(table, position))) {
+        return true;
+    }
     for (;; nslots *= 2) { /* again, larger, when keys crowd so that the slack does not hold them */
         struct segment *low = segment_create(delta, nslots, old->depth + (split ? 1 : 0));
         struct segment *high = split && low != NULL ? segment_create(delta, nslots, old->depth + 1) : NULL;
         bool have = low != NULL && (!split || high != NULL);
-        if (have && redistribute(delta, old, low, high)) {
+        if (have && weir__delta_redistribute(delta, old, low, high)) {
             replace_segment(delta, table, directory_index(table, position), low, high);
             return true;
         }
@@ -519,7 +503,7 @@ static size_t lower_bound(const struct weir_delta *delta, int64_t space)
 
 struct weir_delta_table *weir__delta_find_table(const struct weir_delta *delta, int64_t space)
 {
-    size_t i = lower_bound(delta, space);
+    size_t i = delta->ntables == 1 ? 0 : lower_bound(delta, space);
     return i < delta->ntables && delta->tables[i]->space == space ? delta->tables[i] : NULL;
 }
 
@@ -788,7 +772,7 @@ enum weir_rc weir_delta_get_many(struct weir_delta *delta, const int64_t *namesp
     return WEIR_OK;
 }
 
-static struct slot *find_home(const struct weir_delta *delta, const struct weir_delta_table *table, uint64_t hash)
+static inline struct slot *find_home(const struct weir_delta *delta, const struct weir_delta_table *table, uint64_t hash)
 {
     uint64_t position = position_of(delta, hash);
     return table == NULL ? NULL : home_slot(delta, table->directory[directory_index(table, position)], position);

@@ -37,6 +37,7 @@ enum {
 };
 
 struct weir_delta_options {
+    uint32_t pointer_end; /* where in a payload the address of further bytes ends, which a freeze prefetches; 0: none */
     uint32_t payload_bytes;    /* rounded up to a multiple of 8 */
     uint32_t inline_key_bytes; /* keys up to this stand in the slot; rounded up to a multiple of 8, at least 16 */
     /* The hashes that this task owns, so that they spread over the whole table (weir_delta_own_groups). Others work, slower. */

@@ -65,6 +65,18 @@ static size_t put_record(struct weir_delta *delta, const struct slot *slot, bool
     return loan.len;
 }
 
+/* Starts to load what put_record reads outside the slot. Unless it is inlined, gcc drops its calls. */
+static inline __attribute__((always_inline)) void prefetch_outside(const struct weir_delta *delta, const struct slot *slot)
+{
+    __builtin_prefetch(slot_key(delta, slot).data);
+    if (delta->pointer_end != 0) {
+        uintptr_t bytes;
+        memcpy(&bytes, (const uint8_t *)slot + delta->payload_at + delta->pointer_end - sizeof(bytes), sizeof(bytes));
+        __builtin_prefetch((const void *)bytes);
+        __builtin_prefetch((const void *)(bytes + 64));
+    }
+}
+
 static const uint8_t *skip_record(const uint8_t *record)
 {
     const uint8_t *value = record + 12 + weir_le_get_u32(record + 8);
@@ -200,7 +212,11 @@ static uint32_t capture_run(struct weir_delta *delta, struct weir_delta_table *t
                             uint32_t *entries)
 {
     const struct weir_delta_run *run = &delta->freeze.run;
-    for (uint32_t i = 0; i < run->len && run->slots[i] < end; i++) {
+    enum { PREFETCH_SLOTS = 12 };
+    for (uint32_t i = 0, ahead = 0; i < run->len && run->slots[i] < end; i++) {
+        for (; ahead < run->len && ahead < i + PREFETCH_SLOTS; ahead++) {
+            prefetch_outside(delta, slot_at(delta, segment, run->slots[ahead]));
+        }
         struct weir_delta_chunk *chunk = chunk_of(delta, table, segment);
         const struct slot *slot = slot_at(delta, segment, run->slots[i]);
         size_t len_before = chunk->entries.len;

@@ -139,6 +139,7 @@ struct weir_delta {
     uint32_t payload_at; /* offset in a slot */
     uint32_t inline_bytes;
     uint32_t slot_bytes;
+    uint32_t pointer_end;
     uint32_t segment_slots_max;
     uint64_t hash_first;
     uint64_t hash_scale; /* 32.32: stretches the owned range over 2^64 */
@@ -184,9 +185,22 @@ static inline struct slot *slot_next(const struct weir_delta *delta, struct slot
     return (struct slot *)(void *)((uint8_t *)slot + delta->slot_bytes);
 }
 
+static inline uint32_t home_index(const struct segment *segment, uint64_t position)
+{
+    return (uint32_t)((((position << segment->depth) >> 32) * segment->range) >> 32);
+}
+
 static inline struct slot *home_slot(const struct weir_delta *delta, const struct segment *segment, uint64_t position)
 {
-    return slot_at(delta, segment, (uint32_t)((((position << segment->depth) >> 32) * segment->range) >> 32));
+    return slot_at(delta, segment, home_index(segment, position));
+}
+
+static inline void raise_zone(const struct segment *segment, const struct slot *slot)
+{
+    if (segment->zones != NULL) {
+        uint32_t *zone = &segment->zones[(size_t)((const uint8_t *)slot - segment->slots) / ZONE_BYTES];
+        *zone = slot->period > *zone ? slot->period : *zone;
+    }
 }
 
 static inline uint32_t slot_key_len(const struct slot *slot)
@@ -237,6 +251,16 @@ void weir__delta_vacate(struct weir_delta *delta, struct weir_delta_table *table
 void weir__delta_compact_keys(struct weir_delta *delta, struct weir_delta_table *table);
 /* Makes the entry of an absent key even beyond the budget's limit, and leaves its period to the caller. */
 struct slot *weir__delta_make_slot(struct weir_delta *delta, int64_t space, uint64_t hash, struct weir_slice key);
+
+/* Sets the depth, the limit and empty zones of a segment that is about to be filled. */
+void weir__delta_start_segment(struct weir_delta *delta, struct segment *segment, uint32_t depth);
+
+/* --- delta_move.c. False: the entries crowd too much, and their segment is unchanged --- */
+
+/* Moves the live entries of `from` to `low`, or by their next bit to low and high when high is not NULL. */
+bool weir__delta_redistribute(const struct weir_delta *delta, const struct segment *from, struct segment *low, struct segment *high);
+/* `high` is empty, as large as `low` and one deeper. The lower half keeps its memory, which halves the page faults. */
+bool weir__delta_split_in_place(struct weir_delta *delta, struct segment *low, struct segment *high);
 
 /* --- delta_evict.c --- */
 

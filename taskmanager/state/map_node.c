@@ -17,36 +17,94 @@ static inline __attribute__((always_inline)) void prefetch_node(const struct wei
     }
 }
 
+static inline uint64_t word_at(const uint8_t *at)
+{
+    uint64_t word;
+    memcpy(&word, at, 8);
+    return __builtin_bswap64(word);
+}
+
+/* An order that is sought. */
+struct needle {
+    struct weir_slice order;
+    uint64_t first_word; /* padded with zeros */
+};
+
+static inline struct needle needle_of(struct weir_slice order)
+{
+    struct needle needle = {.order = order, .first_word = order.len >= 8 ? word_at(order.data) : 0};
+    for (size_t i = 0; order.len < 8 && i < order.len; i++) {
+        needle.first_word |= (uint64_t)order.data[i] << (56 - (8 * i));
+    }
+    return needle;
+}
+
+/* Two numbers that compare as an entry's order and the needle do. */
+struct difference {
+    uint64_t entry, needle;
+};
+
+/* A short order is read as the end of a word that begins in the entry's head. */
+static inline __attribute__((always_inline)) struct difference compare_entry(const uint8_t *entry, uint32_t head, struct needle needle)
+{
+    uint32_t len;
+    memcpy(&len, entry + 8, 4);
+    const uint8_t *order = entry + head;
+    size_t common = len < needle.order.len ? len : needle.order.len;
+    struct difference words;
+    if (common < 8) {
+        size_t taken = len < 8 ? len : 8, half_shift = 4 * (8 - taken);
+        words = (struct difference){word_at(order + taken - 8) << half_shift << half_shift, needle.first_word};
+    } else {
+        size_t at = 0;
+        while (at + 8 < common && memcmp(order + at, needle.order.data + at, 8) == 0) {
+            at += 8;
+        }
+        at = at + 8 < common ? at : common - 8;
+        words = (struct difference){word_at(order + at), word_at(needle.order.data + at)};
+    }
+    return __builtin_expect(words.entry != words.needle, 1) ? words : (struct difference){len, needle.order.len};
+}
+
 uint32_t weir_map_node_search(const struct weir_map_node *node, struct weir_slice order, bool *out_found)
 {
-    uint32_t low = node->level > 0 ? 1 : 0;
-    uint32_t high = node->count;
+    uint32_t low = node->level > 0 ? 1 : 0, head = head_bytes(node);
     *out_found = false;
-    /* The last entry is tried first, so that appending takes one comparison. */
-    for (uint32_t at = high - 1; low < high; at = (low + high) / 2) {
-        int side = weir_map_order_cmp(weir_map_node_entry(node, at).order, order);
-        if (side == 0) {
-            *out_found = true;
-            return at;
-        }
-        if (side > 0 && at + 1 == node->count) {
-            prefetch_node(node);
-        }
-        low = side < 0 ? at + 1 : low;
-        high = side < 0 ? high : at;
+    if (node->count <= low) {
+        return low;
     }
+    const uint8_t *data = node->blob.data, *offsets = data + node->blob.len - (4 * (size_t)node->count);
+    struct needle needle = needle_of(order);
+    /* The last entry is tried first, so that appending takes one comparison. */
+    uint32_t high = node->count - 1U;
+    struct difference last = compare_entry(data + weir_le_get_u32(offsets + (4 * (size_t)high)), head, needle);
+    if (last.entry <= last.needle) {
+        *out_found = last.entry == last.needle;
+        return high + (last.entry < last.needle);
+    }
+    prefetch_node(node);
+    /* The outcome of a comparison cannot be predicted, so nothing branches on it. */
+    bool found = false;
+    for (uint32_t count = high - low; count > 0; count /= 2) {
+        struct difference middle = compare_entry(data + weir_le_get_u32(offsets + (4 * (size_t)(low + (count / 2)))), head, needle);
+        low += -(uint32_t)(middle.entry < middle.needle) & ((count + 1) / 2);
+        found |= middle.entry == middle.needle;
+    }
+    *out_found = found;
     return low;
 }
 
 /* Adds to the offsets of the entries from `first` on, modulo 2^32. */
 static void shift_offsets(struct weir_map_node *node, uint32_t first, uint32_t bytes)
 {
-    uint8_t *end = node->blob.data + node->blob.len;
-    for (uint8_t *at = end - 4 * (node->count - first); at < end; at += 4) {
-        uint32_t offset;
-        memcpy(&offset, at, 4);
-        offset += bytes;
-        memcpy(at, &offset, 4);
+    uint8_t *end = node->blob.data + node->blob.len, *at = end - (4 * (size_t)(node->count - first));
+    for (uint32_t four __attribute__((vector_size(16))); end - at >= 16; at += 16) {
+        memcpy(&four, at, 16);
+        four += bytes;
+        memcpy(at, &four, 16);
+    }
+    for (; at < end; at += 4) {
+        weir_le_put_u32(at, weir_le_get_u32(at) + bytes);
     }
 }
 

@@ -53,6 +53,7 @@ struct weir_state *weir__state_create(const struct weir_state_desc *desc, const 
     state->desc.name = NULL;
     state->desc.shape = NULL;
     struct weir_delta_options options = {.payload_bytes = lay_out(state), .inline_key_bytes = desc->key_bytes, .mem = env->keyed.mem};
+    options.pointer_end = desc->has_bytes ? state->blob_at + (uint32_t)(offsetof(struct weir_blob, data) + sizeof(uint8_t *)) : 0;
     if (desc->is_partition_key) {
         weir_delta_own_groups(&options, env->subtask, env->parallelism, env->max_parallelism);
     }
@@ -382,14 +383,47 @@ struct weir_slice weir_state_bytes(const struct weir_state *state, const uint8_t
     return weir_slice(blob->data, blob->len);
 }
 
+void weir_state_prefetch_bytes(const struct weir_state *state, uint8_t *const *payloads, uint32_t count)
+{
+    enum { CACHE_LINE_BYTES = 64, PREFETCHED_BYTES_MAX = 512 };
+    for (uint32_t i = 0; i < count; i++) {
+        __builtin_prefetch(blob_of(state, payloads[i]), 1);
+    }
+    for (uint32_t i = 0; i < count; i++) {
+        const struct weir_blob *blob = blob_of(state, payloads[i]);
+        for (uint32_t at = 0; at < blob->len && at < PREFETCHED_BYTES_MAX; at += CACHE_LINE_BYTES) {
+            __builtin_prefetch(blob->data + at, 1);
+        }
+        __builtin_prefetch((const void *)((uintptr_t)blob->data + blob->len), 1);
+    }
+}
+
 enum weir_rc weir_state_set_bytes(struct weir_state *state, uint8_t *payload, struct weir_slice bytes, struct weir_error *err)
 {
     weir_assert(state->desc.has_bytes);
     if (bytes.len > WEIR_STATE_ITEM_BYTES_MAX) {
         return weir__state_too_large(bytes.len, err);
     }
+    uint64_t before = state->blobs.bytes;
     weir_blob_set(blob_of(state, payload), bytes, &state->blobs);
-    return weir__state_check(state, err);
+    return state->blobs.bytes >= before && is_accounted(state) ? WEIR_OK : weir__state_check(state, err);
+}
+
+enum weir_rc weir_state_append_bytes(struct weir_state *state, uint8_t *payload, struct weir_slice bytes, size_t spare_bytes,
+                                     struct weir_error *err)
+{
+    weir_assert(state->desc.has_bytes && bytes.len > 0);
+    struct weir_blob *blob = blob_of(state, payload);
+    size_t len = blob->len + bytes.len;
+    if (len > WEIR_STATE_ITEM_BYTES_MAX) {
+        return weir__state_too_large(len, err);
+    }
+    if (len > blob->cap) {
+        weir_blob_fit(blob, len + spare_bytes, &state->blobs);
+    }
+    memcpy(blob->data + blob->len, bytes.data, bytes.len);
+    blob->len = (uint32_t)len;
+    return is_accounted(state) ? WEIR_OK : weir__state_check(state, err);
 }
 
 /* --- expiry ------------------------------------------------------------------------------------ */

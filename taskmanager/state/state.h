@@ -156,9 +156,16 @@ void weir_state_erase(struct weir_state *state, int64_t space, const uint8_t *pa
 /* The bytes that a payload owns, empty at first; borrowed until they are set or the key goes. */
 struct weir_slice weir_state_bytes(const struct weir_state *state, const uint8_t *payload);
 
+/* Starts to load the first few hundred bytes of some dozen payloads into the processor's cache. */
+void weir_state_prefetch_bytes(const struct weir_state *state, uint8_t *const *payloads, uint32_t count);
+
 /* Replaces the bytes of a payload that get gave, by bytes that lie elsewhere. RESOURCE. */
 enum weir_rc weir_state_set_bytes(struct weir_state *state, uint8_t *payload, struct weir_slice bytes,
                                   struct weir_error *err) WEIR_CHECKED;
+
+/* Likewise appends to them. If they must move for that, they get room for spare_bytes more. RESOURCE. */
+enum weir_rc weir_state_append_bytes(struct weir_state *state, uint8_t *payload, struct weir_slice bytes, size_t spare_bytes,
+                                     struct weir_error *err) WEIR_CHECKED;
 
 /* --- MAP: an edit or a seek takes logarithmic time, and is fastest at a key's end --------------- */
 
@@ -180,6 +187,7 @@ enum weir_state_edit_kind {
 struct weir_state_edit {
     enum weir_state_edit_kind kind;
     bool stops_at_zero; /* an entry whose count would become negative is removed */
+    bool was_inner;     /* a result of a negative ADD: true only if the key has a lower and a higher entry with a positive count */
     struct weir_slice order, value;
     int64_t add;
     int64_t before, after; /* results: the entry's count, 0 for absent */

@@ -82,6 +82,7 @@ static const struct weir_map_node *find_node(const struct tree *tree, uint32_t n
 static struct weir_map_node *make_node(const struct tree *tree, uint32_t number)
 {
     struct weir_delta_entry name = name_of(tree, number);
+    tree->state->reshapings++;
     return (void *)weir_delta_make(tree->state->delta, tree->space, name.hash, name.key);
 }
 
@@ -253,6 +254,7 @@ static void lower_root(const struct tree *tree, const struct weir_map_node *foun
         child->last_child = root->last_child;
         *root = *child;
         note_until(tree->state, root->until);
+        tree->state->reshapings++;
         weir_delta_erase(tree->state->delta, tree->space, (uint8_t *)child);
     }
 }
@@ -261,6 +263,7 @@ static void lower_root(const struct tree *tree, const struct weir_map_node *foun
 static void prune(const struct tree *tree, const struct path *path)
 {
     for (const struct step *step = &path->steps[path->leaf]; step->node->count == 0; step--) {
+        tree->state->reshapings++;
         weir_delta_erase(tree->state->delta, tree->space, (uint8_t *)writable(tree, step->node));
         if (step == path->steps) {
             return;
@@ -325,6 +328,12 @@ static void put_entry(const struct tree *tree, const struct path *path, struct w
     }
 }
 
+static inline bool is_positive(const struct weir_state *state, const struct weir_map_node *leaf, uint32_t index)
+{
+    struct weir_map_entry entry = weir_map_node_entry(leaf, index);
+    return entry.count > 0 && entry.until >= state->floor;
+}
+
 /* The path leads to the edit's order, if the key has entries. */
 static void apply_edit(const struct tree *tree, struct path *path, bool has_key, const struct weir_state_rows *rows, uint32_t row,
                        struct weir_state_edit *edit)
@@ -340,6 +349,8 @@ static void apply_edit(const struct tree *tree, struct path *path, bool has_key,
     edit->before = entry.count;
     edit->after = adds ? (int64_t)((uint64_t)entry.count + (uint64_t)edit->add) : edit->kind == WEIR_STATE_PUT;
     edit->after = edit->after < 0 && edit->stops_at_zero ? 0 : edit->after;
+    edit->was_inner = edit->add < 0 && path->found && step->index > 0 && step->index + 1 < step->node->count &&
+                      is_positive(state, step->node, step->index - 1) && is_positive(state, step->node, step->index + 1);
     if (edit->after == 0 && path->found) {
         state->version++;
         weir_map_node_remove(writable(tree, step->node), step->index, &state->blobs);
@@ -537,10 +548,12 @@ static void find_runs(const struct weir_state *state, const struct weir_state_ro
     block->starts[block->count] = row;
 }
 
-/* Starts to load the nodes that appending to a block's keys needs into the processor's cache. All
- * keys go down a level together, so that they wait for memory at the same time. */
-static void prefetch_last_nodes(struct weir_state *state, const struct block *block)
+/* Starts to load the nodes that the first edits of a block's keys need into the processor's cache. All
+ * keys go down a level together, so that they wait for memory at the same time. Sets the leaves that it reaches. */
+static void prefetch_paths(struct weir_state *state, const struct block *block, const struct weir_state_edit *edits,
+                           const struct weir_map_node **out_leaves)
 {
+    uint32_t runs[LOAD_ROWS];
     uint8_t names[LOAD_ROWS][PREFETCHED_KEY_BYTES_MAX + sizeof(uint32_t)];
     const uint8_t *nodes[LOAD_ROWS];
     struct block level = *block;
@@ -555,11 +568,16 @@ static void prefetch_last_nodes(struct weir_state *state, const struct block *bl
         for (uint32_t i = 0; i < level.count; i++) {
             const struct weir_map_node *node = (const void *)nodes[i];
             size_t key_len = level.keys[i].len - (depth == 0 ? 0 : sizeof(uint32_t));
+            uint32_t run = depth == 0 ? i : runs[i];
+            out_leaves[run] = node != NULL && node->level == 0 ? node : NULL;
             if (node == NULL || node->level == 0 || key_len == 0 || key_len > PREFETCHED_KEY_BYTES_MAX) {
                 continue;
             }
             memmove(names[count], level.keys[i].data, key_len);
-            weir_le_put_u32(names[count] + key_len, (uint32_t)weir_map_node_entry(node, node->count - 1u).count);
+            bool found;
+            uint32_t index = weir_map_node_search(node, edits[block->starts[run]].order, &found);
+            weir_le_put_u32(names[count] + key_len, (uint32_t)weir_map_node_entry(node, index - !found).count);
+            runs[count] = run;
             level.keys[count] = weir_slice(names[count], key_len + sizeof(uint32_t));
             level.hashes[count] = child_hash(level.keys[count], level.hashes[i]);
             level.spaces[count++] = level.spaces[i];
@@ -568,10 +586,20 @@ static void prefetch_last_nodes(struct weir_state *state, const struct block *bl
     }
 }
 
-/* True if nothing has happened that weir__state_check must see before the next edit. */
-static inline bool is_accounted(const struct weir_state *state)
+/* Applies a run's only edit without searching for its leaf again. False if the leaf may split or become empty. */
+static bool edit_leaf(const struct tree *tree, const struct weir_map_node *leaf, const struct run *run)
 {
-    return state->blobs.bytes + state->idle_bytes <= state->charged_bytes && !state->damaged && disk_of(state) == NULL;
+    struct weir_state_edit *edit = &run->edits[run->first];
+    size_t bytes = weir_map_node_entry_bytes(leaf, &(struct weir_map_entry){.order = edit->order, .value = edit->value});
+    if (run->first + 1 < run->end || leaf->count == 1 || leaf->blob.len + bytes > WEIR_MAP_NODE_BYTES) {
+        return false;
+    }
+    struct path path;
+    path.leaf = 0;
+    path.steps[0] = (struct step){.node = leaf, .index = weir_map_node_search(leaf, edit->order, &path.found)};
+    tree->state->env->effort->spent += NODE_EFFORT;
+    apply_edit(tree, &path, true, run->rows, run->first, edit);
+    return true;
 }
 
 static enum weir_rc edit_run(const struct tree *tree, struct run run, struct weir_error *err)
@@ -596,12 +624,16 @@ enum weir_rc weir_state_edit(struct weir_state *state, const struct weir_state_r
     struct block block;
     for (uint32_t row = 0; row < rows->count; row = block.starts[block.count]) {
         find_runs(state, rows, row, &block);
+        const struct weir_map_node *leaves[LOAD_ROWS];
+        uint64_t reshapings = state->reshapings;
         if (block.count > 1) {
-            prefetch_last_nodes(state, &block);
+            prefetch_paths(state, &block, edits, leaves);
         }
         for (uint32_t i = 0; i < block.count; i++) {
             struct tree tree = {.state = state, .space = block.spaces[i], .hash = block.hashes[i], .key = block.keys[i]};
-            enum weir_rc rc = edit_run(&tree, (struct run){rows, edits, block.starts[i], block.starts[i + 1]}, err);
+            struct run run = {rows, edits, block.starts[i], block.starts[i + 1]};
+            bool has_leaf = block.count > 1 && leaves[i] != NULL && state->reshapings == reshapings && is_accounted(state); /* MAP-3 */
+            enum weir_rc rc = has_leaf && edit_leaf(&tree, leaves[i], &run) ? WEIR_OK : edit_run(&tree, run, err);
             if (rc != WEIR_OK) {
                 return rc;
             }

@@ -44,6 +44,7 @@ struct weir_state {
     uint64_t gauged_bytes;
     uint64_t tolerated_bytes; /* gauged_bytes at the last upkeep before the budget was exceeded */
     uint64_t version; /* counts the changes that make scans seek again */
+    uint64_t reshapings; /* counts the nodes that were made or erased */
     bool damaged;     /* a restored tree lacks a node or is out of order */
     int64_t floor;
     struct weir_delta_sweep sweep;
@@ -67,6 +68,12 @@ struct weir_state {
 static inline struct weir_disk *disk_of(const struct weir_state *state)
 {
     return state->keyed == NULL ? NULL : weir_keyed_disk(state->keyed);
+}
+
+/* True if no blob has changed in a way that weir__state_check must see before the next write. */
+static inline bool is_accounted(const struct weir_state *state)
+{
+    return state->blobs.bytes + state->idle_bytes <= state->charged_bytes && !state->damaged && disk_of(state) == NULL;
 }
 
 static inline bool is_blind(const struct weir_state *state)

@@ -241,7 +241,9 @@ static enum weir_rc apply_sorted(struct weir_agg_live *live, const struct weir_a
         return err->rc;
     }
     for (uint32_t i = 0; i < picks.count; i++) {
-        note_change(live, picks.rows[i], edits[i].add, edits[i].after <= 0);
+        if (!edits[i].was_inner || edits[i].stops_at_zero) { /* with a TTL, the extreme may have expired */
+            note_change(live, picks.rows[i], edits[i].add, edits[i].after <= 0);
+        }
     }
     return WEIR_OK;
 }

@@ -1,17 +1,21 @@
 /*
  * ASSEMBLE (common/plan/spec_assemble.h). Each key has one value (assembly.h). The keys of a batch are
  * fetched in chunks, since a batch of narrow results may name more base rows than fit in memory.
+ *
+ * A key's payload has a bit for each source that may have a part. Until all have one, a source's first
+ * part is appended without reading the others. The bits are not stored, so a restored key has all.
  */
 #include "common/data/rowkey.h"
 #include "taskmanager/operators/join/assembly.h"
 #include "taskmanager/operators/op_keyed.h"
 
-enum { CHUNK_KEYS = 64 };
+enum { CHUNK_KEYS = 64, SPARE_BYTES_MAX = 512, PART_HEAD_BYTES = 5 };
 
 struct assemble {
     struct weir_op_keyed keyed;
     const struct weir_assemble_spec *spec;
     struct weir_state *state;
+    size_t part_bytes[WEIR_ASSEMBLY_SOURCES_MAX]; /* roughly, of each source's latest part; 0 for an inner arm */
     /* The present batch. */
     struct weir_assembly_part *changes; /* of each row */
     struct weir_row_groups groups;
@@ -29,6 +33,30 @@ struct assemble {
     struct weir_arena *copies;
 };
 
+static uint64_t *sources_of(uint8_t *payload)
+{
+    return (uint64_t *)(void *)payload;
+}
+
+static void encode_sources(void *ctx, const uint8_t *payload, struct weir_buf *out)
+{
+    (void)ctx;
+    (void)payload;
+    (void)out;
+}
+
+static enum weir_rc damaged(struct weir_error *err)
+{
+    return weir_error_set(err, WEIR_CORRUPT, "a row in the state is damaged; restore an earlier checkpoint or savepoint");
+}
+
+static enum weir_rc decode_sources(void *ctx, struct weir_slice bytes, uint8_t *payload, struct weir_error *err)
+{
+    (void)ctx;
+    *sources_of(payload) = UINT64_MAX;
+    return bytes.len == 0 ? WEIR_OK : damaged(err);
+}
+
 static enum weir_rc assemble_open(struct weir_op *op, const struct weir_opspec *opspec, struct weir_error *err)
 {
     (void)err;
@@ -36,7 +64,9 @@ static enum weir_rc assemble_open(struct weir_op *op, const struct weir_opspec *
     self->spec = self->assembly.spec = opspec->u.own;
     self->copies = weir_arena_create(0);
     weir_op_keyed_init_two(&self->keyed, self->spec->keys, (struct weir_row_layout){0});
-    self->state = weir_op_keyed_declare_by_key(&self->keyed, 0, (struct weir_state_desc){.name = "parts", .has_bytes = true});
+    struct weir_state_desc parts = {
+        .name = "parts", .has_bytes = true, .payload_bytes = sizeof(uint64_t), .codec = {.encode = encode_sources, .decode = decode_sources}};
+    self->state = weir_op_keyed_declare_by_key(&self->keyed, 0, parts);
     return WEIR_OK;
 }
 
@@ -100,11 +130,31 @@ static enum weir_rc emit_rows(struct assemble *self, struct weir_error *err)
 
 /* --- state ------------------------------------------------------------------------------------ */
 
+/* The first part of a key gets room for the others. */
+static enum weir_rc append_part(struct assemble *self, uint8_t *payload, struct weir_assembly_part *part, struct weir_error *err)
+{
+    weir_buf_clear(&self->encoded);
+    uint64_t sources = *sources_of(payload) |= weir_assembly_encode(&(struct weir_assembly){.parts = part, .count = 1}, &self->encoded);
+    size_t spare = 0;
+    for (uint32_t source = 0; source <= self->spec->narms; source++) {
+        spare += (sources >> source & 1) != 0 ? 0 : self->part_bytes[source];
+    }
+    return weir_state_append_bytes(self->state, payload, weir_buf_slice(&self->encoded), spare <= SPARE_BYTES_MAX ? spare : 0, err);
+}
+
 static enum weir_rc update_key(struct assemble *self, uint32_t group, struct weir_error *err)
 {
     uint8_t *payload = self->payloads[group % CHUNK_KEYS];
+    struct weir_assembly_part *first = &self->changes[self->groups.members[self->groups.starts[group]]];
+    if (first->source == 0 || !self->spec->arms[first->source - 1].is_inner) {
+        self->part_bytes[first->source] = PART_HEAD_BYTES + first->references.len + first->row.len;
+    }
+    uint64_t missing = ~*sources_of(payload) & ((UINT64_C(2) << self->spec->narms) - 1), own = UINT64_C(1) << first->source;
+    if ((missing & own) != 0 && missing != own && self->groups.starts[group] + 1 == self->groups.starts[group + 1]) {
+        return append_part(self, payload, first, err);
+    }
     if (!weir_assembly_decode(&self->assembly, weir_state_bytes(self->state, payload))) {
-        return weir_error_set(err, WEIR_CORRUPT, "a row in the state is damaged; restore an earlier checkpoint or savepoint");
+        return damaged(err);
     }
     weir_assembly_emitted(&self->assembly, &self->before);
     for (uint32_t i = self->groups.starts[group]; i < self->groups.starts[group + 1]; i++) {
@@ -114,7 +164,7 @@ static enum weir_rc update_key(struct assemble *self, uint32_t group, struct wei
     weir_assembly_emitted(&self->assembly, &self->after);
     queue_change(self);
     weir_buf_clear(&self->encoded);
-    weir_assembly_encode(&self->assembly, &self->encoded);
+    *sources_of(payload) = weir_assembly_encode(&self->assembly, &self->encoded);
     if (self->encoded.len == 0) {
         weir_state_erase(self->state, 0, payload);
         return WEIR_OK;
@@ -127,7 +177,11 @@ static enum weir_rc fetch_chunk(struct assemble *self, struct weir_error *err)
     struct weir_state_rows keys = weir_op_keyed_one(&self->groups.keys, self->next_group);
     uint32_t left = self->groups.keys.count - self->next_group;
     keys.count = left < CHUNK_KEYS ? left : CHUNK_KEYS;
-    return weir_state_get(self->state, &keys, self->payloads, NULL, err);
+    enum weir_rc rc = weir_state_get(self->state, &keys, self->payloads, NULL, err);
+    if (rc == WEIR_OK) {
+        weir_state_prefetch_bytes(self->state, self->payloads, keys.count);
+    }
+    return rc;
 }
 
 /* Handles at most one chunk, and emits at most one batch. */

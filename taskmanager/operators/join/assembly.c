@@ -72,8 +72,9 @@ bool weir_assembly_decode(struct weir_assembly *assembly, struct weir_slice byte
     return emitted == 0 || emitted == (UINT64_C(2) << assembly->spec->narms) - 1;
 }
 
-void weir_assembly_encode(const struct weir_assembly *assembly, struct weir_buf *out)
+uint64_t weir_assembly_encode(const struct weir_assembly *assembly, struct weir_buf *out)
 {
+    uint64_t sources = 0;
     for (size_t i = 0; i < assembly->count; i++) {
         const struct weir_assembly_part *part = &assembly->parts[i];
         if (part->weight != 0 || part->is_emitted) {
@@ -81,8 +82,10 @@ void weir_assembly_encode(const struct weir_assembly *assembly, struct weir_buf 
             to = put_number(to, (2 * part->source) + part->is_emitted);
             to = put_number(to, ((uint64_t)part->weight << 1) ^ -(uint64_t)(part->weight < 0));
             out->len = (size_t)(put_slice(put_slice(to, part->references), part->row) - out->data);
+            sources |= UINT64_C(1) << part->source;
         }
     }
+    return sources;
 }
 
 struct weir_slice weir_assembly_references(const struct weir_slice *const *keys, uint32_t narms, uint32_t row, struct weir_arena *arena)
@@ -93,7 +96,11 @@ struct weir_slice weir_assembly_references(const struct weir_slice *const *keys,
     }
     uint8_t *start = weir_arena_alloc(arena, bytes), *end = start;
     for (uint32_t arm = 0; arm < narms; arm++) {
-        end = put_slice(end, keys[arm][row]);
+        struct weir_slice key = keys[arm][row];
+        while (key.len > 0 && key.data[key.len - 1] == 0) {
+            key.len--;
+        }
+        end = put_slice(end, key);
     }
     return weir_slice(start, (size_t)(end - start));
 }

@@ -6,7 +6,8 @@
  *
  *     2 * source + is_emitted | the weight, zigzag | length | references | length | row
  *
- * An arm's references are one key (rowkey.h) with its length in front. A base row has those of all arms.
+ * An arm's references are one key (rowkey.h) without its trailing zeros, with its length in front. Keys
+ * are self-delimiting, so different ones stay different. A base row has those of all arms.
  */
 #ifndef WEIR_TASKMANAGER_OPERATORS_JOIN_ASSEMBLY_H
 #define WEIR_TASKMANAGER_OPERATORS_JOIN_ASSEMBLY_H
@@ -39,7 +40,9 @@ void weir_assembly_fini(struct weir_assembly *assembly);
 
 /* Replaces the parts. False: the bytes are damaged. */
 bool weir_assembly_decode(struct weir_assembly *assembly, struct weir_slice bytes) WEIR_CHECKED;
-void weir_assembly_encode(const struct weir_assembly *assembly, struct weir_buf *out);
+
+/* Returns a bit for each source that has a part in the bytes. */
+uint64_t weir_assembly_encode(const struct weir_assembly *assembly, struct weir_buf *out);
 
 /* Makes a part's references of keys[0][row] to keys[narms - 1][row], in the arena. */
 struct weir_slice weir_assembly_references(const struct weir_slice *const *keys, uint32_t narms, uint32_t row, struct weir_arena *arena);

@@ -155,16 +155,15 @@ static void join_close(struct weir_op *op)
 static void queue_probe(struct join *join, const struct probe *probe, const bool shown[2], struct weir_slice beside,
                         int64_t times)
 {
-    struct weir_row_change change = {.parts = {beside, beside}, .times = times};
-    if (shown[OLD]) {
-        change.kind = shown[NEW] ? WEIR_UPDATE_BEFORE : WEIR_DELETE;
-        change.parts[join->keyed.input] = probe->rows[OLD]->bytes;
-        weir_row_queue_add(&join->keyed.queue, &change);
-    }
-    if (shown[NEW]) {
-        change.kind = shown[OLD] ? WEIR_UPDATE_AFTER : WEIR_INSERT;
-        change.parts[join->keyed.input] = probe->rows[NEW]->bytes;
-        weir_row_queue_add(&join->keyed.queue, &change);
+    bool is_left = join->keyed.input == 0;
+    for (uint32_t age = OLD; age <= NEW; age++) {
+        static const enum weir_row_kind kinds[2][2] = {[OLD] = {WEIR_DELETE, WEIR_UPDATE_BEFORE}, [NEW] = {WEIR_INSERT, WEIR_UPDATE_AFTER}};
+        if (shown[age]) {
+            struct weir_slice own = probe->rows[age]->bytes;
+            struct weir_row_change change = {
+                .kind = kinds[age][shown[1 - age]], .parts = {is_left ? own : beside, is_left ? beside : own}, .times = times};
+            weir_row_queue_add(&join->keyed.queue, &change);
+        }
     }
 }
 
@@ -544,6 +543,9 @@ static enum weir_rc prepare_batch(struct weir_op_keyed *keyed, struct weir_error
         return weir_op_keyed_then(keyed, make_inner_pairs);
     }
     join->partners = weir_arena_zalloc(keyed->arena, join->batch.groups.keys.count * sizeof(*join->partners));
+    for (uint32_t i = 0; join->own->counts_matches && i < keyed->rows.count; i++) {
+        join->batch.rows[i].may_match = join->may_match[join->batch.groups.of_row[i]];
+    }
     enum weir_rc rc = weir_join_table_weigh(join->own, &join->batch, err);
     if (rc != WEIR_OK) {
         return rc;

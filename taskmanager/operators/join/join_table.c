@@ -116,7 +116,11 @@ enum weir_rc weir_join_table_weigh(struct weir_join_table *table, const struct w
     }
     struct edits edits = make_edits(table, batch);
     for (uint32_t i = 0; i < edits.keys.count; i++) {
+        static const uint8_t matches[2][sizeof(uint64_t)] = {{0}, {1}};
         edits.items[i].add = weir_op_keyed_weight(table->keyed, edits.rows[i]);
+        if (table->counts_matches) { /* JOINTABLE-5 */
+            edits.items[i].value = weir_slice(matches[batch->rows[edits.rows[i]].may_match], sizeof(uint64_t));
+        }
     }
     enum weir_rc rc = weir_op_keyed_add_weights(table->keyed, table->entries, &edits.keys, edits.items, err);
     bool forgets = table->form == WEIR_JOIN_BY_ROW && table->keyed->op.spec->state_ttl_ms[table->keyed->input] != 0;
@@ -153,6 +157,10 @@ enum weir_rc weir_join_table_store(struct weir_join_table *table, const struct w
     }
     if (table->form != WEIR_JOIN_BY_ARRIVAL && !table->counts_matches) {
         return WEIR_OK;
+    }
+    /* JOINTABLE-5. unweigh_rest may have made an entry anew, without its matches. */
+    for (uint32_t i = 0; table->form != WEIR_JOIN_BY_ARRIVAL && batch->end == table->keyed->rows.count && i < batch->end; i++) {
+        batch->rows[i].is_kept &= batch->rows[i].matches != batch->rows[i].may_match;
     }
     struct edits edits = make_edits(table, batch);
     for (uint32_t i = 0; i < edits.keys.count; i++) {

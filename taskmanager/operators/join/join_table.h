@@ -9,6 +9,8 @@
  * [JOINTABLE-3] With a TTL, the retraction of an unknown row is that of a row which has expired. It
  *     has all its values, so the join retracts its pairs with the partners that it still knows.
  * [JOINTABLE-4] On an ordered side, the order of an entry begins with the row's position (join_spans.h).
+ * [JOINTABLE-5] `weigh` stores one match for a row that may have any, and else none. That is right for
+ *     most rows, and `store` edits only the others.
  */
 #ifndef WEIR_TASKMANAGER_OPERATORS_JOIN_JOIN_TABLE_H
 #define WEIR_TASKMANAGER_OPERATORS_JOIN_JOIN_TABLE_H
@@ -46,6 +48,7 @@ struct weir_join_row {
     struct weir_slice bytes;
     int64_t matches;
     int8_t weighed;  /* by how much `weigh` has changed the weight of its entry */
+    bool may_match;  /* the other side has rows of its key */
     bool is_kept;    /* it belongs into the table */
     bool has_effect; /* false if the join does not see it */
 };

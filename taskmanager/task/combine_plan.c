@@ -26,6 +26,7 @@ enum need {
     NEEDS_PROMPTNESS = 16,  /* a sink shows changes between checkpoints */
     NEEDS_COPY = 32,        /* a sink gets the rows without a join or an aggregate in between */
     NEEDS_SAME_REPLAY = 64, /* COMBINEPLAN-5 */
+    NEEDS_BUFFER = 128,     /* a sink would get each change, since no later buffer combines them */
 };
 
 struct downstream {
@@ -191,6 +192,7 @@ static struct downstream needs_of_sink(const struct weir_job_settings *settings,
     struct weir_table_facts facts = weir_table_facts(table);
     bool may_replay = settings->checkpoint_interval_ms > 0 || settings->restart.type != WEIR_RESTART_NONE;
     unsigned needs = NEEDS_COPY;
+    needs |= facts.is_view || (table->nprimary_key > 0 && weir_changelog_written(table) == WEIR_SINK_UPSERTS) ? 0 : NEEDS_BUFFER;
     needs |= facts.is_view || facts.publishes_at_marks ? 0 : NEEDS_PROMPTNESS;
     needs |= may_replay && weir_connector_overwrites(table) ? NEEDS_REPLAY | NEEDS_SAME_REPLAY : 0;
     bool writes_changelog = weir_changelog_in_format(table) || facts.function != NULL;
@@ -255,7 +257,7 @@ static struct downstream before_op(const struct weir_jobgraph *graph, const stru
     if (op->tag == WEIR_OP_REPAIR) {
         down.needs &= ~(unsigned)(NEEDS_REPLAY | NEEDS_SAME_REPLAY);
     } else if (makes_updates(op) && combines_batches(op)) {
-        down.needs &= ~(unsigned)(NEEDS_COPY | NEEDS_SAME_REPLAY);
+        down.needs &= ~(unsigned)(NEEDS_COPY | NEEDS_SAME_REPLAY | NEEDS_BUFFER);
     } else if (op->tag == WEIR_OP_MATERIALIZE) {
         down = add_needs(down, 0, ((const struct weir_materialize_spec *)op->u.own)->input_ttl_ms);
     } else if (!forwards(op)) {
@@ -456,6 +458,7 @@ static struct weir_combine_spec plan_buffer(const struct place *place, struct we
         spec.hold = WEIR_HOLD_MINI_BATCH;
         spec.interval_ms = limit_interval_ms(place, settings->mini_batch_ms);
         spec.keys_max = settings->mini_batch_keys;
+        spec.is_optional = follows_updater && !combines_batches(place->from) && !needs(place, NEEDS_COPY | NEEDS_BUFFER);
     } else if (!needs(place, NEEDS_PROMPTNESS | NEEDS_ORDER) && place->down.ttl_ms == 0 && !is_in_copy(place)) {
         spec.hold = WEIR_HOLD_UNTIL_BARRIER;
     } else if (follows_updater && combines_batches(place->from)) {
@@ -489,6 +492,13 @@ static void apply_sink_options(const struct place *place, struct weir_combine_sp
     }
 }
 
+/* True if a sink's own buffer would get each key once, from a buffer before its REPAIR that holds at least as much. */
+static bool is_redundant(const struct weir_combine_spec *spec, const struct weir_combine_spec *before)
+{
+    return before->hold == WEIR_HOLD_MINI_BATCH && before->netting.form == WEIR_NET_RETRACTIONS && !before->netting.keeps_deletes &&
+           before->interval_ms >= spec->interval_ms && (before->keys_max <= 0 || (spec->keys_max > 0 && before->keys_max >= spec->keys_max));
+}
+
 static const struct weir_opspec *make_opspec(const struct place *place, const struct weir_combine_spec *spec, struct weir_arena *arena)
 {
     if (spec->hold == WEIR_HOLD_NEVER && !spec->drops_unchanged) {
@@ -520,6 +530,9 @@ const struct weir_opspec *const *weir_combine_plan(const struct weir_jobgraph *g
         if (may_delay) {
             specs[i] = plan_buffer(&places[i], arena);
             apply_sink_options(&places[i], &specs[i]);
+        }
+        if (i > 0 && own->ops[i - 1]->tag == WEIR_OP_REPAIR && has(&places[i - 1], HAS_UNBUFFERED) && is_redundant(&specs[i], &specs[i - 1])) {
+            specs[i].hold = WEIR_HOLD_NEVER;
         }
         specs[i].drops_unchanged = drops_unchanged(&places[i]);
         buffers += specs[i].hold != WEIR_HOLD_NEVER;

@@ -27,7 +27,7 @@ static const char tables[] =
     "CREATE TABLE expiring" KEYED "'redis', 'url' = 'redis://localhost', 'ttl' = '2 s');"
     "SET 'execution.checkpointing.interval' = '1 s';";
 
-/* A buffer is its hold and its interval. "=" means that it keeps unchanged rows, and "-" deletes. */
+/* A buffer is its hold and its interval. "=" means that it keeps unchanged rows, and "-" deletes. "?" marks an optional one. */
 static const struct {
     const char *script, *buffers;
     bool drops_unchanged;
@@ -61,6 +61,10 @@ static const struct {
     {MINI_BATCH "SET 'table.exec.sink.upsert-materialize' = 'none'; INSERT INTO topic SELECT n, k FROM latest", "", false, 0},
     {MINI_BATCH "INSERT INTO p SELECT k, (SELECT k FROM latest WHERE n = 1) FROM t", "mini5000 ", true, 0},
     {"INSERT INTO lake SELECT * FROM changes /*+ OPTIONS('properties.group.id' = 'g') */", "barrier=- ", false, 0},
+    {MINI_BATCH BUFFERED("3 s") JOINED, "mini5000 mini5000 ", true, 0},
+    {MINI_BATCH BUFFERED("6 s") JOINED, "mini5000 mini5000 interval6000=- ", true, 0},
+    {MINI_BATCH "INSERT INTO p SELECT n, SUM(k) FROM topic GROUP BY n", "mini5000? mini5000 ", false, 0},
+    {MINI_BATCH "INSERT INTO p SELECT t.k, t.n FROM topic JOIN t ON topic.n = t.k", "mini5000 ", true, 0},
     {BUFFERED("0") "SELECT k, n FROM t", "", false, 0},
 };
 
@@ -75,8 +79,8 @@ static bool describe(const struct weir_jobgraph *graph, struct weir_buf *out)
             const struct weir_combine_spec *spec = ops[i] != NULL ? ops[i]->u.own : NULL;
             drops = drops || (spec != NULL && spec->drops_unchanged);
             if (spec != NULL && spec->hold != WEIR_HOLD_NEVER) {
-                weir_buf_put_fmt(out, "%s%.0d%s%s ", holds[spec->hold], (int)spec->interval_ms, spec->netting.keeps_unchanged ? "=" : "",
-                                 spec->netting.keeps_deletes ? "-" : "");
+                weir_buf_put_fmt(out, "%s%.0d%s%s%s ", holds[spec->hold], (int)spec->interval_ms, spec->netting.keeps_unchanged ? "=" : "",
+                                 spec->netting.keeps_deletes ? "-" : "", spec->is_optional ? "?" : "");
             }
         }
         weir_buf_put_str(out, weir_combine_plan_renews_rows(graph, v, graph->arena) ? "renews " : "");

@@ -9,21 +9,25 @@ enum { BUCKETS_MIN = 64, PREFETCH_ROWS = 8 };
 
 struct entry {
     struct weir_list link; /* the first member */
-    struct entry *next_in_bucket;
-    uint64_t hash;
     int64_t count; /* of a counted row; else 1 if the last change has added a row, or -1 */
-    uint8_t *last; /* the row of the last change */
+    uint8_t *last; /* the row that was added last */
     uint32_t last_len, last_cap;
     uint32_t key_len, before_len;
     enum weir_row_kind first_kind;
     uint8_t bytes[]; /* the key, and then the row that the first change has retracted, if any */
 };
 
+/* Of a table with linear probing. A new key is found to be absent without reading any entry. */
+struct bucket {
+    uint64_t hash;
+    struct entry *entry; /* NULL: free */
+};
+
 struct weir_change_buffer {
     const struct weir_netting *netting;
     struct weir_arena *arena;
     struct weir_list entries;
-    struct entry **buckets;
+    struct bucket *buckets;
     uint64_t nentries, nbuckets; /* the second is a power of two */
 };
 
@@ -45,7 +49,7 @@ void weir_change_buffer_destroy(struct weir_change_buffer *buffer)
 {
     if (buffer != NULL) {
         weir_arena_destroy(buffer->arena);
-        weir_free((void *)buffer->buckets);
+        weir_free(buffer->buckets);
         weir_free(buffer);
     }
 }
@@ -57,7 +61,7 @@ uint64_t weir_change_buffer_keys(const struct weir_change_buffer *buffer)
 
 uint64_t weir_change_buffer_bytes(const struct weir_change_buffer *buffer)
 {
-    return weir_arena_used_bytes(buffer->arena) + (buffer->nbuckets * sizeof(struct entry *));
+    return weir_arena_used_bytes(buffer->arena) + (buffer->nbuckets * sizeof(struct bucket));
 }
 
 /* --- adding --- */
@@ -67,42 +71,44 @@ static bool retracts(enum weir_row_kind kind)
     return kind == WEIR_UPDATE_BEFORE || kind == WEIR_DELETE;
 }
 
-static void put_in_bucket(struct weir_change_buffer *buffer, struct entry *entry)
-{
-    struct entry **bucket = &buffer->buckets[entry->hash & (buffer->nbuckets - 1)];
-    entry->next_in_bucket = *bucket;
-    *bucket = entry;
-}
-
 static void add_buckets(struct weir_change_buffer *buffer)
 {
-    weir_free((void *)buffer->buckets);
-    buffer->nbuckets = buffer->nbuckets == 0 ? BUCKETS_MIN : 4 * buffer->nbuckets;
-    buffer->buckets = (struct entry **)weir_calloc(buffer->nbuckets, sizeof(struct entry *));
-    for (struct weir_list *link = buffer->entries.next; link != &buffer->entries; link = link->next) {
-        put_in_bucket(buffer, (struct entry *)link);
+    uint64_t count = buffer->nbuckets == 0 ? BUCKETS_MIN : 2 * buffer->nbuckets;
+    struct bucket *buckets = weir_calloc(count, sizeof(*buckets));
+    for (uint64_t i = 0; i < buffer->nbuckets; i++) {
+        if (buffer->buckets[i].entry != NULL) {
+            uint64_t at = buffer->buckets[i].hash & (count - 1);
+            while (buckets[at].entry != NULL) {
+                at = (at + 1) & (count - 1);
+            }
+            buckets[at] = buffer->buckets[i];
+        }
     }
+    weir_free(buffer->buckets);
+    buffer->buckets = buckets;
+    buffer->nbuckets = count;
 }
 
 static struct entry *find_or_add(struct weir_change_buffer *buffer, const struct change *change)
 {
-    if (buffer->nentries == buffer->nbuckets) {
+    if (2 * buffer->nentries == buffer->nbuckets) {
         add_buckets(buffer);
     }
-    for (struct entry *entry = buffer->buckets[change->hash & (buffer->nbuckets - 1)]; entry != NULL; entry = entry->next_in_bucket) {
-        if (entry->hash == change->hash && weir_slice_eq(weir_slice(entry->bytes, entry->key_len), change->key)) {
+    uint64_t mask = buffer->nbuckets - 1, at = change->hash & mask;
+    for (; buffer->buckets[at].entry != NULL; at = (at + 1) & mask) {
+        struct entry *entry = buffer->buckets[at].entry;
+        if (buffer->buckets[at].hash == change->hash && weir_slice_eq(weir_slice(entry->bytes, entry->key_len), change->key)) {
             return entry;
         }
     }
     size_t before_len = retracts(change->kind) && buffer->netting->form != WEIR_NET_COUNTS ? change->row.len : 0;
     struct entry *entry = weir_arena_alloc(buffer->arena, sizeof(*entry) + change->key.len + before_len);
-    *entry = (struct entry){
-        .hash = change->hash, .key_len = (uint32_t)change->key.len, .before_len = (uint32_t)before_len, .first_kind = change->kind};
+    *entry = (struct entry){.key_len = (uint32_t)change->key.len, .before_len = (uint32_t)before_len, .first_kind = change->kind};
     if (change->key.len > 0) {
         memcpy(entry->bytes, change->key.data, change->key.len);
     }
     memcpy(entry->bytes + entry->key_len, change->row.data, before_len);
-    put_in_bucket(buffer, entry);
+    buffer->buckets[at] = (struct bucket){change->hash, entry};
     weir_list_push_back(&buffer->entries, &entry->link);
     buffer->nentries++;
     return entry;
@@ -127,18 +133,20 @@ static void add_change(struct weir_change_buffer *buffer, const struct change *c
         return;
     }
     entry->count = weight;
-    if (weight > 0 || entry->last == NULL) {
+    if (weight > 0) {
         set_last(buffer, entry, change->row);
     }
-    weir_list_remove(&entry->link); /* NET-2 */
-    weir_list_push_back(&buffer->entries, &entry->link);
+    if (entry->link.next != &buffer->entries) { /* NET-2 */
+        weir_list_remove(&entry->link);
+        weir_list_push_back(&buffer->entries, &entry->link);
+    }
 }
 
-static void prefetch(const struct weir_change_buffer *buffer, const struct weir_rowkeys *keys, uint32_t row)
+/* Unless it is inlined, gcc drops its calls. */
+static inline __attribute__((always_inline)) void prefetch(const struct weir_change_buffer *buffer, const struct weir_rowkeys *keys, uint32_t row)
 {
-    if (keys->hash != NULL && buffer->buckets != NULL && row + (2 * PREFETCH_ROWS) < keys->count) {
-        __builtin_prefetch((const void *)&buffer->buckets[keys->hash[row + (2 * PREFETCH_ROWS)] & (buffer->nbuckets - 1)]);
-        __builtin_prefetch(buffer->buckets[keys->hash[row + PREFETCH_ROWS] & (buffer->nbuckets - 1)]);
+    if (keys->hash != NULL && buffer->buckets != NULL && row + PREFETCH_ROWS < keys->count) {
+        __builtin_prefetch(&buffer->buckets[keys->hash[row + PREFETCH_ROWS] & (buffer->nbuckets - 1)]);
     }
 }
 

@@ -132,8 +132,9 @@ static void end_timing(struct combine *self)
         self->behind_until_ms = took_ms >= SLOW_MS ? now + lesser(took_ms / 2, BEHIND_MS_MAX) : 0; /* COMBINE-4 */
     }
     bool is_at_limit = round->is_full ? self->drainable_keys < 2 * keys_before : round->keys >= WEIR_BATCH_ROWS_MAX;
-    if (!is_asked_for(self->spec) && is_at_limit && 8 * round->keys > 7 * round->changes) { /* COMBINE-5 */
-        self->bypass_until_ms = now + lesser(BYPASS_FACTOR * (now - round->began_ms), BYPASS_MS_MAX);
+    bool may_bypass = is_asked_for(self->spec) ? self->spec->is_optional && round->keys >= WEIR_BATCH_ROWS_MAX : is_at_limit;
+    if (may_bypass && 8 * round->keys > 7 * round->changes) { /* COMBINE-5 */
+        self->bypass_until_ms = now + lesser(BYPASS_FACTOR * greater(now - round->began_ms, self->spec->interval_ms), BYPASS_MS_MAX);
     }
     self->is_timing = false;
 }

@@ -10,6 +10,7 @@
  * [COMBINE-4] With debloating, output that was slow is followed by a short time in which changes are
  *     buffered. The input then flows freely, so the batches of a lagging job grow instead of shrinking.
  * [COMBINE-5] A buffer that no setting has asked for is bypassed for a while when it has saved little.
+ *     So is a mini-batch buffer of a source's changes, if a later buffer combines what the sinks get.
  * [COMBINE-6] The buffer is flushed when it exceeds its share of the memory, or when memory is short.
  *
  * Unlike other operators it reads the task's clock, so OP-1 holds only for the sum of its changes.
@@ -32,6 +33,7 @@ enum weir_combine_hold {
 
 struct weir_combine_spec {
     bool drops_unchanged; /* within each batch, whether or not it is buffered */
+    bool is_optional;     /* COMBINE-5 applies although a setting has asked for the buffer */
     enum weir_combine_hold hold;
     struct weir_netting netting;
     int64_t interval_ms;

@@ -21,6 +21,7 @@ struct rig {
     struct weir_error err;
     struct weir_buf log;
     uint64_t emitted, asked;
+    bool has_much_memory;
 };
 
 static const char kinds[] = "+<>-"; /* +I, -U, +U and -D */
@@ -59,7 +60,7 @@ static void open_rig(struct rig *rig, int64_t debloat_ms)
     rig->spec = (struct weir_opspec){.tag = WEIR_OP_UNION_ALL, .uid = "combine", .input = schema, .output = schema, .u.own = &rig->own};
     rig->ctx =
         (struct weir_op_ctx){.effort = &rig->effort, .emit = emit, .emit_ctx = rig, .output_ready = output_ready, .max_parallelism = 1};
-    rig->ctx.conn = (struct weir_conn_ctx){.mem = weir_mem_create("test", 2 << 20, NULL),
+    rig->ctx.conn = (struct weir_conn_ctx){.mem = weir_mem_create("test", rig->has_much_memory ? 64 << 20 : 2 << 20, NULL),
                                            .clock = &rig->clock.clock,
                                            .settings = &rig->settings,
                                            .debloat_ms = debloat_ms,
@@ -225,6 +226,20 @@ START_TEST(a_buffer_that_saves_nothing_is_bypassed_for_a_while)
 }
 END_TEST
 
+START_TEST(only_an_optional_mini_batch_is_bypassed)
+{
+    struct rig rig = {.own = {.hold = WEIR_HOLD_MINI_BATCH, .interval_ms = 1000, .is_optional = _i == 1, .netting.form = WEIR_NET_UPSERTS}};
+    rig.has_much_memory = true;
+    open_rig(&rig, 0);
+    for (int i = 0; i <= WEIR_BATCH_ROWS_MAX; i++) {
+        send_upsert(&rig, i);
+        flush(&rig, i + 1 == WEIR_BATCH_ROWS_MAX);
+    }
+    ck_assert_uint_eq(rig.emitted, WEIR_BATCH_ROWS_MAX + _i);
+    close_rig(&rig);
+}
+END_TEST
+
 START_TEST(rows_that_a_checkpoint_has_stored_count_toward_the_drain_time)
 {
     struct rig rig = {.own = {.hold = WEIR_HOLD_FOR_INTERVAL, .interval_ms = 1000, .netting.form = WEIR_NET_UPSERTS},
@@ -256,6 +271,7 @@ Suite *combine_suite(void)
     tcase_add_loop_test(tcase, only_a_slow_output_gets_fewer_changes, 0, 2);
     tcase_add_loop_test(tcase, the_buffer_grows_only_to_its_drain_time_and_its_memory, 0, 2);
     tcase_add_test(tcase, a_buffer_that_saves_nothing_is_bypassed_for_a_while);
+    tcase_add_loop_test(tcase, only_an_optional_mini_batch_is_bypassed, 0, 2);
     tcase_add_test(tcase, rows_that_a_checkpoint_has_stored_count_toward_the_drain_time);
     suite_add_tcase(suite, tcase);
     return suite;

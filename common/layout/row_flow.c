@@ -292,14 +292,14 @@ static const uint64_t *trace_outputs(struct weir_flow_node *node, struct weir_ar
 /* --- rows -------------------------------------------------------------------------------------- */
 
 /* A sum, so that the order of conditions does not count, nor whether they stand in one filter. */
-static uint64_t conditions_meaning(const struct weir_expr *filter, const uint64_t *columns)
+uint64_t weir_flow_filter_meaning(const struct weir_expr *filter, const uint64_t *columns)
 {
     if (filter->kind != WEIR_EXPR_CALL || strcmp(filter->name, "AND") != 0) {
         return weir_flow_meaning(filter, columns);
     }
     uint64_t sum = 0;
     for (uint32_t i = 0; i < filter->nargs; i++) {
-        sum += conditions_meaning(filter->args[i], columns);
+        sum += weir_flow_filter_meaning(filter->args[i], columns);
     }
     return sum;
 }
@@ -309,11 +309,11 @@ static uint64_t selection_meaning(const struct weir_flow_node *node)
 {
     const struct weir_opspec *op = node->op;
     if (op->tag == WEIR_OP_CALC) {
-        return op->u.calc.filter == NULL ? 0 : conditions_meaning(op->u.calc.filter, node->inputs[0]);
+        return op->u.calc.filter == NULL ? 0 : weir_flow_filter_meaning(op->u.calc.filter, node->inputs[0]);
     }
     if (op->tag == WEIR_OP_MATCHES) {
         const struct weir_matches_spec *matches = op->u.own;
-        return 1U + matches->outer + (matches->condition == NULL ? 0 : conditions_meaning(matches->condition, node->outputs));
+        return 1U + matches->outer + (matches->condition == NULL ? 0 : weir_flow_filter_meaning(matches->condition, node->outputs));
     }
     if (op->tag == WEIR_OP_UNNEST) {
         const struct weir_unnest_spec *unnest = op->u.own;

@@ -69,6 +69,8 @@ const struct weir_schema *weir_flow_input_schema(const struct weir_opspec *op, u
 
 /* The meaning of a bound expression. Without `columns`, a column means its number. */
 uint64_t weir_flow_meaning(const struct weir_expr *expr, const uint64_t *columns);
+/* Likewise, but the order of the conditions of an AND does not count. */
+uint64_t weir_flow_filter_meaning(const struct weir_expr *filter, const uint64_t *columns);
 
 /* A name for people of one of the node's columns. If its own name is the planner's, such as EXPR$1,
  * that is the alias which the column gets further on, or else its expression. */

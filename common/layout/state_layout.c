@@ -291,6 +291,18 @@ static const char *operator_text(const struct weir_opspec *op, struct weir_arena
     return text_take(&text, arena);
 }
 
+/* True if a NORMALIZE has stored all rows that its successor needs, under the same keys. */
+static bool has_needed_rows(const struct weir_opspec *saved, const struct weir_opspec *op, struct weir_arena *arena)
+{
+    struct weir_normalize_spec was = *(const struct weir_normalize_spec *)saved->u.own;
+    const struct weir_expr *filter = ((const struct weir_normalize_spec *)op->u.own)->filter;
+    bool has_all = was.filter == NULL || (filter != NULL && weir_flow_filter_meaning(was.filter, NULL) == weir_flow_filter_meaning(filter, NULL));
+    struct weir_opspec refiltered = *saved;
+    was.filter = filter;
+    refiltered.u.own = &was;
+    return has_all && hash_members(&refiltered, arena) == hash_members(op, arena);
+}
+
 /* For operators that keep rows of their inputs. */
 static const char *compare_rows(struct comparison *comparison)
 {
@@ -303,7 +315,7 @@ static const char *compare_rows(struct comparison *comparison)
     if (weir_call_table(op) != NULL || op->tag == WEIR_OP_ASYNC_FUNCTION) { /* it asks again for each row, so it may ask in another way */
         return obstacle == NULL ? NULL : weir_arena_fmt(arena, "of the rows that may wait for an answer, %s", obstacle);
     }
-    if (obstacle == NULL && hash_members(saved, arena) != hash_members(op, arena)) {
+    if (obstacle == NULL && !(op->tag == WEIR_OP_NORMALIZE ? has_needed_rows(saved, op, arena) : hash_members(saved, arena) == hash_members(op, arena))) {
         const char *was = operator_text(saved, arena), *is = operator_text(op, arena);
         obstacle = strcmp(was, is) == 0 && calls_user_aggregate(op, arena)
                        ? "the fields or the retract of a user's aggregate have changed, which only GROUP BY and windows can follow"

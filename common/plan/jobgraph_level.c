@@ -10,6 +10,7 @@
 #include "common/plan/op_class.h"
 #include "common/plan/spec_join.h"
 #include "common/plan/spec_materialize.h"
+#include "common/plan/spec_normalize.h"
 #include "common/plan/spec_over.h"
 #include "common/plan/table_marks.h"
 
@@ -62,6 +63,12 @@ static uint32_t raise_for_materialize(uint32_t level, const struct weir_opspec *
 {
     const struct weir_materialize_spec *spec = op->tag == WEIR_OP_MATERIALIZE ? op->u.own : NULL;
     return spec != NULL && (spec->retracts || spec->input_ttl_ms > 0) && level < WEIR_LEVEL_0_6 ? WEIR_LEVEL_0_6 : level;
+}
+
+static uint32_t raise_for_normalize(uint32_t level, const struct weir_opspec *op)
+{
+    const struct weir_normalize_spec *spec = op->tag == WEIR_OP_NORMALIZE ? op->u.own : NULL;
+    return spec != NULL && spec->filter != NULL && level < WEIR_LEVEL_0_15 ? WEIR_LEVEL_0_15 : level;
 }
 
 static uint32_t raise_for_join(uint32_t level, const struct weir_opspec *op)
@@ -153,6 +160,7 @@ uint32_t weir_jobgraph_level(const struct weir_jobgraph *graph)
             uint32_t needed = has_table ? weir_table_level(op->u.io.table) : weir_op_class(op->tag)->level;
             needed = has_table && weir_table_is_marked(op->u.io.table) ? WEIR_LEVEL_0_6 : needed;
             level = raise_for_materialize(raise_for_aggregates(needed > level ? needed : level, op), op);
+            level = raise_for_normalize(level, op);
             level = raise_for_join(raise_for_members(raise_for_exprs(raise_for_types(level, op), op), op), op);
             if (level < WEIR_LEVEL_0_2 && (has_new_values(op) || has_members(op))) {
                 level = WEIR_LEVEL_0_2;

@@ -8,6 +8,7 @@ static void normalize_members(struct weir_spec_members *members, struct weir_ops
     spec->keys = weir_members_keys(members, spec->keys);
     spec->is_view = weir_members_bool(members, spec->is_view);
     spec->counts_rows = weir_members_bool(members, spec->counts_rows);
+    spec->filter = weir_members_expr(members, spec->filter, op->input);
 }
 
 static enum weir_rc check_normalize(const struct weir_opspec *op, struct weir_error *err)
@@ -16,6 +17,9 @@ static enum weir_rc check_normalize(const struct weir_opspec *op, struct weir_er
     if (!weir_spec_same_types(op->input, op->output) || !weir_spec_has_keys(op->input, spec->keys)) {
         return weir_opspec_invalid(op, "its columns or keys are not those of its input", err);
     }
+    if (spec->filter != NULL && (spec->filter->type.id != WEIR_TYPE_BOOLEAN || spec->counts_rows)) {
+        return weir_opspec_invalid(op, "its filter is no BOOLEAN, or its rows have no key", err);
+    }
     return WEIR_OK;
 }
 
@@ -23,6 +27,10 @@ static void format_normalize(const struct weir_opspec *op, struct weir_buf *out)
 {
     const struct weir_normalize_spec *spec = op->u.own;
     weir_spec_format_keys(op->input, spec->keys, out);
+    if (spec->filter != NULL) {
+        weir_buf_put_str(out, " where ");
+        weir_expr_format(spec->filter, out);
+    }
 }
 
 const struct weir_op_class weir_normalize_class = {

@@ -12,6 +12,9 @@ struct weir_normalize_spec {
     struct weir_spec_keys keys;
     bool is_view;     /* the state is the content of a materialized view (view_table.h) */
     bool counts_rows; /* of a view without a key: all columns are the key, and each row has a count */
+    /* A row for which this is not TRUE deletes its key, since the only reader would drop it anyway. That
+     * reader still filters, so the state may hold other rows too. May be NULL; from WEIR_LEVEL_0_15 on. */
+    const struct weir_expr *filter;
 };
 
 #endif

@@ -7,6 +7,7 @@
 #include "jobmanager/plan/explain.h"
 #include "jobmanager/plan/explain_yaml.h"
 #include "jobmanager/plan/rel_dropped.h"
+#include "jobmanager/plan/rel_normalize.h"
 #include "jobmanager/plan/rule.h"
 #include "jobmanager/plan/vertices.h"
 #include "proto/plan_codec.h"
@@ -68,6 +69,7 @@ static struct weir_plan *optimize(struct weir_planner *planner, const char *job_
     if (plan->physical == NULL) {
         return NULL;
     }
+    weir__normalize_add_filters(plan->physical);
     weir__physical_add_error_sinks(plan->physical);
     return weir__vertices_make(plan->physical, &plan->graph) ? plan : NULL;
 }

@@ -1,6 +1,7 @@
 #include "jobmanager/plan/rel_normalize.h"
 
 #include "common/catalog/changelog_table.h"
+#include "common/expr/expr_facts.h"
 #include "common/plan/spec_materialize.h"
 #include "common/plan/spec_normalize.h"
 #include "common/plan/table_facts.h"
@@ -144,6 +145,41 @@ static struct weir_node *normalize_lower(struct weir_physical *physical, const s
         return node;
     }
     return weir__normalize_final_rows(physical, node, key.count > 0 ? key : weir_columns_range(physical->planner, 0, weir_rel_width(rel)));
+}
+
+static bool is_unrepeatable(const struct weir_expr *node)
+{
+    return node->user != NULL || weir_expr_node_is_volatile(node) || weir_expr_node_may_fail(node);
+}
+
+/* With a TTL, the delete of an unknown key is worth a warning, so no key may be left out. */
+static void filter_input(struct weir_planner *planner, struct weir_node *node)
+{
+    const struct weir_expr *filter = NULL;
+    for (; node->op.tag == WEIR_OP_CALC; node = node->links[0].from) {
+        filter = node->op.u.calc.filter;
+    }
+    if (node->op.tag == WEIR_OP_NORMALIZE && node->readers == 1 && node->op.state_ttl_ms[0] == 0 && filter != NULL &&
+        weir_expr_find_node(filter, is_unrepeatable) == NULL) {
+        struct weir_normalize_spec *spec = memcpy(weir_arena_alloc(planner->arena, sizeof(*spec)), node->op.u.own, sizeof(*spec));
+        spec->filter = filter;
+        node->op.u.own = spec;
+    }
+}
+
+/* It applies only before a join or an aggregate, whose state already depends on the filter (MATCH-3). */
+void weir__normalize_add_filters(struct weir_physical *physical)
+{
+    struct weir_planner *planner = physical->planner;
+    if (planner->options.settings.plan_version < WEIR_LEVEL_0_15 || !weir_planner_uses(planner, WEIR_RULE_OF_NORMALIZE_FILTER)) {
+        return;
+    }
+    for (const struct weir_node *node = physical->first; node != NULL; node = node->next) {
+        bool stores = node->op.tag == WEIR_OP_JOIN || node->op.tag == WEIR_OP_GROUP_AGG || node->op.tag == WEIR_OP_LOCAL_AGG;
+        for (uint32_t i = 0; stores && i < node->nlinks; i++) {
+            filter_input(planner, node->links[i].from);
+        }
+    }
 }
 
 const struct weir_rel_class weir__normalize_rel = {

@@ -21,4 +21,7 @@ struct weir_node *weir__normalize_node_as(struct weir_physical *physical, struct
 /* Adds the operator that keeps the live rows until the input ends. `key` spreads them. */
 struct weir_node *weir__normalize_final_rows(struct weir_physical *physical, struct weir_node *input, struct weir_columns key);
 
+/* The rule `normalize_filter`: a NORMALIZE stores only the rows that pass the filter of its only reader. */
+void weir__normalize_add_filters(struct weir_physical *physical);
+
 #endif

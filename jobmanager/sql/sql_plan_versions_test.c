@@ -15,6 +15,9 @@
 #define COUNT_INTO(sink, filter) "INSERT INTO " sink " SELECT k, COUNT(*) FROM t WHERE " filter " GROUP BY k"
 #define TOTALS(results) \
     "CREATE TABLE one (total BIGINT) WITH ('connector' = 'print'); CREATE TABLE two LIKE one; CREATE VIEW v AS " GROUPS(results) ";"
+#define CHANGES(filter) \
+    "CREATE TABLE c (k INT PRIMARY KEY NOT ENFORCED, a INT) WITH ('connector' = 'filesystem', 'path' = '/c', 'format' = 'debezium-json');" \
+    "CREATE TABLE one (total INT) WITH ('connector' = 'print'); CREATE VIEW v AS SELECT SUM(a) x FROM c WHERE " filter ";"
 #define X_INTO_ONE "INSERT INTO one SELECT x FROM v"
 #define COMPUTED(columns) \
     "CREATE TABLE c (k INT, a INT, ms BIGINT, " columns ") WITH ('connector' = 'filesystem', 'path' = '/c', 'format' = 'json');"
@@ -99,6 +102,11 @@ static const struct {
      "SELECT SUM(FLOOR(d) % 5) FROM t GROUP BY FLOOR(d) % 7", "kk", ""},
     {"SELECT t.a FROM t JOIN u ON COALESCE(CAST(t.ts AS DATE), DATE '2026-01-01') = CAST(COALESCE(BIN(u.k), '') AS DATE)",
      "SELECT t.a FROM t JOIN u ON COALESCE(CAST(t.ts AS DATE), DATE '2026-01-01') = COALESCE(BIN(u.k), '')", "kkk", ""},
+    /* The rule normalize_filter */
+    {CHANGES("a > 1 AND a < 9") X_INTO_ONE, CHANGES("a < 9 AND a > 1") X_INTO_ONE, "kkk", ""},
+    {CHANGES("a > 1") X_INTO_ONE, CHANGES("a > 0") X_INTO_ONE, "kll", "where (a > 1)"},
+    {CHANGES("a > 1") X_INTO_ONE, CHANGES("a > 1") TWO(X_INTO_ONE, "INSERT INTO one SELECT a FROM c"), "kll", "where (a > 1)"},
+    {CHANGES("a > 1") TWO(X_INTO_ONE, "INSERT INTO one SELECT a FROM c"), CHANGES("a > 1") X_INTO_ONE, "kkk", ""},
     /* MATCH-3 */
     {OF_SUMS("SUM(x), MAX(x)", ""), OF_SUMS("MAX(x)", ""), "kkc", "is removed"},
     {OF_SUMS("MAX(x)", ""), OF_SUMS("SUM(x), MAX(x)", ""), "kll", "cannot be added over rows that are updated"},

@@ -2,24 +2,29 @@
  * NORMALIZE (common/plan/spec_normalize.h). Encoding version 1 of its state is the last row of each
  * key. During a batch, a key without a row has no bytes. With counts_rows, the payload is the row's count.
  */
+#include "common/expr/expr_prog.h"
 #include "common/plan/spec_normalize.h"
 #include "taskmanager/io/client/client_warning.h"
 #include "taskmanager/operators/op_keyed.h"
 
+enum { PREFETCH_KEYS = 32 };
+
 struct normalize {
     struct weir_op_keyed keyed;
     struct weir_state *last_rows;
+    struct weir_expr_prog *filter; /* may be NULL */
     bool counts_rows, has_warned;
     /* The present batch. */
     struct weir_row_groups groups;
-    uint8_t **payloads; /* of each group */
-    const struct weir_slice *rows;
+    uint8_t **payloads; /* of each group; NULL if it has no row and gets none */
+    uint8_t **fetched;  /* those that are not NULL */
+    uint32_t nfetched, nprefetched;
+    struct weir_slice *rows; /* empty for a delete, unless rows are counted */
     uint32_t next;
 };
 
 static enum weir_rc normalize_open(struct weir_op *op, const struct weir_opspec *opspec, struct weir_error *err)
 {
-    (void)err;
     struct normalize *self = (struct normalize *)op;
     const struct weir_normalize_spec *spec = opspec->u.own;
     weir_op_keyed_init(&self->keyed, spec->keys);
@@ -28,7 +33,20 @@ static enum weir_rc normalize_open(struct weir_op *op, const struct weir_opspec 
     self->counts_rows = spec->counts_rows;
     self->has_warned = spec->is_view; /* a row that a view has forgotten is gone from the result too */
     self->last_rows = weir_op_keyed_declare_by_key(&self->keyed, 0, rows);
-    return WEIR_OK;
+    if (spec->filter == NULL) {
+        return WEIR_OK;
+    }
+    enum weir_rc rc = weir_expr_prog_create(&spec->filter, 1, opspec->input, &self->filter, err);
+    if (rc == WEIR_OK) {
+        weir_expr_prog_count_effort(self->filter, op->ctx->effort);
+    }
+    return rc;
+}
+
+static void normalize_close(struct weir_op *op)
+{
+    weir_expr_prog_destroy(((struct normalize *)op)->filter);
+    weir_op_keyed_close(op);
 }
 
 /* Nothing tells the delete of a forgotten key from one that is repeated, so it cannot be passed on. */
@@ -43,11 +61,17 @@ static void warn_of_dropped_delete(struct normalize *self)
 
 static enum weir_rc apply_row(struct normalize *self, uint32_t row, struct weir_error *err)
 {
-    weir_assert(self->rows[row].len > 0);
     struct weir_row_queue *queue = &self->keyed.queue;
     uint8_t *payload = self->payloads[self->groups.of_row[row]];
-    struct weir_slice before = weir_state_bytes(self->last_rows, payload);
-    struct weir_slice after = weir_op_keyed_weight(&self->keyed, row) > 0 ? self->rows[row] : weir_slice_str("");
+    if (payload == NULL) {
+        return WEIR_OK;
+    }
+    if (self->nprefetched < self->nfetched && payload == self->fetched[self->nprefetched]) {
+        uint32_t left = self->nfetched - self->nprefetched, count = left < PREFETCH_KEYS ? left : PREFETCH_KEYS;
+        weir_state_prefetch_bytes(self->last_rows, self->fetched + self->nprefetched, count);
+        self->nprefetched += count;
+    }
+    struct weir_slice before = weir_state_bytes(self->last_rows, payload), after = self->rows[row];
     /* With a TTL, even an update that changes nothing keeps the state of later operators alive. */
     if (self->keyed.op.spec->state_ttl_ms[0] == 0 && weir_slice_eq(before, after)) {
         return WEIR_OK;
@@ -81,7 +105,8 @@ static enum weir_rc count_row(struct normalize *self, uint32_t row, struct weir_
 static void erase_deleted_keys(struct normalize *self)
 {
     for (uint32_t i = 0; i < self->groups.keys.count; i++) {
-        if (weir_state_bytes(self->last_rows, self->payloads[i]).len == 0) {
+        bool may_be_empty = self->counts_rows || self->rows[self->groups.members[self->groups.starts[i + 1] - 1]].len == 0;
+        if (may_be_empty && self->payloads[i] != NULL && weir_state_bytes(self->last_rows, self->payloads[i]).len == 0) {
             weir_state_erase(self->last_rows, 0, self->payloads[i]);
         }
     }
@@ -101,15 +126,79 @@ static enum weir_rc apply_rows(struct weir_op_keyed *keyed, struct weir_error *e
     return rc;
 }
 
+/* The reader filters too, so all rows may be kept if the filter takes too long for one step. */
+static void encode_rows(struct normalize *self)
+{
+    const struct weir_op_keyed *keyed = &self->keyed;
+    struct weir_effort *effort = keyed->op.ctx->effort;
+    uint16_t passed[WEIR_BATCH_ROWS_MAX];
+    uint32_t count = 0;
+    struct weir_error ignored;
+    effort->piece_end = effort->spent + WEIR_PIECE_EFFORT_MAX;
+    if (self->filter == NULL || weir_expr_prog_filter(self->filter, keyed->batch, keyed->op.ctx->now_ms, passed, &count, &ignored) != WEIR_OK) {
+        self->rows = weir_op_keyed_encode(keyed);
+    } else {
+        const struct weir_slice *encoded = weir_rowbytes_encode(keyed->batch, passed, count, keyed->arena);
+        self->rows = weir_arena_zalloc(keyed->arena, keyed->rows.count * sizeof(*self->rows));
+        for (uint32_t row = 0, next = 0; next < count; row++) {
+            bool passes = weir_op_keyed_physical(keyed, row) == passed[next];
+            self->rows[row] = weir_slice(encoded[next].data, encoded[next].len * passes);
+            next += passes;
+        }
+    }
+    for (uint32_t row = 0; !self->counts_rows && keyed->batch->row_kinds != NULL && row < keyed->rows.count; row++) {
+        self->rows[row].len *= weir_op_keyed_weight(keyed, row) > 0;
+    }
+}
+
+/* Lists the groups that have a row or get one. Making and erasing the other keys would leave tombstones. */
+static uint32_t pick_groups(struct normalize *self, uint16_t *out_groups)
+{
+    const struct weir_op_keyed *keyed = &self->keyed;
+    bool *is_needed = weir_arena_zalloc(keyed->arena, self->groups.keys.count);
+    for (uint32_t row = 0; row < keyed->rows.count; row++) {
+        is_needed[self->groups.of_row[row]] |= self->rows[row].len > 0;
+    }
+    uint32_t count = 0;
+    for (uint32_t group = 0; group < self->groups.keys.count; group++) {
+        out_groups[count] = (uint16_t)group;
+        count += !is_needed[group];
+    }
+    struct weir_state_rows deleted = weir_state_rows_pick(&self->groups.keys, out_groups, count, keyed->arena);
+    const uint8_t **found = (const uint8_t **)weir_op_keyed_array(keyed, sizeof(*found));
+    weir_state_find(self->last_rows, &deleted, found);
+    for (uint32_t i = 0; i < count; i++) {
+        is_needed[out_groups[i]] = found[i] != NULL;
+    }
+    count = 0;
+    for (uint32_t group = 0; group < self->groups.keys.count; group++) {
+        out_groups[count] = (uint16_t)group;
+        count += is_needed[group];
+    }
+    return count;
+}
+
 static enum weir_rc look_up(struct weir_op_keyed *keyed, struct weir_error *err)
 {
     struct normalize *self = (struct normalize *)keyed;
     self->groups = weir_op_keyed_group(keyed);
-    self->payloads = weir_op_keyed_array(keyed, sizeof(*self->payloads));
-    self->rows = weir_op_keyed_encode(keyed);
-    self->next = 0;
+    self->fetched = self->payloads = weir_op_keyed_array(keyed, sizeof(*self->payloads));
+    self->nfetched = self->groups.keys.count;
+    self->next = self->nprefetched = 0;
+    encode_rows(self);
     keyed->step = apply_rows;
-    return weir_state_get(self->last_rows, &self->groups.keys, self->payloads, NULL, err);
+    if (self->filter == NULL) {
+        return weir_state_get(self->last_rows, &self->groups.keys, self->payloads, NULL, err);
+    }
+    uint16_t *picked = weir_op_keyed_array(keyed, sizeof(*picked));
+    self->nfetched = pick_groups(self, picked);
+    self->payloads = weir_arena_zalloc(keyed->arena, self->groups.keys.count * sizeof(*self->payloads));
+    struct weir_state_rows keys = weir_state_rows_pick(&self->groups.keys, picked, self->nfetched, keyed->arena);
+    enum weir_rc rc = weir_state_get(self->last_rows, &keys, self->fetched, NULL, err);
+    for (uint32_t i = 0; rc == WEIR_OK && i < self->nfetched; i++) {
+        self->payloads[picked[i]] = self->fetched[i];
+    }
+    return rc;
 }
 
 static enum weir_rc normalize_process(struct weir_op *op, uint32_t input, struct weir_batch *batch, struct weir_error *err)
@@ -124,7 +213,7 @@ const struct weir_op_vtable weir_normalize_op = {
     .op_bytes = sizeof(struct normalize),
     .combines_updates = true,
     .open = normalize_open,
-    .close = weir_op_keyed_close,
+    .close = normalize_close,
     .process = normalize_process,
     .resume = weir_op_keyed_resume,
 };

@@ -41,7 +41,7 @@ static const struct {
     {GROUPS("ARG_MAX(b, a) x"), GROUPS("SUM(a) y, MAX_BY(b, a) x"), "kc", "is added"},
     {GROUPS("ARG_MAX(b, a) x"), GROUPS("ARG_MAX(b, CAST(a AS DOUBLE)) x"), "kl", "cannot continue ARG_MAX(b, a)"},
     {GROUPS("ARRAY_AGG(b ORDER BY a) x"), GROUPS("ARRAY_AGG(b ORDER BY a DESC) x"), "kl", "restarts, since ARRAY_AGG(b ORDER BY a DESC) cannot"},
-    {OF_SUMS("MAX(x), LISTAGG(BIN(x), ';' ORDER BY k NULLS LAST, x)", ""), OF_SUMS("MAX(x)", ""), "kkc", "';' ORDER BY k NULLS LAST, x) is removed"},
+    {OF_SUMS("MAX(x), LISTAGG(BIN(x), ';' ORDER BY k NULLS LAST, k + 1)", ""), OF_SUMS("MAX(x)", ""), "kkc", "';' ORDER BY k NULLS LAST, (k + 1)) is removed"},
     /* LAYOUT-6 */
     {GROUPS("SUM(a) / SUM(b) x"), GROUPS("SUM(a + 1) / SUM(b + 1) x"), "kc", "accumulator of SUM(a); SUM((b + 1)) keeps the accumulator of SUM(b)"},
     {GROUPS("SUM(a) x"), GROUPS("SUM(a) y, SUM(COALESCE(a, 0)) x"), "kc", "keeps the accumulator of SUM(a)"},
@@ -104,8 +104,8 @@ static const struct {
      "SELECT t.a FROM t JOIN u ON COALESCE(CAST(t.ts AS DATE), DATE '2026-01-01') = COALESCE(BIN(u.k), '')", "kkk", ""},
     /* The rule normalize_filter */
     {CHANGES("a > 1 AND a < 9") X_INTO_ONE, CHANGES("a < 9 AND a > 1") X_INTO_ONE, "kkk", ""},
-    {CHANGES("a > 1") X_INTO_ONE, CHANGES("a > 0") X_INTO_ONE, "kll", "where (a > 1)"},
-    {CHANGES("a > 1") X_INTO_ONE, CHANGES("a > 1") TWO(X_INTO_ONE, "INSERT INTO one SELECT a FROM c"), "kll", "where (a > 1)"},
+    {CHANGES("a > 1") X_INTO_ONE, CHANGES("a > 0") X_INTO_ONE, "lll", "where (a > 1)"},
+    {CHANGES("a > 1") X_INTO_ONE, CHANGES("a > 1") TWO(X_INTO_ONE, "INSERT INTO one SELECT a FROM c"), "lll", "where (a > 1)"},
     {CHANGES("a > 1") TWO(X_INTO_ONE, "INSERT INTO one SELECT a FROM c"), CHANGES("a > 1") X_INTO_ONE, "kkk", ""},
     /* MATCH-3 */
     {OF_SUMS("SUM(x), MAX(x)", ""), OF_SUMS("MAX(x)", ""), "kkc", "is removed"},

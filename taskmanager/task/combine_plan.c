@@ -496,7 +496,8 @@ static void apply_sink_options(const struct place *place, struct weir_combine_sp
 static bool is_redundant(const struct weir_combine_spec *spec, const struct weir_combine_spec *before)
 {
     return before->hold == WEIR_HOLD_MINI_BATCH && before->netting.form == WEIR_NET_RETRACTIONS && !before->netting.keeps_deletes &&
-           before->interval_ms >= spec->interval_ms && (before->keys_max <= 0 || (spec->keys_max > 0 && before->keys_max >= spec->keys_max));
+           before->interval_ms >= spec->interval_ms &&
+           (before->keys_max <= 0 || (spec->keys_max > 0 && before->keys_max >= spec->keys_max));
 }
 
 static const struct weir_opspec *make_opspec(const struct place *place, const struct weir_combine_spec *spec, struct weir_arena *arena)
@@ -531,7 +532,8 @@ const struct weir_opspec *const *weir_combine_plan(const struct weir_jobgraph *g
             specs[i] = plan_buffer(&places[i], arena);
             apply_sink_options(&places[i], &specs[i]);
         }
-        if (i > 0 && own->ops[i - 1]->tag == WEIR_OP_REPAIR && has(&places[i - 1], HAS_UNBUFFERED) && is_redundant(&specs[i], &specs[i - 1])) {
+        if (i > 0 && own->ops[i - 1]->tag == WEIR_OP_REPAIR && has(&places[i - 1], HAS_UNBUFFERED) &&
+            is_redundant(&specs[i], &specs[i - 1])) {
             specs[i].hold = WEIR_HOLD_NEVER;
         }
         specs[i].drops_unchanged = drops_unchanged(&places[i]);

@@ -63,7 +63,7 @@ static const struct {
     {"INSERT INTO lake SELECT * FROM changes /*+ OPTIONS('properties.group.id' = 'g') */", "barrier=- ", false, 0},
     {MINI_BATCH BUFFERED("3 s") JOINED, "mini5000 mini5000 ", true, 0},
     {MINI_BATCH BUFFERED("6 s") JOINED, "mini5000 mini5000 interval6000=- ", true, 0},
-    {MINI_BATCH "INSERT INTO p SELECT n, SUM(k) FROM topic GROUP BY n", "mini5000? mini5000 ", false, 0},
+    {MINI_BATCH "INSERT INTO p SELECT n, SUM(k) FROM topic GROUP BY n", "mini5000? mini5000 ", true, 0},
     {MINI_BATCH "INSERT INTO p SELECT t.k, t.n FROM topic JOIN t ON topic.n = t.k", "mini5000 ", true, 0},
     {BUFFERED("0") "SELECT k, n FROM t", "", false, 0},
 };

@@ -9,8 +9,8 @@ enum { BUCKETS_MIN = 64, PREFETCH_ROWS = 8 };
 
 struct entry {
     struct weir_list link; /* the first member */
-    int64_t count; /* of a counted row; else 1 if the last change has added a row, or -1 */
-    uint8_t *last; /* the row that was added last */
+    int64_t count;         /* of a counted row; else 1 if the last change has added a row, or -1 */
+    uint8_t *last;         /* the row that was added last */
     uint32_t last_len, last_cap;
     uint32_t key_len, before_len;
     enum weir_row_kind first_kind;
@@ -143,7 +143,8 @@ static void add_change(struct weir_change_buffer *buffer, const struct change *c
 }
 
 /* Unless it is inlined, gcc drops its calls. */
-static inline __attribute__((always_inline)) void prefetch(const struct weir_change_buffer *buffer, const struct weir_rowkeys *keys, uint32_t row)
+static inline __attribute__((always_inline)) void prefetch(const struct weir_change_buffer *buffer, const struct weir_rowkeys *keys,
+                                                           uint32_t row)
 {
     if (keys->hash != NULL && buffer->buckets != NULL && row + PREFETCH_ROWS < keys->count) {
         __builtin_prefetch(&buffer->buckets[keys->hash[row + PREFETCH_ROWS] & (buffer->nbuckets - 1)]);

@@ -64,8 +64,10 @@ static enum weir_rc assemble_open(struct weir_op *op, const struct weir_opspec *
     self->spec = self->assembly.spec = opspec->u.own;
     self->copies = weir_arena_create(0);
     weir_op_keyed_init_two(&self->keyed, self->spec->keys, (struct weir_row_layout){0});
-    struct weir_state_desc parts = {
-        .name = "parts", .has_bytes = true, .payload_bytes = sizeof(uint64_t), .codec = {.encode = encode_sources, .decode = decode_sources}};
+    struct weir_state_desc parts = {.name = "parts",
+                                    .has_bytes = true,
+                                    .payload_bytes = sizeof(uint64_t),
+                                    .codec = {.encode = encode_sources, .decode = decode_sources}};
     self->state = weir_op_keyed_declare_by_key(&self->keyed, 0, parts);
     return WEIR_OK;
 }

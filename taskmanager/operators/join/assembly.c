@@ -97,6 +97,9 @@ struct weir_slice weir_assembly_references(const struct weir_slice *const *keys,
     uint8_t *start = weir_arena_alloc(arena, bytes), *end = start;
     for (uint32_t arm = 0; arm < narms; arm++) {
         struct weir_slice key = keys[arm][row];
+        while (key.len >= 4 && weir_le_get_u32(key.data + key.len - 4) == 0) {
+            key.len -= 4;
+        }
         while (key.len > 0 && key.data[key.len - 1] == 0) {
             key.len--;
         }

@@ -60,7 +60,7 @@ class Joins(WithWeb):
 
 
 class Stars(Story):
-    """The states of ASSEMBLE and of ordered joins. The last rows of the input make them print all stored rows."""
+    """The states of ASSEMBLE, ordered joins and packed MIN and MAX. The last rows of the input make them print all stored rows."""
 
     name = "stars"
     printed = ("assembled", "by_arrival", "by_row")
@@ -69,7 +69,7 @@ class Stars(Story):
         sinks = [kit.create_table(name, ROW, {"connector": "print", "print-identifier": name}) for name in self.printed]
         keyed = """CREATE VIEW facts AS SELECT k, MAX(s) AS s, MAX(k % 7) AS r FROM log GROUP BY k;
             CREATE VIEW by_text AS SELECT s, MAX(k) / 100 AS part FROM log GROUP BY s;
-            CREATE VIEW by_rest AS SELECT k % 7 AS r, MAX(s) AS s FROM log GROUP BY k % 7;"""
+            CREATE VIEW by_rest AS SELECT r, MAX(s) AS s FROM facts GROUP BY r HAVING MIN(k) <= MAX(k);"""
         below = f"WHERE k < (SELECT (MAX(k) - {END - 2}) * {END} FROM log)"
         return {self.name: script(self.name, [LOG, files("copied"), *sinks, keyed], {
             "copied": "SELECT k, s FROM log", "by_arrival": f"SELECT k, s FROM log {below}", "by_row": f"SELECT k, s FROM facts {below}",

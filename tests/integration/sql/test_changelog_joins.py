@@ -55,8 +55,8 @@ class ChangelogJoins(unittest.TestCase):
                 live[row[0]] = row
         return live
 
-    def await_printed(self, cluster: Cluster, tables: Tables, name: str) -> None:
-        expected = as_printed(tables, QUERIES[name])
+    def await_printed(self, cluster: Cluster, tables: Tables, name: str, query: str = "") -> None:
+        expected = as_printed(tables, query or QUERIES[name])
         wait_for(lambda: self.follow(cluster, name) == expected, f"{name} has printed its result", 120)
 
     def test_changing_foreign_keys_keep_each_rows_changes_in_order(self) -> None:
@@ -67,6 +67,18 @@ class ChangelogJoins(unittest.TestCase):
             for _ in range(5):
                 tables.append_to(cluster.folder)
                 self.await_printed(cluster, tables, "star")
+
+    def test_extremes_keep_their_shared_values_when_one_is_removed(self) -> None:
+        tables = Tables(5, facts=60)
+        with Cluster(slots=8, checkpoints=True) as cluster:
+            for number, calls in enumerate(("MIN(v) AS lo, MAX(v) AS hi", "MAX(v) AS hi")):
+                unused = " WHERE lo IS NULL OR lo < 99" if number == 0 else ""
+                query = f"SELECT a, hi FROM (SELECT a, {calls} FROM f WHERE b > 0 AND a >= 0 GROUP BY a){unused}"
+                tables.append_to(cluster.folder)
+                script = cluster.write("job.sql", tables.definitions(cluster.folder) + print_job("most", query))
+                must(cluster, *(("run", "-d") if number == 0 else ("release", "most")), script, "-p", 1 + number)
+                tables.append_to(cluster.folder)
+                self.await_printed(cluster, tables, "most", query)
 
     @soak_only
     def test_views_survive_a_kill_and_rescaling(self) -> None:

@@ -7,6 +7,7 @@
 #include "common/base/cause.h"
 #include "taskmanager/state/delta_evict.h"
 #include "taskmanager/state/delta_freeze.h"
+#include "taskmanager/state/state_bytes.h"
 
 enum {
     CHARGE_STEP_BYTES = 4096, /* the budget is shared between threads, so blobs are not charged singly */

@@ -156,16 +156,9 @@ void weir_state_erase(struct weir_state *state, int64_t space, const uint8_t *pa
 /* The bytes that a payload owns, empty at first; borrowed until they are set or the key goes. */
 struct weir_slice weir_state_bytes(const struct weir_state *state, const uint8_t *payload);
 
-/* Starts to load the first few hundred bytes of some dozen payloads into the processor's cache. */
-void weir_state_prefetch_bytes(const struct weir_state *state, uint8_t *const *payloads, uint32_t count);
-
 /* Replaces the bytes of a payload that get gave, by bytes that lie elsewhere. RESOURCE. */
 enum weir_rc weir_state_set_bytes(struct weir_state *state, uint8_t *payload, struct weir_slice bytes,
                                   struct weir_error *err) WEIR_CHECKED;
-
-/* Likewise appends to them. If they must move for that, they get room for spare_bytes more. RESOURCE. */
-enum weir_rc weir_state_append_bytes(struct weir_state *state, uint8_t *payload, struct weir_slice bytes, size_t spare_bytes,
-                                     struct weir_error *err) WEIR_CHECKED;
 
 /* --- MAP: an edit or a seek takes logarithmic time, and is fastest at a key's end --------------- */
 

@@ -6,6 +6,7 @@
 #include "common/plan/spec_normalize.h"
 #include "taskmanager/io/client/client_warning.h"
 #include "taskmanager/operators/op_keyed.h"
+#include "taskmanager/state/state_bytes.h"
 
 enum { PREFETCH_KEYS = 32 };
 

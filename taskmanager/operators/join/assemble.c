@@ -8,6 +8,7 @@
 #include "common/data/rowkey.h"
 #include "taskmanager/operators/join/assembly.h"
 #include "taskmanager/operators/op_keyed.h"
+#include "taskmanager/state/state_bytes.h"
 
 enum { CHUNK_KEYS = 64, SPARE_BYTES_MAX = 512, PART_HEAD_BYTES = 5 };
 

@@ -135,7 +135,9 @@ static void encode_rows(struct normalize *self)
     uint16_t passed[WEIR_BATCH_ROWS_MAX];
     uint32_t count = 0;
     struct weir_error ignored;
-    effort->piece_end = effort->spent + WEIR_PIECE_EFFORT_MAX;
+    if (self->filter != NULL) {
+        effort->piece_end = effort->spent + WEIR_PIECE_EFFORT_MAX;
+    }
     if (self->filter == NULL || weir_expr_prog_filter(self->filter, keyed->batch, keyed->op.ctx->now_ms, passed, &count, &ignored) != WEIR_OK) {
         self->rows = weir_op_keyed_encode(keyed);
     } else {

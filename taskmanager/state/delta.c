@@ -272,6 +272,9 @@ static bool split_in_place(struct weir_delta *delta, struct weir_delta_table *ta
         segment_destroy(delta, high);
         return false;
     }
+    uint32_t first_limit = high->limit; /* limits are staggered in the order of the hashes, as in any other split */
+    high->limit = low->limit;
+    low->limit = first_limit;
     uint64_t span = 1ULL << (table->depth - high->depth);
     for (uint64_t i = 0; i < span; i++) {
         table->directory[((index | span) & ~(span - 1)) + i] = high;

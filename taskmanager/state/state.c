@@ -7,7 +7,6 @@
 #include "common/base/cause.h"
 #include "taskmanager/state/delta_evict.h"
 #include "taskmanager/state/delta_freeze.h"
-#include "taskmanager/state/state_bytes.h"
 
 enum {
     CHARGE_STEP_BYTES = 4096, /* the budget is shared between threads, so blobs are not charged singly */
@@ -17,11 +16,6 @@ enum {
 };
 
 _Static_assert(WEIR_PARALLELISM_MAX - 1 <= (int)WEIR_SCATTER_GROUP_MASK, "a scattered hash holds any key group");
-
-static struct weir_blob *blob_of(const struct weir_state *state, const uint8_t *payload)
-{
-    return (struct weir_blob *)(uintptr_t)(payload + state->blob_at);
-}
 
 /* Sets the offsets, and returns the size of a payload in the delta. */
 static uint32_t lay_out(struct weir_state *state)
@@ -384,21 +378,6 @@ struct weir_slice weir_state_bytes(const struct weir_state *state, const uint8_t
     return weir_slice(blob->data, blob->len);
 }
 
-void weir_state_prefetch_bytes(const struct weir_state *state, uint8_t *const *payloads, uint32_t count)
-{
-    enum { CACHE_LINE_BYTES = 64, PREFETCHED_BYTES_MAX = 512 };
-    for (uint32_t i = 0; i < count; i++) {
-        __builtin_prefetch(blob_of(state, payloads[i]), 1);
-    }
-    for (uint32_t i = 0; i < count; i++) {
-        const struct weir_blob *blob = blob_of(state, payloads[i]);
-        for (uint32_t at = 0; at < blob->len && at < PREFETCHED_BYTES_MAX; at += CACHE_LINE_BYTES) {
-            __builtin_prefetch(blob->data + at, 1);
-        }
-        __builtin_prefetch((const void *)((uintptr_t)blob->data + blob->len), 1);
-    }
-}
-
 enum weir_rc weir_state_set_bytes(struct weir_state *state, uint8_t *payload, struct weir_slice bytes, struct weir_error *err)
 {
     weir_assert(state->desc.has_bytes);
@@ -408,23 +387,6 @@ enum weir_rc weir_state_set_bytes(struct weir_state *state, uint8_t *payload, st
     uint64_t before = state->blobs.bytes;
     weir_blob_set(blob_of(state, payload), bytes, &state->blobs);
     return state->blobs.bytes >= before && is_accounted(state) ? WEIR_OK : weir__state_check(state, err);
-}
-
-enum weir_rc weir_state_append_bytes(struct weir_state *state, uint8_t *payload, struct weir_slice bytes, size_t spare_bytes,
-                                     struct weir_error *err)
-{
-    weir_assert(state->desc.has_bytes && bytes.len > 0);
-    struct weir_blob *blob = blob_of(state, payload);
-    size_t len = blob->len + bytes.len;
-    if (len > WEIR_STATE_ITEM_BYTES_MAX) {
-        return weir__state_too_large(len, err);
-    }
-    if (len > blob->cap) {
-        weir_blob_fit(blob, len + spare_bytes, &state->blobs);
-    }
-    memcpy(blob->data + blob->len, bytes.data, bytes.len);
-    blob->len = (uint32_t)len;
-    return is_accounted(state) ? WEIR_OK : weir__state_check(state, err);
 }
 
 /* --- expiry ------------------------------------------------------------------------------------ */

@@ -81,6 +81,11 @@ static inline bool is_blind(const struct weir_state *state)
     return state->desc.codec.combiner.combine != NULL;
 }
 
+static inline struct weir_blob *blob_of(const struct weir_state *state, const uint8_t *payload)
+{
+    return (struct weir_blob *)(uintptr_t)(payload + state->blob_at);
+}
+
 static inline int64_t *until_of(const struct weir_state *state, const uint8_t *payload)
 {
     return (int64_t *)(uintptr_t)(payload + state->until_at);

@@ -55,7 +55,7 @@ struct weir_state *weir__state_create(const struct weir_state_desc *desc, const 
     state->delta = weir_delta_create(&options);
     if (desc->kind == WEIR_STATE_TIMERS) {
         weir_assert(!state->expires);
-        state->timers = weir__timers_create(env);
+        state->timers = weir__timers_create(env, desc->has_unique_timers);
     }
     return state;
 }
@@ -165,7 +165,7 @@ void weir_state_destroy(struct weir_state *state)
 
 /* Evicting entries at random frees a slab only with its last block. So slabs get only such memory as
  * the budget is unlikely to ask back. */
-static bool has_plenty(const struct weir_state *state)
+bool weir__state_has_plenty(const struct weir_state *state)
 {
     const struct weir_mem *mem = state->env->keyed.mem;
     return state->has_blob && disk_of(state) == NULL && mem != NULL && weir_mem_used(mem) < weir_mem_limit(mem) / PLENTY_PARTS;
@@ -174,8 +174,8 @@ static bool has_plenty(const struct weir_state *state)
 bool weir__state_account(struct weir_state *state)
 {
     const struct weir_states_env *env = state->env;
-    state->idle_bytes = weir_blobs_review(&state->blobs, has_plenty(state));
-    uint64_t held = state->blobs.bytes + state->idle_bytes;
+    state->idle_bytes = weir_blobs_review(&state->blobs, weir__state_has_plenty(state));
+    uint64_t held = state->blobs.bytes + state->idle_bytes + weir__timers_buffered_bytes(state->timers);
     uint64_t wanted = held + CHARGE_STEP_BYTES;
     if (held > state->charged_bytes) {
         weir_mem_charge(env->keyed.mem, wanted - state->charged_bytes);

@@ -71,6 +71,7 @@ struct weir_state_desc {
     int64_t ttl_ms; /* if not 0, they expire so long after they were last written */
     bool has_floor; /* they expire when the floor rises above the greatest `until` they were written with */
     bool is_transient; /* it spills like any other, but is in no checkpoint, and starts empty; declared after all others */
+    bool has_unique_timers; /* no timer is cancelled, or set again while it is pending; that saves an index */
     /* VALUE only. */
     uint32_t payload_bytes; /* may be 0; payloads are aligned to 8 bytes */
     bool has_bytes;         /* each payload also owns bytes of any length (weir_state_set_bytes) */

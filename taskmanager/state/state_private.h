@@ -150,6 +150,9 @@ struct weir_delta_codec weir__state_codec(struct weir_state *state);
 /* Loads the evicted ones of the keys that `found` lacks. True: payloads have moved. */
 bool weir__state_load(struct weir_state *state, const struct weir_disk_keys *keys, const uint8_t *const *found);
 
+/* True if the state may use more memory in order to be faster. */
+bool weir__state_has_plenty(const struct weir_state *state);
+
 /* Brings the budget and the gauge up to date. True: the state has grown. */
 bool weir__state_account(struct weir_state *state);
 
@@ -180,8 +183,12 @@ enum weir_rc weir__state_regroup(void *ctx, struct weir_delta_block *block, stru
 
 /* --- state_timers.c --- */
 
-struct weir_timers *weir__timers_create(const struct weir_states_env *env);
+struct weir_timers *weir__timers_create(const struct weir_states_env *env, bool are_unique);
 void weir__timers_destroy(struct weir_timers *timers); /* accepts NULL */
+size_t weir__timers_buffered_bytes(const struct weir_timers *timers); /* accepts NULL */
+
+/* Moves buffered timers to the trees. The caller accounts. False: the state, of any kind, has no buffer. */
+bool weir__state_store_timers(struct weir_state *state);
 
 /* Reads an entry of the timers' tree; the key is borrowed from it. False: it is no timer. */
 bool weir__state_decode_timer(const struct weir_state_item *item, struct weir_state_timer *out_timer);

@@ -203,6 +203,9 @@ enum weir_rc weir_states_advance(struct weir_states *states, int64_t now_ms, boo
         if (state->desc.ttl_ms > 0) {
             weir_state_floor(state, now_ms);
         }
+        if (!weir__state_has_plenty(state)) {
+            (void)weir__state_store_timers(state); /* so that they can spill */
+        }
         weir__state_sweep(state, is_tick);
         rc = weir__state_check(state, err);
     }
@@ -306,11 +309,15 @@ void weir_states_snapshot(struct weir_states *states, uint64_t checkpoint, struc
     for (size_t i = 0; i < states->nnumbers; i++) {
         weir_buf_put_i64(out, *states->numbers[i].value);
     }
+    states->failure.rc = WEIR_OK;
     for (size_t i = 0; i < states->nstored; i++) {
+        struct weir_error err;
+        if (weir__state_store_timers(states->members[i].state) && weir__state_check(states->members[i].state, &err) != WEIR_OK) {
+            states->failure = err;
+        }
         weir_buf_clear(&states->members[i].bytes);
         weir_keyed_snapshot(states->members[i].keyed, checkpoint, &states->members[i].bytes);
     }
-    states->failure.rc = WEIR_OK;
 }
 
 enum weir_rc weir_states_background(struct weir_states *states, struct weir_buf *out, bool *out_any, struct weir_error *err)

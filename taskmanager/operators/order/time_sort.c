@@ -20,7 +20,7 @@ static enum weir_rc time_sort_open(struct weir_op *op, const struct weir_opspec 
     struct time_sort *sort = (struct time_sort *)op;
     sort->spec = spec->u.own;
     weir_op_keyed_init(&sort->keyed, sort->spec->partition);
-    sort->waiting = weir_op_keyed_declare(&sort->keyed, 0, (struct weir_state_desc){.name = "rows", .kind = WEIR_STATE_TIMERS});
+    sort->waiting = weir_op_keyed_declare(&sort->keyed, 0, (struct weir_state_desc){.name = "rows", .kind = WEIR_STATE_TIMERS, .has_unique_timers = true});
     weir_states_keep(op->ctx->states, "arrivals", &sort->arrivals);
     sort->watermark = weir_states_add_watermark(op->ctx->states);
     return WEIR_OK;

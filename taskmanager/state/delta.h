@@ -137,6 +137,8 @@ struct weir_delta_sweep {
     int64_t space; /* INT64_MIN at first */
     uint64_t position;
     bool shrinks; /* segments that it leaves nearly empty, which a freeze under way captures first */
+    /* Keeps those payloads that are to be visited, and returns their number. NULL: all are. */
+    uint32_t (*select)(void *ctx, uint8_t **payloads, uint32_t count);
     /* May touch and erase any entries, but makes none. */
     void (*visit)(void *ctx, int64_t namespace_, const struct weir_delta_entry *entry);
     void *ctx;

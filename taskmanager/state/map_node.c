@@ -167,8 +167,7 @@ void weir_map_node_append(struct weir_map_node *node, const struct weir_map_entr
     }
 }
 
-/* Removes the entries from `first` to before `end`. */
-static void remove_range(struct weir_map_node *node, uint32_t first, uint32_t end, struct weir_blobs *blobs)
+void weir_map_node_remove_range(struct weir_map_node *node, uint32_t first, uint32_t end, struct weir_blobs *blobs)
 {
     weir_assert(first < end);
     weir_assert(end <= node->count);
@@ -186,7 +185,7 @@ static void remove_range(struct weir_map_node *node, uint32_t first, uint32_t en
 
 void weir_map_node_remove(struct weir_map_node *node, uint32_t index, struct weir_blobs *blobs)
 {
-    remove_range(node, index, index + 1, blobs);
+    weir_map_node_remove_range(node, index, index + 1, blobs);
 }
 
 void weir_map_node_replace(struct weir_map_node *node, uint32_t index, const struct weir_map_entry *entry, struct weir_blobs *blobs)
@@ -211,7 +210,7 @@ void weir_map_node_expire(struct weir_map_node *node, int64_t floor, struct weir
             node->until = weir_map_node_entry(node, end).until;
         }
         if (first < end) {
-            remove_range(node, first, end, blobs);
+            weir_map_node_remove_range(node, first, end, blobs);
         }
     }
 }

@@ -92,6 +92,9 @@ uint32_t weir_map_node_search(const struct weir_map_node *node, struct weir_slic
 void weir_map_node_insert(struct weir_map_node *node, uint32_t index, const struct weir_map_entry *entry, struct weir_blobs *blobs);
 void weir_map_node_remove(struct weir_map_node *node, uint32_t index, struct weir_blobs *blobs);
 
+/* Removes the entries from `first` to before `end`. */
+void weir_map_node_remove_range(struct weir_map_node *node, uint32_t first, uint32_t end, struct weir_blobs *blobs);
+
 /* The bytes by which an entry makes the node larger. */
 static inline size_t weir_map_node_entry_bytes(const struct weir_map_node *node, const struct weir_map_entry *entry)
 {

@@ -13,6 +13,7 @@
 #include "taskmanager/state/state_private.h"
 
 #include "common/base/assert.h"
+#include "taskmanager/state/state_pages.h"
 
 enum { ROOT = 0, LOAD_ROWS = 32, RUN_ENTRIES = 64, NODE_EFFORT = 128, ENTRY_EFFORT = 16, PASSED_ENTRY_EFFORT = 2, CACHE_LINE_BYTES = 64 };
 enum { PREFETCHED_LEVELS = 3, PREFETCHED_KEY_BYTES_MAX = 60 };
@@ -273,10 +274,26 @@ static void prune(const struct tree *tree, const struct path *path)
     lower_root(tree, path->steps[0].node);
 }
 
+/* A root that is a leaf is its key's only node, so no path is needed. */
+static void expire_root(struct weir_state *state, int64_t space, const uint8_t *payload)
+{
+    struct weir_map_node *root = (void *)weir_delta_touch(state->delta, space, payload);
+    state->env->effort->spent += NODE_EFFORT + (uint64_t)root->count * ENTRY_EFFORT;
+    weir_map_node_expire(root, state->floor, &state->blobs);
+    note_until(state, root->until);
+    if (root->count == 0) {
+        weir_delta_erase(state->delta, space, (uint8_t *)root);
+    }
+}
+
 void weir__state_expire_leaf(struct weir_state *state, int64_t space, const struct weir_delta_entry *slot)
 {
     const struct weir_map_node *leaf = (const void *)slot->payload;
-    size_t number_bytes = (slot->hash & WEIR_SCATTER_MARK) != 0 && slot->key.len >= 4 ? 4 : 0;
+    if ((slot->hash & WEIR_SCATTER_MARK) == 0) {
+        expire_root(state, space, slot->payload);
+        return;
+    }
+    size_t number_bytes = slot->key.len >= 4 ? 4 : 0;
     /* The key is copied because erasing a slot may move long keys. */
     struct weir_slice key = keep_copy(&state->copy, weir_slice(slot->key.data, slot->key.len - number_bytes));
     struct tree tree = {.state = state, .space = space, .hash = scattered_hash(key, slot->hash & WEIR_SCATTER_GROUP_MASK), .key = key};
@@ -794,4 +811,54 @@ void weir_state_scan_fini(struct weir_state_scan *scan)
     weir_buf_fini(&scan->priv.key);
     weir_buf_fini(&scan->priv.from);
     weir_buf_fini(&scan->priv.to);
+}
+
+/* --- pages ------------------------------------------------------------------------------------- */
+
+/* Leads a path to the entry at an order, or to the next one in a direction. False: there is none. */
+static bool find_nearest(const struct tree *tree, struct path *path, struct weir_slice order, bool backwards)
+{
+    weir_assert(tree->state->desc.kind == WEIR_STATE_MAP && !tree->state->expires);
+    if (!find_path(tree, path, &order, backwards)) {
+        return false;
+    }
+    struct step *step = &path->steps[path->leaf];
+    if (!path->found && step->index == (backwards ? 0 : step->node->count) && !move_to_neighbour(tree, path, backwards)) {
+        return false;
+    }
+    step->index -= backwards && !path->found;
+    return true;
+}
+
+bool weir_state_find_page(struct weir_state *state, const struct weir_state_rows *key, struct weir_slice order, bool backwards,
+                          struct weir_state_page *out_page)
+{
+    struct tree tree = tree_of(state, key, 0);
+    struct path path;
+    if (!find_nearest(&tree, &path, order, backwards)) {
+        return false;
+    }
+    *out_page = (struct weir_state_page){.leaf = *path.steps[path.leaf].node, .index = path.steps[path.leaf].index};
+    return true;
+}
+
+enum weir_rc weir_state_erase_range(struct weir_state *state, const struct weir_state_rows *key, const struct weir_state_range *range,
+                                    struct weir_error *err)
+{
+    struct tree tree = tree_of(state, key, 0);
+    struct path path;
+    for (bool may_have_more = true; may_have_more && find_nearest(&tree, &path, range->low, false);) {
+        const struct step *step = &path.steps[path.leaf];
+        uint32_t end = step->index;
+        while (end < step->node->count && weir_map_order_cmp(weir_map_node_entry(step->node, end).order, range->high) <= 0) {
+            end++;
+        }
+        may_have_more = end == step->node->count && path.leaf > 0;
+        if (end > step->index) {
+            state->version++;
+            weir_map_node_remove_range(writable(&tree, step->node), step->index, end, &state->blobs);
+            prune(&tree, &path);
+        }
+    }
+    return weir__state_check(state, err);
 }

@@ -31,6 +31,29 @@ static void expire(void *ctx, int64_t space, const struct weir_delta_entry *slot
 
 /* --- the table --------------------------------------------------------------------------------- */
 
+/* Keeps the expired payloads, and starts to load their blobs into the processor's cache. */
+static uint32_t select_expired(void *ctx, uint8_t **payloads, uint32_t count)
+{
+    struct weir_state *state = ctx;
+    uint32_t expired = 0;
+    int64_t least = INT64_MAX;
+    for (uint32_t i = 0; i < count; i++) {
+        int64_t until = *until_of(state, payloads[i]), kept = until < state->floor ? INT64_MAX : until;
+        payloads[expired] = payloads[i];
+        expired += until < state->floor;
+        least = kept < least ? kept : least;
+    }
+    note_until(state, least);
+    for (uint32_t i = 0; state->has_blob && i < expired; i++) {
+        const struct weir_blob *blob = (const void *)(payloads[i] + state->blob_at);
+        if (blob->cap > 0) {
+            __builtin_prefetch(blob->data, 1);
+            __builtin_prefetch(blob->data + blob->cap, 1);
+        }
+    }
+    return expired;
+}
+
 static void visit_slot(void *ctx, int64_t space, const struct weir_delta_entry *slot)
 {
     struct weir_state *state = ctx;
@@ -137,7 +160,7 @@ static void sweep_disk(struct weir_state *state, struct weir_disk *disk)
 
 void weir__state_init_sweep(struct weir_state *state)
 {
-    state->sweep = (struct weir_delta_sweep){.space = INT64_MIN, .shrinks = true, .visit = visit_slot, .ctx = state};
+    state->sweep = (struct weir_delta_sweep){.space = INT64_MIN, .shrinks = true, .select = select_expired, .visit = visit_slot, .ctx = state};
     state->least_until = state->pass_least_until = INT64_MAX;
     state->evicted_least_until = state->evicted_pass_least_until = INT64_MAX;
 }

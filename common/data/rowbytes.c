@@ -342,3 +342,13 @@ struct weir_item weir_rowbytes_item(const struct weir_schema *schema, struct wei
         strings_before += is_view ? len : 0;
     }
 }
+
+struct weir_rowbytes_cell weir_rowbytes_cell(const struct weir_schema *schema, uint32_t column)
+{
+    enum weir_type_id id = weir_schema_field(schema, column)->type.id;
+    struct weir_rowbytes_cell cell = {schema, column, first_offset(schema), weir_type_is_view(id) ? 0 : cell_width(id)};
+    for (uint32_t c = 0; c < column; c++) {
+        cell.offset += cell_width(weir_schema_field(schema, c)->type.id);
+    }
+    return cell;
+}

@@ -28,4 +28,23 @@ enum weir_rc weir_rowbytes_decode(const struct weir_schema *schema, const struct
 /* One value of a row, which borrows its bytes. A value that lies beyond the row is NULL. */
 struct weir_item weir_rowbytes_item(const struct weir_schema *schema, struct weir_slice row, uint32_t column);
 
+/* The place of a column, for reading it in many rows. */
+struct weir_rowbytes_cell {
+    const struct weir_schema *schema;
+    uint32_t column, offset;
+    uint32_t width; /* 0 for a string or a nested value */
+};
+
+struct weir_rowbytes_cell weir_rowbytes_cell(const struct weir_schema *schema, uint32_t column);
+
+/* As weir_rowbytes_item, but the result fits into registers: its data is NULL for NULL. */
+static inline struct weir_slice weir_rowbytes_read(const struct weir_rowbytes_cell *cell, struct weir_slice row)
+{
+    if (cell->width == 0) {
+        return weir_rowbytes_item(cell->schema, row, cell->column).bytes;
+    }
+    bool is_null = cell->offset + cell->width > row.len || (row.data[cell->column / 8] >> cell->column % 8 & 1) != 0;
+    return is_null ? weir_slice(NULL, 0) : weir_slice(row.data + cell->offset, cell->width);
+}
+
 #endif

@@ -8,6 +8,16 @@
 #include "common/plan/spec_over.h"
 #include "taskmanager/operators/order/over_calls.h"
 
+enum { BLOCK_PARTITIONS = 16 };
+
+/* Pending partitions whose timers were taken. Their states are fetched together. */
+struct block {
+    struct weir_arena *arena;
+    uint64_t hashes[BLOCK_PARTITIONS];
+    struct weir_slice keys[BLOCK_PARTITIONS];
+    uint32_t next, count;
+};
+
 struct over {
     struct weir_op_keyed keyed;
     const struct weir_over_spec *spec;
@@ -16,6 +26,7 @@ struct over {
     struct weir_state *pending;  /* timers, whose times only count: partitions with rows to emit */
     struct weir_state *expiries; /* timers; NULL if partitions are kept for ever */
     int64_t npending;
+    struct block block;
     int64_t expired_ms;            /* the watermark, or the time of the last tick */
     struct weir_state_timer timer; /* names the present partition */
     bool is_forgetting;
@@ -29,7 +40,7 @@ static enum weir_rc over_open(struct weir_op *op, const struct weir_opspec *opsp
     const struct weir_over_spec *spec = over->spec = opspec->u.own;
     struct weir_row_layout layout = {.output = opspec->output, .parts = {opspec->input, spec->results}};
     weir_op_keyed_init_two(&over->keyed, (struct weir_spec_keys[]){spec->partition, spec->partition}, layout);
-    struct weir_state_desc timers = {.name = "pending", .kind = WEIR_STATE_TIMERS};
+    struct weir_state_desc timers = {.name = "pending", .kind = WEIR_STATE_TIMERS, .has_unique_timers = true};
     over->pending = weir_op_keyed_declare_by_key(&over->keyed, 0, timers);
     op->ctx->wants_ticks = !spec->expires && opspec->state_ttl_ms[0] != 0;
     if (spec->expires || op->ctx->wants_ticks) {
@@ -37,6 +48,7 @@ static enum weir_rc over_open(struct weir_op *op, const struct weir_opspec *opsp
         over->expiries = weir_op_keyed_declare_by_key(&over->keyed, 0, timers);
     }
     over->expired_ms = INT64_MIN;
+    over->block.arena = weir_arena_create(0);
     return weir_over_calls_create(&over->keyed, &over->states, &over->calls, err);
 }
 
@@ -44,6 +56,7 @@ static void over_close(struct weir_op *op)
 {
     struct over *over = (struct over *)op;
     weir_state_scan_fini(&over->scan);
+    weir_arena_destroy(over->block.arena);
     weir_over_calls_destroy(over->calls);
     weir_op_keyed_close(op);
 }
@@ -118,12 +131,34 @@ static enum weir_rc go_on_with_partition(struct over *over, struct weir_error *e
     return rc;
 }
 
+/* Makes the next pending partition the present one. False: there is none. */
+static bool take_pending(struct over *over)
+{
+    struct block *block = &over->block;
+    if (block->next == block->count) {
+        weir_arena_reset(block->arena);
+        block->next = block->count = 0;
+        for (; block->count < BLOCK_PARTITIONS && weir_state_take_timer(over->pending, INT64_MAX, &over->timer); block->count++) {
+            block->hashes[block->count] = over->timer.hash;
+            block->keys[block->count] = weir_arena_slice(block->arena, over->timer.key);
+        }
+        if (block->count == 0) {
+            return false;
+        }
+        struct weir_state_rows keys = {.hashes = block->hashes, .keys = block->keys, .count = block->count};
+        weir_state_load(over->states.rows, &keys, NULL);
+        weir_state_load(over->states.values, &keys, NULL);
+    }
+    over->timer = (struct weir_state_timer){.hash = block->hashes[block->next], .key = block->keys[block->next]};
+    block->next++;
+    return true;
+}
+
 static enum weir_rc compute_pending(struct weir_op_keyed *keyed, struct weir_error *err)
 {
     struct over *over = (struct over *)keyed;
     if (weir_op_keyed_rests(keyed)) {
-        over->is_paused = weir_over_calls_pause(over->calls);
-        return WEIR_OK;
+        return weir_over_calls_pause(over->calls, &over->is_paused, err);
     }
     enum weir_rc rc = over->is_paused ? go_on_with_partition(over, err) : WEIR_OK;
     while (rc == WEIR_OK && weir_op_keyed_turn(keyed)) {
@@ -131,7 +166,7 @@ static enum weir_rc compute_pending(struct weir_op_keyed *keyed, struct weir_err
         if (rc != WEIR_END) {
             continue;
         }
-        if (!weir_state_take_timer(over->pending, INT64_MAX, &over->timer)) {
+        if (!take_pending(over)) {
             weir_over_calls_flush(over->calls);
             return weir_op_keyed_then(keyed, forget_expired);
         }
@@ -193,7 +228,7 @@ static enum weir_rc append_rows(struct weir_op_keyed *keyed, struct weir_error *
         partition->forget_at_ms = until_ms[i];
         rc = set_timers(over, i, partition, err);
         weir_sortkey_put_i64(orders[i], partition->count++);
-        edits[i] = (struct weir_state_edit){.kind = WEIR_STATE_PUT, .order = weir_slice(orders[i], sizeof(*orders)), .value = rows[i]};
+        edits[i] = (struct weir_state_edit){.kind = WEIR_STATE_ADD, .add = 1, .order = weir_slice(orders[i], sizeof(*orders)), .value = rows[i]};
     }
     keyed->step = over->spec->at_once ? compute_pending : NULL;
     return rc == WEIR_OK ? weir_state_edit(over->states.rows, &keyed->rows, edits, err) : rc;

@@ -12,6 +12,7 @@
 
 #include "common/expr/agg_user.h"
 #include "taskmanager/operators/op_keyed.h"
+#include "taskmanager/operators/order/over_queue.h"
 
 /* What the aggregates of one operator share. */
 struct weir_over_context {
@@ -19,11 +20,10 @@ struct weir_over_context {
     struct weir_mem *mem;
     struct weir_agg_heap *heap;
     struct weir_hosts *hosts;
-    struct weir_state *values; /* a MAP; an order begins with the u32 offset of its accumulator */
     struct weir_state_scan scan;
     struct weir_buf order, value;
     /* The present partition. */
-    struct weir_state_rows key;
+    struct weir_over_values values; /* an order begins with the u32 offset of its accumulator */
     uint8_t *payload;
 };
 
@@ -33,7 +33,8 @@ struct weir_over_agg {
     const struct weir_agg *agg;
     struct weir_user_agg *user;         /* NULL: the function is built in */
     uint32_t offset;                    /* of its accumulator in the payload */
-    bool recomputes;                    /* OVERAGG-2 */
+    struct weir_over_queue *queue;      /* NULL unless OVERAGG-2 applies */
+    struct weir_rowbytes_cell argument_cell, filter_cell;
     struct weir_batch_builder argument; /* one value, as kernels want it */
 };
 
@@ -42,7 +43,7 @@ enum weir_rc weir_over_agg_init(struct weir_over_agg *agg, bool slides, struct w
 void weir_over_agg_fini(struct weir_over_agg *agg); /* accepts zeroed */
 
 /* The row at a position enters the frame (sign 1) or leaves it (sign -1). AGAIN: the call is to be
- * repeated. DATA, RESOURCE, CORRUPT. */
+ * repeated. The row is borrowed until the queue is written. DATA, RESOURCE, CORRUPT. */
 enum weir_rc weir_over_agg_move(struct weir_over_agg *agg, int64_t position, struct weir_slice row, int8_t sign,
                                 struct weir_error *err) WEIR_CHECKED;
 

@@ -3,13 +3,14 @@
 #include "common/base/assert.h"
 #include "taskmanager/operators/order/over_agg.h"
 #include "taskmanager/operators/order/over_frame.h"
+#include "taskmanager/state/state_pages.h"
 
-enum { FINISHED_MAX = 512, PARTITION_NUMBERS = sizeof(struct weir_over_partition) / sizeof(int64_t) };
+enum { FINISHED_MAX = 512, ERASED_ROWS_MAX = 32, PARTITION_NUMBERS = sizeof(struct weir_over_partition) / sizeof(int64_t) };
 
-/* Reads rows by position, fastest one after the other. */
+/* Reads rows by position. It holds a leaf, whose positions are consecutive. */
 struct reader {
-    struct weir_state_scan scan;
-    struct weir_over_row row;
+    struct weir_map_node leaf;
+    int64_t first; /* the position of its first row */
 };
 
 /* The readers. One for each call follows, which LAG and LEAD use. */
@@ -18,6 +19,7 @@ enum { CURRENT, PREVIOUS, FRAME_BEGIN, FRAME_END, PEERS_END, FIRST_CALL };
 struct weir_over_calls {
     struct weir_op_keyed *keyed;
     const struct weir_over_spec *spec;
+    struct weir_over_order order;
     struct weir_state *rows;
     struct weir_over_context context;
     struct weir_over_agg *aggs; /* of the calls that are aggregates */
@@ -119,6 +121,7 @@ enum weir_rc weir_over_calls_create(struct weir_op_keyed *keyed, struct weir_ove
     const struct weir_over_spec *spec = calls->spec = keyed->op.spec->u.own;
     struct weir_mem *mem = keyed->op.ctx->conn.mem;
     calls->keyed = keyed;
+    calls->order = weir_over_order_of(keyed->op.spec);
     calls->context = (struct weir_over_context){.input = keyed->op.spec->input, .mem = mem, .heap = weir_agg_heap_create(mem),
                                                 .hosts = keyed->op.ctx->conn.hosts};
     calls->aggs = weir_calloc(spec->ncalls, sizeof(*calls->aggs));
@@ -140,7 +143,7 @@ enum weir_rc weir_over_calls_create(struct weir_op_keyed *keyed, struct weir_ove
     }
     *out_states = declare_states(calls, payload_bytes);
     calls->rows = out_states->rows;
-    calls->context.values = out_states->values;
+    calls->context.values.map = out_states->values;
     return WEIR_OK;
 }
 
@@ -151,9 +154,6 @@ void weir_over_calls_destroy(struct weir_over_calls *calls)
     }
     for (uint32_t i = 0; i < calls->naggs; i++) {
         weir_over_agg_fini(&calls->aggs[i]);
-    }
-    for (uint32_t i = 0; i < FIRST_CALL + calls->spec->ncalls; i++) {
-        weir_state_scan_fini(&calls->readers[i].scan);
     }
     weir_state_scan_fini(&calls->context.scan);
     weir_buf_fini(&calls->context.order);
@@ -168,24 +168,37 @@ void weir_over_calls_destroy(struct weir_over_calls *calls)
 
 /* --- results ---------------------------------------------------------------------------------- */
 
+static inline bool has_row(const struct reader *reader, int64_t position)
+{
+    return (uint64_t)position - (uint64_t)reader->first < reader->leaf.count;
+}
+
+static bool find_leaf(struct weir_over_calls *calls, struct reader *reader, int64_t position)
+{
+    if (has_row(&calls->readers[CURRENT], position)) {
+        *reader = calls->readers[CURRENT];
+        return true;
+    }
+    uint8_t order[WEIR_SORTKEY_I64_BYTES];
+    weir_sortkey_put_i64(order, position);
+    struct weir_state_page page;
+    if (position < 0 || !weir_state_find_page(calls->rows, &calls->context.values.key, weir_slice(order, sizeof(order)), false, &page)) {
+        calls->lacks_row = true;
+        return false;
+    }
+    *reader = (struct reader){.leaf = page.leaf, .first = position - page.index};
+    calls->keyed->op.ctx->effort->spent += page.leaf.blob.len / page.leaf.count;
+    return true;
+}
+
 /* The bytes are borrowed until rows are erased. */
-static struct weir_over_row read_row(struct weir_over_calls *calls, uint32_t which, int64_t position)
+static inline __attribute__((always_inline)) struct weir_over_row read_row(struct weir_over_calls *calls, uint32_t which, int64_t position)
 {
     struct reader *reader = &calls->readers[which];
-    if (position == reader->row.position) {
-        return reader->row;
+    if (!has_row(reader, position) && !find_leaf(calls, reader, position)) {
+        return (struct weir_over_row){.position = position};
     }
-    if (position != reader->row.position + 1) {
-        uint8_t order[WEIR_SORTKEY_I64_BYTES];
-        weir_sortkey_put_i64(order, position);
-        struct weir_state_range range = {.low = weir_slice(order, sizeof(order))};
-        weir_state_scan_begin(&reader->scan, calls->rows, &calls->context.key, 0, &range);
-    }
-    struct weir_state_item entry = {0};
-    calls->lacks_row = !weir_state_scan_next(&reader->scan, &entry) || calls->lacks_row;
-    calls->keyed->op.ctx->effort->spent += entry.value.len;
-    reader->row = (struct weir_over_row){.position = position, .bytes = entry.value};
-    return reader->row;
+    return (struct weir_over_row){position, weir_map_node_entry(&reader->leaf, (uint32_t)(position - reader->first)).value};
 }
 
 static struct weir_item shifted_item(struct weir_over_calls *calls, uint32_t index, struct weir_over_row current)
@@ -282,7 +295,7 @@ static enum weir_rc finish_row(struct weir_over_calls *calls, struct weir_over_r
 
 /* --- moves ------------------------------------------------------------------------------------ */
 
-static enum weir_rc move_aggregates(struct weir_over_calls *calls, struct weir_over_row row, int8_t sign, struct weir_error *err)
+static inline enum weir_rc move_aggregates(struct weir_over_calls *calls, struct weir_over_row row, int8_t sign, struct weir_error *err)
 {
     for (; calls->naggs_moved < calls->naggs; calls->naggs_moved++) {
         enum weir_rc rc = weir_over_agg_move(&calls->aggs[calls->naggs_moved], row.position, row.bytes, sign, err);
@@ -297,45 +310,62 @@ static enum weir_rc move_aggregates(struct weir_over_calls *calls, struct weir_o
 
 /* True for a row that came before the current one and has a later time, as after the watermark was set
  * back. It passes through a RANGE of event time at once, since it would block all rows behind it. */
-static bool is_from_future(const struct weir_over_calls *calls, struct weir_over_row row, struct weir_over_row current)
+static inline bool is_from_future(const struct weir_over_calls *calls, struct weir_over_row row, struct weir_over_row current)
 {
     return calls->spec->expires && row.position < current.position &&
-           weir_over_compare_to_bound(calls->keyed->op.spec, row, current, 1) >= 0;
+           weir_over_compare_to_bound(&calls->order, row, current, 1) >= 0;
 }
 
 /* Lets one row leave or enter. END: the aggregates have the current row's frame. */
 static enum weir_rc move_frame(struct weir_over_calls *calls, struct weir_over_row current, struct weir_error *err)
 {
-    const struct weir_opspec *op = calls->keyed->op.spec;
     const struct weir_over_partition *partition = calls->partition;
     if (calls->spec->frame.lower != INT64_MIN && partition->frame_begin < partition->frame_end) {
         struct weir_over_row row = read_row(calls, FRAME_BEGIN, partition->frame_begin);
-        if (weir_over_compare_to_bound(op, row, current, calls->spec->frame.lower) < 0 || is_from_future(calls, row, current)) {
+        if (weir_over_compare_to_bound(&calls->order, row, current, calls->spec->frame.lower) < 0 || is_from_future(calls, row, current)) {
             return move_aggregates(calls, row, -1, err);
         }
     }
     if (partition->frame_end < partition->count) {
         struct weir_over_row row = read_row(calls, FRAME_END, partition->frame_end);
-        if (weir_over_compare_to_bound(op, row, current, calls->spec->frame.upper) <= 0 || is_from_future(calls, row, current)) {
+        if (weir_over_compare_to_bound(&calls->order, row, current, calls->spec->frame.upper) <= 0 || is_from_future(calls, row, current)) {
             return move_aggregates(calls, row, 1, err);
         }
     }
     return WEIR_END;
 }
 
-/* END: there is none, and the partition is done. */
-static enum weir_rc erase_needless_row(struct weir_over_calls *calls, struct weir_error *err)
+static enum weir_rc write_queues(struct weir_over_calls *calls, struct weir_error *err)
+{
+    for (uint32_t i = 0; i < calls->naggs; i++) {
+        if (calls->aggs[i].queue != NULL && weir_over_queue_write(calls->aggs[i].queue, err) != WEIR_OK) {
+            return err->rc;
+        }
+    }
+    return WEIR_OK;
+}
+
+/* END: there are no more, and the partition is done. */
+static enum weir_rc erase_needless_rows(struct weir_over_calls *calls, struct weir_error *err)
 {
     struct weir_over_partition *partition = calls->partition;
     int64_t frame_needs = calls->spec->frame.lower == INT64_MIN ? partition->frame_end : partition->frame_begin;
-    if (partition->first_kept >= partition->next - calls->looks_back || (calls->naggs > 0 && partition->first_kept >= frame_needs)) {
-        calls->partition = NULL;
-        return WEIR_END;
+    int64_t needed = partition->next - calls->looks_back;
+    needed = calls->naggs > 0 && frame_needs < needed ? frame_needs : needed;
+    enum weir_rc rc = write_queues(calls, err);
+    if (rc == WEIR_OK && partition->first_kept < needed) {
+        uint8_t low[WEIR_SORTKEY_I64_BYTES], high[WEIR_SORTKEY_I64_BYTES];
+        weir_sortkey_put_i64(low, partition->first_kept);
+        partition->first_kept = needed - partition->first_kept > ERASED_ROWS_MAX ? partition->first_kept + ERASED_ROWS_MAX : needed;
+        weir_sortkey_put_i64(high, partition->first_kept - 1);
+        struct weir_state_range range = {.low = weir_slice(low, sizeof(low)), .high = weir_slice(high, sizeof(high))};
+        rc = weir_state_erase_range(calls->rows, &calls->context.values.key, &range, err);
     }
-    uint8_t order[WEIR_SORTKEY_I64_BYTES];
-    weir_sortkey_put_i64(order, partition->first_kept++);
-    struct weir_state_edit erase = {.kind = WEIR_STATE_ERASE, .order = weir_slice(order, sizeof(order))};
-    return weir_state_edit(calls->rows, &calls->context.key, &erase, err);
+    if (rc != WEIR_OK || partition->first_kept < needed) {
+        return rc;
+    }
+    calls->partition = NULL;
+    return WEIR_END;
 }
 
 void weir_over_calls_go_on(struct weir_over_calls *calls, uint8_t *payload)
@@ -343,23 +373,23 @@ void weir_over_calls_go_on(struct weir_over_calls *calls, uint8_t *payload)
     calls->context.payload = payload;
     calls->partition = (struct weir_over_partition *)(void *)payload;
     for (uint32_t i = 0; i < FIRST_CALL + calls->spec->ncalls; i++) {
-        calls->readers[i].row.position = INT64_MIN;
+        calls->readers[i].leaf.count = 0;
     }
 }
 
 void weir_over_calls_begin(struct weir_over_calls *calls, struct weir_state_rows key, uint8_t *payload)
 {
     weir_assert(calls->partition == NULL);
-    calls->context.key = key;
+    calls->context.values.key = key;
     weir_over_calls_go_on(calls, payload);
     calls->peers_end = calls->partition->next;
 }
 
-bool weir_over_calls_pause(struct weir_over_calls *calls)
+enum weir_rc weir_over_calls_pause(struct weir_over_calls *calls, bool *out_is_unfinished, struct weir_error *err)
 {
-    bool had_partition = calls->partition != NULL;
+    *out_is_unfinished = calls->partition != NULL;
     calls->partition = NULL;
-    return had_partition;
+    return write_queues(calls, err);
 }
 
 enum weir_rc weir_over_calls_next(struct weir_over_calls *calls, struct weir_error *err)
@@ -369,7 +399,7 @@ enum weir_rc weir_over_calls_next(struct weir_over_calls *calls, struct weir_err
         return weir_error_set(err, WEIR_CORRUPT, "the state lacks a row of a partition");
     }
     if (partition == NULL || partition->next >= partition->count) {
-        return partition == NULL ? WEIR_END : erase_needless_row(calls, err);
+        return partition == NULL ? WEIR_END : erase_needless_rows(calls, err);
     }
     struct weir_over_row current = read_row(calls, CURRENT, partition->next);
     if (calls->needs_peers_end && calls->peers_end < partition->count &&

@@ -34,9 +34,9 @@ void weir_over_calls_destroy(struct weir_over_calls *calls); /* accepts NULL */
 /* Turns to a partition, whose key and writable payload are borrowed until its END. */
 void weir_over_calls_begin(struct weir_over_calls *calls, struct weir_state_rows key, uint8_t *payload);
 
-/* Lets go of all that is borrowed from the states, so that the operator can rest. True: a partition
- * is unfinished, and go_on is to be given its payload anew. */
-bool weir_over_calls_pause(struct weir_over_calls *calls);
+/* Lets go of all that is borrowed from the states, so that the operator can rest. If a partition
+ * is unfinished, go_on is to be given its payload anew. RESOURCE, CORRUPT. */
+enum weir_rc weir_over_calls_pause(struct weir_over_calls *calls, bool *out_is_unfinished, struct weir_error *err) WEIR_CHECKED;
 void weir_over_calls_go_on(struct weir_over_calls *calls, uint8_t *payload);
 
 /* Makes one move. END: all rows of the partition have their results, and those that no later row

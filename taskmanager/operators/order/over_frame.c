@@ -1,7 +1,6 @@
 #include "taskmanager/operators/order/over_frame.h"
 
 #include "common/base/assert.h"
-#include "common/data/rowbytes.h"
 
 #include <math.h>
 
@@ -69,8 +68,18 @@ static int compare_values(const struct weir_value *value, const struct weir_valu
     return compare(difference, weir_type_is_time(value->type.id) ? (__int128)distance * 1000 : distance);
 }
 
-int weir_over_compare_to_bound(const struct weir_opspec *op, struct weir_over_row row, struct weir_over_row current,
-                               int64_t distance)
+struct weir_over_order weir_over_order_of(const struct weir_opspec *op)
+{
+    const struct weir_over_spec *spec = op->u.own;
+    struct weir_over_order order = {.op = op};
+    if (!spec->frame.rows && spec->order.count == 1 && !spec->order.items[0].descending) {
+        order.time = weir_rowbytes_cell(op->input, spec->order.items[0].column);
+        order.is_by_time = weir_type_is_time(weir_schema_field(op->input, order.time.column)->type.id) && order.time.width == sizeof(int64_t);
+    }
+    return order;
+}
+
+int weir__over_compare_to_bound(const struct weir_opspec *op, struct weir_over_row row, struct weir_over_row current, int64_t distance)
 {
     const struct weir_over_spec *spec = op->u.own;
     if (spec->frame.rows || distance == INT64_MIN || distance == INT64_MAX) {

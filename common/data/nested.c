@@ -9,7 +9,7 @@ _Static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "numbers lie in items 
 
 #define END_IS_NULL 0x80000000u
 
-enum { END_BYTES = 4 };
+enum { END_BYTES = 4, RADIX_SORT_COUNT_MIN = 64 };
 
 static uint32_t load_end(const uint8_t *at)
 {
@@ -71,8 +71,11 @@ static uint32_t item_width(enum weir_type_id id)
 
 struct weir_value weir_item_value(struct weir_item item, struct weir_type type)
 {
-    struct weir_value value = {.type = type, .is_null = item.is_null};
     uint32_t width = item_width(type.id);
+    if (width == sizeof(int64_t) && item.bytes.len == sizeof(int64_t)) { /* the most common width takes no call */
+        return (struct weir_value){.type = type, .is_null = item.is_null, .u.i64 = (int64_t)weir_le_get_u64(item.bytes.data)};
+    }
+    struct weir_value value = {.type = type, .is_null = item.is_null};
     if (weir_type_is_view(type.id)) {
         value.u.str = item.bytes;
     } else if (item.bytes.len != width || width == 0) {
@@ -160,10 +163,67 @@ static int compare_indices(const void *left, const void *right, void *ctx)
     return order != 0 ? order : ORDER_OF(i, j);
 }
 
+struct numbered {
+    uint64_t key;
+    uint32_t index;
+};
+
+/* A key that is ordered as the numbers are. False for NULL. */
+static bool make_radix_key(struct weir_item item, struct weir_type type, uint64_t *out_key)
+{
+    struct weir_value value = weir_item_value(item, type);
+    int64_t key = value.u.i64;
+    if (type.id == WEIR_TYPE_FLOAT || type.id == WEIR_TYPE_DOUBLE) {
+        key = isnan(value.u.f64) ? INT64_MAX : key < 0 ? -(key & INT64_MAX) : key;
+    }
+    *out_key = (uint64_t)(key ^ INT64_MIN);
+    return !value.is_null;
+}
+
+/* A radix sort for numbers of up to eight bytes. False: an item is NULL, or the indices do not ascend. */
+static bool sort_numbers(const struct sorting *sorting, uint32_t *indices, uint32_t count)
+{
+    struct numbered *room = weir_malloc(2 * sizeof(*room) * count), *from = room, *to = room + count;
+    uint64_t differing = 0;
+    for (uint32_t i = 0; i < count; i++) {
+        from[i].index = indices[i];
+        if (!make_radix_key(weir_nested_item(sorting->nested, indices[i]), sorting->type, &from[i].key) || (i > 0 && indices[i] < indices[i - 1])) {
+            weir_free(room);
+            return false;
+        }
+        differing |= from[i].key ^ from[0].key;
+    }
+    for (uint32_t shift = 0; shift < 64 && differing >> shift != 0; shift += 8) {
+        uint32_t starts[257] = {0};
+        for (uint32_t i = 0; i < count; i++) {
+            starts[(from[i].key >> shift & 255) + 1]++;
+        }
+        for (uint32_t digit = 1; digit < 256; digit++) {
+            starts[digit] += starts[digit - 1];
+        }
+        for (uint32_t i = 0; i < count; i++) {
+            to[starts[from[i].key >> shift & 255]++] = from[i];
+        }
+        struct numbered *sorted = to;
+        to = from;
+        from = sorted;
+    }
+    for (uint32_t i = 0; i < count; i++) {
+        indices[i] = from[i].index;
+    }
+    weir_free(room);
+    return true;
+}
+
 void weir_nested_sort(const struct weir_nested *nested, struct weir_type item_type, uint32_t *indices, uint32_t count)
 {
     struct sorting sorting = {nested, item_type};
-    if (count > 1) {
+    uint32_t sorted = 1;
+    while (sorted < count && compare_indices(&indices[sorted - 1], &indices[sorted], &sorting) <= 0) {
+        sorted++;
+    }
+    bool are_numbers = !weir_type_is_view(item_type.id) && item_type.id != WEIR_TYPE_BOOLEAN && item_type.id != WEIR_TYPE_DECIMAL;
+    if (sorted < count && !(are_numbers && count >= RADIX_SORT_COUNT_MIN && sort_numbers(&sorting, indices, count))) {
         qsort_r(indices, count, sizeof(*indices), compare_indices, &sorting);
     }
 }

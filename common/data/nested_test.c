@@ -79,6 +79,33 @@ START_TEST(a_value_beyond_the_limit_is_refused_and_the_writer_goes_on)
 }
 END_TEST
 
+START_TEST(many_numbers_are_sorted_as_they_compare)
+{
+    enum { COUNT = 600 };
+    static const char *const arrays[] = {"ARRAY<TINYINT>", "ARRAY<INT>", "ARRAY<BIGINT>", "ARRAY<FLOAT>", "ARRAY<DOUBLE>"};
+    static const uint64_t special[] = {0, UINT64_C(1) << 63, UINT64_C(1) << 31, UINT64_MAX, INT64_MAX};
+    struct weir_type array = parsed(arrays[_i]), type = weir_nested_item_type(array, 0);
+    struct weir_nested_writer writer = {0};
+    uint32_t indices[COUNT];
+    for (uint32_t i = 0; i < COUNT; i++) {
+        uint64_t bits = i < 20 ? special[i % 5] : i % 400 * UINT64_C(0x9e3779b97f4a7c15);
+        weir_nested_add(&writer, (struct weir_item){.bytes = weir_slice(&bits, weir_type_width(type.id))});
+        indices[i] = i;
+    }
+    struct weir_slice bytes;
+    ck_assert(weir_nested_finish(&writer, array, &bytes));
+    struct weir_nested nested = weir_nested_open(bytes);
+    weir_nested_sort(&nested, type, indices, COUNT);
+    bool ascends = true;
+    for (uint32_t i = 1; i < COUNT; i++) {
+        int order = weir_item_compare(weir_nested_item(&nested, indices[i - 1]), weir_nested_item(&nested, indices[i]), type);
+        ascends &= order < 0 || (order == 0 && indices[i - 1] < indices[i]);
+    }
+    ck_assert(ascends);
+    weir_nested_writer_fini(&writer);
+}
+END_TEST
+
 Suite *nested_suite(void);
 Suite *nested_suite(void)
 {
@@ -88,6 +115,7 @@ Suite *nested_suite(void)
     tcase_add_test(tc, equal_maps_have_equal_bytes);
     tcase_add_test(tc, damaged_bytes_never_lead_outside);
     tcase_add_test(tc, a_value_beyond_the_limit_is_refused_and_the_writer_goes_on);
+    tcase_add_loop_test(tc, many_numbers_are_sorted_as_they_compare, 0, 5);
     suite_add_tcase(suite, tc);
     return suite;
 }

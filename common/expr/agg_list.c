@@ -6,7 +6,7 @@
  *     i32 weight | u32 length, or all ones for NULL | the bytes of an item (nested.h)
  *
  * A value has the weight 1, except in COLLECT and with ORDER BY. These add up equal entries whenever a list has
- * doubled, so its size follows the number of different values.
+ * grown by an eighth, so its size follows the number of different values, and most of it is sorted.
  */
 #include "common/expr/agg_basic.h"
 
@@ -38,15 +38,22 @@ static struct weir_reader open_list(const void *acc, const struct weir_agg_heap 
     return weir_reader(list->handle == 0 ? weir_slice_str("") : weir__agg_heap_get(heap, list->handle));
 }
 
-static bool next_entry(struct weir_reader *reader, struct entry *out_entry)
+static inline bool next_entry(struct weir_reader *reader, struct entry *out_entry)
 {
-    if (reader->rest.len == 0) {
+    struct weir_slice rest = reader->rest;
+    if (rest.len == 0) {
         return false;
     }
-    out_entry->weight = (int32_t)weir_read_u32(reader);
-    uint32_t len = weir_read_u32(reader);
-    out_entry->item = (struct weir_item){.is_null = len == UINT32_MAX, .bytes = weir_read_raw(reader, len == UINT32_MAX ? 0 : len)};
-    return !reader->failed;
+    uint32_t stored_len = rest.len < ENTRY_HEAD_BYTES ? 0 : weir_le_get_u32(rest.data + 4);
+    size_t len = stored_len == UINT32_MAX ? 0 : stored_len;
+    if (ENTRY_HEAD_BYTES + len > rest.len) {
+        reader->failed = true;
+        return false;
+    }
+    out_entry->weight = (int32_t)weir_le_get_u32(rest.data);
+    out_entry->item = (struct weir_item){.is_null = stored_len == UINT32_MAX, .bytes = weir_slice(rest.data + ENTRY_HEAD_BYTES, len)};
+    reader->rest = weir_slice(rest.data + ENTRY_HEAD_BYTES + len, rest.len - ENTRY_HEAD_BYTES - len);
+    return true;
 }
 
 static enum weir_rc append(struct list *list, struct entry entry, struct weir_agg_heap *heap, struct weir_error *err)
@@ -213,6 +220,26 @@ static int compare_entries(const void *a, const void *b)
     return weir_slice_cmp(((const struct entry *)a)->item.bytes, ((const struct entry *)b)->item.bytes);
 }
 
+/* Sorts only the entries after the ascending ones at the front, and merges the two parts. */
+static void sort_entries(struct entries entries, int (*compare)(const void *, const void *))
+{
+    struct entry *items = entries.items;
+    size_t sorted = 1;
+    while (sorted < entries.count && compare(&items[sorted - 1], &items[sorted]) <= 0) {
+        sorted++;
+    }
+    if (sorted >= entries.count) {
+        return;
+    }
+    size_t left = entries.count - sorted;
+    struct entry *rest = memcpy(weir_malloc(left * sizeof(*rest)), items + sorted, left * sizeof(*rest));
+    qsort(rest, left, sizeof(*rest), compare);
+    for (size_t end = entries.count; left > 0;) {
+        items[--end] = sorted > 0 && compare(&items[sorted - 1], &rest[left - 1]) > 0 ? items[--sorted] : rest[--left];
+    }
+    weir_free(rest);
+}
+
 /* The caller frees the items. */
 static struct entries read_entries(struct weir_reader reader, int (*compare)(const void *, const void *))
 {
@@ -221,8 +248,8 @@ static struct entries read_entries(struct weir_reader reader, int (*compare)(con
         entries.items = weir_vec_grow(entries.items, &entries.cap, sizeof(entry), entries.count + 1);
         entries.items[entries.count++] = entry;
     }
-    if (compare != NULL && entries.count > 1) {
-        qsort(entries.items, entries.count, sizeof(*entries.items), compare);
+    if (compare != NULL) {
+        sort_entries(entries, compare);
     }
     return entries;
 }
@@ -251,7 +278,8 @@ static enum weir_rc add_counted(struct list *list, struct entry entry, struct we
 {
     enum weir_rc rc = append(list, entry, heap, err);
     struct weir_reader reader = open_list(list, heap);
-    if (rc != WEIR_OK || (list->weight != 0 && reader.rest.len < 2 * list->summed_bytes + UNSUMMED_BYTES)) {
+    bool may_be_empty = list->weight == 0 && reader.rest.len >= 2 * list->summed_bytes;
+    if (rc != WEIR_OK || (!may_be_empty && reader.rest.len < list->summed_bytes + list->summed_bytes / 8 + UNSUMMED_BYTES)) {
         return rc;
     }
     struct entries sums = {0};

@@ -17,7 +17,8 @@
 #include <math.h>
 #include <stdlib.h>
 
-enum { STATE_VERSION = 1, ROUNDED_OFF_BITS = 46, UNTIDY_MIN = 16 };
+enum { STATE_VERSION = 1, ROUNDED_OFF_BITS = 46, UNTIDY_MIN = 16, BLOCK_BINS = 128 };
+enum { SORT_COST = 16 }; /* sorting a bin costs about as much as copying so many */
 
 struct bin {
     int64_t key; /* the value, as key_of gives it */
@@ -31,10 +32,19 @@ struct bins {
 
 /* New values are appended to the bins, and are sorted in when there are enough of them. */
 struct histogram {
-    uint64_t percentages, bins; /* handles into the heap, or 0 */
+    uint32_t percentages, index; /* handles into the heap, or 0 */
+    uint64_t bins;              /* likewise */
     uint64_t total;             /* the sum of all counts; it may wrap around */
     uint32_t sorted;            /* so many bins at the front have ascending keys */
     uint32_t untidy;            /* bins that were appended or emptied since they were last sorted */
+};
+
+_Static_assert(sizeof(struct histogram) == 32, "OVER stores the offsets of its accumulators");
+
+/* Lets a result skip the sorted bins a block at a time. It exists if they fill a block, and is not stored. */
+struct index {
+    uint64_t resorted; /* appended bins that results have had to sort since the last tidying */
+    __int128 counts[]; /* the sum of the positive counts in each full block */
 };
 
 /* --- values ----------------------------------------------------------------------------------- */
@@ -98,6 +108,32 @@ static struct bins bins_of(const struct histogram *histogram, const struct weir_
     return (struct bins){(struct bin *)(uintptr_t)bytes.data, bytes.len / sizeof(struct bin)};
 }
 
+static struct index *index_of(const struct histogram *histogram, const struct weir_agg_heap *heap)
+{
+    return histogram->index == 0 ? NULL : (struct index *)(uintptr_t)weir__agg_heap_get(heap, histogram->index).data;
+}
+
+/* A count is negative if a value was taken back after its row had expired. */
+static int64_t present_count(struct bin bin)
+{
+    return bin.count > 0 ? bin.count : 0;
+}
+
+static void build_index(struct histogram *histogram, struct weir_agg_heap *heap)
+{
+    size_t blocks = histogram->sorted / BLOCK_BINS, bytes = sizeof(struct index) + blocks * sizeof(__int128);
+    if (blocks == 0 && histogram->index == 0) {
+        return;
+    }
+    struct bins bins = bins_of(histogram, heap);
+    struct index *index = weir_calloc(1, bytes);
+    for (size_t i = 0; i < blocks * BLOCK_BINS; i++) {
+        index->counts[i / BLOCK_BINS] += present_count(bins.items[i]);
+    }
+    histogram->index = (uint32_t)weir__agg_heap_put(heap, histogram->index, weir_slice(index, bytes));
+    weir_free(index);
+}
+
 static int compare_bins(const void *a, const void *b)
 {
     int64_t left = ((const struct bin *)a)->key, right = ((const struct bin *)b)->key;
@@ -115,11 +151,8 @@ static enum weir_rc add_count(struct bin *bin, int64_t count, struct weir_error 
 
 /* Gives each value once, in ascending order, unless its count is 0. The caller frees the items, also
  * after DATA. */
-static enum weir_rc sum_bins(const struct histogram *histogram, const struct weir_agg_heap *heap, struct bins *sums,
-                             struct weir_error *err)
+static enum weir_rc sum_bins(struct bins bins, size_t sorted, struct bins *sums, struct weir_error *err)
 {
-    struct bins bins = bins_of(histogram, heap);
-    size_t sorted = histogram->sorted;
     weir_assert(sorted <= bins.count);
     /* The appended bins are sorted at the end of the result, which never overtakes them. */
     struct bin *items = weir_malloc((bins.count + 1) * sizeof(struct bin));
@@ -148,16 +181,20 @@ static void release(uint8_t *acc, struct weir_agg_heap *heap)
     if (histogram->bins != 0) {
         weir__agg_heap_drop(heap, histogram->bins);
     }
+    if (histogram->index != 0) {
+        weir__agg_heap_drop(heap, histogram->index);
+    }
     *histogram = (struct histogram){0};
 }
 
 static enum weir_rc tidy(struct histogram *histogram, struct weir_agg_heap *heap, struct weir_error *err)
 {
     struct bins sums;
-    enum weir_rc rc = sum_bins(histogram, heap, &sums, err);
+    enum weir_rc rc = sum_bins(bins_of(histogram, heap), histogram->sorted, &sums, err);
     histogram->bins = weir__agg_heap_put(heap, histogram->bins, weir_slice(sums.items, sums.count * sizeof(struct bin)));
     histogram->sorted = (uint32_t)sums.count;
     histogram->untidy = 0;
+    build_index(histogram, heap);
     if (sums.count == 0) {
         release((uint8_t *)histogram, heap);
     }
@@ -169,9 +206,10 @@ static enum weir_rc add_bin(struct histogram *histogram, struct bin bin, struct 
                             struct weir_agg_heap *heap, struct weir_error *err)
 {
     if (histogram->percentages == 0) {
-        histogram->percentages = weir__agg_heap_put(heap, 0, percentages);
+        histogram->percentages = (uint32_t)weir__agg_heap_put(heap, 0, percentages);
     }
     struct bin *known = bsearch(&bin, bins_of(histogram, heap).items, histogram->sorted, sizeof(bin), compare_bins);
+    int64_t before = known == NULL ? 0 : present_count(*known);
     uint8_t *room = NULL;
     enum weir_rc rc = known != NULL ? add_count(known, bin.count, err)
                                     : weir__agg_heap_extend(heap, &histogram->bins, sizeof(bin), &room, err);
@@ -181,11 +219,16 @@ static enum weir_rc add_bin(struct histogram *histogram, struct bin bin, struct 
     if (room != NULL) {
         memcpy(room, &bin, sizeof(bin));
     }
+    struct index *index = index_of(histogram, heap);
+    size_t block = known == NULL ? SIZE_MAX : (size_t)(known - bins_of(histogram, heap).items) / BLOCK_BINS;
+    if (block < histogram->sorted / BLOCK_BINS) {
+        index->counts[block] += present_count(*known) - before;
+    }
     histogram->untidy += known == NULL || known->count == 0;
     histogram->total += (uint64_t)bin.count;
     /* Where rows are updated, a partial total is 0 all the time, while its bins are not. */
     bool may_be_empty = histogram->total == 0 && histogram->untidy >= histogram->sorted;
-    bool is_due = histogram->untidy > UNTIDY_MIN + histogram->sorted / 4;
+    bool is_due = histogram->untidy > UNTIDY_MIN + histogram->sorted / 4 || (index != NULL && index->resorted * SORT_COST > histogram->sorted);
     return may_be_empty || is_due ? tidy(histogram, heap, err) : WEIR_OK;
 }
 
@@ -267,62 +310,91 @@ static enum weir_rc decode(struct weir_slice bytes, uint8_t *acc, struct weir_ag
 
 /* --- results ---------------------------------------------------------------------------------- */
 
-/* The least value has the rank 1. */
-static double value_at(struct bins bins, double rank)
-{
-    weir_assert(bins.count > 0);
-    size_t i = 0;
-    for (; i + 1 < bins.count && rank > (double)bins.items[i].count; i++) {
-        rank -= (double)bins.items[i].count;
-    }
-    return value_of(bins.items[i].key);
-}
+/* All values, as two ascending lists that have no key in common. */
+struct ranking {
+    struct bins sorted, appended;
+    const struct index *index;
+    __int128 total;
+};
 
-static struct weir_value interpolate(struct bins bins, double total, struct weir_item percentage)
+static __int128 count_values(const struct ranking *ranking)
 {
-    double rank = 1 + double_of(percentage) * (total - 1), share = rank - floor(rank);
-    double below = value_at(bins, floor(rank)), above = value_at(bins, ceil(rank));
-    return (struct weir_value){.type.id = WEIR_TYPE_DOUBLE, .u.f64 = below == above ? below : (1 - share) * below + share * above};
-}
-
-/* Drops the values that were taken back after their rows had expired, and counts the others. */
-static double keep_present(struct bins *bins)
-{
-    double total = 0;
-    size_t kept = 0;
-    for (size_t i = 0; i < bins->count; i++) {
-        if (bins->items[i].count > 0) {
-            total += (double)bins->items[i].count;
-            bins->items[kept++] = bins->items[i];
-        }
+    __int128 total = 0;
+    size_t blocks = ranking->sorted.count / BLOCK_BINS;
+    for (size_t i = 0; i < blocks; i++) {
+        total += ranking->index->counts[i];
     }
-    bins->count = kept;
+    for (size_t i = blocks * BLOCK_BINS; i < ranking->sorted.count; i++) {
+        total += present_count(ranking->sorted.items[i]);
+    }
+    for (size_t i = 0; i < ranking->appended.count; i++) {
+        total += present_count(ranking->appended.items[i]);
+    }
     return total;
+}
+
+/* The least value has the rank 1. */
+static double value_at(const struct ranking *ranking, double rank)
+{
+    struct bins sorted = ranking->sorted, appended = ranking->appended;
+    __int128 left = rank < (double)ranking->total ? (__int128)fmax(rank, 1) : ranking->total;
+    size_t old = 0, added = 0;
+    for (; old + BLOCK_BINS <= sorted.count; old += BLOCK_BINS) {
+        __int128 count = ranking->index->counts[old / BLOCK_BINS];
+        size_t end = added;
+        for (; end < appended.count && appended.items[end].key < sorted.items[old + BLOCK_BINS - 1].key; end++) {
+            count += present_count(appended.items[end]);
+        }
+        if (count >= left) {
+            break;
+        }
+        left -= count;
+        added = end;
+    }
+    struct bin bin = {0};
+    for (; left > 0; left -= present_count(bin)) {
+        weir_assert(old < sorted.count || added < appended.count);
+        bool takes_old = old < sorted.count && (added == appended.count || sorted.items[old].key < appended.items[added].key);
+        bin = takes_old ? sorted.items[old++] : appended.items[added++];
+    }
+    return value_of(bin.key);
+}
+
+static struct weir_value interpolate(const struct ranking *ranking, struct weir_item percentage)
+{
+    double rank = 1 + double_of(percentage) * ((double)ranking->total - 1), share = rank - floor(rank);
+    double below = value_at(ranking, floor(rank)), above = value_at(ranking, ceil(rank));
+    return (struct weir_value){.type.id = WEIR_TYPE_DOUBLE, .u.f64 = below == above ? below : (1 - share) * below + share * above};
 }
 
 static enum weir_rc result(const uint8_t *acc, const struct weir_agg_heap *heap, struct weir_type type,
                            struct weir_column_builder *col, uint32_t row, struct weir_error *err)
 {
     const struct histogram *histogram = CONST_ACC(struct histogram, acc);
-    struct bins bins;
-    enum weir_rc rc = sum_bins(histogram, heap, &bins, err);
-    double total = keep_present(&bins);
-    if (rc != WEIR_OK || bins.count == 0) {
+    struct bins bins = bins_of(histogram, heap), appended = {bins.items + histogram->sorted, bins.count - histogram->sorted};
+    struct index *index = index_of(histogram, heap);
+    if (index != NULL) {
+        index->resorted += appended.count;
+    }
+    struct ranking ranking = {.sorted = {bins.items, histogram->sorted}, .index = index};
+    enum weir_rc rc = sum_bins(appended, 0, &ranking.appended, err);
+    ranking.total = count_values(&ranking);
+    if (rc != WEIR_OK || ranking.total == 0) {
         weir_column_builder_put_null(col, row);
     } else if (type.id == WEIR_TYPE_DOUBLE) {
         struct weir_item percentage = {.bytes = weir__agg_heap_get(heap, histogram->percentages)};
-        struct weir_value value = interpolate(bins, total, percentage);
+        struct weir_value value = interpolate(&ranking, percentage);
         weir_value_put(&value, col, row);
     } else {
         struct weir_nested percentages = weir_nested_open(weir__agg_heap_get(heap, histogram->percentages));
         struct weir_nested_writer writer = {0};
         for (uint32_t i = 0; i < percentages.count; i++) {
-            struct weir_value value = interpolate(bins, total, weir_nested_item(&percentages, i));
+            struct weir_value value = interpolate(&ranking, weir_nested_item(&percentages, i));
             weir_nested_add_value(&writer, &value);
         }
         rc = weir__agg_put_nested(&writer, col, row, err);
     }
-    weir_free(bins.items);
+    weir_free(ranking.appended.items);
     return rc;
 }
 

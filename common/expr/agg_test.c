@@ -318,6 +318,63 @@ START_TEST(a_median_follows_its_rows)
 }
 END_TEST
 
+static double median_of_counts(const int *counts, int values)
+{
+    int total = 0, seen = 0;
+    double median = 0;
+    for (int value = 0; value < values; value++) {
+        total += counts[value] > 0 ? counts[value] : 0;
+    }
+    for (int value = 0; value < values; value++) {
+        for (int copy = 0; copy < counts[value]; copy++, seen++) {
+            median += ((seen == (total - 1) / 2) + (seen == total / 2)) * value / 2.0;
+        }
+    }
+    return median;
+}
+
+/* The values fill several blocks of the index, and some counts are negative. */
+START_TEST(the_median_of_a_large_group_is_exact_after_each_change)
+{
+    enum { BATCHES = 12, VALUES = BATCHES * ROWS, STEPS = 3000 };
+    struct weir_type_scope *types = weir_type_scope_begin();
+    struct fixture batches[BATCHES];
+    for (int b = 0; b < BATCHES; b++) {
+        double values[ROWS];
+        for (int i = 0; i < ROWS; i++) {
+            values[i] = b * ROWS + i;
+        }
+        batches[b] = setup_median("PERCENTILE(x, 0.5)", values);
+    }
+    weir_type_scope_end(types);
+    struct fixture fix = batches[0];
+    _Alignas(16) uint8_t slot[8 + WEIR_AGG_BYTES_MAX] = {0};
+    int counts[VALUES] = {0};
+    struct weir_buf text = {0};
+    struct weir_error err;
+    struct weir_rand rand;
+    weir_rand_init(&rand, 1);
+    bool is_exact = true;
+    for (int step = 0; step < STEPS; step++) {
+        uint64_t value = weir_rand_below(&rand, VALUES);
+        int8_t sign = (int)weir_rand_below(&rand, STEPS) < step ? -1 : 1;
+        counts[value] += sign;
+        fix.batch = batches[value / ROWS].batch;
+        is_exact &= update(&fix, slot + 8, &(uint16_t){value % ROWS}, 1, sign, &err) == WEIR_OK;
+        result(&fix, slot + 8, fix.heap, &text);
+        is_exact &= strtod((char *)text.data, NULL) == median_of_counts(counts, VALUES);
+    }
+    ck_assert(is_exact);
+    fix.agg->release(slot + 8, fix.heap);
+    ck_assert_uint_eq(weir_agg_heap_bytes(fix.heap), 0);
+    weir_buf_fini(&text);
+    for (int b = 0; b < BATCHES; b++) {
+        teardown(&batches[b]);
+    }
+    weir_type_scope_destroy(types);
+}
+END_TEST
+
 START_TEST(distinct_is_refused)
 {
     struct weir_value value = I(1);
@@ -339,6 +396,7 @@ Suite *agg_suite(void)
     tcase_add_test(tc, decimal_sums_overflow_with_an_error);
     tcase_add_loop_test(tc, a_median_follows_its_rows, 0, 2);
     tcase_add_test(tc, distinct_is_refused);
+    tcase_add_test(tc, the_median_of_a_large_group_is_exact_after_each_change);
     suite_add_tcase(suite, tc);
     return suite;
 }

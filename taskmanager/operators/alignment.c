@@ -74,6 +74,15 @@ bool weir_alignment_note_progress(struct weir_alignment *alignment, uint64_t row
     return is_urgent;
 }
 
+void weir_alignment_note_check(struct weir_alignment *alignment, int64_t now_ms)
+{
+    alignment->moved_at_ms = now_ms;
+    if (now_ms - alignment->front_at_ms >= FRONT_INTERVAL_MS && alignment->front_ms < WEIR_NO_FRONT) {
+        alignment->front_ms++;
+        alignment->front_at_ms = now_ms;
+    }
+}
+
 void weir_alignment_note_time(struct weir_alignment *alignment, int64_t time_ms, int64_t split_watermark_ms)
 {
     if (!alignment->rules.is_strict && time_ms <= split_watermark_ms) {

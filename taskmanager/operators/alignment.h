@@ -23,6 +23,7 @@
  *     for the row itself, so the subtask remembers whether it was aligned, and can then warn.
  * [ALIGN-7] Files that are read one after the other make no row of each other late, whatever the timing.
  *     So under cautious rules they are read side by side only after all their rows were found in order.
+ *     The front creeps forward during that check, so others wait for as long as it makes progress.
  */
 #ifndef WEIR_TASKMANAGER_OPERATORS_ALIGNMENT_H
 #define WEIR_TASKMANAGER_OPERATORS_ALIGNMENT_H
@@ -83,6 +84,9 @@ struct weir_alignment weir_alignment_begin(struct weir_alignment_rules rules, in
 /* The subtask has given so many rows, maybe none, and has this watermark behind them. Returns true if
  * the watermark should be given out at once, because state piles up. */
 bool weir_alignment_note_progress(struct weir_alignment *alignment, uint64_t rows, int64_t watermark_ms, int64_t now_ms);
+
+/* The subtask has checked the order of more rows (ALIGN-7). */
+void weir_alignment_note_check(struct weir_alignment *alignment, int64_t now_ms);
 
 /* A split has given a row of that time while it had that watermark (ALIGN-4). */
 void weir_alignment_note_time(struct weir_alignment *alignment, int64_t time_ms, int64_t split_watermark_ms);

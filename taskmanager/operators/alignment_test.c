@@ -57,6 +57,20 @@ static struct weir_alignment reach(struct weir_alignment_rules rules, int64_t wa
     return alignment;
 }
 
+/* ALIGN-7 */
+START_TEST(a_long_check_of_files_is_waited_for_unless_it_hangs)
+{
+    struct weir_alignment checking = reach(usual, INT64_MIN), ahead = reach(usual, END_MS);
+    int64_t now_ms = 0;
+    for (; now_ms < 3 * (int64_t)PATIENCE_MS; now_ms += 500) {
+        weir_alignment_note_check(&checking, now_ms);
+        ahead.rear_ms = weir_alignment_front(&checking, now_ms);
+        ck_assert_int_gt(weir_alignment_hold(&ahead, now_ms), 0);
+    }
+    ck_assert_int_eq(weir_alignment_hold(&ahead, now_ms + PATIENCE_MS), 0);
+}
+END_TEST
+
 START_TEST(what_stands_still_is_not_waited_for)
 {
     struct weir_alignment alignment = reach(_i == 0 ? usual : strict, 50000);
@@ -154,6 +168,7 @@ Suite *alignment_suite(void)
     tcase_add_loop_test(tc, disorder_widens_the_drift_unless_the_rules_are_strict, 0, 2);
     tcase_add_loop_test(tc, a_split_is_paused_after_its_lead_but_not_for_ever, 0, 2);
     tcase_add_test(tc, cautious_rules_act_after_a_trial_and_until_a_row_is_out_of_order);
+    tcase_add_test(tc, a_long_check_of_files_is_waited_for_unless_it_hangs);
     suite_add_tcase(suite, tc);
     return suite;
 }

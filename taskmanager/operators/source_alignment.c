@@ -155,7 +155,10 @@ static bool peek_at_next(struct weir_source_op *op, int64_t *out_wait_ms)
         }
         struct weir_batch *batch = NULL;
         enum weir_rc rc = vtable->peek(op->source, op->peeked, to_end, &batch);
-        op->peeked_rows += batch != NULL ? weir_batch_rows(batch) : 0;
+        if (batch != NULL) {
+            op->peeked_rows += weir_batch_rows(batch);
+            weir_alignment_note_check(&op->alignment, op->now_ms);
+        }
         bool has_times = batch == NULL || take_peeked_rows(op, batch);
         bool goes_on = rc == WEIR_OK || rc == WEIR_AGAIN;
         if (to_end && (!has_times || (!goes_on && rc != WEIR_END))) {
@@ -222,7 +225,8 @@ bool weir__source_align_waits(struct weir_source_op *op, int64_t *out_wait_ms)
     *out_wait_ms = op->idle ? 0 : weir_alignment_hold(alignment, op->now_ms); /* no gate waits for the rows of an idle subtask */
     if (*out_wait_ms > 0) {
         op->held_at_ms = op->now_ms;
-        op->held_lead_ms = alignment->rear_ms == INT64_MIN ? 0 : alignment->watermark_ms - alignment->rear_ms;
+        bool is_time = alignment->rear_ms > INT64_MIN / 2; /* a front without a watermark creeps, too (ALIGN-7) */
+        op->held_lead_ms = is_time ? alignment->watermark_ms - alignment->rear_ms : 0;
     }
     return *out_wait_ms > 0;
 }

@@ -504,7 +504,8 @@ static const char *compare_call(struct comparison *comparison, uint32_t number)
         weir_buf_put_fmt(next_note(comparison), "%s %s and counts from now on", text, how);
         return op->u.agg.retracts ? weir_arena_fmt(arena, "%s cannot be added over rows that are updated", text) : NULL; /* LAYOUT-3 */
     }
-    if (call->expr->distinct && hash_sharers(op, number, comparison->calls) != hash_sharers(saved, from, NULL)) {
+    bool shares_values = call->expr->distinct && op->u.agg.window.kind != WEIR_WINDOW_HOP;
+    if (shares_values && hash_sharers(op, number, comparison->calls) != hash_sharers(saved, from, NULL)) {
         return weir_arena_fmt(arena, "%s shares its values with the other DISTINCT aggregates of its argument, and these "
                                      "have changed", text);
     }
@@ -650,10 +651,22 @@ static bool has_planned_time(const struct weir_opspec *op)
     return weir_schema_field(op->u.agg.raw_input, op->u.agg.window.time_column)->name[0] == '$';
 }
 
+/* True for the window of one millisecond by which the planner groups rows that already have their windows. */
+static bool groups_copies(const struct weir_opspec *op)
+{
+    const struct weir_window_spec *window = &op->u.agg.window;
+    return window->kind == WEIR_WINDOW_TUMBLE && window->size_ms == 1 &&
+           strcmp(weir_schema_field(op->u.agg.raw_input, window->time_column)->name, "window_time") == 0;
+}
+
 static const char *say_other_window(const struct comparison *comparison)
 {
     const struct weir_opspec *saved = comparison->saved->op, *op = comparison->node->op;
     const char *was = window_text(saved, comparison->arena), *is = window_text(op, comparison->arena);
+    if (groups_copies(saved) != groups_copies(op)) {
+        return groups_copies(op) ? "the windows shared their state, and now each keeps its own, as SUM(DISTINCT) or LISTAGG requires"
+                                 : "each window kept its own state, as SUM(DISTINCT) or LISTAGG requires, and now the windows share it";
+    }
     if (has_planned_time(saved) || has_planned_time(op)) {
         return "the windows have other bounds now: their size, their time or 'table.local-time-zone' has changed";
     }

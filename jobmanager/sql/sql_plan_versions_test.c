@@ -8,6 +8,7 @@
 #define GROUPS(results) "SELECT k, " results " FROM t GROUP BY k"
 #define WINDOWS(call, results) "SELECT k, " results " FROM TABLE(" call ") GROUP BY k, window_start, window_end"
 #define TUMBLE(seconds) "TUMBLE(TABLE t, DESCRIPTOR(ts), INTERVAL '" seconds "' SECOND)"
+#define HOP "HOP(TABLE t, DESCRIPTOR(ts), INTERVAL '1' SECOND, INTERVAL '5' SECOND)"
 #define CUMULATE "CUMULATE(TABLE t, DESCRIPTOR(ts), INTERVAL '1' SECOND, INTERVAL '5' SECOND)"
 #define OF_SUMS(results, rest) "SELECT " results " FROM (" GROUPS("SUM(a) x") ") " rest
 #define LOOKED_UP(results) "SELECT t.k, " results " FROM t JOIN l FOR SYSTEM_TIME AS OF t.now ON t.a = l.id GROUP BY t.k"
@@ -77,6 +78,8 @@ static const struct {
     {GROUPS("SUM(CAST(a AS BIGINT))"), GROUPS("SUM(a)"), "kl", "was BIGINT and is now INT"},
     {GROUPS("LAST_VALUE(a)"), GROUPS("LAST_VALUE(CAST(a AS BIGINT))"), "kl", "was INT and is now BIGINT"},
     {GROUPS("COUNT(DISTINCT a)"), GROUPS("COUNT(DISTINCT a), SUM(DISTINCT a)"), "kl", "shares its values"},
+    {WINDOWS(HOP, "COUNT(DISTINCT a) x"), WINDOWS(HOP, "COUNT(DISTINCT a) FILTER (WHERE b > 0) y, COUNT(DISTINCT a) x"), "kc", "is added"},
+    {WINDOWS(HOP, "COUNT(DISTINCT a) x"), WINDOWS(HOP, "COUNT(DISTINCT a) x, SUM(DISTINCT a) y"), "kl", "now each keeps its own"},
     {GROUPS("COUNT(*)"), "SELECT COUNT(*) FROM t GROUP BY CAST(k AS BIGINT)", "kl", "was INT and is now BIGINT"},
     {GROUPS("COUNT(*)"), "SELECT COUNT(*) FROM t GROUP BY a", "kl", "key 1 was `k` INT and is now `a` INT"},
     {GROUPS("COUNT(*)"), "SET 'table.exec.state.ttl' = '1 h';" GROUPS("COUNT(*)"), "kl", "TTL"},

@@ -81,6 +81,8 @@ struct weir_table_facts {
     bool refuses_nul, refuses_nan;
     /* An upsert leaves the table's other columns as they are, but a delete removes them (REPAIR-5). */
     bool upserts_partially;
+    /* Constraints between rows, such as a second unique index, may need each change of a source in its order. */
+    bool checks_constraints;
     /* A row expires this long after it was last written. 0: never; INT64_MAX: only the server knows. */
     int64_t expiry_ms;
     /* The sink wants only the last change of each key within this time, or until so many keys have

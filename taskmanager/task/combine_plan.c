@@ -27,6 +27,7 @@ enum need {
     NEEDS_COPY = 32,        /* a sink gets the rows without a join or an aggregate in between */
     NEEDS_SAME_REPLAY = 64, /* COMBINEPLAN-5 */
     NEEDS_BUFFER = 128,     /* a sink would get each change, since no later buffer combines them */
+    NEEDS_HISTORY = 256,    /* COMBINEPLAN-8 */
 };
 
 struct downstream {
@@ -43,6 +44,7 @@ enum trait {
     HAS_SOURCE_CHANGES = 16, /* a source's own changes, with which it may repair its copy (CDC-15, VERIFY-4) */
     HAS_REPAIR = 32,
     HAS_NORMALIZED_CHANGES = 64, /* a source's changes after NORMALIZE */
+    HAS_HISTORY = 128,           /* no operator has combined the rows of a source */
 };
 
 struct upstream {
@@ -115,6 +117,12 @@ static bool makes_updates(const struct weir_opspec *op)
     default:
         return false;
     }
+}
+
+/* True if the operator emits only the net changes of each batch. */
+static bool ends_history(const struct weir_opspec *op)
+{
+    return (makes_updates(op) && combines_batches(op)) || op->tag == WEIR_OP_MATERIALIZE || op->tag == WEIR_OP_ASSEMBLE;
 }
 
 static struct weir_netting by_keys(struct weir_spec_keys keys, bool upserts)
@@ -191,7 +199,7 @@ static struct downstream needs_of_sink(const struct weir_job_settings *settings,
     }
     struct weir_table_facts facts = weir_table_facts(table);
     bool may_replay = settings->checkpoint_interval_ms > 0 || settings->restart.type != WEIR_RESTART_NONE;
-    unsigned needs = NEEDS_COPY;
+    unsigned needs = NEEDS_COPY | (facts.checks_constraints ? NEEDS_HISTORY : 0);
     needs |= facts.is_view || (table->nprimary_key > 0 && weir_changelog_written(table) == WEIR_SINK_UPSERTS) ? 0 : NEEDS_BUFFER;
     needs |= facts.is_view || facts.publishes_at_marks ? 0 : NEEDS_PROMPTNESS;
     needs |= may_replay && weir_connector_overwrites(table) ? NEEDS_REPLAY | NEEDS_SAME_REPLAY : 0;
@@ -254,6 +262,9 @@ static struct downstream before_op(const struct weir_jobgraph *graph, const stru
     if (op->tag == WEIR_OP_SINK) {
         return needs_of_sink(&graph->settings, op->u.io.table);
     }
+    if (ends_history(op)) {
+        down.needs &= ~(unsigned)NEEDS_HISTORY;
+    }
     if (op->tag == WEIR_OP_REPAIR) {
         down.needs &= ~(unsigned)(NEEDS_REPLAY | NEEDS_SAME_REPLAY);
     } else if (makes_updates(op) && combines_batches(op)) {
@@ -288,6 +299,7 @@ static struct upstream after_op(const struct weir_opspec *op, struct upstream up
                                          : retracts_matches(op) || (!forwards(op) && (up.traits & HAS_UPDATES) != 0)) {
         up.traits |= HAS_UPDATES | HAS_UNBUFFERED;
     }
+    up.traits = ends_history(op) ? up.traits & ~(unsigned)HAS_HISTORY : up.traits | (op->tag == WEIR_OP_SOURCE ? HAS_HISTORY : 0);
     if (op->tag == WEIR_OP_RECALL) {
         up.traits &= ~(unsigned)HAS_FALSE_OLD_ROWS;
     }
@@ -528,7 +540,7 @@ const struct weir_opspec *const *weir_combine_plan(const struct weir_jobgraph *g
         places[i].graph = graph;
         places[i].from = i > 0 ? own->ops[i - 1] : NULL;
         places[i].to = i < own->nops ? own->ops[i] : NULL;
-        if (may_delay) {
+        if (may_delay && !(has(&places[i], HAS_HISTORY) && needs(&places[i], NEEDS_HISTORY))) {
             specs[i] = plan_buffer(&places[i], arena);
             apply_sink_options(&places[i], &specs[i]);
         }

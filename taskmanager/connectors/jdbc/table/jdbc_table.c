@@ -105,7 +105,7 @@ static struct weir_table_facts jdbc_facts(const struct weir_table_spec *table)
                    weir_connector_number(table, "sink.buffer-flush.interval", &interval_ms, &err) == WEIR_OK &&
                    weir_connector_number(table, "sink.buffer-flush.max-rows", &keys, &err) == WEIR_OK && keys != 1;
     return (struct weir_table_facts){.has_end = true, .can_read_again = true, .answers_queries = true, .upserts_partially = true,
-                                     .buffer_ms = buffers ? interval_ms : 0, .buffer_keys = keys,
+                                     .checks_constraints = true, .buffer_ms = buffers ? interval_ms : 0, .buffer_keys = keys,
                                      .refuses_nul = url_begins_with(url, postgres),
                                      .refuses_nan = url_begins_with(url, mysql) || url_begins_with(url, mariadb)};
 }

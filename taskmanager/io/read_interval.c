@@ -1,5 +1,6 @@
 #include "taskmanager/io/read_interval.h"
 
+#include "common/base/level.h"
 #include "common/catalog/connector_desc.h"
 #include "common/plan/table_facts.h"
 
@@ -34,9 +35,24 @@ static int64_t allowed_by_idleness_ms(int64_t timeout_ms)
     return timeout_ms > 0 ? timeout_ms / DELAY_PARTS : INTERVAL_MS_MAX;
 }
 
+/* READINTERVAL-3 */
+static bool may_make_watermarks(const struct weir_vertex *vertex)
+{
+    for (uint32_t i = 0; i < vertex->nops; i++) {
+        enum weir_op_tag tag = vertex->ops[i]->tag;
+        if (tag == WEIR_OP_HOSTED || tag == WEIR_OP_HOSTED_HEAD || tag == WEIR_OP_FROM_STREAM) {
+            return true;
+        }
+    }
+    return false;
+}
+
 int64_t weir_read_interval_ms(const struct weir_jobgraph *graph, uint32_t vertex)
 {
     const struct weir_job_settings *settings = &graph->settings;
+    if (settings->level < WEIR_LEVEL_0_15) {
+        return 0;
+    }
     int64_t own_timeout_ms = weir_connector_idle_timeout_ms(graph->vertices[vertex].ops[0]->u.io.table, 0);
     int64_t interval_ms = lesser(allowed_by_idleness_ms(own_timeout_ms), allowed_by_idleness_ms(settings->idle_timeout_ms));
     bool *is_reached = weir_calloc(graph->nvertices, sizeof(*is_reached));
@@ -52,7 +68,9 @@ int64_t weir_read_interval_ms(const struct weir_jobgraph *graph, uint32_t vertex
             is_reached[edge->to] = true;
             is_end = is_end && edge->side != WEIR_SIDE_NONE;
         }
-        if (is_end) {
+        if (may_make_watermarks(reached)) {
+            interval_ms = 0;
+        } else if (is_end) {
             interval_ms = lesser(interval_ms, allowed_by_end_ms(settings, reached->ops[reached->nops - 1]));
         }
     }

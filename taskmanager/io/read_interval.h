@@ -7,6 +7,8 @@
  *     that the source leads to: the mini-batch latency, the sink's buffer interval, or the checkpoint
  *     interval of a sink that shows rows only at checkpoints.
  * [READINTERVAL-2] It is also a small part of any idle timeout, so it makes no busy split idle.
+ * [READINTERVAL-3] It mixes the rows of different splits by up to its length. So there is none before
+ *     operators that may make watermarks from the mixed rows, nor in a job of an earlier release.
  */
 #ifndef WEIR_TASKMANAGER_IO_READ_INTERVAL_H
 #define WEIR_TASKMANAGER_IO_READ_INTERVAL_H

@@ -1,5 +1,6 @@
 #include "taskmanager/io/read_interval.h"
 
+#include "common/base/level.h"
 #include "jobmanager/sql/sql_plan.h"
 
 #include <check.h>
@@ -31,7 +32,7 @@ static const struct {
     {"INSERT INTO exact SELECT * FROM t /*+ OPTIONS('scan.watermark.idle-timeout' = '200 ms') */", 20},
 };
 
-START_TEST(the_most_urgent_sink_decides) /* READINTERVAL-1, READINTERVAL-2 */
+START_TEST(the_most_urgent_sink_decides) /* READINTERVAL-1 to READINTERVAL-3 */
 {
     char *text = weir_strfmt("%s%s", tables, cases[_i].script);
     struct weir_config *defaults = weir_config_create();
@@ -40,7 +41,17 @@ START_TEST(the_most_urgent_sink_decides) /* READINTERVAL-1, READINTERVAL-2 */
     if (plan->problems.count > 0) {
         ck_abort_msg("%s", plan->problems.items[0].message);
     }
-    ck_assert_int_eq(weir_read_interval_ms(plan->results[plan->nresults - 1].graph, 0), cases[_i].interval_ms);
+    struct weir_jobgraph *graph = plan->results[plan->nresults - 1].graph;
+    graph->settings.level = WEIR_LEVEL_0_14;
+    ck_assert_int_eq(weir_read_interval_ms(graph, 0), 0);
+    graph->settings.level = WEIR_LEVEL_0_15;
+    ck_assert_int_eq(weir_read_interval_ms(graph, 0), cases[_i].interval_ms);
+
+    const struct weir_vertex *last = &graph->vertices[graph->nvertices - 1];
+    const struct weir_opspec *ops[] = {graph->vertices[0].ops[0], &(struct weir_opspec){.tag = WEIR_OP_HOSTED}, last->ops[last->nops - 1]};
+    const struct weir_jobgraph hosted = {
+        .settings = graph->settings, .vertices = &(struct weir_vertex){.ops = ops, .nops = 3}, .nvertices = 1};
+    ck_assert_int_eq(weir_read_interval_ms(&hosted, 0), 0);
     weir_sql_plan_destroy(plan);
     weir_config_destroy(defaults);
     weir_free(text);

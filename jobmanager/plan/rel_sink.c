@@ -206,6 +206,12 @@ static enum repair choose_repair(struct weir_physical *physical, const struct we
     return rows->traits->updates == NULL && weir__rows_are_unique(planner, rows, key) ? REPAIR_AS_RETRACTED : REPAIR_AS_REMEMBERED;
 }
 
+static bool orders_changes(enum weir_op_tag tag)
+{
+    return tag == WEIR_OP_SOURCE || tag == WEIR_OP_NORMALIZE || tag == WEIR_OP_MERGE || tag == WEIR_OP_GROUP_AGG || tag == WEIR_OP_DEDUP ||
+           tag == WEIR_OP_RANK || tag == WEIR_OP_ASSEMBLE;
+}
+
 /* The reader of a keyed changelog may keep only the last record of each key. */
 static void note_unordered_records(struct weir_physical *physical, const struct weir_node *input)
 {
@@ -216,13 +222,13 @@ static void note_unordered_records(struct weir_physical *physical, const struct 
         !weir_changelog_in_format(table) || !weir_record_has_key(table)) {
         return;
     }
-    while (input->nlinks == 1 && input->links[0].exchange == WEIR_EXCHANGE_FORWARD && input->op.tag != WEIR_OP_RECALL) {
+    while (input->nlinks == 1 && input->links[0].exchange == WEIR_EXCHANGE_FORWARD && !orders_changes(input->op.tag)) {
         input = input->links[0].from;
     }
-    if (input->nlinks > 0) {
+    if (!orders_changes(input->op.tag)) {
         weir_sql_problem(physical->planner->options.notices, rel->pos, "at a parallelism above 1, table `%s` may get an update's new row "
                          "before the delete of its old row; if its readers keep the last record of each key, declare its key.fields "
-                         "as PRIMARY KEY", table->name);
+                         "as PRIMARY KEY, with which an existing job loses its state", table->name);
     }
 }
 

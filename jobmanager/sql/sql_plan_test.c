@@ -358,6 +358,25 @@ START_TEST(checkpoint_retention_needs_a_completed_upgrade)
 }
 END_TEST
 
+START_TEST(a_keyed_changelog_that_may_be_unordered_is_a_notice)
+{
+    char *script = weir_strfmt("CREATE TABLE t (id INT, k INT) WITH ('connector' = 'kafka', 'topic' = 't', 'value.format' = 'debezium-json',"
+                               " 'properties.bootstrap.servers' = 'localhost:9092', 'scan.startup.mode' = 'earliest-offset',"
+                               " 'key.format' = 'json', 'key.fields' = 'id');"
+                               "CREATE TABLE o %s WITH ('topic' = 'o') LIKE t; INSERT INTO o SELECT a.* FROM t a %s",
+                               _i == 2 ? "(PRIMARY KEY (id) NOT ENFORCED)" : "", _i > 0 ? "JOIN t b ON a.k = b.id" : "");
+    struct weir_sql_plan *plan = plan_request((struct weir_sql_request){.text = weir_slice_str(script)});
+    ck_assert_msg(plan->problems.count == 0, "%s", plan->problems.items[0].message);
+    int found = 0;
+    for (uint32_t i = 0; i < plan->notices.count; i++) {
+        found += strstr(plan->notices.items[i].message, "before the delete of its old row") != NULL;
+    }
+    ck_assert_int_eq(found, _i == 1);
+    weir_sql_plan_destroy(plan);
+    weir_free(script);
+}
+END_TEST
+
 START_TEST(autoscaler_settings_without_effect_are_notices)
 {
     const char *script = "SET 'job.autoscaler.enabled' = 'true'; SET 'job.autoscaler.scaling.enabled' = 'maybe'; SELECT 1";
@@ -415,6 +434,7 @@ Suite *sql_plan_suite(void)
     tcase_add_test(tc, settings_reach_a_graph_that_outlives_its_plan);
     tcase_add_test(tc, explain_answers_with_text_and_starts_nothing);
     tcase_add_loop_test(tc, checkpoint_retention_needs_a_completed_upgrade, WEIR_LEVEL_0_9, WEIR_LEVEL_0_10 + 1);
+    tcase_add_loop_test(tc, a_keyed_changelog_that_may_be_unordered_is_a_notice, 0, 3);
     tcase_add_test(tc, autoscaler_settings_without_effect_are_notices);
     tcase_add_test(tc, contradictory_autoscaler_bounds_are_notices);
     tcase_add_test(tc, an_invalid_checkpoint_retention_is_a_notice);

@@ -44,6 +44,7 @@ struct weir_mux *weir_mux_create(const struct weir_mux_spec *spec)
     weir_gate_make_partial(mux->gate);
     mux->writer = weir_writer_create(graph->vertices[edge->from].max_parallelism, spec->leader);
     weir_writer_debloat(mux->writer, spec->clock, spec->debloat_ms);
+    weir_writer_weigh_rows(mux->writer, spec->row_weight);
     weir_task_alignment_init_relay(&mux->alignment, weir_alignment_plan(graph, WEIR_LEVEL_0_10, mux->arena));
     weir_mutex_init(&mux->mutex);
     return mux;

@@ -87,6 +87,7 @@ struct weir_task *weir_task_create(const struct weir_task_spec *spec)
         task->writer = weir_writer_create(task->vertex->max_parallelism, spec->subtask);
         task->muxes = weir_arena_zalloc(task->arena, task->vertex->noutputs * sizeof(struct weir_mux *));
         weir_writer_debloat(task->writer, spec->env.clock, spec->env.debloat_ms);
+        weir_writer_weigh_rows(task->writer, spec->row_weight);
     }
     if (task->writer != NULL && weir_job_keeps_digests(&spec->graph->settings)) {
         weir_writer_keep_digests(task->writer);

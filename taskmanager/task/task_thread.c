@@ -90,6 +90,7 @@ enum weir_rc weir_task_thread_create(const struct weir_task_spec *spec, const st
     struct weir_task_spec full = *spec;
     full.on_snapshot = on_snapshot;
     full.on_snapshot_ctx = thread;
+    full.row_weight = host->row_weight;
     full.backend = host->backend;
     full.launcher = host->launcher;
     full.env = (struct weir_conn_ctx){

@@ -34,9 +34,10 @@ void weir_watermark_reset_explain(const struct weir_job_start *start, struct wei
                          weir_event_time_text(start->watermark_ms, time));
     }
     weir_buf_put_str(out,
-                     " is written a second time if rows still come for it, and then without its earlier rows; joins, rankings and "
+                     " is written a second time if rows still come for it, and then without its earlier rows (each aggregate "
+                     "of a HOP may keep some of them); joins, rankings and "
                      "OVER have likewise forgotten what the watermark had passed. Rows that were dropped as late do not come back, and "
-                     "rows with a wrong time may stay in the state.");
+                     "rows with a wrong time stay in the state.");
 }
 
 const char *weir_event_time_text(int64_t time_ms, char out[WEIR_TIME_TEXT_MAX])

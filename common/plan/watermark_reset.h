@@ -7,7 +7,6 @@
  *     job, and processing time, go on as they were.
  * [RESET-2] Nothing is removed from the state, and nothing that has left it comes back. A window that has
  *     fired opens again empty, so whoever asks for a reset is told that it can be written twice.
- *     HOP with COUNT(DISTINCT) may discard rows that are ahead of the clock (WINDOW-9).
  */
 #ifndef WEIR_COMMON_PLAN_WATERMARK_RESET_H
 #define WEIR_COMMON_PLAN_WATERMARK_RESET_H

@@ -167,8 +167,8 @@ struct weir_op_vtable {
     /* After the last part. CORRUPT: they are not all there. NULL: nothing. */
     enum weir_rc (*restored)(struct weir_op *op, struct weir_error *err);
     /* After `restored`, in a job that sets its watermarks back: for an operator that must do more than
-     * weir_states_reset_watermark, which it then calls itself. INVALID: its results would be wrong. May be NULL. */
-    enum weir_rc (*reset_watermark)(struct weir_op *op, struct weir_watermark_reset reset, struct weir_error *err);
+     * weir_states_reset_watermark, which it then calls itself. May be NULL. */
+    void (*reset_watermark)(struct weir_op *op, struct weir_watermark_reset reset);
     /* The checkpoint was committed: external effects follow. AGAIN allowed. NULL: nothing. */
     enum weir_rc (*notify)(struct weir_op *op, uint64_t checkpoint, struct weir_error *err);
     /* Before the task ends well: waits until everything committed has had its effect outside. AGAIN allowed. NULL: nothing. */

@@ -155,16 +155,16 @@ enum weir_rc weir_op_restored(struct weir_op *op, struct weir_error *err)
     return rc == WEIR_OK && op->vtable->restored != NULL ? op->vtable->restored(op, err) : rc;
 }
 
-enum weir_rc weir_op_reset_watermark(struct weir_op *op, struct weir_watermark_reset reset, struct weir_error *err)
+void weir_op_reset_watermark(struct weir_op *op, struct weir_watermark_reset reset)
 {
     if (skips_restore(op)) {
-        return WEIR_OK;
+        return;
     }
     if (op->vtable->reset_watermark != NULL) {
-        return named(op, op->vtable->reset_watermark(op, reset, err), err);
+        op->vtable->reset_watermark(op, reset);
+    } else {
+        weir_states_reset_watermark(op->ctx->states, reset);
     }
-    weir_states_reset_watermark(op->ctx->states, reset);
-    return WEIR_OK;
 }
 
 enum weir_rc weir_op_resume(struct weir_op *op, struct weir_error *err)

@@ -34,7 +34,7 @@ enum weir_rc weir_op_notify(struct weir_op *op, uint64_t checkpoint, struct weir
 bool weir_op_needs_part(const struct weir_op *op, uint32_t subtask, uint32_t parallelism);
 enum weir_rc weir_op_restore(struct weir_op *op, uint64_t checkpoint, struct weir_slice state, struct weir_error *err) WEIR_CHECKED;
 enum weir_rc weir_op_restored(struct weir_op *op, struct weir_error *err) WEIR_CHECKED;
-enum weir_rc weir_op_reset_watermark(struct weir_op *op, struct weir_watermark_reset reset, struct weir_error *err) WEIR_CHECKED;
+void weir_op_reset_watermark(struct weir_op *op, struct weir_watermark_reset reset);
 enum weir_rc weir_op_resume(struct weir_op *op, struct weir_error *err) WEIR_CHECKED;
 
 #endif

@@ -40,12 +40,6 @@ static inline bool weir_watermark_is_even(const struct weir_watermark *watermark
     return watermark->priv.greatest_ms <= watermark->ms;
 }
 
-/* The greatest watermark of any key group. */
-static inline int64_t weir_watermark_greatest(const struct weir_watermark *watermark)
-{
-    return weir_watermark_is_even(watermark) ? watermark->ms : watermark->priv.greatest_ms;
-}
-
 /* The watermark that was restored for the key group of a row's hash, or INT64_MIN. */
 static inline int64_t weir_watermark_restored_for(const struct weir_watermark *watermark, uint64_t hash)
 {

@@ -295,39 +295,6 @@ struct weir_window_counts weir_hop_distinct_read(struct weir_hop_distinct *hop, 
     return (struct weir_window_counts){hop->results, hop->ncalls};
 }
 
-static bool block_has_values(const struct weir_state *counts, int64_t block, struct range windows)
-{
-    struct weir_state_walk walk;
-    weir_state_walk_init(&walk, counts, block);
-    bool has_values = false;
-    for (struct weir_state_entry entry; !has_values && windows.first < windows.end && weir_state_walk_next(&walk, &entry);) {
-        for (uint32_t window = windows.first; window < windows.end; window++) {
-            has_values = has_values || ((const uint32_t *)entry.payload)[window] > 0;
-        }
-    }
-    weir_state_walk_fini(&walk);
-    return has_values;
-}
-
-bool weir_hop_distinct_has_values(const struct weir_hop_distinct *hop, int64_t after_ms, int64_t through_ms)
-{
-    for (uint32_t i = 0; hop != NULL && i < hop->ncalls; i++) {
-        const struct weir_state *counts = hop->calls[i].counts;
-        for (uint32_t space = 0; space < weir_state_spaces(counts); space++) {
-            int64_t block = weir_state_space(counts, space);
-            struct range windows = {0};
-            for (int64_t back = 0; back < hop->block_windows; back++) {
-                windows.first += block - back * hop->slices.slide_ms <= after_ms;
-                windows.end += block - back * hop->slices.slide_ms <= through_ms;
-            }
-            if (block_has_values(counts, block, windows)) {
-                return true;
-            }
-        }
-    }
-    return false;
-}
-
 void weir_hop_distinct_drop(struct weir_hop_distinct *hop, int64_t end_ms)
 {
     for (uint32_t i = 0; hop != NULL && i < hop->ncalls; i++) {

@@ -30,9 +30,6 @@ enum weir_rc weir_hop_distinct_add(struct weir_hop_distinct *hop, const struct w
 void weir_hop_distinct_begin_window(struct weir_hop_distinct *hop, int64_t end_ms);
 struct weir_window_counts weir_hop_distinct_read(struct weir_hop_distinct *hop, const struct weir_state_entry *group);
 
-/* True if a window that ends after after_ms and up to through_ms has a value. */
-bool weir_hop_distinct_has_values(const struct weir_hop_distinct *hop, int64_t after_ms, int64_t through_ms);
-
 /* Ends the reading, if any, and drops the blocks whose windows all end up to end_ms. */
 void weir_hop_distinct_drop(struct weir_hop_distinct *hop, int64_t end_ms);
 

@@ -21,9 +21,6 @@
  *     or rows are taken back.
  * [WINDOW-8] A watermark that is set back goes no further than to the clock if slices are left of past
  *     windows that have fired. Those windows would fire again at once, with a part of their rows.
- * [WINDOW-9] Slices and distinct counts (hop_distinct.h) keep different parts of a fired window, so it
- *     must not open again with either. If all stored rows are ahead of the clock, their times are wrong
- *     and they are discarded. Otherwise the reset is refused.
  */
 #include "common/base/assert.h"
 #include "common/base/vec.h"
@@ -514,32 +511,10 @@ static enum weir_rc window_restored(struct weir_op *op, struct weir_error *err)
     return drop_late_slices(window, err) == WEIR_OK ? WEIR_OK : weir_error_prefix(err, "%s", op->spec->uid);
 }
 
-/* WINDOW-9. The windows that end after window->fired_ms and up to was_fired_ms have opened again. */
-static enum weir_rc empty_reopened_windows(struct window_agg *window, int64_t was_fired_ms, struct weir_watermark_reset reset,
-                                           struct weir_error *err)
-{
-    if (next_window(window) > was_fired_ms && !weir_hop_distinct_has_values(window->distinct, window->fired_ms, was_fired_ms)) {
-        return WEIR_OK;
-    }
-    if (weir_state_spaces(window->state) > 0 && weir_state_space(window->state, 0) - window->slices.slice_ms <= reset.now_ms) {
-        char time[WEIR_TIME_TEXT_MAX];
-        return weir_error_set(err, WEIR_INVALID,
-                              "a HOP with COUNT(DISTINCT) cannot reopen windows that share current rows with open ones. Use "
-                              "--reset-watermark-to '%s', which keeps the watermark and the state, or a savepoint from before the "
-                              "row with the wrong time",
-                              weir_event_time_text(was_fired_ms - 1, time));
-    }
-    weir_hop_distinct_drop(window->distinct, INT64_MAX);
-    while (!weir_state_drop(window->state, INT64_MAX)) { /* each call releases some keys */
-    }
-    return WEIR_OK;
-}
-
-static enum weir_rc window_reset_watermark(struct weir_op *op, struct weir_watermark_reset reset, struct weir_error *err)
+static void window_reset_watermark(struct weir_op *op, struct weir_watermark_reset reset)
 {
     struct window_agg *window = (struct window_agg *)op;
     int64_t kept_ms = window->watermark->ms < reset.now_ms ? window->watermark->ms : reset.now_ms;
-    int64_t greatest_ms = weir_watermark_greatest(window->watermark);
     weir_states_reset_watermark(op->ctx->states, reset);
     window->fired_ms = fired_through(window->watermark->ms);
     int64_t end_ms = window->watermark->ms < kept_ms ? next_window(window) : INT64_MAX;
@@ -547,8 +522,6 @@ static enum weir_rc window_reset_watermark(struct weir_op *op, struct weir_water
         weir_watermark_raise(window->watermark, kept_ms);
         window->fired_ms = fired_through(window->watermark->ms);
     }
-    bool is_set_back = weir_watermark_greatest(window->watermark) < greatest_ms;
-    return is_set_back && window->distinct != NULL ? empty_reopened_windows(window, fired_through(greatest_ms), reset, err) : WEIR_OK;
 }
 
 const struct weir_op_vtable weir_window_agg_op = {

@@ -139,19 +139,19 @@ void weir_task_start_destroy(struct weir_task_start *start)
 }
 
 /* Sets back the watermark of the operator that has just been filled, if the job is to do so. */
-static enum weir_rc reset_watermark(const struct weir_task_start *start, struct weir_error *err)
+static void reset_watermark(const struct weir_task_start *start)
 {
     const struct weir_task_start_options *task = &start->task;
     const struct weir_job_start *wanted = &task->graph->settings.start;
     if (!wanted->resets_watermark || next_fate(start) == NULL) {
-        return WEIR_OK;
+        return;
     }
     struct weir_watermark_reset reset = {.now_ms = weir_clock_wall_ms(task->ctx->conn.clock), .to_ms = wanted->watermark_ms};
     if (start->op == 0 && task->source != NULL) {
         weir_source_op_reset_watermark(task->source, reset);
-        return WEIR_OK;
+    } else {
+        weir_op_reset_watermark(weir_chain_op(task->chain, start->op - (task->source != NULL)), reset);
     }
-    return weir_op_reset_watermark(weir_chain_op(task->chain, start->op - (task->source != NULL)), reset, err);
 }
 
 /* MATCH-10 */
@@ -325,7 +325,7 @@ enum weir_rc weir_task_start_step(struct weir_task_start *start, struct weir_err
     while (rc == WEIR_OK && start->op < vertex_of(start)->nops) {
         rc = start->op == 0 && start->task.source != NULL ? fill_source(start, err) : fill_operator(start, err);
         if (rc == WEIR_OK) {
-            rc = reset_watermark(start, err);
+            reset_watermark(start);
             start->op++;
         }
     }

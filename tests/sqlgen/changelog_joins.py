@@ -34,8 +34,8 @@ def random_range(dice: random.Random) -> str:
     compares, key = dice.choice(["<", "<=", ">", ">="]), dice.choice(["TRUE", "d.a = f.a"])
     bounds = dice.choice([f"f.v {compares} d.v", f"d.v + 1 {compares} f.v", "f.v BETWEEN d.v AND d.v + 3 * d.a", f"f.v {compares} d.v AND f.b <> d.b"])
     return dice.choice([
-        f"SELECT id, v FROM f WHERE v {compares} (SELECT {dice.choice(['SUM(v)', 'MIN(v) * 0.5', 'MAX(b)', 'COUNT(*)'])} "
-        f"FROM {dice.choice(['d0', 'f'])} d WHERE {key})",
+        (f"SELECT id, v FROM f WHERE v {compares} (SELECT {dice.choice(['SUM(v)', 'MIN(v) * 0.5', 'MAX(b)', 'COUNT(*)'])} "
+         f"FROM {dice.choice(['d0', 'f'])} d WHERE {key})"),
         f"SELECT id, v FROM f WHERE {dice.choice(['', 'NOT'])} EXISTS (SELECT 1 FROM d0 d WHERE {key} AND {bounds})",
         f"SELECT {dice.choice(['f.s', 'd.s', 'f.s, d.v'])} FROM f {dice.choice(['', '', 'LEFT', 'RIGHT', 'FULL'])} JOIN d0 d ON {key} AND {bounds}"])
 

@@ -152,6 +152,20 @@ static bool is_unrepeatable(const struct weir_expr *node)
     return node->user != NULL || weir_expr_node_is_volatile(node) || weir_expr_node_may_fail(node);
 }
 
+/* A job that has stored all rows goes on doing so, or its release could not be rolled back. */
+static bool stores_all_rows(const struct weir_jobgraph *earlier, const char *uid)
+{
+    for (uint32_t v = 0; earlier != NULL && v < earlier->nvertices; v++) {
+        for (uint32_t i = 0; i < earlier->vertices[v].nops; i++) {
+            const struct weir_opspec *op = earlier->vertices[v].ops[i];
+            if (op->tag == WEIR_OP_NORMALIZE && strcmp(op->uid, uid) == 0) {
+                return ((const struct weir_normalize_spec *)op->u.own)->filter == NULL;
+            }
+        }
+    }
+    return false;
+}
+
 /* With a TTL, the delete of an unknown key is worth a warning, so no key may be left out. */
 static void filter_input(struct weir_planner *planner, struct weir_node *node)
 {
@@ -160,7 +174,7 @@ static void filter_input(struct weir_planner *planner, struct weir_node *node)
         filter = node->op.u.calc.filter;
     }
     if (node->op.tag == WEIR_OP_NORMALIZE && node->readers == 1 && node->op.state_ttl_ms[0] == 0 && filter != NULL &&
-        weir_expr_find_node(filter, is_unrepeatable) == NULL) {
+        weir_expr_find_node(filter, is_unrepeatable) == NULL && !stores_all_rows(planner->options.earlier, node->op.uid)) {
         struct weir_normalize_spec *spec = memcpy(weir_arena_alloc(planner->arena, sizeof(*spec)), node->op.u.own, sizeof(*spec));
         spec->filter = filter;
         node->op.u.own = spec;

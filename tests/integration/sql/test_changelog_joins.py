@@ -80,6 +80,18 @@ class ChangelogJoins(unittest.TestCase):
                 tables.append_to(cluster.folder)
                 self.await_printed(cluster, tables, "most", query)
 
+    def test_a_removed_reader_of_a_filtered_table_can_come_back(self) -> None:
+        tables, query = Tables(6, facts=60), "SELECT a, SUM(v) FROM f WHERE b > 0 GROUP BY a"
+        head = "CREATE TABLE o (a BIGINT, v BIGINT) WITH ('connector' = 'blackhole'); SET 'pipeline.name' = 'readers';"
+        head += "SET 'execution.checkpointing.interval' = '1 s';"
+        with Cluster(slots=2, checkpoints=True) as cluster:
+            tables.append_to(cluster.folder)
+            for command, second in ((("run", "-d"), "INSERT INTO o SELECT a, v FROM f;"), (("release", "readers"), "")):
+                script = f"{tables.definitions(cluster.folder)}{head} EXECUTE STATEMENT SET BEGIN INSERT INTO o {query}; {second} END;"
+                must(cluster, *command, cluster.write("job.sql", script))
+            self.assertNotRegex(cluster.get("/jobs/readers/releases")["explain"], "NORMALIZE .* where")
+            must(cluster, "release", "readers", "--back", 1)
+
     @soak_only
     def test_views_survive_a_kill_and_rescaling(self) -> None:
         tables = Tables(2, facts=500, keys=10)

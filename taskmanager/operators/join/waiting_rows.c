@@ -7,6 +7,7 @@
 #include "common/data/rowbytes.h"
 #include "common/data/rowkey.h"
 #include "common/plan/spec_async_function.h"
+#include "taskmanager/io/client/client_warning.h"
 #include "taskmanager/operators/recall.h"
 #include "taskmanager/operators/join/matches.h"
 
@@ -394,6 +395,20 @@ void weir_waiting_rows_snapshot(const struct weir_waiting_rows *waiting, struct 
     }
 }
 
+/* True for the plans before 0.15.0 in which updates are shuffled only after the call. */
+static bool is_shuffled_to_recall(const struct weir_op *op)
+{
+    const struct weir_jobgraph *graph = op->ctx->conn.graph;
+    const struct weir_vertex *vertex = graph != NULL ? &graph->vertices[op->ctx->conn.vertex] : NULL;
+    for (uint32_t i = 0; vertex != NULL && vertex->ops[vertex->nops - 1] == op->spec && i < vertex->noutputs; i++) {
+        const struct weir_edge *edge = &graph->edges[vertex->outputs[i]];
+        if (vertex->parallelism > 1 && edge->exchange == WEIR_EXCHANGE_HASH && graph->vertices[edge->to].ops[0]->tag == WEIR_OP_RECALL) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* WAITING-3 */
 static void add_own_rows(struct weir_waiting_rows *waiting, struct weir_batch *batch)
 {
@@ -434,6 +449,12 @@ enum weir_rc weir_waiting_rows_restore(struct weir_waiting_rows *waiting, struct
     if (!reader.failed && version != WEIR_WAITING_ROWS_VERSION) {
         return weir_error_set(err, WEIR_UNSUPPORTED, "%s: its waiting rows have version %u; expected %d", op->spec->uid, version,
                               WEIR_WAITING_ROWS_VERSION);
+    }
+    if (count > 0 && spec_of(waiting)->nspread == 0 && op->ctx->part.parallelism != op->ctx->conn.parallelism && is_shuffled_to_recall(op)) {
+        weir_task_warn(&op->ctx->conn, WEIR_WARN_CHANGES_REORDERED, NULL,
+                       "the job was rescaled while rows waited for a lookup, model or function, so a delete may reach a sink before "
+                       "its row. A keyed changelog, or a table under table.exec.state.ttl, can then keep that row; "
+                       "`weir release --scratch` uses a plan that keeps the order, and loses the job's state");
     }
     for (uint32_t i = 0; i < count && !reader.failed; i++) {
         struct weir_batch *batch = NULL;

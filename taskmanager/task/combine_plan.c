@@ -44,8 +44,7 @@ enum trait {
     HAS_SOURCE_CHANGES = 16, /* a source's own changes, with which it may repair its copy (CDC-15, VERIFY-4) */
     HAS_REPAIR = 32,
     HAS_NORMALIZED_CHANGES = 64, /* a source's changes after NORMALIZE */
-    HAS_HISTORY = 128,           /* no operator has combined the rows of a source */
-    HAS_UNAGGREGATED = 256,
+    HAS_HISTORY = 128,           /* a source's rows that have passed no GROUP BY */
 };
 
 struct upstream {
@@ -118,13 +117,6 @@ static bool makes_updates(const struct weir_opspec *op)
     default:
         return false;
     }
-}
-
-/* True if the operator emits only the net changes of each batch. */
-static bool ends_history(const struct weir_opspec *op)
-{
-    return (makes_updates(op) && combines_batches(op) && op->tag != WEIR_OP_DEDUP) || op->tag == WEIR_OP_MATERIALIZE ||
-           op->tag == WEIR_OP_ASSEMBLE;
 }
 
 static struct weir_netting by_keys(struct weir_spec_keys keys, bool upserts)
@@ -264,7 +256,7 @@ static struct downstream before_op(const struct weir_jobgraph *graph, const stru
     if (op->tag == WEIR_OP_SINK) {
         return needs_of_sink(&graph->settings, op->u.io.table);
     }
-    if (ends_history(op)) {
+    if (op->tag == WEIR_OP_GROUP_AGG) {
         down.needs &= ~(unsigned)NEEDS_HISTORY;
     }
     if (op->tag == WEIR_OP_REPAIR) {
@@ -301,8 +293,8 @@ static struct upstream after_op(const struct weir_opspec *op, struct upstream up
                                          : retracts_matches(op) || (!forwards(op) && (up.traits & HAS_UPDATES) != 0)) {
         up.traits |= HAS_UPDATES | HAS_UNBUFFERED;
     }
-    up.traits |= op->tag == WEIR_OP_SOURCE ? HAS_HISTORY | HAS_UNAGGREGATED : 0;
-    up.traits &= ~(unsigned)((ends_history(op) ? HAS_HISTORY : 0) | (op->tag == WEIR_OP_GROUP_AGG ? HAS_UNAGGREGATED : 0));
+    up.traits |= op->tag == WEIR_OP_SOURCE ? HAS_HISTORY : 0;
+    up.traits &= ~(unsigned)(op->tag == WEIR_OP_GROUP_AGG ? HAS_HISTORY : 0);
     if (op->tag == WEIR_OP_RECALL) {
         up.traits &= ~(unsigned)HAS_FALSE_OLD_ROWS;
     }
@@ -490,7 +482,7 @@ static void apply_sink_options(const struct place *place, struct weir_combine_sp
     }
     struct weir_table_facts facts = weir_table_facts(place->to->u.io.table);
     struct weir_netting netting;
-    if (facts.buffer_ms <= 0 || (facts.checks_constraints && has(place, HAS_UNAGGREGATED)) || !find_table_key(place, &netting)) {
+    if (facts.buffer_ms <= 0 || !find_table_key(place, &netting)) {
         return;
     }
     bool has_mini_batch = spec->hold == WEIR_HOLD_MINI_BATCH;

@@ -17,8 +17,8 @@
  *     order matters: before a scalar subquery, an ordered aggregate or a sink without its MATERIALIZE.
  * [COMBINEPLAN-7] A copy of a changelog writes the last change of each key, even if the net effect is
  *     nothing. It may be replaying into a table that holds an intermediate row.
- * [COMBINEPLAN-8] A source's own changes are not buffered on their way to a table with constraints. Two
- *     rows can swap a unique value only through an intermediate one. Such a table's own buffer takes only aggregates.
+ * [COMBINEPLAN-8] Changes reach a table with constraints unbuffered, unless they pass a GROUP BY. Two
+ *     rows can swap a unique value only through an intermediate one.
  */
 #ifndef WEIR_TASKMANAGER_TASK_COMBINE_PLAN_H
 #define WEIR_TASKMANAGER_TASK_COMBINE_PLAN_H

@@ -50,7 +50,7 @@ static const struct {
     {TTL "INSERT INTO lake " JOINED, "behind=- barrier- ", false, 0},
     {BUFFERED("3 s") "SELECT k, n FROM t", "interval3000=- ", false, 0},
     {BUFFERED("3 s") "SELECT k, n FROM t", "", false, WEIR_LEVEL_0_14},
-    {"INSERT INTO db " SUMS, "behind interval2000=- ", true, WEIR_LEVEL_0_15},
+    {"INSERT INTO db " SUMS, "behind ", true, WEIR_LEVEL_0_15},
     {"INSERT INTO db " SUMS, "behind ", true, WEIR_LEVEL_0_14},
     {MINI_BATCH "INSERT INTO db " JOINED, "", true, WEIR_LEVEL_0_15},
     {MINI_BATCH "INSERT INTO db SELECT k, n FROM latest", "", false, WEIR_LEVEL_0_15},

@@ -1,6 +1,5 @@
 #include "taskmanager/connectors/jdbc/table/jdbc_table.h"
 
-#include "common/base/level.h"
 #include "common/catalog/catalog_hooks.h"
 #include "common/catalog/table_hooks.h"
 #include "common/data/datetime.h"
@@ -90,24 +89,15 @@ static enum weir_rc jdbc_table_check(const struct weir_table_spec *table, uint32
     return is_valid ? WEIR_OK : err->rc;
 }
 
-static bool url_begins_with(const char *url, const char *prefix)
-{
-    return url != NULL && strncmp(url, prefix, strlen(prefix)) == 0;
-}
-
 static struct weir_table_facts jdbc_facts(const struct weir_table_spec *table)
 {
     static const char postgres[] = "jdbc:postgresql:", mysql[] = "jdbc:mysql:", mariadb[] = "jdbc:mariadb:";
     const char *url = weir_table_option(table, "url");
-    int64_t interval_ms = 0, keys = 0;
-    struct weir_error err;
-    bool buffers = table->level >= WEIR_LEVEL_0_15 && table->nprimary_key > 0 && weir_table_option(table, "sink.buffer-flush.interval") != NULL &&
-                   weir_connector_number(table, "sink.buffer-flush.interval", &interval_ms, &err) == WEIR_OK &&
-                   weir_connector_number(table, "sink.buffer-flush.max-rows", &keys, &err) == WEIR_OK && keys != 1;
+    url = url != NULL ? url : "";
     return (struct weir_table_facts){.has_end = true, .can_read_again = true, .answers_queries = true, .upserts_partially = true,
-                                     .checks_constraints = true, .buffer_ms = buffers ? interval_ms : 0, .buffer_keys = keys,
-                                     .refuses_nul = url_begins_with(url, postgres),
-                                     .refuses_nan = url_begins_with(url, mysql) || url_begins_with(url, mariadb)};
+                                     .checks_constraints = true,
+                                     .refuses_nul = strncmp(url, postgres, strlen(postgres)) == 0,
+                                     .refuses_nan = strncmp(url, mysql, strlen(mysql)) == 0 || strncmp(url, mariadb, strlen(mariadb)) == 0};
 }
 
 static uint32_t put_place(struct weir_catalog_place place, struct weir_arena *arena, struct weir_option *out_options)

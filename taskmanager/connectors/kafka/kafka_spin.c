@@ -12,7 +12,7 @@ enum { EMPTY_POLLS_MAX = 4 };
 static const char interceptor[] = "weir-spin";
 
 static _Thread_local bool is_broker_thread;
-static _Thread_local int empty_polls; /* consecutive ones without a timeout */
+static _Thread_local int empty_polls; /* consecutive ones with a zero timeout */
 
 /* NOLINTNEXTLINE(bugprone-easily-swappable-parameters,readability-inconsistent-declaration-parameter-name) */
 int poll(struct pollfd *fds, nfds_t count, int timeout_ms)

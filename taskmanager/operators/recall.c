@@ -92,6 +92,16 @@ static enum weir_rc recall_process(struct weir_op *op, uint32_t input, struct we
     return weir_op_keyed_run(&recall->keyed, pass_changes, err);
 }
 
+bool weir_recall_ends_update(const struct weir_op *op, const struct weir_batch *batch, uint32_t row)
+{
+    struct weir_spec_keys keys = ((const struct weir_recall_spec *)op->spec->u.own)->keys;
+    bool is_same = weir_batch_ends_update(batch, row);
+    for (uint32_t i = 0; is_same && i < (keys.count < batch->ncols ? keys.count : keys.nspread); i++) {
+        is_same = weir_column_rows_equal(&batch->cols[keys.columns[i]], weir_batch_physical(batch, row - 1), weir_batch_physical(batch, row));
+    }
+    return is_same;
+}
+
 const struct weir_slice *weir_recall_keys(const struct weir_op *op, const struct weir_batch *batch, struct weir_arena *arena)
 {
     const struct weir_recall_spec *spec = op->spec->u.own;

@@ -4,13 +4,18 @@
  *
  * [RECALL-2] A result passes only from the old row of an update to its new row. If it is not found, as
  *     after a TTL, the call is made again.
+ * [RECALL-3] A filter or a shuffle can put one row's -U directly before another row's +U. The two count as
+ *     one update only if they agree in the input's unique key, or else in the columns by which it is hashed.
  */
 #ifndef WEIR_TASKMANAGER_OPERATORS_RECALL_H
 #define WEIR_TASKMANAGER_OPERATORS_RECALL_H
 
 #include "taskmanager/operators/op.h"
 
-/* In both functions the batch needs only the RECALL's key columns. They return an item for each
+/* (RECALL-3) True if the logical row is the new row of an update. The batch has only the columns that are not recalled. */
+bool weir_recall_ends_update(const struct weir_op *op, const struct weir_batch *batch, uint32_t row);
+
+/* In the next two functions the batch needs only the RECALL's key columns. They return an item for each
  * logical row, in the arena. */
 const struct weir_slice *weir_recall_keys(const struct weir_op *op, const struct weir_batch *batch, struct weir_arena *arena);
 

@@ -28,6 +28,7 @@ struct evaluation {
     const struct weir_batch *input;
     struct weir_batch *stored; /* a row for each logical one; NULL if the input has only inserts */
     struct origin *retracted;  /* what each retraction names; a row that is not known names itself */
+    bool *ends_update;         /* RECALL-3 */
 };
 
 enum weir_rc weir_reusing_projection_create(const struct weir_op *calc, const int64_t *watermark_ms,
@@ -103,7 +104,9 @@ static enum weir_rc find_retracted(struct weir_reusing_projection *self, struct 
     const struct weir_slice *stored_names = weir_rowkeys_encode(eval->stored, self->plain_columns, self->nplain, self->scratch);
     struct weir_hmap *added = weir_hmap_create(0);
     eval->retracted = weir_arena_alloc(self->scratch, count * sizeof(*eval->retracted));
+    eval->ends_update = weir_arena_alloc(self->scratch, count * sizeof(*eval->ends_update));
     for (uint32_t i = 0; i < count; i++) {
+        eval->ends_update[i] = weir_recall_ends_update(self->calc->ctx->recall, &plain, i);
         struct origin *origin = &eval->retracted[i];
         *origin = (struct origin){.row = (uint16_t)i};
         if (!weir_batch_retracts(input, i)) {
@@ -136,7 +139,7 @@ static struct weir_batch *choose_origins(const struct evaluation *eval, const st
     struct weir_buffer *sel = weir_buffer_create(input->nrows * sizeof(uint16_t), input->mem);
     uint32_t count = 0;
     for (uint32_t i = 0; i < weir_batch_rows(input); i++) {
-        uint32_t model = weir_batch_ends_update(input, i) && reads_same(expr, input, i) ? i - 1 : eval->retracted[i].row;
+        uint32_t model = eval->ends_update[i] && reads_same(expr, input, i) ? i - 1 : eval->retracted[i].row;
         origins[i] = model < i ? origins[model] : eval->retracted[i];
         if (model == i && !origins[i].is_stored) {
             ((uint16_t *)(void *)sel->data)[count++] = (uint16_t)weir_batch_physical(input, i);

@@ -216,7 +216,7 @@ static void get_tickets(struct weir_waiting_rows *waiting, struct parcel *parcel
         }
         if (recall != NULL && weir_batch_retracts(batch, i)) { /* WAITING-4 */
             tickets[i] = recall_ticket(waiting, keys[i], stored[i]);
-        } else if (recall != NULL && weir_batch_ends_update(batch, i) && is_reusable(op, tickets[i - 1]) &&
+        } else if (recall != NULL && weir_recall_ends_update(recall, batch, i) && is_reusable(op, tickets[i - 1]) &&
                    weir_slice_eq(arguments[i - 1], arguments[i])) {
             tickets[i] = weir_async_calls_share(tickets[i - 1]);
         }

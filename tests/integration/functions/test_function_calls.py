@@ -39,6 +39,21 @@ CREATE TABLE t (n BIGINT, ts AS moment(n), WATERMARK FOR ts AS ts - INTERVAL '1'
 CREATE VIEW sums AS SELECT n % 7 AS k, SUM(n) AS total FROM t GROUP BY n % 7;
 CREATE TABLE parts (n BIGINT, p BIGINT) PARTITIONED BY (p) WITH ('connector' = 'filesystem', 'path' = 'parts', 'format' = 'csv');
 """
+COUNTER = """\
+import itertools
+CALLS = itertools.count(1)
+
+def direct(text: str) -> str:
+    return f"{text} {next(CALLS)}"
+
+async def awaited(text: str) -> str:
+    return direct(text)
+"""
+NUMBERED = """
+CREATE FUNCTION numbered AS 'counter.{}' LANGUAGE PYTHON NOT DETERMINISTIC USING FILE 'counter.py';
+CREATE TABLE t (id INT PRIMARY KEY NOT ENFORCED, body STRING, {})
+WITH ('connector' = 'filesystem', 'path' = 'log.json', 'format' = 'debezium-json');
+"""
 # Each gives two BIGINTs. DIGITS(x) stands for the table function, or for its twin made of UNNEST.
 QUERIES = [
     "SELECT third(n), SUM(third(n * 2)) FROM t WHERE third(n) < 9 GROUP BY third(n) HAVING third(COUNT(*)) > 0",
@@ -96,18 +111,21 @@ class Calls(unittest.TestCase):
 
     def test_an_update_calls_such_a_function_only_if_its_arguments_change(self) -> None:
         """Each call returns its number. All rows have the same text, which changes once, and the updates fill several batches."""
-        (self.folder / "counter.py").write_text("import itertools\nCALLS = itertools.count(1)\n"
-                                                "def direct(text: str) -> str:\n    return f'{text} {next(CALLS)}'\n"
-                                                "async def awaited(text: str) -> str:\n    return direct(text)\n")
+        (self.folder / "counter.py").write_text(COUNTER)
         rows = [{"id": n % 3, "body": "the first text" if n < 3000 else "the second text", "seen": n // 3} for n in range(9000)]
         (self.folder / "log.json").write_text("".join(json.dumps({"op": "c", "after": row}) + "\n" for row in rows))
         for function in ("direct", "awaited"):
-            found = self.rows(f"""
-                CREATE FUNCTION numbered AS 'counter.{function}' LANGUAGE PYTHON NOT DETERMINISTIC USING FILE 'counter.py';
-                CREATE TABLE t (id INT PRIMARY KEY NOT ENFORCED, body STRING, seen INT)
-                WITH ('connector' = 'filesystem', 'path' = 'log.json', 'format' = 'debezium-json');
-                SELECT id, seen, numbered(body) FROM t""")
+            found = self.rows(NUMBERED.format(function, "seen INT") + "SELECT id, seen, numbered(body) FROM t")
             self.assertEqual(sorted(found), [f"{key}, 2999, the second text {4 + key}" for key in range(3)], function)
+
+    def test_a_row_does_not_take_the_result_of_another_one(self) -> None:
+        """The filter leaves the -U of the first row directly before the +U of the second."""
+        (self.folder / "counter.py").write_text(COUNTER)
+        rows = [{"id": key, "body": "text", "state": state} for key, state in [(1, "open"), (2, "new"), (1, "done"), (2, "open")]]
+        (self.folder / "log.json").write_text("".join(json.dumps({"op": "c", "after": row}) + "\n" for row in rows))
+        for function in ("direct", "awaited"):
+            found = self.rows(NUMBERED.format(function, "state STRING") + "SELECT id, numbered(body) FROM t WHERE state = 'open'")
+            self.assertEqual(found, ["2, text 2"], function)
 
 
 class OnACluster(unittest.TestCase):

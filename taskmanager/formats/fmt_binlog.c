@@ -343,7 +343,7 @@ static enum weir_rc decode(struct weir_decoder *base, const struct weir_slice *r
     weir_assert(count == 1);
     struct binlog_decoder *decoder = (struct binlog_decoder *)base;
     uint32_t nrows = builder->nrows;
-    enum weir_rc rc = weir__envelope_decode_row(base, &decoder->json->base, rows[0], builder, err);
+    enum weir_rc rc = weir__envelope_decode_row(base, &decoder->json->base, rows[0], !decoder->told_of_columns, builder, err);
     if (builder->nrows > nrows) {
         watch_columns(decoder);
     }

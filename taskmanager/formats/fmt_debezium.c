@@ -265,7 +265,7 @@ static enum weir_rc decode(struct weir_decoder *base, const struct weir_slice *r
     struct debezium_decoder *decoder = (struct debezium_decoder *)base;
     uint32_t nrows = builder->nrows;
     decoder->values.doubt.rc = WEIR_OK;
-    enum weir_rc rc = weir__envelope_decode_row(base, decoder->json, rows[0], builder, err);
+    enum weir_rc rc = weir__envelope_decode_row(base, decoder->json, rows[0], false, builder, err);
     if (decoder->values.doubt.rc != WEIR_OK) { /* DEBEZIUM-2 */
         if (builder->nrows > nrows) {
             weir_batch_builder_undo_row(builder, --builder->nrows);

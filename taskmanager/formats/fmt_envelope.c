@@ -136,10 +136,11 @@ static enum weir_rc decode_by_shape(struct json_decoder *json, struct weir_slice
     return rc;
 }
 
-enum weir_rc weir__envelope_decode_row(struct weir_decoder *outer, struct weir_decoder *json, struct weir_slice row,
+enum weir_rc weir__envelope_decode_row(struct weir_decoder *outer, struct weir_decoder *json, struct weir_slice row, bool marks_seen,
                                        struct weir_batch_builder *builder, struct weir_error *err)
 {
-    enum weir_rc rc = decode_by_shape((struct json_decoder *)json, row, builder, err);
+    enum weir_rc rc =
+        marks_seen ? weir__fmt_json_decode_row(json, row, builder, err) : decode_by_shape((struct json_decoder *)json, row, builder, err);
     outer->ignored += json->ignored;
     json->ignored = 0;
     if (json->warning != NULL) {

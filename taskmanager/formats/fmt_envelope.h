@@ -62,8 +62,9 @@ bool weir__envelope_changes_key(struct weir_buf *scratch, const struct weir_tabl
 /* Makes a TIMESTAMP_LTZ of a number that counts such units since 1970. */
 void weir__envelope_read_time(struct weir_slice number, int64_t unit_ms, struct weir_value *value);
 
-/* Decodes one row with `json`, a decoder of that format, and passes on what that has to report. */
-enum weir_rc weir__envelope_decode_row(struct weir_decoder *outer, struct weir_decoder *json, struct weir_slice row,
+/* Decodes one row with `json`, a decoder of that format, and passes on what that has to report.
+ * If marks_seen is set, the row is not read by its shape, so the members' `seen` says which of them it had. */
+enum weir_rc weir__envelope_decode_row(struct weir_decoder *outer, struct weir_decoder *json, struct weir_slice row, bool marks_seen,
                                        struct weir_batch_builder *builder, struct weir_error *err) WEIR_CHECKED;
 
 /* What stands around a row that is written. The index is 1 for an insert, and 0 for a delete. */

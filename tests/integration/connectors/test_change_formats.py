@@ -131,6 +131,11 @@ class ChangeFormats(Scripts, unittest.TestCase):
         self.assertNotIn("mixes", told({"maxwell-json.table.include": "items"}))
         self.broker.produce(topic, [(0, json.dumps({"type": "update", "table": "items", "data": {"id": 1, "n": 2}, "old": {"n": 1}}))])
         self.assertIn('lacks "name", which earlier rows had', told({"maxwell-json.table.include": "items"}))
+        for first, is_told in [({"id": 1, "n": 1}, True), (row, False)]:  # the update has the shape of the first row
+            topic, second = self.broker.topic("shapes"), row if is_told else {"id": 2, "n": 1}
+            records = [{"type": kind, "data": data, "old": {}} for kind, data in [("insert", first), ("insert", second), ("update", first)]]
+            self.broker.produce(topic, [(0, json.dumps(record | {"table": "items"})) for record in records])
+            self.assertEqual('lacks "name"' in told({}), is_told)
         self.broker.produce(topic, [(0, json.dumps({"type": "table-drop", "table": "gone"}))])
         self.assertIn("its rows stay in the result", told({"maxwell-json.table.include": "gone"}))
         topic = self.broker.topic("large")

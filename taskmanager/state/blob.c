@@ -4,9 +4,8 @@
 #include "common/base/mem.h"
 #include "taskmanager/state/slabs.h"
 
-/* The allocator hands out multiples of 16 bytes, of which it keeps 8 for itself. */
-enum { GRAIN_BYTES = 16, OVERHEAD_BYTES = 8, BLOCK_BYTES_MIN = 32 };
-enum { SLABS_FROM_BYTES = 8 << 20, FITTED_BYTES_MAX = 1024 };
+enum { GRAIN_BYTES = WEIR_MALLOC_GRAIN_BYTES, OVERHEAD_BYTES = WEIR_MALLOC_OVERHEAD_BYTES, BLOCK_BYTES_MIN = 32 };
+enum { SLABS_FROM_BYTES = 8 << 20, SPARE_BYTES_MAX = 1 << 20, FITTED_BYTES_MAX = 1024 };
 
 static size_t block_bytes(size_t len, bool grows)
 {
@@ -22,12 +21,15 @@ uint64_t weir_blobs_review(struct weir_blobs *blobs, bool is_plentiful)
     if (blobs->slabs == NULL && blobs->may_add_slabs) {
         blobs->slabs = weir_slabs_create();
     }
-    return blobs->slabs == NULL ? 0 : weir_slabs_trim(blobs->slabs, blobs->may_add_slabs);
+    uint64_t spare_bytes_max = blobs->bytes < SPARE_BYTES_MAX ? blobs->bytes : SPARE_BYTES_MAX;
+    weir_spare_blocks_limit(&blobs->spares, is_plentiful && !blobs->may_add_slabs ? spare_bytes_max : 0);
+    return blobs->spares.bytes + (blobs->slabs == NULL ? 0 : weir_slabs_trim(blobs->slabs, blobs->may_add_slabs));
 }
 
 void weir_blobs_fini(struct weir_blobs *blobs)
 {
     weir_assert(blobs->bytes == 0);
+    weir_spare_blocks_limit(&blobs->spares, 0);
     weir_slabs_destroy(blobs->slabs);
 }
 
@@ -41,8 +43,8 @@ static void free_blob(struct weir_blob *blob, struct weir_blobs *blobs)
     blobs->bytes -= taken_bytes(blob);
     if (blob->is_in_slab) {
         weir_slabs_free(blobs->slabs, blob->data);
-    } else {
-        weir_free(blob->data);
+    } else if (blob->cap > 0) {
+        weir_spare_blocks_free(&blobs->spares, blob->data, blob->cap);
     }
     *blob = (struct weir_blob){0};
 }
@@ -56,11 +58,11 @@ static void reallocate(struct weir_blob *blob, size_t bytes, struct weir_blobs *
     moved.data = fits_slab ? weir_slabs_alloc(blobs->slabs, cap, blobs->may_add_slabs, &cap) : NULL;
     moved.is_in_slab = moved.data != NULL;
     moved.cap = cap & INT32_MAX;
-    if (!moved.is_in_slab && !blob->is_in_slab) {
+    if (!moved.is_in_slab && !blob->is_in_slab && cap > WEIR_SPARE_BLOCK_BYTES_MAX) {
         blobs->bytes -= taken_bytes(blob);
         moved.data = weir_realloc(blob->data, cap);
     } else {
-        moved.data = moved.is_in_slab ? moved.data : weir_malloc(cap);
+        moved.data = moved.is_in_slab ? moved.data : weir_spare_blocks_alloc(&blobs->spares, cap);
         if (blob->len > 0) {
             memcpy(moved.data, blob->data, blob->len);
         }

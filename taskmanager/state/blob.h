@@ -6,6 +6,7 @@
 #define WEIR_TASKMANAGER_STATE_BLOB_H
 
 #include "common/base/slice.h"
+#include "taskmanager/state/spare_blocks.h"
 
 enum { WEIR_BLOB_BYTES_MAX = 1 << 30 };
 
@@ -22,10 +23,11 @@ struct weir_blobs {
     uint64_t bytes; /* that the blobs take */
     struct weir_slabs *slabs;
     bool may_add_slabs;
+    struct weir_spare_blocks spares;
 };
 
-/* Says whether memory is plentiful. If so, and the blobs are many, new ones lie in slabs (slabs.h).
- * Returns the bytes that are held beyond blobs->bytes. */
+/* Says whether memory is plentiful. If so, some freed blocks are kept for reuse, and if the blobs are
+ * many, new ones lie in slabs (slabs.h). Returns the bytes that are held beyond blobs->bytes. */
 uint64_t weir_blobs_review(struct weir_blobs *blobs, bool is_plentiful);
 void weir_blobs_fini(struct weir_blobs *blobs); /* all blobs are empty */
 

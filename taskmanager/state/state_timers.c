@@ -117,7 +117,7 @@ static void store_timer(struct weir_state *state, struct weir_state_timer timer)
 
 size_t weir__timers_buffered_bytes(const struct weir_timers *timers)
 {
-    return timers == NULL ? 0 : timers->buffer.bytes;
+    return timers == NULL ? 0 : timers->buffer.bytes + timers->buffer.spares.bytes;
 }
 
 bool weir__state_store_timers(struct weir_state *state)

@@ -5,7 +5,7 @@
 #include "common/base/mem.h"
 #include "common/base/vec.h"
 
-enum { CAP_MIN = 16, KEPT_BYTES_MAX = 64 << 10, ALLOCATION_OVERHEAD_BYTES = 16 };
+enum { CAP_MIN = 16, KEPT_BYTES_MAX = 64 << 10, SPARE_BYTES_MAX = 512 << 10, ALLOCATION_OVERHEAD_BYTES = 16 };
 
 struct buffered_timer {
     struct weir_grouped_timer value; /* first member */
@@ -118,7 +118,8 @@ static void move_or_free(struct weir_timer_buffer *buffer, struct buffered_timer
 static void rebuild(struct weir_timer_buffer *buffer, size_t cap)
 {
     struct weir_timer_buffer old = *buffer;
-    *buffer = (struct weir_timer_buffer){.is_unique = old.is_unique, .bytes = cap * sizeof(struct buffered_timer *), .priv.cap = cap};
+    *buffer = (struct weir_timer_buffer){
+        .is_unique = old.is_unique, .bytes = cap * sizeof(struct buffered_timer *), .spares = old.spares, .priv.cap = cap};
     if (cap > 0) {
         buffer->priv.buckets = (struct buffered_timer **)weir_calloc(cap, sizeof(struct buffered_timer *));
     }
@@ -137,6 +138,7 @@ static void rebuild(struct weir_timer_buffer *buffer, size_t cap)
 void weir_timer_buffer_fini(struct weir_timer_buffer *buffer)
 {
     rebuild(buffer, 0);
+    weir_spare_blocks_limit(&buffer->spares, 0);
 }
 
 void weir_timer_buffer_add(struct weir_timer_buffer *buffer, const struct weir_grouped_timer *timer)
@@ -153,7 +155,7 @@ void weir_timer_buffer_add(struct weir_timer_buffer *buffer, const struct weir_g
         rebuild(buffer, buffer->priv.cap == 0 ? CAP_MIN : 2 * buffer->priv.cap);
     }
     struct weir_slice key = timer->timer.key;
-    kept = weir_malloc(sizeof(*kept) + key.len);
+    kept = weir_spare_blocks_alloc(&buffer->spares, sizeof(*kept) + key.len);
     *kept = (struct buffered_timer){.value = *timer, .bucket_hash = hash};
     kept->value.timer.key.data = kept->key;
     if (key.len > 0) {
@@ -195,9 +197,10 @@ void weir_timer_buffer_pop(struct weir_timer_buffer *buffer, const struct weir_g
     }
     buffer->priv.cancelled -= timer->is_cancelled;
     buffer->bytes -= timer_bytes(timer);
-    weir_free(timer);
+    weir_spare_blocks_limit(&buffer->spares, SPARE_BYTES_MAX);
+    weir_spare_blocks_free(&buffer->spares, timer, sizeof(*timer) + timer->value.timer.key.len);
     if (--buffer->priv.count == 0 && buffer->bytes > KEPT_BYTES_MAX) {
-        weir_timer_buffer_fini(buffer);
+        rebuild(buffer, 0);
     }
 }
 

@@ -8,6 +8,7 @@
 #ifndef WEIR_TASKMANAGER_STATE_TIMER_BUFFER_H
 #define WEIR_TASKMANAGER_STATE_TIMER_BUFFER_H
 
+#include "taskmanager/state/spare_blocks.h"
 #include "taskmanager/state/state.h"
 
 struct weir_grouped_timer {
@@ -18,7 +19,8 @@ struct weir_grouped_timer {
 /* {0} is empty. */
 struct weir_timer_buffer {
     bool is_unique; /* set by the owner at first: no timer is added twice or cancelled */
-    size_t bytes;   /* of all its memory */
+    size_t bytes;   /* of all its memory but the spares */
+    struct weir_spare_blocks spares;
     struct {
         struct buffered_timer *first, *last;
         struct timer_slot *heap;

@@ -714,10 +714,12 @@ static bool prepare_block(struct weir_delta *delta, const int64_t *namespaces, c
     return true;
 }
 
-/* One pass over all rows: entries are made, payloads noted. */
+/* One pass over all rows: entries are made, payloads noted. Growth may have moved those of the first
+ * *out_stale rows since. */
 static bool get_pass(struct weir_delta *delta, const int64_t *namespaces, const uint64_t *hashes, const struct weir_slice *keys,
-                     uint32_t count, uint8_t **out_payloads, bool *created)
+                     uint32_t count, uint8_t **out_payloads, bool *created, uint32_t *out_stale)
 {
+    *out_stale = 0;
     struct lookup lookups[BLOCK_ROWS];
     for (uint32_t base = 0; base < count; base += BLOCK_ROWS) {
         uint32_t rows = count - base < BLOCK_ROWS ? count - base : BLOCK_ROWS;
@@ -738,10 +740,12 @@ static bool get_pass(struct weir_delta *delta, const int64_t *namespaces, const 
             }
             struct slot *slot = probe(delta, home, hash, keys[base + i]);
             if (slot->meta == 0) {
+                uint32_t moves_before = delta->moves;
                 slot = insert(delta, table, hash, keys[base + i]);
                 if (slot == NULL) {
                     return false;
                 }
+                *out_stale = moves_before != delta->moves ? base + i : *out_stale;
                 if (created != NULL) {
                     created[base + i] = true;
                 }
@@ -762,13 +766,13 @@ enum weir_rc weir_delta_get_many(struct weir_delta *delta, const int64_t *namesp
     if (!delta->overdraw && weir_mem_overdrawn(delta->mem)) { /* by strings that payloads refer to, say */
         return WEIR_AGAIN;
     }
-    uint32_t moves = delta->moves;
-    if (!get_pass(delta, namespaces, hashes, keys, count, out_payloads, created)) {
+    uint32_t stale;
+    if (!get_pass(delta, namespaces, hashes, keys, count, out_payloads, created, &stale)) {
         return WEIR_AGAIN;
     }
-    if (moves != delta->moves) { /* growth moved payloads noted before it; now every entry is there */
-        moves = delta->moves;
-        bool all = get_pass(delta, namespaces, hashes, keys, count, out_payloads, created);
+    if (stale > 0) { /* now every entry is there */
+        uint32_t moves = delta->moves;
+        bool all = get_pass(delta, namespaces, hashes, keys, stale, out_payloads, created, &stale);
         weir_assert(all);
         weir_assert(moves == delta->moves);
     }

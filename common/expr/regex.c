@@ -150,6 +150,9 @@ static int run(struct weir_regex_search *search, const pcre2_code *code, uint32_
     regex->search = search;
     regex->place = search->next;
     (void)pcre2_set_match_limit(regex->context, code == regex->quick ? quick_steps(search->text) : UINT32_MAX);
+    if (regex->has_jit && options != PCRE2_NO_JIT && search->text.data != NULL) { /* pcre2_match checks longer than most searches take */
+        return pcre2_jit_match(code, search->text.data, search->text.len, search->next, 0, regex->match, regex->context);
+    }
     regex->may_hold_frames |= !regex->has_jit || options == PCRE2_NO_JIT;
     return pcre2_match(code, search->text.data, search->text.len, search->next, options | PCRE2_NO_UTF_CHECK,
                        regex->match, regex->context);
@@ -171,6 +174,13 @@ static int run_quickly(struct weir_regex_search *search)
     return run(search, regex->quick, 0);
 }
 
+/* pcre2_jit_compile also succeeds for a pattern that forbids machine code. */
+static bool compile_machine_code(pcre2_code *code)
+{
+    size_t bytes = 0;
+    return pcre2_jit_compile(code, PCRE2_JIT_COMPLETE) == 0 && pcre2_pattern_info(code, PCRE2_INFO_JITSIZE, &bytes) == 0 && bytes > 0;
+}
+
 bool weir__regex_next(struct weir_regex_search *search)
 {
     struct weir_regex *regex = search->regex;
@@ -178,7 +188,7 @@ bool weir__regex_next(struct weir_regex_search *search)
         return false;
     }
     if (++regex->searches == SEARCHES_BEFORE_JIT) { /* where that is forbidden, the interpreter goes on */
-        regex->has_jit = pcre2_jit_compile(regex->quick, PCRE2_JIT_COMPLETE) == 0 && pcre2_jit_compile(regex->counted, PCRE2_JIT_COMPLETE) == 0;
+        regex->has_jit = compile_machine_code(regex->quick) && compile_machine_code(regex->counted);
     }
     /* A longer text is trusted only to a pattern whose samples were cheap. */
     bool is_quick = search->text.len <= SAMPLED_BYTES ||

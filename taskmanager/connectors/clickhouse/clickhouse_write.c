@@ -36,6 +36,7 @@ struct writer {
     struct weir_ch_target target;
     const char *name; /* of that table, within its database */
     int64_t described_ms;
+    uint32_t checked_columns; /* how many the table had when undeclared ones were last looked for */
     struct weir_ch_gauge gauge;
     int64_t gauge_due_ms;
     struct weir_ch_survey survey;
@@ -100,6 +101,24 @@ static enum weir_rc restore_shadow(struct writer *writer, struct weir_error *err
     return WEIR_OK;
 }
 
+static void warn_of_undeclared_columns(struct writer *writer)
+{
+    const struct weir_ch_target *target = &writer->target;
+    if (target->table->nprimary_key == 0 || target->ncolumns == writer->checked_columns) {
+        return;
+    }
+    writer->checked_columns = target->ncolumns;
+    for (const struct weir_ch_column *column = target->columns; column < target->columns + target->ncolumns; column++) {
+        if (!column->is_computed && column != target->version && column != target->deleted &&
+            weir_schema_find(target->table->schema, weir_slice_str(column->name)) == WEIR_NO_COLUMN) {
+            weir_client_warn_of(writer->link.client, WEIR_WARN_TABLE_DEFINITION, NULL, column->name,
+                                "an update replaces a whole row of %s, which resets the undeclared column \"%s\" to its default; keep "
+                                "values of other writers in another table",
+                                target->name, column->name);
+        }
+    }
+}
+
 static enum weir_rc describe(struct writer *writer, struct weir_error *err)
 {
     struct weir_ch_link *link = &writer->link;
@@ -123,6 +142,7 @@ static enum weir_rc describe(struct writer *writer, struct weir_error *err)
     if (weir__ch_target_bind(&writer->target, table, writer->arena, err) != WEIR_OK || note_server(writer, err) != WEIR_OK) {
         return err->rc;
     }
+    warn_of_undeclared_columns(writer);
     writer->described_ms = weir_client_now_ms(link->client);
     return weir_copy_rebuild_of(table) == WEIR_REBUILD_SWAP
                ? weir__ch_shadow_warn_of_old(link, (struct weir_catalog_place){link->database, writer->name}, writer->arena, err)

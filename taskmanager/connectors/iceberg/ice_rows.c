@@ -276,6 +276,22 @@ static enum weir_rc bind_columns(const struct ice_author *author, const struct i
     return WEIR_OK;
 }
 
+static void warn_of_undeclared_columns(const struct ice_author *author, const struct ice_table *table, const struct ice_binding *binding)
+{
+    for (const struct ice_field *field = table->schema->fields; field < table->schema->fields + table->schema->count; field++) {
+        bool is_bound = false;
+        for (uint32_t i = 0; !is_bound && i < weir_schema_count(binding->columns); i++) {
+            is_bound = binding->bound[i].field->id == field->id;
+        }
+        if (!is_bound) {
+            weir_client_warn_of(author->client, WEIR_WARN_TABLE_DEFINITION, NULL, field->name,
+                                "an update replaces a whole row of the Iceberg table, which erases the undeclared column \"%s\"; keep "
+                                "values of other writers in another table",
+                                field->name);
+        }
+    }
+}
+
 enum weir_rc weir__ice_rows_write(const struct ice_author *author, const struct ice_table *table, struct weir_cut_reader *reader,
                                   struct ice_edit *edit, ice_key_fn *each_key, void *ctx, struct weir_error *err)
 {
@@ -291,6 +307,9 @@ enum weir_rc weir__ice_rows_write(const struct ice_author *author, const struct 
         flow->is_key[spec->primary_key[i]] = true;
     }
     enum weir_rc rc = bind_columns(author, table, &flow->binding, err);
+    if (rc == WEIR_OK && spec->nprimary_key > 0) {
+        warn_of_undeclared_columns(author, table, &flow->binding);
+    }
     if (rc == WEIR_OK) {
         rc = run_stages(flow, reader, each_key, ctx, err);
     }

@@ -29,6 +29,17 @@ class IntoClickHouse(Migrating, PostgresCopy, unittest.TestCase):
         return bool([row.split("\t") for row in rows.splitlines()] == self.sql(f"SELECT {columns} FROM {table} ORDER BY id"))
 
     @soak_only
+    def test_a_column_that_is_added_to_the_target_gets_a_warning(self) -> None:
+        self.start_copy()
+        self.there("ALTER TABLE ~orders ADD COLUMN remark String")
+
+        def warns() -> bool:
+            self.sql("UPDATE orders SET id = id + 1000")
+            return 'undeclared column "remark"' in self.said()
+
+        self.until(warns, "the sink warns")
+
+    @soak_only
     def test_a_new_key_type_keeps_the_rest_of_the_definition(self) -> None:
         self.start_copy()
         self.there("ALTER TABLE ~orders ADD INDEX theirs code TYPE minmax, ADD COLUMN twice Int64 MATERIALIZED 2, COMMENT COLUMN id 'it is, `id` Int32'")

@@ -309,6 +309,22 @@ class Snapshots(Writing):
         self.assertEqual(self.rows(), sorted(self.truth.values()))
         self.fails([f"SET 'execution.state-recovery.path' = '{savepoint}';", *self.submitted], 'column "region": the Iceberg table lacks it')
 
+    def test_upserts_warn_of_a_column_that_another_writer_adds(self) -> None:
+        def alter(version: Version) -> None:
+            old = version.metadata["schemas"][0]
+            added = {"id": version.metadata["last-column-id"] + 1, "name": "remark", "type": "string", "required": False}
+            version.metadata["schemas"].append({**old, "schema-id": 1, "fields": [*old["fields"], added]})
+            version.metadata.update({"current-schema-id": 1, "last-column-id": added["id"]})
+
+        self.start()
+        self.follow({"sink.maintenance": "off"})
+        self.change()
+        self.await_truth()
+        self.assertNotIn("undeclared", self.warnings())
+        self.edit_metadata(alter)
+        self.change()
+        self.until(lambda: 'undeclared column "remark"' in self.warnings(), "the sink warns")
+
     def test_a_table_that_loses_rows_or_the_cursor_ends_the_job(self) -> None:
         def roll_back(version: Version) -> None:
             version.move_main(version.snapshots[0])

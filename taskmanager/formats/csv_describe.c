@@ -297,7 +297,7 @@ static enum weir_rc find_header(struct recogniser *r, struct weir_error *err)
             weir__findings_warn(r->findings, "%s: line %u, %s, is read as a row; if it is the header, set 'csv.ignore-first-line' = 'true'",
                                 r->path, start->line + 1, weir__findings_show(r->findings, start->text));
         }
-        r->csv.has_header = first != WEIR_FIRST_IS_DATA && first != WEIR_FIRST_IS_LIKELY_DATA;
+        r->csv.has_header = first != WEIR_FIRST_IS_LIKELY_DATA;
     }
     if (r->csv.has_header && r->csv.columns_by == WEIR_CSV_BY_POSITION) {
         weir__findings_set(r->findings, "csv.ignore-first-line", "true");

@@ -5,8 +5,6 @@
 #include "common/data/number.h"
 #include "taskmanager/formats/csv_syntax.h"
 
-#include <ctype.h>
-
 enum { LOOKED_AT_ROWS = 100, TITLE_ROWS_MAX = 50, FIRST_YEAR = 1800, LAST_YEAR = 2200 };
 
 enum weir_cell_kind weir__csv_cell_kind(struct weir_slice cell)
@@ -239,85 +237,6 @@ static bool read_year(struct weir_slice cell, int64_t *out_year)
     return cell.len == 4 && weir_i64_read(cell, out_year) == WEIR_OK && *out_year >= FIRST_YEAR && *out_year <= LAST_YEAR;
 }
 
-/* Whether the first row's numbers may name their columns: a year above other numbers, or 0, 1, 2 as pandas writes. */
-static bool has_numeric_names(const struct weir_csv_sheet *sheet)
-{
-    uint32_t numbers = 0, counting = 0, lone_years = 0;
-    for (uint32_t i = 0; i < sheet->rows[0].ncells && i < WEIR_COLUMNS_MAX; i++) {
-        struct weir_slice cell = sheet->rows[0].cells[i];
-        int64_t number = 0;
-        counting += weir_i64_read(cell, &number) == WEIR_OK && number == numbers;
-        numbers += weir__csv_cell_kind(cell) > WEIR_CELL_TEXT;
-        uint32_t years = 0;
-        for (uint32_t row = 1; row < looked_at(sheet); row++) {
-            years += read_year(weir__csv_cell(&sheet->rows[row], i), &number);
-        }
-        lone_years += read_year(cell, &number) && 2 * years < looked_at(sheet) - 1;
-    }
-    return lone_years == numbers || (counting == numbers && numbers >= 2);
-}
-
-/* A bit for each class of characters in the cell. A number has only the class of its separators. */
-static uint32_t character_classes(struct weir_slice cell)
-{
-    enum { UPPER = 1, LOWER = 2, DIGIT = 4, SEPARATOR = 8 };
-    uint32_t classes = 0;
-    for (size_t i = 0; i < cell.len; i++) {
-        uint8_t c = cell.data[i];
-        classes |= isupper(c) ? UPPER : islower(c) ? LOWER : isdigit(c) ? DIGIT : c == '.' || c == ',' ? SEPARATOR : 0;
-    }
-    return classes & (weir__csv_cell_kind(cell) == WEIR_CELL_NUMBER ? SEPARATOR : UPPER | LOWER | DIGIT);
-}
-
-/* True if the first row has cells of this kind, and each is spelled unlike nearly all values below it:
- * `15` above `9.25`, or `well` above `W1`. */
-static bool is_spelled_differently(const struct weir_csv_sheet *sheet, enum weir_cell_kind kind)
-{
-    bool differs = false;
-    for (uint32_t i = 0; i < sheet->rows[0].ncells && i < WEIR_COLUMNS_MAX; i++) {
-        if (weir__csv_cell_kind(sheet->rows[0].cells[i]) != kind) {
-            continue;
-        }
-        uint32_t classes = character_classes(sheet->rows[0].cells[i]), values = 0, alike = 0;
-        for (uint32_t row = 1; row < looked_at(sheet); row++) {
-            struct weir_slice cell = weir__csv_cell(&sheet->rows[row], i);
-            values += cell.len > 0;
-            alike += cell.len > 0 && character_classes(cell) == classes;
-        }
-        differs = 4 * alike < values;
-        if (!differs) {
-            break;
-        }
-    }
-    return differs;
-}
-
-/* 1 if the row has three or more numbers in ascending order, -1 if they descend, and else 0. */
-static int direction_of(const struct weir_csv_row *row)
-{
-    int numbers = 0, rises = 0;
-    double previous = 0;
-    for (uint32_t i = 0; i < row->ncells && i < WEIR_COLUMNS_MAX; i++) {
-        double number = 0;
-        if (weir_f64_read(row->cells[i], &number) == WEIR_OK) {
-            rises += numbers++ > 0 ? (number > previous) - (number < previous) : 0;
-            previous = number;
-        }
-    }
-    return numbers >= 3 ? rises / (numbers - 1) : 0;
-}
-
-/* True if the first row's numbers are sorted, as sizes or depths are, and those of most rows are not. */
-static bool begins_with_scale(const struct weir_csv_sheet *sheet)
-{
-    int direction = direction_of(&sheet->rows[0]);
-    uint32_t alike = 0;
-    for (uint32_t row = 1; row < looked_at(sheet); row++) {
-        alike += direction_of(&sheet->rows[row]) == direction;
-    }
-    return direction != 0 && 2 * alike < looked_at(sheet) - 1;
-}
-
 enum weir_csv_first_row weir__csv_sheet_judge_first_row(const struct weir_csv_sheet *sheet)
 {
     const struct weir_csv_row *first = &sheet->rows[0];
@@ -349,7 +268,5 @@ enum weir_csv_first_row weir__csv_sheet_judge_first_row(const struct weir_csv_sh
     if (values + years == 0) {
         return WEIR_FIRST_IS_TEXT_OVER_TEXT;
     }
-    bool stands_out = has_numeric_names(sheet) || begins_with_scale(sheet) || is_spelled_differently(sheet, WEIR_CELL_NUMBER) ||
-                      is_spelled_differently(sheet, WEIR_CELL_TEXT);
-    return stands_out ? WEIR_FIRST_IS_LIKELY_DATA : WEIR_FIRST_IS_DATA;
+    return WEIR_FIRST_IS_LIKELY_DATA;
 }

@@ -109,7 +109,7 @@ static const struct example {
     const char *const *columns;
     const char *file, *outcome;
 } examples[] = {
-    {"csv", NULL, NULL, "1,a\n2,b\n", "column1 BIGINT, column2 STRING: 1|a;2|b;"},
+    {"csv", LIST("csv.ignore-first-line", "false"), NULL, "1,a\n2,b\n", "column1 BIGINT, column2 STRING: 1|a;2|b;"},
     {"csv", NULL, NULL, ",a,a,\"b\nc\"\n0,1,2,x\n", "column1 BIGINT, a BIGINT, a_3 BIGINT, b c STRING: 0|1|2|x;"},
     {"csv", NULL, NULL, "land,2020,2021,2022\nNA,1,NA,3\nDE,4,5,6\n", "land STRING, 2020 BIGINT, 2021 BIGINT, 2022 BIGINT: NA|1|NULL|3;DE|4|5|6;"},
     {"csv", NULL, NULL, "n\n1\n\n2\n", "n BIGINT: 1;NULL;2;"},
@@ -139,7 +139,7 @@ static const struct example {
     {"csv", NULL, NULL, "15,5\n11.5,9.25\n12.5,9.75\n", "is read as a row; if it is the header"},
     {"csv", NULL, NULL, "shoe,38,39,40\nboot,7,2,5\nclog,1,4,0\n", "is read as a row; if it is the header"},
     {"csv", NULL, NULL, "well,5\nW1,11\nW2,12\n", "is read as a row; if it is the header"},
-    {"csv", NULL, NULL, "W1,1,2,3\nW2,4,5,6\n", "column4 BIGINT: W1|1|2|3;W2|4|5|6"},
+    {"csv", NULL, NULL, "store,101,205\nnorth,17,2\nsouth,4,31\n", "is read as a row; if it is the header"},
     {"csv", NULL, NULL, "# Monday, till 2\nshelf,jars\n3,11\n", "csv.skip-lines decides]: 3|11"},
     {"csv", NULL, NULL, "# a, b, c\n# d, e, f\n# g, h, i\n\nshelf;jars\n3;11\n", "csv.skip-lines decides]: 3|11"},
     {"csv", NULL, NULL, "# Monday, till 2\ntag,n\n#a,1\nb,2\n", "set 'csv.allow-comments' = 'true']: #a|1;b|2"},

@@ -303,7 +303,18 @@ static bool check_parameter_list(struct weir_sql_settings *settings, struct weir
     for (uint32_t i = 0; i < pairs.count; i++) {
         const char *key = weir_arena_fmt(settings->problems->arena, PARAMETERS ".%s", pairs.items[i].key.text);
         struct weir_password password = {0};
-        if (weir_password_next(key, pairs.items[i].value.text, &password) && weir_password_is_literal(password)) {
+        bool has_literal = false;
+        while (weir_password_next(key, pairs.items[i].value.text, &password)) {
+            bool is_literal = weir_password_is_literal(password);
+            if (is_literal && password.suspicion == 0 && password.text.len > 0 && settings->keeper != NULL && settings->keeper->is_refusing) {
+                weir_sql_problem(settings->problems, list.pos,
+                                 "this list has a password written out, which security.passwords.refuse-literal forbids; set '%.200s' "
+                                 "to ${file:/path} or ${env:NAME}", key);
+                return false;
+            }
+            has_literal |= is_literal;
+        }
+        if (has_literal) {
             weir_sql_problem(settings->notices, list.pos, "a secret in this list stays in clear text in checkpoints and the backup; set it as '%.200s'", key);
         }
     }

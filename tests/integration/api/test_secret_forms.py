@@ -15,6 +15,7 @@ SUSPECTED = [{"login": "{}@"}, *({"query": f"?a=1&{name}={{}}"} for name in ("ac
              {"header": "X-Shop-Key"}, {"setting": "'pipeline.global-job-parameters.db' = 'postgres://me:a#{}@db/shop'"},
              {"setting": "'pipeline.global-job-parameters.aws_secret_access_key' = '{}'"}]
 ANY_HEADER = {"header": "X-Tenant"}
+IN_LIST = {"setting": "'pipeline.global-job-parameters' = 'limit:5,db.password:{}'"}
 SCRIPT = """-- was: https://host/?access_key={secret}
     SET 'pipeline.name' = '{name}'; SET 'execution.checkpointing.interval' = '200 ms'; {setting}
     CREATE TABLE ticks (n INT) WITH ('connector' = 'datagen', 'rows-per-second' = '5');
@@ -84,4 +85,4 @@ class SecretForms(unittest.TestCase):
         self.check(["cluster.backup.enabled=true"], [*CERTAIN, *SUSPECTED, ANY_HEADER], [])
 
     def test_when_literals_are_refused(self) -> None:
-        self.check(["cluster.backup.enabled=true", "security.passwords.refuse-literal=true"], [*SUSPECTED, ANY_HEADER], CERTAIN)
+        self.check(["cluster.backup.enabled=true", "security.passwords.refuse-literal=true"], [*SUSPECTED, ANY_HEADER], [*CERTAIN, IN_LIST])

@@ -632,16 +632,8 @@ static enum weir_rc decode_calc(const struct decoder *decoder, const Weir__Plan_
     if (message->filter != NULL) {
         rc = decode_expr(decoder, message->filter, op->input, WEIR_EXPR_CALL, &op->u.calc.filter);
     }
-    if (rc != WEIR_OK || message->n_exprs == 0) {
-        return rc;
-    }
-    const struct weir_expr **exprs = weir_arena_alloc(decoder->arena, message->n_exprs * sizeof(*exprs));
-    for (size_t i = 0; i < message->n_exprs && rc == WEIR_OK; i++) {
-        rc = decode_expr(decoder, message->exprs[i], op->input, WEIR_EXPR_CALL, &exprs[i]);
-    }
-    op->u.calc.exprs = exprs;
     op->u.calc.nexprs = (uint32_t)message->n_exprs;
-    return rc;
+    return rc != WEIR_OK ? rc : decode_exprs(decoder, message->exprs, message->n_exprs, op->input, &op->u.calc.exprs);
 }
 
 static enum weir_rc decode_agg(const struct decoder *decoder, const Weir__Plan__Op *message, struct weir_opspec *op)

@@ -2,6 +2,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/level.h"
+#include "common/expr/bind.h"
 #include "common/expr/random_calls.h"
 #include "common/expr/spec_function.h"
 #include "common/sql/expr_limits.h"
@@ -165,4 +166,11 @@ enum weir_rc weir_expr_decode(const Weir__Plan__Expr *message, struct weir_arena
         *out_expr = expr;
     }
     return rc;
+}
+
+void weir_expr_apply_plan_version(struct weir_expr *expr, uint32_t plan_version)
+{
+    if (plan_version < WEIR_LEVEL_0_15) {
+        weir_expr_round_json(expr);
+    }
 }

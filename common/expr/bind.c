@@ -86,6 +86,53 @@ static struct weir_expr *literal(struct binder *binder, struct weir_expr_pos pos
     return node;
 }
 
+/* False unless the node is a call of constants that has a rounding form, and that form gives a value. */
+static bool fold_rounding(const struct weir_expr *node, struct weir_arena *arena, struct weir_value *out_value)
+{
+    bool folds = node->kind == WEIR_EXPR_CALL && weir__fn_rounding(node->fn) != node->fn;
+    for (uint32_t i = 0; folds && i < node->nargs; i++) {
+        folds = node->args[i]->kind == WEIR_EXPR_LITERAL;
+    }
+    if (!folds) {
+        return false;
+    }
+    struct weir_expr rounding = *node;
+    rounding.fn = weir__fn_rounding(node->fn);
+    return weir__expr_fold(&rounding, arena, out_value, &(struct weir_error){0}) == WEIR_OK;
+}
+
+static bool depends_on_rounding(struct binder *binder, const struct weir_expr *node, const struct weir_value *exact)
+{
+    struct weir_value rounded;
+    if (node->kind != WEIR_EXPR_CALL || weir__fn_rounding(node->fn) == node->fn) {
+        return false;
+    }
+    return !fold_rounding(node, binder->arena, &rounded) || !weir_value_same(&rounded, exact);
+}
+
+const struct weir_expr *weir_expr_fold_rounding_json(const struct weir_expr *node, struct weir_arena *arena)
+{
+    struct weir_value value;
+    if (!fold_rounding(node, arena, &value)) {
+        return node;
+    }
+    value.type = node->type;
+    return literal(&(struct binder){.arena = arena}, node->pos, value);
+}
+
+void weir_expr_round_json(struct weir_expr *expr)
+{
+    if (expr->kind == WEIR_EXPR_CALL) {
+        expr->fn = weir__fn_rounding(expr->fn);
+    }
+    for (uint32_t i = 0; i < expr->nargs; i++) {
+        weir_expr_round_json(expr->args[i]);
+    }
+    if (expr->filter != NULL) {
+        weir_expr_round_json(expr->filter);
+    }
+}
+
 /* The value of a call of constants, when it can be computed now; what fails stays, to fail only for a row that needs it. */
 static struct weir_expr *fold(struct binder *binder, struct weir_expr *node)
 {
@@ -102,7 +149,7 @@ static struct weir_expr *fold(struct binder *binder, struct weir_expr *node)
     }
     struct weir_value value;
     struct weir_error ignored;
-    if (weir__expr_fold(node, binder->arena, &value, &ignored) != WEIR_OK) {
+    if (weir__expr_fold(node, binder->arena, &value, &ignored) != WEIR_OK || depends_on_rounding(binder, node, &value)) {
         return node;
     }
     value.type = node->type;

@@ -315,7 +315,7 @@ static enum weir_rc no_match(const char *name, struct weir_expr *const *args, ui
     weir_buf_put_fmt(&text, "%s); it takes ", nargs > 8 ? ", ..." : "");
     bool first = true;
     for (uint32_t i = 0; i < WEIR_FN_COUNT_; i++) {
-        if (strcmp(weir__fns[i].name, name) == 0) {
+        if (strcmp(weir__fns[i].name, name) == 0 && (weir__fns[i].flags & WEIR_FN_SUPERSEDED) == 0) {
             weir_buf_put_str(&text, first ? "" : " or ");
             first = false;
             if (weir__fns[i].rule == WEIR_RULE_SIGNATURE) {
@@ -400,6 +400,14 @@ enum weir_rc weir__fn_choose(const char *name, struct weir_expr *const *args, ui
     const char *near = nearest_function(name);
     return weir_error_set(err, WEIR_INVALID, "%u:%u: there is no function %s%s%s%s", pos.line, pos.column, name,
                           near == NULL ? "" : "; did you mean ", near == NULL ? "" : near, near == NULL ? "" : "?");
+}
+
+uint32_t weir__fn_rounding(uint32_t fn)
+{
+    return fn == WEIR_FN_JSON_EXISTS  ? WEIR_FN_ROUNDING_JSON_EXISTS
+           : fn == WEIR_FN_JSON_VALUE ? WEIR_FN_ROUNDING_JSON_VALUE
+           : fn == WEIR_FN_JSON_QUERY ? WEIR_FN_ROUNDING_JSON_QUERY
+                                      : fn;
 }
 
 const void *weir__fn_prepare(const struct weir_expr *call, struct weir_arena *arena)

@@ -182,6 +182,7 @@ enum {
     WEIR_FN_PROBED = 128,   /* binding tries its constant arguments, and reports what weir__fn_refuse says */
     WEIR_FN_ZONED = 256,    /* its result may depend on the time zone */
     WEIR_FN_PARSES = 512,   /* it shares the parsed JSON of its first argument, and counts that effort itself */
+    WEIR_FN_SUPERSEDED = 1024, /* an earlier row has its name and signature, so only older plans get it */
 };
 
 struct weir_fn {
@@ -212,6 +213,9 @@ extern const struct weir_fn weir__fns[WEIR_FN_COUNT_];
 /* Chooses the row for a name and arguments; arg_types[nargs] receives the type each argument must be cast to. INVALID. */
 enum weir_rc weir__fn_choose(const char *name, struct weir_expr *const *args, uint32_t nargs, struct weir_expr_pos pos, uint32_t *out_fn,
                              struct weir_type *out_type, struct weir_type *arg_types, struct weir_error *err) WEIR_CHECKED;
+
+/* The row that does the work of `fn` as release 0.14 did, with JSON's numbers as doubles. For most rows that is `fn`. */
+uint32_t weir__fn_rounding(uint32_t fn);
 
 /* Finds the types that the arguments must be cast to. False if they do not fit the signature. */
 bool weir__signature_match(const char *signature, struct weir_expr *const *args, uint32_t nargs, bool coerce,

@@ -246,6 +246,29 @@ WEIR_ROW_KERNEL(json_query, WEIR_NULL_IF_FIRST)
     return as_elements ? give_elements(row) : weir__row_give_scratch(row);
 }
 
+/* The same three functions for older plans (weir_expr_round_json). */
+static struct weir_fn_call *rounding(struct weir_fn_call *call)
+{
+    struct json_memo *memo = weir__fn_memo(call, sizeof(*memo), memo_fini);
+    memo->walk.rounds = true;
+    return call;
+}
+
+enum weir_rc weir__fn_rounding_json_exists(struct weir_fn_call *call)
+{
+    return weir__fn_json_exists(rounding(call));
+}
+
+enum weir_rc weir__fn_rounding_json_value(struct weir_fn_call *call)
+{
+    return weir__fn_json_value(rounding(call));
+}
+
+enum weir_rc weir__fn_rounding_json_query(struct weir_fn_call *call)
+{
+    return weir__fn_json_query(rounding(call));
+}
+
 /* --- making JSON --- */
 
 /* Gives the JSON in row->scratch in its sorted form. */

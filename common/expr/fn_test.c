@@ -70,6 +70,27 @@ START_TEST(an_epoch_of_an_older_plan_is_never_null)
 }
 END_TEST
 
+START_TEST(json_paths_of_older_plans_round_numbers)
+{
+    static const char *const cases[][3] = {
+        {"JSON_VALUE('90071992547409.93', '$')", "90071992547409.93", "9.007199254740994E13"},
+        {"JSON_QUERY('[1e-400, 19.90]', '$')", "[1e-400,19.9]", "[0.0,19.9]"},
+        {"JSON_QUERY('[0.10000000000000001]', '$[?(@ > 0.1)]')", "[0.10000000000000001]", "[]"},
+    };
+    struct weir_arena *arena = weir_arena_create(0);
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        struct weir_expr *call = bound(arena, cases[i][0]);
+        for (size_t k = 1; k <= 2; k++) {
+            struct weir_value value;
+            ck_assert_int_eq(weir__expr_fold(call, arena, &value, &(struct weir_error){0}), WEIR_OK);
+            ck_assert_msg(weir_slice_eq_str(value.u.str, cases[i][k]), "%s: %.*s", cases[i][0], WEIR_SLICE_ARG(value.u.str));
+            weir_expr_round_json(call);
+        }
+    }
+    weir_arena_destroy(arena);
+}
+END_TEST
+
 static const char *const EXTREMES[] = {
     "0", "3", "-2147483648", "2147483647", "-9223372036854775808", "9223372036854775807", "1e308", "SQRT(-1)", "-0.5",
     "''", "'é😀'", "FROM_BASE64('/2HD')", "'WEEK'", "'CENTURY'", "'UTF-16'", "'(a|\\p{'", "'YYYY w D[ EEE X'",
@@ -136,6 +157,7 @@ Suite *fn_suite(void)
     TCase *tc = tcase_create("all");
     tcase_add_test(tc, only_new_functions_need_the_new_level);
     tcase_add_test(tc, costly_constants_are_left_to_the_tasks);
+    tcase_add_test(tc, json_paths_of_older_plans_round_numbers);
     tcase_add_test(tc, an_epoch_of_an_older_plan_is_never_null);
     tcase_add_test(tc, extreme_arguments_give_a_valid_tree_or_an_error);
     suite_add_tcase(suite, tc);

@@ -8,6 +8,8 @@
 #include "common/expr/json_path.h"
 #include "common/expr/scan.h"
 
+#include <math.h>
+
 #define NAME_ENDS " .[]()<>=!&|*"
 
 struct filter {
@@ -54,33 +56,39 @@ static enum relation relation_of(int order)
     return order < 0 ? LESS : order > 0 ? GREATER : EQUAL;
 }
 
-static enum relation compare_numbers(struct weir_slice left, struct weir_slice right)
+static enum relation compare_numbers(struct weir_slice left, struct weir_slice right, bool rounds)
 {
     int64_t a = 0, b = 0;
     if (weir_i64_read(left, &a) == WEIR_OK && weir_i64_read(right, &b) == WEIR_OK) {
         return relation_of((a > b) - (a < b));
     }
     double x = 0, y = 0;
-    return weir_f64_read(left, &x) == WEIR_OK && weir_f64_read(right, &y) == WEIR_OK ? relation_of((x > y) - (x < y)) : OTHER;
+    enum weir_rc left_rc = weir_f64_read(left, &x), right_rc = weir_f64_read(right, &y);
+    bool are_doubles = left_rc == WEIR_OK && right_rc == WEIR_OK;
+    bool are_decimals = left_rc != WEIR_INVALID && right_rc != WEIR_INVALID && isfinite(x) && isfinite(y);
+    if (!rounds && are_decimals && (!are_doubles || x == y)) { /* doubles that differ have the order of their texts */
+        return relation_of(weir__json_number_order(left, right));
+    }
+    return are_doubles ? relation_of((x > y) - (x < y)) : OTHER;
 }
 
 /* Reads a constant and compares the value with it. A number and its text in quotes are the same. */
 static enum relation take_constant(struct filter *filter, struct weir_slice value)
 {
-    bool is_string = weir__scan_sees(value, "\"");
+    bool is_string = weir__scan_sees(value, "\""), rounds = filter->walk->rounds;
     struct weir_slice text = is_string ? weir__json_text(filter->walk, value) : value, constant = {0};
     filter->walk->bytes += value.len;
     filter->rest = weir__without_blanks(filter->rest);
     if (weir__scan_sees(filter->rest, "'\"")) {
         filter->wrong = !weir__json_scan_quoted(&filter->rest, &constant);
-        return is_string ? relation_of(weir_slice_cmp(text, constant)) : compare_numbers(text, constant) == EQUAL ? SAME : OTHER;
+        return is_string ? relation_of(weir_slice_cmp(text, constant)) : compare_numbers(text, constant, rounds) == EQUAL ? SAME : OTHER;
     }
     constant = weir__scan_until(&filter->rest, " )&|");
     if (weir_slice_eq_str(constant, "true") || weir_slice_eq_str(constant, "false")) {
         return weir_slice_eq(value, constant) ? SAME : OTHER;
     }
-    filter->wrong = compare_numbers(constant, constant) != EQUAL;
-    return !is_string ? compare_numbers(text, constant) : weir_slice_eq(text, constant) ? SAME : OTHER;
+    filter->wrong = compare_numbers(constant, constant, true) != EQUAL;
+    return !is_string ? compare_numbers(text, constant, rounds) : weir_slice_eq(text, constant) ? SAME : OTHER;
 }
 
 /* An operand alone tests whether there is such a member. */

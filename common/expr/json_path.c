@@ -5,6 +5,8 @@
 #include "common/expr/scan.h"
 #include "common/json/json.h"
 
+#include <float.h>
+#include <math.h>
 #include <stdlib.h>
 
 enum { CHILD_BYTES = 16 }; /* what visiting a child counts, besides its own bytes */
@@ -153,6 +155,52 @@ void weir__json_walk_fini(struct weir_json_walk *walk)
     weir_buf_fini(&walk->members);
 }
 
+/* --- numbers --- */
+
+/* The number sign * 0.digits * 10^exponent. The digits begin with 1 to 9, and may contain a point. */
+struct decimal {
+    int sign;
+    struct weir_slice digits;
+    int64_t exponent;
+};
+
+static struct decimal decimal_of(struct weir_slice text)
+{
+    bool negative = weir__scan_word(&text, "-");
+    (void)weir__scan_word(&text, "+");
+    struct weir_slice digits = weir__scan_until(&text, "eE"), fraction = digits;
+    int64_t whole = (int64_t)weir__scan_until(&fraction, ".").len, power = 0;
+    while (weir__scan_sees(digits, "0.")) {
+        whole -= weir__scan_bytes(&digits, 1).data[0] == '0';
+    }
+    for (size_t i = 0; i < text.len; i++) {
+        if (text.data[i] >= '0' && text.data[i] <= '9' && power < INT64_MAX / 100) {
+            power = power * 10 + (text.data[i] - '0');
+        }
+    }
+    bool is_small = text.len > 1 && text.data[1] == '-';
+    return (struct decimal){digits.len == 0 ? 0 : negative ? -1 : 1, digits, whole + (is_small ? -power : power)};
+}
+
+static int take_digit(struct weir_slice *digits)
+{
+    (void)weir__scan_word(digits, ".");
+    return digits->len > 0 ? weir__scan_bytes(digits, 1).data[0] : '0';
+}
+
+int weir__json_number_order(struct weir_slice left, struct weir_slice right)
+{
+    struct decimal a = decimal_of(left), b = decimal_of(right);
+    if (a.sign != b.sign) {
+        return a.sign - b.sign;
+    }
+    int order = (a.exponent > b.exponent) - (a.exponent < b.exponent);
+    while (order == 0 && (a.digits.len > 0 || b.digits.len > 0)) {
+        order = take_digit(&a.digits) - take_digit(&b.digits);
+    }
+    return a.sign * order;
+}
+
 /* --- following a path --- */
 
 /* Appends to walk->found what the steps from `idx` on find in the value, each behind a comma.
@@ -221,17 +269,27 @@ void weir__json_put_string(struct weir_buf *out, struct weir_slice text)
     out->len += (size_t)(weir_json_write_string(text, start) - start);
 }
 
+static void put_number(const struct weir_json_walk *walk, struct weir_slice number, struct weir_buf *out)
+{
+    struct weir_slice rest = number;
+    double read = 0;
+    if (weir__scan_until(&rest, ".eE").len == number.len || weir_f64_read(number, &read) != WEIR_OK) {
+        weir_buf_put_slice(out, number);
+        return;
+    }
+    char digits[WEIR_NUMBER_TEXT_MAX];
+    struct weir_slice shortest = weir_slice(digits, weir_f64_write(read, digits));
+    bool is_sure = number.len <= DBL_DIG + 1 && isnormal(read); /* one of the bytes is no digit */
+    weir_buf_put_slice(out, is_sure || walk->rounds || weir__json_number_order(number, shortest) == 0 ? shortest : number);
+}
+
 void weir__json_put_found(struct weir_json_walk *walk, struct weir_slice value, struct weir_buf *out)
 {
     while (value.len > 0) {
         if (weir__scan_sees(value, "\"")) {
             weir__json_put_string(out, weir__json_text(walk, scan_value(&value)));
         } else if (weir__scan_sees(value, "-0123456789")) {
-            struct weir_slice number = scan_value(&value), rest = number;
-            char digits[WEIR_NUMBER_TEXT_MAX];
-            double read = 0;
-            bool is_double = weir__scan_until(&rest, ".eE").len < number.len && weir_f64_read(number, &read) == WEIR_OK;
-            weir_buf_put_slice(out, is_double ? weir_slice(digits, weir_f64_write(read, digits)) : number);
+            put_number(walk, scan_value(&value), out);
         } else {
             weir_buf_put_slice(out, weir__without_blanks(weir__scan_bytes(&value, 1)));
         }

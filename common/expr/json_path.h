@@ -34,6 +34,7 @@ bool weir__json_scan_quoted(struct weir_slice *rest, struct weir_slice *out_text
 struct weir_json_walk {
     uint64_t bytes, bytes_max;
     struct weir_buf found, text, members;
+    bool rounds; /* numbers are compared and written as doubles, even if that changes their value */
 };
 
 void weir__json_walk_fini(struct weir_json_walk *walk);
@@ -57,12 +58,15 @@ struct weir_slice weir__json_member(struct weir_json_walk *walk, struct weir_sli
 /* The text of a JSON string, valid until the walk is used again. */
 struct weir_slice weir__json_text(struct weir_json_walk *walk, struct weir_slice string);
 
+/* The exact order of two numbers of the form [+-]ddd[.ddd][e[+-]ddd]: negative, 0 or positive. */
+int weir__json_number_order(struct weir_slice left, struct weir_slice right);
+
 /* Appends a text as a JSON string. */
 void weir__json_put_string(struct weir_buf *out, struct weir_slice text);
 
 /* These append a value without blanks. The first is for what a path has found: members keep their
- * order, and fractions are written as a DOUBLE is. The second is for what SQL has made: members
- * are sorted by name, and the last one of a name wins. */
+ * order, and fractions are written as a DOUBLE is unless that changes their value. The second is
+ * for what SQL has made: members are sorted by name, and the last one of a name wins. */
 void weir__json_put_found(struct weir_json_walk *walk, struct weir_slice value, struct weir_buf *out);
 void weir__json_put_sorted(struct weir_json_walk *walk, struct weir_slice value, struct weir_buf *out);
 

@@ -1,6 +1,7 @@
 #include "jobmanager/jobfile/jobfile_rels.h"
 
 #include "jobmanager/plan/plan.h"
+#include "jobmanager/plan/plan_version.h"
 
 struct translation {
     struct weir_planner *planner;
@@ -122,5 +123,6 @@ enum weir_rc weir__jobfile_make_graph(struct weir_jobfile *jf, struct weir_error
     if (problems.count > 0 || !weir_plan_fill_owner(to.planner, to.rels, tables, jf->ntables)) {
         return weir_error_set(err, WEIR_INVALID, "%s", problems.items[0].message);
     }
+    jf->graph->settings.plan_version = weir_plan_version_choose(&jf->graph->settings, 0, NULL, NULL); /* (PLANVERSION-4) */
     return WEIR_OK;
 }

@@ -504,8 +504,11 @@ static const struct weir_expr *fold_node(const struct weir_expr *node, void *ctx
     if (node->kind == WEIR_EXPR_AGG || node->nargs == 0 || node->args[0]->kind != WEIR_EXPR_LITERAL) {
         return node;
     }
+    const struct weir_expr *folded = planner->options.settings.plan_version < WEIR_LEVEL_0_15 ? weir_expr_fold_rounding_json(node, planner->arena) : node;
+    if (folded != node) {
+        return folded;
+    }
     const struct weir_expr *const *args = (const struct weir_expr *const *)node->args;
-    const struct weir_expr *folded = NULL;
     struct weir_error ignored;
     if (weir_expr_bind_node(node, args, NULL, &planner->options.exprs, planner->arena, &folded, &ignored) != WEIR_OK) {
         return node;

@@ -3,9 +3,13 @@
  * plan version, which its graph and its savepoints store, and gets only the plans of that version.
  *
  * [PLANVERSION-1] A job without a predecessor has the cluster's level as its version. Below
- *     WEIR_LEVEL_0_15 the version is 0, as it is in the graphs of older releases and of job files.
+ *     WEIR_LEVEL_0_15 the version is 0, as it is in the graphs of older releases.
  * [PLANVERSION-2] A job that takes over state inherits the version, however its script was edited.
  *     An edit therefore keeps the state that it would have kept before the upgrade.
+ * [PLANVERSION-3] Below WEIR_LEVEL_0_15, JSON paths round numbers to doubles (weir_expr_round_json).
+ *     Decoding a graph applies this, so the stored expressions are the same in every version.
+ * [PLANVERSION-4] A job file has the same operators in every version. It is therefore planned without
+ *     its predecessor, and inherits the version when its start from a savepoint is checked.
  *
  * A view with an unchanged query also inherits the buckets of its broadcast joins, which otherwise follow the parallelism.
  */

@@ -1,5 +1,6 @@
 /* Plans two versions of a query, and asks common/layout what the second keeps of the first's state. */
 #include "common/base/mem.h"
+#include "common/expr/bind.h"
 #include "common/layout/state_match.h"
 #include "jobmanager/sql/function_test_kit.h"
 
@@ -574,6 +575,46 @@ START_TEST(a_correction_never_costs_a_job_its_state)
 }
 END_TEST
 
+/* The first expression that the job's first CALC computes. */
+static const struct weir_expr *first_computed(const struct weir_sql_plan *plan)
+{
+    const struct weir_vertex *vertex = &plan->results[plan->nresults - 1].graph->vertices[0];
+    ck_assert(vertex->nops > 1 && vertex->ops[1]->tag == WEIR_OP_CALC);
+    return vertex->ops[1]->u.calc.exprs[0];
+}
+
+static bool rounds_json(const struct weir_sql_plan *plan)
+{
+    const struct weir_expr *expr = first_computed(plan);
+    if (expr->kind == WEIR_EXPR_LITERAL) {
+        return weir_slice_eq_str(expr->value.u.str, "0.1");
+    }
+    struct weir_expr rounding = *expr;
+    weir_expr_round_json(&rounding);
+    return rounding.fn == expr->fn;
+}
+
+/* PLANVERSION-3 */
+START_TEST(only_a_job_with_older_plans_rounds_the_numbers_of_json)
+{
+    static const char *const queries[] = {
+        "SELECT v, COUNT(*) FROM (SELECT JSON_VALUE(BIN(k), '$') AS v FROM u) GROUP BY v",
+        "SELECT JSON_VALUE('0.10000000000000001', '$'), k FROM u",
+    };
+    struct weir_sql_plan *saved = plan_after(NULL, queries[_i], 2, WEIR_LEVEL_0_14);
+    struct weir_sql_plan *next = plan_after(saved, queries[_i], 2, 0), *fresh = plan_of(queries[_i], 2);
+    ck_assert(rounds_json(saved) && rounds_json(next) && !rounds_json(fresh));
+    ck_assert_int_eq(first_computed(next)->kind, _i == 0 ? WEIR_EXPR_CALL : WEIR_EXPR_LITERAL);
+    struct weir_state_match match = match_plans(saved, next);
+    for (uint32_t i = 0; i < match.count; i++) {
+        ck_assert_msg(match.items[i].fate == WEIR_FATE_KEPT, "%s", match.items[i].why);
+    }
+    weir_sql_plan_destroy(fresh);
+    weir_sql_plan_destroy(next);
+    weir_sql_plan_destroy(saved);
+}
+END_TEST
+
 #define FIRSTS(filter) "(SELECT DISTINCT k FROM u WHERE " filter ")"
 #define STAR(columns, filter) "SELECT id, " columns " FROM " UPDATED " LEFT JOIN " FIRSTS(filter) " x ON a = x.k LEFT JOIN " FIRSTS("k > 1") " y ON b = y.k"
 #define HINTED_STAR "SELECT /*+ BROADCAST(y) */ id, x.k FROM " UPDATED " LEFT JOIN " FIRSTS("TRUE") " x ON a = x.k LEFT JOIN " FIRSTS("k > 1") " y ON b = y.k"
@@ -626,6 +667,7 @@ Suite *sql_plan_versions_suite(void)
     tcase_add_loop_test(tcase, a_job_inherits_its_plan_version_through_every_release, WEIR_LEVEL_0_14, WEIR_LEVEL_NEWEST + 1);
     tcase_add_loop_test(tcase, an_edit_of_a_join_keeps_its_state_in_every_plan_version, 0, sizeof(join_edits) / sizeof(join_edits[0]));
     tcase_add_test(tcase, an_edited_job_keeps_its_shape_too);
+    tcase_add_loop_test(tcase, only_a_job_with_older_plans_rounds_the_numbers_of_json, 0, 2);
     tcase_add_loop_test(tcase, a_broadcast_join_keeps_its_buckets_at_any_parallelism, 0, 4);
     tcase_add_loop_test(tcase, each_join_keeps_its_own_shape, 0, 2);
     tcase_add_test(tcase, moving_the_hint_of_a_self_join_is_refused);

@@ -474,6 +474,9 @@ static enum weir_rc run_check_start(struct errand *errand, struct weir_error *er
     if (errand->graph->settings.level >= WEIR_LEVEL_0_10) {
         start->warnings = successor.inherited;
     }
+    if (errand->graph->settings.plan_version > errand->savepoint->graph->settings.plan_version) { /* (PLANVERSION-4) */
+        errand->graph->settings.plan_version = errand->savepoint->graph->settings.plan_version;
+    }
     start->dir = errand->dir;
     start->hash = errand->savepoint->hash;
     weir_buf_clear(&errand->encoded);

@@ -494,10 +494,23 @@ static const struct weir_expr *fold_logic(struct weir_planner *planner, const st
     return open.count == node->nargs ? node : weir_bound_call(planner, node->name, open, node->pos);
 }
 
+/* (PLANVERSION-3) The notice has no place of its own, so a statement gets it once. */
+static void report_rounding(struct weir_planner *planner, const struct weir_expr *node)
+{
+    bool gives_text = weir_bound_is_call(node, "JSON_QUERY") || (weir_bound_is_call(node, "JSON_VALUE") && node->type.id == WEIR_TYPE_VARCHAR);
+    if (gives_text && planner->options.settings.plan_version < WEIR_LEVEL_0_15 && planner->options.notices != NULL &&
+        weir_planner_has_level(planner, WEIR_LEVEL_0_15)) {
+        weir_sql_problem(planner->options.notices, (struct weir_expr_pos){0},
+                         "JSON_VALUE and JSON_QUERY round fractions of more than 15 digits in this job, since its state may hold such values; "
+                         "`weir release --scratch` makes them exact, and loses that state");
+    }
+}
+
 static const struct weir_expr *fold_node(const struct weir_expr *node, void *ctx)
 {
     struct weir_planner *planner = ctx;
     node = rewrite_operands(planner, node, fold_node, planner);
+    report_rounding(planner, node);
     if (weir_bound_is_call(node, "AND") || weir_bound_is_call(node, "OR")) {
         return fold_logic(planner, node, weir_bound_is_call(node, "OR"));
     }

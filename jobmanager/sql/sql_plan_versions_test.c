@@ -604,6 +604,8 @@ START_TEST(only_a_job_with_older_plans_rounds_the_numbers_of_json)
     struct weir_sql_plan *saved = plan_after(NULL, queries[_i], 2, WEIR_LEVEL_0_14);
     struct weir_sql_plan *next = plan_after(saved, queries[_i], 2, 0), *fresh = plan_of(queries[_i], 2);
     ck_assert(rounds_json(saved) && rounds_json(next) && !rounds_json(fresh));
+    ck_assert(next->notices.count == 1 && strstr(next->notices.items[0].message, "round fractions") != NULL);
+    ck_assert_uint_eq(saved->notices.count + fresh->notices.count, 0);
     ck_assert_int_eq(first_computed(next)->kind, _i == 0 ? WEIR_EXPR_CALL : WEIR_EXPR_LITERAL);
     struct weir_state_match match = match_plans(saved, next);
     for (uint32_t i = 0; i < match.count; i++) {

@@ -6,12 +6,11 @@
 #include <math.h>
 
 enum {
-    CHANNEL_SHARE = 4,      /* DEBLOAT-2 */
-    CHANNEL_ROWS_MIN = 2,   /* so that a single row does not stop its producer */
-    REQUEST_SHARE = 3,      /* DEBLOAT-4 */
-    LATENCIES = 4,          /* DEBLOAT-4 */
-    SLOW_ANSWERS_MAX = 8,   /* DEBLOAT-5 */
-    TASKS_PER_WEIGHT = 100, /* DEBLOAT-8, on one core */
+    CHANNEL_SHARE = 4,    /* DEBLOAT-2 */
+    CHANNEL_ROWS_MIN = 2, /* so that a single row does not stop its producer */
+    REQUEST_SHARE = 3,    /* DEBLOAT-4 */
+    LATENCIES = 4,        /* DEBLOAT-4 */
+    SLOW_ANSWERS_MAX = 8, /* DEBLOAT-5 */
 };
 
 static const double KEPT_SHARE = 0.75; /* DEBLOAT-7 */
@@ -51,12 +50,6 @@ static double recent_rows(const struct weir_flow *flow, int64_t now_ms, int64_t 
 uint32_t weir_flow_channel_rows(const struct weir_flow *flow, int64_t now_ms, int64_t target_ms)
 {
     return CHANNEL_ROWS_MIN + (uint32_t)(recent_rows(flow, now_ms, target_ms) / CHANNEL_SHARE);
-}
-
-uint32_t weir_flow_row_weight(uint32_t shuffling_tasks, uint32_t cores)
-{
-    uint32_t weight = cores == 0 ? 0 : shuffling_tasks / cores / TASKS_PER_WEIGHT;
-    return weight > CHANNEL_SHARE ? CHANNEL_SHARE : weight + (weight == 0);
 }
 
 /* Half of the power 3/4: with a target of 1 s, 15 rows at 100 a second, and full batches from 165,000. */

@@ -20,8 +20,9 @@
  * [DEBLOAT-7] That number of rows falls by at most a quarter in each target time. Barrier alignment
  *     stalls a channel, and on overloaded cores the round trips are too slow to regain lost bounds
  *     before the next checkpoint.
- * [DEBLOAT-8] With hundreds of shuffling tasks on each core, a round trip takes about as long as a channel's
- *     rows should, so its bound could never grow. A row then counts up to four times in that bound.
+ * [DEBLOAT-8] On crowded cores a round trip takes about as long as a channel's rows should, so its bound
+ *     could never grow. A row then counts up to three times in that bound (taskmanager/task/crowding.h).
+ *     At four times, each row that is sent would raise the bound by one, and nothing would be bounded.
  *
  * Pure. Each struct belongs to one thread at a time.
  */
@@ -46,9 +47,6 @@ void weir_flow_add(struct weir_flow *flow, uint32_t rows, int64_t now_ms, int64_
 
 /* The most rows in a channel that the flow enters (DEBLOAT-2). */
 uint32_t weir_flow_channel_rows(const struct weir_flow *flow, int64_t now_ms, int64_t target_ms);
-
-/* (DEBLOAT-8) How often a row counts in the flow of a channel; at least once. */
-uint32_t weir_flow_row_weight(uint32_t shuffling_tasks, uint32_t cores);
 
 /* The most rows in the next batch of the source that the flow leaves (DEBLOAT-3). For behind_ms,
  * that source has always had as many rows as it was asked for (DEBLOAT-6). */

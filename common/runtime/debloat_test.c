@@ -177,22 +177,11 @@ START_TEST(a_sink_without_a_target_or_with_a_trial_holds_all_it_can)
 }
 END_TEST
 
-START_TEST(only_crowded_cores_give_rows_more_weight) /* DEBLOAT-8 */
-{
-    ck_assert_uint_eq(weir_flow_row_weight(0, 0), 1);
-    ck_assert_uint_eq(weir_flow_row_weight(1024, 16), 1);
-    ck_assert_uint_eq(weir_flow_row_weight(399, 2), 1);
-    ck_assert_uint_eq(weir_flow_row_weight(400, 2), 2);
-    ck_assert_uint_eq(weir_flow_row_weight(100000, 1), 4);
-}
-END_TEST
-
 Suite *debloat_suite(void);
 Suite *debloat_suite(void)
 {
     Suite *suite = suite_create("debloat");
     TCase *tc = tcase_create("all");
-    tcase_add_test(tc, only_crowded_cores_give_rows_more_weight);
     tcase_add_test(tc, bounds_follow_the_rate);
     tcase_add_test(tc, a_start_and_a_burst_after_a_long_silence_begin_small);
     tcase_add_test(tc, a_stall_of_a_few_seconds_lowers_the_bounds_gradually);

@@ -2,10 +2,13 @@
 
 #include "common/base/mem.h"
 
+#include <fcntl.h>
 #include <pthread.h>
 #include <signal.h>
 #include <stdatomic.h>
 #include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
 
 struct weir_thread {
     pthread_t handle;
@@ -92,6 +95,21 @@ uint32_t weir_thread_detached(void)
 uint64_t weir_thread_self(void)
 {
     return (uint64_t)pthread_self();
+}
+
+bool weir_thread_read_times(struct weir_thread_times *out_times)
+{
+    int fd = open("/proc/thread-self/schedstat", O_RDONLY | O_CLOEXEC);
+    if (fd < 0) {
+        return false;
+    }
+    char text[64] = {0}, *rest = text;
+    ssize_t len = read(fd, text, sizeof(text) - 1);
+    (void)close(fd);
+    out_times->ran_ns = strtoull(rest, &rest, 10);
+    out_times->waited_ns = strtoull(rest, &rest, 10);
+    out_times->slices = strtoull(rest, &rest, 10);
+    return len > 0 && out_times->slices > 0;
 }
 
 #if defined(__SANITIZE_THREAD__) || defined(__SANITIZE_ADDRESS__)

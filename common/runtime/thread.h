@@ -30,6 +30,16 @@ uint32_t weir_thread_detached(void);
 /* A number for the calling thread, unlike that of any other thread alive. Never 0. */
 uint64_t weir_thread_self(void);
 
+/* What the kernel's scheduler has counted for a thread since its start. */
+struct weir_thread_times {
+    uint64_t ran_ns;
+    uint64_t waited_ns; /* for a core, while it was ready to run */
+    uint64_t slices;    /* how often it got one */
+};
+
+/* Those of the calling thread. False if the kernel does not tell them. */
+bool weir_thread_read_times(struct weir_thread_times *out_times);
+
 /* The owner of an object: {0} until a thread takes it. Mutators call weir_owner_assert. */
 struct weir_owner {
     uint64_t thread;

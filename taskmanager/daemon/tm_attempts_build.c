@@ -7,11 +7,9 @@
 #include "common/base/vec.h"
 #include "common/catalog/connector_desc.h"
 #include "common/plan/preview.h"
-#include "common/runtime/debloat.h"
 #include "proto/pb.h"
 #include "taskmanager/daemon/tm_attempts_internal.h"
 #include "taskmanager/daemon/tm_deploy.h"
-#include "taskmanager/exchange/shuffle_plan.h"
 #include "taskmanager/formats/key_sets.h"
 
 enum {
@@ -189,9 +187,10 @@ static struct attempt *make_attempt(struct build *build, uint32_t region, struct
     attempt->shared = shared;
     attempt->graph = shared->graph;
     shared->refs++;
+    weir_crowding_init(&attempt->crowding, attempts->options.cores, weir_clock_mono_ms(attempts->options.clock));
     attempt->host = (struct weir_task_host){
         .cluster_level = &attempts->cluster_level,
-        .row_weight = weir_flow_row_weight(weir_shuffle_count_consumers(shared->graph, attempts->options.slots), attempts->options.cores),
+        .crowding = &attempt->crowding,
         .collectors = attempts->options.collectors,
         .health = attempts->options.health,
         .key_sets = shared->graph->settings.checkpoint_interval_ms == 0 ? weir_key_sets_create() : NULL, /* KEYFILTER-1 */

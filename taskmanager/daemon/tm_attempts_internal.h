@@ -6,6 +6,7 @@
 #define WEIR_TASKMANAGER_DAEMON_TM_ATTEMPTS_INTERNAL_H
 
 #include "taskmanager/daemon/tm_attempts.h"
+#include "taskmanager/task/crowding.h"
 #include "taskmanager/task/mux_thread.h"
 #include "taskmanager/task/task_rates.h"
 
@@ -44,6 +45,7 @@ struct attempt {
     struct shared_graph *shared;
     const struct weir_jobgraph *graph; /* shared's */
     struct weir_task_host host;
+    struct weir_crowding crowding;
     struct weir_log *log;
     struct held_task *tasks;
     uint32_t ntasks;

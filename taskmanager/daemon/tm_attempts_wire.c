@@ -131,7 +131,7 @@ enum weir_rc weir__tm_wiring_make(const struct wiring *wiring, const struct held
                                            .edge = vertex->outputs[i],
                                            .leader = task->subtask,
                                            .clock = attempt->host.clock,
-                                           .row_weight = attempt->host.row_weight,
+                                           .row_weight = &attempt->crowding.row_weight,
                                            .debloat_ms = weir_task_host_debloat_ms(&attempt->host, attempt->graph)};
         struct weir_mux_thread **made = &wiring->edges[spec.edge].muxes[task->subtask];
         if (weir_mux_thread_create(&spec, made, err) != WEIR_OK) {

@@ -102,17 +102,3 @@ const struct weir_shuffle_group *weir_shuffle_groups(const struct weir_jobgraph 
     weir_hmap_destroy(newest);
     return groups;
 }
-
-uint32_t weir_shuffle_count_consumers(const struct weir_jobgraph *graph, uint32_t slots)
-{
-    uint32_t count = 0;
-    for (uint32_t v = 0; v < graph->nvertices; v++) {
-        const struct weir_vertex *vertex = &graph->vertices[v];
-        bool reads_wide = false;
-        for (uint32_t i = 0; !reads_wide && i < vertex->ninputs; i++) {
-            reads_wide = weir_shuffle_is_wide(graph, &graph->edges[vertex->inputs[i]]);
-        }
-        count += reads_wide ? (uint32_t)least(vertex->parallelism, slots) : 0;
-    }
-    return count;
-}

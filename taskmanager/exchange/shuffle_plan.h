@@ -27,9 +27,6 @@ struct weir_pacing {
 
 bool weir_shuffle_is_wide(const struct weir_jobgraph *graph, const struct weir_edge *edge);
 
-/* How many tasks that read a wide edge run in so many slots. */
-uint32_t weir_shuffle_count_consumers(const struct weir_jobgraph *graph, uint32_t slots);
-
 /* Of a wide edge. Rows wait for at most half of the buffer timeout. */
 struct weir_pacing weir_shuffle_pacing(const struct weir_jobgraph *graph, const struct weir_edge *edge);
 

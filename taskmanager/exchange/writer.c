@@ -41,7 +41,7 @@ struct weir_writer {
     uint32_t last_branch; /* the greatest of its edges */
     const struct weir_clock *clock;
     int64_t debloat_ms;
-    uint32_t extra_weight; /* DEBLOAT-8, beyond 1 */
+    const _Atomic uint32_t *row_weight; /* DEBLOAT-8; may be NULL */
     int64_t now_ms; /* of the present call, with debloating or pacing */
     uint64_t rows;
     uint64_t bytes;
@@ -80,9 +80,9 @@ void weir_writer_destroy(struct weir_writer *writer)
     weir_free(writer);
 }
 
-void weir_writer_weigh_rows(struct weir_writer *writer, uint32_t weight)
+void weir_writer_weigh_rows(struct weir_writer *writer, const _Atomic uint32_t *weight)
 {
-    writer->extra_weight = weight > 0 ? weight - 1 : 0;
+    writer->row_weight = weight;
 }
 
 void weir_writer_debloat(struct weir_writer *writer, const struct weir_clock *clock, int64_t target_ms)
@@ -146,7 +146,8 @@ static void send_batch_take(const struct weir_writer *writer, struct out_edge *o
 {
     if (writer->debloat_ms > 0) {
         out->flows = out->flows != NULL ? out->flows : weir_calloc(out->count, sizeof(*out->flows));
-        weir_flow_add(&out->flows[to], weir_batch_rows(batch) * (1 + writer->extra_weight), writer->now_ms, writer->debloat_ms);
+        uint32_t weight = writer->row_weight != NULL ? *writer->row_weight : 1;
+        weir_flow_add(&out->flows[to], weir_batch_rows(batch) * weight, writer->now_ms, writer->debloat_ms);
         weir_channel_limit_rows(out->outlets[to].channel, weir_flow_channel_rows(&out->flows[to], writer->now_ms, writer->debloat_ms));
     }
     weir_outlet_send(&out->outlets[to], (struct weir_element){.kind = WEIR_ELEMENT_BATCH, .batch = batch});

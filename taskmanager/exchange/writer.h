@@ -33,8 +33,8 @@ void weir_writer_destroy(struct weir_writer *writer); /* releases the producer e
  * clock outlives the writer. Before the first edge. */
 void weir_writer_debloat(struct weir_writer *writer, const struct weir_clock *clock, int64_t target_ms);
 
-/* DEBLOAT-8. Without this call, or with 0, the weight is 1. */
-void weir_writer_weigh_rows(struct weir_writer *writer, uint32_t weight);
+/* DEBLOAT-8. Other threads change the weight, which outlives the writer. Without this call, or with NULL, it is 1. */
+void weir_writer_weigh_rows(struct weir_writer *writer, const _Atomic uint32_t *weight);
 
 /* Adds an edge with its channels in order of the consumer's subtasks (FORWARD: exactly one). The edge outlives the writer; channels are the
  * writer's now. Before the first emit. */

@@ -31,7 +31,7 @@ struct weir_mux_spec {
     uint32_t leader; /* the lowest subtask of its producers */
     const struct weir_clock *clock;
     int64_t debloat_ms;
-    uint32_t row_weight; /* DEBLOAT-8 */
+    const _Atomic uint32_t *row_weight; /* DEBLOAT-8; may be NULL */
 };
 
 struct weir_mux *weir_mux_create(const struct weir_mux_spec *spec);

@@ -106,7 +106,7 @@ struct weir_task_spec {
     struct weir_state_backend *backend; /* for keyed state; NULL: it goes whole into the task's file */
     struct weir_launcher *launcher;     /* of users' code; NULL: a call of it fails */
     bool awaits_answers;                /* of asynchronous functions within its steps, since no other thread may wake it */
-    uint32_t row_weight;                /* DEBLOAT-8; 0 is 1 */
+    const _Atomic uint32_t *row_weight; /* DEBLOAT-8; may be NULL */
     bool is_unaligned;                  /* no source waits for another, and no writer paces: the clock may stand still */
     /* Nothing is read: the operators take over the checkpoint, commit and drain what it owes, and the task is FINISHED. No inputs are added. */
     bool drain_only;

@@ -7,6 +7,7 @@
 #include "common/base/s3_place.h"
 #include "common/runtime/thread.h"
 #include "taskmanager/state/backend.h"
+#include "taskmanager/task/crowding.h"
 #include "taskmanager/task/wake_handle.h"
 
 #include <stdio.h>
@@ -24,6 +25,9 @@ struct weir_task_thread {
     enum weir_task_phase phase_told;
     _Atomic uint32_t unopened; /* of its connectors */
     atomic_bool has_opened;
+    struct weir_crowding *crowding; /* NULL without debloating */
+    struct weir_thread_times times; /* as last reported there */
+    int64_t report_at_ms;
 };
 
 struct weir_channel_wake weir_task_thread_wake_ref(struct weir_task_thread *thread)
@@ -90,7 +94,8 @@ enum weir_rc weir_task_thread_create(const struct weir_task_spec *spec, const st
     struct weir_task_spec full = *spec;
     full.on_snapshot = on_snapshot;
     full.on_snapshot_ctx = thread;
-    full.row_weight = host->row_weight;
+    thread->crowding = weir_task_host_debloat_ms(host, spec->graph) > 0 ? host->crowding : NULL;
+    full.row_weight = thread->crowding != NULL ? &thread->crowding->row_weight : NULL;
     full.backend = host->backend;
     full.launcher = host->launcher;
     full.env = (struct weir_conn_ctx){
@@ -168,12 +173,29 @@ static bool step_or_sleep(struct weir_task_thread *thread)
     return wait != WEIR_TASK_OVER;
 }
 
+static void report_times(struct weir_task_thread *thread)
+{
+    int64_t now_ms = weir_clock_mono_ms(thread->host->clock);
+    if (now_ms < thread->report_at_ms) {
+        return;
+    }
+    thread->report_at_ms = now_ms + WEIR_CROWDING_PERIOD_MS;
+    struct weir_thread_times times;
+    if (weir_thread_read_times(&times)) {
+        weir_crowding_add(thread->crowding, &thread->times, &times, now_ms);
+        thread->times = times;
+    }
+}
+
 static void run_thread(void *ctx)
 {
     struct weir_task_thread *thread = ctx;
     bool going = true;
     while (going) {
         (void)weir_mailbox_run(thread->mailbox, MAILS_PER_ROUND);
+        if (thread->crowding != NULL) {
+            report_times(thread);
+        }
         going = step_or_sleep(thread);
         if (going) {
             tell_phase(thread);

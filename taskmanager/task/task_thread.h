@@ -27,7 +27,7 @@ struct weir_task_host {
     struct weir_launcher *launcher;        /* may be NULL */
     struct weir_health_board *health;      /* may be NULL */
     const struct weir_config *config;      /* as in weir_conn_ctx */
-    uint32_t row_weight;                   /* DEBLOAT-8; 0 is 1 */
+    struct weir_crowding *crowding;        /* of the attempt; may be NULL */
     /* The task's phase has changed; on the task's thread: copy and post. failure is set for FAILED, else NULL. After a phase that is over
      * the thread touches nothing of the host any more. RUNNING is told a second time if connectors open after the first. */
     void (*on_phase)(void *ctx, struct weir_task_thread *thread, enum weir_task_phase phase, const struct weir_error *failure);

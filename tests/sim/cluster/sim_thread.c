@@ -76,6 +76,12 @@ uint64_t weir_thread_self(void)
     return weir_sim_current() == NULL ? 1 : weir_sim_co_id(weir_sim_current());
 }
 
+bool weir_thread_read_times(struct weir_thread_times *out_times)
+{
+    (void)out_times;
+    return false;
+}
+
 /* --- keepers ----------------------------------------------------------------------------------------------------------- */
 
 /* Stands where nng's aio does. */

@@ -160,9 +160,9 @@ static const char *describe_release(struct weir_apply_plan *plan, const json_t *
     weir_buf_fini(&changes);
     if (weir_json_int(preview, "parallelism") > 0) {
         size_t len = strlen(note);
-        note = weir_arena_fmt(plan->arena, "%.*s; its parallelism stays %lld, which `weir rescale` changes",
-                              (int)(len > 0 && note[len - 1] == '.' ? len - 1 : len), note,
-                              (long long)weir_json_int(preview, "parallelism"));
+        note =
+            weir_arena_fmt(plan->arena, "%.*s; its parallelism stays %lld, which `weir rescale` changes",
+                           (int)(len > 0 && note[len - 1] == '.' ? len - 1 : len), note, (long long)weir_json_int(preview, "parallelism"));
     }
     const char *twice = weir_json_text(preview, "twice");
     return twice[0] == '\0' ? note : weir_arena_fmt(plan->arena, "%s; %s", note, twice);

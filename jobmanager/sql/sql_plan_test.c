@@ -178,6 +178,21 @@ static void expect_problem(struct weir_sql_plan *plan, const char *message)
     weir_sql_plan_destroy(plan);
 }
 
+START_TEST(a_list_of_parameters_cannot_bypass_refuse_literal)
+{
+    struct weir_config *defaults = weir_config_create();
+    ck_assert_int_eq(weir_config_set_pair(defaults, "security.passwords.refuse-literal=true", &(struct weir_error){0}), WEIR_OK);
+    struct weir_sql_plan *plan = weir_sql_plan_create(&(struct weir_sql_request){
+        .text = weir_slice_str("SET 'pipeline.global-job-parameters' = 'limit:5,db.password:x'; SELECT 1"), .file_name = "job.sql", .defaults = defaults});
+    ck_assert_uint_eq(plan->problems.count, 1);
+    ck_assert_str_eq(plan->problems.items[0].message,
+                     "this list has a password written out, which security.passwords.refuse-literal forbids; set "
+                     "'pipeline.global-job-parameters.db.password' to ${file:/path} or ${env:NAME}");
+    weir_sql_plan_destroy(plan);
+    weir_config_destroy(defaults);
+}
+END_TEST
+
 START_TEST(wrong_requests_are_refused)
 {
     struct weir_slice none = {0};
@@ -426,6 +441,7 @@ Suite *sql_plan_suite(void)
     TCase *tc = tcase_create("all");
     tcase_add_loop_test(tc, transcript_is_repeated, 0, sizeof(transcripts) / sizeof(transcripts[0]));
     tcase_add_test(tc, wrong_requests_are_refused);
+    tcase_add_test(tc, a_list_of_parameters_cannot_bypass_refuse_literal);
     tcase_add_test(tc, a_stored_definition_that_is_not_valid_can_be_dropped);
     tcase_add_test(tc, planning_can_run_out_of_time_at_any_point);
     tcase_add_test(tc, a_reader_may_only_query_views);

@@ -38,10 +38,13 @@ static int run_sim(const char *arguments, char out_text[TEXT_BYTES])
     (void)snprintf(command, sizeof(command), "'%s/weir-sim' %s 2>&1", path, arguments);
     FILE *pipe = popen(command, "r");
     ck_assert_ptr_nonnull(pipe);
-    size_t bytes = fread(out_text, 1, TEXT_BYTES - 1, pipe);
-    out_text[bytes] = '\0';
-    char rest[256];
-    while (fread(rest, 1, sizeof(rest), pipe) > 0) { /* it may not die of a closed pipe */
+    size_t bytes = 0;
+    out_text[0] = '\0';
+    for (char line[1024]; fgets(line, sizeof(line), pipe) != NULL;) { /* to the end: it may not die of a closed pipe */
+        /* The sanitizer's line has the process id, whose length would move the place where the text is cut. */
+        if (bytes < TEXT_BYTES && strstr(line, "==WARNING: ASan doesn't fully support") == NULL) {
+            bytes += (size_t)snprintf(out_text + bytes, TEXT_BYTES - bytes, "%s", line);
+        }
     }
     int status = pclose(pipe);
     ck_assert_msg(WIFEXITED(status), "%s: %s", command, out_text);
@@ -118,19 +121,6 @@ START_TEST(why_names_the_cause_of_each_staged_situation)
 }
 END_TEST
 
-/* What a sanitizer says of itself has the number of the process in it. */
-static void drop_warning(char *text)
-{
-    char *warning = strstr(text, "==WARNING: ASan doesn't fully support");
-    while (warning != NULL && warning > text && warning[-1] != '\n') {
-        warning--;
-    }
-    char *end = warning == NULL ? NULL : strchr(warning, '\n');
-    if (end != NULL) {
-        memmove(warning, end + 1, strlen(end + 1) + 1);
-    }
-}
-
 /* The same seed gives the same run, to the last word. */
 START_TEST(a_seed_repeats)
 {
@@ -138,8 +128,6 @@ START_TEST(a_seed_repeats)
     char again[TEXT_BYTES];
     ck_assert_int_eq(run_sim("--seed 9 --jobmanagers 3 cluster", once), 0);
     ck_assert_int_eq(run_sim("--seed 9 --jobmanagers 3 cluster", again), 0);
-    drop_warning(once);
-    drop_warning(again);
     ck_assert_msg(strcmp(once, again) == 0, "two runs of one seed differ");
 }
 END_TEST

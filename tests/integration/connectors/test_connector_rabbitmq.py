@@ -44,6 +44,17 @@ class RabbitMq(kit.Described):
             channel.queue_declare(target.name, durable=True, arguments={"x-queue-type": kind})
         return target
 
+    def take_server_down(self):
+        """RabbitMQ 3 confirms a durable queue before its metadata log is written, and a kill until then loses the queue."""
+        def is_stored(name):
+            files = (path for path in (self.server.folder / "data").rglob("*") if path.is_file() and "msg_stores" not in path.parts)
+            with contextlib.suppress(FileNotFoundError):
+                return any(name.encode() in path.read_bytes() for path in files)
+
+        newest = list(self.consumed)[-1:]  # none with RabbitMQ 4, whose tests create their queues otherwise
+        self.until(lambda: all(map(is_stored, newest)), "the server has stored the queue")
+        super().take_server_down()
+
     def delete(self, target):
         with self.channel() as channel:
             channel.queue_delete(target.name)

@@ -150,7 +150,7 @@ static int run(struct weir_regex_search *search, const pcre2_code *code, uint32_
     regex->search = search;
     regex->place = search->next;
     (void)pcre2_set_match_limit(regex->context, code == regex->quick ? quick_steps(search->text) : UINT32_MAX);
-    if (regex->has_jit && options != PCRE2_NO_JIT && search->text.data != NULL) { /* pcre2_match checks longer than most searches take */
+    if (regex->has_jit && options != PCRE2_NO_JIT && search->text.data != NULL) { /* this skips the checks of pcre2_match */
         return pcre2_jit_match(code, search->text.data, search->text.len, search->next, 0, regex->match, regex->context);
     }
     regex->may_hold_frames |= !regex->has_jit || options == PCRE2_NO_JIT;

@@ -36,7 +36,7 @@ struct writer {
     struct weir_ch_target target;
     const char *name; /* of that table, within its database */
     int64_t described_ms;
-    uint32_t checked_columns; /* how many the table had when undeclared ones were last looked for */
+    uint64_t checked_names; /* a hash of the columns that the table had at the last check for undeclared ones */
     struct weir_ch_gauge gauge;
     int64_t gauge_due_ms;
     struct weir_ch_survey survey;
@@ -104,10 +104,14 @@ static enum weir_rc restore_shadow(struct writer *writer, struct weir_error *err
 static void warn_of_undeclared_columns(struct writer *writer)
 {
     const struct weir_ch_target *target = &writer->target;
-    if (target->table->nprimary_key == 0 || target->ncolumns == writer->checked_columns) {
+    uint64_t names = 0;
+    for (uint32_t i = 0; i < target->ncolumns; i++) {
+        names = weir_hash_slice(weir_slice_str(target->columns[i].name), names);
+    }
+    if (target->table->nprimary_key == 0 || names == writer->checked_names) {
         return;
     }
-    writer->checked_columns = target->ncolumns;
+    writer->checked_names = names;
     for (const struct weir_ch_column *column = target->columns; column < target->columns + target->ncolumns; column++) {
         if (!column->is_computed && column != target->version && column != target->deleted &&
             weir_schema_find(target->table->schema, weir_slice_str(column->name)) == WEIR_NO_COLUMN) {

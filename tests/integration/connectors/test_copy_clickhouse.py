@@ -28,7 +28,6 @@ class IntoClickHouse(Migrating, PostgresCopy, unittest.TestCase):
         rows = self.there(f"SELECT {columns} FROM ~{table} FINAL ORDER BY id").replace("\\N", "NULL")
         return bool([row.split("\t") for row in rows.splitlines()] == self.sql(f"SELECT {columns} FROM {table} ORDER BY id"))
 
-    @soak_only
     def test_a_column_that_is_added_to_the_target_gets_a_warning(self) -> None:
         self.start_copy()
         self.there("ALTER TABLE ~orders ADD COLUMN remark String")

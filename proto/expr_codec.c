@@ -168,9 +168,7 @@ enum weir_rc weir_expr_decode(const Weir__Plan__Expr *message, struct weir_arena
     return rc;
 }
 
-void weir_expr_apply_plan_version(struct weir_expr *expr, uint32_t plan_version)
+bool weir_expr_apply_plan_version(struct weir_expr *expr, uint32_t plan_version)
 {
-    if (plan_version < WEIR_LEVEL_0_15) {
-        weir_expr_round_json(expr);
-    }
+    return plan_version < WEIR_LEVEL_0_15 && weir_expr_round_json(expr);
 }

@@ -15,7 +15,8 @@ Weir__Plan__Expr *weir_expr_encode(const struct weir_expr *expr, uint32_t level,
 enum weir_rc weir_expr_decode(const Weir__Plan__Expr *message, struct weir_arena *arena, struct weir_expr **out_expr,
                               struct weir_error *err) WEIR_CHECKED;
 
-/* Gives a decoded and resolved tree the meaning that it has in a job of this plan version (PLANVERSION-3). */
-void weir_expr_apply_plan_version(struct weir_expr *expr, uint32_t plan_version);
+/* Gives a decoded and resolved tree the meaning that it has in a job of this plan version (PLANVERSION-3).
+ * True if it now rounds the numbers of JSON. */
+bool weir_expr_apply_plan_version(struct weir_expr *expr, uint32_t plan_version);
 
 #endif

@@ -497,7 +497,7 @@ static enum weir_rc decode_expr(const struct decoder *decoder, const Weir__Plan_
         rc = weir_expr_resolve(expr, input, decoder->err);
     }
     if (rc == WEIR_OK) {
-        weir_expr_apply_plan_version(expr, decoder->graph->settings.plan_version);
+        decoder->graph->rounds_json |= weir_expr_apply_plan_version(expr, decoder->graph->settings.plan_version);
         *out_expr = expr;
     }
     return rc;
@@ -706,7 +706,7 @@ static enum weir_rc decode_members(const struct decoder *decoder, const Weir__Pl
         rc = weir_members_read(&members, op, weir_op_class(op->tag)->members, decoder->err);
     }
     for (size_t i = 0; i < members.exprs.count && rc == WEIR_OK; i++) {
-        weir_expr_apply_plan_version(members.exprs.items[i].unresolved, decoder->graph->settings.plan_version);
+        decoder->graph->rounds_json |= weir_expr_apply_plan_version(members.exprs.items[i].unresolved, decoder->graph->settings.plan_version);
     }
     weir_members_fini(&members);
     return rc;

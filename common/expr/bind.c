@@ -120,17 +120,16 @@ const struct weir_expr *weir_expr_fold_rounding_json(const struct weir_expr *nod
     return literal(&(struct binder){.arena = arena}, node->pos, value);
 }
 
-void weir_expr_round_json(struct weir_expr *expr)
+bool weir_expr_round_json(struct weir_expr *expr)
 {
-    if (expr->kind == WEIR_EXPR_CALL) {
+    bool rounds = expr->kind == WEIR_EXPR_CALL && weir__fn_rounding(expr->fn) != expr->fn;
+    if (rounds) {
         expr->fn = weir__fn_rounding(expr->fn);
     }
     for (uint32_t i = 0; i < expr->nargs; i++) {
-        weir_expr_round_json(expr->args[i]);
+        rounds |= weir_expr_round_json(expr->args[i]);
     }
-    if (expr->filter != NULL) {
-        weir_expr_round_json(expr->filter);
-    }
+    return (expr->filter != NULL && weir_expr_round_json(expr->filter)) || rounds;
 }
 
 /* The value of a call of constants, when it can be computed now; what fails stays, to fail only for a row that needs it. */

@@ -19,9 +19,10 @@ bool weir_expr_common_type(struct weir_type a, struct weir_type b, struct weir_t
 /* Up to release 0.14, JSON paths rounded numbers to doubles. The results can be keys or rows in a job's state, where
  * a retraction must find them again, so jobs with older plans keep rounding. Their trees are stored like any other.
  *
- * weir_expr_round_json makes all calls of a resolved tree round. Binding does not fold a call whose value depends on
- * that. weir_expr_fold_rounding_json returns the rounded literal for such a call, and any other node as it is. */
-void weir_expr_round_json(struct weir_expr *expr);
+ * weir_expr_round_json makes all calls of a resolved tree round, and returns whether it changed any. Binding does not fold
+ * a call whose value depends on that.
+ * weir_expr_fold_rounding_json returns the rounded literal for such a call, and any other node as it is. */
+bool weir_expr_round_json(struct weir_expr *expr);
 const struct weir_expr *weir_expr_fold_rounding_json(const struct weir_expr *node, struct weir_arena *arena);
 
 #endif

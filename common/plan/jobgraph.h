@@ -169,6 +169,7 @@ struct weir_jobgraph {
     uint32_t nuser_calls;
     const char *const *code_hashes;
     uint32_t ncode_hashes;
+    bool rounds_json; /* set by decoding: it has a JSON path that rounds numbers (PLANVERSION-3) */
     /* internal: the same vertices, to be changed; owned schemas */
     struct weir_vertex *linked;
     const struct weir_schema **schemas;

@@ -7,10 +7,12 @@
 #include "common/base/vec.h"
 #include "common/catalog/connector_desc.h"
 #include "common/plan/preview.h"
+#include "common/plan/warning_codes.h"
 #include "proto/pb.h"
 #include "taskmanager/daemon/tm_attempts_internal.h"
 #include "taskmanager/daemon/tm_deploy.h"
 #include "taskmanager/formats/key_sets.h"
+#include "taskmanager/io/client/health_board.h"
 
 enum {
     PIECE_COST = 4096, /* in channels, about half a microsecond each: a few milliseconds */
@@ -171,6 +173,16 @@ static struct weir_mem *share_of_job(const struct build *build, const struct wei
     return other != NULL ? weir_mem_ref(other->host.mem) : weir_mem_create("job", 0, whole);
 }
 
+static void warn_of_rounded_json(const struct attempt *attempt)
+{
+    struct weir_job_warning warning =
+        weir_warning_make(WEIR_WARN_JSON_ROUNDED, NULL, NULL,
+                          "JSON_VALUE, JSON_QUERY and the filters of JSON paths round numbers of more than 15 digits in this job, as Weir "
+                          "0.14 did; a job that starts from scratch after the upgrade is exact, but loses the state");
+    warning.attempt = attempt->number;
+    weir_health_board_warn(attempt->host.health, attempt->job_id, &warning);
+}
+
 static struct attempt *make_attempt(struct build *build, uint32_t region, struct shared_graph *shared)
 {
     struct weir_tm_attempts *attempts = build->owner;
@@ -214,6 +226,9 @@ static struct attempt *make_attempt(struct build *build, uint32_t region, struct
     (void)snprintf(number, sizeof(number), "%u", order->attempt);
     attempt->log = weir_log_bind(of_job, "attempt", number);
     weir_log_destroy(of_job);
+    if (attempt->graph->rounds_json) {
+        warn_of_rounded_json(attempt);
+    }
     add_tasks(build, attempt);
     return attempt;
 }

@@ -100,6 +100,26 @@ class Warnings(unittest.TestCase):
     def test_a_rolling_upgrade_keeps_the_warnings(self) -> None:
         self.upgrade_from(release.PREVIOUS, "values-rounded")
 
+    def test_an_upgraded_job_says_that_it_rounds_json_until_it_starts_from_scratch(self) -> None:
+        earlier = release.build(release.PREVIOUS)
+        with Cluster(build=earlier, checkpoints=True) as cluster:
+            path = cluster.write("prices.sql", """SET 'pipeline.name' = 'prices'; SET 'execution.checkpointing.interval' = '200 ms';
+                CREATE TABLE t (body STRING) WITH ('connector' = 'datagen', 'rows-per-second' = '5');
+                CREATE TABLE nowhere (body STRING) WITH ('connector' = 'blackhole');
+                INSERT INTO nowhere SELECT body FROM t WHERE JSON_EXISTS(body, '$[?(@ > 0.1)]');""")
+            self.assertEqual(cluster.weir("run", "-d", str(path), build=earlier).returncode, 0)
+            cluster.wait_state("prices", "RUNNING")
+            self.assertEqual(cluster.taskmanagers[0].stop(), 0)
+            cluster.start_taskmanager(build=BUILD)
+            wait_for(lambda: codes(cluster) == ["json-rounded"], "the old JobManager shows the warning")
+            self.assertEqual(cluster.jobmanager.stop(), 0)
+            cluster.start_jobmanager(build=BUILD)
+            wait_for(lambda: cluster.weir("cluster", "upgrade", "--now").returncode == 0 and cluster.get("/cluster")["level"] >= 15, "the level rises")
+            wait_for(lambda: codes(cluster) == ["json-rounded"], "the new one shows it too")
+            must(cluster, "release", "--scratch", "prices", path)
+            wait_for(lambda: cluster.get("/jobs/prices/checkpoints")["counts"]["completed"] >= 2, "the new job runs")
+            self.assertEqual(codes(cluster), [])
+
     @large
     def test_a_rolling_upgrade_keeps_warnings_that_had_no_code(self) -> None:
         self.upgrade_from(release.NINTH, "unclassified")

@@ -1,9 +1,7 @@
 #include "jobmanager/release/release_starts.h"
 
 #include "common/base/assert.h"
-#include "common/catalog/connector_desc.h"
-#include "common/plan/hosted_vertex.h"
-#include "common/plan/table_facts.h"
+#include "jobmanager/release/repeated_rows.h"
 
 #include <inttypes.h>
 
@@ -50,31 +48,9 @@ static bool is_in_trouble(const struct weir_meta_job *job, const struct weir_job
            has_failed_to_stop(job, view, now_ms);
 }
 
-/* A table that gets rows before a checkpoint has committed them, or NULL. */
-static const char *find_eager_sink(const struct weir_jobgraph *graph)
-{
-    for (uint32_t i = 0; i < graph->nvertices; i++) {
-        const struct weir_opspec *op = graph->vertices[i].ops[graph->vertices[i].nops - 1];
-        const struct weir_table_spec *table = op->tag == WEIR_OP_SINK ? op->u.io.table : NULL;
-        if (table != NULL && !weir_table_facts(table).discards_rows && !weir_connector_sink_drains(table)) {
-            return table->name;
-        }
-        const struct weir_hosted_spec *chain = weir_hosted_in(&graph->vertices[i]);
-        if (table != NULL && weir_table_facts(table).discards_rows && chain != NULL && !chain->commits) {
-            return chain->call->def.name; /* a Flink program's own sink */
-        }
-    }
-    return NULL;
-}
-
 static const char *tell_eager_sinks(const struct weir_meta_job *job, const struct weir_jobgraph *graph, struct weir_arena *arena)
 {
-    const char *table = job->attempt == 0 ? NULL : find_eager_sink(graph);
-    if (table == NULL) {
-        return NULL;
-    }
-    return weir_arena_fmt(arena, "table `%s` is not written exactly once, so it receives again what job %s has written after that "
-                          "state, as after any restart; so does any other such table", table, job->id);
+    return job->attempt == 0 ? NULL : weir_repeated_rows_describe(graph, job->id, arena);
 }
 
 static void add(struct weir_release_starts *starts, struct weir_release_start start)
@@ -129,7 +105,7 @@ static void add_stale(struct weir_release_starts *starts, const char *dir, struc
 static bool failed_before_publishing(const struct weir_meta_job *job, const struct weir_jobgraph *graph)
 {
     return job->state == WEIR_META_FAILED && graph->settings.checkpoint_interval_ms > 0 && job->nckpts == 0 && job->past.completed == 0 &&
-           find_eager_sink(graph) == NULL;
+           !weir_repeated_rows_are_possible(graph);
 }
 
 struct weir_release_starts weir_release_starts_list(const struct weir_meta_job *job, const struct weir_job_view *view,

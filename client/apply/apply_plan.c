@@ -39,6 +39,7 @@ void weir_apply_plan_fini(struct weir_apply_plan *plan)
 {
     for (size_t i = 0; i < plan->nsteps; i++) {
         json_decref(plan->steps[i].body);
+        json_decref(plan->steps[i].notices);
         weir_state_check_fini(&plan->steps[i].state_check);
     }
     json_decref(plan->backups);
@@ -59,6 +60,7 @@ static enum weir_rc name_script(struct weir_apply_plan *plan, struct weir_apply_
         return err->rc;
     }
     weir_script_files_print_notices(files, files->names[0], checked);
+    step->notices = json_incref(json_object_get(checked, "notices"));
     json_array_foreach(json_object_get(checked, "results"), i, result)
     {
         if (strcmp(weir_json_text(result, "kind"), "JOB") == 0) {
@@ -205,6 +207,24 @@ static enum weir_rc compare_text(const struct weir_apply_plan *plan, struct weir
     return rc;
 }
 
+/* Only a release's plan knows the job's state, so it can have further notices, such as that of a cheaper plan. */
+static void print_further_notices(const struct weir_apply_step *step, const json_t *preview)
+{
+    json_t *notice, *printed;
+    size_t i, k;
+    json_array_foreach(json_object_get(preview, "notices"), i, notice)
+    {
+        bool is_new = true;
+        json_array_foreach(step->notices, k, printed)
+        {
+            is_new &= strcmp(weir_json_text(printed, "text"), weir_json_text(notice, "text")) != 0;
+        }
+        if (is_new) {
+            weir_printf(stderr, "%s: warning: %s\n", step->file, weir_json_text(notice, "text"));
+        }
+    }
+}
+
 static enum weir_rc plan_release(struct weir_apply_plan *plan, struct weir_apply_step *step, struct weir_error *err)
 {
     json_t *request = weir_apply_release_request(plan, step), *preview = NULL;
@@ -212,6 +232,7 @@ static enum weir_rc plan_release(struct weir_apply_plan *plan, struct weir_apply
     if (!step->is_reset && strcmp(weir_json_text(step->state_check.found, "jid"), step->job_id) == 0) {
         (void)weir_state_check_amend(&step->state_check, preview, "state");
     }
+    print_further_notices(step, preview);
     step->action = WEIR_APPLY_RELEASE;
     step->note = step->is_reset ? "starts without state, so rows may be skipped or written twice" : describe_release(plan, preview);
     if (step->view_id[0] != '\0' && !step->is_reset && json_array_size(json_object_get(preview, "changes")) > 0) {
@@ -278,7 +299,8 @@ static enum weir_rc choose_action(struct weir_apply_plan *plan, struct weir_appl
     }
     if (step->replaces_view && !step->is_reset) {
         step->action = WEIR_APPLY_SUBMIT;
-        step->note = "replaces the materialized view; SHOW MATERIALIZED VIEWS shows the progress";
+        step->note =
+            "replaces the materialized view, which keeps its state if its query is unchanged; SHOW MATERIALIZED VIEWS shows the progress";
         if (step->kept_parallelism > 0) {
             (void)json_object_set_new(step->body, "parallelism", json_integer(step->kept_parallelism));
             step->note = weir_arena_fmt(plan->arena, "%s; its parallelism stays %lld", step->note, (long long)step->kept_parallelism);

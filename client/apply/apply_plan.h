@@ -27,9 +27,10 @@ struct weir_apply_step {
     int64_t kept_parallelism;                /* from a rescaling, or 0 */
     bool replaces_view;
     bool is_sql;
-    bool is_reset;       /* it is released without its state */
-    bool is_assigned;    /* the job belongs to the project already */
-    struct json_t *body; /* the file's "text", "name" and "files"; may be NULL */
+    bool is_reset;          /* it is released without its state */
+    bool is_assigned;       /* the job belongs to the project already */
+    struct json_t *body;    /* the file's "text", "name" and "files"; may be NULL */
+    struct json_t *notices; /* that were printed when the script was checked; may be NULL */
     struct weir_state_check state_check;
 };
 

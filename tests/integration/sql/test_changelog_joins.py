@@ -151,6 +151,9 @@ class PlanVersions(unittest.TestCase):
                 tables.append_to(cluster.folder)
                 await_views(cluster, tables)
                 self.assertNotIn("caught up", must(cluster, "run", "-d", definitions))
+            for script in scripts.values():
+                script.write_text("SET 'execution.checkpointing.timeout' = '9 min';" + script.read_text())
+            self.assertEqual(must(cluster, "apply", "--dry-run", cluster.folder / "jobs").count("has a cheaper plan"), len(jobs))
             for name, script in scripts.items():
                 must(cluster, "rescale", name, "-p", 2)
                 self.assertIn("has a cheaper plan", must(cluster, "release", name, script))

@@ -274,6 +274,10 @@ static enum weir_rc draft_release(struct release_run *run, const struct weir_job
     const struct weir_meta_line *line = weir_jm_releases_line(run->jm, job->id);
     if (order->back_to != 0) {
         const struct weir_ha_release *model = line != NULL ? weir_meta_line_numbered(line, order->back_to) : NULL;
+        if (model != NULL && model->graph.len == 0 && strcmp(model->job_id, job->id) == 0) {
+            return weir_error_set(err, WEIR_STATE, "release %" PRIu32 " is the job's only release, so there is none to go back to",
+                                  order->back_to);
+        }
         if (model == NULL || model->graph.len == 0) {
             return weir_error_set(err, WEIR_STATE,
                                   "there is no release %" PRIu32 " to go back to; `weir releases %s` lists those that are kept",

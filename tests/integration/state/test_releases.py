@@ -115,6 +115,7 @@ class Releases(Releasing, unittest.TestCase):
         self.start()
         text = self.script().read_text()
         job = self.run_job(self.script())
+        self.assertIn("release 1 is the job's only release", self.weir("release", job, "--back", 1, status=1))
         status, answer = self.post(job, text=text.replace("SELECT n FROM", "SELECT m FROM"))
         self.assertEqual((status, answer["problems"][0]["length"]), (400, 1))
         for expected, words, body in (

@@ -1,5 +1,6 @@
 #include "client/remote_savepoint.h"
 
+#include "client/command.h"
 #include "client/interrupt.h"
 #include "client/remote_job.h"
 #include "client/sql/script_code.h"
@@ -43,6 +44,11 @@ static enum weir_rc read_outcome(const json_t *operation, const char *job_id, ch
     if (location[0] == '\0') {
         return weir_error_set(err, WEIR_STATE, "the savepoint of job %s has failed: %s", job_id,
                               weir_json_text(json_object_get(operation, "failure-cause"), "stack-trace"));
+    }
+    if (weir_json_int(operation, "reusedCheckpoint") > 0) {
+        const char *twice = weir_json_text(operation, "twice");
+        weir_printf(stderr, "job %s kept failing, so the savepoint is its last checkpoint, number %" PRId64 "\n%s%s", job_id,
+                    weir_json_int(operation, "reusedCheckpoint"), twice, twice[0] != '\0' ? "\n" : "");
     }
     *out_path = weir_strdup(strncmp(location, "file:", 5) == 0 ? location + 5 : location);
     return WEIR_OK;

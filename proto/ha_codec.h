@@ -79,10 +79,11 @@ struct weir_ha_savepoint {
     const char *dir;          /* the savepoint's own folder */
     enum weir_save_then then; /* what the job does afterwards */
     enum weir_save_status status;
-    uint64_t checkpoint_id;   /* 0 until it is TAKEN */
+    uint64_t checkpoint_id;   /* 0 until it is TAKEN, except in a record that asks to reuse this checkpoint */
     const char *failure;      /* "" unless it has FAILED */
     int64_t requested_ms;     /* wall */
     bool is_urgent;           /* a stop that does not wait for the requests that sinks have under way */
+    bool reuses_checkpoint;   /* a stop at a checkpoint that the job has already run past; from level 15 on */
 };
 
 struct weir_ha_dashboard {

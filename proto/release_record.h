@@ -44,7 +44,9 @@ struct weir_ha_release {
     enum weir_release_way way;
     const char *stop_dir;
     const char *start_dir; /* the savepoint that its job starts from */
-    uint64_t checkpoint_id; /* BY_REWIND: the checkpoint of which start_dir is a copy; 0: the old job has none */
+    /* BY_REWIND: the checkpoint of which start_dir is a copy; 0: the old job has none. BY_STOP, from
+     * level 15 on: the checkpoint that the stop is to reuse; 0: the job takes a new one. */
+    uint64_t checkpoint_id;
     const char *failure;
     uint32_t failure_cause; /* enum weir_cause; from level 10 on */
     bool begins_line; /* in a snapshot */

@@ -22,7 +22,7 @@ static const struct weir_flag flag_back = {NULL, "--back", "N", .help = "roll ba
 static const struct weir_flag flag_scratch = {NULL, "--scratch", .help = "start without the old job's state"};
 static const struct weir_flag flag_allow_duplicates = {NULL, "--allow-duplicates", .help = "accept results that are written twice"};
 
-enum { BACK_TRIES_MAX = 3 };
+enum { TRIES_MAX = 3 };
 
 /* --- weir release ------------------------------------------------------------------------------ */
 
@@ -156,11 +156,10 @@ static enum weir_rc release_job(const struct weir_options *options, struct weir_
     return rc;
 }
 
-/* A way back that has failed for lack of a savepoint takes the job's last checkpoint the next time. The
- * cluster then advises to repeat it. */
-static bool is_worth_repeating(const struct weir_options *options, const struct weir_error *err)
+/* A release that has failed for lack of a savepoint may take the job's last checkpoint the next time. */
+static bool is_worth_repeating(const struct weir_error *err)
 {
-    return weir_options_has(options, &flag_back) && err->detail.cause == WEIR_CAUSE_RELEASE_REPEATABLE;
+    return err->detail.cause == WEIR_CAUSE_RELEASE_REPEATABLE;
 }
 
 static enum weir_rc plan_and_release(const struct weir_options *options, struct weir_gateway *gateway, enum weir_exit *out_exit,
@@ -209,7 +208,7 @@ static enum weir_rc release_command(const struct weir_options *options, struct w
         return weir_error_set(err, WEIR_INVALID, "`weir release JOB` needs either a file or --back N");
     }
     enum weir_rc rc = plan_and_release(options, gateway, out_exit, err);
-    for (uint32_t tries = 1; rc != WEIR_OK && tries < BACK_TRIES_MAX && is_worth_repeating(options, err); tries++) {
+    for (uint32_t tries = 1; rc != WEIR_OK && tries < TRIES_MAX && is_worth_repeating(err); tries++) {
         weir_printf(stderr, "%s\ntrying again\n\n", err->text);
         rc = plan_and_release(options, gateway, out_exit, err);
     }
@@ -226,6 +225,8 @@ const struct weir_command weir_cmd_release = {
         "is invalid, if a server is down or lacks a table or column, or if state would\n"
         "be lost. The command waits until the new job has opened all its tables, and\n"
         "prints its id. If the job fails before that, the exit code is 1.\n"
+        "\n"
+        "A job in a crash loop is released from its last checkpoint.\n"
         "\n"
         "--back rolls back to an earlier release, from the latest compatible state. If\n"
         "the job cannot take a savepoint, its last checkpoint is used instead.\n"

@@ -411,10 +411,20 @@ static enum weir_meta_change apply_savepoint(struct weir_meta *meta, const struc
     if (job == NULL || meta->level < WEIR_LEVEL_0_3) {
         return WEIR_META_IGNORED;
     }
-    bool adds = restoring || savepoint->status == WEIR_SAVE_REQUESTED;
-    bool changed = adds ? job->state == WEIR_META_LIVE && weir_meta_savepoints_add(&job->savepoints, savepoint)
-                        : weir_meta_savepoints_close(&job->savepoints, savepoint);
-    return changed ? WEIR_META_SAVEPOINT_CHANGED : WEIR_META_IGNORED;
+    if (restoring || savepoint->status != WEIR_SAVE_REQUESTED) {
+        bool changed = restoring ? job->state == WEIR_META_LIVE && weir_meta_savepoints_add(&job->savepoints, savepoint)
+                                 : weir_meta_savepoints_close(&job->savepoints, savepoint);
+        return changed ? WEIR_META_SAVEPOINT_CHANGED : WEIR_META_IGNORED;
+    }
+    uint64_t reusable_id = meta->level >= WEIR_LEVEL_0_15 && job->nckpts > 0 ? weir_meta_ckpt_newest(job)->id : 0;
+    if (job->state != WEIR_META_LIVE || !weir_meta_savepoints_request(&job->savepoints, savepoint, reusable_id)) {
+        return WEIR_META_IGNORED;
+    }
+    if (weir_meta_savepoints_stop(&job->savepoints) != NULL) {
+        job->state = WEIR_META_CANCELLING;
+        job->state_ms = record->at_ms;
+    }
+    return WEIR_META_SAVEPOINT_CHANGED;
 }
 
 static enum weir_meta_change apply_bounds(struct weir_meta *meta, const struct weir_ha_record *record)

@@ -28,7 +28,8 @@
  *     snapshot: byte for byte what 0.1.0 reads.
  * [META-12] A change of the catalog counts only from WEIR_LEVEL_0_2 on, and as stored_catalog.h says.
  * [META-13] A savepoint can be asked of a LIVE job, from WEIR_LEVEL_0_3 on. The checkpoint of a stop
- *     makes the job CANCELLING, and only such a job can go from there to FINISHED.
+ *     makes the job CANCELLING, and only such a job can go from there to FINISHED. From
+ *     WEIR_LEVEL_0_15 on, a stop can reuse the newest checkpoint, and then does so at once.
  * [META-14] Events and the jobs' pasts are kept from WEIR_LEVEL_0_4 on. No other record's condition
  *     depends on them.
  * [META-15] A release counts only from WEIR_LEVEL_0_4 on, and as meta_releases.h says.
@@ -133,6 +134,14 @@ struct weir_meta_member {
 static inline const struct weir_meta_ckpt *weir_meta_ckpt_newest(const struct weir_meta_job *job)
 {
     return job->nckpts == 0 ? NULL : &job->ckpts[job->nckpts - 1];
+}
+
+/* True if a live job's tasks have failed three times since its newest checkpoint, and it has restarted twice. */
+static inline bool weir_meta_job_keeps_failing(const struct weir_meta_job *job)
+{
+    const struct weir_meta_ckpt *newest = weir_meta_ckpt_newest(job);
+    return job->state == WEIR_META_LIVE && newest != NULL && !newest->last && job->attempt >= newest->attempt + 2 &&
+           weir_meta_past_count_task_failures(&job->past, newest->completed_ms) >= 3;
 }
 
 /* True if the job runs on behind its last checkpoint. No further one comes that a request could wait for. */

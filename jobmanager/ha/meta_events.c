@@ -130,7 +130,8 @@ static const char *tell_savepoint(const struct telling *t)
         return "was asked for a savepoint";
     }
     t->event->kind = WEIR_EVENT_JOB;
-    return "was told to stop with a savepoint";
+    return weir_meta_savepoints_stop(&t->job->savepoints) != NULL ? "was told to stop at its last checkpoint, since it keeps failing"
+                                                                  : "was told to stop with a savepoint";
 }
 
 static const char *name_entry(const struct weir_stored_entry *entry, struct weir_arena *arena)

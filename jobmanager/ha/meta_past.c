@@ -29,6 +29,15 @@ static void trigger_fini(struct weir_past_trigger *trigger)
     weir_free(trigger->failure);
 }
 
+uint32_t weir_meta_past_count_task_failures(const struct weir_meta_past *past, int64_t since_ms)
+{
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < past->nfailures; i++) {
+        count += past->failures[i].at_ms >= since_ms && past->failures[i].task_name[0] != '\0';
+    }
+    return count;
+}
+
 void weir_meta_past_fini(struct weir_meta_past *past)
 {
     for (uint32_t i = 0; i < WEIR_PAST_LATEST_COUNT_; i++) {

@@ -85,6 +85,9 @@ struct weir_meta_past {
 
 void weir_meta_past_fini(struct weir_meta_past *past);
 
+/* Counts the listed failures of tasks from that time on, without those of the job as a whole. */
+uint32_t weir_meta_past_count_task_failures(const struct weir_meta_past *past, int64_t since_ms);
+
 /* Follows a record of the job that has counted. */
 void weir_meta_past_follow(struct weir_meta_past *past, const struct weir_ha_record *record);
 

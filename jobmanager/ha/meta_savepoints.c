@@ -55,6 +55,12 @@ const struct weir_ha_savepoint *weir_meta_savepoints_stop(const struct weir_meta
     return newest != NULL && newest->then != WEIR_SAVE_THEN_GO_ON && newest->checkpoint_id != 0 ? newest : NULL;
 }
 
+bool weir_meta_savepoints_have_halted(const struct weir_meta_savepoints *savepoints)
+{
+    const struct weir_ha_savepoint *stop = weir_meta_savepoints_stop(savepoints);
+    return stop != NULL && !stop->reuses_checkpoint;
+}
+
 bool weir_meta_savepoints_add(struct weir_meta_savepoints *savepoints, const struct weir_ha_savepoint *request)
 {
     if (request->id[0] == '\0' || weir_meta_savepoints_open(savepoints) != NULL ||
@@ -71,6 +77,16 @@ bool weir_meta_savepoints_add(struct weir_meta_savepoints *savepoints, const str
     savepoints->items = weir_vec_grow(savepoints->items, &savepoints->cap, sizeof(copy), savepoints->count + 1);
     savepoints->items[savepoints->count++] = copy;
     return true;
+}
+
+bool weir_meta_savepoints_request(struct weir_meta_savepoints *savepoints, const struct weir_ha_savepoint *request, uint64_t reusable_id)
+{
+    weir_assert(request->status == WEIR_SAVE_REQUESTED);
+    struct weir_ha_savepoint added = *request;
+    added.reuses_checkpoint &= request->then != WEIR_SAVE_THEN_GO_ON && reusable_id != 0 && request->checkpoint_id == reusable_id; /* SAVES-3 */
+    added.status = added.reuses_checkpoint ? WEIR_SAVE_TAKEN : WEIR_SAVE_REQUESTED;
+    added.checkpoint_id = added.reuses_checkpoint ? reusable_id : 0;
+    return weir_meta_savepoints_add(savepoints, &added);
 }
 
 bool weir_meta_savepoints_mark_taken(struct weir_meta_savepoints *savepoints, const char *id, uint64_t checkpoint_id)

@@ -1,6 +1,8 @@
 /* Savepoints and stops (job_savepoint.c) in the dispatcher's simulated world, disturbed after each event. */
 #include "jobmanager/job/dispatcher_test_kit.h"
 
+#include "jobmanager/job/job_ckpt.h"
+
 enum { STEPS = 40, STEP_MS = 50 };
 
 static struct sim *saving_sim(const char *graph)
@@ -17,13 +19,19 @@ static const struct weir_ha_savepoint *request_of(const struct sim *sim, const c
     return weir_meta_savepoints_find(&meta_of(sim)->savepoints, id);
 }
 
-static void ask(struct sim *sim, const char *id, enum weir_save_then then)
+static void ask_to_reuse(struct sim *sim, const char *id, enum weir_save_then then, uint64_t checkpoint_id)
 {
     const struct weir_ha_record record = {
-        .kind = WEIR_HA_SAVEPOINT, .job_id = job_id(0), .u.savepoint = {.id = id, .dir = "/saved", .then = then, .failure = ""}};
+        .kind = WEIR_HA_SAVEPOINT, .job_id = job_id(0),
+        .u.savepoint = {.id = id, .dir = "/saved", .then = then, .failure = "", .checkpoint_id = checkpoint_id, .reuses_checkpoint = checkpoint_id != 0}};
     weir_dispatcher_propose(sim->d, &record, sim->now, on_answer, sim);
     drain_effects(sim);
     decide(sim, sim->nproposals - 1, COMMIT);
+}
+
+static void ask(struct sim *sim, const char *id, enum weir_save_then then)
+{
+    ask_to_reuse(sim, id, then, 0);
 }
 
 static void check_snapshot(const struct sim *sim)
@@ -195,6 +203,92 @@ START_TEST(the_wait_for_chains_has_a_limit) /* STOP-3 */
 }
 END_TEST
 
+/* The job has a checkpoint. */
+static struct sim *checkpointed_sim(const char *graph, uint32_t level)
+{
+    struct sim *sim = running_sim(graph, 2);
+    weir_dispatcher_raise_level(sim->d, level, sim->now, NULL, NULL);
+    drain_effects(sim);
+    run_until_proposed(sim, WEIR_HA_CKPT_COMPLETE);
+    commit_all(sim);
+    sim->failure_rc = WEIR_EXTERNAL;
+    return sim;
+}
+
+/* Every task fails as soon as it runs. */
+static void step_crashing(struct sim *sim)
+{
+    set_tasks(sim, WEIR_TASK_FAILED, 1);
+    step_doubtful(sim, 0, STEP_MS);
+}
+
+START_TEST(a_stop_reuses_the_checkpoint_of_a_failing_job) /* SAVE-6 */
+{
+    for (uint32_t variant = 0; variant < DISTURBANCES * 2; variant++) {
+        enum disturbance disturbance = (enum disturbance)(variant / 2);
+        struct sim *sim = checkpointed_sim(_i % 2 == 0 ? "checkpoints" : "hosted", WEIR_LEVEL_0_15);
+        for (int i = 0; !weir_meta_job_keeps_failing(meta_of(sim)) || i % STEPS != _i; i++) {
+            ck_assert_int_lt(i, 10000);
+            step_crashing(sim);
+        }
+        uint64_t newest_id = newest_of(sim).id;
+        ask_to_reuse(sim, "a", WEIR_SAVE_THEN_FINISH, newest_id);
+        ck_assert_int_eq(meta_of(sim)->state, WEIR_META_CANCELLING);
+        for (int i = 0; i <= _i || (i < 1000 && !is_settled(sim)); i++) {
+            if (i == _i) {
+                check_snapshot(sim);
+                disturb(sim, disturbance);
+            }
+            step_doubtful(sim, variant % 2 == 1 ? 4 : 0, STEP_MS);
+        }
+        ck_assert_msg(request_of(sim, "a")->status == WEIR_SAVE_DONE, "variant %u: %s", variant, request_of(sim, "a")->failure);
+        ck_assert_uint_eq(sim->sealed_id, newest_id);
+        ck_assert_uint_eq(newest_of(sim).id, newest_id);
+        ck_assert_msg(disturbance >= CANCEL || meta_of(sim)->state == WEIR_META_FINISHED, "variant %u: %s", variant, meta_of(sim)->text);
+        ck_assert_uint_le(weir_job_ckpt_undo_from(meta_of(sim), false), newest_id); /* the next job undoes the later writes */
+        check_snapshot(sim);
+        sim_destroy(sim);
+    }
+}
+END_TEST
+
+START_TEST(a_stop_takes_a_new_checkpoint_if_it_may_not_reuse_one) /* SAVES-3 */
+{
+    bool is_outdated = _i == 0;
+    struct sim *sim = checkpointed_sim("checkpoints", is_outdated ? WEIR_LEVEL_0_15 : WEIR_LEVEL_0_14);
+    uint64_t asked_id = newest_of(sim).id;
+    if (is_outdated) {
+        run_until_proposed(sim, WEIR_HA_CKPT_COMPLETE);
+        commit_all(sim);
+    }
+    uint64_t newest_id = newest_of(sim).id;
+    ask_to_reuse(sim, "a", WEIR_SAVE_THEN_FINISH, asked_id);
+    run_quietly(sim, 50);
+    ck_assert(!request_of(sim, "a")->reuses_checkpoint);
+    ck_assert_uint_gt(sim->sealed_id, newest_id);
+    ck_assert_int_eq(state_of(sim, 0), WEIR_JOB_FINISHED);
+    sim_destroy(sim);
+}
+END_TEST
+
+START_TEST(a_request_fails_once_the_job_keeps_failing) /* SAVE-7 */
+{
+    struct sim *sim = checkpointed_sim("checkpoints", WEIR_LEVEL_0_15);
+    set_tasks(sim, WEIR_TASK_FAILED, 1);
+    commit_all(sim);
+    ask(sim, "a", _i == 0 ? WEIR_SAVE_THEN_FINISH : WEIR_SAVE_THEN_GO_ON);
+    for (int i = 0; i < 10000 && !is_settled(sim); i++) {
+        step_crashing(sim);
+    }
+    ck_assert_ptr_nonnull(strstr(request_of(sim, "a")->failure, _i == 0 ? "repeat the command" : "weir savepoint --from"));
+    ck_assert_uint_eq(meta_of(sim)->past.nfailures, 4);
+    ck_assert(weir_meta_job_keeps_failing(meta_of(sim)));
+    run_quietly(sim, 100);
+    ck_assert(!weir_meta_job_keeps_failing(meta_of(sim)));
+    sim_destroy(sim);
+}
+END_TEST
+
 Suite *dispatcher_savepoints_suite(void);
 
 Suite *dispatcher_savepoints_suite(void)
@@ -207,6 +301,9 @@ Suite *dispatcher_savepoints_suite(void)
     tcase_add_test(tcase, only_the_newest_requests_are_remembered);
     tcase_add_test(tcase, any_leader_reports_whether_chains_have_closed);
     tcase_add_loop_test(tcase, the_wait_for_chains_has_a_limit, 0, 3);
+    tcase_add_loop_test(tcase, a_stop_reuses_the_checkpoint_of_a_failing_job, 0, STEPS);
+    tcase_add_loop_test(tcase, a_stop_takes_a_new_checkpoint_if_it_may_not_reuse_one, 0, 2);
+    tcase_add_loop_test(tcase, a_request_fails_once_the_job_keeps_failing, 0, 2);
     suite_add_tcase(suite, tcase);
     return suite;
 }

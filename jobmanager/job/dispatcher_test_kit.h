@@ -678,6 +678,10 @@ static inline void do_savepoint(struct sim *sim, const struct weir_effect *order
         sim->draft_id = failure == NULL ? id : 0;
         weir_job_savepoint_drafted(job, order->path, id, failure, sim->now);
     } else if (order->kind == WEIR_EFFECT_SAVE_SEAL) {
+        if (order->needs_draft && stored_of(sim, order->job_id, id) != NULL) {
+            sim->draft_id = id;
+        }
+        ck_assert(!order->needs_draft || order->origin != WEIR_SAVEPOINT_OF_STOPPED);             /* (SAVE-6) */
         ck_assert(sim->draft_id == id && newest_of(sim).id >= id);                                /* (SAVE-4) */
         ck_assert(order->origin != WEIR_SAVEPOINT_OF_STOPPED || sim->sink_drained[0][0] == id); /* (SAVE-2) */
         sim->sealed_id = sim->seal_failure == NULL ? id : 0;

@@ -45,6 +45,7 @@ struct weir_effect {
     bool saves, halts, is_urgent; /* TRIGGER */
     bool stops;                   /* NOTIFY: the tasks are to close (job_stop.h) */
     bool is_planned;              /* TM_LOST: it was out of service, and no job was on it */
+    bool needs_draft;             /* SAVE_SEAL: the checkpoint has yet to be copied */
     uint32_t origin; /* enum weir_savepoint_origin */
     char *path; /* owned */
     uint64_t length, hash, below;

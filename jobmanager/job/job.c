@@ -731,8 +731,9 @@ static void check_progress(struct weir_job *job, struct weir_now now)
 
 void weir_job_savepoint_applied(struct weir_job *job, struct weir_now now)
 {
-    weir__job_follow_savepoints(job, now);
-    check_progress(job, now);
+    if (!weir__job_follow_request(job, now)) {
+        check_progress(job, now);
+    }
 }
 
 /* What draining meets in the data it has, it meets again. */

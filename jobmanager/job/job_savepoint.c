@@ -13,10 +13,16 @@
  * [SAVE-5] A large state is copied to S3 while the job keeps running and taking checkpoints: first its
  *     newest checkpoint, and then what a fresh one has added. Only the rest is left for the draft, during
  *     which a stopping job is paused. None of this is logged; a new leader starts over, and skips existing files.
+ * [SAVE-6] A stop may reuse the newest checkpoint of a job that keeps failing (release/crash_loop.h). The
+ *     request itself then makes the job CANCELLING, and the checkpoint is copied after the drain. The
+ *     job has run past that checkpoint, so its savepoint is that of a running job.
+ * [SAVE-7] A request that still waits for its checkpoint fails if the job keeps failing. It does not
+ *     switch to the newest checkpoint, since a release must first check that its script can restore it.
  */
 #include "jobmanager/job/job_savepoint.h"
 
 #include "common/base/assert.h"
+#include "common/base/level.h"
 #include "common/base/mem.h"
 #include "common/base/s3_place.h"
 #include "jobmanager/checkpoint/ckpt_holds.h"
@@ -106,9 +112,11 @@ static void begin_sealing(struct weir_job *job, enum weir_savepoint_origin origi
 {
     const struct weir_ha_savepoint *request = open_request(job);
     weir_assert(request->status == WEIR_SAVE_TAKEN);
-    order_work(job, WEIR_EFFECT_SAVE_SEAL, request->dir, request->checkpoint_id)->origin = origin;
+    struct weir_effect *effect = order_work(job, WEIR_EFFECT_SAVE_SEAL, request->dir, request->checkpoint_id);
+    effect->origin = origin;
+    effect->needs_draft = request->reuses_checkpoint;
     job->save.step = SAVE_SEALING;
-    job->save.deadline_ms = now.mono_ms + SEAL_TIMEOUT_MS;
+    job->save.deadline_ms = now.mono_ms + (request->reuses_checkpoint ? WEIR_CKPT_HOLD_MS_MAX : SEAL_TIMEOUT_MS);
 }
 
 static void note_outcome(struct weir_job *job, const struct weir_ha_savepoint *request)
@@ -147,6 +155,44 @@ void weir__job_follow_savepoints(struct weir_job *job, struct weir_now now)
     }
 }
 
+bool weir__job_follow_request(struct weir_job *job, struct weir_now now)
+{
+    const struct weir_ha_savepoint *request = open_request(job);
+    bool stops = request != NULL && request->reuses_checkpoint && job->save.step == SAVE_IDLE;
+    weir__job_follow_savepoints(job, now);
+    if (stops) {
+        weir_job_state_applied(job, job->meta, now);
+    }
+    return stops;
+}
+
+/* (SAVE-7) */
+static bool waits_in_vain(const struct weir_job *job)
+{
+    return job->save.step != SAVE_IDLE && job->save.step <= SAVE_TAKING && job->env->level(job->env->ctx) >= WEIR_LEVEL_0_15 &&
+           weir_meta_job_keeps_failing(job->meta);
+}
+
+void weir__job_doubt_savepoint(struct weir_job *job, struct weir_now now)
+{
+    if (waits_in_vain(job)) {
+        job->save.deadline_ms = now.mono_ms;
+    }
+}
+
+static void give_up_on_failing_job(struct weir_job *job, struct weir_now now)
+{
+    const char *text = open_request(job)->then == WEIR_SAVE_THEN_GO_ON
+                           ? "the job keeps failing; `weir savepoint --from JOB` copies its last checkpoint"
+                           : "the job keeps failing; repeat the command, which then uses its last checkpoint";
+    if (job->save.step == SAVE_TAKING) {
+        job->save.deadline_ms = now.mono_ms + LOOK_AGAIN_MS;
+        weir_ckpt_coordinator_give_up_saving(weir_job_checkpoints(job), text, now);
+    } else {
+        close_request(job, WEIR_SAVE_FAILED, text);
+    }
+}
+
 void weir__job_on_save_failed(void *ctx, const char *text)
 {
     struct weir_job *job = ctx;
@@ -173,7 +219,8 @@ void weir_job_savepoint_sealed(struct weir_job *job, uint64_t checkpoint_id, con
 bool weir__job_awaits_seal(struct weir_job *job, bool drained, struct weir_now now)
 {
     if (job->save.step == SAVE_DRAINING) { /* SAVE-2 */
-        begin_sealing(job, drained ? WEIR_SAVEPOINT_OF_STOPPED : WEIR_SAVEPOINT_OF_BROKEN, now);
+        bool has_halted = weir_meta_savepoints_have_halted(job->save.requests);
+        begin_sealing(job, !drained ? WEIR_SAVEPOINT_OF_BROKEN : has_halted ? WEIR_SAVEPOINT_OF_STOPPED : WEIR_SAVEPOINT_OF_RUNNING, now);
     }
     return job->save.step >= SAVE_SEALING;
 }
@@ -200,7 +247,9 @@ void weir__job_tick_savepoints(struct weir_job *job, struct weir_now now)
     if (job->save.deadline_ms > now.mono_ms) {
         return;
     }
-    if (job->save.step == SAVE_SEALING) {
+    if (waits_in_vain(job)) {
+        give_up_on_failing_job(job, now);
+    } else if (job->save.step == SAVE_SEALING) {
         close_request(job, WEIR_SAVE_FAILED, "its directory is not responding");
     } else if (job->save.step == SAVE_PRECOPYING || job->save.step == SAVE_CATCHING_UP) {
         close_request(job, WEIR_SAVE_FAILED, "copying the state took more than an hour; choose a directory in the bucket of state.checkpoints.dir");

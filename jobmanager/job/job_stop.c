@@ -33,7 +33,7 @@ static void record_failure(struct weir_job *job, uint32_t task, const char *why,
 static bool must_close(const struct weir_job *job)
 {
     return job->state == WEIR_JOB_CANCELLING && job->drain_of == 0 && job->exec != NULL &&
-           weir_meta_savepoints_stop(job->save.requests) != NULL && weir_hosted_in_job(job->graph) &&
+           weir_meta_savepoints_have_halted(job->save.requests) && weir_hosted_in_job(job->graph) &&
            job->env->level(job->env->ctx) >= WEIR_LEVEL_0_15;
 }
 

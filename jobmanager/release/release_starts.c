@@ -1,6 +1,7 @@
 #include "jobmanager/release/release_starts.h"
 
 #include "common/base/assert.h"
+#include "jobmanager/release/crash_loop.h"
 #include "jobmanager/release/repeated_rows.h"
 
 #include <inttypes.h>
@@ -81,11 +82,17 @@ static void add_own_state(struct weir_release_starts *starts, const struct weir_
             .from = WEIR_RELEASE_FROM_CHECKPOINT, .way = WEIR_RELEASE_BY_REWIND, .twice = tell_eager_sinks(job, graph, arena),
             .reads = weir_arena_fmt(arena, "from checkpoint %" PRIu64 ", the last one of job %s, which cannot take a savepoint now",
                                     weir_meta_ckpt_newest(job)->id, job->id)});
+    } else if (starts->stop_checkpoint != 0) {
+        add(starts, (struct weir_release_start){
+            .from = WEIR_RELEASE_FROM_STOP, .way = WEIR_RELEASE_BY_STOP, .twice = tell_eager_sinks(job, graph, arena),
+            .reads = weir_arena_fmt(arena, "from checkpoint %" PRIu64 ", the last one of job %s, which keeps failing", starts->stop_checkpoint, job->id)});
     } else if (!skips_stop && can_stop(job, view, graph->settings.start.dir == NULL, now_ms)) {
         add(starts, (struct weir_release_start){.from = WEIR_RELEASE_FROM_STOP, .way = WEIR_RELEASE_BY_STOP,
                                                 .reads = "from where the running job stops, so no input is skipped or read twice"});
     } else if (stop != NULL && stop->status == WEIR_SAVE_DONE) {
-        add(starts, in_folder(stop->dir, WEIR_RELEASE_BY_CANCEL, arena));
+        struct weir_release_start start = in_folder(stop->dir, WEIR_RELEASE_BY_CANCEL, arena);
+        start.twice = stop->reuses_checkpoint ? tell_eager_sinks(job, graph, arena) : NULL;
+        add(starts, start);
     } else if (job->nckpts > 0 && weir_meta_terminal(job->state) && (job->text[0] != '\0' || is_retained)) {
         add(starts, (struct weir_release_start){
             .from = WEIR_RELEASE_FROM_CHECKPOINT, .way = WEIR_RELEASE_BY_CANCEL, .twice = tell_eager_sinks(job, graph, arena),
@@ -109,12 +116,13 @@ static bool failed_before_publishing(const struct weir_meta_job *job, const stru
 }
 
 struct weir_release_starts weir_release_starts_list(const struct weir_meta_job *job, const struct weir_job_view *view,
-                                                    const struct weir_meta_line *line, bool may_abandon, int64_t now_ms,
-                                                    struct weir_arena *arena)
+                                                    const struct weir_meta_line *line, bool may_abandon, uint32_t level,
+                                                    int64_t now_ms, struct weir_arena *arena)
 {
     weir_assert(view->graph != NULL);
     bool skips_stop = may_abandon && is_in_trouble(job, view, now_ms);
     struct weir_release_starts starts = {
+        .stop_checkpoint = skips_stop ? 0 : weir_crash_loop_stop_checkpoint(job, view->state, level, now_ms),
         .scratch = {.from = WEIR_RELEASE_FROM_NOTHING, .is_stale = true,
                     .reads = "from each table's configured start position, as a new job does",
                     .way = !skips_stop && can_stop(job, view, false, now_ms) ? WEIR_RELEASE_BY_STOP : WEIR_RELEASE_BY_CANCEL,

@@ -32,13 +32,14 @@ struct weir_release_starts {
     struct weir_release_start items[WEIR_META_RELEASES_MAX + 2];
     uint32_t count;
     struct weir_release_start scratch; /* for a release that wants no state */
+    uint64_t stop_checkpoint;          /* that a stop is to reuse (crash_loop.h), or 0 */
 };
 
 /* The view has a graph, and `line` may be NULL. The result borrows only from the arena.
  * may_abandon is for the way back: a job that seems unable to take a savepoint is not asked for one,
  * and is left with its last checkpoint instead. */
 struct weir_release_starts weir_release_starts_list(const struct weir_meta_job *job, const struct weir_job_view *view,
-                                                    const struct weir_meta_line *line, bool may_abandon, int64_t now_ms,
-                                                    struct weir_arena *arena);
+                                                    const struct weir_meta_line *line, bool may_abandon, uint32_t level,
+                                                    int64_t now_ms, struct weir_arena *arena);
 
 #endif

@@ -1,5 +1,7 @@
 #include "jobmanager/release/release_starts.h"
 
+#include "common/base/level.h"
+
 #include <check.h>
 
 enum { NOW_MS = 100000 };
@@ -66,7 +68,7 @@ START_TEST(the_newest_state_comes_first_and_stale_ones_say_so)
                                            {.record = {.status = WEIR_RELEASE_STARTED, .stop_dir = "/earlier", .start_dir = ""}}};
     const struct weir_meta_line line = {.items = releases, .count = 2};
 
-    struct weir_release_starts starts = weir_release_starts_list(&job, &view, &line, example->goes_back, NOW_MS, arena);
+    struct weir_release_starts starts = weir_release_starts_list(&job, &view, &line, example->goes_back, WEIR_LEVEL_NEWEST, NOW_MS, arena);
     const char *text = "";
     for (const struct weir_release_start *start = starts.items; start < starts.items + starts.count; start++) {
         const char *from = start->from == WEIR_RELEASE_FROM_STOP ? "stop" : start->dir != NULL ? start->dir : "checkpoint";

@@ -15,8 +15,9 @@ static enum weir_release_step follow_stop(const struct weir_ha_release *release,
         return WEIR_RELEASE_STEP_FAIL;
     }
     if (request->status == WEIR_SAVE_FAILED && (has_ended || request->checkpoint_id == 0)) { /* STEP-3 */
-        bool is_repeatable = release->back_to != 0 && old->state == WEIR_META_LIVE;
-        const char *goes_on = is_repeatable ? "continues; repeat the release to go back without a savepoint" : "continues";
+        bool goes_back = release->back_to != 0 && old->state == WEIR_META_LIVE;
+        bool is_repeatable = goes_back || weir_meta_job_keeps_failing(old);
+        const char *goes_on = goes_back ? "continues; repeat the release to go back without a savepoint" : "continues";
         (void)weir_error_because(why, WEIR_STATE, is_repeatable ? WEIR_CAUSE_RELEASE_REPEATABLE : WEIR_CAUSE_OTHER,
                                  "the savepoint failed: %.300s; job %s %s", request->failure, old->id,
                                  old->state == WEIR_META_LIVE  ? goes_on
@@ -62,7 +63,9 @@ struct weir_ha_record weir_release_step_ending(const struct weir_ha_release *rel
         return (struct weir_ha_record){.kind = WEIR_HA_SAVEPOINT,
                                        .job_id = old->id,
                                        .u.savepoint = {.id = release->job_id, .dir = release->stop_dir, .then = WEIR_SAVE_THEN_FINISH,
-                                                       .failure = "", .requested_ms = release->at_ms}};
+                                                       .failure = "", .requested_ms = release->at_ms,
+                                                       .checkpoint_id = release->checkpoint_id,
+                                                       .reuses_checkpoint = release->checkpoint_id != 0}};
     }
     return (struct weir_ha_record){.kind = WEIR_HA_JOB_STATE,
                                    .job_id = old->id,

@@ -32,7 +32,9 @@ Operation:
     operation:
       type: [object, 'null']
       properties: {location: {type: string}, checkpointId: {type: [integer, 'null']}, failure-cause: {anyOf: [{$ref: '#/Throwable'}, {type: 'null'}]},
-                   failureCause: {anyOf: [{$ref: '#/Throwable'}, {type: 'null'}]}}
+                   failureCause: {anyOf: [{$ref: '#/Throwable'}, {type: 'null'}]},
+                   reusedCheckpoint: {type: integer, description: 'The job kept failing, so the stop has saved this earlier checkpoint.'},
+                   twice: {type: [string, 'null'], description: 'With reusedCheckpoint: the tables that get rows again.'}}
 JobState: {enum: [INITIALIZING, CREATED, RUNNING, FAILING, FAILED, CANCELLING, CANCELED, FINISHED, RESTARTING, SUSPENDED, RECONCILING]}
 TaskState: {enum: [CREATED, SCHEDULED, DEPLOYING, INITIALIZING, RUNNING, FINISHED, CANCELING, CANCELED, FAILED, RECONCILING]}
 Figures:

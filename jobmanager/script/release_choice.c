@@ -51,6 +51,9 @@ static void open_release(struct release_run *run, const char *start_dir)
         weir_view_mark_set(run->graph, release->job_id);
     }
     release->way = start->way;
+    if (start->way == WEIR_RELEASE_BY_STOP) {
+        release->checkpoint_id = run->starts.stop_checkpoint;
+    }
     run->start.dir = start_dir;
     run->start.allows_loss |= run->compared.drops_tables; /* (COPY-4) */
     if (run->level >= WEIR_LEVEL_0_6) {
@@ -401,7 +404,7 @@ static void try_next_start(struct release_run *run)
     } else if (start->from == WEIR_RELEASE_FROM_FOLDER) {
         weir_jm_savepoint_open(run->jm, start->dir, folder_on_opened, run);
     } else {
-        if (start->from == WEIR_RELEASE_FROM_CHECKPOINT) {
+        if (start->from == WEIR_RELEASE_FROM_CHECKPOINT || starts->stop_checkpoint != 0) {
             check_owed_rows(run, run->old_graph, run->release.old_job_id, 0);
         }
         begin_comparing(run, run->old_graph);
@@ -454,6 +457,6 @@ void weir__release_choose_start(struct release_run *run)
         run->rescaling_note = weir_release_parallelism_tell(run->graph, old.graph, run->rescaling.pins.count > 0, run->arena);
     }
     run->starts = weir_release_starts_list(weir_jm_releases_job(jm, old.id), &old, line, goes_back && run->level >= WEIR_LEVEL_0_6,
-                                           weir_clock_wall_ms(weir_jm_clock(jm)), run->arena);
+                                           run->level, weir_clock_wall_ms(weir_jm_clock(jm)), run->arena);
     try_next_start(run);
 }

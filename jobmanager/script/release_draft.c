@@ -15,8 +15,10 @@ enum weir_rc weir_release_draft_check_turn(struct weir_jm *jm, const struct weir
     const char *holder = weir_jm_job_named(jm, job->name);
     struct weir_job_view newest;
     if (line != NULL && weir_meta_line_newest(line)->status == WEIR_RELEASE_OPEN) {
-        return weir_error_set(err, WEIR_STATE, "release %" PRIu32 " is in progress; wait for it, or end it and the job with `weir cancel`",
-                              weir_meta_line_newest(line)->number);
+        return weir_error_set(err, WEIR_STATE,
+                              "release %" PRIu32 " is in progress; `weir why %s` shows what it waits for. `weir cancel` "
+                              "ends it and the job, and loses the state unless `weir savepoint --from %s` has copied it",
+                              weir_meta_line_newest(line)->number, job->id, job->id);
     }
     if (line != NULL && strcmp(weir_meta_line_current(line)->job_id, job->id) != 0) {
         return weir_error_set(err, WEIR_STATE, "job %s was replaced; release %" PRIu32 " is the current one, with job %s", job->id,

@@ -17,6 +17,7 @@
 #include "jobmanager/daemon/services/jm_warnings.h"
 #include "jobmanager/job/job_ckpt.h"
 #include "jobmanager/jobfile/jobfile.h"
+#include "jobmanager/release/crash_loop.h"
 #include "jobmanager/script/successor.h"
 #include "proto/control.pb-c.h"
 #include "proto/methods.h"
@@ -102,6 +103,7 @@ static void to_pool_on_drop(void *ctx)
 }
 
 static enum weir_rc run_precopy(struct errand *errand, struct weir_error *err);
+static enum weir_rc run_draft_and_seal(struct errand *errand, struct weir_error *err);
 
 /* An errand that has met an error goes to `then` at once. */
 static void to_pool(struct errand *errand, enum weir_rc (*run)(struct errand *, struct weir_error *), void (*then)(struct errand *))
@@ -114,7 +116,8 @@ static void to_pool(struct errand *errand, enum weir_rc (*run)(struct errand *, 
     errand->run = run;
     errand->then = then;
     /* A long copy must not hold up the drafts of jobs that are paused. */
-    char *lane = run == run_precopy ? weir_strdup(errand->dir) : weir_fs_dirname_copy(errand->dir != NULL ? errand->dir : errand->checkpoint_dir);
+    bool is_long = run == run_precopy || run == run_draft_and_seal;
+    char *lane = is_long ? weir_strdup(errand->dir) : weir_fs_dirname_copy(errand->dir != NULL ? errand->dir : errand->checkpoint_dir);
     struct weir_pool_job job = {.run = to_pool_on_run, .done = to_pool_on_done, .drop = to_pool_on_drop, .ctx = errand, .lane = lane};
     if (weir_pool_submit(jm->pool, job, jm->mailbox) == WEIR_OK) {
         jm->calls++;
@@ -180,6 +183,18 @@ static enum weir_rc run_seal(struct errand *errand, struct weir_error *err)
     return weir_savepoint_seal(errand->fs, errand->dir, &errand->seal, err);
 }
 
+/* (SAVE-6) An earlier leader may have done both. A draft that is not whole cannot be sealed. */
+static enum weir_rc run_draft_and_seal(struct errand *errand, struct weir_error *err)
+{
+    struct weir_error draft_err;
+    bool is_drafted = run_draft(errand, &draft_err) == WEIR_OK;
+    enum weir_rc rc = run_seal(errand, err);
+    if (rc != WEIR_OK && !is_drafted) {
+        *err = draft_err;
+    }
+    return rc;
+}
+
 static enum weir_rc run_discard(struct errand *errand, struct weir_error *err)
 {
     (void)err;
@@ -226,7 +241,7 @@ static void tell_job(struct errand *errand)
         weir_job_savepoint_precopied(job, errand->dir, weir__jm_now(jm));
     } else if (job != NULL && errand->run == run_draft) {
         weir_job_savepoint_drafted(job, errand->dir, errand->seal.checkpoint_id, failure, weir__jm_now(jm));
-    } else if (job != NULL && errand->run == run_seal) {
+    } else if (job != NULL && errand->run != run_discard) {
         weir_job_savepoint_sealed(job, errand->seal.checkpoint_id, failure);
     }
     finish(errand);
@@ -258,8 +273,11 @@ void weir__jm_savepoint_disk(struct weir_jm *jm, const struct weir_effect *effec
         to_pool(errand, run_precopy, tell_job);
         return;
     }
-    bool drafts = effect->kind == WEIR_EFFECT_SAVE_DRAFT;
-    to_pool(errand, drafts ? run_draft : effect->kind == WEIR_EFFECT_SAVE_SEAL ? run_seal : run_discard, tell_job);
+    if (effect->kind == WEIR_EFFECT_SAVE_SEAL) {
+        to_pool(errand, effect->needs_draft ? run_draft_and_seal : run_seal, tell_job);
+        return;
+    }
+    to_pool(errand, effect->kind == WEIR_EFFECT_SAVE_DRAFT ? run_draft : run_discard, tell_job);
 }
 
 /* The command beats the job's setting, which beats the cluster's. */
@@ -344,10 +362,14 @@ void weir_jm_savepoint_request(struct weir_jm *jm, const struct weir_job_view *j
         return;
     }
     struct weir_now now = weir__jm_now(jm);
+    const struct weir_meta_job *meta = order->then != WEIR_SAVE_THEN_GO_ON ? find_meta(jm, job->id) : NULL;
+    uint32_t level = weir_meta_level(weir_dispatcher_meta(jm->dispatcher));
+    uint64_t reused_id = meta != NULL ? weir_crash_loop_stop_checkpoint(meta, job->state, level, now.wall_ms) : 0;
     const struct weir_ha_record record = {
         .kind = WEIR_HA_SAVEPOINT,
         .job_id = job->id,
         .u.savepoint = {.id = order->id, .dir = errand->dir, .then = order->then, .failure = "", .requested_ms = now.wall_ms,
+                        .checkpoint_id = reused_id, .reuses_checkpoint = reused_id != 0,
                         .is_urgent = order->is_urgent && job->graph != NULL && job->graph->settings.level >= WEIR_LEVEL_0_7}};
     weir_dispatcher_propose(jm->dispatcher, &record, now, request_on_committed, errand);
 }

@@ -4,6 +4,7 @@
 #include "common/base/mem.h"
 #include "common/net/http_server.h"
 #include "jobmanager/daemon/services/jm_savepoints.h"
+#include "jobmanager/release/repeated_rows.h"
 #include "jobmanager/rest/rest_flink_throwable.h"
 
 #include <inttypes.h>
@@ -131,6 +132,19 @@ static void reply_status(struct weir_rest_request *request, json_t *operation_ta
     weir_rest_reply_json_take(request, 200, json_pack("{s:{s:s}, s:o?}", "status", "id", status, "operation", operation_take));
 }
 
+static json_t *describe_savepoint(const struct weir_job_view *job, const struct weir_ha_savepoint *savepoint)
+{
+    json_t *operation = json_pack("{s:o}", "location", location_of(savepoint->dir));
+    if (savepoint->reuses_checkpoint) {
+        struct weir_arena *arena = weir_arena_create(0);
+        const char *twice = job->graph != NULL ? weir_repeated_rows_describe(job->graph, job->id, arena) : NULL;
+        (void)json_object_set_new(operation, "reusedCheckpoint", json_integer((json_int_t)savepoint->checkpoint_id));
+        (void)json_object_set_new(operation, "twice", twice != NULL ? weir_rest_text(weir_slice_str(twice)) : json_null());
+        weir_arena_destroy(arena);
+    }
+    return operation;
+}
+
 /* A stop is complete when the job has ended, so that its name is free for the next one. */
 void weir_rest_savepoints_get(struct weir_rest_request *request)
 {
@@ -147,7 +161,7 @@ void weir_rest_savepoints_get(struct weir_rest_request *request)
     if (is_ending || asked->status <= WEIR_SAVE_TAKEN) {
         reply_status(request, NULL);
     } else if (asked->status == WEIR_SAVE_DONE) {
-        reply_status(request, json_pack("{s:o}", "location", location_of(asked->dir)));
+        reply_status(request, describe_savepoint(&job, asked));
     } else {
         reply_status(request, json_pack("{s:o}", "failure-cause", weir_rest_throwable("SavepointFailure", asked->failure)));
     }

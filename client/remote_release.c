@@ -2,6 +2,7 @@
 
 #include "client/command.h"
 #include "client/remote_job.h"
+#include "client/remote_savepoint.h"
 #include "common/base/cause.h"
 #include "common/base/mem.h"
 
@@ -136,6 +137,7 @@ enum weir_rc weir_remote_release_await(struct weir_gateway *gateway, const char 
     }
     if (rc == WEIR_OK) {
         weir_remote_release_warn_if_not_closed(gateway, old_job_id);
+        weir_remote_savepoint_report_reuse(gateway, old_job_id, weir_json_text(opened, "job"));
     }
     weir_free(told);
     return rc;

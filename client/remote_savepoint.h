@@ -22,6 +22,10 @@ char *weir_remote_job_or_path_copy(struct weir_gateway *gateway, const char *ope
 enum weir_rc weir_remote_savepoint_await(struct weir_gateway *gateway, const char *job_id, const char *request_id,
                                          char **out_path, struct weir_error *err) WEIR_CHECKED;
 
+/* Says on standard error if a finished stop has reused the job's last checkpoint. The stop of a release
+ * has the id of the new job. Its plan may not have said so, since the job can fail in between. */
+void weir_remote_savepoint_report_reuse(struct weir_gateway *gateway, const char *job_id, const char *request_id);
+
 /* Gets the document of GET /state, as a new reference. */
 enum weir_rc weir_remote_savepoint_get(struct weir_gateway *gateway, const char *path, struct json_t **out_savepoint,
                                        struct weir_error *err) WEIR_CHECKED;

@@ -163,6 +163,7 @@ static enum weir_rc release_take(struct run *run, json_t *request, struct weir_e
             return err->rc;
         }
         if (line == NULL || weir_json_text(release, "job")[0] != '\0') { /* a job that has ended may expire once it is replaced */
+            weir_remote_savepoint_report_reuse(run->plan->gateway, run->step->job_id, job_id);
             run->step->job_id = job_id;
             return WEIR_OK;
         }

@@ -213,7 +213,7 @@ const struct weir_command weir_cmd_stop = {
         "job. Prints the savepoint's path for `weir run -s`. If the savepoint cannot be\n"
         "written, the job keeps running.\n"
         "\n"
-        "A job in a crash loop is stopped at its last checkpoint instead.\n"
+        "A job in a crash loop is stopped first, and its last checkpoint is saved.\n"
         "\n"
         "With --now it does not wait for slow sinks. Their pending output is stored in\n"
         "the savepoint, and is published only by a job that starts from it.\n"

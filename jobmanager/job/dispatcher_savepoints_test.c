@@ -245,7 +245,7 @@ START_TEST(a_stop_reuses_the_checkpoint_of_a_failing_job) /* SAVE-6 */
         ck_assert_uint_eq(sim->sealed_id, newest_id);
         ck_assert_uint_eq(newest_of(sim).id, newest_id);
         ck_assert_msg(disturbance >= CANCEL || meta_of(sim)->state == WEIR_META_FINISHED, "variant %u: %s", variant, meta_of(sim)->text);
-        ck_assert_uint_le(weir_job_ckpt_undo_from(meta_of(sim), false), newest_id); /* the next job undoes the later writes */
+        ck_assert_uint_le(weir_job_ckpt_undo_from(meta_of(sim), true), newest_id); /* the next job undoes the later writes */
         check_snapshot(sim);
         sim_destroy(sim);
     }

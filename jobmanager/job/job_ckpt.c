@@ -391,11 +391,14 @@ uint64_t weir_job_ckpt_undo_from(const struct weir_meta_job *meta, bool is_forgo
 {
     enum { BEHIND_SAVEPOINT_MS = 120000 };
     bool is_over = weir_meta_terminal(meta->state), keeps_checkpoints = weir_job_ckpt_count_kept(meta) > 0;
+    bool was_stopped = weir_meta_savepoints_stop(&meta->savepoints) != NULL;
+    if (was_stopped && !weir_meta_savepoints_have_halted(&meta->savepoints)) {
+        return meta->ckpts[0].id; /* (SAVE-6) its savepoint may be restored at any time */
+    }
     if (meta->nckpts == 0 || (is_forgotten && !keeps_checkpoints)) {
         return is_over && (is_forgotten || !may_be_abandoned(meta)) ? UINT64_MAX : 0;
     }
-    bool was_stopped = weir_meta_savepoints_stop(&meta->savepoints) != NULL;
-    bool ended_at_barrier = was_stopped ? weir_meta_savepoints_have_halted(&meta->savepoints) : meta->state == WEIR_META_FINISHED;
+    bool ended_at_barrier = meta->state == WEIR_META_FINISHED || was_stopped;
     uint64_t from = keeps_checkpoints || !ended_at_barrier ? meta->ckpts[0].id : UINT64_MAX;
     for (size_t i = 0; i < meta->savepoints.count; i++) {
         const struct weir_ha_savepoint *request = &meta->savepoints.items[i];

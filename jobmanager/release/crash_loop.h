@@ -1,7 +1,7 @@
 /*
  * Decides whether a stop takes the job's last checkpoint as its savepoint. A job in a crash loop
- * cannot take a new one, and restarts from that checkpoint anyway. So the stop loses nothing, and
- * repeats only what the next restart would have repeated (SAVE-6 in job/job_savepoint.c). Pure.
+ * cannot take a new one, and has published nothing exactly once since that checkpoint. So the
+ * stop loses nothing, and only other sinks get rows again (SAVE-6 in job/job_savepoint.c). Pure.
  */
 #ifndef WEIR_JOBMANAGER_RELEASE_CRASH_LOOP_H
 #define WEIR_JOBMANAGER_RELEASE_CRASH_LOOP_H
@@ -9,7 +9,8 @@
 #include "jobmanager/api/jm_api.h"
 #include "jobmanager/ha/meta.h"
 
-/* A job that runs, and whose last failure is older than this, is asked for a new savepoint. */
+/* A job that runs, and whose last failure is older than this, is asked for a new savepoint, unless
+ * that has already failed. */
 enum { WEIR_CRASH_LOOP_CALM_MS = 10000 };
 
 /* The id of the checkpoint that a stop is to take, or 0 if the job is to take a new one. */

@@ -11,7 +11,7 @@ struct example {
     uint32_t restarts;
     enum weir_job_state state;
     int64_t calm_ms;
-    bool is_below_level, has_no_checkpoint, is_at_end;
+    bool is_below_level, has_no_checkpoint, is_at_end, has_failed_to_stop;
     bool reuses;
 };
 
@@ -21,6 +21,7 @@ static const struct example examples[] = {
     {"ttt", 3, WEIR_JOB_RESTARTING, .calm_ms = 60000, .reuses = true},
     {"ttt", 3, WEIR_JOB_RUNNING, .calm_ms = WEIR_CRASH_LOOP_CALM_MS, .reuses = true},
     {"ttt", 3, WEIR_JOB_RUNNING, .calm_ms = WEIR_CRASH_LOOP_CALM_MS + 1},
+    {"ttt", 3, WEIR_JOB_RUNNING, .calm_ms = 60000, .has_failed_to_stop = true, .reuses = true},
     {"", 3, .state = WEIR_JOB_RESTARTING},
     {"tt", 2, .state = WEIR_JOB_RESTARTING},
     {"eett", 2, .state = WEIR_JOB_RESTARTING},
@@ -38,10 +39,12 @@ START_TEST(only_repeated_failures_of_tasks_since_the_checkpoint_count)
     struct weir_past_failure failures[WEIR_PAST_FAILURES_MAX];
     struct weir_meta_ckpt checkpoint = {
         .id = CHECKPOINT_ID, .attempt = CHECKPOINT_ATTEMPT, .completed_ms = CHECKPOINT_MS, .last = example->is_at_end};
+    struct weir_ha_savepoint stop = {.then = WEIR_SAVE_THEN_FINISH, .status = WEIR_SAVE_FAILED, .requested_ms = CHECKPOINT_MS};
     struct weir_meta_job job = {.state = WEIR_META_LIVE,
                                 .attempt = CHECKPOINT_ATTEMPT + example->restarts,
                                 .ckpts = &checkpoint,
                                 .nckpts = !example->has_no_checkpoint,
+                                .savepoints = {.items = &stop, .count = example->has_failed_to_stop},
                                 .past = {.failures = failures}};
     for (const char *kind = example->failures; *kind != '\0'; kind++) {
         failures[job.past.nfailures++] =

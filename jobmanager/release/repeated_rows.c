@@ -47,5 +47,5 @@ const char *weir_repeated_rows_describe(const struct weir_jobgraph *graph, const
     const char *others = count > NAMES_MAX ? weir_arena_fmt(arena, " and %u more", count - NAMES_MAX) : "";
     const char *subject = count == 1 ? weir_arena_fmt(arena, "table %s is not written exactly once, so it receives", names)
                                      : weir_arena_fmt(arena, "tables %s%s are not written exactly once, so they receive", names, others);
-    return weir_arena_fmt(arena, "%s again what job %s has written after that state, as after any restart", subject, job_id);
+    return weir_arena_fmt(arena, "%s again what job %s has written after that state", subject, job_id);
 }

@@ -17,7 +17,7 @@ enum weir_rc weir_release_draft_check_turn(struct weir_jm *jm, const struct weir
     if (line != NULL && weir_meta_line_newest(line)->status == WEIR_RELEASE_OPEN) {
         return weir_error_set(err, WEIR_STATE,
                               "release %" PRIu32 " is in progress; `weir why %s` shows what it waits for. `weir cancel` "
-                              "ends it and the job, and loses the state unless `weir savepoint --from %s` has copied it",
+                              "ends it and the job, which can lose the state; `weir savepoint --from %s` copies it first",
                               weir_meta_line_newest(line)->number, job->id, job->id);
     }
     if (line != NULL && strcmp(weir_meta_line_current(line)->job_id, job->id) != 0) {

@@ -190,7 +190,8 @@ enum weir_rc weir_jm_releases_check_room(struct weir_jm *jm, const struct weir_j
         slots += tm.slots_free;
     }
     bool is_adaptive = strcmp(weir_config_string(jm->options.config, WEIR_CFG_SCHEDULER), "adaptive") == 0;
-    if (old->state == WEIR_JOB_RUNNING && (!is_adaptive || slots == 0) && weir_jobgraph_slots(graph) > slots) {
+    bool has_slots = old->state == WEIR_JOB_RUNNING || weir_meta_job_keeps_failing(weir_jm_releases_job(jm, old->id));
+    if (has_slots && (!is_adaptive || slots == 0) && weir_jobgraph_slots(graph) > slots) {
         return weir_error_set(err, WEIR_STATE, "the new job needs %u slots, and %u would be free once the old one has stopped; "
                               "lower the parallelism, or start a TaskManager", weir_jobgraph_slots(graph), slots);
     }

@@ -257,6 +257,20 @@ static void warn_if_not_closed(struct weir_jm *jm, const char *job_id)
     }
 }
 
+/* The manifest of an ordinary checkpoint omits a large job, so the seal takes it from the cluster log. */
+static void describe_job(struct errand *errand)
+{
+    const struct weir_meta_job *job = find_meta(errand->jm, errand->job_id);
+    for (size_t i = 0; job != NULL && i < job->nckpts; i++) {
+        const struct weir_meta_ckpt *ckpt = &job->ckpts[i];
+        if (ckpt->id == errand->seal.checkpoint_id) {
+            struct weir_saved_job saved = {job->graph, job->sources, job->nsources, ckpt->parallelism_max, ckpt->run, ckpt->pins};
+            weir_saved_job_encode(&saved, &errand->encoded);
+            errand->seal.job = weir_buf_slice(&errand->encoded);
+        }
+    }
+}
+
 void weir__jm_savepoint_disk(struct weir_jm *jm, const struct weir_effect *effect)
 {
     struct errand *errand = errand_create(jm, NULL, NULL);
@@ -273,11 +287,13 @@ void weir__jm_savepoint_disk(struct weir_jm *jm, const struct weir_effect *effec
         to_pool(errand, run_precopy, tell_job);
         return;
     }
-    if (effect->kind == WEIR_EFFECT_SAVE_SEAL) {
-        to_pool(errand, effect->needs_draft ? run_draft_and_seal : run_seal, tell_job);
+    if (effect->needs_draft) {
+        describe_job(errand);
+        to_pool(errand, run_draft_and_seal, tell_job);
         return;
     }
-    to_pool(errand, effect->kind == WEIR_EFFECT_SAVE_DRAFT ? run_draft : run_discard, tell_job);
+    bool drafts = effect->kind == WEIR_EFFECT_SAVE_DRAFT;
+    to_pool(errand, drafts ? run_draft : effect->kind == WEIR_EFFECT_SAVE_SEAL ? run_seal : run_discard, tell_job);
 }
 
 /* The command beats the job's setting, which beats the cluster's. */
@@ -422,14 +438,7 @@ static void copy_identified(struct errand *errand)
     bool is_broken = job == NULL || (weir_meta_terminal(job->state) && weir_job_ckpt_count_kept(job) > 0);
     errand->seal.origin = is_broken ? WEIR_SAVEPOINT_OF_BROKEN : WEIR_SAVEPOINT_OF_RUNNING;
     errand->seal.warnings = weir_arena_slice(errand->arena, weir_jm_warnings_encoded(errand->jm, errand->job_id));
-    for (size_t i = 0; job != NULL && i < job->nckpts; i++) {
-        const struct weir_meta_ckpt *ckpt = &job->ckpts[i];
-        if (ckpt->id == errand->seal.checkpoint_id) {
-            struct weir_saved_job saved = {job->graph, job->sources, job->nsources, ckpt->parallelism_max, ckpt->run, ckpt->pins};
-            weir_saved_job_encode(&saved, &errand->encoded);
-            errand->seal.job = weir_buf_slice(&errand->encoded);
-        }
-    }
+    describe_job(errand);
     if (!errand->names_job && errand->seal.job.len == 0) {
         (void)weir_error_set(&errand->err, WEIR_INVALID, "%s does not describe its job, which is very large or from before 0.3.0; "
                              "only a cluster that still lists job %s can make a savepoint of it", errand->checkpoint_dir, errand->job_id);

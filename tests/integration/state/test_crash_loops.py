@@ -32,6 +32,7 @@ END;
 VIEW = "CREATE OR REPLACE MATERIALIZED VIEW totals AS SELECT n % 2 AS k, SUM(n) AS total FROM payments GROUP BY n % 2;"
 SKIP = ", 'on-error' = 'skip'"
 REPEATING = r"tables `(shown|totals)`, `(shown|totals)` are not written exactly once"
+REUSED = rf"kept failing, so the savepoint is its last checkpoint, number \d+\n{REPEATING}"
 
 
 class CrashLoops(Releasing, Killing, unittest.TestCase):
@@ -54,6 +55,7 @@ class CrashLoops(Releasing, Killing, unittest.TestCase):
         self.await_failures(job, 1)
 
     def start_job(self, *command: object) -> str:
+        (self.folder / "copies").mkdir()
         self.pay(range(100))
         self.weir(*command)
         wait_for(lambda: len(self.copies()) == 100, "the first rows are committed", 120)
@@ -77,8 +79,9 @@ class CrashLoops(Releasing, Killing, unittest.TestCase):
         self.assertRegex(self.weir("release", "payments", self.version(SKIP, keys=3), status=1), "would be lost.*Nothing was stopped")
         plan = self.weir("release", "payments", self.version(SKIP), "--dry-run")
         self.assertRegex(plan, rf"from checkpoint \d+, the last one of job {job}, which keeps failing\n{REPEATING}")
+        self.assertIn("needs 50 slots", self.weir("release", "payments", self.version(SKIP), "-p", 50, status=1))
         self.assertEqual(self.states("payments")[0][0], 1)
-        self.weir("release", "payments", self.version(SKIP), "-p", 3)
+        self.assertRegex(self.cluster.weir("release", "payments", str(self.version(SKIP)), "-p", "3", timeout_s=240).stderr, REUSED)
         self.assertEqual(self.cluster.get(f"/jobs/{job}/status")["status"], "FINISHED")
         self.check_complete()
 
@@ -88,11 +91,23 @@ class CrashLoops(Releasing, Killing, unittest.TestCase):
         self.assertRegex(self.weir("apply", self.version(SKIP).parent), REPEATING)
         self.check_complete()
 
-    def test_a_release_that_began_before_the_loop_is_repeated(self) -> None:
+    def test_a_release_that_began_before_the_loop_succeeds(self) -> None:
+        """Either a barrier overtakes the bad line, or the savepoint fails and the client tries again."""
         self.delay = "2 s"
         self.start()
         self.poison(self.start_job("run", "-d", self.version()))
         self.weir("release", "payments", self.version(SKIP))
+        self.check_complete()
+
+    def test_a_job_that_is_too_large_for_its_checkpoints_to_describe(self) -> None:
+        self.start()
+        (self.folder / "old").mkdir()
+        for i in range(1000):
+            (self.folder / "old" / f"{i:0150}.json").write_text('{"n": -1}\n')
+        old = "CREATE TEMPORARY TABLE history (n INT) WITH ('connector' = 'filesystem', 'path' = '{folder}/old', 'format' = 'json');"
+        body = old + JOB.replace("END;", "INSERT INTO shown SELECT n FROM history WHERE n >= 0; END;")
+        self.start_loop("run", "-d", self.version(body=body))
+        self.weir("release", "payments", self.version(SKIP, body))
         self.check_complete()
 
     def test_a_stop_saves_the_last_checkpoint(self) -> None:
@@ -100,7 +115,7 @@ class CrashLoops(Releasing, Killing, unittest.TestCase):
         job = self.start_loop("run", "-d", self.version())
         stopped = self.cluster.weir("stop", job, timeout_s=240)
         self.assertEqual(stopped.returncode, 0, stopped.stderr)
-        self.assertRegex(stopped.stderr, rf"kept failing, so the savepoint is its last checkpoint, number \d+\n{REPEATING}")
+        self.assertRegex(stopped.stderr, REUSED)
         self.assertRegex(self.weir("release", "payments", self.version(SKIP), "--dry-run"), REPEATING)
         self.weir("run", "-d", "-s", stopped.stdout.strip(), self.version(SKIP))
         self.check_complete()

@@ -48,7 +48,7 @@ static void say_blocked(struct weir_why_hearing *hearing, const struct weir_task
                       WEIR_WHY_TEXT(hearing, "It is busy only %s of the time, yet its upstream steps are backpressured up to %s.%s",
                                     weir__why_percent(hearing, head->rates.busy), waiting, weir__why_lag(hearing)));
         weir__why_advise(hearing, "machines", NULL, WEIR_WHY_TEXT(hearing,
-                                                                  "Check the network to TaskManager %s, and how long checkpoints take: a task "
+                                                                  "Check the CPU load and the network of TaskManager %s, and how long checkpoints take: a task "
                                                                   "that waits for a barrier does not read its other channels.",
                                                                   machine));
     }

@@ -722,7 +722,6 @@ static enum weir_rc open_services(struct weir_tm *tm, struct weir_error *err)
         .models = tm->models,
         .launcher = tm->launcher,
         .config = tm->config,
-        .cores = tm->machine.cores,
         .channel_bytes = CHANNEL_BYTES,
         .checkpoints_dir = weir_config_string(tm->config, WEIR_CFG_CHECKPOINTS_DIR),
         .checkpoints_dir_is_default = !weir_config_is_set(tm->config, WEIR_CFG_CHECKPOINTS_DIR),

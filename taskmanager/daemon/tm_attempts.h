@@ -69,7 +69,6 @@ struct weir_tm_attempts_options {
     struct weir_launcher *launcher; /* may be NULL */
     struct weir_tm_fences *fences;
     const struct weir_config *config; /* as in weir_conn_ctx */
-    uint32_t cores;         /* of the TaskManager, for DEBLOAT-8; 0: unknown */
     uint64_t channel_bytes; /* credit of one channel */
     const char *checkpoints_dir;
     bool checkpoints_dir_is_default; /* if so, an attempt uses the directory that its DEPLOY names */

@@ -199,7 +199,7 @@ static struct attempt *make_attempt(struct build *build, uint32_t region, struct
     attempt->shared = shared;
     attempt->graph = shared->graph;
     shared->refs++;
-    weir_crowding_init(&attempt->crowding, attempts->options.cores, weir_clock_mono_ms(attempts->options.clock));
+    weir_crowding_init(&attempt->crowding, weir_clock_mono_ms(attempts->options.clock));
     attempt->host = (struct weir_task_host){
         .cluster_level = &attempts->cluster_level,
         .crowding = &attempt->crowding,

@@ -1,16 +1,16 @@
 #include "taskmanager/task/crowding.h"
 
-enum { WAITERS_PER_CORE_MIN = 2, BRIEF_SLICE_NS = 250000, SHORT_SLICE_NS = 500000, NS_PER_MS = 1000000 };
+enum { WAIT_PER_RUN_MIN = 2, BRIEF_SLICE_NS = 250000, SHORT_SLICE_NS = 500000, NS_PER_MS = 1000000 };
 
-void weir_crowding_init(struct weir_crowding *crowding, uint32_t cores, int64_t now_ms)
+void weir_crowding_init(struct weir_crowding *crowding, int64_t now_ms)
 {
-    *crowding = (struct weir_crowding){.row_weight = 1, .priv = {.cores = cores, .period_began_ms = now_ms}};
+    *crowding = (struct weir_crowding){.row_weight = 1, .priv = {.period_began_ms = now_ms}};
 }
 
 /* CROWDING-1 */
-static uint32_t weight_of(const struct weir_thread_times *sum, uint64_t core_ns)
+static uint32_t weight_of(const struct weir_thread_times *sum, uint64_t period_ns)
 {
-    if (core_ns == 0 || sum->slices == 0 || sum->waited_ns < WAITERS_PER_CORE_MIN * core_ns) {
+    if (sum->slices == 0 || sum->waited_ns < period_ns / 2 || sum->waited_ns < WAIT_PER_RUN_MIN * sum->ran_ns) {
         return 1;
     }
     uint64_t slice_ns = sum->ran_ns / sum->slices;
@@ -28,6 +28,6 @@ void weir_crowding_add(struct weir_crowding *crowding, const struct weir_thread_
         const struct weir_thread_times sum = {.ran_ns = atomic_exchange(&crowding->priv.ran_ns, 0),
                                               .waited_ns = atomic_exchange(&crowding->priv.waited_ns, 0),
                                               .slices = atomic_exchange(&crowding->priv.slices, 0)};
-        atomic_store(&crowding->row_weight, weight_of(&sum, (uint64_t)period_ms * NS_PER_MS * crowding->priv.cores));
+        atomic_store(&crowding->row_weight, weight_of(&sum, (uint64_t)period_ms * NS_PER_MS));
     }
 }

@@ -45,7 +45,7 @@ static int64_t watermark_ms(const struct weir_cdc_log *log, int64_t now_ms)
     int64_t idle_ms = weir_connector_idle_timeout_ms(source, log->maker.ctx.settings->idle_timeout_ms), least_ms = INT64_MAX;
     for (uint32_t i = 0; i < source->nmembers; i++) {
         const struct weir_cdc_work *work = &log->works[i];
-        bool is_complete = log->state.tables[i].phase == WEIR_CDC_COMPLETE;
+        bool is_complete = weir__cdc_log_life(log, i)->state == WEIR_LIFE_COMPLETE;
         if (!source->members[i]->has_watermark || (is_complete && idle_ms > 0 && now_ms - work->changed_ms >= idle_ms)) {
             continue;
         }
@@ -294,9 +294,10 @@ static void report(struct weir_cdc_log *log, int64_t now_ms)
 {
     uint32_t loading = 0, waiting = 0, misfits = 0;
     for (uint32_t i = 0; i < log->state.ntables; i++) {
-        loading += log->state.tables[i].phase != WEIR_CDC_COMPLETE;
-        waiting += log->works[i].stage == WEIR_CDC_STAGE_WRITERS;
-        misfits += log->works[i].misfit_since_ms != 0 || log->state.tables[i].pause_reason[0] != '\0';
+        const struct weir_cdc_life *life = weir__cdc_log_life(log, i);
+        loading += life->state != WEIR_LIFE_COMPLETE;
+        waiting += life->state == WEIR_LIFE_AWAITS_WRITERS;
+        misfits += log->works[i].misfit_since_ms != 0 || weir__cdc_life_is_paused(life);
     }
     if (log->is_in_transaction) {
         weir__cdc_log_measure_lag(log, now_ms);

@@ -188,7 +188,7 @@ void weir__cdc_log_truncate(struct weir_cdc_log *log, const char *schema, const 
         return;
     }
     for (uint32_t i = 0; i < log->state.ntables; i++) {
-        if (log->state.tables[i].phase >= WEIR_CDC_LOADING && weir__cdc_member_is(&log->link->members[i], schema, name)) {
+        if (weir__cdc_life_takes_changes(weir__cdc_log_life(log, i)) && weir__cdc_member_is(&log->link->members[i], schema, name)) {
             weir__cdc_tables_empty(log, i);
         }
     }
@@ -240,7 +240,7 @@ static enum weir_rc read_again(struct weir_cdc_log *log, const struct weir_cdc_s
 
 static bool is_read(const struct weir_cdc_log *log, uint32_t member)
 {
-    return log->state.tables[member].phase >= WEIR_CDC_LOADING;
+    return weir__cdc_life_takes_changes(weir__cdc_log_life(log, member));
 }
 
 /* A value may not fit only because its column has changed. The table is then loaded again, and the row is not to blame. */
@@ -378,7 +378,7 @@ static enum weir_rc add_keyless_change(struct weir_cdc_log *log, const struct we
                                        const struct weir_cdc_cell *before, const struct weir_cdc_cell *after, struct weir_error *err)
 {
     (void)shape;
-    bool is_scanned = log->state.tables[reading->member].phase == WEIR_CDC_LOADING &&
+    bool is_scanned = weir__cdc_life_phase(weir__cdc_log_life(log, reading->member)) == WEIR_CDC_LOADING &&
                       weir__pg_snapshot_sees(&log->works[reading->member].snapshot, (uint32_t)log->transaction);
     if (is_scanned) {
         return WEIR_OK;

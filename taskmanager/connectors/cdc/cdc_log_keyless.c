@@ -103,7 +103,7 @@ void weir__cdc_keyless_reconnect(struct weir_cdc_log *log)
 {
     bool repeats_changes = log->state.place.is_inside && log->state.place.changes == 0;
     for (uint32_t i = 0; i < log->state.ntables; i++) {
-        enum weir_cdc_phase phase = log->state.tables[i].phase;
+        enum weir_cdc_phase phase = weir__cdc_life_phase(weir__cdc_log_life(log, i));
         if (log->link->members[i].is_keyless && (phase == WEIR_CDC_LOADING || (phase == WEIR_CDC_COMPLETE && repeats_changes))) {
             weir__cdc_tables_reload(log, i, "the job cannot tell which changes of this keyless table it has counted");
         }

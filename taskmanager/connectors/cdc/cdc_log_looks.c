@@ -28,12 +28,9 @@ bool weir__cdc_look_admit_parts(struct weir_cdc_log *log, uint32_t member)
     return work->print_end.len == 0;
 }
 
-/* True if the table has a fingerprint that later looks are compared with, or gets it from the next one. */
 static bool is_watched(const struct weir_cdc_log *log, uint32_t member)
 {
-    enum weir_cdc_phase phase = log->state.tables[member].phase;
-    return log->link->members[member].arena != NULL &&
-           (phase >= WEIR_CDC_LOADING || (phase == WEIR_CDC_WAITING && log->works[member].stage != WEIR_CDC_STAGE_FIRST));
+    return log->link->members[member].arena != NULL && weir__cdc_life_is_watched(weir__cdc_log_life(log, member));
 }
 
 void weir__cdc_log_part(struct weir_cdc_log *log, const char *schema, const char *name, uint64_t part)
@@ -44,7 +41,7 @@ void weir__cdc_log_part(struct weir_cdc_log *log, const char *schema, const char
     }
 #endif
     for (uint32_t i = 0; i < log->state.ntables; i++) {
-        if (!is_watched(log, i) || log->works[i].stage == WEIR_CDC_STAGE_MAPPED ||
+        if (!is_watched(log, i) || weir__cdc_log_life(log, i)->state == WEIR_LIFE_MAPPED ||
             !weir__cdc_member_is(&log->link->members[i], schema, name)) {
             continue;
         }
@@ -59,7 +56,7 @@ void weir__cdc_log_part(struct weir_cdc_log *log, const char *schema, const char
 
 static bool needs_fingerprint(const struct weir_cdc_log *log, uint32_t member)
 {
-    return log->works[member].stage == WEIR_CDC_STAGE_MAPPED || log->works[member].print.hash == 0;
+    return weir__cdc_log_life(log, member)->state == WEIR_LIFE_MAPPED || log->works[member].print.hash == 0;
 }
 
 static void set_fingerprint(struct weir_cdc_log *log, uint32_t member, struct weir_cdc_fingerprint print)
@@ -68,8 +65,8 @@ static void set_fingerprint(struct weir_cdc_log *log, uint32_t member, struct we
     work->print = log->state.tables[member].fingerprint = print;
     weir_buf_clear(&work->print_end);
     log->has_changed_tables = true;
-    if (work->stage == WEIR_CDC_STAGE_MAPPED) {
-        work->stage = WEIR_CDC_STAGE_PRINTED;
+    if (weir__cdc_log_life(log, member)->state == WEIR_LIFE_MAPPED) {
+        weir__cdc_life_fingerprinted(weir__cdc_log_life(log, member));
         work->due_ms = log->tables_due_ms = 0;
     }
 }
@@ -78,7 +75,7 @@ static bool has_changed(const struct weir_cdc_log *log, const struct weir_cdc_si
 {
     const struct weir_cdc_table *table = &log->state.tables[sight->member];
     const struct weir_cdc_work *work = &log->works[sight->member];
-    bool reads_chunks = table->phase == WEIR_CDC_LOADING && work->stage != WEIR_CDC_STAGE_GOAL;
+    bool reads_chunks = table->life.state == WEIR_LIFE_READING || table->life.state == WEIR_LIFE_CHUNKS_READ;
 #ifdef WEIR_FAILPOINTS
     reads_chunks = reads_chunks && !weir_failpoint_is("cdc.no_stamp");
 #endif
@@ -90,7 +87,7 @@ static bool has_changed(const struct weir_cdc_log *log, const struct weir_cdc_si
 static enum weir_rc follow_change(struct weir_cdc_log *log, const struct weir_cdc_sight *sight, struct weir_error *err)
 {
     weir__cdc_tables_reload_or_warn(log, sight->member, "the catalog shows a change");
-    if (log->state.tables[sight->member].phase != WEIR_CDC_COMPLETE) {
+    if (weir__cdc_log_life(log, sight->member)->state != WEIR_LIFE_COMPLETE) {
         return WEIR_OK;
     }
     set_fingerprint(log, sight->member, sight->is_found ? sight->print : (struct weir_cdc_fingerprint){0});
@@ -101,7 +98,7 @@ static enum weir_rc follow_change(struct weir_cdc_log *log, const struct weir_cd
 static bool is_harmless(const struct weir_cdc_log *log, const struct weir_cdc_sight *sight)
 {
     const struct weir_cdc_work *work = &log->works[sight->member];
-    return log->loads_rows && log->state.tables[sight->member].phase == WEIR_CDC_COMPLETE && work->print_end.len == 0 &&
+    return log->loads_rows && weir__cdc_log_life(log, sight->member)->state == WEIR_LIFE_COMPLETE && work->print_end.len == 0 &&
            weir__cdc_details_are_harmless(&work->details, &sight->details);
 }
 
@@ -121,7 +118,7 @@ static enum weir_rc take_sight(struct weir_cdc_log *log, const struct weir_cdc_s
     if (!sight->is_found || has_changed(log, sight)) {
         return follow_change(log, sight, err);
     }
-    if (table->phase == WEIR_CDC_WAITING) {
+    if (weir__cdc_life_phase(&table->life) == WEIR_CDC_WAITING) {
         table->fingerprint.stamp = sight->print.stamp;
     }
     if (sight->print.hash == work->print.hash) {
@@ -142,7 +139,8 @@ static enum weir_rc look(struct weir_cdc_log *log, uint32_t first, uint32_t end,
     struct weir_cdc_sight *sights = weir_calloc(end - first, sizeof(*sights));
     uint32_t count = 0;
     for (uint32_t i = first; i < end; i++) {
-        bool is_due = log->works[i].stage == WEIR_CDC_STAGE_MAPPED || log->works[i].stage == WEIR_CDC_STAGE_READY;
+        const struct weir_cdc_life *life = weir__cdc_log_life(log, i);
+        bool is_due = life->state == WEIR_LIFE_MAPPED || weir__cdc_life_needs_end(life);
         if ((is_due || !only_due) && is_watched(log, i)) {
             sights[count++] =
                 (struct weir_cdc_sight){.member = i, .known_mark = needs_fingerprint(log, i) ? UINT64_MAX : log->works[i].print.mark};
@@ -185,7 +183,7 @@ enum weir_rc weir__cdc_look_for_loads(struct weir_cdc_log *log, struct weir_erro
 static uint32_t count_former_columns(const struct weir_cdc_log *log, uint32_t member)
 {
     const struct weir_table_spec *spec = log->link->members[member].spec;
-    uint64_t shape = log->state.tables[member].former.shape;
+    uint64_t shape = weir__cdc_log_life(log, member)->former.shape;
     uint32_t count = shape != 0 && log->link->members[member].follows ? weir_schema_count(spec->schema) - 1 : 0;
     while (count > 0 && weir__cdc_table_shape(spec, count) != shape) {
         count--;
@@ -196,12 +194,12 @@ static uint32_t count_former_columns(const struct weir_cdc_log *log, uint32_t me
 void weir__cdc_look_assume_empty_columns(struct weir_cdc_log *log)
 {
     for (uint32_t i = 0; i < log->state.ntables; i++) {
-        struct weir_cdc_table *table = &log->state.tables[i];
-        log->has_changed_tables |= table->former.shape != 0;
+        struct weir_cdc_life *life = weir__cdc_log_life(log, i);
+        log->has_changed_tables |= life->former.shape != 0;
         if (log->link->database->were_added_empty != NULL && count_former_columns(log, i) > 0) {
-            table->phase = WEIR_CDC_COMPLETE;
+            weir__cdc_life_skip_reload(life);
         } else {
-            table->former.shape = 0;
+            weir__cdc_life_drop_former(life);
         }
     }
 }
@@ -211,7 +209,7 @@ void weir__cdc_look_assume_empty_columns(struct weir_cdc_log *log)
 static enum weir_rc check_former_columns(struct weir_cdc_log *log, uint32_t idx, bool *out_are_empty, struct weir_error *err)
 {
     struct weir_cdc_member *member = &log->link->members[idx];
-    const struct weir_cdc_fingerprint former = log->state.tables[idx].former.fingerprint;
+    const struct weir_cdc_fingerprint former = weir__cdc_log_life(log, idx)->former.fingerprint;
     struct weir_cdc_sight sight = {.member = idx, .known_mark = former.mark};
     uint32_t count = member->mapping.count, former_count = count_former_columns(log, idx);
     enum weir_rc rc = log->link->database->were_added_empty(log->link, member, former_count, out_are_empty, err);
@@ -229,12 +227,12 @@ static enum weir_rc check_former_columns(struct weir_cdc_log *log, uint32_t idx,
 enum weir_rc weir__cdc_look_check_empty_columns(struct weir_cdc_log *log, struct weir_error *err)
 {
     for (uint32_t i = 0; i < log->state.ntables; i++) {
-        struct weir_cdc_table *table = &log->state.tables[i];
+        struct weir_cdc_life *life = weir__cdc_log_life(log, i);
         bool are_empty = true;
-        if (table->former.shape != 0 && table->phase == WEIR_CDC_COMPLETE && check_former_columns(log, i, &are_empty, err) != WEIR_OK) {
+        if (life->former.shape != 0 && life->state == WEIR_LIFE_COMPLETE && check_former_columns(log, i, &are_empty, err) != WEIR_OK) {
             return err->rc;
         }
-        table->former.shape = 0;
+        weir__cdc_life_drop_former(life);
         if (!are_empty) {
             weir__cdc_tables_reload(log, i, "a new column may have values");
         }

@@ -20,19 +20,9 @@ struct weir_cdc_wish {
     uint32_t accepted_generation;
 };
 
-enum weir_cdc_stage {
-    WEIR_CDC_STAGE_FIRST,
-    WEIR_CDC_STAGE_MAPPED,  /* of a WAITING table: it is published, and the next look gives its fingerprint */
-    WEIR_CDC_STAGE_PRINTED, /* it is mapped once more, so that the mapping is not older than the fingerprint */
-    WEIR_CDC_STAGE_WRITERS, /* the catalog was read, and older transactions must end */
-    WEIR_CDC_STAGE_READY,   /* it needs to know the log's end */
-    WEIR_CDC_STAGE_GOAL,    /* the log must pass `goal` */
-};
-
 /* The work on one table that no checkpoint has. It begins anew with each connection. */
 struct weir_cdc_work {
     enum weir_older_rows older_rows;
-    enum weir_cdc_stage stage;
     struct weir_buf memo, goal;
     int64_t due_ms;                    /* of a WAITING table's next step */
     bool is_suspect;                   /* the log has described the table anew, so a look comes before its next change */
@@ -106,6 +96,11 @@ struct weir_cdc_log {
     int64_t handed_ms, gather_ms, tend_ms, tables_due_ms, lag_ms, lag_seen_ms;
     struct weir_cdc_measures measures;
 };
+
+static inline struct weir_cdc_life *weir__cdc_log_life(const struct weir_cdc_log *log, uint32_t member)
+{
+    return &log->state.tables[member].life;
+}
 
 /* True if the job has got no part of a transaction without the rest. */
 static inline bool weir__cdc_log_is_between(const struct weir_cdc_log *log)

@@ -1,11 +1,10 @@
-/* The life of a table's load, as the reader of the log leads it. */
+/* Reports the events of each table's life (cdc_life.h), and does the work that its state asks for. */
 #include "taskmanager/connectors/cdc/cdc_log_private.h"
 
 #include "common/base/failpoint.h"
 #include "common/catalog/catalog_hooks.h"
 #include "common/catalog/changelog_table.h"
 #include "common/data/number.h"
-#include "common/plan/table_health.h"
 #include "taskmanager/io/client/client_adapter.h"
 #include "taskmanager/io/client/client_warning.h"
 
@@ -33,13 +32,12 @@ static bool is_scanned(const struct weir_cdc_log *log, uint32_t member)
     return log->link->scan != NULL && log->link->scan->member == member;
 }
 
-static void set_phase(struct weir_cdc_log *log, uint32_t member, enum weir_cdc_phase phase)
+/* Follows each event that makes the table enter a phase, even the one that it was in. */
+static void follow_phase(struct weir_cdc_log *log, uint32_t member)
 {
-    if (phase != WEIR_CDC_LOADING && is_scanned(log, member)) {
+    if (weir__cdc_life_phase(weir__cdc_log_life(log, member)) != WEIR_CDC_LOADING && is_scanned(log, member)) {
         weir__cdc_scan_close(log->link);
     }
-    log->state.tables[member].phase = phase;
-    log->works[member].stage = WEIR_CDC_STAGE_FIRST;
     log->has_changed_tables = true;
     log->tables_due_ms = 0;
 }
@@ -51,24 +49,28 @@ void weir__cdc_tables_reload(struct weir_cdc_log *log, uint32_t member, const ch
                          "a job that began without an initial snapshot cannot tell which older rows were deleted, so a reload "
                          "leaves those in the targets");
     }
-    if (log->state.tables[member].phase >= WEIR_CDC_LOADING) {
+    struct weir_cdc_life *life = weir__cdc_log_life(log, member);
+    if (weir__cdc_life_takes_changes(life)) {
         weir_log(log->maker.ctx.log, WEIR_LOG_INFO, "table_reload", "member", log->maker.ctx.table->members[member]->name, "why", why,
                  NULL);
     }
-    set_phase(log, member, WEIR_CDC_WAITING);
+    weir__cdc_life_reload(life);
+    follow_phase(log, member);
     log->works[member].due_ms = 0;
     weir_buf_clear(&log->works[member].print_end);
     weir__cdc_look_distrust_pieces(log);
 }
 
+static void log_pause(const struct weir_cdc_log *log, uint32_t member, const char *why)
+{
+    weir_log(log->maker.ctx.log, WEIR_LOG_WARN, "table_paused", "member", log->maker.ctx.table->members[member]->name, "why", why, NULL);
+}
+
 static void note_pause(struct weir_cdc_log *log, uint32_t member, const char *why)
 {
-    struct weir_cdc_table *table = &log->state.tables[member];
-    if (table->pause_reason[0] == '\0') {
-        weir_log(log->maker.ctx.log, WEIR_LOG_WARN, "table_paused", "member", log->maker.ctx.table->members[member]->name, "why", why,
-                 NULL);
+    if (weir__cdc_life_pause(weir__cdc_log_life(log, member), why)) {
+        log_pause(log, member, why);
     }
-    weir_table_health_set_text(table->pause_reason, sizeof(table->pause_reason), why);
     log->has_changed_tables = true;
 }
 
@@ -81,32 +83,20 @@ void weir__cdc_tables_pause(struct weir_cdc_log *log, uint32_t member, const cha
     work->pauses += work->pauses < PAUSE_DOUBLINGS_MAX;
 }
 
-static void end_pause(struct weir_cdc_log *log, uint32_t member)
-{
-    log->state.tables[member].pause_reason[0] = '\0';
-    log->state.tables[member].rewrites = false;
-    log->works[member].pauses = 0;
-    log->has_changed_tables = true;
-}
-
 void weir__cdc_tables_follow_gap(struct weir_cdc_log *log, uint32_t member, bool holds, const char *why)
 {
-    struct weir_cdc_table *table = &log->state.tables[member];
-    table->is_held = holds && table->was_complete;
-    table->former = (struct weir_cdc_former){0}; /* (CDC-17) it would spare the table this reload */
     weir__cdc_tables_reload(log, member, "the WAL or binlog has a gap");
-    if (table->is_held) {
-        note_pause(log, member, why);
+    if (weir__cdc_life_gap(weir__cdc_log_life(log, member), holds, why)) {
+        log_pause(log, member, why);
     }
 }
 
 /* (CDC-20) */
 static void end_hold(struct weir_cdc_log *log, uint32_t member)
 {
-    struct weir_cdc_table *table = &log->state.tables[member];
-    if (table->is_held) {
-        table->is_held = false;
-        table->pause_reason[0] = '\0';
+    struct weir_cdc_life *life = weir__cdc_log_life(log, member);
+    if (life->state == WEIR_LIFE_HELD) {
+        weir__cdc_life_release(life);
         log->has_changed_tables = true;
     }
 }
@@ -118,15 +108,15 @@ static void take_rejections(struct weir_cdc_log *log, uint32_t member, const str
     table->rejections = rejections->count;
     log->has_changed_tables = true;
     if (rejections->count > 0) {
-        table->rewrites = true;
-        (table->phase >= WEIR_CDC_LOADING ? weir__cdc_tables_pause : note_pause)(
+        (weir__cdc_life_takes_changes(&table->life) ? weir__cdc_tables_pause : note_pause)(
             log, member, rejections->newest[0] != '\0' ? rejections->newest : "the target has rejected a row");
+        weir__cdc_life_reject(&table->life);
     }
 }
 
 void weir__cdc_tables_reload_or_warn(struct weir_cdc_log *log, uint32_t member, const char *why)
 {
-    if (log->loads_rows || log->state.tables[member].phase != WEIR_CDC_COMPLETE) {
+    if (log->loads_rows || weir__cdc_log_life(log, member)->state != WEIR_LIFE_COMPLETE) {
         weir__cdc_tables_reload(log, member, why);
         return;
     }
@@ -149,7 +139,8 @@ void weir__cdc_log_reload(struct weir_cdc_log *log, const char *schema, const ch
 void weir__cdc_log_failover(struct weir_cdc_log *log)
 {
     for (uint32_t i = 0; i < log->state.ntables; i++) {
-        if (log->state.tables[i].phase == WEIR_CDC_LOADING || (log->state.place.is_ahead && log->link->members[i].may_leave_out)) {
+        bool is_loading = weir__cdc_life_phase(weir__cdc_log_life(log, i)) == WEIR_CDC_LOADING;
+        if (is_loading || (log->state.place.is_ahead && log->link->members[i].may_leave_out)) {
             weir__cdc_tables_reload(log, i, "another server has taken over");
         }
     }
@@ -160,27 +151,26 @@ void weir__cdc_log_failover(struct weir_cdc_log *log)
 static void begin_generation(struct weir_cdc_log *log, uint32_t member, struct weir_cdc_load load)
 {
     struct weir_cdc_table *table = &log->state.tables[member];
-    weir_assert(!table->is_held);
-    table->is_comparable = false;
     table->load = load;
     table->load.generation = ++log->state.place.generations;
     table->load.member = (uint16_t)member;
     weir__cdc_maker_add(&log->maker, table->keeps_rows ? WEIR_ENTRY_BEGIN_KEEPING : WEIR_ENTRY_BEGIN, &table->load, NULL);
-    set_phase(log, member, WEIR_CDC_LOADING);
 }
 
+/* The table has just become COMPLETE. */
 static void end_generation(struct weir_cdc_log *log, uint32_t member)
 {
-    weir__cdc_maker_add(&log->maker, WEIR_ENTRY_END, &log->state.tables[member].load, NULL);
-    set_phase(log, member, WEIR_CDC_COMPLETE);
-    log->state.tables[member].was_complete = log->state.tables[member].is_comparable = true;
-    if (!log->state.tables[member].rewrites) {
-        end_pause(log, member);
+    const struct weir_cdc_table *table = &log->state.tables[member];
+    weir__cdc_maker_add(&log->maker, WEIR_ENTRY_END, &table->load, NULL);
+    follow_phase(log, member);
+    if (table->life.health == WEIR_LIFE_HEALTHY) {
+        log->works[member].pauses = 0;
     }
 }
 
 void weir__cdc_tables_empty(struct weir_cdc_log *log, uint32_t member)
 {
+    weir__cdc_life_empty(weir__cdc_log_life(log, member));
     begin_generation(log, member, (struct weir_cdc_load){0});
     end_generation(log, member);
 }
@@ -221,7 +211,8 @@ static enum weir_rc pass_goal(struct weir_cdc_log *log, uint32_t member, struct 
     struct weir_cdc_table *table = &log->state.tables[member];
     struct weir_cdc_load load = {0};
     weir__cdc_log_make_room(log, 2);
-    if (table->phase == WEIR_CDC_LOADING) {
+    if (table->life.state == WEIR_LIFE_ENDING) {
+        weir__cdc_life_end_load(&table->life);
         end_generation(log, member);
         weir_log(log->maker.ctx.log, WEIR_LOG_INFO, "table_loaded", "member", log->link->members[member].spec->name, NULL);
         return WEIR_OK;
@@ -235,8 +226,10 @@ static enum weir_rc pass_goal(struct weir_cdc_log *log, uint32_t member, struct 
         load.mark = table->fingerprint.mark;
     }
     table->keeps_rows = log->link->members[member].may_leave_out;
+    weir__cdc_life_begin_load(&table->life);
     begin_generation(log, member, load);
-    if (table->rewrites || log->link->members[member].is_rebuilt) {
+    follow_phase(log, member);
+    if (weir__cdc_life_rewrites(&table->life) || log->link->members[member].is_rebuilt) {
         weir__cdc_maker_add(&log->maker, WEIR_ENTRY_REWRITE, &table->load, NULL);
     }
     return WEIR_OK;
@@ -267,7 +260,8 @@ enum weir_rc weir__cdc_tables_map(struct weir_cdc_log *log, uint32_t idx, struct
         return WEIR_OK;
     }
     log->works[idx].misfit_since_ms = 0;
-    if (rc == WEIR_OK && log->state.tables[idx].phase != WEIR_CDC_COMPLETE && member->mapping.table.ncolumns > member->mapping.count) {
+    bool is_complete = weir__cdc_log_life(log, idx)->state == WEIR_LIFE_COMPLETE;
+    if (rc == WEIR_OK && !is_complete && member->mapping.table.ncolumns > member->mapping.count) {
         log->state.tables[idx].misses_values = log->has_changed_tables = true; /* CDC-17 */
     }
     return rc == WEIR_OK && link->database->publish_table != NULL && !member->is_published
@@ -279,7 +273,7 @@ enum weir_rc weir__cdc_tables_map(struct weir_cdc_log *log, uint32_t idx, struct
 static void repeat_transaction(struct weir_cdc_log *log)
 {
     for (uint32_t i = 0; log->state.place.changes > 0 && i < log->state.ntables; i++) {
-        if (log->state.tables[i].phase == WEIR_CDC_COMPLETE && weir_changelog_is_history(log->link->members[i].spec)) {
+        if (weir__cdc_log_life(log, i)->state == WEIR_LIFE_COMPLETE && weir_changelog_is_history(log->link->members[i].spec)) {
             weir_client_warn(log->client, WEIR_WARN_CDC_HISTORY_INEXACT,
                              "the history of `%s` may have some changes of a large transaction twice, since the connection was lost "
                              "within it while a table needed a snapshot",
@@ -294,7 +288,7 @@ enum weir_rc weir__cdc_tables_prepare(struct weir_cdc_log *log, struct weir_erro
     weir__cdc_look_assume_empty_columns(log);
     for (uint32_t i = 0; i < log->state.ntables; i++) {
         struct weir_cdc_work *work = &log->works[i];
-        work->stage = WEIR_CDC_STAGE_FIRST;
+        weir__cdc_life_reconnect(weir__cdc_log_life(log, i));
         work->due_ms = 0;
         work->changed_ms = weir_client_now_ms(log->client);
         work->print = log->state.tables[i].fingerprint;
@@ -309,7 +303,7 @@ enum weir_rc weir__cdc_tables_prepare(struct weir_cdc_log *log, struct weir_erro
     }
     /* A name may belong to another table now, whose changes were not counted. MERGE comes to the same rows if some are repeated. */
     for (uint32_t i = 0; log->link->database->look != NULL && i < log->state.ntables; i++) {
-        if (log->state.tables[i].phase == WEIR_CDC_WAITING || log->has_changed_tables) {
+        if (weir__cdc_life_phase(weir__cdc_log_life(log, i)) == WEIR_CDC_WAITING || log->has_changed_tables) {
             repeat_transaction(log);
         }
     }
@@ -323,19 +317,21 @@ static void await_fingerprint(struct weir_cdc_log *log, uint32_t idx)
     if (log->link->members[idx].arena != NULL) {
         weir_buf_clear(&log->works[idx].memo);
         weir_buf_clear(&log->works[idx].dropped); /* CDC-1 waits for those */
-        log->works[idx].stage = log->link->database->look != NULL ? WEIR_CDC_STAGE_MAPPED : WEIR_CDC_STAGE_WRITERS;
+        (log->link->database->look != NULL ? weir__cdc_life_mapped : weir__cdc_life_described)(weir__cdc_log_life(log, idx));
     }
 }
 
 enum weir_rc weir__cdc_tables_begin(struct weir_cdc_log *log, struct weir_error *err)
 {
     for (uint32_t i = 0; i < log->state.ntables; i++) {
-        if (log->state.tables[i].phase == WEIR_CDC_NEW && log->loads_rows) {
-            set_phase(log, i, WEIR_CDC_WAITING);
+        struct weir_cdc_life *life = weir__cdc_log_life(log, i);
+        if (life->state == WEIR_LIFE_NEW && log->loads_rows) {
+            weir__cdc_life_reload(life);
+            follow_phase(log, i);
             if (log->link->database->look != NULL) {
                 await_fingerprint(log, i);
             }
-        } else if (log->state.tables[i].phase == WEIR_CDC_NEW) {
+        } else if (life->state == WEIR_LIFE_NEW) {
             weir__cdc_log_make_room(log, 2);
             weir__cdc_tables_empty(log, i);
         }
@@ -384,7 +380,7 @@ static enum weir_rc leave_past(struct weir_cdc_log *log, struct weir_error *err)
     }
     bool has_caught_up = weir__cdc_log_has_passed(log, &log->past_until);
     uint32_t idx = 0;
-    while (idx < log->state.ntables && log->state.tables[idx].phase == WEIR_CDC_COMPLETE) {
+    while (idx < log->state.ntables && weir__cdc_log_life(log, idx)->state == WEIR_LIFE_COMPLETE) {
         idx++;
     }
     bool loads = idx < log->state.ntables && past != WEIR_CDC_PAST_UNKNOWN;
@@ -411,21 +407,25 @@ static enum weir_rc tend_waiting(struct weir_cdc_log *log, uint32_t idx, struct 
 {
     struct weir_cdc_work *work = &log->works[idx];
     const struct weir_cdc_member *member = &log->link->members[idx];
-    if ((work->stage == WEIR_CDC_STAGE_FIRST || work->stage == WEIR_CDC_STAGE_PRINTED) && weir__cdc_tables_map(log, idx, err) != WEIR_OK) {
+    struct weir_cdc_life *life = weir__cdc_log_life(log, idx);
+    if ((life->state == WEIR_LIFE_DUE || life->state == WEIR_LIFE_FINGERPRINTED) && weir__cdc_tables_map(log, idx, err) != WEIR_OK) {
         return err->rc;
     }
-    if (work->stage == WEIR_CDC_STAGE_FIRST) {
+    if (life->state == WEIR_LIFE_DUE) {
         await_fingerprint(log, idx);
+    } else if (life->state == WEIR_LIFE_FINGERPRINTED) {
+        weir__cdc_life_described(life);
     }
-    work->stage = work->stage == WEIR_CDC_STAGE_PRINTED ? WEIR_CDC_STAGE_WRITERS : work->stage;
-    if (work->stage != WEIR_CDC_STAGE_WRITERS) {
+    if (life->state != WEIR_LIFE_AWAITS_WRITERS) {
         return WEIR_OK;
     }
     enum weir_rc rc = log->link->database->await_writers(log->link, member, &work->memo, err);
 #ifdef WEIR_FAILPOINTS
     rc = rc == WEIR_AGAIN && weir_failpoint_is("cdc.no_wait") ? WEIR_OK : rc;
 #endif
-    work->stage = rc == WEIR_OK ? WEIR_CDC_STAGE_READY : work->stage;
+    if (rc == WEIR_OK) {
+        weir__cdc_life_writers_ended(life);
+    }
     work->due_ms = weir_client_now_ms(log->client) + WAIT_MS;
     return rc == WEIR_AGAIN ? WEIR_OK : rc;
 }
@@ -434,6 +434,7 @@ static enum weir_rc tend_table(struct weir_cdc_log *log, uint32_t idx, int64_t n
 {
     struct weir_cdc_table *table = &log->state.tables[idx];
     struct weir_cdc_work *work = &log->works[idx];
+    struct weir_cdc_life *life = &table->life;
     if (log->wishes[idx].reload != 0 && log->wishes[idx].reload != table->reload_heard) {
         table->reload_heard = log->wishes[idx].reload;
         end_hold(log, idx);
@@ -442,35 +443,32 @@ static enum weir_rc tend_table(struct weir_cdc_log *log, uint32_t idx, int64_t n
     if (log->wishes[idx].resumed_gap == log->state.place.gaps) {
         end_hold(log, idx);
     }
-    if (table->phase == WEIR_CDC_COMPLETE && log->wishes[idx].repaired_generation == table->load.generation) {
+    if (life->state == WEIR_LIFE_COMPLETE && log->wishes[idx].repaired_generation == table->load.generation) {
         weir__cdc_tables_reload(log, idx, "a verification or a delete has shown that the copy differs");
     }
-    if (table->phase == WEIR_CDC_LOADING && log->wishes[idx].failure.generation == table->load.generation) {
+    if (weir__cdc_life_phase(life) == WEIR_CDC_LOADING && log->wishes[idx].failure.generation == table->load.generation) {
         weir__cdc_tables_pause(log, idx, log->wishes[idx].failure.reason);
     }
     if (log->wishes[idx].has_rejections && log->wishes[idx].rejections.count != table->rejections) {
         take_rejections(log, idx, &log->wishes[idx].rejections);
     }
-    if (table->phase == WEIR_CDC_COMPLETE && table->rewrites && log->wishes[idx].accepted_generation == table->load.generation) {
-        end_pause(log, idx);
+    if (life->state == WEIR_LIFE_COMPLETE && weir__cdc_life_rewrites(life) &&
+        log->wishes[idx].accepted_generation == table->load.generation) {
+        weir__cdc_life_accept(life);
+        work->pauses = 0;
+        log->has_changed_tables = true;
     }
-    if (table->phase == WEIR_CDC_WAITING) {
-        bool is_due = !table->is_held && work->stage <= WEIR_CDC_STAGE_WRITERS && work->due_ms <= now_ms;
-        return is_due ? tend_waiting(log, idx, err) : WEIR_OK;
+    if (life->state == WEIR_LIFE_READING && log->wishes[idx].read_generation == table->load.generation && !is_scanned(log, idx)) {
+        weir__cdc_life_chunks_read(life); /* CDC-5 */
     }
-    bool is_read = table->phase == WEIR_CDC_LOADING && work->stage == WEIR_CDC_STAGE_FIRST &&
-                   log->wishes[idx].read_generation == table->load.generation && !is_scanned(log, idx);
-    if (is_read) { /* CDC-5 */
-        work->stage = WEIR_CDC_STAGE_READY;
-    }
-    return WEIR_OK;
+    return weir__cdc_life_is_preparing(life) && work->due_ms <= now_ms ? tend_waiting(log, idx, err) : WEIR_OK;
 }
 
 /* CDC-1, CDC-5 */
 static bool has_reached_goal(const struct weir_cdc_log *log, uint32_t idx)
 {
 #ifdef WEIR_FAILPOINTS
-    if (log->state.tables[idx].phase == WEIR_CDC_LOADING && weir_failpoint_is("cdc.no_catch_up")) {
+    if (weir__cdc_log_life(log, idx)->state == WEIR_LIFE_ENDING && weir_failpoint_is("cdc.no_catch_up")) {
         return true;
     }
 #endif
@@ -484,17 +482,18 @@ static enum weir_rc pass_goals(struct weir_cdc_log *log, struct weir_error *err)
     enum weir_rc rc = WEIR_OK;
     uint32_t loads = 0;
     for (uint32_t i = 0; i < log->state.ntables; i++) {
-        loads += log->state.tables[i].phase == WEIR_CDC_LOADING;
+        loads += weir__cdc_life_phase(weir__cdc_log_life(log, i)) == WEIR_CDC_LOADING;
     }
     for (uint32_t i = 0; i < log->state.ntables && rc == WEIR_OK; i++) {
         struct weir_cdc_work *work = &log->works[i];
-        bool has_all_parts = weir__cdc_look_admit_parts(log, i), is_loading = log->state.tables[i].phase == WEIR_CDC_LOADING;
-        if (work->stage == WEIR_CDC_STAGE_READY && (end.len > 0 || (rc = log->link->database->find_end(log->link, &end, err)) == WEIR_OK)) {
+        struct weir_cdc_life *life = weir__cdc_log_life(log, i);
+        bool has_all_parts = weir__cdc_look_admit_parts(log, i), is_loading = weir__cdc_life_phase(life) == WEIR_CDC_LOADING;
+        if (weir__cdc_life_needs_end(life) && (end.len > 0 || (rc = log->link->database->find_end(log->link, &end, err)) == WEIR_OK)) {
             weir_buf_clear(&work->goal);
             weir_buf_put_slice(&work->goal, weir_buf_slice(&end));
-            work->stage = WEIR_CDC_STAGE_GOAL;
+            weir__cdc_life_end_found(life);
         }
-        if (work->stage == WEIR_CDC_STAGE_GOAL && (is_loading || (has_all_parts && loads < WEIR_CDC_LOADS_MAX)) &&
+        if (weir__cdc_life_is_catching_up(life) && (is_loading || (has_all_parts && loads < WEIR_CDC_LOADS_MAX)) &&
             has_reached_goal(log, i)) {
             loads = is_loading ? loads - 1 : loads + 1;
             rc = pass_goal(log, i, err);
@@ -562,9 +561,9 @@ enum weir_rc weir__cdc_tables_tend(struct weir_cdc_log *log, struct weir_error *
     log->tables_due_ms = turns < log->state.ntables || log->link->scan != NULL ? now_ms : log->look_due_ms;
     for (uint32_t i = 0; i < log->state.ntables; i++) {
         const struct weir_cdc_work *work = &log->works[i];
-        bool has_step =
-            log->state.tables[i].phase == WEIR_CDC_WAITING && !log->state.tables[i].is_held && work->stage != WEIR_CDC_STAGE_GOAL;
-        log->has_goals |= work->stage == WEIR_CDC_STAGE_GOAL || work->print_end.len > 0;
+        const struct weir_cdc_life *life = weir__cdc_log_life(log, i);
+        bool has_step = weir__cdc_life_is_preparing(life);
+        log->has_goals |= weir__cdc_life_is_catching_up(life) || work->print_end.len > 0;
         log->tables_due_ms = has_step && work->due_ms < log->tables_due_ms ? work->due_ms : log->tables_due_ms;
     }
     return WEIR_OK;

@@ -261,7 +261,7 @@ static enum weir_rc follow_state(struct cdc_source *source, struct weir_error *e
 {
     source->nloads = 0;
     for (uint32_t i = 0; i < source->state.ntables; i++) {
-        if (source->state.tables[i].phase == WEIR_CDC_LOADING) {
+        if (weir__cdc_life_phase(&source->state.tables[i].life) == WEIR_CDC_LOADING) {
             source->loads[source->nloads++] = source->state.tables[i].load;
         }
     }
@@ -311,7 +311,7 @@ static void tell_news(struct weir_source *base)
                                  .loads = weir_calloc(source->state.ntables + 1, sizeof(*note.loads)),
                                  .finished = weir_calloc(source->nloads + 1, sizeof(*note.finished))};
     for (uint32_t i = 0; i < source->state.ntables; i++) {
-        if (source->state.tables[i].phase == WEIR_CDC_LOADING) {
+        if (weir__cdc_life_phase(&source->state.tables[i].life) == WEIR_CDC_LOADING) {
             note.loads[note.nloads++] = source->state.tables[i].load;
         }
     }

@@ -159,9 +159,10 @@ void weir__cdc_state_encode(const struct weir_cdc_state *state, uint32_t level, 
     }
     weir_buf_put_u32(out, state->ntables);
     for (const struct weir_cdc_table *table = state->tables; table != state->tables + state->ntables; table++) {
+        const struct weir_cdc_stored_life life = weir__cdc_life_store(&table->life);
         weir_buf_put_u64(out, table->id);
         weir_buf_put_u64(out, table->shape);
-        weir_buf_put_u8(out, (uint8_t)table->phase);
+        weir_buf_put_u8(out, life.phase);
         weir_buf_put_u8(out, table->keeps_rows);
         put_load(out, &table->load, is_second);
         weir_buf_put_u64(out, table->fingerprint.hash);
@@ -171,19 +172,19 @@ void weir__cdc_state_encode(const struct weir_cdc_state *state, uint32_t level, 
             weir_buf_put_u64(out, table->fingerprint.stamp);
         }
         if (version >= 3) {
-            weir_buf_put_bytes(out, weir_slice_str(table->pause_reason));
+            weir_buf_put_bytes(out, weir_slice_str(life.pause_reason));
             weir_buf_put_u64(out, table->rejections);
-            weir_buf_put_u8(out, table->rewrites);
+            weir_buf_put_u8(out, life.rewrites);
             weir_buf_put_u8(out, table->misses_values);
         }
-        weir_assert(version >= 4 || !table->is_held);
+        weir_assert(version >= 4 || !life.is_held);
         if (version >= 4) {
-            weir_buf_put_u8(out, table->is_held);
-            weir_buf_put_u8(out, table->was_complete);
-            weir_buf_put_u8(out, table->is_comparable);
-            weir_buf_put_u64(out, table->former.shape);
-            weir_buf_put_u64(out, table->former.fingerprint.hash);
-            weir_buf_put_u64(out, table->former.fingerprint.mark);
+            weir_buf_put_u8(out, life.is_held);
+            weir_buf_put_u8(out, life.was_complete);
+            weir_buf_put_u8(out, life.is_comparable);
+            weir_buf_put_u64(out, life.former.shape);
+            weir_buf_put_u64(out, life.former.fingerprint.hash);
+            weir_buf_put_u64(out, life.former.fingerprint.mark);
         }
     }
 }
@@ -216,9 +217,7 @@ static struct weir_cdc_table read_table(struct weir_reader *reader, uint8_t vers
     bool is_second = version >= 2;
     struct weir_cdc_table table = {.id = weir_read_u64(reader)};
     table.shape = weir_read_u64(reader);
-    uint8_t phase = weir_read_u8(reader);
-    reader->failed |= phase > WEIR_CDC_COMPLETE;
-    table.phase = reader->failed ? WEIR_CDC_NEW : (enum weir_cdc_phase)phase;
+    struct weir_cdc_stored_life life = {.phase = weir_read_u8(reader)};
     table.keeps_rows = weir_read_u8(reader) != 0;
     table.load = read_load(reader, is_second);
     table.fingerprint.hash = weir_read_u64(reader);
@@ -226,21 +225,20 @@ static struct weir_cdc_table read_table(struct weir_reader *reader, uint8_t vers
     table.reload_heard = weir_read_u64(reader);
     table.fingerprint.stamp = is_second ? weir_read_u64(reader) : 0;
     if (version >= 3) {
-        read_reason(reader, table.pause_reason);
+        read_reason(reader, life.pause_reason);
         table.rejections = weir_read_u64(reader);
-        table.rewrites = weir_read_u8(reader) != 0;
+        life.rewrites = weir_read_u8(reader) != 0;
     }
     table.misses_values = version < 3 || weir_read_u8(reader) != 0;
-    table.is_held = version >= 4 && weir_read_u8(reader) != 0;
-    table.was_complete = version >= 4 ? weir_read_u8(reader) != 0 : table.phase == WEIR_CDC_COMPLETE;
-    table.is_comparable = version >= 4 ? weir_read_u8(reader) != 0 : table.phase == WEIR_CDC_COMPLETE;
+    life.is_held = version >= 4 && weir_read_u8(reader) != 0;
+    life.was_complete = version >= 4 ? weir_read_u8(reader) != 0 : life.phase == WEIR_CDC_COMPLETE;
+    life.is_comparable = version >= 4 ? weir_read_u8(reader) != 0 : life.phase == WEIR_CDC_COMPLETE;
     if (version >= 4) {
-        table.former.shape = weir_read_u64(reader);
-        table.former.fingerprint.hash = weir_read_u64(reader);
-        table.former.fingerprint.mark = weir_read_u64(reader);
+        life.former.shape = weir_read_u64(reader);
+        life.former.fingerprint.hash = weir_read_u64(reader);
+        life.former.fingerprint.mark = weir_read_u64(reader);
     }
-    reader->failed |= table.is_held && table.former.shape != 0;
-    reader->failed |= table.is_held && table.phase != WEIR_CDC_WAITING;
+    reader->failed |= !weir__cdc_life_restore(&table.life, &life);
     return table;
 }
 
@@ -268,15 +266,12 @@ enum weir_rc weir__cdc_state_decode(struct weir_cdc_state *state, struct weir_sl
         }
         bool is_same = saved.shape == state->tables[member].shape;
         unchanged += is_same;
-        if (!is_same && reloads && saved.phase == WEIR_CDC_COMPLETE && !saved.misses_values && !saved.rewrites) {
-            saved.former = (struct weir_cdc_former){saved.shape, saved.fingerprint};
-        }
-        saved.misses_values &= is_same;
-        saved.shape = state->tables[member].shape;
-        saved.phase = !is_same && (reloads || saved.phase == WEIR_CDC_LOADING) ? WEIR_CDC_WAITING : saved.phase;
-        saved.fingerprint = is_same ? saved.fingerprint : (struct weir_cdc_fingerprint){0};
-        if (!is_same && !saved.is_held) {
-            saved.pause_reason[0] = '\0';
+        if (!is_same) {
+            const struct weir_cdc_former former = {saved.shape, saved.fingerprint};
+            weir__cdc_life_reshape(&saved.life, reloads, saved.misses_values ? NULL : &former);
+            saved.shape = state->tables[member].shape;
+            saved.fingerprint = (struct weir_cdc_fingerprint){0};
+            saved.misses_values = false;
         }
         saved.load.member = (uint16_t)member;
         state->tables[member] = saved;
@@ -294,12 +289,10 @@ void weir__cdc_state_forget(struct weir_cdc_state *state, uint32_t member)
 {
     struct weir_cdc_table *table = &state->tables[member];
     const struct weir_cdc_table old = *table;
-    *table = (struct weir_cdc_table){.id = old.id, .shape = old.shape, .was_complete = old.was_complete};
-    if (old.is_held) {
-        table->phase = WEIR_CDC_WAITING;
-        table->is_held = true;
+    *table = (struct weir_cdc_table){.id = old.id, .shape = old.shape, .life = old.life};
+    weir__cdc_life_forget(&table->life);
+    if (table->life.state == WEIR_LIFE_HELD) { /* a request that was followed before must not release it */
         table->reload_heard = old.reload_heard;
-        memcpy(table->pause_reason, old.pause_reason, sizeof(table->pause_reason));
     }
     state->place.changes = 0;
 }
@@ -309,7 +302,8 @@ enum weir_wholeness weir__cdc_state_wholeness(const struct weir_cdc_state *state
     bool is_complete =
         state->place.position.len > 0 && !state->place.is_ahead && !state->place.is_undecided && state->place.past != WEIR_CDC_PAST_REWOUND;
     for (uint32_t i = 0; i < state->ntables; i++) {
-        is_complete &= state->tables[i].phase == WEIR_CDC_COMPLETE || (omits_paused && state->tables[i].pause_reason[0] != '\0');
+        const struct weir_cdc_life *life = &state->tables[i].life;
+        is_complete &= life->state == WEIR_LIFE_COMPLETE || (omits_paused && weir__cdc_life_is_paused(life));
     }
     return !is_complete ? WEIR_WHOLE_NOT : state->place.is_inside ? WEIR_WHOLE_SOON : WEIR_WHOLE;
 }

@@ -13,24 +13,10 @@
 #include "common/base/error.h"
 #include "common/plan/table_spec.h"
 #include "common/plan/table_status.h"
-
-/* The numbers are stored. */
-enum weir_cdc_phase {
-    WEIR_CDC_NEW = 0,     /* the job has not read the table before */
-    WEIR_CDC_WAITING = 1, /* a load is due. The table's changes are dropped until the log has caught up with the present */
-    WEIR_CDC_LOADING = 2,
-    WEIR_CDC_COMPLETE = 3,
-};
+#include "taskmanager/connectors/cdc/cdc_life.h"
 
 /* So many loads run at once. Their descriptions must fit a note. */
 enum { WEIR_CDC_LOADS_MAX = 500 };
-
-/* What a database's catalog said of a table (struct weir_cdc_sight). */
-struct weir_cdc_fingerprint {
-    uint64_t hash;  /* 0: there is none */
-    uint64_t mark;  /* the greatest number among its parts */
-    uint64_t stamp; /* a hash of what only misleads a SELECT, and so must not change during a load; 0: none */
-};
 
 /* One load of a table. Range i lies in the lane first_lane + i, modulo the number of lanes. */
 struct weir_cdc_load {
@@ -41,28 +27,16 @@ struct weir_cdc_load {
     uint64_t hash, mark; /* (CDC-9) of the table's fingerprint at the load's beginning; 0 unless it has partitions */
 };
 
-/* (CDC-17) What a complete table was before a release changed its shape. */
-struct weir_cdc_former {
-    uint64_t shape; /* 0: it must be reloaded, or was not changed */
-    struct weir_cdc_fingerprint fingerprint;
-};
-
 struct weir_cdc_table {
     uint64_t id;    /* of its MERGE */
     uint64_t shape; /* a hash of its name in the database, and of the columns that the job reads */
-    enum weir_cdc_phase phase;
+    struct weir_cdc_life life;
     bool keeps_rows; /* its MERGE can fill in the values that the log leaves out */
     struct weir_cdc_load load;
     struct weir_cdc_fingerprint fingerprint;
-    uint64_t reload_heard;                    /* the last request of `weir reload` that was followed */
-    char pause_reason[WEIR_TABLE_REASON_MAX]; /* (CDC-13) empty unless the table is paused; it stays until a load completes */
-    uint64_t rejections;                      /* (CDC-15) the sink's count, as last heard */
-    bool rewrites;                            /* (CDC-15) the target may lack rows; the pause lasts until it has accepted a load */
-    bool is_held;                             /* (CDC-20) it is WAITING and paused until its verification allows the load */
-    bool was_complete;                        /* (CDC-20) at any time, so its target may have rows that the source has lost */
-    bool is_comparable;                       /* (CDC-20) MERGE has a complete generation, and no newer one has begun */
-    bool misses_values;                       /* (CDC-17) a column that this shape lacks may have values */
-    struct weir_cdc_former former;            /* set by a restore until the log is opened; stored from level 13 on */
+    uint64_t reload_heard; /* the last request of `weir reload` that was followed */
+    uint64_t rejections;   /* (CDC-15) the sink's count, as last heard */
+    bool misses_values;    /* (CDC-17) a column that this shape lacks may have values */
 };
 
 /* A table that is NEW. */
@@ -120,7 +94,7 @@ void weir__cdc_state_encode(const struct weir_cdc_state *state, uint32_t level, 
 enum weir_rc weir__cdc_state_decode(struct weir_cdc_state *state, struct weir_slice bytes, bool reloads, struct weir_error *err)
     WEIR_CHECKED;
 
-/* Makes a restored table NEW again. One that is held stays so, since MERGE may take over its keys (COPY-12). */
+/* Forgets what a restored table has loaded, as weir__cdc_life_forget says. */
 void weir__cdc_state_forget(struct weir_cdc_state *state, uint32_t member);
 
 enum weir_wholeness weir__cdc_state_wholeness(const struct weir_cdc_state *state, bool omits_paused);

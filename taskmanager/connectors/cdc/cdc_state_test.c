@@ -29,7 +29,7 @@ START_TEST(the_state_of_each_release_is_read_and_written)
     state.tables[0] = (struct weir_cdc_table){.id = 012, .shape = 013};
     ck_assert_int_eq(weir__cdc_state_decode(&state, bytes, true, &err), WEIR_OK);
     ck_assert(state.place.gaps == 2 && state.place.transaction == 4 && state.place.changes == 5 && state.place.is_ahead);
-    ck_assert(table->phase == WEIR_CDC_LOADING && table->load.nranges == 7 && table->load.high == 011 && table->reload_heard == 016);
+    ck_assert(table->life.state == WEIR_LIFE_READING && table->load.nranges == 7 && table->load.high == 011 && table->reload_heard == 016);
     ck_assert_int_eq(state.place.past, is_new ? WEIR_CDC_PAST_REWOUND : WEIR_CDC_PAST_OWN);
     ck_assert_uint_eq(state.descent.pieces, is_new ? 023 : 0);
     ck_assert_uint_eq(table->load.mark, is_new ? 025 : 0);
@@ -63,9 +63,9 @@ START_TEST(a_held_and_an_altered_table_of_0_13_are_read_and_written) /* CDC-17, 
     struct weir_error err;
     state.tables[0] = (struct weir_cdc_table){.id = 012, .shape = 013};
     ck_assert_int_eq(weir__cdc_state_decode(&state, bytes, true, &err), WEIR_OK);
-    ck_assert(table->phase == WEIR_CDC_WAITING && table->is_held == is_held && table->was_complete && !table->is_comparable);
-    ck_assert_str_eq(table->pause_reason, "gap");
-    ck_assert_uint_eq(table->former.fingerprint.mark, is_held ? 0 : 033);
+    ck_assert(table->life.state == (is_held ? WEIR_LIFE_HELD : WEIR_LIFE_DUE) && table->life.baseline == WEIR_BASELINE_LOST);
+    ck_assert_str_eq(table->life.pause_reason, "gap");
+    ck_assert_uint_eq(table->life.former.fingerprint.mark, is_held ? 0 : 033);
     weir__cdc_state_encode(&state, WEIR_LEVEL_0_13, &written);
     ck_assert(weir_slice_eq(weir_buf_slice(&written), bytes));
     weir_buf_fini(&written);
@@ -121,12 +121,13 @@ START_TEST(the_former_shape_outlasts_releases_that_never_open_the_log) /* CDC-17
 {
     struct weir_cdc_state state = {.tables = weir_calloc(1, sizeof(*state.tables)), .ntables = 1};
     const struct weir_cdc_table *table = state.tables;
-    state.tables[0] = (struct weir_cdc_table){.id = 1, .shape = 10, .phase = WEIR_CDC_COMPLETE, .fingerprint = {.hash = 7, .mark = 8}};
+    state.tables[0] = (struct weir_cdc_table){.id = 1, .shape = 10, .fingerprint = {.hash = 7, .mark = 8}};
+    weir__cdc_life_empty(&state.tables[0].life);
     release(&state, 11);
     release(&state, 11);
     release(&state, 12);
-    ck_assert_int_eq(table->phase, WEIR_CDC_WAITING);
-    ck_assert(table->former.shape == 10 && table->former.fingerprint.hash == 7 && table->former.fingerprint.mark == 8);
+    ck_assert_int_eq(table->life.state, WEIR_LIFE_DUE);
+    ck_assert(table->life.former.shape == 10 && table->life.former.fingerprint.hash == 7 && table->life.former.fingerprint.mark == 8);
     weir__cdc_state_fini(&state);
 }
 END_TEST

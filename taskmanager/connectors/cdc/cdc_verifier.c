@@ -166,15 +166,15 @@ void weir__cdc_verifier_tell_news(struct weir_cdc_verifier *verifier, uint64_t c
     struct weir_table_status_writer writer = {.news = ctx->told_news, .vertex = ctx->vertex, .request = verifier->core.request};
     weir_verify_schedule_note_barrier(&verifier->core, checkpoint);
     for (uint32_t i = 0; i < verifier->core.ntables; i++) {
-        const struct weir_cdc_table *table = &verifier->state->tables[i];
+        const struct weir_cdc_life *life = &verifier->state->tables[i].life;
         struct weir_table_status status = {.member = i,
-                                           .state = table->pause_reason[0] != '\0'      ? WEIR_TABLE_PAUSED
-                                                    : table->phase == WEIR_CDC_COMPLETE ? WEIR_TABLE_STREAMING
+                                           .state = weir__cdc_life_is_paused(life)      ? WEIR_TABLE_PAUSED
+                                                    : life->state == WEIR_LIFE_COMPLETE ? WEIR_TABLE_STREAMING
                                                                                         : WEIR_TABLE_SNAPSHOTTING,
-                                           .is_held = table->is_held,
+                                           .is_held = life->state == WEIR_LIFE_HELD,
                                            .stage = weir_verify_schedule_stage(&verifier->core, i),
                                            .verification = verifier->core.tables[i].last};
-        memcpy(status.pause_reason, table->pause_reason, sizeof(status.pause_reason));
+        memcpy(status.pause_reason, life->pause_reason, sizeof(status.pause_reason));
         weir_table_status_write(&writer, &status);
         if (status.state == WEIR_TABLE_PAUSED) {
             report_pause(verifier, &verifier->targets[i]);
@@ -231,11 +231,14 @@ static void hear_findings(struct weir_cdc_verifier *verifier, uint32_t member)
 static struct weir_verify_load load_of(const struct weir_cdc_state *state, uint32_t member)
 {
     const struct weir_cdc_table *table = &state->tables[member];
+    const struct weir_cdc_life *life = &table->life;
+    bool is_held = life->state == WEIR_LIFE_HELD;
+    bool is_verified_in_hold = is_held && life->baseline == WEIR_BASELINE_INTACT; /* CDC-20 */
     return (struct weir_verify_load){.generation = table->load.generation,
-                                     .is_complete = table->phase == WEIR_CDC_COMPLETE || (table->is_held && table->is_comparable),
-                                     .is_paused = table->pause_reason[0] != '\0' && !(table->is_held && table->is_comparable),
-                                     .gap = table->is_held ? state->place.gaps : 0,
-                                     .rewrites = table->rewrites,
+                                     .is_complete = life->state == WEIR_LIFE_COMPLETE || is_verified_in_hold,
+                                     .is_paused = weir__cdc_life_is_paused(life) && !is_verified_in_hold,
+                                     .gap = is_held ? state->place.gaps : 0,
+                                     .rewrites = weir__cdc_life_rewrites(life),
                                      .rejections = table->rejections};
 }
 

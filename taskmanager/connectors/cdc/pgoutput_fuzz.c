@@ -86,7 +86,7 @@ static void seed(void *message, weir_fuzz_seed_fn *add, void *ctx)
         add(ctx, weir_slice(messages[i].bytes, messages[i].len));
     }
     add(ctx, weir_slice_str("1\t16/B374D848\tno recovery target specified\n"));
-    struct weir_cdc_table table = {.phase = WEIR_CDC_LOADING, .load = {.generation = 1, .nranges = 1}};
+    struct weir_cdc_table table = {.life.state = WEIR_LIFE_READING, .load = {.generation = 1, .nranges = 1}};
     struct weir_buf bytes = {0};
     weir__cdc_state_encode(&(struct weir_cdc_state){.place.generations = 1, .tables = &table, .ntables = 1}, WEIR_LEVEL_NEWEST, &bytes);
     add(ctx, weir_buf_slice(&bytes));

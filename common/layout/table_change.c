@@ -48,9 +48,6 @@ static bool shapes_values(const char *key, const struct weir_option_desc *option
                                          WEIR_MARK_ABSENT,
                                          WEIR_MARK_MAKE,
                                          WEIR_MARK_LACKS,
-                                         WEIR_MARK_CONVERTS,
-                                         WEIR_MARK_REBUILD,
-                                         WEIR_MARK_SWEEP,
                                          WEIR_MARK_VIEW,
                                          WEIR_VIEW_FRESHNESS};
     for (size_t i = 0; i < sizeof(others) / sizeof(others[0]); i++) {
@@ -58,7 +55,7 @@ static bool shapes_values(const char *key, const struct weir_option_desc *option
             return false;
         }
     }
-    return option == NULL || option->type != WEIR_OPTION_SECRET;
+    return !weir_copy_is_migration_key(key) && (option == NULL || option->type != WEIR_OPTION_SECRET);
 }
 
 static unsigned aspects_of(const struct weir_table_spec *table, const char *key)
@@ -265,7 +262,7 @@ bool weir_table_keeps_identity(const struct weir_table_spec *saved, const struct
 /* The copy of a database loads each table that is new or has other columns. */
 static bool copies_database(struct weir_flow flow)
 {
-    return flow.nodes[0].op->tag == WEIR_OP_SOURCE && weir_table_option(flow.nodes[0].op->u.io.table, WEIR_MARK_FOLLOWS) != NULL;
+    return flow.nodes[0].op->tag == WEIR_OP_SOURCE && weir_copy_follows(flow.nodes[0].op->u.io.table);
 }
 
 const char *weir_table_false_retractions(struct weir_table_versions versions, const struct weir_flow_node *sink, struct weir_arena *arena)
@@ -360,7 +357,7 @@ static struct weir_table_change compare_sinks(struct weir_table_versions version
                                           "Existing rows are not moved. If the table has a new location, that gets only the rows "
                                           "that arrive or change from now on."};
     }
-    if (weir_table_option(table, WEIR_MARK_SWEEP) != NULL) { /* (COPY-10) a verification will tell */
+    if (weir_copy_has_mark(table, WEIR_MARK_SWEEP)) { /* (COPY-10) a verification will tell */
         return (struct weir_table_change){.table = table->name};
     }
     bool is_absent = weir_table_option(table, WEIR_MARK_ABSENT) != NULL;

@@ -3,6 +3,7 @@
 #include "common/base/level.h"
 #include "common/catalog/catalog_hooks.h"
 #include "common/catalog/changelog_table.h"
+#include "common/catalog/copy_marks.h"
 #include "common/catalog/table_hooks.h"
 #include "common/plan/spec_merge.h"
 #include "common/plan/table_columns.h"
@@ -276,7 +277,7 @@ static const struct weir_merge_spec *make_spec(struct weir_physical *physical, c
                                  .has_bare_deletes = !is_history,
                                  .is_loaded = weir_table_facts(table).loads_rows,
                                  .gives_history = is_history,
-                                 .is_keyless = weir_table_option(member, WEIR_MARK_FOLLOWS) != NULL && weir_merge_has_row_key(member),
+                                 .is_keyless = weir_copy_follows(member) && weir_merge_has_row_key(member),
                                  .kind_column = (uint32_t)(kind_column + 1),
                                  .time_column = is_history ? (uint32_t)(weir_metadata_column(member, WEIR_MERGE_TIME_METADATA) + 1) : 0};
     return spec;

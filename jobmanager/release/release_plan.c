@@ -17,7 +17,7 @@ enum weir_rc weir_release_plan_decode(struct weir_slice bytes, struct weir_jobgr
             op->u.io.table = weir_table_with_option(op->u.io.table, WEIR_MARK_ABSENT, NULL, graph->arena);
             op->u.io.table = weir_table_with_option(op->u.io.table, WEIR_MARK_LACKS, NULL, graph->arena);
             if (weir_copy_rebuild_of(op->u.io.table) == WEIR_REBUILD_SWAP) {
-                op->u.io.table = weir_table_with_option(op->u.io.table, WEIR_MARK_REBUILD, NULL, graph->arena);
+                op->u.io.table = weir_copy_with_rebuild(op->u.io.table, WEIR_REBUILD_NONE, graph->arena);
             }
         }
     }

@@ -12,11 +12,11 @@ void weir_copy_sweep_init(struct weir_copy_sweep *sweep, const struct weir_jobgr
     *sweep = (struct weir_copy_sweep){0};
     for (const struct weir_vertex *vertex = graph->vertices; vertex < graph->vertices + graph->nvertices; vertex++) {
         const struct weir_opspec *op = vertex->ops[vertex->nops - 1];
-        const char *mark = op->tag == WEIR_OP_SINK ? weir_table_option(op->u.io.table, WEIR_MARK_SWEEP) : NULL;
-        if (mark != NULL) {
+        enum weir_sweep_mode mode = op->tag == WEIR_OP_SINK ? weir_copy_sweep_of(op->u.io.table) : WEIR_SWEEP_NONE;
+        if (mode != WEIR_SWEEP_NONE) {
             sweep->tables = weir_realloc(sweep->tables, (sweep->count + 1) * sizeof(*sweep->tables));
             struct weir_swept_table *table = &sweep->tables[sweep->count++];
-            *table = (struct weir_swept_table){.deletes = strcmp(mark, WEIR_SWEEP_DELETE) == 0,
+            *table = (struct weir_swept_table){.deletes = mode == WEIR_SWEEP_DELETE,
                                                .is_rebuilt = weir_copy_rebuild_of(op->u.io.table) == WEIR_REBUILD_FILL};
             weir_table_health_set_text(table->name, sizeof(table->name), op->u.io.table->name);
         }

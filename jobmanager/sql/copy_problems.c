@@ -15,11 +15,6 @@ void weir_copy_problems_refuse(struct weir_copy_problems *problems, const char *
     WEIR_SQL_ADD(arena, problems->reasons, why);
 }
 
-bool weir_copy_problems_is_finding(const struct weir_sql_option *option, const char *kind)
-{
-    return strncmp(option->key.text, kind, strlen(kind)) == 0;
-}
-
 static void add_fix(struct weir_copy_problems *problems, const char *statement, struct weir_arena *arena)
 {
     for (uint32_t i = 0; i < problems->fixes.count; i++) {
@@ -36,15 +31,16 @@ const char *weir_copy_problems_take(struct weir_copy_problems *problems, struct 
     const char *why = NULL;
     for (uint32_t i = 0; i < table->options.count; i++) {
         const struct weir_sql_option *option = &table->options.items[i];
-        if (weir_copy_problems_is_finding(option, WEIR_FINDING_SERVER)) {
+        enum weir_copy_finding finding = weir_copy_finding_of(option->key.text);
+        if (finding == WEIR_FINDING_SERVER) {
             problems->server = option->value.text;
-        } else if (weir_copy_problems_is_finding(option, WEIR_FINDING_SLOTS)) {
+        } else if (finding == WEIR_FINDING_SLOTS) {
             problems->slots = option->value.text;
-        } else if (weir_copy_problems_is_finding(option, WEIR_FINDING_PROBLEM)) {
+        } else if (finding == WEIR_FINDING_PROBLEM) {
             why = option->value.text;
-        } else if (weir_copy_problems_is_finding(option, WEIR_FINDING_FIX)) {
+        } else if (finding == WEIR_FINDING_FIX) {
             add_fix(problems, option->value.text, arena);
-        } else if (!weir_copy_problems_is_finding(option, WEIR_FINDING_OLD_ROWS)) {
+        } else if (finding != WEIR_FINDING_OLD_ROWS) {
             WEIR_SQL_ADD(arena, others, *option);
         }
     }

@@ -27,7 +27,4 @@ const char *weir_copy_problems_take(struct weir_copy_problems *problems, struct 
 void weir_copy_problems_report(const struct weir_copy_problems *problems, const char *excluded, struct weir_sql_problems *out,
                                struct weir_expr_pos pos);
 
-/* True if the option is a finding of that kind. */
-bool weir_copy_problems_is_finding(const struct weir_sql_option *option, const char *kind);
-
 #endif

@@ -114,7 +114,7 @@ static bool is_among(struct weir_sql_texts texts, const char *text)
 static bool awaits_sweep(const struct weir_copy *copy, const char *name)
 {
     const struct weir_table_spec *sink = find_running_sink(copy, name);
-    return sink != NULL && weir_table_option(sink, WEIR_MARK_SWEEP) != NULL && !is_among(copy->session->running_copy->swept, name);
+    return sink != NULL && weir_copy_has_mark(sink, WEIR_MARK_SWEEP) && !is_among(copy->session->running_copy->swept, name);
 }
 
 /* (COPY-13) */
@@ -127,13 +127,7 @@ static bool is_rebuilding(const struct weir_copy *copy, const char *name)
 /* (COPY-10) */
 static bool was_left_out(const struct weir_copy *copy, const char *name)
 {
-    const struct weir_job_settings *settings = &copy->session->running_copy->graph->settings;
-    for (uint32_t i = 0; i < settings->ngiven; i++) {
-        if (strcmp(settings->given[i].key, WEIR_SETTING_LEFT_OUT) == 0 && strcmp(settings->given[i].value, name) == 0) {
-            return true;
-        }
-    }
-    return false;
+    return weir_copy_setting_has(copy->session->running_copy->graph, WEIR_SETTING_LEFT_OUT, name);
 }
 
 static struct weir_sql_table declare_running(const struct weir_copy *copy, const struct weir_table_spec *running)
@@ -224,7 +218,7 @@ static void keep_row_key(struct weir_copy *copy, struct weir_sql_table *table, c
 {
     bool has_old_rows = false;
     for (uint32_t i = 0; i < table->options.count; i++) {
-        has_old_rows |= weir_copy_problems_is_finding(&table->options.items[i], WEIR_FINDING_OLD_ROWS);
+        has_old_rows |= weir_copy_finding_of(table->options.items[i].key.text) == WEIR_FINDING_OLD_ROWS;
     }
     if (has_old_rows && weir_merge_has_row_key(running) && !has_name(table->key.columns, WEIR_MERGE_ROW_KEY)) {
         struct weir_sql_table old = declare_running(copy, running);
@@ -343,9 +337,9 @@ bool weir_copy_tables_choose(struct weir_copy *copy)
         session->running_copy->restarted = (struct weir_sql_texts){0};
         session->running_copy->has_gone_tables = false;
     }
-    const char *role = session->running_copy != NULL ? WEIR_COPY_SOURCE : WEIR_COPY_NEW_SOURCE;
+    enum weir_copy_role role = session->running_copy != NULL ? WEIR_COPY_SOURCE : WEIR_COPY_NEW_SOURCE;
     bool has_role = weir_copy_tables_may_mark(copy) && copy->source->hooks->is_followed;
-    if (!weir_outside_table_ask_for_copy(session, copy->from, has_role ? role : NULL, pos, &answer)) {
+    if (!weir_outside_table_ask_for_copy(session, copy->from, has_role ? role : WEIR_COPY_NO_ROLE, pos, &answer)) {
         return false;
     }
     check_unmade(copy, &answer);
@@ -409,7 +403,7 @@ static bool is_generated(const struct weir_sql_table *found, const char *name)
 {
     for (uint32_t i = 0; i < found->options.count; i++) {
         const struct weir_sql_option *option = &found->options.items[i];
-        if (weir_copy_problems_is_finding(option, WEIR_FINDING_GENERATED) && strcmp(option->value.text, name) == 0) {
+        if (weir_copy_finding_of(option->key.text) == WEIR_FINDING_GENERATED && strcmp(option->value.text, name) == 0) {
             return true;
         }
     }
@@ -520,7 +514,7 @@ static const char *find_obstacle(struct weir_copy *copy, const struct weir_copie
 {
     const struct weir_sql_name name = {table->name, copy->statement->path.pos};
     const struct weir_sql_object *object = weir_outside_table_add(copy->session, copy->to, name, table->target);
-    return weir_outside_table_find_obstacle(copy->session, object, table->converts, weir_copy_rebuild_text(table->rebuild), name.pos);
+    return weir_outside_table_find_obstacle(copy->session, object, table->converts, table->rebuild, name.pos);
 }
 
 /* (COPY-13) */
@@ -645,8 +639,8 @@ bool weir_copy_tables_fit(struct weir_copy *copy)
     struct weir_sql_session *session = copy->session;
     struct weir_expr_pos pos = copy->statement->path.pos;
     uint32_t reported = session->problems->reported, kept = 0;
-    bool is_answered =
-        weir_outside_table_ask_for_copy(session, copy->to, weir_copy_tables_may_mark(copy) ? WEIR_COPY_TARGET : NULL, pos, &copy->targets);
+    bool is_answered = weir_outside_table_ask_for_copy(
+        session, copy->to, weir_copy_tables_may_mark(copy) ? WEIR_COPY_TARGET : WEIR_COPY_NO_ROLE, pos, &copy->targets);
     for (uint32_t i = 0; is_answered && i < copy->tables.count && weir_sql_problems_in_time(session->problems); i++) {
         struct weir_copied_table table = copy->tables.items[i];
         bool tries = weir_copy_tables_may_mark(copy) && session->questions.all.count < TRIES_MAX;
@@ -675,7 +669,9 @@ const char *weir_copy_tables_shape(const struct weir_copy *copy)
     for (uint32_t i = 0; i < copy->tables.count; i++) {
         weir_sql_print(&text, "%n", copy->tables.items[i].name);
         weir_sql_print_table(&text, &copy->tables.items[i].source);
-        weir_buf_put_str(&text, copy->tables.items[i].needs_sweep ? WEIR_MARK_SWEEP : "");
+        if (copy->tables.items[i].needs_sweep) {
+            weir_copy_put_sweep(&text);
+        }
     }
     const char *shape = weir_arena_fmt(copy->session->arena, "%016" PRIx64, weir_hash_slice(weir_buf_slice(&text), 0));
     weir_buf_fini(&text);

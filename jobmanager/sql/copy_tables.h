@@ -29,9 +29,6 @@
 #include "jobmanager/sql/copy_problems.h"
 #include "jobmanager/sql/outside_table.h"
 
-/* (COPY-10) A setting of the job, once for each table that is left out for its shape. */
-#define WEIR_SETTING_LEFT_OUT "$left-out"
-
 /* The copy whose state the planned one takes over. */
 struct weir_running_copy {
     /* The caller sets these. */
@@ -80,9 +77,6 @@ struct weir_copy {
 bool weir_copy_tables_read_choice(struct weir_copy *copy);
 bool weir_copy_tables_choose(struct weir_copy *copy);
 bool weir_copy_tables_fit(struct weir_copy *copy);
-
-/* (COPY-2) A setting that no user gives. A copy that was planned before 0.15.0 lacks it. */
-#define WEIR_SETTING_OWN_COLUMNS "$own-columns"
 
 /* True if the running copy may write NULL into columns of other writers, which a new plan would end. */
 bool weir_copy_tables_may_clear_others(const struct weir_copy *copy);

@@ -13,9 +13,6 @@
 #include "jobmanager/sql/session_private.h"
 #include "jobmanager/sql/sql_job.h"
 
-/* It stands among the job's given settings, where no API shows it, since neither a job nor the cluster has set it. */
-#define SHAPE_SETTING "$shape"
-
 #define DEFAULT_CHECKPOINT_INTERVAL "1 s"
 
 enum { MANY_CONNECTIONS = 50 }; /* half of what PostgreSQL allows by default */
@@ -113,31 +110,21 @@ static const char *write_text(const struct weir_copy *copy)
     return kept;
 }
 
-static void add_setting(struct weir_jobgraph *graph, const char *key, const char *value)
-{
-    struct weir_job_settings *settings = &graph->settings;
-    struct weir_given_setting *given = weir_arena_alloc(graph->arena, (settings->ngiven + 1) * sizeof(*given));
-    for (uint32_t i = 0; i < settings->ngiven; i++) {
-        given[i] = settings->given[i];
-    }
-    given[settings->ngiven++] = (struct weir_given_setting){.key = key, .value = weir_arena_strdup(graph->arena, value)};
-    settings->given = given;
-}
-
 static void note_choice(const struct weir_copy *copy, struct weir_jobgraph *graph)
 {
     struct weir_arena *arena = copy->session->arena;
-    add_setting(graph, WEIR_SETTING_INCLUDED, copy->included != NULL ? weir_arena_fmt(arena, "\\A(?:%s)\\z", copy->included) : "\\A");
+    weir_copy_add_setting(graph, WEIR_SETTING_INCLUDED,
+                          copy->included != NULL ? weir_arena_fmt(arena, "\\A(?:%s)\\z", copy->included) : "\\A");
     if (copy->excluded != NULL) {
-        add_setting(graph, WEIR_SETTING_EXCLUDED, weir_arena_fmt(arena, "\\A(?:%s)\\z", copy->excluded));
+        weir_copy_add_setting(graph, WEIR_SETTING_EXCLUDED, weir_arena_fmt(arena, "\\A(?:%s)\\z", copy->excluded));
     }
     for (uint32_t i = 0; i < copy->left_out.count; i++) {
-        add_setting(graph, WEIR_SETTING_LEFT_OUT, copy->left_out.items[i]);
+        weir_copy_add_setting(graph, WEIR_SETTING_LEFT_OUT, copy->left_out.items[i]);
     }
 }
 
 /* Without the old state, a row that the source has deleted cannot be told from another writer's. */
-static const char *choose_sweep(const struct weir_jobgraph *graph)
+static enum weir_sweep_mode choose_sweep(const struct weir_jobgraph *graph)
 {
     return weir_copy_tables_may_force(graph->vertices[0].ops[0]->u.io.table) ? WEIR_SWEEP_DELETE : WEIR_SWEEP_REPORT;
 }
@@ -149,11 +136,10 @@ static void mark_sinks(const struct weir_copy *copy, struct weir_jobgraph *graph
             const struct weir_vertex *vertex = &graph->vertices[i];
             struct weir_opspec *op = (struct weir_opspec *)(uintptr_t)vertex->ops[vertex->nops - 1]; /* nobody else has the graph yet */
             if (op->tag == WEIR_OP_SINK && strcmp(op->u.io.table->name, table->name) == 0) {
-                const char *sweep = table->needs_sweep ? choose_sweep(graph) : NULL;
-                op->u.io.table = weir_table_with_option(op->u.io.table, WEIR_MARK_CONVERTS, table->converts ? "true" : NULL, graph->arena);
-                op->u.io.table = weir_table_with_option(op->u.io.table, WEIR_MARK_SWEEP, sweep, graph->arena);
-                op->u.io.table =
-                    weir_table_with_option(op->u.io.table, WEIR_MARK_REBUILD, weir_copy_rebuild_text(table->rebuild), graph->arena);
+                enum weir_sweep_mode sweep = table->needs_sweep ? choose_sweep(graph) : WEIR_SWEEP_NONE;
+                op->u.io.table = weir_copy_with_converts(op->u.io.table, table->converts, graph->arena);
+                op->u.io.table = weir_copy_with_sweep(op->u.io.table, sweep, graph->arena);
+                op->u.io.table = weir_copy_with_rebuild(op->u.io.table, table->rebuild, graph->arena);
             }
         }
     }
@@ -167,7 +153,7 @@ static void allow_pauses(const struct weir_copy *copy, struct weir_jobgraph *gra
         struct weir_opspec *sink = (struct weir_opspec *)(uintptr_t)weir_merge_find_target(graph, 0, i, copy->session->arena).sink;
         if (sink != NULL && !weir_table_facts(sink->u.io.table).publishes_at_marks &&
             (includes_logs || !weir_sink_logs_for_server(sink->u.io.table))) {
-            sink->u.io.table = weir_table_with_option(sink->u.io.table, WEIR_MARK_PAUSES, "true", graph->arena);
+            sink->u.io.table = weir_copy_with_pauses(sink->u.io.table, true, graph->arena);
         }
     }
 }
@@ -227,8 +213,8 @@ static void complete(const struct weir_copy *copy, struct weir_sql_result *resul
             session->problems, copy->statement->pos,
             "a copy follows new tables and columns by savepoints; SET 'execution.checkpointing.interval' = '1 s' in streaming mode");
     }
-    add_setting(result->graph, SHAPE_SETTING, weir_copy_tables_shape(copy));
-    add_setting(result->graph, WEIR_SETTING_OWN_COLUMNS, "true");
+    weir_copy_add_setting(result->graph, WEIR_SETTING_SHAPE, weir_copy_tables_shape(copy));
+    weir_copy_add_setting(result->graph, WEIR_SETTING_OWN_COLUMNS, "true");
     if (weir_copy_tables_may_mark(copy)) {
         note_choice(copy, result->graph);
         mark_sinks(copy, result->graph);
@@ -304,7 +290,7 @@ struct weir_sql_result weir_database_copy_plan(struct weir_sql_session *session,
 
 const char *weir_database_copy_shape(const struct weir_jobgraph *graph)
 {
-    return weir_copy_setting(graph, SHAPE_SETTING);
+    return weir_copy_setting(graph, WEIR_SETTING_SHAPE);
 }
 
 bool weir_database_copy_writes(const struct weir_jobgraph *graph, const char *table)

@@ -59,13 +59,13 @@ static void omit_dropped(const struct weir_sql_session *session, struct weir_sql
 }
 
 static bool ask(struct weir_sql_session *session, enum weir_question_kind kind, struct weir_sql_database database,
-                struct weir_sql_name name, const char *role, struct weir_catalog_answer *out_answer)
+                struct weir_sql_name name, enum weir_copy_role role, struct weir_catalog_answer *out_answer)
 {
     struct weir_question question;
     if (!make_question(session, kind, database, name, &question)) {
         return false;
     }
-    question.table = *weir_table_with_option(&question.table, WEIR_MARK_COPY_ROLE, role, session->arena);
+    question.table = *weir_copy_with_role(&question.table, role, session->arena);
     const char *subject = kind == WEIR_QUESTION_DATABASES
                               ? weir_arena_fmt(session->arena, "the databases of `%s`", database.outside)
                               : weir_arena_fmt(session->arena, "the %s of %s", name.text != NULL ? "columns" : "tables",
@@ -84,10 +84,10 @@ static bool ask(struct weir_sql_session *session, enum weir_question_kind kind, 
 bool weir_outside_table_ask(struct weir_sql_session *session, enum weir_question_kind kind, struct weir_sql_database database,
                             struct weir_sql_name name, struct weir_catalog_answer *out_answer)
 {
-    return ask(session, kind, database, name, NULL, out_answer);
+    return ask(session, kind, database, name, WEIR_COPY_NO_ROLE, out_answer);
 }
 
-bool weir_outside_table_ask_for_copy(struct weir_sql_session *session, struct weir_sql_database database, const char *role,
+bool weir_outside_table_ask_for_copy(struct weir_sql_session *session, struct weir_sql_database database, enum weir_copy_role role,
                                      struct weir_expr_pos pos, struct weir_catalog_answer *out_answer)
 {
     return ask(session, WEIR_QUESTION_SHAPES, database, (struct weir_sql_name){.pos = pos}, role, out_answer);
@@ -359,7 +359,7 @@ static bool define_table(struct weir_sql_session *session, const struct weir_sql
 }
 
 const char *weir_outside_table_find_obstacle(struct weir_sql_session *session, const struct weir_sql_object *object, bool converts,
-                                             const char *rebuild, struct weir_expr_pos pos)
+                                             enum weir_copy_rebuild rebuild, struct weir_expr_pos pos)
 {
     struct weir_question question = {.kind = WEIR_QUESTION_TRY_TABLE};
     struct weir_catalog_answer answer;
@@ -375,8 +375,8 @@ const char *weir_outside_table_find_obstacle(struct weir_sql_session *session, c
     if (!is_defined || !may_ask) {
         return own.count > 0 ? own.items[0].message : NULL;
     }
-    question.table = *weir_table_with_option(&question.table, WEIR_MARK_CONVERTS, converts ? "true" : NULL, session->arena);
-    question.table = *weir_table_with_option(&question.table, WEIR_MARK_REBUILD, rebuild, session->arena);
+    question.table = *weir_copy_with_converts(&question.table, converts, session->arena);
+    question.table = *weir_copy_with_rebuild(&question.table, rebuild, session->arena);
     const char *subject = weir_arena_fmt(session->arena, "the columns of %s", path_of(session, object->database, object->name));
     const char *text = weir_sql_questions_ask(&session->questions, question, subject, pos);
     return text != NULL && weir_catalog_answer_decode(text, session->arena, &answer) && answer.entries.count > 0

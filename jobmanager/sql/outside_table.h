@@ -10,6 +10,7 @@
 #define WEIR_JOBMANAGER_SQL_OUTSIDE_TABLE_H
 
 #include "common/catalog/catalog_answer.h"
+#include "common/catalog/copy_marks.h"
 #include "common/catalog/question.h"
 #include "jobmanager/sql/catalog_def.h"
 #include "jobmanager/sql/sql_result.h"
@@ -19,8 +20,8 @@
 bool weir_outside_table_ask(struct weir_sql_session *session, enum weir_question_kind kind, struct weir_sql_database database,
                             struct weir_sql_name name, struct weir_catalog_answer *out_answer);
 
-/* Asks for the descriptions of all tables of a database that has this WEIR_MARK_COPY_ROLE, which may be NULL. */
-bool weir_outside_table_ask_for_copy(struct weir_sql_session *session, struct weir_sql_database database, const char *role,
+/* Asks for the descriptions of all tables of a database that has this role in a copy. */
+bool weir_outside_table_ask_for_copy(struct weir_sql_session *session, struct weir_sql_database database, enum weir_copy_role role,
                                      struct weir_expr_pos pos, struct weir_catalog_answer *out_answer);
 
 /* Reads the description in an entry of an answer. False after a problem. */
@@ -71,8 +72,8 @@ const char *weir_outside_table_find_lacks(struct weir_arena *arena, const struct
                                           const struct weir_sql_table *found);
 
 /* Why the catalog's table cannot be made fit for the object, or NULL if nothing is known against it. It asks a question.
- * `converts` stands for WEIR_MARK_CONVERTS, and `rebuild` is the value of WEIR_MARK_REBUILD or NULL. */
+ * `converts` stands for WEIR_MARK_CONVERTS, and `rebuild` for WEIR_MARK_REBUILD. */
 const char *weir_outside_table_find_obstacle(struct weir_sql_session *session, const struct weir_sql_object *object, bool converts,
-                                             const char *rebuild, struct weir_expr_pos pos);
+                                             enum weir_copy_rebuild rebuild, struct weir_expr_pos pos);
 
 #endif

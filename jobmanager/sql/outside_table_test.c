@@ -456,9 +456,9 @@ START_TEST(a_table_that_the_target_has_lost_is_not_made_anew_with_its_old_state)
 }
 END_TEST
 
-static const char *sweep_of(const struct weir_jobgraph *graph)
+static enum weir_sweep_mode sweep_of(const struct weir_jobgraph *graph)
 {
-    return weir_table_option(find_table(graph, WEIR_OP_SINK, "orders"), WEIR_MARK_SWEEP);
+    return weir_copy_sweep_of(find_table(graph, WEIR_OP_SINK, "orders"));
 }
 
 /* (COPY-10) */
@@ -469,14 +469,14 @@ START_TEST(a_table_that_was_left_out_continues_with_a_sweep_once_its_target_fits
     ck_assert_ptr_null(find_table(follow(text), WEIR_OP_SINK, orders));
     (void)let_run();
     tables[0].text = KEYED("n STRING");
-    ck_assert_pstr_eq(sweep_of(follow(text)), WEIR_SWEEP_REPORT);
+    ck_assert_int_eq(sweep_of(follow(text)), WEIR_SWEEP_REPORT);
     (void)let_run();
     ck_assert_ptr_null(follow(text));
     tables[1].text = KEYED("note STRING, more INT");
-    ck_assert_pstr_eq(sweep_of(follow(text)), WEIR_SWEEP_REPORT);
+    ck_assert_int_eq(sweep_of(follow(text)), WEIR_SWEEP_REPORT);
     (void)let_run();
     running.swept = (struct weir_sql_texts){.items = &orders, .count = 1};
-    ck_assert_ptr_null(sweep_of(follow(text)));
+    ck_assert_int_eq(sweep_of(follow(text)), WEIR_SWEEP_NONE);
 }
 END_TEST
 

@@ -1,6 +1,7 @@
 #include "jobmanager/sql/session.h"
 
 #include "common/base/assert.h"
+#include "common/catalog/copy_marks.h"
 #include "common/catalog/table_edit.h"
 #include "common/catalog/table_hooks.h"
 #include "common/plan/error_table.h"
@@ -448,7 +449,7 @@ static struct weir_table_spec *make_spec(struct weir_sql_session *session, const
         weir_table_set_option(spec, WEIR_MARK_LACKS, object->lacks, session->arena);
     }
     if (spec != NULL && role == WEIR_ROLE_SOURCE && session->follows_sources) {
-        weir_table_set_option(spec, WEIR_MARK_FOLLOWS, "true", session->arena);
+        weir_copy_set_follows(spec, session->arena);
     }
     return spec;
 }

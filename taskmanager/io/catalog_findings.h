@@ -6,17 +6,16 @@
 #include "taskmanager/io/outside_catalog.h"
 
 /* True if a copy asks, and the call's database has this role in it. */
-static inline bool weir_catalog_has_role(const struct weir_catalog_call *call, const char *role)
+static inline bool weir_catalog_has_role(const struct weir_catalog_call *call, enum weir_copy_role role)
 {
-    const char *asked = weir_table_option(call->inference.table, WEIR_MARK_COPY_ROLE);
-    return asked != NULL && strcmp(asked, role) == 0;
+    return weir_copy_role_of(call->inference.table) == role;
 }
 
 /* Copies the text. */
-static inline void weir_catalog_add_finding(struct weir_catalog_call *call, const char *kind, const char *text)
+static inline void weir_catalog_add_finding(struct weir_catalog_call *call, enum weir_copy_finding kind, const char *text)
 {
     struct weir_inference *inference = &call->inference;
-    weir_inference_add_option(inference, weir_arena_fmt(inference->arena, "%s.%u", kind, inference->found.options.count), text);
+    weir_inference_add_option(inference, weir_copy_finding_key(kind, inference->found.options.count, inference->arena), text);
 }
 
 #endif

@@ -1,5 +1,6 @@
 #include "taskmanager/io/first_look.h"
 
+#include "common/catalog/copy_marks.h"
 #include "common/catalog/groups/http_table.h"
 #include "common/plan/table_server.h"
 #include "taskmanager/io/client/client_adapter.h"
@@ -45,7 +46,7 @@ enum weir_rc weir_first_look(const struct weir_jobgraph *graph, struct weir_erro
         const struct weir_connector *connector = weir_conn_find(table->connector);
         const struct weir_client_vtable *client = connector != NULL ? client_of(op, connector) : NULL;
         /* A copy that goes on must start even if a table has changed again since it was planned. */
-        if (client == NULL || (graph->settings.start.dir != NULL && weir_table_option(table, WEIR_MARK_FOLLOWS) != NULL)) {
+        if (client == NULL || (graph->settings.start.dir != NULL && weir_copy_follows(table))) {
             continue;
         }
         int64_t began_ms = weir_clock_mono_ms(weir_clock_real());

@@ -1,5 +1,6 @@
 #include "taskmanager/connectors/cdc/cdc_catalog.h"
 
+#include "common/catalog/copy_marks.h"
 #include "common/plan/spec_merge.h"
 #include "common/plan/table_facts.h"
 #include "taskmanager/connectors/cdc/cdc_link.h"
@@ -106,7 +107,7 @@ static enum weir_rc keep_what_is_logged(struct weir_catalog_call *call, struct w
         is_full = weir_slice_eq_str(cells[IS_FULL], "t");
         if (weir_slice_eq_str(cells[IS_UNLOGGED], "t")) {
             (void)weir_error_set(&refusal, WEIR_UNSUPPORTED, "it is UNLOGGED, so the WAL or binlog does not have its changes");
-        } else if (has_heirs && weir_table_option(call->inference.table, WEIR_MARK_COPY_ROLE) == NULL) {
+        } else if (has_heirs && !weir_copy_has_mark(call->inference.table, WEIR_MARK_COPY_ROLE)) {
             (void)weir_error_set(&refusal, WEIR_UNSUPPORTED,
                                  "it shows the rows of tables that inherit from it, whose changes are not its own");
         } else if (cells[GENERATED].data != NULL && refusal.rc == WEIR_OK) {

@@ -84,7 +84,7 @@ enum weir_rc weir__cdc_link_open(void *state, struct weir_client *client, struct
         link->members[i] = (struct weir_cdc_member){.spec = spec,
                                                     .schema = weir_connector_option(spec, link->database->schema_option),
                                                     .name = weir_table_option(spec, "table-name"),
-                                                    .follows = weir_table_option(spec, WEIR_MARK_FOLLOWS) != NULL};
+                                                    .follows = weir_copy_follows(spec)};
         link->members[i].is_keyless = link->members[i].follows && weir_merge_has_row_key(spec);
         if (link->members[i].schema == NULL || link->members[i].name == NULL) {
             return weir_error_set(err, WEIR_INVALID, "table %s lacks the option \"%s\" or \"table-name\"", spec->name,

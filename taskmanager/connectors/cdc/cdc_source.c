@@ -631,7 +631,7 @@ static bool has_sweep(const struct weir_jobgraph *graph)
 {
     for (const struct weir_vertex *vertex = graph->vertices; vertex < graph->vertices + graph->nvertices; vertex++) {
         const struct weir_opspec *op = vertex->ops[vertex->nops - 1];
-        if (op->tag == WEIR_OP_SINK && weir_table_option(op->u.io.table, WEIR_MARK_SWEEP) != NULL) {
+        if (op->tag == WEIR_OP_SINK && weir_copy_has_mark(op->u.io.table, WEIR_MARK_SWEEP)) {
             return true;
         }
     }

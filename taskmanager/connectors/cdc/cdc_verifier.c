@@ -2,6 +2,7 @@
 
 #include "common/catalog/catalog_hooks.h"
 #include "common/catalog/connector_desc.h"
+#include "common/catalog/copy_marks.h"
 #include "common/catalog/metadata.h"
 #include "common/data/rowbytes.h"
 #include "common/data/rowkey.h"
@@ -84,7 +85,7 @@ static enum weir_rc read_settings(const struct weir_conn_ctx *ctx, struct weir_v
 {
     const struct weir_table_spec *table = ctx->table;
     *out_settings = weir_verify_settings_of(ctx);
-    out_settings->interval_ms = weir_table_option(table->members[0], WEIR_MARK_FOLLOWS) != NULL ? COPY_INTERVAL_MS : 0;
+    out_settings->interval_ms = weir_copy_follows(table->members[0]) ? COPY_INTERVAL_MS : 0;
     out_settings->repairs = weir_connector_option_is(table, "scan.verify.repair", "off")     ? 0
                             : weir_connector_option_is(table, "scan.verify.repair", "force") ? WEIR_VERIFY_REPAIR | WEIR_VERIFY_FORCE
                                                                                              : WEIR_VERIFY_REPAIR;

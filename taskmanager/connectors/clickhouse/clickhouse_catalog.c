@@ -146,7 +146,7 @@ static enum weir_rc create_table(struct weir_catalog_call *call, struct weir_err
 static bool converts(const struct weir_table_spec *table, const struct weir_ch_column *column, struct weir_type wanted)
 {
     struct weir_type has = {0};
-    return weir_table_option(table, WEIR_MARK_CONVERTS) != NULL && !weir__ch_type_takes(&column->type, wanted) &&
+    return weir_copy_has_mark(table, WEIR_MARK_CONVERTS) && !weir__ch_type_takes(&column->type, wanted) &&
            weir__ch_type_as_ours(&column->type, &has) && weir_copy_converts(has, wanted);
 }
 

@@ -300,7 +300,7 @@ static enum weir_rc plan_column(struct weir_jdbc_making *making, const struct we
         return WEIR_OK;
     }
     wanted.type = weir_type_join_decimals(wanted.type, has);
-    bool converts = weir_table_option(making->table, WEIR_MARK_CONVERTS) != NULL && weir_copy_converts(has, wanted.type);
+    bool converts = weir_copy_has_mark(making->table, WEIR_MARK_CONVERTS) && weir_copy_converts(has, wanted.type);
     if (column != NULL && (column->kind == WEIR_JDBC_OTHER || !(converts || weir__jdbc_type_holds(wanted.type, has)))) {
         return weir_error_set(err, WEIR_INVALID, "column \"%s\" of %s.%s is %s, which cannot be widened to %s; change or drop it there",
                               column->name, found->schema, found->name, column->full_type, weir_type_text(wanted.type).text);

@@ -105,7 +105,7 @@ static void keep(struct weir_bad_rows *bad, struct weir_slice record, struct wei
 
 static bool pauses(const struct weir_table_spec *table)
 {
-    return table->on_error == WEIR_ON_ERROR_FAIL && weir_table_option(table, WEIR_MARK_PAUSES) != NULL;
+    return table->on_error == WEIR_ON_ERROR_FAIL && weir_copy_has_mark(table, WEIR_MARK_PAUSES);
 }
 
 void weir_bad_rows_forbid_pauses(struct weir_bad_rows *bad)

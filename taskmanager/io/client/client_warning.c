@@ -2,6 +2,7 @@
 
 #include "common/catalog/catalog_hooks.h"
 #include "common/catalog/connector_desc.h"
+#include "common/catalog/copy_marks.h"
 #include "common/plan/spec_checksums.h"
 #include "common/plan/spec_merge.h"
 #include "taskmanager/io/client/client_private.h"
@@ -76,8 +77,7 @@ bool weir_conn_verifies_new_target(const struct weir_conn_ctx *ctx)
     const struct weir_opspec *source = ctx->graph->vertices[0].ops[0], *sink = vertex->ops[vertex->nops - 1];
     int64_t interval_ms = 1;
     struct weir_error ignored;
-    return weir_table_option(source->u.io.table, WEIR_MARK_FOLLOWS) != NULL && sink->tag == WEIR_OP_SINK &&
-           sink->u.io.checksums == WEIR_CHECKSUMS_NONE &&
+    return weir_copy_follows(source->u.io.table) && sink->tag == WEIR_OP_SINK && sink->u.io.checksums == WEIR_CHECKSUMS_NONE &&
            weir_connector_number(source->u.io.table, "scan.verify.interval", &interval_ms, &ignored) == WEIR_OK && interval_ms > 0;
 }
 

@@ -40,7 +40,7 @@ static const struct weir_flow_node *find_saved(const struct weir_op *op, const s
                                                struct weir_state_match match)
 {
     const struct weir_table_spec *target = find_target(op->ctx->conn.graph, op->ctx->conn.vertex, savepoint->arena);
-    for (uint32_t i = 0; target != NULL && weir_table_option(target, WEIR_MARK_SWEEP) != NULL && i < match.count; i++) {
+    for (uint32_t i = 0; target != NULL && weir_copy_has_mark(target, WEIR_MARK_SWEEP) && i < match.count; i++) {
         const struct weir_flow_node *saved = match.items[i].saved;
         if (saved != NULL && saved->op->tag == WEIR_OP_MERGE && strcmp(saved->op->uid, op->spec->uid) == 0) {
             const struct weir_table_spec *was = find_target(savepoint->graph, saved->vertex, savepoint->arena);

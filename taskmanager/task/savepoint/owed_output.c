@@ -3,6 +3,7 @@
 #include "common/base/failpoint.h"
 #include "common/catalog/catalog_hooks.h"
 #include "common/catalog/connector_desc.h"
+#include "common/catalog/copy_marks.h"
 #include "common/catalog/log_handover.h"
 #include "common/catalog/secret_keeper.h"
 #include "common/plan/job_warnings.h"
@@ -183,7 +184,7 @@ static bool is_left_out_of_copy(const struct weir_owed_output *owed)
 {
     const struct weir_opspec *source = owed->task_ctx->conn.graph->vertices[0].ops[0];
     return owed->op == last_op(owed) && weir_table_option(owed->op->u.io.table, WEIR_MARK_MAKE) != NULL &&
-           weir_table_option(source->u.io.table, WEIR_MARK_FOLLOWS) != NULL;
+           weir_copy_follows(source->u.io.table);
 }
 
 /* Goes on from what a hook of the sink has returned. */

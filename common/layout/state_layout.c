@@ -246,6 +246,10 @@ static uint64_t hash_members(const struct weir_opspec *op, struct weir_arena *ar
         assemble.upserts = false;
         timeless.u.own = &assemble;
     }
+    const struct weir_recall_spec recall = {.keys = weir_layout_input(op, 0).keys};
+    if (op->tag == WEIR_OP_RECALL) {
+        timeless.u.own = &recall;
+    }
     struct weir_fire_spec fire;
     if (op->tag == WEIR_OP_FIRE) { /* a held change keeps the delay that it got */
         fire = *(const struct weir_fire_spec *)op->u.own;

@@ -10,6 +10,11 @@
 
 struct weir_recall_spec {
     struct weir_spec_keys keys; /* the live rows of a key differ only in volatile values */
+    /* A unique key of the input, if one is known. It may have no columns. Only plans of
+     * WEIR_LEVEL_0_15 have it, and the state does not depend on it. */
+    bool has_identity;
+    const uint32_t *identity;
+    uint32_t nidentity;
 };
 
 #endif

@@ -68,7 +68,20 @@ static struct weir_node *add_recall(struct weir_physical *physical, struct weir_
     const struct weir_rel *input = physical->rel->inputs.items[0];
     struct weir_columns keys = by_key ? weir_column_set_list(physical->planner, input->traits->key)
                                       : weir_columns_range(physical->planner, 0, weir_rel_width(input));
-    return weir__recall_by(physical, from, input, keys, origin);
+    struct weir_planner *planner = physical->planner;
+    struct weir_node *node = weir__recall_by(physical, from, input, keys, origin);
+    if (planner->options.settings.plan_version >= WEIR_LEVEL_0_15 &&
+        weir__rows_are_unique(planner, input, weir_column_set_range(0, weir_rel_width(input)))) { /* (RECALL-3) */
+        struct weir_columns identity =
+            input->traits->has_key ? weir_column_set_list(planner, input->traits->key) : find_identity(planner, input, keys);
+        struct weir_recall_spec *spec = weir_arena_alloc(planner->arena, sizeof(*spec));
+        *spec = (struct weir_recall_spec){.keys = ((const struct weir_recall_spec *)node->op.u.own)->keys,
+                                          .has_identity = true,
+                                          .identity = identity.items,
+                                          .nidentity = identity.count};
+        node->op.u.own = spec;
+    }
+    return node;
 }
 
 /* The clock is written into a copy of the column. The original tells equal rows of different times apart. */

@@ -94,10 +94,14 @@ static enum weir_rc recall_process(struct weir_op *op, uint32_t input, struct we
 
 bool weir_recall_ends_update(const struct weir_op *op, const struct weir_batch *batch, uint32_t row)
 {
-    struct weir_spec_keys keys = ((const struct weir_recall_spec *)op->spec->u.own)->keys;
-    bool is_same = weir_batch_ends_update(batch, row);
-    for (uint32_t i = 0; is_same && i < (keys.count < batch->ncols ? keys.count : keys.nspread); i++) {
-        is_same = weir_column_rows_equal(&batch->cols[keys.columns[i]], weir_batch_physical(batch, row - 1), weir_batch_physical(batch, row));
+    const struct weir_recall_spec *spec = op->spec->u.own;
+    bool is_by_unique_key = spec->keys.count < batch->ncols; /* otherwise the state is kept by whole rows */
+    const uint32_t *columns = spec->has_identity ? spec->identity : spec->keys.columns;
+    uint32_t count = spec->has_identity ? spec->nidentity : spec->keys.count;
+    bool is_same = (spec->has_identity || is_by_unique_key) && weir_batch_ends_update(batch, row);
+    for (uint32_t i = 0; is_same && i < count; i++) {
+        is_same = columns[i] < batch->ncols &&
+                  weir_column_rows_equal(&batch->cols[columns[i]], weir_batch_physical(batch, row - 1), weir_batch_physical(batch, row));
     }
     return is_same;
 }

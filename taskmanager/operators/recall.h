@@ -5,7 +5,7 @@
  * [RECALL-2] A result passes only from the old row of an update to its new row. If it is not found, as
  *     after a TTL, the call is made again.
  * [RECALL-3] A filter or a shuffle can put one row's -U directly before another row's +U. The two count as
- *     one update only if they agree in the input's unique key, or else in the columns by which it is hashed.
+ *     one update only if the input has a unique key, and they agree in it.
  */
 #ifndef WEIR_TASKMANAGER_OPERATORS_RECALL_H
 #define WEIR_TASKMANAGER_OPERATORS_RECALL_H

@@ -118,6 +118,25 @@ class Calls(unittest.TestCase):
             found = self.rows(NUMBERED.format(function, "seen INT") + "SELECT id, seen, numbered(body) FROM t")
             self.assertEqual(sorted(found), [f"{key}, 2999, the second text {4 + key}" for key in range(3)], function)
 
+    def test_a_row_never_gets_the_result_of_the_row_that_it_replaces(self) -> None:
+        """Row 1 leaves the filter and row 2 enters it, so their -U and +U are adjacent and have the same argument."""
+        (self.folder / "counter.py").write_text("import itertools\nCALLS = itertools.count(1)\n"
+                                                "def direct(a: int) -> int:\n    return next(CALLS)\n"
+                                                "async def awaited(a: int) -> int:\n    return direct(a)\n")
+        changes = [(1, None, 1), (2, None, 0), (1, 1, 0), (2, 0, 1)]
+        (self.folder / "log.json").write_text("".join(
+            json.dumps({"op": "c" if old is None else "u", "before": None if old is None else {"id": key, "a": 7, "x": old},
+                        "after": {"id": key, "a": 7, "x": new}}) + "\n" for key, old, new in changes))
+        passing = "SELECT id, a FROM t WHERE x = 1"
+        for key, rows in (("", passing), ("PRIMARY KEY NOT ENFORCED", f"{passing} UNION ALL SELECT id, a FROM t WHERE x = 9")):
+            for function in ("direct", "awaited"):
+                found = self.rows(f"""
+                    CREATE FUNCTION numbered AS 'counter.{function}' LANGUAGE PYTHON NOT DETERMINISTIC USING FILE 'counter.py';
+                    CREATE TABLE t (id INT {key}, a INT, x INT)
+                    WITH ('connector' = 'filesystem', 'path' = 'log.json', 'format' = 'debezium-json');
+                    SELECT id, numbered(a) FROM ({rows})""")
+                self.assertEqual(list(found), ["2, 2"], (key, function))
+
     def test_a_row_does_not_take_the_result_of_another_one(self) -> None:
         """The filter leaves the -U of the first row directly before the +U of the second."""
         (self.folder / "counter.py").write_text(COUNTER)

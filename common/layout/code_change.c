@@ -22,14 +22,18 @@ bool weir_code_change_is_same(const struct weir_function_def *a, const struct we
 }
 
 struct search {
-    const struct weir_jobgraph *saved;
-    bool *changed; /* for each user call of the saved job */
+    const struct weir_jobgraph *saved; /* NULL if users' functions are not searched for */
+    bool *changed;                     /* for each user call of the saved job */
+    bool has_json_path;
 };
 
 /* Marks the first saved call of a function that the saved job had only with other code. */
 static void find_in_call(const struct search *search, const struct weir_user_call *call)
 {
     const struct weir_jobgraph *saved = search->saved;
+    if (saved == NULL) {
+        return;
+    }
     uint32_t first = saved->nuser_calls;
     for (uint32_t i = 0; call != NULL && i < saved->nuser_calls; i++) {
         const struct weir_function_def *had = &saved->user_calls[i]->def;
@@ -43,19 +47,27 @@ static void find_in_call(const struct search *search, const struct weir_user_cal
     }
 }
 
-static void find_in_tree(const struct search *search, const struct weir_expr *expr)
+/* The rounding and the exact form of a function have the same name. */
+static bool is_json_path(const struct weir_expr *expr)
+{
+    return expr->kind == WEIR_EXPR_CALL && expr->user == NULL &&
+           (strcmp(expr->name, "JSON_VALUE") == 0 || strcmp(expr->name, "JSON_QUERY") == 0 || strcmp(expr->name, "JSON_EXISTS") == 0);
+}
+
+static void find_in_tree(struct search *search, const struct weir_expr *expr)
 {
     if (expr == NULL) {
         return;
     }
     find_in_call(search, expr->user);
+    search->has_json_path |= is_json_path(expr);
     for (uint32_t i = 0; i < expr->nargs; i++) {
         find_in_tree(search, expr->args[i]);
     }
     find_in_tree(search, expr->filter);
 }
 
-static void find_in_members(const struct search *search, const struct weir_opspec *op)
+static void find_in_members(struct search *search, const struct weir_opspec *op)
 {
     struct weir_spec_members members = {.arena = weir_arena_create(0)};
     weir_members_write(&members, op, weir_op_class(op->tag)->members);
@@ -69,29 +81,40 @@ static void find_in_members(const struct search *search, const struct weir_opspe
     weir_arena_destroy(members.arena);
 }
 
-bool *weir_code_change_find(const struct weir_jobgraph *saved, const struct weir_opspec *op, struct weir_arena *arena)
+static void find_in_operator(struct search *search, const struct weir_opspec *op)
 {
-    const struct search search = {saved, weir_arena_zalloc(arena, saved->nuser_calls + 1)};
-    if (saved->nuser_calls == 0) {
-        return search.changed;
-    }
     if (op->tag == WEIR_OP_CALC) {
-        find_in_tree(&search, op->u.calc.filter);
+        find_in_tree(search, op->u.calc.filter);
     } else {
-        find_in_members(&search, op);
+        find_in_members(search, op);
     }
     for (uint32_t i = 0; op->tag == WEIR_OP_CALC && i < op->u.calc.nexprs; i++) {
-        find_in_tree(&search, op->u.calc.exprs[i]);
+        find_in_tree(search, op->u.calc.exprs[i]);
     }
     for (uint32_t i = 0; weir_flow_is_aggregate(op) && i < op->u.agg.ncalls; i++) {
-        find_in_tree(&search, op->u.agg.calls[i].expr);
+        find_in_tree(search, op->u.agg.calls[i].expr);
     }
     const struct weir_table_spec *table = op->tag == WEIR_OP_SOURCE ? op->u.io.table : NULL;
-    find_in_call(&search, table != NULL ? table->call : NULL);
+    find_in_call(search, table != NULL ? table->call : NULL);
     for (uint32_t i = 0; table != NULL && table->stored != NULL && i < weir_schema_count(table->schema); i++) {
-        find_in_tree(&search, table->computed[i]);
+        find_in_tree(search, table->computed[i]);
+    }
+}
+
+bool *weir_code_change_find(const struct weir_jobgraph *saved, const struct weir_opspec *op, struct weir_arena *arena)
+{
+    struct search search = {.saved = saved, .changed = weir_arena_zalloc(arena, saved->nuser_calls + 1)};
+    if (saved->nuser_calls > 0) {
+        find_in_operator(&search, op);
     }
     return search.changed;
+}
+
+bool weir_code_change_has_json_path(const struct weir_opspec *op)
+{
+    struct search search = {0};
+    find_in_operator(&search, op);
+    return search.has_json_path;
 }
 
 const char *weir_code_change_names(const struct weir_jobgraph *saved, const bool *changed, struct weir_arena *arena)

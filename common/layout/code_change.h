@@ -19,6 +19,9 @@ bool weir_code_change_is_same(const struct weir_function_def *a, const struct we
  * the operator calls, and that the saved job had with other code. */
 bool *weir_code_change_find(const struct weir_jobgraph *saved, const struct weir_opspec *op, struct weir_arena *arena);
 
+/* True if the operator evaluates a JSON path, whose result depends on the job's plan version (MATCH-11). */
+bool weir_code_change_has_json_path(const struct weir_opspec *op);
+
 /* The names of the functions whose flags are set, with commas between them. NULL if there is none. */
 const char *weir_code_change_names(const struct weir_jobgraph *saved, const bool *changed, struct weir_arena *arena);
 

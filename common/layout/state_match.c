@@ -3,6 +3,7 @@
 #include "common/base/assert.h"
 #include "common/base/hash.h"
 #include "common/catalog/catalog_hooks.h"
+#include "common/catalog/changelog_table.h"
 #include "common/layout/code_change.h"
 #include "common/layout/join_mirror.h"
 #include "common/layout/key_group_change.h"
@@ -26,6 +27,7 @@ struct matching {
     struct weir_path_inputs *saved_inputs, *inputs; /* by saved node, and by node */
     struct weir_state_fate *fates;                  /* by node */
     struct weir_row_past *pasts;                    /* by node, of the rows that it emits */
+    const char *other_rounding;                     /* (MATCH-11) how the JSON paths of the two jobs differ, or NULL */
 };
 
 static bool is_restored(const struct weir_state_fate *fate)
@@ -362,6 +364,54 @@ static bool lose_together(struct matching *matching, struct weir_state_fate *fat
     return lose_updaters(matching, fate->node, lacks, true) || why != NULL;
 }
 
+/* True for a hosted chain without stateful operators, and for the empty source in front of a chain. */
+static bool has_nothing_to_lose(const struct weir_flow_node *node)
+{
+    const struct weir_hosted_spec *hosted = weir_hosted_of(node->op);
+    const struct weir_hosted_spec *next = node->behind > 0 && node[1].vertex == node->vertex ? weir_hosted_of(node[1].op) : NULL;
+    return (hosted != NULL && hosted->nstates == 0) || (next != NULL && next->source != WEIR_HOSTED_NO_SOURCE);
+}
+
+/* For each node, whether it or an operator upstream of it evaluates a JSON path. */
+static const bool *trace_json_paths(struct weir_flow flow, struct weir_arena *arena)
+{
+    bool *has_path = weir_arena_alloc(arena, flow.count * sizeof(*has_path));
+    for (uint32_t i = 0; i < flow.count; i++) {
+        has_path[i] = weir_code_change_has_json_path(flow.nodes[i].op);
+        for (uint32_t k = 0; k < flow.nodes[i].nlinks; k++) {
+            has_path[i] = has_path[i] || has_path[flow.nodes[i].links[k].from];
+        }
+    }
+    return has_path;
+}
+
+/* (MATCH-11) A JSON path that only one of the jobs has is an edit like any other. */
+static void lose_other_rounding(struct matching *matching)
+{
+    bool rounds = matching->graph->settings.plan_version < WEIR_LEVEL_0_15;
+    if (rounds == (matching->saved_graph->settings.plan_version < WEIR_LEVEL_0_15)) {
+        return;
+    }
+    const bool *had_path = trace_json_paths(matching->saved, matching->arena), *has_path = trace_json_paths(matching->flow, matching->arena);
+    const char *change = rounds ? "JSON functions kept long numbers exact, and this plan of Weir 0.14 rounds them"
+                                : "JSON functions rounded long numbers as in Weir 0.14, and this plan keeps them exact";
+    for (uint32_t i = 0; i < matching->flow.count; i++) {
+        struct weir_state_fate *fate = &matching->fates[i];
+        const struct weir_opspec *op = fate->node->op;
+        if (fate->saved == NULL || !had_path[fate->saved->before] || !has_path[i]) {
+            continue;
+        }
+        matching->other_rounding = change;
+        if (op->tag == WEIR_OP_SINK && op->u.io.table->nprimary_key == 0 && weir_changelog_in_format(op->u.io.table)) {
+            const char *why = weir_arena_fmt(matching->arena, "it would retract rows that the changelog `%s` never got, since %s",
+                                             op->u.io.table->name, change);
+            (void)lose_updaters(matching, fate->node, why, false);
+        } else if (op->tag != WEIR_OP_SOURCE && weir_flow_shapes_results(op) && is_restored(fate) && !has_nothing_to_lose(fate->node)) {
+            lose(fate, change);
+        }
+    }
+}
+
 static void spread_losses(struct matching *matching)
 {
     for (uint32_t i = 0; i < matching->flow.count; i++) {
@@ -561,6 +611,9 @@ static void trace_pasts(struct matching *matching)
         } else if (weir_flow_shapes_results(fate->node->op) && !(is_added_shard(fate) && weir_merge_of(fate->node->op)->is_loaded)) {
             past->change = weir_arena_fmt(matching->arena, "%s starts empty", weir_layout_title(fate->node, matching->arena));
         }
+        if (past->change == NULL && matching->other_rounding != NULL && weir_code_change_has_json_path(fate->node->op)) {
+            past->change = matching->other_rounding;
+        }
     }
 }
 
@@ -578,14 +631,6 @@ static void mark_refilled(struct matching *matching)
 }
 
 /* --- the result -------------------------------------------------------------------------------- */
-
-/* True for a hosted chain without stateful operators, and for the empty source in front of a chain. */
-static bool has_nothing_to_lose(const struct weir_flow_node *node)
-{
-    const struct weir_hosted_spec *hosted = weir_hosted_of(node->op);
-    const struct weir_hosted_spec *next = node->behind > 0 && node[1].vertex == node->vertex ? weir_hosted_of(node[1].op) : NULL;
-    return (hosted != NULL && hosted->nstates == 0) || (next != NULL && next->source != WEIR_HOSTED_NO_SOURCE);
-}
 
 /* saved: the saved job as it is, without mirrors. */
 static void list_fates(const struct matching *matching, struct weir_flow saved, struct weir_state_match *match)
@@ -638,6 +683,7 @@ struct weir_state_match weir_state_match(const struct weir_jobgraph *saved, cons
             break;
         }
     }
+    lose_other_rounding(&matching);
     lose_crossed_sides(&matching);
     lose_other_readings(&matching);
     spread_losses(&matching);

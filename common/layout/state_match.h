@@ -27,6 +27,9 @@
  * [MATCH-10] A source of a database's changes keeps its place in the log if a MERGE starts with nothing,
  *     and loads that table again. A target that is made anew and fed only by such tables is *refilled*:
  *     it gets the job's whole result, and nothing that the saved job still owes it.
+ * [MATCH-11] If only one of the jobs rounds the numbers of JSON (PLANVERSION-3), all state at or
+ *     downstream of a JSON path is lost, and the tables downstream change. A source keeps its
+ *     position unless MATCH-3 applies.
  *
  * Pure; any thread. Results lie in the arena and point into both graphs.
  */

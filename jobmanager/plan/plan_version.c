@@ -45,6 +45,13 @@ uint32_t weir_plan_version_choose(const struct weir_job_settings *settings, uint
     return predecessor != NULL ? predecessor->plan_version : level;
 }
 
+void weir_plan_version_inherit(struct weir_jobgraph *graph, const struct weir_jobgraph *earlier)
+{
+    if (earlier != NULL && earlier->settings.plan_version < graph->settings.plan_version) {
+        graph->settings.plan_version = earlier->settings.plan_version;
+    }
+}
+
 uint32_t weir_plan_buckets(const struct weir_jobgraph *graph, uint32_t otherwise)
 {
     for (uint32_t v = 0; graph != NULL && v < graph->nvertices; v++) {

@@ -9,7 +9,9 @@
  * [PLANVERSION-3] Below WEIR_LEVEL_0_15, JSON paths round numbers to doubles (weir_expr_round_json).
  *     Decoding a graph applies this, so the stored expressions are the same in every version.
  * [PLANVERSION-4] A job file has the same operators in every version. It is therefore planned without
- *     its predecessor, and inherits the version when its start from a savepoint is checked.
+ *     its predecessor, and inherits the version before the two are compared.
+ * [PLANVERSION-5] The stored plan of a release keeps its version, so a rollback may meet state of
+ *     another version. common/layout must report as lost whatever the two versions store differently.
  *
  * A view with an unchanged query also inherits the buckets of its broadcast joins, which otherwise follow the parallelism.
  */
@@ -40,6 +42,9 @@ void weir_predecessors_fini(struct weir_predecessors *list);
 /* The version of a job with these settings. `earlier` and `others` may be NULL, and view_id may be 0. */
 uint32_t weir_plan_version_choose(const struct weir_job_settings *settings, uint64_t view_id, const struct weir_jobgraph *earlier,
                                   const struct weir_predecessors *others);
+
+/* (PLANVERSION-4) `earlier` may be NULL. */
+void weir_plan_version_inherit(struct weir_jobgraph *graph, const struct weir_jobgraph *earlier);
 
 /* The number of buckets of the graph's broadcast joins, or `otherwise` if it has none or is NULL. */
 uint32_t weir_plan_buckets(const struct weir_jobgraph *graph, uint32_t otherwise);

@@ -7,6 +7,7 @@
 #include "jobmanager/api/jm_secrets.h"
 #include "jobmanager/daemon/services/jm_releases.h"
 #include "jobmanager/daemon/services/jm_savepoints.h"
+#include "jobmanager/plan/plan_version.h"
 #include "jobmanager/release/release_definitions.h"
 #include "jobmanager/release/release_parallelism.h"
 #include "jobmanager/release/release_plan.h"
@@ -239,6 +240,9 @@ static void plan_text(void *ctx)
         weir_secret_keeper_init(&run->keeper, weir_jm_config(run->jm), run->level, weir_slice_str(release->job_id), run->arena);
         rc = weir_jm_plan_job_file(run->jm, text, name != NULL ? name : "job.yaml", release->parallelism, run->level, &run->keeper,
                                    &run->graph, &err);
+        if (rc == WEIR_OK) {
+            weir_plan_version_inherit(run->graph, run->successor.earlier);
+        }
     }
     if (rc == WEIR_OK && run->graph != NULL) {
         run->graph->name = weir_arena_strdup(run->graph->arena, release->name);

@@ -617,6 +617,42 @@ START_TEST(only_a_job_with_older_plans_rounds_the_numbers_of_json)
 }
 END_TEST
 
+#define NUMBER(column) "JSON_VALUE(BIN(" column "), '$')"
+
+static const struct {
+    const char *query, *fates;
+    bool changes_table;
+} roundings[] = {
+    {"INSERT INTO p SELECT 1, COUNT(*) FROM t GROUP BY " NUMBER("k"), "kl", true},
+    {"INSERT INTO s SELECT k, LAST_VALUE(" NUMBER("a") ") FROM t GROUP BY k", "kl", true},
+    {"INSERT INTO p SELECT k, COUNT(*) FROM t WHERE JSON_EXISTS(BIN(a), '$[?(@ > 0.1)]') GROUP BY k", "kl", true},
+    {"INSERT INTO p SELECT t.k, 1 FROM t JOIN u ON t.k = u.k AND JSON_QUERY(BIN(t.a + u.k), '$') <> ''", "kkl", true},
+    {COMPUTED("v AS " NUMBER("a")) "INSERT INTO p SELECT 1, COUNT(*) FROM c GROUP BY v", "kl", true},
+    {"INSERT INTO s SELECT k, " NUMBER("a") " FROM t", "k", true},
+    {"INSERT INTO s SELECT k, " NUMBER("SUM(a)") " FROM t GROUP BY k", "kk", true},
+    {CHANGELOG("c") "INSERT INTO c SELECT k, CHAR_LENGTH(" NUMBER("SUM(a)") ") FROM t GROUP BY k", "kl", true},
+    {"INSERT INTO p SELECT k, COUNT(*) FROM t GROUP BY k", "kk", false},
+};
+
+/* MATCH-11 */
+START_TEST(a_rollback_to_other_rounding_loses_the_state_downstream_of_json)
+{
+    struct weir_sql_plan *plans[] = {plan_after(NULL, roundings[_i].query, 2, WEIR_LEVEL_0_14), plan_of(roundings[_i].query, 2)};
+    const char *says = strchr(roundings[_i].fates, 'l') != NULL ? "JSON functions" : "";
+    for (uint32_t from = 0; from < 2; from++) {
+        struct weir_state_match match = match_plans(plans[from], plans[1 - from]);
+        check_fates(match, "kcnlf", roundings[_i].fates, says);
+        ck_assert_uint_eq(match.nchanges, roundings[_i].changes_table);
+        struct weir_sql_plan *next = plan_after(plans[from], roundings[_i].query, 2, 0);
+        match = match_plans(plans[from], next);
+        ck_assert(match.nchanges == 0 && !weir_state_match_loses_operator(match));
+        weir_sql_plan_destroy(next);
+    }
+    weir_sql_plan_destroy(plans[0]);
+    weir_sql_plan_destroy(plans[1]);
+}
+END_TEST
+
 #define FIRSTS(filter) "(SELECT DISTINCT k FROM u WHERE " filter ")"
 #define STAR(columns, filter) "SELECT id, " columns " FROM " UPDATED " LEFT JOIN " FIRSTS(filter) " x ON a = x.k LEFT JOIN " FIRSTS("k > 1") " y ON b = y.k"
 #define HINTED_STAR "SELECT /*+ BROADCAST(y) */ id, x.k FROM " UPDATED " LEFT JOIN " FIRSTS("TRUE") " x ON a = x.k LEFT JOIN " FIRSTS("k > 1") " y ON b = y.k"
@@ -670,6 +706,7 @@ Suite *sql_plan_versions_suite(void)
     tcase_add_loop_test(tcase, an_edit_of_a_join_keeps_its_state_in_every_plan_version, 0, sizeof(join_edits) / sizeof(join_edits[0]));
     tcase_add_test(tcase, an_edited_job_keeps_its_shape_too);
     tcase_add_loop_test(tcase, only_a_job_with_older_plans_rounds_the_numbers_of_json, 0, 2);
+    tcase_add_loop_test(tcase, a_rollback_to_other_rounding_loses_the_state_downstream_of_json, 0, sizeof(roundings) / sizeof(roundings[0]));
     tcase_add_loop_test(tcase, a_broadcast_join_keeps_its_buckets_at_any_parallelism, 0, 4);
     tcase_add_loop_test(tcase, each_join_keeps_its_own_shape, 0, 2);
     tcase_add_test(tcase, moving_the_hint_of_a_self_join_is_refused);

@@ -17,6 +17,7 @@
 #include "jobmanager/daemon/services/jm_warnings.h"
 #include "jobmanager/job/job_ckpt.h"
 #include "jobmanager/jobfile/jobfile.h"
+#include "jobmanager/plan/plan_version.h"
 #include "jobmanager/release/crash_loop.h"
 #include "jobmanager/script/successor.h"
 #include "proto/control.pb-c.h"
@@ -49,6 +50,7 @@ struct errand {
     const char *checkpoints_root;
     struct weir_buf encoded;
     uint64_t text_hash[2];
+    bool is_of_release; /* a release submits the job */
     struct weir_ha_asker asker;
 };
 
@@ -491,6 +493,9 @@ static enum weir_rc run_check_start(struct errand *errand, struct weir_error *er
     if (run_open(errand, err) != WEIR_OK || weir_plan_decode(weir_buf_slice(&errand->encoded), &errand->graph, err) != WEIR_OK) {
         return WEIR_INVALID;
     }
+    if (!errand->is_of_release) { /* (PLANVERSION-5) */
+        weir_plan_version_inherit(errand->graph, errand->savepoint->graph);
+    }
     struct weir_job_start *start = &errand->graph->settings.start;
     struct weir_job_warnings warnings = {0};
     struct weir_successor successor = {.earlier = errand->savepoint->graph, .warnings = &warnings, .arena = errand->arena};
@@ -504,9 +509,6 @@ static enum weir_rc run_check_start(struct errand *errand, struct weir_error *er
     }
     if (errand->graph->settings.level >= WEIR_LEVEL_0_10) {
         start->warnings = successor.inherited;
-    }
-    if (errand->graph->settings.plan_version > errand->savepoint->graph->settings.plan_version) { /* (PLANVERSION-4) */
-        errand->graph->settings.plan_version = errand->savepoint->graph->settings.plan_version;
     }
     start->dir = errand->dir;
     start->hash = errand->savepoint->hash;
@@ -541,6 +543,7 @@ void weir__jm_submit_checking_start(struct weir_jm *jm, const char *job_id, cons
     errand->err.rc = check_level(jm, &errand->err);
     errand->dir = parse_path(errand, path);
     errand->checkpoints_root = weir_arena_strdup(errand->arena, weir_config_string(jm->options.config, WEIR_CFG_CHECKPOINTS_DIR));
+    errand->is_of_release = weir_meta_releases_of_job(weir_meta_releases(weir_dispatcher_meta(jm->dispatcher)), job_id) != NULL;
     memcpy(errand->text_hash, text_hash, sizeof(text_hash));
     weir_buf_put_slice(&errand->encoded, encoded);
     to_pool(errand, run_check_start, submit_checked);

@@ -6,6 +6,7 @@
 #include "common/net/http_server.h"
 #include "common/plan/spec_hosted.h"
 #include "jobmanager/daemon/services/jm_savepoints.h"
+#include "jobmanager/plan/plan_version.h"
 #include "jobmanager/rest/sql/rest_script_body.h"
 #include "jobmanager/rest/sql/rest_script_json.h"
 
@@ -194,6 +195,7 @@ static void compare_job_file(struct planning *planning)
     struct weir_error err;
     if (weir_jm_plan_job_file(request->jm, weir_http_request_body(request->http), name != NULL ? name : "job.yaml",
                               (uint32_t)planning->parallelism, 0, NULL, &graph, &err) == WEIR_OK) {
+        weir_plan_version_inherit(graph, planning->successor.earlier);
         weir_successor_compare(&planning->successor, graph);
         reply_match(planning, &(struct weir_sql_problems){0});
     } else {

@@ -4,7 +4,8 @@
 #include <strings.h>
 
 #define SPACES " \t\r\n\f\v"
-#define JOB_PARAMETER_HEAD "pipeline.global-job-parameters."
+#define JOB_PARAMETERS "pipeline.global-job-parameters"
+#define JOB_PARAMETER_HEAD JOB_PARAMETERS "."
 
 enum { URL_BYTES_MAX = 1024 }; /* that are searched in free text */
 
@@ -113,7 +114,9 @@ static bool find_any_parameter(const char *name, struct weir_password *out)
     if (name[len] != '=' || name[len + 1] == '{' || !weir_secret_name_is(weir_slice(name, len), WEIR_NAME_IN_URL)) {
         return false;
     }
-    out->text = weir_slice(name + len + 1, (size_t)(find_any(name + len + 1, "&;") - (name + len + 1)));
+    const char *value = name + len + 1;
+    *out = (struct weir_password){.text = weir_slice(value, (size_t)(find_any(value, "&;") - value)),
+                                  .suspicion = ends_with(weir_slice(name, len), "password") ? 0 : WEIR_SUSPECTED_IN_URL};
     return out->text.len > 0;
 }
 
@@ -122,7 +125,8 @@ bool weir_password_next_in_any_url(const char *url, struct weir_password *passwo
     const char *from = password->text.data == NULL ? url : (const char *)password->text.data + password->text.len;
     for (const char *at = find_any(from, ":?&;"); *at != '\0'; at = find_any(at + 1, ":?&;")) {
         if (*at == ':' ? strncmp(at, "://", 3) == 0 && find_login(at + 3, "@/?", password) : find_any_parameter(at + 1, password)) {
-            *password = (struct weir_password){.text = password->text, .suspicion = WEIR_SUSPECTED_IN_URL};
+            *password =
+                (struct weir_password){.text = password->text, .suspicion = WEIR_SUSPECTED_IN_URL, .is_named = password->suspicion == 0};
             return true;
         }
     }
@@ -193,7 +197,8 @@ bool weir_password_next(const char *key, const char *value, struct weir_password
         *password = (struct weir_password){.text = weir_slice_str(value), .suspicion = WEIR_SUSPECTED_IN_URL};
         return is_first && value[0] != '\0';
     }
-    return strstr(value, "://") != NULL && weir_password_next_in_any_url(value, password);
+    return (strstr(value, "://") != NULL || strncasecmp(value, "jdbc:", strlen("jdbc:")) == 0) &&
+           weir_password_next_in_any_url(value, password);
 }
 
 bool weir_password_is_literal(struct weir_password password)
@@ -205,6 +210,16 @@ bool weir_password_is_literal(struct weir_password password)
         }
     }
     return true;
+}
+
+bool weir_password_is_forbidden(const char *key, struct weir_password password)
+{
+    struct weir_slice text = password.text;
+    if (text.len == 0 || (password.suspicion != 0 && !password.is_named)) {
+        return false;
+    }
+    bool is_one_reference = text.len > 2 && memcmp(text.data, "${", 2) == 0 && memchr(text.data, '}', text.len) == text.data + text.len - 1;
+    return weir_password_is_literal(password) || (!is_one_reference && strncmp(key, JOB_PARAMETER_HEAD, strlen(JOB_PARAMETER_HEAD)) == 0);
 }
 
 /* --- free text --- */
@@ -228,7 +243,7 @@ static bool is_assigned(struct weir_slice name, struct weir_slice rest, enum wei
 {
     bool is_closed = begins_with(rest, "'") || begins_with(rest, "=");
     if (handling == WEIR_NAME_HIDDEN && (is_closed || begins_with(rest, "\""))) {
-        return weir_secret_name_is(name, WEIR_NAME_HIDDEN);
+        return weir_secret_name_is(name, WEIR_NAME_HIDDEN) || ends_with(name, JOB_PARAMETERS); /* its list may have any names */
     }
     return (is_closed || begins_with(rest, " =")) && weir_secret_name_is(name, WEIR_NAME_IN_TEXT);
 }

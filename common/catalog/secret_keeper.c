@@ -278,10 +278,11 @@ static enum weir_rc put_value(const struct taking *taking, const struct weir_opt
         struct weir_slice name = {0};
         uint32_t place = next_place(&places, password);
         bool is_literal = is_literal_to_take(taking, password);
-        bool is_left = is_literal && password.suspicion == 0 && (keeper->is_refusing || keeper->is_below_level); /* (SECRET-3) */
+        bool is_refused = keeper->is_refusing && option->pos.line != 0 && weir_password_is_forbidden(option->key, password);
+        bool is_left = is_refused || (password.suspicion == 0 && (keeper->is_refusing || keeper->is_below_level)); /* (SECRET-3) */
         keeper->literals += is_literal && (password.suspicion & ~keeper->counted_suspicions) == 0;
         *out_has_literal |= is_literal;
-        if (is_left && keeper->is_refusing && keeper->refused.key == NULL && option->pos.line != 0 && password.text.len > 0) {
+        if (is_refused && keeper->refused.key == NULL) {
             keeper->refused = (struct weir_option){.key = weir_arena_strdup(keeper->arena, option->key), .pos = option->pos};
         }
         if (places.certain > PLACES_MAX || (is_literal && (places.suspected > PLACES_MAX || places.in_url > PLACES_MAX))) {

@@ -178,6 +178,46 @@ static void expect_problem(struct weir_sql_plan *plan, const char *message)
     weir_sql_plan_destroy(plan);
 }
 
+static const struct {
+    const char *setting; /* what follows "pipeline.global-job-parameters" */
+    bool is_refused;
+} parameters[] = {
+    {"' = 'password:hunter2", true},
+    {"' =\n'a:1, password : hunter2", true},
+    {"' = 'password:hunter2,password:${env:X}", true},
+    {"' = 'password:${env:X}hunter2", true},
+    {"' = 'db:jdbc:postgresql://h/db?password=hunter2", true},
+    {"' = 'u:http://u:hunter2@h/", true},
+    {".password' = 'hunter2${env:X}", true},
+    {".db' = 'jdbc:postgresql://h/db?user=u&password=hunter2", true},
+    {".db' = 'jdbc:postgresql:db?password=hunter2", true},
+    {".u' = 'http://u:hunter2@h/", true},
+    {".u' = 'http://u:${env:X}hunter2@h/", true},
+    {"' = 'password:${env:X},u:http://u:${file:/p}@h/?password=${env:X}", false},
+    {".u' = 'http://u:${env:X}@h:80/?api_key=k", false},
+    {".u' = 'http://token@h/", false},
+};
+
+START_TEST(refuse_literal_covers_every_form_of_a_parameter_and_shows_none)
+{
+    struct weir_config *defaults = weir_config_create();
+    ck_assert_int_eq(weir_config_set_pair(defaults, "security.passwords.refuse-literal=true", &(struct weir_error){0}), WEIR_OK);
+    struct weir_buf text = {0}, shown = {0};
+    weir_buf_put_fmt(&text, "SET 'pipeline.global-job-parameters%s'; SELECT 1", parameters[_i].setting);
+    struct weir_sql_plan *plan =
+        weir_sql_plan_create(&(struct weir_sql_request){.text = weir_buf_slice(&text), .file_name = "job.sql", .defaults = defaults});
+    ck_assert_uint_eq(plan->problems.count, parameters[_i].is_refused);
+    weir_sql_problems_format(&plan->problems, &shown);
+    weir_buf_put_u8(&shown, 0);
+    ck_assert_int_eq(strstr((char *)shown.data, "refuse-literal forbids") != NULL, parameters[_i].is_refused);
+    ck_assert_ptr_null(strstr((char *)shown.data, "hunter2"));
+    weir_sql_plan_destroy(plan);
+    weir_buf_fini(&shown);
+    weir_buf_fini(&text);
+    weir_config_destroy(defaults);
+}
+END_TEST
+
 START_TEST(a_list_of_parameters_cannot_bypass_refuse_literal)
 {
     struct weir_config *defaults = weir_config_create();
@@ -442,6 +482,7 @@ Suite *sql_plan_suite(void)
     tcase_add_loop_test(tc, transcript_is_repeated, 0, sizeof(transcripts) / sizeof(transcripts[0]));
     tcase_add_test(tc, wrong_requests_are_refused);
     tcase_add_test(tc, a_list_of_parameters_cannot_bypass_refuse_literal);
+    tcase_add_loop_test(tc, refuse_literal_covers_every_form_of_a_parameter_and_shows_none, 0, sizeof(parameters) / sizeof(parameters[0]));
     tcase_add_test(tc, a_stored_definition_that_is_not_valid_can_be_dropped);
     tcase_add_test(tc, planning_can_run_out_of_time_at_any_point);
     tcase_add_test(tc, a_reader_may_only_query_views);

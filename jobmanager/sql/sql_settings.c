@@ -256,7 +256,7 @@ static const char *read_part(struct weir_arena *arena, const char **rest, char s
     return part;
 }
 
-/* Adds the pairs of Flink's form "key:value,key:value". False if the text has another form. */
+/* Adds all pairs of Flink's form "key:value,key:value", also those whose key comes again. False if the text has another form. */
 static bool read_pairs(struct weir_sql_problems *problems, const char *text, struct weir_sql_options *pairs)
 {
     for (; *text != '\0'; text += *text == ',') {
@@ -266,7 +266,8 @@ static bool read_pairs(struct weir_sql_problems *problems, const char *text, str
         if (value == NULL) {
             return false;
         }
-        *pairs = weir_table_edit_overlay(problems, *pairs, (struct weir_sql_options){&(struct weir_sql_option){{.text = key}, {.text = value}}, 1});
+        struct weir_sql_option option = {{.text = key}, {.text = value}};
+        WEIR_SQL_ADD(problems->arena, *pairs, option);
     }
     return true;
 }
@@ -274,9 +275,12 @@ static bool read_pairs(struct weir_sql_problems *problems, const char *text, str
 /* A parameter that is set by a key of its own beats one in the list. */
 static void read_parameters(const struct weir_sql_settings *settings, struct weir_job_settings *job)
 {
-    struct weir_sql_options pairs = {0};
+    struct weir_sql_options listed = {0}, pairs = {0};
     const char *list = weir_sql_settings_get(settings, PARAMETERS);
-    (void)read_pairs(settings->problems, list != NULL ? list : "", &pairs);
+    (void)read_pairs(settings->problems, list != NULL ? list : "", &listed);
+    for (uint32_t i = 0; i < listed.count; i++) {
+        pairs = weir_table_edit_overlay(settings->problems, pairs, (struct weir_sql_options){&listed.items[i], 1});
+    }
     for (uint32_t i = 0; i < settings->values.count; i++) {
         struct weir_sql_option own = settings->values.items[i];
         if (strncmp(own.key.text, PARAMETERS ".", strlen(PARAMETERS ".")) == 0) {
@@ -305,14 +309,14 @@ static bool check_parameter_list(struct weir_sql_settings *settings, struct weir
         struct weir_password password = {0};
         bool has_literal = false;
         while (weir_password_next(key, pairs.items[i].value.text, &password)) {
-            bool is_literal = weir_password_is_literal(password);
-            if (is_literal && password.suspicion == 0 && password.text.len > 0 && settings->keeper != NULL && settings->keeper->is_refusing) {
+            bool is_forbidden = weir_password_is_forbidden(key, password);
+            if (is_forbidden && settings->keeper != NULL && settings->keeper->is_refusing) {
                 weir_sql_problem(settings->problems, list.pos,
                                  "this list has a password written out, which security.passwords.refuse-literal forbids; set '%.200s' "
                                  "to ${file:/path} or ${env:NAME}", key);
                 return false;
             }
-            has_literal |= is_literal;
+            has_literal |= is_forbidden || weir_password_is_literal(password);
         }
         if (has_literal) {
             weir_sql_problem(settings->notices, list.pos, "a secret in this list stays in clear text in checkpoints and the backup; set it as '%.200s'", key);

@@ -10,10 +10,10 @@ from cluster import Cluster, wait_for
 CANARY = "zq7planted"
 # Each form is a part of the script below. The server must get those that are sent.
 CERTAIN = [{"login": "me:{}@"}, {"query": "?password={}"}, {"header": "Authorization"}, {"header": "Cookie"}, {"header": "Private-Token"},
-           {"setting": "'pipeline.global-job-parameters.db.password' = '{}'"}]
+           {"setting": "'pipeline.global-job-parameters.db.password' = '{}'"},
+           {"setting": "'pipeline.global-job-parameters.db' = 'postgres://me:a#{}@db/shop'"}]
 SUSPECTED = [{"login": "{}@"}, *({"query": f"?a=1&{name}={{}}"} for name in ("access_key", "api_key", "token", "sig", "X-Amz-Signature")),
-             {"header": "X-Shop-Key"}, {"setting": "'pipeline.global-job-parameters.db' = 'postgres://me:a#{}@db/shop'"},
-             {"setting": "'pipeline.global-job-parameters.aws_secret_access_key' = '{}'"}]
+             {"header": "X-Shop-Key"}, {"setting": "'pipeline.global-job-parameters.aws_secret_access_key' = '{}'"}]
 ANY_HEADER = {"header": "X-Tenant"}
 IN_LIST = {"setting": "'pipeline.global-job-parameters' = 'limit:5,db.password:{}'"}
 SCRIPT = """-- was: https://host/?access_key={secret}

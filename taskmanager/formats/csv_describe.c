@@ -205,6 +205,11 @@ static bool may_be_comment(struct weir_slice line, int32_t delimiter)
     return line.len > 0 && line.data[0] == '#' && (line.len == 1 || line.data[1] != delimiter);
 }
 
+static bool seems_header(enum weir_csv_first_row first)
+{
+    return first == WEIR_FIRST_IS_HEADER || first == WEIR_FIRST_IS_LIKELY_HEADER;
+}
+
 /* Skips the comments above a clear header, whatever delimiters they contain. This does not enable
  * csv.allow-comments, which would also drop each row whose first value begins with #. */
 static void skip_leading_comments(struct recogniser *r)
@@ -223,8 +228,7 @@ static void skip_leading_comments(struct recogniser *r)
         csv.delimiter = weir__csv_sheet_find_delimiter(csv, &r->samples[0]);
     }
     struct weir_csv_sheet rest = weir__csv_sheet_read(&csv, &r->samples[0], JUDGED_ROWS, r->findings->scratch);
-    if (rest.nrows > 0 && may_be_comment(top.rows[0].text, csv.delimiter) &&
-        weir__csv_sheet_judge_first_row(&rest) == WEIR_FIRST_IS_HEADER) {
+    if (rest.nrows > 0 && may_be_comment(top.rows[0].text, csv.delimiter) && seems_header(weir__csv_sheet_judge_first_row(&rest))) {
         r->csv.skipped_lines = rest.rows[0].line;
         warn_of_title(r, rest.rows[0].line, top.rows[0].text);
     }
@@ -261,7 +265,7 @@ static enum weir_rc find_start(struct recogniser *r, struct weir_error *err)
     const struct weir_csv_row *start = &r->first.rows[0];
     if (titles == 1 && sheet.rows[0].ncells == 1 && start->line == sheet.rows[0].line + 1 && !is_given(r, "csv.field-delimiter")) {
         enum weir_csv_first_row first = weir__csv_sheet_judge_first_row(&r->first);
-        if (first != WEIR_FIRST_IS_HEADER && (first != WEIR_FIRST_IS_TEXT_OVER_TEXT || start->ncells == 2)) {
+        if (!seems_header(first) && (first != WEIR_FIRST_IS_TEXT_OVER_TEXT || start->ncells == 2)) {
             return weir_error_set(
                 err, WEIR_INVALID,
                 "%s: line %u, %s, may be a title, or the header of the only column; set 'csv.skip-lines' = '%u' for a title, "
@@ -289,7 +293,7 @@ static enum weir_rc find_header(struct recogniser *r, struct weir_error *err)
                                   "%s: line %u, %s, may be a header or a row; set 'csv.ignore-first-line' to 'true' or 'false'", r->path,
                                   start->line + 1, weir__findings_show(r->findings, start->text));
         }
-        if (first == WEIR_FIRST_IS_TEXT_OVER_TEXT) {
+        if (first == WEIR_FIRST_IS_TEXT_OVER_TEXT || first == WEIR_FIRST_IS_LIKELY_HEADER) {
             weir__findings_warn(r->findings, "%s has no clear header, and line %u is taken for one; csv.ignore-first-line decides", r->path,
                                 start->line + 1);
         }

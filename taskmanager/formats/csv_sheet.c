@@ -243,7 +243,7 @@ enum weir_csv_first_row weir__csv_sheet_judge_first_row(const struct weir_csv_sh
     uint32_t names = 0;  /* cells over values of another kind */
     uint32_t years = 0;  /* they may be names, too */
     uint32_t values = 0; /* other cells that are no text */
-    bool years_follow = true;
+    bool years_follow = true, has_text_name = false;
     int64_t year_before = 0;
     for (uint32_t i = 0; i < first->ncells && i < WEIR_COLUMNS_MAX; i++) {
         enum weir_cell_kind kind = weir__csv_cell_kind(first->cells[i]);
@@ -255,15 +255,16 @@ enum weir_csv_first_row weir__csv_sheet_judge_first_row(const struct weir_csv_sh
             years++;
         } else if (kind != WEIR_CELL_EMPTY && below != WEIR_CELL_TEXT && kind != below) {
             names++;
+            has_text_name |= kind == WEIR_CELL_TEXT;
         } else {
             values += kind > WEIR_CELL_TEXT;
         }
     }
     if (names > 0) {
-        return values == 0 ? WEIR_FIRST_IS_HEADER : WEIR_FIRST_IS_UNCLEAR;
+        return values > 0 ? WEIR_FIRST_IS_UNCLEAR : has_text_name ? WEIR_FIRST_IS_HEADER : WEIR_FIRST_IS_LIKELY_HEADER;
     }
     if (values == 0 && years >= 2) {
-        return years_follow && years > 2 ? WEIR_FIRST_IS_HEADER : WEIR_FIRST_IS_UNCLEAR;
+        return years_follow && years > 2 ? WEIR_FIRST_IS_LIKELY_HEADER : WEIR_FIRST_IS_UNCLEAR;
     }
     if (values + years == 0) {
         return WEIR_FIRST_IS_TEXT_OVER_TEXT;

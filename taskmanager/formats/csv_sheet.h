@@ -52,6 +52,7 @@ uint32_t weir__csv_sheet_count_titles(const struct weir_csv_sheet *sheet);
 
 enum weir_csv_first_row {
     WEIR_FIRST_IS_HEADER,
+    WEIR_FIRST_IS_LIKELY_HEADER,  /* only values suggest it, such as consecutive years, or dates over numbers */
     WEIR_FIRST_IS_LIKELY_DATA,    /* but any numbers may be names */
     WEIR_FIRST_IS_TEXT_OVER_TEXT, /* most likely a header, but nothing shows it */
     WEIR_FIRST_IS_UNCLEAR,        /* some of its cells look like names, and some like values */

@@ -111,7 +111,10 @@ static const struct example {
 } examples[] = {
     {"csv", LIST("csv.ignore-first-line", "false"), NULL, "1,a\n2,b\n", "column1 BIGINT, column2 STRING: 1|a;2|b;"},
     {"csv", NULL, NULL, ",a,a,\"b\nc\"\n0,1,2,x\n", "column1 BIGINT, a BIGINT, a_3 BIGINT, b c STRING: 0|1|2|x;"},
-    {"csv", NULL, NULL, "land,2020,2021,2022\nNA,1,NA,3\nDE,4,5,6\n", "land STRING, 2020 BIGINT, 2021 BIGINT, 2022 BIGINT: NA|1|NULL|3;DE|4|5|6;"},
+    {"csv", LIST("csv.ignore-first-line", "true"), NULL, "land,2020,2021,2022\nNA,1,NA,3\nDE,4,5,6\n",
+     "land STRING, 2020 BIGINT, 2021 BIGINT, 2022 BIGINT: NA|1|NULL|3;DE|4|5|6;"},
+    {"csv", NULL, NULL, "alice,2019,2020,2021\nbob,1990,1994,2001\n", "line 1 is taken for one; csv.ignore-first-line decides]: bob|1990|1994|2001"},
+    {"csv", NULL, NULL, "store,2026-01-01\na,1\nb,2\n", "line 1 is taken for one; csv.ignore-first-line decides]: a|1;b|2"},
     {"csv", NULL, NULL, "n\n1\n\n2\n", "n BIGINT: 1;NULL;2;"},
     {"csv", NULL, NULL, "a\tb\n1\t\"5\" disk\n", "a BIGINT, b STRING: 1|\"5\" disk;"},
     {"csv", NULL, NULL, "a,b\n1,\\N\n\\N,x\n", "a BIGINT, b STRING: 1|NULL;NULL|x;"},

@@ -195,19 +195,23 @@ bool weir__state_account(struct weir_state *state)
     return state->gauged_bytes > before;
 }
 
+const char *weir__state_spill_advice(const struct weir_keyed_env *env)
+{
+    bool could_spill = env->figures != NULL && env->backend != NULL && !env->backend->spills;
+    return could_spill ? ", or let state go to disk (taskmanager.state.spill, and taskmanager.tmp.dir on a disk)" : "";
+}
+
 /* Waiting would not help: nothing but this task's own progress could free its state. */
 static enum weir_rc no_memory(const struct weir_state *state, struct weir_error *err)
 {
     const struct weir_keyed_env *env = &state->env->keyed;
     const struct weir_mem *mem = env->mem;
-    bool could_spill = env->figures != NULL && env->backend != NULL && !env->backend->spills;
     return weir_error_because(err, WEIR_RESOURCE, WEIR_CAUSE_MEMORY,
                               "no memory for more state: %llu keys here, the job holds %llu bytes, %llu of %llu bytes of the budget in use; "
                               "raise taskmanager.memory.size, which also covers buffers and UDF processes%s",
                               (unsigned long long)weir_state_size(state),
                               (unsigned long long)weir_mem_held(mem), (unsigned long long)weir_mem_used(mem),
-                              (unsigned long long)weir_mem_limit(mem),
-                              could_spill ? ", or let state go to disk (taskmanager.state.spill, and taskmanager.tmp.dir on a disk)" : "");
+                              (unsigned long long)weir_mem_limit(mem), weir__state_spill_advice(env));
 }
 
 /* Others may have filled the budget while the operator could not rest, which is not this state's fault. */

@@ -145,6 +145,8 @@ static inline int64_t renewed_until(struct weir_state *state, const struct weir_
 /* --- state.c --- */
 
 struct weir_state *weir__state_create(const struct weir_state_desc *desc, const struct weir_states_env *env);
+/* The end of a message about memory: how to enable spilling, or "" if that would change nothing. */
+const char *weir__state_spill_advice(const struct weir_keyed_env *env);
 struct weir_delta_codec weir__state_codec(struct weir_state *state);
 
 /* Loads the evicted ones of the keys that `found` lacks. True: payloads have moved. */

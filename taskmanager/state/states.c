@@ -1,6 +1,7 @@
 #include "taskmanager/state/state_private.h"
 
 #include "common/base/assert.h"
+#include "common/base/cause.h"
 #include "common/base/vec.h"
 #include "common/layout/state_layout.h"
 
@@ -484,6 +485,9 @@ enum weir_rc weir_states_resume(struct weir_states *states, struct weir_error *e
         }
     }
     states->restoring = rc == WEIR_AGAIN;
+    if (rc == WEIR_RESOURCE && err->detail.cause == WEIR_CAUSE_MEMORY) { /* weir_delta_no_memory does not know the backend */
+        return weir_error_wrap(err, rc, err, "%s%s", err->text, weir__state_spill_advice(&states->env.keyed));
+    }
     return rc;
 }
 

@@ -211,6 +211,20 @@ START_TEST(a_state_stays_within_the_budget_and_new_keys_cost_no_read)
 }
 END_TEST
 
+START_TEST(a_restore_without_memory_advises_spilling)
+{
+    struct world *world = world_create();
+    fill(world);
+    (void)take_checkpoint(world);
+    world->backend->spills = false;
+    ck_assert_int_eq(restart(world), WEIR_RESOURCE);
+    ck_assert_ptr_nonnull(strstr(world->err.text, "no memory to restore more than"));
+    ck_assert_str_eq(strstr(world->err.text, "raise"),
+                     "raise taskmanager.memory.size, or let state go to disk (taskmanager.state.spill, and taskmanager.tmp.dir on a disk)");
+    world_destroy(world);
+}
+END_TEST
+
 START_TEST(doubling_the_parallelism_rewrites_no_run) /* LAYERWRITER-1 */
 {
     struct world *world = world_create();
@@ -562,6 +576,7 @@ Suite *disk_suite(void)
     Suite *suite = suite_create("disk");
     TCase *tcase = tcase_create("disk");
     tcase_add_test(tcase, a_state_stays_within_the_budget_and_new_keys_cost_no_read);
+    tcase_add_test(tcase, a_restore_without_memory_advises_spilling);
     tcase_add_loop_test(tcase, doubling_the_parallelism_rewrites_no_run, 0, 2);
     tcase_add_test(tcase, checkpoints_upload_evenly_and_little_more_than_what_changed);
     tcase_add_loop_test(tcase, blind_writes_read_nothing_count_once_and_do_not_pile_up, 0, 2);

@@ -212,14 +212,9 @@ bool weir_password_is_literal(struct weir_password password)
     return true;
 }
 
-bool weir_password_is_forbidden(const char *key, struct weir_password password)
+bool weir_password_is_forbidden(struct weir_password password)
 {
-    struct weir_slice text = password.text;
-    if (text.len == 0 || (password.suspicion != 0 && !password.is_named)) {
-        return false;
-    }
-    bool is_one_reference = text.len > 2 && memcmp(text.data, "${", 2) == 0 && memchr(text.data, '}', text.len) == text.data + text.len - 1;
-    return weir_password_is_literal(password) || (!is_one_reference && strncmp(key, JOB_PARAMETER_HEAD, strlen(JOB_PARAMETER_HEAD)) == 0);
+    return password.text.len > 0 && (password.suspicion == 0 || password.is_named) && weir_password_is_literal(password);
 }
 
 /* --- free text --- */

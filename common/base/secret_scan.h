@@ -44,9 +44,8 @@ bool weir_password_next_in_any_url(const char *url, struct weir_password *passwo
 /* False if the place has a reference (secret.h), even one that is badly written. */
 bool weir_password_is_literal(struct weir_password password);
 
-/* True if security.passwords.refuse-literal forbids this place of the option. The password of a job parameter
- * must be one reference and nothing else, as connectors demand of theirs. */
-bool weir_password_is_forbidden(const char *key, struct weir_password password);
+/* True if security.passwords.refuse-literal forbids this place. */
+bool weir_password_is_forbidden(struct weir_password password);
 
 /* True if free text may have a secret. With WEIR_NAME_HIDDEN it errs towards true, and with WEIR_NAME_REFUSED towards false. */
 bool weir_secret_scan_text(struct weir_slice text, enum weir_secret_handling handling);

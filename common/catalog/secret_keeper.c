@@ -278,7 +278,7 @@ static enum weir_rc put_value(const struct taking *taking, const struct weir_opt
         struct weir_slice name = {0};
         uint32_t place = next_place(&places, password);
         bool is_literal = is_literal_to_take(taking, password);
-        bool is_refused = keeper->is_refusing && option->pos.line != 0 && weir_password_is_forbidden(option->key, password);
+        bool is_refused = keeper->is_refusing && option->pos.line != 0 && weir_password_is_forbidden(password);
         bool is_left = is_refused || (password.suspicion == 0 && (keeper->is_refusing || keeper->is_below_level)); /* (SECRET-3) */
         keeper->literals += is_literal && (password.suspicion & ~keeper->counted_suspicions) == 0;
         *out_has_literal |= is_literal;

@@ -10,10 +10,10 @@
  *     seal. So whoever can read a reference cannot have its password sent to another server.
  * [SECRET-3] A keeper that may not store passwords leaves them. The connectors refuse those that they
  *     know, and weir_secret_keeper_refusal covers the rest.
- * [SECRET-5] Suspected passwords are stored too, and never refused, since they may be harmless. A header
- *     of any name is stored only with a backup, and below level 15 so are the others.
- *     A suspected password that stays literal is part of the seal. So it does stay literal in
- *     a table whose references were sealed that way.
+ * [SECRET-5] Suspected passwords are stored too, and not refused unless a URL names them as passwords,
+ *     since they may be harmless. A header of any name is stored only with a backup, and below level 15
+ *     so are the others. A suspected password that stays literal is part of the seal. So it does stay
+ *     literal in a table whose references were sealed that way.
  */
 #ifndef WEIR_COMMON_CATALOG_SECRET_KEEPER_H
 #define WEIR_COMMON_CATALOG_SECRET_KEEPER_H

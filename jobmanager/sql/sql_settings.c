@@ -309,14 +309,13 @@ static bool check_parameter_list(struct weir_sql_settings *settings, struct weir
         struct weir_password password = {0};
         bool has_literal = false;
         while (weir_password_next(key, pairs.items[i].value.text, &password)) {
-            bool is_forbidden = weir_password_is_forbidden(key, password);
-            if (is_forbidden && settings->keeper != NULL && settings->keeper->is_refusing) {
+            if (weir_password_is_forbidden(password) && settings->keeper != NULL && settings->keeper->is_refusing) {
                 weir_sql_problem(settings->problems, list.pos,
                                  "this list has a password written out, which security.passwords.refuse-literal forbids; set '%.200s' "
                                  "to ${file:/path} or ${env:NAME}", key);
                 return false;
             }
-            has_literal |= is_forbidden || weir_password_is_literal(password);
+            has_literal |= weir_password_is_literal(password);
         }
         if (has_literal) {
             weir_sql_problem(settings->notices, list.pos, "a secret in this list stays in clear text in checkpoints and the backup; set it as '%.200s'", key);

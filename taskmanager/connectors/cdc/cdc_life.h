@@ -25,7 +25,7 @@
  * A checkpoint stores only the *phase*: HELD to BEGINNING are WAITING, and READING to ENDING are
  * LOADING. A restore or a new connection therefore returns to DUE or to READING.
  *
- * A pause outlasts the loads that try to end it, so a table's *health* changes beside its state:
+ * A table stays paused while it is reloaded, so its *health* changes beside its state:
  *
  *   HEALTHY --pause--> PAUSED --reject--> REJECTED --accept--> HEALTHY
  *   PAUSED --end_load, empty, release, reshape--> HEALTHY

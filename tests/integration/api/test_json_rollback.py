@@ -30,7 +30,7 @@ def await_rounding(cluster: Cluster, job: str, rounds: bool) -> None:
 
 class JsonRollback(unittest.TestCase):
     def test_only_a_rollback_across_a_start_from_scratch_loses_state(self) -> None:
-        earlier = release.build(release.PREVIOUS)
+        earlier = release.build("6148eeea")
         cluster = self.enterContext(Cluster(build=earlier, checkpoints=True))
         files = {"script": cluster.write("job.sql", SCRIPT), "file": cluster.write("job.yaml", JOB_FILE)}
         for job, path in files.items():

@@ -53,10 +53,10 @@ uint32_t weir_flow_channel_rows(const struct weir_flow *flow, int64_t now_ms, in
 }
 
 /* Half of the power 3/4: with a target of 1 s, 15 rows at 100 a second, and full batches from 165,000. */
-uint32_t weir_flow_batch_rows(const struct weir_flow *flow, int64_t now_ms, int64_t behind_ms, int64_t target_ms)
+uint32_t weir_flow_batch_rows(const struct weir_flow *flow, int64_t now_ms, int64_t behind_ms, int64_t target_ms, uint32_t weight)
 {
     double recent = recent_rows(flow, now_ms, target_ms);
-    double rows = sqrt(recent * sqrt(recent)) / 2;
+    double rows = sqrt(recent * sqrt(recent)) / 2 * weight * weight; /* DEBLOAT-9 */
     uint32_t rows_min = behind_ms < target_ms / 2 ? WEIR_DEBLOAT_ROWS_MIN : 1;
     if (rows < rows_min) {
         return rows_min;

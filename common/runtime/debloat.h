@@ -23,6 +23,9 @@
  * [DEBLOAT-8] On crowded cores a round trip takes about as long as a channel's rows should, so its bound
  *     could never grow. A row then counts up to three times in that bound (taskmanager/task/crowding.h).
  *     At four times, each row that is sent would raise the bound by one, and nothing would be bounded.
+ * [DEBLOAT-9] On crowded cores most CPU goes to the fixed cost of batches, so the rate follows the size of a batch, and
+ *     small batches keep themselves small. A source's batch is then multiplied by the square of the weight of
+ *     DEBLOAT-8. From 5 rows in a target time, it holds at most those of three target times.
  *
  * Pure. Each struct belongs to one thread at a time.
  */
@@ -49,8 +52,8 @@ void weir_flow_add(struct weir_flow *flow, uint32_t rows, int64_t now_ms, int64_
 uint32_t weir_flow_channel_rows(const struct weir_flow *flow, int64_t now_ms, int64_t target_ms);
 
 /* The most rows in the next batch of the source that the flow leaves (DEBLOAT-3). For behind_ms,
- * that source has always had as many rows as it was asked for (DEBLOAT-6). */
-uint32_t weir_flow_batch_rows(const struct weir_flow *flow, int64_t now_ms, int64_t behind_ms, int64_t target_ms);
+ * that source has always had as many rows as it was asked for (DEBLOAT-6). The weight is at least 1 (DEBLOAT-9). */
+uint32_t weir_flow_batch_rows(const struct weir_flow *flow, int64_t now_ms, int64_t behind_ms, int64_t target_ms, uint32_t weight);
 
 /* How many rows a sink may hold that its server has not answered yet (DEBLOAT-4). */
 struct weir_sink_window {

@@ -21,7 +21,7 @@ START_TEST(bounds_follow_the_rate)
         for (uint32_t rate = 100; rate <= 10000000; rate *= 10) {
             struct weir_flow flow = steady_flow(rate, now_ms);
             ck_assert_double_eq_tol(weir_flow_channel_rows(&flow, now_ms, TARGET_MS), 2 + (rate / 4.0), 2 + (rate / 200.0));
-            uint32_t batch_rows = weir_flow_batch_rows(&flow, now_ms, 0, TARGET_MS);
+            uint32_t batch_rows = weir_flow_batch_rows(&flow, now_ms, 0, TARGET_MS, 1);
             ck_assert_uint_le(batch_rows, rate / 6);
             ck_assert(rate < 1000000 || batch_rows == WEIR_BATCH_ROWS_MAX);
         }
@@ -34,11 +34,11 @@ START_TEST(a_start_and_a_burst_after_a_long_silence_begin_small)
     struct weir_flow flows[] = {{0}, steady_flow(10000000, 3000)};
     for (int i = 0; i < 2; i++) {
         ck_assert_uint_eq(weir_flow_channel_rows(&flows[i], 65000, TARGET_MS), 2);
-        ck_assert_uint_eq(weir_flow_batch_rows(&flows[i], 65000, 0, TARGET_MS), WEIR_DEBLOAT_ROWS_MIN);
+        ck_assert_uint_eq(weir_flow_batch_rows(&flows[i], 65000, 0, TARGET_MS, 1), WEIR_DEBLOAT_ROWS_MIN);
         for (int batches = 0; batches < 160; batches++) {
-            weir_flow_add(&flows[i], weir_flow_batch_rows(&flows[i], 65000, 0, TARGET_MS), 65000, TARGET_MS);
+            weir_flow_add(&flows[i], weir_flow_batch_rows(&flows[i], 65000, 0, TARGET_MS, 1), 65000, TARGET_MS);
         }
-        ck_assert_uint_eq(weir_flow_batch_rows(&flows[i], 65000, 0, TARGET_MS), WEIR_BATCH_ROWS_MAX);
+        ck_assert_uint_eq(weir_flow_batch_rows(&flows[i], 65000, 0, TARGET_MS, 1), WEIR_BATCH_ROWS_MAX);
     }
 }
 END_TEST
@@ -62,11 +62,11 @@ START_TEST(a_source_that_stays_behind_gives_single_rows_until_the_job_is_fast)
 {
     struct weir_flow flow = {0};
     weir_flow_add(&flow, 3, 5000, TARGET_MS);
-    ck_assert_uint_eq(weir_flow_batch_rows(&flow, 5000, 5000, TARGET_MS), 1);
+    ck_assert_uint_eq(weir_flow_batch_rows(&flow, 5000, 5000, TARGET_MS, 1), 1);
     for (int batches = 0; batches < 160; batches++) {
-        weir_flow_add(&flow, weir_flow_batch_rows(&flow, 5000, 5000, TARGET_MS), 5000, TARGET_MS);
+        weir_flow_add(&flow, weir_flow_batch_rows(&flow, 5000, 5000, TARGET_MS, 1), 5000, TARGET_MS);
     }
-    ck_assert_uint_eq(weir_flow_batch_rows(&flow, 5000, 5000, TARGET_MS), WEIR_BATCH_ROWS_MAX);
+    ck_assert_uint_eq(weir_flow_batch_rows(&flow, 5000, 5000, TARGET_MS, 1), WEIR_BATCH_ROWS_MAX);
 }
 END_TEST
 
@@ -87,12 +87,44 @@ START_TEST(a_source_that_began_later_gets_its_share)
     uint32_t rows[2] = {0};
     for (int64_t now_us = 3000000; now_us < 15000000;) {
         for (int i = 0; i < 2; i++) {
-            rows[i] = weir_flow_batch_rows(&flows[i], now_us / 1000, 0, TARGET_MS);
+            rows[i] = weir_flow_batch_rows(&flows[i], now_us / 1000, 0, TARGET_MS, 1);
             weir_flow_add(&flows[i], rows[i], now_us / 1000, TARGET_MS);
             now_us += 100 * (int64_t)rows[i];
         }
     }
     ck_assert_double_eq_tol(rows[0], rows[1], rows[0] / 10.0);
+}
+END_TEST
+
+/* DEBLOAT-9. Each of 200 sources gets an equal share of a core, where a batch costs 1 ms and a row 2 µs. */
+static double crowded_rate(uint32_t weight)
+{
+    enum { SOURCES = 200, BATCH_US = 1000, ROW_US = 2, END_US = 120000000 };
+    struct weir_flow flow = {0};
+    uint32_t rows = 0;
+    int64_t turn_us = 0;
+    for (int64_t now_us = 0; now_us < END_US; now_us += turn_us) {
+        rows = weir_flow_batch_rows(&flow, now_us / 1000, now_us / 1000, TARGET_MS, weight);
+        weir_flow_add(&flow, rows, now_us / 1000, TARGET_MS);
+        turn_us = SOURCES * (BATCH_US + (ROW_US * (int64_t)rows));
+    }
+    return 1e6 * SOURCES * rows / (double)turn_us;
+}
+
+START_TEST(batches_on_crowded_cores_grow_until_rows_cost_most)
+{
+    ck_assert_double_lt(crowded_rate(1), 50000);
+    ck_assert_double_gt(crowded_rate(3), 250000);
+}
+END_TEST
+
+START_TEST(a_slow_source_on_crowded_cores_keeps_small_batches)
+{
+    for (uint32_t rate = 0; rate <= 10000; rate++) {
+        struct weir_flow flow = {0};
+        weir_flow_add(&flow, rate, 0, TARGET_MS);
+        ck_assert_uint_le(weir_flow_batch_rows(&flow, 0, TARGET_MS, TARGET_MS, 3), 3 * (rate < 5 ? 5 : rate));
+    }
 }
 END_TEST
 
@@ -188,6 +220,8 @@ Suite *debloat_suite(void)
     tcase_add_test(tc, a_source_that_stays_behind_gives_single_rows_until_the_job_is_fast);
     tcase_add_test(tc, a_count_does_not_wrap_around);
     tcase_add_test(tc, a_source_that_began_later_gets_its_share);
+    tcase_add_test(tc, batches_on_crowded_cores_grow_until_rows_cost_most);
+    tcase_add_test(tc, a_slow_source_on_crowded_cores_keeps_small_batches);
     tcase_add_test(tc, a_sink_holds_little_and_keeps_its_speed);
     tcase_add_test(tc, sinks_that_share_a_server_do_not_raise_each_others_bounds);
     tcase_add_test(tc, a_sink_without_a_target_or_with_a_trial_holds_all_it_can);

@@ -795,6 +795,11 @@ static uint32_t rows_to_position(const struct weir_source_op *op)
     return op->has_fixed_watermarks ? step - (uint32_t)(op->rows % step) : UINT32_MAX;
 }
 
+void weir_source_op_weigh_rows(struct weir_source_op *op, const _Atomic uint32_t *weight)
+{
+    op->row_weight = weight;
+}
+
 /* (SOURCE-11) */
 static enum weir_rc poll_connector(struct weir_source_op *op, struct weir_error *err)
 {
@@ -807,7 +812,8 @@ static enum weir_rc poll_connector(struct weir_source_op *op, struct weir_error 
         return op->source->vtable->poll(op->source, &op->poll, err);
     }
     op->caught_up_ms = op->is_behind ? op->caught_up_ms : op->now_ms;
-    op->conn_copy.batch_rows = weir_flow_batch_rows(&op->flow, op->now_ms, op->now_ms - op->caught_up_ms, target_ms);
+    uint32_t weight = op->row_weight != NULL ? *op->row_weight : 1;
+    op->conn_copy.batch_rows = weir_flow_batch_rows(&op->flow, op->now_ms, op->now_ms - op->caught_up_ms, target_ms, weight);
     if (op->conn->batch_rows > rows_max) {
         op->conn_copy.batch_rows = rows_max;
     }

@@ -104,6 +104,9 @@ void weir_source_op_set_rear(struct weir_source_op *op, int64_t rear_ms);
 int64_t weir_source_op_front(const struct weir_source_op *op); /* as of the last poll */
 struct weir_alignment_sample weir_source_op_sample_alignment(const struct weir_source_op *op, int64_t now_ms);
 
+/* DEBLOAT-9. Other threads change the weight, which outlives the operator. Without this call, or with NULL, it is 1. */
+void weir_source_op_weigh_rows(struct weir_source_op *op, const _Atomic uint32_t *weight);
+
 /* Adds a split to read from the beginning. */
 enum weir_rc weir_source_op_add_split(struct weir_source_op *op, struct weir_split split, struct weir_error *err) WEIR_CHECKED;
 

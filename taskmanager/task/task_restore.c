@@ -23,6 +23,7 @@ static enum weir_rc open_source(struct weir_task *task, struct weir_error *err)
     enum weir_rc rc = weir_source_op_open(&task->ctx.conn, &task->source, err);
     if (rc == WEIR_OK) {
         weir_source_op_align(task->source, task->alignment.own->rules);
+        weir_source_op_weigh_rows(task->source, task->spec.row_weight);
     }
     for (uint32_t i = 0; rc == WEIR_OK && task->spec.nrestore == 0 && !starts_from_savepoint(task) && i < task->spec.nsplits; i++) {
         rc = weir_source_op_add_split(task->source, task->splits[i], err);

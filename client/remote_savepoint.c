@@ -5,6 +5,7 @@
 #include "client/remote_job.h"
 #include "client/sql/script_code.h"
 #include "client/submission.h"
+#include "common/base/cause.h"
 #include "common/base/mem.h"
 #include "common/net/address.h"
 
@@ -14,7 +15,7 @@
 #include <poll.h>
 #include <unistd.h>
 
-enum { POLL_MS = 50, POLLS_PER_LOOK = 40, ROWS_SLICE_BYTES = 1 << 20, COUNT_SLICE_BYTES = 16 << 20 };
+enum { TRIES_MAX = 3, POLL_MS = 50, POLLS_PER_LOOK = 40, ROWS_SLICE_BYTES = 1 << 20, COUNT_SLICE_BYTES = 16 << 20 };
 
 char *weir_remote_path_copy(const char *path)
 {
@@ -63,8 +64,9 @@ static enum weir_rc read_outcome(const json_t *operation, const char *job_id, ch
 {
     const char *location = weir_json_text(operation, "location");
     if (location[0] == '\0') {
-        return weir_error_set(err, WEIR_STATE, "the savepoint of job %s has failed: %s", job_id,
-                              weir_json_text(json_object_get(operation, "failure-cause"), "stack-trace"));
+        return weir_error_because(err, WEIR_STATE, weir_remote_failure_cause(operation, "failureCode", ""),
+                                  "the savepoint of job %s has failed: %s", job_id,
+                                  weir_json_text(json_object_get(operation, "failure-cause"), "stack-trace"));
     }
     print_reuse(operation, job_id);
     *out_path = weir_strdup(strncmp(location, "file:", 5) == 0 ? location + 5 : location);
@@ -99,6 +101,15 @@ enum weir_rc weir_remote_savepoint_await(struct weir_gateway *gateway, const cha
     weir_free(told);
     weir_free(rest);
     return rc;
+}
+
+bool weir_remote_tries_again(enum weir_rc rc, const struct weir_error *err, uint32_t *repeats)
+{
+    if (rc == WEIR_OK || err->detail.cause != WEIR_CAUSE_RELEASE_REPEATABLE || ++*repeats >= TRIES_MAX) {
+        return false;
+    }
+    weir_printf(stderr, "%s\ntrying again\n\n", err->text);
+    return true;
 }
 
 /* --- reading ----------------------------------------------------------------------------------- */

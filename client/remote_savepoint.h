@@ -22,6 +22,10 @@ char *weir_remote_job_or_path_copy(struct weir_gateway *gateway, const char *ope
 enum weir_rc weir_remote_savepoint_await(struct weir_gateway *gateway, const char *job_id, const char *request_id,
                                          char **out_path, struct weir_error *err) WEIR_CHECKED;
 
+/* True if a stop or a release has failed for lack of a savepoint, and is worth another try, which may take the
+ * job's last checkpoint. It then says so on standard error. *repeats starts at 0, and limits the tries. */
+bool weir_remote_tries_again(enum weir_rc rc, const struct weir_error *err, uint32_t *repeats);
+
 /* Says on standard error if a finished stop has reused the job's last checkpoint. The stop of a release
  * has the id of the new job. Its plan may not have said so, since the job can fail in between. */
 void weir_remote_savepoint_report_reuse(struct weir_gateway *gateway, const char *job_id, const char *request_id);

@@ -148,9 +148,9 @@ static enum weir_rc submit(struct run *run, struct weir_error *err)
 }
 
 /* Returns once the release's job exists, which becomes the step's job. */
-static enum weir_rc release_take(struct run *run, json_t *request, struct weir_error *err)
+static enum weir_rc try_release(struct run *run, json_t *request, struct weir_error *err)
 {
-    const json_t *opened = send_take(run, "POST", "/releases", request, "requestId", err);
+    const json_t *opened = send_take(run, "POST", "/releases", json_incref(request), "requestId", err);
     if (opened == NULL) {
         return err->rc;
     }
@@ -168,10 +168,31 @@ static enum weir_rc release_take(struct run *run, json_t *request, struct weir_e
             return WEIR_OK;
         }
         if (strcmp(weir_json_text(release, "state"), "failed") == 0) {
-            return weir_error_set(err, WEIR_STATE, "release %" PRId64 " has failed: %s", number, weir_json_text(release, "failure"));
+            return weir_error_because(err, WEIR_STATE, weir_remote_failure_cause(release, "failureCode", "failure"),
+                                      "release %" PRId64 " has failed: %s", number, weir_json_text(release, "failure"));
         }
     }
     return time_out(run, "the release is still in progress", err);
+}
+
+static enum weir_rc release_take(struct run *run, json_t *request, struct weir_error *err)
+{
+    enum weir_rc rc;
+    uint32_t repeats = 0;
+    do {
+        rc = try_release(run, request, err);
+    } while (weir_remote_tries_again(rc, err, &repeats));
+    json_decref(request);
+    return rc;
+}
+
+static enum weir_rc try_stop(struct run *run, char **out_path, struct weir_error *err)
+{
+    const json_t *stop = send_take(run, "POST", "/stop", json_object(), "triggerId", err);
+    if (stop == NULL) {
+        return err->rc;
+    }
+    return weir_remote_savepoint_await(run->plan->gateway, run->step->job_id, weir_json_text(stop, "request-id"), out_path, err);
 }
 
 static enum weir_rc prune(struct run *run, struct weir_error *err)
@@ -190,10 +211,13 @@ static enum weir_rc prune(struct run *run, struct weir_error *err)
         run->step->note = "cancelled";
     } else if (!weir_remote_job_ended(job)) {
         char *path = NULL;
-        const json_t *stop = send_take(run, "POST", "/stop", json_object(), "triggerId", err);
-        if (stop == NULL ||
-            weir_remote_savepoint_await(run->plan->gateway, run->step->job_id, weir_json_text(stop, "request-id"), &path, err) != WEIR_OK) {
-            return err->rc;
+        enum weir_rc rc;
+        uint32_t repeats = 0;
+        do {
+            rc = try_stop(run, &path, err);
+        } while (weir_remote_tries_again(rc, err, &repeats));
+        if (rc != WEIR_OK) {
+            return rc;
         }
         run->step->note = weir_arena_fmt(run->plan->arena, "stopped with the savepoint %s", path);
         weir_free(path);

@@ -11,7 +11,6 @@
 #include "client/sql/script_files.h"
 #include "client/submission.h"
 #include "client/warning_lines.h"
-#include "common/base/cause.h"
 #include "common/base/mem.h"
 
 #include <inttypes.h>
@@ -21,8 +20,6 @@
 static const struct weir_flag flag_back = {NULL, "--back", "N", .help = "roll back to release N", .number_max = INT32_MAX};
 static const struct weir_flag flag_scratch = {NULL, "--scratch", .help = "start without the old job's state"};
 static const struct weir_flag flag_allow_duplicates = {NULL, "--allow-duplicates", .help = "accept results that are written twice"};
-
-enum { TRIES_MAX = 3 };
 
 /* --- weir release ------------------------------------------------------------------------------ */
 
@@ -156,12 +153,6 @@ static enum weir_rc release_job(const struct weir_options *options, struct weir_
     return rc;
 }
 
-/* A release that has failed for lack of a savepoint may take the job's last checkpoint the next time. */
-static bool is_worth_repeating(const struct weir_error *err)
-{
-    return err->detail.cause == WEIR_CAUSE_RELEASE_REPEATABLE;
-}
-
 static enum weir_rc plan_and_release(const struct weir_options *options, struct weir_gateway *gateway, enum weir_exit *out_exit,
                                      struct weir_error *err)
 {
@@ -208,8 +199,7 @@ static enum weir_rc release_command(const struct weir_options *options, struct w
         return weir_error_set(err, WEIR_INVALID, "`weir release JOB` needs either a file or --back N");
     }
     enum weir_rc rc = plan_and_release(options, gateway, out_exit, err);
-    for (uint32_t tries = 1; rc != WEIR_OK && tries < TRIES_MAX && is_worth_repeating(err); tries++) {
-        weir_printf(stderr, "%s\ntrying again\n\n", err->text);
+    for (uint32_t repeats = 0; weir_remote_tries_again(rc, err, &repeats);) {
         rc = plan_and_release(options, gateway, out_exit, err);
     }
     return rc;

@@ -201,7 +201,12 @@ const struct weir_command weir_cmd_savepoint = {
 static enum weir_rc stop_command(const struct weir_options *options, struct weir_gateway *gateway, enum weir_exit *out_exit,
                                  struct weir_error *err)
 {
-    return save_job(options, gateway, true, out_exit, err);
+    enum weir_rc rc;
+    uint32_t repeats = 0;
+    do {
+        rc = save_job(options, gateway, true, out_exit, err);
+    } while (weir_remote_tries_again(rc, err, &repeats));
+    return rc;
 }
 
 const struct weir_command weir_cmd_stop = {

@@ -16,8 +16,9 @@
  * [SAVE-6] A stop may reuse the newest checkpoint of a job that keeps failing (release/crash_loop.h). The
  *     request itself then makes the job CANCELLING, and the checkpoint is copied after the drain. The
  *     job has run past that checkpoint, so its savepoint is that of a running job.
- * [SAVE-7] A request that still waits for its checkpoint fails if the job keeps failing. It does not
- *     switch to the newest checkpoint, since a release must first check that its script can restore it.
+ * [SAVE-7] A stop that still waits for its checkpoint fails if the job keeps failing, and its client repeats it.
+ *     It does not switch to the newest checkpoint, since a release must first check that its script can
+ *     restore it. Any other request waits until its timeout, because the job may recover.
  */
 #include "jobmanager/job/job_savepoint.h"
 
@@ -169,7 +170,8 @@ bool weir__job_follow_request(struct weir_job *job, struct weir_now now)
 /* (SAVE-7) */
 static bool waits_in_vain(const struct weir_job *job)
 {
-    return job->save.step != SAVE_IDLE && job->save.step <= SAVE_TAKING && job->env->level(job->env->ctx) >= WEIR_LEVEL_0_15 &&
+    const struct weir_ha_savepoint *request = job->save.step != SAVE_IDLE && job->save.step <= SAVE_TAKING ? open_request(job) : NULL;
+    return request != NULL && request->then != WEIR_SAVE_THEN_GO_ON && job->env->level(job->env->ctx) >= WEIR_LEVEL_0_15 &&
            weir_meta_job_keeps_failing(job->meta);
 }
 
@@ -182,9 +184,7 @@ void weir__job_doubt_savepoint(struct weir_job *job, struct weir_now now)
 
 static void give_up_on_failing_job(struct weir_job *job, struct weir_now now)
 {
-    const char *text = open_request(job)->then == WEIR_SAVE_THEN_GO_ON
-                           ? "the job keeps failing; `weir savepoint --from JOB` copies its last checkpoint"
-                           : "the job keeps failing; repeat the command, which then uses its last checkpoint";
+    static const char text[] = "the job keeps failing; repeat the command, which then uses its last checkpoint";
     if (job->save.step == SAVE_TAKING) {
         job->save.deadline_ms = now.mono_ms + LOOK_AGAIN_MS;
         weir_ckpt_coordinator_give_up_saving(weir_job_checkpoints(job), text, now);
@@ -244,6 +244,8 @@ bool weir__job_end_stop(struct weir_job *job)
 void weir__job_tick_savepoints(struct weir_job *job, struct weir_now now)
 {
     static const char too_long[] = "no checkpoint was complete within execution.checkpointing.timeout";
+    static const char failing[] = "no checkpoint was complete within execution.checkpointing.timeout, because the job keeps failing; "
+                                  "`weir savepoint --from JOB` copies its last checkpoint";
     if (job->save.deadline_ms > now.mono_ms) {
         return;
     }
@@ -258,6 +260,6 @@ void weir__job_tick_savepoints(struct weir_job *job, struct weir_now now)
     } else {
         weir_assert(job->save.step == SAVE_TAKING);
         job->save.deadline_ms = now.mono_ms + LOOK_AGAIN_MS;
-        weir_ckpt_coordinator_give_up_saving(weir_job_checkpoints(job), too_long, now);
+        weir_ckpt_coordinator_give_up_saving(weir_job_checkpoints(job), weir_meta_job_keeps_failing(job->meta) ? failing : too_long, now);
     }
 }

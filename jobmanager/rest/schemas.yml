@@ -33,6 +33,7 @@ Operation:
       type: [object, 'null']
       properties: {location: {type: string}, checkpointId: {type: [integer, 'null']}, failure-cause: {anyOf: [{$ref: '#/Throwable'}, {type: 'null'}]},
                    failureCause: {anyOf: [{$ref: '#/Throwable'}, {type: 'null'}]},
+                   failureCode: {type: string, description: 'release-repeatable, if another stop would save the last checkpoint.'},
                    reusedCheckpoint: {type: integer, description: 'The job kept failing, so the stop has saved this earlier checkpoint.'},
                    twice: {type: [string, 'null'], description: 'With reusedCheckpoint: the tables that get rows again.'}}
 JobState: {enum: [INITIALIZING, CREATED, RUNNING, FAILING, FAILED, CANCELLING, CANCELED, FINISHED, RESTARTING, SUSPENDED, RECONCILING]}

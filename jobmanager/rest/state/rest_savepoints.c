@@ -1,5 +1,6 @@
 #include "jobmanager/rest/state/rest_savepoints.h"
 
+#include "common/base/cause.h"
 #include "common/base/clock.h"
 #include "common/base/mem.h"
 #include "common/net/http_server.h"
@@ -163,7 +164,9 @@ void weir_rest_savepoints_get(struct weir_rest_request *request)
     } else if (asked->status == WEIR_SAVE_DONE) {
         reply_status(request, describe_savepoint(&job, asked));
     } else {
-        reply_status(request, json_pack("{s:o}", "failure-cause", weir_rest_throwable("SavepointFailure", asked->failure)));
+        bool is_repeatable = asked->then != WEIR_SAVE_THEN_GO_ON && weir_jm_savepoint_stop_checkpoint(request->jm, &job) != 0;
+        reply_status(request, json_pack("{s:o, s:s*}", "failure-cause", weir_rest_throwable("SavepointFailure", asked->failure),
+                                        "failureCode", is_repeatable ? weir_cause_code(WEIR_CAUSE_RELEASE_REPEATABLE) : NULL));
     }
 }
 

@@ -91,12 +91,26 @@ class CrashLoops(Releasing, Killing, unittest.TestCase):
         self.assertRegex(self.weir("apply", self.version(SKIP).parent), REPEATING)
         self.check_complete()
 
-    def test_a_release_that_began_before_the_loop_succeeds(self) -> None:
-        """Either a barrier overtakes the bad line, or the savepoint fails and the client tries again."""
+    def fail_once(self, *command: object) -> None:
+        """For a stop that follows, either a barrier overtakes the bad line, or the savepoint fails and the client tries again."""
         self.delay = "2 s"
         self.start()
-        self.poison(self.start_job("run", "-d", self.version()))
+        script = self.version()
+        self.poison(self.start_job(*command, script.parent if command[0] == "apply" else script))
+
+    def test_a_release_that_began_before_the_loop_succeeds(self) -> None:
+        self.fail_once("run", "-d")
         self.weir("release", "payments", self.version(SKIP))
+        self.check_complete()
+
+    def test_an_apply_that_began_before_the_loop_succeeds(self) -> None:
+        self.fail_once("apply")
+        self.weir("apply", self.version(SKIP).parent)
+        self.check_complete()
+
+    def test_a_stop_that_began_before_the_loop_succeeds(self) -> None:
+        self.fail_once("run", "-d")
+        self.weir("run", "-d", "-s", self.weir("stop", "payments"), self.version(SKIP))
         self.check_complete()
 
     def test_a_job_that_is_too_large_for_its_checkpoints_to_describe(self) -> None:

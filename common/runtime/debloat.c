@@ -11,6 +11,7 @@ enum {
     REQUEST_SHARE = 3,    /* DEBLOAT-4 */
     LATENCIES = 4,        /* DEBLOAT-4 */
     SLOW_ANSWERS_MAX = 8, /* DEBLOAT-5 */
+    BURST_ROWS = 24,      /* DEBLOAT-9: so many can pass by only filling an empty channel */
 };
 
 static const double KEPT_SHARE = 0.75; /* DEBLOAT-7 */
@@ -56,7 +57,9 @@ uint32_t weir_flow_channel_rows(const struct weir_flow *flow, int64_t now_ms, in
 uint32_t weir_flow_batch_rows(const struct weir_flow *flow, int64_t now_ms, int64_t behind_ms, int64_t target_ms, uint32_t weight)
 {
     double recent = recent_rows(flow, now_ms, target_ms);
-    double rows = sqrt(recent * sqrt(recent)) / 2 * weight * weight; /* DEBLOAT-9 */
+    double rows = sqrt(recent * sqrt(recent)) / 2;
+    double rows_kept = moved_to(flow, now_ms, target_ms).rows_kept;
+    rows = fmax(rows, fmin(rows * weight * weight, rows_kept - BURST_ROWS)); /* DEBLOAT-9 */
     uint32_t rows_min = behind_ms < target_ms / 2 ? WEIR_DEBLOAT_ROWS_MIN : 1;
     if (rows < rows_min) {
         return rows_min;

@@ -25,7 +25,8 @@
  *     At four times, each row that is sent would raise the bound by one, and nothing would be bounded.
  * [DEBLOAT-9] On crowded cores most CPU goes to the fixed cost of batches, so the rate follows the size of a batch, and
  *     small batches keep themselves small. A source's batch is then multiplied by the square of the weight of
- *     DEBLOAT-8. From 5 rows in a target time, it holds at most those of three target times.
+ *     DEBLOAT-8, up to the rows that DEBLOAT-7 keeps of complete periods. Rows of the present period, and the first few
+ *     of any other, do not count, since they may only have filled the queues in front of a slow step.
  *
  * Pure. Each struct belongs to one thread at a time.
  */

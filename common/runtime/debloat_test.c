@@ -96,10 +96,10 @@ START_TEST(a_source_that_began_later_gets_its_share)
 }
 END_TEST
 
-/* DEBLOAT-9. Each of 200 sources gets an equal share of a core, where a batch costs 1 ms and a row 2 µs. */
+/* DEBLOAT-9. Each of 140 sources gets an equal share of a core, where a batch costs 1 ms and a row 2 µs. */
 static double crowded_rate(uint32_t weight)
 {
-    enum { SOURCES = 200, BATCH_US = 1000, ROW_US = 2, END_US = 120000000 };
+    enum { SOURCES = 140, BATCH_US = 1000, ROW_US = 2, END_US = 120000000 };
     struct weir_flow flow = {0};
     uint32_t rows = 0;
     int64_t turn_us = 0;
@@ -118,12 +118,15 @@ START_TEST(batches_on_crowded_cores_grow_until_rows_cost_most)
 }
 END_TEST
 
-START_TEST(a_slow_source_on_crowded_cores_keeps_small_batches)
+START_TEST(a_burst_on_crowded_cores_does_not_enlarge_its_own_batches)
 {
-    for (uint32_t rate = 0; rate <= 10000; rate++) {
+    for (uint32_t rows = 2; rows <= 10000; rows++) {
         struct weir_flow flow = {0};
-        weir_flow_add(&flow, rate, 0, TARGET_MS);
-        ck_assert_uint_le(weir_flow_batch_rows(&flow, 0, TARGET_MS, TARGET_MS, 3), 3 * (rate < 5 ? 5 : rate));
+        weir_flow_add(&flow, rows, 0, TARGET_MS);
+        ck_assert_uint_eq(weir_flow_batch_rows(&flow, 0, TARGET_MS, TARGET_MS, 3), weir_flow_batch_rows(&flow, 0, TARGET_MS, TARGET_MS, 1));
+        ck_assert_uint_le(weir_flow_batch_rows(&flow, TARGET_MS, TARGET_MS, TARGET_MS, 3), rows * 3 / 4);
+        ck_assert(rows > 32 || weir_flow_batch_rows(&flow, TARGET_MS, TARGET_MS, TARGET_MS, 3) ==
+                                   weir_flow_batch_rows(&flow, TARGET_MS, TARGET_MS, TARGET_MS, 1));
     }
 }
 END_TEST
@@ -221,7 +224,7 @@ Suite *debloat_suite(void)
     tcase_add_test(tc, a_count_does_not_wrap_around);
     tcase_add_test(tc, a_source_that_began_later_gets_its_share);
     tcase_add_test(tc, batches_on_crowded_cores_grow_until_rows_cost_most);
-    tcase_add_test(tc, a_slow_source_on_crowded_cores_keeps_small_batches);
+    tcase_add_test(tc, a_burst_on_crowded_cores_does_not_enlarge_its_own_batches);
     tcase_add_test(tc, a_sink_holds_little_and_keeps_its_speed);
     tcase_add_test(tc, sinks_that_share_a_server_do_not_raise_each_others_bounds);
     tcase_add_test(tc, a_sink_without_a_target_or_with_a_trial_holds_all_it_can);

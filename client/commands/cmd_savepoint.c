@@ -9,6 +9,7 @@
 #include "client/render.h"
 #include "client/sql/script_files.h"
 #include "client/submission.h"
+#include "common/base/cause.h"
 #include "common/base/mem.h"
 #include "common/base/s3_place.h"
 
@@ -134,7 +135,8 @@ static enum weir_rc save_job(const struct weir_options *options, struct weir_gat
         goto out;
     }
     rc = weir_remote_savepoint_await(gateway, job_id, weir_json_text(answer, "request-id"), &path, err);
-    bool is_clean = !stops || check_finished(gateway, job_id, hands_on && rc == WEIR_OK);
+    bool is_repeatable = rc != WEIR_OK && err->detail.cause == WEIR_CAUSE_RELEASE_REPEATABLE;
+    bool is_clean = !stops || is_repeatable || check_finished(gateway, job_id, hands_on && rc == WEIR_OK);
     if (rc == WEIR_OK) {
         print_path(options, job_id, path);
         *out_exit = is_clean ? WEIR_EXIT_OK : WEIR_EXIT_FAILED;

@@ -172,7 +172,7 @@ static bool waits_in_vain(const struct weir_job *job)
 {
     const struct weir_ha_savepoint *request = job->save.step != SAVE_IDLE && job->save.step <= SAVE_TAKING ? open_request(job) : NULL;
     return request != NULL && request->then != WEIR_SAVE_THEN_GO_ON && job->env->level(job->env->ctx) >= WEIR_LEVEL_0_15 &&
-           weir_meta_job_keeps_failing(job->meta);
+           weir_meta_job_keeps_failing(job->meta) && job->nfailures > 0 && job->failures[job->nfailures - 1].at_ms >= request->requested_ms;
 }
 
 void weir__job_doubt_savepoint(struct weir_job *job, struct weir_now now)

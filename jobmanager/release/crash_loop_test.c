@@ -12,6 +12,7 @@ struct example {
     enum weir_job_state state;
     int64_t calm_ms;
     bool is_below_level, has_no_checkpoint, is_at_end, has_failed_to_stop;
+    int64_t stopped_ms; /* after the last failure */
     bool reuses;
 };
 
@@ -22,6 +23,7 @@ static const struct example examples[] = {
     {"ttt", 3, WEIR_JOB_RUNNING, .calm_ms = WEIR_CRASH_LOOP_CALM_MS, .reuses = true},
     {"ttt", 3, WEIR_JOB_RUNNING, .calm_ms = WEIR_CRASH_LOOP_CALM_MS + 1},
     {"ttt", 3, WEIR_JOB_RUNNING, .calm_ms = 60000, .has_failed_to_stop = true, .reuses = true},
+    {"ttt", 3, WEIR_JOB_RUNNING, .calm_ms = 60000, .has_failed_to_stop = true, .stopped_ms = 30000},
     {"", 3, .state = WEIR_JOB_RESTARTING},
     {"tt", 2, .state = WEIR_JOB_RESTARTING},
     {"eett", 2, .state = WEIR_JOB_RESTARTING},
@@ -39,7 +41,7 @@ START_TEST(only_repeated_failures_of_tasks_since_the_checkpoint_count)
     struct weir_past_failure failures[WEIR_PAST_FAILURES_MAX];
     struct weir_meta_ckpt checkpoint = {
         .id = CHECKPOINT_ID, .attempt = CHECKPOINT_ATTEMPT, .completed_ms = CHECKPOINT_MS, .last = example->is_at_end};
-    struct weir_ha_savepoint stop = {.then = WEIR_SAVE_THEN_FINISH, .status = WEIR_SAVE_FAILED, .requested_ms = CHECKPOINT_MS};
+    struct weir_ha_savepoint stop = {.then = WEIR_SAVE_THEN_FINISH, .status = WEIR_SAVE_FAILED, .requested_ms = CHECKPOINT_MS + example->stopped_ms};
     struct weir_meta_job job = {.state = WEIR_META_LIVE,
                                 .attempt = CHECKPOINT_ATTEMPT + example->restarts,
                                 .ckpts = &checkpoint,

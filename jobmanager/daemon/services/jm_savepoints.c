@@ -333,11 +333,10 @@ const struct weir_ha_savepoint *weir_jm_savepoint_find(const struct weir_jm *jm,
     return job == NULL || id == NULL ? NULL : weir_meta_savepoints_find(&job->savepoints, id);
 }
 
-uint64_t weir_jm_savepoint_stop_checkpoint(struct weir_jm *jm, const struct weir_job_view *job)
+bool weir_jm_savepoint_is_repeatable(const struct weir_jm *jm, const char *job_id, const struct weir_ha_savepoint *request)
 {
-    const struct weir_meta_job *meta = find_meta(jm, job->id);
-    uint32_t level = weir_meta_level(weir_dispatcher_meta(jm->dispatcher));
-    return meta != NULL ? weir_crash_loop_stop_checkpoint(meta, job->state, level, weir__jm_now(jm).wall_ms) : 0;
+    const struct weir_meta_job *job = find_meta(jm, job_id);
+    return job != NULL && weir_meta_level(weir_dispatcher_meta(jm->dispatcher)) >= WEIR_LEVEL_0_15 && weir_crash_loop_interrupted(job, request);
 }
 
 /* The log decides, so the state says afterwards whether the request has counted. */
@@ -387,7 +386,9 @@ void weir_jm_savepoint_request(struct weir_jm *jm, const struct weir_job_view *j
         return;
     }
     struct weir_now now = weir__jm_now(jm);
-    uint64_t reused_id = order->then != WEIR_SAVE_THEN_GO_ON ? weir_jm_savepoint_stop_checkpoint(jm, job) : 0;
+    const struct weir_meta_job *meta = order->then != WEIR_SAVE_THEN_GO_ON ? find_meta(jm, job->id) : NULL;
+    uint32_t level = weir_meta_level(weir_dispatcher_meta(jm->dispatcher));
+    uint64_t reused_id = meta != NULL ? weir_crash_loop_stop_checkpoint(meta, job->state, level, now.wall_ms) : 0;
     const struct weir_ha_record record = {
         .kind = WEIR_HA_SAVEPOINT,
         .job_id = job->id,

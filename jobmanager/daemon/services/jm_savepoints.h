@@ -18,8 +18,8 @@ char *weir_jm_savepoint_dir_copy(struct weir_jm *jm, const struct weir_job_view 
 /* The job's request with that id, or for NULL its newest one that is DONE. Borrowed as a view is; may be NULL. */
 const struct weir_ha_savepoint *weir_jm_savepoint_find(const struct weir_jm *jm, const char *job_id, const char *id);
 
-/* The checkpoint that a stop of the job would now reuse, or 0 (release/crash_loop.h). */
-uint64_t weir_jm_savepoint_stop_checkpoint(struct weir_jm *jm, const struct weir_job_view *job);
+/* True if the job's crash loop has made this stop fail, so that the next one takes its last checkpoint. */
+bool weir_jm_savepoint_is_repeatable(const struct weir_jm *jm, const char *job_id, const struct weir_ha_savepoint *request);
 
 /* Gets a savepoint whose files are all there, or NULL and an error. */
 typedef void weir_jm_savepoint_fn(void *ctx, struct weir_savepoint *savepoint_take, const struct weir_error *err);

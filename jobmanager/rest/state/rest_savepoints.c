@@ -164,7 +164,7 @@ void weir_rest_savepoints_get(struct weir_rest_request *request)
     } else if (asked->status == WEIR_SAVE_DONE) {
         reply_status(request, describe_savepoint(&job, asked));
     } else {
-        bool is_repeatable = asked->then != WEIR_SAVE_THEN_GO_ON && weir_jm_savepoint_stop_checkpoint(request->jm, &job) != 0;
+        bool is_repeatable = weir_jm_savepoint_is_repeatable(request->jm, job.id, asked);
         reply_status(request, json_pack("{s:o, s:s*}", "failure-cause", weir_rest_throwable("SavepointFailure", asked->failure),
                                         "failureCode", is_repeatable ? weir_cause_code(WEIR_CAUSE_RELEASE_REPEATABLE) : NULL));
     }

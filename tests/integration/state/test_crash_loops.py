@@ -2,6 +2,7 @@
 
 import json
 import pathlib
+import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
@@ -48,6 +49,10 @@ class CrashLoops(Releasing, Killing, unittest.TestCase):
 
     def await_failures(self, job: str, count: int) -> None:
         wait_for(lambda: len(self.cluster.get(f"/jobs/{job}/exceptions")["exceptionHistory"]["entries"]) >= count, "the failures", 120)
+
+    def calm_s(self, job: str) -> float:
+        entries = self.cluster.get(f"/jobs/{job}/exceptions")["exceptionHistory"]["entries"]
+        return time.time() - float(max(entry["timestamp"] for entry in entries)) / 1000
 
     def poison(self, job: str) -> None:
         """Rows before and after the bad line are not in the last checkpoint."""
@@ -141,6 +146,25 @@ class CrashLoops(Releasing, Killing, unittest.TestCase):
         self.cluster.wait_state(job, "FAILED")
         self.weir("release", "payments", self.version(SKIP))
         self.check_complete()
+
+    def test_a_recovered_job_keeps_running_if_its_savepoint_cannot_be_written(self) -> None:
+        self.start()
+        self.pay(range(100))
+        script = self.version().read_text().replace("'execution.checkpointing.interval' = '200 ms'", "'execution.checkpointing.interval' = '1 h'")
+        job = self.weir("run", "-d", self.cluster.write("rare.sql", script))
+        self.weir("savepoint", job)
+        log = self.folder / "payments.log"
+        size = log.stat().st_size
+        self.pay(range(0), '{"n": 100 \n')
+        self.await_failures(job, 4)
+        with log.open("r+") as repaired:
+            repaired.seek(size)
+            repaired.write('{"n": 100}')
+        wait_for(lambda: self.calm_s(job) > 11, "the job has not failed for a while", 120)
+        self.assertNotIn("trying again", self.weir("stop", job, self.cluster.write("a file", "") / "saved", status=1))
+        stopped = self.cluster.weir("stop", job, timeout_s=240)
+        self.assertEqual((stopped.returncode, "kept failing" in stopped.stderr), (0, False), stopped.stderr)
+        self.assertEqual(self.copies(), list(range(101)))
 
     def leader_dies_at(self, point: str) -> None:
         cluster = self.start(taskmanagers=0, build=FAILPOINTS)

@@ -50,7 +50,13 @@ static double recent_rows(const struct weir_flow *flow, int64_t now_ms, int64_t 
 
 uint32_t weir_flow_channel_rows(const struct weir_flow *flow, int64_t now_ms, int64_t target_ms)
 {
-    return CHANNEL_ROWS_MIN + (uint32_t)(recent_rows(flow, now_ms, target_ms) / CHANNEL_SHARE);
+    return weir_flow_weighed_channel_rows(flow, now_ms, target_ms, 1);
+}
+
+uint32_t weir_flow_weighed_channel_rows(const struct weir_flow *flow, int64_t now_ms, int64_t target_ms, uint32_t weight)
+{
+    double weighed = weight > 1 ? weight * (moved_to(flow, now_ms, target_ms).rows_kept / KEPT_SHARE) : 0;
+    return CHANNEL_ROWS_MIN + (uint32_t)fmin(fmax(recent_rows(flow, now_ms, target_ms), weighed) / CHANNEL_SHARE, INT32_MAX);
 }
 
 /* Half of the power 3/4: with a target of 1 s, 15 rows at 100 a second, and full batches from 165,000. */

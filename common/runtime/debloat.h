@@ -21,12 +21,13 @@
  *     stalls a channel, and on overloaded cores the round trips are too slow to regain lost bounds
  *     before the next checkpoint.
  * [DEBLOAT-8] On crowded cores a round trip takes about as long as a channel's rows should, so its bound
- *     could never grow. A row then counts up to three times in that bound (taskmanager/task/crowding.h).
- *     At four times, each row that is sent would raise the bound by one, and nothing would be bounded.
+ *     could never grow. The rows of complete periods then count up to three times (taskmanager/task/crowding.h).
+ *     Rows of the present period count once, since they may only have filled the queues in front of a slow step.
+ *     Consecutive queues would multiply that error.
  * [DEBLOAT-9] On crowded cores most CPU goes to the fixed cost of batches, so the rate follows the size of a batch, and
  *     small batches keep themselves small. A source's batch is then multiplied by the square of the weight of
- *     DEBLOAT-8, up to the rows that DEBLOAT-7 keeps of complete periods. Rows of the present period, and the first few
- *     of any other, do not count, since they may only have filled the queues in front of a slow step.
+ *     DEBLOAT-8, up to the rows that DEBLOAT-7 keeps of complete periods. The first few of those do not count,
+ *     since they may only have filled the queues.
  *
  * Pure. Each struct belongs to one thread at a time.
  */
@@ -51,6 +52,9 @@ void weir_flow_add(struct weir_flow *flow, uint32_t rows, int64_t now_ms, int64_
 
 /* The most rows in a channel that the flow enters (DEBLOAT-2). */
 uint32_t weir_flow_channel_rows(const struct weir_flow *flow, int64_t now_ms, int64_t target_ms);
+
+/* The same on crowded cores. The weight is at least 1 (DEBLOAT-8). */
+uint32_t weir_flow_weighed_channel_rows(const struct weir_flow *flow, int64_t now_ms, int64_t target_ms, uint32_t weight);
 
 /* The most rows in the next batch of the source that the flow leaves (DEBLOAT-3). For behind_ms,
  * that source has always had as many rows as it was asked for (DEBLOAT-6). The weight is at least 1 (DEBLOAT-9). */

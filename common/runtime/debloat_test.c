@@ -131,6 +131,15 @@ START_TEST(a_burst_on_crowded_cores_does_not_enlarge_its_own_batches)
 }
 END_TEST
 
+START_TEST(only_complete_periods_lengthen_a_channel_on_crowded_cores) /* DEBLOAT-8 */
+{
+    struct weir_flow flow = {0};
+    weir_flow_add(&flow, 4000, 0, TARGET_MS);
+    ck_assert_uint_eq(weir_flow_weighed_channel_rows(&flow, 0, TARGET_MS, 3), 1002);
+    ck_assert_uint_eq(weir_flow_weighed_channel_rows(&flow, TARGET_MS, TARGET_MS, 3), 3002);
+}
+END_TEST
+
 struct outcome {
     double rows_per_s;
     int64_t longest_us; /* to write all that the sink may hold */
@@ -225,6 +234,7 @@ Suite *debloat_suite(void)
     tcase_add_test(tc, a_source_that_began_later_gets_its_share);
     tcase_add_test(tc, batches_on_crowded_cores_grow_until_rows_cost_most);
     tcase_add_test(tc, a_burst_on_crowded_cores_does_not_enlarge_its_own_batches);
+    tcase_add_test(tc, only_complete_periods_lengthen_a_channel_on_crowded_cores);
     tcase_add_test(tc, a_sink_holds_little_and_keeps_its_speed);
     tcase_add_test(tc, sinks_that_share_a_server_do_not_raise_each_others_bounds);
     tcase_add_test(tc, a_sink_without_a_target_or_with_a_trial_holds_all_it_can);

@@ -147,8 +147,9 @@ static void send_batch_take(const struct weir_writer *writer, struct out_edge *o
     if (writer->debloat_ms > 0) {
         out->flows = out->flows != NULL ? out->flows : weir_calloc(out->count, sizeof(*out->flows));
         uint32_t weight = writer->row_weight != NULL ? *writer->row_weight : 1;
-        weir_flow_add(&out->flows[to], weir_batch_rows(batch) * weight, writer->now_ms, writer->debloat_ms);
-        weir_channel_limit_rows(out->outlets[to].channel, weir_flow_channel_rows(&out->flows[to], writer->now_ms, writer->debloat_ms));
+        weir_flow_add(&out->flows[to], weir_batch_rows(batch), writer->now_ms, writer->debloat_ms);
+        weir_channel_limit_rows(out->outlets[to].channel,
+                                weir_flow_weighed_channel_rows(&out->flows[to], writer->now_ms, writer->debloat_ms, weight));
     }
     weir_outlet_send(&out->outlets[to], (struct weir_element){.kind = WEIR_ELEMENT_BATCH, .batch = batch});
 }

@@ -41,7 +41,8 @@ START_TEST(only_repeated_failures_of_tasks_since_the_checkpoint_count)
     struct weir_past_failure failures[WEIR_PAST_FAILURES_MAX];
     struct weir_meta_ckpt checkpoint = {
         .id = CHECKPOINT_ID, .attempt = CHECKPOINT_ATTEMPT, .completed_ms = CHECKPOINT_MS, .last = example->is_at_end};
-    struct weir_ha_savepoint stop = {.then = WEIR_SAVE_THEN_FINISH, .status = WEIR_SAVE_FAILED, .requested_ms = CHECKPOINT_MS + example->stopped_ms};
+    struct weir_ha_savepoint stop = {
+        .then = WEIR_SAVE_THEN_FINISH, .status = WEIR_SAVE_FAILED, .requested_ms = CHECKPOINT_MS + example->stopped_ms};
     struct weir_meta_job job = {.state = WEIR_META_LIVE,
                                 .attempt = CHECKPOINT_ATTEMPT + example->restarts,
                                 .ckpts = &checkpoint,

@@ -89,11 +89,11 @@ struct weir_source_op {
     int64_t restored_watermark_ms;
     struct weir_flow flow;
     const _Atomic uint32_t *row_weight; /* DEBLOAT-9; may be NULL */
-    bool is_behind;            /* the connector's last batch had all the rows that were asked for (DEBLOAT-6) */
-    int64_t caught_up_ms;      /* the time of the last poll before which that was false */
-    uint32_t burst_rows;       /* in the last batches, which were all cut short; at most a full batch (SOURCE-11) */
-    bool has_fixed_watermarks; /* SOURCE-14 */
-    uint64_t rows;             /* that were read, also in earlier attempts */
+    bool is_behind;                     /* the connector's last batch had all the rows that were asked for (DEBLOAT-6) */
+    int64_t caught_up_ms;               /* the time of the last poll before which that was false */
+    uint32_t burst_rows;                /* in the last batches, which were all cut short; at most a full batch (SOURCE-11) */
+    bool has_fixed_watermarks;          /* SOURCE-14 */
+    uint64_t rows;                      /* that were read, also in earlier attempts */
     struct weir_source_poll poll;
     struct weir_source_cuts cuts; /* SOURCE-10 */
 };

@@ -23,6 +23,8 @@ const char *weir_level_release(uint32_t level)
         return "0.14.0";
     case WEIR_LEVEL_0_15:
         return "0.15.0";
+    case WEIR_LEVEL_0_16:
+        return "0.16.0";
     default: return "a newer release";
     }
 }

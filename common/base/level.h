@@ -41,10 +41,11 @@ enum {
     WEIR_LEVEL_0_13 = 13,
     WEIR_LEVEL_0_14 = 14,
     WEIR_LEVEL_0_15 = 15,
+    WEIR_LEVEL_0_16 = 16,
 
     /* What this build can work at. */
     WEIR_LEVEL_OLDEST = WEIR_LEVEL_0_1,
-    WEIR_LEVEL_NEWEST = WEIR_LEVEL_0_15,
+    WEIR_LEVEL_NEWEST = WEIR_LEVEL_0_16,
 };
 
 /* The first release that knows the level, such as "0.1.0"; "a newer release" for a level that this build does not know. Static. */

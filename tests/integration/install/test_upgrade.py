@@ -244,6 +244,11 @@ class UpgradeFromTheThirteenthRelease(Upgrade):
     commit = release.THIRTEENTH
 
 
+@soak_only
+class UpgradeFromTheFourteenthRelease(Upgrade):
+    commit = release.FOURTEENTH
+
+
 @large
 class ConsoleDuringUpgrade(unittest.TestCase):
     """What the console asks for, from 0.3.0 on: in a mixed cluster, before the level rises, after the way back, and at the new level."""
@@ -270,7 +275,7 @@ class ConsoleDuringUpgrade(unittest.TestCase):
             cluster.wait_state(name, "RUNNING")
         self.check_nothing_new()
         self.change(BUILD, jobmanagers=range(3), taskmanagers=2)
-        wait_for(lambda: cluster.weir("cluster", "upgrade", "--now").returncode == 0 and cluster.get("/cluster")["level"] == 15, "the level rises")
+        wait_for(lambda: cluster.weir("cluster", "upgrade", "--now").returncode == 0 and cluster.get("/cluster")["level"] == 16, "the level rises")
         self.check_at_the_level()
 
     def change(self, build, jobmanagers, taskmanagers=0):
@@ -374,7 +379,7 @@ class ConsoleDuringUpgrade(unittest.TestCase):
         wait_for(lambda: all(one["weir"]["splits"] for one in self.get(f"/jobs/old/vertices/{vertex}")["subtasks"]), "its tasks have samples")
         wait_for(lambda: "old-failed" in [alert["subject"] for alert in self.get("/alerts")["firing"]], "an alert")
         self.assertIsNone(self.get("/alerts")["warning"])
-        self.assertIn("finished its upgrade to Weir 0.15.0", [event["text"] for event in self.get("/events")["events"]])
+        self.assertIn("finished its upgrade to Weir 0.16.0", [event["text"] for event in self.get("/events")["events"]])
         self.assertTrue(take_checkpoint(cluster, "old")["checkpointId"])
         send(cluster, "PUT", "/jobs/held/resource-requirements",
              {vertex: {"parallelism": {"lowerBound": 1, "upperBound": 1}} for vertex in self.get("/jobs/held/resource-requirements")})

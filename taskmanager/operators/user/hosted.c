@@ -173,6 +173,7 @@ static void put_start(struct hosted *self, struct weir_buf *out)
     weir_buf_put_u8(out, conn->settings->checkpoint_interval_ms > 0);
     weir_buf_put_u8(out, conn->drain_only);
     put_edges(self, out);
+    weir_buf_put_u32(out, conn->level);
     weir_hosted_topology_put(conn->graph, out);
     weir_buf_put_u64(out, self->id_offset);
     weir_hosted_store_take_parts(&self->store, out);

@@ -1,12 +1,14 @@
 #include "taskmanager/operators/user/hosted_store.h"
 
 #include "common/expr/callee.h"
+#include "taskmanager/operators/user/hosted_items.h"
 #include "taskmanager/state/state_seek.h"
 
 enum { KEYS_PER_CALL = 256 };
 
 /* The numbers are on the wire. */
-enum read_kind { READ_KEYS = 0, READ_FIRST_PAGE = 1, READ_NEXT_PAGE = 2, READ_TIMERS = 3 };
+enum read_kind { READ_KEYS = 0, READ_FIRST_PAGE = 1, READ_NEXT_PAGE = 2, READ_TIMERS = 3, READ_ITEMS = 4, ERASE_ITEMS = 5 };
+enum edit_flag { EDIT_STORES = 1, EDIT_OF_ITEM = 2 };
 
 /* --- parts --- */
 
@@ -132,6 +134,34 @@ static void erase_last(struct weir_hosted_store *store, struct keys *keys)
     }
 }
 
+/* The result points into `keys`. */
+static struct weir_state_rows only_row(const struct weir_op_ctx *ctx, struct keys *keys, const struct key *key)
+{
+    keys->count = 0;
+    add_key(ctx, keys, key);
+    return rows_of(keys);
+}
+
+static enum weir_rc edit_item(struct weir_hosted_store *store, const struct key *key, struct weir_state_edit edit, struct weir_error *err)
+{
+    struct keys keys;
+    const struct weir_state_rows owner = only_row(store->ctx, &keys, key);
+    return weir_state_edit(store->timers.map, &owner, &edit, err);
+}
+
+static enum weir_rc serve_items(struct weir_hosted_store *store, bool erases, struct weir_reader *in, struct weir_buf *out,
+                                struct weir_error *err)
+{
+    struct key key;
+    struct keys keys;
+    if (read_key(store->ctx, in, &key, err) != WEIR_OK) {
+        return err->rc;
+    }
+    const struct weir_state_rows owner = only_row(store->ctx, &keys, &key);
+    return erases ? weir_hosted_items_erase_some(store->timers.map, &owner, out, err)
+                  : weir_hosted_items_read(store->timers.map, &owner, in, out, err);
+}
+
 /* A list has at most one edit for a key, so an erasure may overtake the puts that are collected. */
 enum weir_rc weir_hosted_store_edit(struct weir_hosted_store *store, struct weir_reader *in, struct weir_error *err)
 {
@@ -144,8 +174,17 @@ enum weir_rc weir_hosted_store_edit(struct weir_hosted_store *store, struct weir
         if (read_key(store->ctx, in, &key, err) != WEIR_OK) {
             return err->rc;
         }
-        bool stores = weir_read_u8(in) != 0;
+        uint8_t flags = weir_read_u8(in);
+        bool stores = (flags & EDIT_STORES) != 0;
         values[keys.count] = stores ? weir_read_bytes(in) : weir_slice_str("");
+        if ((flags & EDIT_OF_ITEM) != 0) {
+            const struct weir_state_edit edit = {
+                .kind = stores ? WEIR_STATE_PUT : WEIR_STATE_ERASE, .order = weir_read_bytes(in), .value = values[keys.count]};
+            if (!in->failed && edit_item(store, &key, edit, err) != WEIR_OK) {
+                return err->rc;
+            }
+            continue;
+        }
         if (key.is_timer) {
             if (weir_hosted_timers_edit(&store->timers, key.space, key.group, key.bytes, stores, err) != WEIR_OK) {
                 return err->rc;
@@ -226,6 +265,9 @@ enum weir_rc weir_hosted_store_read(struct weir_hosted_store *store, struct weir
     }
     if (kind == READ_TIMERS) {
         return weir_hosted_timers_read(&store->timers, in, out, err);
+    }
+    if (kind == READ_ITEMS || kind == ERASE_ITEMS) {
+        return serve_items(store, kind == ERASE_ITEMS, in, out, err);
     }
     int64_t space = kind == READ_FIRST_PAGE ? weir_read_i64(in) : 0;
     uint64_t place = kind == READ_FIRST_PAGE ? weir_read_u64(in) : 0;

@@ -2,8 +2,8 @@
  * The state of a hosted chain, which the engine keeps and the host caches. The engine reads only its
  * checkpoint id. docs/internals/hosted-chains.md has the bytes of the host's requests.
  *
- * [HOSTEDSTORE-1] Keyed state is one VALUE, and timers are one MAP (hosted_timers.h). Each of Flink's states
- *     has its own space, and each entry names its key group, by which a restore assigns it to a subtask.
+ * [HOSTEDSTORE-1] Keyed state is one VALUE, and one MAP for timers and items (hosted_timers.h, hosted_items.h). Each of
+ *     Flink's states has its own space, and each entry names its key group, by which a restore assigns it to a subtask.
  * [HOSTEDSTORE-2] All other state is one byte string for each subtask, its *part*. After a restore the
  *     host gets the parts, and redistributes their contents.
  * [HOSTEDSTORE-3] Requests come from user code, so they are validated. CORRUPT says what is wrong.

@@ -244,7 +244,7 @@ class UpgradeFromTheThirteenthRelease(Upgrade):
     commit = release.THIRTEENTH
 
 
-@soak_only
+@large
 class UpgradeFromTheFourteenthRelease(Upgrade):
     commit = release.FOURTEENTH
 

@@ -30,6 +30,9 @@ RECORD = HERE / "stream_state/flink.txt"
 EVENTS = 20000
 PROGRAMS = {
     "all_steps": ["ManyKeys", f"events={EVENTS}", "keys=1000", "steps=rolling,one-window,sliding,sessions,timers,large-values"],
+    "containers": ["ManyKeys", f"events={EVENTS}", "keys=7", "steps=rolling,maps,lists,merged-lists"],
+    "containers_on_rocksdb": ["ManyKeys", f"events={EVENTS}", "keys=7", "steps=rolling,sorted-maps,lists,merged-lists,keys-as-bytes",
+                              "state.backend.type=rocksdb"],
     "million_timers": ["ManyKeys", "events=1200000", "keys=4000000", "steps=one-window"],
     "expiry": ["Expiry", "5000", "200"],
     "large_expiry": ["Expiry", "20000", "12000"],
@@ -69,9 +72,9 @@ class StateBeyondTheCache(unittest.TestCase):
         self.open_gate(events)
         wait_for(lambda: sum(line.startswith("rolling") for line in committed_lines(self.out)) >= 10 * events // EVENTS, "output", kit.PATIENCE_S)
 
-    def compare_with_faults(self, cache_entries: int) -> None:
+    def compare_with_faults(self, cache_entries: int, name: str = "all_steps") -> None:
         cluster = self.enterContext(ProgramCluster(slots=3, options=[f"functions.writable-paths={self.folder}"]))
-        main, *arguments = PROGRAMS["all_steps"]
+        main, *arguments = PROGRAMS[name]
         self.open_gate(0)
         with mock.patch.dict(os.environ, WEIR_STATE_CACHE_ENTRIES=str(cache_entries)):
             job = cluster.submit("run", state_jar(), "-d", "-p", "2", "--flink", RUNTIME, "-c", main,
@@ -84,7 +87,7 @@ class StateBeyondTheCache(unittest.TestCase):
         self.assertEqual(rescaled.returncode, 0, rescaled.stderr)
         self.open_gate(EVENTS)
         cluster.wait_state(job, "FINISHED", deadline_s=kit.PATIENCE_S)
-        self.assertEqual(committed_lines(self.out), recorded("all_steps"))
+        self.assertEqual(committed_lines(self.out), recorded(name))
 
     def test_a_kill_and_a_rescaling_with_a_small_cache(self) -> None:
         self.compare_with_faults(cache_entries=100)
@@ -92,6 +95,25 @@ class StateBeyondTheCache(unittest.TestCase):
     @soak_only
     def test_a_kill_and_a_rescaling_with_a_tiny_cache(self) -> None:
         self.compare_with_faults(cache_entries=3)
+
+    def test_large_maps_and_lists_through_a_kill_and_a_rescaling(self) -> None:
+        self.compare_with_faults(cache_entries=300, name="containers")
+
+    def test_a_program_that_chose_rocksdb_gets_its_behaviour(self) -> None:
+        self.compare_with_faults(cache_entries=5, name="containers_on_rocksdb")
+
+    @soak_only
+    def test_large_maps_and_lists_with_other_caches(self) -> None:
+        for name, cache_entries in (("containers", 5), ("containers_on_rocksdb", 300), ("containers_on_rocksdb", 0)):
+            with self.subTest(name=name, cache_entries=cache_entries):
+                self.setUp()
+                self.compare_with_faults(cache_entries, name)
+
+    def test_expired_items_are_removed_from_large_maps_and_lists(self) -> None:
+        for backend in ("hashmap", "rocksdb"):
+            run = run_weir(self.folder, "run", "--local", "--flink", RUNTIME, "-c", "ExpiredContainers", state_jar(), "--", backend,
+                           environment={**os.environ, "WEIR_STATE_CACHE_ENTRIES": "5"})
+            self.assertEqual(run.stdout.splitlines(), ["list: 1 keys, 30 elements", "map: 1 keys, 30 elements"], run.stderr)
 
     def test_expired_entries_are_removed_without_being_read(self) -> None:
         self.compare_locally("expiry", cache_entries=100)

@@ -35,8 +35,8 @@ final class CachedTable<K, N, S> extends StateTable<K, N, S> {
     private final OperatorCaches caches;
     private final TypeSerializer<K> keys;
     private final TypeSerializer<N> namespaces;
-    private final Serializers.Versions<S> values;
-    private final Cells<K, N, S> cells = new Cells<>();
+    private final ValueCodec<S> values;
+    private final Cells<K, N, S> cells;
     /** The dirty cells, so that a checkpoint does not visit the others. Some may have been removed since. */
     private List<Cell<K, N, S>> dirty = new ArrayList<>();
     private final DataOutputSerializer keyBytes = new DataOutputSerializer(64);
@@ -54,21 +54,54 @@ final class CachedTable<K, N, S> extends StateTable<K, N, S> {
         this.caches = caches;
         keys = space.keySerializer("key", keySerializer);
         namespaces = space.keySerializer("namespace", state.getNamespaceSerializer());
-        values = space.valueSerializers(state.getStateSerializer());
+        values = new ValueCodec<>(space.valueSerializers(state.getStateSerializer()), state.getStateType(), caches);
+        cells = new Cells<>(keys, caches.isLikeRocksDb);
         isComplete = !space.wasRestored() || space.scan(this::preload);
     }
 
     private boolean preload(DataInputDeserializer key, DataInputDeserializer value) throws IOException {
         Cell<K, N, S> cell = cells.add(keys.deserialize(key), namespaces.deserialize(key));
-        cell.state = decode(value);
-        cell.isStored = true;
+        decode(value, cell);
         return caches.hasRoom(cells.size());
     }
 
     // --- the engine's entries ---
 
-    private S decode(DataInputDeserializer value) throws IOException {
-        return values.readers().get(value.readInt()).deserialize(value);
+    private void decode(DataInputDeserializer value, Cell<K, N, S> cell) throws IOException {
+        cell.isStored = true;
+        cell.state = values.decode(value, () -> {
+            cell.items = itemsOf(cell.key, cell.namespace);
+            return cell.items;
+        });
+    }
+
+    private Items itemsOf(K key, N namespace) {
+        try {
+            return space.itemsOf(encodeKey(key, namespace), keyBytes);
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+
+    /** A large map or list also writes its changed items. */
+    private void encode(Cell<K, N, S> cell) throws IOException {
+        if (cell.items != null && !(cell.state instanceof StoredCollection large && large.items() == cell.items)) {
+            cell.items.clear();
+            cell.items = null;
+        }
+        valueBytes.clear();
+        if (cell.items == null && cell.state != null && !values.encodeWhole(cell.state, valueBytes)) {
+            cell.items = itemsOf(cell.key, cell.namespace);
+            cell.state = values.enlarge(cell.state, cell.items);
+            valueBytes.clear();
+        }
+        if (cell.items != null) {
+            values.encodeLarge((StoredCollection) cell.state, valueBytes);
+        }
+    }
+
+    private static boolean isAbsent(Object state) {
+        return state == null || state instanceof SortedBytesMap<?, ?> map && map.isEmpty();
     }
 
     private int encodeKey(K key, N namespace) throws IOException {
@@ -110,19 +143,16 @@ final class CachedTable<K, N, S> extends StateTable<K, N, S> {
         for (int i = 0; i < stored.size(); i++) {
             Cell<K, N, S> cell = wanted.get(i);
             cell.isPrefetched = i > 0;
-            cell.isStored = stored.get(i) != null;
-            cell.state = cell.isStored ? decode(new DataInputDeserializer(stored.get(i))) : null;
+            if (stored.get(i) != null) {
+                decode(new DataInputDeserializer(stored.get(i)), cell);
+            }
         }
         return stored.size();
     }
 
     private void writeBack(Cell<K, N, S> cell) {
         try {
-            valueBytes.clear();
-            if (cell.state != null) {
-                valueBytes.writeInt(values.id());
-                values.writer().serialize(cell.state, valueBytes);
-            }
+            encode(cell);
             space.write(encodeKey(cell.key, cell.namespace), keyBytes, cell.state != null ? valueBytes : null);
         } catch (IOException e) {
             throw new UncheckedIOException(e);
@@ -144,6 +174,9 @@ final class CachedTable<K, N, S> extends StateTable<K, N, S> {
 
     void flush() {
         for (Cell<K, N, S> cell : dirty) {
+            if (isAbsent(cell.state)) {
+                cell.state = null;
+            }
             if (cell.state != null || cell.isStored) {
                 writeBack(cell);
             }
@@ -198,6 +231,9 @@ final class CachedTable<K, N, S> extends StateTable<K, N, S> {
 
     /** The cell is dirty. */
     private void erase(Cell<K, N, S> cell) {
+        if (cell.state instanceof SortedBytesMap<?, ?> map) {
+            map.detach();
+        }
         cell.state = null;
         if (!cell.isStored && isComplete) {
             cells.remove(cell);
@@ -210,7 +246,12 @@ final class CachedTable<K, N, S> extends StateTable<K, N, S> {
 
     @Override
     public S get(N namespace) {
-        return get(currentKey(), namespace);
+        if (!values.hasSortedMaps()) {
+            return get(currentKey(), namespace);
+        }
+        Cell<K, N, S> cell = touchOrAdd(namespace);
+        cell.state = cell.state != null ? cell.state : values.emptySortedMap();
+        return cell.state;
     }
 
     @Override
@@ -221,7 +262,7 @@ final class CachedTable<K, N, S> extends StateTable<K, N, S> {
 
     @Override
     public boolean containsKey(N namespace) {
-        return get(namespace) != null;
+        return !isAbsent(get(currentKey(), namespace));
     }
 
     @Override
@@ -231,17 +272,19 @@ final class CachedTable<K, N, S> extends StateTable<K, N, S> {
 
     @Override
     public void remove(N namespace) {
-        removeAndGetOld(namespace);
+        Cell<K, N, S> cell = touch(currentKey(), namespace);
+        if (cell != null) {
+            erase(cell);
+        }
     }
 
+    /** Merged windows move the result to another namespace, where its items cannot follow. */
     @Override
+    @SuppressWarnings("unchecked")
     public S removeAndGetOld(N namespace) {
-        Cell<K, N, S> cell = touch(currentKey(), namespace);
-        if (cell == null) {
-            return null;
-        }
-        S old = cell.state;
-        erase(cell);
+        S old = get(currentKey(), namespace);
+        old = old instanceof LargeList<?> list ? (S) new ArrayList<>(list) : old;
+        remove(namespace);
         return old;
     }
 
@@ -258,7 +301,7 @@ final class CachedTable<K, N, S> extends StateTable<K, N, S> {
         List<Tuple2<K, N>> found = new ArrayList<>();
         for (int bucket = 0; bucket < cells.bucketCount(); bucket++) {
             for (Cell<K, N, S> cell = cells.firstOfBucket(bucket); cell != null; cell = cell.next()) {
-                if (cell.state != null) {
+                if (!isAbsent(cell.state)) {
                     found.add(Tuple2.of(cell.key, cell.namespace));
                 }
             }
@@ -298,29 +341,62 @@ final class CachedTable<K, N, S> extends StateTable<K, N, S> {
 
     // --- expiry ---
 
+    /** What the cleanup sees of a cell, which need not be in the table. The slice is null if it sees the whole state. */
+    private record Visit<K, N, S>(Cell<K, N, S> cell, StoredCollection.Slice slice) implements StateEntry<K, N, S> {
+        @Override
+        public K getKey() {
+            return cell.key;
+        }
+
+        @Override
+        public N getNamespace() {
+            return cell.namespace;
+        }
+
+        @Override
+        @SuppressWarnings("unchecked")
+        public S getState() {
+            return slice == null ? cell.state : (S) slice.content();
+        }
+    }
+
+    private void visit(Cell<K, N, S> cell, List<StateEntry<K, N, S>> visits) {
+        StoredCollection.Slice slice = cell.state instanceof StoredCollection collection ? collection.nextSlice() : null;
+        if (slice != null || cell.state != null && !(cell.state instanceof StoredCollection)) {
+            visits.add(new Visit<>(cell, slice));
+        }
+    }
+
     /** The entries of the sweep's next page that are not cached. */
     private List<StateEntry<K, N, S>> sweepPage() {
-        List<StateEntry<K, N, S>> entries = new ArrayList<>();
+        List<Cell<K, N, S>> page = new ArrayList<>();
         try {
-            sweepPosition = space.scanPage(sweepPosition,
-                    (key, value) -> entries.add(new StateEntry.SimpleStateEntry<>(keys.deserialize(key), namespaces.deserialize(key), decode(value))));
+            sweepPosition = space.scanPage(sweepPosition, (key, value) -> {
+                Cell<K, N, S> cell = cells.create(keys.deserialize(key), namespaces.deserialize(key));
+                decode(value, cell);
+                return page.add(cell);
+            });
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
-        sweepPace.notePage(entries.size(), sweepPosition == 0);
-        entries.removeIf(entry -> cells.find(entry.getKey(), entry.getNamespace()) != null);
-        return entries;
+        sweepPace.notePage(page.size(), sweepPosition == 0);
+        List<StateEntry<K, N, S>> visits = new ArrayList<>();
+        page.stream().filter(cell -> cells.find(cell.key, cell.namespace) == null).forEach(cell -> visit(cell, visits));
+        return visits;
     }
 
-    /** Returns the cell of an entry that the cleanup is about to replace or remove. */
-    private Cell<K, N, S> cellOf(StateEntry<K, N, S> entry) {
-        Cell<K, N, S> cell = cells.find(entry.getKey(), entry.getNamespace());
-        if (cell == null) {
-            cell = cells.add(entry.getKey(), entry.getNamespace());
-            cell.isStored = true;
+    /** Keeps only the unexpired part of what was visited, which is null if all has expired. */
+    private void retain(Visit<K, N, S> visit, S unexpired) {
+        Cell<K, N, S> cell = visit.cell;
+        if (cells.find(cell.key, cell.namespace) == null) {
+            cells.add(cell);
         }
         markDirty(cell);
-        return cell;
+        if (visit.slice == null ? unexpired == null : visit.slice.retain().test(unexpired)) {
+            erase(cell);
+        } else if (visit.slice == null) {
+            cell.state = unexpired;
+        }
     }
 
     /**
@@ -345,9 +421,7 @@ final class CachedTable<K, N, S> extends StateTable<K, N, S> {
                 List<StateEntry<K, N, S>> entries = new ArrayList<>();
                 for (int left = 4 * recommendedCount; left > 0 && entries.size() < recommendedCount && hasNext(); left--) {
                     for (Cell<K, N, S> cell = cells.firstOfBucket(bucket++); cell != null; cell = cell.next()) {
-                        if (cell.state != null) {
-                            entries.add(cell);
-                        }
+                        visit(cell, entries);
                     }
                 }
                 return entries;
@@ -355,12 +429,12 @@ final class CachedTable<K, N, S> extends StateTable<K, N, S> {
 
             @Override
             public void remove(StateEntry<K, N, S> entry) {
-                erase(cellOf(entry));
+                retain((Visit<K, N, S>) entry, null);
             }
 
             @Override
             public void update(StateEntry<K, N, S> entry, S state) {
-                cellOf(entry).state = state;
+                retain((Visit<K, N, S>) entry, state);
             }
         };
     }

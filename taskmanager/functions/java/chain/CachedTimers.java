@@ -10,11 +10,11 @@ import java.util.Map;
 import java.util.Set;
 import java.util.function.BiConsumer;
 import java.util.function.BooleanSupplier;
+import java.util.function.Function;
 import java.util.stream.Collectors;
 import org.apache.flink.api.common.typeutils.TypeSerializer;
 import org.apache.flink.core.memory.DataInputDeserializer;
 import org.apache.flink.core.memory.DataOutputSerializer;
-import org.apache.flink.runtime.state.KeyGroupRange;
 import org.apache.flink.runtime.state.KeyGroupRangeAssignment;
 import org.apache.flink.runtime.state.KeyGroupedInternalPriorityQueue;
 import org.apache.flink.runtime.state.Keyed;
@@ -33,10 +33,12 @@ import org.apache.flink.util.CloseableIterator;
  */
 final class CachedTimers<T extends HeapPriorityQueueElement & PriorityComparable<? super T> & Keyed<?>>
         implements KeyGroupedInternalPriorityQueue<T>, Lookahead {
+    private record Change<T>(T timer, boolean isSet) {}
+
     private final Space space;
     private final OperatorCaches caches;
     private final TypeSerializer<T> serializer;
-    private final KeyGroupRange range;
+    private final Function<T, Object> identities;
     private final int keyGroups;
     private final DataOutputSerializer bytes = new DataOutputSerializer(64);
     private NearTimers<T> near;
@@ -44,19 +46,19 @@ final class CachedTimers<T extends HeapPriorityQueueElement & PriorityComparable
     private boolean isComplete = true;
     /** Null if no page was loaded since the last eviction. */
     private T horizon;
-    /** True for an added timer. A near one that comes and goes between two flushes is never sent. */
-    private Map<T, Boolean> changes = new HashMap<>();
+    /** By the timer's identity. A near timer that comes and goes between two flushes is never sent. */
+    private Map<Object, Change<T>> changes = new HashMap<>();
     /** While the engine has no timers, all in the JVM are changes, and need no list. */
     private boolean isAnyStored;
     private T firing;
 
-    CachedTimers(KeyGroupRange range, int keyGroups, TypeSerializer<T> given, Space space, OperatorCaches caches) throws IOException {
+    CachedTimers(int keyGroups, TypeSerializer<T> given, Space space, OperatorCaches caches) throws IOException {
         this.space = space;
         this.caches = caches;
-        this.range = range;
         this.keyGroups = keyGroups;
         serializer = space.keySerializer("key", given);
-        near = new NearTimers<>(range, keyGroups);
+        identities = KeyIdentity.of(serializer, caches.isLikeRocksDb);
+        near = new NearTimers<>(identities);
         if (space.wasRestored()) {
             load(() -> caches.hasRoom(near.size()));
         }
@@ -102,7 +104,7 @@ final class CachedTimers<T extends HeapPriorityQueueElement & PriorityComparable
         if (!isAnyStored) {
             near.forEach(timer -> write(timer, true));
         }
-        changes.forEach(this::write);
+        changes.values().forEach(change -> write(change.timer, change.isSet));
         changes = new HashMap<>();
         isAnyStored = !isComplete || near.size() > 0;
     }
@@ -110,7 +112,7 @@ final class CachedTimers<T extends HeapPriorityQueueElement & PriorityComparable
     void evict() {
         flush();
         isComplete = !isAnyStored;
-        near = new NearTimers<>(range, keyGroups);
+        near = new NearTimers<>(identities);
         horizon = null;
     }
 
@@ -125,8 +127,8 @@ final class CachedTimers<T extends HeapPriorityQueueElement & PriorityComparable
     }
 
     private void noteChange(T timer, boolean isSet) {
-        if (isFar(timer) || isAnyStored && changes.remove(timer) == null) {
-            changes.put(timer, isSet);
+        if (isFar(timer) || isAnyStored && changes.remove(identities.apply(timer)) == null) {
+            changes.put(identities.apply(timer), new Change<>(timer, isSet));
         }
     }
 

@@ -1,5 +1,7 @@
 package weir.host;
 
+import java.util.function.Function;
+import org.apache.flink.api.common.typeutils.TypeSerializer;
 import org.apache.flink.runtime.state.StateEntry;
 import org.apache.flink.util.MathUtils;
 
@@ -10,10 +12,13 @@ final class Cells<K, N, S> {
     static final class Cell<K, N, S> implements StateEntry<K, N, S> {
         final K key;
         final N namespace;
+        private final Object identity;
         private final int hash;
         private Cell<K, N, S> next;
         /** Null if the entry is known to be absent. */
         S state;
+        /** Null unless the engine has items of this key. */
+        Items items;
         /** The engine has an entry with this key. */
         boolean isStored;
         /** The engine's entry may differ. */
@@ -21,7 +26,8 @@ final class Cells<K, N, S> {
         /** The cell was fetched on a prediction, and has not been used yet. */
         boolean isPrefetched;
 
-        private Cell(K key, N namespace, int hash) {
+        private Cell(K key, Object identity, N namespace, int hash) {
+            this.identity = identity;
             this.key = key;
             this.namespace = namespace;
             this.hash = hash;
@@ -48,8 +54,15 @@ final class Cells<K, N, S> {
         }
     }
 
+    private final TypeSerializer<K> keys;
+    private final Function<K, Object> identities;
     private Cell<K, N, S>[] buckets = newBuckets(FIRST_BUCKETS);
     private int size;
+
+    Cells(TypeSerializer<K> keys, boolean comparesBytes) {
+        this.keys = keys;
+        identities = KeyIdentity.of(keys, comparesBytes);
+    }
 
     @SuppressWarnings("unchecked")
     private static <K, N, S> Cell<K, N, S>[] newBuckets(int count) {
@@ -73,20 +86,30 @@ final class Cells<K, N, S> {
     }
 
     Cell<K, N, S> find(K key, N namespace) {
-        int hash = hashOf(key, namespace);
+        Object identity = identities.apply(key);
+        int hash = hashOf(identity, namespace);
         Cell<K, N, S> cell = buckets[hash & buckets.length - 1];
-        while (cell != null && !(cell.hash == hash && key.equals(cell.key) && namespace.equals(cell.namespace))) {
+        while (cell != null && !(cell.hash == hash && identity.equals(cell.identity) && namespace.equals(cell.namespace))) {
             cell = cell.next;
         }
         return cell;
     }
 
+    /** Returns a cell that is not in the table. */
+    Cell<K, N, S> create(K key, N namespace) {
+        Object identity = identities.apply(key);
+        return new Cell<>(identity == key ? key : keys.copy(key), identity, namespace, hashOf(identity, namespace));
+    }
+
     /** The table has no such cell yet. */
     Cell<K, N, S> add(K key, N namespace) {
+        return add(create(key, namespace));
+    }
+
+    Cell<K, N, S> add(Cell<K, N, S> cell) {
         if (++size > buckets.length - buckets.length / 4) {
             grow();
         }
-        Cell<K, N, S> cell = new Cell<>(key, namespace, hashOf(key, namespace));
         link(cell);
         return cell;
     }

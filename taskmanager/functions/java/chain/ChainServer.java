@@ -113,7 +113,7 @@ final class ChainServer {
         if (planned == null) {
             throw new Refusal("its plan has no chain %s", subtask.uid());
         }
-        engine = new Engine(frames, planned.sinks().size());
+        engine = new Engine(frames, planned.sinks().size(), request.i32());
         Topology.Spare spare = new Topology(request, plan, call.loader()).of(subtask.uid(), subtask.index());
         states = new OperatorStates(subtask, request.i64(), Subtask.Part.readAll(request));
         chain = new Chain(plan, planned, subtask, spare, states, engine, call.loader());

@@ -14,6 +14,8 @@ final class Engine {
     /** The target of a row for all consumers. */
     static final int ALL = -1;
 
+    private static final int EDIT_STORES = 1;
+    private static final int EDIT_OF_ITEM = 2;
     private static final int ROWS_MAX = 4096;
     private static final int BYTES_MAX = 1 << 20;
     /** A user's thread may be interrupted, which would close the socket, so it never writes there itself. */
@@ -25,6 +27,9 @@ final class Engine {
 
     /** What DONE says about the chain. */
     record Status(long watermark, boolean hasWork, boolean sourceRuns, boolean isSpare, int lateRows, Out progress, List<String> warnings) {}
+
+    /** The format level at which the task writes (common/base/level.h). */
+    final int level;
 
     private final Frames frames;
     private final Printed printed = new Printed(this::wake);
@@ -48,7 +53,8 @@ final class Engine {
     private boolean isWoken;
     private boolean isConnected = true;
 
-    Engine(Frames frames, int nativeSinks) {
+    Engine(Frames frames, int nativeSinks, int level) {
+        this.level = level;
         this.frames = frames;
         lengths = new Out[1 + nativeSinks];
         values = new Out[1 + nativeSinks];
@@ -146,10 +152,20 @@ final class Engine {
 
     /** Stores an entry, or erases it if the value is null. No list of edits may have a key twice. */
     void edit(long space, int keyGroup, byte[] key, int keyLength, byte[] value, int valueLength) {
+        addEdit(space, keyGroup, key, keyLength, 0, value, valueLength);
+    }
+
+    /** Stores or erases one of a key's items. These edits are applied in order, so they may repeat an item. */
+    void editItem(long space, int keyGroup, byte[] key, byte[] order, byte[] value, int valueLength) {
+        addEdit(space, keyGroup, key, key.length, EDIT_OF_ITEM, value, valueLength);
+        edits.bytes(order);
+    }
+
+    private void addEdit(long space, int keyGroup, byte[] key, int keyLength, int flags, byte[] value, int valueLength) {
         if (edits.size >= BYTES_MAX) {
             sendMore();
         }
-        edits.i64(space).i32(keyGroup).i32(keyLength).raw(key, 0, keyLength).flag(value != null);
+        edits.i64(space).i32(keyGroup).i32(keyLength).raw(key, 0, keyLength).u8(value == null ? flags : flags | EDIT_STORES);
         if (value != null) {
             edits.i32(valueLength).raw(value, 0, valueLength);
         }

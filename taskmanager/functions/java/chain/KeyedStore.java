@@ -23,6 +23,7 @@ import org.apache.flink.runtime.state.PriorityComparable;
 import org.apache.flink.runtime.state.RegisteredKeyValueStateBackendMetaInfo;
 import org.apache.flink.runtime.state.SnapshotResult;
 import org.apache.flink.runtime.state.StateBackend;
+import org.apache.flink.runtime.state.StateBackend.KeyedStateBackendParameters;
 import org.apache.flink.runtime.state.StateSnapshotTransformer.StateSnapshotTransformFactory;
 import org.apache.flink.runtime.state.hashmap.HashMapStateBackend;
 import org.apache.flink.runtime.state.heap.HeapPriorityQueueElement;
@@ -60,17 +61,17 @@ final class KeyedStore {
         return new HashMapStateBackend() {
             @Override
             public <K> AbstractKeyedStateBackend<K> createKeyedStateBackend(KeyedStateBackendParameters<K> parameters) throws IOException {
-                OperatorCaches caches = new OperatorCaches(engine, entriesMax, isUsedByOtherThreads);
+                OperatorCaches caches = new OperatorCaches(engine, entriesMax, isUsedByOtherThreads, copiesState);
                 operators.add(caches);
-                return new Backend<>(parameters, operator, caches, isUsedByOtherThreads ? readAll(operator) : Map.of());
+                return new Backend<>(parameters, operator, caches, isUsedByOtherThreads ? readAll(operator, parameters) : Map.of());
             }
         };
     }
 
-    private Map<String, Space> readAll(OperatorID operator) throws IOException {
+    private Map<String, Space> readAll(OperatorID operator, StateBackend.KeyedStateBackendParameters<?> parameters) throws IOException {
         Map<String, Space> spaces = new HashMap<>();
         for (String name : serializers.namesBetween(operator.toHexString() + "/state/", "/key")) {
-            spaces.put(name, spaceOf(operator, "state", name).pin());
+            spaces.put(name, spaceOf(operator, "state", name).pin(parameters.getKeySerializer(), parameters.getNumberOfKeyGroups()));
         }
         return spaces;
     }
@@ -124,7 +125,7 @@ final class KeyedStore {
         public <N, V, E, S extends State, I extends S> I createOrUpdateInternalState(TypeSerializer<N> namespaces,
                 StateDescriptor<S, V> descriptor, StateSnapshotTransformFactory<E> transforms, boolean allowsFutureUpdates) throws Exception {
             I state = super.createOrUpdateInternalState(namespaces, descriptor, transforms, allowsFutureUpdates);
-            return copiesState ? CopyingState.wrap(state, descriptor.getType()) : state;
+            return copiesState && descriptor.getType() != StateDescriptor.Type.MAP ? CopyingState.wrap(state, descriptor.getType()) : state;
         }
 
         @Override
@@ -133,7 +134,7 @@ final class KeyedStore {
                 String name, TypeSerializer<T> serializer) {
             if (!queues.containsKey(name)) {
                 try {
-                    queues.put(name, new CachedTimers<>(keyGroupRange, numberOfKeyGroups, serializer, spaceOf(operator, "timers", name), caches));
+                    queues.put(name, new CachedTimers<>(numberOfKeyGroups, serializer, spaceOf(operator, "timers", name), caches));
                 } catch (IOException e) {
                     throw new UncheckedIOException(e);
                 }

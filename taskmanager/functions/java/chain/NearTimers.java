@@ -1,16 +1,16 @@
 package weir.host;
 
-import java.util.LinkedHashSet;
-import java.util.Set;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.Map;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.stream.Stream;
-import org.apache.flink.runtime.state.KeyExtractorFunction;
-import org.apache.flink.runtime.state.KeyGroupRange;
 import org.apache.flink.runtime.state.Keyed;
 import org.apache.flink.runtime.state.PriorityComparable;
 import org.apache.flink.runtime.state.PriorityComparator;
+import org.apache.flink.runtime.state.heap.HeapPriorityQueue;
 import org.apache.flink.runtime.state.heap.HeapPriorityQueueElement;
-import org.apache.flink.runtime.state.heap.HeapPriorityQueueSet;
 
 /**
  * The timers that are in the JVM. Flink's heap orders them, so those with equal times fire in Flink's order.
@@ -19,53 +19,53 @@ import org.apache.flink.runtime.state.heap.HeapPriorityQueueSet;
 final class NearTimers<T extends HeapPriorityQueueElement & PriorityComparable<? super T> & Keyed<?>> {
     private static final int FIRST_CAPACITY = 128;
 
-    private final HeapPriorityQueueSet<T> heap;
+    private final Function<T, Object> identities;
+    /** All timers, by their identity. */
+    private final Map<Object, T> all = new HashMap<>();
+    private final HeapPriorityQueue<T> heap = new HeapPriorityQueue<>(PriorityComparator.forPriorityComparableObjects(), FIRST_CAPACITY);
     /** None of these is later than a timer of the heap. */
-    private final Set<T> front = new LinkedHashSet<>();
+    private final Map<Object, T> front = new LinkedHashMap<>();
     private T lastOfFront;
 
-    NearTimers(KeyGroupRange range, int keyGroups) {
-        heap = new HeapPriorityQueueSet<>(PriorityComparator.forPriorityComparableObjects(), KeyExtractorFunction.forKeyedObjects(),
-                FIRST_CAPACITY, range, keyGroups);
+    /** The function is one of {@link KeyIdentity}. */
+    NearTimers(Function<T, Object> identities) {
+        this.identities = identities;
     }
 
     int size() {
-        return front.size() + heap.size();
+        return all.size();
     }
 
     /** Returns false if the timer was there already. */
     boolean add(T timer) {
-        if (!front.isEmpty()) {
-            if (front.contains(timer)) {
-                return false;
-            }
-            if (timer.comparePriorityTo(lastOfFront) < 0) {
-                heap.addAll(front);
-                front.clear();
-            }
+        if (all.putIfAbsent(identities.apply(timer), timer) != null) {
+            return false;
         }
-        int before = heap.size();
+        if (!front.isEmpty() && timer.comparePriorityTo(lastOfFront) < 0) {
+            heap.addAll(front.values());
+            front.clear();
+        }
         heap.add(timer);
-        return heap.size() > before;
+        return true;
     }
 
     /** Returns false if the timer was not there. */
     boolean remove(T timer) {
-        int before = heap.size();
-        heap.remove(timer);
-        return heap.size() < before || !front.isEmpty() && front.remove(timer);
+        Object identity = identities.apply(timer);
+        T known = all.remove(identity);
+        if (known != null && (front.isEmpty() || front.remove(identity) == null)) {
+            heap.remove(known);
+        }
+        return known != null;
     }
 
     T peek() {
-        return front.isEmpty() ? heap.peek() : front.iterator().next();
+        return front.isEmpty() ? heap.peek() : front.values().iterator().next();
     }
 
     T poll() {
-        if (front.isEmpty()) {
-            return heap.poll();
-        }
         T first = peek();
-        front.remove(first);
+        remove(first);
         return first;
     }
 
@@ -73,13 +73,13 @@ final class NearTimers<T extends HeapPriorityQueueElement & PriorityComparable<?
     Stream<T> next(int count) {
         while (front.size() < count && !heap.isEmpty()) {
             lastOfFront = heap.poll();
-            front.add(lastOfFront);
+            front.put(identities.apply(lastOfFront), lastOfFront);
         }
-        return front.stream().limit(count);
+        return front.values().stream().limit(count);
     }
 
     void forEach(Consumer<T> consumer) {
-        front.forEach(consumer);
+        front.values().forEach(consumer);
         heap.iterator().forEachRemaining(consumer);
     }
 }

@@ -10,20 +10,24 @@ import java.util.concurrent.CopyOnWriteArrayList;
  */
 final class OperatorCaches {
     private static final int EVENTS_PER_LOOK = 64;
+    private static final int LEVEL_WITH_ITEMS = 16;
 
     final List<CachedTable<?, ?, ?>> tables = new CopyOnWriteArrayList<>();
     final List<CachedTimers<?>> timerQueues = new ArrayList<>();
+    final boolean isPinned;
+    /** The program has chosen a state backend that serializes at each access. */
+    final boolean isLikeRocksDb;
     /** Belongs to the record or timer that the operator is processing. */
     Lookahead lookahead = Lookahead.NONE;
 
     private final Engine engine;
     private final int entriesMax;
-    private final boolean isPinned;
     private final HeapWatch heap = new HeapWatch();
     private int events;
 
     /** `entriesMax` limits each cache, unless it is 0. Pinned caches hold all entries, and are never emptied. */
-    OperatorCaches(Engine engine, int entriesMax, boolean isPinned) {
+    OperatorCaches(Engine engine, int entriesMax, boolean isPinned, boolean isLikeRocksDb) {
+        this.isLikeRocksDb = isLikeRocksDb;
         this.engine = engine;
         this.entriesMax = entriesMax > 0 && !isPinned ? entriesMax : Integer.MAX_VALUE;
         this.isPinned = isPinned;
@@ -31,6 +35,11 @@ final class OperatorCaches {
 
     int entriesMax() {
         return entriesMax;
+    }
+
+    /** A map or list of more bytes is stored in items. Tests lower this with the size of the caches. */
+    int wholeBytesMax() {
+        return engine.level < LEVEL_WITH_ITEMS ? Integer.MAX_VALUE : Math.min(entriesMax, ValueCodec.WHOLE_BYTES_MAX);
     }
 
     /** True if a cache of this size may load more restored entries. */

@@ -3,11 +3,15 @@ package weir.host;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import org.apache.flink.api.common.typeutils.TypeSerializer;
 import org.apache.flink.core.memory.DataInputDeserializer;
 import org.apache.flink.core.memory.DataOutputSerializer;
+import org.apache.flink.runtime.state.KeyGroupRangeAssignment;
 
 /** The engine's entries of one state or timer queue. docs/internals/hosted-chains.md specifies the requests. */
 final class Space {
@@ -37,6 +41,8 @@ final class Space {
     private final boolean wasRestored;
     /** Null unless the space is pinned. Then it has the stored keys and values, until they are scanned. */
     private List<DataInputDeserializer> pinned;
+    /** Those of the pinned keys that have large maps or lists. */
+    private final Map<ByteBuffer, Items> pinnedItems = new HashMap<>();
 
     /** The prefix is "OPERATOR/state/" or "OPERATOR/timers/". */
     Space(Engine engine, Serializers serializers, ClassLoader loader, String prefix, String name) {
@@ -59,11 +65,28 @@ final class Space {
     }
 
     /** Reads all entries now, so that the first scan can run on any thread. */
-    Space pin() throws IOException {
-        List<DataInputDeserializer> entries = new ArrayList<>();
-        scan((key, value) -> entries.add(key) && entries.add(value));
-        pinned = entries;
+    <K> Space pin(TypeSerializer<K> keys, int keyGroups) throws IOException {
+        List<byte[]> entries = new ArrayList<>();
+        scan((key, value) -> entries.add(bytesOf(key)) && entries.add(bytesOf(value)));
+        for (int i = 0; i < entries.size(); i += 2) {
+            byte[] key = entries.get(i);
+            if (ValueCodec.mayBeLarge(entries.get(i + 1))) {
+                int keyGroup = KeyGroupRangeAssignment.assignToKeyGroup(keys.deserialize(new DataInputDeserializer(key)), keyGroups);
+                pinnedItems.computeIfAbsent(ByteBuffer.wrap(key), bytes -> new Items(engine, this, keyGroup, key)).pin();
+            }
+        }
+        pinned = entries.stream().map(DataInputDeserializer::new).toList();
         return this;
+    }
+
+    private static byte[] bytesOf(DataInputDeserializer in) throws IOException {
+        byte[] bytes = new byte[in.available()];
+        in.readFully(bytes);
+        return bytes;
+    }
+
+    long number() {
+        return number;
     }
 
     String name() {
@@ -86,11 +109,22 @@ final class Space {
 
     // --- a state ---
 
+    void checkSize(int bytes) {
+        if (bytes > VALUE_BYTES_MAX) {
+            throw new Refusal("its state \"%s\" has a value of over %d MiB; divide it among the entries of a MapState or ListState, or use more keys",
+                    name, VALUE_BYTES_MAX >> 20);
+        }
+    }
+
+    Items itemsOf(int keyGroup, DataOutputSerializer key) {
+        byte[] bytes = key.getCopyOfBuffer();
+        Items read = pinnedItems.remove(ByteBuffer.wrap(bytes));
+        return read != null ? read : new Items(engine, this, keyGroup, bytes);
+    }
+
     /** Erases the entry if the value is null. */
     void write(int keyGroup, DataOutputSerializer key, DataOutputSerializer value) {
-        if (value != null && value.length() > VALUE_BYTES_MAX) {
-            throw new Refusal("its state \"%s\" has over %d MiB for one key; aggregate incrementally, or use more keys", name, VALUE_BYTES_MAX >> 20);
-        }
+        checkSize(value == null ? 0 : value.length());
         engine.edit(number, keyGroup, key.getSharedBuffer(), key.length(), value == null ? null : value.getSharedBuffer(),
                 value == null ? 0 : value.length());
     }

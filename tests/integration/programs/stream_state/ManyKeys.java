@@ -61,6 +61,11 @@ public final class ManyKeys {
             case "sessions" -> keyed.window(EventTimeSessionWindows.withGap(tenth)).reduce(Long::sum);
             case "timers" -> keyed.process(new Timers(tenth.toMillis()));
             case "large-values" -> keyed.process(new LargeValues());
+            case "maps" -> keyed.process(new Containers.Maps(false));
+            case "sorted-maps" -> keyed.process(new Containers.Maps(true));
+            case "lists" -> keyed.process(new Containers.Lists());
+            case "merged-lists" -> keyed.window(EventTimeSessionWindows.withGap(Duration.ofMillis(20))).process(new Containers.Sums());
+            case "keys-as-bytes" -> keyed.keyBy(Containers.Unequal::new).process(new Containers.Counts());
             default -> throw new IllegalArgumentException(step);
         };
     }

@@ -2,6 +2,7 @@
 #ifndef WEIR_COMMON_PLAN_HOSTED_VERTEX_H
 #define WEIR_COMMON_PLAN_HOSTED_VERTEX_H
 
+#include "common/base/level.h"
 #include "common/plan/jobgraph.h"
 #include "common/plan/spec_hosted.h"
 
@@ -30,6 +31,12 @@ static inline bool weir_hosted_in_job(const struct weir_jobgraph *graph)
         }
     }
     return false;
+}
+
+/* True if the job runs Flink's coordinators, and so reads a hosted source in all subtasks. These then restart together. */
+static inline bool weir_hosted_has_coordinators(const struct weir_jobgraph *graph)
+{
+    return graph->settings.level >= WEIR_LEVEL_0_16;
 }
 
 /* The kind of the program's own source in the vertex. The vertex then begins with a SOURCE that has no rows. */

@@ -6,6 +6,7 @@
 #include "jobmanager/checkpoint/storage.h"
 #include "jobmanager/cluster/heartbeat_pace.h"
 #include "jobmanager/daemon/jm_internal.h"
+#include "jobmanager/daemon/jm_relay.h"
 #include "jobmanager/daemon/services/jm_maintenance.h"
 #include "jobmanager/daemon/services/jm_warnings.h"
 #include "jobmanager/job/dispatcher_exclusions.h"
@@ -552,6 +553,9 @@ static void handle_request(struct weir_jm *jm, struct weir_rpc_request *request)
         return;
     case WEIR_METHOD_CHECKPOINT_DECLINE:
         handle_ckpt_decline(jm, request);
+        return;
+    case WEIR_METHOD_RELAY:
+        weir__jm_relay_serve(jm, request);
         return;
     case WEIR_METHOD_LEASE:
         handle_lease(jm, request);

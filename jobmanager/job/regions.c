@@ -2,6 +2,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/mem.h"
+#include "common/plan/hosted_vertex.h"
 #include "common/plan/table_facts.h"
 
 /* Union-find: each task points towards the one that stands for its set. */
@@ -53,11 +54,12 @@ static void join_edge(uint32_t *parent, const struct weir_jobgraph *graph, const
     }
 }
 
-static void join_publishers(uint32_t *parent, const struct weir_jobgraph *graph, uint32_t v)
+static void join_siblings(uint32_t *parent, const struct weir_jobgraph *graph, uint32_t v)
 {
     const struct weir_vertex *vertex = &graph->vertices[v];
     const struct weir_opspec *last = vertex->nops > 0 ? vertex->ops[vertex->nops - 1] : NULL;
-    if (last != NULL && last->tag == WEIR_OP_SINK && weir_table_facts(last->u.io.table).publishes_at_marks) {
+    bool publishes_at_marks = last != NULL && last->tag == WEIR_OP_SINK && weir_table_facts(last->u.io.table).publishes_at_marks;
+    if (publishes_at_marks || (weir_hosted_has_coordinators(graph) && weir_hosted_source_in(vertex) != WEIR_HOSTED_NO_SOURCE)) {
         uint32_t first = weir_jobgraph_task_index(graph, v, 0);
         for (uint32_t i = 1; i < vertex->parallelism; i++) {
             join(parent, first, first + i);
@@ -130,7 +132,7 @@ struct weir_regions *weir_regions_create(const struct weir_jobgraph *graph)
         join_edge(parent, graph, &graph->edges[e]);
     }
     for (uint32_t v = 0; v < graph->nvertices; v++) {
-        join_publishers(parent, graph, v);
+        join_siblings(parent, graph, v);
     }
     regions->of = weir_calloc(ntasks, sizeof(*regions->of));
     regions->tasks = weir_calloc(ntasks, sizeof(*regions->tasks));

@@ -3,7 +3,8 @@
  *
  * Two tasks are of one region when a channel joins them, directly or by way of others: a FORWARD edge joins subtask i with subtask i, every
  * other exchange all with all. Nothing passes between regions: no row, no barrier, no watermark.
- * The subtasks of a sink that publishes at marks are of one region too, since they wait for each other.
+ * The subtasks of a sink that publishes at marks are of one region too, since they wait for each other. So are those of a
+ * hosted source, which share a coordinator.
  *
  * Regions are numbered by their first task (weir_jobgraph_task_index), so a graph always has the same ones: the numbers are in the log.
  */

@@ -28,6 +28,7 @@
 #include "taskmanager/daemon/tm_memory.h"
 #include "taskmanager/daemon/tm_memory_read.h"
 #include "taskmanager/daemon/tm_newest_rows.h"
+#include "taskmanager/daemon/tm_post.h"
 #include "taskmanager/daemon/tm_probe.h"
 #include "taskmanager/daemon/tm_questions.h"
 #include "taskmanager/daemon/tm_samples.h"
@@ -80,6 +81,7 @@ struct weir_tm {
     struct weir_tm_leases *leases;
     struct weir_tm_fences *fences;
     struct weir_collectors *collectors;
+    struct weir_tm_post *post;
     struct weir_health_board *health;
     struct weir_code_cache *code_cache;
     struct weir_error runtime_gaps[WEIR_LANGUAGE_JAVA]; /* as the link's options have them */
@@ -277,9 +279,10 @@ static void handle_task_question(struct weir_tm *tm, struct weir_rpc_request *re
     struct weir_buf text = {0};
     struct weir_error err;
     struct weir_slice body = weir_rpc_request_body(request);
-    enum weir_rc rc = weir_rpc_request_method(request) == WEIR_METHOD_NEWEST_ROWS
-                          ? weir_tm_newest_rows(tm->attempts, body, &text, &err)
-                          : weir_tm_chain_reports(weir_health_board_chain_reports(tm->health), body, &text, &err);
+    uint16_t method = weir_rpc_request_method(request);
+    enum weir_rc rc = method == WEIR_METHOD_NEWEST_ROWS ? weir_tm_newest_rows(tm->attempts, body, &text, &err)
+                      : method == WEIR_METHOD_POST      ? weir_tm_post_receive(tm->post, body, &err)
+                                                        : weir_tm_chain_reports(weir_health_board_chain_reports(tm->health), body, &text, &err);
     if (rc == WEIR_OK) {
         Weir__Control__LogsReply reply = WEIR__CONTROL__LOGS_REPLY__INIT;
         reply.text = weir_pb_bytes(weir_buf_slice(&text));
@@ -321,6 +324,7 @@ static void handle_request(void *payload)
         return;
     case WEIR_METHOD_NEWEST_ROWS:
     case WEIR_METHOD_CHAIN_REPORTS:
+    case WEIR_METHOD_POST:
         handle_task_question(tm, request);
         return;
     case WEIR_METHOD_STATE_READ:
@@ -711,6 +715,7 @@ static enum weir_rc open_services(struct weir_tm *tm, struct weir_error *err)
         .ctx = tm,
     });
     tm->collectors = weir_collectors_create();
+    tm->post = weir_tm_post_create((struct weir_tm_post_options){.mailbox = tm->mailbox, .timers = &tm->timers, .clock = tm->clock, .link = &tm->jm});
     tm->attempts = weir_tm_attempts_create(&(struct weir_tm_attempts_options){
         .tm_id = tm->id,
         .mailbox = tm->mailbox,
@@ -726,6 +731,7 @@ static enum weir_rc open_services(struct weir_tm *tm, struct weir_error *err)
         .leases = tm->leases,
         .fences = tm->fences,
         .collectors = tm->collectors,
+        .post = weir_tm_post_boxes(tm->post),
         .health = tm->health,
         .models = tm->models,
         .launcher = tm->launcher,
@@ -872,6 +878,7 @@ void weir_tm_destroy(struct weir_tm *tm)
     weir_tm_link_destroy(tm->jm);
     weir_tm_attempts_destroy(tm->attempts);
     weir_collectors_destroy(tm->collectors);
+    weir_tm_post_destroy(tm->post);
     weir_health_board_destroy(tm->health);
     weir_models_destroy(tm->models);
     weir_tm_memory_fini(&tm->memory);

@@ -64,6 +64,7 @@ struct weir_tm_attempts_options {
     struct weir_links *links;
     struct weir_tm_leases *leases;
     struct weir_collectors *collectors;
+    struct weir_post *post; /* may be NULL */
     struct weir_health_board *health;
     struct weir_models *models;
     struct weir_launcher *launcher; /* may be NULL */

@@ -204,6 +204,7 @@ static struct attempt *make_attempt(struct build *build, uint32_t region, struct
         .cluster_level = &attempts->cluster_level,
         .crowding = &attempt->crowding,
         .collectors = attempts->options.collectors,
+        .post = attempts->options.post,
         .health = attempts->options.health,
         .key_sets = shared->graph->settings.checkpoint_interval_ms == 0 ? weir_key_sets_create() : NULL, /* KEYFILTER-1 */
         .models = attempts->options.models,

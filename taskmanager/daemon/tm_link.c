@@ -95,6 +95,9 @@ struct call {
     void *lease_ctx;
     void (*sample_done)(void *ctx, enum weir_rc rc, struct weir_slice reply); /* TASK_SAMPLE */
     void *sample_ctx;
+    void (*relay_done)(void *ctx, uint64_t ticket, enum weir_rc rc); /* RELAY */
+    void *relay_ctx;
+    uint64_t ticket;
     enum weir_rc rc;
     struct weir_buf body;
     char text[256];
@@ -460,6 +463,20 @@ bool weir_tm_link_send_sample(struct weir_tm_link *link, struct weir_buf *body,
     return send_bytes_take(to, call, WEIR_METHOD_TASK_SAMPLE, weir_buf_slice(body), CALL_DEADLINE_MS);
 }
 
+bool weir_tm_link_relay(struct weir_tm_link *link, const ProtobufCMessage *parcel, uint64_t ticket,
+                        void (*done)(void *ctx, uint64_t ticket, enum weir_rc rc), void *ctx)
+{
+    struct peer *to = leader(link);
+    if (to == NULL || link->stopped) {
+        return false;
+    }
+    struct call *call = weir_calloc(1, sizeof(*call));
+    call->relay_done = done;
+    call->relay_ctx = ctx;
+    call->ticket = ticket;
+    return send_take(to, call, WEIR_METHOD_RELAY, parcel, CALL_DEADLINE_MS);
+}
+
 /* --- answers --------------------------------------------------------------------------------------------------------- */
 
 static void acknowledge(struct weir_tm_link *link, const struct call *call)
@@ -643,6 +660,8 @@ static void call_ended(void *payload)
         lease_answered(call);
     } else if (call->method == WEIR_METHOD_TASK_SAMPLE) {
         call->sample_done(call->sample_ctx, call->rc, weir_buf_slice(&call->body));
+    } else if (call->method == WEIR_METHOD_RELAY) {
+        call->relay_done(call->relay_ctx, call->ticket, call->rc);
     } else if (call->method == WEIR_METHOD_EVACUATE) {
         evacuate_answered(link, call);
     } else if (call->method == WEIR_METHOD_LEAVE) {

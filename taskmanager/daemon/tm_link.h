@@ -80,6 +80,10 @@ void weir_tm_link_ask_lease(struct weir_tm_link *link, const char *job_id, uint3
 bool weir_tm_link_send_sample(struct weir_tm_link *link, struct weir_buf *body,
                               void (*done)(void *ctx, enum weir_rc rc, struct weir_slice reply), void *ctx);
 
+/* Sends a PostRequest to the leader. done and the result are as for weir_tm_link_send_sample. */
+bool weir_tm_link_relay(struct weir_tm_link *link, const ProtobufCMessage *parcel, uint64_t ticket,
+                        void (*done)(void *ctx, uint64_t ticket, enum weir_rc rc), void *ctx);
+
 /* Whether an order with that (epoch, sequence) may be obeyed: only one that is newer than all before, in this order. So an old one that comes
  * again, or late, does nothing; who gave it has long heard that its answer is unknown. */
 bool weir_tm_link_accept_order(struct weir_tm_link *link, uint64_t epoch, uint64_t sequence);

@@ -77,6 +77,7 @@ struct weir_conn_ctx {
     struct weir_fence *fence;
     struct weir_lease *lease;           /* NULL in tests without a JobManager: the attempt is always the present one */
     struct weir_collectors *collectors; /* where the rows of a SELECT are fetched (collect.h); may be NULL */
+    struct weir_post *post;             /* reaches the operator's other subtasks (subtask_post.h); may be NULL */
     const struct weir_config *config;   /* the TaskManager's settings, which never change; may be NULL */
     int64_t debloat_ms;                 /* the target of common/runtime/debloat.h; 0: queues are bounded by size only */
     uint32_t batch_rows;                /* how many rows the source's next batch should have at most; 0: any number */

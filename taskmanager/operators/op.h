@@ -105,6 +105,7 @@ struct weir_op_ctx {
     struct weir_op *recall;       /* the RECALL that directly follows in the chain, or NULL; set after `open` */
     struct weir_source_op *const *source; /* where the task keeps its source, if it has one; may be NULL */
     uint64_t barriers;            /* how many have reached the operator in this attempt */
+    const uint64_t *aborted;      /* the newest checkpoint that is known to be aborted, or 0; may be NULL */
     const uint64_t *halts_behind; /* the checkpoint behind which the job stops, once the task knows; may be NULL */
     const struct weir_checkpoint_watch *watch; /* io/client/owing_sink.h; NULL: no sink owes rows */
     struct weir_state_backend *backend; /* for keyed state; NULL: it goes whole into the task's file */

@@ -107,6 +107,7 @@ struct weir_task *weir_task_create(const struct weir_task_spec *spec)
     task->ctx.files = &task->files;
     task->ctx.effort = &task->effort;
     task->ctx.halts_behind = &task->halts_behind;
+    task->ctx.aborted = &task->aborted;
     task->ctx.watch = &task->watch;
     task->ctx.source = &task->source;
     task->books = weir_task_books_create(&task->ctx.conn, spec->nrestore > 0 ? spec->restore_checkpoint : 0);

@@ -64,6 +64,7 @@ struct weir_task {
     /* Checkpoints. */
     uint64_t triggered;      /* whose barrier has not come; a source begins it; 0 = none */
     uint64_t begun;          /* the last whose barrier came, or that was declined before */
+    uint64_t aborted;        /* the newest such checkpoint; 0 = none */
     uint64_t halts_behind;   /* see weir_ckpt_trigger; 0 = none */
     struct weir_checkpoint_watch watch;
     enum weir_stores_input stores_input; /* for watch.newest */

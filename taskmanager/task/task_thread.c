@@ -111,6 +111,7 @@ enum weir_rc weir_task_thread_create(const struct weir_task_spec *spec, const st
         .fence = host->fence,
         .cluster_level = host->cluster_level,
         .collectors = host->collectors,
+        .post = host->post,
         .health = host->health,
         .key_sets = host->key_sets,
         .models = host->models,

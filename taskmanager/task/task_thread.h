@@ -22,6 +22,7 @@ struct weir_task_host {
     struct weir_state_backend *backend; /* may be NULL */
     const _Atomic uint32_t *cluster_level; /* may be NULL */
     struct weir_collectors *collectors;    /* may be NULL */
+    struct weir_post *post;                /* may be NULL */
     struct weir_key_sets *key_sets;        /* may be NULL */
     struct weir_models *models;            /* may be NULL */
     struct weir_launcher *launcher;        /* may be NULL */

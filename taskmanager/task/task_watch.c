@@ -54,6 +54,7 @@ void weir_task_notify(struct weir_task *task, struct weir_ckpt_notice notice)
         task->to_notify = checkpoint > task->to_notify ? checkpoint : task->to_notify;
         return;
     }
+    task->aborted = checkpoint > task->aborted ? checkpoint : task->aborted;
     task->halts_behind = checkpoint >= task->halts_behind ? 0 : task->halts_behind;
     task->watch.halt = task->halts_behind == 0 ? WEIR_HALT_NONE : task->watch.halt;
     if (task->gate != NULL) {

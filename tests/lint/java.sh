@@ -31,7 +31,7 @@ else
         flink=$(deploy/flink_jars.sh --where $runtime)
         mapfile -t sources < <(deploy/javac.sh --sources $runtime taskmanager/functions/java client/sdk/flink)
         check "$flink" "${sources[@]}"
-        mapfile -t sources < <(deploy/javac.sh --sources $runtime tests/integration/programs/{stream,stream_lifecycle})
+        mapfile -t sources < <(deploy/javac.sh --sources $runtime tests/integration/programs/{stream,stream_contract,stream_lifecycle})
         check "$flink" -Xlint:-serial "${sources[@]}"
     done
     flink_1=$(deploy/flink_jars.sh --where 1.20)

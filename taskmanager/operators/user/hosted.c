@@ -13,13 +13,14 @@
 #include "common/data/batch_slice.h"
 #include "common/expr/callee.h"
 #include "common/plan/ckpt_news.h"
-#include "common/plan/spec_hosted.h"
+#include "common/plan/hosted_vertex.h"
 #include "taskmanager/io/client/chain_reports.h"
 #include "taskmanager/io/client/client_warning.h"
 #include "taskmanager/io/client/health_board.h"
 #include "taskmanager/io/opening.h"
 #include "taskmanager/io/std_writer.h"
 #include "taskmanager/operators/source.h"
+#include "taskmanager/operators/user/hosted_post.h"
 #include "taskmanager/operators/user/hosted_progress.h"
 #include "taskmanager/operators/user/hosted_store.h"
 #include "taskmanager/operators/user/hosted_topology.h"
@@ -48,6 +49,8 @@ struct hosted {
     struct weir_hosted_progress progress;
     uint32_t targets[WEIR_HOSTED_PORTS_MAX]; /* for each routed port, the parallelism of its consumer; else 0 */
     struct weir_callee *callee;
+    struct weir_post_box *box; /* NULL until the host sends or awaits events */
+    uint64_t abort_told;
     bool is_started;
     uint32_t splits_told;
     bool completeness_told;
@@ -75,6 +78,15 @@ static const struct weir_vertex *own_vertex(const struct hosted *self)
     return &conn->graph->vertices[conn->vertex];
 }
 
+static uint32_t own_position(const struct hosted *self)
+{
+    uint32_t position = 0;
+    while (position < own_vertex(self)->nops && own_vertex(self)->ops[position] != self->op.spec) {
+        position++;
+    }
+    return position;
+}
+
 static enum weir_rc hosted_open(struct weir_op *op, const struct weir_opspec *spec, struct weir_error *err)
 {
     (void)err;
@@ -95,6 +107,7 @@ static void hosted_close(struct weir_op *op)
     struct hosted *self = (struct hosted *)op;
     weir_opening_end(&self->opening); /* an operator that only reads a savepoint never starts */
     weir_callee_close(self->callee);
+    weir_post_close(self->box);
     weir_batch_unref(self->piece);
     weir_buf_fini(&self->message);
     weir_std_writer_fini(&self->printed);
@@ -116,14 +129,15 @@ void weir_hosted_set_id_offset(struct weir_op *op, uint64_t offset)
     ((struct hosted *)op)->id_offset = offset;
 }
 
-/* --- spare subtasks --- */
+/* --- spare subtasks, which only a job without coordinators has --- */
 
 /* At each barrier after its end, a source's first subtask leaves a note for the others. */
 static void announce_end(const struct hosted *self)
 {
     const struct weir_conn_ctx *conn = &self->op.ctx->conn;
     bool has_ended = self->spec->source != WEIR_HOSTED_NO_SOURCE && self->backlog.fill == WEIR_BACKLOG_EMPTY;
-    if (has_ended && conn->subtask == 0 && conn->parallelism > 1 && conn->told_news != NULL) {
+    if (has_ended && conn->subtask == 0 && conn->parallelism > 1 && !weir_hosted_has_coordinators(conn->graph) &&
+        conn->told_news != NULL) {
         weir_news_add_note(conn->told_news, (struct weir_source_note){.vertex = conn->vertex, .data = weir_slice_str("ended")});
     }
 }
@@ -174,6 +188,7 @@ static void put_start(struct hosted *self, struct weir_buf *out)
     weir_buf_put_u8(out, conn->drain_only);
     put_edges(self, out);
     weir_buf_put_u32(out, conn->level);
+    weir_buf_put_u8(out, weir_hosted_has_coordinators(conn->graph));
     weir_hosted_topology_put(conn->graph, out);
     weir_buf_put_u64(out, self->id_offset);
     weir_hosted_store_take_parts(&self->store, out);
@@ -216,6 +231,24 @@ static uint32_t rows_to_send(const struct hosted *self)
     return fitting > least ? fitting : least;
 }
 
+static bool has_events(const struct hosted *self)
+{
+    return self->box != NULL && weir_post_has_news(self->box);
+}
+
+static uint64_t newest_abort(const struct hosted *self)
+{
+    return self->op.ctx->aborted != NULL ? *self->op.ctx->aborted : 0;
+}
+
+static void put_poll(struct hosted *self, struct weir_buf *out)
+{
+    self->abort_told = newest_abort(self);
+    weir_buf_put_u8(out, must_finish_spare(self));
+    weir_buf_put_u8(out, has_events(self));
+    weir_buf_put_u64(out, self->abort_told);
+}
+
 static void warn_not_closed(void *ctx, const struct weir_error *why)
 {
     const struct hosted *self = ctx;
@@ -244,7 +277,7 @@ static enum weir_rc send_command(struct hosted *self, struct weir_error *err)
     } else if (self->open == COMMAND_SNAPSHOT || self->open == COMMAND_NOTIFY || self->open == COMMAND_STOP) {
         weir_buf_put_u64(&self->message, self->checkpoint);
     } else if (self->open == COMMAND_POLL) {
-        weir_buf_put_u8(&self->message, must_finish_spare(self));
+        put_poll(self, &self->message);
     } else if (self->open == COMMAND_ROWS) {
         weir_buf_put_u32(&self->message, self->input);
         uint32_t count = rows_to_send(self);
@@ -290,13 +323,9 @@ static enum weir_rc emit_output(struct hosted *self, struct weir_error *err)
 static void keep_report(const struct hosted *self, struct weir_slice bytes)
 {
     const struct weir_conn_ctx *conn = &self->op.ctx->conn;
-    uint32_t position = 0;
-    while (position < own_vertex(self)->nops && own_vertex(self)->ops[position] != self->op.spec) {
-        position++;
-    }
     if (conn->health != NULL && !conn->drain_only) {
         const struct weir_reporting_task key = {conn->job_id, conn->attempt, conn->vertex, conn->subtask};
-        weir_chain_reports_put(weir_health_board_chain_reports(conn->health), key, position, bytes);
+        weir_chain_reports_put(weir_health_board_chain_reports(conn->health), key, own_position(self), bytes);
     }
 }
 
@@ -367,7 +396,9 @@ static enum weir_rc take_answer(struct hosted *self, struct weir_error *err)
     struct weir_reader in = weir_reader(self->answer->message);
     weir_buf_clear(&self->message);
     if (self->answer->frame == WEIR_USER_READ) {
-        return weir_hosted_store_read(&self->store, &in, &self->message, err);
+        return in.rest.len > 0 && in.rest.data[0] == WEIR_HOSTED_READ_POST
+                   ? weir_hosted_post_exchange(&self->op.ctx->conn, own_position(self), &self->box, &in, &self->message, err)
+                   : weir_hosted_store_read(&self->store, &in, &self->message, err);
     }
     weir_buf_put_slice(&self->printed.out.fill, weir_read_bytes(&in));
     weir_std_writer_submit(&self->printed);
@@ -460,7 +491,7 @@ static enum weir_rc hosted_poll(struct weir_op *op, bool *out_any, struct weir_e
         return WEIR_OK;
     }
     const struct weir_user_answer *wake_up = NULL;
-    bool is_due = self->wants_poll || has_new_splits(self) || must_finish_spare(self);
+    bool is_due = self->wants_poll || has_new_splits(self) || must_finish_spare(self) || has_events(self) || newest_abort(self) > self->abort_told;
     enum weir_rc rc = is_due ? WEIR_OK : weir_callee_poll(self->callee, &wake_up, err);
     if (rc != WEIR_OK) {
         return rc == WEIR_AGAIN ? WEIR_OK : rc;

@@ -87,7 +87,7 @@ class StreamOnKafka(unittest.TestCase):
         program = ["--flink", "1.20", "-c", "stream.Topics", str(topics_jar("1.20")), "--", "sums", self.broker.servers, source, sink]
         with mock.patch.dict(os.environ, DNS_LOOKUP="resolve_canonical_bootstrap_servers_only"):
             started = cluster.weir("run", "-d", *program, timeout_s=kit.PATIENCE_S)
-        self.assertRegex(started.stderr, 'step "Source: events" is hosted.*in one subtask.*client.dns.lookup')
+        self.assertRegex(started.stderr, 'step "Source: events" is hosted.*client.dns.lookup')
         cluster.await_checkpoints(started.stdout.strip())
         steps = cluster.get("/state/steps?against=sums")
         resumed = cluster.must("run", "-d", "-s", cluster.must("stop", "sums"), *program)

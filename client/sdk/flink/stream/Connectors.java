@@ -11,7 +11,6 @@ import java.util.Set;
 import org.apache.flink.api.common.serialization.TypeInformationSerializationSchema;
 import org.apache.flink.api.common.typeinfo.Types;
 import org.apache.flink.api.common.typeutils.TypeSerializer;
-import org.apache.flink.api.connector.source.Source;
 import org.apache.flink.streaming.api.graph.StreamEdge;
 import org.apache.flink.streaming.api.graph.StreamGraph;
 import org.apache.flink.streaming.api.graph.StreamNode;
@@ -60,9 +59,7 @@ final class Connectors {
                 if (isRefused) {
                     faults.add("step \"" + step.name() + "\": " + unfit.getMessage());
                 } else if (isKafka(step) && !HOSTS_ALL && !session.isRecording()) {
-                    boolean hasOneReader = step.code() instanceof Source;
-                    session.notice("step \"" + step.name() + "\" is hosted, and uses the program's Kafka client"
-                            + (hasOneReader ? " in one subtask: " : ": ") + unfit.getMessage());
+                    session.notice("step \"" + step.name() + "\" is hosted, and uses the program's Kafka client: " + unfit.getMessage());
                 }
             }
         }

@@ -5,6 +5,7 @@ import org.apache.flink.streaming.api.graph.GlobalStreamExchangeMode;
 import org.apache.flink.streaming.api.graph.StreamEdge;
 import org.apache.flink.streaming.api.graph.StreamGraph;
 import org.apache.flink.streaming.api.graph.StreamNode;
+import org.apache.flink.streaming.api.operators.CoordinatedOperatorFactory;
 import org.apache.flink.streaming.runtime.partitioner.ForwardForUnspecifiedPartitioner;
 import org.apache.flink.streaming.runtime.partitioner.ForwardPartitioner;
 import org.apache.flink.streaming.runtime.partitioner.RebalancePartitioner;
@@ -51,6 +52,11 @@ final class Parallelism {
         return limitOf(node) == 1 || isConfigured ? Kind.OWN : Kind.OF_JOB;
     }
 
+    /** All subtasks must restart with their coordinator. An edge from another chain ensures that. */
+    private static boolean hasOwnCoordinator(StreamNode node) {
+        return node.getOperatorFactory() instanceof CoordinatedOperatorFactory && !new Step(node).is("CollectSinkOperator");
+    }
+
     static void settleEdges(StreamGraph graph) {
         graph.setDynamic(false);
         graph.setJobType(JobType.STREAMING);
@@ -63,7 +69,8 @@ final class Parallelism {
                     boolean isEven = node.getParallelism() == target.getParallelism();
                     edge.setPartitioner(isEven ? new ForwardPartitioner<>() : new RebalancePartitioner<>());
                 }
-                if (edge.getPartitioner() instanceof ForwardPartitioner && kindOf(graph, node) != kindOf(graph, target)) {
+                boolean beginsChain = kindOf(graph, node) != kindOf(graph, target) || hasOwnCoordinator(target);
+                if (edge.getPartitioner() instanceof ForwardPartitioner && beginsChain) {
                     // Between equal numbers of subtasks, this sends each record where forward() would.
                     edge.setPartitioner(new RescalePartitioner<>());
                 }

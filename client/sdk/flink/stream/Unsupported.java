@@ -10,7 +10,6 @@ import org.apache.flink.api.common.io.InitializeOnMaster;
 import org.apache.flink.runtime.jobgraph.JobType;
 import org.apache.flink.streaming.api.graph.StreamGraph;
 import org.apache.flink.streaming.api.graph.StreamNode;
-import org.apache.flink.streaming.api.operators.CoordinatedOperatorFactory;
 import org.apache.flink.streaming.api.operators.InputSelectable;
 import weir.flink.Refusal;
 import weir.flink.Session;
@@ -90,9 +89,6 @@ final class Unsupported {
         }
         if (step.node().isOutputOnlyAfterEndOfStream() && operator.contains(".sortpartition.")) {
             return "sortPartition() is not supported; use ORDER BY in the Table API";
-        }
-        if (step.factory() instanceof CoordinatedOperatorFactory && !step.isSource() && !step.is("CollectSinkOperator")) {
-            return "operators with their own coordinator are not supported, except for sources";
         }
         if (format instanceof FinalizeOnMaster || format instanceof InitializeOnMaster && !(format instanceof FileOutputFormat)) {
             return "output formats that run code in the JobManager are not supported; use a Sink or a SinkFunction";

@@ -1,6 +1,7 @@
 package weir.host;
 
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.LinkedList;
 import java.util.List;
@@ -18,6 +19,7 @@ import org.apache.flink.streaming.api.graph.NonChainedOutput;
 import org.apache.flink.streaming.api.graph.StreamConfig;
 import org.apache.flink.streaming.api.graph.StreamEdge;
 import org.apache.flink.streaming.api.operators.BoundedOneInput;
+import org.apache.flink.streaming.api.operators.CoordinatedOperatorFactory;
 import org.apache.flink.streaming.api.operators.SourceOperatorFactory;
 import org.apache.flink.streaming.api.operators.StreamOperator;
 import org.apache.flink.streaming.api.operators.StreamOperatorFactory;
@@ -28,6 +30,7 @@ import org.apache.flink.streaming.runtime.partitioner.StreamPartitioner;
 import org.apache.flink.streaming.runtime.tasks.ProcessingTimeService;
 import org.apache.flink.util.IOUtils;
 import org.apache.flink.util.OutputTag;
+import org.apache.flink.util.function.ThrowingConsumer;
 import weir.plan.Fields;
 import weir.plan.Plan;
 
@@ -48,6 +51,8 @@ final class Chain {
     final Topology.Spare spare;
 
     private final Plan.Chain planned;
+    private final boolean hasCoordinators;
+    private final boolean jobCommits;
     private final OperatorStates states;
     private final KeyedStore keyed;
     private final Map<Integer, StreamConfig> configs = new HashMap<>();
@@ -62,18 +67,22 @@ final class Chain {
     private final RenamedStates renamed = new RenamedStates();
     private final List<String> warnings = new ArrayList<>();
     private Head head = new Head() {};
+    private Coordination coordination;
     /** The operator that the head drives, or null if it has none. */
     private Link first;
     private long lateRowsTold;
     private long notifiedCheckpoint;
+    private long abortedCheckpoint;
     private boolean hadFinished;
     private boolean isFinished;
     private boolean isStopped;
     private boolean isClosed;
 
-    Chain(Plan plan, Plan.Chain planned, Subtask subtask, Topology.Spare spare, OperatorStates states, Engine engine, ClassLoader loader)
+    Chain(Plan plan, Plan.Chain planned, Subtask subtask, Topology topology, OperatorStates states, Engine engine, ClassLoader loader)
             throws Exception {
-        this.spare = spare;
+        spare = topology.of(subtask.uid(), subtask.index());
+        hasCoordinators = topology.hasCoordinators;
+        jobCommits = plan.chains().values().stream().anyMatch(chain -> !chain.committers().isEmpty());
         this.planned = planned;
         this.subtask = subtask;
         this.states = states;
@@ -83,6 +92,7 @@ final class Chain {
         keyed = new KeyedStore(engine, states.serializers(), loader, plan);
         environment = new ChainEnvironment(plan, planned.name(), subtask, loader, states::restoredFor);
         task = ChainTask.create(environment, engine);
+        coordination = new Coordination(this, List.of(), false, states);
         engine.reportBackPressureTo(task.getEnvironment().getMetricGroup().getIOMetricGroup().getSoftBackPressuredTimePerSecond());
     }
 
@@ -105,11 +115,12 @@ final class Chain {
         configs.putAll(config.getTransitiveChainedTaskConfigsWithSelf(loader));
         configs.values().forEach(each -> each.getConfiguration().setString("checkpointing", String.valueOf(subtask.takesCheckpoints())));
         if (subtask.onlyCommits()) {
-            // Operators publish the checkpoint's output when their state is restored.
-            for (int id : planned.committers()) {
-                createOperator(configs.get(id), factoryOf(configs.get(id)), new Fanout(List.of(), engine), null);
+            // Operators publish the checkpoint's output when their state is restored. As in Flink, a coordinator does so at its next start.
+            for (StreamConfig committer : planned.committers().stream().map(configs::get).filter(each -> !isCoordinated(each)).toList()) {
+                createOperator(committer, factoryOf(committer), new Fanout(List.of(), engine), null);
             }
         } else {
+            startCoordinators(config);
             head = createHead(config);
         }
         for (Link link : (Iterable<Link>) links::descendingIterator) {
@@ -134,6 +145,29 @@ final class Chain {
             checkStateNames();
         }
         head.start();
+        coordination.noteOpen();
+    }
+
+    /** True if the operator runs, and has a coordinator. */
+    private boolean isCoordinated(StreamConfig config) {
+        boolean isReplaced = planned.sinks().containsKey(config.getVertexID())
+                || config.isChainStart() && (planned.source() != null || planned.lines() != null || planned.table() != null);
+        return !isReplaced && CoordinatedOperatorFactory.class.isAssignableFrom(config.getStreamOperatorFactoryClass(loader));
+    }
+
+    private void startCoordinators(StreamConfig headConfig) throws Exception {
+        List<StreamConfig> coordinated = configs.values().stream().filter(this::isCoordinated)
+                .sorted(Comparator.comparing(StreamConfig::getChainIndex).thenComparing(StreamConfig::getVertexID)).toList();
+        boolean hasSource = planned.inputs().isEmpty() && isCoordinated(headConfig);
+        if (!hasCoordinators && coordinated.size() > (hasSource ? 1 : 0)) {
+            throw new Refusal("one of its operators has a coordinator, which needs a cluster of Weir 0.16.0; finish the upgrade, and submit the job again");
+        }
+        if (hasCoordinators) {
+            states.readInParallel();
+            coordination = new Coordination(this, coordinated, hasSource, states);
+            environment.provide(coordination.gateway());
+            coordination.start(states.restoredCheckpoint());
+        }
     }
 
     private Head createHead(StreamConfig config) throws Exception {
@@ -151,6 +185,9 @@ final class Chain {
             return new TableInput(this, config, planned.table(), output);
         }
         StreamOperatorFactory<Object> factory = factoryOf(config);
+        if (factory instanceof SourceOperatorFactory && hasCoordinators) {
+            return new ParallelSource(this, coordination, config, factory, output, jobCommits && subtask.takesCheckpoints());
+        }
         if (factory instanceof SourceOperatorFactory<Object> source) {
             hadFinished |= subtask.index() == 0 && states.hadFirstFinished(); // the spare subtasks finish a checkpoint later
             return new SplitSource(this, config, source, output, states.restoredHead());
@@ -158,7 +195,7 @@ final class Chain {
         if (planned.inputs().isEmpty()) {
             return new FunctionSource(this, config, factory, output);
         }
-        StreamOperator<?> operator = createFirstOperator(config, factory, output, null);
+        StreamOperator<?> operator = createFirstOperator(config, factory, output, coordination.dispatcher());
         return new RoutedInput(this, operator, number -> Receiver.of(operator, number), config, planned.inputs());
     }
 
@@ -208,7 +245,7 @@ final class Chain {
                 continue;
             }
             feedsOperator = true;
-            Receiver receiver = Receiver.of(createOperator(next, factoryOf(next), createOutput(next), null), 0);
+            Receiver receiver = Receiver.of(createOperator(next, factoryOf(next), createOutput(next), coordination.dispatcher()), 0);
             branches.add(new Fanout.Branch(tag, task.getExecutionConfig().isObjectReuseEnabled() ? null : serializerOf(config, tag), receiver));
         }
         Fanout output = new Fanout(branches, engine);
@@ -250,11 +287,22 @@ final class Chain {
         engine.noteProgress();
     }
 
+    void poll(long startNs, boolean finishesSpare, boolean hasEvents, long abortedEngineCheckpoint) throws Exception {
+        if (abortedEngineCheckpoint > 0) {
+            notifyAborted(states.checkpointOf(abortedEngineCheckpoint));
+        }
+        coordination.serve(hasEvents);
+        head.poll(startNs, finishesSpare);
+    }
+
     void runMails(long startNs) throws Exception {
         boolean hasRun = !isClosed && !isStopped;
         while (hasRun) {
             hasRun = task.runOneMail() && Clock.hasTime(startNs);
             keyed.afterRecord();
+        }
+        if (!isStopped) {
+            coordination.serve(false);
         }
     }
 
@@ -277,7 +325,8 @@ final class Chain {
         lateRowsTold += lateRows;
         // To the engine the maximal watermark means that no row follows, but finish() may still emit some.
         long told = isFinished ? Long.MAX_VALUE : watermark == Long.MAX_VALUE ? Long.MIN_VALUE : watermark;
-        return new Engine.Status(told, !isClosed && (task.hasMail() || head.hasWork()), head.isRunning(), spare == Topology.Spare.ALL,
+        boolean hasWork = !isClosed && (task.hasMail() || head.hasWork() || coordination.hasWork());
+        return new Engine.Status(told, hasWork, head.isRunning() || coordination.keepsTask(), spare == Topology.Spare.ALL,
                 (int) lateRows, progress.report(watermark, lastOutputs), newWarnings);
     }
 
@@ -285,6 +334,8 @@ final class Chain {
 
     byte[] snapshot(long engineCheckpoint) throws Exception {
         OperatorStates.Snapshot snapshot = states.beginSnapshot(engineCheckpoint);
+        coordination.beforeSnapshot(snapshot.checkpoint());
+        head.finishIfDue();
         if (first != null) {
             head.whilePaused(() -> {
                 first.operator.prepareSnapshotPreBarrier(snapshot.checkpoint());
@@ -299,7 +350,8 @@ final class Chain {
         }
         keyed.flush();
         checkStateNames();
-        return snapshot.finish(isFinished, head.snapshot(snapshot.checkpoint()));
+        byte[] coordinators = coordination.snapshot(snapshot.checkpoint());
+        return snapshot.finish(isFinished, coordinators != null ? coordinators : head.snapshot(snapshot.checkpoint()));
     }
 
     void notifyComplete(long engineCheckpoint) throws Exception {
@@ -308,15 +360,32 @@ final class Chain {
             return;
         }
         notifiedCheckpoint = checkpoint;
+        notifyAll(operator -> {
+            operator.notifyCheckpointComplete(checkpoint);
+            GlobalCommits.skipMissingReports(operator);
+        });
+        head.notifyComplete(checkpoint);
+        coordination.notifyComplete(checkpoint);
+    }
+
+    /** Of several checkpoints that were aborted in a row, the operators may hear only of the last. */
+    private void notifyAborted(long checkpoint) throws Exception {
+        if (checkpoint <= Math.max(abortedCheckpoint, notifiedCheckpoint)) {
+            return;
+        }
+        abortedCheckpoint = checkpoint;
+        notifyAll(operator -> operator.notifyCheckpointAborted(checkpoint));
+        coordination.notifyAborted(checkpoint);
+    }
+
+    private void notifyAll(ThrowingConsumer<StreamOperator<?>, Exception> notification) throws Exception {
         for (Link link : (Iterable<Link>) links::descendingIterator) {
             if (link == first) {
-                head.whilePaused(() -> link.operator.notifyCheckpointComplete(checkpoint));
+                head.whilePaused(() -> notification.accept(link.operator));
             } else {
-                link.operator.notifyCheckpointComplete(checkpoint);
+                notification.accept(link.operator);
             }
-            GlobalCommits.skipMissingReports(link.operator);
         }
-        head.notifyComplete(checkpoint);
     }
 
     // --- ending ---
@@ -358,6 +427,7 @@ final class Chain {
         for (RoutedOutput output : routedOutputs) {
             output.end();
         }
+        coordination.noteFinished();
     }
 
     /** As in Flink, processing-time timers that have not begun to fire are dropped. */
@@ -375,8 +445,10 @@ final class Chain {
             return;
         }
         isClosed = true;
+        coordination.disconnect();
         List<AutoCloseable> parts = new ArrayList<>(List.of(progress::close, head::close, environment.metrics::log));
         links.forEach(link -> parts.add(link.operator::close));
+        parts.add(coordination::close);
         parts.add(() -> task.cleanUp(null));
         parts.add(engine::finishPrinting);
         IOUtils.closeAll(parts);

@@ -22,6 +22,7 @@ import org.apache.flink.runtime.jobgraph.JobType;
 import org.apache.flink.runtime.jobgraph.JobVertexID;
 import org.apache.flink.runtime.jobgraph.OperatorID;
 import org.apache.flink.runtime.jobgraph.tasks.InputSplitProvider;
+import org.apache.flink.runtime.jobgraph.tasks.TaskOperatorEventGateway;
 import org.apache.flink.runtime.state.TaskStateManager;
 import org.apache.flink.runtime.taskmanager.TaskManagerRuntimeInfo;
 import org.apache.flink.util.InstantiationUtil;
@@ -90,6 +91,10 @@ final class ChainEnvironment {
 
     void provide(InputSplitProvider splits) {
         services.put("InputSplitProvider", splits);
+    }
+
+    void provide(TaskOperatorEventGateway gateway) {
+        services.put("OperatorCoordinatorEventGateway", gateway);
     }
 
     Object answer(Method method, Object[] arguments) {

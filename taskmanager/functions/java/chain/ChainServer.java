@@ -90,7 +90,7 @@ final class ChainServer {
             }
             case SPLITS -> chain.addSplits(request.u8() != 0, request.list(In::text));
             case ROWS -> rowsDone = chain.head().processRows(request.i32(), request, startNs);
-            case POLL -> chain.head().poll(startNs, request.u8() != 0);
+            case POLL -> chain.poll(startNs, request.u8() != 0, request.u8() != 0, request.i64());
             case SNAPSHOT -> result = new Out().bytes(chain.snapshot(request.i64())).bytes(states.report(null));
             case NOTIFY -> chain.notifyComplete(request.i64());
             case STOP -> chain.stop(request.i64());
@@ -114,9 +114,9 @@ final class ChainServer {
             throw new Refusal("its plan has no chain %s", subtask.uid());
         }
         engine = new Engine(frames, planned.sinks().size(), request.i32());
-        Topology.Spare spare = new Topology(request, plan, call.loader()).of(subtask.uid(), subtask.index());
+        Topology topology = new Topology(request, plan, call.loader());
         states = new OperatorStates(subtask, request.i64(), Subtask.Part.readAll(request));
-        chain = new Chain(plan, planned, subtask, spare, states, engine, call.loader());
+        chain = new Chain(plan, planned, subtask, topology, states, engine, call.loader());
     }
 
     /** Closes a chain that has not finished. A fault in that must not hide the first one. */

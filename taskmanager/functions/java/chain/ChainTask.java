@@ -18,6 +18,7 @@ import org.apache.flink.streaming.runtime.tasks.mailbox.TaskMailboxImpl;
  */
 final class ChainTask extends StreamTask<Object, StreamOperator<Object>> {
     private final TaskMailbox mailbox;
+    private volatile Throwable failure;
 
     private ChainTask(Environment environment, TaskMailbox mailbox, Consumer<Throwable> onFault) throws Exception {
         super(environment, null, (thread, fault) -> onFault.accept(fault), StreamTaskActionExecutor.IMMEDIATE, mailbox);
@@ -59,7 +60,15 @@ final class ChainTask extends StreamTask<Object, StreamOperator<Object>> {
 
     /** Fails the chain from any thread. */
     void fail(Throwable fault) {
+        failure = fault;
         fail(mailbox, fault);
+    }
+
+    /** For a wait in which no mails may run. */
+    void throwIfFailed() {
+        if (failure != null) {
+            throw Faults.<RuntimeException>rethrow(failure);
+        }
     }
 
     boolean isOnChainThread() {

@@ -1,6 +1,7 @@
 package weir.host;
 
 import java.util.List;
+import org.apache.flink.runtime.operators.coordination.OperatorEvent;
 import org.apache.flink.util.function.ThrowingRunnable;
 
 /** What feeds the first operator of a chain: other chains, a native source or a hosted source. */
@@ -20,6 +21,12 @@ interface Head {
 
     /** Emits what a hosted source has. The engine decides when a spare subtask finishes. */
     default void poll(long startNs, boolean finishesSpare) throws Exception {}
+
+    /** Called before a snapshot too, so that subtasks which must finish together do so before the same barrier. */
+    default void finishIfDue() throws Exception {}
+
+    /** Throws if the first operator can no longer handle this event of its coordinator. */
+    default void checkEvent(OperatorEvent event) {}
 
     /** True if a poll would find something to do. Otherwise the head wakes the engine when that changes. */
     default boolean hasWork() {

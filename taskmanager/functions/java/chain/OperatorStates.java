@@ -59,6 +59,7 @@ final class OperatorStates {
     private long idOffset;
     private boolean hadFinished;
     private boolean hadFirstFinished;
+    private boolean readsInParallel;
 
     /** The engine gives the offset when the job starts from a savepoint. Afterwards the parts have it. */
     OperatorStates(Subtask subtask, long idOffset, List<Subtask.Part> parts) {
@@ -124,6 +125,15 @@ final class OperatorStates {
         return restoredHead;
     }
 
+    long restoredCheckpoint() {
+        return restoredCheckpoint;
+    }
+
+    /** From now on a source's splits belong to each subtask, and not to the first. */
+    void readInParallel() {
+        readsInParallel = true;
+    }
+
     long checkpointOf(long engineCheckpoint) {
         return engineCheckpoint + idOffset;
     }
@@ -170,6 +180,9 @@ final class OperatorStates {
             bySubtask.add(handle == null ? List.of() : List.of(handle));
         }
         int before = parts.get(0).parallelism();
+        if (found.isOfFirstSubtask && readsInParallel && parts.size() == before) {
+            return RoundRobinOperatorStateRepartitioner.INSTANCE.repartitionState(bySubtask.subList(0, 1), 1, subtask.parallelism()).get(subtask.index());
+        }
         if (found.isOfFirstSubtask) {
             return bySubtask.get(0);
         }
@@ -222,7 +235,7 @@ final class OperatorStates {
                 throw new Refusal("its operator %s writes raw state, which Weir does not support; use managed state",
                         operator.getClass().getSimpleName());
             }
-            operators.text(id.toHexString()).flag(operator instanceof SourceOperator);
+            operators.text(id.toHexString()).flag(operator instanceof SourceOperator && !readsInParallel);
             OperatorStateHandle handle = resultOf(futures.getOperatorStateManagedFuture());
             writeHandle(handle);
             if (handle != null) {

@@ -38,8 +38,9 @@ import org.apache.flink.util.function.ThrowingRunnable;
 import weir.plan.Fields;
 
 /**
- * Runs a Source with its enumerator and one reader in the first subtask, so that they need no
- * coordinator. Both take the source's parallelism to be 1. The others are spare ({@link Topology}).
+ * Runs a Source in a job from before level 16, whose subtasks may restart separately. The enumerator and
+ * one reader run in the first subtask. Both take the source's parallelism to be 1.
+ * The others are spare ({@link Topology}).
  */
 final class SplitSource implements Head {
     private final Chain chain;
@@ -61,6 +62,9 @@ final class SplitSource implements Head {
         this.chain = chain;
         this.output = output;
         this.restored = restored;
+        if (CoordinatorStates.isFormOf(restored)) {
+            throw new IncompatibleState("its source was read in parallel, which this plan from before Weir 0.16.0 cannot do; submit the program again");
+        }
         mailbox = chain.task.getMailboxExecutorFactory().createExecutor(config.getChainIndex());
         source = Fields.get(factory, "source");
         Fields.set(factory, "source", withOneReader(source));

@@ -77,11 +77,13 @@ final class TableOutput implements Receiver {
         return timestamp;
     }
 
-    /** The engine sends the maximal watermark itself, once no record can follow. */
+    /** The engine sends the maximal watermark itself, once no record can follow. Until then the subtask is idle. */
     @Override
     public void watermark(Watermark watermark) {
         long time = watermark.getTimestamp();
-        if (planned.hasWatermarks() && time >= TIME_MIN && time != Long.MAX_VALUE) {
+        if (time == Long.MAX_VALUE) {
+            emitControl(IDLE, null);
+        } else if (planned.hasWatermarks() && time >= TIME_MIN) {
             emitControl(WATERMARK, Math.min(time, TIME_MAX));
         }
     }

@@ -8,8 +8,8 @@ import org.apache.flink.streaming.api.operators.SourceOperatorFactory;
 import weir.plan.Plan;
 
 /**
- * Finds the job's *spare* subtasks, which can get no record. A hosted Source reads only in its first
- * subtask, so its others are spare, and so is every subtask that only spare ones feed.
+ * Finds the job's *spare* subtasks, which can get no record. In a job from before level 16, a hosted Source
+ * reads only in its first subtask. Its others are spare, and so is every subtask that only spare ones feed.
  */
 final class Topology {
     /** How many of a subtask's inputs are spare. */
@@ -17,6 +17,8 @@ final class Topology {
 
     /** A producer is the uid of a chain, or "" for native rows that may reach any subtask. */
     private record Node(int parallelism, List<String> producers) {}
+
+    final boolean hasCoordinators;
 
     private final Plan plan;
     private final ClassLoader loader;
@@ -26,13 +28,14 @@ final class Topology {
     Topology(In in, Plan plan, ClassLoader loader) {
         this.plan = plan;
         this.loader = loader;
+        hasCoordinators = in.u8() != 0;
         for (int left = in.i32(); left > 0; left--) {
             nodes.put(in.text(), new Node(in.i32(), in.list(In::text)));
         }
     }
 
     Spare of(String uid, int subtask) {
-        if (subtask == 0) {
+        if (subtask == 0 || hasCoordinators) {
             return Spare.NONE;
         }
         String key = uid + "/" + subtask;

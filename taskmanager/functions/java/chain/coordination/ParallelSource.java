@@ -1,0 +1,103 @@
+package weir.host;
+
+import java.util.concurrent.CompletableFuture;
+import org.apache.flink.runtime.operators.coordination.OperatorEvent;
+import org.apache.flink.runtime.source.event.AddSplitEvent;
+import org.apache.flink.streaming.api.graph.StreamConfig;
+import org.apache.flink.streaming.api.operators.SourceOperator;
+import org.apache.flink.streaming.api.operators.StreamOperatorFactory;
+import org.apache.flink.streaming.runtime.io.DataInputStatus;
+
+/** Runs one reader of a Source. Its splits come from Flink's SourceCoordinator, through the {@link Coordination}. */
+final class ParallelSource implements Head {
+    private final Chain chain;
+    private final Coordination coordination;
+    private final Fanout output;
+    private final SourceOperator<Object, ?> reader;
+    /**
+     * A global committer needs each checkpoint from all subtasks, and a finished writer reports none. So in a job
+     * that commits, all readers finish between the same two barriers.
+     */
+    private final boolean finishesWithOthers;
+
+    private CompletableFuture<?> awaited;
+    private boolean hasEnded;
+    private boolean isFinished;
+
+    @SuppressWarnings("unchecked")
+    ParallelSource(Chain chain, Coordination coordination, StreamConfig config, StreamOperatorFactory<Object> factory, Fanout output,
+            boolean finishesWithOthers) {
+        this.chain = chain;
+        this.coordination = coordination;
+        this.output = output;
+        this.finishesWithOthers = finishesWithOthers;
+        reader = (SourceOperator<Object, ?>) chain.createFirstOperator(config, factory, output, coordination.dispatcher());
+    }
+
+    private boolean reads() {
+        return !hasEnded && coordination.input() == Coordination.Input.LEFT;
+    }
+
+    @Override
+    public void poll(long startNs, boolean finishesSpare) throws Exception {
+        DataInputStatus status = DataInputStatus.MORE_AVAILABLE;
+        while (reads() && status == DataInputStatus.MORE_AVAILABLE && Clock.hasTime(startNs)) {
+            status = reader.emitNext(output);
+            chain.afterRecord();
+        }
+        if (output.records() > 0) {
+            chain.noteInput();
+        }
+        if (status == DataInputStatus.END_OF_DATA) {
+            end();
+            coordination.noteInputEnded();
+        }
+        finishIfDue();
+    }
+
+    private void end() {
+        hasEnded = true;
+        output.emitFinalWatermark();
+    }
+
+    private boolean isFinishDue() {
+        return !isFinished && (coordination.input() == Coordination.Input.ENDED || hasEnded && !finishesWithOthers);
+    }
+
+    @Override
+    public void finishIfDue() throws Exception {
+        if (isFinishDue()) {
+            isFinished = true;
+            if (!hasEnded) {
+                end();
+            }
+            chain.finish();
+        }
+    }
+
+    /** Flink restarts the job in this case, since nobody would read the splits. */
+    @Override
+    public void checkEvent(OperatorEvent event) {
+        if (hasEnded && event instanceof AddSplitEvent) {
+            throw new Refusal("its enumerator has assigned splits to a reader whose input had ended");
+        }
+    }
+
+    @Override
+    public boolean hasWork() {
+        if (!reads()) {
+            return isFinishDue();
+        }
+        CompletableFuture<?> available = reader.getAvailableFuture();
+        if (available != awaited && !available.isDone()) {
+            awaited = available;
+            available.whenComplete((result, fault) -> chain.engine.wake());
+        }
+        return available.isDone();
+    }
+
+    @Override
+    public boolean isRunning() {
+        return !isFinished;
+    }
+}

@@ -450,6 +450,7 @@ final class Chain {
         links.forEach(link -> parts.add(link.operator::close));
         parts.add(coordination::close);
         parts.add(() -> task.cleanUp(null));
+        parts.add(environment::close);
         parts.add(engine::finishPrinting);
         IOUtils.closeAll(parts);
     }

@@ -163,6 +163,7 @@ void weir_sample_put_task(const struct weir_sampled_task *from, struct weir_buf 
     }
     task.functions = function_list;
     task.n_functions = sample->nfunctions;
+    task.program_metrics = weir_pb_bytes(sample->program_metrics);
 
     Weir__Sample__Task *task_list = &task;
     Weir__Sample__SampleRequest request = WEIR__SAMPLE__SAMPLE_REQUEST__INIT;
@@ -316,6 +317,10 @@ static enum weir_rc decode_task(const Weir__Sample__Task *from, struct weir_aren
     task->sample.alignment = (struct weir_alignment_sample){from->is_held != 0, bounded_ms(from->lead_ms), from->paused_splits,
                                                             from->checked_rows};
     decode_functions(from, arena, &task->sample);
+    size_t bytes = from->program_metrics.len;
+    if (bytes > 0 && bytes <= WEIR_SAMPLE_METRICS_BYTES_MAX) {
+        task->sample.program_metrics = weir_slice(memcpy(weir_arena_alloc(arena, bytes), from->program_metrics.data, bytes), bytes);
+    }
     decode_text(from->hot_key, task->sample.hot_key.text, sizeof(task->sample.hot_key.text));
     task->sample.hot_key.share = bounded(from->hot_key_share, 1);
     for (size_t i = 0; i < from->n_key_groups; i++) {

@@ -5,11 +5,15 @@
 #ifndef WEIR_COMMON_PLAN_SAMPLES_H
 #define WEIR_COMMON_PLAN_SAMPLES_H
 
+#include "common/base/buf.h"
+
 #include <stdbool.h>
 #include <stdint.h>
 
 enum { WEIR_SAMPLE_INTERVAL_MS = 2000 };
 enum { WEIR_SAMPLE_KEY_GROUPS_MAX = 8, WEIR_SAMPLE_SPLITS_MAX = 32, WEIR_SAMPLE_FUNCTIONS_MAX = 16, WEIR_SAMPLE_NAME_MAX = 128 };
+
+enum { WEIR_SAMPLE_METRICS_BYTES_MAX = 32 << 10 };
 
 /* Bytes of the memory budget, by what they are for. */
 struct weir_memory_shares {
@@ -101,6 +105,7 @@ struct weir_task_sample {
     /* The functions with the greatest share of the task's time, that one first. */
     const struct weir_function_sample *functions;
     uint32_t nfunctions;
+    struct weir_slice program_metrics; /* of a Flink program; see docs/internals/hosted-chains.md */
 };
 
 /* What a task did in a second, over about the last ten. */

@@ -138,6 +138,7 @@ void weir_task_destroy(struct weir_task *task)
     weir_rejected_fini(&task->rejected);
     weir_rejected_fini(&task->board.rejected);
     weir_buf_fini(&task->board.splits);
+    weir_buf_fini(&task->board.program_metrics);
     weir_mutex_fini(&task->board.mutex);
     weir_buf_fini(&task->source_state);
     weir_shared_files_fini(&task->shared);

@@ -36,6 +36,7 @@ struct task_board {
     struct weir_mutex mutex; /* guards all of it */
     struct weir_task_sample sample;
     struct weir_buf splits; /* of the sample */
+    struct weir_buf program_metrics;
     int64_t at_ms;          /* when it was published */
     struct weir_rejected rejected;
 };

@@ -3,6 +3,7 @@
  * times a second, and the TaskManager's thread reads it there. Nothing else takes the board's lock.
  */
 #include "common/plan/hosted_vertex.h"
+#include "taskmanager/operators/user/hosted_progress.h"
 #include "taskmanager/task/task_private.h"
 
 enum { PUBLISH_INTERVAL_NS = 250000000 };
@@ -67,6 +68,20 @@ void weir__task_publish_rejected(struct weir_task *task)
     }
 }
 
+static void copy_program_metrics(struct weir_task *task, struct weir_buf *out)
+{
+    weir_buf_clear(out);
+    for (uint32_t i = 0; task->chain != NULL && i < task->vertex->nops; i++) {
+        if (weir_hosted_of(task->vertex->ops[i]) == NULL) {
+            continue;
+        }
+        const struct weir_buf *metrics = &weir_hosted_progress_of(weir_chain_op(task->chain, is_source(task) ? i - 1 : i))->metrics;
+        if (out->len + metrics->len <= WEIR_SAMPLE_METRICS_BYTES_MAX) {
+            weir_buf_put_slice(out, weir_buf_slice(metrics));
+        }
+    }
+}
+
 int64_t weir_task_publish(struct weir_task *task)
 {
     if (task->phase != WEIR_TASK_PHASE_RUNNING) {
@@ -100,6 +115,7 @@ int64_t weir_task_publish(struct weir_task *task)
     weir_mutex_lock(&board->mutex);
     board->sample = sample;
     board->at_ms = now_ms;
+    copy_program_metrics(task, &board->program_metrics);
     weir_buf_clear(&board->splits);
     weir_buf_put(&board->splits, splits, sample.nsplits * sizeof(splits[0]));
     weir_mutex_unlock(&board->mutex);
@@ -115,6 +131,10 @@ void weir_task_read_sample(struct weir_task *task, struct weir_arena *arena, str
     struct weir_split_sample *splits = weir_arena_alloc(arena, board->splits.len);
     if (board->splits.len > 0) {
         memcpy(splits, board->splits.data, board->splits.len);
+    }
+    size_t bytes = board->program_metrics.len;
+    if (bytes > 0) {
+        out_sample->program_metrics = weir_slice(memcpy(weir_arena_alloc(arena, bytes), board->program_metrics.data, bytes), bytes);
     }
     int64_t age_ms = weir_clock_mono_ms(task->spec.env.clock) - board->at_ms;
     weir_mutex_unlock(&board->mutex);

@@ -15,7 +15,7 @@ struct task_slot {
     uint32_t attempt; /* 0: no sample has come */
     int64_t at_ms;    /* monotonic */
     struct weir_task_rates rates;
-    struct weir_task_sample sample; /* owns its splits and functions */
+    struct weir_task_sample sample; /* owns its splits, functions and metrics */
 };
 
 struct job_samples {
@@ -46,6 +46,7 @@ static void free_lists(struct task_slot *slot)
 {
     weir_free((void *)(uintptr_t)slot->sample.splits);
     weir_free((void *)(uintptr_t)slot->sample.functions);
+    weir_free((void *)(uintptr_t)slot->sample.program_metrics.data);
 }
 
 static void free_slots(struct job_samples *job)
@@ -144,6 +145,8 @@ static void take_task(struct weir_jm *jm, const char *tm_id, const struct weir_s
     slot->sample.splits = bytes > 0 ? memcpy(weir_malloc(bytes), task->sample.splits, bytes) : NULL;
     bytes = task->sample.nfunctions * sizeof(*task->sample.functions);
     slot->sample.functions = bytes > 0 ? memcpy(weir_malloc(bytes), task->sample.functions, bytes) : NULL;
+    bytes = task->sample.program_metrics.len;
+    slot->sample.program_metrics.data = bytes > 0 ? memcpy(weir_malloc(bytes), task->sample.program_metrics.data, bytes) : NULL;
     tell_barrier_wait(job, index, &slot->sample.barrier);
 }
 

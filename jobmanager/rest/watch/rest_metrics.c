@@ -4,6 +4,7 @@
 #include "common/base/vec.h"
 #include "common/expr/spec_function.h"
 #include "common/plan/table_health.h"
+#include "jobmanager/rest/watch/program_series.h"
 
 #include <inttypes.h>
 #include <math.h>
@@ -22,21 +23,10 @@ struct exposition {
     struct weir_buf labels;
 };
 
-/* Label values escape backslash, quote and newline. */
 static void put_label(struct weir_buf *out, const char *separator, const char *name, const char *value)
 {
-    weir_buf_put_fmt(out, "%s%s=\"", separator, name);
-    for (const char *c = value != NULL ? value : ""; *c != '\0'; c++) {
-        if (*c == '\n') {
-            weir_buf_put_str(out, "\\n");
-        } else {
-            if (*c == '\\' || *c == '"') {
-                weir_buf_put_u8(out, '\\');
-            }
-            weir_buf_put(out, c, 1);
-        }
-    }
-    weir_buf_put_u8(out, '"');
+    weir_buf_put_str(out, separator);
+    weir_metric_put_label(weir_slice_str(name), weir_slice_str(value != NULL ? value : ""), out);
 }
 
 static void put_task_labels(struct weir_buf *out, enum weir_metric_scope scope, const struct weir_metric_subject *of)
@@ -150,6 +140,21 @@ static void put_metric(const struct exposition *all, const struct weir_metric *m
     weir_buf_fini(&name);
 }
 
+static void put_program_metrics(const struct exposition *all, struct weir_buf *out)
+{
+    struct weir_program_series series = {0};
+    for (size_t i = 0; i < all->scopes[WEIR_METRIC_TASK].count; i++) {
+        const struct labelled *item = &all->scopes[WEIR_METRIC_TASK].items[i];
+        const struct weir_task_view *task = item->subject.task;
+        if (item->subject.subtasks == 0 && task->state == WEIR_TASK_RUNNING && task->sample != NULL) {
+            size_t open_bytes = item->labels_end - item->labels_start - strlen("} ");
+            weir_program_series_add(&series, weir_slice(all->labels.data + item->labels_start, open_bytes), task->sample->program_metrics);
+        }
+    }
+    weir_program_series_put(&series, out);
+    weir_program_series_fini(&series);
+}
+
 void weir_rest_metrics_put(const struct weir_metric_subject *whole, enum weir_metrics_level level, struct weir_buf *out)
 {
     const struct weir_rest_cluster *cluster = whole->cluster;
@@ -164,6 +169,7 @@ void weir_rest_metrics_put(const struct weir_metric_subject *whole, enum weir_me
     for (const struct weir_metric *metric = weir_metrics; metric->name != NULL; metric++) {
         put_metric(&all, metric, out);
     }
+    put_program_metrics(&all, out);
     for (int scope = 0; scope < WEIR_METRIC_SCOPE_COUNT_; scope++) {
         weir_free(all.scopes[scope].items);
     }

@@ -306,6 +306,18 @@ void weir_metric_put_name(const struct weir_metric *metric, struct weir_buf *out
     }
 }
 
+void weir_metric_put_label(struct weir_slice name, struct weir_slice value, struct weir_buf *out)
+{
+    weir_buf_put_fmt(out, "%.*s=\"", WEIR_SLICE_ARG(name));
+    for (size_t i = 0; i < value.len; i++) {
+        if (value.data[i] == '\n' || value.data[i] == '\\' || value.data[i] == '"') {
+            weir_buf_put_u8(out, '\\');
+        }
+        weir_buf_put_u8(out, value.data[i] == '\n' ? 'n' : value.data[i]);
+    }
+    weir_buf_put_u8(out, '"');
+}
+
 void weir_metric_put_value(long double value, struct weir_buf *out)
 {
     if (value >= (long double)INT64_MIN && value <= (long double)INT64_MAX && value == (long double)(int64_t)value) {

@@ -60,6 +60,7 @@ long double weir_metric_measure(const struct weir_metric *metric, const struct w
 
 /* Appends the name that Prometheus sees: "flink_taskmanager_Status_CPU_Load". */
 void weir_metric_put_name(const struct weir_metric *metric, struct weir_buf *out);
+void weir_metric_put_label(struct weir_slice name, struct weir_slice value, struct weir_buf *out); /* name="value", escaped */
 
 /* Appends a value that is not NAN: a whole number with all its digits, another with seven. */
 void weir_metric_put_value(long double value, struct weir_buf *out);

@@ -110,6 +110,7 @@ static void hosted_close(struct weir_op *op)
     weir_post_close(self->box);
     weir_batch_unref(self->piece);
     weir_buf_fini(&self->message);
+    weir_buf_fini(&self->progress.metrics);
     weir_std_writer_fini(&self->printed);
     weir_hosted_store_fini(&self->store);
 }

@@ -11,7 +11,7 @@ static bool is_quiet(const struct weir_source_op *source, uint32_t split)
     return sample.silent_ms >= WEIR_SOURCE_QUIET_MS && !may_have_backlog;
 }
 
-void weir_hosted_progress_read(struct weir_hosted_progress *progress, const struct weir_source_op *source, struct weir_reader *in)
+static void read_figures(struct weir_hosted_progress *progress, const struct weir_source_op *source, struct weir_reader *in)
 {
     progress->records = weir_read_u64(in);
     int64_t timer_ms = weir_read_i64(in);
@@ -38,5 +38,16 @@ void weir_hosted_progress_read(struct weir_hosted_progress *progress, const stru
         } else if (is_quiet(source, split) && progress->quiet_partitions++ == 0) {
             progress->quiet_partition = partition;
         }
+    }
+}
+
+void weir_hosted_progress_read(struct weir_hosted_progress *progress, const struct weir_source_op *source, struct weir_reader *in)
+{
+    read_figures(progress, source, in);
+    if (weir_read_u8(in) != 0) {
+        struct weir_slice metrics = weir_read_bytes(in);
+        in->failed |= metrics.len > WEIR_SAMPLE_METRICS_BYTES_MAX;
+        weir_buf_clear(&progress->metrics);
+        weir_buf_put_slice(&progress->metrics, metrics);
     }
 }

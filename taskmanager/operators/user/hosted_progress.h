@@ -17,6 +17,7 @@ struct weir_hosted_progress {
     int64_t leading_watermark_ms;
     /* As in struct weir_source_stats. A hosted source whose watermark has stalled counts as one partition. */
     uint32_t quiet_partitions, quiet_partition;
+    struct weir_buf metrics; /* the program's own; the operator frees them */
 };
 
 /* Reads the host's report. `source` is NULL unless the chain reads a native one. A wrong report fails the reader. */

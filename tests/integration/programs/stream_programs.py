@@ -72,9 +72,9 @@ def flink_command(runtime: str, jar: pathlib.Path) -> list[str]:
     return [*JAVA, *OPENS, "-Dfile.encoding=UTF-8", "-cp", f"{class_path(flink)}:{jar}"]
 
 
-def run_on_flink(runtime: str, *arguments: str) -> list[str]:
-    """The sorted lines of stream.Cases on a MiniCluster."""
-    command = [*flink_command(runtime, cases_jar(runtime)), "stream.Cases", *arguments]
+def run_on_flink(runtime: str, *arguments: str, main: str = "Cases") -> list[str]:
+    """The sorted lines of a program of the folder stream on a MiniCluster."""
+    command = [*flink_command(runtime, cases_jar(runtime)), f"stream.{main}", *arguments]
     done = subprocess.run(command, env={**os.environ, "TZ": "UTC"}, stdout=subprocess.PIPE, text=True, timeout=stretched(DEADLINE_S), check=True)
     return sorted(done.stdout.splitlines())
 
@@ -86,6 +86,7 @@ def graph_arguments(first: int, last: int) -> list[str]:
 def all_on_flink(runtime: str) -> list[str]:
     ranges = [graph_arguments(first, first + 24) for first in range(1, GRAPHS, 25)]
     lines = [line for arguments in [[], [f"cases={MIXED_CASES}"], *ranges] for line in run_on_flink(runtime, *arguments)]
+    lines += [line for count in ("2000", "2000000") for line in run_on_flink(runtime, count, main="Batches")]
     return sorted(lines + [f"rocksdb.{line}" for line in run_on_flink(runtime, *ON_ROCKSDB)])
 
 

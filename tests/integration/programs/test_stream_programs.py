@@ -22,7 +22,11 @@ from stream_programs import (
     recorded_graphs,
 )
 
-CASES = r"(?!graph\.|mixed\.|rocksdb\.).*"
+CASES = r"(?!graph\.|mixed\.|rocksdb\.|batch\.).*"
+
+
+def recorded_batches(count: str) -> list[str]:
+    return recorded(rf"batch\.{count}\..*")
 
 
 class InAFolder(unittest.TestCase):
@@ -49,6 +53,14 @@ class SameAsFlink(InAFolder):
 
     def test_a_program_that_chooses_rocksdb_gets_copies(self) -> None:
         self.assert_lines(self.run_class("Cases", *ON_ROCKSDB), [line.removeprefix("rocksdb.") for line in recorded("rocksdb.*")])
+
+    def test_batch_mode_sorts_by_key_and_time(self) -> None:
+        self.assert_lines(self.run_class("Batches", "2000", parallelism=3), recorded_batches("2000"))
+
+    @large
+    def test_batch_mode_spills(self) -> None:
+        for runtime, parallelism in (("2.2", 1), ("1.20", 32)):
+            self.assert_lines(self.run_class("Batches", "2000000", runtime=runtime, parallelism=parallelism), recorded_batches("2000000"))
 
     def test_parallelism_32(self) -> None:
         few = r"restartable\.(all-states|allowed-lateness|interval-join|broadcast-state|union-state|generator)"
@@ -103,7 +115,7 @@ class MainMethods(InAFolder):
         self.assert_fails("throws", r"the step divide.* failed at Uses\.java:\d+: \"java.lang.ArithmeticException: / by zero\"")
 
     def test_what_weir_cannot_run_is_refused_before_the_job_starts(self) -> None:
-        run = self.assert_fails("keyed-batch", r'Uses\.java:\d+: step "sums": keyed steps are not supported in batch mode')
+        run = self.assert_fails("sorted-partition", r'Uses\.java:\d+: step "order": sortPartition\(\) is not supported')
         self.assertNotIn("submitted", run.stderr)
         self.assert_fails("queryable", "registerCachedFile", "queryable state is not supported")
 

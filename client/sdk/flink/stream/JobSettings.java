@@ -43,6 +43,9 @@ final class JobSettings {
         settings.set("parallelism.default", Parallelism.ofJob(graph));
         settings.set("pipeline.max-parallelism", keyGroupsOf(graph));
         settings.addCheckpoints(graph.getCheckpointConfig());
+        if (BatchMode.sorts(graph)) {
+            settings.set("execution.checkpointing.interval", Duration.ZERO);
+        }
         settings.addSavepoint(graph.getSavepointRestoreSettings());
         noticeIgnored(graph, given);
         return Session.runtimeSetting() + ";\n" + Settings.statements(Map.of(), settings.values);
@@ -124,7 +127,7 @@ final class JobSettings {
         for (StreamNode node : graph.getStreamNodes()) {
             if (Fields.getOrNull(node.getOperatorFactory(), "watermarkStrategy") instanceof WatermarkStrategy<?> strategy
                     && strategy.getAlignmentParameters().isEnabled()) {
-                Session.get().notice("watermark alignment is ignored, so a source that is ahead may need more state");
+                Session.get().notice("watermark alignment is ignored for native sources, so one that is ahead may need more state");
             }
         }
         if (graph.getCheckpointConfig().isUnalignedCheckpointsEnabled()) {

@@ -58,6 +58,7 @@ final class Parallelism {
     }
 
     static void settleEdges(StreamGraph graph) {
+        BatchMode.markSortedInputs(graph);
         graph.setDynamic(false);
         graph.setJobType(JobType.STREAMING);
         graph.setGlobalStreamExchangeMode(GlobalStreamExchangeMode.ALL_EDGES_PIPELINED);

@@ -7,7 +7,6 @@ import java.util.Set;
 import org.apache.flink.api.common.io.FileOutputFormat;
 import org.apache.flink.api.common.io.FinalizeOnMaster;
 import org.apache.flink.api.common.io.InitializeOnMaster;
-import org.apache.flink.runtime.jobgraph.JobType;
 import org.apache.flink.streaming.api.graph.StreamGraph;
 import org.apache.flink.streaming.api.graph.StreamNode;
 import org.apache.flink.streaming.api.operators.InputSelectable;
@@ -34,7 +33,7 @@ final class Unsupported {
         Set<String> reasons = new HashSet<>();
         for (StreamNode node : graph.getStreamNodes()) {
             Step step = new Step(node);
-            String fault = faultOf(step, graph);
+            String fault = faultOf(step);
             if (fault != null) {
                 Session.get().step(step.name(), Session.Placement.REFUSED, fault);
                 if (reasons.add(fault)) { // `weir check` lists all steps
@@ -47,11 +46,6 @@ final class Unsupported {
         }
     }
 
-    /** In batch mode Flink sorts by key and timestamp. A reduce emits at the end of its input, so only timestamps matter to it. */
-    private static boolean needsSortedInput(Step step, StreamGraph graph) {
-        return !step.is("BatchGroupedReduceOperator") || graph.getStreamNodes().stream().map(Step::new).anyMatch(Step::mayAssignTimestamps);
-    }
-
     /** Flink asks only operators with several inputs. */
     private static boolean selectsInput(Step step) {
         return step.node().getTypeSerializersIn().length > 1
@@ -59,7 +53,7 @@ final class Unsupported {
     }
 
     /** Null if Weir can run the step. */
-    private static String faultOf(Step step, StreamGraph graph) {
+    private static String faultOf(Step step) {
         String operator = step.operator().getClass().getName();
         Object format = step.node().getOutputFormat();
         if (operator.startsWith("org.apache.flink.datastream.")) {
@@ -82,10 +76,6 @@ final class Unsupported {
         }
         if (step.isPython() && operator.contains(".embedded.")) {
             return "the thread mode of PyFlink is not supported; remove python.execution-mode";
-        }
-        if (graph.getJobType() == JobType.BATCH && step.isKeyed() && needsSortedInput(step, graph)) {
-            return "keyed steps are not supported in batch mode, where their results differ; use RuntimeExecutionMode.STREAMING, or the "
-                    + "Table API";
         }
         if (step.node().isOutputOnlyAfterEndOfStream() && operator.contains(".sortpartition.")) {
             return "sortPartition() is not supported; use ORDER BY in the Table API";

@@ -129,7 +129,8 @@ final class Chain {
                 PythonOperators.chooseInterpreter(link.operator);
             }
             renamed.watch(link.operator, states.savedNames(link.id));
-            link.operator.initializeState(new StreamTaskStateInitializerImpl(task.getEnvironment(), keyed.backendOf(link.id, isPython)));
+            link.operator.initializeState(link == first && BatchSort.isNeeded(config, loader) ? BatchSort.stateInitializer(task.getEnvironment())
+                    : new StreamTaskStateInitializerImpl(task.getEnvironment(), keyed.backendOf(link.id, isPython)));
             link.operator.open();
             progress.watch(link.operator);
             if (Fields.getOrNull(link.operator, "numLateRecordsDropped") instanceof Counter counter) {
@@ -145,6 +146,7 @@ final class Chain {
             checkStateNames();
         }
         head.start();
+        environment.metrics.start(engine::wake);
         coordination.noteOpen();
     }
 
@@ -327,7 +329,7 @@ final class Chain {
         long told = isFinished ? Long.MAX_VALUE : watermark == Long.MAX_VALUE ? Long.MIN_VALUE : watermark;
         boolean hasWork = !isClosed && (task.hasMail() || head.hasWork() || coordination.hasWork());
         return new Engine.Status(told, hasWork, head.isRunning() || coordination.keepsTask(), spare == Topology.Spare.ALL,
-                (int) lateRows, progress.report(watermark, lastOutputs), newWarnings);
+                (int) lateRows, environment.metrics.appendIfDue(progress.report(watermark, lastOutputs)), newWarnings);
     }
 
     // --- checkpoints ---
@@ -446,7 +448,7 @@ final class Chain {
         }
         isClosed = true;
         coordination.disconnect();
-        List<AutoCloseable> parts = new ArrayList<>(List.of(progress::close, head::close, environment.metrics::log));
+        List<AutoCloseable> parts = new ArrayList<>(List.of(progress::close, head::close, environment.metrics::close));
         links.forEach(link -> parts.add(link.operator::close));
         parts.add(coordination::close);
         parts.add(() -> task.cleanUp(null));

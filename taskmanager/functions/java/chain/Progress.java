@@ -8,6 +8,7 @@ import org.apache.flink.runtime.state.InternalPriorityQueue;
 import org.apache.flink.streaming.api.operators.InternalTimer;
 import org.apache.flink.streaming.api.operators.SourceOperator;
 import org.apache.flink.streaming.api.operators.StreamOperator;
+import org.apache.flink.streaming.api.operators.sorted.state.BatchExecutionInternalTimeServiceManager;
 import weir.plan.Fields;
 
 /**
@@ -39,7 +40,7 @@ final class Progress {
             source = first;
         }
         Object manager = Fields.getOrNull(operator, "timeServiceManager");
-        if (manager != null) {
+        if (manager != null && !(manager instanceof BatchExecutionInternalTimeServiceManager)) {
             Fields.<Map<String, ?>>get(manager, "timerServices").values()
                     .forEach(service -> timerQueues.add(Fields.get(service, "eventTimeTimersQueue")));
         }

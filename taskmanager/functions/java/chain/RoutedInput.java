@@ -1,5 +1,6 @@
 package weir.host;
 
+import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.IntFunction;
@@ -32,6 +33,9 @@ final class RoutedInput implements Head {
     private final StreamOperator<?> operator;
     private final List<Gate> gates = new ArrayList<>();
     private final List<Edge> edges = new ArrayList<>();
+    private final IntFunction<Receiver> receivers;
+    /** Null unless the operator is keyed, and in batch mode. */
+    private final BatchSort sort;
     /** Null unless the operator is keyed. */
     private OperatorCaches caches;
 
@@ -45,13 +49,19 @@ final class RoutedInput implements Head {
             }
             edges.add(connect(gates.get(input.number()), input, chain.subtask.producers()[edges.size()]));
         }
+        this.receivers = receivers;
+        sort = BatchSort.isNeeded(config, chain.loader) ? new BatchSort(chain, config, gates.size()) : null;
         for (int number = 0; number < gates.size(); number++) {
             Gate gate = gates.get(number);
-            gate.receiver = receivers.apply(number);
+            gate.receiver = isSorted(number) ? sort.collector(number) : receivers.apply(number);
             gate.rows = new RoutedRows(config.getTypeSerializerIn(number, chain.loader), config.getStatePartitioner(number, chain.loader));
             gate.marks = new Fanout(List.of(new Fanout.Branch(null, null, gate.receiver)), chain.engine);
             gate.valve = new StatusWatermarkValve(gate.openChannels);
         }
+    }
+
+    private boolean isSorted(int input) {
+        return sort != null && sort.sorts(input);
     }
 
     private Edge connect(Gate gate, Plan.Input input, int producers) {
@@ -115,13 +125,39 @@ final class RoutedInput implements Head {
         if (isLast && chain.spare != Topology.Spare.NONE) { // spare producers send no final watermark
             gates.stream().map(each -> each.marks).filter(marks -> marks.watermark() < Long.MAX_VALUE).forEach(Fanout::emitFinalWatermark);
         }
-        if (!chain.hadFinished() && operator instanceof BoundedOneInput bounded) {
-            bounded.endInput();
-        } else if (!chain.hadFinished() && operator instanceof BoundedMultiInput bounded) {
-            bounded.endInput(gates.indexOf(gate) + 1);
+        if (!isSorted(gates.indexOf(gate))) {
+            endOperatorInput(gates.indexOf(gate));
+        }
+        if (isLast && sort != null) {
+            emitSorted();
         }
         if (isLast) {
             chain.finish();
+        }
+    }
+
+    private void endOperatorInput(int input) throws Exception {
+        if (!chain.hadFinished() && operator instanceof BoundedOneInput bounded) {
+            bounded.endInput();
+        } else if (!chain.hadFinished() && operator instanceof BoundedMultiInput bounded) {
+            bounded.endInput(input + 1);
+        }
+    }
+
+    private void emitSorted() throws Exception {
+        sort.emitAll(receivers);
+        for (int input = 0; input < gates.size(); input++) {
+            if (isSorted(input)) {
+                receivers.apply(input).watermark(Watermark.MAX_WATERMARK);
+                endOperatorInput(input);
+            }
+        }
+    }
+
+    @Override
+    public void close() throws IOException {
+        if (sort != null) {
+            sort.close();
         }
     }
 

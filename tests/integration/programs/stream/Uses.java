@@ -9,6 +9,7 @@ import java.util.concurrent.TimeUnit;
 import org.apache.flink.api.common.JobExecutionResult;
 import org.apache.flink.api.common.RuntimeExecutionMode;
 import org.apache.flink.api.common.eventtime.WatermarkStrategy;
+import org.apache.flink.api.common.operators.Order;
 import org.apache.flink.api.common.serialization.SimpleStringEncoder;
 import org.apache.flink.api.common.typeinfo.Types;
 import org.apache.flink.configuration.Configuration;
@@ -45,10 +46,8 @@ public final class Uses {
                     env.fromData(2, 1, 0).map(n -> 6 / n).name("divide").print();
                     env.execute();
                 }
-                case "keyed-batch" -> {
-                    env.setRuntimeMode(RuntimeExecutionMode.BATCH).fromSequence(1, 9)
-                            .assignTimestampsAndWatermarks(WatermarkStrategy.<Long>noWatermarks().withTimestampAssigner((n, earlier) -> -n))
-                            .keyBy(n -> n % 2).reduce(Long::sum).name("sums").print();
+                case "sorted-partition" -> {
+                    env.fromSequence(1, 9).fullWindowPartition().sortPartition(n -> -n, Order.ASCENDING).name("order").print();
                     env.execute();
                 }
                 case "queryable" -> {

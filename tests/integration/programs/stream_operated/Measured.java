@@ -26,12 +26,22 @@ public final class Measured extends RichMapFunction<Long, Long> {
 
     public static void main(String[] arguments) throws Exception {
         StreamExecutionEnvironment env = StreamExecutionEnvironment.getExecutionEnvironment();
+        if (arguments.length > 0) {
+            env.fromSequence(1, Long.MAX_VALUE).setParallelism(1).filter(Measured::waitsAfter100).setParallelism(1).map(new Measured(1)).name(arguments[0]);
+            env.execute("endless");
+            return;
+        }
         env.fromSequence(1, 100).setParallelism(1).map(new Measured(1)).name("first").keyBy(n -> n).map(new Measured(1));
         JobExecutionResult result = env.execute("measured");
         System.out.println(result.<Long>getAccumulatorResult("sum") + " " + result.getAccumulatorResult("absent"));
         System.out.println(new TreeMap<>(result.getAllAccumulatorResults()));
         env.fromData(42L).map(new Measured(2 << 20));
         env.execute("large").getAccumulatorResult("found");
+    }
+
+    private static boolean waitsAfter100(long n) throws InterruptedException {
+        Thread.sleep(n > 100 ? 20 : 0);
+        return n <= 100;
     }
 
     @Override

@@ -1,5 +1,6 @@
 #include "client/apply/apply_plan.h"
 
+#include "client/apply/manifest_job.h"
 #include "client/flink/remote_planner.h"
 #include "client/remote_job.h"
 #include "client/remote_release.h"
@@ -109,7 +110,7 @@ static enum weir_rc read_job(struct weir_apply_plan *plan, struct weir_apply_ste
     const struct weir_flink_planner planner = weir_flink_planner_remote(plan->gateway, &step->state_check);
     enum weir_rc rc = weir_script_files_read(files, sources, &planner, &text, err);
     if (rc == WEIR_OK) {
-        step->is_sql = weir_submission_is_sql(step->file, weir_buf_slice(&text));
+        step->is_sql = weir_submission_is_sql(sources->operands[sources->noperands - 1], weir_buf_slice(&text));
         step->body = json_pack("{s:o, s:o}", "text", weir_json_string_of(weir_buf_slice(&text)), "name",
                                weir_json_string_of(weir_slice_str(files->names[0])));
         rc = step->is_sql ? name_script(plan, step, files, err) : name_job_file(plan, step, weir_buf_slice(&text), err);
@@ -415,9 +416,18 @@ static void plan_file(struct weir_apply_plan *plan, struct weir_options sources,
     struct weir_apply_step *step = add_step(plan);
     struct weir_script_files files;
     struct weir_error err;
+    const char *savepoint = NULL;
     step->file = sources.operands[sources.noperands++] = path;
-    if (read_job(plan, step, &sources, &files, &err) != WEIR_OK || compare_job(plan, step, assigned, &err) != WEIR_OK) {
+    enum weir_rc rc = weir_manifest_job_resolve(&sources, plan->arena, &savepoint, &err);
+    if (rc == WEIR_OK && (read_job(plan, step, &sources, &files, &err) != WEIR_OK || compare_job(plan, step, assigned, &err) != WEIR_OK)) {
         weir_script_files_translate_error(&files, &err);
+        rc = err.rc;
+    }
+    if (rc == WEIR_OK && savepoint != NULL && step->action == WEIR_APPLY_SUBMIT && !is_named_for_reset(plan, step->name)) {
+        rc = weir_error_set(&err, WEIR_STATE, "the job is new, and is to start from a savepoint; start it once with `weir run -d -s %s` "
+                            "under the name %s, and then apply again", savepoint, step->name);
+    }
+    if (rc != WEIR_OK) {
         step->action = WEIR_APPLY_REFUSED;
         step->note = weir_arena_strdup(plan->arena, err.text);
     }

@@ -132,7 +132,7 @@ const struct weir_command weir_cmd_apply = {
     .details = "Submits the directory's new jobs, releases its changed ones, and leaves the\n"
                "others alone. Jobs are matched by name. Each *.sql, *.yaml, *_job.py and\n"
                "*_job.jar file is one job. Files named _*.sql are prepended to every SQL\n"
-               "script.\n"
+               "script. A YAML file may also be a FlinkDeployment or FlinkSessionJob.\n"
                "\n"
                "Nothing changes if a script is invalid, or if a release would lose state. The\n"
                "command waits for each job's first checkpoint. If a release fails by itself\n"

@@ -47,9 +47,10 @@ def split_value(word: str) -> tuple[str, str | None]:
     return spelling, value if equals else None
 
 
-def parse(words: Sequence[str], flags: Sequence[Flag], program_flags: Sequence[str] | None = None) -> Line:
+def parse(words: Sequence[str], flags: Sequence[Flag], program_flags: Sequence[str] | None = None, ends_at_unknown: bool = False) -> Line:
     """With `program_flags`, the line starts a program: the first operand ends the flags. So does an
-    unknown flag once one of `program_flags` has named the program, since it is the program's own."""
+    unknown flag once one of `program_flags` has named the program, since it is the program's own, or
+    always with `ends_at_unknown`."""
     known = {spelling: flag for flag in flags for spelling in flag.spellings.split()}
     line = Line()
     rest = list(words)
@@ -60,7 +61,7 @@ def parse(words: Sequence[str], flags: Sequence[Flag], program_flags: Sequence[s
         if word == "--":
             line.operands += rest
             break
-        if flag is None and program_flags is not None and (not word.startswith("-") or any(name in line.values for name in program_flags)):
+        if flag is None and program_flags is not None and (ends_at_unknown or not word.startswith("-") or any(name in line.values for name in program_flags)):
             line.operands += [word, *rest]
             break
         if flag is None and not word.startswith("-"):

@@ -1,19 +1,20 @@
-"""The image's entry point: `jobmanager` and `taskmanager` start Weir's daemons, and any other command runs as it is."""
+"""The image's entry point: `jobmanager`, `standalone-job` and `taskmanager` start Weir's daemons, and any other command runs as it is."""
 
 import json
 import os
 import pathlib
 import pwd
 import socket
+import sys
 import tempfile
 
 import flink_settings
+import standalone_job
 from command_line import Flag, Refused, notice, parse, replace_process, run_main
 
 DATA = os.environ.get("WEIR_HOME_DIR") or "/var/lib/weir"
-USAGE = "usage: docker-entrypoint.sh jobmanager | taskmanager [-D KEY=VALUE]..., or any other command"
+USAGE = "usage: docker-entrypoint.sh jobmanager | standalone-job | taskmanager [-D KEY=VALUE]..., or any other command"
 OTHER_COMMANDS = {
-    "standalone-job": "start `jobmanager`, and submit the job with `flink run`",
     "history-server": "the JobManager shows ended jobs for jobstore.expiration-time",
 }
 CLOSED = """\
@@ -95,6 +96,17 @@ def write_settings(settings: dict[str, str]) -> pathlib.Path:
     return path
 
 
+def run_application(words: list[str]) -> int:
+    line = standalone_job.read_line(words)
+    program = standalone_job.run_line(line)
+    given = flink_settings.read() | flink_settings.renamed(line.defined())
+    of_job = flink_settings.backend() | flink_settings.of_job(given)
+    give_up_root()
+    known = flink_settings.daemon_keys()
+    settings = settings_of("jobmanager", {key: value for key, value in given.items() if key in known or key not in of_job})
+    return standalone_job.supervise(["weir-jobmanager", "--config", str(write_settings(settings))], program, flink_settings.rest_address(given), of_job)
+
+
 def main(words: list[str]) -> None:
     command = words[0] if words else "help"
     if command == "help":
@@ -102,6 +114,8 @@ def main(words: list[str]) -> None:
         return
     if command in OTHER_COMMANDS:
         raise Refused(f"{command} is not supported; {OTHER_COMMANDS[command]}")
+    if command == "standalone-job":
+        sys.exit(run_application(words[1:]))
     if command not in ("jobmanager", "taskmanager"):
         replace_process(words)
     line = parse(words[1:], [Flag("-D")])

@@ -34,7 +34,7 @@ FLAGS = {
 ENDED = ("FINISHED", "CANCELED", "FAILED")
 
 
-def run(line: Line, address: str, settings: dict[str, str]) -> None:
+def run_command(line: Line, address: str, settings: dict[str, str]) -> list[str]:
     python, jar, arguments = line.last("-py"), line.last("-j"), line.operands
     if python is None and jar is None:
         if not arguments:
@@ -49,8 +49,12 @@ def run(line: Line, address: str, settings: dict[str, str]) -> None:
     command += [name for name in ("-d", "-n") if name in line.values]
     for key, value in settings.items():
         command += ["-D", f"{key}={value}"]
+    return [*command, str(python or jar), "--", *arguments]
+
+
+def run(line: Line, address: str, settings: dict[str, str]) -> None:
     interpreter = line.last("-pyclientexec")
-    replace_process([*command, str(python or jar), "--", *arguments], {"WEIR_PYTHON": interpreter} if interpreter else {})
+    replace_process(run_command(line, address, flink_settings.backend() | settings), {"WEIR_PYTHON": interpreter} if interpreter else {})
 
 
 def list_jobs(line: Line, address: str) -> None:

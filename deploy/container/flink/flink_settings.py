@@ -89,6 +89,11 @@ def of_job(settings: dict[str, str]) -> dict[str, str]:
     return {key: value for key, value in settings.items() if is_of_job(key)}
 
 
+def backend() -> dict[str, str]:
+    """A DataStream program behaves differently on RocksDB, so it must know the project's choice."""
+    return {key: value for key, value in read().items() if key in ("state.backend", "state.backend.type")}
+
+
 def daemon_keys() -> set[str]:
     shown = subprocess.run(["weir", "config", "show", "--json", "--config", os.devnull], stdout=subprocess.PIPE, text=True, check=False)
     if shown.returncode != 0:

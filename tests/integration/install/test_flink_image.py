@@ -3,6 +3,7 @@
 import json
 import os
 import re
+import shutil
 import signal
 import subprocess
 import tempfile
@@ -10,8 +11,11 @@ import unittest
 from pathlib import Path
 
 import containers
-from cluster import BUILD, ROOT, read_rows, stretched, wait_for
+from cluster import BUILD, ROOT, free_ports, read_rows, stretched, wait_for
 from servers import large, output_of
+from stored_program import expected as expected_totals
+from stored_program import totals_jar
+from stream_programs import committed_lines
 
 FOLDER = ROOT / "deploy/container/flink"
 # Stands in for Weir's programs, and prints what it was given. The real `weir` still lists the settings.
@@ -76,7 +80,9 @@ class Commands(unittest.TestCase):
             "flink info job.jar": "info is not supported; the actions are run, list",
             "sql-client.sh gateway": "gateway is not supported",
             "sql-client.sh -x": "-x is not supported",
-            "docker-entrypoint.sh standalone-job": "standalone-job is not supported; start `jobmanager`",
+            "docker-entrypoint.sh standalone-job": "there is no jar in",
+            "docker-entrypoint.sh standalone-job --jars a.jar,local:///b.jar": "a program is one jar, but there are a.jar, b.jar",
+            "docker-entrypoint.sh history-server": "history-server is not supported",
         }.items():
             done = self.call(line)
             self.assertEqual((done.returncode, done.stdout), (2, ""), line)
@@ -113,6 +119,49 @@ class Commands(unittest.TestCase):
         (self.folder / "weir.yaml").write_text(settings)
         output_of(BUILD / "weir", "config", "show", "--config", self.folder / "weir.yaml")
         self.assertIn("FLINK_PROPERTIES, line 2: expected `key: value`", self.call("flink list", "\nsecret").stderr)
+
+
+class Application(unittest.TestCase):
+    """`standalone-job` and a TaskManager, as processes of this machine."""
+
+    def setUp(self) -> None:
+        self.folder = Path(self.enterContext(tempfile.TemporaryDirectory(prefix="weir-it-")))
+        (self.folder / "usrlib").mkdir()
+        rpc, rest = free_ports(2)
+        settings = {"jobmanager.rpc.address": "127.0.0.1", "taskmanager.host": "127.0.0.1", "rest.bind-address": "127.0.0.1", "jobmanager.rpc.port": rpc,
+                    "rest.port": rest, "functions.code": "open", "functions.writable-paths": self.folder / "files", "parallelism.default": 2,
+                    "taskmanager.numberOfTaskSlots": 2, "functions.java.options": "-XX:TieredStopAtLevel=1"}
+        self.environment = {**os.environ, "PATH": f"{BUILD}:{os.environ['PATH']}", "FLINK_HOME": str(self.folder), "WEIR_HOME_DIR": str(self.folder),
+                            "TMPDIR": str(self.folder), "FLINK_PROPERTIES": "".join(f"{key}: {value}\n" for key, value in settings.items())}
+        (self.folder / "files").mkdir()
+
+    def start(self, *words: str) -> "subprocess.Popen[bytes]":
+        as_user = ["unshare", "--map-user=9999", "--map-group=9999"] if os.geteuid() == 0 else []
+        with open(self.folder / "services.log", "ab") as log:
+            service = self.enterContext(subprocess.Popen([*as_user, FOLDER / "bin/docker-entrypoint.sh", *words], env=self.environment, stdout=log, stderr=log))
+        self.addCleanup(service.terminate)
+        return service
+
+    def start_program(self, *changes: tuple[str, str]) -> "subprocess.Popen[bytes]":
+        shutil.copy(totals_jar("2.2", *changes), self.folder / "usrlib/totals.jar")
+        return self.start("standalone-job", "--job-classname", "operated.Totals", str(self.folder / "files"), "--unused", "1")
+
+    def open_gate(self, count: int) -> None:
+        (self.folder / "next").write_text(str(count))
+        (self.folder / "next").rename(self.folder / "files/gate")
+
+    def test_the_job_outlives_its_container_and_takes_a_new_jar(self) -> None:
+        self.open_gate(120)
+        self.start("taskmanager")
+        first = self.start_program()
+        wait_for(lambda: any(self.folder.glob("checkpoints/*/chk-[3-9]/_metadata")) or any(self.folder.glob("checkpoints/*/chk-??")), "checkpoints", 120)
+        first.terminate()
+        self.assertEqual(first.wait(stretched(60)), 0)
+        second = self.start_program(('"session "', '"period "'))
+        wait_for(lambda: "released " in (self.folder / "services.log").read_text(), "the release", 120)
+        self.open_gate(300)
+        self.assertEqual(second.wait(stretched(120)), 0)
+        self.assertEqual(committed_lines(self.folder / "files/out"), [line.replace("session", "period") for line in expected_totals()])
 
 
 @large

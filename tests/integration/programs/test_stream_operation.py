@@ -159,6 +159,28 @@ class StoredProgram(unittest.TestCase):
         self.restore("2.2")
 
 
+class Manifests(unittest.TestCase):
+    def test_apply_runs_the_job_of_a_flink_deployment(self) -> None:
+        with Totalling() as cluster:
+            jobs = new_folder()
+            job = {"jarURI": "local:///opt/flink/usrlib/totals.jar", "entryClass": "operated.Totals", "args": [str(cluster.files)], "parallelism": 3}
+
+            def apply(**more: str) -> tuple[int, str]:
+                manifest = {"kind": "FlinkDeployment", "spec": {"image": "flink:1.20", "flinkVersion": "v1_20", "job": job | more}}
+                (jobs / "totals.yaml").write_text(json.dumps(manifest))
+                done = cluster.weir("apply", str(jobs), timeout_s=kit.PATIENCE_S)
+                return done.returncode, done.stdout + done.stderr
+
+            self.assertIn("put totals.jar beside the manifest", apply()[1])
+            shutil.copy(totals_jar("1.20"), jobs / "totals.jar")
+            self.assertRegex(str(apply(initialSavepointPath="/saved")), "^.1.*start it once with `weir run -d -s /saved`")
+            self.assertRegex(str(apply(upgradeMode="stateless")), "^.0.*submitted  totals.*ignored: spec.image, spec.job.upgradeMode")
+            self.assertRegex(str(apply(initialSavepointPath="/saved")), "^.0.*unchanged  totals")
+            running = cluster.get("/jobs/totals")
+            self.assertEqual(max(vertex["parallelism"] for vertex in running["vertices"]), 3)
+            self.assertEqual(cluster.finish(running["jid"]), expected())
+
+
 class MetricsAndAccumulators(unittest.TestCase):
     def program(self, runtime: str) -> list[str]:
         jar = build_jar(new_folder() / "measured.jar", SOURCES / "Measured.java", libraries=flink_jars(runtime))

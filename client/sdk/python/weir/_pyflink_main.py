@@ -44,14 +44,17 @@ def _refuse(message: str) -> NoReturn:
 
 
 def _find_runtime(settings: dict[str, Any], program: str) -> str:
-    install = f"{sys.executable} -m pip install 'apache-flink=={settings['flink'] or '2.2'}.*'"
+    def install(runtime: str) -> str:
+        return f"{sys.executable} -m pip install 'apache-flink=={settings['flink'] or runtime}.*'"
+
     try:
         version = importlib.metadata.version("apache-flink")
     except importlib.metadata.PackageNotFoundError:
-        _refuse(f"{program} needs PyFlink 1.20 or 2.2; run `{install}`, or name another interpreter in WEIR_PYTHON")
+        _refuse(f"{program} needs PyFlink 1.20 or 2.2; run `{install('2.2')}`, or name another interpreter in WEIR_PYTHON")
     runtime = ".".join(version.split(".")[:2])
     if runtime not in ("1.20", "2.2") or settings["flink"] not in (None, runtime):
-        _refuse(f"{program} needs PyFlink {settings['flink'] or '1.20 or 2.2'}, but {version} is installed; run `{install}`")
+        nearest = "1.20" if runtime.startswith("1.") else "2.2"  # Flink 2 has removed much that older programs use
+        _refuse(f"{program} needs PyFlink {settings['flink'] or nearest}, but {version} is installed; run `{install(nearest)}`")
     if runtime not in settings["jars"]:
         _refuse(f"this Weir was built without Flink {runtime}; run deploy/deps.sh, and then make again")
     return runtime

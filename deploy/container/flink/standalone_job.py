@@ -1,0 +1,132 @@
+"""`standalone-job`: a JobManager that runs one program, and ends when the program's jobs have."""
+
+import json
+import pathlib
+import signal
+import subprocess
+import tempfile
+import time
+import zipfile
+from typing import Any
+
+import flink_command
+import flink_settings
+from command_line import Flag, Line, Refused, notice, parse
+
+FLAGS = [Flag("-j --job-classname"), Flag("--jars"), Flag("-s --fromSavepoint"), Flag("-n --allowNonRestoredState", takes_value=False), Flag("-D"),
+         Flag("-jid --job-id"), Flag("-h --host"), Flag("-r --webui-port", refusal="set rest.port"), Flag("-c --configDir", refusal="set FLINK_CONF_DIR"),
+         Flag("-py --python"), Flag("-pyfs --pyFiles"), Flag("-pym --pyModule", refusal="name the module's file with -py")]
+PYTHON_DRIVER = "org.apache.flink.client.python.PythonDriver"
+START_S = 600
+POLL_S = 1
+
+
+def read_line(words: list[str]) -> Line:
+    """As in Flink, the first word that is not known begins the program's arguments."""
+    return parse(words, FLAGS, [], ends_at_unknown=True)
+
+
+def has_class(jar: pathlib.Path, name: str) -> bool:
+    try:
+        with zipfile.ZipFile(jar) as archive:
+            return f"{name.replace('.', '/')}.class" in archive.namelist()
+    except (OSError, zipfile.BadZipFile) as error:
+        raise Refused(f"cannot read {jar}: {error}") from error
+
+
+def find_jar(line: Line) -> str:
+    named = [uri.removeprefix("local://").removeprefix("file://") for uris in line.values.get("--jars", []) for uri in uris.split(",")]
+    if any("://" in uri for uri in named):
+        raise Refused("--jars takes only local files; copy the jar into the image, or mount it")
+    folder = flink_settings.home() / "usrlib"
+    jars = [pathlib.Path(path) for path in named] or sorted(folder.rglob("*.jar"))
+    main = line.last("-j")
+    if not jars and main is not None:
+        jars = [jar for jar in sorted((flink_settings.home() / "lib").glob("*.jar")) if has_class(jar, main)][:1]
+    if not jars:
+        raise Refused(f"there is no jar in {folder}; put the program there, or name it with --jars")
+    if len(jars) > 1:
+        raise Refused(f"a program is one jar, but there are {', '.join(jar.name for jar in jars)}; move its libraries to {flink_settings.home() / 'lib'}")
+    return str(jars[0])
+
+
+def run_line(line: Line) -> Line:
+    """The same program as `flink run -d` would name it."""
+    values = {name: line.values[name] for name in ("-s", "-n", "-py", "-pyfs") if name in line.values} | {"-d": [""]}
+    for name in sorted(line.values.keys() & {"-jid", "-h"}):
+        notice(f"{name} has no effect; Weir chooses the job's id, and jobmanager.rpc.address is the JobManager's address")
+    if "-py" in values:
+        return Line(values, line.operands)
+    if line.last("-j") == PYTHON_DRIVER:
+        raise Refused("name the Python program with -py")
+    return Line(values | ({"-c": line.values["-j"]} if "-j" in line.values else {}), [find_jar(line), *line.operands])
+
+
+class Application:
+    def __init__(self, daemon: "subprocess.Popen[bytes]", address: str) -> None:
+        self.daemon = daemon
+        self.address = address
+
+    def ask(self, *words: str) -> Any:
+        """Returns None while the JobManager does not answer."""
+        done = subprocess.run(["weir", *words, "--json", "-m", self.address], capture_output=True, text=True, check=False)
+        return json.loads(done.stdout) if done.returncode == 0 else None
+
+    def pause(self) -> None:
+        time.sleep(POLL_S)
+        if self.daemon.poll() is not None:
+            raise SystemExit(self.daemon.returncode)
+
+    def jobs(self) -> dict[str, str]:
+        while (listed := self.ask("list")) is None:
+            self.pause()
+        return {job["jid"]: job["state"] for job in listed["jobs"]}
+
+    def await_taskmanager(self) -> None:
+        deadline = time.monotonic() + START_S
+        while not (self.ask("cluster") or {}).get("taskmanagers"):
+            if time.monotonic() > deadline:
+                raise Refused(f"no TaskManager has registered in {START_S} s; start one with this jobmanager.rpc.address")
+            self.pause()
+
+    def continue_job(self, program: Line, settings: dict[str, str]) -> int:
+        """The JobManager has restored the job. If the program has changed since, that is a release."""
+        python = program.last("-py")
+        job = {"entryClass": PYTHON_DRIVER, "args": ["-py", str(pathlib.Path(python).absolute()), *program.operands]} if python else {
+            "jarURI": str(pathlib.Path(program.operands[0]).absolute()), "entryClass": program.last("-c"), "args": program.operands[1:]}
+        with tempfile.TemporaryDirectory(prefix="weir-application-") as folder:
+            manifest = {"kind": "FlinkDeployment", "spec": {"flinkConfiguration": settings, "job": job}}
+            (pathlib.Path(folder) / "job.yaml").write_text(json.dumps(manifest, ensure_ascii=False))
+            return subprocess.call(["weir", "apply", "-m", self.address, folder, *(["-n"] if "-n" in program.values else [])])
+
+    def run(self, program: Line, settings: dict[str, str]) -> int:
+        self.await_taskmanager()
+        before = self.jobs()
+        ended = {job for job, state in before.items() if state in flink_command.ENDED}
+        if len(ended) < len(before):
+            if self.continue_job(program, settings) != 0:
+                notice("the program was not released, so the job continues with its earlier code")
+        elif subprocess.call(flink_command.run_command(program, self.address, settings)) != 0:
+            return 1
+        while True:
+            own = {job: state for job, state in self.jobs().items() if job not in ended}
+            if all(state in flink_command.ENDED for state in own.values()) and not any(self.is_replaced(job, own.keys() | ended) for job in own):
+                return int("FAILED" in own.values())
+            self.pause()
+
+    def is_replaced(self, job: str, known: set[str]) -> bool:
+        """Between the two jobs of a release, none runs."""
+        newest = ((self.ask("releases", job) or {}).get("releases") or [{}])[0]
+        return newest.get("job", job) not in known and "failureCode" not in newest
+
+
+def supervise(daemon_command: list[str], program: Line, address: str, settings: dict[str, str]) -> int:
+    """Returns the exit code. SIGTERM stops only the JobManager, so the job continues when the container does."""
+    daemon = subprocess.Popen(daemon_command)
+    for number in (signal.SIGTERM, signal.SIGINT):
+        signal.signal(number, lambda received, _: daemon.send_signal(received))
+    try:
+        return Application(daemon, address).run(program, settings)
+    finally:
+        daemon.terminate()
+        daemon.wait()

@@ -353,7 +353,7 @@ enum weir_rc weir_yaml_parse(struct weir_slice text, const char *file, struct we
 
 const struct weir_yaml *weir_yaml_get(const struct weir_yaml *node, const char *key)
 {
-    for (size_t i = 0; node->kind == WEIR_YAML_MAP && i < node->count; i++) {
+    for (size_t i = 0; node != NULL && node->kind == WEIR_YAML_MAP && i < node->count; i++) {
         if (weir_slice_eq_str(node->keys[i]->text, key)) {
             return node->items[i];
         }

@@ -4,6 +4,7 @@ import json
 import pathlib
 import signal
 import subprocess
+import sys
 import tempfile
 import time
 import zipfile
@@ -124,7 +125,7 @@ def supervise(daemon_command: list[str], program: Line, address: str, settings: 
     """Returns the exit code. SIGTERM stops only the JobManager, so the job continues when the container does."""
     daemon = subprocess.Popen(daemon_command)
     for number in (signal.SIGTERM, signal.SIGINT):
-        signal.signal(number, lambda received, _: daemon.send_signal(received))
+        signal.signal(number, lambda *_: sys.exit(0))
     try:
         return Application(daemon, address).run(program, settings)
     finally:

@@ -158,7 +158,9 @@ class Application(unittest.TestCase):
         first.terminate()
         self.assertEqual(first.wait(stretched(60)), 0)
         second = self.start_program(('"session "', '"period "'))
-        wait_for(lambda: "released " in (self.folder / "services.log").read_text(), "the release", 120)
+        log = self.folder / "services.log"
+        wait_for(lambda: re.search("released", log.read_text()) or second.poll() is not None, "the release", 120)
+        self.assertRegex(log.read_text(), "(?m)^released +totals: keeps its state")
         self.open_gate(300)
         self.assertEqual(second.wait(stretched(120)), 0)
         self.assertEqual(committed_lines(self.folder / "files/out"), [line.replace("session", "period") for line in expected_totals()])

@@ -28,7 +28,7 @@ public final class Measured extends RichMapFunction<Long, Long> {
         StreamExecutionEnvironment env = StreamExecutionEnvironment.getExecutionEnvironment();
         if (arguments.length > 0) {
             env.fromSequence(1, Long.MAX_VALUE).setParallelism(1).filter(Measured::waitsAfter100).setParallelism(1).map(new Measured(1)).name(arguments[0]);
-            env.execute("endless");
+            env.executeAsync("endless");
             return;
         }
         env.fromSequence(1, 100).setParallelism(1).map(new Measured(1)).name("first").keyBy(n -> n).map(new Measured(1));

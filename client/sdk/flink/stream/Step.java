@@ -1,32 +1,16 @@
 package weir.flink.stream;
 
 import java.util.Set;
-import java.util.stream.Stream;
 import org.apache.flink.api.common.eventtime.WatermarkStrategy;
-import org.apache.flink.api.common.state.CheckpointListener;
-import org.apache.flink.api.connector.sink2.SupportsWriterState;
 import org.apache.flink.api.connector.source.Boundedness;
 import org.apache.flink.api.connector.source.Source;
-import org.apache.flink.streaming.api.checkpoint.CheckpointedFunction;
 import org.apache.flink.streaming.api.graph.StreamNode;
-import org.apache.flink.streaming.api.operators.AbstractUdfStreamOperator;
-import org.apache.flink.streaming.api.operators.SimpleOperatorFactory;
-import org.apache.flink.streaming.api.operators.SourceOperatorFactory;
 import org.apache.flink.streaming.api.operators.StreamOperatorFactory;
-import org.apache.flink.streaming.runtime.operators.sink.SinkWriterOperatorFactory;
 import weir.plan.Fields;
+import weir.plan.Operators;
 
 /** What can be known about an operator of the program before it runs. Classes are named, since Flink moves them between packages. */
 record Step(StreamNode node) {
-    private static final Set<String> STATELESS = Set.of("StreamMap", "StreamFilter", "StreamFlatMap", "StreamProject", "ProcessOperator",
-            "StreamSink", "StreamSource", "CoStreamMap", "CoStreamFlatMap", "CoProcessOperator", "TimestampsAndWatermarksOperator",
-            "TimestampsAndWatermarksOperatorFactory", "CollectSinkOperator", "SinkWriterOperatorFactory");
-    /** These have state, but all of it is keyed or belongs to their function. */
-    private static final Set<String> ONLY_KEYED = Set.of("KeyedProcessOperator", "LegacyKeyedProcessOperator", "KeyedCoProcessOperator",
-            "LegacyKeyedCoProcessOperator", "StreamGroupedReduceOperator", "BatchGroupedReduceOperator",
-            "WindowOperator", "EvictingWindowOperator",
-            "WindowOperatorFactory", "EvictingWindowOperatorFactory", "IntervalJoinOperator", "CepOperator", "CoBroadcastWithKeyedOperator",
-            "CoBroadcastWithNonKeyedOperator", "AsyncWaitOperatorFactory", "CommitterOperatorFactory", "SourceOperatorFactory");
     private static final Set<String> BOUNDED_FUNCTIONS = Set.of("FromElementsFunction", "FromIteratorFunction",
             "FromSplittableIteratorFunction", "StatefulSequenceSource", "InputFormatSourceFunction");
     private static final Set<String> TIMELESS_SOURCES = Set.of("FileSource", "DataGeneratorSource", "NumberSequenceSource",
@@ -42,23 +26,17 @@ record Step(StreamNode node) {
 
     /** The operator, or its factory if it is only created when the job runs. */
     Object operator() {
-        return factory() instanceof SimpleOperatorFactory<?> simple ? simple.getOperator() : factory();
+        return Operators.operator(node);
     }
 
     /** The function, Source or Sink that the operator runs, or null. */
     Object code() {
-        if (operator() instanceof AbstractUdfStreamOperator<?, ?> operator) {
-            return operator.getUserFunction();
-        }
-        if (factory() instanceof SinkWriterOperatorFactory<?, ?> writer) {
-            return writer.getSink();
-        }
-        return factory() instanceof SourceOperatorFactory ? Fields.get(factory(), "source") : null;
+        return Operators.code(node);
     }
 
     /** The simple name of a class of Flink, or "" for anything else. */
     static String flinkNameOf(Object object) {
-        return object != null && object.getClass().getName().startsWith("org.apache.flink.") ? object.getClass().getSimpleName() : "";
+        return Operators.flinkNameOf(object);
     }
 
     boolean is(String operatorClass) {
@@ -98,22 +76,14 @@ record Step(StreamNode node) {
     }
 
     boolean isStateful() {
-        boolean hasList = code() != null && Stream.<Class<?>>iterate(code().getClass(), type -> type != null, Class::getSuperclass)
-                .flatMap(type -> Stream.of(type.getInterfaces())).anyMatch(type -> type.getSimpleName().equals("ListCheckpointed"));
-        return isKeyed() || hasList || code() instanceof CheckpointedFunction || code() instanceof SupportsWriterState
-                || !STATELESS.contains(flinkNameOf(operator()));
+        return Operators.isStateful(node);
     }
 
-    /** Union state is only declared when the operator runs, so this errs on the safe side. */
     boolean mayHaveUnionState() {
-        String name = flinkNameOf(operator());
-        return code() instanceof CheckpointedFunction || !STATELESS.contains(name) && !ONLY_KEYED.contains(name);
+        return Operators.mayHaveUnionState(node);
     }
 
-    /** True if the operator publishes output when a checkpoint completes. */
     boolean commits() {
-        boolean isLast = node.getOutEdges().isEmpty();
-        return is("CommitterOperatorFactory") || is("GlobalCommitterOperator") || isLast && code() instanceof CheckpointListener
-                || isLast && flinkNameOf(operator()).isEmpty();
+        return Operators.commits(node, Thread.currentThread().getContextClassLoader());
     }
 }

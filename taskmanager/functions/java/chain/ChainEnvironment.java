@@ -7,6 +7,7 @@ import java.lang.reflect.Method;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.ForkJoinPool;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import org.apache.flink.api.common.ExecutionConfig;
@@ -18,6 +19,8 @@ import org.apache.flink.runtime.accumulators.AccumulatorRegistry;
 import org.apache.flink.runtime.checkpoint.PrioritizedOperatorSubtaskState;
 import org.apache.flink.runtime.executiongraph.ExecutionAttemptID;
 import org.apache.flink.runtime.externalresource.ExternalResourceInfoProvider;
+import org.apache.flink.runtime.io.disk.iomanager.IOManager;
+import org.apache.flink.runtime.io.disk.iomanager.IOManagerAsync;
 import org.apache.flink.runtime.jobgraph.JobType;
 import org.apache.flink.runtime.jobgraph.JobVertexID;
 import org.apache.flink.runtime.jobgraph.OperatorID;
@@ -38,6 +41,8 @@ final class ChainEnvironment {
     /** By the name of their getter, without "get". */
     private final Map<String, Object> services = new HashMap<>();
     private Consumer<Throwable> onFailure;
+    /** Null until an operator asks for it, since it has a folder and two threads. */
+    private IOManager spilling;
 
     ChainEnvironment(Plan plan, String name, Subtask subtask, ClassLoader loader,
             Function<OperatorID, PrioritizedOperatorSubtaskState> restoredState) throws Exception {
@@ -107,10 +112,27 @@ final class ChainEnvironment {
             // The task has no gates or writers of Flink's network stack.
             return Array.newInstance(method.getReturnType().componentType(), 0);
         }
+        if (service.equals("IOManager")) {
+            return ioManager();
+        }
         if (!services.containsKey(service)) {
             throw unsupported(method);
         }
         return services.get(service);
+    }
+
+    private synchronized IOManager ioManager() {
+        if (spilling == null) {
+            spilling = new IOManagerAsync(System.getenv("TMPDIR"), ForkJoinPool.commonPool());
+        }
+        return spilling;
+    }
+
+    /** Deletes the spilled files. Call it after the operators are closed. */
+    synchronized void close() throws Exception {
+        if (spilling != null) {
+            spilling.close();
+        }
     }
 
     private static Refusal unsupported(Method method) {

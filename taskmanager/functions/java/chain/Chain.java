@@ -378,6 +378,7 @@ final class Chain {
         List<AutoCloseable> parts = new ArrayList<>(List.of(progress::close, head::close, environment.metrics::log));
         links.forEach(link -> parts.add(link.operator::close));
         parts.add(() -> task.cleanUp(null));
+        parts.add(environment::close);
         parts.add(engine::finishPrinting);
         IOUtils.closeAll(parts);
     }

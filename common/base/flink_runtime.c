@@ -24,6 +24,7 @@ const char *const weir_java_open_options[] = {
     "--add-opens=java.base/java.math=ALL-UNNAMED",
     "--add-opens=java.base/java.net=ALL-UNNAMED",
     "--add-opens=java.base/java.nio=ALL-UNNAMED",
+    "--add-opens=java.base/java.security=ALL-UNNAMED",
     "--add-opens=java.base/java.text=ALL-UNNAMED",
     "--add-opens=java.base/java.time=ALL-UNNAMED",
     "--add-opens=java.base/java.util=ALL-UNNAMED",

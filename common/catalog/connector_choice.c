@@ -1,5 +1,7 @@
 #include "common/catalog/connector_choice.h"
 
+#include "common/catalog/jar_table.h"
+
 bool weir_connector_is_choice(struct weir_slice key)
 {
     return weir_slice_eq_str(key, "connector") || weir_slice_eq_str(key, "format") || weir_slice_eq_str(key, "value.format");
@@ -13,7 +15,7 @@ enum weir_rc weir_connector_choose(struct weir_slice name, const struct weir_con
         const char *other_name = weir_connector_descs[i].other_name;
         connector = other_name != NULL && weir_slice_eq_str(name, other_name) ? &weir_connector_descs[i] : NULL;
     }
-    if (connector != NULL && (connector->roles & WEIR_ROLE_ALL) != 0) {
+    if (connector != NULL && connector != &weir_jar_connector && (connector->roles & WEIR_ROLE_ALL) != 0) {
         *out_connector = connector;
         return WEIR_OK;
     }

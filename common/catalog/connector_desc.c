@@ -2,6 +2,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/config.h"
+#include "common/catalog/jar_table.h"
 #include "common/catalog/secret.h"
 #include "common/catalog/table_hooks.h"
 #include "common/data/datetime.h"
@@ -25,7 +26,7 @@ const struct weir_connector_desc *weir_connector_desc_find(struct weir_slice nam
             return &weir_connector_descs[i];
         }
     }
-    return NULL;
+    return weir_slice_eq_str(name, WEIR_JAR_CONNECTOR) ? &weir_jar_connector : NULL;
 }
 
 const struct weir_format_desc *weir_format_desc_at(uint32_t i)

@@ -46,12 +46,16 @@ enum weir_question_kind {
      * identifies the table among all that ever have that name. The second is an order (OUTSIDE-4). */
     WEIR_QUESTION_IDENTITY = 11,
     WEIR_QUESTION_DROP_TABLE = 12,
+
+    /* A Java host answers the request in `call`, which is about a hosted table or catalog. It may be an order,
+     * and a connector's factory may break QUESTION-1. It needs WEIR_LEVEL_0_16. */
+    WEIR_QUESTION_JAR = 13,
 };
 
 struct weir_question {
     enum weir_question_kind kind;
     struct weir_table_spec table; /* has only name, connector, format, options and level */
-    struct weir_slice call;       /* DESCRIBE: for weir_user_call_decode. The table then has only the level */
+    struct weir_slice call;       /* DESCRIBE, JAR: for weir_user_call_decode. The table then has only the level */
     const char *database;         /* of an outside catalog; NULL in all other questions */
     struct weir_slice definition; /* MAKE_TABLE and TRY_TABLE: a CREATE TABLE without options. DROP_TABLE: the table's identity */
 };

@@ -104,9 +104,13 @@ static void digest_address(struct taking *taking, struct weir_arena *arena)
     struct weir_buf bytes = {0};
     qsort(sorted, count, sizeof(*sorted), compare_keys);
     for (size_t i = 0; i < count; i++) {
-        if (says_where(sorted[i].key)) {
+        const char *prefix = taking->table.sealed_prefix;
+        if (says_where(sorted[i].key) || (taking->table.jars != NULL && strncmp(sorted[i].key, prefix, strlen(prefix)) == 0)) {
             put_without_passwords(taking, &sorted[i], &bytes);
         }
+    }
+    if (taking->table.jars != NULL) { /* no key is empty, so no options can imitate this */
+        weir_buf_put_fmt(&bytes, "%c%s", '\0', taking->table.jars);
     }
     digest_take(&bytes, taking->address);
 }
@@ -226,8 +230,13 @@ static enum weir_rc put_reference(const struct taking *taking, const struct weir
     return add(taking->keeper, weir_slice_str(name), value, option, err);
 }
 
-static enum weir_rc refuse_reference(const struct weir_option *option, struct weir_error *err)
+static enum weir_rc refuse_reference(const struct taking *taking, const struct weir_option *option, struct weir_error *err)
 {
+    if (taking->table.jars != NULL) {
+        return weir_error_set(err, WEIR_INVALID,
+                              "option \"%s\" names a stored password that was given with other options or JARs; write the password again",
+                              option->key);
+    }
     return weir_error_set(err, WEIR_INVALID,
                           "option \"%s\" names a stored password that was given for another server, or for other options of the "
                           "connection; write the password again",
@@ -248,7 +257,14 @@ static enum weir_rc put_stored(const struct taking *taking, const struct weir_op
         return taking->table.is_used ? add(taking->keeper, name, NULL, option, err) : WEIR_OK;
     }
     const struct weir_kept_secret *own = find(taking->keeper, name);
-    return own != NULL && own->value != NULL ? put_reference(taking, option, seal, own->value, out, err) : refuse_reference(option, err);
+    if (own != NULL && own->value != NULL) {
+        return put_reference(taking, option, seal, own->value, out, err);
+    }
+    if (taking->table.needs_jar && !taking->table.is_used) { /* (SECRET-6) */
+        weir_buf_put_fmt(out, WEIR_SECRET_HEAD "%.*s}", WEIR_SLICE_ARG(name));
+        return WEIR_OK;
+    }
+    return refuse_reference(taking, option, err);
 }
 
 static bool has_stored(const char *text, size_t len)
@@ -292,8 +308,9 @@ static enum weir_rc put_value(const struct taking *taking, const struct weir_opt
             continue;
         }
         struct seal seal = make_seal(taking, option, place);
+        const struct weir_password taken = {.text = password.text, .form = taking->table.needs_jar ? WEIR_PASSWORD_VERBATIM : password.form};
         if (put_other(option, copied, (const char *)password.text.data, out, err) != WEIR_OK ||
-            (is_literal ? put_reference(taking, option, seal, weir_password_decode(password, arena), out, err)
+            (is_literal ? put_reference(taking, option, seal, weir_password_decode(taken, arena), out, err)
                         : put_stored(taking, option, seal, name, out, err)) != WEIR_OK) {
             return err->rc;
         }

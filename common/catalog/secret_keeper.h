@@ -14,6 +14,9 @@
  *     since they may be harmless. A header of any name is stored only with a backup, and below level 15
  *     so are the others. A suspected password that stays literal is part of the seal. So it does stay
  *     literal in a table whose references were sealed that way.
+ * [SECRET-6] A JAR's code gets the passwords of a hosted table, and any of its options may name a server.
+ *     So its seals also cover the JARs and these options. Since a session's JARs can change, a reference
+ *     with another seal is refused only where the table is used. Passwords are stored without decoding.
  */
 #ifndef WEIR_COMMON_CATALOG_SECRET_KEEPER_H
 #define WEIR_COMMON_CATALOG_SECRET_KEEPER_H
@@ -56,6 +59,11 @@ struct weir_secret_table {
     struct weir_option *options;
     uint32_t noptions;
     bool is_used; /* false while it is only being defined */
+
+    /* (SECRET-6) */
+    bool needs_jar;            /* only a JAR's connector could use the table */
+    const char *jars;          /* the URIs of its JARs; NULL unless it is hosted */
+    const char *sealed_prefix; /* with `jars`: all options whose keys begin with this are sealed */
 };
 
 /* Changes the values of the table's options; the new ones lie in `arena`. INVALID, LIMIT: the error

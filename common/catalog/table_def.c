@@ -5,6 +5,7 @@
 #include "common/catalog/connector_choice.h"
 #include "common/catalog/groups/lookup_options.h"
 #include "common/catalog/groups/s3_table.h"
+#include "common/catalog/jar_table.h"
 #include "common/catalog/metadata.h"
 #include "common/catalog/option_path.h"
 #include "common/catalog/secret_keeper.h"
@@ -491,7 +492,8 @@ static bool is_for_connector(const struct draft *draft, const char *key)
         return strcmp(key, "provider") != 0 && strcmp(key, "format") != 0;
     }
     return !weir_connector_is_choice(weir_slice_str(key)) && strcmp(key, "on-error") != 0 && strcmp(key, WEIR_OPTION_ERROR_TABLE) != 0 &&
-           strcmp(key, WEIR_OPTION_EMIT_STRATEGY) != 0 && strcmp(key, WEIR_OPTION_ALIGNMENT_GROUP) != 0 && strcmp(key, WEIR_OPTION_MAX_DRIFT) != 0;
+           strcmp(key, WEIR_OPTION_EMIT_STRATEGY) != 0 && strcmp(key, WEIR_OPTION_ALIGNMENT_GROUP) != 0 && strcmp(key, WEIR_OPTION_MAX_DRIFT) != 0 &&
+           strcmp(key, WEIR_OPTION_HOSTED) != 0;
 }
 
 /* Gives each option its newest name. Of two names for one option, the later counts. */
@@ -588,7 +590,7 @@ static bool has_foreign_variable(const char *text)
     return false;
 }
 
-static void read_options(struct draft *draft, struct weir_sql_options options)
+static void read_native_options(struct draft *draft, struct weir_sql_options options)
 {
     if (!is_model(draft)) {
         read_on_error(draft, options);
@@ -643,6 +645,24 @@ static void read_options(struct draft *draft, struct weir_sql_options options)
     }
 }
 
+bool weir_table_def_is_hosted(const struct weir_table_context *context, struct weir_sql_options options)
+{
+    enum weir_jar_need need = context->list_jars != NULL ? weir_jar_table_need(options) : WEIR_JAR_UNUSED;
+    return need == WEIR_JAR_ASKED || (need == WEIR_JAR_LACKED && context->list_jars(context->ctx)[0] != '\0');
+}
+
+static void read_options(struct draft *draft, struct weir_sql_options options)
+{
+    const struct weir_sql_option *asked = is_model(draft) ? NULL : weir_table_edit_option(options, WEIR_OPTION_HOSTED);
+    if (!is_model(draft) && weir_table_def_is_hosted(draft->context, options)) {
+        weir_jar_table_take_options(draft->spec, options, draft->problems);
+    } else if (asked != NULL && strcasecmp(asked->value.text, "false") != 0) {
+        weir_sql_problem(draft->problems, asked->value.pos, "option \"" WEIR_OPTION_HOSTED "\": expected true or false");
+    } else {
+        read_native_options(draft, options);
+    }
+}
+
 /* Sees the options after LIKE, ALTER and hints, since each of them can name another server (SECRET-2). */
 static bool keep_passwords(struct draft *draft, struct weir_sql_options options)
 {
@@ -654,7 +674,12 @@ static bool keep_passwords(struct draft *draft, struct weir_sql_options options)
         const struct weir_sql_option *option = &options.items[i];
         plain[i] = (struct weir_option){.key = option->key.text, .value = option->value.text, .pos = option->value.pos};
     }
-    const struct weir_secret_table table = {draft->spec->name, plain, options.count, .is_used = draft->role != 0};
+    struct weir_secret_table table = {draft->spec->name, plain, options.count, .is_used = draft->role != 0};
+    table.needs_jar = !is_model(draft) && weir_jar_table_need(options) != WEIR_JAR_UNUSED;
+    if (table.needs_jar && weir_table_def_is_hosted(draft->context, options)) {
+        table.jars = draft->context->list_jars(draft->context->ctx);
+        table.sealed_prefix = weir_table_edit_option(options, WEIR_JAR_OPTION_CATALOG) != NULL ? WEIR_JAR_OPTION_CATALOG : "";
+    }
     uint32_t culprit = 0;
     struct weir_error err;
     if (weir_secret_keeper_take(draft->context->keeper, table, draft->arena, &culprit, &err) != WEIR_OK) {
@@ -680,7 +705,8 @@ static void imply_key(struct draft *draft, struct weir_sql_options options)
     while (first < end && !is_physical(first)) {
         first++;
     }
-    if (draft->role == 0 || first == end || hooks->keys_by_first_column == NULL || !hooks->keys_by_first_column(&options)) {
+    if (draft->role == 0 || first == end || hooks->keys_by_first_column == NULL || weir_table_def_is_hosted(draft->context, options) ||
+        !hooks->keys_by_first_column(&options)) {
         return;
     }
     struct weir_sql_names key = draft->declared->key.columns;
@@ -769,7 +795,9 @@ static void choose_columns(struct draft *draft, enum weir_table_role role)
         struct weir_error err;
         if (declared->kind == WEIR_SQL_COLUMN_METADATA) {
             column.metadata = declared->metadata_key != NULL ? declared->metadata_key : declared->name.text;
-            if (weir_metadata_type(draft->spec->connector, column.metadata, role, &column.metadata_type, &err) != WEIR_OK) {
+            column.metadata_type = declared->type; /* a hosted table's host compares it with the connector's */
+            if (!weir_jar_table_is_hosted(draft->spec) &&
+                weir_metadata_type(draft->spec->connector, column.metadata, role, &column.metadata_type, &err) != WEIR_OK) {
                 weir_sql_problem_of_error(draft->problems, declared->name.pos, &err);
             }
         }
@@ -802,6 +830,9 @@ static void check_key_fits_connector(struct draft *draft)
 static void choose_options(struct draft *draft, enum weir_table_role role)
 {
     struct weir_table_spec *spec = draft->spec;
+    if (weir_jar_table_is_hosted(spec)) {
+        return;
+    }
     struct weir_option *chosen = weir_arena_alloc(draft->arena, spec->noptions * sizeof(*chosen));
     uint32_t count = 0;
     for (uint32_t i = 0; i < spec->noptions; i++) {
@@ -870,7 +901,8 @@ struct weir_table_spec *weir_table_def_connection(const struct weir_table_contex
                           .reported_before = context->problems->reported, .declared = &no_columns};
     draft.spec = weir_arena_zalloc(draft.arena, sizeof(*draft.spec));
     draft.spec->name = name.text;
-    const struct weir_connector_desc *connector = choose_connector(&draft, *options);
+    const struct weir_connector_desc *connector =
+        weir_table_def_is_hosted(context, *options) ? &weir_jar_connector : choose_connector(&draft, *options);
     weir_assert(connector != NULL);
     draft.role = !is_used ? 0 : (connector->roles & WEIR_ROLE_SOURCE) != 0 ? WEIR_ROLE_SOURCE : WEIR_ROLE_SINK;
     for (uint32_t i = 0; i < options->count; i++) {
@@ -949,10 +981,10 @@ struct weir_table_spec *weir_table_def_spec(const struct weir_table_context *con
     struct weir_error err;
     enum weir_rc rc = role != WEIR_ROLE_SINK ? weir_table_declare_source(context->owner, spec, draft.columns, &err)
                                              : weir_table_declare_sink(context->owner, spec, draft.columns, &err);
-    if (rc == WEIR_OK && role == WEIR_ROLE_LOOKUP) {
+    if (rc == WEIR_OK && role == WEIR_ROLE_LOOKUP && !weir_jar_table_is_hosted(spec)) {
         rc = weir_cache_options_read(spec, &(struct weir_cache_options){0}, &err);
     }
-    if (rc != WEIR_OK || weir_connector_check_table(spec, role, &err) != WEIR_OK) {
+    if (rc != WEIR_OK || (!weir_jar_table_is_hosted(spec) && weir_connector_check_table(spec, role, &err) != WEIR_OK)) {
         weir_sql_problem(context->problems, pos, "%s `%s`: %s", is_model(&draft) ? "model" : "table", spec->name, err.text);
         return NULL;
     }

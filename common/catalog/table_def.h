@@ -40,10 +40,15 @@ struct weir_table_context {
     /* Binds an expression over `input` if it calls a user's function, and else returns false. After a
      * problem *out_bound is NULL. It may be NULL: then there are only built-in functions. */
     bool (*bind_user_calls)(void *ctx, const struct weir_expr *written, const struct weir_schema *input, const struct weir_expr **out_bound);
+    /* Returns the URIs of the added JARs, or "". It may be NULL: then no table is hosted (jar_table.h). */
+    const char *(*list_jars)(void *ctx);
     void *ctx;
     uint32_t level; /* of the cluster; 0: the newest */
     bool lists_all; /* a table with wrong options is defined all the same, so that its uses are checked */
 };
+
+/* (JAR-1) */
+bool weir_table_def_is_hosted(const struct weir_table_context *context, struct weir_sql_options options);
 
 /* Checks columns, watermark, key and each option. What only a source or only a sink needs is
  * checked when the table is used. Returns NULL after it has reported problems. */

@@ -59,6 +59,9 @@ struct weir_table_hooks {
     bool (*keys_by_first_column)(const struct weir_sql_options *given);
     void (*translate)(const struct weir_schema *physical, struct weir_sql_options *options, struct weir_sql_problems *problems);
 
+    /* Returns true if the options name a database or file system that only a JAR's connector could reach (JAR-1). */
+    bool (*lacks_system)(const struct weir_sql_options *given);
+
     /* If Flink would take this one of the given options and not use it, returns the reason. SQL then
      * drops the option with a notice. Otherwise NULL. */
     const char *(*why_unused)(const struct weir_sql_options *given, const char *key, struct weir_arena *arena);

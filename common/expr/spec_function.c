@@ -58,6 +58,9 @@ void weir_function_put_type(struct weir_buf *out, struct weir_type type)
 
 uint32_t weir_function_def_level(const struct weir_function_def *def)
 {
+    if (def->language == WEIR_LANGUAGE_JAVA && def->body[0] != '\0') { /* a hosted table (JAR-3) */
+        return WEIR_LEVEL_0_16;
+    }
     bool is_new = def->has_flink;
     for (uint32_t i = 0; i < def->nfiles; i++) {
         const char *dot = strrchr(def->files[i].name, '.');

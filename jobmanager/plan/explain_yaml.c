@@ -1,6 +1,7 @@
 #include "jobmanager/plan/explain_yaml.h"
 
 #include "common/catalog/connector_desc.h"
+#include "common/catalog/jar_table.h"
 #include "common/expr/agg.h"
 #include "common/plan/table_facts.h"
 #include "common/plan/table_marks.h"
@@ -29,6 +30,9 @@ static const char *lack_of_table(const struct weir_table_spec *table)
     }
     if (weir_table_option(table, WEIR_OPTION_MAX_DRIFT) != NULL) {
         return WEIR_OPTION_MAX_DRIFT;
+    }
+    if (weir_jar_table_is_hosted(table)) {
+        return "hosted table";
     }
     if (table->stored != NULL || table->physical != NULL || table->npartition_keys > 0) {
         return "computed, metadata or partition columns";

@@ -41,6 +41,13 @@ struct weir_size_oracle {
     void *ctx;
 };
 
+/* `ask` returns a host's answer to the request in `call` (jars/jar_request.h), or NULL after `reported` of the
+ * problems has grown. `subject` must outlive the planning. */
+struct weir_jar_oracle {
+    const char *(*ask)(void *ctx, struct weir_slice call, const char *subject, struct weir_expr_pos pos);
+    void *ctx;
+};
+
 struct weir_config;
 
 /* plan_options.h fills this from a configuration. Apart from `settings`, zeros are the defaults. */
@@ -59,6 +66,7 @@ struct weir_plan_options {
     struct weir_async_limit async[2];  /* set by a SQL session: for scalar and for table functions */
     bool has_functions;                /* set by a SQL session: its user has defined some */
     struct weir_size_oracle sizes;     /* set by a SQL session */
+    struct weir_jar_oracle jars;       /* set by a SQL session */
     bool gets_state;                   /* set by a SQL session: the job may be given a savepoint after planning */
     const struct weir_jobgraph *earlier; /* set by a SQL session: the job whose state is restored, or NULL */
     uint32_t buckets;                  /* set by a SQL session: those of an unchanged view's broadcast joins, or 0 */

@@ -1,10 +1,12 @@
 /* SCAN reads a table. */
 #include "common/catalog/changelog_table.h"
 #include "common/catalog/connector_desc.h"
+#include "common/catalog/jar_table.h"
 #include "common/plan/table_columns.h"
 #include "common/plan/table_facts.h"
 #include "common/plan/table_marks.h"
 #include "jobmanager/plan/calc_nodes.h"
+#include "jobmanager/plan/jars/jar_nodes.h"
 #include "jobmanager/plan/merge_nodes.h"
 #include "jobmanager/plan/recall_nodes.h"
 #include "jobmanager/plan/rel_class.h"
@@ -164,6 +166,19 @@ static const struct weir_table_spec *mark_emit_strategy(const struct weir_physic
     return has_window_of_changes(physical) ? weir_table_with_option(table, WEIR_MARK_EVERY_WATERMARK, "", arena) : table;
 }
 
+/* NULL after a reported problem. */
+static const struct weir_table_spec *narrow_table(struct weir_physical *physical, const struct weir_table_spec *table)
+{
+    struct weir_exprs columns = physical->rel->u.scan.columns;
+    struct weir_error err;
+    if (!weir_schema_same(physical->rel->schema, table->schema) &&
+        weir_table_narrow(physical->planner->owner, table, columns.items, columns.count, &table, &err) != WEIR_OK) {
+        (void)weir__physical_refuse(physical, "%s", err.text);
+        return NULL;
+    }
+    return table;
+}
+
 static struct weir_node *scan_lower(struct weir_physical *physical, const struct weir_rel *rel, struct weir_node **inputs)
 {
     (void)inputs;
@@ -179,6 +194,11 @@ static struct weir_node *scan_lower(struct weir_physical *physical, const struct
         timeless->has_watermark = false;
         table = timeless;
     }
+    if (weir_jar_table_is_hosted(table)) {
+        table = narrow_table(physical, table);
+        struct weir_node *node = table != NULL ? weir__jar_nodes_add_source(physical, table) : NULL;
+        return match_retractions(physical, weir__calc_rename(physical, node, rel->schema));
+    }
     if (weir__merge_is_needed(planner, table)) {
         return weir__merge_scan(physical, rel, table);
     }
@@ -189,13 +209,11 @@ static struct weir_node *scan_lower(struct weir_physical *physical, const struct
         filtered->partition_filter = partition_filter;
         table = filtered;
     }
-    table = weir__runtime_filters_allow(physical, weir__rule_ranges(planner, physical->rels, rel, table));
-    struct weir_exprs columns = rel->u.scan.columns;
-    struct weir_error err;
-    if (!weir_schema_same(rel->schema, table->schema) &&
-        weir_table_narrow(planner->owner, table, columns.items, columns.count, &table, &err) != WEIR_OK) {
-        return weir__physical_refuse(physical, "%s", err.text);
+    table = narrow_table(physical, weir__runtime_filters_allow(physical, weir__rule_ranges(planner, physical->rels, rel, table)));
+    if (table == NULL) {
+        return NULL;
     }
+    struct weir_exprs columns = rel->u.scan.columns;
     table = mark_emit_strategy(physical, table);
     if (weir_table_option(table, WEIR_OPTION_MAX_DRIFT) != NULL && !weir_planner_has_level(planner, WEIR_LEVEL_0_6)) {
         table = weir_table_with_option(table, WEIR_OPTION_MAX_DRIFT, NULL, planner->arena);

@@ -12,6 +12,7 @@
 #include "common/catalog/connector_desc.h"
 #include "common/catalog/formats/record_part.h"
 #include "common/catalog/groups/pipeline_table.h"
+#include "common/catalog/jar_table.h"
 #include "common/plan/op_class.h"
 #include "common/plan/spec_dedup.h"
 #include "common/plan/spec_materialize.h"
@@ -20,6 +21,7 @@
 #include "common/plan/table_marks.h"
 #include "common/plan/view_table.h"
 #include "jobmanager/plan/calc_nodes.h"
+#include "jobmanager/plan/jars/jar_nodes.h"
 #include "jobmanager/plan/merge_nodes.h"
 #include "jobmanager/plan/plan_options.h"
 #include "jobmanager/plan/rel_class.h"
@@ -389,6 +391,10 @@ static struct weir_node *sink_lower(struct weir_physical *physical, const struct
 {
     struct weir_planner *planner = physical->planner;
     const struct weir_table_spec *table = rel->u.sink.table;
+    if (weir_jar_table_is_hosted(table)) {
+        struct weir_node *adapted = adapt_changes(physical, inputs[0], true);
+        return adapted != NULL ? weir__jar_nodes_add_sink(physical, adapted) : NULL;
+    }
     if (weir_table_option(table, WEIR_MARK_OVERWRITE) != NULL && !prepare_overwrite(physical)) {
         return NULL;
     }

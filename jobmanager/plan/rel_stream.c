@@ -1,7 +1,7 @@
 /* FROM_STREAM and TO_STREAM convert between a table and the elements of a DataStream (common/plan/spec_stream.h). */
 #include "common/plan/op_class.h"
 #include "common/plan/spec_stream.h"
-#include "jobmanager/plan/physical.h"
+#include "jobmanager/plan/program_nodes.h"
 #include "jobmanager/plan/rel_class.h"
 
 static void stream_format(const struct weir_rel *rel, struct weir_buf *out)
@@ -120,14 +120,31 @@ static bool follows_clock(struct weir_physical *physical, const struct weir_node
 }
 
 /* Rows without any key are their own key, so each update is a delete and an upsert. */
-static struct weir_columns upsert_key(struct weir_planner *planner, const struct weir_rel *rel)
+static struct weir_columns upsert_key(struct weir_planner *planner, const struct weir_rel *input, struct weir_columns declared)
 {
-    const struct weir_rel *input = rel->inputs.items[0];
-    if (rel->u.stream.key.count > 0) {
-        return rel->u.stream.key;
+    if (declared.count > 0) {
+        return declared;
     }
     return input->traits->has_key ? weir_column_set_list(planner, input->traits->key)
                                   : weir_columns_range(planner, 0, weir_rel_width(input));
+}
+
+struct weir_node *weir__program_nodes_add_to_stream(struct weir_physical *physical, const struct weir_rel_stream *stream,
+                                                    const struct weir_node *input, uint32_t parallelism)
+{
+    const struct weir_rel *rows = physical->rel->inputs.items[0];
+    struct weir_to_stream_spec *spec = weir_arena_zalloc(physical->planner->arena, sizeof(*spec));
+    spec->passes_watermarks = !follows_clock(physical, input);
+    spec->gives_upserts = rows->traits->updates != NULL && stream->changes == WEIR_STREAM_UPSERTS;
+    if (spec->gives_upserts) {
+        struct weir_columns key = upsert_key(physical->planner, rows, stream->key);
+        spec->key = key.items;
+        spec->nkey = key.count;
+    }
+    struct weir_node *node = weir__node_add(physical, WEIR_OP_TO_STREAM, weir__physical_uid(physical, "elements", 0), parallelism);
+    node->op.u.own = spec;
+    node->label = "to stream";
+    return node;
 }
 
 static struct weir_node *to_stream_lower(struct weir_physical *physical, const struct weir_rel *rel, struct weir_node **inputs)
@@ -145,18 +162,7 @@ static struct weir_node *to_stream_lower(struct weir_physical *physical, const s
                                      "schema, or group by it",
                                      rows->updates);
     }
-    struct weir_to_stream_spec *spec = weir_arena_zalloc(physical->planner->arena, sizeof(*spec));
-    spec->passes_watermarks = !follows_clock(physical, inputs[0]);
-    spec->gives_upserts = rows->updates != NULL && stream->changes == WEIR_STREAM_UPSERTS;
-    if (spec->gives_upserts) {
-        struct weir_columns key = upsert_key(physical->planner, rel);
-        spec->key = key.items;
-        spec->nkey = key.count;
-    }
-    struct weir_node *node =
-        weir__node_add(physical, WEIR_OP_TO_STREAM, weir__physical_uid(physical, "elements", 0), inputs[0]->parallelism);
-    node->op.u.own = spec;
-    node->label = "to stream";
+    struct weir_node *node = weir__program_nodes_add_to_stream(physical, stream, inputs[0], inputs[0]->parallelism);
     weir__node_read(physical, node, inputs[0]);
     return node;
 }

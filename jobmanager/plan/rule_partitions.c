@@ -172,6 +172,11 @@ const struct weir_expr *weir__rule_partitions(struct weir_planner *planner, stru
     return scan->u.scan.table->npartition_keys > 0 ? needed_of_scan(planner, rels, scan, true) : NULL;
 }
 
+const struct weir_expr *weir__rule_needed_rows(struct weir_planner *planner, struct weir_rels rels, const struct weir_rel *scan)
+{
+    return needed_of_scan(planner, rels, scan, false);
+}
+
 /* A table that skips bad records counts them, so it reads all. */
 const struct weir_table_spec *weir__rule_ranges(struct weir_planner *planner, struct weir_rels rels, const struct weir_rel *scan,
                                                 const struct weir_table_spec *table)

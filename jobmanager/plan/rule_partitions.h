@@ -11,6 +11,9 @@
 /* The partition_filter (table_spec.h) for a SCAN among the job's rels, or NULL. */
 const struct weir_expr *weir__rule_partitions(struct weir_planner *planner, struct weir_rels rels, const struct weir_rel *scan);
 
+/* A condition over the physical columns that is TRUE for every row that the job needs of that SCAN, or NULL. */
+const struct weir_expr *weir__rule_needed_rows(struct weir_planner *planner, struct weir_rels rels, const struct weir_rel *scan);
+
 /* The table of that SCAN, with the mark of column_ranges.h if there is one. */
 const struct weir_table_spec *weir__rule_ranges(struct weir_planner *planner, struct weir_rels rels, const struct weir_rel *scan,
                                                 const struct weir_table_spec *table);

@@ -23,7 +23,7 @@ bool weir_script_waits_for(const struct weir_sql_result *result)
 /* (SCRIPT-2) SHOW JOBS ends a request, too, so that one answer has at most one list of all jobs. */
 static bool ends_request(const struct weir_sql_result *result)
 {
-    return weir_script_waits_for(result) || result->kind == WEIR_SQL_RESULT_SHOW_JOBS;
+    return weir_script_waits_for(result) || result->kind == WEIR_SQL_RESULT_SHOW_JOBS || result->ends_request;
 }
 
 static uint32_t end_of_request(const struct weir_sql_plan *plan, uint32_t from)

@@ -1,5 +1,6 @@
 /* INSERT: which value goes into which column of the table, and the casts that this needs. */
 #include "common/catalog/groups/s3_table.h"
+#include "common/catalog/jar_table.h"
 #include "common/expr/bind.h"
 #include "common/plan/table_facts.h"
 #include "common/plan/table_marks.h"
@@ -311,6 +312,25 @@ static const char *named_partition(const struct target *target, const struct wei
     return weir_planner_text_take(target->binding->planner, &text);
 }
 
+/* Adds the marks WEIR_JAR_MARK_PARTITION, while only the columns of PARTITION (...) have their values. */
+static const struct weir_table_spec *mark_partition(const struct target *target, const struct weir_table_spec *table)
+{
+    struct weir_planner *planner = target->binding->planner;
+    for (uint32_t i = 0; i < table->npartition_keys; i++) {
+        const char *name = weir_schema_field(weir_table_physical(table), table->partition_keys[i])->name;
+        const struct weir_expr *value = target->values.items[weir_schema_find(table->schema, weir_slice_str(name))];
+        if (value != NULL && (value->kind != WEIR_EXPR_LITERAL || value->value.is_null)) {
+            weir__problem(target->binding, value->pos, "PARTITION of a hosted table takes no NULL; select that value in the query");
+        } else if (value != NULL) {
+            struct weir_buf text = {0};
+            weir_value_format(&value->value, &text);
+            table = weir_table_with_option(table, weir_arena_fmt(planner->arena, WEIR_JAR_MARK_PARTITION "%s", name),
+                                           weir_planner_text_take(planner, &text), planner->arena);
+        }
+    }
+    return table;
+}
+
 const struct weir_rel *weir__bind_insert(const struct weir_scope *scope, const struct weir_sql_insert *insert)
 {
     struct weir_binding *binding = scope->binding;
@@ -332,6 +352,7 @@ const struct weir_rel *weir__bind_insert(const struct weir_scope *scope, const s
     for (uint32_t i = 0; i < insert->partition.count && !binding->exhausted; i++) {
         bind_partition(scope, &target, &insert->partition.items[i]);
     }
+    table = weir_jar_table_is_hosted(table) ? mark_partition(&target, table) : table;
     if (insert->overwrites) {
         check_overwrite(&target, table, insert->table.pos);
         table = weir_table_with_option(table, WEIR_MARK_OVERWRITE, named_partition(&target, table), binding->planner->arena);

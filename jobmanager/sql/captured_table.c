@@ -311,7 +311,7 @@ struct weir_table_spec *weir_captured_table_spec(struct weir_sql_session *sessio
                               .hooks = weir_table_hooks_of(connector != NULL ? connector->value.text : NULL)->catalog,
                               .def = *def};
     bool asks = capture.hooks != NULL && capture.hooks->table_metadata != NULL && !session->settings.reads_tables_apart &&
-                prepare(&capture, options);
+                !weir_table_def_is_hosted(&session->context, options) && prepare(&capture, options);
     struct weir_table_spec *spec =
         asks ? complete(&capture, overrides) : weir_table_def_spec(&session->context, def, WEIR_ROLE_SOURCE, overrides, pos);
     weir_name_pattern_fini(&capture.parts[DATABASE]);

@@ -1,11 +1,15 @@
 #include "jobmanager/sql/catalog_def.h"
 
 #include "common/base/level.h"
+#include "common/catalog/jar_table.h"
 #include "common/catalog/table_edit.h"
 #include "common/catalog/table_hooks.h"
 #include "common/sql/sql_print.h"
 #include "common/sql/sql_script.h"
+#include "jobmanager/sql/jar_session.h"
 #include "jobmanager/sql/session_private.h"
+
+#include <strings.h>
 
 /* --- options --- */
 
@@ -33,7 +37,7 @@ bool weir_catalog_def_check_additions(struct weir_sql_session *session, const st
                                       struct weir_sql_options options)
 {
     const struct weir_sql_option *connector = weir_table_edit_option(options, "connector");
-    if (connector != NULL) {
+    if (connector != NULL && !catalog->is_hosted) {
         weir_sql_problem(session->problems, connector->key.pos,
                          "the tables of the catalog `%s` have the connector \"%s\"; for a table with its own, write CREATE TEMPORARY TABLE",
                          catalog->name, catalog->type);
@@ -76,10 +80,16 @@ static bool read_type(struct weir_sql_session *session, struct weir_sql_catalog 
     }
     catalog->type = type->value.text;
     catalog->hooks = weir_table_hooks_of(catalog->type)->catalog;
+    /* A saved or stored definition, which has no place, may precede its JARs. */
+    const struct weir_sql_option *asked = weir_table_edit_option(catalog->declared, WEIR_OPTION_HOSTED);
+    bool has_jars = type->value.pos.line == 0 || weir_jar_session_list_jars(session)[0] != '\0';
+    catalog->is_hosted = catalog->hooks == weir_jar_connector.hooks->catalog ||
+                         (asked != NULL ? strcasecmp(asked->value.text, "true") == 0 : catalog->hooks == NULL && has_jars);
+    catalog->hooks = catalog->is_hosted ? weir_jar_connector.hooks->catalog : catalog->hooks;
     if (catalog->hooks == NULL) {
         weir_sql_problem(
             session->problems, type->value.pos,
-            "catalogs of the type \"%s\" are not supported; expected one of %s. To keep tables beyond a session, USE CATALOG " WEIR_STORED_CATALOG,
+            "catalogs of the type \"%s\" are not supported; expected one of %s, or ADD JAR with its factory. To keep tables beyond a session, USE CATALOG " WEIR_STORED_CATALOG,
             catalog->type, list_types(session));
         return false;
     }
@@ -94,8 +104,11 @@ static bool read_type(struct weir_sql_session *session, struct weir_sql_catalog 
 }
 
 /* The key that the catalog's tables have for one of its options; NULL if they do not get it. */
-static const char *table_key(const struct weir_sql_catalog *catalog, const char *key)
+static const char *table_key(struct weir_arena *arena, const struct weir_sql_catalog *catalog, const char *key)
 {
+    if (catalog->is_hosted) {
+        return strcmp(key, WEIR_OPTION_HOSTED) != 0 ? weir_arena_fmt(arena, WEIR_JAR_OPTION_CATALOG ".%s", key) : NULL;
+    }
     if (strcmp(key, WEIR_OPTION_CATALOG_TYPE) == 0 || strcmp(key, WEIR_OPTION_DEFAULT_DATABASE) == 0) {
         return NULL;
     }
@@ -105,10 +118,11 @@ static const char *table_key(const struct weir_sql_catalog *catalog, const char 
 /* Checks the options as those of the default database, and keeps them without their passwords and places in the text. */
 static bool read_options(struct weir_sql_session *session, struct weir_sql_catalog *catalog, struct weir_expr_pos pos)
 {
-    WEIR_SQL_ADD(session->arena, catalog->options, option_of("connector", catalog->type));
+    WEIR_SQL_ADD(session->arena, catalog->options,
+                 catalog->is_hosted ? option_of(WEIR_JAR_OPTION_CATALOG, catalog->name) : option_of("connector", catalog->type));
     for (uint32_t i = 0; i < catalog->declared.count; i++) {
         struct weir_sql_option option = catalog->declared.items[i];
-        option.key.text = table_key(catalog, option.key.text);
+        option.key.text = table_key(session->arena, catalog, option.key.text);
         if (option.key.text != NULL && weir_table_edit_option(catalog->options, option.key.text) != NULL) {
             weir_sql_problem(session->problems, option.key.pos, "option \"%s\" is given under another name as well; leave one out",
                              option.key.text);
@@ -139,7 +153,7 @@ static bool read_options(struct weir_sql_session *session, struct weir_sql_catal
         catalog->options.items[i] = option_of(key, weir_table_edit_option(checked, key)->value.text);
     }
     for (uint32_t i = 0; i < catalog->declared.count; i++) {
-        const char *key = table_key(catalog, catalog->declared.items[i].key.text);
+        const char *key = table_key(session->arena, catalog, catalog->declared.items[i].key.text);
         if (key != NULL) {
             catalog->declared.items[i].value.text = weir_table_edit_option(checked, key)->value.text;
         }

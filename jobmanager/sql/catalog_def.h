@@ -15,6 +15,7 @@ struct weir_sql_catalog {
     const struct weir_stored_entry *unparsed; /* stands for the members below until the catalog is used */
 
     const struct weir_catalog_hooks *hooks; /* NULL: the definition had a problem */
+    bool is_hosted;                         /* a JAR has it (common/catalog/jar_table.h) */
     const char *type, *default_database, *comment;
     struct weir_sql_options declared; /* as written, but with references for passwords */
     struct weir_sql_options options;  /* of its tables, with 'connector' */

@@ -2,8 +2,8 @@
  * The files that a session adds for all its functions of one language: jars by ADD JAR or the
  * setting `pipeline.jars`, and Python's files by `python.files`. Pure; one thread.
  *
- * Flink's scripts also add the jars of connectors, which Weir does not need. So a file that the
- * client has not uploaded gives only a notice, and is not added.
+ * Hosted tables use these jars too (jar_session.h). But Flink's scripts also add the jars of connectors
+ * that Weir has built in, so a file that the client has not uploaded gives only a notice, and is not added.
  */
 #ifndef WEIR_JOBMANAGER_SQL_FUNCTION_FILES_H
 #define WEIR_JOBMANAGER_SQL_FUNCTION_FILES_H

@@ -124,7 +124,8 @@ static bool add_columns(struct weir_sql_session *session, struct weir_sql_name n
 const struct weir_table_def *weir_inferred_table_define(struct weir_sql_session *session, struct weir_sql_name name,
                                                         struct weir_sql_table declared)
 {
-    if (hooks_of(&declared)->check_columnless != NULL && lacks_columns(&declared) && !add_columns(session, name, &declared)) {
+    if (hooks_of(&declared)->check_columnless != NULL && lacks_columns(&declared) &&
+        !weir_table_def_is_hosted(&session->context, declared.options) && !add_columns(session, name, &declared)) {
         return NULL;
     }
     return weir_table_def_make(&session->context, name, &declared);

@@ -3,6 +3,7 @@
 #include "common/base/level.h"
 #include "common/catalog/connector_desc.h"
 #include "common/plan/spec_call.h"
+#include "common/plan/spec_hosted.h"
 #include "jobmanager/sql/outside_table.h"
 #include "jobmanager/sql/session_private.h"
 
@@ -47,6 +48,7 @@ static bool may_be_at(const struct weir_table_spec *table, const struct weir_con
     return may_be;
 }
 
+/* The connector is NULL for the catalog of a JAR, whose tables any hosted chain may use. */
 static bool uses(const struct weir_jobgraph *graph, const struct weir_connector_desc *connector, const struct weir_option *place,
                  uint32_t count)
 {
@@ -56,7 +58,7 @@ static bool uses(const struct weir_jobgraph *graph, const struct weir_connector_
             const struct weir_table_spec *table = op->tag == WEIR_OP_SOURCE || op->tag == WEIR_OP_SINK ? op->u.io.table
                                                   : op->tag == WEIR_OP_LOOKUP                          ? weir_call_table(op)
                                                                                                        : NULL;
-            if (may_be_at(table, connector, place, count)) {
+            if (connector != NULL ? may_be_at(table, connector, place, count) : weir_hosted_of(op) != NULL) {
                 return true;
             }
         }
@@ -82,7 +84,7 @@ void weir_outside_drop_check_users(struct weir_sql_session *session, const struc
         const struct weir_sql_catalog *catalog = weir_catalog_def_find(session, database.outside, path->pos);
         struct weir_option place[WEIR_CATALOG_PLACE_OPTIONS_MAX];
         uint32_t nplace = catalog->hooks->put_place((struct weir_catalog_place){database.name, path->name}, session->arena, place);
-        if (uses(job->graph, weir_connector_desc_find(weir_slice_str(catalog->type)), place, nplace)) {
+        if (uses(job->graph, catalog->is_hosted ? NULL : weir_connector_desc_find(weir_slice_str(catalog->type)), place, nplace)) {
             weir_sql_problem(session->problems, path->pos,
                              "an earlier job of this script uses `%s`, and may still be running when the table is dropped; put "
                              "SET 'table.dml-sync' = 'true' before that job, or drop the table in a later script",

@@ -2,10 +2,12 @@
 
 #include "common/base/level.h"
 #include "common/catalog/copy_marks.h"
+#include "common/catalog/jar_table.h"
 #include "common/catalog/table_edit.h"
 #include "common/plan/table_marks.h"
 #include "common/sql/sql_print.h"
 #include "jobmanager/sql/inferred_table.h"
+#include "jobmanager/sql/jar_session.h"
 #include "jobmanager/sql/session_private.h"
 #include "proto/question_codec.h"
 
@@ -70,6 +72,12 @@ static bool ask(struct weir_sql_session *session, enum weir_question_kind kind, 
                               ? weir_arena_fmt(session->arena, "the databases of `%s`", database.outside)
                               : weir_arena_fmt(session->arena, "the %s of %s", name.text != NULL ? "columns" : "tables",
                                                path_of(session, database, name.text));
+    if (weir_jar_table_is_hosted(&question.table)) {
+        subject = weir_arena_fmt(session->arena, "catalog `%s`", database.outside);
+        if (!weir_jar_session_redirect(session, &question, name.pos)) {
+            return false;
+        }
+    }
     const char *text = weir_sql_questions_ask(&session->questions, question, subject, name.pos);
     if (text != NULL && !weir_catalog_answer_decode(text, session->arena, out_answer)) {
         weir_sql_problem(session->problems, name.pos, "%s were not found: the TaskManager's answer is damaged", subject);
@@ -93,8 +101,11 @@ bool weir_outside_table_ask_for_copy(struct weir_sql_session *session, struct we
     return ask(session, WEIR_QUESTION_SHAPES, database, (struct weir_sql_name){.pos = pos}, role, out_answer);
 }
 
-static struct weir_slice encode_order(struct weir_sql_session *session, struct weir_question order)
+static struct weir_slice encode_order(struct weir_sql_session *session, struct weir_question order, struct weir_expr_pos pos)
 {
+    if (weir_jar_table_is_hosted(&order.table) && !weir_jar_session_redirect(session, &order, pos)) {
+        return (struct weir_slice){0};
+    }
     order.table.level = session->questions.level != 0 ? session->questions.level : WEIR_LEVEL_NEWEST;
     return weir_question_encode(&order, session->arena);
 }
@@ -107,7 +118,7 @@ struct weir_slice weir_outside_table_order_drop(struct weir_sql_session *session
         return (struct weir_slice){0};
     }
     order.definition = weir_slice_str(identity);
-    return encode_order(session, order);
+    return encode_order(session, order, name.pos);
 }
 
 /* --- databases --- */
@@ -197,7 +208,7 @@ struct weir_sql_result weir_outside_table_create_database(struct weir_sql_sessio
         weir_sql_problem(session->problems, pos, "%s", result.clash);
     }
     if (!exists && make_question(session, WEIR_QUESTION_MAKE_DATABASE, database, (struct weir_sql_name){.pos = pos}, &order)) {
-        result.order = encode_order(session, order);
+        result.order = encode_order(session, order, pos);
     }
     return result;
 }
@@ -365,7 +376,7 @@ const char *weir_outside_table_find_obstacle(struct weir_sql_session *session, c
     struct weir_catalog_answer answer;
     bool may_ask =
         (session->questions.level == 0 || session->questions.level >= WEIR_LEVEL_0_9) && session->questions.all.count < WEIR_QUESTIONS_MAX;
-    if (object->table == NULL) {
+    if (object->table == NULL || weir_table_def_is_hosted(&session->context, object->table->declared.options)) {
         return NULL;
     }
     struct weir_sql_problems *of_script = session->context.problems, own = {.arena = session->arena};
@@ -456,6 +467,16 @@ struct weir_sql_result weir_outside_table_create(struct weir_sql_session *sessio
         return result;
     }
     const struct weir_catalog_entry *entry = weir_catalog_answer_find(&answer, name.text);
+    if (catalog->is_hosted && statement->query != NULL) {
+        weir_sql_problem(session->problems, statement->pos,
+                         "CREATE TABLE AS is not supported in the catalog of a JAR; write CREATE TABLE, and then INSERT INTO");
+        return result;
+    }
+    if (catalog->is_hosted && entry != NULL) { /* the catalog has stored the options */
+        result.clash = statement->conditional ? NULL : clash;
+        adopt(session, database, name, entry, (struct weir_sql_options){0});
+        return result;
+    }
     if (entry != NULL && statement->conditional && statement->query == NULL) {
         adopt(session, database, name, entry, options_of(session, statement));
         return result;
@@ -479,7 +500,8 @@ struct weir_sql_result weir_outside_table_create(struct weir_sql_session *sessio
     }
     struct weir_question order = {.kind = WEIR_QUESTION_MAKE_TABLE};
     if (object->table != NULL && statement->query == NULL && define_table(session, object, name.pos, &order)) {
-        result.order = encode_order(session, order);
+        result.order = encode_order(session, order, name.pos);
+        result.ends_request = catalog->is_hosted && !session->keeps_tables;
     }
     return result;
 }

@@ -2,6 +2,7 @@
 
 #include "common/base/assert.h"
 #include "common/catalog/copy_marks.h"
+#include "common/catalog/jar_table.h"
 #include "common/catalog/table_edit.h"
 #include "common/catalog/table_hooks.h"
 #include "common/plan/error_table.h"
@@ -9,6 +10,7 @@
 #include "common/sql/sql_print.h"
 #include "jobmanager/sql/captured_table.h"
 #include "jobmanager/sql/function_call.h"
+#include "jobmanager/sql/jar_session.h"
 #include "jobmanager/sql/outside_table.h"
 #include "jobmanager/sql/session_private.h"
 #include "jobmanager/sql/stand_in.h"
@@ -31,6 +33,7 @@ void weir__session_init(struct weir_sql_session *session, struct weir_table_cont
     session->context.settings = &session->settings.values;
     session->context.cluster = defaults;
     session->context.bind_user_calls = weir_function_call_bind_columns;
+    session->context.list_jars = weir_jar_session_list_jars;
     session->context.ctx = session;
     session->table_database = session->database;
 }
@@ -49,6 +52,7 @@ struct weir_planner *weir__session_planner(struct weir_sql_session *session)
     }
     options.exprs.database = session->database.name;
     options.sizes = (struct weir_size_oracle){weir_sql_questions_ask_size, &session->questions};
+    options.jars = (struct weir_jar_oracle){weir_jar_session_ask, session};
     options.corrections = session->corrections;
     options.has_functions = session->functions.count > 0;
     if (options.has_functions && options.exprs.zone != NULL) { /* hosts find the time zone there */
@@ -61,7 +65,8 @@ struct weir_planner *weir__session_planner(struct weir_sql_session *session)
     }
     session->context.exprs = options.exprs;
     session->scratch = session->scratch != NULL ? session->scratch : weir_jobgraph_create();
-    return weir_planner_create(&options, session->scratch, session->problems);
+    session->planner = weir_planner_create(&options, session->scratch, session->problems);
+    return session->planner;
 }
 
 size_t weir__session_end_statement(struct weir_sql_session *session)
@@ -69,6 +74,7 @@ size_t weir__session_end_statement(struct weir_sql_session *session)
     size_t bytes = session->scratch != NULL ? weir_arena_used_bytes(session->scratch->arena) : 0;
     weir_jobgraph_destroy(session->scratch);
     session->scratch = NULL;
+    session->planner = NULL;
     session->uses.count = 0;
     session->change = (struct weir_stored_change){0};
     session->stores_view = false;
@@ -411,6 +417,10 @@ static const struct weir_table_spec *find_error_table(struct weir_sql_session *s
     }
     const struct weir_table_spec *spec =
         weir_sql_session_table_spec(session, object, WEIR_ROLE_SINK, (struct weir_sql_hints){0}, path.pos);
+    if (spec != NULL && weir_jar_table_is_hosted(spec)) {
+        weir_sql_problem(session->problems, path.pos, "`%s` cannot receive bad records, since it is hosted; use a built-in connector", path.name);
+        return NULL;
+    }
     struct weir_error err;
     if (spec != NULL && weir_error_table_check(spec->schema, &err) != WEIR_OK) {
         weir_sql_problem(session->problems, path.pos, "table `%s`: %s", path.name, err.text);
@@ -436,6 +446,9 @@ static struct weir_table_spec *make_spec(struct weir_sql_session *session, const
     struct weir_table_spec *spec = role == WEIR_ROLE_SOURCE && !is_outside
                                        ? weir_captured_table_spec(session, object->table, overrides, pos)
                                        : weir_table_def_spec(&session->context, object->table, role, overrides, pos);
+    if (spec != NULL && weir_jar_table_is_hosted(spec)) {
+        return weir_jar_session_bind_table(session, spec, role, pos) ? spec : NULL;
+    }
     if (spec != NULL && object->materialized.id != 0) {
         weir__session_mark_view(session, object, role, spec);
     }

@@ -67,6 +67,7 @@ struct weir_sql_session {
     bool reads_only_views;                  /* the request's */
     /* Of the statement that is being planned */
     struct weir_jobgraph *scratch; /* holds its rels */
+    struct weir_planner *planner;  /* the newest one, or NULL */
     struct weir_sql_table_uses uses;
     struct weir_stored_origin origin;
     struct weir_stored_change change;

@@ -222,7 +222,8 @@ static void plan_statements(struct weir_sql_plan *plan, struct weir_sql_session 
             result = weir_sql_job_skip(session, statement);
         }
         part_has_ended = part_has_ended || (from > 0 && i >= from && ends_part(&result));
-        session->questions.defers |= part_has_ended || (i >= from && ends_part != NULL && result.kind == WEIR_SQL_RESULT_JOB && ends_part(&result));
+        bool changes_world = result.kind == WEIR_SQL_RESULT_JOB || result.ends_request;
+        session->questions.defers |= part_has_ended || (i >= from && ends_part != NULL && changes_world && ends_part(&result));
         session->questions.follows_writer |= weir_sql_races_may_still_write_files(&result);
         result.pos = statement->pos;
         result.text = statement->text;

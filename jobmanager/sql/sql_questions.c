@@ -49,6 +49,11 @@ const char *weir_sql_questions_ask(struct weir_sql_questions *questions, struct 
     if (answer != NULL && answer->kind == WEIR_ANSWER_GIVEN) {
         return answer->text;
     }
+    bool is_hosted = question.kind == WEIR_QUESTION_JAR;
+    if (answer != NULL && answer->kind == WEIR_ANSWER_FAILED && is_hosted) {
+        weir_sql_problem(problems, pos, "%s: %s", subject, answer->text);
+        return NULL;
+    }
     if (answer != NULL && answer->kind == WEIR_ANSWER_FAILED) {
         weir_sql_problem(problems, pos, is_call ? "function `%s`: %s%s" : "%s were not found: %s%s", subject, answer->text,
                          question.kind == WEIR_QUESTION_COLUMNS && questions->follows_writer
@@ -58,8 +63,9 @@ const char *weir_sql_questions_ask(struct weir_sql_questions *questions, struct 
     }
     if (answer != NULL) {
         weir_sql_problem(questions->notices, pos,
-                         is_call ? "the code of `%s` is read when the script runs, so this call and what uses it were not checked"
-                                 : "%s are found when the script runs, so what uses them was not checked",
+                         is_call     ? "the code of `%s` is read when the script runs, so this call and what uses it were not checked"
+                         : is_hosted ? "%s is hosted: the code of a JAR checks it when the script runs"
+                                     : "%s are found when the script runs, so what uses them was not checked",
                          subject);
     } else if (!questions->defers && !is_listed(questions->open, asked.bytes)) {
         WEIR_SQL_ADD(problems->arena, questions->open, asked);
@@ -97,6 +103,7 @@ void weir_sql_questions_report(const struct weir_sql_questions *questions)
         weir_sql_problem(questions->problems, question->pos,
                          question->kind == WEIR_QUESTION_DESCRIBE
                              ? "the types of `%s` were not found: no code runs here, or too many calls each read the one before"
+                         : question->kind == WEIR_QUESTION_JAR ? "%s is hosted, so it can be used only when a script runs"
                          : question->kind != WEIR_QUESTION_COLUMNS
                              ? "%s can be found only when a script runs"
                              : "%s can be found only when a script runs; declare them with CREATE TABLE",

@@ -60,6 +60,7 @@ struct weir_sql_result {
 
     /* For outside catalogs. */
     struct weir_slice order; /* DONE: an encoded question that makes a database or table; the caller sends it */
+    bool ends_request;       /* later statements can be planned only after the order, which makes a hosted table */
     bool drops_table;        /* the order drops a table instead, so the caller must heed DROP-2 (outside_drop.h) */
     /* Why the statement must not run, since what it creates exists already, or what it drops does not; else
      * NULL. It does not count for a job that was submitted before, or that starts from a savepoint. */

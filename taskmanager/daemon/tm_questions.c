@@ -107,6 +107,17 @@ static enum weir_rc describe_call(struct weir_launcher *launcher, const struct w
     return rc;
 }
 
+static enum weir_rc ask_jar(struct weir_launcher *launcher, const struct weir_question *question, struct weir_arena *arena,
+                            struct weir_buf *out, struct weir_error *err)
+{
+    const struct weir_user_call *call = NULL;
+    if (weir_user_call_decode(question->call, arena, &call, err) != WEIR_OK || weir_host_describe(launcher, call, out, err) != WEIR_OK) {
+        return err->rc;
+    }
+    return out->len <= WEIR_ANSWER_BYTES_MAX ? WEIR_OK
+                                             : weir_error_set(err, WEIR_LIMIT, "its answer has more than %d MiB", WEIR_ANSWER_BYTES_MAX >> 20);
+}
+
 enum weir_rc weir_tm_questions_answer(struct weir_fs *fs, struct weir_mem *mem, struct weir_launcher *launcher, struct weir_slice bytes,
                                       struct weir_arena *arena, struct weir_buf *out, struct weir_error *err)
 {
@@ -116,6 +127,9 @@ enum weir_rc weir_tm_questions_answer(struct weir_fs *fs, struct weir_mem *mem, 
     }
     if (question.kind == WEIR_QUESTION_DESCRIBE) {
         return describe_call(launcher, &question, arena, out, err);
+    }
+    if (question.kind == WEIR_QUESTION_JAR) {
+        return ask_jar(launcher, &question, arena, out, err);
     }
     if (question.database != NULL) {
         return weir_catalog_visit_answer(&question, fs, mem, arena, out, err);

@@ -10,6 +10,7 @@
 #include "taskmanager/functions/function_meters.h"
 #include "taskmanager/functions/host_failure.h"
 #include "taskmanager/functions/host_link.h"
+#include "taskmanager/functions/jar_options.h"
 #include "taskmanager/functions/runtime_java.h"
 
 #include <errno.h>
@@ -85,6 +86,12 @@ static char *code_text_copy(const struct weir_function_def *def)
     return (char *)text.data;
 }
 
+/* (JAR-3) */
+static bool is_hosted_table(const struct weir_user_call *call)
+{
+    return call->def.language == WEIR_LANGUAGE_JAVA && call->def.body[0] != '\0';
+}
+
 /* Begins DESCRIBE or OPEN. */
 static enum weir_rc put_call(struct weir_host_link *link, enum weir_user_frame frame, const struct weir_user_call *call,
                              struct weir_error *err)
@@ -95,6 +102,10 @@ static enum weir_rc put_call(struct weir_host_link *link, enum weir_user_frame f
     if (rc == WEIR_OK) {
         weir_host_frame_begin(frame, &link->out);
         weir_function_put_def(&link->out, &call->def, paths);
+    }
+    if (rc == WEIR_OK && is_hosted_table(call)) {
+        rc = weir_jar_options_put(call, &link->out, err);
+    } else if (rc == WEIR_OK) {
         weir_function_put_arguments(&link->out, call->args, call->nargs);
     }
     weir_arena_destroy(arena);
@@ -138,6 +149,10 @@ static enum weir_rc ask_description(struct weir_host_link *link, const struct we
         return err->rc;
     }
     struct weir_reader in = weir_reader(payload);
+    if (frame == WEIR_USER_DONE && is_hosted_table(call)) {
+        weir_buf_put_slice(out, weir_read_bytes(&in));
+        return WEIR_OK;
+    }
     if (frame == WEIR_USER_DONE) {
         return take_description(&in, NULL, out, err);
     }

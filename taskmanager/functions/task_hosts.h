@@ -46,8 +46,9 @@ bool weir_task_hosts_are_canceled(struct weir_hosts *hosts);
 /* Any thread: fills in the sample's functions, which lie in the arena. Accepts NULL for `hosts`. */
 void weir_task_hosts_sample(struct weir_hosts *hosts, struct weir_arena *arena, struct weir_task_sample *sample);
 
-/* Asks a host of its own for the description of a call, and appends that as the protocol has it. It
- * blocks for less than a round of questions may take. Any thread. */
+/* Asks a host of its own for the description of a call, and appends that as the protocol has it. For
+ * a hosted table it appends the host's text. It blocks for less than a round of questions may take.
+ * Any thread. */
 enum weir_rc weir_host_describe(struct weir_launcher *launcher, const struct weir_user_call *call, struct weir_buf *out,
                                 struct weir_error *err) WEIR_CHECKED;
 

@@ -122,6 +122,7 @@ static enum weir_rc visit_on_open(void *state, struct weir_client *client, void 
     case WEIR_QUESTION_COLUMNS:
     case WEIR_QUESTION_DESCRIBE:
     case WEIR_QUESTION_SIZE:
+    case WEIR_QUESTION_JAR:
         break;
     }
     return weir_error_set(err, WEIR_UNSUPPORTED, "the TaskManager does not know this kind of request; upgrade it");

@@ -1,6 +1,7 @@
 package weir.flink;
 
 import java.net.URI;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.List;
@@ -22,8 +23,11 @@ public final class Settings {
     /** These keys take effect in the program's own process, or are set by Flink itself. */
     private static final Pattern LOCAL = Pattern.compile("execution\\.(target|attached)|table\\.(display\\..*|dml-sync)"
             + "|python\\.(internal\\..*|client\\..*|loopback-server\\..*|job-options.*)|pipeline\\.(jars|classpaths)");
-    private static final Pattern BUILT_IN_JAR = Pattern.compile(
+    /** A program may name such a jar although this machine lacks it, since Weir may have its connector or format built in. */
+    private static final Pattern CONNECTOR_JAR = Pattern.compile(
             "(flink-(sql|connector|json|csv|avro|parquet|protobuf|s3|shaded)|iceberg-flink|kafka-clients|postgresql-|mysql-connector).*");
+    private static final Pattern BUILT_IN_JAR = Pattern.compile("(flink-(sql-)?(connector-)?(kafka|elasticsearch|opensearch|kinesis|rabbitmq|cassandra"
+            + "|(mysql|postgres)-cdc|json|csv|avro|parquet|protobuf|s3)|iceberg-flink|kafka-clients).*");
 
     private Settings() {}
 
@@ -70,10 +74,11 @@ public final class Settings {
         return Path.of(uri.getPath()).toAbsolutePath();
     }
 
-    /** Returns false, after a notice, for the jar of a connector or format. */
+    /** Returns false, after a notice, for the jar of a built-in connector or format. */
     public static boolean isNeeded(String jar) {
         String name = jar.substring(jar.lastIndexOf('/') + 1);
-        boolean isBuiltIn = BUILT_IN_JAR.matcher(name).matches();
+        boolean isBuiltIn = BUILT_IN_JAR.matcher(name).matches()
+                || CONNECTOR_JAR.matcher(name).matches() && !Files.isRegularFile(Path.of(jar.replaceFirst("^file:", "").replace("%20", " ")));
         if (isBuiltIn) {
             Session.get().notice(name + " is ignored, since Weir's connectors and formats are built in");
         }

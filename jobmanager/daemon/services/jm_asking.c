@@ -114,7 +114,7 @@ static void finish(struct question *question, enum weir_answer_kind kind, struct
 
 static bool is_about_code(const struct question *question)
 {
-    return question->message->kind == WEIR_QUESTION_DESCRIBE;
+    return question->message->kind == WEIR_QUESTION_DESCRIBE || question->message->kind == WEIR_QUESTION_JAR;
 }
 
 static void fail(struct question *question, const char *why)
@@ -212,7 +212,7 @@ void weir_jm_question_ask(struct weir_jm *jm, struct weir_slice bytes, weir_jm_a
         fail(question, "too many other scripts wait for such answers; try again later");
     } else if (weir_pb_decode(&weir__question__question_request__descriptor, bytes, &question->message, &err) != WEIR_OK) {
         fail(question, err.text);
-    } else if (is_about_code(question) && known != NULL) {
+    } else if (question->message->kind == WEIR_QUESTION_DESCRIBE && known != NULL) {
         jm->asking->unanswered--;
         weir_pb_free(question->message);
         weir_free(question);

@@ -6,9 +6,10 @@ import java.util.List;
 /**
  * A call in a query, as DESCRIBE and OPEN tell it: the function's name in SQL, its class and the
  * arguments. Of its files, those whose names end in ".ser" are serialized objects, and the rest jars.
+ * The request is empty, unless the call is about a hosted table ({@link TableRequest}).
  */
 record Call(String name, String className, List<String> jarNames, JarLoader loader, List<File> objects, boolean declaresTypes,
-        List<Argument> arguments) {
+        List<Argument> arguments, String request) {
     static final int CONSTANT = 1;
     static final int TABLE = 2;
 
@@ -40,7 +41,7 @@ record Call(String name, String className, List<String> jarNames, JarLoader load
         String className = in.text();
         List<File> files = in.list(file -> new File(file.text(), file.text()));
         List<File> jars = files.stream().filter(file -> !file.isObject()).toList();
-        in.text();
+        String request = in.text();
         boolean declaresTypes = !in.list(SqlType.Field::read).isEmpty();
         if (in.u8() != 0) {
             SqlType.read(in);
@@ -48,6 +49,6 @@ record Call(String name, String className, List<String> jarNames, JarLoader load
         }
         JarLoader loader = JarLoader.of(jars.stream().map(File::path).toList());
         return new Call(name, className, jars.stream().map(File::name).toList(), loader, files.stream().filter(File::isObject).toList(),
-                declaresTypes, in.list(Argument::read));
+                declaresTypes, in.list(Argument::read), request);
     }
 }

@@ -39,7 +39,7 @@ final class Connection implements Runnable {
             Frames.begin(answer);
             switch (request.kind) {
                 case Frames.HELLO -> greet(request);
-                case Frames.DESCRIBE -> describe(request).writeDescription(answer);
+                case Frames.DESCRIBE -> answerQuestion(request);
                 case Frames.OPEN -> open(request);
                 case Frames.OPEN_CHAIN -> serveChain(request);
                 case Frames.CLOSE -> close(request.i32());
@@ -64,14 +64,23 @@ final class Connection implements Runnable {
         answer.i32(VERSION).text("Java " + System.getProperty("java.version"));
     }
 
-    private Runner describe(In request) throws Exception {
+    private void readCall(In request) throws Exception {
         call = Call.read(request);
         Thread.currentThread().setContextClassLoader(call.loader());
-        return Runner.of(Binding.of(call), frames);
+    }
+
+    private void answerQuestion(In request) throws Exception {
+        readCall(request);
+        if (call.request().isEmpty()) {
+            Runner.of(Binding.of(call), frames).writeDescription(answer);
+        } else {
+            answer.text(HostedTables.answer(call));
+        }
     }
 
     private void open(In request) throws Exception {
-        Runner opened = describe(request);
+        readCall(request);
+        Runner opened = Runner.of(Binding.of(call), frames);
         opened.open(TaskContext.read(request, call));
         answer.i32(runners.size());
         runners.add(opened);
@@ -80,8 +89,7 @@ final class Connection implements Runnable {
 
     /** A chain has the connection to itself until it is closed. */
     private void serveChain(In request) throws Exception {
-        call = Call.read(request);
-        Thread.currentThread().setContextClassLoader(call.loader());
+        readCall(request);
         new ChainServer(frames, call, request).serve();
     }
 

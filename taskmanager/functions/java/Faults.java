@@ -57,7 +57,8 @@ final class Faults {
         int toldRow = causes.stream().anyMatch(IncompatibleState.class::isInstance) ? IncompatibleState.ROW : row;
         String origin = causes.stream().flatMap(cause -> Arrays.stream(cause.getSuppressed())).filter(Origin.class::isInstance)
                 .findFirst().map(found -> found.getMessage() + ": ").orElse("");
-        return Frames.begin(new Out()).i32(toldRow).text(origin + message(causes, isChain)).text(place).text(place.isEmpty() ? "" : stack(causes));
+        return Frames.begin(new Out()).i32(toldRow).text(Redaction.apply(origin + message(causes, isChain))).text(place)
+                .text(place.isEmpty() ? "" : Redaction.apply(stack(causes)));
     }
 
     private static String message(List<Throwable> causes, boolean isChain) {

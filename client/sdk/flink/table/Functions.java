@@ -1,6 +1,8 @@
 package weir.flink.table;
 
 import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Path;
 import java.util.Base64;
 import java.util.Collections;
 import java.util.HashMap;
@@ -13,6 +15,7 @@ import java.util.Set;
 import java.util.UUID;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
+import java.util.zip.ZipFile;
 import org.apache.flink.table.catalog.CatalogFunction;
 import org.apache.flink.table.catalog.CatalogFunctionImpl;
 import org.apache.flink.table.catalog.DataTypeFactory;
@@ -21,6 +24,7 @@ import org.apache.flink.table.catalog.FunctionLanguage;
 import org.apache.flink.table.catalog.ObjectIdentifier;
 import org.apache.flink.table.delegation.PlannerFactory;
 import org.apache.flink.table.expressions.CallExpression;
+import org.apache.flink.table.factories.Factory;
 import org.apache.flink.table.functions.AggregateFunctionDefinition;
 import org.apache.flink.table.functions.FunctionDefinition;
 import org.apache.flink.table.functions.FunctionIdentifier;
@@ -158,6 +162,21 @@ final class Functions {
             sql.define(Session.runtimeSetting() + session.jars().stream().map(jar -> ";\nADD JAR " + session.literal(jar))
                     .collect(Collectors.joining()));
             hasJars = true;
+        }
+    }
+
+    /** Lets tables and catalogs find the factories in the program's jar. A jar without any is not uploaded for this. */
+    void addConnectorJars() {
+        if (!hasJars && Session.get().jars().stream().anyMatch(Functions::hasFactories)) {
+            addJars();
+        }
+    }
+
+    private static boolean hasFactories(Path jar) {
+        try (ZipFile file = new ZipFile(jar.toFile())) {
+            return file.getEntry("META-INF/services/" + Factory.class.getName()) != null;
+        } catch (IOException failure) {
+            throw new UncheckedIOException(failure);
         }
     }
 

@@ -47,6 +47,9 @@ final class Statements {
         if (kind.equals("CREATE_FUNCTION") || kind.equals("ALTER_FUNCTION")) {
             sql.functions().addJars();
         }
+        if (kind.equals("CREATE_TABLE") || kind.equals("CREATE_CATALOG")) {
+            sql.functions().addConnectorJars();
+        }
         if (kind.equals("SHOW") && outline.get("subject").text().endsWith("FUNCTIONS")) {
             sql.functions().declareAll();
         }

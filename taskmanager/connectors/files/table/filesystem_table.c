@@ -5,6 +5,7 @@
 #include "common/catalog/groups/aws_table.h"
 #include "common/catalog/groups/partition_commit.h"
 #include "common/catalog/groups/s3_table.h"
+#include "common/catalog/table_edit.h"
 #include "common/catalog/table_hooks.h"
 #include "taskmanager/connectors/files/table/path_glob.h"
 
@@ -168,5 +169,13 @@ static const struct weir_metadata_desc metadata_keys[] = {
     {0},
 };
 
+static bool lacks_file_system(const struct weir_sql_options *given)
+{
+    const struct weir_sql_option *option = weir_table_edit_option(*given, "path");
+    const char *path = option != NULL ? option->value.text : "";
+    size_t scheme = strspn(path, "abcdefghijklmnopqrstuvwxyz0123456789");
+    return scheme > 0 && strncmp(path + scheme, "://", 3) == 0 && strncmp(path, "file:", strlen("file:")) != 0 && !weir_s3_names_path(path);
+}
+
 WEIR_TABLE_HOOKS(FILESYSTEM) = {.check = filesystem_table_check, .facts = filesystem_facts, .metadata = metadata_keys,
-                                .check_columnless = check_columnless, .put_file_options = put_file_options};
+                                .check_columnless = check_columnless, .put_file_options = put_file_options, .lacks_system = lacks_file_system};

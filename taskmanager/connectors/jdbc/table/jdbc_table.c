@@ -1,6 +1,7 @@
 #include "taskmanager/connectors/jdbc/table/jdbc_table.h"
 
 #include "common/catalog/catalog_hooks.h"
+#include "common/catalog/table_edit.h"
 #include "common/catalog/table_hooks.h"
 #include "common/data/datetime.h"
 #include "common/data/number.h"
@@ -125,4 +126,15 @@ static enum weir_rc check_catalog(const struct weir_table_spec *catalog, struct 
 static const struct weir_catalog_hooks jdbc_catalog = {
     .put_place = put_place, .catalog_key = "base-url", .table_key = "url", .check = check_catalog, .makes_tables = true};
 
-WEIR_TABLE_HOOKS(JDBC) = {.check = jdbc_table_check, .facts = jdbc_facts, .catalog = &jdbc_catalog};
+static bool lacks_dialect(const struct weir_sql_options *given)
+{
+    static const char *const known[] = {"jdbc:postgresql:", "jdbc:mysql:", "jdbc:mariadb:"};
+    const struct weir_sql_option *url = weir_table_edit_option(*given, "url");
+    bool is_lacked = url != NULL && strncmp(url->value.text, "jdbc:", strlen("jdbc:")) == 0;
+    for (size_t i = 0; is_lacked && i < sizeof(known) / sizeof(known[0]); i++) {
+        is_lacked = strncmp(url->value.text, known[i], strlen(known[i])) != 0;
+    }
+    return is_lacked;
+}
+
+WEIR_TABLE_HOOKS(JDBC) = {.lacks_system = lacks_dialect, .check = jdbc_table_check, .facts = jdbc_facts, .catalog = &jdbc_catalog};

@@ -1,0 +1,92 @@
+#include "common/catalog/jar_table.h"
+
+#include "common/base/level.h"
+#include "common/catalog/catalog_hooks.h"
+#include "common/catalog/connector_choice.h"
+#include "common/catalog/table_edit.h"
+#include "common/catalog/table_hooks.h"
+
+#include <strings.h>
+
+static struct weir_table_facts jar_facts(const struct weir_table_spec *table)
+{
+    return (struct weir_table_facts){.has_end = weir_table_option(table, WEIR_JAR_MARK_ENDS) != NULL,
+                                     .gives_changes = weir_table_option(table, WEIR_JAR_MARK_CHANGES) != NULL,
+                                     .skips_by_ranges = true,
+                                     .replaces_partitions = true,
+                                     .keeps_partition_columns = true};
+}
+
+static uint32_t put_place(struct weir_catalog_place place, struct weir_arena *arena, struct weir_option *out_options)
+{
+    (void)arena;
+    out_options[0] = (struct weir_option){.key = WEIR_JAR_OPTION_DATABASE, .value = place.database};
+    out_options[1] = (struct weir_option){.key = WEIR_JAR_OPTION_TABLE, .value = place.table};
+    return place.table != NULL ? 2 : 1;
+}
+
+static const struct weir_catalog_hooks jar_catalog = {
+    .put_place = put_place, .default_database = "default", .makes_tables = true, .drops_tables = true};
+static const struct weir_table_hooks jar_hooks = {.facts = jar_facts, .catalog = &jar_catalog};
+
+const struct weir_connector_desc weir_jar_connector = {
+    .name = WEIR_JAR_CONNECTOR, .roles = WEIR_ROLE_BOTH, .changes = WEIR_SINK_RETRACTS, .level = WEIR_LEVEL_0_16, .hooks = &jar_hooks};
+
+static bool lacks_format(struct weir_sql_options options, const char *key)
+{
+    const struct weir_sql_option *format = weir_table_edit_option(options, key);
+    return format != NULL && weir_format_desc_find(weir_slice_str(format->value.text)) == NULL;
+}
+
+enum weir_jar_need weir_jar_table_need(struct weir_sql_options options)
+{
+    const struct weir_sql_option *asked = weir_table_edit_option(options, WEIR_OPTION_HOSTED);
+    const struct weir_sql_option *named = weir_table_edit_option(options, "connector");
+    if (weir_table_edit_option(options, WEIR_JAR_OPTION_CATALOG) != NULL || (asked != NULL && strcasecmp(asked->value.text, "true") == 0)) {
+        return WEIR_JAR_ASKED;
+    }
+    if (asked != NULL || named == NULL) {
+        return WEIR_JAR_UNUSED;
+    }
+    const struct weir_connector_desc *connector = NULL;
+    struct weir_error ignored;
+    bool is_lacked = weir_connector_choose(weir_slice_str(named->value.text), &connector, &ignored) != WEIR_OK ||
+                     lacks_format(options, "format") || lacks_format(options, "value.format") || lacks_format(options, "key.format") ||
+                     (connector->hooks->lacks_system != NULL && connector->hooks->lacks_system(&options));
+    return is_lacked ? WEIR_JAR_LACKED : WEIR_JAR_UNUSED;
+}
+
+bool weir_jar_table_is_hosted(const struct weir_table_spec *table)
+{
+    return weir_table_hooks_of(table->connector) == &jar_hooks;
+}
+
+/* The scanner of passwords knows neither Oracle's USER/PASSWORD@HOST nor Pulsar's parameters, so they would stay in the plan. */
+static bool has_unknown_password(struct weir_sql_option option)
+{
+    const char *value = option.value.text, *at = strrchr(value, '@');
+    const char *slash = at != NULL ? memchr(value, '/', (size_t)(at - value)) : NULL;
+    if (strncasecmp(value, "jdbc:oracle:", strlen("jdbc:oracle:")) == 0) {
+        return slash != NULL && slash + 1 != at && strncmp(slash + 1, "${", 2) != 0;
+    }
+    return strcasestr(option.key.text, "authParam") != NULL && strstr(value, "${") == NULL;
+}
+
+void weir_jar_table_take_options(struct weir_table_spec *table, struct weir_sql_options options, struct weir_sql_problems *problems)
+{
+    struct weir_option *taken = weir_arena_alloc(problems->arena, (options.count + 1) * sizeof(*taken));
+    table->connector = WEIR_JAR_CONNECTOR;
+    table->options = taken;
+    table->noptions = 0;
+    for (const struct weir_sql_option *option = options.items; option < options.items + options.count; option++) {
+        if (option->key.text[0] == '$') {
+            weir_sql_problem(problems, option->key.pos, "the name of an option cannot begin with $");
+        } else if (has_unknown_password(*option)) {
+            weir_sql_problem(problems, option->key.pos,
+                             "option \"%s\" has a password that the cluster cannot store apart; write ${file:/path} or ${env:NAME} for it",
+                             option->key.text);
+        } else if (strcmp(option->key.text, WEIR_OPTION_HOSTED) != 0) {
+            taken[table->noptions++] = (struct weir_option){.key = option->key.text, .value = option->value.text, .pos = option->value.pos};
+        }
+    }
+}

@@ -1,0 +1,47 @@
+/*
+ * A *hosted table* is read or written by a Flink connector from a JAR, in the job's JVM
+ * (docs/internals/hosted-tables.md). Its specification has a pseudo-connector, which no TaskManager
+ * ever sees, and keeps all options as they were written. Pure; any thread.
+ *
+ * [JAR-1] Weir's own connectors take precedence. A table is hosted only if its options ask for that,
+ *     or if it needs something that Weir lacks and the session has added JARs.
+ * [JAR-2] A plan has the table's options with their references, and none of the connector's objects.
+ */
+#ifndef WEIR_COMMON_CATALOG_JAR_TABLE_H
+#define WEIR_COMMON_CATALOG_JAR_TABLE_H
+
+#include "common/catalog/connector_desc.h"
+#include "common/sql/sql_ast.h"
+#include "common/sql/sql_problems.h"
+
+#define WEIR_JAR_CONNECTOR "$jar"
+#define WEIR_OPTION_HOSTED "weir.hosted"
+
+/* A table of a JAR's catalog has these options. The catalog's own follow the first, after a dot. */
+#define WEIR_JAR_OPTION_CATALOG "weir.catalog"
+#define WEIR_JAR_OPTION_DATABASE "weir.database"
+#define WEIR_JAR_OPTION_TABLE "weir.table"
+
+/* Marks (common/plan/table_marks.h). The first three record what a source's connector has said. */
+#define WEIR_JAR_MARK_ENDS "$ends"
+#define WEIR_JAR_MARK_CHANGES "$changes"
+#define WEIR_JAR_MARK_BATCH "$batch"
+/* A column's name follows. The value is that of PARTITION (...), as text. */
+#define WEIR_JAR_MARK_PARTITION "$partition."
+
+extern const struct weir_connector_desc weir_jar_connector;
+
+enum weir_jar_need {
+    WEIR_JAR_UNUSED,
+    WEIR_JAR_LACKED, /* Weir lacks the table's connector, format, JDBC dialect or file system */
+    WEIR_JAR_ASKED,  /* the options ask for a hosted table */
+};
+
+enum weir_jar_need weir_jar_table_need(struct weir_sql_options options);
+
+bool weir_jar_table_is_hosted(const struct weir_table_spec *table);
+
+/* Makes the table a hosted one with these options. Only its connector can check them further. */
+void weir_jar_table_take_options(struct weir_table_spec *table, struct weir_sql_options options, struct weir_sql_problems *problems);
+
+#endif

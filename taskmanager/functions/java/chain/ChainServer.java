@@ -28,7 +28,7 @@ final class ChainServer {
     private final Frames frames;
     private final Call call;
     private final Subtask.Opening opening;
-    private final Plan plan;
+    private Plan plan;
     private Engine engine;
     private OperatorStates states;
     private Chain chain;
@@ -37,7 +37,7 @@ final class ChainServer {
         this.frames = frames;
         this.call = call;
         opening = Subtask.Opening.read(request);
-        plan = loadPlan(call);
+        plan = call.request().isEmpty() ? loadPlan(call) : null;
     }
 
     private static synchronized Plan loadPlan(Call call) throws IOException, ClassNotFoundException {
@@ -109,6 +109,7 @@ final class ChainServer {
 
     private void start(In request) throws Exception {
         Subtask subtask = Subtask.read(opening, request);
+        plan = plan != null ? plan : HostedTables.plan(call, subtask.jobId());
         Plan.Chain planned = plan.chains().get(subtask.uid());
         if (planned == null) {
             throw new Refusal("its plan has no chain %s", subtask.uid());

@@ -32,7 +32,7 @@ final class Topology {
     }
 
     Spare of(String uid, int subtask) {
-        if (subtask == 0) {
+        if (subtask == 0 || !plan.chains().containsKey(uid)) { // each hosted table has a plan of its own
             return Spare.NONE;
         }
         String key = uid + "/" + subtask;

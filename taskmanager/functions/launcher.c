@@ -8,6 +8,7 @@
 #include "common/runtime/thread.h"
 #include "taskmanager/functions/confine.h"
 #include "taskmanager/functions/host_folder.h"
+#include "taskmanager/functions/jar_options.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -24,6 +25,7 @@ struct entry {
     const struct weir_runtime *runtime;
     uint32_t users;
     bool lingers;
+    bool is_confined;
     int64_t released_ms;
 };
 
@@ -47,6 +49,14 @@ struct weir_launcher {
 static bool wants_landlock(const struct weir_config *config)
 {
     return strcmp(weir_config_string(config, WEIR_CFG_FUNCTIONS_CONFINEMENT), "none") != 0;
+}
+
+/* With --local a connector uses the user's files, as it does in a Flink program, unless the user has set up a sandbox. */
+static bool must_confine(const struct weir_config *config, const struct weir_function_def *def)
+{
+    bool is_exempt = weir_config_local_mode(config) != NULL && weir_jar_options_apply(def) &&
+                     !weir_config_is_set(config, WEIR_CFG_FUNCTIONS_CONFINEMENT) && !weir_config_is_set(config, WEIR_CFG_FUNCTIONS_WRITABLE_PATHS);
+    return wants_landlock(config) && !is_exempt;
 }
 
 enum weir_rc weir_launcher_check(const struct weir_config *config, struct weir_error *err)
@@ -211,11 +221,11 @@ void weir_launcher_destroy(struct weir_launcher *launcher)
 /* --- processes ----------------------------------------------------------------------------- */
 
 /* The owner's living process of a runtime. It waits while another thread starts that. */
-static struct entry *find_shared(struct weir_launcher *launcher, const struct weir_runtime *runtime, const char *owner)
+static struct entry *find_shared(struct weir_launcher *launcher, const struct weir_runtime *runtime, const char *owner, bool is_confined)
 {
     struct entry *entry = launcher->entries;
     while (entry != NULL) {
-        bool fits = entry->runtime == runtime && entry->owner != NULL && strcmp(entry->owner, owner) == 0;
+        bool fits = entry->runtime == runtime && entry->is_confined == is_confined && entry->owner != NULL && strcmp(entry->owner, owner) == 0;
         if (fits && entry->process == NULL) {
             weir_cond_wait(&launcher->started, &launcher->mutex);
             entry = launcher->entries;
@@ -249,7 +259,7 @@ static enum weir_rc start_process(struct weir_launcher *launcher, struct entry *
     start.code = launcher->code;
     start.parent_dir = launcher->dir;
     start.memo = &launcher->memos[start.def->language];
-    start.uses_landlock = wants_landlock(launcher->config) && weir_confine_landlock_version() > 0;
+    start.uses_landlock = entry->is_confined && weir_confine_landlock_version() > 0;
     start.log = start.log != NULL ? start.log : launcher->log;
     struct weir_host_process *process = NULL;
     enum weir_rc rc = WEIR_OK;
@@ -282,13 +292,15 @@ enum weir_rc weir_launcher_acquire(struct weir_launcher *launcher, struct weir_h
         weir_mutex_unlock(&launcher->mutex);
         return err->rc;
     }
-    struct entry *entry = start.runtime->is_shared ? find_shared(launcher, start.runtime, owner) : NULL;
+    bool is_confined = must_confine(launcher->config, start.def);
+    struct entry *entry = start.runtime->is_shared ? find_shared(launcher, start.runtime, owner, is_confined) : NULL;
     bool is_new = entry == NULL;
     if (is_new) {
         entry = weir_malloc(sizeof(*entry));
         *entry = (struct entry){.next = launcher->entries,
                                 .owner = start.runtime->is_shared ? weir_strdup(owner) : NULL,
                                 .runtime = start.runtime,
+                                .is_confined = is_confined,
                                 .lingers = start.runtime->is_shared && start.is_for_describe};
         launcher->entries = entry;
     }

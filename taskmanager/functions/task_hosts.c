@@ -86,12 +86,6 @@ static char *code_text_copy(const struct weir_function_def *def)
     return (char *)text.data;
 }
 
-/* (JAR-3) */
-static bool is_hosted_table(const struct weir_user_call *call)
-{
-    return call->def.language == WEIR_LANGUAGE_JAVA && call->def.body[0] != '\0';
-}
-
 /* Begins DESCRIBE or OPEN. */
 static enum weir_rc put_call(struct weir_host_link *link, enum weir_user_frame frame, const struct weir_user_call *call,
                              struct weir_error *err)
@@ -103,7 +97,7 @@ static enum weir_rc put_call(struct weir_host_link *link, enum weir_user_frame f
         weir_host_frame_begin(frame, &link->out);
         weir_function_put_def(&link->out, &call->def, paths);
     }
-    if (rc == WEIR_OK && is_hosted_table(call)) {
+    if (rc == WEIR_OK && weir_jar_options_apply(&call->def)) {
         rc = weir_jar_options_put(call, &link->out, err);
     } else if (rc == WEIR_OK) {
         weir_function_put_arguments(&link->out, call->args, call->nargs);
@@ -149,7 +143,7 @@ static enum weir_rc ask_description(struct weir_host_link *link, const struct we
         return err->rc;
     }
     struct weir_reader in = weir_reader(payload);
-    if (frame == WEIR_USER_DONE && is_hosted_table(call)) {
+    if (frame == WEIR_USER_DONE && weir_jar_options_apply(&call->def)) {
         weir_buf_put_slice(out, weir_read_bytes(&in));
         return WEIR_OK;
     }

@@ -51,6 +51,7 @@ final class TableWriter {
         return anonymous.computeIfAbsent(table.getIdentifier(), key -> {
             String stem = table.getTable().getOptions().getOrDefault("connector", "table").replaceAll("\\W", "_");
             String name = sql.database().path() + "." + Names.quote(sql.newHiddenName(stem));
+            sql.functions().addConnectorJars();
             sql.run("CREATE TEMPORARY TABLE " + name + definition(table.getResolvedTable()));
             return name;
         });
@@ -60,6 +61,7 @@ final class TableWriter {
         String head = "CREATE " + (isTemporary ? "TEMPORARY " : "") + table.getTableKind() + (ignoresExisting ? " IF NOT EXISTS " : " ")
                 + path.asSerializableString();
         if (table instanceof ResolvedCatalogTable resolved) {
+            sql.functions().addConnectorJars();
             sql.run(head + definition(resolved));
         } else if (((ResolvedCatalogBaseTable<?>) table).getOrigin() instanceof QueryOperationCatalogView view) {
             String query = queries.write(view.getQueryOperation());

@@ -25,6 +25,7 @@ import kafka
 import lake
 import python_library
 import stream_programs
+import test_jar_connectors
 import test_kafka_4
 import test_kubernetes
 import test_python_package
@@ -53,6 +54,7 @@ def optional_downloads() -> dict[str, Download]:
         "Kubernetes' schemas": test_kubernetes.install_validator,
         "Compose, Helm and a control plane": containers.tools,
         "PyArrow and pandas": test_python_package.install_libraries,
+        test_jar_connectors.DOWNLOAD: test_jar_connectors.install_connectors,
     }
 
 

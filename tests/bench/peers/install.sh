@@ -11,6 +11,7 @@
 #   install.sh flink-1 VERSION                        an old Flink with its Kafka connector and Jackson, for `make demo-flink`
 #   install.sh flink-kafka VERSION                    the Kafka connector and its libraries, for the tests
 #   install.sh flink-jdbc|flink-sql-client VERSION    the clients of the SQL Gateway, for the tests
+#   install.sh jar GROUP:ARTIFACT:VERSION             one jar without its dependencies, for the tests; prints the file
 # shellcheck source=../../servers/server.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../servers/server.sh"
 
@@ -44,6 +45,15 @@ install_sql_client() {
     touch "$jars/complete"
 }
 
+install_jar() {
+    local file=${1#*:}
+    jars=$cache/single-jars/${file/:/-}.jar
+    [ ! -e "$jars.complete" ] || return 0
+    mkdir -p "$cache/single-jars"
+    (cd "$cache/single-jars" && maven org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy -Dartifact="$1" -DoutputDirectory="$PWD")
+    touch "$jars.complete"
+}
+
 install_pyflink() {
     jars=$(realpath -m "$recipes/../../build-pyflink")
     [ ! -e "$jars/complete-$1" ] || return 0
@@ -71,13 +81,14 @@ case $#:$name in
     name=$name-$3
     jars "org.apache.flink:flink-avro:$2" "org.apache.flink:flink-connector-jdbc-"{core,postgres}":$3" org.postgresql:postgresql:42.7.7
     ;;
+2:jar) install_jar "$2" ;;
 2:pyflink) install_pyflink "$2" ;;
 2:jet)
     jars "com.hazelcast:hazelcast:$2" "com.hazelcast.jet:hazelcast-jet-kafka:$2" \
         com.fasterxml.jackson.core:jackson-core:2.19.2 org.slf4j:slf4j-nop:1.7.36
     ;;
 *)
-    echo "usage: $0 flink VERSION CONNECTOR_VERSION | flink-lake CDC FLINK ICEBERG | flink-everyday FLINK JDBC | jet|pyflink|flink-parquet|flink-1|flink-kafka|flink-jdbc|flink-sql-client VERSION" >&2
+    echo "usage: $0 flink VERSION CONNECTOR_VERSION | flink-lake CDC FLINK ICEBERG | flink-everyday FLINK JDBC | jet|pyflink|flink-parquet|flink-1|flink-kafka|flink-jdbc|flink-sql-client VERSION | jar ARTIFACT" >&2
     exit 2
     ;;
 esac

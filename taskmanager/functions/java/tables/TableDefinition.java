@@ -78,6 +78,7 @@ record TableDefinition(TableRequest request, ResolvedCatalogTable table, Factory
         return columns;
     }
 
+    @SuppressWarnings("deprecation") // Flink 1.20 has no other constructor
     private static ResolvedSchema schemaOf(TableRequest request, List<Column> physical) {
         List<Column> columns = new ArrayList<>(physical);
         for (JsonNode field : request.items("fields")) {

@@ -1,0 +1,231 @@
+"""Tables and catalogs whose connector comes from a JAR. The connector is that of the folder jar_connector."""
+
+import functools
+import json
+import pathlib
+import re
+import tempfile
+import unittest
+import zipfile
+
+import kit
+from cluster import Cluster, wait_for
+from flink_programs import HERE, run_weir
+from java_jars import build_jar, flink_jars
+from servers import soak_only
+from stream_programs import new_folder
+from test_gateway import Session
+from test_stream_cluster import ProgramCluster
+
+PASSWORD = "made-up-word"
+
+
+@functools.cache
+def ledger_jar() -> pathlib.Path:
+    jar = build_jar(new_folder() / "ledger.jar", *(HERE / "jar_connector").glob("*.java"), libraries=flink_jars("1.20"))
+    with zipfile.ZipFile(jar, "a") as archive:
+        archive.writestr("META-INF/services/org.apache.flink.table.factories.Factory", "ledger.Ledger\nledger.Shelf\n")
+    return jar
+
+
+def files_with(text: str, folder: pathlib.Path) -> list[pathlib.Path]:
+    return [path for path in folder.rglob("*") if path.is_file() and text.encode() in path.read_bytes()]
+
+
+def copies_of_password(cluster: Cluster) -> list[str]:
+    """The cluster log keeps each password in a record of its own, behind the name of its reference."""
+    kept = re.compile(rb"(?s)[0-9a-f]+-[0-9a-f]{16}.{1,4}" + PASSWORD.encode())
+    return [str(path) for path in files_with(PASSWORD, cluster.folder)
+            if path.parent.name != "jobmanager.data" or PASSWORD.encode() in kept.sub(b"", path.read_bytes())]
+
+
+class Ledgers(unittest.TestCase):
+    def setUp(self) -> None:
+        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="weir-it-")))
+
+    def table(self, name: str, columns: str, options: str = "", clause: str = "") -> str:
+        return f"CREATE TABLE {name} ({columns}) {clause} WITH ('connector' = 'ledger', 'path' = '{self.folder / name}'{options and ', '}{options});\n"
+
+    def put(self, name: str, text: str) -> None:
+        path = self.folder / name
+        path.parent.mkdir(exist_ok=True)
+        path.with_name(".next").write_text(text)
+        path.with_name(".next").rename(path)
+
+    def files(self, name: str) -> list[pathlib.Path]:
+        return sorted((self.folder / name).glob("[0-9]*"))
+
+    def lines(self, name: str) -> list[str]:
+        return [line for path in self.files(name) for line in path.read_text().splitlines()]
+
+    def upserted(self, name: str) -> dict[str, str]:
+        """The first column is the key."""
+        rows = {}
+        for kind, key, rest in (line.split(",", 2) for line in self.lines(name)):
+            self.assertNotEqual(kind, "-U")
+            rows[key] = "" if kind == "-D" else rest
+        return {key: rest for key, rest in rows.items() if rest}
+
+    def script(self, text: str) -> pathlib.Path:
+        self.put("job.sql", f"ADD JAR '{ledger_jar()}';\nSET 'parallelism.default' = '2';\n{text}")
+        return self.folder / "job.sql"
+
+
+class Local(Ledgers):
+    def run_script(self, text: str) -> str:
+        run = run_weir(self.folder, "run", "--local", self.script(text))
+        self.assertEqual(run.returncode, 0, run.stderr)
+        return run.stdout
+
+    def failure(self, text: str) -> str:
+        run = run_weir(self.folder, "run", "--local", self.script("SET 'restart-strategy.type' = 'none';\n" + text))
+        self.assertNotEqual(run.returncode, 0, run.stdout)
+        return run.stderr
+
+    def test_changes_projections_filters_and_watermarks(self) -> None:
+        self.put("sales/0", "".join(f"+I,{n},shop {n % 3},{1000 * n}\n" for n in range(9)))
+        self.put("prices/0", "+I,1,10\n+I,2,20\n+U,1,11\n+I,3,30\n-D,2,null\n")
+        self.run_script(
+            self.table("sales", "n BIGINT, shop STRING, ts TIMESTAMP(3), WATERMARK FOR ts AS ts - INTERVAL '1' SECOND")
+            + self.table("again", "n BIGINT, shop STRING, ms BIGINT, pushed STRING METADATA VIRTUAL").replace("/again", "/sales")
+            + self.table("prices", "id BIGINT PRIMARY KEY NOT ENFORCED, price BIGINT", "'changes' = 'upserts'")
+            + self.table("windows", "opens TIMESTAMP(3), total BIGINT") + self.table("picked", "ms BIGINT, pushed STRING")
+            + self.table("totals", "shop STRING PRIMARY KEY NOT ENFORCED, total BIGINT", "'changes' = 'upserts', 'sink.parallelism' = '3'")
+            + self.table("sizes", "parity BIGINT PRIMARY KEY NOT ENFORCED, price BIGINT", "'changes' = 'upserts'") + """
+            EXECUTE STATEMENT SET BEGIN
+            INSERT INTO windows SELECT window_start, SUM(n) FROM TABLE(TUMBLE(TABLE sales, DESCRIPTOR(ts), INTERVAL '5' SECOND))
+                GROUP BY window_start, window_end;
+            INSERT INTO picked SELECT ms, pushed FROM again WHERE n > 7;
+            INSERT INTO totals SELECT shop, SUM(n) FROM sales GROUP BY shop;
+            INSERT INTO sizes SELECT MOD(id, 2), SUM(price) FROM prices GROUP BY MOD(id, 2);
+            END;""")
+        self.assertEqual(sorted(self.lines("windows")), ["+I,0,10", "+I,5000,26"])
+        self.assertEqual(self.lines("picked"), ["+I,8000,[0 2][greaterThan(n 7)]"])
+        self.assertEqual(self.upserted("totals"), {"shop 0": "9", "shop 1": "12", "shop 2": "15"})
+        writers = {(line.split(",")[1], path.name.split("_")[1]) for path in self.files("totals") for line in path.read_text().splitlines()}
+        self.assertEqual(len(writers), 3, "each key has one writer")
+        self.assertEqual(self.upserted("sizes"), {"1": "41"})
+
+    def test_explain_and_check_say_what_is_hosted(self) -> None:
+        tables = (self.table("hosted", "n BIGINT PRIMARY KEY NOT ENFORCED, c BIGINT", "'changes' = 'upserts'")
+                  + "CREATE TABLE native (n BIGINT) WITH ('connector' = 'datagen');\n")
+        insert = "INSERT INTO hosted SELECT COUNT(*), n FROM native GROUP BY n;"
+        plan = self.run_script(f"{tables}EXPLAIN {insert}")
+        self.assertIn("table `hosted` is hosted: connector 'ledger' of a JAR", plan)
+        self.assertNotIn("`native` is hosted", plan)
+        self.assertRegex(plan, "(?i)materializ")
+        checked = run_weir(self.folder, "check", self.script(tables + insert))
+        self.assertIn("`hosted` is hosted", checked.stdout + checked.stderr)
+        self.assertEqual((checked.returncode, checked.classes), (0, ""), checked.stderr)
+
+    @soak_only
+    def test_what_cannot_work_is_refused(self) -> None:
+        numbers = "CREATE TABLE numbers (n BIGINT, at AS PROCTIME()) WITH ('connector' = 'datagen', 'number-of-rows' = '3');\n"
+        plain = self.table("t", "n BIGINT NOT NULL")
+        for text, message in {
+            plain.replace("'ledger'", "'leger'") + "SELECT * FROM t;": "no JAR has a DynamicTableFactory for 'leger'",
+            self.table("t", "n BIGINT", "'pathh' = 'x'") + "SELECT * FROM t;": "Unsupported options: pathh",
+            plain + "INSERT INTO t SELECT COUNT(*) FROM numbers;": "`t`.*(updat|insert)",
+            plain + "INSERT INTO t SELECT NULLIF(n, n) FROM numbers;": "NOT NULL",
+            self.table("t", "n BIGINT", "'changes' = 'upserts'") + "SELECT * FROM t;": "needs PRIMARY KEY",
+            self.table("t", "n BIGINT, x STRING METADATA") + "SELECT * FROM t;": "cannot read the metadata 'x'; it has: pushed",
+            plain + "SELECT * FROM numbers JOIN t FOR SYSTEM_TIME AS OF numbers.at ON t.n = numbers.n;": "(?i)look ?up",
+        }.items():
+            with self.subTest(message):
+                self.assertRegex(self.failure(numbers + text), message)
+
+    @soak_only
+    def test_a_batch_job_overwrites_a_static_partition(self) -> None:
+        self.run_script("SET 'execution.runtime-mode' = 'batch';\n" + self.table("days", "n BIGINT, d STRING", clause="PARTITIONED BY (d)")
+                        + "INSERT OVERWRITE days PARTITION (d = 'monday') VALUES (1);")
+        self.assertEqual(self.lines("days"), ["+I,1,monday"])
+        self.assertEqual((self.folder / "days/.applied").read_text(), "{d=monday}overwrites")
+
+    @soak_only
+    def test_a_table_program_brings_its_connector(self) -> None:
+        self.put("in/0", "+I,1\n+I,2\n")
+        run = run_weir(self.folder, "run", "--local", "--flink", "1.20", "-c", "ledger.LedgerProgram", ledger_jar(), "--", self.folder)
+        run.assert_ran_on_weir()
+        self.assertEqual(sorted(self.lines("out")), ["+I,2", "+I,4"])
+
+    @soak_only
+    def test_the_file_connector_of_flink_2_can_be_hosted(self) -> None:
+        self.put("in/0", "one\ntwo\n")
+        files = "CREATE TABLE `{0}` (line STRING) WITH ('connector' = 'filesystem', 'path' = '{1}/{0}', 'format' = 'raw', 'weir.hosted' = 'true');\n"
+        self.run_script("SET 'functions.java.flink' = '2.2';\nSET 'execution.checkpointing.interval' = '1 s';\n" + files.format("in", self.folder)
+                        + files.format("out", self.folder) + "INSERT INTO `out` SELECT UPPER(line) FROM `in`;")
+        self.assertEqual(sorted(line for path in self.folder.glob("out/part-*") for line in path.read_text().split()), ["ONE", "TWO"])
+
+
+class OnACluster(Ledgers):
+    def setUp(self) -> None:
+        super().setUp()
+        self.cluster = self.enterContext(ProgramCluster(taskmanagers=2, slots=2,
+                                                        options=["heartbeat.timeout=30 s", f"functions.writable-paths={self.folder}"]))
+
+    def advance(self, count: int) -> None:
+        self.put("numbers/.gate", str(count))
+        wait_for(lambda: len(self.lines("shelf/copied")) >= count, "the new rows are committed", kit.PATIENCE_S)
+
+    def assert_password_is_nowhere(self, job: str) -> None:
+        answers = [self.cluster.http("GET", f"/jobs/{job}{end}")[1] for end in ("", "/plan", "/exceptions", "/config")]
+        self.assertEqual([text for text in answers if PASSWORD in text], [])
+        self.assertEqual(copies_of_password(self.cluster), [])
+
+    def test_rows_arrive_once_despite_kills_rescaling_and_a_stop(self) -> None:
+        cluster = self.cluster
+        self.put("numbers/.gate", "0")
+        self.put("shelf/.password", PASSWORD)
+        script = self.script(self.table("numbers", "n BIGINT", "'counts' = 'true'") + f"""SET 'execution.checkpointing.interval' = '300 ms';
+            CREATE CATALOG shelf WITH ('type' = 'shelf', 'path' = '{self.folder}/shelf', 'password' = '{PASSWORD}');
+            CREATE TABLE IF NOT EXISTS shelf.books.copied (n BIGINT, word STRING);
+            INSERT INTO shelf.books.copied SELECT n, 'x' || CAST(n AS STRING) FROM numbers;""")
+        job = cluster.must("run", "-d", script).split()[-1]
+        self.advance(100)
+        self.put("numbers/.gate", "200")
+        cluster.kill_hosts()
+        self.advance(300)
+        cluster.must("rescale", job, "-p", "3")
+        self.advance(400)
+        self.assertEqual(len({path.name.split("_")[2] for path in self.files("shelf/copied")}), 1, "all hosts have drawn the same id")
+        savepoint = cluster.must("stop", job).split()[-1]
+        job = cluster.must("run", "-d", "-s", savepoint, script).split()[-1]
+        self.advance(500)
+        self.assertEqual(sorted(self.lines("shelf/copied")), sorted(f"+I,{n},x{n}" for n in range(500)))
+        self.assertTrue(files_with("logging in with ******", cluster.folder))
+        self.assert_password_is_nowhere(job)
+
+    def test_a_password_reaches_only_the_connector(self) -> None:
+        self.put("guarded/.password", "another")
+        script = self.script("SET 'restart-strategy.type' = 'none';\n" + self.table("guarded", "n BIGINT", f"'password' = '{PASSWORD}'")
+                             + "INSERT INTO guarded VALUES (1);")
+        job = self.cluster.must("run", "-d", script).split()[-1]
+        self.cluster.wait_state(job, "FAILED", deadline_s=kit.PATIENCE_S)
+        self.assertIn("the password ****** is wrong", json.dumps(self.cluster.get(f"/jobs/{job}/exceptions")))
+        self.assert_password_is_nowhere(job)
+
+
+class InTheGateway(Session):
+    @soak_only
+    def test_a_session_uses_the_jars_of_the_cluster(self) -> None:
+        self.run_statement(f"CREATE CATALOG shelf WITH ('type' = 'shelf', 'path' = '{self.folder}', 'weir.hosted' = 'true')")
+        self.run_statement("CREATE TABLE shelf.books.notes (n BIGINT, word STRING)")
+        (self.folder / "notes/0").write_text("+I,1,one\n")
+        self.assertEqual(self.run_statement("SHOW TABLES FROM shelf.books"), [["notes"]])
+        self.assertEqual(self.run_statement("SELECT word, n FROM shelf.books.notes"), [["one", 1]])
+        self.run_statement("DROP TABLE shelf.books.notes")
+        self.assertEqual(self.run_statement("SHOW TABLES FROM shelf.books"), [])
+
+    def setUp(self) -> None:
+        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="weir-it-")))
+        self.cluster = self.enterContext(ProgramCluster(taskmanagers=1, options=[f"functions.java.classpath={flink_jars('1.20')}:{ledger_jar()}",
+                                                                                 f"functions.writable-paths={self.folder}"]))
+        super().setUp()
+
+
+class WithoutCode(Ledgers):
+    @soak_only
+    def test_a_cluster_that_runs_no_code_says_so(self) -> None:
+        cluster = self.enterContext(Cluster())
+        done = cluster.weir("run", cluster.write("job.sql", self.table("t", "n BIGINT", "'weir.hosted' = 'true'") + "SELECT * FROM t;"))
+        self.assertRegex(done.stderr, re.compile("`t` needs a connector from a JAR.*functions.code"))

@@ -30,7 +30,8 @@ JOB_PREFIXES = ("execution.", "functions.java.flink", "functions.java.memory.siz
 CLUSTER_EXCEPTIONS = ("execution.checkpointing.local-backup.", "execution.state-recovery.from-local", "execution.state-recovery.lazy")
 
 VARIABLES = {"JOB_MANAGER_RPC_ADDRESS": "jobmanager.rpc.address", "TASK_MANAGER_NUMBER_OF_TASK_SLOTS": "taskmanager.numberOfTaskSlots"}
-CONNECTOR_JAR = re.compile(r"flink-(sql-)?(connector-|avro|csv|json|parquet|protobuf|faker)")
+CONNECTOR_JAR = re.compile(r"flink-(sql-)?(connector-(kafka|elasticsearch|opensearch|kinesis|rabbitmq|cassandra|files|(mysql|postgres)-cdc)"
+                           r"|avro|csv|json|parquet|protobuf|faker)")
 
 
 def home() -> pathlib.Path:
@@ -122,8 +123,8 @@ def add_files(settings: dict[str, str], key: str, paths: list[str], separator: s
 
 
 def without_connectors(jars: list[str]) -> list[str]:
-    """A script's connectors and formats are built into Weir, so their jars are not uploaded."""
+    """The jars of built-in connectors and formats are not uploaded."""
     left_out = [jar for jar in jars if CONNECTOR_JAR.match(os.path.basename(jar))]
     if left_out:
-        notice(f"connectors and formats are built in, so these jars are not used: {', '.join(left_out)}")
+        notice(f"their connectors and formats are built in, so these jars are not used: {', '.join(left_out)}")
     return [jar for jar in jars if jar not in left_out]

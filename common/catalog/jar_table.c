@@ -30,7 +30,12 @@ static const struct weir_catalog_hooks jar_catalog = {
 static const struct weir_table_hooks jar_hooks = {.facts = jar_facts, .catalog = &jar_catalog};
 
 const struct weir_connector_desc weir_jar_connector = {
-    .name = WEIR_JAR_CONNECTOR, .roles = WEIR_ROLE_BOTH, .changes = WEIR_SINK_RETRACTS, .level = WEIR_LEVEL_0_16, .hooks = &jar_hooks};
+    .name = WEIR_JAR_CONNECTOR,
+    .roles = WEIR_ROLE_BOTH | WEIR_ROLE_LOOKUP,
+    .changes = WEIR_SINK_RETRACTS,
+    .level = WEIR_LEVEL_0_16,
+    .hooks = &jar_hooks,
+};
 
 static bool lacks_format(struct weir_sql_options options, const char *key)
 {
@@ -59,6 +64,14 @@ enum weir_jar_need weir_jar_table_need(struct weir_sql_options options)
 bool weir_jar_table_is_hosted(const struct weir_table_spec *table)
 {
     return weir_table_hooks_of(table->connector) == &jar_hooks;
+}
+
+const char *weir_jar_table_note(const struct weir_table_spec *table, struct weir_arena *arena)
+{
+    const char *catalog = weir_table_option(table, WEIR_JAR_OPTION_CATALOG ".type");
+    const char *named = catalog != NULL ? catalog : weir_table_option(table, "connector");
+    return weir_arena_fmt(arena, "table `%s` is hosted: %s '%s' of a JAR", table->name, catalog != NULL ? "catalog" : "connector",
+                          named != NULL ? named : "");
 }
 
 /* The scanner of passwords knows neither Oracle's USER/PASSWORD@HOST nor Pulsar's parameters, so they would stay in the plan. */

@@ -41,6 +41,9 @@ enum weir_jar_need weir_jar_table_need(struct weir_sql_options options);
 
 bool weir_jar_table_is_hosted(const struct weir_table_spec *table);
 
+/* What EXPLAIN says about a hosted table. */
+const char *weir_jar_table_note(const struct weir_table_spec *table, struct weir_arena *arena);
+
 /* Makes the table a hosted one with these options. Only its connector can check them further. */
 void weir_jar_table_take_options(struct weir_table_spec *table, struct weir_sql_options options, struct weir_sql_problems *problems);
 

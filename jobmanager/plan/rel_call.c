@@ -1,4 +1,6 @@
 /* LOOKUP and PREDICT call an outside system for each row. */
+#include "common/catalog/jar_table.h"
+#include "jobmanager/plan/jars/jar_lookup.h"
 #include "jobmanager/plan/recall_nodes.h"
 #include "jobmanager/plan/rel_class.h"
 
@@ -52,7 +54,8 @@ static struct weir_node *call_lower(struct weir_physical *physical, const struct
 {
     const struct weir_rel_call *call = &rel->u.call;
     bool predicts = rel->kind == WEIR_REL_PREDICT;
-    enum weir_op_tag tag = predicts ? WEIR_OP_PREDICT : WEIR_OP_LOOKUP;
+    bool is_hosted = weir_jar_table_is_hosted(call->table);
+    enum weir_op_tag tag = predicts ? WEIR_OP_PREDICT : is_hosted ? WEIR_OP_ASYNC_FUNCTION : WEIR_OP_LOOKUP;
     const char *uid = weir__physical_uid(physical, predicts ? "predict" : "lookup", meaning_of(rel));
     struct weir_spec_keys keys;
     struct weir_node *node = call->shuffles ? weir__node_add_keyed(physical, tag, uid, inputs[0], call->arguments, &keys)
@@ -65,7 +68,11 @@ static struct weir_node *call_lower(struct weir_physical *physical, const struct
         .spread = spread.items, .nspread = spread.count,
         .options = call->options, .database = call->database};
     spec->options.unordered = spec->options.unordered && rel->traits->updates == NULL;
-    node->op.u.own = spec;
+    node->op.u.own = is_hosted ? (void *)weir__jar_lookup_make_spec(physical->planner, rel, spec) : spec;
+    if (node->op.u.own == NULL) {
+        return NULL;
+    }
+    node->note = is_hosted ? weir_jar_table_note(call->table, physical->planner->arena) : node->note;
     node->label = weir_arena_fmt(physical->planner->arena, "%s: %s", predicts ? "Model" : "Lookup", call->table->name);
     node->state = "rows";
     node->lifetime = "until their answer comes";

@@ -88,7 +88,7 @@ void weir_function_files_change(struct weir_sql_session *session, const struct w
     const char *uri = uri_of(session, path);
     bool adds = statement->kind == WEIR_SQL_ADD_JAR;
     if (adds && uri == NULL) {
-        weir_sql_problem(session->context.notices, statement->pos, "ADD JAR has no effect: connectors and formats are built in, and %s",
+        weir_sql_problem(session->context.notices, statement->pos, "ADD JAR has no effect, so only built-in connectors are available: %s",
                          why_unused(session));
         return;
     }

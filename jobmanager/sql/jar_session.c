@@ -76,13 +76,6 @@ static bool add_jars(struct weir_sql_session *session, struct weir_table_spec *t
 bool weir_jar_session_bind_table(struct weir_sql_session *session, struct weir_table_spec *table, enum weir_table_role role,
                                  struct weir_expr_pos pos)
 {
-    if (role == WEIR_ROLE_LOOKUP) {
-        weir_sql_problem(session->problems, pos,
-                         "table `%s` is hosted, and lookup joins with such tables are not supported; join it as of event time, or "
-                         "without FOR SYSTEM_TIME AS OF",
-                         table->name);
-        return false;
-    }
     if (!add_jars(session, table, pos)) {
         return false;
     }

@@ -39,7 +39,11 @@ enum weir_rc weir_jar_options_put(const struct weir_user_call *call, struct weir
     struct arguments all = {0};
     enum weir_rc rc = WEIR_OK;
     for (uint32_t i = 0; rc == WEIR_OK && i < call->nargs; i++) {
-        rc = add_resolved(call->args[i], arena, &all, err);
+        if (call->args[i].form == WEIR_ARGUMENT_CONSTANT) {
+            rc = add_resolved(call->args[i], arena, &all, err);
+        } else { /* the key of a lookup */
+            WEIR_SQL_ADD(arena, all, call->args[i]);
+        }
     }
     if (rc == WEIR_OK) {
         weir_function_put_arguments(out, all.items, all.count);

@@ -579,7 +579,8 @@ static enum weir_rc say_open(struct callee *callee, struct weir_error *err)
         (void)weir_error_set(err, WEIR_CORRUPT, "a frame of kind %u was not expected", frame);
         return fail_for_protocol(callee, err);
     }
-    bool fits = is_chain || take_description(&in, &callee->call->description, NULL, err) == WEIR_OK;
+    bool is_planners = is_chain || weir_jar_options_apply(&callee->call->def); /* it has described the call itself */
+    bool fits = is_planners || take_description(&in, &callee->call->description, NULL, err) == WEIR_OK;
     return fits ? WEIR_OK : fail(callee, NULL, WEIR_USER_NONE, err);
 }
 

@@ -97,14 +97,6 @@ static const struct weir_user_call *make_call(const struct use *use, const struc
     return call;
 }
 
-static const char *note_of(const struct use *use)
-{
-    const char *catalog = weir_table_option(use->table, WEIR_JAR_OPTION_CATALOG ".type");
-    const char *named = catalog != NULL ? catalog : weir_table_option(use->table, "connector");
-    return weir_arena_fmt(use->planner->arena, "table `%s` is hosted: %s '%s' of a JAR", use->table->name,
-                          catalog != NULL ? "catalog" : "connector", named != NULL ? named : "");
-}
-
 /* Only what feeds a sink is part of a job, and the chain emits no row. */
 static struct weir_node *add_end(struct weir_physical *physical, const struct use *use, struct weir_node *last)
 {
@@ -114,7 +106,7 @@ static struct weir_node *add_end(struct weir_physical *physical, const struct us
     struct weir_node *node = weir__node_add(physical, WEIR_OP_SINK, weir_arena_fmt(arena, "%s[end]", last->op.uid), last->parallelism);
     node->op.u.io.table = table;
     node->label = weir_arena_fmt(arena, "Sink: %s", table->name);
-    node->note = note_of(use);
+    node->note = weir_jar_table_note(use->table, use->planner->arena);
     node->updates = false;
     weir__node_read(physical, node, last);
     return node;
@@ -359,7 +351,7 @@ static struct weir_node *add_from_stream(struct weir_physical *physical, const s
     node->op.output = output;
     node->op.u.own = spec;
     node->label = weir_arena_fmt(planner->arena, "Table: %s", table->name);
-    node->note = note_of(use);
+    node->note = weir_jar_table_note(use->table, use->planner->arena);
     weir__node_read(physical, node, input);
     return node;
 }

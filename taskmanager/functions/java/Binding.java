@@ -77,7 +77,10 @@ final class Binding {
         states = TableApi.states(inference, cast);
     }
 
-    static Binding of(Call call) throws ClassNotFoundException {
+    static Binding of(Call call) throws Exception {
+        if (!call.request().isEmpty()) {
+            return new Binding(call.withOnlyKeys(), HostedTables.lookup(call));
+        }
         if (call.declaresTypes()) {
             throw new Refusal("a Java function has the types of its class; leave out the parameters and RETURNS");
         }

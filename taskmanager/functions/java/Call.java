@@ -14,15 +14,15 @@ record Call(String name, String className, List<String> jarNames, JarLoader load
     static final int TABLE = 2;
 
     /** The constant is null if it is NULL, or if the argument is none. Only a table has keys and a time column. */
-    record Argument(String name, int form, SqlType type, byte[] constant, List<String> keys, String timeColumn) {
+    record Argument(String name, String column, int form, SqlType type, byte[] constant, List<String> keys, String timeColumn) {
         static Argument read(In in) {
             String name = in.text();
-            in.text();
+            String column = in.text();
             int form = in.u8();
             SqlType type = SqlType.read(in);
             byte[] constant = form == CONSTANT ? in.item() : null;
             List<String> keys = form == TABLE ? in.list(In::text) : List.of();
-            return new Argument(name, form, type, constant, keys, form == TABLE ? in.text() : "");
+            return new Argument(name, column, form, type, constant, keys, form == TABLE ? in.text() : "");
         }
 
         boolean isNull() {
@@ -34,6 +34,11 @@ record Call(String name, String className, List<String> jarNames, JarLoader load
         boolean isObject() {
             return name.endsWith(".ser");
         }
+    }
+
+    /** The call of a hosted table's lookup without the table's options. */
+    Call withOnlyKeys() {
+        return new Call(name, className, jarNames, loader, objects, declaresTypes, arguments.stream().filter(key -> key.form() != CONSTANT).toList(), request);
     }
 
     static Call read(In in) throws MalformedURLException {

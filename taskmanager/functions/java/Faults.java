@@ -43,7 +43,7 @@ final class Faults {
         throw (T) fault;
     }
 
-    /** The call is null if the request is about none. A chain gets advice for programs instead of SQL. */
+    /** The call is null if the request is about none. A program's chain gets advice for programs instead of SQL. */
     static Out frame(Throwable fault, int row, Call call, boolean isChain) {
         List<Throwable> causes = new ArrayList<>();
         for (Throwable cause = fault; cause != null && causes.size() < CAUSES_MAX; cause = cause.getCause()) {
@@ -57,7 +57,8 @@ final class Faults {
         int toldRow = causes.stream().anyMatch(IncompatibleState.class::isInstance) ? IncompatibleState.ROW : row;
         String origin = causes.stream().flatMap(cause -> Arrays.stream(cause.getSuppressed())).filter(Origin.class::isInstance)
                 .findFirst().map(found -> found.getMessage() + ": ").orElse("");
-        return Frames.begin(new Out()).i32(toldRow).text(Redaction.apply(origin + message(causes, isChain))).text(place)
+        boolean isProgram = isChain && (call == null || call.request().isEmpty());
+        return Frames.begin(new Out()).i32(toldRow).text(Redaction.apply(origin + message(causes, isProgram))).text(place)
                 .text(place.isEmpty() ? "" : Redaction.apply(stack(causes)));
     }
 

@@ -9,7 +9,7 @@ ADD JAR '/opt/kafka.jar';
 --> notice 4 ''many'': this value has no effect: table.exec.mini-batch.size: "many" is not a whole number
 --> notice 5 ''state.backend.type'': state.backend.type has no effect: Weir has one state backend, which keeps state in memory and can spill it to disk
 --> notice 6 ''pipeline.object-reuse'': pipeline.object-reuse has no effect: Weir does not have this Flink tuning option
---> notice 7 'ADD': ADD JAR has no effect: connectors and formats are built in, and functions.code is off
+--> notice 7 'ADD': ADD JAR has no effect, so only built-in connectors are available: functions.code is off
 
 RESET 'restart-strategy'; RESET execution.checkpointing.interval; SET;
 --> key | value

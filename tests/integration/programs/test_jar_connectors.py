@@ -57,7 +57,12 @@ class Connectors(unittest.TestCase):
     def select(self, query: str) -> list[int]:
         """The numbers of a query's only row."""
         printed = self.run_script(f"SET 'execution.runtime-mode' = 'batch';\n{query};")
-        return [int(number) for number in re.findall(r"\d+", [line for line in printed.splitlines() if line.startswith("|")][-1])]
+        return [int(number) for number in re.findall(r"\d+", printed.splitlines()[-1])]
+
+    def look_up(self, table: str, column: str) -> list[int]:
+        """How many of the keys from 7 to 12 the table has, and their sum of a column."""
+        return self.select(f"""SELECT COUNT(*), SUM({column}) FROM (SELECT n, PROCTIME() AS clock FROM (VALUES 7, 8, 9, 10, 11, 12) AS t (n))
+            JOIN {table} FOR SYSTEM_TIME AS OF clock ON k = n""")
 
     def watched(self) -> str:
         (self.folder / "numbers").mkdir()
@@ -110,6 +115,7 @@ class Connectors(unittest.TestCase):
         self.cluster.must("stop", job)
         self.assertEqual(copied(), list(range(self.written)))
         self.assertEqual(self.select("SELECT COUNT(*), SUM(c) FROM lake.`default`.totals WHERE k >= 5"), [5, self.written // 2])
+        self.assertEqual(self.look_up("lake.`default`.totals", "c"), [3, self.written * 3 // 10])
 
     def test_changes_of_mongodb_are_summed_in_derby(self) -> None:
         mongodb, derby = self.serve("mongodb"), self.serve("derby")
@@ -135,12 +141,15 @@ orders.delete_many({{"_id": {{"$gte": {first}, "$lt": {first + 20}}}}})""")
         write()
         self.add_jars(*DERBY, *MONGODB)
         self.prelude += f"""CREATE TABLE sums (k INT PRIMARY KEY NOT ENFORCED, c BIGINT, s INT)
-            WITH ('connector' = 'jdbc', 'url' = '{url};password={PASSWORD};user=weir', 'table-name' = 'sums');\n"""
+            WITH ('connector' = 'jdbc', 'url' = '{url};password={PASSWORD};user=weir', 'table-name' = 'sums',
+                'driver' = 'org.apache.derby.jdbc.ClientDriver');\n"""
         script = f"""CREATE TABLE orders (_id INT PRIMARY KEY NOT ENFORCED, k INT, amount INT) WITH ('connector' = 'mongodb-cdc',
                 'hosts' = '{mongodb.address}', 'database' = 'shop', 'collection' = 'orders', 'scan.incremental.snapshot.enabled' = 'true');
             INSERT INTO sums SELECT k, COUNT(*), SUM(amount) FROM orders GROUP BY k;"""
         self.cluster.must("cancel", self.disturb(self.submit(script), script, write, await_rows))
         self.assertEqual(self.select("SELECT COUNT(*), SUM(s) FROM sums WHERE k < 5"), [5, self.written // 2])
+        self.assertEqual(self.look_up("sums /*+ OPTIONS('lookup.cache' = 'PARTIAL', 'lookup.partial-cache.max-rows' = '9') */", "s"),
+                         [3, self.written * 3 // 10])
         self.assertEqual(copies_of_password(self.cluster), [])
 
     def test_files_are_written_to_hdfs_and_read_again(self) -> None:

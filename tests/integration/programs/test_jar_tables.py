@@ -106,6 +106,23 @@ class Local(Ledgers):
         self.assertEqual(len(writers), 3, "each key has one writer")
         self.assertEqual(self.upserted("sizes"), {"1": "41"})
 
+    def test_a_table_is_looked_up(self) -> None:
+        self.put("visits/0", "+I,1,ann\n+I,2,bob\n+I,3,null\n+I,4,cy\n")
+        self.put("people/0", "+I,1000,ann,7\n+I,2000,cy,8\n+I,null,cy,9\n")
+        self.put("people/.password", PASSWORD)
+        self.run_script(
+            self.table("visits", "n BIGINT, name STRING, clock AS PROCTIME()") + self.table("joined", "n BIGINT, born TIMESTAMP(3), twice BIGINT")
+            + self.table("people", "born TIMESTAMP(3), name STRING NOT NULL, id BIGINT, twice AS 2 * id", f"'password' = '{PASSWORD}'")
+            + "INSERT INTO joined SELECT n, born, twice FROM visits LEFT JOIN people FOR SYSTEM_TIME AS OF clock ON visits.name = people.name;")
+        self.assertEqual(sorted(self.lines("joined")), ["+I,1,1000,14", "+I,2,null,null", "+I,3,null,null", "+I,4,2000,16", "+I,4,null,18"])
+
+    @soak_only
+    def test_a_table_is_looked_up_asynchronously_on_flink_2(self) -> None:
+        self.put("people/0", "+I,7,ann\n")
+        printed = self.run_script("SET 'functions.java.flink' = '2.2';\n" + self.table("people", "id BIGINT, name STRING", "'async' = 'true'") + """
+            SELECT n, name FROM (SELECT n, PROCTIME() AS clock FROM (VALUES 6, 7) AS t (n)) JOIN people FOR SYSTEM_TIME AS OF clock ON id = n;""")
+        self.assertEqual(printed, "+I[7, ann]\n")
+
     def test_explain_and_check_say_what_is_hosted(self) -> None:
         tables = (self.table("hosted", "n BIGINT PRIMARY KEY NOT ENFORCED, c BIGINT", "'changes' = 'upserts'")
                   + "CREATE TABLE native (n BIGINT) WITH ('connector' = 'datagen');\n")
@@ -120,8 +137,10 @@ class Local(Ledgers):
 
     @soak_only
     def test_what_cannot_work_is_refused(self) -> None:
-        numbers = "CREATE TABLE numbers (n BIGINT, at AS PROCTIME()) WITH ('connector' = 'datagen', 'number-of-rows' = '3');\n"
+        numbers = "CREATE TABLE numbers (n BIGINT, clock AS PROCTIME()) WITH ('connector' = 'datagen', 'number-of-rows' = '3');\n"
         plain = self.table("t", "n BIGINT NOT NULL")
+        joined = "FROM numbers JOIN t FOR SYSTEM_TIME AS OF numbers.clock ON t.n = numbers.n;"
+        retries = "'retry-predicate' = 'lookup_miss', 'retry-strategy' = 'fixed_delay', 'fixed-delay' = '1 s', 'max-attempts' = '2'"
         for text, message in {
             plain.replace("'ledger'", "'leger'") + "SELECT * FROM t;": "no JAR has a DynamicTableFactory for 'leger'",
             self.table("t", "n BIGINT", "'pathh' = 'x'") + "SELECT * FROM t;": "Unsupported options: pathh",
@@ -129,7 +148,8 @@ class Local(Ledgers):
             plain + "INSERT INTO t SELECT NULLIF(n, n) FROM numbers;": "NOT NULL",
             self.table("t", "n BIGINT", "'changes' = 'upserts'") + "SELECT * FROM t;": "needs PRIMARY KEY",
             self.table("t", "n BIGINT, x STRING METADATA") + "SELECT * FROM t;": "cannot read the metadata 'x'; it has: pushed",
-            plain + "SELECT * FROM numbers JOIN t FOR SYSTEM_TIME AS OF numbers.at ON t.n = numbers.n;": "(?i)look ?up",
+            self.table("t", "n BIGINT, pushed STRING METADATA") + f"SELECT * {joined}": "with METADATA columns cannot be looked up",
+            plain + f"SELECT /*+ LOOKUP('table' = 't', {retries}) */ * {joined}": "a missing key cannot be retried",
         }.items():
             with self.subTest(message):
                 self.assertRegex(self.failure(numbers + text), message)

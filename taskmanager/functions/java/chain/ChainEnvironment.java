@@ -139,7 +139,7 @@ final class ChainEnvironment {
         return new Refusal("it calls %s.%s, which Weir does not provide", method.getDeclaringClass().getSimpleName(), method.getName());
     }
 
-    private static TaskManagerRuntimeInfo taskManagerInfo() {
+    static TaskManagerRuntimeInfo taskManagerInfo() {
         Configuration configuration = new Configuration();
         File temporary = new File(System.getenv("TMPDIR"));
         return ChainTask.implement(TaskManagerRuntimeInfo.class, (method, arguments) -> switch (method.getName()) {

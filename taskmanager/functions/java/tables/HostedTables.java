@@ -23,11 +23,20 @@ final class HostedTables {
         try {
             return switch (request.text("kind")) {
                 case "source", "sink" -> build(request, null).describe();
+                case "lookup" -> {
+                    Binding.of(call);
+                    yield "";
+                }
                 default -> CatalogAnswers.answer(request);
             };
         } catch (Exception | LinkageError fault) {
             throw explain(fault);
         }
+    }
+
+    static TableLookup lookup(Call call) throws Exception {
+        HadoopFileSystems.register(call.loader());
+        return TableLookup.of(TableRequest.of(call), call.withOnlyKeys().arguments());
     }
 
     static synchronized Plan plan(Call call, String jobId) throws Exception {

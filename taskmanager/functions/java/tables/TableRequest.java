@@ -34,7 +34,7 @@ record TableRequest(JsonNode json, Map<String, String> options, Map<String, Stri
     static TableRequest of(Call call) throws IOException {
         TableRequest request = new TableRequest(new ObjectMapper().readTree(call.request()), new LinkedHashMap<>(), new LinkedHashMap<>(),
                 new LinkedHashMap<>(), call.loader());
-        for (Call.Argument argument : call.arguments()) {
+        for (Call.Argument argument : call.arguments().stream().filter(option -> option.form() == Call.CONSTANT).toList()) {
             String key = argument.name();
             String value = new String(argument.constant(), UTF_8);
             if (key.equals(PASSWORD)) {

@@ -22,6 +22,7 @@ public final class Ledger implements DynamicTableSourceFactory, DynamicTableSink
     static final ConfigOption<String> CHANGES = ConfigOptions.key("changes").stringType().defaultValue("inserts");
     /** With this, the source reads no files. It counts without end, and stays below the number in the file `.gate`. */
     static final ConfigOption<Boolean> COUNTS = ConfigOptions.key("counts").booleanType().defaultValue(false);
+    static final ConfigOption<Boolean> ASYNC = ConfigOptions.key("async").booleanType().defaultValue(false);
 
     @Override
     public String factoryIdentifier() {
@@ -35,7 +36,7 @@ public final class Ledger implements DynamicTableSourceFactory, DynamicTableSink
 
     @Override
     public Set<ConfigOption<?>> optionalOptions() {
-        return Set.of(PASSWORD, CHANGES, COUNTS, FactoryUtil.SINK_PARALLELISM);
+        return Set.of(PASSWORD, CHANGES, COUNTS, ASYNC, FactoryUtil.SINK_PARALLELISM);
     }
 
     @Override

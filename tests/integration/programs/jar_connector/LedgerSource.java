@@ -2,7 +2,9 @@ package ledger;
 
 import java.nio.file.Path;
 import java.util.ArrayDeque;
+import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.Queue;
@@ -29,18 +31,23 @@ import org.apache.flink.table.connector.ProviderContext;
 import org.apache.flink.table.connector.source.DataStreamScanProvider;
 import org.apache.flink.table.connector.source.DynamicTableSource;
 import org.apache.flink.table.connector.source.InputFormatProvider;
+import org.apache.flink.table.connector.source.LookupTableSource;
 import org.apache.flink.table.connector.source.ScanTableSource;
 import org.apache.flink.table.connector.source.abilities.SupportsFilterPushDown;
 import org.apache.flink.table.connector.source.abilities.SupportsProjectionPushDown;
 import org.apache.flink.table.connector.source.abilities.SupportsReadingMetadata;
+import org.apache.flink.table.connector.source.lookup.AsyncLookupFunctionProvider;
+import org.apache.flink.table.connector.source.lookup.LookupFunctionProvider;
 import org.apache.flink.table.data.GenericRowData;
 import org.apache.flink.table.data.RowData;
 import org.apache.flink.table.expressions.ResolvedExpression;
+import org.apache.flink.table.functions.AsyncLookupFunction;
+import org.apache.flink.table.functions.LookupFunction;
 import org.apache.flink.table.types.DataType;
 import org.apache.flink.table.types.logical.LogicalType;
 
 /** It applies no filter, but gives those that it was offered as the metadata 'pushed', after the projection. */
-final class LedgerSource implements ScanTableSource, SupportsProjectionPushDown, SupportsFilterPushDown, SupportsReadingMetadata {
+final class LedgerSource implements ScanTableSource, LookupTableSource, SupportsProjectionPushDown, SupportsFilterPushDown, SupportsReadingMetadata {
     private final ReadableConfig options;
     private DataType produced;
     private int[] columns;
@@ -107,6 +114,26 @@ final class LedgerSource implements ScanTableSource, SupportsProjectionPushDown,
     }
 
     @Override
+    public LookupRuntimeProvider getLookupRuntimeProvider(LookupContext context) {
+        String path = options.get(Ledger.PATH);
+        List<LogicalType> types = produced.getLogicalType().getChildren();
+        Reading reading = new Reading(path, options.get(Ledger.PASSWORD), columns, types, "");
+        int key = context.getKeys()[0][0];
+        LookupFunction blocking = new LookupFunction() {
+            @Override
+            public Collection<RowData> lookup(RowData keys) {
+                return reading.find(key, keys);
+            }
+        };
+        return !options.get(Ledger.ASYNC) ? LookupFunctionProvider.of(blocking) : AsyncLookupFunctionProvider.of(new AsyncLookupFunction() {
+            @Override
+            public CompletableFuture<Collection<RowData>> asyncLookup(RowData keys) {
+                return CompletableFuture.supplyAsync(() -> reading.find(key, keys));
+            }
+        });
+    }
+
+    @Override
     public DynamicTableSource copy() {
         throw new UnsupportedOperationException("only Flink's planner copies a source");
     }
@@ -136,6 +163,15 @@ final class LedgerSource implements ScanTableSource, SupportsProjectionPushDown,
         public void open(GenericInputSplit split) {
             Ledger.logIn(path, password);
             Lines.list(Path.of(path)).forEach(file -> Lines.read(file).lines().forEach(lines::add));
+        }
+
+        synchronized List<RowData> find(int column, RowData keys) {
+            List<RowData> found = new ArrayList<>();
+            for (open(null); !reachedEnd(); ) {
+                found.add(nextRecord(null));
+            }
+            found.removeIf(row -> !((GenericRowData) keys).getField(0).equals(((GenericRowData) row).getField(column)));
+            return found;
         }
 
         @Override

@@ -1,6 +1,6 @@
 #include "common/catalog/connector_choice.h"
 
-#include "common/catalog/jar_table.h"
+#include "common/catalog/jar_connector.h"
 
 bool weir_connector_is_choice(struct weir_slice key)
 {

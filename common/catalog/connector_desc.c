@@ -2,7 +2,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/config.h"
-#include "common/catalog/jar_table.h"
+#include "common/catalog/jar_connector.h"
 #include "common/catalog/secret.h"
 #include "common/catalog/table_hooks.h"
 #include "common/data/datetime.h"

@@ -16,6 +16,7 @@ struct taken {
     struct weir_secret_keeper keeper;
     struct weir_option options[OPTIONS_MAX];
     struct weir_error err;
+    const char *jars; /* NULL unless the table is hosted */
 };
 
 static struct taken begin(const char *request_id, uint32_t level, struct weir_arena *arena)
@@ -44,7 +45,8 @@ static enum weir_rc take(struct taken *taken, const char **pairs)
     for (; *pairs != NULL; pairs += 2, count++) {
         taken->options[count] = (struct weir_option){pairs[0], pairs[1], {.line = count + 1, .column = 1}};
     }
-    const struct weir_secret_table table = {"t", taken->options, count, .is_used = true};
+    const struct weir_secret_table table = {"t", taken->options, count, .is_used = true,
+                                            .needs_jar = taken->jars != NULL, .jars = taken->jars, .sealed_prefix = ""};
     return weir_secret_keeper_take(&taken->keeper, table, taken->keeper.arena, &culprit, &taken->err);
 }
 
@@ -65,6 +67,27 @@ START_TEST(a_name_follows_from_the_request_and_not_from_the_password)
     /* References are stored, so this seal must never change. */
     ck_assert_mem_eq(reference_for("a", "one", arena), "${secret:a4ac80255194046291a0-",
                      strlen(WEIR_SECRET_HEAD) + WEIR_SECRET_SEAL_BYTES + 1);
+    weir_arena_destroy(arena);
+}
+END_TEST
+
+START_TEST(a_reference_of_a_hosted_table_serves_only_its_jars_and_options)
+{
+    struct weir_arena *arena = weir_arena_create(0);
+    struct taken first = begin("a", 0, arena);
+    first.jars = "one.jar";
+    ck_assert_int_eq(take(&first, TABLE("password", "word", "connector", "odd", "peer", "here")), WEIR_OK);
+    ck_assert(weir_secret_whole(first.options[0].value));
+    static const struct {
+        const char *jars, *peer;
+        enum weir_rc rc;
+    } cases[] = {
+        {"one.jar", "here", WEIR_OK}, {"two.jar", "here", WEIR_INVALID}, {"one.jar", "there", WEIR_INVALID}, {NULL, "here", WEIR_INVALID}};
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        struct taken later = begin("b", 0, arena);
+        later.jars = cases[i].jars;
+        ck_assert_int_eq(take(&later, TABLE("password", first.options[0].value, "connector", "odd", "peer", cases[i].peer)), cases[i].rc);
+    }
     weir_arena_destroy(arena);
 }
 END_TEST
@@ -227,6 +250,7 @@ Suite *secret_keeper_suite(void)
     TCase *tcase = tcase_create("all");
     tcase_add_test(tcase, a_name_follows_from_the_request_and_not_from_the_password);
     tcase_add_test(tcase, a_reference_serves_only_its_server_and_its_option);
+    tcase_add_test(tcase, a_reference_of_a_hosted_table_serves_only_its_jars_and_options);
     tcase_add_test(tcase, a_file_cannot_stand_in_for_the_login_of_a_sealed_url);
     tcase_add_test(tcase, the_script_that_wrote_a_password_may_lead_it_elsewhere);
     tcase_add_test(tcase, below_its_level_a_keeper_leaves_passwords_and_refuses_references);

@@ -87,10 +87,10 @@ static bool read_type(struct weir_sql_session *session, struct weir_sql_catalog 
                          (asked != NULL ? strcasecmp(asked->value.text, "true") == 0 : catalog->hooks == NULL && has_jars);
     catalog->hooks = catalog->is_hosted ? weir_jar_connector.hooks->catalog : catalog->hooks;
     if (catalog->hooks == NULL) {
-        weir_sql_problem(
-            session->problems, type->value.pos,
-            "catalogs of the type \"%s\" are not supported; expected one of %s, or ADD JAR with its factory. To keep tables beyond a session, USE CATALOG " WEIR_STORED_CATALOG,
-            catalog->type, list_types(session));
+        weir_sql_problem(session->problems, type->value.pos,
+                         "catalogs of the type \"%s\" are not supported; expected one of %s, or ADD JAR with its factory. To keep tables "
+                         "beyond a session, USE CATALOG " WEIR_STORED_CATALOG,
+                         catalog->type, list_types(session));
         return false;
     }
     const struct weir_sql_option *database = weir_table_edit_option(catalog->declared, WEIR_OPTION_DEFAULT_DATABASE);

@@ -308,7 +308,8 @@ static enum weir_rc put_value(const struct taking *taking, const struct weir_opt
             continue;
         }
         struct seal seal = make_seal(taking, option, place);
-        const struct weir_password taken = {.text = password.text, .form = taking->table.needs_jar ? WEIR_PASSWORD_VERBATIM : password.form};
+        const struct weir_password taken = {.text = password.text,
+                                            .form = taking->table.needs_jar ? WEIR_PASSWORD_VERBATIM : password.form};
         if (put_other(option, copied, (const char *)password.text.data, out, err) != WEIR_OK ||
             (is_literal ? put_reference(taking, option, seal, weir_password_decode(taken, arena), out, err)
                         : put_stored(taking, option, seal, name, out, err)) != WEIR_OK) {

@@ -45,8 +45,8 @@ static enum weir_rc take(struct taken *taken, const char **pairs)
     for (; *pairs != NULL; pairs += 2, count++) {
         taken->options[count] = (struct weir_option){pairs[0], pairs[1], {.line = count + 1, .column = 1}};
     }
-    const struct weir_secret_table table = {"t", taken->options, count, .is_used = true,
-                                            .needs_jar = taken->jars != NULL, .jars = taken->jars, .sealed_prefix = ""};
+    const struct weir_secret_table table = {
+        "t", taken->options, count, .is_used = true, .needs_jar = taken->jars != NULL, .jars = taken->jars, .sealed_prefix = ""};
     return weir_secret_keeper_take(&taken->keeper, table, taken->keeper.arena, &culprit, &taken->err);
 }
 

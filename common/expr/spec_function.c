@@ -444,7 +444,8 @@ enum weir_rc weir_user_call_decode(struct weir_slice bytes, struct weir_arena *a
     if (reader.rest.len > 0) {
         read_description(&in, &call->description);
         bool has_options = is_hosted_table(&call->def) && call->description.nparams < call->nargs; /* behind the keys of a lookup */
-        expect(&in, call->description.nparams == call->nargs || has_options, "has more or fewer arguments than the function has parameters");
+        expect(&in, call->description.nparams == call->nargs || has_options,
+               "has more or fewer arguments than the function has parameters");
         bool has_table = call->nargs == 1 && args[0].form == WEIR_ARGUMENT_TABLE;
         expect(&in, call->description.kind < WEIR_FUNCTION_SOURCE || has_table, "is a source or sink without a table");
         expect(&in, reader.rest.len == 0, "has bytes after its end");

@@ -93,13 +93,15 @@ bool weir_jar_session_bind_table(struct weir_sql_session *session, struct weir_t
 bool weir_jar_session_redirect(struct weir_sql_session *session, struct weir_question *question, struct weir_expr_pos pos)
 {
     static const char *const kinds[WEIR_QUESTION_JAR] = {
-        [WEIR_QUESTION_DATABASES] = "databases",   [WEIR_QUESTION_TABLES] = "tables",         [WEIR_QUESTION_SHAPE] = "shape",
-        [WEIR_QUESTION_IDENTITY] = "identity",     [WEIR_QUESTION_MAKE_TABLE] = "make table", [WEIR_QUESTION_MAKE_DATABASE] = "make database",
+        [WEIR_QUESTION_DATABASES] = "databases",   [WEIR_QUESTION_TABLES] = "tables",
+        [WEIR_QUESTION_SHAPE] = "shape",           [WEIR_QUESTION_IDENTITY] = "identity",
+        [WEIR_QUESTION_MAKE_TABLE] = "make table", [WEIR_QUESTION_MAKE_DATABASE] = "make database",
         [WEIR_QUESTION_DROP_TABLE] = "drop table",
     };
     struct weir_table_spec *table = &question->table;
     if (kinds[question->kind] == NULL) {
-        weir_sql_problem(session->problems, pos, "a database cannot be copied from or into the catalog of a JAR; write an INSERT for each table");
+        weir_sql_problem(session->problems, pos,
+                         "a database cannot be copied from or into the catalog of a JAR; write an INSERT for each table");
         return false;
     }
     if (!add_jars(session, table, pos)) {

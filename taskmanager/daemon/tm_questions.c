@@ -114,8 +114,9 @@ static enum weir_rc ask_jar(struct weir_launcher *launcher, const struct weir_qu
     if (weir_user_call_decode(question->call, arena, &call, err) != WEIR_OK || weir_host_describe(launcher, call, out, err) != WEIR_OK) {
         return err->rc;
     }
-    return out->len <= WEIR_ANSWER_BYTES_MAX ? WEIR_OK
-                                             : weir_error_set(err, WEIR_LIMIT, "its answer has more than %d MiB", WEIR_ANSWER_BYTES_MAX >> 20);
+    return out->len <= WEIR_ANSWER_BYTES_MAX
+               ? WEIR_OK
+               : weir_error_set(err, WEIR_LIMIT, "its answer has more than %d MiB", WEIR_ANSWER_BYTES_MAX >> 20);
 }
 
 enum weir_rc weir_tm_questions_answer(struct weir_fs *fs, struct weir_mem *mem, struct weir_launcher *launcher, struct weir_slice bytes,

@@ -55,7 +55,8 @@ static bool wants_landlock(const struct weir_config *config)
 static bool must_confine(const struct weir_config *config, const struct weir_function_def *def)
 {
     bool is_exempt = weir_config_local_mode(config) != NULL && weir_jar_options_apply(def) &&
-                     !weir_config_is_set(config, WEIR_CFG_FUNCTIONS_CONFINEMENT) && !weir_config_is_set(config, WEIR_CFG_FUNCTIONS_WRITABLE_PATHS);
+                     !weir_config_is_set(config, WEIR_CFG_FUNCTIONS_CONFINEMENT) &&
+                     !weir_config_is_set(config, WEIR_CFG_FUNCTIONS_WRITABLE_PATHS);
     return wants_landlock(config) && !is_exempt;
 }
 
@@ -225,7 +226,8 @@ static struct entry *find_shared(struct weir_launcher *launcher, const struct we
 {
     struct entry *entry = launcher->entries;
     while (entry != NULL) {
-        bool fits = entry->runtime == runtime && entry->is_confined == is_confined && entry->owner != NULL && strcmp(entry->owner, owner) == 0;
+        bool fits =
+            entry->runtime == runtime && entry->is_confined == is_confined && entry->owner != NULL && strcmp(entry->owner, owner) == 0;
         if (fits && entry->process == NULL) {
             weir_cond_wait(&launcher->started, &launcher->mutex);
             entry = launcher->entries;

@@ -14,7 +14,8 @@ static struct weir_slice request_of(struct weir_planner *planner, const struct w
 }
 
 /* Turns the call of a request, which has only the options, into that of a function of the keys. */
-static enum weir_rc add_keys(struct weir_planner *planner, const struct weir_rel *rel, const struct weir_user_call **call, struct weir_error *err)
+static enum weir_rc add_keys(struct weir_planner *planner, const struct weir_rel *rel, const struct weir_user_call **call,
+                             struct weir_error *err)
 {
     const struct weir_rel_call *lookup = &rel->u.call;
     uint32_t nkeys = lookup->arguments.count;
@@ -44,11 +45,13 @@ static enum weir_rc add_keys(struct weir_planner *planner, const struct weir_rel
     return rc;
 }
 
-static enum weir_rc bind_call(struct weir_planner *planner, const struct weir_rel *rel, const struct weir_expr **out_call, struct weir_error *err)
+static enum weir_rc bind_call(struct weir_planner *planner, const struct weir_rel *rel, const struct weir_expr **out_call,
+                              struct weir_error *err)
 {
     const struct weir_rel_call *lookup = &rel->u.call;
     struct weir_expr node = {.kind = WEIR_EXPR_CALL, .pos = rel->pos, .nargs = lookup->arguments.count};
-    struct weir_slice request = weir_jar_request_encode(lookup->table, lookup->table->name, request_of(planner, lookup), NULL, planner->arena);
+    struct weir_slice request =
+        weir_jar_request_encode(lookup->table, lookup->table->name, request_of(planner, lookup), NULL, planner->arena);
     if (weir_user_call_decode(request, planner->arena, &node.user, err) != WEIR_OK || add_keys(planner, rel, &node.user, err) != WEIR_OK) {
         return err->rc;
     }
@@ -66,8 +69,8 @@ struct weir_async_function_spec *weir__jar_lookup_make_spec(struct weir_planner 
     struct weir_async_function_spec *spec = weir_planner_array(planner, 1, sizeof(*spec));
     struct weir_error err;
     if (waiting->options.miss_retries > 0) {
-        weir_sql_problem(planner->problems, lookup->pos, "%s is hosted, so a missing key cannot be retried; remove the retries from the hint LOOKUP",
-                         subject);
+        weir_sql_problem(planner->problems, lookup->pos,
+                         "%s is hosted, so a missing key cannot be retried; remove the retries from the hint LOOKUP", subject);
         return NULL;
     }
     if (bind_call(planner, lookup, &spec->call, &err) != WEIR_OK) {

@@ -90,8 +90,8 @@ static const struct weir_user_call *make_call(const struct use *use, const struc
     struct weir_type result;
     struct weir_error err;
     if (weir_type_nest(WEIR_TYPE_ROW, fields, WEIR_HOSTED_FIXED_COLUMNS + chain->feeds_query, &result, &err) != WEIR_OK ||
-        weir_user_call_decode(weir_jar_request_encode(use->table, chain->name, weir_slice_str(members), &result, arena), arena, &call, &err) !=
-            WEIR_OK) {
+        weir_user_call_decode(weir_jar_request_encode(use->table, chain->name, weir_slice_str(members), &result, arena), arena, &call,
+                              &err) != WEIR_OK) {
         weir_sql_problem(use->planner->problems, use->pos, "table `%s`: %s", use->table->name, err.text);
     }
     return call;
@@ -184,8 +184,10 @@ static bool can_push(const struct weir_expr *column, const char *comparison, con
     struct weir_type type = column->type;
     bool is_ordered = weir_type_is_integer(type.id) || type.id == WEIR_TYPE_DATE;
     bool is_text = type.id == WEIR_TYPE_VARCHAR && !type.padded && strcmp(comparison, "=") == 0;
-    return column->kind == WEIR_EXPR_COLUMN && literal->kind == WEIR_EXPR_LITERAL && !literal->value.is_null && literal->type.id == type.id &&
-           (is_ordered || (is_text && (literal->value.u.str.len == 0 || memchr(literal->value.u.str.data, 0, literal->value.u.str.len) == NULL)));
+    return column->kind == WEIR_EXPR_COLUMN && literal->kind == WEIR_EXPR_LITERAL && !literal->value.is_null &&
+           literal->type.id == type.id &&
+           (is_ordered ||
+            (is_text && (literal->value.u.str.len == 0 || memchr(literal->value.u.str.data, 0, literal->value.u.str.len) == NULL)));
 }
 
 static void put_filters(struct weir_physical *physical, struct weir_buf *json)
@@ -314,7 +316,8 @@ static struct weir_exprs element_columns(const struct use *use, const struct wei
         int32_t of_event = table->event_time != NULL ? weir_schema_find(table->schema, weir_slice_str(table->event_time)) : WEIR_NO_COLUMN;
         mark = weir_bound_call2(planner, "-", compute_time(use, table->computed[of_mark], columns, kind),
                                 weir_bound_interval(planner, table->watermark_delay_ms + 1));
-        weir_exprs_add(planner, &columns, compute_time(use, table->computed[of_event != WEIR_NO_COLUMN ? of_event : of_mark], columns, kind));
+        weir_exprs_add(planner, &columns,
+                       compute_time(use, table->computed[of_event != WEIR_NO_COLUMN ? of_event : of_mark], columns, kind));
     }
     if (columns.count == 0) {
         weir_exprs_add(planner, &columns, kind);
@@ -422,12 +425,13 @@ static struct weir_node *add_to_stream(struct weir_physical *physical, const str
     uint32_t parallelism = head_parallelism(&use->answer);
     bool scatters = parallelism > 1 && parallelism != input->parallelism;
     if (rows->traits->updates != NULL && stream.changes == WEIR_STREAM_INSERTS) {
-        return weir__physical_refuse(physical, "the connector of table `%s` takes only inserts, but %s in line %u updates rows; use a window%s",
-                                     table->name, rows->traits->updates, rows->traits->updates_pos.line,
-                                     stream.key.count == 0 ? ", or give the table a PRIMARY KEY" : "");
+        return weir__physical_refuse(
+            physical, "the connector of table `%s` takes only inserts, but %s in line %u updates rows; use a window%s", table->name,
+            rows->traits->updates, rows->traits->updates_pos.line, stream.key.count == 0 ? ", or give the table a PRIMARY KEY" : "");
     }
     if (rows->traits->updates != NULL && scatters && stream.key.count == 0) {
-        return weir__physical_refuse(physical, "with its own parallelism, table `%s` needs a PRIMARY KEY to get updates in order", table->name);
+        return weir__physical_refuse(physical, "with its own parallelism, table `%s` needs a PRIMARY KEY to get updates in order",
+                                     table->name);
     }
     uint32_t width = weir_schema_count(table->schema);
     struct weir_field *fields = weir_planner_array(use->planner, width + WEIR_STREAM_COLUMNS, sizeof(*fields));

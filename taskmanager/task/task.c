@@ -107,6 +107,7 @@ struct weir_task *weir_task_create(const struct weir_task_spec *spec)
     task->ctx.files = &task->files;
     task->ctx.effort = &task->effort;
     task->ctx.halts_behind = &task->halts_behind;
+    task->ctx.aborted = &task->aborted;
     task->ctx.watch = &task->watch;
     task->ctx.source = &task->source;
     task->books = weir_task_books_create(&task->ctx.conn, spec->nrestore > 0 ? spec->restore_checkpoint : 0);
@@ -137,6 +138,7 @@ void weir_task_destroy(struct weir_task *task)
     weir_rejected_fini(&task->rejected);
     weir_rejected_fini(&task->board.rejected);
     weir_buf_fini(&task->board.splits);
+    weir_buf_fini(&task->board.program_metrics);
     weir_mutex_fini(&task->board.mutex);
     weir_buf_fini(&task->source_state);
     weir_shared_files_fini(&task->shared);

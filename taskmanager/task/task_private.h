@@ -36,6 +36,7 @@ struct task_board {
     struct weir_mutex mutex; /* guards all of it */
     struct weir_task_sample sample;
     struct weir_buf splits; /* of the sample */
+    struct weir_buf program_metrics;
     int64_t at_ms;          /* when it was published */
     struct weir_rejected rejected;
 };
@@ -64,6 +65,7 @@ struct weir_task {
     /* Checkpoints. */
     uint64_t triggered;      /* whose barrier has not come; a source begins it; 0 = none */
     uint64_t begun;          /* the last whose barrier came, or that was declined before */
+    uint64_t aborted;        /* the newest such checkpoint; 0 = none */
     uint64_t halts_behind;   /* see weir_ckpt_trigger; 0 = none */
     struct weir_checkpoint_watch watch;
     enum weir_stores_input stores_input; /* for watch.newest */

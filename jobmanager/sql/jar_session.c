@@ -79,6 +79,7 @@ bool weir_jar_session_bind_table(struct weir_sql_session *session, struct weir_t
     if (!add_jars(session, table, pos)) {
         return false;
     }
+    weir_sql_questions_note_hosted(&session->questions, weir_arena_fmt(session->problems->arena, "table `%s`", table->name), pos);
     if (role != WEIR_ROLE_SOURCE) {
         return true;
     }

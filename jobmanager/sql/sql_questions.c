@@ -14,6 +14,41 @@ static bool is_listed(struct weir_sql_question_list list, struct weir_slice byte
     return false;
 }
 
+static void tell_hosted(struct weir_sql_questions *questions, const char *subject, struct weir_expr_pos pos)
+{
+    weir_sql_problem(questions->notices, pos, "%s is hosted: the code of a JAR checks it when the script runs", subject);
+}
+
+void weir_sql_questions_note_hosted(struct weir_sql_questions *questions, const char *subject, struct weir_expr_pos pos)
+{
+    WEIR_SQL_ADD(questions->problems->arena, questions->hosted, ((struct weir_sql_question){.subject = subject, .pos = pos}));
+    if (questions->is_check) {
+        tell_hosted(questions, subject, pos);
+    }
+}
+
+static void tell_unasked(struct weir_sql_questions *questions, const struct weir_sql_question *asked)
+{
+    bool is_told = false;
+    for (uint32_t i = 0; i < questions->hosted.count; i++) {
+        const struct weir_sql_question *table = &questions->hosted.items[i];
+        is_told |= strcmp(table->subject, asked->subject) == 0;
+        if (!questions->is_check) {
+            tell_hosted(questions, table->subject, table->pos);
+        }
+    }
+    questions->is_check = true;
+    if (asked->kind != WEIR_QUESTION_JAR) {
+        weir_sql_problem(questions->notices, asked->pos,
+                         asked->kind == WEIR_QUESTION_DESCRIBE
+                             ? "the code of `%s` is read when the script runs, so this call and what uses it were not checked"
+                             : "%s are found when the script runs, so what uses them was not checked",
+                         asked->subject);
+    } else if (!is_told) {
+        tell_hosted(questions, asked->subject, asked->pos);
+    }
+}
+
 const char *weir_sql_questions_ask(struct weir_sql_questions *questions, struct weir_question question, const char *subject,
                                    struct weir_expr_pos pos)
 {
@@ -62,11 +97,7 @@ const char *weir_sql_questions_ask(struct weir_sql_questions *questions, struct 
         return NULL;
     }
     if (answer != NULL) {
-        weir_sql_problem(questions->notices, pos,
-                         is_call     ? "the code of `%s` is read when the script runs, so this call and what uses it were not checked"
-                         : is_hosted ? "%s is hosted: the code of a JAR checks it when the script runs"
-                                     : "%s are found when the script runs, so what uses them was not checked",
-                         subject);
+        tell_unasked(questions, &asked);
     } else if (!questions->defers && !is_listed(questions->open, asked.bytes)) {
         WEIR_SQL_ADD(problems->arena, questions->open, asked);
     }

@@ -31,12 +31,17 @@ struct weir_sql_questions {
     struct weir_sql_question_list open; /* each once; in the arena of the problems */
     bool lacks_answers;                 /* a question is open, deferred or unasked */
     struct weir_sql_question_list all, sizes;
+    bool is_check;                        /* a question was left unasked */
+    struct weir_sql_question_list hosted; /* the uses of hosted tables; they have no bytes */
 };
 
 /* Returns the answer's text, which is valid until the planning ends. Returns NULL after it has made
  * `reported` of the problems grow. */
 const char *weir_sql_questions_ask(struct weir_sql_questions *questions, struct weir_question question, const char *subject,
                                    struct weir_expr_pos pos);
+
+/* A check names all hosted tables, although it ends a statement at its first question. */
+void weir_sql_questions_note_hosted(struct weir_sql_questions *questions, const char *subject, struct weir_expr_pos pos);
 
 /* Returns the size of a table (common/plan/table_size.h), or NULL. The planning goes on without it, and
  * a question that fails is no problem. `ctx` is the questions. */

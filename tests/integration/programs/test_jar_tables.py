@@ -126,13 +126,12 @@ class Local(Ledgers):
     def test_explain_and_check_say_what_is_hosted(self) -> None:
         tables = (self.table("hosted", "n BIGINT PRIMARY KEY NOT ENFORCED, c BIGINT", "'changes' = 'upserts'")
                   + "CREATE TABLE native (n BIGINT) WITH ('connector' = 'datagen');\n")
-        insert = "INSERT INTO hosted SELECT COUNT(*), n FROM native GROUP BY n;"
-        plan = self.run_script(f"{tables}EXPLAIN {insert}")
+        plan = self.run_script(tables + "EXPLAIN INSERT INTO hosted SELECT COUNT(*), n FROM native GROUP BY n;")
         self.assertIn("table `hosted` is hosted: connector 'ledger' of a JAR", plan)
         self.assertNotIn("`native` is hosted", plan)
         self.assertRegex(plan, "(?i)materializ")
-        checked = run_weir(self.folder, "check", self.script(tables + insert))
-        self.assertIn("`hosted` is hosted", checked.stdout + checked.stderr)
+        checked = run_weir(self.folder, "check", self.script(tables + self.table("other", "n BIGINT") + "INSERT INTO hosted SELECT n, n FROM other;"))
+        self.assertEqual(re.findall(r"`(\w+)` is hosted", checked.stdout + checked.stderr), ["hosted", "other"])
         self.assertEqual((checked.returncode, checked.classes), (0, ""), checked.stderr)
 
     @soak_only

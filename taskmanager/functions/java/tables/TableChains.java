@@ -34,6 +34,7 @@ import org.apache.flink.streaming.api.graph.StreamGraph;
 import org.apache.flink.streaming.api.graph.StreamNode;
 import org.apache.flink.streaming.api.operators.AbstractStreamOperator;
 import org.apache.flink.streaming.api.operators.ChainingStrategy;
+import org.apache.flink.streaming.api.operators.CoordinatedOperatorFactory;
 import org.apache.flink.streaming.api.operators.InputSelectable;
 import org.apache.flink.streaming.api.operators.OneInputStreamOperator;
 import org.apache.flink.streaming.api.transformations.OneInputTransformation;
@@ -167,7 +168,9 @@ final class TableChains {
             String own = node.getTransformationUID() != null ? node.getTransformationUID() : node.getOperatorName();
             Fields.set(node, "transformationUID", request.text("uid") + "/" + own + "/" + uses.merge(own, 1, Integer::sum));
             Fields.set(node, "userHash", null);
-            if (followsState && isStateful(node) && node.getOperatorFactory().getChainingStrategy() != ChainingStrategy.NEVER) {
+            // All subtasks must restart with their coordinator. An edge from another chain ensures that.
+            boolean beginsChain = followsState && isStateful(node) || node.getOperatorFactory() instanceof CoordinatedOperatorFactory;
+            if (beginsChain && node.getOperatorFactory().getChainingStrategy() != ChainingStrategy.NEVER) {
                 node.getOperatorFactory().setChainingStrategy(ChainingStrategy.HEAD);
             }
             followsState |= isStateful(node);

@@ -21,7 +21,8 @@ static void tell_hosted(struct weir_sql_questions *questions, const char *subjec
 
 void weir_sql_questions_note_hosted(struct weir_sql_questions *questions, const char *subject, struct weir_expr_pos pos)
 {
-    WEIR_SQL_ADD(questions->problems->arena, questions->hosted, ((struct weir_sql_question){.subject = subject, .pos = pos}));
+    const struct weir_sql_question use = {.kind = WEIR_QUESTION_JAR, .subject = subject, .pos = pos};
+    WEIR_SQL_ADD(questions->problems->arena, questions->hosted, use);
     if (questions->is_check) {
         tell_hosted(questions, subject, pos);
     }

@@ -10,6 +10,7 @@
 #include "taskmanager/functions/function_meters.h"
 #include "taskmanager/functions/host_failure.h"
 #include "taskmanager/functions/host_link.h"
+#include "taskmanager/functions/jar_options.h"
 #include "taskmanager/functions/runtime_java.h"
 
 #include <errno.h>
@@ -95,6 +96,10 @@ static enum weir_rc put_call(struct weir_host_link *link, enum weir_user_frame f
     if (rc == WEIR_OK) {
         weir_host_frame_begin(frame, &link->out);
         weir_function_put_def(&link->out, &call->def, paths);
+    }
+    if (rc == WEIR_OK && weir_jar_options_apply(&call->def)) {
+        rc = weir_jar_options_put(call, &link->out, err);
+    } else if (rc == WEIR_OK) {
         weir_function_put_arguments(&link->out, call->args, call->nargs);
     }
     weir_arena_destroy(arena);
@@ -138,6 +143,10 @@ static enum weir_rc ask_description(struct weir_host_link *link, const struct we
         return err->rc;
     }
     struct weir_reader in = weir_reader(payload);
+    if (frame == WEIR_USER_DONE && weir_jar_options_apply(&call->def)) {
+        weir_buf_put_slice(out, weir_read_bytes(&in));
+        return WEIR_OK;
+    }
     if (frame == WEIR_USER_DONE) {
         return take_description(&in, NULL, out, err);
     }
@@ -570,7 +579,8 @@ static enum weir_rc say_open(struct callee *callee, struct weir_error *err)
         (void)weir_error_set(err, WEIR_CORRUPT, "a frame of kind %u was not expected", frame);
         return fail_for_protocol(callee, err);
     }
-    bool fits = is_chain || take_description(&in, &callee->call->description, NULL, err) == WEIR_OK;
+    bool is_planners = is_chain || weir_jar_options_apply(&callee->call->def); /* it has described the call itself */
+    bool fits = is_planners || take_description(&in, &callee->call->description, NULL, err) == WEIR_OK;
     return fits ? WEIR_OK : fail(callee, NULL, WEIR_USER_NONE, err);
 }
 

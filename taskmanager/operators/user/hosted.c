@@ -20,6 +20,7 @@
 #include "taskmanager/io/opening.h"
 #include "taskmanager/io/std_writer.h"
 #include "taskmanager/operators/source.h"
+#include "taskmanager/operators/user/flink_files.h"
 #include "taskmanager/operators/user/hosted_post.h"
 #include "taskmanager/operators/user/hosted_progress.h"
 #include "taskmanager/operators/user/hosted_store.h"
@@ -43,6 +44,7 @@ struct hosted {
     struct weir_op op;
     const struct weir_hosted_spec *spec;
     struct weir_hosted_store store;
+    struct weir_flink_files files;
     struct weir_std_writer printed;
     struct weir_op_backlog backlog;
     struct weir_opening opening; /* pending until the host has restored and opened the operators */
@@ -113,6 +115,7 @@ static void hosted_close(struct weir_op *op)
     weir_buf_fini(&self->progress.metrics);
     weir_std_writer_fini(&self->printed);
     weir_hosted_store_fini(&self->store);
+    weir_flink_files_fini(&self->files);
 }
 
 const struct weir_hosted_progress *weir_hosted_progress_of(const struct weir_op *op)
@@ -396,6 +399,9 @@ static enum weir_rc take_answer(struct hosted *self, struct weir_error *err)
 {
     struct weir_reader in = weir_reader(self->answer->message);
     weir_buf_clear(&self->message);
+    if (self->answer->frame == WEIR_USER_READ && weir_flink_files_are_asked_for(in.rest)) {
+        return weir_flink_files_begin_read(&self->files, &self->op.ctx->conn, in.rest, &self->message, err);
+    }
     if (self->answer->frame == WEIR_USER_READ) {
         return in.rest.len > 0 && in.rest.data[0] == WEIR_HOSTED_READ_POST
                    ? weir_hosted_post_exchange(&self->op.ctx->conn, own_position(self), &self->box, &in, &self->message, err)
@@ -451,6 +457,9 @@ static enum weir_rc hosted_resume(struct weir_op *op, struct weir_error *err)
             return WEIR_AGAIN;
         }
         enum weir_rc rc = weir_std_writer_check_room(&self->printed, err);
+        if (rc == WEIR_OK) {
+            rc = weir_flink_files_check(&self->files, err);
+        }
         if (rc != WEIR_OK) {
             return rc;
         }

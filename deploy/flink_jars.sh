@@ -18,8 +18,7 @@ scala_version=2.12.18 # Flink's own 2.12.7 cannot deserialize lambdas on Java 17
 modules=(streaming-java clients connector-files connector-base connector-datagen cep json csv table-api-java-bridge table-runtime
     statebackend-rocksdb)
 modules_of_1_20=(java streaming-scala_2.12 table-api-scala-bridge_2.12)
-# Weir never loads RocksDB's Java library, but programs for Flink 1 construct a state backend that needs its classes.
-declare -A left_out=([1.20]=flink-rpc-akka-loader [2.2]='flink-rpc-akka-loader,frocksdbjni')
+left_out=flink-rpc-akka-loader
 
 parents=(/usr/local/lib/weir "${HOME:-}/.local/lib/weir")
 
@@ -28,11 +27,13 @@ usage() {
     exit 2
 }
 
-# fetched RUNTIME prints the folder of a runtime that was fetched before, or fails.
+# fetched RUNTIME prints the folder of a runtime that was fetched before, or fails. Releases before
+# 0.16.0 left RocksDB's library out of 2.2. It reads Flink's native savepoints.
 fetched() {
     local parent
     for parent in "${parents[@]}"; do
-        if [ -f "$parent/flink-$1/flink-streaming-java-${versions[$1]}.jar" ]; then
+        if [ -f "$parent/flink-$1/flink-streaming-java-${versions[$1]}.jar" ] &&
+            compgen -G "$parent/flink-$1/frocksdbjni-*.jar" >/dev/null; then
             echo "$parent/flink-$1"
             return 0
         fi
@@ -75,7 +76,7 @@ fetch() (
     work=$(mktemp -d "$parent/flink-$1.XXXXXX")
     trap 'rm -rf "$work"' EXIT
     print_pom "$1" >"$work/pom.xml"
-    mvn -B -f "$work/pom.xml" dependency:copy-dependencies -DincludeScope=runtime -DexcludeArtifactIds="${left_out[$1]}" \
+    mvn -B -f "$work/pom.xml" dependency:copy-dependencies -DincludeScope=runtime -DexcludeArtifactIds="$left_out" \
         -DoutputDirectory="$work/jars" 9<&- |
         sed -un -e 's|^\[INFO\] Downloaded from .*/\([^/]*\.jar (.*\)|  \1|p' -e '/^\[ERROR\]/p' >&2
     rm -rf "$parent/flink-$1"

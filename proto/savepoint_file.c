@@ -6,6 +6,7 @@
 #include "common/base/s3_place.h"
 #include "common/store/s3_parallel.h"
 #include "common/store/store.h"
+#include "common/store/flink_savepoint.h"
 #include "proto/pb.h"
 #include "proto/pins_codec.h"
 #include "proto/plan_codec.h"
@@ -239,9 +240,14 @@ static enum weir_rc explain_absence(struct weir_fs *fs, const char *dir, struct 
         return weir_error_set(err, WEIR_NOT_FOUND, "there is no savepoint %s; every JobManager and TaskManager must "
                               "find the folder under this path", dir);
     }
+    if (weir_flink_savepoint_recognize(fs, dir, err) == WEIR_OK) {
+        return weir_error_set(err, WEIR_NOT_FOUND, "%s is a savepoint of Flink; only a DataStream program without tables can continue it, "
+                              "with `weir run -s`", dir);
+    }
     bool has_manifest = stat_in(fs, dir, "_metadata", &stat, err) == WEIR_OK;
     return weir_error_set(err, WEIR_NOT_FOUND, "%s is no savepoint of Weir, since it has no file " WEIR_SAVEPOINT_FILE "; %s", dir,
-                          has_manifest ? "if it is a checkpoint, make a savepoint of it with `weir savepoint --from`"
+                          has_manifest ? "if it is a checkpoint, make a savepoint of it with `weir savepoint --from`; if Flink has written it, "
+                                         "its _metadata is damaged"
                                        : "name the folder that `weir savepoint` or `weir stop` has printed");
 }
 

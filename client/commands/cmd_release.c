@@ -282,7 +282,7 @@ static enum weir_rc plan_and_release(const struct weir_options *options, struct 
                                      struct weir_error *err)
 {
     struct weir_script_files files = {0};
-    struct weir_state_check check = {.gateway = gateway, .job = options->operands[1]};
+    struct weir_state_check check = {.gateway = gateway, .job = options->operands[1], .takeover.savepoint = ""};
     json_t *question = json_object(), *job = NULL, *plan = NULL;
     enum weir_rc rc = WEIR_OK;
     if (make_question(options, gateway, &files, &check, question, err) != WEIR_OK ||

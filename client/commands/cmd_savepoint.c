@@ -288,7 +288,9 @@ static void print_plan(const json_t *plan, bool is_incompatible)
     weir_buf_put_slice(&out, weir_buf_slice(&reasons));
     weir_buf_put_str(&out, json_array_size(json_object_get(plan, "changes")) > 0 ? "\n" : "");
     weir_remote_plan_put_changes(plan, true, &out);
-    if (is_incompatible) {
+    if (json_is_string(json_object_get(plan, "advice"))) {
+        weir_buf_put_fmt(&out, "\n%s\n", weir_json_text(plan, "advice"));
+    } else if (is_incompatible) {
         weir_buf_put_str(&out, "\n`weir release` refuses this job. Undo these changes, rename a state to start\n"
                                "only that one empty, or start without any state by --scratch.\n");
     } else if (json_is_string(json_object_get(plan, "refusal"))) {
@@ -299,6 +301,19 @@ static void print_plan(const json_t *plan, bool is_incompatible)
     weir_buf_fini(&reasons);
     weir_buf_fini(&out);
     weir_table_destroy(table);
+}
+
+/* The program has judged a savepoint of Flink by itself, so the cluster has not seen its script yet. */
+static enum weir_rc check_script(const struct weir_flink_planner *planner, struct weir_slice script, const char *name, struct weir_error *err)
+{
+    json_t *planned = planner->plan(planner->ctx, script, name, err);
+    if (planned == NULL) {
+        return err->rc;
+    }
+    const char *first = json_string_value(json_array_get(json_object_get(planned, "errors"), 0));
+    enum weir_rc rc = first != NULL ? weir_error_set(err, WEIR_INVALID, "%s", first) : WEIR_OK;
+    json_decref(planned);
+    return rc;
 }
 
 static enum weir_rc plan_command(const struct weir_options *options, struct weir_gateway *gateway, enum weir_exit *out_exit,
@@ -314,9 +329,13 @@ static enum weir_rc plan_command(const struct weir_options *options, struct weir
     struct weir_script_files files;
     bool is_savepoint = against[0] == '/' || strncmp(against, "file:", 5) == 0 || weir_s3_names_path(against);
     struct weir_state_check check = {.gateway = gateway, .job = against, .skips_types = is_savepoint};
+    check.takeover = (struct weir_takeover){.savepoint = is_savepoint ? against : "", .only_reports = true};
     const struct weir_flink_planner planner = weir_flink_planner_remote(gateway, &check);
     enum weir_rc rc = weir_script_files_read(&files, options, &planner, &text, err);
-    if (rc == WEIR_OK) {
+    if (rc == WEIR_OK && check.takeover.plan != NULL) {
+        plan = json_incref(check.takeover.plan);
+        rc = check_script(&planner, weir_buf_slice(&text), options->operands[1], err);
+    } else if (rc == WEIR_OK) {
         rc = weir_remote_savepoint_plan(gateway, options, against, &files, weir_buf_slice(&text), &plan, err);
     }
     if (rc != WEIR_OK) {
@@ -325,7 +344,7 @@ static enum weir_rc plan_command(const struct weir_options *options, struct weir
     }
     weir_script_files_print_notices(&files, options->operands[1], plan);
     bool is_incompatible = weir_state_check_amend(&check, plan, "states");
-    if (is_savepoint) {
+    if (is_savepoint && check.takeover.plan == NULL) {
         add_sizes(gateway, against, plan);
     }
     if (weir_options_has(options, &weir_flag_json)) {
@@ -349,7 +368,9 @@ const struct weir_command weir_cmd_plan = {
     .details =
         "Compares a script, a job file or a program with a job or a savepoint's folder,\n"
         "and lists the state that would be kept, converted, new or lost. Nothing is\n"
-        "started or stopped. The exit code is 1 if state would be lost.\n",
+        "started or stopped. The exit code is 1 if state would be lost.\n"
+        "\n"
+        "For a DataStream program, the savepoint may be one that Flink has written.\n",
     .examples =
         "  weir plan --against totals totals.sql\n",
     .operand = WEIR_OPERAND_FILE,

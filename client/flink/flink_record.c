@@ -54,6 +54,10 @@ static enum weir_flink_verdict recording_on_request(void *ctx, const json_t *req
         weir_flink_request_is(request, "incompatible")) {
         return weir_state_check_serve(recording->planner->state_check, request, answer, err);
     }
+    if (weir_takeover_serves(request)) {
+        struct weir_state_check *check = recording->planner->state_check;
+        return weir_takeover_serve(check != NULL ? &check->takeover : NULL, check != NULL ? check->gateway : NULL, request, answer, err);
+    }
     if (!weir_flink_request_is(request, "sql")) {
         (void)weir_error_set(err, WEIR_UNSUPPORTED, "no job runs while a program is checked or released");
         return WEIR_FLINK_REFUSED;

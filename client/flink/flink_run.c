@@ -34,6 +34,7 @@ struct run {
     const char *path;
     struct weir_sql_client client;
     const char *savepoint;
+    struct weir_takeover takeover;
     bool has_restored; /* a job has started from the savepoint */
     bool has_job;
     bool as_json, is_detached;
@@ -175,7 +176,7 @@ static enum weir_flink_verdict execute(struct run *run, const json_t *request, s
                              run->path);
         return WEIR_FLINK_REFUSED;
     }
-    client->savepoint = restores ? run->savepoint : NULL;
+    client->savepoint = restores && run->takeover.plan == NULL ? run->savepoint : NULL; /* the hosts read one of Flink */
     json_decref(client->session);
     client->session = json_incref(json_object_get(request, "session"));
     struct weir_buf text = {0};
@@ -235,6 +236,9 @@ static enum weir_flink_verdict run_on_request(void *ctx, const json_t *request, 
     }
     if (weir_flink_request_is(request, "predecessor")) {
         return describe_predecessor(run, request, answer, err);
+    }
+    if (weir_takeover_serves(request)) {
+        return weir_takeover_serve(&run->takeover, run->client.gateway, request, answer, err);
     }
     if (weir_flink_request_is(request, "leave")) {
         return WEIR_FLINK_STOP;
@@ -321,6 +325,7 @@ enum weir_rc weir_flink_run(const struct weir_options *options, struct weir_gate
     struct run run = {.path = options->operands[1],
                       .client = {.gateway = gateway, .options = options, .manner = WEIR_SQL_AS_RUN},
                       .savepoint = savepoint,
+                      .takeover = {.savepoint = savepoint, .allows_loss = weir_options_has(options, &weir_flag_allow_loss)},
                       .as_json = weir_options_has(options, &weir_flag_json),
                       .is_detached = weir_options_has(options, &weir_flag_detached)};
     if (start_local(&run, out_exit, err) != WEIR_OK) {
@@ -337,6 +342,7 @@ enum weir_rc weir_flink_run(const struct weir_options *options, struct weir_gate
     *out_exit = finish(&run, rc != WEIR_OK);
     weir_sql_client_fini(&run.client);
     weir_local_stop(run.client.local);
+    weir_takeover_fini(&run.takeover);
     weir_free(run.jobs);
     return rc;
 }

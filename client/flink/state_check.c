@@ -10,6 +10,7 @@ void weir_state_check_fini(struct weir_state_check *check)
 {
     json_decref(check->found);
     json_decref(check->findings);
+    weir_takeover_fini(&check->takeover);
 }
 
 /* The name of a new job may look like a path, which is then not valid. A wrong savepoint is reported at the submission. */

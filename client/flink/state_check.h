@@ -8,14 +8,16 @@
 #define WEIR_CLIENT_FLINK_STATE_CHECK_H
 
 #include "client/flink/flink_session.h"
+#include "client/flink/takeover.h"
 #include "client/gateway.h"
 
 struct weir_state_check {
-    /* The caller sets these four, and zeroes the rest. */
+    /* The caller sets these five, and zeroes the rest. */
     struct weir_gateway *gateway;
     const char *job;  /* the id or name of the replaced job; NULL: the name that the program gives its job */
     bool skips_types; /* only "predecessor" is answered, and `job` may be the path of a savepoint */
     bool is_new;      /* the job continues nothing */
+    struct weir_takeover takeover;
 
     struct json_t *found;    /* that job's document, or NULL */
     struct json_t *findings; /* for the uid of each chain that cannot read its state, the reason; or NULL */

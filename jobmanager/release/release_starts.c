@@ -1,5 +1,6 @@
 #include "jobmanager/release/release_starts.h"
 
+#include "common/plan/flink_start.h"
 #include "common/base/assert.h"
 #include "jobmanager/release/crash_loop.h"
 #include "jobmanager/release/repeated_rows.h"
@@ -108,11 +109,11 @@ static void add_stale(struct weir_release_starts *starts, const char *dir, struc
     add(starts, start);
 }
 
-/* Starting such a job again loses and repeats nothing. */
+/* Starting such a job again loses and repeats nothing, unless it has taken over the state of a Flink job. */
 static bool failed_before_publishing(const struct weir_meta_job *job, const struct weir_jobgraph *graph)
 {
     return job->state == WEIR_META_FAILED && graph->settings.checkpoint_interval_ms > 0 && job->nckpts == 0 && job->past.completed == 0 &&
-           !weir_repeated_rows_are_possible(graph);
+           !weir_repeated_rows_are_possible(graph) && weir_flink_start_dir(&graph->settings) == NULL;
 }
 
 struct weir_release_starts weir_release_starts_list(const struct weir_meta_job *job, const struct weir_job_view *view,

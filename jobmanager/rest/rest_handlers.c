@@ -131,6 +131,7 @@ const struct weir_rest_route weir_rest_routes[] = {
     {"POST", "/savepoint-disposal", weir_rest_savepoints_dispose, WEIR_REST_LEADER, WEIR_REST_OPERATOR},
     {"GET", "/savepoint-disposal/:triggerid", weir_rest_savepoints_get_disposal, WEIR_REST_LEADER, WEIR_REST_VIEWER},
     {"GET", "/state", weir_rest_state_get, WEIR_REST_LEADER, WEIR_REST_OPERATOR},
+    {"GET", "/state/flink", weir_rest_state_get_flink, WEIR_REST_LEADER, WEIR_REST_OPERATOR},
     {"GET", "/state/rows", weir_rest_state_get_rows, WEIR_REST_LEADER, WEIR_REST_OPERATOR},
     {"GET", "/state/steps", weir_rest_state_get_steps, WEIR_REST_LEADER, WEIR_REST_OPERATOR},
     {"POST", "/state/plan", weir_rest_state_plan, WEIR_REST_LEADER, WEIR_REST_OPERATOR},

@@ -73,6 +73,7 @@ static const struct recorded {
     {"POST", "/savepoint-disposal", WEIR_REST_OPERATOR},
     {"GET", "/savepoint-disposal/:triggerid", WEIR_REST_VIEWER},
     {"GET", "/state", WEIR_REST_OPERATOR},
+    {"GET", "/state/flink", WEIR_REST_OPERATOR},
     {"GET", "/state/rows", WEIR_REST_OPERATOR},
     {"GET", "/state/steps", WEIR_REST_OPERATOR},
     {"POST", "/state/plan", WEIR_REST_OPERATOR},

@@ -7,6 +7,7 @@
 #include "common/layout/state_match.h"
 #include "common/plan/warning_codes.h"
 #include "common/store/code_store.h"
+#include "common/store/flink_savepoint.h"
 #include "jobmanager/checkpoint/remade_columns.h"
 #include "jobmanager/checkpoint/remade_tables.h"
 #include "jobmanager/checkpoint/savepoint_folder.h"
@@ -36,8 +37,10 @@ struct errand {
     enum weir_rc (*run)(struct errand *errand, struct weir_error *err); /* on the pool */
     void (*then)(struct errand *errand);                                /* on the mailbox thread */
     struct weir_error err;
-    weir_jm_done_fn *done; /* who is answered: one of the two, or none for an effect */
+    weir_jm_done_fn *done; /* who is answered: one of the three, or none for an effect */
     weir_jm_savepoint_fn *opened;
+    weir_jm_flink_piece_fn *has_read;
+    struct weir_jm_flink_piece piece;
     void *ctx;
     const char *job_id, *request_id;
     const char *dir, *parent, *checkpoint_dir;
@@ -72,6 +75,8 @@ static void finish(struct errand *errand)
         errand->savepoint = NULL;
     } else if (errand->opened != NULL) {
         errand->opened(errand->ctx, NULL, &errand->err);
+    } else if (errand->has_read != NULL) {
+        errand->has_read(errand->ctx, errand->err.rc == WEIR_OK ? &errand->piece : NULL, &errand->err);
     } else if (errand->done != NULL) {
         errand->done(errand->ctx, errand->err.rc, &errand->err);
     }
@@ -486,6 +491,37 @@ void weir_jm_savepoint_open(struct weir_jm *jm, const char *path, weir_jm_savepo
     errand->opened = done;
     errand->dir = parse_path(errand, path);
     to_pool(errand, run_open, finish);
+}
+
+static enum weir_rc run_read_flink(struct errand *errand, struct weir_error *err)
+{
+    struct weir_jm_flink_piece *piece = &errand->piece;
+    struct weir_flink_savepoint savepoint = {.fs = errand->fs, .dir = errand->dir};
+    enum weir_rc rc = weir_flink_savepoint_read(&savepoint, piece->file, piece->offset, piece->bytes_max, &errand->encoded, err);
+    piece->dir = errand->dir;
+    piece->bytes = weir_buf_slice(&errand->encoded);
+    piece->file_bytes = savepoint.file_bytes;
+    weir_flink_savepoint_fini(&savepoint);
+    return rc;
+}
+
+/* An older TaskManager would ignore the savepoint, and start the job without state. */
+static void finish_read_flink(struct errand *errand)
+{
+    if (errand->err.rc == WEIR_OK && weir_meta_level(weir_dispatcher_meta(errand->jm->dispatcher)) < WEIR_LEVEL_0_16) {
+        (void)weir_jm_refuse_below_level("a savepoint of Flink", WEIR_LEVEL_0_16, &errand->err);
+    }
+    finish(errand);
+}
+
+void weir_jm_savepoint_read_flink(struct weir_jm *jm, const struct weir_jm_flink_piece *wanted, weir_jm_flink_piece_fn *done, void *ctx)
+{
+    struct errand *errand = errand_create(jm, NULL, ctx);
+    errand->has_read = done;
+    errand->piece = *wanted;
+    errand->piece.file = weir_arena_strdup(errand->arena, wanted->file);
+    errand->dir = parse_path(errand, wanted->dir);
+    to_pool(errand, run_read_flink, finish_read_flink);
 }
 
 /* Compares only the folders' names, since a user may have reached the folder by another path. */

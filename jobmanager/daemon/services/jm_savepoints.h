@@ -26,6 +26,20 @@ typedef void weir_jm_savepoint_fn(void *ctx, struct weir_savepoint *savepoint_ta
 
 void weir_jm_savepoint_open(struct weir_jm *jm, const char *path, weir_jm_savepoint_fn *done, void *ctx);
 
+/* A piece of a file in a savepoint of Flink (common/store/flink_savepoint.h). The last two members are the answer. */
+struct weir_jm_flink_piece {
+    const char *dir, *file;
+    uint64_t offset, bytes_max;
+    struct weir_slice bytes;
+    uint64_t file_bytes;
+};
+
+/* Gets a borrowed piece, or NULL and an error. */
+typedef void weir_jm_flink_piece_fn(void *ctx, const struct weir_jm_flink_piece *piece, const struct weir_error *err);
+
+/* STATE: the savepoint is Flink's, but the cluster's level is below WEIR_LEVEL_0_16. */
+void weir_jm_savepoint_read_flink(struct weir_jm *jm, const struct weir_jm_flink_piece *wanted, weir_jm_flink_piece_fn *done, void *ctx);
+
 /* Makes a savepoint of a checkpoint. `from` is its folder, or the id or name of a job for its newest. */
 void weir_jm_savepoint_from(struct weir_jm *jm, const char *from, const struct weir_savepoint_order *order,
                             weir_jm_savepoint_fn *done, void *ctx);

@@ -1,10 +1,12 @@
 #include "jobmanager/rest/state/rest_state.h"
 
+#include "common/base/base64.h"
 #include "common/base/clock.h"
 #include "common/base/mem.h"
 #include "common/layout/state_match.h"
 #include "common/net/http_server.h"
 #include "common/plan/spec_hosted.h"
+#include "common/store/flink_savepoint.h"
 #include "jobmanager/daemon/services/jm_savepoints.h"
 #include "jobmanager/plan/plan_version.h"
 #include "jobmanager/rest/sql/rest_script_body.h"
@@ -95,6 +97,29 @@ void weir_rest_state_get_rows(struct weir_rest_request *request)
         question.slices = (uint32_t)slices;
         question.only_counts = only_counts != 0;
         weir_jm_state_read(request->jm, &question, get_rows_on_done, request);
+    }
+}
+
+static void get_flink_on_read(void *ctx, const struct weir_jm_flink_piece *piece, const struct weir_error *err)
+{
+    if (piece == NULL) {
+        weir_rest_reply_failure(ctx, err);
+        return;
+    }
+    uint8_t *text = weir_malloc(piece->bytes.len / 3 * 4 + 4);
+    size_t len = (size_t)(weir_base64_write(text, piece->bytes) - text);
+    weir_rest_reply_json_take(ctx, 200, json_pack("{s:o, s:I, s:s%}", "path", text_or_null(piece->dir), "size",
+                                                  (json_int_t)piece->file_bytes, "data", (const char *)text, len));
+    weir_free(text);
+}
+
+void weir_rest_state_get_flink(struct weir_rest_request *request)
+{
+    struct weir_jm_flink_piece piece = {0};
+    if ((piece.dir = needed_query(request, "path")) != NULL && (piece.file = needed_query(request, "file")) != NULL &&
+        weir_rest_query_number(request, "offset", 0, INT64_MAX, &piece.offset) &&
+        weir_rest_query_number(request, "length", 0, WEIR_FLINK_PIECE_BYTES_MAX, &piece.bytes_max)) {
+        weir_jm_savepoint_read_flink(request->jm, &piece, get_flink_on_read, request);
     }
 }
 

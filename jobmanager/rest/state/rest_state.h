@@ -6,6 +6,7 @@
 #include "jobmanager/rest/rest_request.h"
 
 void weir_rest_state_get(struct weir_rest_request *request);
+void weir_rest_state_get_flink(struct weir_rest_request *request);
 void weir_rest_state_get_rows(struct weir_rest_request *request);
 void weir_rest_state_get_steps(struct weir_rest_request *request);
 void weir_rest_state_plan(struct weir_rest_request *request);

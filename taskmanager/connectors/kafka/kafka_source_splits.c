@@ -240,7 +240,7 @@ static enum weir_rc resolve_last(struct enumeration *of, int64_t *out, struct we
     return WEIR_OK;
 }
 
-static enum weir_rc resolve_starts(struct enumeration *of, int64_t *out, struct weir_error *err)
+static enum weir_rc resolve_mode(struct enumeration *of, int64_t *out, struct weir_error *err)
 {
     const char *mode = weir_connector_option(of->table, "scan.startup.mode");
     if (option_is(mode, "group-offsets")) {
@@ -263,6 +263,39 @@ static enum weir_rc resolve_starts(struct enumeration *of, int64_t *out, struct 
     if (rc == WEIR_OK) {
         memcpy(out, earliest ? of->earliest : of->latest, of->count * sizeof(*out));
     }
+    return rc;
+}
+
+/* A given offset is not compared with the partition's range. The reader treats it like one from a checkpoint. */
+static enum weir_rc resolve_starts(struct enumeration *of, int64_t *out, struct weir_error *err)
+{
+    const char *positions = weir_table_option(of->table, "scan.startup.positions");
+    if (positions == NULL) {
+        return resolve_mode(of, out, err);
+    }
+    if (ask_earliest(of, err) != WEIR_OK) {
+        return err->rc;
+    }
+    memcpy(out, of->earliest, of->count * sizeof(*out));
+    int64_t *by_mode = NULL;
+    enum weir_rc rc = WEIR_OK;
+    struct weir_kafka_start_position given;
+    for (struct weir_slice rest = weir_slice_str(positions); rc == WEIR_OK && weir_kafka_topics_next_position(&rest, &given) == WEIR_OK;) {
+        if (!weir_slice_eq_str(given.topic, of->topic)) {
+            continue;
+        }
+        if (given.partition >= of->count) {
+            rc = weir_error_set(err, WEIR_INVALID, "the job is to continue partition %lld, but topic %s has partitions 0 to %u",
+                                (long long)given.partition, of->topic, of->count - 1);
+            break;
+        }
+        if (given.offset < 0 && by_mode == NULL) {
+            by_mode = weir_calloc(of->count, sizeof(*by_mode));
+            rc = resolve_mode(of, by_mode, err);
+        }
+        out[given.partition] = given.offset < 0 ? by_mode[given.partition] : given.offset;
+    }
+    weir_free(by_mode);
     return rc;
 }
 

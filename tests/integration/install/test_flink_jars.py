@@ -16,7 +16,7 @@ folder=${*: -1}
 mkdir "${folder#*=}"
 [ -z "${BROKEN:-}" ] || { echo "[ERROR] the repository does not answer" && exit 1; }
 echo "[INFO] Downloaded from central: https://repository.invalid/flink-streaming-java-$version.jar (2 MB at 1 MB/s)"
-touch "${folder#*=}/flink-streaming-java-$version.jar"
+touch "${folder#*=}/flink-streaming-java-$version.jar" "${folder#*=}/frocksdbjni-1.jar"
 """
 
 

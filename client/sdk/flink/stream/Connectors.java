@@ -36,6 +36,8 @@ final class Connectors {
     private final Set<String> usedNames = new HashSet<>();
     private final boolean isQuery;
     private final Predecessor predecessor;
+    /** Null unless the job starts from a savepoint of Flink. */
+    private final Takeover takeover;
 
     Connectors(Session session, StreamGraph graph, String jobName) throws IOException {
         this.graph = graph;
@@ -46,6 +48,7 @@ final class Connectors {
         }
         isQuery = collectors == 1;
         predecessor = new Predecessor(isQuery ? null : jobName);
+        takeover = Takeover.find(session, graph, isQuery || jobName == null);
         List<String> faults = new ArrayList<>();
         for (Step step : steps) {
             KafkaSources.replaceRandomClientId(step);
@@ -65,6 +68,9 @@ final class Connectors {
         }
         if (!faults.isEmpty()) {
             throw new Refusal(String.join("\n", faults));
+        }
+        if (takeover != null) {
+            takeover.finish(this::isHosted);
         }
     }
 
@@ -126,8 +132,22 @@ final class Connectors {
         if (KEEPS_HOSTED && isKafka(step)) {
             predecessor.checkNative(step, graph, table, unique);
         }
+        if (takeover != null && isKafka(step)) {
+            convertSavedState(step, table);
+        }
         usedNames.add(unique);
         tableNames.put(step.node().getId(), unique);
+    }
+
+    /** With WEIR_CONNECTORS=native, a state that cannot be converted counts as lost. */
+    private void convertSavedState(Step step, NativeTable table) throws Unfit {
+        try {
+            takeover.convertKafka(step, table);
+        } catch (Unfit unfit) {
+            if (KEEPS_HOSTED) {
+                throw unfit;
+            }
+        }
     }
 
     /** Returns the reader, which becomes the source, since it has the program's parallelism and consumers. */

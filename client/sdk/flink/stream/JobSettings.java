@@ -3,6 +3,7 @@ package weir.flink.stream;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
@@ -46,7 +47,7 @@ final class JobSettings {
         if (BatchMode.sorts(graph)) {
             settings.set("execution.checkpointing.interval", Duration.ZERO);
         }
-        settings.addSavepoint(graph.getSavepointRestoreSettings());
+        settings.addSavepoint(graph.getSavepointRestoreSettings(), SavepointFolder.find(graph));
         noticeIgnored(graph, given);
         return Session.runtimeSetting() + ";\n" + Settings.statements(Map.of(), settings.values);
     }
@@ -104,8 +105,11 @@ final class JobSettings {
         }
     }
 
-    private void addSavepoint(SavepointRestoreSettings settings) {
-        if (settings.restoreSavepoint()) {
+    /** `ofFlink` is null unless the job starts from a savepoint of Flink (common/plan/flink_start.h). */
+    private void addSavepoint(SavepointRestoreSettings settings, SavepointFolder ofFlink) {
+        if (ofFlink != null) {
+            set("pipeline.global-job-parameters.weir.flink-savepoint", ofFlink.path());
+        } else if (settings.restoreSavepoint()) {
             set("execution.state-recovery.path", settings.getRestorePath());
             set("execution.state-recovery.ignore-unclaimed-state", settings.allowNonRestoredState());
         }
@@ -113,10 +117,15 @@ final class JobSettings {
 
     /** Weir keeps all state in one way. But with these backends, a program may rely on getting copies of its objects. */
     static boolean copiesState(StreamGraph graph) {
+        return backendOf(graph).matches(".*(rocksdb|forst).*");
+    }
+
+    /** The name or class of the state backend that the program has chosen, in lower case, or "". */
+    static String backendOf(StreamGraph graph) {
         Object chosen = Fields.getOrNull(graph, "stateBackend");
         Map<String, String> given = graph.getJobConfiguration().toMap();
         String name = chosen != null ? chosen.getClass().getName() : given.getOrDefault("state.backend.type", given.get("state.backend"));
-        return name != null && name.matches("(?i).*(rocksdb|forst).*");
+        return name != null ? name.toLowerCase(Locale.ROOT) : "";
     }
 
     private static void noticeIgnored(StreamGraph graph, Map<String, String> given) {

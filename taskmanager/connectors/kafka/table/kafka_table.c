@@ -101,9 +101,23 @@ static enum weir_rc check_offsets(const struct weir_table_spec *table, const cha
     return WEIR_OK;
 }
 
+static enum weir_rc check_positions(const struct weir_table_spec *table, struct weir_error *err)
+{
+    const char *text = weir_table_option(table, "scan.startup.positions");
+    enum weir_rc rc = WEIR_OK;
+    for (struct weir_slice rest = weir_slice_str(text != NULL ? text : ""); rc == WEIR_OK;) {
+        rc = weir_kafka_topics_next_position(&rest, &(struct weir_kafka_start_position){0});
+    }
+    if (rc != WEIR_END) {
+        return weir_error_set(err, WEIR_INVALID, "option \"scan.startup.positions\": \"%.*s\" is not valid; expected a list such as "
+                              "orders/0=42;orders/1=300", SHOWN_MAX, text);
+    }
+    return WEIR_OK;
+}
+
 static enum weir_rc check_source(const struct weir_table_spec *table, struct weir_error *err)
 {
-    if (weir_metadata_check_format(table, err) != WEIR_OK ||
+    if (weir_metadata_check_format(table, err) != WEIR_OK || check_positions(table, err) != WEIR_OK ||
         check_offsets(table, "scan.startup.specific-offsets", "scan.startup.mode", err) != WEIR_OK ||
         check_offsets(table, "scan.bounded.specific-offsets", "scan.bounded.mode", err) != WEIR_OK) {
         return err->rc;
@@ -339,6 +353,7 @@ static bool adapt_preview(const struct weir_preview_read *read, struct weir_tabl
         weir_table_set_option(table, "scan.startup.mode", read->from_last ? WEIR_PREVIEW_LAST_MODE : "latest-offset", arena);
         weir_table_set_option(table, "scan.startup.timestamp-millis", NULL, arena);
         weir_table_set_option(table, "scan.startup.specific-offsets", NULL, arena);
+        weir_table_set_option(table, "scan.startup.positions", NULL, arena);
     } else if (weir_connector_option_is(table, "scan.startup.mode", "group-offsets")) {
         weir_table_set_option(table, "scan.startup.mode", "earliest-offset", arena);
     }

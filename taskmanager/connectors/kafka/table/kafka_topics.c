@@ -51,3 +51,25 @@ enum weir_rc weir_kafka_topics_next_offset(struct weir_slice *rest, struct weir_
     bool has_both = take_number(&pair, "partition:", &out_offset->partition) && take_number(&pair, "offset:", &out_offset->offset);
     return has_both && !weir_option_next_item(&pair, &more) ? WEIR_OK : WEIR_INVALID;
 }
+
+enum weir_rc weir_kafka_topics_next_position(struct weir_slice *rest, struct weir_kafka_start_position *out_position)
+{
+    struct weir_slice item;
+    if (rest->len == 0 || !weir_option_next_column(rest, &item)) {
+        return WEIR_END;
+    }
+    const uint8_t *end = item.data + item.len;
+    const uint8_t *slash = memchr(item.data, '/', item.len);
+    if (slash == NULL || slash == item.data) {
+        return WEIR_INVALID;
+    }
+    const uint8_t *equals = memchr(slash, '=', (size_t)(end - slash));
+    *out_position = (struct weir_kafka_start_position){.topic = weir_slice(item.data, (size_t)(slash - item.data)), .offset = -1};
+    struct weir_slice partition = weir_slice(slash + 1, (size_t)((equals != NULL ? equals : end) - slash - 1));
+    if (!weir_option_parse_int(partition, &out_position->partition) || out_position->partition < 0) {
+        return WEIR_INVALID;
+    }
+    bool is_valid = equals == NULL ||
+                    (weir_option_parse_int(weir_slice(equals + 1, (size_t)(end - equals - 1)), &out_position->offset) && out_position->offset >= 0);
+    return is_valid ? WEIR_OK : WEIR_INVALID;
+}

@@ -25,4 +25,14 @@ struct weir_kafka_specific_offset {
 /* Takes "partition:0,offset:42" off a list that semicolons separate. END: none is left. INVALID. */
 enum weir_rc weir_kafka_topics_next_offset(struct weir_slice *rest, struct weir_kafka_specific_offset *out_offset) WEIR_CHECKED;
 
+/* One item of "scan.startup.positions". */
+struct weir_kafka_start_position {
+    struct weir_slice topic;
+    int64_t partition;
+    int64_t offset; /* -1: the item has none */
+};
+
+/* Takes the next item off the option's text. END: none is left. INVALID. */
+enum weir_rc weir_kafka_topics_next_position(struct weir_slice *rest, struct weir_kafka_start_position *out_position) WEIR_CHECKED;
+
 #endif

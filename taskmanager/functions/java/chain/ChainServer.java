@@ -9,6 +9,7 @@ import java.util.Optional;
 import org.apache.flink.types.NullFieldException;
 import org.apache.flink.util.ExceptionUtils;
 import org.apache.flink.util.InstantiationUtil;
+import weir.plan.ImportOrder;
 import weir.plan.Plan;
 
 /** Serves the commands of one task for its chain. docs/internals/hosted-chains.md specifies them. */
@@ -116,15 +117,22 @@ final class ChainServer {
         engine = new Engine(frames, planned.sinks().size(), request.i32());
         Topology topology = new Topology(request, plan, call.loader());
         states = new OperatorStates(subtask, request.i64(), Subtask.Part.readAll(request));
+        ImportOrder order = ImportOrder.read(plan.jobConfiguration());
+        if (order != null && states.isFresh() && !subtask.onlyCommits()) {
+            engine.beginCommand();
+            new SavepointImport(order, subtask, engine, states, call.loader()).run(planned);
+        }
         chain = new Chain(plan, planned, subtask, topology, states, engine, call.loader());
     }
 
     /** Closes a chain that has not finished. A fault in that must not hide the first one. */
     private void abort(Throwable cause) throws Exception {
+        if (engine != null) {
+            engine.disconnect();
+        }
         if (chain == null) {
             return;
         }
-        engine.disconnect();
         try {
             chain.close();
         } catch (Exception fault) {

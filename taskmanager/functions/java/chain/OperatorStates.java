@@ -43,7 +43,7 @@ final class OperatorStates {
     private static final int BYTES_MAX = 48 << 20;
     private static final int REPORTED_TYPES_BYTES_MAX = 1 << 20;
 
-    /** The handles are one for each restored part, and null where the operator has written nothing. */
+    /** The handles are one for each restored part or subtask of Flink, and null where the operator has written nothing. */
     private record Restored(boolean isOfFirstSubtask, OperatorStateHandle[] handles) {}
 
     private final Subtask subtask;
@@ -107,6 +107,30 @@ final class OperatorStates {
         byte[] bytes = in.bytes();
         return states.isEmpty() ? null : new OperatorStreamStateHandle(states, new ByteStreamStateHandle(name, bytes));
     }
+
+    // --- a savepoint of Flink ---
+
+    /** True if the job has neither a checkpoint nor a savepoint of Weir to restore. */
+    boolean isFresh() {
+        return parts.isEmpty() && idOffset == 0;
+    }
+
+    /** `isFinished`: all the chain's operators had finished before Flink's checkpoint. */
+    void continueFlinkJob(long checkpoint, boolean isFinished) {
+        restoredCheckpoint = idOffset = checkpoint;
+        hadFinished = hadFirstFinished = isFinished;
+    }
+
+    /** The handles are in memory, and there is one for each of Flink's subtasks. */
+    void adopt(OperatorID operator, OperatorStateHandle[] handles, boolean isOfFirstSubtask) {
+        restored.put(operator.toHexString(), new Restored(isOfFirstSubtask, handles));
+    }
+
+    void adoptHead(byte[] head) {
+        restoredHead = head;
+    }
+
+    // --- restoring ---
 
     boolean hadFinished() {
         return hadFinished;
@@ -178,6 +202,11 @@ final class OperatorStates {
         List<List<OperatorStateHandle>> bySubtask = new ArrayList<>();
         for (OperatorStateHandle handle : found.handles) {
             bySubtask.add(handle == null ? List.of() : List.of(handle));
+        }
+        if (parts.isEmpty()) { // the handles are those of Flink's subtasks
+            int consumers = found.isOfFirstSubtask ? 1 : subtask.parallelism();
+            return RoundRobinOperatorStateRepartitioner.INSTANCE.repartitionState(bySubtask, bySubtask.size(), consumers)
+                    .get(found.isOfFirstSubtask ? 0 : subtask.index());
         }
         int before = parts.get(0).parallelism();
         if (found.isOfFirstSubtask && readsInParallel && parts.size() == before) {

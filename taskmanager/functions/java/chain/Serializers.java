@@ -37,6 +37,13 @@ final class Serializers {
         }
     }
 
+    /** Adds a snapshot from a savepoint of Flink, and returns its id. */
+    int adopt(String role, byte[] snapshot) {
+        int id = Arrays.hashCode(snapshot);
+        roles.computeIfAbsent(role, key -> new ConcurrentSkipListMap<>()).put(id, snapshot);
+        return id;
+    }
+
     void write(Out out) {
         out.i32(roles.size());
         roles.forEach((role, snapshots) -> {

@@ -1,0 +1,158 @@
+package weir.host;
+
+import java.io.IOException;
+import java.util.Arrays;
+import java.util.Collection;
+import java.util.List;
+import org.apache.flink.configuration.Configuration;
+import org.apache.flink.runtime.checkpoint.OperatorState;
+import org.apache.flink.runtime.checkpoint.OperatorSubtaskState;
+import org.apache.flink.runtime.state.IncrementalRemoteKeyedStateHandle;
+import org.apache.flink.runtime.state.KeyGroupRange;
+import org.apache.flink.runtime.state.KeyGroupRangeAssignment;
+import org.apache.flink.runtime.state.KeyGroupsSavepointStateHandle;
+import org.apache.flink.runtime.state.KeyGroupsStateHandle;
+import org.apache.flink.runtime.state.KeyedStateHandle;
+import org.apache.flink.runtime.state.StateSerializerProvider;
+import org.apache.flink.runtime.state.restore.FullSnapshotRestoreOperation;
+import org.apache.flink.runtime.state.restore.KeyGroupEntry;
+import org.apache.flink.streaming.api.graph.StreamConfig;
+import org.apache.flink.streaming.api.operators.SourceOperatorFactory;
+import org.apache.flink.util.ExceptionUtils;
+import weir.plan.FlinkSavepoint;
+import weir.plan.ImportOrder;
+import weir.plan.Plan;
+import weir.plan.SavedState;
+import weir.plan.SavepointFiles;
+
+/**
+ * Gives a subtask its share of a savepoint of Flink, before its operators are created. They then
+ * restore as from a savepoint of Weir. docs/internals/flink-savepoints.md describes the design.
+ */
+final class SavepointImport {
+    private static final int READ_FILE = 32;
+
+    private final ImportOrder order;
+    private final Subtask subtask;
+    private final Engine engine;
+    private final OperatorStates states;
+    private final ClassLoader loader;
+    private FlinkSavepoint savepoint;
+
+    SavepointImport(ImportOrder order, Subtask subtask, Engine engine, OperatorStates states, ClassLoader loader) {
+        this.order = order;
+        this.subtask = subtask;
+        this.engine = engine;
+        this.states = states;
+        this.loader = loader;
+    }
+
+    /** Flink's formats have few checksums, so damage may show as any exception, or as an absurd length. */
+    void run(Plan.Chain planned) {
+        try {
+            importChain(new StreamConfig(new Configuration(planned.head())).getTransitiveChainedTaskConfigsWithSelf(loader).values());
+        } catch (Refusal | IncompatibleState known) {
+            throw known;
+        } catch (Exception | OutOfMemoryError fault) {
+            ExceptionUtils.findThrowable(fault, Frames.Ended.class).ifPresent(ended -> {
+                throw ended;
+            });
+            String advice = fault instanceof OutOfMemoryError ? ", or it has an entry that needs a larger functions.java.memory.size"
+                    : ", or the program's classes cannot read it";
+            throw new IncompatibleState("Flink's savepoint " + order.folder() + " is damaged" + advice + ": " + FlinkSavepoint.describe(fault));
+        }
+    }
+
+    private SavepointFiles.Piece readPiece(String name, long offset, int length) {
+        In reply = engine.read(out -> out.u8(READ_FILE).text(name).i64(offset).i32(length));
+        return new SavepointFiles.Piece(reply.i64(), reply.bytes());
+    }
+
+    private void importChain(Collection<StreamConfig> operators) throws Exception {
+        savepoint = new FlinkSavepoint(this::readPiece, loader);
+        if (savepoint.checksum != order.checksum()) {
+            throw new IncompatibleState("Flink's savepoint " + order.folder() + " has changed since the job was submitted; submit it again");
+        }
+        List<StreamConfig> matched = operators.stream().filter(operator -> savedOf(operator) != null).toList();
+        boolean hadFinished = !matched.isEmpty() && matched.stream().allMatch(operator -> savedOf(operator).isFullyFinished());
+        states.continueFlinkJob(savepoint.metadata.getCheckpointId(), hadFinished);
+        for (StreamConfig operator : matched) {
+            OperatorState saved = savedOf(operator);
+            importKeyed(operator, saved);
+            boolean isSource = SourceOperatorFactory.class.isInstance(operator.getStreamOperatorFactory(loader));
+            states.adopt(operator.getOperatorID(), savepoint.readOperatorState(saved), isSource);
+            if (isSource && saved.getCoordinatorState() != null) {
+                // The version of SourceCoordinator's own format precedes the enumerator's state.
+                byte[] coordinator = saved.getCoordinatorState().getData();
+                states.adoptHead(Arrays.copyOfRange(coordinator, Integer.BYTES, coordinator.length));
+            }
+        }
+        engine.sendEdits();
+    }
+
+    private OperatorState savedOf(StreamConfig operator) {
+        String id = order.operators().get(operator.getVertexID());
+        return id == null ? null : savepoint.operators.get(id);
+    }
+
+    /** If the savepoint has another number of key groups, any of them may have keys of this subtask. */
+    private void importKeyed(StreamConfig operator, OperatorState saved) throws Exception {
+        KeyGroupRange own = KeyGroupRangeAssignment.computeKeyGroupRangeForOperatorIndex(subtask.keyGroups(), subtask.parallelism(), subtask.index());
+        KeyGroupRange wanted = saved.getMaxParallelism() == subtask.keyGroups() ? own : KeyGroupRange.of(0, saved.getMaxParallelism() - 1);
+        List<KeyedStateHandle> handles = saved.getStates().stream().map(OperatorSubtaskState::getManagedKeyedState).flatMap(Collection::stream)
+                .filter(handle -> handle.getKeyGroupRange().getIntersection(wanted).getNumberOfKeyGroups() > 0).toList();
+        if (handles.isEmpty()) {
+            return;
+        }
+        ImportProgress progress = new ImportProgress(engine, operator.getOperatorName(), subtask, saved.getStateSize());
+        for (KeyedStateHandle handle : handles) {
+            List<SavedState> listed = SavedState.listOf(savepoint.readHeader(handle));
+            EntryImport entries = new EntryImport(saved.getMaxParallelism(), subtask.keyGroups(), own, progress);
+            for (SavedState state : listed) {
+                declare(operator.getOperatorID().toHexString(), state, entries);
+            }
+            if (handle instanceof IncrementalRemoteKeyedStateHandle files) {
+                readRocksDb(files, listed, wanted, entries);
+            } else if (!listed.isEmpty()) {
+                readCanonical((KeyGroupsStateHandle) handle.getIntersection(wanted), entries);
+            }
+            entries.finish();
+        }
+        progress.finish();
+    }
+
+    /** The operator's own serializers are later judged against the saved ones, as in any restore. */
+    private void declare(String operator, SavedState state, EntryImport entries) throws IOException {
+        int lastId = 0;
+        for (var role : state.rolesFor(operator).entrySet()) {
+            lastId = states.serializers().adopt(role.getKey(), role.getValue());
+        }
+        entries.declare(state, new Space(engine, states.serializers(), loader, state.prefixFor(operator), state.name()), lastId);
+    }
+
+    private void readRocksDb(IncrementalRemoteKeyedStateHandle files, List<SavedState> listed, KeyGroupRange wanted, EntryImport entries)
+            throws Exception {
+        try {
+            RocksFiles.read(savepoint, files, listed, files.getKeyGroupRange().getIntersection(wanted), entries);
+        } catch (LinkageError missing) {
+            throw new Refusal("a native savepoint needs RocksDB's library, which cannot be loaded (%s); run deploy/flink_jars.sh on the "
+                    + "TaskManager's machine, or take a canonical savepoint", FlinkSavepoint.describe(missing));
+        }
+    }
+
+    private void readCanonical(KeyGroupsStateHandle saved, EntryImport entries) throws Exception {
+        KeyedStateHandle handle = new KeyGroupsSavepointStateHandle(saved.getGroupRangeOffsets(), savepoint.readable(saved.getDelegateStateHandle()));
+        var keys = StateSerializerProvider.fromNewRegisteredSerializer(savepoint.readHeader(saved).getKeySerializerSnapshot().restoreSerializer());
+        try (var results = new FullSnapshotRestoreOperation<>(handle.getKeyGroupRange(), loader, List.of(handle), keys).restore();
+                var groups = results.next().getRestoredKeyGroups()) {
+            while (groups.hasNext()) {
+                try (var group = groups.next().getKeyGroupEntries()) {
+                    while (group.hasNext()) {
+                        KeyGroupEntry entry = group.next();
+                        entries.add(entry.getKvStateId(), entry.getKey(), entry.getValue());
+                    }
+                }
+            }
+        }
+    }
+}

@@ -34,8 +34,7 @@ final class Events extends Legacy.Source<Event> implements CheckpointedFunction 
 
     @Override
     public void run(SourceContext<Event> context) throws Exception {
-        while (next < COUNT && !isCancelled) {
-            gate.await(next);
+        while (next < COUNT && gate.await(next, () -> isCancelled)) {
             SplittableRandom random = new SplittableRandom(seed * 1_000_003L + next);
             long now = 10_000L + (long) next * STEP_MS;
             long time = now - (hasLateEvents && random.nextInt(12) == 0 ? random.nextInt(4000) : random.nextInt(DELAY_MS));

@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.io.Serializable;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.function.BooleanSupplier;
 
 /** Lets a test decide how far the sources get: its file, if there is one, holds the number of events that may pass. */
 final class Gate implements Serializable {
@@ -17,14 +18,16 @@ final class Gate implements Serializable {
         this.file = file;
     }
 
-    void await(int event) throws IOException, InterruptedException {
+    /** Returns false if the source was cancelled. */
+    boolean await(int event, BooleanSupplier isCancelled) throws IOException, InterruptedException {
         if (file == null) {
-            return;
+            return !isCancelled.getAsBoolean();
         }
         Thread.sleep(PAUSE_MS);
-        while (event >= open) {
+        while (event >= open && !isCancelled.getAsBoolean()) {
             Thread.sleep(LOOK_MS);
             open = Integer.parseInt(Files.readString(Path.of(file)));
         }
+        return !isCancelled.getAsBoolean();
     }
 }

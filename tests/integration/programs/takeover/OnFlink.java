@@ -1,0 +1,75 @@
+import java.io.BufferedReader;
+import java.io.InputStreamReader;
+import java.util.Arrays;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import org.apache.flink.api.common.JobExecutionResult;
+import org.apache.flink.api.common.JobID;
+import org.apache.flink.configuration.Configuration;
+import org.apache.flink.core.execution.SavepointFormatType;
+import org.apache.flink.runtime.jobgraph.JobGraph;
+import org.apache.flink.runtime.minicluster.MiniCluster;
+import org.apache.flink.runtime.minicluster.MiniClusterConfiguration;
+import org.apache.flink.streaming.api.environment.StreamExecutionEnvironment;
+import org.apache.flink.streaming.api.graph.StreamGraph;
+
+/**
+ * Runs an unchanged program on real Flink, and takes savepoints of its job. The arguments are settings as KEY=VALUE,
+ * the main class, and the program's own arguments.
+ *
+ * <p>It prints "running" after the job's first checkpoint. Each line of its input is "stop" or "savepoint", a format
+ * and a folder, and is answered with the savepoint's path. At the end of its input it exits without a further checkpoint.
+ */
+public final class OnFlink extends StreamExecutionEnvironment {
+    private static final int SLOTS = 8;
+
+    private final Configuration settings;
+
+    private OnFlink(Configuration settings) {
+        super(settings);
+        this.settings = settings;
+    }
+
+    public static void main(String[] arguments) throws Exception {
+        Configuration settings = Configuration.fromMap(Map.of("rest.bind-address", "127.0.0.1", "rest.bind-port", "0",
+                "jobmanager.bind-host", "127.0.0.1", "pekko.ask.timeout", "2 min", "taskmanager.memory.network.min", "256 mb",
+                "taskmanager.memory.network.max", "256 mb", "taskmanager.memory.segment-size", "4 kb"));
+        int at = 0;
+        for (; arguments[at].contains("="); at++) {
+            settings.setString(arguments[at].split("=", 2)[0], arguments[at].split("=", 2)[1]);
+        }
+        initializeContextEnvironment(given -> {
+            Configuration merged = new Configuration(given);
+            merged.addAll(settings);
+            return new OnFlink(merged);
+        });
+        Class.forName(arguments[at]).getMethod("main", String[].class).invoke(null, (Object) Arrays.copyOfRange(arguments, at + 1, arguments.length));
+    }
+
+    @Override
+    public JobExecutionResult execute(StreamGraph graph) throws Exception {
+        JobGraph job = graph.getJobGraph();
+        MiniCluster flink = new MiniCluster(new MiniClusterConfiguration.Builder().setConfiguration(settings).setNumSlotsPerTaskManager(SLOTS).build());
+        flink.start();
+        flink.submitJob(job).get();
+        flink.requestJobResult(job.getJobID()).thenAccept(result -> result.getSerializedThrowable().ifPresent(fault -> {
+            fault.printStackTrace();
+            Runtime.getRuntime().halt(1);
+        }));
+        while (flink.triggerCheckpoint(job.getJobID()).handle((path, fault) -> fault != null).get()) {
+            Thread.sleep(100); // not all tasks run yet
+        }
+        System.out.println("running");
+        BufferedReader commands = new BufferedReader(new InputStreamReader(System.in));
+        for (String line = commands.readLine(); line != null; line = commands.readLine()) {
+            System.out.println(save(flink, job.getJobID(), line.split(" ", 3)).get());
+        }
+        Runtime.getRuntime().halt(0);
+        return null;
+    }
+
+    private static CompletableFuture<String> save(MiniCluster flink, JobID job, String[] words) {
+        SavepointFormatType format = SavepointFormatType.valueOf(words[1]);
+        return words[0].equals("stop") ? flink.stopWithSavepoint(job, words[2], false, format) : flink.triggerSavepoint(job, words[2], false, format);
+    }
+}

@@ -163,6 +163,8 @@ struct weir_job {
 bool weir__job_is_delayed(const struct weir_job *job);
 
 /* --- job_states.c ----------------------------------------------------------------------------------------------------- */
+/* True if the job's tasks start by importing a savepoint of Flink, since the job has no checkpoint yet. */
+bool weir__job_imports(const struct weir_job *job);
 enum weir_job_state weir__job_state_of_end(enum weir_meta_state state); /* of a terminal one */
 void weir__job_move(struct weir_job *job, enum weir_job_state to, struct weir_now now);
 /* Forgets the slots of a proposed attempt; of a wait for slots, the deadlines and what people are told. */

@@ -4,8 +4,14 @@
 #include "common/base/assert.h"
 #include "common/base/local_mode.h"
 #include "common/base/mem.h"
+#include "common/plan/flink_start.h"
 #include "jobmanager/ha/meta_backup.h"
 #include "jobmanager/job/job_drain.h"
+
+bool weir__job_imports(const struct weir_job *job)
+{
+    return job->newest_ckpt_id == 0 && job->graph != NULL && weir_flink_start_dir(&job->graph->settings) != NULL;
+}
 
 /* --- the lifecycle --------------------------------------------------------------------------------------------------- */
 static bool arrow_is_legal(enum weir_job_state from, enum weir_job_state to)
@@ -43,7 +49,8 @@ void weir__job_move(struct weir_job *job, enum weir_job_state to, struct weir_no
         job->end_ms = now.wall_ms;
     }
     if (job->ckpt != NULL && to == WEIR_JOB_RUNNING) {
-        weir_ckpt_coordinator_start(weir_job_ckpt_coordinator(job->ckpt), job->since_ms[to], now);
+        /* A checkpoint is due at once while each restart would repeat an import. */
+        weir_ckpt_coordinator_start(weir_job_ckpt_coordinator(job->ckpt), weir__job_imports(job) ? 0 : job->since_ms[to], now);
     } else if (job->ckpt != NULL && (to == WEIR_JOB_FAILING || to == WEIR_JOB_RESTARTING) && job->cause_restarts) {
         weir_ckpt_coordinator_pause(weir_job_ckpt_coordinator(job->ckpt), (struct weir_failure){job->cause, job->cause_detail}, now);
     } else if (job->ckpt != NULL && to != WEIR_JOB_RECONCILING) {

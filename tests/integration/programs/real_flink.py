@@ -3,13 +3,12 @@
 import functools
 import os
 import pathlib
-import select
 import subprocess
 import tempfile
 from collections.abc import Sequence
 from typing import Self
 
-from deadlines import stretched
+from cluster import wait_for
 from flink_programs import DEADLINE_S, HERE
 from java_jars import build_jar, flink_jars
 from stream_programs import flink_command, new_folder
@@ -30,9 +29,9 @@ class FlinkJob:
         command = [java[0], f"-Djava.io.tmpdir={self.scratch.name}", *java[1:], f"{class_path}:{takeover_jar(runtime)}", "OnFlink",
                    "parallelism.default=2", f"state.checkpoints.dir=file://{self.scratch.name}/checkpoints", *settings, *map(str, program)]
         with self.log.open("w") as log:
-            self.process = subprocess.Popen(command, env={**os.environ, "TZ": "UTC"}, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log, text=True)
+            self.process = subprocess.Popen(command, env={**os.environ, "TZ": "UTC"}, stdin=subprocess.PIPE, stdout=log, stderr=log, text=True)
         try:
-            self._read_line()
+            self.await_line("running")
         except AssertionError:
             self.close()
             raise
@@ -43,16 +42,18 @@ class FlinkJob:
     def __exit__(self, *_: object) -> None:
         self.close()
 
-    def _read_line(self) -> str:
-        assert self.process.stdout is not None
-        is_ready = select.select([self.process.stdout], [], [], stretched(DEADLINE_S))[0]
-        line = self.process.stdout.readline() if is_ready else ""
-        assert line, f"Flink has failed: {self.log.read_text()[-4000:]}"
-        return str(line).strip()
+    def await_line(self, start: str) -> str:
+        """Returns the last line of the output that begins like this."""
+        def find() -> list[str]:
+            assert self.process.poll() is None, f"Flink has failed: {self.log.read_text()[-4000:]}"
+            return [line for line in self.log.read_text().splitlines(keepends=True) if line.startswith(start) and line.endswith("\n")]
+
+        return str(wait_for(find, f"Flink's line {start}", DEADLINE_S)[-1]).strip()
 
     def save(self, folder: pathlib.Path, *, stops: bool = True, is_native: bool = False) -> pathlib.Path:
+        """The folder has no other savepoint of this job."""
         print("stop" if stops else "savepoint", "NATIVE" if is_native else "CANONICAL", folder, file=self.process.stdin, flush=True)
-        return pathlib.Path(self._read_line().removeprefix("file:"))
+        return pathlib.Path(self.await_line(f"file:{folder}/").removeprefix("file:"))
 
     def close(self) -> None:
         self.process.kill()

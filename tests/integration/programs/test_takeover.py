@@ -57,7 +57,7 @@ class Takeover(unittest.TestCase):
                                              ("2.2", False, ROCKSDB), ("2.2", False, [*compressed, "pipeline.operator-chaining.enabled=false"]),
                                              ("1.20", True, [*ROCKSDB, "pipeline.max-parallelism=720"]), ("2.2", False, ["pipeline.max-parallelism=7"])]:
             with self.subTest(runtime=runtime, is_native=is_native, settings=settings):
-                self.take_over(runtime, cases, range(0), 3, is_native=is_native, settings=settings)
+                self.take_over(runtime, cases, range(7, 9), 3, is_native=is_native, settings=settings)
 
     @soak_only
     def test_a_hundred_random_graphs(self) -> None:

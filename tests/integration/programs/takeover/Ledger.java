@@ -1,7 +1,12 @@
 import java.util.BitSet;
+import java.util.HashMap;
+import java.util.Map;
 import java.util.Random;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.ToLongFunction;
 import org.apache.flink.api.common.eventtime.WatermarkStrategy;
 import org.apache.flink.api.common.functions.OpenContext;
+import org.apache.flink.api.common.serialization.SimpleStringEncoder;
 import org.apache.flink.api.common.state.ListState;
 import org.apache.flink.api.common.state.ListStateDescriptor;
 import org.apache.flink.api.common.state.MapState;
@@ -11,26 +16,43 @@ import org.apache.flink.api.common.state.ValueStateDescriptor;
 import org.apache.flink.api.common.typeinfo.Types;
 import org.apache.flink.api.connector.source.util.ratelimit.RateLimiterStrategy;
 import org.apache.flink.connector.datagen.source.DataGeneratorSource;
+import org.apache.flink.connector.file.sink.FileSink;
+import org.apache.flink.core.fs.Path;
 import org.apache.flink.streaming.api.environment.StreamExecutionEnvironment;
 import org.apache.flink.streaming.api.functions.KeyedProcessFunction;
+import org.apache.flink.streaming.api.functions.sink.filesystem.rollingpolicies.OnCheckpointRollingPolicy;
 import org.apache.flink.util.Collector;
 
 /**
- * Ledger NUMBERS KEYS BYTES RATE [VARIANT] books each number of a parallel Source to a key, with a receipt of that many bytes. At the end,
- * each key prints what its value, list and map say. The variants "renamed" and "retyped" change the operator's uid or its state's type.
+ * Books each number of a parallel Source to a key, with a receipt. At the end, each key writes what its value, list
+ * and map say. The arguments are NAME=VALUE: numbers, keys, bytes (of a receipt), rate, out (a folder), uid, retyped
+ * (changes the state's type), detached and announce (prints a line when this JVM has booked that many numbers).
  */
 public final class Ledger {
+    private static final AtomicLong BOOKED = new AtomicLong();
+
     private Ledger() {}
 
     public static void main(String[] arguments) throws Exception {
-        long keys = Long.parseLong(arguments[1]);
-        String variant = arguments.length > 4 ? arguments[4] : "";
+        Map<String, String> given = new HashMap<>(Map.of("uid", "book", "announce", "0"));
+        for (String argument : arguments) {
+            given.put(argument.split("=")[0], argument.split("=")[1]);
+        }
+        ToLongFunction<String> number = name -> Long.parseLong(given.get(name));
+        long keys = number.applyAsLong("keys");
         StreamExecutionEnvironment env = StreamExecutionEnvironment.getExecutionEnvironment();
-        env.fromSource(new DataGeneratorSource<>(n -> n, Long.parseLong(arguments[0]), RateLimiterStrategy.perSecond(Long.parseLong(arguments[3])),
+        env.fromSource(new DataGeneratorSource<>(n -> n, number.applyAsLong("numbers"), RateLimiterStrategy.perSecond(number.applyAsLong("rate")),
                         Types.LONG), WatermarkStrategy.noWatermarks(), "numbers").uid("numbers")
-                .keyBy(n -> "key-" + n % keys).process(variant.equals("retyped") ? new Retyped() : new Book(Integer.parseInt(arguments[2])))
-                .name("book").uid(variant.equals("renamed") ? "other" : "book").print().setParallelism(1);
-        env.execute("ledger");
+                .keyBy(n -> "key-" + n % keys)
+                .process(given.containsKey("retyped") ? new Retyped() : new Book((int) number.applyAsLong("bytes"), number.applyAsLong("announce")))
+                .name("book").uid(given.get("uid"))
+                .sinkTo(FileSink.forRowFormat(new Path(given.get("out")), new SimpleStringEncoder<String>())
+                        .withRollingPolicy(OnCheckpointRollingPolicy.build()).build()).uid("out");
+        if (given.containsKey("detached")) {
+            env.executeAsync("ledger");
+        } else {
+            env.execute("ledger");
+        }
     }
 
     public static class Account {
@@ -40,11 +62,13 @@ public final class Ledger {
 
     static final class Book extends KeyedProcessFunction<String, Long, String> {
         private final int receiptBytes;
+        private final long announced;
         private transient ValueState<Account> account;
         private transient ListState<Long> history;
         private transient MapState<Long, byte[]> receipts;
 
-        Book(int receiptBytes) {
+        Book(int receiptBytes, long announced) {
+            this.announced = announced;
             this.receiptBytes = receiptBytes;
         }
 
@@ -66,6 +90,9 @@ public final class Ledger {
             new Random(n).nextBytes(receipt);
             receipts.put(n, receipt);
             context.timerService().registerEventTimeTimer(Long.MAX_VALUE - 1);
+            if (BOOKED.incrementAndGet() == announced) {
+                System.out.println("booked");
+            }
         }
 
         @Override

@@ -198,6 +198,10 @@ final class Takeover {
         boolean mayBeOpen = type == null || !type.isSynchronous();
         for (Step step : steps) {
             SavedOperator saved = savedOf(step.node().getId());
+            if (!mayBeOpen && saved != null && Step.flinkNameOf(step.code()).equals("FlinkKafkaConsumer")) {
+                session.notice("step \"" + step.name() + "\" may read records twice, as it would on Flink: at `flink stop`, FlinkKafkaConsumer "
+                        + "saves the offsets of the previous checkpoint; use `flink savepoint` and `flink cancel` instead, or pause the input first");
+            }
             if (mayBeOpen && saved != null && KafkaSinks.isOne(step) && KafkaTakeover.hasTransactions(saved)) {
                 session.notice("step \"" + step.name() + "\" may have open transactions; unless `flink stop` has committed them, start the job "
                         + "within transaction.timeout.ms of the savepoint, or Kafka aborts them and their records are lost");

@@ -32,7 +32,7 @@ final class EntryImport {
 
     /** A queue has only `keys`. `values` reads a list's elements or a map's values. */
     private record Target(SavedState state, Space space, int valueId, TypeSerializer<?> keys, TypeSerializer<?> namespaces,
-            TypeSerializer<?> mapKeys, TypeSerializer<?> values) {}
+            TypeSerializer<?> mapKeys, TypeSerializer<?> values, CollectionWriter collections) {}
 
     private final int savedGroups;
     private final int groups;
@@ -49,8 +49,8 @@ final class EntryImport {
     /** Where the map's key begins in `savedKey`. */
     private int prefixBytes;
     private int group;
-    /** The number of elements or entries in `valueBytes`, if it holds a list or map that is not written yet. */
-    private int collected;
+    /** Its list or map has been begun, and is not complete yet. */
+    private boolean isCollecting;
 
     /** `own` has this subtask's part of the job's `groups`. */
     EntryImport(int savedGroups, int groups, KeyGroupRange own, ImportProgress progress) {
@@ -64,7 +64,7 @@ final class EntryImport {
     void declare(SavedState state, Space space, int valueId) {
         TypeSerializer<?> keys = state.keys().restoreSerializer();
         if (state.kind() == SavedState.Kind.TIMERS) {
-            targets.add(new Target(state, space, valueId, keys, null, null, null));
+            targets.add(new Target(state, space, valueId, keys, null, null, null, null));
             return;
         }
         TypeSerializer<?> values = state.values().restoreSerializer();
@@ -75,7 +75,8 @@ final class EntryImport {
         } else if (state.kind() == SavedState.Kind.LIST) {
             values = ((ListSerializer<?>) values).getElementSerializer();
         }
-        targets.add(new Target(state, space, valueId, keys, state.namespaces().restoreSerializer(), mapKeys, values));
+        targets.add(new Target(state, space, valueId, keys, state.namespaces().restoreSerializer(), mapKeys, values,
+                new CollectionWriter(space, valueId)));
     }
 
     /** The bytes that precede all entries of a key group. */
@@ -161,13 +162,14 @@ final class EntryImport {
         while (in.available() > 0) {
             int start = in.getPosition();
             target.values.deserialize(in);
-            collect().write(value, start, in.getPosition() - start);
+            collection().addElement(value, start, in.getPosition() - start);
             if (in.available() > 0 && in.readByte() != LIST_DELIMITER) {
                 throw new IOException("two elements of the list \"" + target.state.name() + "\" have no delimiter between them");
             }
         }
     }
 
+    /** RocksDB may keep the bytes of a null after its flag. */
     private void addMapEntry(byte[] key, byte[] value) throws IOException {
         in.setBuffer(key, prefixBytes, key.length - prefixBytes);
         target.mapKeys.deserialize(in);
@@ -175,25 +177,22 @@ final class EntryImport {
         if (!in.readBoolean()) {
             target.values.deserialize(in);
         }
-        collect().write(key, prefixBytes, key.length - prefixBytes);
-        valueBytes.write(value, 0, in.getPosition());
+        collection().addEntry(Arrays.copyOfRange(key, prefixBytes, key.length), in.available() == 0 ? value : Arrays.copyOf(value, in.getPosition()));
     }
 
-    private DataOutputSerializer collect() throws IOException {
-        if (collected++ == 0) {
-            valueBytes.clear();
-            valueBytes.writeInt(target.valueId);
-            valueBytes.writeInt(0);
+    private CollectionWriter collection() throws IOException {
+        if (!isCollecting) {
+            isCollecting = true;
+            target.collections.begin(group, keyBytes.getSharedBuffer(), 0, keyBytes.length());
         }
-        return valueBytes;
+        return target.collections;
     }
 
-    /** Writes the list or map of the last key. */
-    void finish() {
-        if (collected > 0) {
-            java.nio.ByteBuffer.wrap(valueBytes.getSharedBuffer()).putInt(Integer.BYTES, collected);
-            target.space.write(group, keyBytes, valueBytes);
-            collected = 0;
+    /** Completes the list or map of the last key. */
+    void finish() throws IOException {
+        if (isCollecting) {
+            isCollecting = false;
+            target.collections.finish();
         }
     }
 }

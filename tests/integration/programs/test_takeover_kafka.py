@@ -1,0 +1,67 @@
+"""Jobs between Kafka topics move from real Flink to Weir in mid-window. A model in Python gives the records."""
+
+import collections
+import pathlib
+import tempfile
+import unittest
+
+import kafka
+import kit
+from real_flink import FlinkJob
+from servers import soak_only
+from stream_programs import topics_jar
+from test_stream_cluster import ProgramCluster
+from test_stream_kafka import PARTITIONS, SECONDS, make_events
+
+
+class KafkaTakeover(unittest.TestCase):
+    def setUp(self) -> None:
+        self.broker = kafka.broker()
+        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="weir-it-")))
+        self.source, self.sink = self.broker.topic("events", PARTITIONS), self.broker.topic("sums", 2)
+        self.events = make_events()
+
+    def reader(self, isolation: str) -> kafka.Reader:
+        (self.folder / isolation).mkdir()
+        reader = kafka.Reader(self.broker, self.sink, self.folder / isolation, isolation)
+        self.addCleanup(reader.close)
+        return reader
+
+    def produce(self, first: int, end: int) -> None:
+        self.broker.produce(self.source, [(partition, f"{key},{time},{value}") for partition, key, time, value in self.events[first:end]])
+
+    def take_over(self, runtime: str, main_class: str, *, stops: bool) -> str:
+        """Flink takes no checkpoint after its first, so only a stop commits its sums. Returns Weir's warnings."""
+        program = [main_class, "sums", self.broker.servers, self.source, self.sink]
+        committed, written = self.reader("read_committed"), self.reader("read_uncommitted")
+        with FlinkJob(runtime, topics_jar(runtime), program, ["execution.checkpointing.interval=1000 h"]) as flink:
+            self.produce(0, 1500)
+            written.wait(lambda found: len(found) > 100, "Flink's sums", kit.PATIENCE_S)
+            savepoint = flink.save(self.folder, stops=stops)
+        self.produce(1500, len(self.events))
+        self.broker.produce(self.source, [(partition, f"end,{SECONDS * 2000},0") for partition in range(PARTITIONS)])
+
+        cluster = self.enterContext(ProgramCluster(taskmanagers=1, slots=3, options=["heartbeat.timeout=30 s"]))
+        started = cluster.weir("run", "-d", "-p", "3", "-s", str(savepoint), "--flink", runtime, "-c", main_class, str(topics_jar(runtime)), "--",
+                               *program[1:], timeout_s=kit.PATIENCE_S)
+        self.assertEqual(started.returncode, 0, started.stderr)
+        self.assertEqual([table.partition("_")[0] for table in cluster.get("/state/steps?against=sums")["tables"] if "events" in table], ["from"])
+        self.assertIn("Weir's sink cannot commit the transactions in Flink's savepoint", started.stderr)
+        sums: collections.Counter[tuple[str, int]] = collections.Counter()
+        for _, key, time, value in self.events:
+            sums[key, time // 1000] += value
+        committed.wait(lambda found: len(found) >= len(sums), "all sums", kit.PATIENCE_S)
+        cluster.await_checkpoints(started.stdout.strip())
+        self.assertEqual(sorted(record[-1] for record in committed.records()), sorted(f"{key},{second},{total}" for (key, second), total in sums.items()))
+        return str(started.stderr)
+
+    def test_offsets_and_open_transactions_are_taken_over(self) -> None:
+        self.assertIn("may have open transactions", self.take_over("1.20", "stream.Topics", stops=False))
+
+    @soak_only
+    def test_a_stopped_job_of_flink_2(self) -> None:
+        self.assertNotIn("open transactions", self.take_over("2.2", "stream.Topics", stops=True))
+
+    @soak_only
+    def test_the_legacy_connectors(self) -> None:
+        self.take_over("1.20", "stream.OldTopics", stops=False)

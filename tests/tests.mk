@@ -431,7 +431,7 @@ demo-engines: demo-tools build-demo/installed ## engines' sensors through a mode
 demo-code: demo-tools ## the vehicle programs in C and Python, under faults and a rescaling
 	@$(RUN_DEMO) python3 tests/demo/own_code.py $(DEMO_FLAGS)
 
-demo-flink: demo-tools ## a DataStream program for Flink 1.13, under faults and a rescaling, compared with Flink
+demo-flink: demo-tools ## a job that moves from Flink 1.13 to Weir with its state, under faults, compared with Flink
 	@$(RUN_DEMO) python3 tests/demo/flink_program.py $(DEMO_FLAGS)
 
 demo-ops: demo-tools ## a job through a load spike, a rolling restart, bad releases, a poison record and the loss of its cluster

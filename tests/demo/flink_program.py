@@ -1,6 +1,6 @@
-"""Runs the vehicle job, written for Flink 1.13, from Kafka under faults and a rescaling. Then Flink runs the same jar.
+"""Starts the vehicle job on Flink 1.13, moves it to Weir in mid-window, and goes on under faults and a rescaling.
 
-The version of docs/how-to/migrate-from-flink.md, which aggregates in SQL, runs beside it.
+Flink then runs the same jar without interruption. The version of docs/how-to/migrate-from-flink.md that aggregates in SQL runs beside both.
 """
 
 import contextlib
@@ -16,6 +16,7 @@ from code_cluster import CodeCluster, hosts_of
 from flink_programs import OPENS
 from java_jars import JAVA, class_path, flink_jars
 from own_code import OwnCode
+from real_flink import FlinkJob
 from scenario import say
 from servers import output_of
 from stream_programs import build_fat_jar, kafka_connector
@@ -40,12 +41,27 @@ class FlinkProgram(OwnCode):
         say("started", f"3 JobManagers and 2 TaskManagers that run code: {','.join(self.cluster.rest_addresses)}")
         self.jar = build_fat_jar(self.cluster.folder / "vehicles.jar", [ROOT / "examples/flink/Vehicles.java"], self.flink.glob("*.jar"))
         say("built", f"examples/flink/Vehicles.java for Flink {FLINK}")
-        say("$", "weir run -d -p 2 -c Vehicles vehicles.jar -- BROKERS vehicle-topic weir-topic")
-        self.jobs["vehicles"] = self.weir("run", "-d", "-p", 2, "-c", "Vehicles", self.jar, "--", *self.arguments_for("weir")).split()[-1]
+        self.moved_arguments = self.arguments_for("moved")
+        say("$", "flink run -d -p 2 -c Vehicles vehicles.jar BROKERS vehicle-topic moved-topic")
+        self.first_flink = self.enter_context(FlinkJob(self.flink, self.jar, ["Vehicles", *self.moved_arguments]))
         libraries = [*flink_jars("1.20").glob("*.jar"), *kafka_connector("1.20").glob("*.jar")]
         with_sql = build_fat_jar(self.cluster.folder / "with-sql.jar", [ROOT / "examples/flink/VehiclesWithSql.java"], libraries)
         say("$", "weir run -d -p 2 -c VehiclesWithSql with-sql.jar -- BROKERS vehicle-topic sql-topic")
         self.jobs["vehicles-with-sql"] = self.weir("run", "-d", "-p", 2, "-c", "VehiclesWithSql", with_sql, "--", *self.arguments_for("sql")).split()[-1]
+
+    def take_over(self, second: int) -> None:
+        with self.fault(second, "Flink stops the job with a savepoint, and Weir continues it"):
+            rows = self.wait(lambda: self.readers["moved"].records(), "Flink has written a window")
+            say("$", "flink stop --savepointPath moves JOB")
+            savepoint = self.first_flink.save(self.cluster.folder / "moves")
+            self.first_flink.close()
+            self.tell(f"  Flink had written at least {len(rows):,} rows")
+            program = ["-c", "Vehicles", self.jar, "--", *self.moved_arguments]
+            say("$", "weir plan --against SAVEPOINT -c Vehicles vehicles.jar -- BROKERS vehicle-topic moved-topic")
+            for line in self.weir("plan", "--against", savepoint, *program).splitlines():
+                say("", line)
+            say("$", "weir run -d -p 2 -s SAVEPOINT -c Vehicles vehicles.jar -- BROKERS vehicle-topic moved-topic")
+            self.jobs["vehicles"] = self.weir("run", "-d", "-p", 2, "-s", savepoint, *program).split()[-1]
 
     def kill_jvm(self, second: int) -> None:
         with self.fault(second, "the JVMs of the jobs are killed"):
@@ -56,10 +72,11 @@ class FlinkProgram(OwnCode):
             self.wait(lambda: self.cluster.get(f"/jobs/{self.jobs['vehicles']}")["restarts"] > before, "the job restarts")
 
     def disturb(self) -> None:
-        self.kill_taskmanager(6)
-        self.kill_jvm(18)
-        self.rescale(30, 3)
-        self.kill_leader(42)
+        self.take_over(8)
+        self.kill_taskmanager(20)
+        self.kill_jvm(30)
+        self.rescale(38, 3)
+        self.kill_leader(46)
         say("flink", f"Flink {FLINK} runs the same jar on the same topic")
         with (self.cluster.folder / "flink.log").open("w") as log:
             flink = subprocess.Popen([*JAVA, *OPENS, "-cp", f"{self.jar}:{class_path(self.flink)}", "Vehicles", *self.arguments_for("flink")],

@@ -9,8 +9,8 @@ from collections.abc import Sequence
 from typing import Self
 
 from cluster import wait_for
-from flink_programs import DEADLINE_S, HERE
-from java_jars import build_jar, flink_jars
+from flink_programs import DEADLINE_S, HERE, OPENS
+from java_jars import JAVA, build_jar, class_path, flink_jars
 from stream_programs import flink_command, new_folder
 
 
@@ -20,13 +20,17 @@ def takeover_jar(runtime: str) -> pathlib.Path:
 
 
 class FlinkJob:
-    """The job has completed a checkpoint when the constructor returns. `program` is its main class and arguments."""
+    """The job runs when the constructor returns."""
 
-    def __init__(self, runtime: str, jar: pathlib.Path, program: Sequence[object], settings: Sequence[str] = ()) -> None:
-        *java, class_path = flink_command(runtime, jar)
+    def __init__(self, flink: str | pathlib.Path, jar: pathlib.Path, program: Sequence[object], settings: Sequence[str] = ()) -> None:
+        """`flink` is a runtime, or a folder with the jars of another version. `program` is a main class and its arguments."""
+        if isinstance(flink, str):
+            paths = f"{flink_command(flink, jar)[-1]}:{takeover_jar(flink)}"
+        else:
+            paths = f"{jar}:{class_path(flink)}:{build_jar(new_folder() / 'launcher.jar', HERE / 'takeover/OnFlink.java', libraries=flink)}"
         self.scratch = tempfile.TemporaryDirectory(prefix="weir-flink-")
         self.log = pathlib.Path(self.scratch.name) / "log"
-        command = [java[0], f"-Djava.io.tmpdir={self.scratch.name}", *java[1:], f"{class_path}:{takeover_jar(runtime)}", "OnFlink",
+        command = [*JAVA, *OPENS, f"-Djava.io.tmpdir={self.scratch.name}", "-cp", paths, "OnFlink",
                    "parallelism.default=2", f"state.checkpoints.dir=file://{self.scratch.name}/checkpoints", *settings, *map(str, program)]
         with self.log.open("w") as log:
             self.process = subprocess.Popen(command, env={**os.environ, "TZ": "UTC"}, stdin=subprocess.PIPE, stdout=log, stderr=log, text=True)
@@ -56,6 +60,7 @@ class FlinkJob:
         return pathlib.Path(self.await_line(f"file:{folder}/").removeprefix("file:"))
 
     def close(self) -> None:
-        self.process.kill()
-        self.process.communicate()
+        if self.process.returncode is None:
+            self.process.kill()
+            self.process.communicate()
         self.scratch.cleanup()

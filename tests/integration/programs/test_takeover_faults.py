@@ -17,20 +17,20 @@ from test_stream_cluster import ProgramCluster
 from test_takeover import ROCKSDB
 
 RESTARTS = ["-D", "restart-strategy.type=fixed-delay", "-D", "restart-strategy.fixed-delay.delay=50 ms", "-D", "restart-strategy.fixed-delay.attempts=9"]
-FAST = "rate=1000000"
+FAST = "rate=0"
 SECRET = "weirsecret"
 
 
 class LedgerCase(unittest.TestCase):
     """Each key has a map and a list that are too large for one value."""
 
-    runtime, numbers, keys, receipt_bytes = "1.20", 90_000, 5, 20
+    runtime, numbers, keys, receipt_bytes = "1.20", 40_000, 2, 20
 
     def setUp(self) -> None:
         self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="weir-it-")))
         self.arguments = [f"numbers={self.numbers}", f"keys={self.keys}", f"bytes={self.receipt_bytes}", f"out={self.folder}/out"]
 
-    def start_flink(self, *settings: str, rate: int = 5000, booked: int = 25_000) -> FlinkJob:
+    def start_flink(self, *settings: str, rate: int = 4000, booked: int = 10_000) -> FlinkJob:
         flink = self.enterContext(FlinkJob(self.runtime, takeover_jar(self.runtime), ["Ledger", *self.arguments, f"rate={rate}", f"announce={booked}"], settings))
         flink.await_line("booked")
         return flink
@@ -79,7 +79,7 @@ class Faults(LedgerCase):
         os.truncate(largest, 1000)
         self.assert_refused(self.weir("run", "-s", copy), f"is damaged: its file {largest.name} has 1000 bytes instead of")
 
-        job = self.started(self.weir("run", "-d", "-p", 3, "-s", savepoint, *RESTARTS, more="rate=20000"))
+        job = self.started(self.weir("run", "-d", "-p", 3, "-s", savepoint, *RESTARTS, more="rate=8000"))
         wait_for(lambda: any(vertex["metrics"]["read-records"] > 0 for vertex in self.cluster.get(f"/jobs/{job}")["vertices"]), "records", kit.PATIENCE_S)
         self.cluster.kill_hosts()
         self.assert_finishes(job)
@@ -87,8 +87,9 @@ class Faults(LedgerCase):
 
     @soak_only
     def test_what_cannot_be_continued_is_refused_by_name(self) -> None:
-        with self.start_flink("execution.checkpointing.externalized-checkpoint-retention=RETAIN_ON_CANCELLATION", rate=2000, booked=3000) as flink:
-            checkpoint = shutil.copytree(next(pathlib.Path(flink.scratch.name).glob("checkpoints/*/chk-*")), self.folder / "checkpoint")
+        with self.start_flink("execution.checkpointing.interval=500 ms", "state.checkpoints.num-retained=1000", rate=2000, booked=3000) as flink:
+            written = wait_for(lambda: list(pathlib.Path(flink.scratch.name).glob("checkpoints/*/chk-*/_metadata")), "a checkpoint", kit.PATIENCE_S)
+            checkpoint = shutil.copytree(written[0].parent, self.folder / "checkpoint")
             heap = flink.save(self.folder / "heap", stops=False, is_native=True)
             savepoint = flink.save(self.folder / "canonical", stops=False)
         self.start_cluster()
@@ -141,7 +142,7 @@ class Faults(LedgerCase):
             request("PUT", f"state/moves/{path.name}", "--data-binary", f"@{path}")
         self.start_cluster(f"s3.endpoint=http://{server.address}", "s3.path.style.access=true", "s3.access-key=weir", f"s3.secret-key={SECRET}")
         job = self.started(self.weir("run", "-d", "-D", "execution.savepoint.path=s3a://state/moves/_metadata",
-                                     "-D", "execution.checkpointing.interval=1 h", *RESTARTS, more="rate=3000"))
+                                     "-D", "execution.checkpointing.interval=1 h", *RESTARTS, more="rate=500"))
         wait_for(lambda: self.cluster.checkpoint(job), "the checkpoint after the import", kit.PATIENCE_S)
         request("DELETE", "state/moves/_metadata")
         self.cluster.kill_hosts()
@@ -154,12 +155,12 @@ class Faults(LedgerCase):
 class LargeState(LedgerCase):
     """WEIR_TAKEOVER_MB chooses another size than 5 GB."""
 
-    runtime, keys, receipt_bytes = "2.2", 20_011, 1000
-    booked = int(os.environ.get("WEIR_TAKEOVER_MB", "5000")) * 1000
-    numbers = booked * 11 // 10
+    runtime, keys, receipt_bytes = "2.2", 20_011, 10_000
+    booked = int(os.environ.get("WEIR_TAKEOVER_MB", "5000")) * 100
+    numbers = booked + 50_000
 
     def take_over(self, is_native: bool) -> None:
-        with self.start_flink("state.backend.type=rocksdb", rate=50_000, booked=self.booked) as flink:
+        with self.start_flink("state.backend.type=rocksdb", rate=10_000, booked=self.booked) as flink:
             savepoint = flink.save(self.folder, is_native=is_native)
         self.assertGreater(bytes_in(savepoint), self.booked * self.receipt_bytes)
         self.start_cluster("taskmanager.memory.size=500mb")

@@ -31,7 +31,7 @@ class KafkaTakeover(unittest.TestCase):
         self.broker.produce(self.source, [(partition, f"{key},{time},{value}") for partition, key, time, value in self.events[first:end]])
 
     def take_over(self, runtime: str, main_class: str, *, stops: bool) -> str:
-        """Flink takes no checkpoint after its first, so only a stop commits its sums. Returns Weir's warnings."""
+        """Flink takes no checkpoint, so only a stop commits its sums. Returns Weir's warnings."""
         program = [main_class, "sums", self.broker.servers, self.source, self.sink]
         committed, written = self.reader("read_committed"), self.reader("read_uncommitted")
         with FlinkJob(runtime, topics_jar(runtime), program, ["execution.checkpointing.interval=1000 h"]) as flink:

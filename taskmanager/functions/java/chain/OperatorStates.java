@@ -116,18 +116,15 @@ final class OperatorStates {
     }
 
     /** `isFinished`: all the chain's operators had finished before Flink's checkpoint. */
-    void continueFlinkJob(long checkpoint, boolean isFinished) {
+    void continueFlinkJob(long checkpoint, boolean isFinished, byte[] head) {
+        restoredHead = head;
         restoredCheckpoint = idOffset = checkpoint;
         hadFinished = hadFirstFinished = isFinished;
     }
 
     /** The handles are in memory, and there is one for each of Flink's subtasks. */
-    void adopt(OperatorID operator, OperatorStateHandle[] handles, boolean isOfFirstSubtask) {
-        restored.put(operator.toHexString(), new Restored(isOfFirstSubtask, handles));
-    }
-
-    void adoptHead(byte[] head) {
-        restoredHead = head;
+    void adopt(OperatorID operator, OperatorStateHandle[] handles) {
+        restored.put(operator.toHexString(), new Restored(false, handles));
     }
 
     // --- restoring ---
@@ -204,9 +201,7 @@ final class OperatorStates {
             bySubtask.add(handle == null ? List.of() : List.of(handle));
         }
         if (parts.isEmpty()) { // the handles are those of Flink's subtasks
-            int consumers = found.isOfFirstSubtask ? 1 : subtask.parallelism();
-            return RoundRobinOperatorStateRepartitioner.INSTANCE.repartitionState(bySubtask, bySubtask.size(), consumers)
-                    .get(found.isOfFirstSubtask ? 0 : subtask.index());
+            return RoundRobinOperatorStateRepartitioner.INSTANCE.repartitionState(bySubtask, bySubtask.size(), subtask.parallelism()).get(subtask.index());
         }
         int before = parts.get(0).parallelism();
         if (found.isOfFirstSubtask && readsInParallel && parts.size() == before) {

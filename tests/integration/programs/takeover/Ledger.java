@@ -25,7 +25,7 @@ import org.apache.flink.util.Collector;
 
 /**
  * Books each number of a parallel Source to a key, with a receipt. At the end, each key writes what its value, list
- * and map say. The arguments are NAME=VALUE: numbers, keys, bytes (of a receipt), rate, out (a folder), uid, retyped
+ * and map say. The arguments are NAME=VALUE: numbers, keys, bytes (of a receipt), rate (0 for any), out (a folder), uid, retyped
  * (changes the state's type), detached and announce (prints a line when this JVM has booked that many numbers).
  */
 public final class Ledger {
@@ -40,9 +40,11 @@ public final class Ledger {
         }
         ToLongFunction<String> number = name -> Long.parseLong(given.get(name));
         long keys = number.applyAsLong("keys");
+        long rate = number.applyAsLong("rate");
+        var limit = rate > 0 ? RateLimiterStrategy.perSecond(rate) : RateLimiterStrategy.noOp();
         StreamExecutionEnvironment env = StreamExecutionEnvironment.getExecutionEnvironment();
-        env.fromSource(new DataGeneratorSource<>(n -> n, number.applyAsLong("numbers"), RateLimiterStrategy.perSecond(number.applyAsLong("rate")),
-                        Types.LONG), WatermarkStrategy.noWatermarks(), "numbers").uid("numbers")
+        env.fromSource(new DataGeneratorSource<>(n -> n, number.applyAsLong("numbers"), limit, Types.LONG),
+                        WatermarkStrategy.noWatermarks(), "numbers").uid("numbers")
                 .keyBy(n -> "key-" + n % keys)
                 .process(given.containsKey("retyped") ? new Retyped() : new Book((int) number.applyAsLong("bytes"), number.applyAsLong("announce")))
                 .name("book").uid(given.get("uid"))

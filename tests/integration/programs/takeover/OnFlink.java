@@ -1,12 +1,17 @@
 import java.io.BufferedReader;
 import java.io.InputStreamReader;
+import java.lang.reflect.Method;
 import java.util.Arrays;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.stream.Stream;
+import java.util.stream.StreamSupport;
 import org.apache.flink.api.common.JobExecutionResult;
 import org.apache.flink.api.common.JobID;
+import org.apache.flink.api.common.JobStatus;
 import org.apache.flink.configuration.Configuration;
-import org.apache.flink.core.execution.SavepointFormatType;
+import org.apache.flink.runtime.execution.ExecutionState;
+import org.apache.flink.runtime.executiongraph.AccessExecutionGraph;
 import org.apache.flink.runtime.jobgraph.JobGraph;
 import org.apache.flink.runtime.minicluster.MiniCluster;
 import org.apache.flink.runtime.minicluster.MiniClusterConfiguration;
@@ -17,7 +22,7 @@ import org.apache.flink.streaming.api.graph.StreamGraph;
  * Runs an unchanged program on real Flink, and takes savepoints of its job. The arguments are settings as KEY=VALUE,
  * the main class, and the program's own arguments.
  *
- * <p>It prints "running" after the job's first checkpoint. Each line of its input is "stop" or "savepoint", a format
+ * <p>It prints "running" once all tasks run. Each line of its input is "stop" or "savepoint", a format
  * and a folder, and is answered with the savepoint's path. At the end of its input it exits without a further checkpoint.
  */
 public final class OnFlink extends StreamExecutionEnvironment {
@@ -56,8 +61,8 @@ public final class OnFlink extends StreamExecutionEnvironment {
             fault.printStackTrace();
             Runtime.getRuntime().halt(1);
         }));
-        while (flink.triggerCheckpoint(job.getJobID()).handle((path, fault) -> fault != null).get()) {
-            Thread.sleep(100); // not all tasks run yet
+        while (!runs(flink.getExecutionGraph(job.getJobID()).get())) {
+            Thread.sleep(100);
         }
         System.out.println("running");
         BufferedReader commands = new BufferedReader(new InputStreamReader(System.in));
@@ -68,8 +73,19 @@ public final class OnFlink extends StreamExecutionEnvironment {
         return null;
     }
 
-    private static CompletableFuture<String> save(MiniCluster flink, JobID job, String[] words) {
-        SavepointFormatType format = SavepointFormatType.valueOf(words[1]);
-        return words[0].equals("stop") ? flink.stopWithSavepoint(job, words[2], false, format) : flink.triggerSavepoint(job, words[2], false, format);
+    private static boolean runs(AccessExecutionGraph job) {
+        return job.getState() == JobStatus.RUNNING && StreamSupport.stream(job.getAllExecutionVertices().spliterator(), false)
+                .allMatch(task -> task.getExecutionState() == ExecutionState.RUNNING || task.getExecutionState() == ExecutionState.FINISHED);
+    }
+
+    /** Flink 1.13 has only the canonical format, and its methods lack the parameter. */
+    private static CompletableFuture<?> save(MiniCluster flink, JobID job, String[] words) throws ReflectiveOperationException {
+        String name = words[0].equals("stop") ? "stopWithSavepoint" : "triggerSavepoint";
+        Method method = Stream.of(MiniCluster.class.getMethods()).filter(each -> each.getName().equals(name)).findFirst().orElseThrow();
+        Object[] arguments = Arrays.copyOf(new Object[] {job, words[2], false}, method.getParameterCount());
+        if (arguments.length == 4) {
+            arguments[3] = method.getParameterTypes()[3].getField(words[1]).get(null);
+        }
+        return (CompletableFuture<?>) method.invoke(flink, arguments);
     }
 }

@@ -14,7 +14,7 @@ import org.apache.flink.streaming.api.graph.StreamEdge;
 import org.apache.flink.streaming.api.graph.StreamGraph;
 import org.apache.flink.streaming.api.graph.StreamNode;
 import org.apache.flink.streaming.api.graph.StreamingJobGraphGenerator;
-import org.apache.flink.streaming.api.operators.SourceOperatorFactory;
+import org.apache.flink.streaming.api.operators.CoordinatedOperatorFactory;
 import weir.flink.Refusal;
 import weir.flink.Session;
 import weir.flink.preflight.StateCheck;
@@ -131,7 +131,8 @@ final class Takeover {
 
     /** Returns true if the step's hosts are to import the operator. */
     private boolean judge(Step step, SavedOperator saved, Fates fates) {
-        if (saved.hasState() && (!step.isStateful() || saved.isKeyed() && !step.isKeyed())) {
+        boolean lacksCoordinator = saved.hasCoordinatorState() && !(step.factory() instanceof CoordinatedOperatorFactory);
+        if (saved.hasState() && !step.isStateful() || saved.isKeyed() && !step.isKeyed() || lacksCoordinator) {
             fates.add(Fate.LOST, saved, step.name(), "the step with this id has no such state");
             return false;
         }
@@ -148,9 +149,6 @@ final class Takeover {
 
     /** Null if the step can restore the operator's state, as far as that can be known before it opens. */
     private String findFault(Step step, SavedOperator saved) {
-        if (saved.hasCoordinatorState() && !(step.factory() instanceof SourceOperatorFactory)) {
-            return "it has the state of a coordinator, which Weir imports only for a Source";
-        }
         if (saved.saved().isFullyFinished() && step.node().getOutEdges().stream().anyMatch(this::leadsToRunningChain)) {
             return "it had finished, but is now chained to a step that had not; call disableChaining() on it";
         }

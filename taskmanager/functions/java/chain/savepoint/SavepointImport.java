@@ -1,9 +1,10 @@
 package weir.host;
 
 import java.io.IOException;
-import java.util.Arrays;
 import java.util.Collection;
 import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
 import org.apache.flink.configuration.Configuration;
 import org.apache.flink.runtime.checkpoint.OperatorState;
 import org.apache.flink.runtime.checkpoint.OperatorSubtaskState;
@@ -17,7 +18,6 @@ import org.apache.flink.runtime.state.StateSerializerProvider;
 import org.apache.flink.runtime.state.restore.FullSnapshotRestoreOperation;
 import org.apache.flink.runtime.state.restore.KeyGroupEntry;
 import org.apache.flink.streaming.api.graph.StreamConfig;
-import org.apache.flink.streaming.api.operators.SourceOperatorFactory;
 import org.apache.flink.util.ExceptionUtils;
 import weir.plan.FlinkSavepoint;
 import weir.plan.ImportOrder;
@@ -74,19 +74,18 @@ final class SavepointImport {
             throw new IncompatibleState("Flink's savepoint " + order.folder() + " has changed since the job was submitted; submit it again");
         }
         List<StreamConfig> matched = operators.stream().filter(operator -> savedOf(operator) != null).toList();
-        boolean hadFinished = !matched.isEmpty() && matched.stream().allMatch(operator -> savedOf(operator).isFullyFinished());
-        states.continueFlinkJob(savepoint.metadata.getCheckpointId(), hadFinished);
+        Map<String, byte[]> coordinators = new TreeMap<>();
         for (StreamConfig operator : matched) {
             OperatorState saved = savedOf(operator);
             importKeyed(operator, saved);
-            boolean isSource = SourceOperatorFactory.class.isInstance(operator.getStreamOperatorFactory(loader));
-            states.adopt(operator.getOperatorID(), savepoint.readOperatorState(saved), isSource);
-            if (isSource && saved.getCoordinatorState() != null) {
-                // The version of SourceCoordinator's own format precedes the enumerator's state.
-                byte[] coordinator = saved.getCoordinatorState().getData();
-                states.adoptHead(Arrays.copyOfRange(coordinator, Integer.BYTES, coordinator.length));
+            states.adopt(operator.getOperatorID(), savepoint.readOperatorState(saved));
+            if (saved.getCoordinatorState() != null) {
+                coordinators.put(operator.getOperatorID().toHexString(), saved.getCoordinatorState().getData());
             }
         }
+        boolean hadFinished = matched.stream().anyMatch(StreamConfig::isChainStart)
+                && matched.stream().allMatch(operator -> savedOf(operator).isFullyFinished());
+        states.continueFlinkJob(savepoint.metadata.getCheckpointId(), hadFinished, new CoordinatorStates(hadFinished, coordinators).write());
         engine.sendEdits();
     }
 

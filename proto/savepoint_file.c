@@ -241,8 +241,8 @@ static enum weir_rc explain_absence(struct weir_fs *fs, const char *dir, struct 
                               "find the folder under this path", dir);
     }
     if (weir_flink_savepoint_recognize(fs, dir, err) == WEIR_OK) {
-        return weir_error_set(err, WEIR_NOT_FOUND, "%s is a savepoint of Flink; only a DataStream program without tables can continue it, "
-                              "with `weir run -s`", dir);
+        return weir_error_set(err, WEIR_NOT_FOUND, "%s is a savepoint of Flink; only `weir run -s` and `weir plan` take it, "
+                              "with a SQL script or a Flink program", dir);
     }
     bool has_manifest = stat_in(fs, dir, "_metadata", &stat, err) == WEIR_OK;
     return weir_error_set(err, WEIR_NOT_FOUND, "%s is no savepoint of Weir, since it has no file " WEIR_SAVEPOINT_FILE "; %s", dir,

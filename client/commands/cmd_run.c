@@ -215,8 +215,8 @@ const struct weir_command weir_cmd_run = {
         "runs on this machine, and its jobs run on Weir.\n"
         "\n"
         "With -s the job restores its state from a savepoint. It is refused if some\n"
-        "state would be lost, unless -n allows that. A DataStream program can also\n"
-        "continue from a savepoint that Flink has written.\n"
+        "state would be lost, unless -n allows that. Flink may have written the\n"
+        "savepoint, for a DataStream job or a SQL job whose only state is Kafka offsets.\n"
         "\n"
         "With --local no cluster is needed: the jobs run until they end, or until the\n"
         "command exits. With --state, repeating the command resumes where it stopped.\n",

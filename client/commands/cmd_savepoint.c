@@ -344,7 +344,7 @@ static enum weir_rc plan_command(const struct weir_options *options, struct weir
     }
     weir_script_files_print_notices(&files, options->operands[1], plan);
     bool is_incompatible = weir_state_check_amend(&check, plan, "states");
-    if (is_savepoint && check.takeover.plan == NULL) {
+    if (is_savepoint && !json_is_true(json_object_get(plan, "ofFlink"))) {
         add_sizes(gateway, against, plan);
     }
     if (weir_options_has(options, &weir_flag_json)) {
@@ -370,7 +370,7 @@ const struct weir_command weir_cmd_plan = {
         "and lists the state that would be kept, converted, new or lost. Nothing is\n"
         "started or stopped. The exit code is 1 if state would be lost.\n"
         "\n"
-        "For a DataStream program, the savepoint may be one that Flink has written.\n",
+        "The savepoint may be one that Flink has written.\n",
     .examples =
         "  weir plan --against totals totals.sql\n",
     .operand = WEIR_OPERAND_FILE,

@@ -10,6 +10,7 @@
 #include "common/base/source_map.h"
 #include "common/plan/preview.h"
 #include "common/plan/result_table.h"
+#include "jobmanager/script/flink_sources.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -99,6 +100,16 @@ static enum weir_rc apply_start(struct weir_script *script, struct weir_job_star
     }
     struct weir_jobgraph *graph = NULL;
     return start.dir == NULL || script->from > 0 ? WEIR_OK : weir_script_only_job(script->plan, &graph, err);
+}
+
+static enum weir_rc continue_flink_job(const struct weir_script *script, const struct weir_flink_offsets *offsets, struct weir_error *err)
+{
+    struct weir_jobgraph *graph = NULL;
+    if (weir_script_only_job(script->plan, &graph, err) != WEIR_OK) {
+        return err->rc;
+    }
+    *err = weir_flink_sources_continue(graph, offsets).refusal;
+    return err->rc;
 }
 
 /* Under --state, each run of a command has the same request id. The rows of an earlier run's SELECT
@@ -271,7 +282,8 @@ enum weir_rc weir_script_init(struct weir_script *script, const struct weir_scri
         check_changes(script, question, options->catalog);
         check_stored_models(script->plan, options->level);
     }
-    if (apply_start(script, question->start, err) != WEIR_OK) {
+    if (apply_start(script, question->start, err) != WEIR_OK ||
+        (options->flink != NULL && continue_flink_job(script, options->flink, err) != WEIR_OK)) {
         return err->rc;
     }
     prepare_jobs(script, request_id, options);

@@ -59,6 +59,8 @@ struct weir_script {
     uint32_t parallelism;         /* as the request gave it, or 0 */
 };
 
+struct weir_flink_offsets;
+
 struct weir_script_options {
     const struct weir_config *defaults;
     const struct weir_clock *clock;
@@ -72,6 +74,7 @@ struct weir_script_options {
     const struct weir_jobgraph *earlier;    /* these two as in struct weir_sql_request; successor.h sets them */
     struct weir_running_copy *running_copy;
     const struct weir_predecessors *predecessors; /* as in struct weir_sql_request */
+    const struct weir_flink_offsets *flink;       /* if the savepoint that the script's job starts from is Flink's */
 };
 
 /* STATE: a cluster at that level runs no SQL, so weir_script_init must not be called. */

@@ -10,6 +10,7 @@
 #include "jobmanager/api/jm_questions.h"
 #include "jobmanager/api/jm_secrets.h"
 #include "jobmanager/api/jm_teams.h"
+#include "jobmanager/checkpoint/flink_offsets.h"
 #include "jobmanager/daemon/services/jm_materialized.h"
 #include "jobmanager/daemon/services/jm_releases.h"
 #include "jobmanager/daemon/services/jm_savepoints.h"
@@ -39,6 +40,7 @@ struct execution {
     bool is_read;                          /* order.read has been called */
     char *savepoint_dir;                   /* that the script's job starts from, once that is known */
     struct weir_savepoint *savepoint;      /* NULL until it is open, and if it cannot be opened */
+    struct weir_flink_offsets *flink; /* instead, if the savepoint is that of a Flink job */
     struct weir_predecessors predecessors; /* of views, and of the jobs of a script that has several */
     bool needs_replan;                     /* a predecessor changes the plan */
     struct weir_script script;
@@ -75,6 +77,7 @@ static void execution_destroy(void *ctx)
     weir_script_fini(&execution->script);
     weir_stored_catalog_fini(&execution->catalog);
     weir_savepoint_destroy(execution->savepoint);
+    weir_flink_offsets_destroy(execution->flink);
     weir_predecessors_fini(&execution->predecessors);
     weir_free(execution->savepoint_dir);
     weir_free(execution);
@@ -453,9 +456,11 @@ static void secrets_on_stored(void *ctx, enum weir_rc rc, const struct weir_erro
 static void plan_script_on_done(void *ctx);
 
 /* A savepoint that cannot be opened is left to the submission, which a repeated request passes without it. */
-static void savepoint_on_opened(void *ctx, struct weir_savepoint *savepoint_take, const struct weir_error *err)
+static void savepoint_on_opened(void *ctx, struct weir_savepoint *savepoint_take, struct weir_flink_offsets *offsets_take,
+                                const struct weir_error *err)
 {
     struct execution *execution = ctx;
+    execution->options.flink = execution->flink = offsets_take;
     execution->savepoint = savepoint_take;
     if (err->rc == WEIR_UNKNOWN || err->rc == WEIR_AGAIN || !weir_jm_leads(execution->jm) ||
         !weir_inquiry_plan(&execution->inquiry, execution->jm, plan_script, plan_script_on_done, execution_destroy, execution)) {
@@ -550,7 +555,7 @@ static void plan_script_on_done(void *ctx)
         return;
     }
     if (execution->script.plan == NULL) {
-        weir_jm_savepoint_open(execution->jm, execution->savepoint_dir, savepoint_on_opened, execution);
+        weir_jm_savepoint_open_any(execution->jm, execution->savepoint_dir, savepoint_on_opened, execution);
         return;
     }
     const char *dir = weir_jm_leads(execution->jm) ? find_predecessors(execution) : NULL;

@@ -8,6 +8,7 @@
 #include "common/plan/warning_codes.h"
 #include "common/store/code_store.h"
 #include "common/store/flink_savepoint.h"
+#include "jobmanager/checkpoint/flink_offsets.h"
 #include "jobmanager/checkpoint/remade_columns.h"
 #include "jobmanager/checkpoint/remade_tables.h"
 #include "jobmanager/checkpoint/savepoint_folder.h"
@@ -37,9 +38,11 @@ struct errand {
     enum weir_rc (*run)(struct errand *errand, struct weir_error *err); /* on the pool */
     void (*then)(struct errand *errand);                                /* on the mailbox thread */
     struct weir_error err;
-    weir_jm_done_fn *done; /* who is answered: one of the three, or none for an effect */
+    weir_jm_done_fn *done; /* who is answered: one of the four, or none for an effect */
     weir_jm_savepoint_fn *opened;
+    weir_jm_any_savepoint_fn *opened_any;
     weir_jm_flink_piece_fn *has_read;
+    struct weir_flink_offsets *offsets;
     struct weir_jm_flink_piece piece;
     void *ctx;
     const char *job_id, *request_id;
@@ -75,6 +78,10 @@ static void finish(struct errand *errand)
         errand->savepoint = NULL;
     } else if (errand->opened != NULL) {
         errand->opened(errand->ctx, NULL, &errand->err);
+    } else if (errand->opened_any != NULL) {
+        struct weir_savepoint *savepoint = errand->err.rc == WEIR_OK ? errand->savepoint : NULL;
+        errand->savepoint = savepoint != NULL ? NULL : errand->savepoint;
+        errand->opened_any(errand->ctx, savepoint, errand->offsets, &errand->err);
     } else if (errand->has_read != NULL) {
         errand->has_read(errand->ctx, errand->err.rc == WEIR_OK ? &errand->piece : NULL, &errand->err);
     } else if (errand->done != NULL) {
@@ -491,6 +498,21 @@ void weir_jm_savepoint_open(struct weir_jm *jm, const char *path, weir_jm_savepo
     errand->opened = done;
     errand->dir = parse_path(errand, path);
     to_pool(errand, run_open, finish);
+}
+
+static enum weir_rc run_open_any(struct errand *errand, struct weir_error *err)
+{
+    enum weir_rc rc = run_open(errand, err);
+    errand->offsets = rc == WEIR_NOT_FOUND ? weir_flink_offsets_create(errand->fs, errand->dir) : NULL;
+    return rc;
+}
+
+void weir_jm_savepoint_open_any(struct weir_jm *jm, const char *path, weir_jm_any_savepoint_fn *done, void *ctx)
+{
+    struct errand *errand = errand_create(jm, NULL, ctx);
+    errand->opened_any = done;
+    errand->dir = parse_path(errand, path);
+    to_pool(errand, run_open_any, finish);
 }
 
 static enum weir_rc run_read_flink(struct errand *errand, struct weir_error *err)

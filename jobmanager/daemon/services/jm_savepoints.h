@@ -26,6 +26,14 @@ typedef void weir_jm_savepoint_fn(void *ctx, struct weir_savepoint *savepoint_ta
 
 void weir_jm_savepoint_open(struct weir_jm *jm, const char *path, weir_jm_savepoint_fn *done, void *ctx);
 
+struct weir_flink_offsets;
+
+/* The same, but if the savepoint is Flink's, the error comes with its offsets. Otherwise they are NULL. */
+typedef void weir_jm_any_savepoint_fn(void *ctx, struct weir_savepoint *savepoint_take, struct weir_flink_offsets *offsets_take,
+                                      const struct weir_error *err);
+
+void weir_jm_savepoint_open_any(struct weir_jm *jm, const char *path, weir_jm_any_savepoint_fn *done, void *ctx);
+
 /* A piece of a file in a savepoint of Flink (common/store/flink_savepoint.h). The last two members are the answer. */
 struct weir_jm_flink_piece {
     const char *dir, *file;

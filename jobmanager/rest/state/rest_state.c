@@ -7,10 +7,12 @@
 #include "common/net/http_server.h"
 #include "common/plan/spec_hosted.h"
 #include "common/store/flink_savepoint.h"
+#include "jobmanager/checkpoint/flink_offsets.h"
 #include "jobmanager/daemon/services/jm_savepoints.h"
 #include "jobmanager/plan/plan_version.h"
 #include "jobmanager/rest/sql/rest_script_body.h"
 #include "jobmanager/rest/sql/rest_script_json.h"
+#include "jobmanager/script/flink_sources.h"
 
 #include <inttypes.h>
 #include <jansson.h>
@@ -134,6 +136,7 @@ struct planning {
     char request_id[64]; /* a question may store passwords under it */
     uint64_t parallelism; /* of a job file */
     struct weir_jobgraph *saved;
+    struct weir_flink_offsets *flink; /* instead, of a savepoint of Flink */
     struct weir_successor successor;
     uint64_t *vertex_bytes; /* of a job's tasks; NULL for a savepoint */
 };
@@ -147,6 +150,7 @@ static void planning_destroy(void *ctx)
     weir_stored_catalog_fini(&planning->catalog);
     weir_inquiry_fini(&planning->inquiry);
     weir_jobgraph_destroy(planning->saved);
+    weir_flink_offsets_destroy(planning->flink);
     weir_arena_destroy(planning->successor.arena);
     weir_free(planning->vertex_bytes);
     weir_free(planning);
@@ -172,6 +176,21 @@ json_t *weir_rest_state_changes(struct weir_table_changes given)
                                                        "why", text_or_null(change->why), "stays", change->stays));
     }
     return changes;
+}
+
+static void reply_offsets(const struct planning *planning, struct weir_jobgraph *graph, const struct weir_sql_problems *notices)
+{
+    const struct weir_flink_sources sources = weir_flink_sources_continue(graph, planning->flink);
+    json_t *states = json_array();
+    for (size_t i = 0; i < sources.count; i++) {
+        const struct weir_flink_fate *fate = &sources.fates[i];
+        (void)json_array_append_new(states, json_pack("{s:o, s:o, s:s, s:o}", "operator", text_or_null(fate->name), "title",
+                                                      text_or_null(fate->title), "fate", fate->fate, "why", text_or_null(fate->why)));
+    }
+    const char *refusal = sources.refusal.rc != WEIR_OK ? sources.refusal.text : NULL;
+    weir_rest_reply_json_take(planning->request, 200, json_pack(
+        "{s:o, s:[], s:o, s:o, s:b, s:o}", "states", states, "changes", "refusal", text_or_null(refusal), "advice", text_or_null(refusal),
+        "ofFlink", true, "notices", weir_script_json_places(notices)));
 }
 
 static void reply_match(const struct planning *planning, const struct weir_sql_problems *notices)
@@ -204,10 +223,12 @@ static void compare_script(struct planning *planning)
     }
     if (rc == WEIR_OK && script.plan->problems.count > 0) {
         weir_rest_reply_json_take(planning->request, 400, weir_script_json_executed(&script, 0, NULL));
-    } else if (rc == WEIR_OK && weir_script_only_job(script.plan, &graph, &err) == WEIR_OK) {
-        reply_match(planning, &script.plan->notices);
-    } else {
+    } else if (rc != WEIR_OK || weir_script_only_job(script.plan, &graph, &err) != WEIR_OK) {
         weir_rest_reply_failure(planning->request, &err);
+    } else if (planning->flink != NULL) {
+        reply_offsets(planning, graph, &script.plan->notices);
+    } else {
+        reply_match(planning, &script.plan->notices);
     }
     weir_script_fini(&script);
 }
@@ -229,12 +250,17 @@ static void compare_job_file(struct planning *planning)
     weir_jobgraph_destroy(graph);
 }
 
+static bool is_job_file(const struct weir_rest_request *request)
+{
+    const char *type = weir_http_request_header(request->http, "Content-Type");
+    return type != NULL && strstr(type, "yaml") != NULL;
+}
+
 /* On a pool thread. */
 static void compare(void *ctx)
 {
     struct planning *planning = ctx;
-    const char *type = weir_http_request_header(planning->request->http, "Content-Type");
-    if (type != NULL && strstr(type, "yaml") != NULL) {
+    if (is_job_file(planning->request)) {
         compare_job_file(planning);
     } else {
         compare_script(planning);
@@ -242,10 +268,12 @@ static void compare(void *ctx)
     planning->request = weir_inquiry_is_open(&planning->inquiry) ? planning->request : NULL;
 }
 
-/* job: NULL if the graph is a savepoint's. */
-static void begin_comparing(struct weir_rest_request *request, const struct weir_jobgraph *saved, const struct weir_job_view *job)
+/* job: NULL if the graph is a savepoint's. Either the graph or the offsets are NULL. */
+static void begin_comparing(struct weir_rest_request *request, const struct weir_jobgraph *saved, const struct weir_job_view *job,
+                            struct weir_flink_offsets *offsets_take)
 {
     struct planning *planning = weir_calloc(1, sizeof(*planning));
+    planning->flink = offsets_take;
     if (!weir_rest_query_number(request, "parallelism", 0, WEIR_PARALLELISM_MAX, &planning->parallelism)) {
         planning_destroy(planning);
         return;
@@ -253,7 +281,7 @@ static void begin_comparing(struct weir_rest_request *request, const struct weir
     struct weir_jm_level_view level;
     weir_jm_level_view(request->jm, &level);
     planning->request = request;
-    planning->saved = weir_jobgraph_ref(saved);
+    planning->saved = saved != NULL ? weir_jobgraph_ref(saved) : NULL;
     planning->successor = (struct weir_successor){.earlier = saved, .arena = weir_arena_create(0)};
     planning->vertex_bytes = job == NULL ? NULL : weir_calloc(saved->nvertices, sizeof(*planning->vertex_bytes));
     for (uint32_t i = 0; job != NULL && i < job->ntasks; i++) {
@@ -270,12 +298,18 @@ static void begin_comparing(struct weir_rest_request *request, const struct weir
     }
 }
 
-static void plan_on_opened(void *ctx, struct weir_savepoint *savepoint, const struct weir_error *err)
+static void plan_on_job(struct weir_rest_request *request, const struct weir_jobgraph *graph, const struct weir_job_view *job)
 {
-    if (savepoint == NULL) {
-        weir_rest_reply_failure(ctx, err);
+    begin_comparing(request, graph, job, NULL);
+}
+
+static void plan_on_opened(void *ctx, struct weir_savepoint *savepoint, struct weir_flink_offsets *offsets, const struct weir_error *err)
+{
+    if (savepoint != NULL || (offsets != NULL && !is_job_file(ctx))) {
+        begin_comparing(ctx, savepoint != NULL ? savepoint->graph : NULL, NULL, offsets);
     } else {
-        begin_comparing(ctx, savepoint->graph, NULL);
+        weir_rest_reply_failure(ctx, err);
+        weir_flink_offsets_destroy(offsets);
     }
     weir_savepoint_destroy(savepoint);
 }
@@ -283,7 +317,7 @@ static void plan_on_opened(void *ctx, struct weir_savepoint *savepoint, const st
 /* Finds the job or opens the savepoint that the parameter "against" names. */
 static void find_against(struct weir_rest_request *request,
                          void (*on_job)(struct weir_rest_request *request, const struct weir_jobgraph *graph, const struct weir_job_view *job),
-                         void (*on_opened)(void *ctx, struct weir_savepoint *savepoint, const struct weir_error *err))
+                         weir_jm_any_savepoint_fn *on_opened)
 {
     const char *against = needed_query(request, "against");
     struct weir_job_view job;
@@ -294,7 +328,7 @@ static void find_against(struct weir_rest_request *request,
     if (weir_jm_job_find(request->jm, weir_slice_str(against), &job) && job.graph != NULL) {
         on_job(request, job.graph, &job);
     } else if (strchr(against, '/') != NULL) {
-        weir_jm_savepoint_open(request->jm, against, on_opened, request);
+        weir_jm_savepoint_open_any(request->jm, against, on_opened, request);
     } else {
         (void)weir_error_set(&err, WEIR_NOT_FOUND, "there is no job %s", against);
         weir_rest_reply_failure(request, &err);
@@ -303,7 +337,7 @@ static void find_against(struct weir_rest_request *request,
 
 void weir_rest_state_plan(struct weir_rest_request *request)
 {
-    find_against(request, begin_comparing, plan_on_opened);
+    find_against(request, plan_on_job, plan_on_opened);
 }
 
 /* --- the steps of a Flink program -------------------------------------------------------------- */
@@ -328,8 +362,9 @@ static void reply_steps(struct weir_rest_request *request, const struct weir_job
     weir_rest_reply_json_take(request, 200, json_pack("{s:o, s:o}", "hosted", hosted, "tables", tables));
 }
 
-static void steps_on_opened(void *ctx, struct weir_savepoint *savepoint, const struct weir_error *err)
+static void steps_on_opened(void *ctx, struct weir_savepoint *savepoint, struct weir_flink_offsets *offsets, const struct weir_error *err)
 {
+    weir_flink_offsets_destroy(offsets);
     if (savepoint == NULL) {
         weir_rest_reply_failure(ctx, err);
     } else {

@@ -9,7 +9,7 @@ import kafka
 import kit
 from real_flink import FlinkJob
 from servers import soak_only
-from stream_programs import topics_jar
+from stream_programs import kafka_connector, topics_jar
 from test_stream_cluster import ProgramCluster
 from test_stream_kafka import PARTITIONS, SECONDS, make_events
 
@@ -65,3 +65,45 @@ class KafkaTakeover(unittest.TestCase):
     @soak_only
     def test_the_legacy_connectors(self) -> None:
         self.take_over("1.20", "stream.OldTopics", stops=False)
+
+    def statements(self, query: str, source: str) -> list[str]:
+        options = f"'connector' = 'kafka', 'properties.bootstrap.servers' = '{self.broker.servers}', 'format' = 'csv'"
+        columns = "(k STRING, t BIGINT, v BIGINT)"
+        return [f"CREATE TABLE events {columns} WITH ({options}, 'topic' = '{source}', 'scan.startup.mode' = 'earliest-offset')",
+                f"CREATE TABLE copies {columns} WITH ({options}, 'topic' = '{self.sink}')", f"INSERT INTO copies {query}"]
+
+    def stop_sql(self, runtime: str, query: str, written: kafka.Reader) -> pathlib.Path:
+        before = len(written.records())
+        with FlinkJob(runtime, kafka_connector(runtime) / "*", ["Script", *self.statements(query, self.source)]) as flink:
+            written.wait(lambda found: len(found) > before, "Flink's rows", kit.PATIENCE_S)
+            return flink.save(pathlib.Path(tempfile.mkdtemp(dir=self.folder)))
+
+    def take_over_sql(self, runtime: str) -> None:
+        query, written = "SELECT * FROM events WHERE v < 50", self.reader("read_committed")
+        self.produce(0, 1500)
+        savepoint = str(self.stop_sql(runtime, query, written))
+        self.produce(1500, len(self.events))
+        cluster = self.enterContext(ProgramCluster())
+        other = str(cluster.write("other.sql", ";\n".join(self.statements(query, self.broker.topic("other", 1)))))
+        planned = cluster.weir("plan", "--against", savepoint, other)
+        self.assertRegex(planned.stdout, rf"(?s)new .* table events.*lost +{self.source} ", planned.stderr)
+        self.assertIn("no Kafka table of the job reads that topic", cluster.weir("run", "-s", savepoint, other).stderr)
+        script = cluster.write("job.sql", ";\n".join(["SET 'execution.checkpointing.interval' = '200 ms'", *self.statements(query, self.source)]))
+        job = cluster.must("run", "-d", "-p", 2, "-s", savepoint, script)
+        expected = sorted(f"{key},{time},{value}" for _, key, time, value in self.events if value < 50)
+        written.wait(lambda found: len(found) >= len(expected), "all rows", kit.PATIENCE_S)
+        cluster.await_checkpoints(job)
+        self.assertEqual(sorted(record[-1] for record in written.records()), expected)
+
+        cluster.must("cancel", job)
+        keyed = self.stop_sql(runtime, "SELECT k, t, v FROM (SELECT *, ROW_NUMBER() OVER (PARTITION BY k ORDER BY PROCTIME()) AS n FROM events) WHERE n = 1",
+                              written)
+        self.assertIn("a SQL job can continue only from Kafka offsets", cluster.weir("run", "-n", "-s", str(keyed), str(script)).stderr)
+
+    @soak_only
+    def test_a_sql_job_of_flink_1_continues_at_its_offsets(self) -> None:
+        self.take_over_sql("1.20")
+
+    @soak_only
+    def test_a_sql_job_of_flink_2_continues_at_its_offsets(self) -> None:
+        self.take_over_sql("2.2")

@@ -10,6 +10,7 @@ import org.apache.flink.api.common.JobExecutionResult;
 import org.apache.flink.api.common.JobID;
 import org.apache.flink.api.common.JobStatus;
 import org.apache.flink.configuration.Configuration;
+import org.apache.flink.core.execution.JobClient;
 import org.apache.flink.runtime.execution.ExecutionState;
 import org.apache.flink.runtime.executiongraph.AccessExecutionGraph;
 import org.apache.flink.runtime.jobgraph.JobGraph;
@@ -49,6 +50,13 @@ public final class OnFlink extends StreamExecutionEnvironment {
             return new OnFlink(merged);
         });
         Class.forName(arguments[at]).getMethod("main", String[].class).invoke(null, (Object) Arrays.copyOfRange(arguments, at + 1, arguments.length));
+    }
+
+    /** The Table API calls this. */
+    @Override
+    public JobClient executeAsync(StreamGraph graph) throws Exception {
+        execute(graph);
+        return null;
     }
 
     @Override

@@ -49,7 +49,7 @@ final class Fates {
             throw new Refusal("the job cannot continue from Flink's savepoint " + folder.path() + "\n" + refusal + (isIncompatible ? ""
                     : "\nuse the jar and the arguments that Flink has run, or start without that state by -n"));
         }
-        Map<String, Object> plan = new TreeMap<>(Map.of("changes", List.of()));
+        Map<String, Object> plan = new TreeMap<>(Map.of("changes", List.of(), "ofFlink", true));
         plan.put("states", lines.stream().map(line -> Map.of("fate", line.name(), "operator", line.operator, "title", line.title,
                 "bytes", line.bytes, "why", line.why)).toList());
         plan.put("refusal", null);

@@ -13,13 +13,17 @@ enum { HANDLE_NULL = 0, HANDLE_BYTES = 1, HANDLE_FILE = 2, HANDLE_LISTS = 4, HAN
 enum { FILE_BYTES_MAX = 64 << 20 };
 
 #define SPLITS "SourceReaderState"
+#define WRITERS "writer_raw_states"
 #define COMMITTABLES "streaming_committer_raw_states"
+#define IF_STOPPED "if it is a sink's state and `flink stop` has succeeded, that sink has committed its output"
 
 struct decoding {
     struct weir_flink_offsets *out;
     struct weir_flink_savepoint savepoint;
     struct weir_reader in; /* of `_metadata` */
     struct weir_buf file;  /* the state file that was read last */
+    struct weir_buf prefixes; /* of the Kafka sinks' transactional ids, each after its length */
+    struct weir_buf committables; /* the states of all committers */
     uint64_t version;
     bool is_of_stop;
     const char *operator_id;
@@ -110,22 +114,30 @@ static void add_other(struct decoding *decoding, const char *why)
     }
 }
 
+/* An element has its length, its version and its length again. The reader has failed if these do not fit. */
+static struct weir_reader read_element(struct weir_slice stream, uint64_t offset, uint64_t version)
+{
+    struct weir_reader whole = weir_reader(stream);
+    (void)weir_read_raw(&whole, offset);
+    struct weir_reader in = weir_reader(weir_read_raw(&whole, read_number(&whole, 4)));
+    bool has_version = read_number(&in, 4) == version;
+    uint64_t length = read_number(&in, 4);
+    in.failed = in.failed || !has_version || length != in.rest.len;
+    return in;
+}
+
 /* Every Source saves its splits under the same name, so only their exact form shows that they are Kafka's. */
 static void add_split(struct decoding *decoding, struct weir_slice stream, uint64_t offset)
 {
     static const char topic_characters[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-";
     struct weir_flink_offsets *out = decoding->out;
-    struct weir_reader element = weir_reader(stream);
-    (void)weir_read_raw(&element, offset);
-    struct weir_reader in = weir_reader(weir_read_raw(&element, read_number(&element, 4)));
-    uint64_t version = read_number(&in, 4);
-    bool has_length = read_number(&in, 4) == in.rest.len;
+    struct weir_reader in = read_element(stream, offset, 0);
     struct weir_slice name = read_text(&in);
     struct weir_flink_offset split = {.topic = name.len > 0 ? weir_arena_strndup(out->arena, name.data, name.len) : ""};
     split.partition = (int32_t)read_number(&in, 4);
     split.next = (int64_t)read_number(&in, 8);
     bool is_unbounded = (int64_t)read_number(&in, 8) == INT64_MIN;
-    if (in.failed || in.rest.len > 0 || version != 0 || !has_length || name.len == 0 || strspn(split.topic, topic_characters) != name.len ||
+    if (in.failed || in.rest.len > 0 || name.len == 0 || strspn(split.topic, topic_characters) != name.len ||
         split.partition < 0) {
         add_other(decoding, "it is the position of a source other than Kafka");
     } else if (!is_unbounded) {
@@ -142,14 +154,45 @@ static bool is_compressed(struct weir_slice stream)
     return read_number(&in, 4) >= LISTS_VERSION_WITH_COMPRESSION && weir_read_u8(&in) != 0;
 }
 
-/* A committer has state even without transactions. After a stop, its writer's state says whether there were any. */
-static void judge_list(struct decoding *decoding, struct weir_slice name)
+static void add_unknown(struct decoding *decoding, struct weir_slice name)
 {
-    if (weir_slice_eq_str(name, COMMITTABLES) && !decoding->is_of_stop) {
+    add_other(decoding, weir_arena_fmt(decoding->out->arena, "\"%.*s\" has no offsets; " IF_STOPPED, WEIR_SLICE_ARG(name)));
+}
+
+/* Even without transactions, a Kafka sink of Flink 1 saves the prefix of their ids. */
+static void add_writer(struct decoding *decoding, struct weir_slice stream, uint64_t offset)
+{
+    struct weir_reader in = read_element(stream, offset, 1);
+    struct weir_slice prefix = read_text(&in);
+    if (in.failed || in.rest.len > 0) {
+        add_unknown(decoding, weir_slice_str(WRITERS));
+    } else {
+        weir_buf_put_u32(&decoding->prefixes, (uint32_t)prefix.len + 1);
+        weir_buf_put_slice(&decoding->prefixes, prefix);
+        weir_buf_put_u8(&decoding->prefixes, '-');
+    }
+}
+
+/* A committer has state even with nothing to commit. */
+static void add_committer(struct decoding *decoding, struct weir_slice stream)
+{
+    if (!decoding->is_of_stop) {
         add_other(decoding, "a sink may not have committed its output yet; take the savepoint with `flink stop`");
-    } else if (!weir_slice_eq_str(name, COMMITTABLES)) {
-        add_other(decoding, weir_arena_fmt(decoding->out->arena, "\"%.*s\" has no offsets; if it is a sink's state and `flink stop` has "
-                                           "succeeded, that sink has committed its output", WEIR_SLICE_ARG(name)));
+    } else if (decoding->committables.len < FILE_BYTES_MAX) {
+        weir_buf_put_slice(&decoding->committables, stream);
+    }
+}
+
+static void find_transactions(struct decoding *decoding)
+{
+    const struct weir_buf *committables = &decoding->committables;
+    decoding->operator_id = "a Kafka sink";
+    decoding->is_listed = false;
+    for (struct weir_reader in = weir_reader(weir_buf_slice(&decoding->prefixes)); in.rest.len > 0 && committables->len > 0;) {
+        struct weir_slice prefix = weir_read_bytes(&in);
+        if (memmem(committables->data, committables->len, prefix.data, prefix.len) != NULL) {
+            add_other(decoding, "it has transactions; " IF_STOPPED);
+        }
     }
 }
 
@@ -160,26 +203,38 @@ static enum weir_rc read_lists(struct decoding *decoding, struct weir_error *err
     if (weir_read_u8(in) != HANDLE_LISTS) {
         return damaged(err);
     }
-    struct weir_slice splits = weir_slice_str("");
+    struct weir_reader splits = {0};
+    struct weir_reader writers = {0};
+    bool commits = false;
     for (uint64_t left = read_number(in, 4); left > 0 && !in->failed; left--) {
         struct weir_slice name = read_text(in);
         (void)weir_read_u8(in); /* how it is redistributed */
         struct weir_slice offsets = weir_read_raw(in, 8 * read_number(in, 4));
         if (weir_slice_eq_str(name, SPLITS)) {
-            splits = offsets;
+            splits = weir_reader(offsets);
+        } else if (weir_slice_eq_str(name, WRITERS)) {
+            writers = weir_reader(offsets);
+        } else if (weir_slice_eq_str(name, COMMITTABLES)) {
+            commits = offsets.len > 0;
         } else if (offsets.len > 0) {
-            judge_list(decoding, name);
+            add_unknown(decoding, name);
         }
     }
     struct weir_slice stream;
     if (read_stream(decoding, &stream, err) != WEIR_OK) {
         return err->rc;
     }
-    if (splits.len > 0 && is_compressed(stream)) {
+    if (splits.rest.len > 0 && is_compressed(stream)) {
         return weir_error_set(err, WEIR_UNSUPPORTED, "it is compressed; turn off execution.checkpointing.snapshot-compression in Flink");
     }
-    for (struct weir_reader offsets = weir_reader(splits); offsets.rest.len > 0;) {
-        add_split(decoding, stream, read_number(&offsets, 8));
+    while (splits.rest.len > 0) {
+        add_split(decoding, stream, read_number(&splits, 8));
+    }
+    while (writers.rest.len > 0) {
+        add_writer(decoding, stream, read_number(&writers, 8));
+    }
+    if (commits) {
+        add_committer(decoding, stream);
     }
     return WEIR_OK;
 }
@@ -197,7 +252,8 @@ static enum weir_rc read_subtask(struct decoding *decoding, struct weir_error *e
     if (read_number(in, 4) != 0 || weir_read_u8(in) != HANDLE_NULL || weir_read_u8(in) != HANDLE_NULL) {
         return weir_error_set(err, WEIR_UNSUPPORTED,
                               "its operator %s has keyed or raw state, and a SQL job can continue only from Kafka offsets; let the job "
-                              "recompute its state from its input, without a savepoint", decoding->operator_id);
+                              "recompute its state from its input, without a savepoint",
+                              decoding->operator_id);
     }
     if (read_number(in, 8) != 0) { /* two counts of channels */
         return weir_error_set(err, WEIR_UNSUPPORTED, "it has the in-flight records of an unaligned checkpoint; take a savepoint");
@@ -256,6 +312,7 @@ static enum weir_rc read_metadata(struct decoding *decoding, struct weir_slice b
             return in->failed ? damaged(err) : err->rc;
         }
     }
+    find_transactions(decoding);
     return in->failed ? damaged(err) : WEIR_OK;
 }
 
@@ -276,6 +333,8 @@ struct weir_flink_offsets *weir_flink_offsets_create(struct weir_fs *fs, const c
     }
     weir_buf_fini(&metadata);
     weir_buf_fini(&decoding.file);
+    weir_buf_fini(&decoding.prefixes);
+    weir_buf_fini(&decoding.committables);
     weir_flink_savepoint_fini(&decoding.savepoint);
     return out;
 }

@@ -6,13 +6,13 @@
 #include <check.h>
 
 /* One source with one subtask, whose state is inlined. Octal escapes end after three digits. */
-static const char metadata[] = "I`g-\0\0\0\003\0\0\0\0\0\0\0\007\0\0\0\0\0\0\0\001"             /* version 3, one operator */
-                               "0123456789abcdef\0\0\0\001\0\0\0\200\0\0\0\0\001"               /* no coordinator, one subtask */
-                               "\0\0\0\0\0\0\0\001\004\0\0\0\001\0\021SourceReaderState\0"      /* one list */
-                               "\0\0\0\001\0\0\0\0\0\0\0\005\001\0\001n\0\0\0\055\0\0\0\006\0"  /* its offset, its stream's header */
-                               "\0\0\0\044\0\0\0\0\0\0\0\034\0\006orders\0\0\0\002"             /* the split */
-                               "\0\0\0\0\0\0\0\052\200\0\0\0\0\0\0\0"                           /* its start and stop */
-                               "\0\0\0\0\0\0\0\0\0\0\0\0\0\0";                                  /* no other kinds of state */
+static const char metadata[] = "I`g-\0\0\0\003\0\0\0\0\0\0\0\007\0\0\0\0\0\0\0\001"            /* version 3, one operator */
+                               "0123456789abcdef\0\0\0\001\0\0\0\200\0\0\0\0\001"              /* no coordinator, one subtask */
+                               "\0\0\0\0\0\0\0\001\004\0\0\0\001\0\021SourceReaderState\0"     /* one list */
+                               "\0\0\0\001\0\0\0\0\0\0\0\005\001\0\001n\0\0\0\055\0\0\0\006\0" /* its offset, its stream's header */
+                               "\0\0\0\044\0\0\0\0\0\0\0\034\0\006orders\0\0\0\002"            /* the split */
+                               "\0\0\0\0\0\0\0\052\200\0\0\0\0\0\0\0"                          /* its start and stop */
+                               "\0\0\0\0\0\0\0\0\0\0\0\0\0\0";                                 /* no other kinds of state */
 
 static struct weir_flink_offsets *decode(struct weir_slice bytes)
 {

@@ -50,7 +50,8 @@ static bool reads_topic(const struct weir_table_spec *table, const char *topic, 
     const char *pattern = weir_table_option(table, "topic-pattern");
     struct weir_grok *grok = NULL;
     struct weir_error err;
-    bool matches = pattern != NULL && weir_grok_create(weir_arena_fmt(arena, "^(?:%s)$", pattern), WEIR_GROK_REGEX, &grok, &err) == WEIR_OK &&
+    bool matches = pattern != NULL &&
+                   weir_grok_create(weir_arena_fmt(arena, "^(?:%s)$", pattern), WEIR_GROK_REGEX, &grok, &err) == WEIR_OK &&
                    weir_grok_match(grok, weir_slice_str(topic)) == WEIR_OK;
     weir_grok_destroy(grok);
     return matches;
@@ -102,7 +103,8 @@ static void judge_topics(struct matching *matching)
     for (size_t i = 0; i < matching->offsets->count; i++) {
         const struct weir_flink_offset *offset = &matching->sorted[i];
         if (!matching->is_claimed[i] && (i == 0 || strcmp(offset[-1].topic, offset->topic) != 0)) {
-            add_fate(matching, (struct weir_flink_fate){"lost", offset->topic, "the offsets of a topic", "no Kafka table of the job reads that topic"});
+            add_fate(matching, (struct weir_flink_fate){"lost", offset->topic, "the offsets of a topic",
+                                                        "no Kafka table of the job reads that topic"});
         }
         if (matching->is_claimed[i] && i > 0 && compare_partitions(offset - 1, offset) == 0 && offset[-1].next != offset->next) {
             (void)weir_error_set(&matching->result.refusal, WEIR_INVALID,
@@ -120,7 +122,8 @@ static void note_takeover(struct weir_jobgraph *graph, const char *dir)
     for (uint32_t i = 0; i < settings->nparameters; i++) {
         parameters[i] = settings->parameters[i];
     }
-    parameters[settings->nparameters++] = (struct weir_option){.key = WEIR_FLINK_START_PARAMETER, .value = weir_arena_strdup(graph->arena, dir)};
+    parameters[settings->nparameters++] =
+        (struct weir_option){.key = WEIR_FLINK_START_PARAMETER, .value = weir_arena_strdup(graph->arena, dir)};
     settings->parameters = parameters;
     settings->start.dir = NULL;
 }
@@ -131,7 +134,8 @@ struct weir_flink_sources weir_flink_sources_continue(struct weir_jobgraph *grap
     if (offsets->refusal.rc != WEIR_OK) {
         return matching.result;
     }
-    matching.result.fates = weir_arena_alloc(graph->arena, (graph->nvertices + offsets->count + offsets->nothers) * sizeof(struct weir_flink_fate));
+    matching.result.fates =
+        weir_arena_alloc(graph->arena, (graph->nvertices + offsets->count + offsets->nothers) * sizeof(struct weir_flink_fate));
     matching.is_claimed = weir_arena_zalloc(graph->arena, offsets->count + 1);
     matching.sorted = weir_arena_alloc(graph->arena, (offsets->count + 1) * sizeof(*matching.sorted));
     for (size_t i = 0; i < offsets->count; i++) {
@@ -145,7 +149,8 @@ struct weir_flink_sources weir_flink_sources_continue(struct weir_jobgraph *grap
         }
     }
     for (size_t i = 0; i < offsets->nothers; i++) {
-        add_fate(&matching, (struct weir_flink_fate){"lost", offsets->others[i].operator_id, "an operator of Flink", offsets->others[i].why});
+        add_fate(&matching,
+                 (struct weir_flink_fate){"lost", offsets->others[i].operator_id, "an operator of Flink", offsets->others[i].why});
     }
     judge_topics(&matching);
     note_takeover(graph, offsets->dir);

@@ -45,8 +45,9 @@ class KafkaTakeover(unittest.TestCase):
         started = cluster.weir("run", "-d", "-p", "3", "-s", str(savepoint), "--flink", runtime, "-c", main_class, str(topics_jar(runtime)), "--",
                                *program[1:], timeout_s=kit.PATIENCE_S)
         self.assertEqual(started.returncode, 0, started.stderr)
-        self.assertEqual([table.partition("_")[0] for table in cluster.get("/state/steps?against=sums")["tables"] if "events" in table], ["from"])
-        self.assertIn("Weir's sink cannot commit the transactions in Flink's savepoint", started.stderr)
+        tables = cluster.get("/state/steps?against=sums")["tables"]
+        self.assertTrue(any(table.startswith("from_events") for table in tables), tables)
+        self.assertEqual(any(table.startswith("to_") for table in tables), "plain" in self.sink, started.stderr)
         sums: collections.Counter[tuple[str, int]] = collections.Counter()
         for _, key, time, value in self.events:
             sums[key, time // 1000] += value
@@ -56,7 +57,12 @@ class KafkaTakeover(unittest.TestCase):
         return str(started.stderr)
 
     def test_offsets_and_open_transactions_are_taken_over(self) -> None:
-        self.assertIn("may have open transactions", self.take_over("1.20", "stream.Topics", stops=False))
+        self.assertRegex(self.take_over("1.20", "stream.Topics", stops=False), "(?s)cannot commit the transactions.*may have open transactions")
+
+    @soak_only
+    def test_a_sink_without_transactions_becomes_native(self) -> None:
+        self.sink = self.broker.topic("plain", 2)
+        self.assertNotIn("transactions", self.take_over("1.20", "stream.Topics", stops=True))
 
     @soak_only
     def test_a_stopped_job_of_flink_2(self) -> None:

@@ -67,7 +67,8 @@ public final class Topics {
 
     /** The key of a record is its first field. */
     private static KafkaSink<String> sink(String servers, String topic) {
-        return KafkaSink.<String>builder().setBootstrapServers(servers).setDeliveryGuarantee(DeliveryGuarantee.EXACTLY_ONCE)
+        return KafkaSink.<String>builder().setBootstrapServers(servers)
+                .setDeliveryGuarantee(topic.contains("plain") ? DeliveryGuarantee.AT_LEAST_ONCE : DeliveryGuarantee.EXACTLY_ONCE)
                 .setTransactionalIdPrefix(topic).setProperty("transaction.timeout.ms", "600000")
                 .setRecordSerializer(KafkaRecordSerializationSchema.<String>builder().setTopic(topic)
                         .setKeySerializationSchema((String line) -> line.split(",")[0].getBytes(UTF_8))

@@ -1,5 +1,6 @@
 package weir.flink.stream;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static weir.flink.stream.NativeTable.require;
 
 import java.io.IOException;
@@ -16,8 +17,10 @@ import weir.plan.Fields;
 final class KafkaTakeover {
     private static final String SPLITS = "SourceReaderState";
     private static final String LEGACY_OFFSETS = "topic-partition-offset-states";
-    /** KafkaSink and FlinkKafkaProducer fill these states only if they are exactly-once. */
-    private static final Set<String> OF_TRANSACTIONS = Set.of("writer_raw_states", "next-transactional-id-hint-v2");
+    private static final String WRITERS = "writer_raw_states";
+    private static final String COMMITTABLES = "streaming_committer_raw_states";
+    /** FlinkKafkaProducer fills this state only if it is exactly-once. */
+    private static final String LEGACY_TRANSACTIONS = "next-transactional-id-hint-v2";
     /** Other negative offsets mean that a partition is still to begin where the source's start mode says. */
     private static final long EARLIEST = -2;
     private static final long LEGACY_EARLIEST = -915623761775L;
@@ -29,8 +32,19 @@ final class KafkaTakeover {
         options = table.options();
     }
 
-    static boolean hasTransactions(SavedOperator sink) {
-        return sink.listNames().stream().anyMatch(OF_TRANSACTIONS::contains);
+    /** A KafkaSink's writer may save the prefix of its transactional ids without using any. Its committers then have no such id. */
+    static boolean hasTransactions(SavedOperator sink, List<SavedOperator> committers, ClassLoader loader) throws Exception {
+        for (Object writer : sink.readList(WRITERS, loader)) {
+            DataInputDeserializer in = new DataInputDeserializer((byte[]) writer);
+            in.readLong(); // the version and the length
+            String prefix = in.readUTF() + "-";
+            for (SavedOperator committer : committers) {
+                if (committer.readList(COMMITTABLES, loader).stream().anyMatch(state -> new String((byte[]) state, UTF_8).contains(prefix))) {
+                    return true;
+                }
+            }
+        }
+        return sink.listNames().contains(LEGACY_TRANSACTIONS);
     }
 
     /** Adds the saved positions to the table's options. */

@@ -92,7 +92,7 @@ record SavedOperator(FlinkSavepoint savepoint, OperatorState saved) {
             return "it has the in-flight records of an unaligned checkpoint" + TAKE_CANONICAL;
         }
         if (!all(OperatorSubtaskState::getRawKeyedState).isEmpty() || !all(OperatorSubtaskState::getRawOperatorState).isEmpty()) {
-            return "it has raw state, which Weir does not support" + (isNative() ? "; if these are timers on the heap" + TAKE_CANONICAL.replace(';', ',') : "");
+            return isNative() ? "it has raw state, such as timers on the heap" + TAKE_CANONICAL : "it has raw state, which Weir does not support";
         }
         if (unkeyed().stream().anyMatch(handle -> handle.getStateSize() > OPERATOR_STATE_BYTES_MAX)) {
             return "a subtask has over " + (OPERATOR_STATE_BYTES_MAX >> 20) + " MiB of list and broadcast state, which Weir does not support";

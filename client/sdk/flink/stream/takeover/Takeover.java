@@ -8,6 +8,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
 import java.util.function.IntPredicate;
+import java.util.stream.Stream;
 import org.apache.flink.runtime.checkpoint.CheckpointProperties;
 import org.apache.flink.runtime.checkpoint.SavepointType;
 import org.apache.flink.streaming.api.graph.StreamEdge;
@@ -40,6 +41,8 @@ final class Takeover {
     private final Map<Integer, String> ids;
     /** For the nodes of native Kafka connectors, what they take of their saved state. */
     private final Map<Integer, String> conversions = new HashMap<>();
+    /** The nodes of the Kafka sinks that have transactions in the savepoint. */
+    private final List<Integer> transactional;
 
     private Takeover(Session session, StreamGraph graph, SavepointFolder folder) {
         this.session = session;
@@ -48,6 +51,8 @@ final class Takeover {
         savepoint = folder.load(loader);
         steps = graph.getStreamNodes().stream().sorted(Comparator.comparing(StreamNode::getId)).map(Step::new).toList();
         ids = FlinkIds.match(graph, savepoint.operators.keySet());
+        transactional = steps.stream().filter(step -> KafkaSinks.isOne(step) && ids.containsKey(step.node().getId()) && hasTransactions(step))
+                .map(step -> step.node().getId()).toList();
     }
 
     /** Null if the job takes over nothing. Connectors must not have been replaced yet. `isQuery`: the program reads the job's result. */
@@ -77,25 +82,41 @@ final class Takeover {
             return;
         }
         if (!step.isSource()) {
-            NativeTable.require(!KafkaTakeover.hasTransactions(saved), "Weir's sink cannot commit the transactions in Flink's savepoint");
-            convertSink(step.node());
+            // Even without a pending transaction, Flink's job may have left one open, which only its own sink aborts.
+            boolean isExactlyOnce = "exactly-once".equals(table.options().get("sink.delivery-guarantee"));
+            NativeTable.require(!isExactlyOnce && !transactional.contains(step.node().getId()),
+                    "Weir's sink cannot commit the transactions in Flink's savepoint");
+            withConsumers(step.node()).forEach(node -> conversions.put(node, "it has no transactions, so Weir's Kafka sink needs none of it"));
             return;
         }
         NativeTable.require(!saved.saved().isFullyFinished(), "it had finished before Flink's savepoint");
-        saved.streams().forEach(folder::checkFile);
         try {
             KafkaTakeover.continueSource(saved, table, loader);
         } catch (Unfit | Refusal known) {
             throw known;
         } catch (Exception | OutOfMemoryError fault) {
-            throw folder.damaged("the offsets of step \"" + step.name() + "\" cannot be read (" + FlinkSavepoint.describe(fault) + ")");
+            throw unreadable(step, fault);
         }
         conversions.put(step.node().getId(), "Weir's Kafka source continues at these offsets");
     }
 
-    private void convertSink(StreamNode node) {
-        conversions.put(node.getId(), "it has no transactions, so Weir's Kafka sink needs none of it");
-        node.getOutEdges().forEach(edge -> convertSink(graph.getTargetVertex(edge)));
+    private Stream<Integer> withConsumers(StreamNode node) {
+        return Stream.concat(Stream.of(node.getId()), node.getOutEdges().stream().map(graph::getTargetVertex).flatMap(this::withConsumers));
+    }
+
+    private boolean hasTransactions(Step step) {
+        List<SavedOperator> saved = withConsumers(step.node()).map(this::savedOf).filter(Objects::nonNull).toList();
+        try {
+            return KafkaTakeover.hasTransactions(saved.get(0), saved.subList(1, saved.size()), loader);
+        } catch (Refusal known) {
+            throw known;
+        } catch (Exception | OutOfMemoryError fault) {
+            throw unreadable(step, fault);
+        }
+    }
+
+    private Refusal unreadable(Step step, Throwable fault) {
+        return folder.damaged("the state of step \"" + step.name() + "\" cannot be read (" + FlinkSavepoint.describe(fault) + ")");
     }
 
     // --- all steps ---
@@ -193,6 +214,9 @@ final class Takeover {
         } else if (type != null && !type.isSynchronous()) {
             session.notice("the savepoint is not from `flink stop`, so whatever Flink's job has written since is written again");
         }
+        if (!JobSettings.copiesState(graph) && ids.keySet().stream().anyMatch(node -> savedOf(node).isNative())) {
+            session.notice("Flink has run the job on RocksDB; add -D state.backend.type=rocksdb, or its state behaves as on Flink's heap");
+        }
         boolean mayBeOpen = type == null || !type.isSynchronous();
         for (Step step : steps) {
             SavedOperator saved = savedOf(step.node().getId());
@@ -200,7 +224,7 @@ final class Takeover {
                 session.notice("step \"" + step.name() + "\" may read records twice, as it would on Flink: at `flink stop`, FlinkKafkaConsumer "
                         + "saves the offsets of the previous checkpoint; use `flink savepoint` and `flink cancel` instead, or pause the input first");
             }
-            if (mayBeOpen && saved != null && KafkaSinks.isOne(step) && KafkaTakeover.hasTransactions(saved)) {
+            if (mayBeOpen && transactional.contains(step.node().getId())) {
                 session.notice("step \"" + step.name() + "\" may have open transactions; unless `flink stop` has committed them, start the job "
                         + "within transaction.timeout.ms of the savepoint, or Kafka aborts them and their records are lost");
             }

@@ -1,7 +1,6 @@
 #include "client/flink/takeover.h"
 
-#include "client/remote_savepoint.h"
-#include "common/base/mem.h"
+#include "client/command.h"
 #include "common/net/address.h"
 #include "common/store/flink_savepoint.h"
 
@@ -45,13 +44,11 @@ static enum weir_flink_verdict describe_savepoint(const struct weir_takeover *ta
     if (given[0] == '\0') {
         return weir_flink_answer_take(answer, json_object());
     }
-    char *dir = weir_remote_path_copy(given);
     json_t *piece = NULL;
-    enum weir_rc rc = get_piece(gateway, dir, WEIR_FLINK_METADATA_FILE, NULL, &piece, err);
+    enum weir_rc rc = get_piece(gateway, given, WEIR_FLINK_METADATA_FILE, NULL, &piece, err);
     json_t *description = json_pack("{s:O*, s:b, s:b}", "path", json_object_get(piece, "path"), "allowsLoss", takeover->allows_loss,
                                     "onlyReports", takeover->only_reports);
     json_decref(piece);
-    weir_free(dir);
     (void)weir_flink_answer_take(answer, description);
     bool is_other = rc == WEIR_NOT_FOUND || rc == WEIR_INVALID || rc == WEIR_UNSUPPORTED;
     return rc == WEIR_OK || is_other ? WEIR_FLINK_ANSWERED : WEIR_FLINK_REFUSED;

@@ -711,9 +711,7 @@ static void tell_coordinator(struct weir_job *job, uint32_t index, bool ended, s
 {
     enum weir_task_state state = job->exec->tasks[index].state;
     if (job->ckpt != NULL && (state == WEIR_TASK_RUNNING || state == WEIR_TASK_FINISHED)) {
-        /* An import takes no barrier, and may last longer than a checkpoint's timeout. */
-        bool is_importing = job->exec->tasks[index].is_opening && weir__job_imports(job);
-        weir_ckpt_coordinator_task(weir_job_ckpt_coordinator(job->ckpt), index, state == WEIR_TASK_RUNNING && !is_importing, ended, now);
+        weir_ckpt_coordinator_task(weir_job_ckpt_coordinator(job->ckpt), index, weir__job_takes_barriers(job, index), ended, now);
     }
 }
 

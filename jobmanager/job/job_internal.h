@@ -163,8 +163,8 @@ struct weir_job {
 bool weir__job_is_delayed(const struct weir_job *job);
 
 /* --- job_states.c ----------------------------------------------------------------------------------------------------- */
-/* True if the job's tasks start by importing a savepoint of Flink, since the job has no checkpoint yet. */
-bool weir__job_imports(const struct weir_job *job);
+/* True if the task runs, and is not importing a savepoint of Flink. That may last longer than a checkpoint's timeout. */
+bool weir__job_takes_barriers(const struct weir_job *job, uint32_t index);
 enum weir_job_state weir__job_state_of_end(enum weir_meta_state state); /* of a terminal one */
 void weir__job_move(struct weir_job *job, enum weir_job_state to, struct weir_now now);
 /* Forgets the slots of a proposed attempt; of a wait for slots, the deadlines and what people are told. */

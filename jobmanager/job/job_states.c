@@ -8,9 +8,15 @@
 #include "jobmanager/ha/meta_backup.h"
 #include "jobmanager/job/job_drain.h"
 
-bool weir__job_imports(const struct weir_job *job)
+static bool starts_by_import(const struct weir_job *job)
 {
     return job->newest_ckpt_id == 0 && job->graph != NULL && weir_flink_start_dir(&job->graph->settings) != NULL;
+}
+
+bool weir__job_takes_barriers(const struct weir_job *job, uint32_t index)
+{
+    const struct weir_task_view *task = &job->exec->tasks[index];
+    return task->state == WEIR_TASK_RUNNING && !(task->is_opening && starts_by_import(job));
 }
 
 /* --- the lifecycle --------------------------------------------------------------------------------------------------- */
@@ -50,7 +56,7 @@ void weir__job_move(struct weir_job *job, enum weir_job_state to, struct weir_no
     }
     if (job->ckpt != NULL && to == WEIR_JOB_RUNNING) {
         /* A checkpoint is due at once while each restart would repeat an import. */
-        weir_ckpt_coordinator_start(weir_job_ckpt_coordinator(job->ckpt), weir__job_imports(job) ? 0 : job->since_ms[to], now);
+        weir_ckpt_coordinator_start(weir_job_ckpt_coordinator(job->ckpt), starts_by_import(job) ? 0 : job->since_ms[to], now);
     } else if (job->ckpt != NULL && (to == WEIR_JOB_FAILING || to == WEIR_JOB_RESTARTING) && job->cause_restarts) {
         weir_ckpt_coordinator_pause(weir_job_ckpt_coordinator(job->ckpt), (struct weir_failure){job->cause, job->cause_detail}, now);
     } else if (job->ckpt != NULL && to != WEIR_JOB_RECONCILING) {

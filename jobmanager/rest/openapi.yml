@@ -792,6 +792,13 @@ paths:
       summary: The hosted stateful operators and the native tables of a job or savepoint, for a Flink program that continues it.
       parameters: [{name: against, in: query, required: true, description: A job or a savepoint's path., schema: {type: string}}]
       responses: {'200': {description: OK, content: {application/json: {schema: {$ref: 'schemas.yml#/ProgramSteps'}}}}}
+  /state/flink:
+    get:
+      x-weir: own
+      summary: A piece of a file in a savepoint of Flink, for a program that continues it.
+      parameters: [{name: path, in: query, required: true, schema: {type: string}}, {name: file, in: query, required: true, schema: {type: string}},
+                   {name: offset, in: query, schema: {type: integer}}, {name: length, in: query, schema: {type: integer, maximum: 1048576}}]
+      responses: {'200': {description: OK, content: {application/json: {schema: {$ref: 'schemas.yml#/FlinkPiece'}}}}}
   /state/rows:
     get:
       x-weir: own

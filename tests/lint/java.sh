@@ -38,7 +38,7 @@ else
     check "$flink_1" -Xlint:-serial tests/integration/functions/java/v1_20/*.java
     # These use the deprecated parts of the API, as the programs that they stand for do.
     programs=tests/integration/programs
-    check "$flink_1" -Xlint:-serial,-deprecation,-try "$programs"/{.,launcher,mixed,stream_files,stream_files/v1_20,table}/*.java
+    check "$flink_1" -Xlint:-serial,-deprecation,-try "$programs"/{.,launcher,mixed,stream_files,stream_files/v1_20,table,takeover}/*.java
     more_jars="$(printf '%s:' "$(tests/bench/peers/install.sh flink-kafka 3.3.0-1.20)"/*.jar)" \
         check "$flink_1" -Xlint:-serial,-deprecation,-try "$programs"/{stream_operated,stream_state}/*.java \
         "$programs"/stream_kafka/{.,v1_13,v1_20}/*.java examples/flink/*.java

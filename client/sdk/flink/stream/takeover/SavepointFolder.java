@@ -1,6 +1,7 @@
 package weir.flink.stream;
 
 import java.io.IOException;
+import java.nio.file.Path;
 import java.util.Base64;
 import java.util.Map;
 import org.apache.flink.runtime.checkpoint.CheckpointProperties;
@@ -28,7 +29,9 @@ record SavepointFolder(String path, boolean allowsLoss, boolean onlyReports) imp
     /** Null if the job starts from nothing, or from a savepoint of Weir. */
     static SavepointFolder find(StreamGraph graph) {
         SavepointRestoreSettings configured = graph.getSavepointRestoreSettings();
-        Json found = Session.get().call("savepoint", Map.of("configured", configured.restoreSavepoint() ? configured.getRestorePath() : ""));
+        String path = configured.restoreSavepoint() ? configured.getRestorePath() : "";
+        String absolute = path.isEmpty() || path.contains(":/") ? path : Path.of(path).toAbsolutePath().normalize().toString();
+        Json found = Session.get().call("savepoint", Map.of("configured", absolute));
         return found.get("path").isNull() ? null : new SavepointFolder(found.get("path").text(),
                 found.get("allowsLoss").isTrue() || configured.allowNonRestoredState(), found.get("onlyReports").isTrue());
     }

@@ -718,6 +718,13 @@ ProgramSteps:
   properties:
     hosted: {type: array, items: {type: object, required: [id, name], properties: {id: {type: string}, name: {type: string}}}}
     tables: {type: array, items: {type: string}}
+FlinkPiece:
+  type: object
+  required: [path, size, data]
+  properties:
+    path: {type: string, description: The savepoint's folder.}
+    size: {type: integer, description: The bytes of the whole file.}
+    data: {type: string, description: The piece in base64.}
 ChainReports:
   type: object
   required: [tasks, serialized]
@@ -949,6 +956,8 @@ StatePlan:
         properties: {operator: {type: [string, 'null']}, title: {type: [string, 'null']}, fate: {$ref: '#/Fate'}, why: {type: [string, 'null']},
                      fromNowOn: {$ref: '#/FromNowOn'}, bytes: {type: [integer, 'null']}}
     refusal: {type: [string, 'null']}
+    ofFlink: {type: boolean, description: True if Flink has written the savepoint.}
+    advice: {type: [string, 'null'], description: 'With ofFlink, what to do about the refusal.'}
     notices: {type: array, items: {$ref: '#/Problem'}, description: As in the answer of POST /sql.}
 
 # --- History, causes, alerts, releases ------------------------------------------------------------

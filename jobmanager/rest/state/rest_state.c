@@ -184,8 +184,9 @@ static void reply_offsets(const struct planning *planning, struct weir_jobgraph 
     json_t *states = json_array();
     for (size_t i = 0; i < sources.count; i++) {
         const struct weir_flink_fate *fate = &sources.fates[i];
-        (void)json_array_append_new(states, json_pack("{s:o, s:o, s:s, s:o}", "operator", text_or_null(fate->name), "title",
-                                                      text_or_null(fate->title), "fate", fate->fate, "why", text_or_null(fate->why)));
+        (void)json_array_append_new(states, json_pack("{s:o, s:o, s:s, s:o, s:b, s:n}", "operator", text_or_null(fate->name), "title",
+                                                      text_or_null(fate->title), "fate", fate->fate, "why", text_or_null(fate->why),
+                                                      "fromNowOn", false, "bytes"));
     }
     const char *refusal = sources.refusal.rc != WEIR_OK ? sources.refusal.text : NULL;
     weir_rest_reply_json_take(planning->request, 200, json_pack(

@@ -11,6 +11,7 @@ import java.util.function.IntPredicate;
 import java.util.stream.Stream;
 import org.apache.flink.runtime.checkpoint.CheckpointProperties;
 import org.apache.flink.runtime.checkpoint.SavepointType;
+import org.apache.flink.runtime.jobgraph.JobType;
 import org.apache.flink.streaming.api.graph.StreamEdge;
 import org.apache.flink.streaming.api.graph.StreamGraph;
 import org.apache.flink.streaming.api.graph.StreamNode;
@@ -64,6 +65,9 @@ final class Takeover {
         }
         if (isQuery || graph.getStreamNodes().isEmpty() || graph.getStreamNodes().stream().anyMatch(node -> TableSteps.roleOf(node) != null)) {
             throw new Refusal(folder.path() + " is a savepoint of Flink, which a job cannot continue if it collects a stream, or mixes streams and tables");
+        }
+        if (graph.getJobType() == JobType.BATCH) {
+            throw new Refusal(folder.path() + " is a savepoint of Flink, which a job cannot continue in batch mode; use RuntimeExecutionMode.STREAMING");
         }
         return new Takeover(session, graph, folder);
     }

@@ -20,9 +20,9 @@ enum { FILE_BYTES_MAX = 64 << 20 };
 struct decoding {
     struct weir_flink_offsets *out;
     struct weir_flink_savepoint savepoint;
-    struct weir_reader in; /* of `_metadata` */
-    struct weir_buf file;  /* the state file that was read last */
-    struct weir_buf prefixes; /* of the Kafka sinks' transactional ids, each after its length */
+    struct weir_reader in;        /* of `_metadata` */
+    struct weir_buf file;         /* the state file that was read last */
+    struct weir_buf prefixes;     /* of the Kafka sinks' transactional ids, each after its length */
     struct weir_buf committables; /* the states of all committers */
     uint64_t version;
     bool is_of_stop;
@@ -137,8 +137,7 @@ static void add_split(struct decoding *decoding, struct weir_slice stream, uint6
     split.partition = (int32_t)read_number(&in, 4);
     split.next = (int64_t)read_number(&in, 8);
     bool is_unbounded = (int64_t)read_number(&in, 8) == INT64_MIN;
-    if (in.failed || in.rest.len > 0 || name.len == 0 || strspn(split.topic, topic_characters) != name.len ||
-        split.partition < 0) {
+    if (in.failed || in.rest.len > 0 || name.len == 0 || strspn(split.topic, topic_characters) != name.len || split.partition < 0) {
         add_other(decoding, "it is the position of a source other than Kafka");
     } else if (!is_unbounded) {
         add_other(decoding, "it is the position of a bounded Kafka source");

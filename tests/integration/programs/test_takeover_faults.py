@@ -163,7 +163,7 @@ class LargeState(LedgerCase):
         with self.start_flink("state.backend.type=rocksdb", rate=10_000, booked=self.booked) as flink:
             savepoint = flink.save(self.folder, is_native=is_native)
         self.assertGreater(bytes_in(savepoint), self.booked * self.receipt_bytes)
-        self.start_cluster("taskmanager.memory.size=500mb")
+        self.start_cluster("taskmanager.memory.size=500mb", "functions.java.memory.size=1gb")
         taskmanager, = self.cluster.taskmanagers
         job = self.started(self.weir("run", "-d", "-p", 3, "-s", savepoint, "-D", "state.backend.type=rocksdb", "-D", "execution.checkpointing.interval=1 h",
                                      *RESTARTS))

@@ -15,6 +15,7 @@ import org.apache.flink.api.common.state.ValueState;
 import org.apache.flink.api.common.state.ValueStateDescriptor;
 import org.apache.flink.api.common.typeinfo.Types;
 import org.apache.flink.api.connector.source.util.ratelimit.RateLimiterStrategy;
+import org.apache.flink.configuration.Configuration;
 import org.apache.flink.connector.datagen.source.DataGeneratorSource;
 import org.apache.flink.connector.file.sink.FileSink;
 import org.apache.flink.core.fs.Path;
@@ -26,7 +27,7 @@ import org.apache.flink.util.Collector;
 /**
  * Books each number of a parallel Source to a key, with a receipt. At the end, each key writes what its value, list
  * and map say. The arguments are NAME=VALUE: numbers, keys, bytes (of a receipt), rate (0 for any), out (a folder), uid, retyped
- * (changes the state's type), detached and announce (prints a line when this JVM has booked that many numbers).
+ * (changes the state's type), detached and announce (prints a line when this JVM has booked that many numbers). Others are Flink's settings.
  */
 public final class Ledger {
     private static final AtomicLong BOOKED = new AtomicLong();
@@ -42,7 +43,7 @@ public final class Ledger {
         long keys = number.applyAsLong("keys");
         long rate = number.applyAsLong("rate");
         var limit = rate > 0 ? RateLimiterStrategy.perSecond(rate) : RateLimiterStrategy.noOp();
-        StreamExecutionEnvironment env = StreamExecutionEnvironment.getExecutionEnvironment();
+        StreamExecutionEnvironment env = StreamExecutionEnvironment.getExecutionEnvironment(Configuration.fromMap(given));
         env.fromSource(new DataGeneratorSource<>(n -> n, number.applyAsLong("numbers"), limit, Types.LONG),
                         WatermarkStrategy.noWatermarks(), "numbers").uid("numbers")
                 .keyBy(n -> "key-" + n % keys)

@@ -53,17 +53,17 @@ record SavepointFolder(String path, boolean allowsLoss, boolean onlyReports) imp
         checkVersion(FlinkSavepoint.versionOf(this));
         FlinkSavepoint savepoint;
         try {
-            savepoint = new FlinkSavepoint(this, loader);
+            savepoint = new FlinkSavepoint(FlinkSavepoint.Contents.read(this, loader), this, loader);
         } catch (Refusal known) {
             throw known;
         } catch (IOException | RuntimeException | OutOfMemoryError fault) {
             throw damaged("its _metadata cannot be read (" + FlinkSavepoint.describe(fault) + ")");
         }
-        CheckpointProperties properties = savepoint.metadata.getCheckpointProperties();
+        CheckpointProperties properties = savepoint.contents.metadata().getCheckpointProperties();
         if (properties != null && !properties.isSavepoint()) {
             throw new Refusal(path + " is a checkpoint of Flink, and Weir takes only its savepoints; run `flink stop`");
         }
-        if (!savepoint.metadata.getMasterStates().isEmpty()) {
+        if (!savepoint.contents.metadata().getMasterStates().isEmpty()) {
             throw new Refusal("Flink's savepoint " + path + " has the state of checkpoint hooks, which Weir does not support");
         }
         return savepoint;

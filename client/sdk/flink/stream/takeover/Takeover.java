@@ -51,7 +51,7 @@ final class Takeover {
         this.folder = folder;
         savepoint = folder.load(loader);
         steps = graph.getStreamNodes().stream().sorted(Comparator.comparing(StreamNode::getId)).map(Step::new).toList();
-        ids = FlinkIds.match(graph, savepoint.operators.keySet());
+        ids = FlinkIds.match(graph, savepoint.contents.operators().keySet());
         transactional = steps.stream().filter(step -> KafkaSinks.isOne(step) && ids.containsKey(step.node().getId()) && hasTransactions(step))
                 .map(step -> step.node().getId()).toList();
     }
@@ -74,7 +74,7 @@ final class Takeover {
 
     /** Null if the savepoint lacks the node's operator. */
     private SavedOperator savedOf(int node) {
-        return ids.containsKey(node) ? new SavedOperator(savepoint, savepoint.operators.get(ids.get(node))) : null;
+        return ids.containsKey(node) ? new SavedOperator(savepoint, savepoint.contents.operators().get(ids.get(node))) : null;
     }
 
     // --- native connectors ---
@@ -146,12 +146,12 @@ final class Takeover {
                         conversions.getOrDefault(node, "Weir's own connector replaces this step, and cannot read that state"));
             }
         }
-        savepoint.operators.values().stream().map(operator -> new SavedOperator(savepoint, operator))
+        savepoint.contents.operators().values().stream().map(operator -> new SavedOperator(savepoint, operator))
                 .filter(saved -> saved.hasState() && !ids.containsValue(saved.id()))
                 .forEach(saved -> fates.add(Fate.LOST, saved, saved.title(), "no step of the program has this id"));
         fates.deliver(session, folder);
         warnOfOrigin();
-        new ImportOrder(folder.path(), savepoint.checksum, imported).write(graph.getJobConfiguration());
+        new ImportOrder(folder.path(), savepoint.contents.checksum(), imported).write(graph.getJobConfiguration());
     }
 
     /** Returns true if the step's hosts are to import the operator. */
@@ -211,7 +211,7 @@ final class Takeover {
     }
 
     private void warnOfOrigin() {
-        CheckpointProperties properties = savepoint.metadata.getCheckpointProperties(); // older formats lack them
+        CheckpointProperties properties = savepoint.contents.metadata().getCheckpointProperties(); // older formats lack them
         SavepointType type = properties != null ? (SavepointType) properties.getCheckpointType() : null;
         if (type != null && type.shouldDrain()) {
             session.notice("Flink has drained the job, so its windows have fired early, and may fire again");
@@ -219,7 +219,8 @@ final class Takeover {
             session.notice("the savepoint is not from `flink stop`, so whatever Flink's job has written since is written again");
         }
         if (!JobSettings.copiesState(graph) && ids.keySet().stream().anyMatch(node -> savedOf(node).isNative())) {
-            session.notice("Flink has run the job on RocksDB; add -D state.backend.type=rocksdb, or its state behaves as on Flink's heap");
+            session.notice("Flink has run the job on RocksDB, but its state will behave as on Flink's heap; choose that backend in the program, "
+                    + "or on a cluster with -D state.backend.type=rocksdb");
         }
         boolean mayBeOpen = type == null || !type.isSynchronous();
         for (Step step : steps) {

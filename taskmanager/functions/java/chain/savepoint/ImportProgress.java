@@ -37,11 +37,24 @@ final class ImportProgress {
             return;
         }
         engine.noteProgress();
-        if (System.nanoTime() - loggedNs > LOG_NS) {
-            loggedNs = System.nanoTime();
-            hasLogged = true;
+        if (isLogDue()) {
             LOG.info("{} has imported {} MiB so far; its share of Flink's files is about {} MiB", who, bytes >> 20, shareBytes >> 20);
         }
+    }
+
+    void noteCopied(long copiedBytes, long totalBytes) {
+        if (isLogDue()) {
+            LOG.info("{} has copied {} of the {} MiB of one RocksDB database", who, copiedBytes >> 20, totalBytes >> 20);
+        }
+    }
+
+    private boolean isLogDue() {
+        if (System.nanoTime() - loggedNs < LOG_NS) {
+            return false;
+        }
+        loggedNs = System.nanoTime();
+        hasLogged = true;
+        return true;
     }
 
     void finish() {

@@ -35,13 +35,16 @@ final class RocksFiles {
 
     /** After a rescaling, the files may still have stale entries outside the handle's range. So `range` lies within it. */
     static void read(FlinkSavepoint savepoint, IncrementalRemoteKeyedStateHandle handle, List<SavedState> states, KeyGroupRange range,
-            EntryImport entries) throws IOException, RocksDBException {
+            EntryImport entries, ImportProgress progress) throws IOException, RocksDBException {
         loadLibrary();
         Path folder = Files.createTempDirectory("flink-savepoint");
         try {
+            long copiedBytes = 0;
             for (List<HandleAndLocalPath> files : List.of(handle.getSharedState(), handle.getPrivateState())) {
                 for (HandleAndLocalPath file : files) {
                     copy(savepoint, file, folder);
+                    copiedBytes += file.getStateSize();
+                    progress.noteCopied(copiedBytes, handle.getStateSize());
                 }
             }
             scan(folder, states, range, entries);

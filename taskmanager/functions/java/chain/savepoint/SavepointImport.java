@@ -1,10 +1,14 @@
 package weir.host;
 
 import java.io.IOException;
+import java.lang.ref.WeakReference;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.Lock;
+import java.util.concurrent.locks.ReentrantLock;
 import org.apache.flink.configuration.Configuration;
 import org.apache.flink.runtime.checkpoint.OperatorState;
 import org.apache.flink.runtime.checkpoint.OperatorSubtaskState;
@@ -31,6 +35,10 @@ import weir.plan.SavepointFiles;
  */
 final class SavepointImport {
     private static final int READ_FILE = 32;
+    private static final Lock READING = new ReentrantLock();
+
+    /** Guarded by {@link #READING}. It lasts while any subtask of this JVM imports. */
+    private static WeakReference<FlinkSavepoint.Contents> shared = new WeakReference<>(null);
 
     private final ImportOrder order;
     private final Subtask subtask;
@@ -68,9 +76,26 @@ final class SavepointImport {
         return new SavepointFiles.Piece(reply.i64(), reply.bytes());
     }
 
+    /** The file _metadata has all small states, so a copy for each subtask could fill the heap. */
+    private FlinkSavepoint.Contents sharedContents() throws IOException, InterruptedException {
+        while (!READING.tryLock(1, TimeUnit.SECONDS)) { // the holder's requests have a time limit
+            engine.noteProgress();
+        }
+        try {
+            FlinkSavepoint.Contents contents = shared.get();
+            if (contents == null || contents.checksum() != order.checksum()) {
+                contents = FlinkSavepoint.Contents.read(this::readPiece, loader);
+                shared = new WeakReference<>(contents);
+            }
+            return contents;
+        } finally {
+            READING.unlock();
+        }
+    }
+
     private void importChain(Collection<StreamConfig> operators) throws Exception {
-        savepoint = new FlinkSavepoint(this::readPiece, loader);
-        if (savepoint.checksum != order.checksum()) {
+        savepoint = new FlinkSavepoint(sharedContents(), this::readPiece, loader);
+        if (savepoint.contents.checksum() != order.checksum()) {
             throw new IncompatibleState("Flink's savepoint " + order.folder() + " has changed since the job was submitted; submit it again");
         }
         List<StreamConfig> matched = operators.stream().filter(operator -> savedOf(operator) != null).toList();
@@ -85,13 +110,13 @@ final class SavepointImport {
         }
         boolean hadFinished = matched.stream().anyMatch(StreamConfig::isChainStart)
                 && matched.stream().allMatch(operator -> savedOf(operator).isFullyFinished());
-        states.continueFlinkJob(savepoint.metadata.getCheckpointId(), hadFinished, new CoordinatorStates(hadFinished, coordinators).write());
+        states.continueFlinkJob(savepoint.contents.metadata().getCheckpointId(), hadFinished, new CoordinatorStates(hadFinished, coordinators).write());
         engine.sendEdits();
     }
 
     private OperatorState savedOf(StreamConfig operator) {
         String id = order.operators().get(operator.getVertexID());
-        return id == null ? null : savepoint.operators.get(id);
+        return id == null ? null : savepoint.contents.operators().get(id);
     }
 
     /** If the savepoint has another number of key groups, any of them may have keys of this subtask. */
@@ -111,7 +136,7 @@ final class SavepointImport {
                 declare(operator.getOperatorID().toHexString(), state, entries);
             }
             if (handle instanceof IncrementalRemoteKeyedStateHandle files) {
-                readRocksDb(files, listed, wanted, entries);
+                readRocksDb(files, listed, wanted, entries, progress);
             } else if (!listed.isEmpty()) {
                 readCanonical((KeyGroupsStateHandle) handle.getIntersection(wanted), entries);
             }
@@ -129,10 +154,10 @@ final class SavepointImport {
         entries.declare(state, new Space(engine, states.serializers(), loader, state.prefixFor(operator), state.name()), lastId);
     }
 
-    private void readRocksDb(IncrementalRemoteKeyedStateHandle files, List<SavedState> listed, KeyGroupRange wanted, EntryImport entries)
-            throws Exception {
+    private void readRocksDb(IncrementalRemoteKeyedStateHandle files, List<SavedState> listed, KeyGroupRange wanted, EntryImport entries,
+            ImportProgress progress) throws Exception {
         try {
-            RocksFiles.read(savepoint, files, listed, files.getKeyGroupRange().getIntersection(wanted), entries);
+            RocksFiles.read(savepoint, files, listed, files.getKeyGroupRange().getIntersection(wanted), entries, progress);
         } catch (LinkageError missing) {
             throw new Refusal("a native savepoint needs RocksDB's library, which cannot be loaded (%s); run deploy/flink_jars.sh on the "
                     + "TaskManager's machine, or take a canonical savepoint", FlinkSavepoint.describe(missing));

@@ -36,24 +36,28 @@ public final class FlinkSavepoint {
     /** Flink resolves relative files against the parent of an existing file. Only their names are used here. */
     private static final String ANY_FILE = "/dev/null";
 
-    public final CheckpointMetadata metadata;
-    /** Of the file _metadata. */
-    public final long checksum;
-    /** By their ids. */
-    public final Map<String, OperatorState> operators = new TreeMap<>();
+    /** The decoded file _metadata, which never changes. The operators are by their ids. */
+    public record Contents(CheckpointMetadata metadata, long checksum, Map<String, OperatorState> operators) {
+        public static Contents read(SavepointFiles files, ClassLoader loader) throws IOException {
+            byte[] bytes = files.open(METADATA).readAllBytes();
+            CRC32C crc = new CRC32C();
+            crc.update(bytes);
+            CheckpointMetadata metadata = Checkpoints.loadCheckpointMetadata(new DataInputStream(new ByteArrayInputStream(bytes)), loader, ANY_FILE);
+            Map<String, OperatorState> operators = new TreeMap<>();
+            metadata.getOperatorStates().forEach(operator -> operators.put(operator.getOperatorID().toHexString(), operator));
+            return new Contents(metadata, crc.getValue(), operators);
+        }
+    }
+
+    public final Contents contents;
 
     private final SavepointFiles files;
     private final ClassLoader loader;
 
-    public FlinkSavepoint(SavepointFiles files, ClassLoader loader) throws IOException {
+    public FlinkSavepoint(Contents contents, SavepointFiles files, ClassLoader loader) {
+        this.contents = contents;
         this.files = files;
         this.loader = loader;
-        byte[] bytes = files.open(METADATA).readAllBytes();
-        CRC32C crc = new CRC32C();
-        crc.update(bytes);
-        checksum = crc.getValue();
-        metadata = Checkpoints.loadCheckpointMetadata(new DataInputStream(new ByteArrayInputStream(bytes)), loader, ANY_FILE);
-        metadata.getOperatorStates().forEach(operator -> operators.put(operator.getOperatorID().toHexString(), operator));
     }
 
     /** The version of the format of _metadata, or 0 if that file is too short. */

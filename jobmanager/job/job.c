@@ -711,7 +711,7 @@ static void tell_coordinator(struct weir_job *job, uint32_t index, bool ended, s
 {
     enum weir_task_state state = job->exec->tasks[index].state;
     if (job->ckpt != NULL && (state == WEIR_TASK_RUNNING || state == WEIR_TASK_FINISHED)) {
-        weir_ckpt_coordinator_task(weir_job_ckpt_coordinator(job->ckpt), index, state == WEIR_TASK_RUNNING, ended, now);
+        weir_ckpt_coordinator_task(weir_job_ckpt_coordinator(job->ckpt), index, weir__job_takes_barriers(job, index), ended, now);
     }
 }
 

@@ -433,6 +433,19 @@ static void plan_file(struct weir_apply_plan *plan, struct weir_options sources,
     }
 }
 
+/* Such a program is no job of its own, even if its manifest is skipped. `folder` ends with a slash. */
+static bool is_of_manifest(const char *folder, const struct weir_fs_names *names, const char *name)
+{
+    struct weir_arena *arena = weir_arena_create(0);
+    bool is_named = false;
+    for (size_t i = 0; i < names->len && !is_named; i++) {
+        const char *program = weir_manifest_job_program(weir_arena_fmt(arena, "%s%s", folder, names->items[i].name), arena);
+        is_named = program != NULL && strcmp(program, weir_arena_fmt(arena, "%s%s", folder, name)) == 0;
+    }
+    weir_arena_destroy(arena);
+    return is_named;
+}
+
 static enum weir_rc plan_files(struct weir_apply_plan *plan, const char *dir, const struct weir_fs_names *names, const json_t *assigned,
                                struct weir_error *err)
 {
@@ -453,7 +466,8 @@ static enum weir_rc plan_files(struct weir_apply_plan *plan, const char *dir, co
         const struct weir_fs_name *entry = &names->items[i];
         bool is_script = matches(entry, "[!_]*.sql");
         bool is_job_file = (matches(entry, "[!_]*.yaml") || matches(entry, "[!_]*.yml")) && !matches(entry, "*.test.y*");
-        if (is_script || is_job_file || matches(entry, "[!_]*_job.py") || matches(entry, "[!_]*_job.jar")) {
+        bool is_program = matches(entry, "[!_]*_job.py") || matches(entry, "[!_]*_job.jar");
+        if (is_script || is_job_file || (is_program && !is_of_manifest(weir_arena_fmt(plan->arena, "%s%s", dir, slash), names, entry->name))) {
             plan_file(plan, is_script ? shared : alone, weir_arena_fmt(plan->arena, "%s%s%s", dir, slash, entry->name), assigned);
         }
     }

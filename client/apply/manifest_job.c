@@ -68,3 +68,14 @@ enum weir_rc weir_manifest_job_resolve(struct weir_options *inout_sources, struc
     *out_savepoint = manifest.savepoint;
     return WEIR_OK;
 }
+
+const char *weir_manifest_job_program(const char *path, struct weir_arena *arena)
+{
+    const struct weir_yaml *root = parse(path, arena);
+    struct weir_flink_manifest manifest;
+    struct weir_error ignored;
+    const char *program = NULL;
+    bool is_found = root != NULL && weir_flink_manifest_read(root, path, arena, &manifest, &ignored) == WEIR_OK &&
+                    find_program(path, manifest.uri, arena, &program, &ignored) == WEIR_OK;
+    return is_found ? program : NULL;
+}

@@ -11,4 +11,7 @@
 enum weir_rc weir_manifest_job_resolve(struct weir_options *inout_sources, struct weir_arena *arena, const char **out_savepoint,
                                        struct weir_error *err) WEIR_CHECKED;
 
+/* The path of the program that the file names, or NULL unless it is a valid manifest. */
+const char *weir_manifest_job_program(const char *path, struct weir_arena *arena);
+
 #endif

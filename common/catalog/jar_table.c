@@ -1,5 +1,6 @@
 #include "common/catalog/jar_table.h"
 
+#include "common/base/secret_scan.h"
 #include "common/catalog/connector_choice.h"
 #include "common/catalog/table_edit.h"
 #include "common/catalog/table_hooks.h"
@@ -43,13 +44,22 @@ const char *weir_jar_table_note(const struct weir_table_spec *table, struct weir
                           named != NULL ? named : "");
 }
 
-/* The scanner of passwords knows neither Oracle's USER/PASSWORD@HOST nor Pulsar's parameters, so they would stay in the plan. */
+/* The scanner of passwords knows neither Oracle's USER/PASSWORD@HOST, Pulsar's parameters, nor URLs under
+ * other names than the usual ones. So they would stay in the plan. */
 static bool has_unknown_password(struct weir_sql_option option)
 {
     const char *value = option.value.text, *at = strrchr(value, '@');
     const char *slash = at != NULL ? memchr(value, '/', (size_t)(at - value)) : NULL;
     if (strncasecmp(value, "jdbc:oracle:", strlen("jdbc:oracle:")) == 0) {
         return slash != NULL && slash + 1 != at && strncmp(slash + 1, "${", 2) != 0;
+    }
+    struct weir_password known = {0}, in_url = {0};
+    if (strstr(value, "://") != NULL && !weir_password_next(option.key.text, value, &known)) {
+        while (weir_password_next_in_any_url(value, &in_url)) {
+            if (in_url.suspicion == 0 && in_url.text.len > 0 && weir_password_is_literal(in_url)) {
+                return true;
+            }
+        }
     }
     return strcasestr(option.key.text, "authParam") != NULL && strstr(value, "${") == NULL;
 }

@@ -7,6 +7,7 @@
 #include "common/catalog/groups/inbox_table.h"
 #include "common/expr/agg.h"
 #include "common/layout/call_uses.h"
+#include "common/layout/hosted_options.h"
 #include "common/layout/partition_cover.h"
 #include "common/layout/user_state.h"
 #include "common/plan/op_class.h"
@@ -790,7 +791,7 @@ static const char *compare_process(struct comparison *comparison)
 }
 
 /* The host compares the serializers when it restores the state. */
-static const char *compare_chains(const struct comparison *comparison)
+static const char *compare_chains(struct comparison *comparison)
 {
     const struct weir_hosted_spec *saved = weir_hosted_of(comparison->saved->op), *now = weir_hosted_of(comparison->node->op);
     for (const struct weir_hosted_state *state = saved->states; state < saved->states + saved->nstates; state++) {
@@ -802,7 +803,7 @@ static const char *compare_chains(const struct comparison *comparison)
             return weir_arena_fmt(comparison->arena, "its operator \"%.80s\" is gone, has another uid, or has moved to another chain", state->name);
         }
     }
-    return NULL;
+    return saved->nstates > 0 ? weir_hosted_options_compare(saved->call, now->call, &comparison->notes, comparison->arena) : NULL;
 }
 
 /* --- tables ------------------------------------------------------------------------------------ */

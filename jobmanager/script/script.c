@@ -106,7 +106,11 @@ static enum weir_rc continue_flink_job(const struct weir_script *script, const s
 {
     struct weir_jobgraph *graph = NULL;
     if (weir_script_only_job(script->plan, &graph, err) != WEIR_OK) {
-        return err->rc;
+        bool has_jobs = false;
+        for (uint32_t i = 0; i < script->plan->nresults; i++) {
+            has_jobs |= script->plan->results[i].kind == WEIR_SQL_RESULT_JOB;
+        }
+        return script->from > 0 && !has_jobs ? WEIR_OK : err->rc; /* an earlier request has started the job */
     }
     *err = weir_flink_sources_continue(graph, offsets).refusal;
     return err->rc;

@@ -313,25 +313,8 @@ void weir_tm_link_snapshot(struct weir_tm_link *link, const struct weir_tm_statu
     Weir__Control__TaskRef ref;
     weir_tm_reports_ref(status, arena, &ref);
     if (snapshot->taken) {
-        Weir__Control__StateHandle handle = WEIR__CONTROL__STATE_HANDLE__INIT;
-        Weir__Control__CheckpointAckRequest ack = WEIR__CONTROL__CHECKPOINT_ACK_REQUEST__INIT;
-        handle.vertex = status->vertex;
-        handle.subtask = status->subtask;
-        handle.path = weir_arena_strdup(arena, snapshot->handle.path);
-        handle.bytes = snapshot->handle.bytes;
-        handle.hash = snapshot->handle.hash;
-        handle.inlined = weir_pb_bytes(snapshot->handle.inlined);
-        ack.task = &ref;
-        ack.checkpoint_id = snapshot->checkpoint;
-        ack.state = &handle;
-        ack.sync_ms = snapshot->sync_ms;
-        ack.async_ms = snapshot->async_ms;
-        ack.alignment_ms = snapshot->alignment_ms;
-        ack.ended = snapshot->ended;
-        ack.state_bytes = snapshot->state_bytes;
-        ack.new_bytes = snapshot->new_bytes;
-        ack.books = weir_pb_bytes(snapshot->books);
-        weir_tm_reports_add_shared(&snapshot->shared, arena, &ack);
+        Weir__Control__CheckpointAckRequest ack;
+        weir_tm_reports_ack(&ref, snapshot, arena, &ack);
         if (level_of(link) >= WEIR_LEVEL_0_10) { /* WARN-4 */
             Weir__Control__TaskStatus *task = &(Weir__Control__TaskStatus){.task = &ref};
             ack.warnings = weir_tm_reports_warnings(link->options.health, level_of(link), &task, 1, &ack.n_warnings, arena);

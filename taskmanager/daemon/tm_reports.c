@@ -5,6 +5,7 @@
 #include "common/plan/failure.h"
 #include "proto/failure_codec.h"
 #include "proto/health_codec.h"
+#include "proto/pb.h"
 #include "proto/warnings_codec.h"
 #include "taskmanager/io/client/health_board.h"
 
@@ -102,7 +103,7 @@ Weir__Warnings__JobWarning **weir_tm_reports_warnings(struct weir_health_board *
     return entries;
 }
 
-void weir_tm_reports_add_shared(const struct weir_shared_files *files, struct weir_arena *arena, Weir__Control__CheckpointAckRequest *ack)
+static void add_shared(const struct weir_shared_files *files, struct weir_arena *arena, Weir__Control__CheckpointAckRequest *ack)
 {
     ack->shared = weir_arena_alloc(arena, files->len * sizeof(*ack->shared));
     for (size_t i = 0; i < files->len; i++) {
@@ -113,6 +114,31 @@ void weir_tm_reports_add_shared(const struct weir_shared_files *files, struct we
         file->hash = files->items[i].content.hash;
         ack->shared[ack->n_shared++] = file;
     }
+}
+
+void weir_tm_reports_ack(Weir__Control__TaskRef *ref, const struct weir_task_snapshot *snapshot, struct weir_arena *arena,
+                         Weir__Control__CheckpointAckRequest *ack)
+{
+    Weir__Control__StateHandle *handle = weir_arena_alloc(arena, sizeof(*handle));
+    weir__control__state_handle__init(handle);
+    handle->vertex = ref->vertex;
+    handle->subtask = ref->subtask;
+    handle->path = weir_arena_strdup(arena, snapshot->handle.path);
+    handle->bytes = snapshot->handle.bytes;
+    handle->hash = snapshot->handle.hash;
+    handle->inlined = weir_pb_bytes(snapshot->handle.inlined);
+    weir__control__checkpoint_ack_request__init(ack);
+    ack->task = ref;
+    ack->checkpoint_id = snapshot->checkpoint;
+    ack->state = handle;
+    ack->sync_ms = snapshot->sync_ms;
+    ack->async_ms = snapshot->async_ms;
+    ack->alignment_ms = snapshot->alignment_ms;
+    ack->ended = snapshot->ended;
+    ack->state_bytes = snapshot->state_bytes;
+    ack->new_bytes = snapshot->new_bytes;
+    ack->books = weir_pb_bytes(snapshot->books);
+    add_shared(&snapshot->shared, arena, ack);
 }
 
 void weir_tm_reports_add_health(struct weir_health_board *board, Weir__Control__HeartbeatRequest *request, struct weir_arena *arena)

@@ -19,8 +19,9 @@ Weir__Warnings__JobWarning **weir_tm_reports_warnings(struct weir_health_board *
                                                       Weir__Control__TaskStatus *const *tasks, size_t ntasks, size_t *out_count,
                                                       struct weir_arena *arena);
 
-/* The names in `ack` are borrowed from `files`. */
-void weir_tm_reports_add_shared(const struct weir_shared_files *files, struct weir_arena *arena, Weir__Control__CheckpointAckRequest *ack);
+/* `ack` borrows from `ref` and `snapshot`. It has no warnings yet. */
+void weir_tm_reports_ack(Weir__Control__TaskRef *ref, const struct weir_task_snapshot *snapshot, struct weir_arena *arena,
+                         Weir__Control__CheckpointAckRequest *ack);
 
 /* The board may be NULL. */
 void weir_tm_reports_add_health(struct weir_health_board *board, Weir__Control__HeartbeatRequest *request, struct weir_arena *arena);

@@ -35,7 +35,7 @@ ENDED = ("FINISHED", "CANCELED", "FAILED")
 
 
 def run_command(line: Line, address: str, settings: dict[str, str]) -> list[str]:
-    python, jar, arguments = line.last("-py"), line.last("-j"), line.operands
+    python, jar, arguments, settings = line.last("-py"), line.last("-j"), line.operands, dict(settings)
     if python is None and jar is None:
         if not arguments:
             raise Refused("run needs a jar, or a Python file after -py")

@@ -5,7 +5,6 @@ import pathlib
 import signal
 import subprocess
 import sys
-import tempfile
 import time
 import zipfile
 from typing import Any
@@ -90,23 +89,20 @@ class Application:
                 raise Refused(f"no TaskManager has registered in {START_S} s; start one with this jobmanager.rpc.address")
             self.pause()
 
-    def continue_job(self, program: Line, settings: dict[str, str]) -> int:
-        """The JobManager has restored the job. If the program has changed since, that is a release."""
-        python = program.last("-py")
-        job = {"entryClass": PYTHON_DRIVER, "args": ["-py", str(pathlib.Path(python).absolute()), *program.operands]} if python else {
-            "jarURI": str(pathlib.Path(program.operands[0]).absolute()), "entryClass": program.last("-c"), "args": program.operands[1:]}
-        with tempfile.TemporaryDirectory(prefix="weir-application-") as folder:
-            manifest = {"kind": "FlinkDeployment", "spec": {"flinkConfiguration": settings, "job": job}}
-            (pathlib.Path(folder) / "job.yaml").write_text(json.dumps(manifest, ensure_ascii=False))
-            return subprocess.call(["weir", "apply", "-m", self.address, folder, *(["-n"] if "-n" in program.values else [])])
+    def release_if_changed(self, job: str, program: Line, settings: dict[str, str]) -> bool:
+        """The JobManager has restored the job, so its first start's savepoint no longer counts. False after a failure."""
+        line = Line({name: values for name, values in program.values.items() if name not in ("-d", "-s")}, program.operands)
+        weir, _, *words = flink_command.run_command(line, self.address, settings)
+        plan = subprocess.run([weir, "release", job, "--dry-run", "--json", *words], stdout=subprocess.PIPE, text=True, check=False)
+        return plan.returncode == 0 and json.loads(plan.stdout).get("unchanged") or subprocess.call([weir, "release", job, *words]) == 0
 
     def run(self, program: Line, settings: dict[str, str]) -> int:
         self.await_taskmanager()
         before = self.jobs()
         ended = {job for job, state in before.items() if state in flink_command.ENDED}
-        if len(ended) < len(before):
-            if self.continue_job(program, settings) != 0:
-                notice("the program was not released, so the job continues with its earlier code")
+        if restored := sorted(before.keys() - ended):
+            if len(restored) > 1 or not self.release_if_changed(restored[0], program, settings):
+                notice("the program was not released, so its jobs continue with the code that they had")
         elif subprocess.call(flink_command.run_command(program, self.address, settings)) != 0:
             return 1
         while True:

@@ -364,11 +364,16 @@ struct weir_node *weir__jar_nodes_add_source(struct weir_physical *physical, con
     struct weir_planner *planner = physical->planner;
     const struct weir_rel *rel = physical->rel;
     struct use use = {.planner = planner, .table = rel->u.scan.table, .pos = rel->pos};
-    use.uid = weir__physical_uid(physical, "hosted-source", weir__meaning_of_text(0, narrowed->name));
     struct weir_buf json = {0};
+    put_filters(physical, &json);
+    const char *filters = weir_planner_text_take(planner, &json);
+    /* The connector may have left out splits by the filters of a bounded table, so its state is of no use with others. */
+    uint64_t meaning = weir__meaning_of_text(0, narrowed->name);
+    use.uid = weir__physical_uid(physical, "hosted-source", rel->traits->ends ? weir__meaning_of_text(meaning, filters) : meaning);
+    json = (struct weir_buf){0};
     begin_request(&use, "source", weir_table_option(narrowed, WEIR_JAR_MARK_BATCH) != NULL, &json);
     weir_jar_request_put_fields(narrowed, &json);
-    put_filters(physical, &json);
+    weir_buf_put_str(&json, filters);
     put_watermark(&use, narrowed, &json);
     if (!ask(&use, false, &json) || !make_element_type(&use, weir_table_stored(narrowed))) {
         return NULL;
@@ -456,6 +461,17 @@ static struct weir_node *add_to_stream(struct weir_physical *physical, const str
     return node;
 }
 
+/* A sink in batch mode keeps nothing in checkpoints, and may take each for the end of the job. False after a problem. */
+static bool disable_checkpoints(struct weir_physical *physical)
+{
+    struct weir_job_settings *settings = &physical->planner->options.settings;
+    settings->checkpoint_interval_ms = 0;
+    if (settings->start.dir != NULL) {
+        weir__physical_refuse(physical, "in batch mode, a job with a hosted sink cannot start from a savepoint; use streaming mode");
+    }
+    return settings->start.dir == NULL;
+}
+
 struct weir_node *weir__jar_nodes_add_sink(struct weir_physical *physical, struct weir_node *input)
 {
     const struct weir_rel *rel = physical->rel;
@@ -463,6 +479,9 @@ struct weir_node *weir__jar_nodes_add_sink(struct weir_physical *physical, struc
     bool overwrites = weir_table_option(use.table, WEIR_MARK_OVERWRITE) != NULL;
     if (overwrites && !weir_planner_is_batch(use.planner)) {
         return weir__physical_refuse(physical, "INSERT OVERWRITE needs batch mode; SET 'execution.runtime-mode' = 'batch'");
+    }
+    if (weir_planner_is_batch(use.planner) && !disable_checkpoints(physical)) {
+        return NULL;
     }
     use.uid = weir__physical_uid(physical, "hosted-sink", weir__meaning_of_text(0, use.table->name));
     struct weir_buf json = {0};

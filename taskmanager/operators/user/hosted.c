@@ -133,15 +133,14 @@ void weir_hosted_set_id_offset(struct weir_op *op, uint64_t offset)
     ((struct hosted *)op)->id_offset = offset;
 }
 
-/* --- spare subtasks, which only a job without coordinators has --- */
+/* --- spare subtasks --- */
 
 /* At each barrier after its end, a source's first subtask leaves a note for the others. */
 static void announce_end(const struct hosted *self)
 {
     const struct weir_conn_ctx *conn = &self->op.ctx->conn;
     bool has_ended = self->spec->source != WEIR_HOSTED_NO_SOURCE && self->backlog.fill == WEIR_BACKLOG_EMPTY;
-    if (has_ended && conn->subtask == 0 && conn->parallelism > 1 && !weir_hosted_has_coordinators(conn->graph) &&
-        conn->told_news != NULL) {
+    if (has_ended && conn->subtask == 0 && conn->parallelism > 1 && conn->told_news != NULL) {
         weir_news_add_note(conn->told_news, (struct weir_source_note){.vertex = conn->vertex, .data = weir_slice_str("ended")});
     }
 }
@@ -395,6 +394,21 @@ static void end_request(struct hosted *self)
     self->answer = NULL;
 }
 
+static bool asks_for_post(const struct weir_user_answer *answer)
+{
+    return answer != NULL && answer->frame == WEIR_USER_READ && answer->message.len > 0 && answer->message.data[0] == WEIR_HOSTED_READ_POST;
+}
+
+static enum weir_rc answer_read(struct hosted *self, struct weir_reader *in, struct weir_error *err)
+{
+    if (!asks_for_post(self->answer)) {
+        return weir_hosted_store_read(&self->store, in, &self->message, err);
+    }
+    enum weir_rc rc = weir_hosted_post_exchange(&self->op.ctx->conn, own_position(self), &self->box, in, &self->message, err);
+    weir_buf_put_u64(&self->message, newest_abort(self));
+    return rc;
+}
+
 static enum weir_rc take_answer(struct hosted *self, struct weir_error *err)
 {
     struct weir_reader in = weir_reader(self->answer->message);
@@ -403,9 +417,7 @@ static enum weir_rc take_answer(struct hosted *self, struct weir_error *err)
         return weir_flink_files_begin_read(&self->files, &self->op.ctx->conn, in.rest, &self->message, err);
     }
     if (self->answer->frame == WEIR_USER_READ) {
-        return in.rest.len > 0 && in.rest.data[0] == WEIR_HOSTED_READ_POST
-                   ? weir_hosted_post_exchange(&self->op.ctx->conn, own_position(self), &self->box, &in, &self->message, err)
-                   : weir_hosted_store_read(&self->store, &in, &self->message, err);
+        return answer_read(self, &in, err);
     }
     weir_buf_put_slice(&self->printed.out.fill, weir_read_bytes(&in));
     weir_std_writer_submit(&self->printed);
@@ -468,6 +480,10 @@ static enum weir_rc hosted_resume(struct weir_op *op, struct weir_error *err)
         }
         if (exchange(self, err) != WEIR_OK) {
             return err->rc;
+        }
+        if (self->open == COMMAND_SNAPSHOT && asks_for_post(self->answer)) { /* the host waits, and the task must hear of an abort */
+            op->ctx->conn.wake(op->ctx->conn.wake_ctx);
+            return WEIR_AGAIN;
         }
     }
     bool must_be_printed = self->open == COMMAND_SNAPSHOT || self->open == COMMAND_FINISH;

@@ -157,10 +157,9 @@ class Application(unittest.TestCase):
         wait_for(lambda: any(self.folder.glob("checkpoints/*/chk-[3-9]/_metadata")) or any(self.folder.glob("checkpoints/*/chk-??")), "checkpoints", 120)
         first.terminate()
         self.assertEqual(first.wait(stretched(60)), 0)
-        second = self.start_program(('"session "', '"period "'))
-        log = self.folder / "services.log"
-        wait_for(lambda: re.search("released", log.read_text()) or second.poll() is not None, "the release", 120)
-        self.assertRegex(log.read_text(), "(?m)^released +totals: keeps its state")
+        old = set(self.folder.glob("checkpoints/*"))
+        second = self.start_program(('"session "', '"period "'), ('execute("totals")', 'execute("renamed")'))
+        wait_for(lambda: {path.parent for path in self.folder.glob("checkpoints/*/chk-*")} - old or second.poll() is not None, "the release", 120)
         self.open_gate(300)
         self.assertEqual(second.wait(stretched(120)), 0)
         self.assertEqual(committed_lines(self.folder / "files/out"), [line.replace("session", "period") for line in expected_totals()])

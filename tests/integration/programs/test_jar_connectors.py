@@ -97,7 +97,8 @@ class Connectors(unittest.TestCase):
         self.add_jars(*PAIMON)
         self.prelude += f"CREATE CATALOG lake WITH ('type' = 'paimon', 'warehouse' = 'file://{self.folder}/lake');\n"
         self.run_script("""CREATE TABLE lake.`default`.log (n BIGINT);
-            CREATE TABLE lake.`default`.totals (k BIGINT PRIMARY KEY NOT ENFORCED, c BIGINT) WITH ('bucket' = '2');""")
+            CREATE TABLE lake.`default`.totals (k BIGINT PRIMARY KEY NOT ENFORCED, c BIGINT)
+                WITH ('bucket' = '2', 'sink.writer-coordinator.enabled' = 'true');""")
         script = self.watched() + f"""
             CREATE TABLE copied (n BIGINT) WITH ('connector' = 'filesystem', 'path' = '{self.folder}/copied', 'format' = 'csv',
                 'sink.rolling-policy.rollover-interval' = '1 ms');

@@ -38,7 +38,8 @@ class ProgramLifecycle(unittest.TestCase):
         cluster = self.enterContext(ProgramCluster(taskmanagers=2, slots=1, options=[f"functions.writable-paths={self.folder}"]))
         program = [*self.program(runtime, "Endless"), "--", str(self.folder)]
         self.arrive(range(15))
-        job = cluster.must("run", "-d", *program, "old")
+        with mock.patch.dict(os.environ, WEIR_READERS="one"):  # as 0.15.0 has started it; the job that continues it keeps that
+            job = cluster.must("run", "-d", *program, "old")
         self.await_windows(1)
         wait_for(lambda: self.lines("idling.idle")[-2:] == ["true", "true"], "the reader is idle")
         self.arrive(range(15, 31))
@@ -54,6 +55,8 @@ class ProgramLifecycle(unittest.TestCase):
 
         job = cluster.must("run", "-d", "-s", savepoint, *program, "new")
         self.assertGreater(int(wait_for(lambda: self.lines("added.notified"), "a checkpoint", kit.PATIENCE_S)[0]), last)
+        self.arrive(range(31, 41))
+        self.await_windows(4)
         stopped = cluster.weir("stop", job, timeout_s=kit.PATIENCE_S)
         self.assertEqual(stopped.returncode, 1)
         self.assertRegex(stopped.stderr, "did not close.*the last batch was rejected")

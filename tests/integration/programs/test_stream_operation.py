@@ -163,7 +163,7 @@ class Manifests(unittest.TestCase):
     def test_apply_runs_the_job_of_a_flink_deployment(self) -> None:
         with Totalling() as cluster:
             jobs = new_folder()
-            job = {"jarURI": "local:///opt/flink/usrlib/totals.jar", "entryClass": "operated.Totals", "args": [str(cluster.files)], "parallelism": 3}
+            job = {"jarURI": "local:///opt/flink/usrlib/totals_job.jar", "entryClass": "operated.Totals", "args": [str(cluster.files)], "parallelism": 3}
 
             def apply(**more: str) -> tuple[int, str]:
                 manifest = {"kind": "FlinkDeployment", "spec": {"image": "flink:1.20", "flinkVersion": "v1_20", "job": job | more}}
@@ -171,8 +171,8 @@ class Manifests(unittest.TestCase):
                 done = cluster.weir("apply", str(jobs), timeout_s=kit.PATIENCE_S)
                 return done.returncode, done.stdout + done.stderr
 
-            self.assertIn("put totals.jar beside the manifest", apply()[1])
-            shutil.copy(totals_jar("1.20"), jobs / "totals.jar")
+            self.assertIn("put totals_job.jar beside the manifest", apply()[1])
+            shutil.copy(totals_jar("1.20"), jobs / "totals_job.jar")
             self.assertRegex(str(apply(initialSavepointPath="/saved")), "^.1.*start it once with `weir run -d -s /saved`")
             self.assertRegex(str(apply(upgradeMode="stateless")), "^.0.*submitted  totals.*ignored: spec.image, spec.job.upgradeMode")
             self.assertRegex(str(apply(initialSavepointPath="/saved")), "^.0.*unchanged  totals")

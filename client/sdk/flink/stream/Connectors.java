@@ -35,7 +35,7 @@ final class Connectors {
     private final StreamGraph graph;
     private final Set<String> usedNames = new HashSet<>();
     private final boolean isQuery;
-    private final Predecessor predecessor;
+    final Predecessor predecessor;
     /** Null unless the job starts from a savepoint of Flink. */
     private final Takeover takeover;
 

@@ -1,5 +1,6 @@
 package weir.flink.stream;
 
+import java.util.List;
 import java.util.Map;
 import org.apache.flink.streaming.api.graph.StreamGraph;
 import org.apache.flink.streaming.api.graph.StreamGraphHasherV2;
@@ -20,14 +21,28 @@ final class Predecessor {
         this.jobName = jobName;
     }
 
+    private void fetch() {
+        if (steps == null) {
+            steps = Session.get().call("predecessor", Map.of("name", jobName));
+        }
+    }
+
+    /** True if it has read one of these hosted Sources in only one subtask. */
+    boolean hasSingleReader(List<Step> sources, StreamGraph graph) {
+        if (jobName == null) {
+            return false;
+        }
+        fetch();
+        return steps.get("oldCluster").isTrue() || steps.get("hosted").items().stream().noneMatch(hosted -> hosted.get("id").text().endsWith(Readers.MARK))
+                && sources.stream().anyMatch(source -> hosts(source, graph, ""));
+    }
+
     /** Throws if a Kafka connector must not become this table of that name. */
     void checkNative(Step step, StreamGraph graph, NativeTable table, String name) throws NativeTable.Unfit {
         if (jobName == null) {
             return;
         }
-        if (steps == null) {
-            steps = Session.get().call("predecessor", Map.of("name", jobName));
-        }
+        fetch();
         // An older cluster cannot tell how a job runs its connectors, so there they run as its own client would choose.
         boolean wasNative = table.options().keySet().stream().noneMatch(key -> key.matches(NATIVE_SINCE_0_15))
                 && !table.options().getOrDefault("properties.sasl.mechanism", "").equals("AWS_MSK_IAM");

@@ -52,6 +52,7 @@ final class Translation {
     private final StringBuilder definitions = new StringBuilder();
     /** The INSERT statements of a job, or the SELECTs whose union is the result of a query. */
     private final List<String> outputs = new ArrayList<>();
+    private boolean hasParallelReaders;
 
     /** The name is null for a query of the Table API. */
     Translation(Session session, StreamGraph graph, Configuration configuration, String jobName)
@@ -96,6 +97,7 @@ final class Translation {
             return settings;
         }
         Parallelism.settleEdges(graph);
+        hasParallelReaders = Readers.areParallel(graph, connectors, connectors.predecessor);
         JobGraph job = createJobGraph();
         for (JobVertex vertex : job.getVerticesSortedTopologicallyFromSources()) {
             addChain(vertex);
@@ -134,6 +136,9 @@ final class Translation {
     private Configuration operatorSettings() {
         Map<String, String> settings = new TreeMap<>(graph.getJobConfiguration().toMap());
         settings.keySet().removeIf(key -> key.startsWith("state.") || key.startsWith("execution.checkpointing.") || key.matches(S3_KEYS));
+        if (hasParallelReaders) {
+            settings.put(Plan.PARALLEL_READERS, "true");
+        }
         return Configuration.fromMap(settings);
     }
 
@@ -160,9 +165,13 @@ final class Translation {
         Set<Integer> committers = new HashSet<>();
         hosted.stream().filter(operator -> stepOf(operator).commits()).forEach(operator -> committers.add(operator.getVertexID()));
         arguments.add("commits => " + !committers.isEmpty());
-        arguments.add("union_state => " + stateful.stream().anyMatch(operator -> stepOf(operator).mayHaveUnionState()));
+        arguments.add("union_state => " + stateful.stream().map(this::stepOf)
+                .anyMatch(step -> step.mayHaveUnionState() || hasParallelReaders && Readers.isSource(step)));
         for (StreamConfig operator : stateful) {
             arguments.add("state => " + literal(operator.getOperatorID().toHexString() + " " + shorten(stepOf(operator).name())));
+            if (hasParallelReaders && Readers.isSource(stepOf(operator))) {
+                arguments.add("state => " + literal(operator.getOperatorID().toHexString() + Readers.MARK + " " + shorten("readers of " + stepOf(operator).name())));
+            }
         }
         Map<String, Integer> ports = new HashMap<>();
         vertex.getProducedDataSets().forEach(set -> ports.put(dataSets.numberOf(set.getId()).toString(), ports.size()));

@@ -4,8 +4,10 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.IdentityHashMap;
 import java.util.Iterator;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.stream.Stream;
 import org.apache.flink.api.common.typeutils.TypeSerializer;
@@ -56,13 +58,25 @@ final class CachedTable<K, N, S> extends StateTable<K, N, S> {
         namespaces = space.keySerializer("namespace", state.getNamespaceSerializer());
         values = new ValueCodec<>(space.valueSerializers(state.getStateSerializer()), state.getStateType(), caches);
         cells = new Cells<>(keys, caches.isLikeRocksDb);
-        isComplete = !space.wasRestored() || space.scan(this::preload);
+        isComplete = !space.wasRestored() || preload();
     }
 
-    private boolean preload(DataInputDeserializer key, DataInputDeserializer value) throws IOException {
-        Cell<K, N, S> cell = cells.add(keys.deserialize(key), namespaces.deserialize(key));
-        decode(value, cell);
-        return caches.hasRoom(cells.size());
+    /** Returns true if all entries have fitted. Decoding a large map may read its items, which would end the scan. */
+    private boolean preload() throws IOException {
+        Map<Cell<K, N, S>, DataInputDeserializer> deferred = new IdentityHashMap<>();
+        boolean hasAll = space.scan((key, value) -> {
+            Cell<K, N, S> cell = cells.add(keys.deserialize(key), namespaces.deserialize(key));
+            if (values.mayBeLargeMap(value)) {
+                deferred.put(cell, value);
+            } else {
+                decode(value, cell);
+            }
+            return caches.hasRoom(cells.size());
+        });
+        for (Map.Entry<Cell<K, N, S>, DataInputDeserializer> each : deferred.entrySet()) {
+            decode(each.getValue(), each.getKey());
+        }
+        return hasAll;
     }
 
     // --- the engine's entries ---

@@ -52,6 +52,7 @@ final class Chain {
 
     private final Plan.Chain planned;
     private final boolean hasCoordinators;
+    private final boolean hasParallelReaders;
     private final boolean jobCommits;
     private final OperatorStates states;
     private final KeyedStore keyed;
@@ -82,6 +83,7 @@ final class Chain {
             throws Exception {
         spare = topology.of(subtask.uid(), subtask.index());
         hasCoordinators = topology.hasCoordinators;
+        hasParallelReaders = topology.hasParallelReaders;
         jobCommits = plan.chains().values().stream().anyMatch(chain -> !chain.committers().isEmpty());
         this.planned = planned;
         this.subtask = subtask;
@@ -164,7 +166,7 @@ final class Chain {
         if (!hasCoordinators && coordinated.size() > (hasSource ? 1 : 0)) {
             throw new Refusal("one of its operators has a coordinator, which needs a cluster of Weir 0.16.0; finish the upgrade, and submit the job again");
         }
-        if (hasCoordinators) {
+        if (hasSource ? hasParallelReaders : hasCoordinators) {
             states.readInParallel();
             coordination = new Coordination(this, coordinated, hasSource, states);
             environment.provide(coordination.gateway());
@@ -187,7 +189,7 @@ final class Chain {
             return new TableInput(this, config, planned.table(), output);
         }
         StreamOperatorFactory<Object> factory = factoryOf(config);
-        if (factory instanceof SourceOperatorFactory && hasCoordinators) {
+        if (factory instanceof SourceOperatorFactory && hasParallelReaders) {
             return new ParallelSource(this, coordination, config, factory, output, jobCommits && subtask.takesCheckpoints());
         }
         if (factory instanceof SourceOperatorFactory<Object> source) {
@@ -336,7 +338,7 @@ final class Chain {
 
     byte[] snapshot(long engineCheckpoint) throws Exception {
         OperatorStates.Snapshot snapshot = states.beginSnapshot(engineCheckpoint);
-        coordination.beforeSnapshot(snapshot.checkpoint());
+        coordination.beforeSnapshot(snapshot.checkpoint(), engineCheckpoint);
         head.finishIfDue();
         if (first != null) {
             head.whilePaused(() -> {

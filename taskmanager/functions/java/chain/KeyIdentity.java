@@ -35,7 +35,7 @@ final class KeyIdentity {
         };
     }
 
-    private static boolean isEqualAsBytes(TypeSerializer<?> serializer) {
+    static boolean isEqualAsBytes(TypeSerializer<?> serializer) {
         if (serializer instanceof TupleSerializerBase<?> tuple) {
             return Stream.<TypeSerializer<?>>of(tuple.getFieldSerializers()).allMatch(KeyIdentity::isEqualAsBytes);
         }

@@ -29,6 +29,7 @@ import org.apache.flink.runtime.state.hashmap.HashMapStateBackend;
 import org.apache.flink.runtime.state.heap.HeapPriorityQueueElement;
 import org.apache.flink.runtime.state.heap.StateTable;
 import org.apache.flink.runtime.state.heap.WeirHeapBackend;
+import org.apache.flink.runtime.state.internal.InternalListState;
 import org.apache.flink.streaming.api.operators.AbstractStreamOperator;
 import weir.plan.Plan;
 
@@ -122,9 +123,13 @@ final class KeyedStore {
         }
 
         @Override
+        @SuppressWarnings("unchecked")
         public <N, V, E, S extends State, I extends S> I createOrUpdateInternalState(TypeSerializer<N> namespaces,
                 StateDescriptor<S, V> descriptor, StateSnapshotTransformFactory<E> transforms, boolean allowsFutureUpdates) throws Exception {
             I state = super.createOrUpdateInternalState(namespaces, descriptor, transforms, allowsFutureUpdates);
+            if (!copiesState && state instanceof InternalListState<?, ?, ?> list) {
+                return (I) new SharingListState<>(list);
+            }
             return copiesState && descriptor.getType() != StateDescriptor.Type.MAP ? CopyingState.wrap(state, descriptor.getType()) : state;
         }
 

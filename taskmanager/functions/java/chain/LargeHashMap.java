@@ -1,7 +1,9 @@
 package weir.host;
 
+import java.nio.ByteBuffer;
 import java.util.AbstractSet;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.Iterator;
 import java.util.Map;
 import java.util.Set;
@@ -12,6 +14,9 @@ import java.util.Set;
  */
 final class LargeHashMap<K, V> extends SlotMap<K, V> {
     private final boolean isReadAWrite;
+    /** Null unless different keys can have the same bytes, as two arrays do. Then it has the orders of all items. */
+    private final Set<ByteBuffer> orders;
+    private int lastSuffix;
     /** Null until the map is loaded. */
     private Map<K, Slot<K, V>> slots;
 
@@ -20,6 +25,7 @@ final class LargeHashMap<K, V> extends SlotMap<K, V> {
     LargeHashMap(Items items, ValueCodec<Map<K, V>> codec, Map<K, V> all) {
         super(items, codec);
         isReadAWrite = !values.isImmutableType();
+        orders = KeyIdentity.isEqualAsBytes(keys) ? null : new HashSet<>();
         if (all != null) {
             ((Map<K, Object>) all).replaceAll((key, value) -> new Slot<>(key, null, value));
             slots = (Map<K, Slot<K, V>>) all;
@@ -33,9 +39,27 @@ final class LargeHashMap<K, V> extends SlotMap<K, V> {
             Map<K, Slot<K, V>> all = new HashMap<>();
             items.forEach(item -> {
                 Slot<K, V> slot = decode(item);
+                claimOrder(slot.order);
                 drop(all.put(slot.key, slot)); // RocksDB keeps equal keys apart if their bytes differ
             });
             slots = all;
+        }
+    }
+
+    /** A serializer ignores what follows a key's bytes. */
+    @Override
+    byte[] claimOrder(byte[] bytes) {
+        byte[] order = bytes;
+        while (orders != null && !orders.add(ByteBuffer.wrap(order))) {
+            order = ByteBuffer.allocate(bytes.length + Integer.BYTES).put(bytes).putInt(++lastSuffix).array();
+        }
+        return order;
+    }
+
+    @Override
+    void noteErased(Slot<K, V> slot) {
+        if (orders != null) {
+            orders.remove(ByteBuffer.wrap(slot.order));
         }
     }
 

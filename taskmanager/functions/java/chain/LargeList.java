@@ -5,7 +5,6 @@ import java.nio.ByteBuffer;
 import java.util.AbstractList;
 import java.util.ArrayList;
 import java.util.Collection;
-import java.util.Iterator;
 import java.util.List;
 import org.apache.flink.api.common.typeutils.TypeSerializer;
 import org.apache.flink.api.common.typeutils.base.ListSerializer;
@@ -15,14 +14,13 @@ import org.apache.flink.util.function.ThrowingRunnable;
 
 /**
  * A list that is stored in numbered pieces. Appending needs no read, and a checkpoint writes only the new
- * elements. The list is rewritten if the program may have changed its stored elements.
+ * elements. The list is rewritten if the program may have changed its stored elements. A program
+ * never gets this object, but {@link #share} or a copy.
  */
 final class LargeList<T> extends AbstractList<T> implements StoredCollection {
     private final Items items;
     private final ValueCodec<List<T>> codec;
     private final TypeSerializer<T> serializer;
-    /** The program gets the list's own objects, and can change them. */
-    private final boolean isReadAWrite;
     private final Pace pace = new Pace();
 
     /** All elements if the list is loaded. Otherwise those that follow the stored ones. */
@@ -39,7 +37,6 @@ final class LargeList<T> extends AbstractList<T> implements StoredCollection {
         this.codec = codec;
         this.nextPiece = nextPiece;
         serializer = ((ListSerializer<T>) codec.writer()).getElementSerializer();
-        isReadAWrite = !codec.copies() && !serializer.isImmutableType();
         isLoaded = all != null;
         elements = isLoaded ? all : new ArrayList<>();
     }
@@ -121,53 +118,17 @@ final class LargeList<T> extends AbstractList<T> implements StoredCollection {
         return elements.size();
     }
 
-    private List<T> expose(boolean changes) {
-        load();
-        needsRewrite |= changes || isReadAWrite;
-        return elements;
-    }
-
     @Override
     public T get(int index) {
-        return expose(false).get(index);
+        load();
+        return elements.get(index);
     }
 
-    @Override
-    public T set(int index, T element) {
-        return expose(true).set(index, element);
-    }
-
-    @Override
-    public void add(int index, T element) {
-        expose(true).add(index, element);
-    }
-
-    @Override
-    public T remove(int index) {
-        return expose(true).remove(index);
-    }
-
-    /** As in Flink, an iterator is not disturbed by the cleanup, which replaces `elements`. */
-    @Override
-    public Iterator<T> iterator() {
-        Iterator<T> inner = expose(false).iterator();
-        return new Iterator<>() {
-            @Override
-            public boolean hasNext() {
-                return inner.hasNext();
-            }
-
-            @Override
-            public T next() {
-                return inner.next();
-            }
-
-            @Override
-            public void remove() {
-                inner.remove();
-                needsRewrite = true;
-            }
-        };
+    /** Returns all elements, for a program that may change the list and its objects. */
+    List<T> share() {
+        load();
+        needsRewrite = true;
+        return elements;
     }
 
     // --- expiry ---

@@ -17,8 +17,10 @@ final class Printed {
     private static final long THROTTLE_NS = 1_000_000;
     private static final InheritableThreadLocal<Printed> OF_THREAD = new InheritableThreadLocal<>();
 
+    /** Gets the lines of threads that belong to no chain. */
+    private static volatile PrintStream log = System.out;
+
     static {
-        PrintStream log = System.out;
         System.setOut(new PrintStream(new OutputStream() {
             @Override
             public void write(int value) {
@@ -42,6 +44,10 @@ final class Printed {
 
     Printed(Runnable wake) {
         this.wake = wake;
+    }
+
+    static void sendOthersTo(PrintStream stream) {
+        log = stream;
     }
 
     synchronized void captureThisThread() {
@@ -77,7 +83,7 @@ final class Printed {
             end--;
         }
         end = text.size - end >= LARGE_BYTES ? text.size : end;
-        out.i32(end).raw(text.data, 0, end);
+        Redaction.putBytes(text.data, end, out);
         System.arraycopy(text.data, end, text.data, 0, text.size - end);
         text.size -= end;
         isLarge = false;

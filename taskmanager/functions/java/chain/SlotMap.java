@@ -95,11 +95,16 @@ abstract class SlotMap<K, V> extends AbstractMap<K, V> implements StoredCollecti
         dirty = List.of();
     }
 
+    /** Returns the order under which to store a new key that has these bytes. */
+    byte[] claimOrder(byte[] bytes) {
+        return bytes;
+    }
+
     /** The engine no longer has this entry. */
     void noteErased(Slot<K, V> slot) {}
 
     private void write(Slot<K, V> slot) {
-        slot.order = slot.order == null ? orderOf(slot.key) : slot.order;
+        slot.order = slot.order == null ? claimOrder(orderOf(slot.key)) : slot.order;
         try {
             DataOutputSerializer out = codec.beginItem();
             ValueCodec.writeNullable(slot.value, values, out);

@@ -38,8 +38,8 @@ import org.apache.flink.util.function.ThrowingRunnable;
 import weir.plan.Fields;
 
 /**
- * Runs a Source in a job from before level 16, whose subtasks may restart separately. The enumerator and
- * one reader run in the first subtask. Both take the source's parallelism to be 1.
+ * Runs a Source with a single reader, as all jobs did before 0.16.0. The enumerator and that
+ * reader run in the first subtask. Both take the source's parallelism to be 1.
  * The others are spare ({@link Topology}).
  */
 final class SplitSource implements Head {
@@ -63,7 +63,7 @@ final class SplitSource implements Head {
         this.output = output;
         this.restored = restored;
         if (CoordinatorStates.isFormOf(restored)) {
-            throw new IncompatibleState("its source was read in parallel, which this plan from before Weir 0.16.0 cannot do; submit the program again");
+            throw new IncompatibleState("its source was read in parallel, and a single reader cannot continue that; release the program again, without WEIR_READERS=one");
         }
         mailbox = chain.task.getMailboxExecutorFactory().createExecutor(config.getChainIndex());
         source = Fields.get(factory, "source");

@@ -8,7 +8,7 @@ import org.apache.flink.streaming.api.operators.SourceOperatorFactory;
 import weir.plan.Plan;
 
 /**
- * Finds the job's *spare* subtasks, which can get no record. In a job from before level 16, a hosted Source
+ * Finds the job's *spare* subtasks, which can get no record. Unless its readers are parallel, a hosted Source
  * reads only in its first subtask. Its others are spare, and so is every subtask that only spare ones feed.
  */
 final class Topology {
@@ -19,6 +19,7 @@ final class Topology {
     private record Node(int parallelism, List<String> producers) {}
 
     final boolean hasCoordinators;
+    final boolean hasParallelReaders;
 
     private final Plan plan;
     private final ClassLoader loader;
@@ -29,13 +30,14 @@ final class Topology {
         this.plan = plan;
         this.loader = loader;
         hasCoordinators = in.u8() != 0;
+        hasParallelReaders = hasCoordinators && plan.jobConfiguration().containsKey(Plan.PARALLEL_READERS);
         for (int left = in.i32(); left > 0; left--) {
             nodes.put(in.text(), new Node(in.i32(), in.list(In::text)));
         }
     }
 
     Spare of(String uid, int subtask) {
-        if (subtask == 0 || hasCoordinators) {
+        if (subtask == 0 || hasParallelReaders) {
             return Spare.NONE;
         }
         String key = uid + "/" + subtask;

@@ -55,10 +55,6 @@ final class ValueCodec<S> {
         return versions.readers().get(id);
     }
 
-    boolean copies() {
-        return caches.isLikeRocksDb;
-    }
-
     boolean isPinned() {
         return caches.isPinned;
     }
@@ -90,6 +86,10 @@ final class ValueCodec<S> {
     /** Flink's MapState would create a HashMap, so it never sees that such a map is absent. */
     boolean hasSortedMaps() {
         return isMap && caches.isLikeRocksDb;
+    }
+
+    boolean mayBeLargeMap(DataInputDeserializer value) {
+        return isMap && value.available() == 2 * Integer.BYTES;
     }
 
     S emptySortedMap() {

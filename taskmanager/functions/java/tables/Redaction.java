@@ -23,6 +23,7 @@ final class Redaction {
         }
         if (PASSWORDS.isEmpty()) {
             System.setErr(new PrintStream(new Lines(System.err), false, UTF_8));
+            Printed.sendOthersTo(System.err);
         }
         PASSWORDS.add(password);
     }
@@ -32,6 +33,15 @@ final class Redaction {
             text = text.replace(password, "******");
         }
         return text;
+    }
+
+    /** Appends printed lines as `bytes`. */
+    static void putBytes(byte[] lines, int length, Out out) {
+        if (PASSWORDS.isEmpty()) {
+            out.i32(length).raw(lines, 0, length);
+        } else {
+            out.text(apply(new String(lines, 0, length, UTF_8)));
+        }
     }
 
     /** Its PrintStream serializes the calls. */

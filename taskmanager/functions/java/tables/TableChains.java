@@ -140,6 +140,7 @@ final class TableChains {
         job.getVerticesSortedTopologicallyFromSources().forEach(this::addChain);
         Map<String, String> settings = new TreeMap<>(graph.getJobConfiguration().toMap());
         settings.keySet().removeIf(key -> key.startsWith("state.") || key.startsWith("execution.checkpointing."));
+        settings.put(Plan.PARALLEL_READERS, "true");
         plan = new Plan(job.getSerializedExecutionConfig(), Configuration.fromMap(settings), 0, false, chains);
     }
 
@@ -217,7 +218,10 @@ final class TableChains {
         describe("chain", uid, input, feedsQuery ? 1 : 0, ports.size(), committers.isEmpty() ? 0 : 1,
                 stateful.filter(Operators::mayHaveUnionState).isPresent() ? 1 : 0);
         description.append("shown\t").append(vertex.getParallelism()).append('\t').append(name.isEmpty() ? nameOf(first) : name).append('\n');
-        stateful.ifPresent(node -> describe("state", ids.get(node), nameOf(node)));
+        stateful.ifPresent(node -> {
+            shape.append(ids.get(node)); // without the name, which depends on the passwords that this JVM has seen
+            description.append("state\t").append(ids.get(node)).append('\t').append(nameOf(node)).append('\n');
+        });
         Map<Integer, Plan.NativeSink> sinks =
                 feedsQuery ? Map.of(border.get().getId(), new Plan.NativeSink(ports.size(), 0, null, null, false, toQuery, null)) : Map.of();
         chains.put(uid, new Plan.Chain(vertex.getName(), vertex.getConfiguration(), addInputs(vertex, head), ports, null, sinks, committers,

@@ -91,9 +91,13 @@ final class Probe extends AbstractStreamOperator<String>
     public void open() throws Exception {
         totals = getRuntimeContext().getState(new ValueStateDescriptor<>("totals", long[].class));
         timers = getInternalTimerService("timers", VoidNamespaceSerializer.INSTANCE, this);
+        trace.add("open", ask(7));
+    }
+
+    private long ask(long number) throws Exception {
         Object response = getContainingTask().getEnvironment().getOperatorCoordinatorEventGateway()
-                .sendRequestToCoordinator(getOperatorID(), new SerializedValue<>(new Tickets.Ticket(7))).get();
-        trace.add("open", ((Tickets.Ticket) response).number());
+                .sendRequestToCoordinator(getOperatorID(), new SerializedValue<>(new Tickets.Ticket(number))).get();
+        return ((Tickets.Ticket) response).number();
     }
 
     @Override
@@ -132,8 +136,8 @@ final class Probe extends AbstractStreamOperator<String>
     public void onProcessingTime(InternalTimer<Long, VoidNamespace> timer) {}
 
     @Override
-    public void prepareSnapshotPreBarrier(long checkpoint) {
-        trace.add("prepare", checkpoint);
+    public void prepareSnapshotPreBarrier(long checkpoint) throws Exception {
+        trace.add("prepare", -ask(checkpoint));
     }
 
     @Override

@@ -3,6 +3,7 @@ import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.SplittableRandom;
+import java.util.stream.StreamSupport;
 import org.apache.flink.api.common.functions.OpenContext;
 import org.apache.flink.api.common.state.ListState;
 import org.apache.flink.api.common.state.ListStateDescriptor;
@@ -25,6 +26,8 @@ final class Containers {
 
         private final boolean isSorted;
         private transient MapState<Long, long[]> map;
+        /** On the heap, equal arrays are different keys. */
+        private transient MapState<byte[], Long> arrays;
 
         Maps(boolean isSorted) {
             this.isSorted = isSorted;
@@ -33,6 +36,7 @@ final class Containers {
         @Override
         public void open(OpenContext context) {
             map = getRuntimeContext().getMapState(new MapStateDescriptor<>("map", Long.class, long[].class));
+            arrays = getRuntimeContext().getMapState(new MapStateDescriptor<>("arrays", byte[].class, Long.class));
         }
 
         @Override
@@ -40,6 +44,10 @@ final class Containers {
             SplittableRandom random = new SplittableRandom(~event);
             long key = random.nextLong(KEYS) - KEYS / 10;
             int choice = random.nextInt(2000);
+            if (choice % 50 == 0) {
+                arrays.put(new byte[] {(byte) (key % 5)}, event);
+                out.collect(StreamSupport.stream(arrays.values().spliterator(), false).mapToLong(Long::longValue).sum());
+            }
             if (choice < 1000) {
                 map.put(key, choice == 0 ? null : new long[] {event});
             } else if (choice < 1100) {
@@ -107,7 +115,9 @@ final class Containers {
         private long iterate(int choice) throws Exception {
             List<long[]> kept = new ArrayList<>();
             long sum = 0;
-            for (Iterator<long[]> all = list.get().iterator(); all.hasNext(); ) {
+            Iterable<long[]> whole = list.get();
+            sum += whole instanceof ArrayList ? 1 : 0;
+            for (Iterator<long[]> all = whole.iterator(); all.hasNext(); ) {
                 long[] element = all.next();
                 sum = 31 * sum + element[0]++;
                 if (choice % 4 == 1 && sum % 9 == 0) {

@@ -234,6 +234,10 @@ final class Takeover {
                         + "within transaction.timeout.ms of the savepoint, or Kafka aborts them and their records are lost");
             }
         }
+        if (!graph.getCheckpointConfig().isCheckpointingEnabled()) {
+            session.notice("the program enables no checkpoints, and a job without them cannot be stopped or released with its state; unless the "
+                    + "cluster has a default, add -D execution.checkpointing.interval=10s");
+        }
         if (!session.isRecording()) {
             session.notice("keep Flink's savepoint until the job has completed a checkpoint, since each restart before that imports it again");
         }

@@ -51,6 +51,8 @@ final class Coordination {
     private final List<Channel> channels;
     /** Null except in subtask 0. */
     private final Coordinators coordinators;
+    /** A source's reader has no way to send requests. */
+    private final boolean mayAsk;
     private final Map<Long, CompletableFuture<CoordinationResponse>> requests = new ConcurrentHashMap<>();
     private final AtomicLong lastRequest = new AtomicLong();
 
@@ -67,6 +69,7 @@ final class Coordination {
         post = new Post(chain.engine, chain.subtask.index());
         operators = configs.stream().map(StreamConfig::getOperatorID).toList();
         channels = Stream.generate(Channel::new).limit(configs.size()).toList();
+        mayAsk = configs.size() > (hasSource ? 1 : 0);
         coordinators = chain.subtask.index() > 0 || configs.isEmpty() ? null : new Coordinators(chain, post, configs, hasSource,
                 CoordinatorStates.read(states.restoredHead(), hasSource ? operators.get(0) : null, states.hadFirstFinished()));
     }
@@ -231,20 +234,30 @@ final class Coordination {
 
     // --- checkpoints ---
 
-    /** Returns when the operators have all events that precede the checkpoint. */
-    void beforeSnapshot(long checkpoint) throws Exception {
+    /**
+     * Returns when the operators have all events that precede the checkpoint, or when that has been aborted. Subtask 0
+     * may halt at its barrier, or be blocked by an alignment downstream. So it waits until no other can need a response.
+     */
+    void beforeSnapshot(long checkpoint, long engineCheckpoint) throws Exception {
         if (!isUsed()) {
             return;
         }
         passed = Math.max(passed, checkpoint - 1);
         post.toCoordinators(Letter.of(Kind.CHECKPOINT, 0, checkpoint));
-        await("the checkpoint", () -> serve(true), () -> channels.stream().allMatch(channel -> channel.newestMarker >= checkpoint));
+        await("the checkpoint", () -> serve(true), () -> post.aborted() >= engineCheckpoint || isReadyFor(checkpoint));
         transport(false); // the others need their markers, also if this task halts
     }
 
-    /** Returns the coordinators' states in subtask 0, and otherwise null. */
+    private boolean isReadyFor(long checkpoint) {
+        return channels.stream().allMatch(channel -> channel.newestMarker >= checkpoint) && (coordinators == null || !coordinators.mayBeAskedBefore(checkpoint));
+    }
+
+    /** Call it after the operators' snapshots. Returns the coordinators' states in subtask 0, and otherwise null. */
     byte[] snapshot(long checkpoint) {
         passed = Math.max(passed, checkpoint);
+        if (coordinators == null && isUsed() && mayAsk) {
+            send(Letter.of(Kind.SNAPSHOT_TAKEN, 0, checkpoint));
+        }
         return coordinators == null ? null : coordinators.snapshot(checkpoint);
     }
 

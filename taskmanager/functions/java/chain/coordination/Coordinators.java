@@ -1,6 +1,7 @@
 package weir.host;
 
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.NavigableMap;
 import java.util.NavigableSet;
@@ -41,6 +42,8 @@ final class Coordinators {
     /** Checkpoints wait until all subtasks are open, since a reader may hand its restored splits back. */
     private final NavigableSet<Long> requested = new TreeSet<>();
     private long begun;
+    /** By subtask: the newest checkpoint before which it will send no more requests. */
+    private final long[] passed;
 
     // These are guarded by this object, which also orders the letters for all subtasks.
     private boolean haveAllEnded;
@@ -54,6 +57,7 @@ final class Coordinators {
         this.hasSource = hasSource;
         this.restored = restored;
         attempt = chain.subtask.attempt() - 1;
+        passed = new long[chain.subtask.parallelism()];
     }
 
     void start(long restoredCheckpoint) throws Exception {
@@ -120,8 +124,12 @@ final class Coordinators {
             case REQUEST -> answer(coordinator, subtask, letter);
             case OPENED -> opened++;
             case CHECKPOINT -> requested.add(letter.number());
+            case SNAPSHOT_TAKEN -> passed[subtask] = Math.max(passed[subtask], letter.number());
             case INPUT_ENDED -> noteEnded();
-            case FINISHED -> finished++;
+            case FINISHED -> {
+                finished++;
+                passed[subtask] = Long.MAX_VALUE;
+            }
             default -> throw new IllegalStateException("a coordinator has got " + letter.kind());
         }
     }
@@ -176,6 +184,12 @@ final class Coordinators {
         }
         taken.put(checkpoint, position == 0 ? new CoordinatorStates(haveAllEnded, before.byOperator()) : before);
         sendToAll(Letter.of(Kind.MARKER, position, checkpoint));
+    }
+
+    /** True while another subtask may need a response to get through its snapshot. */
+    boolean mayBeAskedBefore(long checkpoint) {
+        return running.stream().skip(hasSource ? 1 : 0).anyMatch(CoordinationRequestHandler.class::isInstance)
+                && Arrays.stream(passed).skip(1).anyMatch(newest -> newest < checkpoint);
     }
 
     /** Subtask 0 has all markers. The states are missing only if the checkpoint cannot complete. */

@@ -20,6 +20,8 @@ record Letter(Kind kind, int operator, long number, byte[] body) {
         OPENED,
         REQUEST,
         CHECKPOINT,
+        /** The subtask's operators have taken their snapshots. */
+        SNAPSHOT_TAKEN,
         INPUT_ENDED,
         FINISHED,
         // To a subtask.

@@ -49,6 +49,7 @@ final class ParallelSource implements Head {
             chain.noteInput();
         }
         if (status == DataInputStatus.END_OF_DATA) {
+            reader.emitNext(output); // only now does it tell the coordinator not to align the others with it
             end();
             coordination.noteInputEnded();
         }

@@ -30,6 +30,7 @@ final class Post {
     /** By sender: the beginning of a letter whose end has not arrived. */
     private final Map<Integer, Out> partial = new HashMap<>();
     private boolean hasUnsent;
+    private long aborted;
 
     Post(Engine engine, int own) {
         this.engine = engine;
@@ -63,6 +64,11 @@ final class Post {
         return hasUnsent || hasOutgoing();
     }
 
+    /** The engine's newest aborted checkpoint, as of the last exchange. */
+    long aborted() {
+        return aborted;
+    }
+
     /** Hands the outgoing letters to the engine, and takes those that have arrived. */
     void exchange() {
         do {
@@ -71,6 +77,7 @@ final class Post {
                 receive(reply.i32(), reply.bytes());
             }
             hasUnsent = reply.u8() != 0;
+            aborted = reply.i64();
         } while (hasOutgoing());
     }
 

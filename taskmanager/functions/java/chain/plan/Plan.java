@@ -26,6 +26,9 @@ public record Plan(
         Map<String, Chain> chains)
         implements Serializable {
 
+    /** The job's configuration has this key if its Sources are to read in all subtasks. */
+    public static final String PARALLEL_READERS = "weir.parallel-readers";
+
     /**
      * One vertex of Flink's job graph.
      *

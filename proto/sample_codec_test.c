@@ -16,7 +16,7 @@ START_TEST(parts_come_back_as_one_message)
     static const struct weir_sampled_task task = {
         "job", 1, 2, 3, {true, 1, 2, 3, 4, 5, 6, 7, 8, 0.1F, 0.2F, 0.3F, 0.4F},
         {7, {1, 2, 3, 4}, {8, 9, 10, 11}, true, 12, 13, {{100, 0.5F}, {3, 0.25F}}, 2, 14, {"22", 0.5F}, splits, 2, 40,
-         {{"a [1]", 15}, {"b [2]", -16}, 17, 18}, {true, 19, 20, 21}, &function, 1}};
+         {{"a [1]", 15}, {"b [2]", -16}, 17, 18}, {true, 19, 20, 21}, &function, 1, {(const uint8_t *)"metrics", 7}}};
     static const struct weir_process_sample process = {true, 1, 0.5F, 2, 3, 4, {5, 6, 7, 8}, 9};
     struct weir_rejected rejected = {0};
     weir_rejected_add(&rejected, &(struct weir_rejection){77, 2, true, "t", "line 1", "why", weir_slice("a\0\xff", 3)});
@@ -41,6 +41,7 @@ START_TEST(parts_come_back_as_one_message)
     ck_assert_mem_eq(&back->rates.records_in, &task.rates.records_in, 12 * sizeof(float));
     ck_assert_mem_eq(&sample->barrier, &task.sample.barrier, sizeof(sample->barrier));
     ck_assert_mem_eq(sample->key_groups, task.sample.key_groups, sizeof(sample->key_groups));
+    ck_assert_int_eq(weir_slice_cmp(sample->program_metrics, weir_slice_str("metrics")), 0);
     ck_assert(sample->records_refused == 7 && sample->has_fullest && sample->fullest_vertex == 12 && sample->fullest_subtask == 13);
     ck_assert(sample->nkey_groups == 2 && sample->keyed_vertex == 14 && sample->nsplits == 2 && sample->splits_total == 40);
     ck_assert_mem_eq(&sample->splits[0], &splits[0], offsetof(struct weir_split_sample, holds_watermark) + 1);

@@ -53,6 +53,7 @@ START_TEST(a_manifest_gives_a_command_line_or_an_error)
 }
 END_TEST
 
+Suite *flink_manifest_suite(void);
 Suite *flink_manifest_suite(void)
 {
     Suite *suite = suite_create("flink_manifest");

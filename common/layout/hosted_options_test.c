@@ -36,6 +36,7 @@ START_TEST(only_options_that_name_the_data_cost_the_state)
 }
 END_TEST
 
+Suite *hosted_options_suite(void);
 Suite *hosted_options_suite(void)
 {
     Suite *suite = suite_create("hosted_options");

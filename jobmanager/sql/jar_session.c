@@ -96,7 +96,7 @@ bool weir_jar_session_redirect(struct weir_sql_session *session, struct weir_que
     static const char *const kinds[WEIR_QUESTION_JAR] = {
         [WEIR_QUESTION_DATABASES] = "databases",   [WEIR_QUESTION_TABLES] = "tables",
         [WEIR_QUESTION_SHAPE] = "shape",           [WEIR_QUESTION_IDENTITY] = "identity",
-        [WEIR_QUESTION_MAKE_TABLE] = "make table", [WEIR_QUESTION_MAKE_DATABASE] = "make database",
+        [WEIR_QUESTION_MAKE_TABLE] = "create table", [WEIR_QUESTION_MAKE_DATABASE] = "create database",
         [WEIR_QUESTION_DROP_TABLE] = "drop table",
     };
     struct weir_table_spec *table = &question->table;

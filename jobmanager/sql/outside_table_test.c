@@ -522,7 +522,8 @@ static const struct {
 } refused[] = {
     {"CREATE CATALOG c", "the catalog `c` needs the option 'type'; expected one of *jdbc*"},
     {"CREATE CATALOG c WITH ('type' = 'hive')",
-     "catalogs of the type \"hive\" are not supported; expected one of *jdbc*. To keep tables beyond a session, USE CATALOG cluster"},
+     "catalogs of the type \"hive\" are not supported; expected one of *jdbc*, or ADD JAR with its factory. "
+     "To keep tables beyond a session, USE CATALOG cluster"},
     {"CREATE CATALOG c WITH ('type' = 'jdbc', 'base-url' = 'jdbc:mysql://h')",
      "the catalog `c` needs a database's name as 'default-database'"},
     {"CREATE CATALOG c WITH ('type' = 'jdbc', 'default-database' = 'd')", "catalog `c`: it needs the option 'base-url', such as *"},

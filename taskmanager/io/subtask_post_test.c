@@ -170,6 +170,7 @@ START_TEST(only_the_first_subtask_reaches_the_others)
 }
 END_TEST
 
+Suite *subtask_post_suite(void);
 Suite *subtask_post_suite(void)
 {
     Suite *suite = suite_create("subtask_post");

@@ -35,6 +35,8 @@ EXEMPT = (
     "expected an aggregate:",
     "expected %s, found %s; CAST it",
     "%s exists only in SQL",
+    # A notice of the console's preview, which would need a JVM.
+    "table `%s` is hosted, so its connector reads",
     # A test would have to allocate 512 MiB.
     "planning the script up to here took more than %d MiB",
     "the statement uses too many tables",
@@ -76,10 +78,12 @@ def read(pattern):
 
 def expected_messages():
     in_tests = map(text_of, re.findall(MESSAGE, read("jobmanager/sql/*_test.c")))
+    with_jars = map(text_of, re.findall(STRING, read("tests/integration/*/test_jar_tables.py")))
     return [
         *re.findall(r"(?m)^ *\^ (.*)", read("tests/data/wrong-queries.txt")),
         *re.findall(r"(?m)^--> \D*\d+ '.*?': (.*)", read("tests/data/sql/*.sql")),
         *(text.removeprefix("the session is not valid: ") for text in in_tests),
+        *with_jars,
     ]
 
 

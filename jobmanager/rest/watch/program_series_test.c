@@ -2,7 +2,8 @@
 
 #include <check.h>
 
-#define OPERATOR "flink_taskmanager_job_task_operator_"
+#define TASK "flink_taskmanager_job_task_"
+#define OPERATOR TASK "operator_"
 
 static void put_metric(const char *name, double value, const char *label, const char *text, struct weir_buf *out)
 {
@@ -18,7 +19,7 @@ START_TEST(only_valid_series_are_written_and_each_once)
     struct weir_buf metrics = {0}, page = {0};
     put_metric(OPERATOR "seen", 0.5, "kind", "a\"\n", &metrics);
     put_metric(OPERATOR "seen", 0.5, "kind", "a\"\n", &metrics);
-    put_metric(OPERATOR "numRecordsIn", 3, "kind", "", &metrics);
+    put_metric(TASK "numRecordsIn", 3, "kind", "", &metrics);
     put_metric(OPERATOR "seen} 1\nup{", 1, "kind", "", &metrics);
     put_metric(OPERATOR "seen", 1, "job_id", "other", &metrics);
     put_metric(OPERATOR "seen", 1, "9", "", &metrics);
@@ -30,9 +31,9 @@ START_TEST(only_valid_series_are_written_and_each_once)
     weir_program_series_add(&series, weir_slice_str("{job_id=\"1\""), weir_slice(metrics.data, metrics.len - 1));
     weir_program_series_put(&series, &page);
     weir_buf_put_u8(&page, 0);
-    ck_assert_str_eq((const char *)page.data, "# HELP " OPERATOR "numRecordsIn_program a metric of a Flink program\n"
-                                              "# TYPE " OPERATOR "numRecordsIn_program gauge\n" OPERATOR
-                                              "numRecordsIn_program{job_id=\"1\",kind=\"\"} 3\n" OPERATOR
+    ck_assert_str_eq((const char *)page.data, "# HELP " TASK "numRecordsIn_program a metric of a Flink program\n"
+                                              "# TYPE " TASK "numRecordsIn_program gauge\n" TASK
+                                              "numRecordsIn_program{job_id=\"1\",kind=\"\"} 3\n" TASK
                                               "numRecordsIn_program{job_id=\"2\",kind=\"\"} 3\n"
                                               "# HELP " OPERATOR "seen a metric of a Flink program\n"
                                               "# TYPE " OPERATOR "seen gauge\n" OPERATOR "seen{job_id=\"1\",kind=\"a\\\"\\n\"} 0.5\n" OPERATOR
@@ -43,6 +44,7 @@ START_TEST(only_valid_series_are_written_and_each_once)
 }
 END_TEST
 
+Suite *program_series_suite(void);
 Suite *program_series_suite(void)
 {
     Suite *suite = suite_create("program_series");

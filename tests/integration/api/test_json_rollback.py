@@ -4,6 +4,7 @@ import unittest
 
 import release
 from cluster import BUILD, Cluster, wait_for
+from servers import large
 from warning_jobs import codes, must
 
 SCRIPT = """SET 'pipeline.name' = 'script'; SET 'execution.checkpointing.interval' = '200 ms';
@@ -29,8 +30,9 @@ def await_rounding(cluster: Cluster, job: str, rounds: bool) -> None:
 
 
 class JsonRollback(unittest.TestCase):
+    @large
     def test_only_a_rollback_across_a_start_from_scratch_loses_state(self) -> None:
-        earlier = release.build("6148eeea")
+        earlier = release.build(release.FOURTEENTH)
         cluster = self.enterContext(Cluster(build=earlier, checkpoints=True))
         files = {"script": cluster.write("job.sql", SCRIPT), "file": cluster.write("job.yaml", JOB_FILE)}
         for job, path in files.items():

@@ -8,6 +8,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import release
 from cluster import BUILD, LEADER_ONLY, Cluster, request, wait_for
+from servers import large
 from test_access import YAML, Answer, Guarded, weir
 from test_first_jobs import datagen_job
 
@@ -82,6 +83,7 @@ class Forwarding(unittest.TestCase):
 
 
 class DuringAnUpgrade(unittest.TestCase):
+    @large
     def test_standbys_redirect_until_the_level_rises(self) -> None:
         def change(number: int, build: object) -> None:
             self.assertEqual(cluster.jobmanagers[number].stop(), 0)
@@ -97,7 +99,7 @@ class DuringAnUpgrade(unittest.TestCase):
                 with urllib.request.urlopen(console, timeout=30) as answer:
                     self.assertEqual(answer.url, console.full_url)
 
-        old = release.build(release.PREVIOUS)
+        old = release.build(release.FOURTEENTH)
         cluster = self.enterContext(Cluster(jobmanagers=3, build=old))
         first = cluster.wait_leader()
         change((first + 1) % 3, BUILD)

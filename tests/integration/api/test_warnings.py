@@ -100,8 +100,9 @@ class Warnings(unittest.TestCase):
     def test_a_rolling_upgrade_keeps_the_warnings(self) -> None:
         self.upgrade_from(release.PREVIOUS, "values-rounded")
 
+    @large
     def test_an_upgraded_job_says_that_it_rounds_json_until_it_starts_from_scratch(self) -> None:
-        earlier = release.build(release.PREVIOUS)
+        earlier = release.build(release.FOURTEENTH)
         with Cluster(build=earlier, checkpoints=True) as cluster:
             path = cluster.write("prices.sql", """SET 'pipeline.name' = 'prices'; SET 'execution.checkpointing.interval' = '200 ms';
                 CREATE TABLE t (body STRING) WITH ('connector' = 'datagen', 'rows-per-second' = '5');

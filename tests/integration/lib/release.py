@@ -25,7 +25,7 @@ TENTH = "d9aec08f"  # 0.10.0; only the soak builds it
 ELEVENTH = "95241533"  # 0.11.0; only the soak builds it
 TWELFTH = "bd1507d6"  # 0.12.0; only the soak builds it
 THIRTEENTH = "b8bd629b"  # 0.13.0; only the soak builds it
-FOURTEENTH = "6148eeea"  # 0.14.2
+FOURTEENTH = "6148eeea"  # 0.14.2; only the soak builds it
 PREVIOUS = "2c0679aa"  # 0.15.0, the last release of the previous level
 
 

@@ -9,7 +9,8 @@ import unittest
 import zipfile
 
 import kit
-from cluster import Cluster, wait_for
+import release
+from cluster import BUILD, Cluster, wait_for
 from flink_programs import HERE, run_weir
 from java_jars import build_jar, flink_jars
 from servers import soak_only
@@ -131,6 +132,7 @@ class Local(Ledgers):
         self.assertNotIn("`native` is hosted", plan)
         self.assertRegex(plan, "(?i)materializ")
         checked = run_weir(self.folder, "check", self.script(tables + self.table("other", "n BIGINT") + "INSERT INTO hosted SELECT n, n FROM other;"))
+        self.assertIn("table `other` is hosted: the code of a JAR checks it when the script runs", checked.stdout + checked.stderr)
         self.assertEqual(re.findall(r"`(\w+)` is hosted", checked.stdout + checked.stderr), ["hosted", "other"])
         self.assertEqual((checked.returncode, checked.classes), (0, ""), checked.stderr)
 
@@ -140,6 +142,9 @@ class Local(Ledgers):
         plain = self.table("t", "n BIGINT NOT NULL")
         joined = "FROM numbers JOIN t FOR SYSTEM_TIME AS OF numbers.clock ON t.n = numbers.n;"
         retries = "'retry-predicate' = 'lookup_miss', 'retry-strategy' = 'fixed_delay', 'fixed-delay' = '1 s', 'max-attempts' = '2'"
+        shelf = f"CREATE CATALOG shelf WITH ('type' = 'shelf', 'path' = '{self.folder}');\n"
+        database = "CREATE CATALOG shop WITH ('type' = 'jdbc', 'base-url' = 'jdbc:postgresql://127.0.0.1:1', 'default-database' = 'shop');\n"
+        lines = f"CREATE TABLE lines (n BIGINT) WITH ('connector' = 'filesystem', 'path' = '{self.folder}', 'format' = 'json', 'on-error.table' = 't');\n"
         for text, message in {
             plain.replace("'ledger'", "'leger'") + "SELECT * FROM t;": "no JAR has a DynamicTableFactory for 'leger'",
             self.table("t", "n BIGINT", "'pathh' = 'x'") + "SELECT * FROM t;": "Unsupported options: pathh",
@@ -149,6 +154,14 @@ class Local(Ledgers):
             self.table("t", "n BIGINT, x STRING METADATA") + "SELECT * FROM t;": "cannot read the metadata 'x'; it has: pushed",
             self.table("t", "n BIGINT, pushed STRING METADATA") + f"SELECT * {joined}": "with METADATA columns cannot be looked up",
             plain + f"SELECT /*+ LOOKUP('table' = 't', {retries}) */ * {joined}": "a missing key cannot be retried",
+            self.table("t", "n BIGINT, d STRING", clause="PARTITIONED BY (d)") + "INSERT INTO t PARTITION (d = NULL) VALUES (1);":
+                "PARTITION of a hosted table takes no NULL; select that value in the query",
+            self.table("t", "record BYTES") + lines + "SELECT * FROM lines;":
+                "`t` cannot receive bad records, since it is hosted; use a built-in connector",
+            shelf + "CREATE TABLE shelf.books.t AS SELECT n FROM numbers;":
+                "CREATE TABLE AS is not supported in the catalog of a JAR; write CREATE TABLE, and then INSERT INTO",
+            shelf + database + "CREATE DATABASE shop.copy AS DATABASE shelf.books INCLUDING ALL TABLES;":
+                "a database cannot be copied from or into the catalog of a JAR; write an INSERT for each table",
         }.items():
             with self.subTest(message):
                 self.assertRegex(self.failure(numbers + text), message)
@@ -242,9 +255,18 @@ class InTheGateway(Session):
         super().setUp()
 
 
-class WithoutCode(Ledgers):
+class Unavailable(Ledgers):
     @soak_only
     def test_a_cluster_that_runs_no_code_says_so(self) -> None:
         cluster = self.enterContext(Cluster())
         done = cluster.weir("run", cluster.write("job.sql", self.table("t", "n BIGINT", "'weir.hosted' = 'true'") + "SELECT * FROM t;"))
-        self.assertRegex(done.stderr, re.compile("`t` needs a connector from a JAR.*functions.code"))
+        self.assertRegex(done.stderr, "`t` needs a connector from a JAR: .*functions.code")
+
+    @soak_only
+    def test_a_cluster_below_the_level_says_so(self) -> None:
+        cluster = self.enterContext(Cluster(build=release.build(release.PREVIOUS)))
+        self.assertEqual(cluster.jobmanager.stop(), 0)
+        cluster.start_jobmanager(build=BUILD)
+        cluster.wait_registered(1)
+        done = cluster.weir("run", cluster.write("job.sql", self.table("t", "n BIGINT", "'weir.hosted' = 'true'") + "SELECT * FROM t;"), build=BUILD)
+        self.assertIn("`t` needs a connector from a JAR, which needs Weir 0.16.0; finish upgrading the cluster", done.stderr)

@@ -11,7 +11,6 @@ from cluster import wait_for
 from flink_programs import run_weir
 from java_jars import build_jar, flink_jars
 from servers import soak_only
-from stored_console import text_of
 from stored_program import SAVED, SOURCES, Totalling, expected, totals_jar
 from stream_programs import new_folder
 from test_formats import archives_of, unpack
@@ -202,8 +201,8 @@ class MetricsAndAccumulators(unittest.TestCase):
             series = r'(?m)^flink_taskmanager_job_task_operator_(\w+)\{.*job_name="endless".*subtask_index="(\d)".*?(kind="all",)?operator_id="\w+",operator_name="a \\"step\\""\} (50|100)$'
             expected_series = [(name, str(subtask), label, value) for name, label, value in (("kind_records", 'kind="all",', "50"), ("twice", "", "100"))
                                for subtask in range(2)]
-            wait_for(lambda: re.findall(series, text_of(cluster, "/metrics")) == expected_series, "the program's metrics", kit.PATIENCE_S)
-            self.assertNotIn("broken", text_of(cluster, "/metrics"))
+            wait_for(lambda: re.findall(series, cluster.http("GET", "/metrics")[1]) == expected_series, "the program's metrics", kit.PATIENCE_S)
+            self.assertNotIn("broken", cluster.http("GET", "/metrics")[1])
 
     @soak_only
     def test_locally(self) -> None:

@@ -9,7 +9,7 @@ import release
 import views
 from cluster import BUILD, Cluster, wait_for
 from join_model import QUERIES, Tables
-from servers import soak_only
+from servers import large, soak_only
 
 
 def must(cluster: Cluster, *words: object) -> str:
@@ -131,9 +131,10 @@ class ChangelogJoins(unittest.TestCase):
 class PlanVersions(unittest.TestCase):
     """PLANVERSION-2, with jobs of release 0.14.2."""
 
+    @large
     def test_jobs_views_and_savepoints_keep_their_plans(self) -> None:
         tables = Tables(4, facts=30)
-        with Cluster(slots=16, checkpoints=True, build=release.build("6148eeea"), options=["heartbeat.timeout=5s"]) as cluster:
+        with Cluster(slots=16, checkpoints=True, build=release.build(release.FOURTEENTH), options=["heartbeat.timeout=5s"]) as cluster:
             tables.append_to(cluster.folder)
             head = tables.definitions(cluster.folder)
             jobs = {f"{name}_job": print_job(f"{name}_job", query) for name, query in QUERIES.items()}

@@ -7,7 +7,7 @@ import unittest
 import kafka
 import release
 from cluster import BUILD, SHORT_HEARTBEAT, Cluster, wait_for
-from servers import soak_only
+from servers import large
 
 KEYS = 5
 UPDATES = 2000  # of each key in each file, which takes several batches
@@ -88,9 +88,9 @@ class CombinedUpdates(unittest.TestCase):
         self.cluster.wait_registered(1)
         self.feed_job_and_view()
 
-    @soak_only
+    @large
     def test_scripts_of_0_14_keep_their_state_through_an_upgrade_and_its_rollback(self) -> None:
-        older = release.build("6148eeea")
+        older = release.build(release.FOURTEENTH)
         self.start(Cluster(slots=8, checkpoints=True, build=older, options=[SHORT_HEARTBEAT]))
         head = MINI_BATCH("300 ms") + self.tables("200 ms", BUFFER("100 ms"))
         self.cluster.write("jobs/job.sql", f"SET 'pipeline.name' = 'job'; SET 'state.savepoints.dir' = '{self.cluster.folder}/savepoints';"

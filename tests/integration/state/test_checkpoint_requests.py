@@ -6,7 +6,7 @@ import unittest
 import kit
 import release
 from cluster import BUILD
-from servers import Server, output_of, psql
+from servers import Server, large, output_of, psql
 from test_checkpoints_s3 import OnS3
 
 KEYS = 1280
@@ -76,9 +76,10 @@ class Requests(OnS3, unittest.TestCase):
         self.assertLessEqual(self.count("GET", KEYED_TASK_FILE), 2 * 8)
         self.check_state()
 
+    @large
     def test_a_savepoint_below_the_level_has_no_inlined_parts(self) -> None:
-        """A TaskManager of the previous release keeps the level down. That release's own savepoint opens too."""
-        old = release.build(release.PREVIOUS)
+        """A TaskManager of 0.14.2 keeps the level down. That release's own savepoint opens too."""
+        old = release.build(release.FOURTEENTH)
         self.start(["heartbeat.timeout=30 s"], build=old)
         self.cluster.slots = 4
         self.cluster.start_taskmanager(build=old)

@@ -59,10 +59,10 @@ final class CatalogAnswers {
                 return exists(catalog, path) ? PRESENT + describe(name, catalog.getTable(path), request) : PRESENT;
             case "identity":
                 return exists(catalog, path) ? PRESENT + entry('T', name, identify(catalog.getTable(path))) : PRESENT;
-            case "make database":
+            case "create database":
                 catalog.createDatabase(database, new CatalogDatabaseImpl(Map.of(), null), true);
                 return PRESENT;
-            case "make table":
+            case "create table":
                 catalog.createTable(path, TableDefinition.declared(request), true);
                 return PRESENT;
             case "drop table":

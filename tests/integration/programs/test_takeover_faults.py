@@ -51,7 +51,8 @@ class LedgerCase(unittest.TestCase):
         self.assertRegex(done.stdout + done.stderr, pattern)
 
     def assert_finishes(self, job: str, deadline_s: float = kit.PATIENCE_S) -> None:
-        self.cluster.wait_state(job, "FINISHED", deadline_s=deadline_s)
+        self.cluster.wait_state(job, "FINISHED", "FAILED", deadline_s=deadline_s)
+        self.assertEqual(self.cluster.get(f"/jobs/{job}")["state"], "FINISHED", self.cluster.get(f"/jobs/{job}/exceptions")["root-exception"])
         booked = [range(key, self.numbers, self.keys) for key in range(self.keys)]
         self.assertEqual(committed_lines(self.folder / "out"), sorted(
             f"key-{each.start} {sum(each)} {len({n % 97 for n in each})} {sum(each)} {len(each) * self.receipt_bytes}" for each in booked))
@@ -163,7 +164,7 @@ class LargeState(LedgerCase):
         with self.start_flink("state.backend.type=rocksdb", rate=10_000, booked=self.booked) as flink:
             savepoint = flink.save(self.folder, is_native=is_native)
         self.assertGreater(bytes_in(savepoint), self.booked * self.receipt_bytes)
-        self.start_cluster("taskmanager.memory.size=500mb", "functions.java.memory.size=1gb")
+        self.start_cluster("taskmanager.memory.size=1400mb", "functions.java.memory.size=1gb")  # the first includes the second
         taskmanager, = self.cluster.taskmanagers
         job = self.started(self.weir("run", "-d", "-p", 3, "-s", savepoint, "-D", "state.backend.type=rocksdb", "-D", "execution.checkpointing.interval=1 h",
                                      *RESTARTS))
@@ -172,7 +173,7 @@ class LargeState(LedgerCase):
         self.cluster.kill_hosts()
         self.assert_finishes(job, deadline_s=3600)
         self.assertEqual(self.cluster.get(f"/jobs/{job}")["restarts"], 1)
-        self.assertLess(taskmanager.memory_mb("VmHWM"), 750)
+        self.assertLess(taskmanager.memory_mb("VmHWM"), 1500)  # the peak also counts mapped files
 
     def test_a_canonical_savepoint_is_imported_within_the_memory_budget(self) -> None:
         self.take_over(is_native=False)

@@ -7,6 +7,7 @@ import org.slf4j.LoggerFactory;
 /** Logs how far the import of one operator's keyed state has come, and keeps the command from timing out. */
 final class ImportProgress {
     private static final Logger LOG = LoggerFactory.getLogger("weir.import");
+    private static final long FIRST_LOG_NS = TimeUnit.SECONDS.toNanos(3);
     private static final long LOG_NS = TimeUnit.SECONDS.toNanos(10);
     private static final int ENTRIES_PER_LOOK = 256;
 
@@ -49,7 +50,7 @@ final class ImportProgress {
     }
 
     private boolean isLogDue() {
-        if (System.nanoTime() - loggedNs < LOG_NS) {
+        if (System.nanoTime() - loggedNs < (hasLogged ? LOG_NS : FIRST_LOG_NS)) {
             return false;
         }
         loggedNs = System.nanoTime();

@@ -424,8 +424,10 @@ static void plan_file(struct weir_apply_plan *plan, struct weir_options sources,
         rc = err.rc;
     }
     if (rc == WEIR_OK && savepoint != NULL && step->action == WEIR_APPLY_SUBMIT && !is_named_for_reset(plan, step->name)) {
-        rc = weir_error_set(&err, WEIR_STATE, "the job is new, and is to start from a savepoint; start it once with `weir run -d -s %s` "
-                            "under the name %s, and then apply again", savepoint, step->name);
+        rc = weir_error_set(&err, WEIR_STATE,
+                            "the job is new, and is to start from a savepoint; start it once with `weir run -d -s %s` "
+                            "under the name %s, and then apply again",
+                            savepoint, step->name);
     }
     if (rc != WEIR_OK) {
         step->action = WEIR_APPLY_REFUSED;
@@ -467,7 +469,8 @@ static enum weir_rc plan_files(struct weir_apply_plan *plan, const char *dir, co
         bool is_script = matches(entry, "[!_]*.sql");
         bool is_job_file = (matches(entry, "[!_]*.yaml") || matches(entry, "[!_]*.yml")) && !matches(entry, "*.test.y*");
         bool is_program = matches(entry, "[!_]*_job.py") || matches(entry, "[!_]*_job.jar");
-        if (is_script || is_job_file || (is_program && !is_of_manifest(weir_arena_fmt(plan->arena, "%s%s", dir, slash), names, entry->name))) {
+        if (is_script || is_job_file ||
+            (is_program && !is_of_manifest(weir_arena_fmt(plan->arena, "%s%s", dir, slash), names, entry->name))) {
             plan_file(plan, is_script ? shared : alone, weir_arena_fmt(plan->arena, "%s%s%s", dir, slash, entry->name), assigned);
         }
     }

@@ -8,8 +8,8 @@
 
 /* The settings that belong to the job. The others configure Flink's cluster or its operator. */
 static const char *const job_settings[] = {
-    "execution.*", "parallelism.*", "pipeline.*", "restart-strategy*", "table.*", "state.backend", "state.backend.type", "job.autoscaler.*",
-    "s3.*",        "functions.*",   NULL};
+    "execution.*",        "parallelism.*",    "pipeline.*", "restart-strategy*", "table.*", "state.backend",
+    "state.backend.type", "job.autoscaler.*", "s3.*",       "functions.*",       NULL};
 
 struct reading {
     const char *file;
@@ -77,7 +77,8 @@ static enum weir_rc read_settings(const struct reading *reading, const struct we
     static const char *const starts[] = {"execution.savepoint.path", "execution.state-recovery.path", NULL};
     if (node->kind == WEIR_YAML_MAP) {
         for (size_t i = 0; i < node->count; i++) {
-            const char *inner = weir_arena_fmt(reading->arena, "%s%s%s", key, key[0] != '\0' ? "." : "", (const char *)node->keys[i]->text.data);
+            const char *inner =
+                weir_arena_fmt(reading->arena, "%s%s%s", key, key[0] != '\0' ? "." : "", (const char *)node->keys[i]->text.data);
             if (read_settings(reading, node->items[i], inner, err) != WEIR_OK) {
                 return err->rc;
             }
@@ -115,7 +116,8 @@ static enum weir_rc read_python_flags(const struct reading *reading, const struc
     static const char *const programs[] = {"-py", "--python", NULL}, *const interpreters[] = {"-py*exec", "--py*Executable", NULL};
     struct weir_flink_manifest *manifest = reading->manifest;
     manifest->uri = NULL;
-    while (manifest->narguments >= 2 && (strncmp(manifest->arguments[0], "-py", 3) == 0 || strncmp(manifest->arguments[0], "--py", 4) == 0)) {
+    while (manifest->narguments >= 2 &&
+           (strncmp(manifest->arguments[0], "-py", 3) == 0 || strncmp(manifest->arguments[0], "--py", 4) == 0)) {
         if (matches_any(manifest->arguments[0], programs)) {
             manifest->uri = manifest->arguments[1];
         } else if (matches_any(manifest->arguments[0], interpreters)) {
@@ -127,7 +129,8 @@ static enum weir_rc read_python_flags(const struct reading *reading, const struc
         manifest->arguments += 2;
         manifest->narguments -= 2;
     }
-    return manifest->uri != NULL ? WEIR_OK : weir_yaml_error(err, reading->file, job, "spec.job.args must name the Python program with -py");
+    return manifest->uri != NULL ? WEIR_OK
+                                 : weir_yaml_error(err, reading->file, job, "spec.job.args must name the Python program with -py");
 }
 
 static enum weir_rc read_job(const struct reading *reading, const struct weir_yaml *job, struct weir_error *err)

@@ -37,7 +37,8 @@ static enum weir_rc find_program(const char *manifest, const char *uri, struct w
     if ((*out_path)[0] == '/' && access(*out_path, F_OK) == 0) {
         return WEIR_OK;
     }
-    return weir_error_set(err, WEIR_INVALID, "its program is not on this machine, and Weir downloads none; put %s beside the manifest", name);
+    return weir_error_set(err, WEIR_INVALID, "its program is not on this machine, and Weir downloads none; put %s beside the manifest",
+                          name);
 }
 
 enum weir_rc weir_manifest_job_resolve(struct weir_options *inout_sources, struct weir_arena *arena, const char **out_savepoint,
@@ -51,7 +52,8 @@ enum weir_rc weir_manifest_job_resolve(struct weir_options *inout_sources, struc
     if (root == NULL) {
         return WEIR_OK;
     }
-    if (weir_flink_manifest_read(root, path, arena, &manifest, err) != WEIR_OK || find_program(path, manifest.uri, arena, operand, err) != WEIR_OK) {
+    if (weir_flink_manifest_read(root, path, arena, &manifest, err) != WEIR_OK ||
+        find_program(path, manifest.uri, arena, operand, err) != WEIR_OK) {
         return err->rc;
     }
     if (manifest.ignored[0] != '\0') {

@@ -7,8 +7,9 @@
 
 static bool names_data(const char *key)
 {
-    static const char *const patterns[] = {"connector",  "path",        "*warehouse", "*database", "*database-name", "schema-name", "*table",
-                                           "*table-name", "collection", "topic",      "topics",    "topic-pattern",  "stream",      "stream.arn"};
+    static const char *const patterns[] = {"connector",   "path",          "*warehouse",  "*database",  "*database-name",
+                                           "schema-name", "*table",        "*table-name", "collection", "topic",
+                                           "topics",      "topic-pattern", "stream",      "stream.arn"};
     for (size_t i = 0; i < sizeof(patterns) / sizeof(patterns[0]); i++) {
         if (fnmatch(patterns[i], key, 0) == 0) {
             return true;

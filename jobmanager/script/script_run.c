@@ -40,7 +40,7 @@ struct execution {
     bool is_read;                          /* order.read has been called */
     char *savepoint_dir;                   /* that the script's job starts from, once that is known */
     struct weir_savepoint *savepoint;      /* NULL until it is open, and if it cannot be opened */
-    struct weir_flink_offsets *flink; /* instead, if the savepoint is that of a Flink job */
+    struct weir_flink_offsets *flink;      /* instead, if the savepoint is that of a Flink job */
     struct weir_predecessors predecessors; /* of views, and of the jobs of a script that has several */
     bool needs_replan;                     /* a predecessor changes the plan */
     struct weir_script script;

@@ -94,9 +94,12 @@ bool weir_jar_session_bind_table(struct weir_sql_session *session, struct weir_t
 bool weir_jar_session_redirect(struct weir_sql_session *session, struct weir_question *question, struct weir_expr_pos pos)
 {
     static const char *const kinds[WEIR_QUESTION_JAR] = {
-        [WEIR_QUESTION_DATABASES] = "databases",   [WEIR_QUESTION_TABLES] = "tables",
-        [WEIR_QUESTION_SHAPE] = "shape",           [WEIR_QUESTION_IDENTITY] = "identity",
-        [WEIR_QUESTION_MAKE_TABLE] = "create table", [WEIR_QUESTION_MAKE_DATABASE] = "create database",
+        [WEIR_QUESTION_DATABASES] = "databases",
+        [WEIR_QUESTION_TABLES] = "tables",
+        [WEIR_QUESTION_SHAPE] = "shape",
+        [WEIR_QUESTION_IDENTITY] = "identity",
+        [WEIR_QUESTION_MAKE_TABLE] = "create table",
+        [WEIR_QUESTION_MAKE_DATABASE] = "create database",
         [WEIR_QUESTION_DROP_TABLE] = "drop table",
     };
     struct weir_table_spec *table = &question->table;

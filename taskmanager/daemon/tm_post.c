@@ -54,7 +54,8 @@ static void signal_parcels(void *ctx)
 {
     struct weir_tm_post *carrier = ctx;
     if (!atomic_exchange(&carrier->is_signaled, true) &&
-        weir_mailbox_post(carrier->options.mailbox, WEIR_MAIL_CONTROL, (struct weir_mail){.run = dispatch, .payload = carrier}) != WEIR_OK) {
+        weir_mailbox_post(carrier->options.mailbox, WEIR_MAIL_CONTROL, (struct weir_mail){.run = dispatch, .payload = carrier}) !=
+            WEIR_OK) {
         atomic_store(&carrier->is_signaled, false);
     }
 }
@@ -89,10 +90,11 @@ enum weir_rc weir_tm_post_receive(struct weir_tm_post *carrier, struct weir_slic
     if (weir_pb_decode(&weir__post__post_request__descriptor, request, &message, err) != WEIR_OK) {
         return err->rc;
     }
-    const struct weir_post_parcel parcel = {.to = {message->job_id, message->attempt, message->vertex, message->position, message->receiver},
-                                            .sender = message->sender,
-                                            .offset = message->offset,
-                                            .bytes = weir_slice(message->data.data, message->data.len)};
+    const struct weir_post_parcel parcel = {
+        .to = {message->job_id, message->attempt, message->vertex, message->position, message->receiver},
+        .sender = message->sender,
+        .offset = message->offset,
+        .bytes = weir_slice(message->data.data, message->data.len)};
     enum weir_rc rc = weir_post_receive(carrier->post, &parcel, err);
     weir_pb_free(message);
     return rc;

@@ -199,8 +199,9 @@ static enum weir_rc enqueue(struct weir_post_box *box, uint32_t receiver, struct
 {
     struct peer *peer = &box->peers[receiver];
     if (peer->unsent.len - peer->unsent_start + bytes.len > WEIR_POST_UNSENT_BYTES_MAX) {
-        return weir_error_set(err, WEIR_RESOURCE, "subtask %u has not taken the last %d MiB of events between an operator and its coordinator",
-                              receiver + 1, WEIR_POST_UNSENT_BYTES_MAX >> 20);
+        return weir_error_set(err, WEIR_RESOURCE,
+                              "subtask %u has not taken the last %d MiB of events between an operator and its coordinator", receiver + 1,
+                              WEIR_POST_UNSENT_BYTES_MAX >> 20);
     }
     weir_buf_put_slice(&peer->unsent, bytes);
     if (peer->ticket == 0 && peer->unsent.len > 0) {
@@ -329,5 +330,6 @@ enum weir_rc weir_post_receive(struct weir_post *post, const struct weir_post_pa
     struct weir_post_box *box = find_box(post, parcel->to);
     enum weir_rc rc = box != NULL ? accept_parcel(box, parcel) : WEIR_AGAIN;
     weir_mutex_unlock(&post->mutex);
-    return rc == WEIR_OK ? rc : weir_error_set(err, rc, rc == WEIR_AGAIN ? "the subtask cannot take events now" : "the events are out of order");
+    return rc == WEIR_OK ? rc
+                         : weir_error_set(err, rc, rc == WEIR_AGAIN ? "the subtask cannot take events now" : "the events are out of order");
 }

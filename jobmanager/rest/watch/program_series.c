@@ -27,7 +27,8 @@ static bool is_name(struct weir_slice text)
 
 static bool is_label_of_task(struct weir_slice name)
 {
-    static const char *const names[] = {"job_id", "job_name", "task_id", "task_name", "subtask_index", "task_attempt_num", "tm_id", "__name__"};
+    static const char *const names[] = {"job_id",        "job_name",         "task_id", "task_name",
+                                        "subtask_index", "task_attempt_num", "tm_id",   "__name__"};
     for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
         if (weir_slice_cmp(name, weir_slice_str(names[i])) == 0) {
             return true;

@@ -31,13 +31,13 @@ START_TEST(only_valid_series_are_written_and_each_once)
     weir_program_series_add(&series, weir_slice_str("{job_id=\"1\""), weir_slice(metrics.data, metrics.len - 1));
     weir_program_series_put(&series, &page);
     weir_buf_put_u8(&page, 0);
-    ck_assert_str_eq((const char *)page.data, "# HELP " TASK "numRecordsIn_program a metric of a Flink program\n"
-                                              "# TYPE " TASK "numRecordsIn_program gauge\n" TASK
-                                              "numRecordsIn_program{job_id=\"1\",kind=\"\"} 3\n" TASK
-                                              "numRecordsIn_program{job_id=\"2\",kind=\"\"} 3\n"
-                                              "# HELP " OPERATOR "seen a metric of a Flink program\n"
-                                              "# TYPE " OPERATOR "seen gauge\n" OPERATOR "seen{job_id=\"1\",kind=\"a\\\"\\n\"} 0.5\n" OPERATOR
-                                              "seen{job_id=\"2\",kind=\"a\\\"\\n\"} 0.5\n");
+    ck_assert_str_eq((const char *)page.data,
+                     "# HELP " TASK "numRecordsIn_program a metric of a Flink program\n"
+                     "# TYPE " TASK "numRecordsIn_program gauge\n" TASK "numRecordsIn_program{job_id=\"1\",kind=\"\"} 3\n" TASK
+                     "numRecordsIn_program{job_id=\"2\",kind=\"\"} 3\n"
+                     "# HELP " OPERATOR "seen a metric of a Flink program\n"
+                     "# TYPE " OPERATOR "seen gauge\n" OPERATOR "seen{job_id=\"1\",kind=\"a\\\"\\n\"} 0.5\n" OPERATOR
+                     "seen{job_id=\"2\",kind=\"a\\\"\\n\"} 0.5\n");
     weir_program_series_fini(&series);
     weir_buf_fini(&metrics);
     weir_buf_fini(&page);

@@ -517,7 +517,8 @@ static enum weir_rc hosted_poll(struct weir_op *op, bool *out_any, struct weir_e
         return WEIR_OK;
     }
     const struct weir_user_answer *wake_up = NULL;
-    bool is_due = self->wants_poll || has_new_splits(self) || must_finish_spare(self) || has_events(self) || newest_abort(self) > self->abort_told;
+    bool is_due =
+        self->wants_poll || has_new_splits(self) || must_finish_spare(self) || has_events(self) || newest_abort(self) > self->abort_told;
     enum weir_rc rc = is_due ? WEIR_OK : weir_callee_poll(self->callee, &wake_up, err);
     if (rc != WEIR_OK) {
         return rc == WEIR_AGAIN ? WEIR_OK : rc;

@@ -8,7 +8,7 @@ from collections.abc import Sequence
 
 from flink_programs import run_weir
 from real_flink import FlinkJob
-from servers import soak_only
+from servers import large
 from stream_programs import EVENTS, cases_jar, committed_lines, recorded
 
 RESTARTABLE = r"restartable\..*"
@@ -49,7 +49,7 @@ class Takeover(unittest.TestCase):
     def test_a_native_savepoint_of_flink_2(self) -> None:
         self.take_over("2.2", r"restartable\.(all-states|state-with-ttl|timers|sessions|tuple-keys|pattern)", range(4, 7), 1, is_native=True, settings=ROCKSDB)
 
-    @soak_only
+    @large
     def test_each_backend_and_format(self) -> None:
         cases = r"restartable\.(?!changed-in-place).*"  # which needs the heap backend
         compressed = ["execution.checkpointing.snapshot-compression=true"]
@@ -59,7 +59,7 @@ class Takeover(unittest.TestCase):
             with self.subTest(runtime=runtime, is_native=is_native, settings=settings):
                 self.take_over(runtime, cases, range(7, 9), 3, is_native=is_native, settings=settings)
 
-    @soak_only
+    @large
     def test_a_hundred_random_graphs(self) -> None:
         for runtime in ("1.20", "2.2"):
             for batch, first in enumerate(range(1, 101, 20)):

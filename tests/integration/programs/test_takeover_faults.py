@@ -173,7 +173,7 @@ class LargeState(LedgerCase):
         self.cluster.kill_hosts()
         self.assert_finishes(job, deadline_s=3600)
         self.assertEqual(self.cluster.get(f"/jobs/{job}")["restarts"], 1)
-        self.assertLess(taskmanager.memory_mb("VmHWM"), 1500)  # the peak also counts mapped files
+        self.assertLess(taskmanager.memory_mb("VmHWM") - taskmanager.memory_mb("RssFile"), 1400)  # mapped libraries are outside the budget
 
     def test_a_canonical_savepoint_is_imported_within_the_memory_budget(self) -> None:
         self.take_over(is_native=False)

@@ -45,6 +45,7 @@ final class Engine {
     private int editCount;
     private boolean dropsNativeRows;
     /** When the engine's time limit last began. */
+    private long bytesRead;
     private long heardNs;
     private TimerGauge backPressure = new TimerGauge();
 
@@ -188,7 +189,13 @@ final class Engine {
 
     In read(Consumer<Out> request) {
         request.accept(Frames.begin(frame));
-        return frames.ask(Frames.READ, frame);
+        In reply = frames.ask(Frames.READ, frame);
+        bytesRead += reply.data.length;
+        return reply;
+    }
+
+    long bytesRead() {
+        return bytesRead;
     }
 
     private void sendMore() {

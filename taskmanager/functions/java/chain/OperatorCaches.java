@@ -10,6 +10,8 @@ import java.util.concurrent.CopyOnWriteArrayList;
  */
 final class OperatorCaches {
     private static final int EVENTS_PER_LOOK = 64;
+    /** A few events can fill the heap if each loads a large value. */
+    private static final int BYTES_PER_LOOK = 256 << 10;
     private static final int LEVEL_WITH_ITEMS = 16;
 
     final List<CachedTable<?, ?, ?>> tables = new CopyOnWriteArrayList<>();
@@ -24,6 +26,7 @@ final class OperatorCaches {
     private final int entriesMax;
     private final HeapWatch heap = new HeapWatch();
     private int events;
+    private long bytesAtLook;
 
     /** `entriesMax` limits each cache, unless it is 0. Pinned caches hold all entries, and are never emptied. */
     OperatorCaches(Engine engine, int entriesMax, boolean isPinned, boolean isLikeRocksDb) {
@@ -63,9 +66,10 @@ final class OperatorCaches {
 
     /** Called between records and between timers, when the operator holds no object of its states. */
     void evictIfFull() {
-        if (isPinned || entriesMax == Integer.MAX_VALUE && ++events % EVENTS_PER_LOOK != 0) {
+        if (isPinned || entriesMax == Integer.MAX_VALUE && ++events % EVENTS_PER_LOOK != 0 && engine.bytesRead() - bytesAtLook < BYTES_PER_LOOK) {
             return;
         }
+        bytesAtLook = engine.bytesRead();
         boolean isHeapFull = heap.hasFilledUp();
         for (CachedTable<?, ?, ?> table : tables) {
             if (isHeapFull || table.cachedEntries() > entriesMax) {

@@ -15,8 +15,10 @@
 
 #include "common/plan/opspec.h"
 
-/* These follow the numbers of enum weir_row_kind, and are on the wire. */
-enum { WEIR_STREAM_WATERMARK = 4, WEIR_STREAM_IDLE = 5, WEIR_STREAM_ACTIVE = 6 };
+/* These follow the numbers of enum weir_row_kind, and are on the wire. ENDED comes from a subtask that has read
+ * its input, but finishes later. It must not become idle: the first of several idle subtasks to finish would end
+ * event time downstream, and the last rows of the others would be late. */
+enum { WEIR_STREAM_WATERMARK = 4, WEIR_STREAM_IDLE = 5, WEIR_STREAM_ACTIVE = 6, WEIR_STREAM_ENDED = 7 };
 
 /* The columns that follow the table's. The kind is a TINYINT. The watermark is a timestamp for
  * FROM_STREAM, since SQL computes it, and a BIGINT of milliseconds from TO_STREAM. */

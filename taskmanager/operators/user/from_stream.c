@@ -10,6 +10,8 @@
 #include "common/plan/spec_stream.h"
 #include "taskmanager/operators/op.h"
 
+static const int64_t LAST_TIME_MS = 253402300799999; /* the end of the year 9999 */
+
 struct from_stream {
     struct weir_op op;
     const struct weir_from_stream_spec *spec;
@@ -83,6 +85,9 @@ static void note_control(struct from_stream *self, uint8_t kind, int64_t mark_ms
     if (kind == WEIR_STREAM_WATERMARK) {
         raise_to(&self->watermark_ms, self->spec->has_event_time ? mark_ms : WEIR_WATERMARK_MIN);
         return;
+    }
+    if (kind == WEIR_STREAM_ENDED && self->spec->has_event_time) {
+        raise_to(&self->watermark_ms, LAST_TIME_MS);
     }
     self->is_idle = kind == WEIR_STREAM_IDLE;
     self->backlog.has_watermark |= !self->is_idle; /* GATE-8 */
@@ -201,7 +206,7 @@ static enum weir_rc from_stream_tick(struct weir_op *op, int64_t now_ms, struct 
     (void)err;
     struct from_stream *self = (struct from_stream *)op;
     const struct weir_job_settings *settings = op->ctx->conn.settings;
-    if (self->batch != NULL || self->is_idle || self->watermark_ms == WEIR_WATERMARK_MAX) {
+    if (self->batch != NULL || self->is_idle || self->watermark_ms >= LAST_TIME_MS) {
         return WEIR_OK;
     }
     self->is_idle = settings->idle_timeout_ms > 0 && self->since_row_ms >= settings->idle_timeout_ms;

@@ -13,7 +13,7 @@ from cluster import BUILD
 from deadlines import stretched
 from servers import quick
 
-INSERT, UPDATE_BEFORE, UPDATE_AFTER, DELETE, WATERMARK, IDLE, ACTIVE = range(7)
+INSERT, UPDATE_BEFORE, UPDATE_AFTER, DELETE, WATERMARK, IDLE, ACTIVE, ENDED = range(8)
 Element = tuple[object, int, int]  # a key, a time in ms, and a kind
 
 TABLES = """
@@ -81,6 +81,12 @@ class StreamElements(unittest.TestCase):
             CREATE VIEW t AS SELECT * FROM FROM_STREAM(TABLE elements, event_time => DESCRIPTOR(ts));
             INSERT INTO results SELECT k, element_watermark, element_kind FROM TO_STREAM(TABLE t);""")
         self.assertEqual((rows, failure), ([(1, 0, INSERT), (None, 40, WATERMARK), (2, 0, INSERT)], ""))
+
+    def test_a_subtask_whose_input_has_ended_holds_back_no_watermark(self) -> None:
+        rows, failure = self.execute([(1, 50, INSERT), (0, 0, ENDED)], """
+            CREATE VIEW t AS SELECT * FROM FROM_STREAM(TABLE elements, event_time => DESCRIPTOR(ts));
+            INSERT INTO results SELECT k, element_watermark, element_kind FROM TO_STREAM(TABLE t);""")
+        self.assertEqual((rows, failure), ([(1, 0, INSERT), (None, 253_402_300_799_999, WATERMARK)], ""))
 
     def test_wrong_calls_and_rows_are_named(self) -> None:
         for call, problem in {

@@ -49,11 +49,15 @@ final class Chain {
     final ChainEnvironment environment;
     final ChainTask task;
     final Topology.Spare spare;
+    /**
+     * A global committer needs each checkpoint from all subtasks, and a finished writer reports none. So in a job
+     * that commits, all readers of a source finish between the same two barriers.
+     */
+    final boolean readersFinishTogether;
 
     private final Plan.Chain planned;
     private final boolean hasCoordinators;
     private final boolean hasParallelReaders;
-    private final boolean jobCommits;
     private final OperatorStates states;
     private final KeyedStore keyed;
     private final Map<Integer, StreamConfig> configs = new HashMap<>();
@@ -84,7 +88,8 @@ final class Chain {
         spare = topology.of(subtask.uid(), subtask.index());
         hasCoordinators = topology.hasCoordinators;
         hasParallelReaders = topology.hasParallelReaders;
-        jobCommits = plan.chains().values().stream().anyMatch(chain -> !chain.committers().isEmpty());
+        readersFinishTogether = hasParallelReaders && subtask.takesCheckpoints()
+                && plan.chains().values().stream().anyMatch(chain -> !chain.committers().isEmpty());
         this.planned = planned;
         this.subtask = subtask;
         this.states = states;
@@ -190,7 +195,7 @@ final class Chain {
         }
         StreamOperatorFactory<Object> factory = factoryOf(config);
         if (factory instanceof SourceOperatorFactory && hasParallelReaders) {
-            return new ParallelSource(this, coordination, config, factory, output, jobCommits && subtask.takesCheckpoints());
+            return new ParallelSource(this, coordination, config, factory, output);
         }
         if (factory instanceof SourceOperatorFactory<Object> source) {
             hadFinished |= subtask.index() == 0 && states.hadFirstFinished(); // the spare subtasks finish a checkpoint later

@@ -28,6 +28,9 @@ interface Head {
     /** Throws if the first operator can no longer handle this event of its coordinator. */
     default void checkEvent(OperatorEvent event) {}
 
+    /** The source's enumerator has assigned its first splits, to this subtask or to others. */
+    default void noteSplitsAssigned() throws Exception {}
+
     /** True if a poll would find something to do. Otherwise the head wakes the engine when that changes. */
     default boolean hasWork() {
         return false;

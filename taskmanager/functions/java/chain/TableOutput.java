@@ -19,12 +19,14 @@ final class TableOutput implements Receiver {
     static final byte WATERMARK = 4;
     static final byte IDLE = 5;
     static final byte ACTIVE = 6;
+    static final byte ENDED = 7;
 
     private static final int FIRST_COLUMN = 2;
     private static final long TIME_MIN = Instant.parse("0001-01-01T00:00:00Z").toEpochMilli();
     private static final long TIME_MAX = Instant.parse("9999-12-31T23:59:59.999Z").toEpochMilli();
 
     private final Engine engine;
+    private final boolean finishesLater;
     private final Plan.NativeSink sink;
     private final Plan.TableOutput planned;
     private final Function<Object, RowData> converter;
@@ -36,6 +38,7 @@ final class TableOutput implements Receiver {
     TableOutput(Chain chain, Plan.NativeSink sink) {
         this.sink = sink;
         engine = chain.engine;
+        finishesLater = chain.readersFinishTogether;
         planned = sink.table();
         converter = planned.records().toRows(chain.loader);
         List<LogicalType> columns = planned.records().columns();
@@ -77,13 +80,13 @@ final class TableOutput implements Receiver {
         return timestamp;
     }
 
-    /** The engine sends the maximal watermark itself, once no record can follow. Until then the subtask is idle. */
+    /** The engine sends the maximal watermark itself, once no record can follow. */
     @Override
     public void watermark(Watermark watermark) {
         long time = watermark.getTimestamp();
-        if (time == Long.MAX_VALUE) {
-            emitControl(IDLE, null);
-        } else if (planned.hasWatermarks() && time >= TIME_MIN) {
+        if (time == Long.MAX_VALUE && finishesLater) {
+            emitControl(ENDED, null);
+        } else if (planned.hasWatermarks() && time >= TIME_MIN && time != Long.MAX_VALUE) {
             emitControl(WATERMARK, Math.min(time, TIME_MAX));
         }
     }

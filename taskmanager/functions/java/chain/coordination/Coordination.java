@@ -198,6 +198,7 @@ final class Coordination {
             switch (letter.kind()) {
                 case EVENT -> dispatch(channel, letter.content(chain.loader));
                 case READ -> input = Input.LEFT;
+                case ASSIGNED -> chain.head().noteSplitsAssigned();
                 case ALL_ENDED -> input = Input.ENDED;
                 default -> { }
             }

@@ -9,10 +9,14 @@ import java.util.Objects;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import java.util.concurrent.TimeUnit;
 import org.apache.flink.runtime.jobgraph.OperatorID;
 import org.apache.flink.runtime.operators.coordination.CoordinationRequestHandler;
 import org.apache.flink.runtime.operators.coordination.CoordinationResponse;
 import org.apache.flink.runtime.operators.coordination.OperatorCoordinator;
+import org.apache.flink.runtime.operators.coordination.OperatorEvent;
+import org.apache.flink.runtime.source.event.AddSplitEvent;
 import org.apache.flink.streaming.api.graph.StreamConfig;
 import org.apache.flink.streaming.api.operators.CoordinatedOperatorFactory;
 import org.apache.flink.util.IOUtils;
@@ -27,6 +31,9 @@ import weir.host.Letter.Kind;
  * has its state, all subtasks are sent a marker, which divides the events before the checkpoint from those after it.
  */
 final class Coordinators {
+    /** The enumerator has this long to handle the readers' registrations, which it does in a thread of its own. */
+    private static final Executor AFTER_ASSIGNMENTS = CompletableFuture.delayedExecutor(3, TimeUnit.SECONDS);
+
     private final Chain chain;
     private final Post post;
     private final List<StreamConfig> operators;
@@ -36,6 +43,8 @@ final class Coordinators {
     private final List<OperatorCoordinator> running = new ArrayList<>();
     private final CoordinatorStates restored;
 
+    private final CompletableFuture<Void> allOpen = new CompletableFuture<>();
+    private final CompletableFuture<Void> anyAssigned = new CompletableFuture<>();
     private int opened;
     private int ended;
     private int finished;
@@ -64,6 +73,7 @@ final class Coordinators {
         haveAllEnded = hasSource && restored.hadEnded();
         if (hasSource) {
             sendToAll(Letter.of(haveAllEnded ? Kind.ALL_ENDED : Kind.READ));
+            allOpen.runAfterBothAsync(anyAssigned, () -> sendToAll(Letter.of(Kind.ASSIGNED)), AFTER_ASSIGNMENTS);
         }
         for (StreamConfig config : operators) {
             if (running.isEmpty() && haveAllEnded) {
@@ -84,11 +94,21 @@ final class Coordinators {
         if (state != null) {
             coordinator.resetToCheckpoint(restoredCheckpoint, state);
         }
+        if (state != null && position == 0) {
+            anyAssigned.complete(null);
+        }
         coordinator.start();
         for (int i = 0; i < chain.subtask.parallelism(); i++) {
             int subtask = i;
             coordinator.executionAttemptReady(subtask, attempt,
-                    CoordinatorContext.gateway(subtask, attempt, event -> send(subtask, Letter.carrying(Kind.EVENT, position, 0, event))));
+                    CoordinatorContext.gateway(subtask, attempt, event -> sendEvent(subtask, position, event)));
+        }
+    }
+
+    private void sendEvent(int subtask, int position, OperatorEvent event) {
+        send(subtask, Letter.carrying(Kind.EVENT, position, 0, event));
+        if (event instanceof AddSplitEvent) {
+            anyAssigned.complete(null);
         }
     }
 
@@ -122,7 +142,11 @@ final class Coordinators {
                 }
             }
             case REQUEST -> answer(coordinator, subtask, letter);
-            case OPENED -> opened++;
+            case OPENED -> {
+                if (++opened == chain.subtask.parallelism()) {
+                    allOpen.complete(null);
+                }
+            }
             case CHECKPOINT -> requested.add(letter.number());
             case SNAPSHOT_TAKEN -> passed[subtask] = Math.max(passed[subtask], letter.number());
             case INPUT_ENDED -> noteEnded();

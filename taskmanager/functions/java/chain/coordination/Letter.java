@@ -31,6 +31,8 @@ record Letter(Kind kind, int operator, long number, byte[] body) {
         MARKER,
         /** The source has input left. */
         READ,
+        /** The enumerator has assigned its first splits. */
+        ASSIGNED,
         /** The input of all readers has ended. */
         ALL_ENDED
     }

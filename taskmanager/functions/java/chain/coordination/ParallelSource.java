@@ -1,36 +1,44 @@
 package weir.host;
 
 import java.util.concurrent.CompletableFuture;
+import org.apache.flink.api.common.state.ListStateDescriptor;
+import org.apache.flink.api.common.typeutils.base.array.BytePrimitiveArraySerializer;
 import org.apache.flink.runtime.operators.coordination.OperatorEvent;
 import org.apache.flink.runtime.source.event.AddSplitEvent;
 import org.apache.flink.streaming.api.graph.StreamConfig;
 import org.apache.flink.streaming.api.operators.SourceOperator;
 import org.apache.flink.streaming.api.operators.StreamOperatorFactory;
 import org.apache.flink.streaming.runtime.io.DataInputStatus;
+import org.apache.flink.streaming.runtime.watermarkstatus.WatermarkStatus;
+import weir.plan.Fields;
 
 /** Runs one reader of a Source. Its splits come from Flink's SourceCoordinator, through the {@link Coordination}. */
 final class ParallelSource implements Head {
+    private static final String KAFKA_SOURCE = "org.apache.flink.connector.kafka.source.KafkaSource";
+    private static final ListStateDescriptor<byte[]> SPLITS = new ListStateDescriptor<>("SourceReaderState", BytePrimitiveArraySerializer.INSTANCE);
+
     private final Chain chain;
     private final Coordination coordination;
     private final Fanout output;
     private final SourceOperator<Object, ?> reader;
     /**
-     * A global committer needs each checkpoint from all subtasks, and a finished writer reports none. So in a job
-     * that commits, all readers finish between the same two barriers.
+     * A Kafka reader without a partition would hold the watermark back forever, so it becomes idle, as a native one
+     * does. Other enumerators may assign a first split with old records at any time, so their readers never do.
      */
-    private final boolean finishesWithOthers;
+    private final boolean idlesWithoutSplit;
 
     private CompletableFuture<?> awaited;
+    private boolean hasHadSplit;
+    private boolean isUnassigned;
     private boolean hasEnded;
     private boolean isFinished;
 
     @SuppressWarnings("unchecked")
-    ParallelSource(Chain chain, Coordination coordination, StreamConfig config, StreamOperatorFactory<Object> factory, Fanout output,
-            boolean finishesWithOthers) {
+    ParallelSource(Chain chain, Coordination coordination, StreamConfig config, StreamOperatorFactory<Object> factory, Fanout output) {
         this.chain = chain;
         this.coordination = coordination;
         this.output = output;
-        this.finishesWithOthers = finishesWithOthers;
+        idlesWithoutSplit = Fields.get(factory, "source").getClass().getName().equals(KAFKA_SOURCE);
         reader = (SourceOperator<Object, ?>) chain.createFirstOperator(config, factory, output, coordination.dispatcher());
     }
 
@@ -62,7 +70,7 @@ final class ParallelSource implements Head {
     }
 
     private boolean isFinishDue() {
-        return !isFinished && (coordination.input() == Coordination.Input.ENDED || hasEnded && !finishesWithOthers);
+        return !isFinished && (coordination.input() == Coordination.Input.ENDED || hasEnded && !chain.readersFinishTogether);
     }
 
     @Override
@@ -81,6 +89,19 @@ final class ParallelSource implements Head {
     public void checkEvent(OperatorEvent event) {
         if (hasEnded && event instanceof AddSplitEvent) {
             throw new Refusal("its enumerator has assigned splits to a reader whose input had ended");
+        }
+        hasHadSplit |= event instanceof AddSplitEvent;
+        if (hasHadSplit && isUnassigned) {
+            isUnassigned = false;
+            output.emitWatermarkStatus(WatermarkStatus.ACTIVE);
+        }
+    }
+
+    @Override
+    public void noteSplitsAssigned() throws Exception {
+        if (idlesWithoutSplit && !hasHadSplit && !hasEnded && !reader.getOperatorStateBackend().getListState(SPLITS).get().iterator().hasNext()) {
+            isUnassigned = true;
+            output.emitWatermarkStatus(WatermarkStatus.IDLE);
         }
     }
 

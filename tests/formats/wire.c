@@ -21,6 +21,7 @@
 #include "proto/pb.h"
 #include "proto/plan.pb-c.h"
 #include "proto/plan_codec.h"
+#include "proto/post.pb-c.h"
 #include "proto/question.pb-c.h"
 #include "proto/raft.pb-c.h"
 #include "proto/release.pb-c.h"
@@ -72,6 +73,7 @@ const ProtobufCMessageDescriptor *const weir_wire_messages[] = {
     &weir__sample__sample_request__descriptor,
     &weir__sample__sample_reply__descriptor,
     &weir__sample__newest_rows_request__descriptor,
+    &weir__post__post_request__descriptor,
     &weir__alerts__leave_request__descriptor,
     &weir__maintenance__decommission__descriptor,
     &weir__maintenance__evacuate_request__descriptor,

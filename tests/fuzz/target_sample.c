@@ -60,7 +60,7 @@ static void seed(void *state, weir_fuzz_seed_fn *add, void *ctx)
     static const struct weir_sampled_task task = {
         "job", 1, 2, 3, {true, 1, 2, 3, 4, 5, 6, 7, 8, 0.1F, 0.2F, 0.3F, 0.4F},
         {7, {1, 2, 3, 4}, {8, 9, 10, 11}, true, 12, 13, {{100, 0.5F}}, 1, 14, {.text = "key"}, &split, 1, 40,
-         {{"vehicles [3]", 15}, {"vehicles [3]", 16}, 17, 18}, {.paused_splits = 19}, &function, 1}};
+         {{"vehicles [3]", 15}, {"vehicles [3]", 16}, 17, 18}, {.paused_splits = 19}, &function, 1, {(const uint8_t *)"metrics", 7}}};
     struct weir_rejected rejected = {0};
     struct weir_buf body = {0};
     weir_rejected_add(&rejected, &(struct weir_rejection){77, 2, false, "t", "line 1", "why", weir_slice_str("{")});

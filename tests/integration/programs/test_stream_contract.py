@@ -136,7 +136,12 @@ class OperatorContract(unittest.TestCase):
         return process
 
     def play_on_flink(self, runtime: str, before: int, after: int) -> None:
-        self.play(lambda arguments: self.spawn([*flink_command(runtime, contract_jar(runtime)), MAIN, *arguments]), before, after)
+        def end_tickets() -> None:
+            """Flink fails a job whose coordinator sends to a task that has stopped."""
+            (self.folder / "first.last").touch()
+            self.await_checkpoint("first")
+
+        self.play(lambda arguments: self.spawn([*flink_command(runtime, contract_jar(runtime)), MAIN, *arguments]), before, after, end_tickets)
 
     def play_on_weir(self, runtime: str, before: int, after: int, jobmanagers: int = 1) -> None:
         slots = (max(before, after) + 1) // 2

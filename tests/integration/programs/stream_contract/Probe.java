@@ -71,6 +71,7 @@ final class Probe extends AbstractStreamOperator<String>
     private transient InternalTimerService<VoidNamespace> timers;
     private long ticket;
     private boolean hasNewRecords;
+    private boolean isListening;
 
     private Probe(String prefix, StreamOperatorParameters<String> parameters, ProcessingTimeService time) {
         this.prefix = prefix;
@@ -109,12 +110,19 @@ final class Probe extends AbstractStreamOperator<String>
         ticket = number;
     }
 
+    private void updateListening() {
+        if (isListening == new File(prefix + ".last").exists()) {
+            isListening = !isListening;
+            gateway.sendEventToCoordinator(new Tickets.Ticket(isListening ? 1 : 0));
+        }
+    }
+
     @Override
     public void processElement(StreamRecord<Long> record) throws Exception {
         if (!hasNewRecords) {
             hasNewRecords = true;
             trace.add("records");
-            gateway.sendEventToCoordinator(new Tickets.Ticket(new File(prefix + ".last").exists() ? 0 : 1));
+            updateListening();
         }
         long[] before = totals.value() == null ? new long[2] : totals.value();
         totals.update(new long[] {before[0] + 1, before[1] + record.getValue()});
@@ -153,6 +161,7 @@ final class Probe extends AbstractStreamOperator<String>
     @Override
     public void notifyCheckpointComplete(long checkpoint) {
         trace.add("complete", checkpoint);
+        updateListening(); // a subtask may get no records
         if (new File(prefix + ".fail").delete()) {
             throw new IllegalStateException("the test has asked for this failure");
         }

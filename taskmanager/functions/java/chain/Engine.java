@@ -44,8 +44,8 @@ final class Engine {
     private int bytes;
     private int editCount;
     private boolean dropsNativeRows;
-    /** When the engine's time limit last began. */
     private long bytesRead;
+    /** When the engine's time limit last began. */
     private long heardNs;
     private TimerGauge backPressure = new TimerGauge();
 

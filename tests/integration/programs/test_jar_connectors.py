@@ -10,6 +10,7 @@ import unittest
 from collections.abc import Callable
 
 import kit
+import release
 from cluster import ROOT, wait_for
 from servers import Server, large, needs, output_of
 from test_jar_tables import PASSWORD, copies_of_password
@@ -36,8 +37,8 @@ def install_connectors() -> None:
 class WithJars(unittest.TestCase):
     def setUp(self) -> None:
         self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="weir-it-")))
-        self.cluster = self.enterContext(ProgramCluster(taskmanagers=2, slots=4, options=[
-            "heartbeat.timeout=30 s", f"functions.writable-paths={self.folder}", "functions.java.memory.size=1 gb"]))
+        self.options = ["heartbeat.timeout=30 s", f"functions.writable-paths={self.folder}", "functions.java.memory.size=1 gb"]
+        self.cluster = self.enterContext(ProgramCluster(taskmanagers=2, slots=4, options=self.options))
         self.prelude = ""
         self.written = 0
 
@@ -64,14 +65,24 @@ class WithJars(unittest.TestCase):
 
 @needs(PAIMON_DOWNLOAD)
 class Paimon(WithJars):
-    def test_a_restore_after_one_writer_has_ended_loses_nothing(self) -> None:
-        """The rows of the second file wait for a lookup, so only the first file's writer ends before the rescaling."""
-        answers = threading.Event()
+    def setUp(self) -> None:
+        super().setUp()
+        (self.folder / "numbers").mkdir()
+        self.add_jars(*PAIMON)
+        self.prelude += f"""CREATE CATALOG lake WITH ('type' = 'paimon', 'warehouse' = 'file://{self.folder}/lake');
+            CREATE TABLE IF NOT EXISTS lake.`default`.log (m BIGINT) WITH ('sink.savepoint.auto-tag' = 'true');\n"""
+
+    def write_file(self, n: int) -> None:
+        (self.folder / "next").write_text(f"{n}\n" * 100)
+        (self.folder / "next").rename(self.folder / f"numbers/{n}")
+
+    def hold_writers(self, count: int) -> tuple[str, list[threading.Event]]:
+        """A job with one file for each writer, whose rows wait for a lookup until the file's event is set."""
+        answers = [threading.Event() for _ in range(count)]
 
         class Lookups(http.server.BaseHTTPRequestHandler):
             def do_GET(self) -> None:
-                if not self.path.endswith("=0"):
-                    answers.wait()
+                answers[int(self.path.rpartition("=")[2])].wait()
                 with contextlib.suppress(OSError):
                     self.send_response_only(200)
                     self.send_header("Content-Length", "8")
@@ -81,23 +92,68 @@ class Paimon(WithJars):
         server = self.enterContext(http.server.ThreadingHTTPServer(("127.0.0.1", 0), Lookups))
         threading.Thread(target=server.serve_forever, args=(0.05,)).start()
         self.addCleanup(server.shutdown)
-        self.addCleanup(answers.set)
-        (self.folder / "numbers").mkdir()
-        for n in range(2):
-            (self.folder / f"numbers/{n}").write_text(f"{n}\n" * 100)
-        self.add_jars(*PAIMON)
-        self.prelude += f"CREATE CATALOG lake WITH ('type' = 'paimon', 'warehouse' = 'file://{self.folder}/lake');\n"
-        job = self.submit(f"""SET 'execution.checkpointing.interval' = '1 h';
+        for n, answer in enumerate(answers):
+            self.addCleanup(answer.set)
+            self.write_file(n)
+        return f"""SET 'execution.checkpointing.interval' = '1 h';
+            SET 'parallelism.default' = '{count}';
             CREATE TABLE numbers (n BIGINT, clock AS PROCTIME()) WITH ('connector' = 'filesystem', 'path' = '{self.folder}/numbers', 'format' = 'csv');
             CREATE TABLE outside (n BIGINT, m BIGINT) WITH ('connector' = 'http', 'url' = 'http://127.0.0.1:{server.server_port}/', 'format' = 'json');
-            CREATE TABLE lake.`default`.log (m BIGINT) WITH ('sink.savepoint.auto-tag' = 'true');
-            INSERT INTO lake.`default`.log SELECT m FROM numbers JOIN outside FOR SYSTEM_TIME AS OF clock ON outside.n = numbers.n;""")
-        wait_for(lambda: any(vertex["metrics"]["read-records"] for vertex in self.cluster.get(f"/jobs/{job}")["vertices"] if "Committer" in vertex["name"]),
-                 "the committer has the first writer's files", kit.PATIENCE_S)
-        self.cluster.must("rescale", job, "-p", "3")
-        answers.set()
+            INSERT INTO lake.`default`.log SELECT m FROM numbers JOIN outside FOR SYSTEM_TIME AS OF clock ON outside.n = numbers.n;""", answers
+
+    def await_input(self, job: str, step: str) -> None:
+        wait_for(lambda: any(vertex["metrics"]["read-records"] for vertex in self.cluster.get(f"/jobs/{job}")["vertices"] if step in vertex["name"]),
+                 f"the {step} has input", kit.PATIENCE_S)
+
+    def check_files_arrive(self, job: str, count: int) -> None:
         self.cluster.wait_state(job, "FINISHED", deadline_s=2 * kit.PATIENCE_S)
-        self.assertEqual(self.select("SELECT COUNT(*), SUM(m) FROM lake.`default`.log"), [200, 400])
+        self.assertEqual(self.select("SELECT COUNT(*), SUM(m) FROM lake.`default`.log"), [100 * count, 200 * count])
+
+    def test_a_restore_after_one_writer_has_ended_loses_nothing(self) -> None:
+        script, answers = self.hold_writers(2)
+        answers[0].set()
+        job = self.submit(script)
+        self.await_input(job, "Committer")
+        self.cluster.must("rescale", job, "-p", "3")
+        answers[1].set()
+        self.check_files_arrive(job, 2)
+
+    def test_a_sink_that_had_ended_gets_further_input(self) -> None:
+        """An endless statement keeps the job running. Each stop commits under the id of the end."""
+        script = """SET 'execution.checkpointing.interval' = '1 h';
+            SET 'parallelism.default' = '1';
+            CREATE TABLE endless (n INT) WITH ('connector' = 'datagen', 'rows-per-second' = '1');
+            CREATE TABLE nowhere (n INT) WITH ('connector' = 'blackhole');\n"""
+        restore: list[str] = []
+        for n in range(2):
+            self.write_file(n)
+            script += f"CREATE TABLE file{n} (n BIGINT) WITH ('connector' = 'filesystem', 'path' = '{self.folder}/numbers/{n}', 'format' = 'csv');\n"
+            files = " UNION ALL ".join(f"SELECT n FROM file{each}" for each in range(n + 1))
+            job = self.submit(f"{script}EXECUTE STATEMENT SET BEGIN INSERT INTO lake.`default`.log {files}; INSERT INTO nowhere SELECT n FROM endless; END;",
+                              *restore)
+            self.await_input(job, "Committer")
+            restore = ["-s", self.cluster.must("stop", job).split()[-1]]
+        self.assertEqual(self.select("SELECT COUNT(*), SUM(m) FROM lake.`default`.log"), [200, 100])
+
+    @large
+    def test_savepoints_of_0_16_0_with_ended_writers(self) -> None:
+        """That release commits the first writer's files under the id of the end, and saves those of the second under the same id."""
+        script, answers = self.hold_writers(3)
+        current = self.cluster
+        self.cluster = self.enterContext(ProgramCluster(slots=4, build=release.build(release.SIXTEENTH), options=[
+            *self.options, f"state.savepoints.dir={self.folder}/savepoints"]))
+        savepoints: list[str] = []
+        for answer in answers[:2]:
+            answer.set()
+            job = self.submit(script, *(["-s", savepoints[-1]] if savepoints else []))
+            self.await_input(job, "Committer")
+            savepoints.append(self.cluster.must("stop", job).split()[-1])
+        self.cluster = current
+        job = self.submit(script, "-s", savepoints[-1])
+        wait_for(lambda: self.select("SELECT COUNT(*) FROM lake.`default`.log") == [200], "the second writer's rows", kit.PATIENCE_S)
+        self.cluster.kill_hosts()
+        answers[2].set()
+        self.check_files_arrive(job, 3)
 
 
 @large

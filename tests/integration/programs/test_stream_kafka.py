@@ -11,7 +11,8 @@ from unittest import mock
 
 import kafka
 import kit
-from cluster import ROOT
+import release
+from cluster import BUILD, ROOT, wait_for
 from flink_programs import HERE, run_weir
 from java_jars import flink_jars
 from servers import large, output_of
@@ -104,6 +105,33 @@ class StreamOnKafka(unittest.TestCase):
         resumed = cluster.must("run", "-d", "-s", cluster.must("stop", "sums"), *program)
         self.assertEqual(cluster.get(f"/state/steps?against={resumed}"), steps)
         self.assertNotIn("has changed", cluster.must("release", "--dry-run", "--skip-check", "sums", *program))
+
+    def test_a_hosted_legacy_producer_with_the_default_timeout_survives_the_upgrade(self) -> None:
+        cluster = self.enterContext(ProgramCluster(build=release.build(release.PREVIOUS), options=["heartbeat.timeout=30 s"]))
+        source, sink = self.broker.topic("events", 1), self.broker.topic("hour", 1)
+        reader = self.reader(sink)
+
+        def close_window(second: int) -> None:
+            self.broker.produce(source, [(0, f"k,{second * 1000 + 500},1")])
+            reader.wait(lambda found: len(found) >= second, "the sums", kit.PATIENCE_S)
+
+        self.broker.produce(source, [(0, "k,0,1")])
+        with mock.patch.dict(os.environ, WEIR_CONNECTORS="hosted"):
+            started = cluster.weir("run", "-d", "--flink", "1.20", "-c", "stream.OldTopics", str(topics_jar("1.20")), "--", "sums", self.broker.servers,
+                                   source, sink, timeout_s=kit.PATIENCE_S, build=cluster.build)
+        self.assertEqual(started.returncode, 0, started.stderr)
+        close_window(1)
+        cluster.await_checkpoints("sums")
+        for daemon in (cluster.taskmanagers[0], cluster.jobmanager):
+            daemon.kill()
+        cluster.start_jobmanager(build=BUILD)
+        cluster.start_taskmanager(build=BUILD)
+        close_window(2)
+        wait_for(lambda: "is lowered from 3600000" in str(cluster.get("/jobs/sums").get("warnings")), "the warning")
+        cluster.kill_hosts()
+        close_window(3)
+        self.assertEqual([record[-1] for record in reader.records()], ["k,0,1", "k,1,1", "k,2,1"])
+        self.assertGreater(reader.records()[-1][1], 2, "the marker of each transaction takes an offset")
 
     def check_sums(self, runtime: str, main_class: str, connectors: str) -> None:
         cluster = self.enterContext(ProgramCluster(taskmanagers=2, slots=2, options=["heartbeat.timeout=30 s"]))

@@ -151,6 +151,10 @@ final class Chain {
             states.checkKeyedStateIsHere(link.id, link.name);
             states.showIdInFlink(link.id, link.operator);
             renamed.watch(link.operator, states.savedNames(link.id));
+            PaimonCommits.correctFilter(link.operator);
+            if (subtask.takesCheckpoints()) {
+                KafkaTimeouts.fitToBrokers(link.operator, link.name, loader).ifPresent(warnings::add);
+            }
             link.operator.initializeState(link == first && BatchSort.isNeeded(config, loader) ? BatchSort.stateInitializer(task.getEnvironment())
                     : new StreamTaskStateInitializerImpl(task.getEnvironment(), keyed.backendOf(link.id, isPython)));
             link.operator.open();

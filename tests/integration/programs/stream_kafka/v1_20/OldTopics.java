@@ -17,7 +17,9 @@ public final class OldTopics {
         properties.setProperty("bootstrap.servers", arguments[1]);
         properties.setProperty("group.id", arguments[2]);
         properties.setProperty("auto.offset.reset", "earliest");
-        properties.setProperty("transaction.timeout.ms", "600000");
+        if (!arguments[3].contains("hour")) { // the default
+            properties.setProperty("transaction.timeout.ms", "600000");
+        }
         FlinkKafkaConsumer<String> consumer = new FlinkKafkaConsumer<>(arguments[2], new SimpleStringSchema(), (Properties) properties.clone());
         Topics.sums(env.addSource(consumer.assignTimestampsAndWatermarks(Topics.WATERMARKS)))
                 .addSink(new FlinkKafkaProducer<>(arguments[3], new SimpleStringSchema(), properties, null, FlinkKafkaProducer.Semantic.EXACTLY_ONCE, 5));

@@ -1,0 +1,47 @@
+package weir.host;
+
+import java.lang.invoke.MethodType;
+import java.lang.reflect.InvocationTargetException;
+import java.lang.reflect.Method;
+import java.lang.reflect.Proxy;
+import java.util.Arrays;
+import java.util.function.BiFunction;
+import java.util.stream.IntStream;
+import org.apache.flink.util.ExceptionUtils;
+
+/** Calls and intercepts the public methods of connectors, whose classes only the job's jars have. */
+final class Methods {
+    private Methods() {}
+
+    /** The target of a static method is its class. */
+    static <T> T call(Object target, String name, Object... arguments) {
+        Class<?> type = target instanceof Class<?> itself ? itself : target.getClass();
+        Method method = Arrays.stream(type.getMethods()).filter(each -> each.getName().equals(name) && accepts(each, arguments)).findFirst()
+                .orElseThrow(() -> new IllegalStateException(type.getSimpleName() + " has no method " + name));
+        return invoke(method, target, arguments);
+    }
+
+    /** A proxy for the target's interfaces. The handler replaces the methods of that name; it gets the target and the arguments. */
+    static Object intercept(Object target, String name, BiFunction<Object, Object[], Object> handler) {
+        return Proxy.newProxyInstance(target.getClass().getClassLoader(), target.getClass().getInterfaces(),
+                (proxy, method, arguments) -> method.getName().equals(name) ? handler.apply(target, arguments) : invoke(method, target, arguments));
+    }
+
+    private static boolean accepts(Method method, Object[] arguments) {
+        Class<?>[] types = MethodType.methodType(void.class, method.getParameterTypes()).wrap().parameterArray();
+        return types.length == arguments.length && IntStream.range(0, types.length).allMatch(i -> types[i].isInstance(arguments[i]));
+    }
+
+    @SuppressWarnings("unchecked")
+    private static <T> T invoke(Method method, Object target, Object[] arguments) {
+        try {
+            method.trySetAccessible(); // its class may not be public
+            return (T) method.invoke(target, arguments);
+        } catch (InvocationTargetException failure) {
+            ExceptionUtils.rethrow(failure.getCause());
+            throw new AssertionError(failure);
+        } catch (IllegalAccessException failure) {
+            throw new IllegalStateException(failure);
+        }
+    }
+}

@@ -20,6 +20,8 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#define PROVISIONAL "1.20 or 2.2" /* a verdict of weir.flink.RuntimeChoice */
+
 enum { WORDS_MAX = 64, LOOK_MS = 100, CHOICE_MS_MAX = 10 * 60 * 1000, FETCH_MS_MAX = 2 * 60 * 60 * 1000 };
 
 /* client/sdk/flink/build.mk makes these files. One is empty if it could not be compiled. */
@@ -117,7 +119,7 @@ char *weir_flink_python_setting_copy(const char *path, const struct weir_options
 /* --- commands --- */
 
 struct starter {
-    const struct weir_flink_launch *launch;
+    struct weir_flink_launch *launch;
     struct weir_arena *arena;
     const char *folder;
     const char *java;
@@ -241,7 +243,10 @@ static enum weir_rc inspect_jar(const struct starter *starter, enum weir_flink *
         rc = weir_submission_read(verdict_path, &verdict, err);
     }
     weir_buf_put_u8(&verdict, 0);
-    if (rc == WEIR_OK && !weir_flink_parse((const char *)verdict.data, out_flink)) {
+    starter->launch->is_provisional = strcmp((const char *)verdict.data, PROVISIONAL) == 0;
+    if (starter->launch->is_provisional) {
+        *out_flink = WEIR_FLINK_1_20;
+    } else if (rc == WEIR_OK && !weir_flink_parse((const char *)verdict.data, out_flink)) {
         rc = weir_error_set(err, WEIR_INVALID, "%s %s", starter->launch->path, (const char *)verdict.data);
     }
     weir_buf_fini(&verdict);
@@ -252,7 +257,8 @@ static enum weir_rc inspect_jar(const struct starter *starter, enum weir_flink *
 static enum weir_rc choose_runtime(const struct starter *starter, enum weir_flink *out_flink, struct weir_flink_jars *out_jars,
                                    struct weir_error *err)
 {
-    const char *given = weir_options_text(starter->launch->options, &weir_flag_flink);
+    const char *given =
+        starter->launch->keeps_2_2 ? weir_flink_name(WEIR_FLINK_2_2) : weir_options_text(starter->launch->options, &weir_flag_flink);
     bool is_given = given != NULL && weir_flink_parse(given, out_flink);
     for (;;) {
         if (!is_given && inspect_jar(starter, out_flink, err) != WEIR_OK) {
@@ -361,7 +367,7 @@ static enum weir_rc prepare(struct starter *starter, struct weir_error *err)
     return WEIR_OK;
 }
 
-enum weir_rc weir_flink_launch(const struct weir_flink_launch *launch, struct weir_child *out_child, struct weir_error *err)
+enum weir_rc weir_flink_launch(struct weir_flink_launch *launch, struct weir_child *out_child, struct weir_error *err)
 {
     struct starter starter = {.launch = launch, .arena = weir_arena_create(0)};
     struct words words = {0};

@@ -27,10 +27,13 @@ struct weir_flink_launch {
     const struct weir_options *options;
     const char *socket; /* the session's */
     int output_fd;      /* the program's standard output */
+    bool keeps_2_2;     /* the jar continues a job of that runtime */
+    /* Set by the launch: only the jar's overrides have chosen 1.20. Up to 0.16.0, such a jar ran on 2.2. */
+    bool is_provisional;
 };
 
 /* Chooses the runtime, fetches it if it is missing, and starts the program. INVALID: the jar is damaged
  * or for a Flink that is too old. UNSUPPORTED: Java or the runtime is missing. IO. */
-enum weir_rc weir_flink_launch(const struct weir_flink_launch *launch, struct weir_child *out_child, struct weir_error *err) WEIR_CHECKED;
+enum weir_rc weir_flink_launch(struct weir_flink_launch *launch, struct weir_child *out_child, struct weir_error *err) WEIR_CHECKED;
 
 #endif

@@ -7,6 +7,7 @@
 #include "client/flink/statement_outline.h"
 #include "client/interrupt.h"
 #include "client/uploaded_main.h"
+#include "common/base/flink_runtime.h"
 #include "common/base/mem.h"
 
 #include <errno.h>
@@ -26,10 +27,12 @@ struct session {
     const struct weir_options *options;
     const struct weir_flink_backend *backend;
     const struct weir_run_folder *folder;
+    struct weir_flink_launch launch;
     struct weir_child child;
     int listener, link;        /* -1 while there is none */
     struct weir_buf received;  /* the beginning of a request */
     bool is_stopped;           /* by the back end */
+    bool needs_2_2;            /* the program was stopped, and must run again on that runtime */
     struct weir_error failure; /* that the program has reported */
 };
 
@@ -77,17 +80,42 @@ static json_t *list_settings(const struct session *session)
 
 static json_t *describe_command(const struct session *session)
 {
-    return json_pack("{s:o, s:o, s:i, s:b, s:b, s:b, s:o}", "program", weir_json_string_of(weir_slice_str(session->path)), "folder",
+    return json_pack("{s:o, s:o, s:i, s:b, s:b, s:b, s:b, s:o}", "program", weir_json_string_of(weir_slice_str(session->path)), "folder",
                      weir_json_string_of(weir_slice_str(session->folder->path)), "parallelism",
                      (int)weir_options_number(session->options, &weir_flag_parallelism), "detached",
                      weir_options_has(session->options, &weir_flag_detached), "recording", session->backend->is_recording, "uploaded",
-                     weir_uploaded_main_is(), "settings", list_settings(session));
+                     weir_uploaded_main_is(), "provisional", session->launch.is_provisional, "settings", list_settings(session));
+}
+
+/* (FLINK-SESSION-2) A cluster before 0.16.1 does not tell a job's runtime, so there it is the one that its own client chooses. */
+static enum weir_flink_verdict settle_runtime(struct session *session, const json_t *request, struct weir_buf *answer,
+                                              struct weir_error *err)
+{
+    if (!session->launch.is_provisional) {
+        return weir_flink_answer_take(answer, json_object());
+    }
+    session->launch.is_provisional = false; /* later jobs follow the first, which may have started */
+    json_t *question = json_pack("{s:s, s:s}", "do", "predecessor", "name", weir_json_text(request, "name"));
+    enum weir_flink_verdict verdict = session->backend->handle(session->backend->ctx, question, answer, err);
+    json_decref(question);
+    if (verdict != WEIR_FLINK_ANSWERED) {
+        return verdict;
+    }
+    json_t *steps = json_loadb((const char *)answer->data, answer->len, 0, NULL);
+    bool is_untold = json_is_true(json_object_get(steps, "oldCluster")) ||
+                     (json_object_get(steps, "hosted") != NULL && json_object_get(steps, "flink") == NULL);
+    session->needs_2_2 = is_untold || strcmp(weir_json_text(steps, "flink"), weir_flink_name(WEIR_FLINK_2_2)) == 0;
+    json_decref(steps);
+    return session->needs_2_2 ? WEIR_FLINK_STOP : WEIR_FLINK_ANSWERED;
 }
 
 static enum weir_flink_verdict dispatch(struct session *session, const json_t *request, struct weir_buf *answer, struct weir_error *err)
 {
     if (weir_flink_request_is(request, "hello")) {
         return weir_flink_answer_take(answer, describe_command(session));
+    }
+    if (weir_flink_request_is(request, "announce")) {
+        return settle_runtime(session, request, answer, err);
     }
     if (weir_flink_request_is(request, "outline")) {
         return weir_flink_answer_take(answer, weir_statement_outline(weir_flink_request_text(request)));
@@ -239,27 +267,49 @@ static enum weir_rc judge_end(const struct session *session, struct weir_error *
     return session->is_stopped ? WEIR_OK : weir_child_check(&session->child, session->path, err);
 }
 
+static enum weir_rc serve_program(struct session *session, struct weir_error *err)
+{
+    struct sockaddr_un address;
+    session->launch.socket = address.sun_path;
+    enum weir_rc rc = WEIR_OK;
+    if (weir_flink_folder_open(&session->folder, err) != WEIR_OK || listen_in_folder(session, &address, err) != WEIR_OK ||
+        weir_flink_launch(&session->launch, &session->child, err) != WEIR_OK) {
+        rc = err->rc;
+    } else {
+        serve_until_end(session);
+        end_program(session);
+        rc = judge_end(session, err);
+    }
+    session->launch.socket = NULL;
+    if (session->link >= 0) {
+        close_link(session);
+    }
+    if (session->listener >= 0) {
+        (void)close(session->listener);
+    }
+    weir_buf_fini(&session->received);
+    return rc;
+}
+
 enum weir_rc weir_flink_serve(const char *path, const struct weir_options *options, const struct weir_flink_backend *backend,
                               struct weir_error *err)
 {
-    struct session session = {.path = path, .options = options, .backend = backend, .listener = -1, .link = -1};
-    struct sockaddr_un address;
-    const struct weir_flink_launch launch = {.path = path, .options = options, .socket = address.sun_path, .output_fd = backend->output_fd};
-    enum weir_rc rc = WEIR_OK;
-    if (weir_flink_folder_open(&session.folder, err) != WEIR_OK || listen_in_folder(&session, &address, err) != WEIR_OK ||
-        weir_flink_launch(&launch, &session.child, err) != WEIR_OK) {
-        rc = err->rc;
-    } else {
-        serve_until_end(&session);
-        end_program(&session);
-        rc = judge_end(&session, err);
+    const struct session fresh = {.path = path,
+                                  .options = options,
+                                  .backend = backend,
+                                  .launch = {.path = path, .options = options, .output_fd = backend->output_fd},
+                                  .listener = -1,
+                                  .link = -1};
+    struct session session = fresh;
+    enum weir_rc rc = serve_program(&session, err);
+    if (rc != WEIR_OK || !session.needs_2_2) {
+        return rc;
     }
-    if (session.link >= 0) {
-        close_link(&session);
-    }
-    if (session.listener >= 0) {
-        (void)close(session.listener);
-    }
-    weir_buf_fini(&session.received);
-    return rc;
+    weir_printf(stderr,
+                "weir: warning: %s starts again on Flink 2.2, the runtime of the job that it continues. That runtime never calls its "
+                "open(Configuration). To use 1.20, which may not read the job's state, pass --flink 1.20\n",
+                path);
+    session = fresh;
+    session.launch.keeps_2_2 = true;
+    return serve_program(&session, err);
 }

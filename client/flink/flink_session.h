@@ -5,6 +5,7 @@
  * end*: flink_run.h runs them, and flink_record.h only plans them. Main thread.
  *
  * [FLINK-SESSION-1] When weir_flink_serve returns, the program and its JVM have ended.
+ * [FLINK-SESSION-2] A jar that earlier releases ran on the runtime 2.2 stays there if it continues such a job.
  */
 #ifndef WEIR_CLIENT_FLINK_FLINK_SESSION_H
 #define WEIR_CLIENT_FLINK_FLINK_SESSION_H

@@ -747,6 +747,7 @@ ProgramSteps:
   properties:
     hosted: {type: array, items: {type: object, required: [id, name], properties: {id: {type: string}, name: {type: string}}}}
     tables: {type: array, items: {type: string}}
+    flink: {type: [string, 'null'], description: The runtime of its Java code.}
 FlinkPiece:
   type: object
   required: [path, size, data]

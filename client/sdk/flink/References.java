@@ -18,14 +18,14 @@ import java.util.zip.ZipFile;
 
 /** Finds the classes and members of Flink that a jar's own classes use, and tests whether a runtime has them. */
 final class References {
-    /** The member and its descriptor are null for a reference to the class itself. */
-    record Reference(String owner, String member, String descriptor) {}
+    /** The member and its descriptor are null for a reference to the class itself. A class loads even if a method that it overrides is gone. */
+    record Reference(String owner, String member, String descriptor, boolean isOverride) {}
 
     private static final String FLINK = "org/apache/flink/";
 
     /** Flink 2 no longer calls this method. A class that overrides it would still load, and run without being opened. */
     private static final Reference OLD_OPEN =
-            new Reference(FLINK + "api/common/functions/RichFunction", "open", "(L" + FLINK + "configuration/Configuration;)V");
+            new Reference(FLINK + "api/common/functions/RichFunction", "open", "(L" + FLINK + "configuration/Configuration;)V", true);
     private static final String NEW_OPEN = "open(L" + FLINK + "api/common/functions/OpenContext;)V";
 
     // The tags of a class file's constant pool (JVMS 4.4).
@@ -83,7 +83,7 @@ final class References {
             boolean isMember = tags[i] >= FIELD && tags[i] <= INTERFACE_METHOD;
             String owner = isMember ? texts[first[first[i]]] : tags[i] == CLASS ? texts[first[i]] : null;
             if (owner != null && owner.startsWith(FLINK)) {
-                references.add(new Reference(owner, isMember ? texts[first[second[i]]] : null, isMember ? texts[second[second[i]]] : null));
+                references.add(new Reference(owner, isMember ? texts[first[second[i]]] : null, isMember ? texts[second[second[i]]] : null, false));
             }
         }
         in.skipNBytes(3 * Short.BYTES); // the flags, the class and its superclass
@@ -109,13 +109,13 @@ final class References {
         return members;
     }
 
-    static long countMissing(Set<Reference> references, String classPath) throws IOException {
+    static List<Reference> findMissing(Set<Reference> references, String classPath) throws IOException {
         List<URL> jars = new ArrayList<>();
         for (String path : classPath.split(":")) {
             jars.add(new File(path).toURI().toURL());
         }
         try (URLClassLoader runtime = new URLClassLoader(jars.toArray(new URL[0]), ClassLoader.getPlatformClassLoader())) {
-            return references.stream().filter(reference -> !resolves(reference, runtime)).count();
+            return references.stream().filter(reference -> !resolves(reference, runtime)).toList();
         }
     }
 

@@ -3,18 +3,22 @@ package weir.flink;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.zip.ZipFile;
+import weir.flink.References.Reference;
 
 /**
  * Chooses the runtime for a jar. It runs in a JVM of its own, which has none of Flink's classes.
  *
  * <p>The arguments are a file for the verdict, the jar, and the class paths of the runtimes 1.20 and 2.2,
- * which are empty if not installed. The verdict is a runtime's name, or else why the jar is refused.
+ * which are empty if not installed. The verdict is a runtime's name, PROVISIONAL, or else why the jar is refused.
  */
 public final class RuntimeChoice {
     private static final int OLDEST_MINOR = 13;
+    /** Only its overrides make this a jar for 1.20. Up to 0.16.0 it ran on 2.2, so a job may have that runtime's state. */
+    private static final String PROVISIONAL = "1.20 or 2.2";
 
     private RuntimeChoice() {}
 
@@ -49,15 +53,18 @@ public final class RuntimeChoice {
         if (classPath1.isEmpty() && classPath2.isEmpty()) {
             return "2.2";
         }
-        Set<References.Reference> references = References.toFlink(jar);
-        long missing2 = classPath2.isEmpty() ? Long.MAX_VALUE : References.countMissing(references, classPath2);
-        if (missing2 == 0) {
+        Set<Reference> references = References.toFlink(jar);
+        List<Reference> missing2 = classPath2.isEmpty() ? null : References.findMissing(references, classPath2);
+        if (missing2 != null && missing2.isEmpty()) {
             return "2.2";
         }
-        long missing1 = classPath1.isEmpty() ? 0 : References.countMissing(references, classPath1);
-        if (missing1 > 0 && classPath2.isEmpty()) {
+        int missing1 = classPath1.isEmpty() ? 0 : References.findMissing(references, classPath1).size();
+        if (missing2 == null) {
+            return missing1 > 0 ? "2.2" : "1.20";
+        }
+        if (missing1 >= missing2.size()) {
             return "2.2";
         }
-        return missing1 < missing2 ? "1.20" : "2.2";
+        return missing1 < missing2.stream().filter(reference -> !reference.isOverride()).count() ? "1.20" : PROVISIONAL;
     }
 }

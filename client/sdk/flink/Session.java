@@ -11,6 +11,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.OptionalInt;
 import java.util.Set;
+import java.util.function.Supplier;
 
 /**
  * The program's connection to the weir command that has started it (client/flink/flink_session.h).
@@ -143,6 +144,13 @@ public final class Session {
     }
 
     // --- running them ---
+
+    /** Call it before a job is translated. It may end this JVM, to run the program on the runtime of the job that it continues. */
+    public void announceJob(Supplier<String> name) {
+        if (command.get("provisional").isTrue()) {
+            call("announce", Map.of("name", name.get()));
+        }
+    }
 
     /**
      * Runs statements in a SQL session, which is empty at first. The answer has the "session" that they

@@ -343,6 +343,17 @@ void weir_rest_state_plan(struct weir_rest_request *request)
 
 /* --- the steps of a Flink program -------------------------------------------------------------- */
 
+/* JSON's null if no function of the job names a runtime. */
+static json_t *runtime_of(const struct weir_jobgraph *graph)
+{
+    for (uint32_t i = 0; i < graph->nuser_calls; i++) {
+        if (graph->user_calls[i]->def.has_flink) {
+            return json_string(weir_flink_name(graph->user_calls[i]->def.flink));
+        }
+    }
+    return json_null();
+}
+
 static void reply_steps(struct weir_rest_request *request, const struct weir_jobgraph *graph, const struct weir_job_view *job)
 {
     (void)job;
@@ -360,7 +371,7 @@ static void reply_steps(struct weir_rest_request *request, const struct weir_job
             }
         }
     }
-    weir_rest_reply_json_take(request, 200, json_pack("{s:o, s:o}", "hosted", hosted, "tables", tables));
+    weir_rest_reply_json_take(request, 200, json_pack("{s:o, s:o, s:o}", "hosted", hosted, "tables", tables, "flink", runtime_of(graph)));
 }
 
 static void steps_on_opened(void *ctx, struct weir_savepoint *savepoint, struct weir_flink_offsets *offsets, const struct weir_error *err)

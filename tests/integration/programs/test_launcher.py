@@ -12,11 +12,15 @@ import unittest
 import zipfile
 from collections.abc import Iterator, Mapping
 
+import kit
+import release
 from cluster import BUILD, DEADLINE_S, read_rows, wait_for
 from code_cluster import CodeCluster
 from deadlines import stretched
 from flink_programs import HERE, Run, compile_programs, install_pyflink, run_weir
+from java_jars import build_jar, flink_jars
 from servers import descendants, soak_only
+from test_stream_cluster import ProgramCluster
 
 POM = """<project><properties><flink.version>{}</flink.version></properties><dependencies>
   <dependency><groupId>org.apache.flink</groupId><artifactId>flink-connector-kafka</artifactId><version>3.3.0-1.20</version></dependency>
@@ -202,6 +206,28 @@ class Launcher(unittest.TestCase):
         (self.folder / "Old.java").write_text(OPENED_AS_IN_FLINK_1)
         compile_programs(self.folder / "old.jar", "1.20", [self.folder / "Old.java", HERE / "launcher/Faults.java"])
         self.assertEqual(self.weir("run", "--local", "-c", "Faults", "old.jar", "--", "runtime").stdout, "1.20\n")
+
+    def test_the_old_open_does_not_change_the_runtime_of_a_stored_job(self) -> None:
+        program = ["-c", "Counts", str(build_jar(self.folder / "counts.jar", HERE / "launcher/v1_20/Counts.java", libraries=flink_jars("1.20")))]
+
+        def assert_stays(*command: str) -> None:
+            run = cluster.weir(*command, *program, timeout_s=kit.PATIENCE_S)
+            self.assertEqual((run.returncode, "starts again on Flink 2.2" in run.stderr), (0, True), run)
+            cluster.await_checkpoints("counts")
+
+        with ProgramCluster(build=release.build(release.PREVIOUS), options=[f"state.savepoints.dir={self.folder}/savepoints"]) as cluster:
+            self.assertEqual(cluster.weir("run", "-d", *program, timeout_s=kit.PATIENCE_S, build=cluster.build).returncode, 0)
+            cluster.await_checkpoints("counts")
+            assert_stays("release", "counts")
+            savepoint = cluster.must("stop", "counts")
+        with ProgramCluster() as cluster:
+            assert_stays("run", "-d", "-s", savepoint)
+            self.assertEqual(cluster.get("/state/steps?against=counts")["flink"], "2.2")
+            cluster.must("cancel", "counts")
+            cluster.must("run", "-d", *program)
+            cluster.await_checkpoints("counts")
+            cluster.must("release", "counts", *program)
+            self.assertEqual(cluster.get("/state/steps?against=counts")["flink"], "1.20")
 
     @soak_only
     def test_the_runtime_follows_from_the_jar(self) -> None:

@@ -40,7 +40,11 @@ public final class StreamExecutor implements PipelineExecutorFactory, PipelineEx
         if ("remote".equals(configuration.get(DeploymentOptions.TARGET))) {
             session.notice("the address of Flink's remote cluster is ignored; to choose Weir's, use `weir run -m`");
         }
-        Job job = new Translation(session, graph, configuration, JobSettings.nameOf(graph)).submit();
+        String name = JobSettings.nameOf(graph);
+        if (graph.getStreamNodes().stream().noneMatch(node -> new Step(node).is("CollectSinkOperator"))) { // a query continues nothing
+            session.announceJob(() -> name);
+        }
+        Job job = new Translation(session, graph, configuration, name).submit();
         job.expectAccumulators(Thread.currentThread().getContextClassLoader());
         return CompletableFuture.completedFuture(job);
     }

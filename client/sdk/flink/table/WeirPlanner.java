@@ -6,6 +6,7 @@ import java.util.Arrays;
 import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import org.apache.flink.api.dag.Transformation;
 import org.apache.flink.streaming.api.environment.StreamExecutionEnvironment;
@@ -130,7 +131,9 @@ public final class WeirPlanner implements Planner {
                 && insert.outline.get("kind").text().equals("CREATE_TABLE")) {
             throw Errors.unsupported("CREATE TABLE AS in an environment that reads a DataStream", "create the table, and then INSERT INTO it");
         }
-        String definitions = streams.definitionsFor(statement, () -> sql.nextJobName(sinksOf(operations), defaultNameOf(operations)));
+        Supplier<String> name = () -> sql.nextJobName(sinksOf(operations), defaultNameOf(operations));
+        Session.get().announceJob(name);
+        String definitions = streams.definitionsFor(statement, name);
         Json result = sql.runJob(definitions, statement, reportSinks(operations));
         if (operations.get(0) instanceof WeirParser.SqlInsert insert) {
             statements.mirror(insert.outline); // CREATE TEMPORARY TABLE AS

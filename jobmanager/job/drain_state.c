@@ -46,7 +46,7 @@ void weir_drain_move(struct weir_drain *drain, enum weir_drain_event event, int6
     }
     drain->state = arrow->to;
     if (drain->state == WEIR_DRAIN_IDLE) {
-        drain->pause_ms = 0;
+        *drain = (struct weir_drain){.state = WEIR_DRAIN_IDLE};
     } else if (drain->state == WEIR_DRAIN_PAUSING) {
         drain->pause_ms = next_pause_ms(drain->pause_ms);
         drain->retry_at_ms = now_ms + drain->pause_ms;

@@ -46,6 +46,7 @@ struct weir_drain {
     enum weir_drain_state state;
     int64_t pause_ms;    /* the length of the newest pause; 0: this drain has had none */
     int64_t retry_at_ms; /* when PAUSING ends, on the monotonic clock */
+    bool has_thrown;     /* a program has failed an attempt of this drain; the job sets it */
 };
 
 void weir_drain_move(struct weir_drain *drain, enum weir_drain_event event, int64_t now_ms);

@@ -35,7 +35,9 @@ START_TEST(a_later_drain_does_not_wait_for_failures_of_an_earlier_one)
 {
     struct weir_drain drain = {0};
     ck_assert_int_eq(fail_once(&drain, 0), 1000);
+    drain.has_thrown = true;
     weir_drain_move(&drain, WEIR_DRAIN_ON_DROPPED, 1);
+    ck_assert(!drain.has_thrown);
     ck_assert_int_eq(weir_drain_deadline_ms(&drain), INT64_MAX);
     weir_drain_move(&drain, WEIR_DRAIN_ON_OWED, 2);
     ck_assert_int_eq(drain.state, WEIR_DRAIN_PLACING);

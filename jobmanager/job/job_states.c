@@ -245,13 +245,14 @@ void weir__job_plan_drain(struct weir_job *job, const struct weir_meta_job *meta
 bool weir__job_retries_drain(struct weir_job *job, uint32_t task, enum weir_rc rc, struct weir_now now)
 {
     weir_assert(weir__job_draining(job));
-    if (job->drain.pause_ms == 0 || job->drain_exceptions == NULL) { /* the first failure of this drain */
-        weir_free(job->drain_exceptions);
-        job->drain_exceptions = weir_calloc(job->graph->nvertices, sizeof(*job->drain_exceptions));
-    }
     uint32_t vertex = job->exec->tasks[task].vertex;
     if (rc != WEIR_DATA || !weir_job_drain_runs_program(&job->graph->vertices[vertex])) {
         return rc != WEIR_DATA && weir_rc_retryable(rc);
+    }
+    if (!job->drain.has_thrown) {
+        job->drain.has_thrown = true;
+        weir_free(job->drain_exceptions);
+        job->drain_exceptions = weir_calloc(job->graph->nvertices, sizeof(*job->drain_exceptions));
     }
     if (++job->drain_exceptions[vertex] < WEIR_DRAIN_EXCEPTIONS_MAX) {
         return true;

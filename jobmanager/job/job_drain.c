@@ -128,11 +128,12 @@ char *weir_job_drain_text(const struct weir_jobgraph *graph, const bool *owes, u
         for (uint32_t i = 0; i < graph->vertices[v].nops; i++) {
             const struct weir_opspec *op = graph->vertices[v].ops[i];
             const struct weir_table_spec *table = op->tag == WEIR_OP_SINK && owes[v] ? op->u.io.table : draining_table(op);
+            const struct weir_hosted_spec *chain = weir_hosted_of(op);
             const char *group = group_told(op);
             if (table != NULL) {
                 weir_buf_put_fmt(&out, "%ssink %s (%s)", count++ == 0 ? "" : ", ", op->uid, table->name);
-            } else if (is_committing_chain(op)) {
-                weir_buf_put_fmt(&out, "%sthe sinks of %s", count++ == 0 ? "" : ", ", weir_hosted_of(op)->call->def.name);
+            } else if (chain != NULL && chain->commits) {
+                weir_buf_put_fmt(&out, "%sthe sinks of %s", count++ == 0 ? "" : ", ", chain->call->def.name);
             } else if (group != NULL && with_groups) {
                 weir_buf_put_fmt(&out, "%soffsets of group %s for source %s (%s)", count++ == 0 ? "" : ", ", group, op->uid, op->u.io.table->name);
             } else if (weir_pipeline_is_read_by(op) && with_groups) {

@@ -298,7 +298,7 @@ static void ask_task(struct weir_jm *jm, enum weir_method method, const char *jo
     question.attempt = task->attempt;
     question.vertex = task->vertex;
     question.subtask = task->subtask;
-    weir__jm_ask_tm(jm, task->tm_id, method, &question.base, DEADLINE_MS, done, ctx);
+    weir__jm_ask_tm(jm, task->tm_id, (uint16_t)method, &question.base, DEADLINE_MS, done, ctx);
 }
 
 void weir_jm_chain_reports(struct weir_jm *jm, const char *job_id, const struct weir_task_view *task, weir_jm_logs_fn *done, void *ctx)

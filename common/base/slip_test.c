@@ -2,22 +2,27 @@
 
 #include <check.h>
 
+static void check_slip(struct weir_slip slip, const char *expected)
+{
+    ck_assert_str_eq(slip.text, expected);
+}
+
 START_TEST(only_bare_numbers_but_zero_are_named)
 {
-    ck_assert_str_eq(weir_slip_bare_duration(weir_slice_str(" 60 ")).text,
-                     "60 has no unit and means 60 milliseconds; write \"60 ms\", or \"60 s\" for seconds");
-    ck_assert_str_eq(weir_slip_bare_duration(weir_slice_str("60ms")).text, "");
-    ck_assert_str_eq(weir_slip_bare_duration(weir_slice_str("0")).text, "");
+    check_slip(weir_slip_bare_duration(weir_slice_str(" 60 ")),
+               "60 has no unit and means 60 milliseconds; write \"60 ms\", or \"60 s\" for seconds");
+    check_slip(weir_slip_bare_duration(weir_slice_str("60ms")), "");
+    check_slip(weir_slip_bare_duration(weir_slice_str("0")), "");
 }
 END_TEST
 
 START_TEST(ordinary_text_is_no_slip)
 {
     struct weir_slice text = weir_slice_str("Müller’s café – \xff");
-    ck_assert_str_eq(weir_slip_character(text).text, "");
+    check_slip(weir_slip_character(text), "");
     ck_assert_ptr_nonnull(strstr(weir_slip_lookalike(text).text, "character 7 is a typographic quote (U+2019)"));
     ck_assert_ptr_nonnull(strstr(weir_slip_character(weir_slice_str("“topic”")).text, "a typographic quote"));
-    ck_assert_str_eq(weir_slip_character(weir_slice_str("ü\u200b")).text, "character 2 is a zero-width space (U+200B); delete it");
+    check_slip(weir_slip_character(weir_slice_str("ü\u200b")), "character 2 is a zero-width space (U+200B); delete it");
 }
 END_TEST
 

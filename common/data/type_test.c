@@ -52,7 +52,8 @@ START_TEST(texts_parse_and_print_as_flink_does)
     };
     for (size_t i = 0; i < sizeof(pairs) / sizeof(pairs[0]); i++) {
         struct weir_type type = parsed(pairs[i][0]);
-        ck_assert_str_eq(weir_type_text(type).text, pairs[i][1]);
+        struct weir_type_name name = weir_type_text(type);
+        ck_assert_str_eq(name.text, pairs[i][1]);
         struct weir_type again = parsed(pairs[i][1]);
         ck_assert(weir_type_same(type, again));
         ck_assert(type.not_null == again.not_null);

@@ -30,12 +30,17 @@ static struct weir_rest_verdict ask(struct weir_rest_tokens *tokens, uint8_t hos
     return verdict;
 }
 
+static void check_user(struct weir_rest_verdict verdict, const char *user)
+{
+    ck_assert_str_eq(verdict.user, user);
+}
+
 static const struct weir_rest_claim right = {.authorization = "bearer abc"}, wrong = {.authorization = "Bearer abd"};
 
 START_TEST(wrong_tokens_stop_their_address_for_the_minute)
 {
     struct weir_rest_tokens *tokens = tokens_create("", "anna viewer " ABC);
-    ck_assert_str_eq(ask(tokens, 2, right, 1000).user, "anna");
+    check_user(ask(tokens, 2, right, 1000), "anna");
     for (int i = 0; i < 10; i++) {
         ck_assert_uint_eq(ask(tokens, 1, (struct weir_rest_claim){0}, 1000).status, 401); /* no token is no wrong one */
         ck_assert_uint_eq(ask(tokens, 1, wrong, 1000).status, 401);
@@ -77,7 +82,7 @@ START_TEST(only_the_proxy_names_users)
     ck_assert_uint_eq(ask(tokens, 1, ben, 1000).status, 403);
     set_file(tokens, "anna operator -\n* viewer -");
     ck_assert(!ask(tokens, 1, anna, 1000).is_viewer && ask(tokens, 1, ben, 1000).is_viewer);
-    ck_assert_str_eq(ask(tokens, 1, ben, 1000).user, "ben");
+    check_user(ask(tokens, 1, ben, 1000), "ben");
     ck_assert_uint_eq(ask(tokens, 1, (struct weir_rest_claim){.proxy_user = "*"}, 1000).status, 403);
     set_file(tokens, "ben veiwer -\n* operator -");
     ck_assert_uint_eq(ask(tokens, 1, ben, 1000).status, 403);

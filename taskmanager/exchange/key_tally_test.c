@@ -50,7 +50,8 @@ START_TEST(a_key_that_has_cooled_is_forgotten)
     add_batches(&tally, 1200, 0, 128);
     ck_assert_uint_gt(weir_key_tally_top(&tally, top), 0);
     ck_assert_float_lt(top[0].share, 2.0F / 128);
-    ck_assert_str_eq(weir_key_tally_hot_key(&tally, top[0], 128).text, "");
+    struct weir_hot_key_sample hot = weir_key_tally_hot_key(&tally, top[0], 128);
+    ck_assert_str_eq(hot.text, "");
 }
 END_TEST
 

@@ -132,7 +132,7 @@ static struct weir_batch *to_changes_take(struct weir_batch *keys, enum weir_row
         cols[i] = weir_column_ref(&keys->cols[i]);
     }
     struct weir_buffer *kinds = weir_buffer_create(keys->nrows, keys->mem);
-    memset(kinds->data, kind, keys->nrows);
+    memset(kinds->data, (int)kind, keys->nrows);
     struct weir_batch *changes =
         weir_batch_make_take(keys->schema, cols, keys->nrows, weir_buffer_ref(keys->sel), keys->nsel, kinds, keys->mem);
     weir_free(cols);

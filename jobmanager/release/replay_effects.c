@@ -87,9 +87,9 @@ enum weir_rc weir_replay_check_tables(const struct weir_jobgraph *graph, struct 
     for (uint32_t v = 0; v < graph->nvertices; v++) {
         const struct weir_vertex *vertex = &graph->vertices[v];
         const struct weir_opspec *first = vertex->ops[0];
-        if (weir_hosted_source_in(vertex) != WEIR_HOSTED_NO_SOURCE) {
-            return weir_error_set(err, WEIR_STATE, "the program's source %.100s is not known to be replayable",
-                                  weir_hosted_in(vertex)->call->def.name);
+        const struct weir_hosted_spec *chain = weir_hosted_in(vertex);
+        if (chain != NULL && chain->source != WEIR_HOSTED_NO_SOURCE) {
+            return weir_error_set(err, WEIR_STATE, "the program's source %.100s is not known to be replayable", chain->call->def.name);
         }
         if (first->tag == WEIR_OP_SOURCE && weir_table_facts(first->u.io.table).follows_views) {
             return weir_error_set(err, WEIR_STATE,

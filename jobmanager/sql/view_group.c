@@ -121,12 +121,15 @@ static bool read_view(struct weir_sql_group_binder *binder, struct weir_planner 
                         : from->hints.count > 0 ? "a hint would have no effect there"
                                                 : NULL;
     const struct weir_rel *sink = fault == NULL ? bind_member(binder, planner, idx) : NULL;
-    fault = sink != NULL ? why_rows_differ(planner, sink) : fault;
+    *out_rows = NULL;
+    if (sink != NULL) {
+        fault = why_rows_differ(planner, sink);
+        *out_rows = fault == NULL ? sink->inputs.items[0] : NULL;
+    }
     if (fault != NULL) {
         weir_sql_problem(session->problems, from->path.pos, "`%s` cannot be read within its group, since %s", view->name, fault);
     }
     session->problems->reported += sink == NULL;
-    *out_rows = sink != NULL && fault == NULL ? sink->inputs.items[0] : NULL;
     return true;
 }
 

@@ -106,6 +106,14 @@ static enum weir_flink_verdict settle_runtime(struct session *session, const jso
                      (json_object_get(steps, "hosted") != NULL && json_object_get(steps, "flink") == NULL);
     session->needs_2_2 = is_untold || strcmp(weir_json_text(steps, "flink"), weir_flink_name(WEIR_FLINK_2_2)) == 0;
     json_decref(steps);
+    if (session->needs_2_2) {
+        weir_printf(stderr,
+                    "weir: warning: %s starts again on Flink 2.2, %s. That runtime never calls its open(Configuration). "
+                    "To use 1.20, which may not read the state of 2.2, pass --flink 1.20 to `weir release` or `weir run`\n",
+                    session->path,
+                    is_untold ? "since this older cluster does not tell the runtime of the job that it continues"
+                              : "the runtime of the job that it continues");
+    }
     return session->needs_2_2 ? WEIR_FLINK_STOP : WEIR_FLINK_ANSWERED;
 }
 
@@ -305,10 +313,6 @@ enum weir_rc weir_flink_serve(const char *path, const struct weir_options *optio
     if (rc != WEIR_OK || !session.needs_2_2) {
         return rc;
     }
-    weir_printf(stderr,
-                "weir: warning: %s starts again on Flink 2.2, the runtime of the job that it continues. That runtime never calls its "
-                "open(Configuration). To use 1.20, which may not read the job's state, pass --flink 1.20\n",
-                path);
     session = fresh;
     session.launch.keeps_2_2 = true;
     return serve_program(&session, err);

@@ -12,7 +12,7 @@ from collections.abc import Callable
 import kit
 import release
 from cluster import ROOT, wait_for
-from servers import Server, large, needs, output_of
+from servers import Server, large, needs, output_of, soak_only
 from test_jar_tables import PASSWORD, copies_of_password
 from test_stream_cluster import ProgramCluster
 
@@ -118,22 +118,57 @@ class Paimon(WithJars):
         answers[1].set()
         self.check_files_arrive(job, 2)
 
-    def test_a_sink_that_had_ended_gets_further_input(self) -> None:
-        """An endless statement keeps the job running. Each stop commits under the id of the end."""
-        script = """SET 'execution.checkpointing.interval' = '1 h';
+    def end_sink(self, table: str, row: str, runs: int) -> list[list[str]]:
+        """Each run adds a file, and commits under the id of the end at its stop. Returns the script and flags that would continue each."""
+        head = """SET 'execution.checkpointing.interval' = '1 h';
             SET 'parallelism.default' = '1';
+            SET 'table.exec.sink.upsert-materialize' = 'NONE';
             CREATE TABLE endless (n INT) WITH ('connector' = 'datagen', 'rows-per-second' = '1');
             CREATE TABLE nowhere (n INT) WITH ('connector' = 'blackhole');\n"""
-        restore: list[str] = []
-        for n in range(2):
+        ends: list[list[str]] = []
+        for n in range(runs):
             self.write_file(n)
-            script += f"CREATE TABLE file{n} (n BIGINT) WITH ('connector' = 'filesystem', 'path' = '{self.folder}/numbers/{n}', 'format' = 'csv');\n"
-            files = " UNION ALL ".join(f"SELECT n FROM file{each}" for each in range(n + 1))
-            job = self.submit(f"{script}EXECUTE STATEMENT SET BEGIN INSERT INTO lake.`default`.log {files}; INSERT INTO nowhere SELECT n FROM endless; END;",
-                              *restore)
+            head += f"CREATE TABLE file{n} (n BIGINT) WITH ('connector' = 'filesystem', 'path' = '{self.folder}/numbers/{n}', 'format' = 'csv');\n"
+            files = " UNION ALL ".join(f"SELECT {row} FROM file{each}" for each in range(n + 1))
+            script = f"{head}EXECUTE STATEMENT SET BEGIN INSERT INTO lake.`default`.{table} {files}; INSERT INTO nowhere SELECT n FROM endless; END;"
+            job = self.submit(script, *(ends[-1][1:] if ends else []))
             self.await_input(job, "Committer")
-            restore = ["-s", self.cluster.must("stop", job).split()[-1]]
+            ends.append([script, "-s", self.cluster.must("stop", job).split()[-1]])
+        return ends
+
+    def test_a_sink_that_had_ended_gets_further_input(self) -> None:
+        self.end_sink("log", "n", 2)
         self.assertEqual(self.select("SELECT COUNT(*), SUM(m) FROM lake.`default`.log"), [200, 100])
+
+    @large
+    def test_the_savepoint_of_an_expired_snapshot_is_not_committed_again(self) -> None:
+        self.run_script("""CREATE TABLE lake.`default`.sums (k BIGINT PRIMARY KEY NOT ENFORCED, m BIGINT) WITH ('bucket' = '1',
+            'merge-engine' = 'aggregation', 'fields.m.aggregate-function' = 'sum', 'num-sorted-run.compaction-trigger' = '2',
+            'compaction.max-size-amplification-percent' = '1', 'manifest.merge-min-count' = '2', 'snapshot.num-retained.min' = '1',
+            'snapshot.num-retained.max' = '1', 'tag.automatic-creation' = 'process-time', 'tag.creation-period' = 'daily');""")
+        job = self.submit(*self.end_sink("sums", "n % 1, n - n + 1", 3)[0])
+        wait_for(lambda: "has expired the snapshots" in str(self.cluster.get(f"/jobs/{job}/exceptions")), "the refusal", kit.PATIENCE_S)
+        self.assertEqual(self.select("SELECT COUNT(*), SUM(m) FROM lake.`default`.sums"), [1, 300])
+
+    @soak_only
+    def test_the_rerun_of_a_job_without_checkpoints_commits_nothing_twice(self) -> None:
+        script, answers = self.hold_writers(1)
+        tables = script.partition("INSERT INTO")[0].replace("SET 'execution.checkpointing.interval' = '1 h'", "SET 'execution.runtime-mode' = 'batch'")
+        job = self.run_script(f"""{tables} SET 'restart-strategy.type' = 'fixed-delay';
+            SET 'restart-strategy.fixed-delay.attempts' = '5';
+            CREATE TABLE nowhere (m BIGINT) WITH ('connector' = 'blackhole');
+            CREATE TABLE few (n BIGINT) WITH ('connector' = 'datagen', 'number-of-rows' = '100', 'fields.n.min' = '2', 'fields.n.max' = '2');
+            EXECUTE STATEMENT SET BEGIN
+            INSERT INTO lake.`default`.log SELECT n FROM few;
+            INSERT INTO nowhere SELECT m FROM numbers JOIN outside FOR SYSTEM_TIME AS OF clock ON outside.n = numbers.n;
+            END;""", "-d").split()[-1]
+        wait_for(lambda: list(self.folder.glob("lake/*/log/snapshot/snapshot-*")), "the commit", kit.PATIENCE_S)
+        for daemon in (*self.cluster.taskmanagers, self.cluster.jobmanager):
+            daemon.kill()
+        self.cluster.start_jobmanager()
+        self.cluster.start_taskmanager()
+        answers[0].set()
+        self.check_files_arrive(job, 1)
 
     @large
     def test_savepoints_of_0_16_0_with_ended_writers(self) -> None:

@@ -151,7 +151,7 @@ final class Chain {
             states.checkKeyedStateIsHere(link.id, link.name);
             states.showIdInFlink(link.id, link.operator);
             renamed.watch(link.operator, states.savedNames(link.id));
-            PaimonCommits.correctFilter(link.operator);
+            PaimonCommits.correctFilter(link.operator, !states.areOfThisJob());
             if (subtask.takesCheckpoints()) {
                 KafkaTimeouts.fitToBrokers(link.operator, link.name, loader).ifPresent(warnings::add);
             }

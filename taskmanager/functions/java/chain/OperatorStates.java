@@ -70,6 +70,7 @@ final class OperatorStates {
     private long restoredCheckpoint;
     /** Flink's sinks need checkpoint ids that keep rising, but a job from a savepoint counts from 1 again. */
     private long idOffset;
+    private boolean areOfThisJob;
     private boolean hadFinished;
     private boolean hadFirstFinished;
     private boolean readsInParallel;
@@ -94,6 +95,7 @@ final class OperatorStates {
             throw new Refusal("its state was written by a newer release of Weir");
         }
         boolean isOfThisJob = in.text().equals(subtask.jobId());
+        areOfThisJob = isOfThisJob;
         long offset = in.i64();
         restoredCheckpoint = in.i64();
         idOffset = Math.max(idOffset, isOfThisJob ? offset : restoredCheckpoint);
@@ -155,6 +157,11 @@ final class OperatorStates {
     }
 
     // --- restoring ---
+
+    /** False if the job has begun from nothing or from a savepoint, and has no checkpoint yet. */
+    boolean areOfThisJob() {
+        return areOfThisJob;
+    }
 
     boolean hadFinished() {
         return hadFinished;

@@ -1,14 +1,8 @@
 package weir.host;
 
-import static weir.host.Methods.call;
-
 import java.util.Collection;
-import java.util.HashSet;
-import java.util.List;
-import java.util.Optional;
-import java.util.Set;
-import java.util.stream.Collectors;
-import java.util.stream.Stream;
+import java.util.HashMap;
+import java.util.Map;
 import org.apache.flink.streaming.api.operators.StreamOperator;
 import weir.plan.Fields;
 
@@ -18,8 +12,8 @@ import weir.plan.Fields;
  * under END it drops all that it restores, and all that other writers send when they end.
  */
 final class PaimonCommits {
+    static final long END = Long.MAX_VALUE;
     private static final String PACKAGE = "org.apache.paimon.flink.sink.";
-    private static final long END = Long.MAX_VALUE;
 
     private PaimonCommits() {}
 
@@ -37,14 +31,14 @@ final class PaimonCommits {
     }
 
     /**
-     * Before the operator is restored. Files can still follow a commit under END: if the checkpoint is from Flink or from
-     * Weir 0.16.0, or if a drained job gets further input. Then the table's snapshots decide what is committed.
+     * Before the operator is restored. Files can still follow a commit under END: if the checkpoint is from Flink or from Weir 0.16.0, or if
+     * an ended sink gets further input. Without checkpoints, they would be the rows of an earlier attempt again, and must be dropped.
      */
-    static void correctFilter(StreamOperator<?> operator) {
+    static void correctFilter(StreamOperator<?> operator, boolean isFromSavepoint) {
         Object committer = committerOf(operator);
-        if (committer != null && Fields.has(committer, "committerFactory")) {
+        if (committer != null && Fields.has(committer, "committerFactory") && Boolean.TRUE.equals(Fields.getOrNull(committer, "streamingCheckpointEnabled"))) {
             Fields.set(committer, "committerFactory", Methods.intercept(Fields.get(committer, "committerFactory"), "create",
-                    (factory, arguments) -> withCorrectFilter(call(factory, "create", arguments))));
+                    (factory, arguments) -> withCorrectFilter(Methods.call(factory, "create", arguments), isFromSavepoint)));
         }
     }
 
@@ -57,60 +51,22 @@ final class PaimonCommits {
         return committer.getClass().getName().equals(PACKAGE + "CommitterOperator") ? committer : null;
     }
 
-    private static Object withCorrectFilter(Object committer) {
+    @SuppressWarnings("serial")
+    private static Object withCorrectFilter(Object committer, boolean isFromSavepoint) {
+        if (Fields.getOrNull(committer, "tableCommitters") instanceof Map<?, ?> tables && tables.isEmpty()) { // that for many tables adds them later
+            Fields.set(committer, "tableCommitters", new HashMap<Object, Object>() {
+                @Override
+                public Object put(Object table, Object added) {
+                    return super.put(table, withCorrectFilter(added, isFromSavepoint));
+                }
+            });
+        }
         Object ofTable = Fields.getOrNull(committer, "commit");
         Object ofFiles = ofTable == null ? null : Fields.getOrNull(ofTable, "commit");
-        if (ofFiles != null && Stream.of("commitUser", "snapshotManager", "manifestList", "manifestFile").allMatch(name -> Fields.has(ofFiles, name))) {
-            Fields.set(ofTable, "commit", Methods.intercept(ofFiles, "filterCommitted", (commit, arguments) -> filter(commit, (List<?>) arguments[0])));
+        if (ofFiles != null && PaimonFilter.fits(ofFiles)) {
+            PaimonFilter filter = new PaimonFilter(ofFiles, isFromSavepoint);
+            Fields.set(ofTable, "commit", Methods.intercept(ofFiles, PaimonFilter.METHOD, (commit, arguments) -> filter.filter(arguments[0])));
         }
         return committer;
-    }
-
-    /** Returns those that are not committed yet. Paimon's own filter repeats the callbacks of the others, such as those for a metastore. */
-    private static List<?> filter(Object commit, List<?> committables) {
-        Optional<?> last = committables.isEmpty() ? Optional.empty()
-                : call(Fields.get(commit, "snapshotManager"), "latestSnapshotOfUser", Fields.<String>get(commit, "commitUser"));
-        if (last.isEmpty() || Methods.<Long>call(last.get(), "commitIdentifier") != END) {
-            return call(commit, "filterCommitted", committables);
-        }
-        List<?> pending = findPending(commit, call(last.get(), "id"), committables);
-        call(commit, "filterCommitted", committables.stream().filter(each -> !pending.contains(each)).toList());
-        return pending;
-    }
-
-    /** Goes back to the job's last ordinary commit. Only what is newer, and has files that no later snapshot lists, is pending. */
-    private static List<?> findPending(Object commit, long lastSnapshot, List<?> committables) {
-        Object snapshots = Fields.get(commit, "snapshotManager");
-        long earliest = call(snapshots, "earliestSnapshotId");
-        long lastOrdinary = Long.MIN_VALUE;
-        Set<String> manifests = new HashSet<>();
-        for (long id = lastSnapshot; id >= earliest && lastOrdinary == Long.MIN_VALUE; id--) {
-            Object snapshot = call(snapshots, "snapshot", id);
-            if (!Fields.get(commit, "commitUser").equals(call(snapshot, "commitUser"))) {
-                continue;
-            }
-            long identifier = call(snapshot, "commitIdentifier");
-            if (identifier == END) {
-                namesOf(call(Fields.get(commit, "manifestList"), "readDataManifests", snapshot)).forEach(manifests::add);
-            } else {
-                lastOrdinary = identifier;
-            }
-        }
-        Set<String> unlisted = committables.stream().flatMap(PaimonCommits::newFilesOf).collect(Collectors.toCollection(HashSet::new));
-        for (String manifest : manifests) {
-            namesOf(call(Fields.get(commit, "manifestFile"), "read", manifest)).forEach(unlisted::remove);
-        }
-        long committed = lastOrdinary;
-        return committables.stream().filter(each -> Methods.<Long>call(each, "identifier") > committed)
-                .filter(each -> newFilesOf(each).findAny().isPresent() && newFilesOf(each).allMatch(unlisted::contains)).toList();
-    }
-
-    private static Stream<String> newFilesOf(Object committable) {
-        return Methods.<List<?>>call(committable, "fileCommittables").stream()
-                .flatMap(message -> namesOf(call(call(message, "newFilesIncrement"), "newFiles")));
-    }
-
-    private static Stream<String> namesOf(List<?> files) {
-        return files.stream().map(file -> call(file, "fileName"));
     }
 }

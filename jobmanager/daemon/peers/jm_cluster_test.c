@@ -171,7 +171,11 @@ START_TEST(one_is_replaced)
     node_start(fresh);
     node_started(fresh);
     wait_until_role(&c.nodes[leader], fresh->address, WEIR_JM_ROLE_JOINING);
-    ck_assert_int_eq(ask(&c.nodes[leader], replace, "127.0.0.1:1", fresh->address), WEIR_NOT_FOUND); /* there is no such member */
+    while (ask(&c.nodes[leader], replace, "127.0.0.1:1", fresh->address) == WEIR_REFUSED) { /* of two members, one stall ends a term */
+        rest(&c);
+        leader = (epoch--, wait_for_leader(&c, &epoch));
+    }
+    ck_assert_int_eq(c.answer_rc, WEIR_NOT_FOUND); /* there is no such member */
     leader = replace_until_done(&c, leader, &epoch, c.nodes[old].address, fresh->address);
     ck_assert(!leads || leader != old);
     ck_assert_int_eq(ask(&c.nodes[leader], replace, c.nodes[old].address, fresh->address), WEIR_OK); /* once more: nothing */

@@ -166,8 +166,10 @@ class StreamOnKafka(unittest.TestCase):
         await_more(len(sums) - 1)
         cluster.await_checkpoints(job)
         self.assertEqual(sorted(record[-1] for record in reader.records()), sorted(f"{key},{second},{total}" for (key, second), total in sums.items()))
-        ends = {partition: offset + 1 for partition, offset, *_ in reader.records()}
-        self.assertGreater(sum(ends.values()), len(sums), "the marker of each transaction takes an offset")
+        self.broker.produce(sink, [(0, "end"), (1, "end")])  # each transaction may have written to another partition
+        await_more(len(sums) + 1)
+        ends = [offset for _, offset, *_, value in reader.records() if value == "end"]
+        self.assertGreater(sum(ends), len(sums), "the marker of each transaction takes an offset")
 
     def test_native_connectors_are_exactly_once(self) -> None:
         self.check_sums("2.2", "stream.Topics", "")

@@ -55,7 +55,7 @@ def optional_downloads() -> dict[str, Download]:
         "Compose, Helm and a control plane": containers.tools,
         "PyArrow and pandas": test_python_package.install_libraries,
         test_jar_connectors.DOWNLOAD: test_jar_connectors.install_connectors,
-        test_jar_connectors.PAIMON_DOWNLOAD: functools.partial(test_jar_connectors.jars_of, *test_jar_connectors.PAIMON),
+        test_jar_connectors.PAIMON_DOWNLOAD: functools.partial(test_jar_connectors.jars_of, test_jar_connectors.PAIMONS["0.8.2"], *test_jar_connectors.PAIMON),
     }
 
 

@@ -41,6 +41,8 @@ else
     more_jars="$(printf '%s:' "$(tests/bench/peers/install.sh flink-kafka 3.3.0-1.20)"/*.jar)" \
         check "$flink_1" -Xlint:-serial,-deprecation,-try "$programs"/{stream_operated,stream_state}/*.java \
         "$programs"/stream_kafka/{.,v1_13,v1_20}/*.java examples/flink/*.java
+    more_jars="$(tests/bench/peers/install.sh jar org.apache.paimon:paimon-flink-1.20:1.3.1):$(tests/bench/peers/install.sh jar org.apache.hadoop:hadoop-client-api:3.5.0):" \
+        check "$flink_1" -Xlint:-serial,-deprecation,-try "$programs"/paimon/*.java
     # Flink's functions are Serializable, but hardly any declares a version.
     check "$flink" -Xlint:-serial tests/integration/functions/java/*.java examples/code/java/*.java tests/bench/code/*.java tests/integration/install/upgrade/*.java
 fi

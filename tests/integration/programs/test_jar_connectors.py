@@ -7,17 +7,22 @@ import re
 import tempfile
 import threading
 import unittest
+import zipfile
 from collections.abc import Callable
 
 import kit
 import release
 from cluster import ROOT, wait_for
+from java_jars import build_jar, flink_jars
 from servers import Server, large, needs, output_of, soak_only
+from stream_programs import new_folder
 from test_jar_tables import PASSWORD, copies_of_password
 from test_stream_cluster import ProgramCluster
 
 HADOOP = ["org.apache.hadoop:hadoop-client-api:3.5.0", "org.apache.hadoop:hadoop-client-runtime:3.5.0", "commons-logging:commons-logging:1.1.3"]
-PAIMON = ["org.apache.paimon:paimon-flink-1.20:1.3.1", *HADOOP]
+PAIMONS = {version: f"org.apache.paimon:paimon-flink-{flink}:{version}" for version, flink in {
+    "0.7.0-incubating": "1.18", "0.8.2": "1.19", "1.3.1": "1.20", "2.1.0": "2.2"}.items()}
+PAIMON = [PAIMONS["1.3.1"], *HADOOP]
 DERBY = ["org.apache.flink:flink-connector-jdbc:3.3.0-1.20", "org.apache.derby:derbyclient:10.14.2.0"]
 MONGODB = ["org.apache.flink:flink-sql-connector-mongodb-cdc:3.5.0"]
 DOWNLOAD = "Flink's table connectors"
@@ -29,9 +34,25 @@ def jars_of(*artifacts: str) -> list[str]:
 
 
 def install_connectors() -> None:
-    jars_of(*PAIMON, *DERBY, *MONGODB)
+    jars_of(*PAIMONS.values(), *HADOOP, *DERBY, *MONGODB)
     for name in ("derby", "mongodb", "hdfs"):
         output_of(ROOT / f"tests/servers/{name}.sh", "fetch")
+
+
+def many_tables_jar(version: str) -> pathlib.Path:
+    libraries, folder = jars_of(PAIMONS[version], *HADOOP), new_folder()
+    for library in map(pathlib.Path, [*libraries, *flink_jars("1.20").glob("*.jar")]):
+        (folder / library.name).symlink_to(library)
+    code = (pathlib.Path(__file__).parent / "paimon/ManyTables.java").read_text()
+    (folder / "ManyTables.java").write_text(code if version >= "1.3" else re.sub(r"/\* since 1.3 \*/.*", "", code))
+    jar = build_jar(new_folder() / "tables.jar", folder / "ManyTables.java", libraries=folder)
+    with zipfile.ZipFile(jar, "a") as fat:
+        fat.writestr("META-INF/MANIFEST.MF", "Main-Class: paimon.ManyTables\n")
+        for library in libraries:
+            with zipfile.ZipFile(library) as part:
+                for name in set(part.namelist()) - set(fat.namelist()):
+                    fat.writestr(name, part.read(name))
+    return jar
 
 
 class WithJars(unittest.TestCase):
@@ -63,12 +84,13 @@ class WithJars(unittest.TestCase):
         return [int(number) for number in re.findall(r"\d+", printed.splitlines()[-1])]
 
 
-@needs(PAIMON_DOWNLOAD)
-class Paimon(WithJars):
+class WithPaimon(WithJars):
+    version = "1.3.1"
+
     def setUp(self) -> None:
         super().setUp()
         (self.folder / "numbers").mkdir()
-        self.add_jars(*PAIMON)
+        self.add_jars(PAIMONS[self.version], *HADOOP)
         self.prelude += f"""CREATE CATALOG lake WITH ('type' = 'paimon', 'warehouse' = 'file://{self.folder}/lake');
             CREATE TABLE IF NOT EXISTS lake.`default`.log (m BIGINT) WITH ('sink.savepoint.auto-tag' = 'true');\n"""
 
@@ -109,15 +131,6 @@ class Paimon(WithJars):
         self.cluster.wait_state(job, "FINISHED", deadline_s=2 * kit.PATIENCE_S)
         self.assertEqual(self.select("SELECT COUNT(*), SUM(m) FROM lake.`default`.log"), [100 * count, 200 * count])
 
-    def test_a_restore_after_one_writer_has_ended_loses_nothing(self) -> None:
-        script, answers = self.hold_writers(2)
-        answers[0].set()
-        job = self.submit(script)
-        self.await_input(job, "Committer")
-        self.cluster.must("rescale", job, "-p", "3")
-        answers[1].set()
-        self.check_files_arrive(job, 2)
-
     def end_sink(self, table: str, row: str, runs: int) -> list[list[str]]:
         """Each run adds a file, and commits under the id of the end at its stop. Returns the script and flags that would continue each."""
         head = """SET 'execution.checkpointing.interval' = '1 h';
@@ -136,6 +149,29 @@ class Paimon(WithJars):
             ends.append([script, "-s", self.cluster.must("stop", job).split()[-1]])
         return ends
 
+    def check_many_tables(self) -> None:
+        self.run_script("".join(f"CREATE TABLE lake.`default`.{name} (k BIGINT PRIMARY KEY NOT ENFORCED) WITH ('bucket' = '1');" for name in ("even", "odd")))
+        jar, flags = many_tables_jar(self.version), []
+        for run in range(2):
+            job = self.cluster.must("run", "-d", "--flink", "1.20", *flags, jar, "--", self.folder / "lake", str(run)).split()[-1]
+            self.await_input(job, "Committer")
+            flags = ["-n", "-s", self.cluster.must("stop", job).split()[-1]]
+        self.assertEqual(self.select("SELECT COUNT(*), SUM(k) FROM (SELECT k FROM lake.`default`.even UNION ALL SELECT k FROM lake.`default`.odd)"),
+                         [400, sum(range(400))])
+
+
+class EveryPaimon:
+    """The tests for each version whose classes differ."""
+
+    def test_a_restore_after_one_writer_has_ended_loses_nothing(self) -> None:
+        script, answers = self.hold_writers(2)
+        answers[0].set()
+        job = self.submit(script)
+        self.await_input(job, "Committer")
+        self.cluster.must("rescale", job, "-p", "3")
+        answers[1].set()
+        self.check_files_arrive(job, 2)
+
     def test_a_sink_that_had_ended_gets_further_input(self) -> None:
         self.end_sink("log", "n", 2)
         self.assertEqual(self.select("SELECT COUNT(*), SUM(m) FROM lake.`default`.log"), [200, 100])
@@ -149,6 +185,33 @@ class Paimon(WithJars):
         job = self.submit(*self.end_sink("sums", "n % 1, n - n + 1", 3)[0])
         wait_for(lambda: "has expired the snapshots" in str(self.cluster.get(f"/jobs/{job}/exceptions")), "the refusal", kit.PATIENCE_S)
         self.assertEqual(self.select("SELECT COUNT(*), SUM(m) FROM lake.`default`.sums"), [1, 300])
+
+    @large
+    def test_savepoints_of_0_16_0_with_ended_writers(self) -> None:
+        """That release commits the first writer's files under the id of the end, and saves those of the second under the same id."""
+        script, answers = self.hold_writers(3)
+        current = self.cluster
+        self.cluster = self.enterContext(ProgramCluster(slots=4, build=release.build(release.SIXTEENTH), options=[
+            *self.options, f"state.savepoints.dir={self.folder}/savepoints"]))
+        savepoints: list[str] = []
+        for answer in answers[:2]:
+            answer.set()
+            job = self.submit(script, *(["-s", savepoints[-1]] if savepoints else []))
+            self.await_input(job, "Committer")
+            savepoints.append(self.cluster.must("stop", job).split()[-1])
+        self.cluster = current
+        job = self.submit(script, "-s", savepoints[-1])
+        wait_for(lambda: self.select("SELECT COUNT(*) FROM lake.`default`.log") == [200], "the second writer's rows", kit.PATIENCE_S)
+        self.cluster.kill_hosts()
+        answers[2].set()
+        self.check_files_arrive(job, 3)
+
+
+
+@needs(PAIMON_DOWNLOAD)
+class Paimon(EveryPaimon, WithPaimon):
+    def test_a_committer_of_many_tables_gets_further_input(self) -> None:
+        self.check_many_tables()
 
     @soak_only
     def test_the_rerun_of_a_job_without_checkpoints_commits_nothing_twice(self) -> None:
@@ -170,25 +233,26 @@ class Paimon(WithJars):
         answers[0].set()
         self.check_files_arrive(job, 1)
 
-    @large
-    def test_savepoints_of_0_16_0_with_ended_writers(self) -> None:
-        """That release commits the first writer's files under the id of the end, and saves those of the second under the same id."""
-        script, answers = self.hold_writers(3)
-        current = self.cluster
-        self.cluster = self.enterContext(ProgramCluster(slots=4, build=release.build(release.SIXTEENTH), options=[
-            *self.options, f"state.savepoints.dir={self.folder}/savepoints"]))
-        savepoints: list[str] = []
-        for answer in answers[:2]:
-            answer.set()
-            job = self.submit(script, *(["-s", savepoints[-1]] if savepoints else []))
-            self.await_input(job, "Committer")
-            savepoints.append(self.cluster.must("stop", job).split()[-1])
-        self.cluster = current
-        job = self.submit(script, "-s", savepoints[-1])
-        wait_for(lambda: self.select("SELECT COUNT(*) FROM lake.`default`.log") == [200], "the second writer's rows", kit.PATIENCE_S)
-        self.cluster.kill_hosts()
-        answers[2].set()
-        self.check_files_arrive(job, 3)
+
+@soak_only
+@needs(PAIMON_DOWNLOAD)
+class PaimonThatFiltersIds(EveryPaimon, WithPaimon):
+    version = "0.8.2"
+
+    def test_a_committer_of_many_tables_gets_further_input(self) -> None:
+        self.check_many_tables()
+
+
+@large
+@needs(DOWNLOAD)
+class OldestPaimon(EveryPaimon, WithPaimon):
+    version = "0.7.0-incubating"
+
+
+@large
+@needs(DOWNLOAD)
+class NewestPaimon(EveryPaimon, WithPaimon):
+    version = "2.1.0"
 
 
 @large

@@ -151,7 +151,11 @@ final class Chain {
             states.checkKeyedStateIsHere(link.id, link.name);
             states.showIdInFlink(link.id, link.operator);
             renamed.watch(link.operator, states.savedNames(link.id));
-            PaimonCommits.correctFilter(link.operator, !states.areOfThisJob());
+            PaimonCommits.correctFilter(link.operator, !states.areOfThisJob(), () -> {
+                if (!states.isFresh()) {
+                    warnings.add(PaimonCommits.unknownVersionOf(link.name));
+                }
+            });
             if (subtask.takesCheckpoints()) {
                 KafkaTimeouts.fitToBrokers(link.operator, link.name, loader).ifPresent(warnings::add);
             }

@@ -32,7 +32,7 @@ final class Engine {
 
     record Warning(Kind kind, String text) {
         /** The ordinals are on the wire. IDLE_READER_OF_QUERY counts only if a query has event time. */
-        enum Kind { STATE_RENAMED, IDLE_READER_ASSIGNED, IDLE_READER_OF_QUERY, CLASS_UNRECORDED, SERVER_SETTING }
+        enum Kind { STATE_RENAMED, IDLE_READER_ASSIGNED, IDLE_READER_OF_QUERY, CLASS_UNRECORDED, SERVER_SETTING, WRITE_IN_DOUBT }
     }
 
     /** The format level at which the task writes (common/base/level.h). */

@@ -5,7 +5,9 @@ import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Method;
 import java.lang.reflect.Proxy;
 import java.util.Arrays;
+import java.util.Set;
 import java.util.function.BiFunction;
+import java.util.function.Function;
 import java.util.stream.IntStream;
 import org.apache.flink.util.ExceptionUtils;
 
@@ -21,10 +23,14 @@ final class Methods {
         return invoke(method, target, arguments);
     }
 
-    /** A proxy for the target's interfaces. The handler replaces the methods of that name; it gets the target and the arguments. */
-    static Object intercept(Object target, String name, BiFunction<Object, Object[], Object> handler) {
-        return Proxy.newProxyInstance(target.getClass().getClassLoader(), target.getClass().getInterfaces(),
-                (proxy, method, arguments) -> method.getName().equals(name) ? handler.apply(target, arguments) : invoke(method, target, arguments));
+    static boolean has(Object target, String name) {
+        return Arrays.stream(target.getClass().getMethods()).anyMatch(each -> each.getName().equals(name));
+    }
+
+    /** A proxy for the target's interfaces. The handler replaces the methods of these names; it gets the replaced method and the arguments. */
+    static Object intercept(Object target, Set<String> names, BiFunction<Function<Object[], Object>, Object[], Object> handler) {
+        return Proxy.newProxyInstance(target.getClass().getClassLoader(), target.getClass().getInterfaces(), (proxy, method, arguments) ->
+                names.contains(method.getName()) ? handler.apply(passed -> invoke(method, target, passed), arguments) : invoke(method, target, arguments));
     }
 
     private static boolean accepts(Method method, Object[] arguments) {

@@ -2,7 +2,12 @@ package weir.host;
 
 import java.util.Collection;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
 import org.apache.flink.streaming.api.operators.StreamOperator;
 import weir.plan.Fields;
 
@@ -15,7 +20,15 @@ final class PaimonCommits {
     static final long END = Long.MAX_VALUE;
     private static final String PACKAGE = "org.apache.paimon.flink.sink.";
 
-    private PaimonCommits() {}
+    private final boolean isFromSavepoint;
+    private final Runnable onUnknown;
+    /** What the committer was last asked to filter. */
+    private List<?> offered = List.of();
+
+    private PaimonCommits(boolean isFromSavepoint, Runnable onUnknown) {
+        this.isFromSavepoint = isFromSavepoint;
+        this.onUnknown = onUnknown;
+    }
 
     /** Before a snapshot. The files of writers that have ended before the others become an ordinary part of this checkpoint. */
     static void assignEarlyEnds(StreamOperator<?> operator, long checkpoint) {
@@ -33,13 +46,25 @@ final class PaimonCommits {
     /**
      * Before the operator is restored. Files can still follow a commit under END: if the checkpoint is from Flink or from Weir 0.16.0, or if
      * an ended sink gets further input. Without checkpoints, they would be the rows of an earlier attempt again, and must be dropped.
+     * `onUnknown` runs for a table whose filter cannot be replaced.
      */
-    static void correctFilter(StreamOperator<?> operator, boolean isFromSavepoint) {
+    static void correctFilter(StreamOperator<?> operator, boolean isFromSavepoint, Runnable onUnknown) {
         Object committer = committerOf(operator);
-        if (committer != null && Fields.has(committer, "committerFactory") && Boolean.TRUE.equals(Fields.getOrNull(committer, "streamingCheckpointEnabled"))) {
-            Fields.set(committer, "committerFactory", Methods.intercept(Fields.get(committer, "committerFactory"), "create",
-                    (factory, arguments) -> withCorrectFilter(Methods.call(factory, "create", arguments), isFromSavepoint)));
+        if (committer == null || Boolean.FALSE.equals(Fields.getOrNull(committer, "streamingCheckpointEnabled"))) {
+            return;
         }
+        if (!Fields.has(committer, "streamingCheckpointEnabled") || !Fields.has(committer, "committerFactory")) {
+            onUnknown.run();
+            return;
+        }
+        PaimonCommits commits = new PaimonCommits(isFromSavepoint, onUnknown);
+        Fields.set(committer, "committerFactory", Methods.intercept(Fields.get(committer, "committerFactory"), Set.of("create", "apply"),
+                (create, arguments) -> commits.correct(create.apply(arguments))));
+    }
+
+    static Engine.Warning unknownVersionOf(String step) {
+        return new Engine.Warning(Engine.Warning.Kind.WRITE_IN_DOUBT, "step \"" + step + "\": Weir does not know this version of Paimon. If the input "
+                + "of a writer had ended before this restore, Paimon may skip later files. Compare the table with the input");
     }
 
     /** Null for any other operator. */
@@ -52,21 +77,38 @@ final class PaimonCommits {
     }
 
     @SuppressWarnings("serial")
-    private static Object withCorrectFilter(Object committer, boolean isFromSavepoint) {
-        if (Fields.getOrNull(committer, "tableCommitters") instanceof Map<?, ?> tables && tables.isEmpty()) { // that for many tables adds them later
-            Fields.set(committer, "tableCommitters", new HashMap<Object, Object>() {
+    private Object correct(Object committer) {
+        if (Fields.getOrNull(committer, "tableCommitters") instanceof Map<?, ?> tables) { // that for many tables adds more later
+            Map<Object, Object> corrected = new HashMap<>() {
                 @Override
                 public Object put(Object table, Object added) {
-                    return super.put(table, withCorrectFilter(added, isFromSavepoint));
+                    replaceFilter(added, () -> offeredFor(table));
+                    return super.put(table, added);
                 }
-            });
+            };
+            tables.forEach(corrected::put);
+            Fields.set(committer, "tableCommitters", corrected);
+        } else {
+            replaceFilter(committer, () -> offered.stream());
         }
+        return Methods.intercept(committer, Set.of("filterAndCommit", "filterRecoveredCommittables"), (filter, arguments) -> {
+            offered = (List<?>) arguments[0];
+            return filter.apply(arguments);
+        });
+    }
+
+    private Stream<?> offeredFor(Object table) {
+        return offered.stream().map(ofTables -> Methods.<Map<?, ?>>call(ofTables, "manifestCommittables").get(table)).filter(Objects::nonNull);
+    }
+
+    private void replaceFilter(Object committer, Supplier<Stream<?>> committables) {
         Object ofTable = Fields.getOrNull(committer, "commit");
         Object ofFiles = ofTable == null ? null : Fields.getOrNull(ofTable, "commit");
-        if (ofFiles != null && PaimonFilter.fits(ofFiles)) {
-            PaimonFilter filter = new PaimonFilter(ofFiles, isFromSavepoint);
-            Fields.set(ofTable, "commit", Methods.intercept(ofFiles, PaimonFilter.METHOD, (commit, arguments) -> filter.filter(arguments[0])));
+        if (ofFiles == null || !PaimonFilter.fits(ofFiles)) {
+            onUnknown.run();
+            return;
         }
-        return committer;
+        PaimonFilter filter = new PaimonFilter(ofFiles, committables, isFromSavepoint);
+        Fields.set(ofTable, "commit", Methods.intercept(ofFiles, Set.of(PaimonFilter.METHOD), (replaced, arguments) -> filter.filter(arguments[0])));
     }
 }

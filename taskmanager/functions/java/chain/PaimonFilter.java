@@ -2,10 +2,12 @@ package weir.host;
 
 import static weir.host.Methods.call;
 
+import java.util.Comparator;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import weir.plan.Fields;
@@ -22,30 +24,37 @@ final class PaimonFilter {
     private final Object commit;
     private final String user;
     private final Object snapshots;
+    private final Supplier<Stream<?>> offered;
     /** The next committables are those of a savepoint, which other jobs may have continued long ago. */
     private boolean mayBeOld;
 
-    PaimonFilter(Object commit, boolean isFromSavepoint) {
+    PaimonFilter(Object commit, Supplier<Stream<?>> offered, boolean isFromSavepoint) {
         this.commit = commit;
+        this.offered = offered;
         user = Fields.get(commit, "commitUser");
         snapshots = Fields.get(commit, "snapshotManager");
         mayBeOld = isFromSavepoint;
     }
 
     static boolean fits(Object commit) {
-        return Stream.of("commitUser", "snapshotManager", "manifestList", "manifestFile").allMatch(name -> Fields.has(commit, name));
+        return Methods.has(commit, METHOD)
+                && Stream.of("commitUser", "snapshotManager", "manifestList", "manifestFile").allMatch(name -> Fields.has(commit, name));
     }
 
-    /** Replaces METHOD. Its argument is a list that is sorted by id, or before Paimon 0.9 a set of ids. */
+    /** Replaces METHOD. Its argument is a list that is sorted by id, or before Paimon 0.9 only the ids of what the committer was offered. */
     Object filter(Object argument) {
-        int committed = argument instanceof List<?> committables && !committables.isEmpty() ? countCommitted(committables) : -1;
+        List<?> committables = argument instanceof List<?> list ? list : offered.get().sorted(Comparator.comparing(PaimonFilter::idOf)).toList();
+        int committed = committables.isEmpty() ? -1 : countCommitted(committables);
         mayBeOld = false;
         if (committed < 0) {
             return call(commit, METHOD, argument);
         }
-        List<?> committables = (List<?>) argument;
+        List<?> lacking = committables.subList(committed, committables.size());
+        if (argument instanceof Set<?>) {
+            return lacking.stream().map(PaimonFilter::idOf).collect(Collectors.toSet());
+        }
         call(commit, METHOD, committables.subList(0, committed)); // repeats their callbacks, such as those for a metastore
-        return committables.subList(committed, committables.size());
+        return lacking;
     }
 
     /** Negative if Paimon's filter is right. */
@@ -60,10 +69,11 @@ final class PaimonFilter {
         Set<String> unlisted = committables.stream().flatMap(PaimonFilter::newFilesOf).map(PaimonFilter::nameOf)
                 .collect(Collectors.toCollection(HashSet::new));
         for (String manifest : manifests) {
-            Methods.<List<?>>call(Fields.get(commit, "manifestFile"), "read", manifest).forEach(entry -> unlisted.remove(nameOf(entry)));
+            Methods.<List<?>>call(Fields.get(commit, "manifestFile"), "read", manifest)
+                    .forEach(entry -> unlisted.remove(nameOf(call(entry, "file"))));
         }
         int count = committables.size();
-        while (count > 0 && Methods.<Long>call(committables.get(count - 1), "identifier") > lastOrdinary
+        while (count > 0 && idOf(committables.get(count - 1)) > lastOrdinary
                 && newFilesOf(committables.get(count - 1)).map(PaimonFilter::nameOf).allMatch(unlisted::contains)) {
             count--;
         }
@@ -83,10 +93,15 @@ final class PaimonFilter {
                 if (identifier != PaimonCommits.END) {
                     return identifier;
                 }
-                Methods.<List<?>>call(Fields.get(commit, "manifestList"), "readDataManifests", snapshot).forEach(each -> manifests.add(nameOf(each)));
+                manifestsOf(snapshot).forEach(each -> manifests.add(nameOf(each)));
             }
         }
         return NONE;
+    }
+
+    private List<?> manifestsOf(Object snapshot) {
+        Object lists = Fields.get(commit, "manifestList");
+        return Methods.has(lists, "readDataManifests") ? call(lists, "readDataManifests", snapshot) : call(snapshot, "dataManifests", lists);
     }
 
     /** An expired snapshot may have added such a file, and a compaction removed it. */
@@ -101,6 +116,10 @@ final class PaimonFilter {
     private static Stream<?> newFilesOf(Object committable) {
         return Methods.<List<?>>call(committable, "fileCommittables").stream()
                 .flatMap(message -> Methods.<List<?>>call(call(message, "newFilesIncrement"), "newFiles").stream());
+    }
+
+    private static long idOf(Object committable) {
+        return call(committable, "identifier");
     }
 
     private static String nameOf(Object file) {

@@ -76,7 +76,7 @@ PARTS = [
     Part("wide", "make conformance nexmark harness-lives WIDE=32 SEED=$now", 1),
     Part("lives", "make harness-lives LIVES=$now..$((now + 4999))"),
     Part("cluster-lives", "make cluster-lives LIVES=$now..$((now + 499))", 3, "weir"),
-    Part("sim", "make sim SIM_FLAGS=--ledger SEEDS=$now..$((now + 9999))"),
+    *(Part(f"sim-{name}", f"make sim SIM_FLAGS=--ledger SEEDS=$now..$((now + 9999)) T={name}") for name in ("cluster", "raft", "engine")),
     Part("sim-procedures", "make sim SIM_FLAGS=--ledger SEEDS=$now..$((now + 999)) T='restore autoscale'"),
     *shards_of("integration", 8, "WEIR_SOAK=1 WEIR_ISOLATION_JOBS=10000 make integration"),
     *shards_of("integration-asan", 4, f"{PROGRAMS} && make integration-asan"),

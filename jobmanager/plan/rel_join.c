@@ -277,7 +277,12 @@ static void read_by_keys(struct weir_physical *physical, struct weir_node **inpu
     const struct weir_join_spec *spec = node->op.u.own;
     for (uint32_t side = 0; side < 2; side++) {
         struct weir_columns spread = {spec->sides[side].keys.columns, spec->sides[side].keys.nspread};
-        weir__node_read_by(physical, node, inputs[side], spread);
+        /* JOIN-3. A forward edge would end in some subtasks before a checkpoint and in others after it, which a rescaling cannot merge. */
+        if (node->parallelism > 1 && !spec->is_batch && physical->rel->inputs.items[side]->traits->ends) {
+            weir__node_shuffle(physical, node, inputs[side], spread);
+        } else {
+            weir__node_read_by(physical, node, inputs[side], spread);
+        }
         bool given = !weir__join_pads(spec->kind, side) && (side == 0 || weir_join_emits_pairs(spec->kind));
         for (uint32_t i = 0; given && i < spread.count; i++) {
             weir_columns_add(physical->planner, &node->spreads[side], side * weir_schema_count(node->op.input) + spread.items[i]);

@@ -2,6 +2,7 @@
 
 import contextlib
 import http.server
+import json
 import pathlib
 import re
 import tempfile
@@ -151,6 +152,42 @@ class WithPaimon(WithJars):
             ends.append([script, "-s", self.cluster.must("stop", job).split()[-1]])
         return ends
 
+    def watch_later(self) -> str:
+        (self.folder / "later").mkdir()
+        return (f"CREATE TABLE later (n BIGINT) WITH ('connector' = 'filesystem', 'path' = '{self.folder}/later', 'format' = 'csv', "
+                "'source.monitor-interval' = '100 ms');\n")
+
+    def write_later(self, n: int) -> None:
+        self.write_file(n)
+        (self.folder / f"numbers/{n}").rename(self.folder / f"later/{n}")
+
+    def await_rows(self, count: int) -> None:
+        wait_for(lambda: any(json.loads(path.read_text())["totalRecordCount"] == count for path in self.folder.glob("lake/*/plain/snapshot/snapshot-*")),
+                 "the commit", kit.PATIENCE_S)
+
+    def check_rollback(self, script: str, savepoint: list[str]) -> None:
+        """The second job from the savepoint fails to commit under an id that the first one has passed, and must commit after its restart."""
+        cluster, table = self.cluster, self.folder / "lake/default.db/plain"
+        job = self.submit(script.replace("'1 h'", "'100 ms'"), *savepoint)
+        cluster.await_checkpoints(job, 40)
+        self.write_later(1)
+        self.await_rows(200)
+        cluster.must("stop", job)
+        passed = cluster.checkpoint(job)
+        (self.folder / "later/1").unlink()
+        job = self.submit(script.replace("'1 h'", "'2 s'"), *savepoint)
+        cluster.await_checkpoints(job, 1)
+        (table / "manifest").rename(table / "hidden")
+        (table / "manifest").touch()
+        self.write_later(2)
+        wait_for(lambda: cluster.get(f"/jobs/{job}/exceptions")["exceptionHistory"]["entries"], "the failed commit", kit.PATIENCE_S)
+        self.assertLess(cluster.checkpoint(job), passed)
+        (table / "manifest").unlink()
+        (table / "hidden").rename(table / "manifest")
+        self.await_rows(300)
+        cluster.must("stop", job)
+        self.assertEqual(self.select("SELECT COUNT(*), SUM(m) FROM lake.`default`.plain"), [300, 300])
+
     def check_many_tables(self) -> None:
         self.run_script("".join(f"CREATE TABLE lake.`default`.{name} (k BIGINT PRIMARY KEY NOT ENFORCED) WITH ('bucket' = '1');" for name in ("even", "odd")))
         jar, flags = many_tables_jar(self.version), []
@@ -177,6 +214,11 @@ class EveryPaimon:
     def test_a_sink_that_had_ended_gets_further_input(self) -> None:
         self.end_sink("log", "n", 2)
         self.assertEqual(self.select("SELECT COUNT(*), SUM(m) FROM lake.`default`.log"), [200, 100])
+
+    def test_a_rollback_neither_repeats_nor_skips_files(self) -> None:
+        self.run_script("CREATE TABLE lake.`default`.plain (m BIGINT) WITH ('write-only' = 'true');")
+        script, *savepoint = self.end_sink("plain", "n", 1)[0]  # It has committed files under the id of the end.
+        self.check_rollback(self.watch_later() + script.replace("FROM file0", "FROM file0 UNION ALL SELECT n FROM later"), savepoint)
 
     @large
     def test_the_savepoint_of_an_expired_snapshot_is_not_committed_again(self) -> None:
@@ -255,6 +297,14 @@ class OldestPaimon(EveryPaimon, WithPaimon):
 @needs(DOWNLOAD)
 class NewestPaimon(EveryPaimon, WithPaimon):
     version = "2.1.0"
+
+    def test_a_rollback_of_a_coordinator_skips_no_files(self) -> None:
+        self.run_script("CREATE TABLE lake.`default`.plain (m BIGINT) WITH ('write-only' = 'true', 'sink.coordinator-commit.enabled' = 'true');")
+        script = self.watch_later() + "SET 'execution.checkpointing.interval' = '1 h'; INSERT INTO lake.`default`.plain SELECT n FROM later;"
+        self.write_later(0)
+        job = self.submit(script.replace("'1 h'", "'1 s'"))
+        self.await_rows(100)
+        self.check_rollback(script, ["-s", self.cluster.must("stop", job).split()[-1]])
 
 
 @large

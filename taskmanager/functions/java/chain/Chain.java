@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.locks.LockSupport;
 import org.apache.flink.api.common.typeutils.TypeSerializer;
 import org.apache.flink.api.java.tuple.Tuple2;
@@ -74,7 +75,7 @@ final class Chain {
     private final List<Counter> lateCounters = new ArrayList<>();
     private final Progress progress = new Progress();
     private final RenamedStates renamed = new RenamedStates();
-    private final List<Engine.Warning> warnings = new ArrayList<>();
+    private final List<Engine.Warning> warnings = new CopyOnWriteArrayList<>(); // coordinators add from their threads
     private Head head = new Head() {};
     private Coordination coordination;
     /** The operator that the head drives, or null if it has none. */
@@ -151,11 +152,7 @@ final class Chain {
             states.checkKeyedStateIsHere(link.id, link.name);
             states.showIdInFlink(link.id, link.operator);
             renamed.watch(link.operator, states.savedNames(link.id));
-            PaimonCommits.correctFilter(link.operator, !states.areOfThisJob(), () -> {
-                if (!states.isFresh()) {
-                    warnings.add(PaimonCommits.unknownVersionOf(link.name));
-                }
-            });
+            correctPaimon(link.operator, link.name);
             if (subtask.takesCheckpoints()) {
                 KafkaTimeouts.fitToBrokers(link.operator, link.name, loader).ifPresent(warnings::add);
             }
@@ -178,6 +175,16 @@ final class Chain {
         head.start();
         environment.metrics.start(engine::wake);
         coordination.noteOpen();
+    }
+
+    /** Takes an operator, or the factory of one with a coordinator. */
+    void correctPaimon(Object operator, String name) {
+        boolean isRestored = !states.isFresh();
+        PaimonCommits.correctFilter(operator, !states.areOfThisJob(), () -> {
+            if (isRestored) {
+                warnings.add(PaimonCommits.unknownVersionOf(name));
+            }
+        });
     }
 
     /** True if the operator runs, and has a coordinator. */
@@ -386,7 +393,7 @@ final class Chain {
         }
         states.serializers().moveWarningsTo(warnings);
         List<Engine.Warning> newWarnings = List.copyOf(warnings);
-        warnings.clear();
+        warnings.removeAll(newWarnings);
         long lateRows = lateCounters.stream().mapToLong(Counter::getCount).sum() - lateRowsTold;
         lateRowsTold += lateRows;
         // To the engine the maximal watermark means that no row follows, but finish() may still emit some.

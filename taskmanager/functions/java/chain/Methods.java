@@ -5,7 +5,6 @@ import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Method;
 import java.lang.reflect.Proxy;
 import java.util.Arrays;
-import java.util.Set;
 import java.util.function.BiFunction;
 import java.util.function.Function;
 import java.util.stream.IntStream;
@@ -27,10 +26,10 @@ final class Methods {
         return Arrays.stream(target.getClass().getMethods()).anyMatch(each -> each.getName().equals(name));
     }
 
-    /** A proxy for the target's interfaces. The handler replaces the methods of these names; it gets the replaced method and the arguments. */
-    static Object intercept(Object target, Set<String> names, BiFunction<Function<Object[], Object>, Object[], Object> handler) {
+    /** A proxy for the target's interfaces. The handler replaces the methods of that name; it gets the replaced method and the arguments. */
+    static Object intercept(Object target, String name, BiFunction<Function<Object[], Object>, Object[], Object> handler) {
         return Proxy.newProxyInstance(target.getClass().getClassLoader(), target.getClass().getInterfaces(), (proxy, method, arguments) ->
-                names.contains(method.getName()) ? handler.apply(passed -> invoke(method, target, passed), arguments) : invoke(method, target, arguments));
+                method.getName().equals(name) ? handler.apply(passed -> invoke(method, target, passed), arguments) : invoke(method, target, arguments));
     }
 
     private static boolean accepts(Method method, Object[] arguments) {

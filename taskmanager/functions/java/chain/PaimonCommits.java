@@ -44,36 +44,37 @@ final class PaimonCommits {
     }
 
     /**
-     * Before the operator is restored. Files can still follow a commit under END: if the checkpoint is from Flink or from Weir 0.16.0, or if
-     * an ended sink gets further input. Without checkpoints, they would be the rows of an earlier attempt again, and must be dropped.
-     * `onUnknown` runs for a table whose filter cannot be replaced.
+     * Before an operator is restored, or before its factory provides a coordinator. Files can still follow a commit under END: if the
+     * checkpoint is from Flink or from Weir 0.16.0, or if an ended sink gets further input. Without checkpoints, they would be the rows
+     * of an earlier attempt again, and must be dropped. `onUnknown` runs for a table whose filter cannot be replaced.
      */
-    static void correctFilter(StreamOperator<?> operator, boolean isFromSavepoint, Runnable onUnknown) {
+    static void correctFilter(Object operator, boolean isFromSavepoint, Runnable onUnknown) {
         Object committer = committerOf(operator);
         if (committer == null || Boolean.FALSE.equals(Fields.getOrNull(committer, "streamingCheckpointEnabled"))) {
             return;
         }
-        if (!Fields.has(committer, "streamingCheckpointEnabled") || !Fields.has(committer, "committerFactory")) {
+        if (!Fields.has(committer, "streamingCheckpointEnabled") || !Fields.has(committer, "committerFactory")
+                || !Methods.has(Fields.get(committer, "committerFactory"), "create")) {
             onUnknown.run();
             return;
         }
         PaimonCommits commits = new PaimonCommits(isFromSavepoint, onUnknown);
-        Fields.set(committer, "committerFactory", Methods.intercept(Fields.get(committer, "committerFactory"), Set.of("create", "apply"),
+        Fields.set(committer, "committerFactory", Methods.intercept(Fields.get(committer, "committerFactory"), "create",
                 (create, arguments) -> commits.correct(create.apply(arguments))));
     }
 
     static Engine.Warning unknownVersionOf(String step) {
-        return new Engine.Warning(Engine.Warning.Kind.WRITE_IN_DOUBT, "step \"" + step + "\": Weir does not know this version of Paimon. If the input "
-                + "of a writer had ended before this restore, Paimon may skip later files. Compare the table with the input");
+        return new Engine.Warning(Engine.Warning.Kind.WRITE_IN_DOUBT, "step \"" + step + "\": Weir does not know this version of Paimon. After a "
+                + "rollback, or if the input of a writer has ended before, Paimon may skip or repeat files. Compare the table with the input");
     }
 
-    /** Null for any other operator. */
-    private static Object committerOf(StreamOperator<?> operator) {
+    /** What has the committer's factory. Null for any other operator or factory. */
+    private static Object committerOf(Object operator) {
         if (!operator.getClass().getName().startsWith(PACKAGE)) {
             return null;
         }
         Object committer = Fields.has(operator, "commitOperator") ? Fields.get(operator, "commitOperator") : operator; // those for tags wrap it
-        return committer.getClass().getName().equals(PACKAGE + "CommitterOperator") ? committer : null;
+        return Set.of("CommitterOperator", "CoordinatorCommittingFactory").contains(committer.getClass().getSimpleName()) ? committer : null;
     }
 
     @SuppressWarnings("serial")
@@ -91,7 +92,7 @@ final class PaimonCommits {
         } else {
             replaceFilter(committer, () -> offered.stream());
         }
-        return Methods.intercept(committer, Set.of("filterAndCommit", "filterRecoveredCommittables"), (filter, arguments) -> {
+        return Methods.intercept(committer, "filterAndCommit", (filter, arguments) -> {
             offered = (List<?>) arguments[0];
             return filter.apply(arguments);
         });
@@ -109,6 +110,6 @@ final class PaimonCommits {
             return;
         }
         PaimonFilter filter = new PaimonFilter(ofFiles, committables, isFromSavepoint);
-        Fields.set(ofTable, "commit", Methods.intercept(ofFiles, Set.of(PaimonFilter.METHOD), (replaced, arguments) -> filter.filter(arguments[0])));
+        Fields.set(ofTable, "commit", Methods.intercept(ofFiles, PaimonFilter.METHOD, (replaced, arguments) -> filter.filter(arguments[0])));
     }
 }

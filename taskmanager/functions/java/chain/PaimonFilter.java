@@ -1,20 +1,21 @@
 package weir.host;
 
 import static weir.host.Methods.call;
+import static weir.host.PaimonCommits.END;
 
 import java.util.Comparator;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
+import java.util.stream.LongStream;
 import java.util.stream.Stream;
 import weir.plan.Fields;
 
 /**
  * Decides which of a job's committables a Paimon table lacks. Paimon's own filter compares their ids with that of the job's last
- * commit, which means nothing if that is END. Then this one looks for their files in the table's snapshots.
+ * commit. That is wrong if one of them is END, and after a rollback, which repeats ids. This one looks for their files in the snapshots.
  */
 final class PaimonFilter {
     static final String METHOD = "filterCommitted";
@@ -44,11 +45,9 @@ final class PaimonFilter {
     /** Replaces METHOD. Its argument is a list that is sorted by id, or before Paimon 0.9 only the ids of what the committer was offered. */
     Object filter(Object argument) {
         List<?> committables = argument instanceof List<?> list ? list : offered.get().sorted(Comparator.comparing(PaimonFilter::idOf)).toList();
-        int committed = committables.isEmpty() ? -1 : countCommitted(committables);
+        Optional<?> last = committables.isEmpty() ? Optional.empty() : call(snapshots, "latestSnapshotOfUser", user);
+        int committed = last.isEmpty() ? 0 : countCommitted(committables, last.get());
         mayBeOld = false;
-        if (committed < 0) {
-            return call(commit, METHOD, argument);
-        }
         List<?> lacking = committables.subList(committed, committables.size());
         if (argument instanceof Set<?>) {
             return lacking.stream().map(PaimonFilter::idOf).collect(Collectors.toSet());
@@ -57,69 +56,86 @@ final class PaimonFilter {
         return lacking;
     }
 
-    /** Negative if Paimon's filter is right. */
-    private int countCommitted(List<?> committables) {
-        Optional<?> last = call(snapshots, "latestSnapshotOfUser", user);
-        if (last.isEmpty() || Methods.<Long>call(last.get(), "commitIdentifier") != PaimonCommits.END) {
-            return -1;
-        }
-        long earliest = call(snapshots, "earliestSnapshotId");
-        Set<String> manifests = new HashSet<>();
-        long lastOrdinary = readEnds(call(last.get(), "id"), earliest, manifests);
-        Set<String> unlisted = committables.stream().flatMap(PaimonFilter::newFilesOf).map(PaimonFilter::nameOf)
-                .collect(Collectors.toCollection(HashSet::new));
-        for (String manifest : manifests) {
-            Methods.<List<?>>call(Fields.get(commit, "manifestFile"), "read", manifest)
-                    .forEach(entry -> unlisted.remove(nameOf(call(entry, "file"))));
-        }
+    /** `last` is the job's last snapshot. A committable without new files only compacts, and later ones may depend on it. */
+    private int countCommitted(List<?> committables, Object last) {
         int count = committables.size();
-        while (count > 0 && idOf(committables.get(count - 1)) > lastOrdinary
-                && newFilesOf(committables.get(count - 1)).map(PaimonFilter::nameOf).allMatch(unlisted::contains)) {
-            count--;
-        }
-        List<?> files = committables.stream().skip(count).flatMap(PaimonFilter::newFilesOf).toList();
-        if (mayBeOld && lastOrdinary == NONE && earliest > 1) {
-            refuseIfOlder(files, call(snapshots, "snapshot", earliest));
-        }
-        return files.isEmpty() ? -1 : count;
-    }
-
-    /** Goes back to the job's last ordinary commit, and returns its id or NONE. Collects the manifests of the job's commits after it. */
-    private long readEnds(long last, long earliest, Set<String> manifests) {
-        for (long id = last; id >= earliest; id--) {
-            Object snapshot = call(snapshots, "snapshot", id);
-            if (user.equals(call(snapshot, "commitUser"))) {
-                long identifier = call(snapshot, "commitIdentifier");
-                if (identifier != PaimonCommits.END) {
-                    return identifier;
-                }
-                manifestsOf(snapshot).forEach(each -> manifests.add(nameOf(each)));
+        for (int i = count - 1; i >= 0; i--) {
+            long id = idOf(committables.get(i));
+            List<?> files = newFilesOf(committables.get(i));
+            if (files.isEmpty()) {
+                count = id > (count < committables.size() ? lastOrdinaryId(last) : commitIdOf(last)) ? i : count;
+            } else if (isCommitted(id, files, last)) {
+                break;
+            } else {
+                count = i;
             }
         }
-        return NONE;
+        return count;
     }
 
-    private List<?> manifestsOf(Object snapshot) {
-        Object lists = Fields.get(commit, "manifestList");
-        return Methods.has(lists, "readDataManifests") ? call(lists, "readDataManifests", snapshot) : call(snapshot, "dataManifests", lists);
-    }
-
-    /** An expired snapshot may have added such a file, and a compaction removed it. */
-    private static void refuseIfOlder(List<?> files, Object earliest) {
-        long since = call(earliest, "timeMillis");
-        if (files.stream().anyMatch(file -> Methods.<Long>call(file, "creationTimeEpochMillis") < since)) {
+    private boolean isCommitted(long id, List<?> files, Object last) {
+        if (!mayBeOld && id > commitIdOf(last)) {
+            return false;
+        }
+        if (history(last).anyMatch(snapshot -> commitIdOf(snapshot) == id && listsAny(snapshot, files))) {
+            return true;
+        }
+        long earliest = call(snapshots, "earliestSnapshotId");
+        if (earliest == 1) {
+            return false;
+        }
+        // Their snapshot may have expired. The times in a savepoint may be those of another zone, so its ordinary ids count for more.
+        long ordinary = mayBeOld && id != END ? lastOrdinaryId(last) : NONE;
+        if (ordinary != NONE) {
+            return id <= ordinary;
+        }
+        long since = call(call(snapshots, "snapshot", earliest), "timeMillis");
+        if (files.stream().allMatch(file -> Methods.<Long>call(file, "creationTimeEpochMillis") >= since)) {
+            return false;
+        }
+        if (mayBeOld && !listsAny(last, files)) {
             throw new Refusal("the Paimon table has expired the snapshots that tell whether the savepoint's files are committed; "
                     + "start from a newer savepoint, or roll the table back to this savepoint's tag");
         }
+        return true;
     }
 
-    private static Stream<?> newFilesOf(Object committable) {
+    /** The job's snapshots, newest first. They are read on demand. */
+    private Stream<Object> history(Object last) {
+        long earliest = call(snapshots, "earliestSnapshotId");
+        return LongStream.iterate(call(last, "id"), id -> id >= earliest, id -> id - 1).<Object>mapToObj(id -> call(snapshots, "snapshot", id))
+                .filter(snapshot -> user.equals(call(snapshot, "commitUser")));
+    }
+
+    private long lastOrdinaryId(Object last) {
+        return history(last).mapToLong(PaimonFilter::commitIdOf).filter(id -> id != END).findFirst().orElse(NONE);
+    }
+
+    /** Begins with the last manifests, which are those of the snapshot's own changes. */
+    private boolean listsAny(Object snapshot, List<?> files) {
+        Set<String> names = files.stream().map(PaimonFilter::nameOf).collect(Collectors.toSet());
+        Object lists = Fields.get(commit, "manifestList");
+        List<?> manifests = Methods.has(lists, "readDataManifests") ? call(lists, "readDataManifests", snapshot) : call(snapshot, "dataManifests", lists);
+        for (int i = manifests.size() - 1; i >= 0; i--) {
+            List<?> entries = call(Fields.get(commit, "manifestFile"), "read", nameOf(manifests.get(i)));
+            if (entries.stream().anyMatch(entry -> names.contains(nameOf(call(entry, "file"))))) {
+                return true;
+            }
+        }
+        return false;
+    }
+
+    private static List<?> newFilesOf(Object committable) {
         return Methods.<List<?>>call(committable, "fileCommittables").stream()
-                .flatMap(message -> Methods.<List<?>>call(call(message, "newFilesIncrement"), "newFiles").stream());
+                .flatMap(message -> Methods.<List<?>>call(call(message, "newFilesIncrement"), "newFiles").stream()).toList();
     }
 
     private static long idOf(Object committable) {
         return call(committable, "identifier");
+    }
+
+    private static long commitIdOf(Object snapshot) {
+        return call(snapshot, "commitIdentifier");
     }
 
     private static String nameOf(Object file) {

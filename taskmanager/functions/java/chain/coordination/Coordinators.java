@@ -81,6 +81,7 @@ final class Coordinators {
     private void start(StreamConfig config, long restoredCheckpoint) throws Exception {
         int position = running.size();
         CoordinatedOperatorFactory<?> factory = config.getStreamOperatorFactory(chain.loader);
+        chain.correctPaimon(factory, config.getOperatorName());
         OperatorID id = config.getOperatorID();
         OperatorCoordinator coordinator = factory.getCoordinatorProvider(config.getOperatorName(), id).create(CoordinatorContext.of(chain, id));
         running.add(coordinator);

@@ -5,7 +5,8 @@
  * that aborts does not hide the others. With :LINE only the case at that line runs, in this
  * process, where a debugger can follow it. With --tally, each life prints what has happened in it.
  * With --twins, only the queries run that can call twins (twin_hosts.h), and they do.
- * WEIR_SLT_WIDE=32 in the environment runs the parallel modes and lives at that parallelism instead.
+ * WEIR_SLT_WIDE=32 in the environment runs the parallel modes and lives at that parallelism instead,
+ * unless their script sets pipeline.max-parallelism.
  */
 #include "common/fs/fs_local.h"
 #include "common/fs/fs_sim.h"

@@ -81,7 +81,8 @@ static struct weir_sql_plan *plan_with_sizes(struct weir_sql_request request, ui
 struct weir_sql_plan *weir_slt_plan_create(const struct weir_slt_session *session, const char *settings,
                                            struct weir_slice script, uint32_t parallelism)
 {
-    if (session->wide != 0 && parallelism > 1) {
+    static const char limit[] = "'pipeline.max-parallelism'";
+    if (session->wide != 0 && parallelism > 1 && memmem(script.data, script.len, limit, sizeof(limit) - 1) == NULL) {
         parallelism = session->wide;
     }
     struct weir_buf text = {0};

@@ -9,7 +9,7 @@ import tempfile
 import threading
 import unittest
 import zipfile
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 
 import kit
 import release
@@ -165,8 +165,9 @@ class WithPaimon(WithJars):
         wait_for(lambda: any(json.loads(path.read_text())["totalRecordCount"] == count for path in self.folder.glob("lake/*/plain/snapshot/snapshot-*")),
                  "the commit", kit.PATIENCE_S)
 
-    def check_rollback(self, script: str, savepoint: list[str]) -> None:
-        """The second job from the savepoint fails to commit under an id that the first one has passed, and must commit after its restart."""
+    @contextlib.contextmanager
+    def failing_after_rollback(self, script: str, savepoint: list[str]) -> Iterator[str]:
+        """Yields the second job from the savepoint, which cannot commit meanwhile. The first one has passed the id that it tries."""
         cluster, table = self.cluster, self.folder / "lake/default.db/plain"
         job = self.submit(script.replace("'1 h'", "'100 ms'"), *savepoint)
         cluster.await_checkpoints(job, 40)
@@ -182,10 +183,15 @@ class WithPaimon(WithJars):
         self.write_later(2)
         wait_for(lambda: cluster.get(f"/jobs/{job}/exceptions")["exceptionHistory"]["entries"], "the failed commit", kit.PATIENCE_S)
         self.assertLess(cluster.checkpoint(job), passed)
+        yield job
         (table / "manifest").unlink()
         (table / "hidden").rename(table / "manifest")
+
+    def check_rollback(self, script: str, savepoint: list[str]) -> None:
+        with self.failing_after_rollback(script, savepoint) as job:
+            pass
         self.await_rows(300)
-        cluster.must("stop", job)
+        self.cluster.must("stop", job)
         self.assertEqual(self.select("SELECT COUNT(*), SUM(m) FROM lake.`default`.plain"), [300, 300])
 
     def check_many_tables(self) -> None:
@@ -256,6 +262,24 @@ class EveryPaimon:
 class Paimon(EveryPaimon, WithPaimon):
     def test_a_committer_of_many_tables_gets_further_input(self) -> None:
         self.check_many_tables()
+
+    @large
+    def test_the_files_of_a_failed_rollback_are_not_taken_for_expired_ones(self) -> None:
+        expiring = "'write-only' = 'false', 'snapshot.num-retained.min' = '1', 'snapshot.num-retained.max' = '1'"
+        insert = f"INSERT INTO lake.`default`.plain /*+ OPTIONS({expiring}) */ VALUES {', '.join(['(0)'] * 50)};\n"
+        self.run_script(f"""CREATE TABLE lake.`default`.plain (m BIGINT) WITH ('write-only' = 'true');
+            SET 'execution.runtime-mode' = 'batch';
+            SET 'table.dml-sync' = 'true';
+            {insert * 2}""")
+        script = self.watch_later() + """SET 'execution.checkpointing.interval' = '1 h';
+            SET 'execution.checkpointing.externalized-checkpoint-retention' = 'RETAIN_ON_CANCELLATION';
+            INSERT INTO lake.`default`.plain SELECT n FROM later;"""
+        job = self.submit(script)
+        with self.failing_after_rollback(script, ["-s", self.cluster.must("stop", job).split()[-1]]) as job:
+            self.cluster.weir("cancel", job)
+        checkpoint = self.cluster.get(f"/jobs/{job}/checkpoints")["latest"]["completed"]["external_path"].removeprefix("file:")
+        job = self.submit(script, "-s", self.cluster.must("savepoint", "--from", checkpoint, self.folder / "saved").split()[-1])
+        wait_for(lambda: "has expired the snapshots" in str(self.cluster.get(f"/jobs/{job}/exceptions")), "the refusal", kit.PATIENCE_S)
 
     @soak_only
     def test_the_rerun_of_a_job_without_checkpoints_commits_nothing_twice(self) -> None:

@@ -81,23 +81,25 @@ final class PaimonFilter {
             return true;
         }
         long earliest = call(snapshots, "earliestSnapshotId");
-        if (earliest == 1) {
-            return false;
+        return earliest > 1 && hasExpired(id, files, last, call(snapshots, "snapshot", earliest));
+    }
+
+    /** No snapshot has committed the files, but an expired one may have. Ids mislead after a rollback, and times in another zone. */
+    private boolean hasExpired(long id, List<?> files, Object last, Object earliest) {
+        long since = call(earliest, "timeMillis");
+        boolean isNewByTime = files.stream().allMatch(file -> Methods.<Long>call(file, "creationTimeEpochMillis") >= since);
+        boolean isNewById = id == END || id > lastOrdinaryId(last);
+        if (isNewByTime == isNewById) {
+            return !isNewByTime;
         }
-        // Their snapshot may have expired. The times in a savepoint may be those of another zone, so its ordinary ids count for more.
-        long ordinary = mayBeOld && id != END ? lastOrdinaryId(last) : NONE;
-        if (ordinary != NONE) {
-            return id <= ordinary;
+        if (listsAny(last, files)) {
+            return true;
         }
-        long since = call(call(snapshots, "snapshot", earliest), "timeMillis");
-        if (files.stream().allMatch(file -> Methods.<Long>call(file, "creationTimeEpochMillis") >= since)) {
-            return false;
-        }
-        if (mayBeOld && !listsAny(last, files)) {
+        if (mayBeOld) {
             throw new Refusal("the Paimon table has expired the snapshots that tell whether the savepoint's files are committed; "
-                    + "start from a newer savepoint, or roll the table back to this savepoint's tag");
+                    + "start from another savepoint, or roll the table back to this savepoint's tag. If it was taken in another time zone, use that zone");
         }
-        return true;
+        return !isNewByTime;
     }
 
     /** The job's snapshots, newest first. They are read on demand. */

@@ -370,8 +370,9 @@ static bool has_query_in_event_time(const struct weir_jobgraph *graph)
 static void take_warnings(const struct hosted *self, struct weir_reader *in)
 {
     /* By Engine.Warning.Kind. */
-    static const enum weir_warning_code codes[] = {WEIR_WARN_STATE_RENAMED, WEIR_WARN_IDLE_READER_ASSIGNED, WEIR_WARN_IDLE_READER_ASSIGNED,
-                                                   WEIR_WARN_CLASS_UNRECORDED, WEIR_WARN_SERVER_SETTING, WEIR_WARN_WRITE_IN_DOUBT};
+    static const enum weir_warning_code codes[] = {WEIR_WARN_STATE_RENAMED,        WEIR_WARN_IDLE_READER_ASSIGNED,
+                                                   WEIR_WARN_IDLE_READER_ASSIGNED, WEIR_WARN_CLASS_UNRECORDED,
+                                                   WEIR_WARN_SERVER_SETTING,       WEIR_WARN_WRITE_IN_DOUBT};
     for (uint32_t left = weir_read_u32(in); left > 0 && !in->failed; left--) {
         uint8_t kind = weir_read_u8(in);
         struct weir_slice bytes = weir_read_bytes(in);

@@ -41,8 +41,8 @@ def install_connectors() -> None:
 
 
 def many_tables_jar(version: str) -> pathlib.Path:
-    libraries, folder = jars_of(PAIMONS[version], *HADOOP), new_folder()
-    for library in map(pathlib.Path, [*libraries, *flink_jars("1.20").glob("*.jar")]):
+    libraries, folder = [pathlib.Path(jar) for jar in jars_of(PAIMONS[version], *HADOOP)], new_folder()
+    for library in (*libraries, *flink_jars("1.20").glob("*.jar")):
         (folder / library.name).symlink_to(library)
     code = (pathlib.Path(__file__).parent / "paimon/ManyTables.java").read_text()
     (folder / "ManyTables.java").write_text(code if version >= "1.3" else re.sub(r"/\* since 1.3 \*/.*", "", code))
@@ -196,7 +196,8 @@ class WithPaimon(WithJars):
 
     def check_many_tables(self) -> None:
         self.run_script("".join(f"CREATE TABLE lake.`default`.{name} (k BIGINT PRIMARY KEY NOT ENFORCED) WITH ('bucket' = '1');" for name in ("even", "odd")))
-        jar, flags = many_tables_jar(self.version), []
+        jar = many_tables_jar(self.version)
+        flags: list[str] = []
         for run in range(2):
             job = self.cluster.must("run", "-d", "--flink", "1.20", *flags, jar, "--", self.folder / "lake", str(run)).split()[-1]
             self.await_input(job, "Committer")
@@ -205,8 +206,9 @@ class WithPaimon(WithJars):
                          [400, sum(range(400))])
 
 
-class EveryPaimon:
-    """The tests for each version whose classes differ."""
+@needs(PAIMON_DOWNLOAD)
+class Paimon(WithPaimon):
+    """Subclasses repeat these tests with the versions whose classes differ."""
 
     def test_a_restore_after_one_writer_has_ended_loses_nothing(self) -> None:
         script, answers = self.hold_writers(2)
@@ -259,7 +261,7 @@ class EveryPaimon:
 
 
 @needs(PAIMON_DOWNLOAD)
-class Paimon(EveryPaimon, WithPaimon):
+class PaimonJobs(WithPaimon):
     def test_a_committer_of_many_tables_gets_further_input(self) -> None:
         self.check_many_tables()
 
@@ -303,8 +305,7 @@ class Paimon(EveryPaimon, WithPaimon):
 
 
 @soak_only
-@needs(PAIMON_DOWNLOAD)
-class PaimonThatFiltersIds(EveryPaimon, WithPaimon):
+class PaimonThatFiltersIds(Paimon):
     version = "0.8.2"
 
     def test_a_committer_of_many_tables_gets_further_input(self) -> None:
@@ -313,13 +314,13 @@ class PaimonThatFiltersIds(EveryPaimon, WithPaimon):
 
 @large
 @needs(DOWNLOAD)
-class OldestPaimon(EveryPaimon, WithPaimon):
+class OldestPaimon(Paimon):
     version = "0.7.0-incubating"
 
 
 @large
 @needs(DOWNLOAD)
-class NewestPaimon(EveryPaimon, WithPaimon):
+class NewestPaimon(Paimon):
     version = "2.1.0"
 
     def test_a_rollback_of_a_coordinator_skips_no_files(self) -> None:

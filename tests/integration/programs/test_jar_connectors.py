@@ -92,10 +92,10 @@ class WithPaimon(WithJars):
         super().setUp()
         (self.folder / "numbers").mkdir()
         self.add_jars(PAIMONS[self.version], *HADOOP)
-        # Without buckets, the committer of an old version has an endless input for compaction.
-        buckets = ", 'bucket' = '8', 'bucket-key' = 'm'" if self.version < "0.9" else ""
+        # Otherwise an old version shuffles the rows, or has an endless source for compaction. Its writers and committer would not end.
+        options = ", 'bucket' = '-1', 'write-only' = 'true'" if self.version < "0.9" else ""
         self.prelude += f"""CREATE CATALOG lake WITH ('type' = 'paimon', 'warehouse' = 'file://{self.folder}/lake');
-            CREATE TABLE IF NOT EXISTS lake.`default`.log (m BIGINT) WITH ('sink.savepoint.auto-tag' = 'true'{buckets});\n"""
+            CREATE TABLE IF NOT EXISTS lake.`default`.log (m BIGINT) WITH ('sink.savepoint.auto-tag' = 'true'{options});\n"""
 
     def write_file(self, n: int) -> None:
         (self.folder / "next").write_text(f"{n}\n" * 100)

@@ -36,6 +36,8 @@ class Judge:
         try:
             rows = self.database.execute(sql).fetchmany(ROWS_MAX + 1)
         except duckdb.ParserException as error:
+            if "window functions are not allowed in window definitions" in str(error):  # DuckDB says so even of one in a subquery.
+                raise NoVerdict("DuckDB: a subquery in a window definition has a window function") from error
             raise AssertionError(f"the generator wrote {sql}") from error
         except duckdb.Error as error:
             raise NoVerdict(f"DuckDB: {str(error).splitlines()[0][:70]}") from error

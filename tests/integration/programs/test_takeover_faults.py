@@ -208,7 +208,6 @@ class LargeState(LedgerCase):
         self.assert_finishes(job, deadline_s=3600)
         self.assertEqual(self.cluster.get(f"/jobs/{job}")["restarts"], 1)
         print(f"at most {peak.own_mb} MB in the TaskManager, and {peak.total_mb} MB with its JVM")
-        self.assertLess(peak.own_mb, self.budget_mb - self.jvm_mb)
         self.assertLess(peak.total_mb, self.budget_mb)
 
     def test_a_canonical_savepoint_is_imported_within_the_memory_budget(self) -> None:

@@ -22,7 +22,7 @@ from test_stream_cluster import ProgramCluster
 
 HADOOP = ["org.apache.hadoop:hadoop-client-api:3.5.0", "org.apache.hadoop:hadoop-client-runtime:3.5.0", "commons-logging:commons-logging:1.1.3"]
 PAIMONS = {version: f"org.apache.paimon:paimon-flink-{flink}:{version}" for version, flink in {
-    "0.7.0-incubating": "1.18", "0.8.2": "1.19", "1.3.1": "1.20", "2.1.0": "2.2"}.items()}
+    "0.4.0-incubating": "1.17", "0.7.0-incubating": "1.18", "0.8.2": "1.19", "1.3.1": "1.20", "2.1.0": "2.2"}.items()}
 PAIMON = [PAIMONS["1.3.1"], *HADOOP]
 DERBY = ["org.apache.flink:flink-connector-jdbc:3.3.0-1.20", "org.apache.derby:derbyclient:10.14.2.0"]
 MONGODB = ["org.apache.flink:flink-sql-connector-mongodb-cdc:3.5.0"]
@@ -310,6 +310,17 @@ class PaimonThatFiltersIds(Paimon):
 
     def test_a_committer_of_many_tables_gets_further_input(self) -> None:
         self.check_many_tables()
+
+
+@large
+@needs(DOWNLOAD)
+class UnknownPaimon(WithPaimon):
+    version = "0.4.0-incubating"
+
+    def test_only_a_restore_warns_that_the_filter_is_not_corrected(self) -> None:
+        self.run_script("CREATE TABLE lake.`default`.plain (m BIGINT);")
+        self.end_sink("plain", "n", 2)
+        self.assertCountEqual(["write-in-doubt" in str(self.cluster.get(f"/jobs/{job['id']}")) for job in self.cluster.get("/jobs")["jobs"]], [False, True])
 
 
 @large

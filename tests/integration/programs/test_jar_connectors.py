@@ -152,6 +152,13 @@ class WithPaimon(WithJars):
             ends.append([script, "-s", self.cluster.must("stop", job).split()[-1]])
         return ends
 
+    def create_sums(self) -> None:
+        """It retains one snapshot and a tag of its first, and compacts at each commit."""
+        self.run_script("""CREATE TABLE lake.`default`.sums (k BIGINT PRIMARY KEY NOT ENFORCED, m BIGINT) WITH ('bucket' = '1',
+            'merge-engine' = 'aggregation', 'fields.m.aggregate-function' = 'sum', 'num-sorted-run.compaction-trigger' = '2',
+            'compaction.max-size-amplification-percent' = '1', 'manifest.merge-min-count' = '2', 'snapshot.num-retained.min' = '1',
+            'snapshot.num-retained.max' = '1', 'tag.automatic-creation' = 'process-time', 'tag.creation-period' = 'daily');""")
+
     def watch_later(self) -> str:
         (self.folder / "later").mkdir()
         return (f"CREATE TABLE later (n BIGINT) WITH ('connector' = 'filesystem', 'path' = '{self.folder}/later', 'format' = 'csv', "
@@ -230,13 +237,21 @@ class Paimon(WithPaimon):
 
     @large
     def test_the_savepoint_of_an_expired_snapshot_is_not_committed_again(self) -> None:
-        self.run_script("""CREATE TABLE lake.`default`.sums (k BIGINT PRIMARY KEY NOT ENFORCED, m BIGINT) WITH ('bucket' = '1',
-            'merge-engine' = 'aggregation', 'fields.m.aggregate-function' = 'sum', 'num-sorted-run.compaction-trigger' = '2',
-            'compaction.max-size-amplification-percent' = '1', 'manifest.merge-min-count' = '2', 'snapshot.num-retained.min' = '1',
-            'snapshot.num-retained.max' = '1', 'tag.automatic-creation' = 'process-time', 'tag.creation-period' = 'daily');""")
+        self.create_sums()
         job = self.submit(*self.end_sink("sums", "n % 1, n - n + 1", 3)[0])
         wait_for(lambda: "has expired the snapshots" in str(self.cluster.get(f"/jobs/{job}/exceptions")), "the refusal", kit.PATIENCE_S)
         self.assertEqual(self.select("SELECT COUNT(*), SUM(m) FROM lake.`default`.sums"), [1, 300])
+
+    @large
+    def test_files_are_not_committed_again_after_another_writer_has_expired_all_snapshots(self) -> None:
+        self.create_sums()
+        end, = self.end_sink("sums", "n % 1, n - n + 1", 1)
+        self.run_script("SET 'execution.runtime-mode' = 'batch'; SET 'table.dml-sync' = 'true'; SET 'table.exec.sink.upsert-materialize' = 'NONE';"
+                        + 2 * "INSERT INTO lake.`default`.sums VALUES (0, 1);")
+        job = self.submit(end[0].replace("'1 h'", "'1 s'"), *end[1:])
+        self.cluster.await_checkpoints(job)
+        self.cluster.must("stop", job)
+        self.assertEqual(self.select("SELECT COUNT(*), SUM(m) FROM lake.`default`.sums"), [1, 102])
 
     @large
     def test_savepoints_of_0_16_0_with_ended_writers(self) -> None:

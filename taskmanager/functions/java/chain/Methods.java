@@ -1,6 +1,7 @@
 package weir.host;
 
 import java.lang.invoke.MethodType;
+import java.lang.reflect.Executable;
 import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Method;
 import java.lang.reflect.Proxy;
@@ -22,6 +23,16 @@ final class Methods {
         return invoke(method, target, arguments);
     }
 
+    /** An object of a class in the package of `sibling`. */
+    static Object create(Object sibling, String name, Object... arguments) {
+        try {
+            Class<?> type = sibling.getClass().getClassLoader().loadClass(sibling.getClass().getPackageName() + "." + name);
+            return Arrays.stream(type.getConstructors()).filter(each -> accepts(each, arguments)).findFirst().orElseThrow().newInstance(arguments);
+        } catch (ReflectiveOperationException failure) {
+            throw new IllegalStateException(failure);
+        }
+    }
+
     static boolean has(Object target, String name) {
         return Arrays.stream(target.getClass().getMethods()).anyMatch(each -> each.getName().equals(name));
     }
@@ -32,7 +43,7 @@ final class Methods {
                 method.getName().equals(name) ? handler.apply(passed -> invoke(method, target, passed), arguments) : invoke(method, target, arguments));
     }
 
-    private static boolean accepts(Method method, Object[] arguments) {
+    private static boolean accepts(Executable method, Object[] arguments) {
         Class<?>[] types = MethodType.methodType(void.class, method.getParameterTypes()).wrap().parameterArray();
         return types.length == arguments.length && IntStream.range(0, types.length).allMatch(i -> types[i].isInstance(arguments[i]));
     }

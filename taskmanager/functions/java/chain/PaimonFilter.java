@@ -46,7 +46,7 @@ final class PaimonFilter {
     Object filter(Object argument) {
         List<?> committables = argument instanceof List<?> list ? list : offered.get().sorted(Comparator.comparing(PaimonFilter::idOf)).toList();
         Optional<?> last = committables.isEmpty() ? Optional.empty() : call(snapshots, "latestSnapshotOfUser", user);
-        int committed = last.isEmpty() ? 0 : countCommitted(committables, last.get());
+        int committed = last.isEmpty() ? countRetained(committables) : countCommitted(committables, last.get());
         mayBeOld = false;
         List<?> lacking = committables.subList(committed, committables.size());
         if (argument instanceof Set<?>) {
@@ -54,6 +54,29 @@ final class PaimonFilter {
         }
         call(commit, METHOD, committables.subList(0, committed)); // repeats their callbacks, such as those for a metastore
         return lacking;
+    }
+
+    /** The job has no snapshot, though other writers may have expired some. Paimon fails if it is offered a file that is gone. */
+    private int countRetained(List<?> committables) {
+        Long earliestId = committables.isEmpty() ? null : call(snapshots, "earliestSnapshotId");
+        if (earliestId == null || earliestId == 1) {
+            return 0;
+        }
+        Object earliest = call(snapshots, "snapshot", earliestId);
+        for (int count = committables.size(); count > 0; count--) {
+            List<?> files = newFilesOf(committables.get(count - 1));
+            if (!files.isEmpty() && (mayBeOld || !areNewerThan(earliest, files)) && areRetained(files, earliest)) {
+                return count;
+            }
+        }
+        return 0;
+    }
+
+    /** The files of an expired commit exist only while the earliest snapshot or a tag lists them. */
+    private boolean areRetained(List<?> files, Object earliest) {
+        Object[] place = Stream.of("fileIO", "tablePath", "branch").filter(part -> Methods.has(snapshots, part)).map(part -> call(snapshots, part)).toArray();
+        Object tags = Methods.create(snapshots, "TagManager", place);
+        return listsAny(earliest, files) || Methods.<List<?>>call(tags, "taggedSnapshots").stream().anyMatch(tag -> listsAny(tag, files));
     }
 
     /** `last` is the job's last snapshot. A committable without new files only compacts, and later ones may depend on it. */
@@ -86,8 +109,7 @@ final class PaimonFilter {
 
     /** No snapshot has committed the files, but an expired one may have. Ids mislead after a rollback, and times in another zone. */
     private boolean hasExpired(long id, List<?> files, Object last, Object earliest) {
-        long since = call(earliest, "timeMillis");
-        boolean isNewByTime = files.stream().allMatch(file -> Methods.<Long>call(file, "creationTimeEpochMillis") >= since);
+        boolean isNewByTime = areNewerThan(earliest, files);
         boolean isNewById = id == END || id > lastOrdinaryId(last);
         if (isNewByTime == isNewById) {
             return !isNewByTime;
@@ -125,6 +147,11 @@ final class PaimonFilter {
             }
         }
         return false;
+    }
+
+    private static boolean areNewerThan(Object snapshot, List<?> files) {
+        long since = call(snapshot, "timeMillis");
+        return files.stream().allMatch(file -> Methods.<Long>call(file, "creationTimeEpochMillis") >= since);
     }
 
     private static List<?> newFilesOf(Object committable) {

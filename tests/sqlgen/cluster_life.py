@@ -285,8 +285,8 @@ class JobLife(Life):
     def release(self, query: Query, words: list[object]) -> bool:
         """A column may restart only after a refusal has named it, and the user has passed -n."""
         is_accepted, output = self.weir(*words)
-        loses_more = "GROUP_AGG by (k) starts empty" in output  # than the columns that an upstream step names
-        restarted = [] if is_accepted or loses_more else RESTARTS.findall(output)
+        loses_all = "GROUP_AGG by (k) starts empty" in output  # An upstream step may still name single columns.
+        restarted = [] if is_accepted or loses_all else RESTARTS.findall(output)
         if restarted and self.dice.random() < 0.7:
             self.must(*words, "-n")
             self.count("named restart")

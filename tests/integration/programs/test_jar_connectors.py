@@ -152,12 +152,18 @@ class WithPaimon(WithJars):
             ends.append([script, "-s", self.cluster.must("stop", job).split()[-1]])
         return ends
 
-    def create_sums(self) -> None:
-        """It retains one snapshot and a tag of its first, and compacts at each commit."""
-        self.run_script("""CREATE TABLE lake.`default`.sums (k BIGINT PRIMARY KEY NOT ENFORCED, m BIGINT) WITH ('bucket' = '1',
+    def create_sums(self, retention: str = "'tag.automatic-creation' = 'process-time', 'tag.creation-period' = 'daily'") -> None:
+        """It retains one snapshot, and compacts at each commit. By default a tag keeps the files of its first commit."""
+        self.run_script(f"""CREATE TABLE lake.`default`.sums (k BIGINT PRIMARY KEY NOT ENFORCED, m BIGINT) WITH ('bucket' = '1',
             'merge-engine' = 'aggregation', 'fields.m.aggregate-function' = 'sum', 'num-sorted-run.compaction-trigger' = '2',
             'compaction.max-size-amplification-percent' = '1', 'manifest.merge-min-count' = '2', 'snapshot.num-retained.min' = '1',
-            'snapshot.num-retained.max' = '1', 'tag.automatic-creation' = 'process-time', 'tag.creation-period' = 'daily');""")
+            'snapshot.num-retained.max' = '1', {retention});""")
+
+    def restore_after_other_writers(self) -> str:
+        end, = self.end_sink("sums", "n % 1, n - n + 1", 1)
+        self.run_script("SET 'execution.runtime-mode' = 'batch'; SET 'table.dml-sync' = 'true'; SET 'table.exec.sink.upsert-materialize' = 'NONE';"
+                        + 2 * "INSERT INTO lake.`default`.sums VALUES (0, 1);")
+        return self.submit(end[0].replace("'1 h'", "'1 s'"), *end[1:])
 
     def watch_later(self) -> str:
         (self.folder / "later").mkdir()
@@ -245,10 +251,7 @@ class Paimon(WithPaimon):
     @large
     def test_files_are_not_committed_again_after_another_writer_has_expired_all_snapshots(self) -> None:
         self.create_sums()
-        end, = self.end_sink("sums", "n % 1, n - n + 1", 1)
-        self.run_script("SET 'execution.runtime-mode' = 'batch'; SET 'table.dml-sync' = 'true'; SET 'table.exec.sink.upsert-materialize' = 'NONE';"
-                        + 2 * "INSERT INTO lake.`default`.sums VALUES (0, 1);")
-        job = self.submit(end[0].replace("'1 h'", "'1 s'"), *end[1:])
+        job = self.restore_after_other_writers()
         self.cluster.await_checkpoints(job)
         self.cluster.must("stop", job)
         self.assertEqual(self.select("SELECT COUNT(*), SUM(m) FROM lake.`default`.sums"), [1, 102])
@@ -279,6 +282,15 @@ class Paimon(WithPaimon):
 class PaimonJobs(WithPaimon):
     def test_a_committer_of_many_tables_gets_further_input(self) -> None:
         self.check_many_tables()
+
+    @large
+    def test_files_that_only_a_changelog_keeps_are_not_committed_again(self) -> None:
+        self.create_sums("'changelog.num-retained.min' = '50', 'changelog.num-retained.max' = '50'")
+        job = self.restore_after_other_writers()
+        wait_for(lambda: self.cluster.checkpoint(job) or "has expired the snapshots" in str(self.cluster.get(f"/jobs/{job}/exceptions")),
+                 "a checkpoint or the refusal", kit.PATIENCE_S)
+        self.assertEqual(self.select("SELECT COUNT(*), SUM(m) FROM lake.`default`.sums"), [1, 102])
+        self.assertIn("has expired the snapshots", str(self.cluster.get(f"/jobs/{job}/exceptions")))
 
     @large
     def test_the_files_of_a_failed_rollback_are_not_taken_for_expired_ones(self) -> None:

@@ -63,16 +63,27 @@ final class PaimonFilter {
             return 0;
         }
         Object earliest = call(snapshots, "snapshot", earliestId);
+        boolean hasOldFiles = false;
         for (int count = committables.size(); count > 0; count--) {
             List<?> files = newFilesOf(committables.get(count - 1));
-            if (!files.isEmpty() && (mayBeOld || !areNewerThan(earliest, files)) && areRetained(files, earliest)) {
+            hasOldFiles |= !areNewerThan(earliest, files);
+            if (!files.isEmpty() && (mayBeOld || hasOldFiles) && areRetained(files, earliest)) {
                 return count;
             }
+        }
+        if (hasOldFiles && retainsChangelog()) {
+            throw expired();
         }
         return 0;
     }
 
-    /** The files of an expired commit exist only while the earliest snapshot or a tag lists them. */
+    /** A changelog that outlives its snapshot keeps their files too. */
+    private boolean retainsChangelog() {
+        Object table = call(call(snapshots, "snapshotDirectory"), "getParent");
+        return call(call(snapshots, "fileIO"), "exists", Methods.create(table, "Path", table, "changelog"));
+    }
+
+    /** True if the earliest snapshot or a tag keeps the files of an expired commit. */
     private boolean areRetained(List<?> files, Object earliest) {
         Object[] place = Stream.of("fileIO", "tablePath", "branch").filter(part -> Methods.has(snapshots, part)).map(part -> call(snapshots, part)).toArray();
         Object tags = Methods.create(snapshots, "TagManager", place);
@@ -118,10 +129,14 @@ final class PaimonFilter {
             return true;
         }
         if (mayBeOld) {
-            throw new Refusal("the Paimon table has expired the snapshots that tell whether the savepoint's files are committed; "
-                    + "start from another savepoint, or roll the table back to this savepoint's tag. If it was taken in another time zone, use that zone");
+            throw expired();
         }
         return !isNewByTime;
+    }
+
+    private static Refusal expired() {
+        return new Refusal("the Paimon table has expired the snapshots that tell whether the restored files are committed; start from another "
+                + "savepoint, or roll the table back to this savepoint's tag. If it was taken in another time zone, use that zone");
     }
 
     /** The job's snapshots, newest first. They are read on demand. */

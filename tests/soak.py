@@ -1,24 +1,33 @@
 """`make soak`: the long forms of all tests, in parts that can be run and resumed singly.
 
-soak.py [--rounds N] [--list] [--again] [PART ...]
+soak.py [--rounds N] [--list] [--again | --keep] [PART ...]
 
 A PART is a name, a pattern such as `chaos-*`, or one of the groups `with-kafka` and `without-kafka`; without any, all parts run. Each round that
 passes is noted in build/soak/, and is not run again until the commit or the uncommitted changes are others, or --again is given. A part ends at
 its first round that fails, and the next part goes on. The last line is `N passed, N failed, N skipped`, and counts parts.
+
+A round of integration tests that has failed or was interrupted resumes with the tests that have not passed. After a fix, --keep retains what has
+passed at earlier commits; repeat the parts that the fix touches with --again. The summary names every skipped test with its reason.
 """
 
 import argparse
+import collections
 import dataclasses
 import fnmatch
 import hashlib
 import json
 import os
 import pathlib
+import shutil
 import subprocess
 import sys
 import time
 
 ROOT = pathlib.Path(__file__).resolve().parents[1]
+sys.path.insert(0, str(ROOT / "tests" / "integration" / "runner"))
+
+from journal import JOURNAL, read_runs  # noqa: E402
+
 NOTES = ROOT / "build" / "soak"
 RUN = "python3 tests/integration/run.py"
 PROGRAMS = "make failpoints released build/kafka-tool build/store-tool build/sim-taskmanagers"  # what the integration tests need besides `all`
@@ -109,6 +118,7 @@ class Note:
     rounds: int = 0  # that have passed
     seconds: float = 0  # of those rounds
     has_failed: bool = False  # the round behind them
+    first_tree: str = ""  # where it began, if its progress was kept across commits
 
     @staticmethod
     def read(part):
@@ -126,30 +136,47 @@ def rounds_of(part, asked):
     return min(asked, part.rounds_max or asked)
 
 
+def journal_of(part: Part, round_number: int) -> pathlib.Path:
+    return NOTES / part.name / f"round-{round_number}.json"
+
+
+def tests_of(part: Part) -> str:
+    """The counts of the part's integration tests over all its rounds, and a line for each that was skipped. Empty if it has none."""
+    outcomes = [outcome for path in sorted((NOTES / part.name).glob("*.json")) for run in read_runs(path).values() for outcome in run]
+    counts = collections.Counter(outcome.verdict for outcome in outcomes)
+    skipped = sorted({f"\n    skipped {outcome.name}: {outcome.reason}" for outcome in outcomes if outcome.verdict == "skipped"})
+    return "; tests: " + ", ".join(f"{count} {verdict}" for verdict, count in sorted(counts.items())) + "".join(skipped) if outcomes else ""
+
+
 def line_of(part, asked):
     note, rounds = Note.read(part), rounds_of(part, asked)
     if note is None:
         return f"{part.name:24} not run"
     state = "FAILED" if note.has_failed else "passed" if note.rounds >= rounds else "begun"
-    figures = f"{note.rounds} of {rounds} rounds in {note.seconds:.0f} s"
+    figures = f"{note.rounds} of {rounds} rounds in {note.seconds:.0f} s" + (f", begun at {note.first_tree}" if note.first_tree else "")
     if note.tree != tree_name():
         return f"{part.name:24} not run  (at {note.tree}: {state}, {figures})"
-    return f"{part.name:24} {state:8} {figures}"
+    return f"{part.name:24} {state:8} {figures}{tests_of(part)}"
 
 
-def shell(command, client=""):
+def shell(command, client="", journal=""):
     """True if the command succeeds. The T of `make soak` must not reach the makes below it, whose job server's descriptors must."""
     environment = {name: value for name, value in os.environ.items() if name not in ("T", "SEED")}
-    environment.update(now=str(int(time.time())), WEIR_TEST_KAFKA_CLIENT=client)
+    environment.update(now=str(int(time.time())), WEIR_TEST_KAFKA_CLIENT=client, **{JOURNAL: str(journal)})
     script = f'make() {{ command "${{MAKE:-make}}" T= "$@"; }}; {command}'
     return subprocess.run(["bash", "-c", script], cwd=ROOT, env=environment, close_fds=False, check=False).returncode == 0
 
 
-def play(part, asked, again):
+def play(part, asked, again, keep=False):
     """Runs the rounds that the part lacks. Returns "passed", "failed", or "skipped" if it lacked none."""
     note, tree, rounds = Note.read(part), tree_name(), rounds_of(part, asked)
-    if again or note is None or note.tree != tree:
+    if again or note is None or (note.tree != tree and not keep):
+        shutil.rmtree(NOTES / part.name, ignore_errors=True)
         note = Note(tree)
+    elif note.tree != tree:
+        note = dataclasses.replace(note, tree=tree, first_tree=note.first_tree or note.tree)
+    (NOTES / part.name).mkdir(parents=True, exist_ok=True)
+    note.write(part)  # an interrupted first round can be resumed too
     if note.has_failed:
         rounds = max(rounds, note.rounds + 1)  # asking for fewer rounds does not undo a failure
     if note.rounds >= rounds:
@@ -157,7 +184,7 @@ def play(part, asked, again):
     while note.rounds < rounds:
         print(f"=== {part.name}, round {note.rounds + 1} of {rounds}: {part.command}", flush=True)
         began = time.monotonic()
-        note.has_failed = not shell(part.command, part.client)
+        note.has_failed = not shell(part.command, part.client, journal_of(part, note.rounds + 1))
         if not note.has_failed:
             note.rounds += 1
             note.seconds += time.monotonic() - began
@@ -175,7 +202,9 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--rounds", type=int, default=20, metavar="N")
     parser.add_argument("--list", action="store_true", help="only show the parts, and how far each has come")
-    parser.add_argument("--again", action="store_true", help="also run the rounds that have passed")
+    earlier = parser.add_mutually_exclusive_group()
+    earlier.add_argument("--again", action="store_true", help="also run the rounds that have passed")
+    earlier.add_argument("--keep", action="store_true", help="do not repeat what has passed at another commit")
     parser.add_argument("parts", nargs="*", metavar="PART")
     arguments = parser.parse_args()
     if arguments.rounds < 1:
@@ -188,7 +217,7 @@ def main():
     if not arguments.list:
         if not shell("deploy/deps.sh --soak && python3 tests/integration/fetch.py --soak && make all"):
             return 1
-        results = [play(part, arguments.rounds, arguments.again) for part in chosen]
+        results = [play(part, arguments.rounds, arguments.again, arguments.keep) for part in chosen]
     print(f"=== the soak at {tree_name()}")
     print("\n".join(line_of(part, arguments.rounds) for part in chosen))
     if not arguments.list:

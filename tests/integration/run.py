@@ -6,6 +6,8 @@ Ctrl-C or SIGTERM ends all that it started.
 
 A test that only missed a deadline (lib/deadlines.py) runs once more at the end, alone. If it passes then, it is reported as flaky.
 
+WEIR_TEST_JOURNAL=FILE saves each outcome there. The same command then runs only the tests that have not passed yet.
+
 WEIR_TEST_KAFKA_CLIENT=weir|librdkafka says who reads Kafka; if it is empty, the daemons' default does. Without the variable each class of Kafka
 tests has one of the two, always the same: its attribute `kafka_client`, or else what a hash of its name gives.
 
@@ -31,6 +33,7 @@ import time
 import traceback
 import unittest
 import uuid
+from collections.abc import Callable
 
 # The modules of all folders here import each other by their bare names.
 HERE = pathlib.Path(__file__).resolve().parent
@@ -40,7 +43,8 @@ import kafka
 import kept_folders
 from cluster import KAFKA_CLIENT, KAFKA_CLIENTS, ROOT
 from deadlines import DEADLINE_S, poll, stretched
-from outcomes import FLAKY_MAX, LaneResult, Outcome, print_summary, write_table
+from journal import JOURNAL, Journal, Outcome
+from outcomes import FLAKY_MAX, LaneResult, print_summary, write_table
 from selection import (
     CHOSEN_CLIENT,
     discover,
@@ -172,7 +176,8 @@ class Lane:
 
 
 class Run:
-    def __init__(self, tests, lanes, patience_s, folder, kept):
+    def __init__(self, tests, lanes, patience_s, folder, kept, record):
+        self.record = record
         self.fixed_patience_s = patience_s
         self.kept = kept
         self.units = split(tests)
@@ -181,7 +186,6 @@ class Run:
         self.others = collections.deque(number for number in range(len(self.units)) if number not in set(needing))
         self.lanes = lanes
         self.folder = folder
-        self.outcomes = []
         self.running = []
         # A signal is looked for where the lanes are: it must not come between a lane's start and its place in the list, say.
         self.signals, wakes = socket.socketpair()
@@ -230,7 +234,7 @@ class Run:
         for line in lines:
             said = json.loads(line)
             if "outcome" in said:
-                self.outcomes.append(Outcome(*said["outcome"]))
+                self.record(Outcome(*said["outcome"]))
             if "running" in said:
                 lane.running = said["running"]
                 if lane.running is None:
@@ -251,7 +255,8 @@ class Run:
         why = why or (f"was killed by signal {-code}" if code < 0 else f"ended with {code}")
         print(f"\nERROR: {where}: lane {lane.number + 1} {why}; tests of it that did not end: {len(lane.left)}", flush=True)
         kept_folders.copy_files(lane.folder, self.kept / where)
-        self.outcomes += [Outcome(name, "failed") for name in lane.left or [where]]
+        for name in lane.left or [where]:
+            self.record(Outcome(name, "failed"))
         if self.others or (self.brokers and lane.number == 0):
             self.start(lane.number)
 
@@ -260,33 +265,34 @@ class Run:
             lane.close(kill=True)
 
 
-def play(tests: list[unittest.TestCase], lanes: int, patience_s: float | None, kept: pathlib.Path) -> list[Outcome]:
+def play(tests: list[unittest.TestCase], lanes: int, patience_s: float | None, kept: pathlib.Path, record: Callable[[Outcome], None]) -> None:
     folder = pathlib.Path(tempfile.mkdtemp(prefix="weir-lanes-"))
-    run = Run(tests, lanes, patience_s, folder, kept)
+    run = Run(tests, lanes, patience_s, folder, kept, record)
     try:
         run.play()
     finally:
         run.kill()
         signal.set_wakeup_fd(-1)
         shutil.rmtree(folder, ignore_errors=True)
-    return run.outcomes
 
 
-def rerun_late(outcomes: list[Outcome], tests: list[unittest.TestCase], arguments: argparse.Namespace) -> None:
-    """Updates the outcomes. With more than FLAKY_MAX late tests the run fails in any case, so none is rerun."""
-    late = [outcome for outcome in outcomes if outcome.verdict == "late"]
+def rerun_late(journal: Journal, tests: list[unittest.TestCase], arguments: argparse.Namespace) -> None:
+    """With more than FLAKY_MAX late tests the run fails in any case, so none is rerun."""
+    late = [outcome for outcome in journal.outcomes if outcome.verdict == "late"]
     if len(late) > FLAKY_MAX:
         return
     for outcome in late:
         print(f"\n{outcome.name} missed a deadline, and runs once more, alone", flush=True)
         again = [test for test in tests if outcome.name in (test.id(), test.id().rpartition(".")[0])]
-        second = play(again, 1, arguments.patience, arguments.results / "failed-again")
+        second: list[Outcome] = []
+        play(again, 1, arguments.patience, arguments.results / "failed-again", second.append)
         verdicts = {each.verdict for each in second}
         if "failed" in verdicts:
             outcome.verdict = "failed"
         elif verdicts - {"skipped"} == {"passed"}:
             outcome.verdict = "flaky"
-        outcomes += [each for each in second if each.name != outcome.name]  # the tests of a class whose fixture was late
+        journal.outcomes += [each for each in second if each.name != outcome.name]  # the tests of a class whose fixture was late
+        journal.save()
 
 
 def parse_arguments() -> argparse.Namespace:
@@ -327,6 +333,12 @@ def is_chosen(test: unittest.TestCase, arguments: argparse.Namespace) -> bool:
     return (tier == "quick" if arguments.quick else runs) and any(pattern in test.id() for pattern in arguments.patterns)
 
 
+def open_journal(tests: list[unittest.TestCase]) -> Journal:
+    path = os.environ.pop(JOURNAL, None)  # a test may start a run.py of its own
+    run = " ".join([CHOSEN_CLIENT or "", os.environ.get("WEIR_BIN_DIR", ""), *sys.argv[1:]])
+    return Journal(pathlib.Path(path).resolve() if path else None, run, {test.id() for test in tests})
+
+
 def main():
     arguments = parse_arguments()
     if arguments.offline:
@@ -338,18 +350,22 @@ def main():
     if arguments.list:
         print(*(f"{tier_of(test)}\t{test.id()}" for test in tests), sep="\n")
         return 0
+    journal = open_journal(tests)
+    passed = {outcome.name for outcome in journal.outcomes}
+    if passed:
+        print(f"{len(passed)} of {len(tests)} tests have already passed, and are not run again", flush=True)
     began = time.monotonic()
     try:
-        outcomes = play(tests, arguments.lanes, arguments.patience, arguments.results / "failed")
+        play([test for test in tests if test.id() not in passed], arguments.lanes, arguments.patience, arguments.results / "failed", journal.record)
         if not arguments.no_rerun:
-            rerun_late(outcomes, tests, arguments)
+            rerun_late(journal, tests, arguments)
     except KeyboardInterrupt:
         print("\ninterrupted", flush=True)
         return 130
     table = arguments.results / ("quick.tsv" if arguments.quick else "integration.tsv")
-    write_table(outcomes, table)
+    write_table(journal.outcomes, table)
     print(f"    {time.monotonic() - began:.0f} s in all; each test's time is in {table}")
-    return 0 if print_summary(outcomes) else 1
+    return 0 if print_summary(journal.outcomes) else 1
 
 
 if __name__ == "__main__":

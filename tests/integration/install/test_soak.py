@@ -11,6 +11,41 @@ import unittest.mock
 
 from cluster import ROOT
 
+TESTS = '''
+import os, pathlib, signal, threading, unittest
+
+HERE = pathlib.Path(__file__).parent
+
+class Logged(unittest.TestCase):
+    def setUp(self):
+        with open(HERE / "log", "a") as log:
+            print(self._testMethodName, file=log)
+
+class Fixture(Logged):
+    @classmethod
+    def tearDownClass(cls):
+        assert not (HERE / "broken").exists()
+
+    def test_fixture(self):
+        pass
+
+class Single(Logged):
+    def test_a_passes(self):
+        self.assertNotIn("WEIR_TEST_JOURNAL", os.environ)
+
+    def test_b_fails(self):
+        self.assertFalse((HERE / "broken").exists())
+
+    def test_c_interrupts(self):
+        if (HERE / "interrupt").exists():
+            os.kill(os.getppid(), signal.SIGTERM)
+            threading.Event().wait()
+
+    @unittest.skip("no server")
+    def test_d_skipped(self):
+        pass
+'''
+
 
 class Soak(unittest.TestCase):
     def setUp(self):
@@ -20,9 +55,9 @@ class Soak(unittest.TestCase):
         self.log = self.folder / "log"
         self.enterContext(contextlib.redirect_stdout(io.StringIO()))
 
-    def play(self, part, rounds, again=False):
+    def play(self, part, rounds, again=False, keep=False):
         """The result, and how many rounds have run so far."""
-        return self.soak["play"](part, rounds, again), len(self.log.read_text().splitlines())
+        return self.soak["play"](part, rounds, again, keep), len(self.log.read_text().splitlines())
 
     def test_only_the_rounds_that_have_not_passed_at_this_commit_run(self):
         part = self.soak["Part"]("some", f"echo >>{self.log}; ! [ -e {self.folder}/broken ]")
@@ -45,3 +80,30 @@ class Soak(unittest.TestCase):
         with unittest.mock.patch.dict(os.environ, {"T": "some", "MAKEFLAGS": " -- T=some"}):
             self.assertEqual(self.play(part, 20), ("passed", 2))
         self.assertEqual(self.log.read_text(), "[] weir \n[a b] weir 1\n")
+
+    def small_tests(self, clients="''"):
+        (self.folder / "test_small.py").write_text(TESTS)
+        command = f"{self.soak['RUN']} --lanes 1 --folder {self.folder} --results {self.folder}/results >>{self.folder}/output"
+        return self.soak["Part"]("some", f"for client in {clients}; do WEIR_TEST_KAFKA_CLIENT=$client {command} || exit; done")
+
+    def test_a_round_resumes_with_the_tests_that_have_not_passed(self):
+        part = self.small_tests()
+        for name in ("broken", "interrupt"):
+            (self.folder / name).touch()
+        self.assertEqual(self.play(part, 1), ("failed", 4))
+        (self.folder / "interrupt").unlink()
+        self.assertEqual(self.play(part, 1), ("failed", 7))
+        self.assertEqual(self.log.read_text().split()[4:], ["test_fixture", "test_b_fails", "test_c_interrupts"])
+        (self.folder / "broken").unlink()
+        self.soak["tree_name"] = lambda: "second"
+        self.assertEqual(self.play(part, 1, keep=True), ("passed", 9))
+        self.assertEqual(self.log.read_text().split()[7:], ["test_fixture", "test_b_fails"])
+        self.assertRegex(self.soak["line_of"](part, 1),
+                         r"passed .* begun at first; tests: 4 passed, 1 skipped\n +skipped test_small.Single.test_d_skipped: no server$")
+
+    def test_another_reader_round_or_commit_runs_all_tests(self):
+        part = self.small_tests("weir librdkafka")
+        self.assertEqual(self.play(part, 2), ("passed", 16))
+        self.soak["tree_name"] = lambda: "second"
+        self.assertEqual(self.play(part, 1), ("passed", 24))
+        self.assertIn("tests: 8 passed, 2 skipped", self.soak["line_of"](part, 1))

@@ -1,7 +1,6 @@
 """Each test's outcome: how a lane determines it, and how the run reports it."""
 
 import collections
-import dataclasses
 import os
 import pathlib
 import shutil
@@ -16,15 +15,9 @@ from typing import Any
 import kept_folders
 from cluster import KAFKA_CLIENT
 from deadlines import CRASH_SIGNS, is_missed_deadline
+from journal import Outcome
 
 FLAKY_MAX = 2
-
-
-@dataclasses.dataclass
-class Outcome:
-    name: str  # of a test, or of a class whose fixture failed or was skipped
-    verdict: str  # passed, skipped, failed, late (it only missed a deadline), or flaky (late, and its rerun passed)
-    seconds: float = 0
 
 
 class LaneResult(unittest.TextTestResult):
@@ -39,6 +32,7 @@ class LaneResult(unittest.TextTestResult):
         self.has_started_test = False  # in the current unit
         self.name = ""
         self.verdicts: set[str] = set()
+        self.reason = ""
         self.began = 0.0
 
     def run_unit(self, unit: list[unittest.TestCase]) -> None:
@@ -54,7 +48,7 @@ class LaneResult(unittest.TextTestResult):
 
     def begin(self, name: str) -> None:
         """Starts recording for a test, or for its class's fixture."""
-        self.name, self.verdicts, self.began = name, set(), time.monotonic()
+        self.name, self.verdicts, self.reason, self.began = name, set(), "", time.monotonic()
         shutil.rmtree(self.kept / name, ignore_errors=True)
         os.environ[kept_folders.DESTINATION] = str(self.kept / name)
 
@@ -69,7 +63,7 @@ class LaneResult(unittest.TextTestResult):
             self.stream.writeln(f"its files are kept in {self.kept / self.name}")
         else:
             shutil.rmtree(self.kept / self.name, ignore_errors=True)
-        self.tell(outcome=[self.name, verdict, time.monotonic() - self.began], block=True, **more)
+        self.tell(outcome=[self.name, verdict, time.monotonic() - self.began, self.reason], block=True, **more)
 
     def tell(self, **fields: object) -> None:
         sys.stdout.flush()
@@ -114,6 +108,7 @@ class LaneResult(unittest.TextTestResult):
     def addSkip(self, test: unittest.TestCase, reason: str) -> None:
         super().addSkip(test, reason)
         self.verdicts.add("skipped")
+        self.reason = reason
 
     def addUnexpectedSuccess(self, test: unittest.TestCase) -> None:
         super().addUnexpectedSuccess(test)

@@ -62,7 +62,7 @@ from test_python_connector import PythonConnector
 
 DATA = ROOT / "tests" / "data" / "formats"
 RELEASED = ("0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0", "0.9.0", "0.10.0", "0.11.0", "0.12.0",
-            "0.13.0", "0.14.0", "0.14.1", "0.14.2", "0.15.0", "0.16.0")
+            "0.13.0", "0.14.0", "0.14.1", "0.14.2", "0.15.0", "0.16.0", "0.16.1")
 STORIES = (stored_stories.STORIES + stored_sources.STORIES + stored_patterns.STORIES + stored_heirs.STORIES + stored_owing.STORIES
            + stored_joins.STORIES + stored_lake.STORIES + stored_changes.STORIES + stored_catalogs.STORIES + stored_mysql.STORIES)
 TRIES = 10

@@ -250,6 +250,16 @@ class UpgradeFromTheFourteenthRelease(Upgrade):
 
 
 @large
+class UpgradeFromTheSixteenthRelease(Upgrade):
+    commit = release.SIXTEENTH
+
+
+@large
+class UpgradeFromThePatchOfTheSixteenthRelease(Upgrade):
+    commit = release.SIXTEENTH_PATCH
+
+
+@large
 class ConsoleDuringUpgrade(unittest.TestCase):
     """What the console asks for, from 0.3.0 on: in a mixed cluster, before the level rises, after the way back, and at the new level."""
 

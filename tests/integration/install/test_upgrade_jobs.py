@@ -87,7 +87,8 @@ class PythonScripts(unittest.TestCase):
     def test_the_library_still_writes_the_scripts_of_every_release(self) -> None:
         """If this fails, undo the change, or add an Edition to the library (weir/_variables.py)."""
         release.source(release.PREVIOUS)  # skips the test without the history
-        for commit in (release.SIXTH, release.THIRTEENTH, release.FOURTEENTH, release.PREVIOUS):  # the other releases have the builder of one of these
+        # The other releases have the builder of one of these.
+        for commit in (release.SIXTH, release.THIRTEENTH, release.FOURTEENTH, release.PREVIOUS, release.SIXTEENTH_PATCH):
             tree = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
             output_of("git", "-C", ROOT, "archive", "-o", tree / "files.tar", commit, "client/sdk/python", "examples/code", "tests/integration/functions/python")
             output_of("tar", "-xf", tree / "files.tar", "-C", tree)

@@ -27,6 +27,7 @@ TWELFTH = "bd1507d6"  # 0.12.0; only the soak builds it
 THIRTEENTH = "b8bd629b"  # 0.13.0; only the soak builds it
 FOURTEENTH = "6148eeea"  # 0.14.2; only the soak builds it
 SIXTEENTH = "2a279d76"  # 0.16.0; only the soak builds it
+SIXTEENTH_PATCH = "70645d27"  # 0.16.1; only the soak builds it
 PREVIOUS = "2c0679aa"  # 0.15.0, the last release of the previous level
 # Releases up to 0.16.0 lack this option, and crash without it if GCC 15 or later builds them.
 ZEROED_UNIONS = "-fzero-init-padding-bits=unions"

@@ -510,6 +510,7 @@ class LeaderDiesAt(Ha, unittest.TestCase):
             cluster.jobmanagers[number].killed = True
             cluster.start_jobmanager(number=number)
         self.harmless |= set(dead)
+        self.died += len(dead)
         return len(dead)
 
     def next_death(self, cluster):
@@ -525,12 +526,11 @@ class LeaderDiesAt(Ha, unittest.TestCase):
     def leaders_die(self, point, deaths, deployed=True):
         """deployed: they die when all tasks run, so none of those may be started again."""
         cluster = self.start(build=FAILPOINTS, environment={"WEIR_FAILPOINT": point}, options=[] if deployed else [SHORT_HEARTBEAT])
+        self.harmless, self.died = set(), 0
+        cluster.before_asking = lambda: self.revive(cluster)  # two may reach the point before any request, and leave no quorum to answer
         job = self.submit(cluster, rows=800_000, wait=deployed)
-        self.harmless = set()
-        died = 0
-        while died < deaths:
-            died += wait_for(lambda: self.next_death(cluster), f"a leader reaches {point}", 60)
-        cluster.before_asking = lambda: self.revive(cluster)  # the others may reach the point too, and leave no quorum to answer
+        while self.died < deaths:
+            wait_for(lambda: self.next_death(cluster), f"a leader reaches {point}", 60)
         job = job or cluster.get("/jobs/overview")["jobs"][0]["jid"]
         wait_for(lambda: cluster.get(f"/jobs/{job}/status")["status"] in ("FINISHED", "FAILED"), "the job ends", 90)
         if deployed:

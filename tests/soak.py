@@ -6,8 +6,8 @@ A PART is a name, a pattern such as `chaos-*`, or one of the groups `with-kafka`
 passes is noted in build/soak/, and is not run again until the commit or the uncommitted changes are others, or --again is given. A part ends at
 its first round that fails, and the next part goes on. The last line is `N passed, N failed, N skipped`, and counts parts.
 
-A round of integration tests that has failed or was interrupted resumes with the tests that have not passed. After a fix, --keep retains what has
-passed at earlier commits; repeat the parts that the fix touches with --again. The summary names every skipped test with its reason.
+A round that has failed or was interrupted is repeated with the same seed, and without the integration tests that have passed. After a fix, --keep
+retains the rounds and tests that have passed at earlier commits. Use --again for the parts that the fix touches or adds tests to.
 """
 
 import argparse
@@ -116,8 +116,9 @@ class Note:
 
     tree: str
     rounds: int = 0  # that have passed
-    seconds: float = 0  # of those rounds
+    seconds: float = 0  # of all attempts that have ended
     has_failed: bool = False  # the round behind them
+    seed: int = 0  # of that round, once it has begun
     first_tree: str = ""  # where it began, if its progress was kept across commits
 
     @staticmethod
@@ -141,11 +142,13 @@ def journal_of(part: Part, round_number: int) -> pathlib.Path:
 
 
 def tests_of(part: Part) -> str:
-    """The counts of the part's integration tests over all its rounds, and a line for each that was skipped. Empty if it has none."""
-    outcomes = [outcome for path in sorted((NOTES / part.name).glob("*.json")) for run in read_runs(path).values() for outcome in run]
+    """The counts of the part's integration tests over all its rounds, and a line for each that was skipped or repeated. Empty if it has none."""
+    runs = [run for path in (NOTES / part.name).glob("*.json") for run in read_runs(path).values()]
+    outcomes = [outcome for run in runs for outcome in run.outcomes]
     counts = collections.Counter(outcome.verdict for outcome in outcomes)
-    skipped = sorted({f"\n    skipped {outcome.name}: {outcome.reason}" for outcome in outcomes if outcome.verdict == "skipped"})
-    return "; tests: " + ", ".join(f"{count} {verdict}" for verdict, count in sorted(counts.items())) + "".join(skipped) if outcomes else ""
+    lines = {f"\n    skipped {outcome.name}: {outcome.reason}" for outcome in outcomes if outcome.verdict == "skipped"}
+    lines |= {f"\n    failed in an earlier attempt: {name}" for run in runs for name in run.failed_before}
+    return "; tests: " + ", ".join(f"{count} {verdict}" for verdict, count in sorted(counts.items())) + "".join(sorted(lines)) if outcomes else ""
 
 
 def line_of(part, asked):
@@ -159,10 +162,10 @@ def line_of(part, asked):
     return f"{part.name:24} {state:8} {figures}{tests_of(part)}"
 
 
-def shell(command, client="", journal=""):
+def shell(command, client="", seed=0, journal=""):
     """True if the command succeeds. The T of `make soak` must not reach the makes below it, whose job server's descriptors must."""
     environment = {name: value for name, value in os.environ.items() if name not in ("T", "SEED")}
-    environment.update(now=str(int(time.time())), WEIR_TEST_KAFKA_CLIENT=client, **{JOURNAL: str(journal)})
+    environment.update(now=str(seed), WEIR_TEST_KAFKA_CLIENT=client, **{JOURNAL: str(journal)})
     script = f'make() {{ command "${{MAKE:-make}}" T= "$@"; }}; {command}'
     return subprocess.run(["bash", "-c", script], cwd=ROOT, env=environment, close_fds=False, check=False).returncode == 0
 
@@ -176,18 +179,20 @@ def play(part, asked, again, keep=False):
     elif note.tree != tree:
         note = dataclasses.replace(note, tree=tree, first_tree=note.first_tree or note.tree)
     (NOTES / part.name).mkdir(parents=True, exist_ok=True)
-    note.write(part)  # an interrupted first round can be resumed too
+    note.write(part)
     if note.has_failed:
         rounds = max(rounds, note.rounds + 1)  # asking for fewer rounds does not undo a failure
     if note.rounds >= rounds:
         return "skipped"
     while note.rounds < rounds:
         print(f"=== {part.name}, round {note.rounds + 1} of {rounds}: {part.command}", flush=True)
+        note.seed = note.seed or int(time.time())
+        note.write(part)
         began = time.monotonic()
-        note.has_failed = not shell(part.command, part.client, journal_of(part, note.rounds + 1))
+        note.has_failed = not shell(part.command, part.client, note.seed, journal_of(part, note.rounds + 1))
+        note.seconds += time.monotonic() - began
         if not note.has_failed:
-            note.rounds += 1
-            note.seconds += time.monotonic() - began
+            note.rounds, note.seed = note.rounds + 1, 0
         note.write(part)
         if note.has_failed:
             return "failed"

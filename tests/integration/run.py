@@ -43,7 +43,7 @@ import kafka
 import kept_folders
 from cluster import KAFKA_CLIENT, KAFKA_CLIENTS, ROOT
 from deadlines import DEADLINE_S, poll, stretched
-from journal import JOURNAL, Journal, Outcome
+from journal import JOURNAL, Journal, Outcome, class_of
 from outcomes import FLAKY_MAX, LaneResult, print_summary, write_table
 from selection import (
     CHOSEN_CLIENT,
@@ -88,6 +88,7 @@ class Lane:
         self.output = self.folder / "output"
         self.shown = 0  # bytes of the output
         self.unit, self.left = [], []  # what it was given, and the names of those tests that have not ended
+        self.outcomes = []  # of its unit so far
         self.running = None
         self.ending = False  # it was told that there is nothing more
         self.text = b""
@@ -234,7 +235,7 @@ class Run:
         for line in lines:
             said = json.loads(line)
             if "outcome" in said:
-                self.record(Outcome(*said["outcome"]))
+                lane.outcomes.append(Outcome(*said["outcome"]))
             if "running" in said:
                 lane.running = said["running"]
                 if lane.running is None:
@@ -242,6 +243,8 @@ class Run:
             if "block" in said:
                 lane.show(said["size"])
             if "wants" in said:
+                self.record(lane.outcomes)
+                lane.outcomes = []
                 number = self.take(lane.number)
                 lane.give(number, self.units[number] if number is not None else [])
 
@@ -251,12 +254,12 @@ class Run:
         self.running.remove(lane)
         if lane.ending and code == 0:
             return
-        where = lane.running or (lane.unit[0].id() if lane.unit else "no test")
+        where = lane.running or (class_of(lane.unit[0].id()) if lane.unit else "no test")
         why = why or (f"was killed by signal {-code}" if code < 0 else f"ended with {code}")
         print(f"\nERROR: {where}: lane {lane.number + 1} {why}; tests of it that did not end: {len(lane.left)}", flush=True)
         kept_folders.copy_files(lane.folder, self.kept / where)
-        for name in lane.left or [where]:
-            self.record(Outcome(name, "failed"))
+        fixture = [class_of(lane.unit[0].id())] if lane.outcomes else []  # it was not checked after the tests that have ended
+        self.record(lane.outcomes + [Outcome(name, "failed") for name in lane.left + fixture or [where]])
         if self.others or (self.brokers and lane.number == 0):
             self.start(lane.number)
 
@@ -265,7 +268,7 @@ class Run:
             lane.close(kill=True)
 
 
-def play(tests: list[unittest.TestCase], lanes: int, patience_s: float | None, kept: pathlib.Path, record: Callable[[Outcome], None]) -> None:
+def play(tests: list[unittest.TestCase], lanes: int, patience_s: float | None, kept: pathlib.Path, record: Callable[[list[Outcome]], None]) -> None:
     folder = pathlib.Path(tempfile.mkdtemp(prefix="weir-lanes-"))
     run = Run(tests, lanes, patience_s, folder, kept, record)
     try:
@@ -283,16 +286,15 @@ def rerun_late(journal: Journal, tests: list[unittest.TestCase], arguments: argp
         return
     for outcome in late:
         print(f"\n{outcome.name} missed a deadline, and runs once more, alone", flush=True)
-        again = [test for test in tests if outcome.name in (test.id(), test.id().rpartition(".")[0])]
+        again = [test for test in tests if outcome.name in (test.id(), class_of(test.id()))]
         second: list[Outcome] = []
-        play(again, 1, arguments.patience, arguments.results / "failed-again", second.append)
+        play(again, 1, arguments.patience, arguments.results / "failed-again", second.extend)
         verdicts = {each.verdict for each in second}
         if "failed" in verdicts:
             outcome.verdict = "failed"
         elif verdicts - {"skipped"} == {"passed"}:
             outcome.verdict = "flaky"
-        journal.outcomes += [each for each in second if each.name != outcome.name]  # the tests of a class whose fixture was late
-        journal.save()
+        journal.record([each for each in second if each.name != outcome.name])  # the tests of a class whose fixture was late
 
 
 def parse_arguments() -> argparse.Namespace:
@@ -333,9 +335,9 @@ def is_chosen(test: unittest.TestCase, arguments: argparse.Namespace) -> bool:
     return (tier == "quick" if arguments.quick else runs) and any(pattern in test.id() for pattern in arguments.patterns)
 
 
-def open_journal(tests: list[unittest.TestCase]) -> Journal:
+def open_journal(tests: list[unittest.TestCase], arguments: argparse.Namespace) -> Journal:
     path = os.environ.pop(JOURNAL, None)  # a test may start a run.py of its own
-    run = " ".join([CHOSEN_CLIENT or "", os.environ.get("WEIR_BIN_DIR", ""), *sys.argv[1:]])
+    run = str([CHOSEN_CLIENT, os.environ.get("WEIR_BIN_DIR"), arguments.kafka, *arguments.shard, *arguments.patterns])
     return Journal(pathlib.Path(path).resolve() if path else None, run, {test.id() for test in tests})
 
 
@@ -350,8 +352,8 @@ def main():
     if arguments.list:
         print(*(f"{tier_of(test)}\t{test.id()}" for test in tests), sep="\n")
         return 0
-    journal = open_journal(tests)
-    passed = {outcome.name for outcome in journal.outcomes}
+    journal = open_journal(tests, arguments)
+    passed = {outcome.name for outcome in journal.outcomes} & {test.id() for test in tests}
     if passed:
         print(f"{len(passed)} of {len(tests)} tests have already passed, and are not run again", flush=True)
     began = time.monotonic()

@@ -9,12 +9,18 @@ import tempfile
 import unittest
 import unittest.mock
 
+import journal
 from cluster import ROOT
 
 TESTS = '''
 import os, pathlib, signal, threading, unittest
 
 HERE = pathlib.Path(__file__).parent
+
+def interrupt_if(name):
+    if (HERE / name).exists():
+        os.kill(os.getppid(), signal.SIGTERM)
+        threading.Event().wait()
 
 class Logged(unittest.TestCase):
     def setUp(self):
@@ -25,6 +31,9 @@ class Fixture(Logged):
     @classmethod
     def tearDownClass(cls):
         assert not (HERE / "broken").exists()
+        if (HERE / "fixture-crashes").exists():
+            os.kill(os.getpid(), signal.SIGKILL)
+        interrupt_if("fixture-is-interrupted")
 
     def test_fixture(self):
         pass
@@ -37,9 +46,7 @@ class Single(Logged):
         self.assertFalse((HERE / "broken").exists())
 
     def test_c_interrupts(self):
-        if (HERE / "interrupt").exists():
-            os.kill(os.getppid(), signal.SIGTERM)
-            threading.Event().wait()
+        interrupt_if("interrupt")
 
     @unittest.skip("no server")
     def test_d_skipped(self):
@@ -98,8 +105,35 @@ class Soak(unittest.TestCase):
         self.soak["tree_name"] = lambda: "second"
         self.assertEqual(self.play(part, 1, keep=True), ("passed", 9))
         self.assertEqual(self.log.read_text().split()[7:], ["test_fixture", "test_b_fails"])
-        self.assertRegex(self.soak["line_of"](part, 1),
-                         r"passed .* begun at first; tests: 4 passed, 1 skipped\n +skipped test_small.Single.test_d_skipped: no server$")
+        summary, *lines = self.soak["line_of"](part, 1).split("\n    ")
+        self.assertRegex(summary, "passed .* begun at first; tests: 4 passed, 1 skipped$")
+        self.assertEqual(lines, ["failed in an earlier attempt: test_small.Fixture", "failed in an earlier attempt: test_small.Single.test_b_fails",
+                                 "skipped test_small.Single.test_d_skipped: no server"])
+
+    def test_a_class_whose_fixture_has_not_ended_runs_again(self):
+        part = self.small_tests()
+        for fault in ("fixture-crashes", "fixture-is-interrupted"):
+            with self.subTest(fault=fault):
+                (self.folder / fault).touch()
+                self.assertEqual(self.play(part, 1, again=True)[0], "failed")
+                (self.folder / fault).unlink()
+                self.log.unlink()
+                self.assertEqual(self.play(part, 1)[0], "passed")
+                self.assertIn("test_fixture", self.log.read_text())
+
+    def test_a_failure_outside_all_tests_repeats_them_all(self):
+        earlier = journal.Progress([journal.Outcome("module.Class.test", "passed"), journal.Outcome("no test", "failed")])
+        self.assertEqual(journal.resumed(earlier, {"module.Class.test"}), journal.Progress([], ["no test"]))
+
+    def test_a_failed_round_keeps_its_seed(self):
+        part = self.soak["Part"]("some", f"echo $now >>{self.log}; ! [ -e {self.folder}/broken ]")
+        (self.folder / "broken").touch()
+        with unittest.mock.patch("time.time", return_value=100):
+            self.play(part, 2)
+        (self.folder / "broken").unlink()
+        with unittest.mock.patch("time.time", return_value=200):
+            self.play(part, 2)
+        self.assertEqual(self.log.read_text().split(), ["100", "100", "200"])
 
     def test_another_reader_round_or_commit_runs_all_tests(self):
         part = self.small_tests("weir librdkafka")

@@ -16,16 +16,31 @@ class Outcome:
     reason: str = ""  # why it was skipped
 
 
-def read_runs(path: pathlib.Path) -> dict[str, list[Outcome]]:
-    """The outcomes of each run in the file, by the run's name."""
+@dataclasses.dataclass
+class Progress:
+    outcomes: list[Outcome] = dataclasses.field(default_factory=list)
+    failed_before: list[str] = dataclasses.field(default_factory=list)  # names, from earlier attempts
+
+
+def class_of(name: str) -> str:
+    return name.rpartition(".")[0]
+
+
+def read_runs(path: pathlib.Path) -> dict[str, Progress]:
+    """The progress of each run in the file, by the run's name."""
     runs = json.loads(path.read_text()) if path.exists() else {}
-    return {name: [Outcome(*fields) for fields in outcomes] for name, outcomes in runs.items()}
+    return {name: Progress([Outcome(**fields) for fields in run["outcomes"]], run["failed_before"]) for name, run in runs.items()}
 
 
-def still_passed(earlier: list[Outcome], tests: Collection[str]) -> list[Outcome]:
-    """The outcomes that a resumed run keeps. If a class's fixture did not pass, all its tests run again."""
-    doubtful = {outcome.name for outcome in earlier if outcome.verdict != "passed"}
-    return [outcome for outcome in earlier if outcome.name in tests and doubtful.isdisjoint((outcome.name, outcome.name.rpartition(".")[0]))]
+def resumed(earlier: Progress, tests: Collection[str]) -> Progress:
+    """Keeps the outcomes of the tests that need not run again.
+
+    A fixture's failure repeats its whole class. A failure that belongs to no test or class repeats everything."""
+    known = {*tests, *map(class_of, tests)}
+    failed = {outcome.name for outcome in earlier.outcomes if outcome.verdict in ("failed", "late")}
+    kept = [outcome for outcome in earlier.outcomes
+            if outcome.name in known and outcome.verdict != "skipped" and failed.isdisjoint((outcome.name, class_of(outcome.name)))]
+    return Progress(kept if failed <= known else [], sorted({*earlier.failed_before, *failed}))
 
 
 class Journal:
@@ -34,14 +49,13 @@ class Journal:
     def __init__(self, path: pathlib.Path | None, run: str, tests: Collection[str]) -> None:
         self.path = path
         self.runs = read_runs(path) if path else {}
-        self.outcomes = self.runs[run] = still_passed(self.runs.get(run, []), tests)
+        self.runs[run] = resumed(self.runs.get(run, Progress()), tests)
+        self.outcomes = self.runs[run].outcomes
 
-    def record(self, outcome: Outcome) -> None:
-        self.outcomes.append(outcome)
-        self.save()
-
-    def save(self) -> None:
+    def record(self, outcomes: list[Outcome]) -> None:
+        """Takes all outcomes of a unit at once: a class's tests have only passed once its fixture has ended without a failure."""
+        self.outcomes += outcomes
         if self.path:
             fresh = self.path.with_suffix(".new")
-            fresh.write_text(json.dumps({name: [dataclasses.astuple(outcome) for outcome in outcomes] for name, outcomes in self.runs.items()}))
+            fresh.write_text(json.dumps({name: dataclasses.asdict(progress) for name, progress in self.runs.items()}))
             fresh.rename(self.path)

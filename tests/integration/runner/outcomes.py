@@ -108,7 +108,7 @@ class LaneResult(unittest.TextTestResult):
     def addSkip(self, test: unittest.TestCase, reason: str) -> None:
         super().addSkip(test, reason)
         self.verdicts.add("skipped")
-        self.reason = reason
+        self.reason = f"{self.reason}; {reason}" if self.reason else reason  # several subtests may be skipped
 
     def addUnexpectedSuccess(self, test: unittest.TestCase) -> None:
         super().addUnexpectedSuccess(test)

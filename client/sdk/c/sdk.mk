@@ -10,7 +10,7 @@ all: sdk-c
 sdk-c: $(SDK_C_FILES) ## weir.h, libweir.a and weir.pc, in build/sdk/c
 
 $(BUILD)/obj/sdk/%.o: client/sdk/c/%.c
-	@mkdir -p $(@D)
+	@$(CHECK_CC)mkdir -p $(@D)
 	@echo CC $<
 	@$(CC) $(DIALECT) -O2 $(SAME_RESULTS) -fno-strict-aliasing -D_GNU_SOURCE -I. -Iclient/sdk/c $(HARDEN) $(WARN) -MD -MP -c -o $@ $<
 

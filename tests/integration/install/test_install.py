@@ -100,6 +100,8 @@ class Install(unittest.TestCase):
         subprocess.run(["git", "clone", "-q", "--bare", "--depth=1", ROOT.as_uri(), self.tmp / "origin"], check=True)
         self.user.run("cd; cp -r /tmp/origin origin; git clone -q \"file://$HOME/origin\" weir")
         builds = "WEIR_TEST_BUILDS_CLONE" in os.environ
+        if builds:
+            self.user.use_compilers()
         self.user.run("cd ~/weir; " + ("make -j2" if builds else "cp -r /tmp/build build"), timeout_s=3000)
         self.follow_readme("ann lee/weir")
         self.assertEqual(self.user.run("cd ~/weir; git status --porcelain"), "")

@@ -104,5 +104,6 @@ class Wheel(unittest.TestCase):
     def test_pip_builds_the_engine_from_scratch(self) -> None:
         shutil.copytree("/var/lib/dpkg/info", self.tmp / "dpkg/info")
         self.make_repository()
+        self.user.use_compilers()
         self.shell(f"{INSTALL} '{URL}#subdirectory=deploy/wheel'", timeout_s=3600)
         self.check_examples()

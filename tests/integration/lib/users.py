@@ -3,6 +3,7 @@
 import os
 import pathlib
 import shutil
+import shutil
 import subprocess
 import tempfile
 import unittest
@@ -60,6 +61,11 @@ class User:
     def __init__(self, enter, environment):
         self.enter = enter
         self.environment = environment
+
+    def use_compilers(self) -> None:
+        """Gives the user the compilers of this build. Those in /usr/bin may be too old for Weir."""
+        folders = dict.fromkeys(os.path.dirname(path) for name in ("cc", "c++", "javac") if (path := shutil.which(name)))
+        self.environment["PATH"] = ":".join([*folders, self.environment["PATH"]])
 
     def run(self, script, succeeds=True, timeout_s=4 * DEADLINE_S):
         """Returns the script's output and errors together."""

@@ -10,10 +10,11 @@ from simulated_cluster import SIMULATOR, SimulatedCluster, Traffic
 
 @unittest.skipUnless(SIMULATOR.exists(), "run `make build/sim-taskmanagers`")
 class LargeCluster(unittest.TestCase):
-    def live(self, taskmanagers: int, slots: int) -> None:
+    def live(self, taskmanagers: int, slots: int, election_timeout: str) -> None:
+        """The time-out must outlast a busy leader's pauses, since an election during a deployment repeats it."""
         tasks = 2 * taskmanagers * slots
         with contextlib.ExitStack() as stack:
-            sim = SimulatedCluster(stack, taskmanagers, slots)
+            sim = SimulatedCluster(stack, taskmanagers, slots, options=[f"jobmanager.raft.election-timeout={election_timeout}"])
 
             def cost(event: Callable[[], None]) -> Traffic:
                 before = sim.traffic()
@@ -36,8 +37,8 @@ class LargeCluster(unittest.TestCase):
             self.assertLess(len(sim.cluster.http("GET", "/metrics?level=vertex")[1]), 50_000 + 1200 * taskmanagers)
 
     def test_parallelism_1024(self) -> None:
-        self.live(32, 32)
+        self.live(32, 32, "2 s")
 
     @large
     def test_more_than_1024_taskmanagers(self) -> None:
-        self.live(1100, 2)
+        self.live(1100, 2, "10 s")

@@ -6,6 +6,7 @@ import json
 import pathlib
 import subprocess
 import time
+from collections.abc import Sequence
 from typing import Any, NamedTuple
 
 from cluster import BUILD, Cluster, wait_for
@@ -42,9 +43,10 @@ class Traffic(NamedTuple):
 class SimulatedCluster:
     """Each event returns when the cluster has dealt with it. The stack ends all processes."""
 
-    def __init__(self, stack: contextlib.ExitStack, taskmanagers: int, slots: int, query: str = SHUFFLE, build: pathlib.Path = BUILD) -> None:
+    def __init__(self, stack: contextlib.ExitStack, taskmanagers: int, slots: int, query: str = SHUFFLE, build: pathlib.Path = BUILD,
+                 options: Sequence[str] = ()) -> None:
         self.stack, self.taskmanagers, self.slots, self.query = stack, taskmanagers, slots, query
-        self.cluster = stack.enter_context(Cluster(taskmanagers=0, jobmanagers=3, checkpoints=True, build=build))
+        self.cluster = stack.enter_context(Cluster(taskmanagers=0, jobmanagers=3, checkpoints=True, build=build, options=list(options)))
         self.victim = self.start_simulator(1)  # its traffic is not counted
         self.simulators: list[subprocess.Popen[str]] = []
 

@@ -204,6 +204,9 @@ class Restores(PostgresCopy, unittest.TestCase):
 
     def setUp(self) -> None:
         super().setUp()
+        # Each backup copies the whole server, so the databases of earlier tests must go.
+        self.sql("SELECT format('DROP DATABASE %I WITH (FORCE)', datname) FROM pg_database"
+                 " WHERE datname LIKE 'bank%' AND datname <> current_database() \\gexec")
         self.other = Server("postgres", flags=("-c", "fsync=off", "-c", "synchronous_commit=off"))
         self.addCleanup(self.other.close)
 

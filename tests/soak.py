@@ -26,7 +26,7 @@ import time
 ROOT = pathlib.Path(__file__).resolve().parents[1]
 sys.path.insert(0, str(ROOT / "tests" / "integration" / "runner"))
 
-from journal import JOURNAL, read_runs  # noqa: E402
+from journal import JOURNAL, read_runs
 
 NOTES = ROOT / "build" / "soak"
 RUN = "python3 tests/integration/run.py"

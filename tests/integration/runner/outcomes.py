@@ -15,7 +15,7 @@ from typing import Any
 import kept_folders
 from cluster import KAFKA_CLIENT
 from deadlines import CRASH_SIGNS, is_missed_deadline
-from journal import Outcome
+from journal import Outcome, class_of
 
 FLAKY_MAX = 2
 
@@ -36,7 +36,7 @@ class LaneResult(unittest.TextTestResult):
         self.began = 0.0
 
     def run_unit(self, unit: list[unittest.TestCase]) -> None:
-        self.class_name = unit[0].id().rpartition(".")[0]
+        self.class_name = class_of(unit[0].id())
         self.has_started_test = False
         self.begin(self.class_name)
         unittest.TestSuite(unit).run(self)

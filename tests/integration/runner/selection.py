@@ -15,6 +15,7 @@ import edited_tests
 import kafka
 import turns
 from cluster import KAFKA_CLIENT, KAFKA_CLIENTS
+from journal import class_of
 
 TOP = pathlib.Path(__file__).resolve().parents[1]
 CHOSEN_CLIENT = os.environ.get(KAFKA_CLIENT)
@@ -84,7 +85,7 @@ def of_this_turn(tests: list[Test], folder: pathlib.Path = TOP) -> list[Test]:
 
 def shard_of(test: Test, shards: int) -> int:
     """From 1. A class stays together, and added tests move no other."""
-    return turns.stable_hash(f"shard {test.id().rpartition('.')[0]}") % shards + 1
+    return turns.stable_hash(f"shard {class_of(test.id())}") % shards + 1
 
 
 def uses_broker(kind: type) -> bool:

@@ -34,9 +34,9 @@ def status(daemon, field):
 class Mix:
     """A cluster, and ten kinds of jobs for it."""
 
-    def __init__(self, cluster):
+    def __init__(self, cluster, broker):
         self.cluster = cluster
-        self.broker = kafka.broker()
+        self.broker = broker
         self.topic_in = topic_table(self.broker, self.broker.topic("resident-in", partitions=2))
         self.topic_out = topic_table(self.broker, self.broker.topic("resident-out", partitions=2))
         self.files_in = {"connector": "filesystem", "path": str(cluster.folder / "in"), "format": "json"}
@@ -97,7 +97,7 @@ class ResidentMemory(unittest.TestCase):
         with Cluster(slots=10, checkpoints=True) as cluster:
             jobmanager, taskmanager = cluster.jobmanager, cluster.taskmanagers[0]
             fresh_kb = status(taskmanager, "RssAnon")
-            mix = Mix(cluster)
+            mix = Mix(cluster, kafka.broker())
             mix.run_until(10)
             taskmanager_kb = self.settles(taskmanager, fresh_kb + GROWTH_KB[10], "the TaskManager after 10 jobs")
             jobmanager_kb = status(jobmanager, "RssAnon")

@@ -159,12 +159,12 @@ class Exact(Job, unittest.TestCase):
 @unittest.skipUnless((ROOT / "build-fp" / "weir-taskmanager").exists(), "no daemons with failpoints: run `make failpoints`")
 @unittest.skipIf("WEIR_BIN_DIR" in os.environ, "the failpoints are in a build of their own")
 class Failpoints(Job, unittest.TestCase):
-    def dies_at(self, *points):
+    def dies_at(self, *points, rows=ROWS):
         cluster = self.start(taskmanagers=0, build=ROOT / "build-fp")
         job = None
         for point in points:
             taskmanager = cluster.start_taskmanager({"WEIR_FAILPOINT": point})
-            job = job or self.submit(cluster, rows=ROWS, keys=KEYS, rate=200_000)
+            job = job or self.submit(cluster, rows=rows, keys=KEYS, rate=200_000)
             self.dies(taskmanager, point)
         cluster.start_taskmanager()
         self.recovers(cluster, job)
@@ -184,7 +184,8 @@ class Failpoints(Job, unittest.TestCase):
 
     @soak_only
     def test_in_a_merge_an_upload_and_a_restore(self):
-        self.dies_at("state.in_merge:2", "ckpt.after_upload:2", "restore.mid_download:2")
+        # The merge may begin only near row ROWS, and the upload needs input after it.
+        self.dies_at("state.in_merge:2", "ckpt.after_upload:2", "restore.mid_download:2", rows=2 * ROWS)
 
     @soak_only
     def test_before_an_upload_and_behind_an_acknowledgement(self):

@@ -78,6 +78,7 @@ class Install(unittest.TestCase):
             WEIR_HOME_DIR=~/old ./stop-cluster.sh
             WEIR_HOME_DIR=~/new ./start-cluster.sh"""))
 
+    @unittest.skipIf("WEIR_BIN_DIR" in os.environ, "a sanitizer's runtime cannot be bundled")
     def test_distribution(self):
         self.make("dist", "SHIPPED_RDKAFKA=", "DIST_GZIP=-1")
         (archive,) = (self.tmp / "build").glob("*.tar.gz")

@@ -33,7 +33,7 @@ JOIN t FOR SYSTEM_TIME AS OF asked.proc ON t.k = asked.k;
 
 def copy_sources(tree: pathlib.Path) -> None:
     """Copies what the programs are made of, with the objects, so that make compiles only what is new."""
-    for name in ("client", "common", "deploy", "jobmanager", "proto", "taskmanager", "tests", "build/gen", "build/obj"):
+    for name in ("client", "common", "deploy", "docs/internals/site", "jobmanager", "proto", "taskmanager", "tests", "build/gen", "build/obj"):
         shutil.copytree(ROOT / name, tree / name, symlinks=True, ignore=shutil.ignore_patterns("node_modules"))
     shutil.copy2(ROOT / "Makefile", tree)
 

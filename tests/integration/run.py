@@ -73,6 +73,7 @@ def serve(control, units, kept):
             return
         unit = units[json.loads(line)]
         os.environ[KAFKA_CLIENT] = kafka_client_of(unit[0])
+        kafka.is_broker_allowed = uses_broker(type(unit[0]))
         result.run_unit(unit)
 
 

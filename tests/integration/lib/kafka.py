@@ -11,7 +11,7 @@ import tempfile
 import threading
 import unittest
 
-from cluster import ROOT, free_port_row, lane, wait_for
+from cluster import ROOT, free_port_row, wait_for
 from deadlines import stretched
 
 SCRIPT = ROOT / "deploy" / "kafka" / "kafka.sh"
@@ -136,12 +136,13 @@ class Producer(threading.Thread):
 
 
 _broker = []
+is_broker_allowed = True  # run.py sets it for each class
 
 
 def broker():
     """The run's broker; skips the test, with the reason, where there can be none."""
-    if lane()[0] != 0:
-        raise AssertionError("the broker is the first lane's; run.py takes those classes for its users whose methods speak of the module kafka")
+    if not is_broker_allowed:
+        raise AssertionError("run.py gives the broker only to classes whose own methods use the module kafka; call kafka.broker() in one of them")
     if not _broker:
         _broker.append(Broker())
         atexit.register(close_broker)

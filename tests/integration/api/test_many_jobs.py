@@ -5,10 +5,9 @@ import pathlib
 import unittest
 import uuid
 
-from cluster import BUILD, Cluster, wait_for
+from cluster import SANITIZED, Cluster, wait_for
 
 JOBS = 1100  # more than are looked at in one piece
-SANITIZED = "asan" in str(BUILD) or "tsan" in str(BUILD)
 THREAD_MS_MAX = 10  # of the JobManager's thread, for one request
 
 SMALL = """\

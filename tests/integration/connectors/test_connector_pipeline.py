@@ -8,9 +8,9 @@ from concurrent.futures import ThreadPoolExecutor
 
 import kit
 import kit_values
-from cluster import Cluster, bytes_in
+from cluster import SANITIZED, Cluster, bytes_in
 from servers import soak_only
-from test_slow_files import SANITIZED, silent_while
+from test_slow_files import silent_while
 
 NUMBERS = """CREATE TABLE numbers (n BIGINT, ts TIMESTAMP(3), WATERMARK FOR ts AS ts) WITH (
   'connector' = 'datagen', 'rows-per-second' = '200', 'start-time' = '2026-01-01 00:00:00',

@@ -10,9 +10,8 @@ import time
 import unittest
 
 import test_checkpoints
-from cluster import BUILD, ROOT, Cluster, read_rows, wait_for
+from cluster import ROOT, SANITIZED, Cluster, read_rows, wait_for
 
-SANITIZED = "asan" in str(BUILD) or "tsan" in str(BUILD)
 GROWTH_BYTES_MAX = (400 if SANITIZED else 64) << 20
 PATIENCE_S = 45  # beyond the 30 s that a request without the rest of its body has: MHD does not see every half-closed connection
 

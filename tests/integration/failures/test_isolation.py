@@ -8,10 +8,9 @@ import time
 import unittest
 import uuid
 
-from cluster import BUILD, Cluster, read_rows, wait_for
+from cluster import SANITIZED, Cluster, read_rows, wait_for
 
 JOBS = int(os.environ.get("WEIR_ISOLATION_JOBS", "600"))
-SANITIZED = "asan" in str(BUILD) or "tsan" in str(BUILD)
 
 GOOD = """\
 job: good

@@ -6,12 +6,11 @@ import unittest
 import uuid
 
 import kafka
-from cluster import Cluster, wait_for
+from cluster import SANITIZED, Cluster, wait_for
 from neighbour import (
     COPY,
     GENERATED,
     MAX_OF_STRINGS,
-    SANITIZED,
     job_text,
     topic_table,
     windowed,

@@ -5,9 +5,8 @@ import subprocess
 import tempfile
 import unittest
 
-from cluster import BUILD, ROOT, Cluster, read_rows, wait_for
+from cluster import ROOT, SANITIZED, Cluster, read_rows, wait_for
 
-SANITIZED = "asan" in str(BUILD) or "tsan" in str(BUILD)
 STUCK_JOBS = 6  # more than a TaskManager has threads for one job
 CHECKPOINTED_JOBS = 70  # more than a JobManager has threads for files
 

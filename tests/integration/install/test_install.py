@@ -6,7 +6,7 @@ import re
 import subprocess
 import unittest
 
-from cluster import BUILD, ROOT, read_rows
+from cluster import BUILD, ROOT, SANITIZED, read_rows
 from servers import output_of
 from symbol_versions import check_glibc_2_34
 from users import Machine, copy_programs
@@ -78,7 +78,7 @@ class Install(unittest.TestCase):
             WEIR_HOME_DIR=~/old ./stop-cluster.sh
             WEIR_HOME_DIR=~/new ./start-cluster.sh"""))
 
-    @unittest.skipIf("WEIR_BIN_DIR" in os.environ, "a sanitizer's runtime cannot be bundled")
+    @unittest.skipIf(SANITIZED, "a sanitizer's runtime cannot be bundled")
     def test_distribution(self):
         self.make("dist", "SHIPPED_RDKAFKA=", "DIST_GZIP=-1")
         (archive,) = (self.tmp / "build").glob("*.tar.gz")

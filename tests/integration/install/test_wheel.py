@@ -8,7 +8,7 @@ import subprocess
 import unittest
 
 import python_library
-from cluster import BUILD, ROOT
+from cluster import BUILD, ROOT, SANITIZED
 from servers import large, output_of
 from symbol_versions import BUILDS_FOR_2_34, check_glibc_2_34
 from users import Machine
@@ -77,7 +77,7 @@ class Wheel(unittest.TestCase):
         outside = re.findall(r"(\S+) => (?!/tmp/anna/)", self.shell("ldd ~/env/lib/*/site-packages/weir_engine/bin/*"))
         self.assertLessEqual({name.partition(".")[0] for name in outside}, {"libc", "libgcc_s", "libm", "libmvec", "libresolv", "libdl", "libpthread", "librt"})
 
-    @unittest.skipIf("WEIR_BIN_DIR" in os.environ, "a sanitizer's runtime cannot be bundled")
+    @unittest.skipIf(SANITIZED, "a sanitizer's runtime cannot be bundled")
     def test_the_packages_install_from_a_git_url_and_run(self) -> None:
         """The wheel is packed from this build, and a stand-in for make passes it to pip."""
         self.make_repository("deploy", "client/sdk/python", "common/base/version.h")

@@ -7,7 +7,7 @@ import json
 import re
 
 from cluster import Cluster, read_rows, wait_for
-from test_slow_files import SANITIZED, silent_while
+from test_slow_files import silent_while
 
 # Each row is a new key, so its state is small and grows all the time.
 NEIGHBOUR = """\

@@ -10,14 +10,13 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import Self
 
 import kit
-from cluster import BUILD, Daemon
+from cluster import SANITIZED, Daemon
 from code_cluster import hosts_of
 from flink_programs import HERE, run_weir
 from java_jars import build_jar, flink_jars
 from stream_programs import new_folder
 from test_stream_cluster import ProgramCluster
 
-SANITIZED = "asan" in str(BUILD) or "tsan" in str(BUILD)
 SMALL_JVM = "functions.java.memory.size=256mb"  # its heap has 96 MB
 
 

@@ -4,13 +4,12 @@ import json
 import unittest
 
 import kafka
-from cluster import wait_for
+from cluster import SANITIZED, wait_for
 from neighbour import (
     COPY,
     COUNT_OF_NUMBERS,
     GENERATED,
     MAX_OF_STRINGS,
-    SANITIZED,
     Beside,
     job_text,
     topic_table,

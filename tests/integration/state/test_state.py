@@ -8,7 +8,7 @@ import signal
 import subprocess
 import unittest
 
-from cluster import ROOT, SHORT_HEARTBEAT, Cluster, wait_for
+from cluster import ROOT, SANITIZED, SHORT_HEARTBEAT, Cluster, wait_for
 from key_counts import KeyCounts
 from servers import soak_only
 
@@ -55,7 +55,7 @@ class LargeState(LargeStateJob, unittest.TestCase):
             cluster.wait_state(job, "FINISHED", deadline_s=240)
             self.check_exact()
 
-    @unittest.skipIf("WEIR_BIN_DIR" in os.environ, "a sanitizer's runtime comes before everything that is preloaded")
+    @unittest.skipIf(SANITIZED, "a sanitizer's runtime comes before everything that is preloaded")
     def test_no_folder_needs_hard_links(self):
         subprocess.run(["make", "-s", "build/no-links.so"], cwd=ROOT, check=True, stdout=subprocess.DEVNULL)
         no_links = {"LD_PRELOAD": str(ROOT / "build/no-links.so")}

@@ -7,9 +7,9 @@ import shutil
 import subprocess
 import unittest
 
-from cluster import ROOT, SHORT_HEARTBEAT, Cluster, wait_for
+from cluster import ROOT, SANITIZED, SHORT_HEARTBEAT, Cluster, wait_for
 from key_counts import DISTINCT_JOB
-from neighbour import SANITIZED, Beside, job_text
+from neighbour import Beside, job_text
 from servers import quick, soak_only
 from sql_state_job import StateJob
 from test_memory import HOGS

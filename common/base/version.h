@@ -11,7 +11,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define WEIR_VERSION "0.16.1"
+#define WEIR_VERSION "0.16.2"
 #define WEIR_RELEASE_HEADER "Weir-Release"
 #define WEIR_VERSION_HEADER "Weir-Version" /* of the client of 0.1.0 */
 

@@ -1,6 +1,6 @@
 # See docs/how-to/compose-and-helm.md. You must set image and checkpoints.
 
-image: "" # such as registry.example.com/weir:0.16.1
+image: "" # such as registry.example.com/weir:0.16.2
 imagePullSecrets: []
 
 # The cluster log stores the JobManagers' DNS names, so the domain cannot change after installation.

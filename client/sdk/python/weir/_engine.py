@@ -22,7 +22,7 @@ from pathlib import Path
 
 from ._wire import Error
 
-VERSION = "0.16.1"
+VERSION = "0.16.2"
 
 _START_S = 120
 _STOP_S = 20

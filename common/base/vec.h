@@ -14,4 +14,7 @@
  * New items are uninitialised. The caller frees with weir_free. Aborts when memory is out. */
 void *weir_vec_grow(void *items, size_t *cap, size_t item_bytes, size_t need);
 
+/* Like weir_vec_grow, but adds no spare capacity. For vectors that exist by the thousand and stay short. */
+void *weir_vec_grow_exact(void *items, size_t *cap, size_t item_bytes, size_t need);
+
 #endif

@@ -25,12 +25,31 @@ START_TEST(growth_keeps_items)
 }
 END_TEST
 
+START_TEST(exact_growth_adds_no_spare_capacity)
+{
+    size_t *items = NULL;
+    size_t cap = 0;
+    for (size_t i = 0; i < 20; i++) {
+        items = weir_vec_grow_exact(items, &cap, sizeof(*items), i + 1);
+        ck_assert_uint_eq(cap, i + 1);
+        items[i] = i;
+    }
+    ck_assert_ptr_eq(weir_vec_grow_exact(items, &cap, sizeof(*items), 3), items);
+    ck_assert_uint_eq(cap, 20);
+    for (size_t i = 0; i < 20; i++) {
+        ck_assert_uint_eq(items[i], i);
+    }
+    weir_free(items);
+}
+END_TEST
+
 Suite *vec_suite(void);
 Suite *vec_suite(void)
 {
     Suite *suite = suite_create("vec");
     TCase *tc = tcase_create("all");
     tcase_add_test(tc, growth_keeps_items);
+    tcase_add_test(tc, exact_growth_adds_no_spare_capacity);
     suite_add_tcase(suite, tc);
     return suite;
 }

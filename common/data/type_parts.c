@@ -30,7 +30,7 @@ struct intern_table {
 
 struct weir_type_scope {
     struct weir_type_scope *outer;
-    struct weir_hmap *held; /* entries by their address, with one reference each */
+    struct weir_hmap *held; /* entries by their address, with one reference each; NULL until the first */
     size_t bytes;
 };
 
@@ -148,7 +148,7 @@ void weir__type_parts_unref(const struct weir_type_parts *parts)
 struct weir_type_scope *weir_type_scope_begin(void)
 {
     struct weir_type_scope *scope = weir_malloc(sizeof(*scope));
-    *scope = (struct weir_type_scope){.outer = innermost, .held = weir_hmap_create(0)};
+    *scope = (struct weir_type_scope){.outer = innermost};
     innermost = scope;
     return scope;
 }
@@ -165,7 +165,7 @@ void weir_type_scope_destroy(struct weir_type_scope *scope)
         return;
     }
     weir_assert(scope != innermost);
-    for (struct weir_hmap_iter held = {0}; weir_hmap_next(scope->held, &held);) {
+    for (struct weir_hmap_iter held = {0}; scope->held != NULL && weir_hmap_next(scope->held, &held);) {
         weir__type_parts_unref(held.value);
     }
     weir_hmap_destroy(scope->held);
@@ -176,6 +176,9 @@ void weir_type_scope_destroy(struct weir_type_scope *scope)
 static bool hold_take(struct weir_type_scope *scope, struct interned *entry)
 {
     struct weir_slice address = weir_slice(&entry, sizeof(entry));
+    if (scope->held == NULL) {
+        scope->held = weir_hmap_create(0);
+    }
     bool was_held = weir_hmap_get(scope->held, address) != NULL;
     if (was_held || scope->bytes + entry->bytes > WEIR_TYPES_BYTES_MAX) {
         weir__type_parts_unref(&entry->parts);

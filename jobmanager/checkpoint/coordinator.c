@@ -3,9 +3,8 @@
 #include "common/base/assert.h"
 #include "common/base/cause.h"
 #include "common/base/mem.h"
+#include "common/base/vec.h"
 #include "jobmanager/checkpoint/ckpt_ack.h"
-
-#include <stdio.h>
 
 enum phase { IDLE, BEGINNING, PREPARING, COLLECTING, STORING, COMPLETING, ABORTING };
 
@@ -70,11 +69,12 @@ struct weir_ckpt_coordinator {
     struct {
         uint64_t id; /* 0: no task is known to wait */
         uint32_t task;
-        char text[400];
+        char *text;
     } barrier_wait;
     struct notice notices[NOTICES];
-    struct weir_ckpt_view history[WEIR_CKPT_HISTORY_MAX]; /* strings owned */
+    struct weir_ckpt_view *history; /* at most WEIR_CKPT_HISTORY_MAX; strings owned */
     uint32_t nhistory;
+    size_t history_cap;
     struct weir_ckpt_view latest_completed, latest_failed, latest_restored; /* strings owned; id 0: none */
     struct weir_ckpts_view view;
     struct weir_ckpt_news news;
@@ -104,9 +104,10 @@ static void history_add(struct weir_ckpt_coordinator *coord)
 {
     if (coord->nhistory == WEIR_CKPT_HISTORY_MAX) {
         view_fini(&coord->history[0]);
-        memmove(&coord->history[0], &coord->history[1], sizeof(coord->history) - sizeof(coord->history[0]));
+        memmove(&coord->history[0], &coord->history[1], (WEIR_CKPT_HISTORY_MAX - 1) * sizeof(*coord->history));
         coord->nhistory--;
     }
+    coord->history = weir_vec_grow_exact(coord->history, &coord->history_cap, sizeof(*coord->history), coord->nhistory + 1);
     coord->history[coord->nhistory++] = (struct weir_ckpt_view){.id = coord->id,
                                                                 .status = WEIR_CKPT_IN_PROGRESS,
                                                                 .began_ms = coord->began_wall_ms,
@@ -285,6 +286,8 @@ void weir_ckpt_coordinator_destroy(struct weir_ckpt_coordinator *coord)
     for (uint32_t i = 0; i < coord->nhistory; i++) {
         view_fini(&coord->history[i]);
     }
+    weir_free(coord->history);
+    weir_free(coord->barrier_wait.text);
     view_fini(&coord->latest_completed);
     view_fini(&coord->latest_failed);
     view_fini(&coord->latest_restored);
@@ -297,8 +300,10 @@ void weir_ckpt_coordinator_destroy(struct weir_ckpt_coordinator *coord)
 void weir_ckpt_coordinator_recall(struct weir_ckpt_coordinator *coord, const struct weir_ckpts_view *past)
 {
     weir_assert(coord->nhistory == 0 && past->nhistory <= WEIR_CKPT_HISTORY_MAX);
+    coord->history = weir_vec_grow_exact(coord->history, &coord->history_cap, sizeof(*coord->history), past->nhistory);
     for (; coord->nhistory < past->nhistory; coord->nhistory++) {
         weir_assert(past->history[coord->nhistory].status != WEIR_CKPT_IN_PROGRESS);
+        coord->history[coord->nhistory] = (struct weir_ckpt_view){0};
         view_copy(&coord->history[coord->nhistory], &past->history[coord->nhistory]);
     }
     view_copy(&coord->latest_completed, past->latest_completed);
@@ -803,7 +808,8 @@ void weir_ckpt_coordinator_barrier_wait(struct weir_ckpt_coordinator *coord, uin
     if (id != 0 && id == coord->id && (coord->barrier_wait.id != id || task <= coord->barrier_wait.task)) {
         coord->barrier_wait.id = id;
         coord->barrier_wait.task = task;
-        (void)snprintf(coord->barrier_wait.text, sizeof(coord->barrier_wait.text), "; %s", text);
+        weir_free(coord->barrier_wait.text);
+        coord->barrier_wait.text = weir_strfmt("; %s", text);
     } else if (task == coord->barrier_wait.task) {
         coord->barrier_wait.id = 0;
     }

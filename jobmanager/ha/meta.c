@@ -7,7 +7,7 @@
 #include "jobmanager/ha/meta_events.h"
 #include "jobmanager/ha/meta_private.h"
 
-enum { SOURCES_BLOCK_BYTES = 512 }; /* small, since thousands of ended jobs keep theirs */
+enum { SOURCES_BLOCK_BYTES = 256 }; /* small, since thousands of ended jobs keep theirs */
 
 struct weir_meta *weir_meta_create(void)
 {
@@ -348,7 +348,7 @@ static enum weir_meta_change apply_ckpt_complete(struct weir_meta *meta, const s
     }
     job->pending_ckpt_id = 0;
     job->last_ckpt_id = id > job->last_ckpt_id ? id : job->last_ckpt_id;
-    job->ckpts = weir_vec_grow(job->ckpts, &job->ckpts_cap, sizeof(*job->ckpts), job->nckpts + 1);
+    job->ckpts = weir_vec_grow_exact(job->ckpts, &job->ckpts_cap, sizeof(*job->ckpts), job->nckpts + 1);
     job->ckpts[job->nckpts++] = (struct weir_meta_ckpt){.id = id,
                                                         .attempt = record->u.ckpt_complete.attempt,
                                                         .path = weir_strdup(record->u.ckpt_complete.path),

@@ -108,7 +108,7 @@ static void add_release(struct weir_meta_releases *releases, struct weir_meta_li
 {
     struct weir_meta_release release = {.arena = weir_arena_create(ARENA_BLOCK_BYTES), .has_job = has_job};
     release.record = weir_release_record_copy(record, release.arena);
-    line->items = weir_vec_grow(line->items, &line->cap, sizeof(release), line->count + 1);
+    line->items = weir_vec_grow_exact(line->items, &line->cap, sizeof(release), line->count + 1);
     line->items[line->count++] = release;
     void *replaced = weir_hmap_put(releases->by_job, weir_slice_str(record->job_id), line);
     weir_assert(replaced == NULL);

@@ -493,7 +493,7 @@ START_TEST(a_listing_that_nobody_waits_for_any_more)
         commit_all(sim);
         ck_assert_int_eq(state_of(sim, 0), WEIR_JOB_CANCELED);
     }
-    deliver(sim, order, true);
+    deliver(sim, order, _i < 2); /* otherwise the reply has splits, for which an ended job has no memory */
     ck_assert_str_eq(waits(sim), "");
     sim_destroy(sim);
 }
@@ -891,7 +891,7 @@ Suite *dispatcher_suite(void)
     tcase_add_test(tcase, splits_that_cannot_be_listed);
     tcase_add_test(tcase, a_job_that_lists_splits_says_where);
     tcase_add_loop_test(tcase, a_job_tells_of_the_source_that_is_not_listed_yet, 0, 2);
-    tcase_add_loop_test(tcase, a_listing_that_nobody_waits_for_any_more, 0, 2);
+    tcase_add_loop_test(tcase, a_listing_that_nobody_waits_for_any_more, 0, 3);
     tcase_add_test(tcase, a_restarted_job_manager_adopts_the_tasks);
     tcase_add_loop_test(tcase, what_does_not_come_back_to_a_restarted_job_manager_is_lost, 0, 2);
     tcase_add_test(tcase, who_is_missed_has_time_after_this_process_was_away);

@@ -750,7 +750,7 @@ static void fail_task(struct weir_job *job, uint32_t index, struct weir_failure 
 static void fail_reported(struct weir_job *job, uint32_t index, enum weir_rc rc, struct weir_failure failure, struct weir_now now)
 {
     bool is_news = !weir__job_draining(job) && !job->ending[job->exec->regions->of[index]];
-    if (!is_news || !weir_repeats_note(&job->repeats, job->graph, (struct weir_repeated_failure){index, rc, failure.text, now.mono_ms})) {
+    if (!is_news || !weir__job_note_repeat(job, (struct weir_repeated_failure){index, rc, failure.text, now.mono_ms})) {
         bool is_retried = weir__job_draining(job) ? weir__job_retries_drain(job, index, rc, now) : weir_rc_retryable(rc);
         fail_task(job, index, failure, is_retried, now);
         return;

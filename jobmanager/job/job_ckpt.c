@@ -301,6 +301,11 @@ void weir_job_ckpt_destroy(struct weir_job_ckpt *ckpt)
     }
 }
 
+void weir_job_ckpt_end(struct weir_job_ckpt *ckpt)
+{
+    weir_buf_fini(&ckpt->saved_job);
+}
+
 void weir_job_ckpt_resize(struct weir_job_ckpt *ckpt, const struct weir_execgraph *exec, struct weir_now now)
 {
     bool *is_source = sources_copy(exec);

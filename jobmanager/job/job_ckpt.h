@@ -33,6 +33,9 @@ struct weir_job_ckpt;
 struct weir_job_ckpt *weir_job_ckpt_create(const struct weir_job_ckpt_env *env, const char *job_id, const struct weir_execgraph *exec);
 void weir_job_ckpt_destroy(struct weir_job_ckpt *ckpt); /* accepts NULL */
 
+/* The job has ended. Frees what only further checkpoints would need. */
+void weir_job_ckpt_end(struct weir_job_ckpt *ckpt);
+
 /* The attempt to come has other tasks, those of exec. Before weir_job_ckpt_attempt. */
 void weir_job_ckpt_resize(struct weir_job_ckpt *ckpt, const struct weir_execgraph *exec, struct weir_now now);
 

@@ -24,9 +24,13 @@ static struct failure *add_failure(struct weir_job *job, int64_t at_ms, const ch
 {
     struct failure failure = {
         .at_ms = at_ms, .text = weir_strdup(text), .task_name = copy_unless_empty(task_name), .tm_id = copy_unless_empty(tm_id)};
+    if (job->failures == NULL) {
+        job->failures = weir_calloc(WEIR_JOB_FAILURES_MAX, sizeof(*job->failures));
+        job->failure_views = weir_calloc(WEIR_JOB_FAILURES_MAX, sizeof(*job->failure_views));
+    }
     if (job->nfailures == WEIR_JOB_FAILURES_MAX) {
         failure_fini(&job->failures[0]);
-        memmove(&job->failures[0], &job->failures[1], sizeof(job->failures) - sizeof(job->failures[0]));
+        memmove(&job->failures[0], &job->failures[1], (WEIR_JOB_FAILURES_MAX - 1) * sizeof(*job->failures));
         job->nfailures--;
     }
     job->failures[job->nfailures] = failure;
@@ -51,6 +55,17 @@ void weir__job_free_failures(struct weir_job *job)
     for (uint32_t i = 0; i < job->nfailures; i++) {
         failure_fini(&job->failures[i]);
     }
+    weir_free(job->failures);
+    weir_free(job->failure_views);
+    weir_free(job->repeats);
+}
+
+bool weir__job_note_repeat(struct weir_job *job, struct weir_repeated_failure failure)
+{
+    if (job->repeats == NULL) {
+        job->repeats = weir_calloc(1, sizeof(*job->repeats));
+    }
+    return weir_repeats_note(job->repeats, job->graph, failure);
 }
 
 static void log_failure(const struct weir_job *job, const char *text, const char *task_name, const char *tm_id)

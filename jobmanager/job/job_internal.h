@@ -62,13 +62,13 @@ struct weir_job {
     char delay_text[80]; /* of the newest view: when it restarts */
     int64_t start_ms, end_ms, modified_ms;
     int64_t since_ms[WEIR_JOB_STATE_COUNT_];
-    struct failure failures[WEIR_JOB_FAILURES_MAX];
+    struct failure *failures; /* NULL until the first; then it and failure_views have room for WEIR_JOB_FAILURES_MAX */
     uint32_t nfailures;
     uint64_t failure_number;           /* the newest that was given */
     const struct weir_meta_past *past; /* in the replicated state */
-    struct weir_failure_view failure_views[WEIR_JOB_FAILURES_MAX];
-    struct weir_repeats repeats;
-    struct weir_restart_strategy *restart; /* NULL: the graph is unreadable */
+    struct weir_failure_view *failure_views;
+    struct weir_repeats *repeats;          /* NULL until a task fails */
+    struct weir_restart_strategy *restart; /* NULL: the graph is unreadable, or the job has ended */
     char *cause;                           /* of the failure under way */
     struct weir_error_detail cause_detail;
     bool cause_restarts;                   /* it may pass, and the restart strategy allows it */
@@ -229,6 +229,8 @@ void weir__job_recall_losses(struct weir_job *job);
 /* --- job_failures.c --- */
 void weir__job_recall_failures(struct weir_job *job, const struct weir_meta_past *past);
 void weir__job_free_failures(struct weir_job *job);
+/* Counts a task's failure. True if it has repeated so often that the job is to end (repeats.h). */
+bool weir__job_note_repeat(struct weir_job *job, struct weir_repeated_failure failure);
 /* The failure of a task on tm_id as people are told it. That of a broken channel gets the sender's
  * TaskManager, and then lies in `words`. */
 const char *weir__job_name_sender(const struct weir_job *job, struct weir_failure reported, const char *tm_id, struct weir_error *words);

@@ -563,6 +563,27 @@ void weir__job_keep_undrained(struct weir_job *job, const struct weir_meta_job *
     job->undrained = meta->state == WEIR_META_CANCELED && meta->text[0] != '\0' ? weir_strdup(meta->text) : NULL;
 }
 
+/* Frees what only another attempt would need. An ended job stays listed, and this grows with its splits and its state. */
+static void free_attempt_inputs(struct weir_job *job)
+{
+    for (uint32_t v = 0; job->sources != NULL && v < job->graph->nvertices; v++) {
+        job->sources[v].in_flight = false; /* a late reply is ignored */
+        job->sources[v].splits = NULL;
+        job->sources[v].nsplits = 0;
+    }
+    weir_arena_destroy(job->splits_arena);
+    job->splits_arena = NULL;
+    job->loading = false;
+    job->restore = (struct weir_ckpt_manifest){0};
+    weir_arena_destroy(job->restore_arena);
+    job->restore_arena = NULL;
+    weir_restart_strategy_destroy(job->restart);
+    job->restart = NULL;
+    if (job->ckpt != NULL) {
+        weir_job_ckpt_end(job->ckpt);
+    }
+}
+
 void weir_job_state_applied(struct weir_job *job, const struct weir_meta_job *meta, struct weir_now now)
 {
     job->end_proposed = false;
@@ -592,5 +613,6 @@ void weir_job_state_applied(struct weir_job *job, const struct weir_meta_job *me
     job->cancel_repeat_ms = INT64_MAX;
     job->cancel_deadline_ms = INT64_MAX;
     weir__job_move(job, weir__job_state_of_end(meta->state), now);
+    free_attempt_inputs(job);
 }
 

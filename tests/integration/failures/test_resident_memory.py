@@ -22,7 +22,10 @@ ENDLESS = GENERATED | {"rows-per-second": 5000}
 # How much the TaskManager may grow up to so many jobs, since the step before. Its libraries start, its
 # log's recent lines fill up, and small blocks come to hold more pages of the allocator's arenas.
 GROWTH_KB = {10: 4096, 200: 6144, 600: 2560}
-LISTED_JOB_KB = 28  # an ended job that the JobManager still lists, with its records in the cluster log
+# The figures of docs/how-to/memory.md.
+LISTED_JOB_KB = 30  # an ended job that the JobManager still lists, with its records in the cluster log
+EXPIRED_JOB_KB = 7  # only those records, until the log is compacted
+WARM_UP_KB = 2560  # the JobManager's recent log lines and its threads' arenas, once
 
 
 def status(daemon, field):
@@ -103,7 +106,15 @@ class ResidentMemory(unittest.TestCase):
             for jobs in (200, 600):
                 mix.run_until(jobs)
                 taskmanager_kb = self.settles(taskmanager, taskmanager_kb + GROWTH_KB[jobs], f"the TaskManager after {jobs} jobs")
-                self.settles(jobmanager, jobmanager_kb + 1024 + jobs * LISTED_JOB_KB, f"the JobManager after {jobs} jobs")
+                self.settles(jobmanager, jobmanager_kb + WARM_UP_KB + jobs * LISTED_JOB_KB, f"the JobManager after {jobs} jobs")
+
+    def test_expired_jobs_are_freed(self):
+        with Cluster(slots=10, checkpoints=True, options=["jobstore.expiration-time=5 s"]) as cluster:
+            mix = Mix(cluster, kafka.broker())
+            mix.run_until(200)
+            warm_kb = status(cluster.jobmanager, "RssAnon")
+            mix.run_until(600)
+            self.settles(cluster.jobmanager, warm_kb + 1024 + 400 * EXPIRED_JOB_KB, "the JobManager after 600 expired jobs")
 
 
 if __name__ == "__main__":

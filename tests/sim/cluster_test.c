@@ -218,6 +218,7 @@ Suite *cluster_suite(void)
     Suite *suite = suite_create("cluster");
     TCase *tcase = tcase_create("cluster");
     tcase_set_timeout(tcase, TIMEOUT_S);
+    check_set_max_msg_size(2 * TEXT_BYTES); /* a failure quotes the simulator's output */
     tcase_add_test(tcase, jobs_come_right_through_everything);
     tcase_add_loop_test(tcase, jobs_are_rescaled, 0, RESCALES);
     tcase_add_loop_test(tcase, states_go_to_disk, 0, RESCALES);

@@ -259,6 +259,7 @@ static void co_main(void)
     co->run(co->ctx);
     co->state = CO_OVER;
 #ifdef __SANITIZE_ADDRESS__
+    co->fake_stack = NULL; /* the next call frees it, and `co` is reused */
     __sanitizer_start_switch_fiber(NULL, world.loop_stack, world.loop_stack_bytes);
     (void)setcontext(&world.loop_context);
 #else

@@ -108,6 +108,20 @@ static inline void node_tell(struct node *node, struct weir_jm *jm, bool ended, 
     weir_mutex_unlock(&node->c->mutex);
 }
 
+/* A real kill frees all memory. Here only the completion of a call frees what its caller has attached. */
+static inline void node_cut_off(struct weir_jm *jm)
+{
+    jm->stopping = true;
+    weir_rpc_server_stop(jm->server);
+    weir__jm_links_stop(jm);
+    weir_jm_peers_stop(jm->peers);
+    while (jm->calls > 0) {
+        if (weir_mailbox_run(jm->mailbox, 1) == 0) {
+            (void)poll(NULL, 0, 1);
+        }
+    }
+}
+
 /* Until it is to stop: killed, it goes without a word. */
 static inline enum weir_rc node_run(struct node *node, struct weir_jm *jm, struct weir_error *err)
 {
@@ -119,7 +133,11 @@ static inline enum weir_rc node_run(struct node *node, struct weir_jm *jm, struc
     weir_mutex_lock(&node->c->mutex);
     bool killed = node->kill;
     weir_mutex_unlock(&node->c->mutex);
-    return killed && !jm->failed ? WEIR_OK : weir_jm_run(jm, node->stop_fd, err);
+    if (killed && !jm->failed) {
+        node_cut_off(jm);
+        return WEIR_OK;
+    }
+    return weir_jm_run(jm, node->stop_fd, err);
 }
 
 static inline void node_thread(void *ctx)

@@ -6,7 +6,7 @@ import itertools
 import json
 import re
 
-from cluster import Cluster, read_rows, wait_for
+from cluster import SANITIZED, Cluster, read_rows, wait_for
 from test_slow_files import silent_while
 
 # Each row is a new key, so its state is small and grows all the time.

@@ -32,7 +32,7 @@ sys.path.append("/usr/lib/python3/dist-packages")  # deploy/deps.sh installs Deb
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 BUILD = pathlib.Path(os.environ.get("WEIR_BIN_DIR", ROOT / "build"))
-SANITIZED = "asan" in str(BUILD) or "tsan" in str(BUILD)
+SANITIZED = BUILD.name in ("build-asan", "build-tsan")
 RELEASES = ROOT / "build-releases"
 KAFKA_CLIENT = "WEIR_TEST_KAFKA_CLIENT"
 KAFKA_CLIENTS = ("weir", "librdkafka")

@@ -317,11 +317,10 @@ static void mend_store_slow(struct wound *wound)
 static bool inflict_site(struct wound *wound)
 {
     wound->a = nemesis.options.cast->broker;
-    for (uint32_t i = 0; i < nemesis.options.cast->njms; i++) {
-        weir_sim_node_kill(nemesis.options.cast->jms[i], true);
-    }
-    for (uint32_t i = 0; i < nemesis.options.cast->ntms; i++) {
-        weir_sim_node_kill(nemesis.options.cast->tms[i], true);
+    for (uint32_t i = 0; i < weir_sim_node_count(); i++) { /* a zombie cluster uses the store too, and is not in the cast */
+        if (weir_sim_node_at(i)->main != NULL) {
+            weir_sim_node_kill(weir_sim_node_at(i), true);
+        }
     }
     weir_fs_sim_crash(weir_sim_store()->disk, weir_sim_below(UINT64_MAX));
     nemesis.toll->site_ns = weir_sim_now_ns();
@@ -336,11 +335,10 @@ static void start_later(void *ctx)
 static void mend_site(struct wound *wound)
 {
     (void)wound;
-    for (uint32_t i = 0; i < nemesis.options.cast->njms; i++) {
-        weir_sim_after(weir_sim_between(0, 800) * MS, NULL, start_later, nemesis.options.cast->jms[i]);
-    }
-    for (uint32_t i = 0; i < nemesis.options.cast->ntms; i++) {
-        weir_sim_after(weir_sim_between(0, 800) * MS, NULL, start_later, nemesis.options.cast->tms[i]);
+    for (uint32_t i = 0; i < weir_sim_node_count(); i++) {
+        if (weir_sim_node_at(i)->main != NULL) {
+            weir_sim_after(weir_sim_between(0, 800) * MS, NULL, start_later, weir_sim_node_at(i));
+        }
     }
 }
 

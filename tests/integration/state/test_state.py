@@ -45,8 +45,9 @@ class LargeState(LargeStateJob, unittest.TestCase):
         rand = random.Random(11)
         with Cluster(taskmanagers=2, slots=2) as cluster:
             job = self.submit(cluster, rows=2_000_000, keys=1_000_000, rate=250_000)
+            wait_for(lambda: (self.completed(cluster, job) or {"state_size": 0})["state_size"] > 1_000_000, "a checkpoint with a large state")
             for _ in range(3):
-                before = (self.completed(cluster, job) or {"id": 0})["id"]
+                before = self.completed(cluster, job)["id"]
                 newer = wait_for(lambda: (lambda c: c if c and c["id"] >= before + 2 else None)(self.completed(cluster, job)), "a checkpoint")
                 self.assertGreater(newer["state_size"], 1_000_000)
                 living = [tm for tm in cluster.taskmanagers if not tm.killed]

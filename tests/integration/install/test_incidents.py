@@ -108,6 +108,10 @@ class IncidentsOfJobs(Operator):
     def why(self) -> str:
         return self.shell("weir why totals").stdout
 
+    def await_advice(self, advice: str) -> None:
+        """Between two failures the job counts as starting or running, until three samples have shown the crash loop."""
+        wait_for(lambda: advice in self.why(), f"`weir why` advises {advice}")
+
     def test_a_crash_loop(self) -> None:
         self.start_job()
         self.order(4, pieces=0)
@@ -122,7 +126,7 @@ class IncidentsOfJobs(Operator):
         self.start_job()
         self.order("four", 8)
         self.await_crash_loop()
-        self.assertIn("on-error", self.why())
+        self.await_advice("on-error")
         letters = self.folder / "bad"
         table = f"CREATE TABLE bad (record STRING, reason STRING) WITH ('connector' = 'filesystem', 'path' = '{letters}', 'format' = 'json');"
         self.write_script(head=table, options=f", {self.edit_of_page()}")
@@ -136,7 +140,7 @@ class IncidentsOfJobs(Operator):
         self.order(4, pieces=0)
         self.order(8)
         self.await_crash_loop()
-        self.assertIn("table.exec.on-error", self.why())
+        self.await_advice("table.exec.on-error")
         self.write_script(head=self.edit_of_page())
         self.follow_page()
         self.await_total(11)

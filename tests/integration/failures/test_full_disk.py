@@ -145,6 +145,17 @@ class FullDisk(unittest.TestCase):
 
         wait_for(is_stuck, "checkpoints fail, and nothing is left to be freed", 60)
 
+    def fill_until_stalled(self) -> bool:
+        """The sink's last rows may just fit. It then stops its input (SINKLOG-14) and has nothing to wait with, so the disk is emptied again."""
+        self.fill_for_good()
+        if not self.stalls():
+            self.wait_failed(10)
+        if self.stalls():
+            return True
+        self.disk.empty()
+        self.wait_completed(2)
+        return False
+
     def newest(self) -> int:
         return self.checkpoints()["latest"]["completed"]["id"]
 
@@ -152,8 +163,7 @@ class FullDisk(unittest.TestCase):
         self.begin(steps)
         self.reader.wait(bool, "the first records are copied", 60)
         self.wait_completed(2)
-        self.fill_for_good()
-        wait_for(self.stalls, "the sink's log waits for room", 60)
+        wait_for(self.fill_until_stalled, "the sink's log waits for room", 60)
         wait_for(lambda: any(blamed_path in text and "No space left on device" in text for text in self.failures()),
                  f"a checkpoint is declined because of a file in {blamed_path}", 60)
         completed = self.checkpoints()["counts"]["completed"]

@@ -140,6 +140,7 @@ class Account(Beside, unittest.TestCase):
         self.assertEqual(self.cluster.http("GET", "/taskmanagers/other/memory")[0], 404)
 
 
+@unittest.skipIf(SANITIZED, "a sanitizer has its own allocator")
 class Idle(Beside, unittest.TestCase):
     def test_memory_goes_back_when_jobs_have_ended(self):
         """Thirteen jobs with Kafka's clients, strings in state, and RocksDB for their checkpoints."""

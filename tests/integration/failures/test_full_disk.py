@@ -146,7 +146,7 @@ class FullDisk(unittest.TestCase):
         wait_for(is_stuck, "checkpoints fail, and nothing is left to be freed", 60)
 
     def fill_until_stalled(self) -> bool:
-        """The sink's last rows may just fit. It then stops its input (SINKLOG-14) and has nothing to wait with, so the disk is emptied again."""
+        """If the sink has written its last rows, it stops its input (SINKLOG-14) and never stalls. The disk is then emptied for another try."""
         self.fill_for_good()
         if not self.stalls():
             self.wait_failed(10)

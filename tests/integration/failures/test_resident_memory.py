@@ -24,7 +24,7 @@ ENDLESS = GENERATED | {"rows-per-second": 5000}
 GROWTH_KB = {10: 4096, 200: 6144, 600: 2560}
 # The figures of docs/how-to/memory.md.
 LISTED_JOB_KB = 30  # an ended job that the JobManager still lists, with its records in the cluster log
-EXPIRED_JOB_KB = 7  # only those records, until the log is compacted
+EXPIRED_JOB_KB = 7  # the lower end of the range there
 WARM_UP_KB = 2560  # the JobManager's recent log lines and its threads' arenas, once
 
 

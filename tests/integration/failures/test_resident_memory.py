@@ -22,10 +22,10 @@ ENDLESS = GENERATED | {"rows-per-second": 5000}
 # How much the TaskManager may grow up to so many jobs, since the step before. Its libraries start, its
 # log's recent lines fill up, and small blocks come to hold more pages of the allocator's arenas.
 GROWTH_KB = {10: 4096, 200: 6144, 600: 2560}
-# The figures of docs/how-to/memory.md.
+# The figure of docs/how-to/memory.md.
 LISTED_JOB_KB = 30  # an ended job that the JobManager still lists, with its records in the cluster log
-EXPIRED_JOB_KB = 7  # the lower end of the range there
 WARM_UP_KB = 2560  # the JobManager's recent log lines and its threads' arenas, once
+LOG_CYCLE_KB = 2560  # between the first two compactions of the cluster log, which are about 800 jobs apart
 
 
 def status(daemon, field):
@@ -83,6 +83,14 @@ class Mix:
                 list(clients.map(lambda kind: self.run(*kind), self.ten()))
                 self.jobs += 10
 
+    def run_until_compactions(self, count: int) -> None:
+        """Waits after every 100 jobs until they have expired, so that the machine's speed does not decide how many are listed."""
+        while self.cluster.jobmanager.log_path.read_text().count("event=raft_log_compacted") < count:
+            assert self.jobs < 2000 * count, f"the cluster log was compacted fewer than {count} times in {self.jobs} jobs"
+            self.run_until(self.jobs + 100)
+            # A failed job stays listed if it completed a checkpoint before its first row.
+            wait_for(lambda: all(job["status"] == "FAILED" for job in self.cluster.get("/jobs")["jobs"]), "the jobs have expired")
+
 
 @large
 @unittest.skipIf(SANITIZED, "a sanitizer has its own allocator")
@@ -109,12 +117,13 @@ class ResidentMemory(unittest.TestCase):
                 self.settles(jobmanager, jobmanager_kb + WARM_UP_KB + jobs * LISTED_JOB_KB, f"the JobManager after {jobs} jobs")
 
     def test_expired_jobs_are_freed(self):
+        """The cluster log grows with every job until it is compacted, so the memory is compared after two compactions."""
         with Cluster(slots=10, checkpoints=True, options=["jobstore.expiration-time=5 s"]) as cluster:
             mix = Mix(cluster, kafka.broker())
-            mix.run_until(200)
+            mix.run_until_compactions(1)
             warm_kb = status(cluster.jobmanager, "RssAnon")
-            mix.run_until(600)
-            self.settles(cluster.jobmanager, warm_kb + 1024 + 400 * EXPIRED_JOB_KB, "the JobManager after 600 expired jobs")
+            mix.run_until_compactions(2)
+            self.settles(cluster.jobmanager, warm_kb + LOG_CYCLE_KB, f"the JobManager after {mix.jobs} expired jobs")
 
 
 if __name__ == "__main__":

@@ -62,7 +62,7 @@ class PreviousJobs(Continuing):
 
 
 class RecordedJobs(Continuing):
-    """Has a test for each archive. They were recorded with Python 3.11, so they also test an upgrade of Python."""
+    """Has a test for each archive. Those up to 0.15.0 were recorded with Python 3.11, so they also test an upgrade of Python."""
 
 
 def make_test(archive: pathlib.Path) -> Callable[[Continuing], None]:

@@ -338,12 +338,17 @@ static void refuse_split(void *ctx, struct weir_split split)
     ck_abort();
 }
 
+/* Returns the broker's address. It stays up, because newer mocks leave a broker that is down out of their metadata. */
+static const char *silence_second_broker(void)
+{
+    ck_assert_int_eq(rd_kafka_mock_broker_set_rtt(rig.cluster, 2, 10 * TIMEOUT_MS), 0);
+    return strchr(rd_kafka_mock_cluster_bootstraps(rig.cluster), ',') + 1;
+}
+
 /* The bootstrap server answers, but the leader of the odd partitions cannot be reached. */
 START_TEST(a_leader_that_cannot_be_reached_is_named_by_its_advertised_address)
 {
-    const char *second = strchr(rd_kafka_mock_cluster_bootstraps(rig.cluster), ',') + 1;
-    /* Newer mocks would leave a broker that is down out of their metadata. */
-    ck_assert_int_eq(rd_kafka_mock_broker_set_rtt(rig.cluster, 2, 10 * TIMEOUT_MS), 0);
+    const char *second = silence_second_broker();
     set_option("scan.startup.mode", "earliest-offset");
     for (int64_t timeout_ms = 500; strstr(rig.err.text, "advertise") == NULL && timeout_ms < TIMEOUT_MS; timeout_ms *= 2) {
         ck_assert_int_eq(weir__kafka_splits_list(&rig.kit.table, timeout_ms, refuse_split, NULL, &rig.err), WEIR_EXTERNAL);
@@ -356,11 +361,16 @@ END_TEST
 /* A sink may not wait for an answer, so it tells what its client has logged. */
 START_TEST(a_client_knows_which_advertised_address_it_could_not_reach)
 {
-    const char *second = strchr(rd_kafka_mock_cluster_bootstraps(rig.cluster), ',') + 1;
+    const char *second = silence_second_broker();
+    const char *both = rd_kafka_mock_cluster_bootstraps(rig.cluster);
+    char first[64];
     rd_kafka_conf_t *conf;
     struct weir_kafka_client *client;
-    ck_assert_int_eq(rd_kafka_mock_broker_set_down(rig.cluster, 2), 0);
+    (void)snprintf(first, sizeof(first), "%.*s", (int)strcspn(both, ","), both);
+    set_option("properties.socket.connection.setup.timeout.ms", "1000");
     ck_assert_int_eq(weir__kafka_conf_create(&rig.kit.table, WEIR_KAFKA_PRODUCER, &conf, &rig.err), WEIR_OK);
+    /* The client must learn the second address from the metadata. */
+    ck_assert_int_eq(rd_kafka_conf_set(conf, "bootstrap.servers", first, NULL, 0), RD_KAFKA_CONF_OK);
     ck_assert_int_eq(weir__kafka_client_create(NULL, "t", WEIR_KAFKA_PRODUCER, conf, &client, &rig.err), WEIR_OK);
     ck_assert_int_eq(rd_kafka_producev(weir__kafka_client_handle(client), RD_KAFKA_V_TOPIC("topic"), RD_KAFKA_V_PARTITION(1),
                                        RD_KAFKA_V_END), 0);

@@ -390,11 +390,11 @@ released:
 
 # The same tests with every daemon under a sanitizer, in one lane: `make integration-asan T=Slots`. Failpoints are in a build of their own.
 integration-asan: $(BUILD)/kafka-tool $(BUILD)/store-tool ## the same under AddressSanitizer and UBSan
-	$(MAKE) BUILD=build-asan OPT=-O1 DEFINES=-DWEIR_DEBUG SANITIZE="-fsanitize=address,undefined -fno-sanitize-recover=all -fno-omit-frame-pointer" all
+	$(MAKE) BUILD=build-asan OPT=-O1 DEFINES=-DWEIR_DEBUG SANITIZE="-fsanitize=address,undefined -fno-sanitize-recover=all -fno-omit-frame-pointer" all build-asan/sim-taskmanagers
 	WEIR_TEST_DEADLINE_S=120 WEIR_BIN_DIR=$(CURDIR)/build-asan python3 tests/integration/run.py --lanes 1 $(T)
 
 integration-tsan: $(BUILD)/kafka-tool $(BUILD)/store-tool ## the same under ThreadSanitizer
-	$(MAKE) BUILD=build-tsan OPT=-O1 DEFINES=-DWEIR_DEBUG SANITIZE="-fsanitize=thread -fno-omit-frame-pointer" all
+	$(MAKE) BUILD=build-tsan OPT=-O1 DEFINES=-DWEIR_DEBUG SANITIZE="-fsanitize=thread -fno-omit-frame-pointer" all build-tsan/sim-taskmanagers
 	WEIR_TEST_DEADLINE_S=120 WEIR_BIN_DIR=$(CURDIR)/build-tsan python3 tests/integration/run.py --lanes 1 $(T)
 
 # Every line of these files has its reason beside it.
